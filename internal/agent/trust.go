@@ -178,6 +178,9 @@ func (g *gate) recordMembers() {
 	now := g.device.server.ClusterTime()
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if len(g.members) == 0 {
+		return // the server has not reported a configuration yet
+	}
 	joined := joinTimes(g.state.Joined, g.members, g.device.self, now)
 	if !maps.Equal(joined, g.state.Joined) {
 		g.state.Joined = joined
@@ -221,6 +224,7 @@ func (g *gate) run(ctx context.Context) error {
 	saver.Go(g.saveLater)
 	defer saver.Wait()
 	defer close(g.unsaved)
+	defer g.recordMembers() // a member may have joined just before the end
 	again := time.NewTimer(0)
 	again.Stop()
 	defer again.Stop()

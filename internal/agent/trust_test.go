@@ -197,8 +197,9 @@ func TestJoinTimes(t *testing.T) {
 	}
 }
 
-// A stuck disk does not keep a device from telling the others about a theft.
-func TestTrustDespiteStuckDisk(t *testing.T) {
+// idleDevice returns a device on which no task runs.
+func idleDevice(t *testing.T) *device {
+	t.Helper()
 	cfg := config.Default(config.Host{})
 	cfg.DataDir, cfg.UDP.Listen = t.TempDir(), "127.0.0.1:0"
 	cfg.KeyFile = filepath.Join(cfg.DataDir, "cluster.key")
@@ -206,12 +207,40 @@ func TestTrustDespiteStuckDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer db.Close()
+	t.Cleanup(func() { db.Close() })
 	d, err := newAgent(options{config: cfg}, slog.New(slog.DiscardHandler), db, opened).newDevice(seal.NewKey())
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer d.comms.Close()
+	t.Cleanup(func() { d.comms.Close() })
+	return d
+}
+
+// The time of a member that joined just before the agent stops is stored. An agent that stops before it
+// knows its members keeps the stored times.
+func TestJoinJustBeforeAStop(t *testing.T) {
+	d, invitation := idleDevice(t), seal.NewKey()
+	stopped, stop := context.WithCancel(t.Context())
+	stop()
+	members := []raft.Member{{ID: d.self}}
+	for i := range 20 { // the gate sees the stop and the change in random order
+		g := newGate(d, invitation)
+		if i%2 == 0 {
+			members = append(members, raft.Member{ID: trustID(i)})
+			g.setMembers(&raft.Configuration{Members: members})
+		}
+		if err := g.run(stopped); err != nil {
+			t.Fatal(err)
+		}
+		if s, err := readTrust(d.cfg.DataDir, invitation); err != nil || len(s.Joined) != len(members) {
+			t.Fatalf("the file has the times of %d members, want %d (%v)", len(s.Joined), len(members), err)
+		}
+	}
+}
+
+// A stuck disk does not keep a device from telling the others about a theft.
+func TestTrustDespiteStuckDisk(t *testing.T) {
+	d := idleDevice(t)
 	g, member := d.gate, trustID(1)
 	g.saving.Lock() // as long as a write is stuck
 	ctx, stop := context.WithCancel(t.Context())
@@ -231,7 +260,7 @@ func TestTrustDespiteStuckDisk(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Error(err)
 	}
-	s, err := readTrust(cfg.DataDir, g.current().Invitation)
+	s, err := readTrust(d.cfg.DataDir, g.current().Invitation)
 	if err != nil || s.Epoch != 1 || len(s.Joined) != 2 {
 		t.Errorf("after the end the file has %+v, %v", s, err)
 	}
