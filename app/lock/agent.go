@@ -13,8 +13,6 @@ import (
 )
 
 const (
-	// checksPerTTL is how often within the shortest TTL the agent looks for unclaimed locks.
-	checksPerTTL = 4
 	// DefaultTTL is the TTL of requests without one, in milliseconds, unless minTTL is longer.
 	DefaultTTL = raft.Time(10 * 1000)
 	// minElections is the shortest TTL in election timeouts. With a shorter TTL, owners could not
@@ -64,7 +62,7 @@ type Agent struct {
 func NewAgent(state *State, node Node, self raft.NodeID, boot uint64, election time.Duration) *Agent {
 	start := Start{boot, rand.Uint64()}
 	return &Agent{
-		state: state, node: node, self: self, start: start, began: time.Now(), holder: NewHolder(state, self, start, 0), waitsUntil: map[string]time.Time{},
+		state: state, node: node, self: self, start: start, began: time.Now(), holder: NewHolder(state, self, start), waitsUntil: map[string]time.Time{},
 		minTTL: max(raft.Time(minElections*election/time.Millisecond), MinTTL),
 	}
 }
@@ -82,8 +80,8 @@ func (a *Agent) Run(ctx context.Context) error {
 	for {
 		changed := a.state.Changed()
 		var check <-chan time.Time
-		if a.releaseUnclaimed(ctx) {
-			check = time.After(time.Duration(a.minTTL) * time.Millisecond / checksPerTTL)
+		if next := a.releaseUnclaimed(ctx); next != 0 {
+			check = time.After(time.Duration(next)*time.Millisecond - time.Since(a.began))
 		}
 		select {
 		case <-ctx.Done():
@@ -94,22 +92,22 @@ func (a *Agent) Run(ctx context.Context) error {
 	}
 }
 
-// releaseUnclaimed releases the locks of this device that no program claims. It reports whether this
-// device has locks.
-func (a *Agent) releaseUnclaimed(ctx context.Context) bool {
+// releaseUnclaimed releases the locks of this device that no program claims. It returns the result of
+// Holder.nextCheck.
+func (a *Agent) releaseUnclaimed(ctx context.Context) (next raft.Time) {
 	a.mu.Lock()
 	unclaimed := a.holder.Unclaimed(a.now())
-	hasLocks := len(a.holder.claims) > 0
+	next = a.holder.nextCheck(a.now())
 	a.mu.Unlock()
 	if len(unclaimed) == 0 {
-		return hasLocks
+		return next
 	}
 	unclaimed = unclaimed[:min(len(unclaimed), MaxRelease)]
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
 	// After an error, Unclaimed returns these locks again.
 	_ = a.propose(ctx, record{Kind: kindRelease, Release: unclaimed})
-	return true
+	return next
 }
 
 // Renew returns nil if the lock was still held at a moment after the call began. If the Lock has a

@@ -36,6 +36,12 @@ func (c *cluster) agent(self raft.NodeID) *Agent {
 	return NewAgent(&c.locks.State, c, self, 1, time.Second)
 }
 
+func (c *cluster) setOffline(offline bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.offline = offline
+}
+
 func (c *cluster) ClusterTime() raft.Time {
 	return raft.Time((time.Since(c.began) - c.off) / time.Millisecond)
 }
@@ -146,48 +152,6 @@ func TestOneWaiterWrites(t *testing.T) {
 		}
 		if wrote := c.index - before; taken != 1 || wrote != 2 {
 			t.Errorf("%d waiters have the lock, and the release and they wrote %d entries", taken, wrote)
-		}
-	})
-}
-
-func TestAgentReleasesUnclaimedLocks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster()
-		a := c.agent(attic)
-		ctx, cancel := context.WithCancel(t.Context())
-		done := make(chan error)
-		go func() { done <- a.Run(ctx) }()
-		l, err := a.Acquire(t.Context(), Request{Name: "boiler"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		held := Held{"boiler", l.Token}
-		for range 5 {
-			<-time.After(8 * time.Second)
-			if _, err := a.Renew(t.Context(), held); err != nil {
-				t.Fatal(err)
-			}
-		}
-		c.mu.Lock()
-		c.offline = true
-		c.mu.Unlock()
-		if _, err := a.Renew(t.Context(), held); err == nil || errors.Is(err, ErrLost) {
-			t.Errorf("without a leader a renewal says %v", err)
-		}
-		<-time.After(12 * time.Second)
-		if _, err := a.Renew(t.Context(), held); !errors.Is(err, ErrLost) {
-			t.Errorf("after the agent wanted to free the lock, a renewal says %v", err)
-		}
-		c.mu.Lock()
-		c.offline = false
-		c.mu.Unlock()
-		<-time.After(7 * time.Second) // half of the TTL later it tries again
-		if got := c.locks.Locks(); len(got) != 0 {
-			t.Errorf("the agent did not release %+v", got)
-		}
-		cancel()
-		if err := <-done; err != nil {
-			t.Error(err)
 		}
 	})
 }

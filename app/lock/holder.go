@@ -5,11 +5,10 @@ import "github.com/edgeraft/edgeraft/raft"
 // Holder has the agent's rules for the locks of its device. All times are in milliseconds of the
 // agent's monotonic clock. It is not safe for concurrent use.
 type Holder struct {
-	state   *State
-	self    raft.NodeID
-	start   Start
-	started raft.Time
-	claims  map[raft.Index]claim // by token; only of locks in the state
+	state  *State
+	self   raft.NodeID
+	start  Start
+	claims map[raft.Index]claim // by token; only of locks in the state
 }
 
 // claim is the agent's knowledge about one token.
@@ -20,9 +19,17 @@ type claim struct {
 	released  raft.Time // time of the last proposed release
 }
 
-// NewHolder returns the Holder of an agent that starts now.
-func NewHolder(state *State, self raft.NodeID, start Start, now raft.Time) *Holder {
-	return &Holder{state: state, self: self, start: start, started: now, claims: map[raft.Index]claim{}}
+// due returns the time at which the agent must propose a release, unless a wrapper asks before.
+func (c claim) due(ttl raft.Time) raft.Time {
+	if c.gone {
+		return c.released + ttl/2
+	}
+	return c.asked + ttl + 1 // times are rounded down
+}
+
+// NewHolder returns the Holder of an agent that has just started.
+func NewHolder(state *State, self raft.NodeID, start Start) *Holder {
+	return &Holder{state: state, self: self, start: start, claims: map[raft.Index]claim{}}
 }
 
 // owns reports whether this device owns the lock with this token in its own state.
@@ -75,7 +82,7 @@ func (h *Holder) Release(lock Held, now raft.Time) bool {
 //   - The lock was taken before the operating system started.
 //   - An earlier release had no effect within half of the TTL.
 //
-// The agent must call Unclaimed a few times within each TTL.
+// The agent must call Unclaimed after each change of the state, and at the time of nextCheck.
 func (h *Holder) Unclaimed(now raft.Time) []Held {
 	var out []Held
 	claims := map[raft.Index]claim{}
@@ -87,8 +94,7 @@ func (h *Holder) Unclaimed(now raft.Time) []Held {
 		if !known {
 			c.asked = now
 		}
-		again := c.gone && now >= c.released+l.TTL/2
-		if again || !c.gone && (l.Boot != h.start.Boot || now > max(c.asked, h.started)+l.TTL) {
+		if now >= c.due(l.TTL) || !c.gone && l.Boot != h.start.Boot {
 			c.gone, c.released = true, now
 			out = append(out, Held{l.Name, l.Token})
 		}
@@ -96,4 +102,18 @@ func (h *Holder) Unclaimed(now raft.Time) []Held {
 	}
 	h.claims = claims
 	return out
+}
+
+// nextCheck returns the time of the next call of Unclaimed, or 0 if this device has no lock. The time
+// is at most half of a TTL away, because a release may fail meanwhile.
+func (h *Holder) nextCheck(now raft.Time) (next raft.Time) {
+	for _, l := range h.state.Locks() {
+		if l.Owner != h.self {
+			continue
+		}
+		if at := min(h.claims[l.Token].due(l.TTL), now+l.TTL/2); next == 0 || at < next {
+			next = at
+		}
+	}
+	return next
 }

@@ -144,14 +144,14 @@ func TestHolder(t *testing.T) {
 	l := newLog(t)
 	l.acquire(0, "boiler", attic)
 	held := Held{"boiler", l.last.Index}
-	h := NewHolder(&l.app.State, attic, Start{Boot: 1}, 0)
+	h := NewHolder(&l.app.State, attic, Start{Boot: 1})
 	if !h.Claim(held, 0) || !h.Holds(held) {
 		t.Fatal("the owner does not hold its lock")
 	}
 	if h.Holds(Held{"boiler", held.Token - 1}) {
 		t.Error("it holds the lock with an older token")
 	}
-	if NewHolder(&l.app.State, cellar, Start{Boot: 1}, 0).Holds(held) {
+	if NewHolder(&l.app.State, cellar, Start{Boot: 1}).Holds(held) {
 		t.Error("another device holds it")
 	}
 	if got := h.Unclaimed(ttl); len(got) != 0 {
@@ -163,10 +163,10 @@ func TestHolder(t *testing.T) {
 	if h.Claim(held, ttl+1) || h.Holds(held) {
 		t.Error("a lock whose release was proposed is held")
 	}
-	if restarted := NewHolder(&l.app.State, attic, Start{Boot: 1}, 5*ttl); len(restarted.Unclaimed(5*ttl)) != 0 || len(restarted.Unclaimed(6*ttl)) != 0 {
+	if restarted := NewHolder(&l.app.State, attic, Start{Boot: 1}); len(restarted.Unclaimed(5*ttl)) != 0 || len(restarted.Unclaimed(6*ttl)) != 0 {
 		t.Error("an agent that has just started frees a lock")
 	}
-	if rebooted := NewHolder(&l.app.State, attic, Start{Boot: 2}, 0); len(rebooted.Unclaimed(0)) != 1 {
+	if rebooted := NewHolder(&l.app.State, attic, Start{Boot: 2}); len(rebooted.Unclaimed(0)) != 1 {
 		t.Error("after a start of the device no program holds the lock, and it is not freed")
 	}
 	l.release(0, 0, held)

@@ -75,7 +75,7 @@ func (w *lockWorld) open(n *Node) App {
 	locks, start := lock.New(kv.New(kv.Options{})), lock.Start{Boot: w.boots[n], Agent: n.boot}
 	return &lockDevice{
 		App: envelope.New(locks), locks: locks, start: start, acquiring: map[string]bool{}, stats: &w.stats,
-		lessor: lock.NewLessor(&locks.State, n.ID), holder: lock.NewHolder(&locks.State, n.ID, start, n.now()),
+		lessor: lock.NewLessor(&locks.State, n.ID), holder: lock.NewHolder(&locks.State, n.ID, start),
 	}
 }
 
@@ -149,8 +149,7 @@ func (op *Op) done() bool {
 	return err == nil && ok && outcome == lock.Done
 }
 
-// releaseUnclaimed releases unclaimed locks on each device, as the agent does a
-// few times within each TTL.
+// releaseUnclaimed releases unclaimed locks on each device, four times within each TTL.
 func (w *lockWorld) releaseUnclaimed() {
 	for _, n := range w.Nodes {
 		if n.core == nil || n.paused > w.clock.now {
