@@ -28,6 +28,7 @@ const (
 	silent = 500 * time.Millisecond
 
 	// In units of the TTL:
+	longGap     = 1.3 // the logs of a longer gap are kept
 	calmFor     = 0.5 // the fault is over after one copy has run alone for this time
 	endlessFrom = 5   // a longer overlap counts as endless
 	hopeless    = 20  // all devices are restarted after this time without a copy
@@ -52,6 +53,7 @@ type device struct {
 	disk      *disk  // the disk of the server; nil: the server stores no data
 	processes []*process
 	clock     *atomic.Int64 // the error of the server's wall clock in seconds; nil: the clock cannot be set
+	boots     int           // the number of power cuts
 	fault     fault         // the latest fault
 	stopped   int           // the process that the fault stopped
 }
@@ -95,7 +97,7 @@ func newCluster(t *testing.T, s system, clocks bool) *cluster {
 		if clocks {
 			d.setClockOf(&d.processes[0].command)
 		}
-		t.Cleanup(d.powerOff) // runs before the disk is unmounted
+		t.Cleanup(d.killAll) // runs before the disk is unmounted
 	}
 	return c
 }
@@ -147,11 +149,19 @@ func (c *cluster) supervise() {
 				p.ended = time.Now()
 			case time.Since(p.ended) >= restartAfter:
 				p.ended = time.Time{}
-				p.current = c.net.Start(d.i, p.command)
+				p.current = d.start(p.command)
 				p.past = append(p.past, p.current)
 			}
 		}
 	}
+}
+
+// start starts a process. All devices share one kernel, so the boot ID comes from the environment, as
+// in the systemd unit.
+func (d *device) start(command lab.Command) *lab.Process {
+	d.c.t.Helper()
+	command.Env = append(slices.Clone(command.Env), "BOOT_ID="+strconv.Itoa(d.boots))
+	return d.c.net.Start(d.i, command)
 }
 
 // pass waits for a time while the supervisor runs.
@@ -237,8 +247,8 @@ func (d *device) logs() string {
 	return b.String()
 }
 
-// powerOff kills all processes of a device.
-func (d *device) powerOff() {
+// killAll kills all processes of a device.
+func (d *device) killAll() {
 	d.c.t.Helper()
 	for _, p := range d.processes {
 		p.held = true
@@ -273,6 +283,12 @@ func (d *device) powerOn() {
 	if err := os.Mkdir(d.run, 0o700); err != nil {
 		d.c.t.Fatal(err)
 	}
+	d.boots++
+	d.startAll()
+}
+
+// startAll lets the supervisor start all processes of a device at once.
+func (d *device) startAll() {
 	for _, p := range d.processes {
 		p.held, p.current, p.ended = false, nil, time.Time{}
 	}
@@ -280,7 +296,7 @@ func (d *device) powerOn() {
 
 func (d *device) restart() {
 	d.c.t.Helper()
-	d.powerOff()
+	d.killAll()
 	d.powerOn()
 }
 

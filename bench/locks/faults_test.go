@@ -56,7 +56,8 @@ var kinds = []struct {
 	harm, mend func(*device)
 	program    bool // the fault affects only the device that runs the program
 }{
-	{"power off", (*device).powerOff, (*device).powerOn, false},
+	{"power off", (*device).killAll, (*device).powerOn, false},
+	{"all processes killed", (*device).killAll, (*device).startAll, false}, // the operating system goes on
 	{"server killed", func(d *device) { d.kill(d.server()); d.processes[0].held = true }, func(d *device) { d.processes[0].held = false }, false},
 	{"server stopped", func(d *device) { d.stop(d.server()) }, func(d *device) { d.resume() }, false},
 	{"wrapper killed", func(d *device) { d.kill(d.c.system.wrapper(d)); d.last().held = true }, func(d *device) { d.last().held = false }, false},

@@ -123,7 +123,7 @@ func (c *cluster) befall(f fault, r result, to *results) {
 	if err := to.add(r); err != nil {
 		c.t.Fatal(err)
 	}
-	if r.Overlaps > 0 || r.Gap > 2**lockTTL {
+	if r.Overlaps > 0 || r.Gap.Seconds() > longGap*lockTTL.Seconds() {
 		c.keepLogs(r, all)
 	}
 }
