@@ -50,13 +50,13 @@ func TestMulticastLimit(t *testing.T) {
 	}
 	s := sockets[0]
 	defer s.Close()
+	began := time.Now() // the responder sends its first packet at once
 	r, err := newResponder(links[0], selfID, "barn", 7777, make(chan announcement))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.close()
 
-	began := time.Now()
 	many, wanted := question(t, 224), 4
 	flood := func() {
 		for range 20 {
