@@ -86,3 +86,43 @@ func TestNewInvitationOfAGuest(t *testing.T) {
 		}
 	})
 }
+
+// All hellos of a device go to a false address. It still makes a session when a search finds the
+// other device.
+func TestHellosToAFalseAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := newDevice(t, invitation), newDevice(t, invitation)
+		n := newNetwork(t, a, b)
+		n.lose = func(packet []byte) bool { return packet[0] == kindHello }
+		for range 5 {
+			<-time.After(pendingTimeout)
+			n.send(a, b.id, "heartbeat")
+		}
+		n.lose = nil
+		n.send(a, "", "search")
+		n.wantReceived(b, "heartbeat", "search")
+	})
+}
+
+// A stranger repeats an introduction. The answer to a hello over a slow link still counts.
+func TestIntroductionsDisplaceNoHandshake(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := newDevice(t, invitation), newDevice(t, invitation)
+		a.Receive(b.introduction(a.self, 0))
+		b.Receive(a.introduction(b.self, 0))
+		hello, err := a.Seal(nil, b.id, []byte("heartbeat"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range 3 * maxHandshakes {
+			<-time.After(minHelloPause)
+			a.Receive(b.introduction(a.self, 0))
+		}
+		if got := len(a.peers[b.self].handshakes); got > 1+maxHandshakes {
+			t.Errorf("%d handshakes are in progress", got)
+		}
+		n := newNetwork(t, a, b)
+		n.carry(a, b.id, hello)
+		n.wantReceived(b, "heartbeat")
+	})
+}

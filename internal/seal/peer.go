@@ -23,6 +23,7 @@ const (
 	maxHelloPause = time.Second
 	// maxHandshakes is the number of unanswered hellos whose answers still count. With only
 	// one, no session would begin on a link with a round trip of more than maxHelloPause.
+	// Hellos in reply to introductions are counted separately, because a stranger can cause them.
 	maxHandshakes = 4
 	// lostSessionPause is the least time between the last handshake and a new one for a device
 	// that lost its session. outdatedPause is the least time between two answers to devices
@@ -56,12 +57,11 @@ type peer struct {
 	sessions []*session
 	pending  []pendingPacket // wait for a session; at most maxPending
 
-	handshakes  []handshake   // in progress, the oldest first; at most maxHandshakes
+	handshakes  []handshake   // in progress, the oldest first; see maxHandshakes
 	lastAttempt time.Time     // the last hello or introduction
 	retryPause  time.Duration // from lastAttempt to the next one
-	// replaceable is the time from which an introduction may start another handshake. Until
-	// then, the answer to the newest hello may still arrive.
-	replaceable time.Time
+	// nextReply is the time from which an introduction may start another handshake.
+	nextReply time.Time
 
 	boot uint64 // the newest known boot number
 	runs []run  // of that boot, at most maxRuns
@@ -71,6 +71,21 @@ type peer struct {
 type handshake struct {
 	*noise.HandshakeState
 	index uint32 // of the session that it makes
+	reply bool   // an introduction caused it
+}
+
+// addHandshake stores a handshake. Beyond maxHandshakes it drops the oldest one with the same cause.
+func (p *peer) addHandshake(h handshake) {
+	var alike []int
+	for i, old := range p.handshakes {
+		if old.reply == h.reply {
+			alike = append(alike, i)
+		}
+	}
+	if len(alike) == maxHandshakes {
+		p.handshakes = slices.Delete(p.handshakes, alike[0], alike[0]+1)
+	}
+	p.handshakes = append(p.handshakes, h)
 }
 
 // run is one run of a device, with the number of its newest hello.

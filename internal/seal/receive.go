@@ -209,7 +209,7 @@ func (s *Sealer) receiveAnswer(packet []byte, now time.Time) Received {
 	if err != nil {
 		return Received{Err: fmt.Errorf("%w: %w", ErrAuth, err)} // ReadMessage restores the state of the handshake
 	}
-	p.handshakes, p.retryPause, p.replaceable = nil, 0, time.Time{}
+	p.handshakes, p.retryPause, p.nextReply = nil, 0, time.Time{}
 	known, run := binary.BigEndian.Uint64(payload), binary.BigEndian.Uint64(payload[8:])
 	if known > s.boot && identity.IsRun(s.trust.private, known, run) { // otherwise the other device lies
 		s.trust.supersede.Do(func() { close(s.trust.isSuperseded) })
@@ -282,11 +282,11 @@ func (s *Sealer) receiveIntroduction(packet []byte, now time.Time) Received {
 	// A stranger can repeat an introduction from its own address, and then gets this hello. So
 	// the hello neither delays nor replaces a hello that Seal sends to the address of the
 	// device.
-	if now.Before(p.replaceable) {
+	if now.Before(p.nextReply) {
 		return in
 	}
-	if hello := s.newHello(p); hello != nil {
-		p.replaceable = now.Add(minHelloPause)
+	if hello := s.newHello(p, true); hello != nil {
+		p.nextReply = now.Add(minHelloPause)
 		in.Replies = [][]byte{hello}
 	}
 	return in

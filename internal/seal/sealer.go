@@ -105,16 +105,20 @@ func (s *Sealer) beginSession(p *peer, now time.Time) []byte {
 	if !p.mayRetry(now) {
 		return nil
 	}
-	if hello := s.newHello(p); hello != nil {
-		p.replaceable = now.Add(p.retryPause)
+	if hello := s.newHello(p, false); hello != nil {
+		// The first hello is usually answered. Later ones may go to a false address, so they must
+		// not delay the hello to a device that a search finds.
+		if len(p.handshakes) == 1 {
+			p.nextReply = now.Add(p.retryPause)
+		}
 		return hello
 	}
 	return s.trust.introduction(p.id, wantsAnswer)
 }
 
 // newHello starts a handshake. It returns nil if the device is blocked or its public key is
-// unknown. The caller holds mu.
-func (s *Sealer) newHello(p *peer) []byte {
+// unknown. reply is true if an introduction causes the hello. The caller holds mu.
+func (s *Sealer) newHello(p *peer, reply bool) []byte {
 	c := s.trust.contact(p.id)
 	if c == nil {
 		return nil
@@ -131,10 +135,7 @@ func (s *Sealer) newHello(p *peer) []byte {
 	if err != nil {
 		return nil // the public key belongs to no private key
 	}
-	if len(p.handshakes) == maxHandshakes {
-		p.handshakes = slices.Delete(p.handshakes, 0, 1)
-	}
-	p.handshakes = append(p.handshakes, handshake{state, h.Index})
+	p.addHandshake(handshake{state, h.Index, reply})
 	return appendMAC(packet, c.mac)
 }
 
