@@ -27,7 +27,9 @@ func receiveErrors(fd int, ipv6 bool) error {
 // packet's destination. found reports whether the queue held any error.
 func (l *Link) nextRefused() (addr netip.AddrPort, refused, found bool) {
 	var data [1]byte
-	var control [256]byte
+	// There is no room for the address of the reporting host, which follows the error. qemu-arm 7.2
+	// would write that address outside of the buffer, into other data of the process.
+	var control [unix.SizeofCmsghdr + unsafe.Sizeof(unix.SockExtendedErr{})]byte
 	for {
 		_, n, _, to, err := unix.Recvmsg(l.fd, data[:], control[:], unix.MSG_ERRQUEUE|unix.MSG_DONTWAIT)
 		if err != nil {
