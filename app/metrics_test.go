@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgeraft/edgeraft/internal/testenv"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 
 	"github.com/edgeraft/edgeraft/app/api"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgeraft/edgeraft/internal/testenv"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 var metricName = regexp.MustCompile(`\b(edgeraft|process)_[a-z_]+`)

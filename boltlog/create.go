@@ -12,7 +12,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/edgeraft/edgeraft/internal/identity"
-	"github.com/edgeraft/edgeraft/internal/smallfile"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
 )

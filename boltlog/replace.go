@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/edgeraft/edgeraft/internal/smallfile"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
 // File names of earlier databases that Replace and KeepCopy leave. The

@@ -16,7 +16,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/identity"
 	"github.com/edgeraft/edgeraft/internal/seal"
-	"github.com/edgeraft/edgeraft/internal/testenv"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
 	"github.com/edgeraft/edgeraft/udpcomms"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/powercut"
+	"github.com/edgeraft/edgeraft/internal/test/powercut"
 )
 
 // fullDisks fills the disks of two of three voters.

@@ -11,7 +11,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/edgeraft/edgeraft/internal/smallfile"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
 // Access holds the addresses of the brokers and the credentials for them. The files are read

@@ -4,7 +4,7 @@
 # (the three-process test as ARM code), mmdebstrap, systemd-container and systemd
 # (integration/systemd), zsh and fish (their completion), python3 and nodejs (the
 # examples in docs), mosquitto and mosquitto-clients (MQTT; its service is stopped again), e2fsprogs and
-# util-linux (doctor), btrfs-progs (boltlog), sqlite3 (internal/files), prometheus (metrics; its service is
+# util-linux (doctor), btrfs-progs (boltlog), sqlite3 (internal/data/filesync), prometheus (metrics; its service is
 # stopped again), chromium and zbar-tools (the web page), podman, runc and skopeo (the container image).
 # On Debian and its relatives, as root; elsewhere it says what to install,
 # which is a failure only with EDGERAFT_TEST_NO_SKIP=1.

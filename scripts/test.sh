@@ -65,7 +65,7 @@ elif emulated qemu-arm-static; then
 	# This kernel runs no 386 code. The emulator sometimes crashes programs with many threads, so
 	# these are the packages with few.
 	as_arm() { GODEBUG=asyncpreemptoff=1 GOARCH=arm GOARM=6 CGO_ENABLED=0 go test -exec qemu-arm-static -timeout 15m "$@"; }
-	as_arm ./raft ./raft/wire ./boltlog ./app/envelope ./app/kv ./app/lock ./internal/config ./internal/format ./internal/health ./internal/seal
+	as_arm ./raft ./raft/wire ./boltlog ./app/envelope ./app/kv ./app/lock ./internal/config ./internal/sys/format ./internal/monitor/health ./internal/seal
 	as_arm ./raft/rafttest -run 'Sim$|Founding$|Rescue$|Locks$' -seeds 10
 fi
 

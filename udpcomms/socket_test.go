@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/edgeraft/edgeraft/internal/testenv"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // Sockets on all kinds of addresses reach each other, and report the right sender.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/powercut"
+	"github.com/edgeraft/edgeraft/internal/test/powercut"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 	"github.com/edgeraft/edgeraft/bench/agents"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/seal"
-	"github.com/edgeraft/edgeraft/internal/testenv"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/udpcomms"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/bench/agents"
-	"github.com/edgeraft/edgeraft/internal/powercut"
+	"github.com/edgeraft/edgeraft/internal/test/powercut"
 )
 
 var slowFor = flag.Duration("slow-for", 58*time.Second, "how long disks are slow, for each row of the table of slow disks")

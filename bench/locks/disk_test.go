@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/powercut"
+	"github.com/edgeraft/edgeraft/internal/test/powercut"
 )
 
 // disk has the data of a server. No sync ends on a stalled disk.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/powercut"
+	"github.com/edgeraft/edgeraft/internal/test/powercut"
 )
 
 // warmUp is the time in which servers write files after their start, such as edgeraft's list of

@@ -6,7 +6,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/agent"
 	"github.com/edgeraft/edgeraft/internal/config"
-	"github.com/edgeraft/edgeraft/internal/release"
+	"github.com/edgeraft/edgeraft/internal/sys/release"
 )
 
 var versionCommand = command{

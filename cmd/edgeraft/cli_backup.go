@@ -13,8 +13,8 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/backup"
 	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/internal/format"
-	"github.com/edgeraft/edgeraft/internal/smallfile"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
 var backupCommand = command{

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/backup"
-	"github.com/edgeraft/edgeraft/internal/powercut"
-	"github.com/edgeraft/edgeraft/internal/testenv"
+	"github.com/edgeraft/edgeraft/internal/test/powercut"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // backupOf is a whole backup of some bytes.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/config"
-	"github.com/edgeraft/edgeraft/internal/format"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // shells has the completion scripts. They call `edgeraft complete` with the words up to the cursor. Each

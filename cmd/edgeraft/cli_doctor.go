@@ -11,8 +11,8 @@ import (
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/agent"
 	"github.com/edgeraft/edgeraft/internal/config"
-	"github.com/edgeraft/edgeraft/internal/doctor"
-	"github.com/edgeraft/edgeraft/internal/format"
+	"github.com/edgeraft/edgeraft/internal/monitor/doctor"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 var doctorCommand = command{

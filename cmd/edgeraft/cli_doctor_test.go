@@ -9,7 +9,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/edgeraft/edgeraft/internal/doctor"
+	"github.com/edgeraft/edgeraft/internal/monitor/doctor"
 )
 
 // The output fits the terminal, except commands, which are to be copied.

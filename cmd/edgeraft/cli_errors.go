@@ -10,7 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/agent"
-	"github.com/edgeraft/edgeraft/internal/format"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // usageError is an error in the command line.

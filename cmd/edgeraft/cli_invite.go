@@ -14,8 +14,8 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/internal/format"
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // maxInvitation limits the bytes that are read for an invitation. It is more than seal.ParseKey accepts.

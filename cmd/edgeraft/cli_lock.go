@@ -12,10 +12,10 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/internal/files"
-	"github.com/edgeraft/edgeraft/internal/floating"
-	"github.com/edgeraft/edgeraft/internal/format"
-	"github.com/edgeraft/edgeraft/internal/lockrun"
+	"github.com/edgeraft/edgeraft/internal/data/filesync"
+	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/service/vip"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // Exit codes of `edgeraft lock`, in addition to those of the program.
@@ -26,7 +26,7 @@ const (
 
 // lockFlags has the flags that `lock` and `service add` share. `service add` writes them into the drop-in.
 type lockFlags struct {
-	lockrun.Options
+	runner.Options
 	ip     string
 	folder string
 }
@@ -38,7 +38,7 @@ func defineLockFlags(fs *flag.FlagSet) *lockFlags {
 	fs.StringVar(&f.folder, "files", "", "a `FOLDER` whose small files move with the lock")
 	fs.StringVar(&f.Prefer, "prefer", "", "the `MEMBER` that runs the command whenever it can; it takes over when it has waited for a minute")
 	fs.StringVar(&f.Check, "check", "", fmt.Sprintf("a shell `COMMAND` that fails when the program hangs: run every %v, for %v at most; %d failures in a row end the program",
-		lockrun.CheckEvery, lockrun.CheckTimeout, lockrun.CheckFailures))
+		runner.CheckEvery, runner.CheckTimeout, runner.CheckFailures))
 	return f
 }
 
@@ -48,7 +48,7 @@ func (f *lockFlags) check() (err error) {
 		f.folder, err = existingFolder(f.folder)
 	}
 	if err == nil && f.ip != "" {
-		f.Address, err = floating.Find(f.ip)
+		f.Address, err = vip.Find(f.ip)
 	}
 	return err
 }
@@ -81,9 +81,9 @@ var lockCommand = command{
 				lock.Wait = 0
 			}
 			if lock.folder != "" {
-				lock.Files = files.NewLocked(agent, lock.Name, lock.folder, inv.from.Host.Name, lock.Log)
+				lock.Files = filesync.NewLocked(agent, lock.Name, lock.folder, inv.from.Host.Name, lock.Log)
 			}
-			return inv.lockResult(lockrun.Run(ctx, lock.Options))
+			return inv.lockResult(runner.Run(ctx, lock.Options))
 		}
 	},
 }
@@ -91,12 +91,12 @@ var lockCommand = command{
 // lockResult converts the result of lockrun to the exit code.
 func (inv *invocation) lockResult(code int, err error) error {
 	switch {
-	case errors.Is(err, lockrun.ErrRanLately):
+	case errors.Is(err, runner.ErrRanLately):
 		return nil
-	case errors.Is(err, lockrun.ErrNotAcquired):
+	case errors.Is(err, runner.ErrNotAcquired):
 		inv.note("%v", err)
 		return exitStatus(exitNotAcquired)
-	case errors.Is(err, lockrun.ErrLost) || errors.Is(err, lockrun.ErrMoved):
+	case errors.Is(err, runner.ErrLost) || errors.Is(err, runner.ErrMoved):
 		inv.note("%v", err)
 		return exitStatus(exitLost)
 	case err != nil:
@@ -174,12 +174,12 @@ var onceCommand = command{
 			if err != nil {
 				return err
 			}
-			o := lockrun.Options{Agent: agent, Name: inv.args[0], Command: inv.args[1:], Wait: -1, Log: inv.note}
+			o := runner.Options{Agent: agent, Name: inv.args[0], Command: inv.args[1:], Wait: -1, Log: inv.note}
 			if *turns {
-				return inv.lockResult(lockrun.Turn(ctx, o))
+				return inv.lockResult(runner.Turn(ctx, o))
 			}
 			o.Every = *every
-			return inv.lockResult(lockrun.Run(ctx, o))
+			return inv.lockResult(runner.Run(ctx, o))
 		}
 	},
 }

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/edgeraft/edgeraft/internal/format"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 const (

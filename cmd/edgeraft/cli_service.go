@@ -15,9 +15,9 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/internal/format"
-	"github.com/edgeraft/edgeraft/internal/lockrun"
-	"github.com/edgeraft/edgeraft/internal/unit"
+	"github.com/edgeraft/edgeraft/internal/compat/unit"
+	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 var serviceCommand = command{
@@ -120,7 +120,7 @@ func (inv *invocation) addService(u *unit.Unit, l unit.Lock, locks []api.Lock) e
 		}
 	}
 	status, err := unit.Status(u.Name)
-	if err == nil && strings.HasPrefix(status, lockrun.NoAgent) {
+	if err == nil && strings.HasPrefix(status, runner.NoAgent) {
 		err = errors.New("the unit hides the socket of the agent from it, or forbids its use")
 	}
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/agent"
 	"github.com/edgeraft/edgeraft/internal/config"
-	"github.com/edgeraft/edgeraft/internal/format"
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 var initCommand = command{

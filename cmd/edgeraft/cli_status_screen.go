@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/internal/format"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // maxNameColumn limits the characters of a name in the list of devices.

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 
 	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/internal/files"
-	"github.com/edgeraft/edgeraft/internal/format"
+	"github.com/edgeraft/edgeraft/internal/data/filesync"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 var syncCommand = command{
@@ -32,7 +32,7 @@ var syncCommand = command{
 			if err != nil {
 				return err
 			}
-			options := files.SyncOptions{
+			options := filesync.SyncOptions{
 				Cluster: agent, Name: cmp.Or(*name, dir), Dir: dir, Device: inv.from.Host.Name,
 				Log: inv.note,
 			}
@@ -43,7 +43,7 @@ var syncCommand = command{
 					return shell.Run()
 				}
 			}
-			return files.Sync(ctx, options)
+			return filesync.Sync(ctx, options)
 		}
 	},
 }
@@ -52,8 +52,10 @@ var filesCommand = command{
 	name: "files", scope: scopeAgent, json: true,
 	summary: "list the folders that the cluster keeps for `lock --files` and `sync`",
 	example: "edgeraft files",
-	define: withoutFlags(ask(func(agent *client.Client, ctx context.Context) ([]files.Kept, error) { return files.List(ctx, agent) },
-		func(inv *invocation, kept []files.Kept) {
+	define: withoutFlags(ask(func(agent *client.Client, ctx context.Context) ([]filesync.Kept, error) {
+		return filesync.List(ctx, agent)
+	},
+		func(inv *invocation, kept []filesync.Kept) {
 			for _, k := range kept {
 				inv.say("%s\t%s\t%d KiB\tsaved by %s", k.Kind, format.Printable(k.Name), (k.Bytes+1023)>>10, format.Printable(k.Device))
 			}
@@ -68,7 +70,7 @@ var filesRemoveCommand = command{
 	example: "edgeraft files remove /etc/app",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
-			return files.Remove(ctx, agent, inv.args[0])
+			return filesync.Remove(ctx, agent, inv.args[0])
 		})
 	}),
 }

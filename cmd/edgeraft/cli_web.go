@@ -7,9 +7,9 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/internal/format"
-	"github.com/edgeraft/edgeraft/internal/qr"
-	"github.com/edgeraft/edgeraft/internal/web"
+	"github.com/edgeraft/edgeraft/internal/monitor/web"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/qr"
 )
 
 var webCommand = command{

@@ -15,12 +15,12 @@ import (
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/agent"
-	"github.com/edgeraft/edgeraft/internal/card"
+	"github.com/edgeraft/edgeraft/internal/compat/unit"
 	"github.com/edgeraft/edgeraft/internal/config"
-	"github.com/edgeraft/edgeraft/internal/format"
-	"github.com/edgeraft/edgeraft/internal/health"
+	"github.com/edgeraft/edgeraft/internal/monitor/card"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/seal"
-	"github.com/edgeraft/edgeraft/internal/unit"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 var whyCommand = command{

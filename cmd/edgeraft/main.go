@@ -8,13 +8,13 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/edgeraft/edgeraft/internal/lockrun"
-	"github.com/edgeraft/edgeraft/internal/unit"
+	"github.com/edgeraft/edgeraft/internal/compat/unit"
+	"github.com/edgeraft/edgeraft/internal/service/runner"
 )
 
 func main() {
-	if lockrun.IsGuard(os.Args) {
-		lockrun.Guard(os.Args)
+	if runner.IsGuard(os.Args) {
+		runner.Guard(os.Args)
 	}
 	if unit.IsExec(os.Args) {
 		unit.Exec(os.Args)

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/testenv"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // answerIn is how long the browser may take for one call on a busy machine.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/powercut"
-	"github.com/edgeraft/edgeraft/internal/testenv"
+	"github.com/edgeraft/edgeraft/internal/test/powercut"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // Disk mounts a disk with adjustable sync times at a new directory. The processes that use it must

@@ -3,7 +3,7 @@ package lab
 import (
 	"testing"
 
-	"github.com/edgeraft/edgeraft/internal/testenv"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // NeedNetwork skips the test with a message if New cannot work here.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/comms"
-	"github.com/edgeraft/edgeraft/internal/smallfile"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 	"github.com/edgeraft/edgeraft/raft"
 )
 

@@ -17,8 +17,8 @@ import (
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/config"
+	"github.com/edgeraft/edgeraft/internal/monitor/web"
 	"github.com/edgeraft/edgeraft/internal/seal"
-	"github.com/edgeraft/edgeraft/internal/web"
 )
 
 // agent has the parts of a running agent. It answers the requests of the socket (app.Node) and of the

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/internal/chronicle"
-	"github.com/edgeraft/edgeraft/internal/health"
-	"github.com/edgeraft/edgeraft/internal/web"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
+	"github.com/edgeraft/edgeraft/internal/monitor/history"
+	"github.com/edgeraft/edgeraft/internal/monitor/web"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 // historyTask keeps the history that the web page shows. After a start of the agent it fetches the
 // earlier history from another device.
 type historyTask struct {
-	chronicle.Chronicle
+	history.Chronicle
 	agent   *agent
 	members chan []api.Member // for the fetch; without a buffer
 	leader  string            // the one with which the state was last up to date; used by healthTask alone
@@ -62,7 +62,7 @@ func (t *historyTask) fetchFrom(ctx context.Context, members []api.Member) (fetc
 }
 
 // fetch requests the history from the web page of another device.
-func (t *historyTask) fetch(ctx context.Context, host string) (past chronicle.Past, err error) {
+func (t *historyTask) fetch(ctx context.Context, host string) (past history.Past, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%s:%d%s", host, t.agent.pagePort(), web.PastPath), nil)
@@ -81,7 +81,7 @@ func (t *historyTask) fetch(ctx context.Context, host string) (past chronicle.Pa
 	if answer.StatusCode != http.StatusOK {
 		return past, fmt.Errorf("it answers %s", answer.Status)
 	}
-	err = json.NewDecoder(io.LimitReader(answer.Body, chronicle.MaxBytes)).Decode(&past)
+	err = json.NewDecoder(io.LimitReader(answer.Body, history.MaxBytes)).Decode(&past)
 	return past, err
 }
 
@@ -105,7 +105,7 @@ func (t *historyTask) update(ctx context.Context, f health.Facts) {
 		a.events.Publish(stateEvent(f.Status), event)
 	}
 	traffic, disk := f.Status.Traffic, a.db.Stats()
-	t.Measure(f.Now, chronicle.Counters{TrafficBytes: traffic.SentBytes + traffic.ReceivedBytes, Writes: disk.Saves, Writing: disk.Saving})
+	t.Measure(f.Now, history.Counters{TrafficBytes: traffic.SentBytes + traffic.ReceivedBytes, Writes: disk.Saves, Writing: disk.Saving})
 	// Only the web page shows the history, so it is not fetched before the page is open.
 	if f.Status.Cluster.Leader != "" && a.pagePort() != 0 {
 		select {

@@ -11,7 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/backup"
 	"github.com/edgeraft/edgeraft/app/envelope"
-	"github.com/edgeraft/edgeraft/internal/release"
+	"github.com/edgeraft/edgeraft/internal/sys/release"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/server"
 )

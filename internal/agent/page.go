@@ -12,8 +12,8 @@ import (
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/discovery"
-	"github.com/edgeraft/edgeraft/internal/chronicle"
-	"github.com/edgeraft/edgeraft/internal/web"
+	"github.com/edgeraft/edgeraft/internal/monitor/history"
+	"github.com/edgeraft/edgeraft/internal/monitor/web"
 )
 
 // pageKey is the key with the TCP port of the web page on all devices. Without the key the page is
@@ -112,7 +112,7 @@ func (a *agent) Token() (token string, needed bool) {
 func (a *agent) Changed() <-chan struct{} { return a.events.Changed() }
 
 // Past implements web.Source.
-func (a *agent) Past() chronicle.Past { return a.history.Past() }
+func (a *agent) Past() history.Past { return a.history.Past() }
 
 // Facts implements web.Source.
 func (a *agent) Facts(ctx context.Context) (web.Facts, error) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app"
 	"github.com/edgeraft/edgeraft/internal/config"
-	"github.com/edgeraft/edgeraft/internal/release"
+	"github.com/edgeraft/edgeraft/internal/sys/release"
 )
 
 // socketGroup may use the socket, if the system has such a group.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/boltlog"
-	"github.com/edgeraft/edgeraft/internal/card"
 	"github.com/edgeraft/edgeraft/internal/config"
-	"github.com/edgeraft/edgeraft/internal/format"
+	"github.com/edgeraft/edgeraft/internal/monitor/card"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/raft"
 )
 

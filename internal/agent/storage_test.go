@@ -6,7 +6,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/boltlog"
-	"github.com/edgeraft/edgeraft/internal/card"
+	"github.com/edgeraft/edgeraft/internal/monitor/card"
 )
 
 func TestForecast(t *testing.T) {

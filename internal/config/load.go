@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgeraft/edgeraft/internal/format"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // Names of environment variables.

@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"github.com/edgeraft/edgeraft/internal/smallfile"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
 // ErrKeyExists: the key file contains another key, or text that is not a key.

@@ -1,0 +1,42 @@
+// Package filesync keeps small files in the cluster. Locked keeps the folder of a program that moves
+// with a lock. Sync keeps a folder equal on all devices.
+//
+// # Content of a folder
+//
+// The cluster has plain files and folders with their permission bits, owner, group and modification
+// time. It stores owners by name. A folder may have MaxBytes and MaxEntries. The package skips
+// larger content, symbolic links, devices, mounted file systems and unreadable files: it changes
+// them neither on the device nor in the cluster, and logs their names. Logs and the temporary files
+// of editors remain on their device (leftOut). The package never writes outside of the folder
+// (os.Root).
+//
+// # In the cluster
+//
+// A folder is a set of keys in the key/value state (store). The head names the chunks of a tree.
+// The tree names the chunks of each file by their SHA-256. A change of a file writes its new
+// chunks, the tree and the head. The head changes by compare-and-set, so the versions have the
+// order of the log.
+//
+// # Conflicts
+//
+// A device stores the last state that its folder and the cluster had in common. By comparison it
+// finds the changes on each side (merge). If both sides changed the same path, the cluster wins.
+// The device then moves its own version to .edgeraft/aside, where the newest maxAside sets remain.
+// So all devices get the same files.
+//
+// A folder without files counts as lost, not as emptied. The stored state lies in the folder
+// itself. So a folder that is not mounted has no stored state, and causes no removals.
+//
+// # With a lock
+//
+// A new owner reads the head, checks that it still has the lock, and saves a head of its own before
+// the program starts. After that the compare-and-set of every older owner fails. If the old owner
+// saves a version before, the new owner gets this version. A device was the last owner if the head
+// is from its own last tenure. Then it keeps its files. Otherwise the cluster wins every path.
+//
+// # Wear
+//
+// A device copies a folder when it has not changed for quietFor, or after restlessFor. A folder
+// writes at most dailyBytes a day to each card, after a burst of burstBytes. The last changes of a
+// program are saved after its end, even above these limits.
+package filesync

@@ -1,0 +1,225 @@
+package filesync
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+)
+
+const (
+	stateName = ownDir + "/state"
+	newState  = stateName + ".new"
+
+	tellAgain = 24 * time.Hour // pause between two log lines about the same problem
+	maxTold   = 1000           // limit of stored problems
+)
+
+// state is the stored state of a folder. It lies in the folder itself. So a folder that is not
+// mounted has no state, and its missing files do not count as removals.
+type state struct {
+	ID string `json:"id"` // ID of the version that the folder and the cluster had in common
+	base
+	// Then is true until the command after a change has run.
+	Then bool `json:"then,omitempty"`
+}
+
+// folder is a folder of this device with its copy in the cluster. It belongs to one goroutine.
+type folder struct {
+	dir     string
+	device  string // name of this device
+	scanner scanner
+	store   *store
+	log     func(format string, args ...any)
+	budget  budget
+	told    map[string]time.Time // time of the last log line about each problem
+	// postponed is true while changes wait for the budget.
+	postponed bool
+}
+
+func newFolder(c Cluster, kind, name, dir, device string, log func(string, ...any)) *folder {
+	return &folder{
+		dir: dir, device: device, scanner: scanner{quiet: quietFor, names: newOwners()},
+		store: newStore(c, kind, name), log: log, told: map[string]time.Time{},
+	}
+}
+
+// pass is one comparison of the folder with the cluster.
+type pass struct {
+	*folder
+	root  *os.Root
+	state state
+	found *scan
+	head  head
+	todo  plan
+
+	changed bool // the folder or the cluster changes in this pass
+}
+
+// begin reads the folder and the newest version in the cluster. final is as in scan. The caller must
+// close root.
+func (f *folder) begin(ctx context.Context, final bool) (*pass, error) {
+	root, err := os.OpenRoot(f.dir)
+	if err != nil {
+		return nil, err
+	}
+	p := &pass{folder: f, root: root}
+	if err = p.read(ctx, final); err != nil {
+		_ = root.Close()
+		return nil, err
+	}
+	return p, nil
+}
+
+func (p *pass) read(ctx context.Context, final bool) (err error) {
+	if p.found, err = p.scanner.scan(ctx, p.root, final); err != nil {
+		return err
+	}
+	p.scanner.done = nil
+	text, err := p.root.ReadFile(stateName)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err == nil && json.Unmarshal(text, &p.state) != nil {
+		p.state = state{} // as on a new device, so this pass removes no file
+	}
+	if p.head, err = p.store.head(ctx); err != nil {
+		return err
+	}
+	if p.isEmpty() && p.state.Folder.files() > 0 {
+		p.tell("the folder is empty; this counts as a loss, and its files stay in the cluster")
+	}
+	if p.isEmpty() || p.head.tree.files() == 0 {
+		p.state = state{Then: p.state.Then} // without a common state, this pass removes no file
+	}
+	return nil
+}
+
+func (p *pass) isEmpty() bool { return p.found.tree.files() == 0 && len(p.found.skipped) == 0 }
+
+// tell logs a problem, at most once within tellAgain.
+func (f *folder) tell(problem string) {
+	now := time.Now()
+	if last, told := f.told[problem]; told && now.Sub(last) < tellAgain {
+		return
+	}
+	if len(f.told) >= maxTold {
+		clear(f.told)
+	}
+	f.told[problem] = now
+	f.log("%s: %s", f.dir, problem)
+}
+
+// merge makes the plan of the pass.
+func (p *pass) merge(wins winner) {
+	p.todo = merge(p.state.base, p.found.tree, p.head.tree, p.found.skipped, wins)
+	p.changed = len(p.todo.take) > 0 || !p.todo.merged.same(p.head.tree)
+	for _, name := range slices.Sorted(maps.Keys(p.found.skipped)) {
+		p.tell(name + " is left alone: " + p.found.skipped[name].why)
+	}
+}
+
+// postpone skips the changes of the folder in this pass.
+func (p *pass) postpone(why string) {
+	for _, t := range []tree{p.todo.merged, p.head.tree} {
+		for name := range t {
+			if !p.todo.merged[name].same(p.head.tree[name]) {
+				p.found.skipped[name] = skip{why: why}
+			}
+		}
+	}
+	p.postponed = true
+	p.merge(eachChange)
+}
+
+// save saves the changes of the folder in the cluster, as the version id.
+func (p *pass) save(ctx context.Context, id string, token uint64) error {
+	v := version{ID: id, Device: p.device, Token: token}
+	written, err := p.store.save(ctx, v, p.todo.merged, p.found.chunks)
+	now := time.Now()
+	p.budget.spend(now, written)
+	if isFull(err) {
+		p.budget.full = now.Add(fullPause)
+	}
+	if err != nil {
+		return err
+	}
+	p.head = p.store.last
+	return nil
+}
+
+// place writes the changes of the cluster to the folder.
+func (p *pass) place(ctx context.Context) (tree, error) {
+	if len(p.todo.take) == 0 {
+		return nil, nil
+	}
+	placer, err := newPlacer(p.root, p.found)
+	if err != nil {
+		return nil, err
+	}
+	placed, err := placer.place(p.todo, func(e entry) ([]byte, error) { return p.store.read(ctx, e.Chunks) })
+	if len(placer.kept) > 0 {
+		p.log("%s: the cluster had a newer version of %q; this device's is kept in %s", p.dir, placer.kept, path.Join(p.dir, placer.aside))
+	}
+	return placed, err
+}
+
+// remember ends a pass. It stores the state that the folder and the cluster now have in common.
+func (p *pass) remember(placed tree, then bool) error {
+	next := state{ID: p.head.ID, base: base{tree{}, tree{}}, Then: then}
+	for name, e := range p.todo.merged {
+		here, taken := placed[name]
+		if _, skipped := skippedAt(p.found.skipped, name); !taken && !skipped {
+			here = p.found.tree[name]
+		}
+		if here.sameContent(e) {
+			next.Cluster[name], next.Folder[name] = e, here
+		}
+	}
+	for name, e := range p.state.Cluster {
+		if _, skipped := skippedAt(p.found.skipped, name); skipped && !next.Cluster[name].exists() {
+			next.Cluster[name], next.Folder[name] = e, p.state.Folder[name]
+		}
+	}
+	if len(placed) == 0 {
+		p.scanner.done = p.found.stamps
+	}
+	if reflect.DeepEqual(next, p.state) {
+		return nil
+	}
+	return p.write(next)
+}
+
+func (p *pass) write(next state) error {
+	b, err := json.Marshal(next)
+	if err != nil {
+		return err
+	}
+	if err := makeOwn(p.root, ownDir); err != nil {
+		return err
+	}
+	f, err := p.root.OpenFile(newState, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(b)
+	if err = errors.Join(err, f.Sync(), f.Close(), giveToOwner(p.root, newState)); err != nil {
+		return err
+	}
+	p.state = next
+	return p.root.Rename(newState, stateName)
+}
+
+// isFull reports whether the cluster has no room for a version.
+func isFull(err error) bool {
+	return slices.Contains([]string{api.CodeStateFull, api.CodeTooLarge, api.CodeDiskFull, api.CodeLogFull}, client.Code(err))
+}

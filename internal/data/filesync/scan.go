@@ -1,0 +1,250 @@
+package filesync
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"syscall"
+	"time"
+	"unicode/utf8"
+)
+
+const (
+	// chunkBytes is the size of a chunk. A chunk fits into a command (limits.command_bytes).
+	chunkBytes = 32 << 10
+	// quietFor is the time for which a folder must not change before it is copied. So the copy never
+	// has half of a change.
+	quietFor = 2 * time.Second
+	// restlessFor is the limit of this wait for a folder that changes all the time.
+	restlessFor = time.Minute
+)
+
+// errUnchanged: the folder has not changed since the last pass, or it has just changed.
+var errUnchanged = errors.New("there is no change to copy")
+
+// chunkName returns the name of a chunk in the cluster, which is the SHA-256 of its content.
+func chunkName(b []byte) string {
+	sum := sha256.Sum256(b)
+	return base64.RawURLEncoding.EncodeToString(sum[:])
+}
+
+// stamp identifies a state of a file or folder. That of a file changes with each write and each
+// replacement. That of a folder does not change with its files: SQLite creates and removes some while
+// a database is copied.
+type stamp struct {
+	inode          uint64
+	mode, uid, gid uint32
+	size           int64
+	mtime, changed syscall.Timespec
+}
+
+func stampOf(info fs.FileInfo) stamp {
+	st := info.Sys().(*syscall.Stat_t)
+	s := stamp{inode: uint64(st.Ino), mode: st.Mode, uid: st.Uid, gid: st.Gid}
+	if !info.IsDir() {
+		s.size, s.mtime, s.changed = info.Size(), st.Mtim, st.Ctim
+	}
+	return s
+}
+
+// scanner reads a folder when it has changed.
+type scanner struct {
+	quiet time.Duration // usually quietFor
+	// databases is true if the scanner copies SQLite databases. Otherwise it skips them.
+	databases bool
+	names     owners
+
+	seen  map[string]stamp // the folder at the last look
+	since time.Time        // time of the first look with these stamps
+	read  time.Time        // last time at which the copy was up to date; at first the time of the first look
+	done  map[string]stamp // the folder after the last complete pass; nil: the next look leads to a scan
+}
+
+// scan is the content of a folder at one time.
+type scan struct {
+	tree    tree
+	chunks  map[string][]byte // of all files, by name
+	stamps  map[string]stamp
+	skipped map[string]skip
+	files   []found // files to read
+	device  uint64  // number of the file system
+}
+
+// found is a file that the scan has not read yet.
+type found struct {
+	name string
+	entry
+}
+
+// scan reads the folder. Above MaxBytes it skips the largest files. final is true if no program
+// writes to the folder. Otherwise the error is errUnchanged if there is nothing to copy yet.
+func (s *scanner) scan(ctx context.Context, root *os.Root, final bool) (*scan, error) {
+	info, err := root.Lstat(".")
+	if err != nil {
+		return nil, err
+	}
+	all := &scan{
+		tree: tree{}, chunks: map[string][]byte{}, stamps: map[string]stamp{}, skipped: map[string]skip{},
+		device: uint64(info.Sys().(*syscall.Stat_t).Dev),
+	}
+	if err := s.walk(root, all); err != nil {
+		return nil, err
+	}
+	now := time.Now()
+	if !maps.Equal(all.stamps, s.seen) {
+		s.seen, s.since = all.stamps, now
+	}
+	if s.read.IsZero() {
+		s.read = now
+	}
+	if !final && s.done != nil && maps.Equal(all.stamps, s.done) {
+		s.read = now // restlessFor counts from here, or the first change after a rest would be copied at once
+		return nil, errUnchanged
+	}
+	atOnce := final || now.Sub(s.read) >= restlessFor
+	if !atOnce && now.Sub(s.since) < s.quiet {
+		return nil, errUnchanged
+	}
+	slices.SortFunc(all.files, func(a, b found) int { return cmp.Compare(a.Size, b.Size) })
+	total := int64(0)
+	for _, f := range all.files {
+		if total += f.Size; total > MaxBytes {
+			all.skipped[f.name] = skip{why: fmt.Sprintf("the folder may have %d MiB in all", MaxBytes>>20), replaceable: final}
+			continue
+		}
+		content, why, err := s.file(ctx, root, f.name, final)
+		switch {
+		case isGone(err) && !atOnce: // some programs remove a file and then write it again
+			return nil, errUnchanged
+		case errors.Is(err, fs.ErrPermission):
+			all.skipped[f.name] = skip{why: "it cannot be read"}
+		case err != nil && !isGone(err):
+			return nil, err
+		case why != "":
+			all.skipped[f.name] = skip{why: why, replaceable: final}
+		case err == nil:
+			f.Size, f.Chunks = int64(len(content)), addChunks(all.chunks, content)
+			all.tree[f.name] = f.entry
+		}
+	}
+	if s.changed(root, all) && !atOnce {
+		return nil, errUnchanged
+	}
+	s.read = now
+	return all, nil
+}
+
+// changed reports whether a file has changed while the scan read it.
+func (s *scanner) changed(root *os.Root, all *scan) bool {
+	for name := range all.tree {
+		if info, err := root.Lstat(name); err != nil || stampOf(info) != all.stamps[name] {
+			return true
+		}
+	}
+	return false
+}
+
+// walk adds the content of the folder to the scan, level by level. So if there are too many entries,
+// those deep in the folder are left out.
+func (s *scanner) walk(root *os.Root, all *scan) error {
+	for folders := []string{"."}; len(folders) > 0; folders = folders[1:] {
+		dir := folders[0]
+		entries, err := fs.ReadDir(root.FS(), dir)
+		if dir != "." {
+			err = all.leaveOut(dir, err)
+		}
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			name := path.Join(dir, e.Name())
+			if isLeftOut(e.Name()) {
+				continue
+			}
+			if err := all.leaveOut(name, s.entry(root, name, all)); err != nil {
+				return err
+			}
+			if all.tree[name].Dir {
+				folders = append(folders, name)
+			}
+		}
+	}
+	return nil
+}
+
+// leaveOut removes an entry from the scan if err says that it cannot be read, or that it was removed
+// meanwhile. It returns all other errors.
+func (all *scan) leaveOut(name string, err error) error {
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		all.skipped[name] = skip{why: "it cannot be read"}
+	case !isGone(err):
+		return err
+	}
+	delete(all.tree, name)
+	return nil
+}
+
+// entryOf returns the entry of a file or a folder without its content.
+func entryOf(info fs.FileInfo, names owners) entry {
+	st := info.Sys().(*syscall.Stat_t)
+	return entry{Dir: info.IsDir(), Mode: uint32(info.Mode().Perm()), Owner: names.user(st.Uid), Group: names.group(st.Gid)}
+}
+
+// entry adds a file, or a folder without its content, to the scan.
+func (s *scanner) entry(root *os.Root, name string, all *scan) error {
+	info, err := root.Lstat(name)
+	if err != nil {
+		return err
+	}
+	why := ""
+	switch {
+	case !utf8.ValidString(name):
+		why = "its name is not UTF-8"
+	case uint64(info.Sys().(*syscall.Stat_t).Dev) != all.device:
+		why = "another file system is mounted there"
+	case !info.IsDir() && !info.Mode().IsRegular():
+		why = "it is no plain file"
+	case len(all.tree)+len(all.files) >= MaxEntries:
+		why = fmt.Sprintf("the folder may have %d files and folders", MaxEntries)
+	}
+	if why != "" {
+		all.skipped[name] = skip{why: why}
+		return nil
+	}
+	all.stamps[name] = stampOf(info)
+	e := entryOf(info, s.names)
+	if info.IsDir() {
+		all.tree[name] = e
+		return nil
+	}
+	e.MTime, e.Size = info.ModTime().UnixNano(), info.Size()
+	all.files = append(all.files, found{name, e})
+	if s.databases {
+		all.stamps[name+logSuffix] = logStamp(root, name)
+	}
+	return nil
+}
+
+// file returns the content of a file, or the reason to skip it.
+func (s *scanner) file(ctx context.Context, root *os.Root, name string, final bool) (content []byte, why string, err error) {
+	file, err := root.Open(name)
+	if err != nil {
+		return nil, "", err
+	}
+	defer file.Close()
+	content, err = io.ReadAll(io.LimitReader(file, MaxBytes))
+	if err == nil && isSQLite(content) {
+		content, why = s.readSQLite(ctx, root, name, content, final)
+	}
+	return content, why, err
+}

@@ -1,0 +1,98 @@
+package filesync
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"time"
+)
+
+// While a program uses a SQLite database, the database consists of a file and of a journal or a
+// write-ahead log. A copy of the file alone may be inconsistent. So the program sqlite3 copies the
+// database with SQLite's backup function, which takes SQLite's locks. Before the start and after
+// the end of the lock's program, no program uses the database. Then a copy of the file is enough if
+// there is no journal or log.
+
+const (
+	sqliteMagic   = "SQLite format 3\x00"
+	sqliteTimeout = 30 * time.Second
+	// memoryDir is the folder for the copy. It lies in memory, so the copy does not wear out the
+	// card.
+	memoryDir = "/dev/shm"
+)
+
+// logSuffix is the end of the name of a write-ahead log.
+const logSuffix = "-wal"
+
+// sqliteCompanions has the ends of the names of all files that belong to a database.
+var sqliteCompanions = []string{logSuffix, "-shm", "-journal"}
+
+func isSQLite(content []byte) bool { return bytes.HasPrefix(content, []byte(sqliteMagic)) }
+
+// logStamp returns the stamp of the write-ahead log of a database.
+func logStamp(root *os.Root, name string) stamp {
+	info, err := root.Lstat(name + logSuffix)
+	if err != nil {
+		return stamp{}
+	}
+	return stampOf(info)
+}
+
+// readSQLite returns a consistent copy of a database, or the reason why there is none. content is
+// the content of the file.
+func (s *scanner) readSQLite(ctx context.Context, root *os.Root, name string, content []byte, final bool) (copied []byte, why string) {
+	if !s.databases {
+		return nil, "it is a SQLite database; `edgeraft lock --files` copies those"
+	}
+	if final && !hasCompanion(root, name) {
+		return content, ""
+	}
+	copied, err := backUpSQLite(ctx, root, name)
+	switch {
+	case errors.Is(err, exec.ErrNotFound):
+		return nil, "it is a SQLite database, and the program sqlite3 is missing; type `sudo apt install sqlite3`"
+	case err != nil:
+		return nil, err.Error()
+	}
+	return copied, ""
+}
+
+func hasCompanion(root *os.Root, name string) bool {
+	return slices.ContainsFunc(sqliteCompanions, func(suffix string) bool {
+		_, err := root.Lstat(name + suffix)
+		return !errors.Is(err, fs.ErrNotExist)
+	})
+}
+
+func backUpSQLite(ctx context.Context, root *os.Root, name string) ([]byte, error) {
+	folder, err := root.Open(path.Dir(name))
+	if err != nil {
+		return nil, err
+	}
+	defer folder.Close()
+	parent := memoryDir
+	if _, err := os.Stat(parent); err != nil {
+		parent = ""
+	}
+	dir, err := os.MkdirTemp(parent, "edgeraft-sqlite-") // with mode 0700
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	ctx, cancel := context.WithTimeout(ctx, sqliteTimeout)
+	defer cancel()
+	// sqlite3 gets the folder as an open file, so that no symbolic link leads out of it.
+	program := exec.CommandContext(ctx, "sqlite3", "-bail", "-cmd", ".timeout 5000", "/proc/self/fd/3/"+path.Base(name), ".backup copy")
+	program.Dir, program.ExtraFiles = dir, []*os.File{folder}
+	if output, err := program.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("sqlite3 cannot copy it: %w: %s", err, bytes.TrimSpace(output))
+	}
+	return os.ReadFile(filepath.Join(dir, "copy"))
+}

@@ -1,0 +1,185 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/monitor/card"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+// Device has the facts about a device that are not in its status.
+type Device struct {
+	DataDir  string
+	LogLimit uint64 // limits.log_bytes
+	// DeadAfter is the setting dead_after; 0: never.
+	DeadAfter time.Duration
+	TooLarge  bool // the state does not fit a snapshot
+
+	// Looking is how long a device without a cluster has searched for one. LookingBy describes the
+	// search.
+	Looking   time.Duration
+	LookingBy string
+	Refused   string   // the reason why the cluster does not admit the device
+	Stranger  Stranger // the sender of unreadable packets
+	Others    []string // names of other clusters near a device that finds none
+
+	Foreign Foreign
+	Copies  []string // members with a refused copy
+	// Applicants are devices that wait for their admission.
+	Applicants []Applicant
+
+	// FoundingWith is another device whose bootstrap_expect differs. FoundingExpect is its value.
+	// FoundingHeld means that a cluster exists already.
+	FoundingWith   string
+	FoundingExpect int
+	FoundingHeld   bool
+
+	Was     string // the previous ID of this device, if it lost or left its storage
+	Damaged string // the file with the rest of a damaged database, which has healed
+}
+
+// Applicant is a device that wants to join.
+type Applicant struct{ ID, Name string }
+
+// Stranger is a sender of unreadable packets.
+type Stranger struct {
+	From   string // "": none
+	Reason string
+	// SameKey means that the key matches, but the name of the cluster does not.
+	SameKey bool
+}
+
+// Foreign is another cluster with the same name and key.
+type Foreign struct {
+	Relation string // "": no other cluster
+	Other    string // the ID of the other cluster
+	From     string // a device of the other cluster
+}
+
+// The relations between another cluster and the cluster of this device.
+const (
+	ForeignSecond      = "second"
+	ForeignSuccessor   = "successor"   // recovered from this device's cluster
+	ForeignPredecessor = "predecessor" // this device's cluster was recovered from it
+)
+
+const (
+	// writeStuck is the longest normal duration of a write. Cards that collect garbage take ten
+	// seconds and more.
+	writeStuck = 30 * time.Second
+	// lowDisk is the free space below which the database may be unable to grow.
+	lowDisk = 16 << 20
+	// makeRoom is the smallest space to free: one growth step of the database, and some space for
+	// other programs.
+	makeRoom = 4 << 20
+	// wornPercent is the used life of an eMMC above which it counts as worn out.
+	wornPercent = 90
+)
+
+func diskStuck(f *Facts) []found {
+	writing := milliseconds(f.Status.Storage.WritingMS)
+	return f.when(writing >= writeStuck, "The disk of "+f.self()+" is stuck: a write does not come back.",
+		"It has lasted "+format.Duration(writing)+". If this comes often, replace the card.", "dmesg | tail")
+}
+
+func diskFull(f *Facts) []found {
+	disk := f.Status.Storage.Disk
+	detail := fmt.Sprintf("Free %s or more on the file system of %s.", format.Size(makeRoom), f.Device.DataDir)
+	return f.when(disk != nil && disk.Mode != api.DiskOK, "The disk of "+f.self()+" is full.", detail, format.Command("df -h %s", f.Device.DataDir))
+}
+
+func diskLow(f *Facts) []found {
+	s := f.Status.Storage
+	if s.Card == nil || s.Card.FileSystemBytes == 0 || s.Card.FreeBytes >= lowDisk || len(diskFull(f)) > 0 {
+		return nil
+	}
+	return f.one("The disk of "+f.self()+" is nearly full.",
+		fmt.Sprintf("The file system of %s has %s left.", f.Device.DataDir, format.Size(s.Card.FreeBytes)), format.Command("df -h %s", f.Device.DataDir))
+}
+
+func logFull(f *Facts) []found {
+	return f.when(f.Device.LogLimit != 0 && f.Status.Storage.LogBytes > f.Device.LogLimit/10*9, "The log of "+f.self()+" is nearly full.",
+		fmt.Sprintf("It has %s of %s. At the limit no change is possible.", format.Size(f.Status.Storage.LogBytes), format.Size(f.Device.LogLimit)), "edgeraft status --verbose")
+}
+
+func snapshotTooLarge(f *Facts) []found {
+	return f.when(f.Device.TooLarge, "The state is too large for a snapshot.", "The log cannot be shortened, and will be full one day. Delete keys.", "edgeraft list")
+}
+
+func cardWorn(f *Facts) []found {
+	c := f.Status.Storage.Card
+	if c == nil || c.LifeUsedPercent <= wornPercent && (c.SpareBlocks == "" || c.SpareBlocks == card.SpareNormal) {
+		return nil
+	}
+	says := fmt.Sprintf("%s reports that %d %% of its life is used.", c.Device, min(c.LifeUsedPercent, 100))
+	if c.SpareBlocks != "" {
+		says += " Spare blocks: " + c.SpareBlocks + "."
+	}
+	return f.one("The card of "+f.self()+" is worn out.", says+" Replace it soon.", "edgeraft status --verbose")
+}
+
+// hasSettled reports whether this device has run long enough to set its clock.
+func (f *Facts) hasSettled() bool { return milliseconds(f.Status.UptimeMS) >= MissingAfter }
+
+func clockWrong(f *Facts) []found {
+	if c := f.Status.Clock; c == nil || c.Plausible || !f.hasSettled() {
+		return nil
+	}
+	return f.one("The clock of "+f.self()+" is wrong.", "It says "+f.Status.Clock.Time+". The cluster does not depend on it.", "timedatectl status")
+}
+
+func mqttRefused(f *Facts) []found {
+	if f.Status.MQTT == nil || len(f.Status.MQTT.Refused) == 0 {
+		return nil
+	}
+	return f.one("The MQTT broker does not allow "+f.self()+" what it needs.",
+		fmt.Sprintf("It refuses %s to the client %s. docs/mqtt.md has the lines for its access control.", strings.Join(f.Status.MQTT.Refused, ", "), f.Status.Node.ID),
+		"sudo nano /etc/mosquitto/acl   (on the broker)")
+}
+
+// brokerDown returns the time since the connection to the broker was lost, or 0.
+func (f *Facts) brokerDown() time.Duration {
+	if f.Status.MQTT == nil || f.Status.MQTT.Connected {
+		return 0
+	}
+	return milliseconds(f.Status.MQTT.ForMS)
+}
+
+func (f *Facts) noBroker() []found {
+	m := f.Status.MQTT
+	x := found{text: "There is no connection to the MQTT broker " + m.Broker + ".", next: "sudo edgeraft doctor   (it tries the broker)"}
+	if m.Error != "" {
+		x.detail = m.Error + "."
+	}
+	return []found{x}
+}
+
+func mqttDisconnected(f *Facts) []found {
+	if f.brokerDown() < MissingAfter {
+		return nil
+	}
+	return f.noBroker()
+}
+
+func mqttConnecting(f *Facts) []found {
+	if d := f.brokerDown(); d < SilentAfter || d >= MissingAfter {
+		return nil
+	}
+	return f.noBroker()
+}
+
+// isCause reports whether this device itself is the reason for the missing leader. Its disk is
+// stuck, or its only connection is a broker that it cannot reach.
+func (f *Facts) isCause() bool {
+	if len(diskStuck(f)) > 0 {
+		return true
+	}
+	heard := slices.ContainsFunc(f.Status.Members, func(m api.Member) bool {
+		return m.Transport == "udp" && !m.Self && m.State == api.MemberAlive
+	})
+	return f.brokerDown() >= SilentAfter && !heard
+}

@@ -1,0 +1,200 @@
+// Package health evaluates the state of a device and its cluster. It has one table of findings. The
+// commands status, why and doctor, the events, the metrics and the journal all display these
+// findings with the same text.
+//
+// A rule is a function of Facts and uses no other data. To add a finding, add one entry to a table
+// and one row to docs/findings.md.
+//
+// Every device gives the same answer. Only the leader hears all members. So each follower reports
+// its own findings to the leader, and the leader sends all reports and the list of silent members
+// to all devices (Summary). Heartbeats carry these notices of at most 900 bytes. Unchanged notices
+// are not sent again.
+package health
+
+import (
+	"fmt"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+// Facts has all facts that one device knows.
+type Facts struct {
+	Now time.Time
+	// Status is the status of the agent without its answer and findings.
+	Status api.Status
+	Device Device
+	// Reports are the findings that other devices reported about themselves.
+	Reports []Report
+	// Traits has the known traits of all devices. AllTold means that the traits of all living
+	// devices are known.
+	Traits  []Traits
+	AllTold bool
+	// Offline is set if no agent answers. Then only Now and Offline are set.
+	Offline *Offline
+}
+
+// entry is a row of a table. Among findings of the same level, the first row of the table comes
+// first. So causes are listed before their effects.
+type entry struct {
+	code  string
+	level string
+	scope scope
+	find  func(*Facts) []found
+}
+
+// scope tells how all devices get to know a finding.
+type scope bool
+
+const (
+	ofDevice  scope = false // the device reports it to the others
+	ofCluster scope = true  // each device derives it from the leader's messages
+)
+
+// found is a finding without the fields of its entry.
+type found struct {
+	device, text, detail, next string
+	also                       []api.Step
+}
+
+// Judge returns the findings, sorted by urgency, and the resulting answer.
+func Judge(f *Facts) ([]api.Finding, api.Answer) {
+	all := []api.Finding{}
+	if f.Offline != nil { // few facts are known, so only the first cause is returned
+		for i := 0; len(all) == 0; i++ {
+			all = offline[i].judge(f)
+		}
+		return all, answer(f, all)
+	}
+	for _, e := range online {
+		all = append(all, e.judge(f)...)
+	}
+	sort.SliceStable(all, func(i, j int) bool { return urgency[all[i].Level] > urgency[all[j].Level] })
+	return all, answer(f, all)
+}
+
+// judge returns the findings of one entry without duplicate texts. All devices sort them in the
+// same order.
+func (e *entry) judge(f *Facts) []api.Finding {
+	var all []api.Finding
+	for _, x := range e.find(f) {
+		all = append(all, api.Finding{Code: e.code, Level: e.level, Device: x.device, Text: x.text, Detail: x.detail, Next: x.next, Also: x.also})
+	}
+	for _, r := range f.Reports {
+		if r.Code != e.code || e.scope == ofCluster || slices.ContainsFunc(all, func(x api.Finding) bool { return x.Text == r.Text }) {
+			continue
+		}
+		name := f.nameOf(r.Device)
+		all = append(all, api.Finding{Code: e.code, Level: e.level, Device: name, Text: r.Text, Next: "edgeraft why   (on " + name + ")"})
+	}
+	sort.SliceStable(all, func(i, j int) bool { return all[i].Text < all[j].Text })
+	return all
+}
+
+// urgency orders the levels.
+var urgency = map[string]int{api.LevelFine: 0, api.LevelWait: 1, api.LevelNew: 2, api.LevelLook: 3, api.LevelDown: 4}
+
+// answer returns the two-line answer: whether the cluster is healthy, and the most urgent finding.
+func answer(f *Facts, all []api.Finding) api.Answer {
+	reason := api.Finding{Level: api.LevelFine}
+	if len(all) > 0 {
+		reason = all[0]
+	}
+	a := api.Answer{Level: reason.Level, Detail: reason.Text}
+	switch a.Level {
+	case api.LevelFine:
+		a.Text, a.Detail = "Everything is fine.", f.about()
+	case api.LevelWait:
+		a.Text, a.Detail = reason.Text, reason.Detail
+		if reason.Code == "awaiting_quorum" {
+			a.Text, a.Detail = "No word from "+f.silentVoters()+".", "They may be restarting."
+			if len(f.Status.Members) == 2 {
+				a.Detail = "It may be restarting."
+			}
+		}
+	case api.LevelNew:
+		a.Text = "This device is new."
+	case api.LevelLook:
+		a.Text = f.services("The cluster works.")
+		if f.Status.Cluster.Leader == "" {
+			a.Text = "This device does not take part."
+		}
+	case api.LevelDown:
+		a.Text = "The cluster does not work here."
+		if len(f.Status.Locks) > 0 && f.Status.Cluster.Leader == "" {
+			a.Text = "No service runs here."
+		}
+		if reason.Code == "no_quorum" {
+			a.Detail = "No word from " + f.silentVoters() + "."
+		}
+	}
+	return a
+}
+
+// about describes a healthy cluster.
+func (f *Facts) about() string {
+	switch n := len(f.Status.Members); n {
+	case 0:
+		return ""
+	case 1:
+		return "This is the only device."
+	case 2:
+		return "But neither of the 2 devices may fail."
+	default:
+		if held, _ := f.countLocks(); held > 0 {
+			return fmt.Sprintf("%s on %d devices.", run(held), n)
+		}
+		if f.Status.Cluster.LeaderName == "" { // for a moment
+			return fmt.Sprintf("%d devices.", n)
+		}
+		return fmt.Sprintf("%d devices, and %s leads.", n, f.Status.Cluster.LeaderName)
+	}
+}
+
+// nameOf returns the name of a member. It adds the ID if another member has the same name.
+func (f *Facts) nameOf(id string) string {
+	name, same := "", 0
+	for _, m := range f.Status.Members {
+		if m.ID == id {
+			name = m.Name
+		}
+	}
+	for _, m := range f.Status.Members {
+		if m.Name == name {
+			same++
+		}
+	}
+	switch {
+	case name == "":
+		return format.ShortID(id)
+	case same > 1:
+		return name + " (" + format.ShortID(id) + ")"
+	}
+	return name
+}
+
+// self returns the name of this device.
+func (f *Facts) self() string {
+	if f.isMember() {
+		return f.nameOf(f.Status.Node.ID)
+	}
+	return f.Status.Node.Name
+}
+
+func (f *Facts) isMember() bool { return f.Status.Node.State == "member" }
+
+// one returns a finding about this device.
+func (f *Facts) one(text, detail, next string) []found {
+	return []found{{device: f.self(), text: text, detail: detail, next: next}}
+}
+
+// when is one if ok is true.
+func (f *Facts) when(ok bool, text, detail, next string) []found {
+	if !ok {
+		return nil
+	}
+	return f.one(text, detail, next)
+}

@@ -1,0 +1,247 @@
+package health
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+)
+
+var noon = time.Date(2026, 12, 17, 12, 0, 0, 0, time.Local)
+
+func since(ago time.Duration) string { return noon.Add(-ago).UTC().Format(time.RFC3339) }
+
+func ms(d time.Duration) *int64 { n := d.Milliseconds(); return &n }
+
+// facts returns the facts of a follower in a healthy cluster of three.
+func facts(changes ...func(*Facts)) *Facts {
+	f := &Facts{Now: noon, Device: Device{DataDir: "/data", LogLimit: 100}, Status: api.Status{
+		UptimeMS: time.Hour.Milliseconds(),
+		Node:     api.Node{ID: "aaaaaaaaaaaaaaaa", Name: "attic", State: "member"},
+		Cluster:  api.Cluster{Name: "home", Leader: "bbbbbbbbbbbbbbbb", LeaderName: "cellar", LeaderContactMS: ms(100 * time.Millisecond)},
+		Members: []api.Member{
+			{ID: "aaaaaaaaaaaaaaaa", Name: "attic", Role: "voter", Self: true, State: "alive"},
+			{ID: "bbbbbbbbbbbbbbbb", Name: "cellar", Role: "voter", Leader: true, State: "alive", Address: "10.0.0.2:7521", Transport: "udp"},
+			{ID: "cccccccccccccccc", Name: "shed", Role: "voter", State: "alive"},
+		},
+	}}
+	for _, change := range changes {
+		change(f)
+	}
+	return f
+}
+
+func member(i int, state string, ago time.Duration) func(*Facts) {
+	return func(f *Facts) { f.Status.Members[i].State, f.Status.Members[i].Since = state, since(ago) }
+}
+
+func leaderless(d time.Duration) func(*Facts) {
+	return func(f *Facts) {
+		f.Status.Cluster.Leader, f.Status.Cluster.LeaderContactMS = "", ms(d)
+	}
+}
+
+func stateOf(state string) func(*Facts) {
+	return func(f *Facts) { f.Status.Node.State, f.Status.Members, f.Status.Cluster.Leader = state, nil, "" }
+}
+
+func device(change func(*Device)) func(*Facts) { return func(f *Facts) { change(&f.Device) } }
+
+func status(change func(*api.Status)) func(*Facts) { return func(f *Facts) { change(&f.Status) } }
+
+func down(o Offline) *Facts {
+	o.DataDir, o.Socket, o.ConfigFile, o.KeyFile = "/data", "/s", "/toml", "/key"
+	if o.Reach == "" {
+		o.Reach = Absent
+	}
+	return &Facts{Now: noon, Offline: &o}
+}
+
+func locks(all ...api.Lock) func(*Facts) {
+	return func(f *Facts) { f.Status.Locks, f.AllTold = all, true }
+}
+
+func held(since time.Duration, waiting ...string) api.Lock {
+	return api.Lock{Name: "zigbee", State: api.LockHeld, OwnerName: "cellar", SinceMS: since.Milliseconds(), Waiting: waiting}
+}
+
+// cases has for every finding a set of facts in which this finding comes first, and a part of its
+// text. Many sets also cause further findings.
+var cases = []struct {
+	code  string
+	facts *Facts
+	says  string
+}{
+	{"fine", facts(), "Everything is fine. 3 devices, and cellar leads."},
+	{"fine", facts(leaderless(2 * time.Second)), "Everything is fine."},
+	{"fine", facts(member(2, api.MemberRestarting, time.Minute)), "Everything is fine."},
+	{"member_silent", facts(member(2, api.MemberSilent, time.Minute)), "No word from shed. It may be restarting."},
+	{"member_silent", facts(member(0, api.MemberSilent, time.Minute)), "No word from attic. It hears the leader, cellar, but its own packets do not arrive there."},
+	{"member_missing", facts(member(2, api.MemberMissing, 10*time.Minute)), "shed has been missing since 11:50. Check its power"},
+	{"member_gone", facts(member(2, api.MemberGone, 26*time.Hour)), "shed has been missing since 16 Dec 10:00. Check its power supply and its network cable. Remove it if"},
+	{"election", facts(leaderless(5 * time.Second)), "elect a leader"},
+	{"no_leader", facts(leaderless(time.Minute)), "There is no leader, though attic hears 3 of 3 voters."},
+	{"awaiting_quorum", facts(leaderless(time.Minute), member(1, api.MemberSilent, time.Minute), member(2, api.MemberMissing, time.Hour)),
+		"There is no quorum: 2 of 3 voters are needed, and attic does not hear cellar and shed. This ends by itself"},
+	{"no_quorum", facts(leaderless(time.Hour), member(1, api.MemberMissing, time.Hour), member(2, api.MemberMissing, time.Hour)),
+		"There is no quorum: 2 of 3 voters are needed, and attic does not hear cellar and shed. Start them, or check the network of this device."},
+	{"majority_full", facts(func(f *Facts) {
+		f.Status.Storage.Disk = &api.Disk{Mode: api.DiskFull}
+		f.Reports = []Report{{Device: "cccccccccccccccc", Code: "disk_full", Text: "The disk of shed is full."}}
+	}), "Nothing can be changed: the disks of attic and shed are full."},
+	{"disk_full", facts(status(func(s *api.Status) { s.Storage.Disk = &api.Disk{Mode: api.DiskShort} })), "The disk of attic is full. Free 4096 KiB or more on the file system of /data."},
+	{"disk_low", facts(status(func(s *api.Status) { s.Storage.Card = &api.Card{FileSystemBytes: 1 << 30, FreeBytes: 1 << 20} })), "has 1024 KiB left"},
+	{"disk_stuck", facts(leaderless(time.Minute), status(func(s *api.Status) { s.Storage.WritingMS = 42_000 })), "The disk of attic is stuck: a write does not come back. It has lasted 42s."},
+	{"log_full", facts(status(func(s *api.Status) { s.Storage.LogBytes = 95 })), "The log of attic is nearly full."},
+	{"snapshot_too_large", facts(device(func(d *Device) { d.TooLarge = true })), "too large"},
+	{"card_worn", facts(status(func(s *api.Status) { s.Storage.Card = &api.Card{Device: "mmcblk0", LifeUsedPercent: 110} })), "The card of attic is worn out. mmcblk0 reports that 100 %"},
+	{"clock_wrong", facts(status(func(s *api.Status) { s.Clock = &api.Clock{Time: "1970"} })), "The clock of attic is wrong. It says 1970."},
+	{"fine", facts(status(func(s *api.Status) { s.Clock, s.UptimeMS = &api.Clock{Time: "1970"}, 60_000 })), "Everything is fine."},
+	{"fine", facts(locks(held(time.Hour, "shed"), held(time.Minute))), "Everything is fine. 2 services run on 3 devices."},
+	{"two_devices", facts(func(f *Facts) { f.Status.Members = f.Status.Members[:2] }), "With a third device"},
+	{"lock_free", facts(locks(held(time.Hour, "shed"), api.Lock{Name: "boiler", State: api.LockFree, TTLMS: 10_000, SinceMS: 70_000, Waiting: []string{"attic", "shed"}})),
+		"boiler runs on no device. Its program ends again and again, or cannot start. These devices wait to run it: attic and shed."},
+	{"fine", facts(locks(api.Lock{Name: "boiler", State: api.LockFree, TTLMS: 10_000, SinceMS: 69_000, Waiting: []string{"attic"}})), "Everything is fine."},
+	{"lock_alone", facts(locks(held(time.Hour))), "Only cellar can run zigbee."},
+	{"fine", facts(locks(held(time.Hour)), func(f *Facts) { f.AllTold = false }), "Everything is fine. 1 service runs on 3 devices."},
+	{"mqtt_connecting", facts(leaderless(time.Minute), status(func(s *api.Status) { s.MQTT = &api.MQTT{Broker: "mqtt://b", ForMS: 60_000, Error: "refused"} }),
+		member(1, api.MemberSilent, 0), member(2, api.MemberSilent, 0)), "There is no connection to the MQTT broker mqtt://b. refused."},
+	{"mqtt_disconnected", facts(status(func(s *api.Status) { s.MQTT = &api.MQTT{Broker: "mqtt://b", ForMS: 600_000} })), "There is no connection to the MQTT broker mqtt://b."},
+	{"mqtt_refused", facts(status(func(s *api.Status) { s.MQTT = &api.MQTT{Connected: true, Refused: []string{"to publish to x"}} })), "It refuses to publish to x to the client aaaa"},
+	{"second_cluster", facts(device(func(d *Device) { d.Foreign = Foreign{Relation: ForeignSecond, Other: "uuid", From: "x"} })), "A second cluster with this name and invitation exists: uuid."},
+	{"former_cluster", facts(device(func(d *Device) { d.Foreign = Foreign{Relation: ForeignPredecessor, From: "x"} })), "A device of the former cluster is back: x."},
+	{"recovered_without", facts(leaderless(time.Hour), device(func(d *Device) { d.Foreign = Foreign{Relation: ForeignSuccessor} })), "recovered without attic."},
+	{"copied_device", facts(device(func(d *Device) { d.Copies = []string{"shed"} })), "a copy of the data of shed was refused"},
+	{"wants_to_join", facts(device(func(d *Device) { d.Applicants = []Applicant{{"dddddddddddddddd", "garage"}} })), "garage wants to join."},
+	{"new_identity", facts(device(func(d *Device) { d.Was = "dddddddddddddddd" })), "attic joins as a new device"},
+	{"storage_kept", facts(device(func(d *Device) { d.Damaged = "/data/x" })), "has healed"},
+	{"stranger", facts(device(func(d *Device) { d.Stranger = Stranger{From: "10.0.0.9:1", Reason: "another key"} })), "cannot be read arrive from 10.0.0.9:1. Most likely"},
+	{"other_name", facts(device(func(d *Device) { d.Stranger = Stranger{From: "10.0.0.9:1", SameKey: true} })), "another cluster name arrive"},
+
+	{"starting", facts(stateOf("starting")), "The agent starts."},
+	{"no_key", facts(stateOf("waiting_for_key")), "This device waits for an invitation."},
+	{"removed", facts(stateOf("removed")), "attic was removed"},
+	{"looking_for_cluster", facts(stateOf("waiting_for_cluster"), device(func(d *Device) { d.LookingBy = "mDNS" })), `attic is looking for the cluster "home". Search: mDNS.`},
+	{"no_cluster", facts(stateOf("waiting_for_cluster"), device(func(d *Device) { d.Looking = time.Hour })), `attic finds no device of the cluster "home" with its invitation.`},
+	{"not_admitted", facts(stateOf("waiting_for_cluster"), device(func(d *Device) { d.Refused = "by hand" })), "not admitted attic. by hand."},
+	{"wrong_key", facts(stateOf("waiting_for_cluster"), device(func(d *Device) { d.Stranger = Stranger{From: "10.0.0.9:1", Reason: "another key"} })), "its invitation may be the wrong one. Packets"},
+	{"wrong_name", facts(stateOf("waiting_for_cluster"), device(func(d *Device) { d.Others = []string{"garden", "barn"} })), "garden and barn"},
+	{"wrong_name", facts(stateOf("waiting_for_cluster"), device(func(d *Device) { d.Stranger = Stranger{From: "10.0.0.9:1", SameKey: true} })), "another cluster name arrive from 10.0.0.9:1"},
+	{"founding", facts(stateOf("waiting_for_cluster"), status(func(s *api.Status) {
+		s.Founding = &api.Founding{Expect: 3, Heard: []api.Founder{{ID: "a", Name: "attic"}}}
+	})), "1 of 3 devices are there."},
+
+	{"disk_not_mounted", down(Offline{Service: "inactive", Unmounted: "/var/lib/edgeraft"}), "for /var/lib/edgeraft could not be mounted"},
+	{"memory_exhausted", down(Offline{Service: "activating", NoMemory: true}), "because memory ran out"},
+	{"agent_starting", down(Offline{Service: "starting"}), "The agent starts."},
+	{"socket_denied", down(Offline{Reach: Denied}), "/s. The user is not in the group"},
+	{"agent_silent", down(Offline{Reach: Silent}), "does not answer"},
+	{"config_wrong", down(Offline{Config: "line 3: udp.listn is unknown"}), "line 3"},
+	{"database_damaged", down(Offline{Storage: StorageDamaged, Service: "failed"}), "/data is damaged"},
+	{"database_lost", down(Offline{Storage: StorageLost}), "/data is gone"},
+	{"database_copied", down(Offline{Storage: StorageCopied}), "copy of another device"},
+	{"database_newer", down(Offline{Storage: StorageNewer}), "newer version"},
+	{"database_other", down(Offline{Storage: StorageOther, StorageText: "another cluster"}), "another cluster"},
+	{"key_unusable", down(Offline{Key: "mode 0644", KeyOpen: true}), "mode 0644"},
+	{"no_room", down(Offline{FreeBytes: new(uint64), Service: "failed"}), "is full"},
+	{"agent_failed", down(Offline{Service: "failed", LastError: "address in use"}), "does not stay up. Its last error: address in use"},
+	{"agent_not_running", down(Offline{Service: "inactive", Storage: StorageSound}), "there is no socket /s"},
+	{"agent_not_running", down(Offline{Service: "masked"}), "masked"},
+	{"agent_not_running", down(Offline{Reach: Refused}), "left its socket /s behind"},
+}
+
+func TestJudge(t *testing.T) {
+	seen := map[string]bool{"fine": true}
+	for _, c := range cases {
+		all, answer := Judge(c.facts)
+		got := api.Finding{Code: "fine", Text: answer.Text, Detail: answer.Detail, Next: "none"}
+		if len(all) > 0 {
+			got = all[0]
+		}
+		seen[c.code] = true
+		if text := got.Text + " " + got.Detail; got.Code != c.code || !strings.Contains(text, c.says) {
+			t.Errorf("%s: %+v, want %q", c.code, got, c.says)
+		}
+		if got.Next == "" || !strings.HasSuffix(got.Text, ".") && c.facts.Offline == nil || strings.Contains(got.Text+got.Detail, "\n") {
+			t.Errorf("%s: the next command is missing, or the text is not one sentence: %+v", c.code, got)
+		}
+		if answer.Text == "" || answer.Level != got.Level && got.Code != "fine" {
+			t.Errorf("%s: the answer is %+v", c.code, answer)
+		}
+	}
+	for _, e := range slices.Concat(offline, online) {
+		if !seen[e.code] {
+			t.Errorf("no case has the finding %s first", e.code)
+		}
+	}
+}
+
+// docs/findings.md has every finding once, with its level.
+func TestEveryFindingIsDocumented(t *testing.T) {
+	doc, err := os.ReadFile("../../../docs/findings.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := map[string]string{}
+	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| ([a-z]+) \\| .+ \\|$").FindAllStringSubmatch(string(doc), -1) {
+		rows[m[1]] = m[2]
+	}
+	for _, e := range slices.Concat(offline, online) {
+		if rows[e.code] != e.level {
+			t.Errorf("docs/findings.md has %s with the level %q, want %q", e.code, rows[e.code], e.level)
+		}
+		delete(rows, e.code)
+	}
+	for code := range rows {
+		t.Errorf("docs/findings.md has %s, and no table has it", code)
+	}
+}
+
+// Members with the same name are distinguished by their IDs.
+func TestEqualNames(t *testing.T) {
+	f := facts(member(2, api.MemberSilent, 0))
+	f.Status.Members[1].Name = "shed"
+	if all, _ := Judge(f); len(all) != 1 || all[0].Text != "No word from shed (cccccccc)." {
+		t.Errorf("%+v", all)
+	}
+}
+
+// If a summary is too long, the least urgent reports are dropped. All devices decode the rest in
+// the same way.
+func TestSummaryIsBounded(t *testing.T) {
+	var s Summary
+	for range 20 {
+		s.Reports = append(s.Reports, Report{"cccccccccccccccc", "card_worn", "The card of shed is worn out."}, Report{"bbbbbbbbbbbbbbbb", "disk_stuck", "The disk of cellar is stuck."})
+	}
+	s.Absent = []Absence{{"cccccccccccccccc", api.MemberMissing, 1}, {"bbbbbbbbbbbbbbbb", api.MemberSilent, 2}}
+	text := s.Encode(900)
+	back := Decode(text)
+	if len(text) > 900 || len(back.Absent) != 2 || back.Absent[0].ID[0] != 'b' || len(back.Reports) == 0 || back.Reports[0].Code != "disk_stuck" {
+		t.Errorf("%d bytes: %+v", len(text), back)
+	}
+	if s := Decode("no JSON"); len(s.Reports) > 0 {
+		t.Errorf("%+v", s)
+	}
+}
+
+// The answer mentions the services if there are any.
+func TestAnswerNamesServices(t *testing.T) {
+	two := locks(held(time.Hour, "shed"), held(time.Hour, "shed"))
+	free := api.Lock{Name: "boiler", State: api.LockFree}
+	for want, f := range map[string]*Facts{
+		"No word from cellar and shed.": facts(two, leaderless(time.Minute), member(1, api.MemberSilent, time.Minute), member(2, api.MemberMissing, time.Hour)),
+		"All 2 services run.":           facts(two, member(2, api.MemberMissing, time.Hour)),
+		"1 service runs.":               facts(locks(held(time.Hour, "shed")), member(2, api.MemberMissing, time.Hour)),
+		"1 of 2 services run.":          facts(locks(held(time.Hour, "shed"), free), member(2, api.MemberMissing, time.Hour)),
+		"The cluster works.":            facts(member(2, api.MemberMissing, time.Hour)),
+		"No service runs here.":         facts(two, leaderless(time.Hour), member(1, api.MemberMissing, time.Hour), member(2, api.MemberMissing, time.Hour)),
+	} {
+		if _, answer := Judge(f); answer.Text != want {
+			t.Errorf("%+v, want %s", answer, want)
+		}
+	}
+}

@@ -1,0 +1,81 @@
+package health
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+const (
+	// lockFreeFor is longer than a device needs to take over a lock with the usual TTL.
+	lockFreeFor = time.Minute
+	// lockAloneFor gives a user time to start the program on the other devices.
+	lockAloneFor = 2 * time.Minute
+)
+
+// countLocks counts the held and the free locks.
+func (f *Facts) countLocks() (held, free int) {
+	for _, l := range f.Status.Locks {
+		switch l.State {
+		case api.LockHeld:
+			held++
+		case api.LockFree:
+			free++
+		}
+	}
+	return held, free
+}
+
+// services returns the number of running services as a sentence. It returns otherwise if no program
+// uses a lock.
+func (f *Facts) services(otherwise string) string {
+	held, free := f.countLocks()
+	switch {
+	case held == 0:
+		return otherwise
+	case free > 0:
+		return fmt.Sprintf("%d of %d services run.", held, held+free)
+	case held > 1:
+		return "All " + run(held) + "."
+	}
+	return run(held) + "."
+}
+
+// run formats the number of running services.
+func run(n int) string {
+	if n == 1 {
+		return "1 service runs"
+	}
+	return fmt.Sprintf("%d services run", n)
+}
+
+func lockFree(f *Facts) (all []found) {
+	for _, l := range f.Status.Locks {
+		if l.State != api.LockFree || len(l.Waiting) == 0 || milliseconds(l.SinceMS-l.TTLMS) < lockFreeFor || f.Status.Cluster.Leader == "" {
+			continue
+		}
+		all = append(all, found{
+			text:   fmt.Sprintf("%s runs on no device.", l.Name),
+			detail: fmt.Sprintf("Its program ends again and again, or cannot start. These devices wait to run it: %s.", list(l.Waiting)),
+			next:   "journalctl --since=-10min   (on " + l.Waiting[0] + ")",
+		})
+	}
+	return all
+}
+
+// lockAlone returns findings about locks that no other device would take over.
+func lockAlone(f *Facts) (all []found) {
+	for _, l := range f.Status.Locks {
+		if l.State != api.LockHeld || len(l.Waiting) > 0 || milliseconds(l.SinceMS) < lockAloneFor || !f.AllTold || len(f.Status.Members) < 2 {
+			continue
+		}
+		all = append(all, found{
+			text:   fmt.Sprintf("Only %s can run %s.", l.OwnerName, l.Name),
+			detail: "No program on another device waits for this lock.",
+			next:   format.Command("edgeraft lock %s -- COMMAND", l.Name) + "   (on another device)",
+		})
+	}
+	return all
+}

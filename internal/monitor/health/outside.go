@@ -1,0 +1,201 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+// The findings in this file are about a device that is not an active member of its cluster, and
+// about other clusters and devices near it.
+
+func starting(f *Facts) []found {
+	return f.when(f.Status.Node.State == "starting", "The agent starts.", "", "edgeraft status")
+}
+
+func noKey(f *Facts) []found {
+	if f.Status.Node.State != "waiting_for_key" {
+		return nil
+	}
+	return []found{{
+		device: f.self(), text: "This device waits for an invitation.", next: "sudo edgeraft init   (if it is the first device)",
+		also: []api.Step{
+			{Text: "If there is a cluster, type this on one of its devices. It prints an invitation:", Command: "sudo edgeraft invite"},
+			{Text: "Then type this here, and paste the invitation:", Command: "sudo edgeraft join"},
+		},
+	}}
+}
+
+// isLooking reports whether this device has a key but no cluster.
+func (f *Facts) isLooking() bool {
+	return f.Status.Node.State == "waiting_for_cluster" && f.Status.Founding == nil && f.Device.Refused == ""
+}
+
+func wrongName(f *Facts) []found {
+	if !f.isLooking() || !f.Device.Stranger.SameKey && (len(f.Device.Others) == 0 || f.Device.Stranger.From != "") {
+		return nil
+	}
+	x := found{
+		device: f.self(),
+		text:   fmt.Sprintf("%s finds no cluster named %q, and this name may be the wrong one.", f.self(), f.Status.Cluster.Name),
+		detail: "Near it are devices of " + list(f.Device.Others) + ".",
+		next:   "sudo nano /etc/edgeraft/edgeraft.toml   (cluster = \"NAME\", as on the others; then: sudo systemctl restart edgeraft)",
+	}
+	if len(f.Device.Others) == 0 {
+		x.detail = "Packets with its invitation and another cluster name arrive from " + f.Device.Stranger.From + "."
+	}
+	return []found{x}
+}
+
+func wrongKey(f *Facts) []found {
+	return f.when(f.isLooking() && f.Device.Stranger.From != "" && !f.Device.Stranger.SameKey, f.self()+" finds no cluster, and its invitation may be the wrong one.",
+		fmt.Sprintf("Packets that it cannot read arrive from %s: %s.", f.Device.Stranger.From, f.Device.Stranger.Reason),
+		"sudo edgeraft join --replace-key   (it asks for what sudo edgeraft invite prints on a member)")
+}
+
+// lookFor returns the finding of a device that finds no cluster.
+func (f *Facts) lookFor(final bool) []found {
+	if !f.isLooking() || final != (f.Device.Looking >= MissingAfter) {
+		return nil
+	}
+	text := fmt.Sprintf("%s is looking for the cluster %q.", f.self(), f.Status.Cluster.Name)
+	if final {
+		text = fmt.Sprintf("%s finds no device of the cluster %q with its invitation.", f.self(), f.Status.Cluster.Name)
+	}
+	return f.one(text, "Search: "+f.Device.LookingBy+".", "sudo edgeraft doctor")
+}
+
+func noCluster(f *Facts) []found         { return f.lookFor(true) }
+func lookingForCluster(f *Facts) []found { return f.lookFor(false) }
+
+func notAdmitted(f *Facts) []found {
+	return f.when(f.Status.Node.State == "waiting_for_cluster" && f.Device.Refused != "", "The cluster has not admitted "+f.self()+".", f.Device.Refused+".", "edgeraft members add "+f.Status.Node.ID+"   (on a member)")
+}
+
+func removed(f *Facts) []found {
+	return f.when(f.Status.Node.State == "removed", f.self()+" was removed from its cluster.", "Its state stays as it was then.", "edgeraft members add "+f.Status.Node.ID+"   (on a member)")
+}
+
+// founding explains why a blank device still waits to found a cluster with others.
+func founding(f *Facts) []found {
+	s := f.Status.Founding
+	if s == nil || f.Device.Refused != "" {
+		return nil
+	}
+	x := found{
+		device: f.self(), next: "edgeraft status   (on the devices that are missing)",
+		text:   fmt.Sprintf("This device waits to start a cluster: %d of %d devices are there.", len(s.Heard), s.Expect),
+		detail: "They are " + list(founders(s.Heard)) + ". Search: " + f.Device.LookingBy + ".",
+	}
+	absent := founders(slices.DeleteFunc(slices.Clone(s.Agreed), func(x api.Founder) bool {
+		return slices.ContainsFunc(s.Heard, func(h api.Founder) bool { return h.ID == x.ID })
+	}))
+	switch {
+	case f.Device.FoundingWith != "":
+		with := format.ShortID(f.Device.FoundingWith)
+		for _, h := range s.Heard {
+			if h.ID == f.Device.FoundingWith {
+				with = h.Name
+			}
+		}
+		x.text = fmt.Sprintf("bootstrap_expect is %d here and %d on %s, so no cluster is founded.", s.Expect, f.Device.FoundingExpect, with)
+		x.detail = "Give all devices the same number."
+	case f.Device.FoundingHeld:
+		x.text, x.next = fmt.Sprintf("A cluster %q exists, and this device waits to be admitted.", f.Status.Cluster.Name), "edgeraft status   (on a member)"
+	case len(s.Heard) >= 2*max(s.Expect, 1):
+		x.detail = "So many devices could found two clusters. Set bootstrap_expect to more than half of them."
+	case len(absent) > 0:
+		x.text = fmt.Sprintf("The cluster starts with %s, and they are silent.", list(absent))
+		x.detail = fmt.Sprintf("If they are gone for good, stop all agents and delete %s on each device.", f.Device.DataDir)
+	case s.Expect == 0:
+		x.text, x.detail = "bootstrap_expect was removed while a cluster was being founded.", "Set it again."
+	}
+	return []found{x}
+}
+
+func founders(all []api.Founder) []string {
+	var names []string
+	for _, x := range all {
+		names = append(names, fmt.Sprintf("%s (%s)", x.Name, format.ShortID(x.ID)))
+	}
+	return names
+}
+
+func recoveredWithout(f *Facts) []found {
+	return f.when(f.Device.Foreign.Relation == ForeignSuccessor, "The cluster was recovered without "+f.self()+".",
+		fmt.Sprintf("The new cluster is %s. This device can change nothing in the old one.", f.Device.Foreign.Other), "edgeraft join --as-new")
+}
+
+func secondCluster(f *Facts) []found {
+	if f.Device.Foreign.Relation != ForeignSecond {
+		return nil
+	}
+	return []found{{
+		text:   "A second cluster with this name and invitation exists: " + f.Device.Foreign.Other + ".",
+		detail: fmt.Sprintf("It was heard from %s. The two never mix, so give one up.", f.Device.Foreign.From),
+		next:   "edgeraft join --as-new   (on each device of the one to be given up)",
+	}}
+}
+
+func formerCluster(f *Facts) []found {
+	if f.Device.Foreign.Relation != ForeignPredecessor {
+		return nil
+	}
+	return []found{{
+		text:   "A device of the former cluster is back: " + f.Device.Foreign.From + ".",
+		detail: "This cluster was recovered without it.", next: "edgeraft join --as-new   (on that device)",
+	}}
+}
+
+func wantsToJoin(f *Facts) []found {
+	var all []found
+	for _, a := range f.Device.Applicants {
+		all = append(all, found{text: cmp.Or(a.Name, a.ID) + " wants to join.", detail: "Its ID is " + a.ID + ".", next: "sudo edgeraft members add " + a.ID})
+	}
+	return all
+}
+
+func copiedDevice(f *Facts) []found {
+	var all []found
+	for _, name := range f.Device.Copies {
+		all = append(all, found{
+			text:   "A second device with a copy of the data of " + name + " was refused.",
+			detail: "Stop the agent there and delete its data directory. It then joins as a new device.", next: "edgeraft why   (on that device)",
+		})
+	}
+	return all
+}
+
+func newIdentity(f *Facts) []found {
+	return f.when(f.Device.Was != "", f.self()+" joins as a new device.",
+		fmt.Sprintf("It was %s. Its old data are kept in %s.", format.ShortID(f.Device.Was), f.Device.DataDir), "edgeraft members list")
+}
+
+func storageKept(f *Facts) []found {
+	return f.when(f.Device.Damaged != "", "The storage of "+f.self()+" was damaged, and has healed.",
+		"If it happens again, replace the card. The damaged file may be deleted.", format.Command("sudo rm %s", f.Device.Damaged))
+}
+
+func otherName(f *Facts) []found {
+	if f.isLooking() || !f.Device.Stranger.SameKey {
+		return nil
+	}
+	return []found{{
+		text: "Packets with this invitation and another cluster name arrive from " + f.Device.Stranger.From + ".",
+		next: "edgeraft why   (on that device)",
+	}}
+}
+
+func stranger(f *Facts) []found {
+	if f.isLooking() || f.Device.Stranger.From == "" || f.Device.Stranger.SameKey {
+		return nil
+	}
+	return []found{{
+		text:   "Packets that cannot be read arrive from " + f.Device.Stranger.From + ".",
+		detail: "Most likely it is a device with another invitation: " + strings.TrimSuffix(f.Device.Stranger.Reason, ".") + ".", next: "edgeraft why   (on that device)",
+	}}
+}

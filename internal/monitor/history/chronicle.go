@@ -1,0 +1,305 @@
+// Package history keeps the history of the last days for people: the owners of the locks, the
+// absences of devices, and events. It also keeps measurements of this device.
+//
+// Each device derives the history from its own status, without packets or writes to the card. All
+// devices derive the same history, so a restarted device can copy it from another one.
+//
+// All times are cluster times, so wrong wall clocks do not matter.
+package history
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+const (
+	// MaxBytes limits the size of a history from another device.
+	MaxBytes = 1 << 20
+	// maxAge limits the age of the spans.
+	maxAge    = 7 * 24 * time.Hour
+	maxEvents = 256
+	maxSpans  = 32 // per lock or device
+	maxLocks  = 64
+	maxText   = 300 // bytes of an event
+	maxOwners = 512
+	// maxGap is the longest gap between two spans of the same device that become one span.
+	maxGap = raft.Time(30_000) // milliseconds
+	// findingPause is the least time between two events about the same finding.
+	findingPause = raft.Time(24 * 60 * 60 * 1000) // milliseconds
+)
+
+// Span is a time in which a device held a lock or was away.
+type Span struct {
+	Device string    `json:"d,omitempty"` // the name of the lock's owner; "" for an absence
+	From   raft.Time `json:"f"`
+	Until  raft.Time `json:"u,omitempty"` // 0 if the span has not ended
+}
+
+// Event is a line of text for people.
+type Event struct {
+	Time raft.Time `json:"t"`
+	Text string    `json:"x"`
+}
+
+// Past is the part of the history that is the same on all devices.
+type Past struct {
+	Cluster string            `json:"cluster"` // the ID of the cluster
+	Since   raft.Time         `json:"since"`   // the history has no gap after this time
+	Locks   map[string][]Span `json:"locks"`   // by the name of the lock, the oldest span first
+	Away    map[string][]Span `json:"away"`    // by the ID of the device, the oldest span first
+	Events  []Event           `json:"events"`  // the newest event last
+}
+
+// Chronicle is the history of one device. It is safe for concurrent use.
+type Chronicle struct {
+	mu       sync.Mutex
+	past     Past
+	measured Measured
+	last     reading
+	before   api.Status // of the last call of See; empty before the first one in this cluster
+	// owners has the ID of the last known owner of each lock. Two devices may have one name, and the
+	// spans of further locks than maxLocks are not kept. At most maxOwners, and those of held locks.
+	owners map[string]string
+}
+
+// Move is a lock with another owner than before.
+type Move struct {
+	Lock api.Lock
+	Text string // a sentence for people
+}
+
+// See adds the changes in the newest status, and returns the locks that have moved. Without a leader
+// the status of the other devices and of the locks is uncertain, so See ignores it.
+func (c *Chronicle) See(s api.Status, now raft.Time) (moves []Move) {
+	if s.Cluster.Leader == "" || s.Cluster.ID == "" {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.past.Cluster != s.Cluster.ID {
+		c.past, c.before = Past{Cluster: s.Cluster.ID, Locks: map[string][]Span{}, Away: map[string][]Span{}}, api.Status{}
+		c.owners = nil
+	}
+	if c.before.Cluster.ID == "" {
+		c.past.Since = now
+	} else {
+		c.addNews(s, now)
+	}
+	moves = c.updateLocks(s.Locks, now)
+	c.updateMembers(s.Members, now)
+	c.dropOld(now)
+	c.before = s
+	return moves
+}
+
+// addNews adds an event for each new or removed member, each new leader, and each new finding that
+// needs a person.
+func (c *Chronicle) addNews(s api.Status, now raft.Time) {
+	without := func(all, others []api.Member, text string) {
+		for _, m := range all {
+			if !slices.ContainsFunc(others, func(o api.Member) bool { return o.ID == m.ID }) {
+				c.add(cmp.Or(m.Name, m.ID)+text, now)
+			}
+		}
+	}
+	without(s.Members, c.before.Members, " joined.")
+	without(c.before.Members, s.Members, " was removed.")
+	if last := c.before.Cluster; last.Leader != s.Cluster.Leader {
+		c.add(fmt.Sprintf("%s leads, in place of %s.", s.Cluster.LeaderName, last.LeaderName), now)
+	}
+	for _, x := range s.Findings {
+		same := func(y api.Finding) bool { return y.Text == x.Text }
+		// The same finding is reported again after a restart of the agent or a change of the leader.
+		lately := func(e Event) bool { return e.Text == x.Text && now < e.Time+findingPause }
+		if x.NeedsPerson() && !slices.ContainsFunc(c.before.Findings, same) && !slices.ContainsFunc(c.past.Events, lately) {
+			c.add(x.Text, now)
+		}
+	}
+}
+
+// before returns the cluster time ms milliseconds before now.
+func before(now raft.Time, ms int64) raft.Time { return now - min(raft.Time(max(ms, 0)), now) }
+
+func (c *Chronicle) updateLocks(locks []api.Lock, now raft.Time) (moves []Move) {
+	exists := map[string]bool{}
+	for _, l := range locks {
+		spans, since := c.past.Locks[l.Name], before(now, l.SinceMS)
+		exists[l.Name] = true
+		switch {
+		case l.State == api.LockHeld:
+			from := "" // the name of the last known owner
+			if n := len(spans); n > 0 {
+				from = spans[n-1].Device
+			}
+			if c.hasMoved(&l, from) && c.before.Cluster.ID != "" { // otherwise the lock may have moved long ago
+				moves = append(moves, Move{l, c.moved(l, from)})
+				c.add(moves[len(moves)-1].Text, since)
+			}
+			spans = open(spans, Span{Device: l.OwnerName, From: since})
+		case l.State == api.LockFree:
+			spans = closeLast(spans, since)
+		}
+		if len(spans) > 0 && (c.past.Locks[l.Name] != nil || len(c.past.Locks) < maxLocks) {
+			c.past.Locks[l.Name] = spans
+		}
+	}
+	for name, spans := range c.past.Locks {
+		if !exists[name] {
+			c.past.Locks[name] = closeLast(spans, now)
+		}
+	}
+	if len(c.owners) > maxOwners {
+		maps.DeleteFunc(c.owners, func(name, _ string) bool { return !exists[name] })
+	}
+	return moves
+}
+
+// hasMoved reports whether a held lock has another owner than before, and stores the owner. It completes
+// the name of the owner, which may have been removed from the cluster, or may have no name.
+func (c *Chronicle) hasMoved(l *api.Lock, from string) bool {
+	last, known := c.owners[l.Name]
+	if c.owners == nil {
+		c.owners = map[string]string{}
+	}
+	c.owners[l.Name] = l.Owner
+	if known && last == l.Owner {
+		l.OwnerName = cmp.Or(from, l.OwnerName)
+		return false
+	}
+	l.OwnerName = cmp.Or(l.OwnerName, format.ShortID(l.Owner))
+	return known || from != l.OwnerName
+}
+
+// moved describes in a sentence how a lock came to its owner.
+func (c *Chronicle) moved(l api.Lock, from string) string {
+	asked := func(b api.Lock) bool { return b.Name == l.Name && b.Successor == l.Owner }
+	switch text := fmt.Sprintf("%s moved from %s to %s", l.Name, from, l.OwnerName); {
+	case from == "":
+		return fmt.Sprintf("%s runs on %s.", l.Name, l.OwnerName)
+	case l.LostBy == from:
+		return fmt.Sprintf("%s: %s was silent for %d s.", text, from, l.TTLMS/1000)
+	case slices.ContainsFunc(c.before.Locks, asked):
+		return text + ", as asked."
+	default:
+		return text + "."
+	}
+}
+
+// LastHeld returns the time at which a lock became free, and false if that is unknown.
+func (c *Chronicle) LastHeld(lock string) (raft.Time, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	spans := c.past.Locks[lock]
+	if len(spans) == 0 || spans[len(spans)-1].Until == 0 {
+		return 0, false
+	}
+	return spans[len(spans)-1].Until, true
+}
+
+// open adds the span s, or continues the last span if it belongs to the same device.
+func open(spans []Span, s Span) []Span {
+	if n := len(spans); n > 0 {
+		last := &spans[n-1]
+		switch {
+		case last.Device == s.Device && last.Until == 0:
+			return spans
+		case last.Device == s.Device && s.From <= last.Until+maxGap:
+			last.Until = 0
+			return spans
+		case last.Until == 0:
+			last.Until = max(s.From, last.From)
+		}
+	}
+	spans = append(spans, s)
+	return spans[max(len(spans)-maxSpans, 0):]
+}
+
+// closeLast ends the last span.
+func closeLast(spans []Span, at raft.Time) []Span {
+	if n := len(spans); n > 0 && spans[n-1].Until == 0 {
+		spans[n-1].Until = max(at, spans[n-1].From+1)
+	}
+	return spans
+}
+
+func (c *Chronicle) updateMembers(members []api.Member, now raft.Time) {
+	exists := map[string]bool{}
+	for _, m := range members {
+		exists[m.ID] = true
+		spans := c.past.Away[m.ID]
+		if m.State != api.MemberAlive {
+			since, err := time.Parse(time.RFC3339, m.Since)
+			if err == nil {
+				c.past.Away[m.ID] = open(spans, Span{From: before(now, time.Since(since).Milliseconds())})
+			}
+			continue
+		}
+		if n := len(spans); n > 0 && spans[n-1].Until == 0 {
+			c.past.Away[m.ID] = closeLast(spans, now)
+			away := time.Duration(now-min(spans[n-1].From, now)) * time.Millisecond
+			c.add(fmt.Sprintf("%s is back after %s.", m.Name, format.Duration(away.Round(time.Second))), now)
+		}
+	}
+	maps.DeleteFunc(c.past.Away, func(id string, _ []Span) bool { return !exists[id] })
+}
+
+func (c *Chronicle) add(text string, now raft.Time) {
+	c.past.Events = append(c.past.Events, Event{now, text[:min(len(text), maxText)]})
+	c.past.Events = c.past.Events[max(len(c.past.Events)-maxEvents, 0):]
+}
+
+// dropOld removes the spans that ended more than maxAge ago.
+func (c *Chronicle) dropOld(now raft.Time) {
+	oldest := before(now, maxAge.Milliseconds())
+	old := func(s Span) bool { return s.Until != 0 && s.Until < oldest }
+	for _, all := range []map[string][]Span{c.past.Locks, c.past.Away} {
+		for name, spans := range all {
+			if all[name] = slices.DeleteFunc(spans, old); len(all[name]) == 0 {
+				delete(all, name)
+			}
+		}
+	}
+}
+
+// Past returns a copy of the history.
+func (c *Chronicle) Past() Past {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.past.clone()
+}
+
+func (p Past) clone() Past {
+	p.Locks, p.Away, p.Events = maps.Clone(p.Locks), maps.Clone(p.Away), slices.Clone(p.Events)
+	for _, all := range []map[string][]Span{p.Locks, p.Away} {
+		for name, spans := range all {
+			all[name] = slices.Clone(spans)
+		}
+	}
+	return p
+}
+
+// Adopt takes over the history of another device, if that is complete since an earlier time than the
+// own one. The next call of See adds the changes since then.
+func (c *Chronicle) Adopt(other Past) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if other.Cluster == c.past.Cluster && other.Since < c.past.Since && other.valid() {
+		c.past, c.owners = other, nil
+	}
+}
+
+// valid checks the limits of a history from another device.
+func (p Past) valid() bool {
+	tooLong := func(spans []Span) bool { return len(spans) > maxSpans }
+	return p.Locks != nil && len(p.Locks) <= maxLocks && !slices.ContainsFunc(slices.Collect(maps.Values(p.Locks)), tooLong) &&
+		p.Away != nil && len(p.Away) <= raft.MaxMembers && !slices.ContainsFunc(slices.Collect(maps.Values(p.Away)), tooLong) &&
+		len(p.Events) <= maxEvents
+}

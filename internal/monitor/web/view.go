@@ -1,0 +1,216 @@
+package web
+
+import (
+	"net/netip"
+	"slices"
+	"sort"
+	"strings"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/monitor/history"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// View has the contents of the page. Times are milliseconds since 1970 by the clock of this
+// device.
+type View struct {
+	Version  string     `json:"version"`
+	Cluster  string     `json:"cluster"`
+	Node     string     `json:"node"`
+	Answer   api.Answer `json:"answer"`
+	Findings []Finding  `json:"findings"`
+	Members  []Member   `json:"members"`
+	Locks    []Lock     `json:"locks"`
+	Events   []Event    `json:"events"` // the newest first
+	Measured Measured   `json:"measured"`
+	Zone     int        `json:"zone"` // seconds by which the device's clock is ahead of UTC
+}
+
+// Finding is a finding of the status, without the text that the answer already has.
+type Finding struct {
+	Text string `json:"text,omitempty"`
+	Next string `json:"next,omitempty"` // a command
+}
+
+// Span is a time in which a device held a lock or was away.
+type Span struct {
+	Name  string `json:"name,omitempty"` // the name of the lock's owner; "" for an absence
+	From  int64  `json:"from"`
+	Until int64  `json:"until,omitempty"` // 0 if the span has not ended
+}
+
+// Member is a device.
+type Member struct {
+	Name      string  `json:"name"`
+	Self      bool    `json:"self,omitempty"`
+	Leader    bool    `json:"leader,omitempty"`
+	State     string  `json:"state"`
+	Since     int64   `json:"since,omitempty"`
+	Away      []Span  `json:"away"`
+	CardYears float64 `json:"card_years,omitempty"`
+	Host      string  `json:"host,omitempty"` // the IP address as URLs write it, with brackets for IPv6
+}
+
+// Lock is a lock. The page calls it a service.
+type Lock struct {
+	Name    string   `json:"name"`
+	State   string   `json:"state"`
+	Owner   string   `json:"owner,omitempty"`
+	Since   int64    `json:"since"`
+	Address string   `json:"address,omitempty"`
+	Waiting []string `json:"waiting"`
+	Held    []Span   `json:"held"`
+}
+
+// Event is a line of the history.
+type Event struct {
+	Time int64  `json:"time"`
+	Text string `json:"text"`
+}
+
+// Measured has the measurements of this device.
+type Measured struct {
+	history.Measured
+	Card      []uint64 `json:"card,omitempty"` // bytes written to the card per day, today last
+	CardYears float64  `json:"card_years,omitempty"`
+}
+
+// Facts are the input for a View.
+type Facts struct {
+	Now      time.Time
+	Cluster  raft.Time // the cluster time at Now
+	Status   api.Status
+	Past     history.Past
+	Measured Measured
+	// Applied is the index of the last applied entry. It changes with the keys and values.
+	Applied uint64
+}
+
+// viewer creates views. Two views are equal unless the state of the cluster has changed.
+type viewer struct {
+	offset int64            // between the wall clock and the cluster time, in milliseconds
+	since  map[string]int64 // the times in the last view since which the locks have their states
+	// measured changes with each write, so views get new values once a minute only.
+	measured   Measured
+	measuredAt time.Time
+}
+
+// jitter is the greatest difference, in milliseconds, between two computed values of the same
+// time. Each view computes its times again, from two clocks with slightly different speeds.
+const jitter = 2000
+
+// steady returns the last value of a time, unless the new value really differs.
+func steady(last, ms int64) int64 {
+	if last-jitter < ms && ms < last+jitter {
+		return last
+	}
+	return ms
+}
+
+// view returns the view for f.
+func (v *viewer) view(f Facts) View {
+	s, since := f.Status, map[string]int64{}
+	v.offset = steady(v.offset, f.Now.UnixMilli()-int64(f.Cluster))
+	wallTime := func(t raft.Time) int64 {
+		if t == 0 {
+			return 0
+		}
+		return v.offset + int64(t)
+	}
+	spans := func(all []history.Span) []Span {
+		out := []Span{}
+		for _, s := range all {
+			out = append(out, Span{s.Device, wallTime(s.From), wallTime(s.Until)})
+		}
+		return out
+	}
+	out := View{
+		Version: s.Version, Cluster: s.Cluster.Name, Node: s.Node.Name, Answer: s.Answer, Findings: findings(s),
+		Members: []Member{}, Locks: []Lock{}, Events: []Event{},
+	}
+	if _, out.Zone = f.Now.Zone(); f.Now.Sub(v.measuredAt) >= time.Minute || len(f.Measured.Traffic) != len(v.measured.Traffic) {
+		v.measured, v.measuredAt = f.Measured, f.Now
+	}
+	out.Measured = v.measured
+	for _, m := range s.Members {
+		one := Member{Name: m.Name, Self: m.Self, Leader: m.Leader, State: m.State, Away: spans(f.Past.Away[m.ID]), CardYears: m.CardYears, Host: Host(m.Address)}
+		if since, err := time.Parse(time.RFC3339, m.Since); err == nil {
+			one.Since = since.UnixMilli()
+			if n := len(one.Away); n == 0 || one.Away[n-1].Until != 0 { // without a leader the history does not grow
+				one.Away = append(one.Away, Span{From: one.Since})
+			}
+		}
+		out.Members = append(out.Members, one)
+	}
+	sort.SliceStable(out.Members, func(i, j int) bool { return out.Members[i].Name < out.Members[j].Name })
+	for _, l := range s.Locks {
+		state := l.Name + " " + l.State + " " + l.Owner
+		since[state] = steady(v.since[state], f.Now.UnixMilli()-l.SinceMS)
+		one := Lock{Name: l.Name, State: l.State, Owner: l.OwnerName, Since: since[state], Address: l.Address, Waiting: append([]string{}, l.Waiting...), Held: spans(f.Past.Locks[l.Name])}
+		one.fixHeld()
+		out.Locks = append(out.Locks, one)
+	}
+	for _, e := range slices.Backward(f.Past.Events) {
+		out.Events = append(out.Events, Event{wallTime(e.Time), e.Text})
+	}
+	v.since = since
+	return out
+}
+
+// fixHeld makes the last span agree with the state of the lock. The history may be older.
+func (l *Lock) fixHeld() {
+	n := len(l.Held)
+	if l.State == api.LockHeld && n == 0 {
+		l.Held = append(l.Held, Span{Name: l.Owner, From: l.Since})
+	}
+	if l.State != api.LockHeld && n > 0 && l.Held[n-1].Until == 0 {
+		l.Held[n-1].Until = l.Since
+	}
+}
+
+// findings returns one element for each command. It leaves out the text that the answer already
+// has.
+func findings(s api.Status) []Finding {
+	out := []Finding{}
+	for i, x := range s.Findings {
+		var text []string
+		if i > 0 || s.Answer.Level == api.LevelFine { // otherwise the answer has the text of this finding
+			text = append(text, x.Text)
+		}
+		if x.Detail != "" && x.Detail != s.Answer.Detail {
+			text = append(text, x.Detail)
+		}
+		next, note, _ := strings.Cut(x.Next, "   (")
+		if next == "edgeraft status" { // the page shows the status already
+			next, note = "", ""
+		}
+		if note = strings.TrimSuffix(note, ")"); note != "" {
+			if note = strings.ToUpper(note[:1]) + note[1:]; !strings.HasSuffix(note, "?") {
+				note += ":"
+			}
+			text = append(text, note)
+		}
+		if len(text) > 0 || next != "" {
+			out = append(out, Finding{strings.Join(text, " "), next})
+		}
+		for _, step := range x.Also {
+			out = append(out, Finding{step.Text, step.Command})
+		}
+	}
+	return out
+}
+
+// Host returns the host of an address with a port, as URLs write it. It returns "" for addresses
+// that browsers do not support.
+func Host(address string) string {
+	a, err := netip.ParseAddrPort(address)
+	switch ip := a.Addr().Unmap(); {
+	case err != nil || ip.Zone() != "":
+		return ""
+	case ip.Is6():
+		return "[" + ip.String() + "]"
+	default:
+		return ip.String()
+	}
+}

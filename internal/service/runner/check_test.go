@@ -1,0 +1,81 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestWatch(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		ok   func(i int) bool
+		want time.Duration // time until the program counts as hanging
+	}{
+		{"never ready", func(int) bool { return false }, CheckGrace + CheckFailures*CheckEvery},
+		{"hangs later", func(i int) bool { return i <= 5 }, (5 + CheckFailures) * CheckEvery},
+		{"slow now and then", func(i int) bool { return i == 1 || i%CheckFailures == 0 || i > 100 }, 0},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+				defer cancel()
+				hangs, calls, began := make(chan error, 1), 0, time.Now()
+				watch(ctx, func(context.Context) error {
+					if calls++; c.ok(calls) {
+						return nil
+					}
+					return errors.New("no answer")
+				}, hangs)
+				took := time.Since(began)
+				if c.want == 0 {
+					took = 0
+				}
+				if len(hangs) > 0 != (c.want > 0) || took != c.want {
+					t.Errorf("after %v the program counts as hanging %d times, want after %v", took, len(hangs), c.want)
+				}
+			})
+		})
+	}
+}
+
+// Background processes of a check end with the check.
+func TestCheckLeavesNothing(t *testing.T) {
+	held, closed := makeFifo(t), make(chan error)
+	go func() {
+		_, err := os.ReadFile(held) // returns when no process has the file open
+		closed <- err
+	}()
+	o := Options{Check: "exec 3> " + held + "; sleep 1000 & exit 0"}
+	if err := errors.Join(o.check(t.Context(), 7), <-closed); err != nil {
+		t.Error(err)
+	}
+}
+
+// A program that crashes on every device gives the lock away less and less often.
+func TestCrashLoop(t *testing.T) {
+	m := newHistory()
+	var passed time.Duration
+	moves := 0
+	for passed < 24*time.Hour {
+		pause, here := m.restartPause(0)
+		if !here {
+			if moves++; moves == 1 && passed != 31*time.Second {
+				t.Errorf("another device may try after %v", passed)
+			}
+		}
+		passed += pause
+	}
+	if moves > 10 {
+		t.Errorf("the lock is given away %d times a day", moves)
+	}
+	if pause, _ := m.restartPause(steadyRun * maxPause); pause != firstPause {
+		t.Errorf("after a program ran for a while the pause is %v", pause)
+	}
+	if pause, here := m.restartPause(soundAfter); pause != firstPause || !here {
+		t.Errorf("after a sound run the pause is %v", pause)
+	}
+}

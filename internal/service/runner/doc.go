@@ -1,0 +1,16 @@
+// Package runner runs a program while its device holds a lock, and stops it before
+// another device may start it (package app/lock).
+//
+// Three processes are at work:
+//
+//	wrapper   asks the agent for the lock, renews it and frees it at the end
+//	guard     starts the program, and kills it if the wrapper is silent or dead
+//	program   has any number of descendants
+//
+// The guard runs the same executable as the wrapper. After each renewal, the wrapper sends it the
+// time until which the program may run. So the program ends in time even if the wrapper is stopped
+// or killed. The guard then also frees the lock, so that the other devices need not wait for the
+// TTL. If the wrapper and the guard are both stopped, the watchdog of systemd ends the program.
+//
+// The wrapper and the guard read CLOCK_BOOTTIME, which all processes of a device share.
+package runner

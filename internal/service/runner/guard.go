@@ -1,0 +1,174 @@
+package runner
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"os/signal"
+	"runtime"
+	"strconv"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/service/vip"
+	"github.com/edgeraft/edgeraft/internal/sys/proctree"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// guardName is the first argument of a guard.
+const guardName = "edgeraft-lock-guard"
+
+// The other arguments of a guard. The program follows them.
+const (
+	argStartBy = 1 + iota // time until which the program may start and run
+	argSocket             // socket of the agent
+	argAddress            // floating address, or ""
+	argProgram
+)
+
+// File descriptors of a guard.
+const (
+	deadlinesFD = 3 // the wrapper sends times until which the program may run, in 8 bytes each
+	resultFD    = 4 // the guard sends the exit code of the program in 1 byte
+)
+
+// Exit codes of shells and env(1).
+const (
+	exitNotExecutable = 126
+	exitNotFound      = 127
+	exitSignal        = 128 // plus the number of the signal that ended the program
+)
+
+// IsGuard reports whether a process with these arguments is a guard. Its main function must call
+// only Guard.
+func IsGuard(args []string) bool { return len(args) > argProgram && args[0] == guardName }
+
+// Guard is the main function of the guard process. The guard leads the process group of the
+// program. It ends by killing this group, including itself.
+func Guard(args []string) {
+	// The kernel kills the program when the thread that started it ends.
+	runtime.LockOSThread()
+	unix.CloseOnExec(deadlinesFD)
+	unix.CloseOnExec(resultFD)
+	// Signals for the program go to the whole group. The guard must not ignore them, because the
+	// program would inherit that.
+	signal.Notify(make(chan os.Signal, 1), forwarded...)
+	proctree.AdoptOrphans()
+	code, alone, err := guard(args)
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "edgeraft lock: %v\n", err)
+	}
+	proctree.KillDescendants(context.Background())
+	if _, err := os.NewFile(resultFD, "result").Write([]byte{byte(code)}); err != nil || alone {
+		release(args[argSocket], args[argAddress]) // the wrapper is dead or hangs
+	}
+	_ = unix.Kill(0, unix.SIGKILL)
+}
+
+// release removes the address and frees the lock, in place of the wrapper. After an error, the
+// kernel removes the address in time, and the lock is free after the TTL.
+func release(socket, address string) {
+	if address != "" {
+		if a, err := vip.Find(address); err != nil || a.Drop() != nil {
+			return
+		}
+	}
+	token, err := strconv.ParseUint(os.Getenv(envToken), 10, 64)
+	if err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
+	defer cancel()
+	_ = client.New(socket).ReleaseLock(ctx, os.Getenv(envName), token)
+}
+
+// guard runs the program until it ends or must end, and returns its exit code. alone is true if the
+// wrapper did not end the program in time.
+func guard(args []string) (code int, alone bool, err error) {
+	const killed = exitSignal + int(syscall.SIGKILL)
+	startBy, err := strconv.ParseUint(args[argStartBy], 10, 64)
+	if err != nil {
+		return exitNotExecutable, false, fmt.Errorf("read the deadline: %w", err)
+	}
+	timer, err := newBootTimer()
+	if err != nil {
+		return exitNotExecutable, false, err
+	}
+	if now() >= raft.Time(startBy) {
+		return killed, false, nil
+	}
+	if err := timer.set(raft.Time(startBy)); err != nil {
+		return exitNotExecutable, false, err
+	}
+	program := exec.Command(args[argProgram], args[argProgram+1:]...)
+	program.Stdin, program.Stdout, program.Stderr = os.Stdin, os.Stdout, os.Stderr
+	program.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err := program.Start(); err != nil {
+		if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
+			return exitNotFound, false, err
+		}
+		return exitNotExecutable, false, err
+	}
+	ended := make(chan int, 1)
+	go func() { ended <- awaitProgram(program.Process.Pid) }()
+	deadlines := make(chan raft.Time)
+	go readDeadlines(deadlines)
+	for {
+		select {
+		case code := <-ended:
+			return code, false, nil
+		case <-timer.C:
+			return killed, true, nil
+		case at, ok := <-deadlines:
+			if !ok || at == 0 { // the wrapper is dead, or asks for the end
+				return killed, false, nil
+			}
+			if err := timer.set(at); err != nil {
+				return killed, false, err
+			}
+		}
+	}
+}
+
+// readDeadlines closes the channel when the wrapper has ended.
+func readDeadlines(to chan<- raft.Time) {
+	defer close(to)
+	from := os.NewFile(deadlinesFD, "deadlines")
+	var b [8]byte
+	for {
+		if _, err := io.ReadFull(from, b[:]); err != nil {
+			return
+		}
+		to <- raft.Time(binary.NativeEndian.Uint64(b[:]))
+	}
+}
+
+// awaitProgram returns the exit code of the program in the form of a shell. It also reaps orphans
+// (proctree.AdoptOrphans).
+func awaitProgram(program int) (code int) {
+	for {
+		var status unix.WaitStatus
+		pid, err := unix.Wait4(-1, &status, 0, nil)
+		switch {
+		case errors.Is(err, unix.EINTR) || err == nil && pid != program:
+			continue
+		case err != nil:
+			return exitSignal
+		}
+		return exitCode(status)
+	}
+}
+
+func exitCode(status unix.WaitStatus) int {
+	if status.Signaled() {
+		return exitSignal + int(status.Signal())
+	}
+	return status.ExitStatus()
+}

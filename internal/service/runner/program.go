@@ -1,0 +1,155 @@
+package runner
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"strconv"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/internal/sys/proctree"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// forwarded has the signals that the wrapper forwards to the program.
+var forwarded = []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2}
+
+// program is a running program with its guard.
+type program struct {
+	guard     *exec.Cmd
+	deadlines *os.File
+	ended     chan int // gets the exit code after the end of the program and all its descendants
+	// terminal: the program is in the foreground of the terminal, as without the wrapper. So it can
+	// read from the terminal and gets Ctrl-C itself.
+	terminal bool
+}
+
+const stdin = 0
+
+// killTimeout is the time for which the wrapper waits for killed descendants.
+const killTimeout = 2 * time.Second
+
+// hasTerminal reports whether this process may read from a terminal.
+func hasTerminal() bool {
+	group, err := unix.IoctlGetInt(stdin, unix.TIOCGPGRP)
+	return err == nil && group == unix.Getpgrp()
+}
+
+// takeTerminal makes this process group that of the terminal again.
+func takeTerminal() {
+	signal.Ignore(syscall.SIGTTOU) // otherwise the kernel stops this background process
+	defer signal.Reset(syscall.SIGTTOU)
+	_ = unix.IoctlSetPointerInt(stdin, unix.TIOCSPGRP, unix.Getpgrp()) // the terminal may be closed
+}
+
+// startProgram starts the guard, which starts the program unless startBy has passed.
+func (o Options) startProgram(token uint64, startBy raft.Time) (*program, error) {
+	deadlinesIn, deadlines, err := os.Pipe()
+	if err != nil {
+		return nil, fmt.Errorf("make a pipe: %w", err)
+	}
+	defer deadlinesIn.Close()
+	result, resultOut, err := os.Pipe()
+	if err != nil {
+		_ = deadlines.Close()
+		return nil, fmt.Errorf("make a pipe: %w", err)
+	}
+	defer resultOut.Close()
+	p := &program{deadlines: deadlines, ended: make(chan int, 1), terminal: hasTerminal()}
+	address := ""
+	if o.Address != nil {
+		address = o.Address.String()
+	}
+	p.guard = &exec.Cmd{
+		Path: "/proc/self/exe", Args: append([]string{guardName, strconv.FormatUint(uint64(startBy), 10), o.Agent.Socket(), address}, o.Command...),
+		Env: programEnv(o.env(token)...), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
+		ExtraFiles:  []*os.File{deadlinesIn, resultOut},
+		SysProcAttr: &syscall.SysProcAttr{Setpgid: true, Foreground: p.terminal, Ctty: stdin},
+	}
+	if err := p.guard.Start(); err != nil {
+		_, _ = deadlines.Close(), result.Close()
+		return nil, fmt.Errorf("start the guard of the program: %w", err)
+	}
+	go p.wait(result)
+	return p, nil
+}
+
+// checkRights refuses a program that runs with the rights of another user, such as sudo. Without
+// root's rights, edgeraft could not kill it.
+func checkRights(program string, user int) error {
+	path, err := exec.LookPath(program)
+	if err != nil || user == 0 {
+		return nil // the guard reports a missing program
+	}
+	info, err := os.Stat(path)
+	if err != nil || info.Mode()&os.ModeSetuid == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s gives the command rights with which edgeraft could not end it; type %s before edgeraft instead", program, program)
+}
+
+// Variables in the environment of the program.
+const (
+	envName  = "EDGERAFT_LOCK"
+	envToken = "EDGERAFT_TOKEN"
+)
+
+func (o Options) env(token uint64) []string {
+	return []string{envName + "=" + o.Name, envToken + "=" + strconv.FormatUint(token, 10)}
+}
+
+// wait returns when the program and all its descendants have ended. Usually the guard kills them.
+// If the guard itself was killed, its children belong to this process, which kills them here.
+func (p *program) wait(result *os.File) {
+	defer result.Close()
+	code := [1]byte{exitSignal + byte(syscall.SIGKILL)}
+	n, _ := result.Read(code[:]) // 0 bytes if the guard was killed
+	endGroup(p.guard.Process.Pid)
+	_ = p.guard.Wait() // always killed
+	if n == 0 {
+		ctx, cancel := context.WithTimeout(context.Background(), killTimeout)
+		defer cancel()
+		proctree.KillDescendants(ctx)
+	}
+	_ = p.deadlines.Close()
+	if p.terminal {
+		takeTerminal()
+	}
+	p.ended <- int(code[0])
+}
+
+// endGroup waits for the end of a child that leads a process group. Then it kills the rest of the
+// group. The caller must reap the child afterwards. Until then the kernel does not reuse the number
+// of the group.
+func endGroup(leader int) {
+	var info unix.Siginfo
+	for unix.Waitid(unix.P_PID, leader, &info, unix.WEXITED|unix.WNOWAIT, nil) == unix.EINTR {
+	}
+	_ = unix.Kill(-leader, unix.SIGKILL) // there may be no other process
+}
+
+// reapGroup reaps the processes that endGroup has killed. They are children of this process if
+// their parent has ended (proctree.AdoptOrphans).
+func reapGroup(leader int) {
+	for {
+		if _, err := unix.Wait4(-leader, nil, 0, nil); err != nil && !errors.Is(err, unix.EINTR) {
+			return
+		}
+	}
+}
+
+// allow tells the guard until when the program may run. With 0 the guard kills it at once.
+func (p *program) allow(until raft.Time) {
+	// After an error the guard has ended.
+	_, _ = p.deadlines.Write(binary.NativeEndian.AppendUint64(nil, uint64(until)))
+}
+
+// signal sends a signal to all processes of the group.
+func (p *program) signal(s syscall.Signal) { _ = unix.Kill(-p.guard.Process.Pid, s) }

@@ -1,0 +1,118 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// If a program cannot start, the session tries again under the same lock. A new lock for each
+// attempt would write to the cards of all devices.
+func TestStartIsRepeatedUnderOneLock(t *testing.T) {
+	a := newAgent(t)
+	f := &fakeFiles{file: filepath.Join(t.TempDir(), "data"), err: errors.New("no room"), once: true}
+	ctx, cancel := context.WithCancel(t.Context())
+	ready := makeFifo(t)
+	go func() {
+		_, _ = os.ReadFile(ready) // returns after the program opened and closed the file
+		cancel()
+	}()
+	if _, err := Run(ctx, Options{
+		Agent: a.client, Name: "boiler", Files: f, Log: t.Logf, Restart: true,
+		Command: []string{"sh", "-c", ": > " + ready + "; exec sleep 1000"},
+	}); err != nil {
+		t.Error(err)
+	}
+	if got := strings.Join(f.told, ","); got != "fetch,fetch,save fetched ,<nil>" || a.acquired.Load() != 1 {
+		t.Errorf("%s; the lock was acquired %d times", got, a.acquired.Load())
+	}
+}
+
+// A command may take longer than the TTL. No other device gets the turn meanwhile.
+func TestTurnIsRenewed(t *testing.T) {
+	a := newAgent(t)
+	a.shortTTL.Store(true)
+	ctx, cancel := context.WithCancel(t.Context())
+	go func() {
+		<-a.renewals
+		cancel()
+	}()
+	if _, err := Turn(ctx, Options{Agent: a.client, Name: "restart", Wait: -1, Log: t.Logf, Command: []string{"sleep", "1000"}}); err != nil {
+		t.Error(err)
+	}
+}
+
+// A program with root's rights by sudo would continue after the loss of its lock.
+func TestProgramOfAnotherUser(t *testing.T) {
+	sudo := filepath.Join(t.TempDir(), "sudo")
+	if err := errors.Join(os.WriteFile(sudo, nil, 0o700), os.Chmod(sudo, 0o700|os.ModeSetuid)); err != nil {
+		t.Fatal(err)
+	}
+	if checkRights(sudo, 1000) == nil {
+		t.Error("an ordinary user may start it")
+	}
+	if err := errors.Join(checkRights(sudo, 0), checkRights("sleep", 1000), checkRights("/no/such/program", 1000)); err != nil {
+		t.Error(err)
+	}
+}
+
+// Ctrl-C ends a program on a terminal. The wrapper does not restart it, even with the option
+// Restart.
+func TestCtrlC(t *testing.T) {
+	a := newAgent(t)
+	keyboard, terminal := openTerminal(t)
+	ready := makeFifo(t)
+	wrapper := exec.CommandContext(t.Context(), "/proc/self/exe", "sh", "-c", ": > "+ready+"; exec sleep 1000")
+	wrapper.Env = append(os.Environ(), envWrapper+"="+a.client.Socket(), envRestart+"=1")
+	wrapper.Stdin, wrapper.Stdout, wrapper.Stderr = terminal, os.Stdout, os.Stderr
+	wrapper.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	if err := wrapper.Start(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.ReadFile(ready); err != nil { // returns after the program opened and closed the file
+		t.Fatal(err)
+	}
+	if _, err := keyboard.Write([]byte{3}); err != nil {
+		t.Fatal(err)
+	}
+	if err := wrapper.Wait(); err != nil {
+		t.Error(err)
+	}
+}
+
+func makeFifo(t *testing.T) (path string) {
+	t.Helper()
+	path = filepath.Join(t.TempDir(), "ready")
+	if err := unix.Mkfifo(path, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// openTerminal returns both ends of a new pseudoterminal.
+func openTerminal(t *testing.T) (keyboard, terminal *os.File) {
+	t.Helper()
+	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = keyboard.Close() })
+	number, err := unix.IoctlGetInt(int(keyboard.Fd()), unix.TIOCGPTN)
+	if err = errors.Join(err, unix.IoctlSetPointerInt(int(keyboard.Fd()), unix.TIOCSPTLCK, 0)); err != nil {
+		t.Fatal(err)
+	}
+	terminal, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|unix.O_NOCTTY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = terminal.Close() })
+	return keyboard, terminal
+}

@@ -1,0 +1,80 @@
+package vip
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// The requests of rtnetlink(7) and their flags.
+var (
+	newAddress    = request{unix.RTM_NEWADDR, unix.NLM_F_CREATE | unix.NLM_F_REPLACE}
+	deleteAddress = request{unix.RTM_DELADDR, 0}
+)
+
+type request struct{ kind, flags uint16 }
+
+var errAbsent = unix.EADDRNOTAVAIL
+
+// change adds, renews or removes the address. It waits for the answer of the kernel.
+func (a *Address) change(r request, seconds uint32) error {
+	ip := a.prefix.Addr().AsSlice()
+	family := byte(unix.AF_INET)
+	if a.prefix.Addr().Is6() {
+		family = unix.AF_INET6
+	}
+	body := binary.NativeEndian.AppendUint32([]byte{family, byte(a.prefix.Bits()), 0, unix.RT_SCOPE_UNIVERSE}, uint32(a.link.Index))
+	body = attribute(body, unix.IFA_LOCAL, ip)
+	body = attribute(body, unix.IFA_ADDRESS, ip)
+	if seconds > 0 {
+		info := unix.IfaCacheinfo{Prefered: seconds, Valid: seconds}
+		body = attribute(body, unix.IFA_CACHEINFO, (*[unsafe.Sizeof(info)]byte)(unsafe.Pointer(&info))[:])
+		// The lock already makes the address unique. Duplicate address detection would take a
+		// second.
+		body = attribute(body, unix.IFA_FLAGS, binary.NativeEndian.AppendUint32(nil, unix.IFA_F_NODAD))
+	}
+	return ask(r, body)
+}
+
+// attribute appends an attribute, padded to four bytes.
+func attribute(b []byte, kind uint16, value []byte) []byte {
+	b = binary.NativeEndian.AppendUint16(b, uint16(unix.SizeofRtAttr+len(value)))
+	b = append(binary.NativeEndian.AppendUint16(b, kind), value...)
+	return append(b, make([]byte, -len(value)&3)...)
+}
+
+// ask sends one request to the kernel and returns the error in the answer.
+func ask(r request, body []byte) error {
+	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_ROUTE)
+	if err != nil {
+		return os.NewSyscallError("socket", err)
+	}
+	defer unix.Close(fd)
+	b := binary.NativeEndian.AppendUint32(nil, uint32(unix.SizeofNlMsghdr+len(body)))
+	b = binary.NativeEndian.AppendUint16(b, r.kind)
+	b = binary.NativeEndian.AppendUint16(b, r.flags|unix.NLM_F_REQUEST|unix.NLM_F_ACK)
+	b = append(append(b, make([]byte, 8)...), body...) // sequence number and port are 0
+	if err := unix.Sendto(fd, b, 0, &unix.SockaddrNetlink{Family: unix.AF_NETLINK}); err != nil {
+		return os.NewSyscallError("sendto", err)
+	}
+	answer := make([]byte, os.Getpagesize())
+	n, _, err := unix.Recvfrom(fd, answer, 0)
+	if err != nil {
+		return os.NewSyscallError("recvfrom", err)
+	}
+	if n < unix.SizeofNlMsghdr+4 || binary.NativeEndian.Uint16(answer[4:]) != unix.NLMSG_ERROR {
+		return fmt.Errorf("the kernel answered %d bytes that are no acknowledgement", n)
+	}
+	switch errno := unix.Errno(-int32(binary.NativeEndian.Uint32(answer[unix.SizeofNlMsghdr:]))); {
+	case errno == 0:
+		return nil
+	case errors.Is(errno, unix.EPERM):
+		return fmt.Errorf("%w; run it with sudo", errno)
+	default:
+		return errno
+	}
+}

@@ -1,0 +1,173 @@
+package archtest
+
+import (
+	"slices"
+	"strings"
+)
+
+// row lists the allowed imports of a package.
+type row struct {
+	ours    []string // packages of this module; "*" for all
+	modules []string // third-party modules
+	tests   []string // third-party modules for the tests of the package only
+	notStd  []string // forbidden packages of the standard library, including their subpackages
+}
+
+// mayImport has every package of the module. ARCHITECTURE.md explains the layers. The adapters
+// (boltlog, udpcomms, mqttcomms, discovery) import neither each other nor the driver raft/server.
+// Only the agent and the example connect them.
+var mayImport = map[string]row{
+	"agent":           {ours: []string{"app/api", "app/client", "app/envelope", "internal/agent", "internal/config", "internal/seal", "raft"}},
+	"app":             {ours: []string{"app/api", "app/backup", "app/envelope", "app/kv", "app/lock", "raft"}, modules: []string{"golang.org/x/net", "golang.org/x/sync"}},
+	"app/api":         {},
+	"app/backup":      {},
+	"app/client":      {ours: []string{"app/api"}},
+	"app/client/held": {ours: []string{"app/api", "app/client", "app/lock", "raft"}, modules: []string{"golang.org/x/sys"}},
+	"app/envelope":    {ours: []string{"raft", "raft/wire"}},
+	"app/kv":          {ours: []string{"raft", "raft/wire"}},
+	"app/lock":        {ours: []string{"app/envelope", "raft", "raft/wire"}},
+	"app/kv/kvtest":   {ours: []string{"app/kv", "raft"}, modules: []string{"github.com/anishathalye/porcupine"}}, // for tests only
+	// The module bench has measurements only.
+	"bench/agents":  {ours: []string{"app/client", "integration/lab", "internal/test/powercut"}},
+	"bench/cluster": {modules: []string{"go.etcd.io/etcd/client/v3", "google.golang.org/grpc"}},
+	"bench/core":    {modules: []string{"go.etcd.io/raft/v3"}},
+	"bench/figures": {},
+	"bench/locks":   {modules: []string{"golang.org/x/sys"}},
+	"bench/storage": {modules: []string{"github.com/hashicorp", "go.etcd.io/etcd/server/v3", "go.etcd.io/raft/v3", "go.uber.org/zap", "golang.org/x/sys"}},
+	"boltlog":       {ours: []string{"internal/identity", "internal/sys/smallfile", "raft", "raft/wire"}, modules: []string{"go.etcd.io/bbolt", "golang.org/x/sys"}},
+	"cmd/edgeraft": {ours: []string{
+		"app/api", "app/backup", "app/client", "app/envelope", "app/kv", "app/lock", "boltlog", "discovery",
+		"internal/agent",
+		"internal/monitor/card",
+		"internal/config",
+		"internal/monitor/doctor",
+		"internal/data/filesync",
+		"internal/service/vip",
+		"internal/monitor/health",
+		"internal/service/runner",
+		"internal/sys/release",
+		"internal/seal", "internal/sys/smallfile",
+		"internal/sys/format",
+		"internal/compat/unit",
+		"internal/sys/qr", "internal/monitor/web",
+		"raft",
+	}, modules: []string{"golang.org/x/sys", "golang.org/x/term"}},
+	"comms":                      {ours: []string{"internal/seal", "raft", "raft/wire"}},
+	"comms/linktest":             {ours: []string{"comms", "raft"}}, // for tests only
+	"discovery":                  {ours: []string{"raft"}, modules: []string{"github.com/grandcat/zeroconf", "github.com/miekg/dns"}},
+	"examples/bankteller":        {ours: []string{"*"}},
+	"examples/bankteller/client": {ours: []string{"app/api", "app/client"}},
+	"examples/bankteller/teller": {ours: []string{"raft"}},
+	"examples/embed":             {ours: []string{"agent", "raft"}},                                                   // a module of its own
+	"integration":                {modules: []string{"github.com/miekg/dns", "go.etcd.io/bbolt", "golang.org/x/sys"}}, // tests only
+	"integration/browser":        {ours: []string{"internal/test/testenv"}},                                           // for tests only
+	"integration/lab":            {ours: []string{"internal/test/powercut", "internal/test/testenv"}},
+	"integration/runs":           {modules: []string{"golang.org/x/sys"}}, // for tests only
+	"integration/systemd":        {},                                      // tests only
+	"internal/monitor/card":      {ours: []string{"app/api"}, modules: []string{"golang.org/x/sys"}},
+	"internal/agent":             {ours: []string{"*"}, modules: []string{"github.com/coreos/go-systemd/v22", "golang.org/x/sync", "golang.org/x/sys"}},
+	"internal/service/runner":    {ours: []string{"app/api", "app/client", "app/client/held", "app/lock", "internal/service/vip", "internal/sys/proctree", "raft"}, modules: []string{"github.com/coreos/go-systemd/v22", "golang.org/x/sys"}},
+	"internal/compat/unit":       {ours: []string{"app/lock", "internal/sys/proctree", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},
+	"internal/sys/release":       {},
+	"internal/config":            {ours: []string{"internal/sys/format", "mqttcomms", "raft"}, modules: []string{"github.com/BurntSushi/toml"}},
+	"internal/sys/format":        {},
+	// Doctor uses the adapters for its checks, but does not connect them.
+	"internal/monitor/doctor": {ours: []string{"app/api", "discovery", "internal/sys/format", "mqttcomms", "raft", "udpcomms"}, modules: []string{"golang.org/x/sys"}},
+	"internal/data/filesync":  {ours: []string{"app/api", "app/client"}, modules: []string{"golang.org/x/sys"}},
+	"internal/service/vip":    {modules: []string{"golang.org/x/sys"}},
+	"internal/sys/proctree":   {modules: []string{"golang.org/x/sys"}},
+	"internal/test/archtest":  {},
+	"internal/identity":       {ours: []string{"raft"}},
+	"internal/sys/qr":         {modules: []string{"rsc.io/qr"}},
+	"internal/test/testenv":   {},                                                  // for tests only
+	"internal/test/powercut":  {modules: []string{"github.com/hanwen/go-fuse/v2"}}, // for tests only
+	"internal/sys/smallfile":  {},
+	"internal/seal":           {ours: []string{"internal/identity", "internal/sys/smallfile", "raft"}, modules: []string{"github.com/flynn/noise"}},
+	"mqttcomms": {ours: []string{"internal/sys/smallfile", "raft"}, modules: []string{"github.com/eclipse/paho.golang"},
+		tests: []string{"github.com/mochi-mqtt/server/v2"}},
+	"internal/monitor/history": {ours: []string{"app/api", "internal/sys/format", "raft"}},
+	"internal/monitor/web":     {ours: []string{"app", "app/api", "internal/monitor/history", "raft"}, modules: []string{"golang.org/x/net"}},
+	"internal/monitor/health":  {ours: []string{"app/api", "internal/monitor/card", "internal/sys/format"}},
+	"raft": {notStd: []string{
+		"context", "crypto/rand", "io", "log", "math/rand", "net", "os", "sync", "syscall", "time",
+	}},
+	"raft/rafttest":        {ours: []string{"app/envelope", "app/kv", "app/kv/kvtest", "app/lock", "raft"}}, // for tests only
+	"raft/server":          {ours: []string{"raft"}},
+	"raft/rafttest/memory": {ours: []string{"raft"}}, // for tests only
+	"raft/wire":            {ours: []string{"raft"}, modules: []string{"github.com/fxamacker/cbor/v2"}},
+	"udpcomms":             {ours: []string{"raft"}, modules: []string{"golang.org/x/sys"}},
+}
+
+// testModules are allowed in every test. A test may also import every package of this module.
+var testModules = []string{"go.uber.org/goleak", "github.com/anishathalye/porcupine"}
+
+// soleImporters lists the only packages that may import a module or a package. It limits the rows
+// of mayImport.
+var soleImporters = map[string][]string{
+	"github.com/fxamacker/cbor/v2":    {"raft/wire"},
+	"go.etcd.io/raft/v3":              {"bench/core", "bench/storage"},
+	"go.etcd.io/bbolt":                {"boltlog", "integration"},
+	"github.com/grandcat/zeroconf":    {"discovery"},
+	"github.com/miekg/dns":            {"discovery", "integration"},
+	"raft/server":                     {"internal/agent", "examples/bankteller"},
+	"boltlog":                         {"cmd/edgeraft", "internal/agent", "examples/bankteller"},
+	"comms":                           {"comms/linktest", "internal/agent", "examples/bankteller"},
+	"udpcomms":                        {"internal/agent", "internal/monitor/doctor", "examples/bankteller"},
+	"mqttcomms":                       {"internal/agent", "internal/config", "internal/monitor/doctor", "examples/bankteller"},
+	"github.com/eclipse/paho.golang":  {"mqttcomms"},
+	"github.com/mochi-mqtt/server/v2": {}, // only for tests
+	"discovery":                       {"cmd/edgeraft", "internal/agent", "internal/monitor/doctor", "examples/bankteller"},
+}
+
+func (r row) allows(i imported, test bool) bool {
+	switch {
+	case i.std:
+		return test || !within(i.path, r.notStd)
+	case i.below != "":
+		return test || slices.Contains(r.ours, "*") || slices.Contains(r.ours, i.below)
+	}
+	return within(i.path, r.modules) || test && (within(i.path, testModules) || within(i.path, r.tests))
+}
+
+// within reports whether path equals a root or is below one.
+func within(path string, roots []string) bool {
+	return slices.ContainsFunc(roots, func(r string) bool {
+		return path == r || strings.HasPrefix(path, r+"/")
+	})
+}
+
+// checkImports checks all imports against mayImport.
+func checkImports(sources []source) []string {
+	var out []string
+	missing := make(map[string]bool)
+	for _, s := range sources {
+		r, ok := mayImport[s.dir]
+		if !ok {
+			if !missing[s.dir] {
+				out = append(out, s.at(s.file, "package %s is not in the table mayImport of internal/test/archtest: add it, with what it may import", s.dir))
+			}
+			missing[s.dir] = true
+			continue
+		}
+		for _, i := range s.imports() {
+			if !r.allows(i, s.test) {
+				out = append(out, s.at(i.spec, "package %s may not import %s (table mayImport of internal/test/archtest)", s.dir, i.path))
+			}
+		}
+	}
+	return out
+}
+
+// checkTable checks a table against soleImporters.
+func checkTable(table map[string]row) []string {
+	var out []string
+	for dir, r := range table {
+		for what, who := range soleImporters {
+			all := slices.Contains(r.ours, "*") && !strings.Contains(what, ".")
+			if (all || slices.Contains(r.ours, what) || slices.Contains(r.modules, what)) && !slices.Contains(who, dir) {
+				out = append(out, "the table lets "+dir+" import "+what+", which only "+strings.Join(who, ", ")+" may")
+			}
+		}
+	}
+	return out
+}
