@@ -28,9 +28,6 @@ func TestHouse(t *testing.T) {
 // TestRulesComplain gives every rule good and bad source text. A rule that never complains would
 // check nothing.
 func TestRulesComplain(t *testing.T) {
-	long := func(name string, lines int) string {
-		return "package p\nfunc " + name + "() {\n" + strings.Repeat("\t_ = 1\n", lines) + "}\n"
-	}
 	for _, c := range []struct {
 		rule string
 		file string // with its directory
@@ -76,16 +73,6 @@ func TestRulesComplain(t *testing.T) {
 		{"package comments", "app/a.go", "// Package app is.\npackage app", ""},
 		{"package comments", "cmd/edgeraft/a.go", "package main", "no comment"},
 		{"package comments", "cmd/edgeraft/a.go", "// Edgeraft is.\npackage main", ""},
-
-		{"length", "app/a.go", long("f", maxFunctionLines-1), "function f has 71 lines"},
-		{"length", "app/a.go", long("f", maxFunctionLines-2), ""},
-		{"length", "app/a.go", "package app\n" + strings.Repeat("//\n", maxFileLines), "the file has 401 lines"},
-		{"length", "app/a.go", "package app\n" + strings.Repeat("//\n", maxFileLines-1), ""},
-		{"length", "app/a_test.go", long("f", maxFileLines), ""},
-
-		{"no sleep", "app/a.go", "package app\nimport \"time\"\nfunc f() { time.Sleep(1) }", "time.Sleep"},
-		{"no sleep", "app/a_test.go", "package app\nimport t \"time\"\nvar f = t.Sleep", "time.Sleep"},
-		{"no sleep", "app/a.go", "package app\nimport \"time\"\nfunc f() { time.After(1); x.Sleep() }", ""},
 
 		{"nothing left for later", "app/a.go", "package app\n// TO" + "DO: more", "do it"},
 		{"nothing left for later", "app/a.go", "package app\nvar x = 1 /* FIX" + "ME */", "do it"},

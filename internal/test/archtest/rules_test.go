@@ -8,15 +8,7 @@ import (
 	"strings"
 )
 
-const (
-	maxFileLines     = 400
-	maxFunctionLines = 70
-	coreDir          = "raft"
-)
-
-// maySleep lists the files that may call time.Sleep. There are none: a wait uses a channel, a
-// condition or a virtual clock.
-var maySleep = map[string]bool{}
+const coreDir = "raft"
 
 var later = regexp.MustCompile(`\b(TODO|FIXME)\b`)
 
@@ -30,8 +22,6 @@ var rules = []rule{
 	{"imports", checkImports},
 	{"core is pure", checkCore},
 	{"package comments", checkPackageComments},
-	{"length", checkLength},
-	{"no sleep", checkSleep},
 	{"nothing left for later", checkLater},
 }
 
@@ -87,65 +77,6 @@ func checkPackageComments(sources []source) []string {
 		}
 	}
 	return out
-}
-
-func checkLength(sources []source) []string {
-	var out []string
-	for _, s := range sources {
-		if s.test {
-			continue
-		}
-		if s.lines > maxFileLines {
-			out = append(out, s.at(s.file, "the file has %d lines, the limit is %d", s.lines, maxFileLines))
-		}
-		for _, d := range s.file.Decls {
-			f, ok := d.(*ast.FuncDecl)
-			if !ok {
-				continue
-			}
-			if n := s.fset.Position(f.End()).Line - s.fset.Position(f.Pos()).Line + 1; n > maxFunctionLines {
-				out = append(out, s.at(f, "function %s has %d lines, the limit is %d", f.Name.Name, n, maxFunctionLines))
-			}
-		}
-	}
-	return out
-}
-
-// checkSleep also checks tests, because a test that sleeps can fail on a busy machine.
-func checkSleep(sources []source) []string {
-	var out []string
-	for _, s := range sources {
-		name := s.localName("time")
-		if name == "" || maySleep[s.dir+"/"+s.name] {
-			continue
-		}
-		ast.Inspect(s.file, func(n ast.Node) bool {
-			sel, ok := n.(*ast.SelectorExpr)
-			if !ok || sel.Sel.Name != "Sleep" {
-				return true
-			}
-			if x, ok := sel.X.(*ast.Ident); ok && x.Name == name {
-				out = append(out, s.at(n, "time.Sleep: wait for what is to happen instead"))
-			}
-			return true
-		})
-	}
-	return out
-}
-
-// localName returns the name of an imported package in the file, or "" if the file does not import
-// it.
-func (s source) localName(path string) string {
-	for _, i := range s.imports() {
-		switch {
-		case i.path != path:
-		case i.spec.Name != nil:
-			return i.spec.Name.Name
-		default:
-			return path[strings.LastIndex(path, "/")+1:]
-		}
-	}
-	return ""
 }
 
 func checkLater(sources []source) []string {

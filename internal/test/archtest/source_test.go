@@ -1,7 +1,6 @@
 package archtest
 
 import (
-	"bytes"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -22,12 +21,11 @@ const (
 
 // source is one Go file of the module.
 type source struct {
-	dir   string // the directory of the package, relative to the module's root
-	name  string
-	test  bool
-	lines int
-	fset  *token.FileSet
-	file  *ast.File
+	dir  string // the directory of the package, relative to the module's root
+	name string
+	test bool
+	fset *token.FileSet
+	file *ast.File
 }
 
 func newSource(dir, name string, text []byte) (source, error) {
@@ -38,7 +36,7 @@ func newSource(dir, name string, text []byte) (source, error) {
 	}
 	return source{
 		dir: dir, name: name, test: strings.HasSuffix(name, "_test.go"),
-		lines: bytes.Count(text, []byte("\n")), fset: fset, file: file,
+		fset: fset, file: file,
 	}, nil
 }
 
