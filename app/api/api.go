@@ -29,6 +29,7 @@ const (
 	CodeCompareFailed  = "compare_failed"    // 409
 	CodeKeyReused      = "key_reused"        // 409: another change used this idempotency key; not applied
 	CodeKeyForgotten   = "key_forgotten"     // 409: the result of this idempotency key is forgotten; not applied now, but perhaps earlier
+	CodeOldMember      = "old_member"        // 409: a member runs a version that does not know the request; not applied
 	CodeNoQuorum       = "no_quorum"         // 409: the cluster would lose its quorum; not applied
 	CodeConflict       = "conflict"          // 409: does not fit the present state (already founded, pending change)
 	CodeCompacted      = "compacted"         // 410
@@ -149,6 +150,13 @@ type Status struct {
 	State    State     `json:"state"`
 	Clock    *Clock    `json:"clock,omitempty"`
 	Founding *Founding `json:"founding,omitempty"` // set on a blank device that founds a cluster with other devices
+
+	// Deprecated: Use Answer.
+	Healthy bool `json:"healthy"`
+	// Deprecated: Use Findings.
+	Warnings []Warning `json:"warnings"`
+	// Deprecated: Each device has its own key pair.
+	Keys *Keys `json:"keys,omitempty"`
 }
 
 // Founding is the progress of several blank devices that found a cluster together, as this device
@@ -172,6 +180,11 @@ type Founder struct {
 type Clock struct {
 	Time      string `json:"time"`      // RFC 3339
 	Plausible bool   `json:"plausible"` // not before the build time of the program
+
+	// Deprecated: Agents do not track changes of the wall clock.
+	SetByMS int64 `json:"set_by_ms,omitempty"`
+	// Deprecated: Agents do not compare their wall clocks.
+	LeaderAheadMS *int64 `json:"leader_ahead_ms,omitempty"`
 }
 
 // Node is the device that sends the answer.
@@ -200,6 +213,9 @@ type Cluster struct {
 	// LeaderContactMS is the time since the last message of a leader. It is 0 on the leader. It is
 	// absent if no message has arrived since the start.
 	LeaderContactMS *int64 `json:"leader_contact_ms,omitempty"`
+
+	// Deprecated: Use Member.Version.
+	Level uint32 `json:"level,omitempty"`
 }
 
 // Member is one member as this device sees it.
@@ -242,6 +258,11 @@ type Member struct {
 	// CardYears is the expected life of the member's card in years. It is absent while it is
 	// unknown.
 	CardYears float64 `json:"card_years,omitempty"`
+
+	// Deprecated: Use Version.
+	Level uint32 `json:"level,omitempty"`
+	// Deprecated: Agents do not compare their wall clocks.
+	ClockAheadMS *int64 `json:"clock_ahead_ms,omitempty"`
 }
 
 // Path is one network path to a member, as this device sees it.
@@ -288,6 +309,9 @@ type Storage struct {
 	Written  *Written  `json:"written,omitempty"`
 	Card     *Card     `json:"card,omitempty"`
 	Forecast *Forecast `json:"forecast,omitempty"` // absent if a value for the estimate is unknown
+
+	// Deprecated: Use Status.Findings.
+	Error string `json:"error,omitempty"`
 }
 
 // The modes of a Disk.

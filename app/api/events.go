@@ -23,6 +23,9 @@ type ClusterEvent struct {
 	Text    string        `json:"text,omitempty"`    // for the kind lock: a sentence for people
 	// Error ends the stream.
 	Error *ErrorDetail `json:"error,omitempty"`
+
+	// Deprecated: Each event has the state after the change.
+	Missed int `json:"missed,omitempty"`
 }
 
 // EventMember is a member in an event.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 )
@@ -14,6 +15,8 @@ type BackupOptions struct {
 	// Stale reads the state of this device without the cluster. It also works while the device is
 	// disconnected.
 	Stale bool
+	// Timeout is how long the agent waits for the cluster. 0 means the default of the agent.
+	Timeout time.Duration
 }
 
 // Backup returns a backup file as a stream, and its size in bytes. The caller reads the whole
@@ -23,6 +26,9 @@ func (c *Client) Backup(ctx context.Context, opts BackupOptions) (io.ReadCloser,
 	q := url.Values{}
 	if opts.Stale {
 		q.Set("consistency", "stale")
+	}
+	if opts.Timeout > 0 {
+		q.Set("timeout", opts.Timeout.String())
 	}
 	resp, err := c.send(ctx, call{method: http.MethodGet, path: "/v1/backup", query: q})
 	if err != nil {

@@ -32,6 +32,16 @@ func (c *Client) AddMember(ctx context.Context, id, name string) error {
 	return err
 }
 
+// PromoteMember makes a learner a voter.
+func (c *Client) PromoteMember(ctx context.Context, id string) error {
+	return c.changeMember(ctx, http.MethodPost, id, "/promote")
+}
+
+// DemoteMember makes a voter a learner.
+func (c *Client) DemoteMember(ctx context.Context, id string) error {
+	return c.changeMember(ctx, http.MethodPost, id, "/demote")
+}
+
 // RemoveMember removes a device from the cluster.
 func (c *Client) RemoveMember(ctx context.Context, id string) error {
 	return c.changeMember(ctx, http.MethodDelete, id, "")

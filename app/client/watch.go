@@ -37,6 +37,15 @@ type WatchOptions struct {
 // continue later, resume from the index of the last event, plus one if its More was not set. The
 // agent disconnects a reader that stays too slow, with an *Error with code "compacted".
 func (c *Client) Watch(ctx context.Context, opts WatchOptions, each func(api.Event) error) error {
+	return stream(ctx, c, "/v1/watch", opts.query(), each)
+}
+
+// WatchLines is like Watch, but passes each event as its line of JSON, without the newline.
+func (c *Client) WatchLines(ctx context.Context, opts WatchOptions, each func(line []byte) error) error {
+	return stream(ctx, c, "/v1/watch", opts.query(), func(line json.RawMessage) error { return each(line) })
+}
+
+func (opts WatchOptions) query() url.Values {
 	q := url.Values{}
 	if opts.From > 0 {
 		q.Set("from", strconv.FormatUint(opts.From, 10))
@@ -47,7 +56,7 @@ func (c *Client) Watch(ctx context.Context, opts WatchOptions, each func(api.Eve
 	if opts.Current {
 		q.Set("current", "true")
 	}
-	return stream(ctx, c, "/v1/watch", q, each)
+	return q
 }
 
 // Events calls each for the present state (api.EventState), and then for every change of role,

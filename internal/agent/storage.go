@@ -52,7 +52,11 @@ func (a *agent) fillStorage(s *api.Storage) {
 }
 
 func written(s boltlog.Stats) *api.Written {
-	w := &api.Written{SinceStart: api.Amount(s.Start), Ever: api.Amount(s.Ever), RunningMS: s.Running.Milliseconds()}
+	w := &api.Written{
+		SinceStart: api.Amount{Bytes: s.Start.Bytes, Syncs: s.Start.Syncs},
+		Ever:       api.Amount{Bytes: s.Ever.Bytes, Syncs: s.Ever.Syncs},
+		RunningMS:  s.Running.Milliseconds(),
+	}
 	if len(s.Days) > 0 {
 		w.TodayBytes = &s.Days[0]
 	}
