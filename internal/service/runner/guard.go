@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"strconv"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -65,11 +66,27 @@ func Guard(args []string) {
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "edgeraft lock: %v\n", err)
 	}
-	proctree.KillDescendants(context.Background())
+	go keepLock(args[argSocket])
+	killAll()
 	if _, err := os.NewFile(resultFD, "result").Write([]byte{byte(code)}); err != nil || alone {
 		release(args[argSocket], args[argAddress]) // the wrapper is dead or hangs
 	}
 	_ = unix.Kill(0, unix.SIGKILL)
+}
+
+// keepLock renews the lock until the guard ends. A process may survive SIGKILL when the wrapper is
+// already dead.
+func keepLock(socket string) {
+	token, err := strconv.ParseUint(os.Getenv(envToken), 10, 64)
+	if err != nil {
+		return
+	}
+	agent := client.New(socket)
+	for range time.Tick(retryAfter) {
+		ctx, cancel := context.WithTimeout(context.Background(), killTimeout)
+		_, _ = agent.RenewLock(ctx, os.Getenv(envName), token) // the next attempt may succeed
+		cancel()
+	}
 }
 
 // release removes the address and frees the lock, in place of the wrapper. After an error, the

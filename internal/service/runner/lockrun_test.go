@@ -56,8 +56,9 @@ type agent struct {
 	acquired atomic.Int64
 	released atomic.Int64
 	shortTTL atomic.Bool
-	renewals chan bool // buffer of 1
-	releases chan bool // buffer of 100
+	briskTTL atomic.Bool // a TTL that a busy machine can still keep
+	renewals chan bool   // buffer of 1
+	releases chan bool   // buffer of 100
 }
 
 func newAgent(t *testing.T) *agent {
@@ -77,6 +78,9 @@ func newAgent(t *testing.T) *agent {
 
 func (a *agent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	l := api.Lock{Name: "boiler", Token: 7, TTLMS: ttl.Milliseconds()}
+	if a.briskTTL.Load() {
+		l.TTLMS = 8000
+	}
 	if a.shortTTL.Load() {
 		l.TTLMS = 20
 	}

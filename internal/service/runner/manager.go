@@ -88,6 +88,9 @@ func (s *session) setWatchdog(ctx context.Context) {
 		s.manager.idle(ctx)
 		return
 	}
+	if s.killed {
+		return // the watchdog ends the processes that the wrapper may not signal
+	}
 	s.manager.killAt(ctx, s.tenure.FeedUntil()+raft.Time(s.held.TTLMS)/lock.WatchdogShare)
 }
 

@@ -33,7 +33,7 @@ type program struct {
 
 const stdin = 0
 
-// killTimeout is the time for which the wrapper waits for killed descendants.
+// killTimeout is the time after which descendants that survive SIGKILL are reported.
 const killTimeout = 2 * time.Second
 
 // hasTerminal reports whether this process may read from a terminal.
@@ -114,15 +114,24 @@ func (p *program) wait(result *os.File) {
 	endGroup(p.guard.Process.Pid)
 	_ = p.guard.Wait() // always killed
 	if n == 0 {
-		ctx, cancel := context.WithTimeout(context.Background(), killTimeout)
-		defer cancel()
-		proctree.KillDescendants(ctx)
+		killAll()
 	}
 	_ = p.deadlines.Close()
 	if p.terminal {
 		takeTerminal()
 	}
 	p.ended <- int(code[0])
+}
+
+// killAll kills all descendants, and waits for their end without a limit, because the lock must not
+// be freed before. Without CAP_KILL even root cannot signal the process of another user.
+func killAll() {
+	report := time.AfterFunc(killTimeout, func() {
+		fmt.Fprintf(os.Stderr, "edgeraft lock: cannot kill the processes %v, and keeps the lock until they end; end them with: sudo kill -9 PID\n",
+			proctree.Descendants(os.Getpid()))
+	})
+	defer report.Stop()
+	proctree.KillDescendants(context.Background())
 }
 
 // endGroup waits for the end of a child that leads a process group. Then it kills the rest of the

@@ -70,7 +70,9 @@ func (s *session) run(ctx context.Context) (code int, err error) {
 	done := ctx.Done()
 	for {
 		over, err := s.act(renewals)
-		if over || err != nil {
+		if err != nil && s.program != nil {
+			s.kill() // the session lasts as long as the program
+		} else if over || err != nil {
 			return code, err
 		}
 		s.setWatchdog(ctx)
