@@ -28,7 +28,7 @@ func (s *Server) listLocks(ctx context.Context, req *request) (any, error) {
 // ShowLock describes a lock at cluster time now.
 func ShowLock(l lock.Lock, now raft.Time) api.Lock {
 	shown := api.Lock{
-		Name: l.Name, Owner: string(l.Owner), TTLMS: int64(l.TTL), Address: l.Address,
+		Name: l.Name, Owner: string(l.Owner), TTLMS: int64(l.TTL), Address: l.VirtualIP(),
 		State: api.LockFree, SinceMS: int64(max(now, l.Since) - l.Since),
 	}
 	if l.Successor != l.Owner { // otherwise the program only restarts

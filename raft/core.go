@@ -209,7 +209,7 @@ func New(cfg Config, from Stored) (*Core, error) {
 	c.proposals.boot, c.proposals.base = cfg.Boot, cfg.ProposalBase
 	// The numbers of reads start with the boot, so that an answer for an earlier
 	// boot does not match.
-	c.reads.want = cfg.Boot << 32
+	c.reads.want = cfg.Boot << readBootShift
 	c.reads.got = c.reads.want
 	// A blank device listens first, because a cluster may already exist.
 	c.founding = founding{state: from.Founding, heard: map[NodeID]*blankDevice{}, wait: 2 * cfg.ElectionTicks}

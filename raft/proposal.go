@@ -289,18 +289,26 @@ func (c *Core) ticksUntilRepeat() int {
 // proposals from new senders.
 const maxSenders = 4 * MaxMembers
 
+// newestBoot notes a boot of a member, and returns the window of its newest boot
+// in this term. It returns nil beyond maxSenders.
+func (c *Core) newestBoot(from NodeID, boot uint64) *seqWindow {
+	w := c.lead.seen[from]
+	if (w == nil && len(c.lead.seen) < maxSenders) || (w != nil && boot > w.boot) {
+		w = newSeqWindow(boot, 2*c.cfg.MaxForwardWindow)
+		c.lead.seen[from] = w
+	}
+	return w
+}
+
 // receiveForward appends the proposals of another member, each one once.
 func (c *Core) receiveForward(m Message, b Forward) error {
 	if c.lead.peers[m.From] == nil {
 		return fmt.Errorf("proposals from %s, which is no member: %w", m.From, ErrUnexpected)
 	}
-	w := c.lead.seen[m.From]
+	w := c.newestBoot(m.From, b.Boot)
 	switch {
-	case w == nil && len(c.lead.seen) >= maxSenders:
+	case w == nil:
 		return fmt.Errorf("proposals from %s, after those of %d others in this term: %w", m.From, maxSenders, ErrUnexpected)
-	case w == nil || b.Boot > w.boot:
-		w = newSeqWindow(b.Boot, 2*c.cfg.MaxForwardWindow)
-		c.lead.seen[m.From] = w
 	case b.Boot < w.boot:
 		return nil // from before the sender's last restart: the callers are gone
 	}

@@ -2,6 +2,9 @@ package raft
 
 import "slices"
 
+// readBootShift is the position of Config.Boot in the number of a read.
+const readBootShift = 32
+
 // localReads are the waiting reads of this device. They are numbered. An index
 // that is fresh enough for one read is also fresh enough for all earlier ones,
 // so one request to the leader covers all of them.
@@ -73,6 +76,9 @@ func (c *Core) receiveRead(from NodeID, seq uint64) {
 	if _, member := c.conf().Member(from); !member {
 		c.TellRemoved(from)
 		return
+	}
+	if w := c.newestBoot(from, seq>>readBootShift); w != nil && seq < w.boot<<readBootShift {
+		return // an older incarnation must not renew a lease that the newer one lets expire
 	}
 	if c.cfg.AcceptRead == nil || c.cfg.AcceptRead(from, c.clock.now) {
 		c.addRead(from, seq)

@@ -41,3 +41,20 @@ func TestReadNeedsARound(t *testing.T) {
 		t.Fatal("served on the word of an earlier round")
 	}
 }
+
+// A device and its clone never both get service from one leader.
+func TestLeaderServesNewestIncarnation(t *testing.T) {
+	s := newSingle(t, voters(idA, idB, idC))
+	s.leadAndCommit()
+	s.must(idB, s.hard.Term, Forward{Boot: 2, Proposals: []ForwardedProposal{{Seq: 1, Data: []byte("fence")}}})
+	s.must(idB, s.hard.Term, ReadRequest{Seq: 1<<readBootShift + 1})
+	if len(s.lead.reads) != 0 {
+		t.Error("the leader accepts a read of an older incarnation")
+	}
+	last := s.log.last()
+	s.must(idB, s.hard.Term, ReadRequest{Seq: 3<<readBootShift + 1})
+	s.must(idB, s.hard.Term, Forward{Boot: 2, Proposals: []ForwardedProposal{{Seq: 2, Data: []byte("release")}}})
+	if len(s.lead.reads) != 1 || s.log.last() != last {
+		t.Errorf("after a read of a newer incarnation: %d reads, %d new entries", len(s.lead.reads), s.log.last()-last)
+	}
+}

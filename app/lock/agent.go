@@ -97,17 +97,30 @@ func (a *Agent) Run(ctx context.Context) error {
 func (a *Agent) releaseUnclaimed(ctx context.Context) (next raft.Time) {
 	a.mu.Lock()
 	unclaimed := a.holder.Unclaimed(a.now())
-	next = a.holder.nextCheck(a.now())
+	step, due := a.holder.Expire(a.now())
 	a.mu.Unlock()
-	if len(unclaimed) == 0 {
-		return next
-	}
-	unclaimed = unclaimed[:min(len(unclaimed), MaxRelease)]
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
-	// After an error, Unclaimed returns these locks again.
-	_ = a.propose(ctx, record{Kind: kindRelease, Release: unclaimed})
-	return next
+	if len(unclaimed) > 0 {
+		// After an error, Unclaimed returns these locks again.
+		_ = a.propose(ctx, record{Kind: kindRelease, Release: unclaimed[:min(len(unclaimed), MaxRelease)]})
+	}
+	if due {
+		a.expire(ctx, step)
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.holder.nextCheck(a.now())
+}
+
+// expire proposes a step of an expiry. After an error, Holder.Expire returns the step again.
+func (a *Agent) expire(ctx context.Context, step Expiry) {
+	if err := a.propose(ctx, step.record()); err != nil && !errors.Is(err, ErrLost) {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.holder.Committed(step, a.now())
 }
 
 // Renew returns nil if the lock was still held at a moment after the call began. If the Lock has a

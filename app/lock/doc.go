@@ -44,8 +44,8 @@
 //
 // # Releases by the owner
 //
-// The owner's agent proposes a release, without a term, in three cases: the program has ended, no
-// wrapper asked for a whole TTL, or the operating system started after the lock was taken. From
+// The owner's agent proposes a release, without a term, in three cases: the program has ended, its
+// wrapper stopped asking for a whole TTL, or the lock is a turn to reboot that is over (TurnMark). From
 // then on it answers "no" for that token. It forgets this when it restarts. So a wrapper must stop
 // asking when 80 % of the TTL have passed since its call for the lock, or since its last renewal.
 //
@@ -55,7 +55,25 @@
 // the agent that took it (Start). So a restarted agent, which does not know the callers of its
 // predecessor, gives their tokens to no other caller.
 //
+// # Locks of another incarnation
+//
+// An agent may find a lock of its device that it did not take, and that no wrapper claims. The
+// device may have rebooted. But the agent may also run on a clone of the card while the original
+// still runs the program, and neither a boot ID nor a missing wrapper tells the two apart. Only the
+// leader can end the renewals of the original. Its silence rule is not enough, because the reads of a
+// rebooted device would keep a dead lock alive. So the lock expires in two steps (Holder.Expire):
+//
+//  1. The agent commits a command without effect, the fence. Let leader L of term t accept it before
+//     time f. A leader serves only the newest incarnation of a device that it has heard, and no other
+//     incarnation of its own. So each renewal of the original that L or an earlier leader confirmed
+//     started before f.
+//  2. A TTL after f the agent proposes a release that names term t. Only L can give it effect, and L
+//     drops it if it has heard a newer incarnation. Under a later leader the agent starts over.
+//
 // # Limits
+//
+// Incarnations are ordered by raft.Config.Boot. Of two with the same number, one is stopped as soon
+// as a member has heard both (server.ErrCopied).
 //
 // The argument does not hold between two clusters. After `edgeraft recover` while the old majority
 // lives, each cluster has an owner of its own.

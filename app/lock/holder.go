@@ -17,6 +17,8 @@ type claim struct {
 	delivered bool      // a caller has got the token
 	gone      bool      // a release was proposed, so the token is never valid again
 	released  raft.Time // time of the last proposed release
+	local     bool      // a wrapper has shown the token to this agent, so the program is on this hardware
+	fence     fence     // only for an inherited lock
 }
 
 // due returns the time at which the agent must propose a release, unless a wrapper asks before.
@@ -56,15 +58,19 @@ func (h *Holder) Deliver(name string, now raft.Time) (Lock, bool) {
 // must start a linearizable read. After the read, Holds returns the answer.
 func (h *Holder) Claim(lock Held, now raft.Time) bool {
 	c := h.claims[lock.Token]
-	if h.owns(lock) {
+	if h.Holds(lock) {
 		c.asked = now
+		c.local = true
 		h.claims[lock.Token] = c
 	}
 	return !c.gone
 }
 
-// Holds returns the answer to the wrapper after the read.
-func (h *Holder) Holds(lock Held) bool { return h.owns(lock) && !h.claims[lock.Token].gone }
+// Holds returns the answer to the wrapper after the read. No wrapper survives a reboot, so a token of
+// another boot comes from a file, which a clone has too.
+func (h *Holder) Holds(lock Held) bool {
+	return h.owns(lock) && !h.claims[lock.Token].gone && h.state.Lock(lock.Name).Boot == h.start.Boot
+}
 
 // Release notes that the program has ended. It reports whether the agent must propose a release.
 func (h *Holder) Release(lock Held, now raft.Time) bool {
@@ -73,15 +79,17 @@ func (h *Holder) Release(lock Held, now raft.Time) bool {
 	}
 	c := h.claims[lock.Token]
 	c.gone, c.released = true, now
+	c.local = true
 	h.claims[lock.Token] = c
 	return true
 }
 
 // Unclaimed returns the locks of this device that the agent must release, for one of these reasons:
 //   - No wrapper asked for the lock for a whole TTL.
-//   - The lock was taken before the operating system started.
+//   - The lock is a turn to reboot, and the device has rebooted.
 //   - An earlier release had no effect within half of the TTL.
 //
+// It returns no inherited lock (Expire).
 // The agent must call Unclaimed after each change of the state, and at the time of nextCheck.
 func (h *Holder) Unclaimed(now raft.Time) []Held {
 	var out []Held
@@ -94,7 +102,7 @@ func (h *Holder) Unclaimed(now raft.Time) []Held {
 		if !known {
 			c.asked = now
 		}
-		if now >= c.due(l.TTL) || !c.gone && l.Boot != h.start.Boot {
+		if !h.inherited(l) && (now >= c.due(l.TTL) || (!c.gone && h.turnIsOver(l))) {
 			c.gone, c.released = true, now
 			out = append(out, Held{l.Name, l.Token})
 		}
@@ -111,7 +119,11 @@ func (h *Holder) nextCheck(now raft.Time) (next raft.Time) {
 		if l.Owner != h.self {
 			continue
 		}
-		if at := min(h.claims[l.Token].due(l.TTL), now+l.TTL/2); next == 0 || at < next {
+		due := h.claims[l.Token].due(l.TTL)
+		if h.inherited(l) {
+			due = h.nextExpiry(l, now)
+		}
+		if at := min(due, now+l.TTL/2); next == 0 || at < next {
 			next = at
 		}
 	}

@@ -166,8 +166,8 @@ func TestHolder(t *testing.T) {
 	if restarted := NewHolder(&l.app.State, attic, Start{Boot: 1}); len(restarted.Unclaimed(5*ttl)) != 0 || len(restarted.Unclaimed(6*ttl)) != 0 {
 		t.Error("an agent that has just started frees a lock")
 	}
-	if rebooted := NewHolder(&l.app.State, attic, Start{Boot: 2}); len(rebooted.Unclaimed(0)) != 1 {
-		t.Error("after a start of the device no program holds the lock, and it is not freed")
+	if rebooted := NewHolder(&l.app.State, attic, Start{Boot: 2, Agent: 2}); len(rebooted.Unclaimed(0))+len(rebooted.Unclaimed(2*ttl)) != 0 {
+		t.Error("a clone frees the lock of the original")
 	}
 	l.release(0, 0, held)
 	if h.Holds(held) || h.Release(held, ttl) {

@@ -164,9 +164,26 @@ func (w *lockWorld) releaseUnclaimed() {
 			w.tracef("%v frees %v, for which no wrapper asks", n, locks)
 			command, err := lock.Release(0, locks...)
 			d.releasing = w.proposeLock(n, command, err)
+		} else if step, due := d.holder.Expire(n.now()); due {
+			d.releasing = w.expire(n, step)
 		}
 	}
 	w.clock.after(Time(w.ttl)/4, w.releaseUnclaimed)
+}
+
+// expire proposes a step in the expiry of inherited locks.
+func (w *lockWorld) expire(n *Node, step lock.Expiry) *Op {
+	w.tracef("%v expires inherited locks: %+v", n, step)
+	holder := locksOf(n).holder
+	command, err := step.Command()
+	op := w.proposeLock(n, command, err)
+	op.Then = func() {
+		if op.Outcome == Committed {
+			holder.Committed(step, n.now())
+		}
+	}
+	op.Then() // with a single voter, the outcome is immediate
+	return op
 }
 
 // acquire takes a lock for a wrapper, as the agent does. It calls taken with the

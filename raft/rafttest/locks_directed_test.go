@@ -209,3 +209,24 @@ func TestLocksClocks(t *testing.T) {
 		w.RunFor(250)
 	})
 }
+
+// A clone of the owner starts, and may become the leader. It reads all the time,
+// so its device is never silent.
+func TestLocksClone(t *testing.T) {
+	directed(t, 3, 60, asIs, func(w *lockWorld, owner *wrapper, lead *Node) {
+		program := w.programs
+		owner.stubborn = true
+		w.clone(owner.n)
+		w.RunFor(5)
+		if w.rng.Chance(500) {
+			_ = w.Transfer(lead.Index, owner.n.Index)
+		}
+		for range 18 {
+			w.Read(owner.n.Index)
+			w.RunFor(10)
+		}
+		if w.programs == program {
+			w.violate("an inherited lock expires", "not within three TTLs: %s", w.holders())
+		}
+	})
+}

@@ -81,12 +81,30 @@ func (w *lockWorld) harmDevice(p *wrapper, kind int) {
 		p.n.Crash()
 		w.After(w.rng.Intn(20), p.n.Start)
 	case 4:
+		if w.rng.Chance(300) {
+			w.clone(p.n)
+			return
+		}
 		w.tracef("the agent of %v restarts", p.n)
 		p.n.Crash()
 		w.After(w.rng.Intn(4), p.n.Start)
 	case 5:
 		w.restoreBackup(p.n)
 	}
+}
+
+// clone starts a copy of a device's card, with the same boot ID or another one.
+// The copy takes the place of the agent, and the programs of the original run on.
+func (w *lockWorld) clone(n *Node) {
+	w.tracef("a clone replaces %v", n)
+	w.boots[n] += uint64(w.rng.Intn(2))
+	for _, p := range w.wrappers {
+		if p.n == n && p.tenure != nil {
+			p.stranded = true
+		}
+	}
+	n.Crash()
+	n.Start()
 }
 
 // harmLink disturbs the link between an owner and the leader, for about a TTL.

@@ -22,6 +22,9 @@ type wrapper struct {
 	// socket that only looks at the answers. While its agent does not restart, the
 	// rules of the leader alone must be safe for such a client.
 	patient bool
+	// stranded: a clone has replaced the agent. The wrapper and its program remain on
+	// the original, and get no more answers.
+	stranded bool
 
 	program  int // number of the running program, 0 for none
 	starting bool
@@ -69,7 +72,7 @@ func (p *wrapper) call(request func(d *lockDevice, reply func(func()))) {
 	var arrive func()
 	arrive = func() {
 		switch {
-		case n.core == nil || n.boot != boot: // the connection broke
+		case n.core == nil || n.boot != boot || p.stranded: // the connection broke
 		case n.paused > p.w.clock.now:
 			p.w.clock.at(n.paused, arrive)
 		default:
@@ -83,6 +86,7 @@ func (p *wrapper) call(request func(d *lockDevice, reply func(func()))) {
 func (p *wrapper) start() {
 	p.run++
 	p.held.Token, p.tenure, p.owns, p.program, p.starting = 0, nil, 0, 0, false
+	p.stranded = false
 	p.want()
 }
 

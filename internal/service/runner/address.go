@@ -1,5 +1,7 @@
 package runner
 
+import "github.com/edgeraft/edgeraft/app/lock"
+
 // The first announceOften renewals announce the address. After them, one of announceEvery renewals
 // does, for devices that missed the first announcements or have restarted.
 const (
@@ -14,6 +16,9 @@ type address struct {
 }
 
 func (o Options) addressText() string {
+	if o.turn {
+		return lock.TurnMark
+	}
 	if o.Address == nil {
 		return ""
 	}

@@ -64,6 +64,7 @@ type Options struct {
 	Log func(format string, args ...any)
 
 	manager *manager
+	turn    bool // the lock is a turn to reboot
 }
 
 // Files are the files of the program (internal/data/filesync).

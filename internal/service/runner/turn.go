@@ -32,6 +32,7 @@ const (
 // turnTTL. Turn uses the Options Agent, Name, Command, Wait and Log.
 func Turn(ctx context.Context, o Options) (code int, err error) {
 	o.TTL, o.manager = turnTTL, &manager{}
+	o.turn = true
 	var held api.Lock
 	for {
 		if err := o.awaitMembers(ctx); err != nil {
