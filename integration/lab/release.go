@@ -1,0 +1,78 @@
+package lab
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// The released revisions, whose programs and data must keep working.
+const (
+	FirstRelease    = "623af0f"
+	PreviousRelease = "9c539d0"
+)
+
+// ReleaseBinary returns the path of the edgeraft program of a released revision. It is built from
+// the git history once, and then cached. Tests never write to it.
+func ReleaseBinary(t testing.TB, revision string) string {
+	t.Helper()
+	return buildRelease(t, revision, "edgeraft", `CGO_ENABLED=0 go build -trimpath -o "$1" ./cmd/edgeraft`)
+}
+
+// ReleasePackage is like ReleaseBinary for the Debian package. Its version sorts before that of
+// any package of the working tree.
+func ReleasePackage(t testing.TB, revision string) string {
+	t.Helper()
+	return buildRelease(t, revision, "edgeraft.deb",
+		`VERSION=0.0.0 DIST=dist scripts/package.sh "$(dpkg --print-architecture)" && mv dist/edgeraft_*.deb "$1"`)
+}
+
+// buildRelease returns a cached file. If the file is missing, script runs in a checkout of the
+// revision and writes it to "$1". Tests that need the same file wait for each other.
+func buildRelease(t testing.TB, revision, name, script string) string {
+	t.Helper()
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		cache = "/var/cache"
+	}
+	path := filepath.Join(cache, "edgeraft-test", revision+"-"+runtime.GOARCH, name)
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	lock, err := os.OpenFile(path+".lock", os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Close()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(path); err == nil {
+		return path
+	}
+
+	NeedCommand(t, "git", "git")
+	run := func(dir, program string, args ...string) string {
+		var stderr strings.Builder
+		cmd := exec.Command(program, args...)
+		cmd.Dir = dir
+		cmd.Stderr = &stderr
+		out, err := cmd.Output()
+		if err != nil {
+			t.Fatalf("build %s of %s, which needs the full git history: %v: %v\n%s", name, revision, cmd, err, &stderr)
+		}
+		return strings.TrimSpace(string(out))
+	}
+	checkout := t.TempDir()
+	run("", "git", "clone", "--quiet", "--shared", "--no-checkout", run("", "git", "rev-parse", "--show-toplevel"), checkout)
+	run(checkout, "git", "checkout", "--quiet", "--detach", revision)
+	run(checkout, "sh", "-c", script, "sh", path+".making")
+	if err := os.Rename(path+".making", path); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
