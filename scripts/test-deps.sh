@@ -5,7 +5,8 @@
 # (integration/systemd), zsh and fish (their completion), python3 and nodejs (the
 # examples in docs), mosquitto and mosquitto-clients (MQTT; its service is stopped again), e2fsprogs and
 # util-linux (doctor), btrfs-progs (boltlog), sqlite3 (internal/data/filesync), prometheus (metrics; its service is
-# stopped again), chromium and zbar-tools (the web page), podman, runc and skopeo (the container image).
+# stopped again), chromium and zbar-tools (the web page), podman, runc and skopeo (the container image),
+# and the linters of lint.sh.
 # On Debian and its relatives, as root; elsewhere it says what to install,
 # which is a failure only with EDGERAFT_TEST_NO_SKIP=1.
 set -eu
@@ -43,7 +44,23 @@ need keepalived keepalived
 need sqlite3 sqlite3
 need chromium chromium
 need zbarimg zbar-tools
+need shellcheck shellcheck
+need mypy mypy
 [ "$(id -u)" -eq 0 ] || need fusermount3 fuse3 # root mounts without it
+
+# from_conda COMMAND PACKAGE installs a program that Debian lacks from conda-forge.
+from_conda() {
+	command -v "$1" >/dev/null 2>&1 && return
+	if [ "$(id -u)" -eq 0 ] && command -v micromamba >/dev/null 2>&1; then
+		micromamba create -q -y -p "/opt/edgeraft-tests/$1" -c conda-forge "$2"
+		ln -sf "/opt/edgeraft-tests/$1/bin/$1" /usr/local/bin/
+	else
+		echo "test-deps.sh: $1 is missing: install it, or run this as root with micromamba on the PATH" >&2
+		[ "${EDGERAFT_TEST_NO_SKIP:-}" != 1 ] || exit 1
+	fi
+}
+from_conda ruff ruff=0.16
+
 [ -n "$missing" ] || exit 0
 
 if [ "$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null 2>&1; then

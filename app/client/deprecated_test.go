@@ -1,3 +1,5 @@
+//lint:file-ignore SA1019 This file tests the deprecated calls.
+
 package client
 
 import (
