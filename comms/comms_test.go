@@ -224,9 +224,7 @@ func TestFullQueuesDropAndCount(t *testing.T) {
 	}
 	// The answer to a question arrives after all earlier packets were handled.
 	d.send(b, appendWhereIs(nil, bob))
-	if _, plain := d.receive(); plain[0] != kindAddress {
-		t.Fatalf("kind %d", plain[0])
-	}
+	d.receiveKind(kindAddress) // a periodic probe may come first
 	if n := b.Stats().Dropped["receive_full"]; n != extra {
 		t.Errorf("%d messages were dropped, want %d", n, extra)
 	}

@@ -7,9 +7,11 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
+	"net"
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/seal"
@@ -240,18 +242,46 @@ func TestUnfinishedMessagesEnd(t *testing.T) {
 }
 
 // Announcements of devices that do not exist do not make this device flood the network.
+// Searches and probes recur with time, so the count needs a virtual clock.
 func TestInventedDevicesCauseFewPackets(t *testing.T) {
-	c := listen(t, alice)
-	const invented = 300
-	for i := range invented {
-		id := newID()
-		c.AddAddresses(id, []netip.AddrPort{netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(1+i))})
-		c.Send(raft.Message{From: alice, To: id, Body: raft.Join{}})
-	}
-	if err := c.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if n := c.Stats().SentPackets; n > 3*invented {
-		t.Errorf("%d packets for %d devices", n, invented)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c, err := New(Config{
+			Key: privateKey(alice), Boot: 1, Cluster: "test", Invitation: testKey.Text(), AnswerTimeout: time.Second,
+			Links: []Link{make(blackHole)},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		const invented = 300
+		for i := range invented {
+			id := newID()
+			c.AddAddresses(id, []netip.AddrPort{netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(1+i))})
+			c.Send(raft.Message{From: alice, To: id, Body: raft.Join{}})
+			synctest.Wait()
+		}
+		if err := c.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if n := c.Stats().SentPackets; n == 0 || n > 3*invented {
+			t.Errorf("%d packets for %d devices", n, invented)
+		}
+	})
+}
+
+// blackHole is a link with addresses that loses every packet.
+type blackHole chan struct{}
+
+func (blackHole) Name() string                                   { return "black hole" }
+func (blackHole) MaxPacket() int                                 { return maxPlain + seal.Overhead }
+func (blackHole) Addressed() bool                                { return true }
+func (blackHole) Send([]byte, raft.NodeID, netip.AddrPort) error { return nil }
+
+func (b blackHole) Receive(func([]byte, netip.AddrPort) bool, func(raft.NodeID, netip.AddrPort)) error {
+	<-b
+	return net.ErrClosed
+}
+
+func (b blackHole) Close() error {
+	close(b)
+	return nil
 }

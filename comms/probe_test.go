@@ -21,7 +21,7 @@ func TestStrangeProbes(t *testing.T) {
 	}
 	for _, size := range []int{probeLen, maxPlain} { // the echo is as long as the probe
 		d.send(a, appendProbe(nil, kindProbe, 99, size))
-		if _, plain := d.receive(); string(plain) != string(appendProbe(nil, kindEcho, 99, size)) {
+		if plain := d.receiveKind(kindEcho); string(plain) != string(appendProbe(nil, kindEcho, 99, size)) {
 			t.Errorf("a probe of %d bytes is answered by %d", size, len(plain))
 		}
 	}
