@@ -50,6 +50,12 @@ func (r *restorer) run(body io.Reader) (restored api.Restored, err error) {
 	}
 	r.plan = envelope.RestorePlan{Size: int(h.Size), Taken: raft.Time(h.TimeMS), Foreign: h.ClusterID != status.Cluster.ID}
 	rand.Read(r.plan.ID[:]) // rand.Read never returns an error; it ends the program instead
+	ctx, cancel := r.req.context()
+	defer cancel()
+	if err := r.abortUnfinished(ctx); err != nil {
+		return restored, err
+	}
+	r.server.unfinished = r.plan.Abort()
 	if _, err := r.commit(r.plan.Begin()); err != nil {
 		return restored, err
 	}
@@ -62,6 +68,7 @@ func (r *restorer) run(body io.Reader) (restored api.Restored, err error) {
 	if err != nil {
 		return restored, err
 	}
+	r.server.unfinished = nil
 	return api.Restored{
 		Index: uint64(applied.Index), Term: uint64(applied.Term), Keys: h.Keys, Bytes: h.Size,
 		Of: api.BackupOrigin{
@@ -91,15 +98,24 @@ func (r *restorer) stage() (sum [sha256.Size]byte, err error) {
 	return [sha256.Size]byte(hash.Sum(nil)), nil
 }
 
-// commit proposes one command of the restore until it is committed, or until the request's timeout
-// ends. Each of these commands can be repeated without harm.
+// commit applies one command of the restore within the request's timeout.
 func (r *restorer) commit(command []byte) (envelope.Result, error) {
 	ctx, cancel := r.req.context()
 	defer cancel()
+	applied, err := r.propose(ctx, command)
+	if err != nil {
+		return applied, err
+	}
+	return applied, refusal(applied)
+}
+
+// propose repeats a command until it is committed, or until ctx ends. Each command of a restore can
+// be repeated without harm.
+func (r *restorer) propose(ctx context.Context, command []byte) (envelope.Result, error) {
 	for {
 		applied, err := r.server.Node.Propose(ctx, command)
 		if err == nil {
-			return applied, refusal(applied)
+			return applied, nil
 		}
 		if !mayRepeat(err) {
 			return envelope.Result{}, err
@@ -120,6 +136,20 @@ func mayRepeat(err error) bool {
 func (r *restorer) abort() {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.req.r.Context()), abortTimeout)
 	defer cancel()
-	// After an error the pieces are dropped later (envelope.AbandonAfter).
-	_, _ = r.server.Node.Propose(ctx, r.plan.Abort())
+	// After an error the next restore on this device drops the pieces, or else they expire
+	// (envelope.AbandonAfter).
+	_ = r.abortUnfinished(ctx)
+}
+
+// abortUnfinished drops the pieces that a restore of this server may have left staged. They would
+// block every other restore.
+func (r *restorer) abortUnfinished(ctx context.Context) error {
+	if r.server.unfinished == nil {
+		return nil
+	}
+	if _, err := r.propose(ctx, r.server.unfinished); err != nil {
+		return err
+	}
+	r.server.unfinished = nil
+	return nil
 }

@@ -37,6 +37,9 @@ type Server struct {
 	watchers chan struct{} // a slot for each watcher
 	backups  chan struct{} // one slot
 	restores chan struct{} // one slot
+	// unfinished is the command that aborts the last restore, or nil if that one has surely ended.
+	// The holder of the slot in restores owns it.
+	unfinished []byte
 
 	stopping    context.Context // ends the watchers
 	endWatchers context.CancelFunc
@@ -64,11 +67,13 @@ func New(c Config) *Server {
 // Serve answers requests on l until ctx ends. Then it closes l, ends the watchers, gives requests
 // in flight shutdownGrace to finish, and returns nil. Any other end is an error. A Server cannot be
 // restarted.
-func (s *Server) Serve(ctx context.Context, l net.Listener) error {
+func (s *Server) Serve(ctx context.Context, l net.Listener) error { return s.serve(ctx, l, s) }
+
+func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler) error {
 	base, abandon := context.WithCancel(context.WithoutCancel(ctx))
 	defer abandon()
 	server := &http.Server{
-		Handler:           s,
+		Handler:           handler,
 		ReadHeaderTimeout: headerTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,

@@ -32,15 +32,15 @@ func exitCodeOf(err error) int {
 	return -1
 }
 
-// untilDecided repeats a call while the cluster cannot decide in time, or while an earlier restore
-// is still staged. A busy machine causes both. Any other answer is returned. The call must be safe
-// to repeat.
+// untilDecided repeats a call while the cluster cannot decide in time, is overloaded, or still has an
+// earlier restore staged. A busy machine causes all three. Any other answer is returned. The call
+// must be safe to repeat.
 func untilDecided(t *testing.T, call func() error) error {
 	t.Helper()
 	var decided error
 	lab.Eventually(t, "the cluster decides", 3*time.Minute*slowness, func() error {
 		err := call()
-		for _, code := range []string{api.CodeNoLeader, api.CodeOutcomeUnknown, api.CodeConflict} {
+		for _, code := range []string{api.CodeNoLeader, api.CodeOutcomeUnknown, api.CodeConflict, api.CodeTooMany, api.CodeLogFull} {
 			// The command line prints the code at the end of its message.
 			if err != nil && strings.HasSuffix(strings.TrimSpace(err.Error()), "("+code+")") {
 				return err
@@ -68,8 +68,6 @@ func (a *agent) mustDecide(t *testing.T, args ...string) (out string) {
 // fillState puts n values of 60,000 bytes, up to 8 at a time.
 func fillState(t *testing.T, a *agent, n int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute*slowness)
-	defer cancel()
 	random := rand.NewChaCha8([32]byte{7})
 	value := make([]byte, 60_000)
 	random.Read(value)
@@ -79,8 +77,10 @@ func fillState(t *testing.T, a *agent, n int) {
 		slots <- struct{}{}
 		all.Go(func() {
 			defer func() { <-slots }()
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute*slowness)
+			defer cancel()
 			own := append(fmt.Appendf(nil, "%04d", i), value...)
-			for {
+			for !t.Failed() {
 				_, err := a.client.Put(ctx, fmt.Sprintf("big/%04d", i), own, client.PutOptions{})
 				if err == nil {
 					return
@@ -89,6 +89,7 @@ func fillState(t *testing.T, a *agent, n int) {
 					t.Errorf("put %d: %v", i, err)
 					return
 				}
+				time.Sleep(50 * time.Millisecond) // repeating at once would starve an overloaded cluster
 			}
 		})
 	}
