@@ -26,6 +26,8 @@ var mayImport = map[string]row{
 	"app/envelope":    {ours: []string{"raft", "raft/wire"}},
 	"app/kv":          {ours: []string{"raft", "raft/wire"}},
 	"app/lock":        {ours: []string{"app/envelope", "raft", "raft/wire"}},
+	"app/once":        {ours: []string{"app/envelope", "raft"}},
+	"app/restore":     {ours: []string{"app/envelope"}},
 	"app/kv/kvtest":   {ours: []string{"app/kv", "raft"}, modules: []string{"github.com/anishathalye/porcupine"}}, // for tests only
 	// The module bench has measurements only.
 	"bench/agents":  {ours: []string{"app/client", "integration/lab", "internal/test/powercut"}},

@@ -1,0 +1,55 @@
+#!/usr/bin/env bash
+# Compares the exported Go and Python names with those of each release. Release 9c539d0 allows no
+# break. The breaks against 623af0f must equal the list in docs/breaks-623af0f.txt.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+source scripts/lib.sh
+
+if ! have_release 623af0f || ! have_release 9c539d0; then
+	exit 0
+fi
+module=$(go list -m)
+apidiff=$(go_tool apidiff)
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+# With -trimpath the build cache also serves the releases in their temporary directories.
+run_apidiff() {
+	GOFLAGS=-trimpath CGO_ENABLED=0 "$apidiff" -m "$@" 2> >(grep -v '^Ignoring internal package' >&2)
+}
+
+python_api() {
+	PYTHONPATH=$1 python3 -B scripts/python_api.py | sort
+}
+
+# No other module can name an internal type, so the move of its package breaks nothing.
+normalize() {
+	sed -E -e "s|^- (\./)?||; s|$module/||g" \
+		-e 's|internal/([a-z]+/)+|internal/|g; /: changed from (.*internal\/.*) to \1$/d' | LC_ALL=C sort
+}
+
+# compare RELEASE LIST sets failed unless the breaks against RELEASE equal LIST.
+compare() {
+	local old=$work/$1
+	mkdir "$old"
+	git archive "$1" | tar -x -C "$old"
+	(cd "$old" && run_apidiff -w "$old.api" "$module")
+	{
+		run_apidiff -incompatible "$old.api" "$work/current.api"
+		if [[ -d $old/python ]]; then
+			python_api "$old/python" >"$old.python"
+			python_api python | comm -23 "$old.python" - | sed 's/$/: removed/'
+		fi
+	} | normalize >"$old.breaks"
+	echo "$1: $(wc -l <"$old.breaks") breaks"
+	if ! diff -U0 --label allowed --label found "$2" "$old.breaks"; then
+		echo "apidiff: restore each name with a +, and remove each name with a - from the list" >&2
+		failed=1
+	fi
+}
+
+failed=0
+run_apidiff -w "$work/current.api" "$module"
+compare 9c539d0 /dev/null
+compare 623af0f docs/breaks-623af0f.txt
+exit "$failed"
