@@ -169,6 +169,9 @@ func (inv *invocation) agreeToRestore(ctx context.Context, status api.Status, h 
 	}
 	fmt.Fprintf(out, "It takes the place of the %d keys that the cluster %s has at index %d, on all its devices; they cannot be got back\nunless you take a backup of them first.\n",
 		status.State.Keys, format.Printable(status.Cluster.Name), status.Node.Applied)
+	if len(status.Locks) > 0 {
+		fmt.Fprintln(out, "Restart each service with --files afterwards: it then gets the files of the backup, and its own are moved aside.")
+	}
 	if yes {
 		return nil
 	}

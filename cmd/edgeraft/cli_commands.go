@@ -20,6 +20,7 @@ var commands = []command{
 	serviceRemoveCommand,
 	syncCommand,
 	filesCommand,
+	filesAcceptCommand,
 	filesRemoveCommand,
 	membersListCommand,
 	membersAddCommand,

@@ -27,26 +27,24 @@ const (
 // lockFlags has the flags that `lock` and `service add` share. `service add` writes them into the drop-in.
 type lockFlags struct {
 	runner.Options
-	ip     string
-	folder string
+	ip      string
+	folders folderList
 }
 
 func defineLockFlags(fs *flag.FlagSet) *lockFlags {
 	f := new(lockFlags)
 	fs.Var((*duration)(&f.TTL), "ttl", "another device may take over after this `TIME` of silence (0s: the agent's default, 10s or more)")
 	fs.StringVar(&f.ip, "ip", "", "an `ADDRESS` with its network, such as 192.168.1.5/24, that moves with the lock (needs root)")
-	fs.StringVar(&f.folder, "files", "", "a `FOLDER` whose small files move with the lock")
+	fs.Var(&f.folders, "files", "a `FOLDER` whose small files move with the lock; may be repeated")
 	fs.StringVar(&f.Prefer, "prefer", "", "the `MEMBER` that runs the command whenever it can; it takes over when it has waited for a minute")
 	fs.StringVar(&f.Check, "check", "", fmt.Sprintf("a shell `COMMAND` that fails when the program hangs: run every %v, for %v at most; %d failures in a row end the program",
 		runner.CheckEvery, runner.CheckTimeout, runner.CheckFailures))
 	return f
 }
 
-// check checks the address and the folder. It makes the path of the folder absolute, also in the flag.
+// check checks the address and the folders. It makes their paths absolute, also in the flag.
 func (f *lockFlags) check() (err error) {
-	if f.folder != "" {
-		f.folder, err = existingFolder(f.folder)
-	}
+	err = f.folders.check()
 	if err == nil && f.ip != "" {
 		f.Address, err = vip.Find(f.ip)
 	}
@@ -80,8 +78,8 @@ var lockCommand = command{
 			if *try {
 				lock.Wait = 0
 			}
-			if lock.folder != "" {
-				lock.Files = filesync.NewLocked(agent, lock.Name, lock.folder, inv.from.Host.Name, lock.Log)
+			if len(lock.folders) > 0 {
+				lock.Files = filesync.NewFolders(agent, lock.Name, lock.folders, inv.from.Host.Name, lock.Log)
 			}
 			return inv.lockResult(runner.Run(ctx, lock.Options))
 		}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/data/filesync"
@@ -62,6 +63,18 @@ var filesCommand = command{
 		})),
 }
 
+var filesAcceptCommand = command{
+	name: "files accept", args: "NAME", min: 1, max: 1, scope: scopeAgent,
+	summary: "let a service start with the cluster's copy of its folder, even if that is incomplete",
+	details: "Use it when the device with the newest files is lost. The service then runs without the data that only this device has.",
+	example: "edgeraft files accept zigbee",
+	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
+		return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
+			return filesync.Accept(ctx, agent, inv.args[0])
+		})
+	}),
+}
+
 var filesRemoveCommand = command{
 	name: "files remove", args: "NAME", min: 1, max: 1, scope: scopeAgent,
 	summary: "remove the cluster's copy of a folder",
@@ -73,6 +86,32 @@ var filesRemoveCommand = command{
 			return filesync.Remove(ctx, agent, inv.args[0])
 		})
 	}),
+}
+
+// folderList is the value of a flag that may be repeated. An empty value clears the list.
+type folderList []string
+
+func (l *folderList) String() string { return strings.Join(*l, ", ") }
+
+func (l *folderList) Set(dir string) error {
+	*l = append(*l, dir)
+	if dir == "" {
+		*l = nil
+	}
+	return nil
+}
+
+// check makes the paths absolute, and refuses folders that are missing or overlap.
+func (l folderList) check() (err error) {
+	for i, dir := range l {
+		if l[i], err = existingFolder(dir); err != nil {
+			return err
+		}
+	}
+	if err := filesync.CheckFolders(l); err != nil {
+		return usageError{err.Error()}
+	}
+	return nil
 }
 
 // existingFolder returns the absolute path of a folder.

@@ -8,7 +8,9 @@ import (
 
 	"github.com/edgeraft/edgeraft/app"
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/comms"
+	"github.com/edgeraft/edgeraft/internal/data/filestatus"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/sys/release"
 	"github.com/edgeraft/edgeraft/raft"
@@ -56,9 +58,19 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	s.Storage.WritingMS = st.Writing.Milliseconds()
 	others := d.view.update(&f, st, d.tick())
 	f.Reports = others.Reports
+	f.Files = filestatus.Read(a.nextKey)
 	a.fillLocks(&f, st.Config, append(others.Traits, a.traits(*s)))
 	d.fillFacts(&f.Device, st)
 	return f, nil
+}
+
+// nextKey implements filestatus.Next.
+func (a *agent) nextKey(prefix, after string) (key string, value []byte) {
+	items := a.store.List(kv.ListQuery{Prefix: prefix, After: after, Limit: 1}).Items
+	if len(items) == 0 {
+		return "", nil
+	}
+	return items[0].Key, items[0].Value
 }
 
 func (a *agent) state() api.State {

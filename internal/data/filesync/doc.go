@@ -6,8 +6,8 @@
 // The cluster has plain files and folders with their permission bits, owner, group and modification
 // time. It stores owners by name. A folder may have MaxBytes and MaxEntries. The package skips
 // larger content, symbolic links, devices, mounted file systems and unreadable files: it changes
-// them neither on the device nor in the cluster, and logs their names. Logs and the temporary files
-// of editors remain on their device (leftOut). The package never writes outside of the folder
+// them neither on the device nor in the cluster, and reports them (filestatus). Logs and the temporary files
+// of editors remain on their device (leftOut, IgnoreFile). The package never writes outside of the folder
 // (os.Root).
 //
 // # In the cluster
@@ -33,6 +33,10 @@
 // the program starts. After that the compare-and-set of every older owner fails. If the old owner
 // saves a version before, the new owner gets this version. A device was the last owner if the head
 // is from its own last tenure. Then it keeps its files. Otherwise the cluster wins every path.
+//
+// If the owner cannot save all data, it marks the head as incomplete, and no other device takes over
+// (takeover.go). After a restore the owner stops saving, and the cluster wins at the next start
+// (restore.go). Each folder of a lock has its own copy in the cluster (assign.go).
 //
 // # Wear
 //

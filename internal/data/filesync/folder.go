@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -31,6 +32,12 @@ type state struct {
 	base
 	// Then is true until the command after a change has run.
 	Then bool `json:"then,omitempty"`
+
+	Copy   string `json:"copy,omitempty"`   // name of the copy in the cluster
+	Next   string `json:"next,omitempty"`   // ID of a version that this folder is about to save
+	Origin string `json:"origin,omitempty"` // as in lineage
+	Member string `json:"member,omitempty"`
+	Epoch  uint64 `json:"epoch,omitempty"`
 }
 
 // folder is a folder of this device with its copy in the cluster. It belongs to one goroutine.
@@ -44,6 +51,11 @@ type folder struct {
 	told    map[string]time.Time // time of the last log line about each problem
 	// postponed is true while changes wait for the budget.
 	postponed bool
+	greeted   bool // the head has been read once
+
+	// Only the folder of a lock has these.
+	member string // ID of this device
+	epoch  uint64 // see epochKey
 }
 
 func newFolder(c Cluster, kind, name, dir, device string, log func(string, ...any)) *folder {
@@ -81,16 +93,22 @@ func (f *folder) begin(ctx context.Context, final bool) (*pass, error) {
 }
 
 func (p *pass) read(ctx context.Context, final bool) (err error) {
+	if final || !p.greeted {
+		if _, err := p.store.head(ctx); err != nil {
+			return err
+		}
+		p.greeted = true
+	}
+	p.scanner.known = p.store.last.tree
 	if p.found, err = p.scanner.scan(ctx, p.root, final); err != nil {
 		return err
 	}
 	p.scanner.done = nil
-	text, err := p.root.ReadFile(stateName)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if p.state, err = readState(p.root); err != nil {
 		return err
 	}
-	if err == nil && json.Unmarshal(text, &p.state) != nil {
-		p.state = state{} // as on a new device, so this pass removes no file
+	if p.state.Copy != "" && p.state.Copy != p.store.name {
+		p.state = state{}
 	}
 	if p.head, err = p.store.head(ctx); err != nil {
 		return err
@@ -98,24 +116,45 @@ func (p *pass) read(ctx context.Context, final bool) (err error) {
 	if p.isEmpty() && p.state.Folder.files() > 0 {
 		p.tell("the folder is empty; this counts as a loss, and its files stay in the cluster")
 	}
-	if p.isEmpty() || p.head.tree.files() == 0 {
+	if p.isEmpty() {
 		p.state = state{Then: p.state.Then} // without a common state, this pass removes no file
+	}
+	if p.head.tree.files() == 0 {
+		p.state.base = base{}
 	}
 	return nil
 }
 
+// readState returns the stored state. A damaged one counts as that of a new device, which removes no file.
+func readState(root *os.Root) (s state, err error) {
+	text, _, err := readPlain(root, stateName)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return state{}, err
+	}
+	if json.Unmarshal(text, &s) != nil {
+		return state{}, nil
+	}
+	return s, nil
+}
+
+// wrote reports whether a version is from the last tenure of this folder.
+func (s state) wrote(v version) bool { return v.ID != "" && (v.ID == s.ID || v.ID == s.Next) }
+
 func (p *pass) isEmpty() bool { return p.found.tree.files() == 0 && len(p.found.skipped) == 0 }
 
 // tell logs a problem, at most once within tellAgain.
-func (f *folder) tell(problem string) {
+func (f *folder) tell(problem string) { f.tellAbout(problem, problem) }
+
+// tellAbout is tell for a problem whose text varies.
+func (f *folder) tellAbout(topic, problem string) {
 	now := time.Now()
-	if last, told := f.told[problem]; told && now.Sub(last) < tellAgain {
+	if last, told := f.told[topic]; told && now.Sub(last) < tellAgain {
 		return
 	}
 	if len(f.told) >= maxTold {
 		clear(f.told)
 	}
-	f.told[problem] = now
+	f.told[topic] = now
 	f.log("%s: %s", f.dir, problem)
 }
 
@@ -123,9 +162,7 @@ func (f *folder) tell(problem string) {
 func (p *pass) merge(wins winner) {
 	p.todo = merge(p.state.base, p.found.tree, p.head.tree, p.found.skipped, wins)
 	p.changed = len(p.todo.take) > 0 || !p.todo.merged.same(p.head.tree)
-	for _, name := range slices.Sorted(maps.Keys(p.found.skipped)) {
-		p.tell(name + " is left alone: " + p.found.skipped[name].why)
-	}
+	p.tellSkipped()
 }
 
 // postpone skips the changes of the folder in this pass.
@@ -133,7 +170,7 @@ func (p *pass) postpone(why string) {
 	for _, t := range []tree{p.todo.merged, p.head.tree} {
 		for name := range t {
 			if !p.todo.merged[name].same(p.head.tree[name]) {
-				p.found.skipped[name] = skip{why: why}
+				p.found.skipped[name] = skip{why: why, behind: true}
 			}
 		}
 	}
@@ -141,9 +178,8 @@ func (p *pass) postpone(why string) {
 	p.merge(eachChange)
 }
 
-// save saves the changes of the folder in the cluster, as the version id.
-func (p *pass) save(ctx context.Context, id string, token uint64) error {
-	v := version{ID: id, Device: p.device, Token: token}
+// save saves the changes of the folder in the cluster, as version v.
+func (p *pass) save(ctx context.Context, v version) error {
 	written, err := p.store.save(ctx, v, p.todo.merged, p.found.chunks)
 	now := time.Now()
 	p.budget.spend(now, written)
@@ -157,16 +193,40 @@ func (p *pass) save(ctx context.Context, id string, token uint64) error {
 	return nil
 }
 
+// relabel is store.relabel.
+func (p *pass) relabel(ctx context.Context, v version) error {
+	err := p.store.relabel(ctx, v)
+	p.head = p.store.last
+	return err
+}
+
 // place writes the changes of the cluster to the folder.
 func (p *pass) place(ctx context.Context) (tree, error) {
 	if len(p.todo.take) == 0 {
 		return nil, nil
 	}
+	if p.todo.merged.bytes() > maxCopyBytes {
+		return nil, errCopyTooLarge
+	}
 	placer, err := newPlacer(p.root, p.found)
 	if err != nil {
 		return nil, err
 	}
-	placed, err := placer.place(p.todo, func(e entry) ([]byte, error) { return p.store.read(ctx, e.Chunks) })
+	for name := range p.todo.take {
+		if p.found.skipped[name].outgrown {
+			placer.aside = path.Join(displacedDir, path.Base(placer.aside))
+		}
+	}
+	placed, err := placer.place(p.todo, func(e entry) ([]byte, error) {
+		content, err := p.store.read(ctx, e.Chunks)
+		if err == nil && int64(len(content)) != e.Size {
+			err = fmt.Errorf("%w: a file of %d bytes is listed with %d", errBadTree, len(content), e.Size)
+		}
+		return content, err
+	})
+	for _, who := range slices.Sorted(maps.Keys(placer.unknown)) {
+		p.tell("this device has no " + who + ", so those files belong to the owner of the folder")
+	}
 	if len(placer.kept) > 0 {
 		p.log("%s: the cluster had a newer version of %q; this device's is kept in %s", p.dir, placer.kept, path.Join(p.dir, placer.aside))
 	}
@@ -175,7 +235,7 @@ func (p *pass) place(ctx context.Context) (tree, error) {
 
 // remember ends a pass. It stores the state that the folder and the cluster now have in common.
 func (p *pass) remember(placed tree, then bool) error {
-	next := state{ID: p.head.ID, base: base{tree{}, tree{}}, Then: then}
+	next := state{ID: p.head.ID, base: base{tree{}, tree{}}, Then: then, Copy: p.store.name, Origin: p.head.Origin, Member: p.member, Epoch: p.epoch}
 	for name, e := range p.todo.merged {
 		here, taken := placed[name]
 		if _, skipped := skippedAt(p.found.skipped, name); !taken && !skipped {
@@ -183,6 +243,8 @@ func (p *pass) remember(placed tree, then bool) error {
 		}
 		if here.sameContent(e) {
 			next.Cluster[name], next.Folder[name] = e, here
+		} else if p.found.skipped[name].outgrown && p.member != "" { // the owner's file stems from this version
+			next.Cluster[name] = e
 		}
 	}
 	for name, e := range p.state.Cluster {
@@ -207,7 +269,10 @@ func (p *pass) write(next state) error {
 	if err := makeOwn(p.root, ownDir); err != nil {
 		return err
 	}
-	f, err := p.root.OpenFile(newState, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err := p.root.RemoveAll(newState); err != nil {
+		return err
+	}
+	f, err := p.root.OpenFile(newState, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
@@ -216,10 +281,13 @@ func (p *pass) write(next state) error {
 		return err
 	}
 	p.state = next
-	return p.root.Rename(newState, stateName)
+	if err := p.root.Rename(newState, stateName); err != nil {
+		return err
+	}
+	return (&placer{root: p.root}).sync([]string{ownDir, stateName})
 }
 
 // isFull reports whether the cluster has no room for a version.
 func isFull(err error) bool {
-	return slices.Contains([]string{api.CodeStateFull, api.CodeTooLarge, api.CodeDiskFull, api.CodeLogFull}, client.Code(err))
+	return errors.Is(err, errCopyTooLarge) || slices.Contains([]string{api.CodeStateFull, api.CodeTooLarge, api.CodeDiskFull, api.CodeLogFull}, client.Code(err))
 }

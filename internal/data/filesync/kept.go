@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/data/filestatus"
 )
 
 // Kept describes a folder in the cluster.
@@ -19,8 +20,11 @@ type Kept struct {
 	Kind   string `json:"kind"` // lock or sync
 	Name   string `json:"name"` // name of the lock or the folder
 	Device string `json:"device,omitempty"`
-	Token  uint64 `json:"token,omitempty"` // token of the lock at the time of the save
-	Bytes  int    `json:"bytes"`           // size in the key/value state
+	Token  uint64 `json:"token,omitempty"`  // token of the lock at the time of the save
+	Bytes  int    `json:"bytes"`            // size in the key/value state
+	Dir    string `json:"folder,omitempty"` // path on Device; only for a lock
+	// Incomplete: only Device has the newest version of some files.
+	Incomplete bool `json:"incomplete,omitempty"`
 
 	head   uint64 // index of the head, or 0 without one
 	chunks map[string]bool
@@ -63,6 +67,8 @@ func list(ctx context.Context, c Cluster, prefix string) ([]Kept, error) {
 			var v version
 			if json.Unmarshal(value, &v) == nil {
 				kept.Device, kept.Token = v.Device, v.Token
+				kept.Dir = v.Dir
+				kept.Incomplete = v.Format == filestatus.FormatIncomplete
 			}
 		}
 		if after = list.Next; after == "" {
@@ -100,6 +106,27 @@ func (s *store) remove(ctx context.Context) error {
 	for name := range s.stored {
 		steps = append(steps, api.Operation{Op: "delete", Key: s.chunkKey(name)})
 	}
-	_, err := s.commit(ctx, s.last.index, steps)
-	return err
+	if _, err := s.commit(ctx, s.last.index, steps); err != nil {
+		return err
+	}
+	return s.dropReports(ctx)
+}
+
+// Accept declares the cluster's copy of a lock's folder to be the right one, so that every device may
+// start the program with it.
+func Accept(ctx context.Context, c Cluster, name string) error {
+	s := newStore(c, "lock", name)
+	h, err := s.head(ctx)
+	if err != nil {
+		return err
+	}
+	if h.index == 0 {
+		return fmt.Errorf("%s: %w", name, ErrNotKept)
+	}
+	h.Format = format
+	h.BeganEmpty = 0
+	if err := s.relabel(ctx, h.version); err != nil {
+		return err
+	}
+	return s.dropReports(ctx)
 }

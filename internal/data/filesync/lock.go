@@ -2,14 +2,16 @@ package filesync
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
+	"io/fs"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/filestatus"
 )
 
 const (
@@ -22,6 +24,8 @@ const (
 	// passLimit is the time limit of one pass. The first save of 8 MiB needs many commands. A save
 	// continues after an interruption.
 	passLimit = time.Minute
+	// markTimeout is the time to mark a copy as incomplete after the last save has failed.
+	markTimeout = 2 * time.Second
 )
 
 // errLockLost: this device has lost the lock, so another device may have the files.
@@ -30,11 +34,13 @@ var errLockLost = errors.New("the lock is lost")
 // Locked is a folder that moves with a lock. Only one goroutine may call its methods.
 type Locked struct {
 	*folder
-	lock  string
-	token uint64
-	id    string // ID of the versions of this tenure
-	wins  winner // winner of the merge in claim
-	full  bool   // the cluster had no room for the last version
+	lock       string
+	token      uint64
+	id         string // ID of the versions of this tenure
+	wins       winner // winner of the merge in claim
+	lineage    lineage
+	outdated   bool // a restore has replaced the files in the cluster, so this tenure saves no more
+	unfinished bool // a save of changes has failed
 	// stop ends the goroutine follower, which saves changes. It is nil without one.
 	stop     context.CancelFunc
 	follower sync.WaitGroup
@@ -50,19 +56,9 @@ func NewLocked(c Cluster, lock, dir, device string, log func(format string, args
 // Fetch replaces the content of the folder by the last version of the previous owner. From then on
 // it saves changes in the background. If this device was the last owner, it keeps its own files.
 func (l *Locked) Fetch(ctx context.Context, token uint64) error {
-	l.token, l.id, l.stop = token, rand.Text(), nil
-	for try := 1; ; try++ {
-		err := l.claim(ctx)
-		if err == nil {
-			break
-		}
-		if try == fetchTries || ctx.Err() != nil || errors.Is(err, errLockLost) {
-			return fmt.Errorf("the files of %s are not in place: %w", l.dir, err)
-		}
-		select {
-		case <-time.After(fetchPause):
-		case <-ctx.Done():
-		}
+	l.beginTenure(token)
+	if err := retry(ctx, l.claim); err != nil {
+		return fmt.Errorf("the files of %s are not in place: %w", l.dir, err)
 	}
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	l.stop = stop
@@ -70,52 +66,27 @@ func (l *Locked) Fetch(ctx context.Context, token uint64) error {
 	return nil
 }
 
-// claim saves a version of this tenure. After that no older owner can save. Then claim puts the
-// files in place.
-func (l *Locked) claim(ctx context.Context) error {
-	p, err := l.begin(ctx, true)
-	if err != nil {
-		return err
+// version returns the labels of a version of this tenure.
+func (l *Locked) version(incomplete bool) version {
+	v := version{Format: format, ID: l.id, Device: l.device, Token: l.token, Member: l.member, Dir: l.dir, lineage: l.lineage}
+	if incomplete {
+		v.Format = filestatus.FormatIncomplete
 	}
-	defer p.root.Close()
-	// The head is older than this check. So if another device gets the lock after the check, its
-	// version is newer than the head and makes this save fail.
-	if err := l.isHeld(ctx); err != nil {
-		return err
-	}
-	if p.head.ID != l.id { // otherwise an earlier attempt has already saved the version
-		l.wins = clusterWins
-		if p.state.ID == p.head.ID || p.head.tree.files() == 0 {
-			l.wins = folderWins
-		}
-	}
-	p.merge(l.wins)
-	if err = p.save(ctx, l.id, l.token); isFull(err) && l.wins == folderWins {
-		l.noRoom(err)
-		p.todo.merged = p.head.tree
-		if err = p.save(ctx, l.id, l.token); isFull(err) {
-			return nil // the program can start, because this device has the newest files
-		}
-	}
-	if err != nil {
-		return err
-	}
-	placed, err := p.place(ctx)
-	if err != nil {
-		return err
-	}
-	return p.remember(placed, false)
+	return v
 }
 
-// isHeld returns errLockLost if this tenure's token does not hold the lock any more.
-func (l *Locked) isHeld(ctx context.Context) error {
+// checkHeld returns errLockLost if this tenure's token does not hold the lock any more. It also learns
+// the ID of this device.
+func (l *Locked) checkHeld(ctx context.Context) error {
 	locks, err := l.store.cluster.Locks(ctx)
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(locks.Locks, func(o api.Lock) bool { return o.Name == l.lock && o.Owner != "" && o.Token == l.token }) {
+	i := slices.IndexFunc(locks.Locks, func(o api.Lock) bool { return o.Name == l.lock && o.Owner != "" && o.Token == l.token })
+	if i < 0 {
 		return errLockLost
 	}
+	l.member = locks.Locks[i].Owner
 	return nil
 }
 
@@ -125,13 +96,20 @@ func (l *Locked) follow(ctx context.Context) {
 		l.log("%s: the cluster keeps pieces of an interrupted save: %v", l.dir, err)
 	}
 	ticks := time.Tick(lookEvery)
-	for {
+	retries := time.Tick(restlessFor)
+	for !l.outdated {
 		select {
 		case <-ctx.Done():
 			return
+		case <-retries:
+			if l.store.last.Format == filestatus.FormatIncomplete { // the cause may have passed
+				l.scanner.done = nil
+			}
 		case <-ticks:
 		}
-		if l.budget.wait(time.Now()) > 0 {
+		if epoch, err := readEpoch(ctx, l.store.cluster); err == nil && epoch != l.epoch {
+			l.scanner.done = nil
+		} else if l.budget.wait(time.Now()) > 0 {
 			continue
 		}
 		err := l.saveChanges(ctx, false)
@@ -144,8 +122,7 @@ func (l *Locked) follow(ctx context.Context) {
 	}
 }
 
-// saveChanges saves the folder if it has changed. If a restore from a backup has replaced the
-// version of this tenure, the folder wins.
+// saveChanges saves the folder if it has changed.
 func (l *Locked) saveChanges(ctx context.Context, final bool) error {
 	ctx, cancel := context.WithTimeout(ctx, passLimit)
 	defer cancel()
@@ -157,46 +134,97 @@ func (l *Locked) saveChanges(ctx context.Context, final bool) error {
 		return err
 	}
 	defer p.root.Close()
-	if p.head.ID != l.id {
-		if err := l.isHeld(ctx); err != nil {
-			return err
-		}
+	if p.head.ID == l.id {
+		l.lineage = p.head.lineage // Accept may have changed it
+	} else if err := l.checkHeld(ctx); err != nil {
+		return err
+	}
+	if err := l.noticeRestore(ctx, p); err != nil || l.outdated {
+		return err
 	}
 	p.merge(folderWins)
-	if !p.isEmpty() && (p.changed || p.head.ID != l.id) {
-		err := p.save(ctx, l.id, l.token)
-		if isFull(err) {
-			l.noRoom(err)
-			return nil
-		}
-		if err != nil {
+	if !p.isEmpty() || p.head.tree.files() == 0 {
+		before := p.head.Format
+		if err := l.publish(ctx, p); err != nil {
 			return err
 		}
-		l.full = false
-	}
-	if final && !p.isEmpty() {
-		return p.remember(nil, false)
+		if final || p.head.Format != before {
+			return p.remember(nil, false)
+		}
 	}
 	l.scanner.done = p.found.stamps
 	return nil
 }
 
-func (l *Locked) noRoom(err error) {
-	if !l.full {
-		l.full = true
-		l.log("%s: the cluster has no room for the last changes, and the next device would start without them: %v; `edgeraft files` lists what takes the room", l.dir, err)
+// publish saves the plan of a pass. If data stay behind, it marks the copy as incomplete.
+func (l *Locked) publish(ctx context.Context, p *pass) error {
+	problems := p.found.problems()
+	v := l.version(p.found.incomplete())
+	if p.changed {
+		if err := p.save(ctx, v); isFull(err) {
+			l.tellAbout("room", fmt.Sprintf("the cluster has no room for the last changes, so only this device can run the program: %v; "+
+				"`edgeraft files` lists what takes the room", err))
+			problems = slices.Insert(problems, 0, p.unsaved("the cluster has no room"))
+			p.todo.merged = p.head.tree
+			v = l.version(true)
+		} else if err != nil {
+			l.unfinished = true
+			return err
+		}
 	}
+	if p.head.ID != v.ID || p.head.Format != v.Format || len(l.store.stored) > len(p.head.chunks()) {
+		// This also frees the chunks of a save that did not fit. If it fails for lack of room, the
+		// program may still run, because this device has the newest files.
+		if err := p.relabel(ctx, v); err != nil && !isFull(err) {
+			return err
+		}
+	}
+	if sets, _ := fs.Glob(p.root.FS(), displacedDir+"/*/*"); len(sets) > 0 { // the pattern is valid
+		problems = append(problems, filestatus.Problem{Kind: filestatus.Displaced, File: sets[0], More: len(sets) - 1})
+	}
+	return l.report(ctx, "", problems)
 }
 
-// Save saves the last changes, after the program has ended.
-func (l *Locked) Save(ctx context.Context) {
+// unsaved describes the changes of the plan that the cluster lacks.
+func (p *pass) unsaved(why string) filestatus.Problem {
+	problem := filestatus.Problem{Kind: filestatus.Behind, Why: why}
+	for _, name := range slices.Sorted(maps.Keys(p.todo.merged)) {
+		switch e := p.todo.merged[name]; {
+		case e.Dir || e.same(p.head.tree[name]):
+		case problem.File == "":
+			problem.File = name
+		default:
+			problem.More++
+		}
+	}
+	return problem
+}
+
+// stopFollowing ends the saves in the background, and reports whether there were any.
+func (l *Locked) stopFollowing() bool {
 	if l.stop == nil {
-		return
+		return false
 	}
 	l.stop()
 	l.follower.Wait()
 	l.stop = nil
-	if err := l.saveChanges(ctx, true); err != nil {
-		l.log("%s: the last changes are not saved, and stay on this device: %v", l.dir, err)
+	return true
+}
+
+// Save saves the last changes, after the program has ended.
+func (l *Locked) Save(ctx context.Context) {
+	if !l.stopFollowing() {
+		return
+	}
+	l.unfinished = false
+	err := l.saveChanges(ctx, true)
+	if err == nil {
+		return
+	}
+	l.log("%s: the last changes are not saved, and stay on this device: %v", l.dir, err)
+	if l.unfinished {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), markTimeout)
+		defer cancel()
+		_ = l.store.relabel(ctx, l.version(true)) // without a quorum this is like a power cut
 	}
 }

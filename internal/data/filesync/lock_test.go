@@ -380,6 +380,8 @@ func TestSQLiteWithoutItsProgram(t *testing.T) {
 	}
 	b.write("x.db", sqliteMagic+"of b")
 	b.write("x.db-wal", "of b")
+	b.isRefused("x.db")
+	must(t, Accept(t.Context(), c, "boiler"))
 	b.hold()
 	b.expect("b", false, map[string]string{"x.db": "-rw-r--r-- " + sqliteMagic + "1", "other": "-rw-r--r-- "})
 	b.expect("b had before", true, map[string]string{"x.db": "-rw-r--r-- " + sqliteMagic + "of b", "x.db-wal": "-rw-r--r-- of b"})

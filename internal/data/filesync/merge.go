@@ -44,10 +44,15 @@ func merge(b base, folder, cluster tree, skipped map[string]skip, wins winner) p
 		changedHere := wins == folderWins || !here.same(b.Folder[name])
 		changedThere := wins == clusterWins || wins != folderWins && !there.same(b.Cluster[name])
 		switch why, is := skippedAt(skipped, name); {
+		case why.ignored && wins == folderWins:
+			there = entry{} // an old version must not reach the next owner
+		case why.outgrown && there.sameContent(b.Cluster[name]): // the cluster has only an older version
 		case is && wins == clusterWins && why.replaceable && there.exists():
 			p.take[name], p.aside[name] = true, true
 		case is, !changedHere && !changedThere:
 		case changedThere:
+			// The copy may come from a device that does not record folderBits.
+			here.Mode &^= folderBits &^ (there.Mode | b.Cluster[name].Mode)
 			if here.same(there) {
 				break
 			}
@@ -116,6 +121,9 @@ type skip struct {
 	// replaceable is true if a version of the cluster may replace the file before the program
 	// starts.
 	replaceable bool
+	behind      bool // the path has data that belong into the cluster
+	outgrown    bool // the file is too large
+	ignored     bool // IgnoreFile names the path
 }
 
 // skippedAt returns the skip of a path, or of a folder above it.

@@ -20,15 +20,18 @@ const (
 	asideDir = ownDir + "/aside"
 	// maxAside is the maximum number of folders in asideDir. The oldest are removed.
 	maxAside = 32
+	// displacedDir takes the place of asideDir if a file is too large for the cluster. Only a person removes it.
+	displacedDir = ownDir + "/displaced"
 )
 
 // placer writes files and folders. It replaces a file as a whole: it writes and syncs a new file,
 // and then renames it. os.Root prevents that symbolic links lead out of the folder.
 type placer struct {
-	root   *os.Root
-	stamps map[string]stamp // stamps of the files at the time of the scan
-	aside  string           // folder for the versions that lost a conflict
-	kept   []string         // paths of these versions
+	root    *os.Root
+	stamps  map[string]stamp // stamps of the files at the time of the scan
+	aside   string           // folder for the versions that lost a conflict
+	kept    []string         // paths of these versions
+	unknown map[string]bool  // owners and groups that this device lacks
 }
 
 func newPlacer(root *os.Root, found *scan) (*placer, error) {
@@ -39,7 +42,7 @@ func newPlacer(root *os.Root, found *scan) (*placer, error) {
 		return nil, err
 	}
 	aside := path.Join(asideDir, time.Now().UTC().Format("2006-01-02T15.04.05.000Z"))
-	return &placer{root: root, stamps: found.stamps, aside: aside}, nil
+	return &placer{root: root, stamps: found.stamps, aside: aside, unknown: map[string]bool{}}, nil
 }
 
 // makeOwn creates a folder below ownDir, and all missing folders above it. They get the owner of
@@ -127,21 +130,37 @@ func (p *placer) folder(name string, e entry, aside bool) error {
 	if err := p.root.Mkdir(name, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	f, err := p.root.Open(name)
+	f, err := p.root.OpenFile(name, os.O_RDONLY|unix.O_DIRECTORY, 0)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	return own(f, e)
+	return p.own(f, e)
 }
 
 // own sets the owner and the mode. Without the rights for this, they do not change.
-func own(f *os.File, e entry) error {
+func (p *placer) own(f *os.File, e entry) error {
+	top, err := p.root.Lstat(".")
+	if err != nil {
+		return err
+	}
 	uid, gid := idsOf(e.Owner, e.Group)
+	if uid < 0 {
+		p.unknown["user "+e.Owner] = true
+		uid = int(stampOf(top).uid)
+	}
+	if gid < 0 {
+		p.unknown["group "+e.Group] = true
+		gid = int(stampOf(top).gid)
+	}
+	mode := e.Mode & uint32(fs.ModePerm)
+	if e.Dir {
+		mode |= e.Mode & folderBits
+	}
 	if err := f.Chown(uid, gid); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
-	if err := f.Chmod(fs.FileMode(e.Mode).Perm()); err != nil && !errors.Is(err, fs.ErrPermission) {
+	if err := unix.Fchmod(int(f.Fd()), mode); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
 	return nil
@@ -157,7 +176,7 @@ func (p *placer) file(name string, e entry, aside bool, content func(entry) ([]b
 		return err
 	}
 	_, err = f.Write(b)
-	err = errors.Join(err, own(f, e), p.root.Chtimes(newFile, time.Time{}, time.Unix(0, e.MTime)), f.Sync(), f.Close())
+	err = errors.Join(err, p.own(f, e), p.root.Chtimes(newFile, time.Time{}, time.Unix(0, e.MTime)), f.Sync(), f.Close())
 	if err != nil {
 		return err
 	}
@@ -252,7 +271,7 @@ func (p *placer) sync(names []string) error {
 		dirs[path.Dir(name)] = true
 	}
 	for dir := range dirs {
-		f, err := p.root.Open(dir)
+		f, err := p.root.OpenFile(dir, os.O_RDONLY|unix.O_DIRECTORY, 0)
 		if isGone(err) { // it was removed, too
 			continue
 		}

@@ -62,6 +62,7 @@ type scanner struct {
 	// databases is true if the scanner copies SQLite databases. Otherwise it skips them.
 	databases bool
 	names     owners
+	known     tree // content of the cluster, which keeps its place within the limits
 
 	seen  map[string]stamp // the folder at the last look
 	since time.Time        // time of the first look with these stamps
@@ -77,6 +78,11 @@ type scan struct {
 	skipped map[string]skip
 	files   []found // files to read
 	device  uint64  // number of the file system
+
+	rules    ignoreRules
+	badRules error
+	leftOut  []string // paths that match the patterns of leftOut
+	vacant   int      // number of entries that may be added to the known ones
 }
 
 // found is a file that the scan has not read yet.
@@ -88,15 +94,8 @@ type found struct {
 // scan reads the folder. Above MaxBytes it skips the largest files. final is true if no program
 // writes to the folder. Otherwise the error is errUnchanged if there is nothing to copy yet.
 func (s *scanner) scan(ctx context.Context, root *os.Root, final bool) (*scan, error) {
-	info, err := root.Lstat(".")
+	all, err := s.list(root)
 	if err != nil {
-		return nil, err
-	}
-	all := &scan{
-		tree: tree{}, chunks: map[string][]byte{}, stamps: map[string]stamp{}, skipped: map[string]skip{},
-		device: uint64(info.Sys().(*syscall.Stat_t).Dev),
-	}
-	if err := s.walk(root, all); err != nil {
 		return nil, err
 	}
 	now := time.Now()
@@ -114,11 +113,12 @@ func (s *scanner) scan(ctx context.Context, root *os.Root, final bool) (*scan, e
 	if !atOnce && now.Sub(s.since) < s.quiet {
 		return nil, errUnchanged
 	}
-	slices.SortFunc(all.files, func(a, b found) int { return cmp.Compare(a.Size, b.Size) })
-	total := int64(0)
+	slices.SortFunc(all.files, s.byPriority)
+	room := int64(MaxBytes)
+	tooLarge := skip{why: fmt.Sprintf("the folder may have %d MiB in all", MaxBytes>>20), replaceable: final, behind: true, outgrown: true}
 	for _, f := range all.files {
-		if total += f.Size; total > MaxBytes {
-			all.skipped[f.name] = skip{why: fmt.Sprintf("the folder may have %d MiB in all", MaxBytes>>20), replaceable: final}
+		if f.Size > room {
+			all.skipped[f.name] = tooLarge
 			continue
 		}
 		content, why, err := s.file(ctx, root, f.name, final)
@@ -126,12 +126,15 @@ func (s *scanner) scan(ctx context.Context, root *os.Root, final bool) (*scan, e
 		case isGone(err) && !atOnce: // some programs remove a file and then write it again
 			return nil, errUnchanged
 		case errors.Is(err, fs.ErrPermission):
-			all.skipped[f.name] = skip{why: "it cannot be read"}
+			all.skipped[f.name] = skip{why: "it cannot be read", behind: s.known[f.name].exists()}
 		case err != nil && !isGone(err):
 			return nil, err
 		case why != "":
-			all.skipped[f.name] = skip{why: why, replaceable: final}
+			all.skipped[f.name] = skip{why: why, replaceable: final, behind: s.databases}
+		case int64(len(content)) > room: // the copy of a database includes its write-ahead log
+			all.skipped[f.name] = tooLarge
 		case err == nil:
+			room -= int64(len(content))
 			f.Size, f.Chunks = int64(len(content)), addChunks(all.chunks, content)
 			all.tree[f.name] = f.entry
 		}
@@ -141,6 +144,86 @@ func (s *scanner) scan(ctx context.Context, root *os.Root, final bool) (*scan, e
 	}
 	s.read = now
 	return all, nil
+}
+
+// byPriority puts the known files first, and then the small ones.
+func (s *scanner) byPriority(a, b found) int {
+	switch known := s.known[a.name].exists(); {
+	case known == s.known[b.name].exists():
+		return cmp.Compare(a.Size, b.Size)
+	case known:
+		return -1
+	}
+	return 1
+}
+
+// list returns a scan whose files are not read yet.
+func (s *scanner) list(root *os.Root) (*scan, error) {
+	all, err := s.listUpTo(root, MaxEntries-len(s.known))
+	if err != nil || !all.incomplete() {
+		return all, err
+	}
+	gone := 0
+	for name := range s.known {
+		if all.stamps[name] == (stamp{}) {
+			gone++
+		}
+	}
+	if gone == 0 {
+		return all, nil
+	}
+	return s.listUpTo(root, MaxEntries-len(s.known)+gone)
+}
+
+func (s *scanner) listUpTo(root *os.Root, vacant int) (*scan, error) {
+	info, err := root.Lstat(".")
+	if err != nil {
+		return nil, err
+	}
+	all := &scan{
+		tree: tree{}, chunks: map[string][]byte{}, stamps: map[string]stamp{}, skipped: map[string]skip{},
+		device: uint64(info.Sys().(*syscall.Stat_t).Dev), vacant: vacant,
+	}
+	all.rules, all.badRules = readIgnoreRules(root)
+	if err := s.walk(root, all); err != nil {
+		return nil, err
+	}
+	if !s.databases {
+		s.dropLeftovers(all)
+	}
+	for _, name := range slices.AppendSeq(slices.Clone(all.leftOut), maps.Keys(all.skipped)) {
+		all.stamps[name] = stamp{} // a new one leads to a pass, which reports it
+	}
+	return all, nil
+}
+
+// dropLeftovers drops the unknown folders that have only left-out content. Such a folder remains when
+// another device removes it, and must not return there.
+func (s *scanner) dropLeftovers(all *scan) {
+	children := map[string]int{}
+	for name := range all.stamps {
+		children[path.Dir(name)]++
+	}
+	for _, name := range slices.AppendSeq(slices.Clone(all.leftOut), maps.Keys(all.skipped)) {
+		for dir := path.Dir(name); all.tree[dir].Dir && children[dir] == 0 && !s.known[dir].exists(); dir = path.Dir(dir) {
+			delete(all.tree, dir)
+			children[path.Dir(dir)]--
+		}
+	}
+}
+
+// excludes reports whether a path stays on this device because of its name, and notes it in the scan.
+func (s *scanner) excludes(root *os.Root, name string, all *scan) bool {
+	switch rule, ruled := all.rules.match(name); {
+	case path.Base(name) == ownDir || isCompanion(root, name):
+	case ruled && !rule.include:
+		all.skipped[name] = skip{ignored: true, replaceable: true}
+	case ruled || !isLeftOut(path.Base(name)) || s.known[name].exists() || (s.databases && isLevelDBLog(root, name)):
+		return false
+	default:
+		all.leftOut = append(all.leftOut, name)
+	}
+	return true
 }
 
 // changed reports whether a file has changed while the scan read it.
@@ -167,7 +250,7 @@ func (s *scanner) walk(root *os.Root, all *scan) error {
 		}
 		for _, e := range entries {
 			name := path.Join(dir, e.Name())
-			if isLeftOut(e.Name()) {
+			if s.excludes(root, name, all) {
 				continue
 			}
 			if err := all.leaveOut(name, s.entry(root, name, all)); err != nil {
@@ -197,7 +280,11 @@ func (all *scan) leaveOut(name string, err error) error {
 // entryOf returns the entry of a file or a folder without its content.
 func entryOf(info fs.FileInfo, names owners) entry {
 	st := info.Sys().(*syscall.Stat_t)
-	return entry{Dir: info.IsDir(), Mode: uint32(info.Mode().Perm()), Owner: names.user(st.Uid), Group: names.group(st.Gid)}
+	mode := uint32(info.Mode().Perm())
+	if info.IsDir() {
+		mode |= st.Mode & folderBits
+	}
+	return entry{Dir: info.IsDir(), Mode: mode, Owner: names.user(st.Uid), Group: names.group(st.Gid)}
 }
 
 // entry adds a file, or a folder without its content, to the scan.
@@ -207,18 +294,24 @@ func (s *scanner) entry(root *os.Root, name string, all *scan) error {
 		return err
 	}
 	why := ""
+	behind := false
 	switch {
 	case !utf8.ValidString(name):
 		why = "its name is not UTF-8"
+		behind = true
 	case uint64(info.Sys().(*syscall.Stat_t).Dev) != all.device:
 		why = "another file system is mounted there"
 	case !info.IsDir() && !info.Mode().IsRegular():
 		why = "it is no plain file"
-	case len(all.tree)+len(all.files) >= MaxEntries:
+	case s.known[name].exists():
+	case all.vacant > 0:
+		all.vacant--
+	default:
+		behind = true
 		why = fmt.Sprintf("the folder may have %d files and folders", MaxEntries)
 	}
 	if why != "" {
-		all.skipped[name] = skip{why: why}
+		all.skipped[name] = skip{why: why, behind: behind}
 		return nil
 	}
 	all.stamps[name] = stampOf(info)
@@ -237,14 +330,28 @@ func (s *scanner) entry(root *os.Root, name string, all *scan) error {
 
 // file returns the content of a file, or the reason to skip it.
 func (s *scanner) file(ctx context.Context, root *os.Root, name string, final bool) (content []byte, why string, err error) {
-	file, err := root.Open(name)
-	if err != nil {
-		return nil, "", err
-	}
-	defer file.Close()
-	content, err = io.ReadAll(io.LimitReader(file, MaxBytes))
+	content, info, err := readPlain(root, name)
 	if err == nil && isSQLite(content) {
-		content, why = s.readSQLite(ctx, root, name, content, final)
+		content, why = s.readSQLite(ctx, root, name, stampOf(info), content, final)
 	}
 	return content, why, err
+}
+
+// readPlain reads a plain file, up to one byte more than MaxBytes. Anything else counts as missing: the
+// owner of the folder may have put a named pipe in its place.
+func readPlain(root *os.Root, name string) ([]byte, fs.FileInfo, error) {
+	file, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return nil, nil, err
+	}
+	if !info.Mode().IsRegular() {
+		return nil, nil, fs.ErrNotExist
+	}
+	content, err := io.ReadAll(io.LimitReader(file, MaxBytes+1))
+	return content, info, err
 }

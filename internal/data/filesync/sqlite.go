@@ -11,6 +11,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 )
 
@@ -47,14 +48,14 @@ func logStamp(root *os.Root, name string) stamp {
 
 // readSQLite returns a consistent copy of a database, or the reason why there is none. content is
 // the content of the file.
-func (s *scanner) readSQLite(ctx context.Context, root *os.Root, name string, content []byte, final bool) (copied []byte, why string) {
+func (s *scanner) readSQLite(ctx context.Context, root *os.Root, name string, file stamp, content []byte, final bool) (copied []byte, why string) {
 	if !s.databases {
 		return nil, "it is a SQLite database; `edgeraft lock --files` copies those"
 	}
 	if final && !hasCompanion(root, name) {
 		return content, ""
 	}
-	copied, err := backUpSQLite(ctx, root, name)
+	copied, err := backUpSQLite(ctx, root, name, file)
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
 		return nil, "it is a SQLite database, and the program sqlite3 is missing; type `sudo apt install sqlite3`"
@@ -71,12 +72,11 @@ func hasCompanion(root *os.Root, name string) bool {
 	})
 }
 
-func backUpSQLite(ctx context.Context, root *os.Root, name string) ([]byte, error) {
-	folder, err := root.Open(path.Dir(name))
+func backUpSQLite(ctx context.Context, root *os.Root, name string, file stamp) ([]byte, error) {
+	folder, err := filepath.EvalSymlinks(root.Name())
 	if err != nil {
 		return nil, err
 	}
-	defer folder.Close()
 	parent := memoryDir
 	if _, err := os.Stat(parent); err != nil {
 		parent = ""
@@ -88,11 +88,24 @@ func backUpSQLite(ctx context.Context, root *os.Root, name string) ([]byte, erro
 	defer os.RemoveAll(dir)
 	ctx, cancel := context.WithTimeout(ctx, sqliteTimeout)
 	defer cancel()
-	// sqlite3 gets the folder as an open file, so that no symbolic link leads out of it.
-	program := exec.CommandContext(ctx, "sqlite3", "-bail", "-cmd", ".timeout 5000", "/proc/self/fd/3/"+path.Base(name), ".backup copy")
-	program.Dir, program.ExtraFiles = dir, []*os.File{folder}
+	target, err := os.OpenRoot(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer target.Close()
+	program := exec.CommandContext(ctx, "sqlite3", "-bail", "-nofollow", "-cmd", ".timeout 5000", filepath.Join(folder, name), ".backup copy")
+	program.Dir = dir
+	// SQLite opens the file with O_NOFOLLOW, but checks the folders above it only beforehand. Their
+	// owner could swap one for a symbolic link meanwhile, so sqlite3 gets no more rights than the owner.
+	if path.Dir(name) != "." && os.Geteuid() == 0 && file.uid != 0 {
+		if err := os.Chown(dir, int(file.uid), int(file.gid)); err != nil {
+			return nil, err
+		}
+		program.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: file.uid, Gid: file.gid}}
+	}
 	if output, err := program.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("sqlite3 cannot copy it: %w: %s", err, bytes.TrimSpace(output))
 	}
-	return os.ReadFile(filepath.Join(dir, "copy"))
+	content, _, err := readPlain(target, "copy")
+	return content, err
 }

@@ -2,6 +2,7 @@ package filesync
 
 import (
 	"bytes"
+	"cmp"
 	"compress/flate"
 	"context"
 	"crypto/rand"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/data/filestatus"
 )
 
 // Cluster has the methods of *client.Client that this package needs.
@@ -28,7 +30,7 @@ type Cluster interface {
 }
 
 const (
-	keyPrefix = ".edgeraft/files/"
+	keyPrefix = filestatus.FolderPrefix
 	// A transaction fits into a command of the default size (limits.command_bytes).
 	txnBytes = 48 << 10
 	txnSteps = 100
@@ -48,6 +50,17 @@ type version struct {
 	Token  uint64 `json:"token,omitempty"` // token of the lock at the time of the save
 	// Tree has the names of the chunks of the encoded tree.
 	Tree []string `json:"tree"`
+	// The other fields are only in versions of a lock, and may be missing there too.
+	Member string `json:"member,omitempty"` // ID of the device
+	Dir    string `json:"dir,omitempty"`    // path on the device
+	lineage
+}
+
+// lineage is common to all versions that stem from the same first folder.
+type lineage struct {
+	Origin string `json:"origin,omitempty"` // ID of the first version
+	// BeganEmpty is the Unix time in milliseconds of the first version, if that had no files.
+	BeganEmpty int64 `json:"began_empty,omitempty"`
 }
 
 // head is the newest version of a folder in the cluster.
@@ -65,6 +78,7 @@ type head struct {
 // also writes the head. So the chunks of a head exist until the head changes.
 type store struct {
 	cluster Cluster
+	name    string
 	prefix  string
 	last    head // head of the last read or save
 	// stored has the names of the chunks in the cluster, also those of an unfinished save. They exist
@@ -74,7 +88,7 @@ type store struct {
 
 func newStore(c Cluster, kind, name string) *store {
 	return &store{
-		cluster: c, prefix: keyPrefix + kind + "/" + url.PathEscape(name) + "/",
+		cluster: c, name: name, prefix: keyPrefix + kind + "/" + url.PathEscape(name) + "/",
 		last: head{tree: tree{}}, stored: map[string]bool{},
 	}
 }
@@ -95,7 +109,7 @@ func (s *store) head(ctx context.Context) (head, error) {
 	}
 	h := head{tree: tree{}, index: got.Index}
 	if h.index != 0 {
-		if err := json.Unmarshal(got.Value, &h.version); err != nil || h.Format != format {
+		if err := json.Unmarshal(got.Value, &h.version); err != nil || (h.Format != format && h.Format != filestatus.FormatIncomplete) {
 			return head{}, fmt.Errorf("%w: it has format %d; install the newest edgeraft on this device", errBadTree, h.Format)
 		}
 		encoded, err := s.read(ctx, h.Tree)
@@ -125,8 +139,8 @@ func (s *store) read(ctx context.Context, chunks []string) ([]byte, error) {
 		if err != nil || chunkName(chunk) != name {
 			return nil, fmt.Errorf("%w: piece %s", errBadTree, name)
 		}
-		if all = append(all, chunk...); len(all) > MaxBytes {
-			return nil, fmt.Errorf("%w: a file has more than %d MiB", errBadTree, MaxBytes>>20)
+		if all = append(all, chunk...); len(all) > maxCopyBytes {
+			return nil, fmt.Errorf("%w: a file has more than %d MiB", errBadTree, maxCopyBytes>>20)
 		}
 	}
 	return all, nil
@@ -150,6 +164,9 @@ func packed(chunk []byte) []byte {
 // The first save begins with an empty version. Without a head, an interrupted save would not notice
 // that its chunks were removed.
 func (s *store) save(ctx context.Context, v version, next tree, chunks map[string][]byte) (written int, err error) {
+	if next.bytes() > max(maxCopyBytes, s.last.tree.bytes()) {
+		return 0, errCopyTooLarge
+	}
 	if s.last.index == 0 && len(next) > 0 {
 		empty := version{ID: rand.Text(), Device: v.Device, Token: v.Token}
 		if written, err = s.save(ctx, empty, tree{}, map[string][]byte{}); err != nil {
@@ -160,9 +177,31 @@ func (s *store) save(ctx context.Context, v version, next tree, chunks map[strin
 	if err != nil {
 		return written, err
 	}
-	v.Format, v.Tree = format, addChunks(chunks, encoded)
+	v.Format = cmp.Or(v.Format, format)
+	v.Tree = addChunks(chunks, encoded)
 	more, err := s.write(ctx, head{version: v, tree: next, index: s.last.index}, chunks)
 	return written + more, err
+}
+
+// relabel saves the files of the last version as version v. It needs no free room: in a full state it
+// leaves out labels until the head is no larger than before.
+func (s *store) relabel(ctx context.Context, v version) error {
+	if s.last.index == 0 {
+		_, err := s.save(ctx, v, tree{}, map[string][]byte{})
+		return err
+	}
+	h := s.last
+	v.Tree = h.Tree
+	bare := version{Format: v.Format, ID: v.ID, Tree: h.Tree, Dir: h.Dir, lineage: h.lineage}
+	short := bare
+	short.Member = v.Member
+	var err error
+	for _, h.version = range []version{v, short, bare} {
+		if _, err = s.write(ctx, h, nil); !isFull(err) {
+			break
+		}
+	}
+	return err
 }
 
 // addChunks adds the chunks of a file to chunks, and returns their names.

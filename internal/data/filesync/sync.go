@@ -108,7 +108,7 @@ func (s *synced) pass(ctx context.Context) error {
 	if !p.todo.merged.same(p.head.tree) {
 		if s.budget.wait(time.Now()) > 0 {
 			p.postpone("it changes so often that it would wear out the cards, or the cluster has no room; it is saved later")
-		} else if err := p.save(limited, rand.Text(), 0); isFull(err) {
+		} else if err := p.save(limited, version{ID: rand.Text(), Device: s.device}); isFull(err) {
 			p.postpone(fmt.Sprintf("the cluster has no room: %v; `edgeraft files` lists what takes it", err))
 		} else if err != nil {
 			return err
@@ -120,6 +120,10 @@ func (s *synced) pass(ctx context.Context) error {
 	}
 	then := s.then != nil && (p.changed || p.state.Then)
 	if err := p.remember(placed, then); err != nil {
+		return err
+	}
+	if err := s.report(limited, s.device, p.found.problems()); err != nil {
+		s.scanner.done = nil
 		return err
 	}
 	if !then {

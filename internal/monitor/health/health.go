@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/filestatus"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -33,6 +34,8 @@ type Facts struct {
 	// devices are known.
 	Traits  []Traits
 	AllTold bool
+	// Files are the reports about folders in the replicated state.
+	Files []filestatus.Report
 	// Offline is set if no agent answers. Then only Now and Offline are set.
 	Offline *Offline
 }

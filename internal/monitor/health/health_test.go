@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/filestatus"
 )
 
 var noon = time.Date(2026, 12, 17, 12, 0, 0, 0, time.Local)
@@ -106,6 +107,11 @@ var cases = []struct {
 	{"lock_free", facts(locks(held(time.Hour, "shed"), api.Lock{Name: "boiler", State: api.LockFree, TTLMS: 10_000, SinceMS: 70_000, Waiting: []string{"attic", "shed"}})),
 		"boiler runs on no device. Its program ends again and again, or cannot start. These devices wait to run it: attic and shed."},
 	{"fine", facts(locks(api.Lock{Name: "boiler", State: api.LockFree, TTLMS: 10_000, SinceMS: 69_000, Waiting: []string{"attic"}})), "Everything is fine."},
+	{"files_behind", facts(fileReport(filestatus.Behind)), "zigbee cannot move: only shed has the newest version of /data/db and 2 more."},
+	{"files_conflict", facts(fileReport(filestatus.Conflict)), "but shed has other files in /data."},
+	{"files_restored", facts(fileReport(filestatus.Restored)), "the restored files of /data"},
+	{"files_displaced", facts(fileReport(filestatus.Displaced)), "shed keeps in /data/db"},
+	{"files_left_out", facts(fileReport(filestatus.LeftOut)), "shed does not copy /data/db"},
 	{"lock_alone", facts(locks(held(time.Hour))), "Only cellar can run zigbee."},
 	{"fine", facts(locks(held(time.Hour)), func(f *Facts) { f.AllTold = false }), "Everything is fine. 1 service runs on 3 devices."},
 	{"mqtt_connecting", facts(leaderless(time.Minute), status(func(s *api.Status) { s.MQTT = &api.MQTT{Broker: "mqtt://b", ForMS: 60_000, Error: "refused"} }),
@@ -243,5 +249,12 @@ func TestAnswerNamesServices(t *testing.T) {
 		if _, answer := Judge(f); answer.Text != want {
 			t.Errorf("%+v, want %s", answer, want)
 		}
+	}
+}
+
+func fileReport(kind filestatus.Kind) func(*Facts) {
+	problems := []filestatus.Problem{{Kind: kind, File: "db", More: 2, Why: "it is large"}}
+	return func(f *Facts) {
+		f.Files = []filestatus.Report{{Name: "zigbee", Lock: "zigbee", Dir: "/data", Device: "shed", Problems: problems}}
 	}
 }

@@ -1,6 +1,9 @@
 package health
 
-import "github.com/edgeraft/edgeraft/app/api"
+import (
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/filestatus"
+)
 
 // online has the findings of a device whose agent answers. Causes come before their effects.
 var online = []entry{
@@ -28,6 +31,10 @@ var online = []entry{
 	{"former_cluster", api.LevelLook, ofDevice, formerCluster},
 	{"member_gone", api.LevelLook, ofCluster, memberGone},
 	{"member_missing", api.LevelLook, ofCluster, memberMissing},
+	{"files_behind", api.LevelLook, ofCluster, aboutFiles(filestatus.Behind, filesBehind)},
+	{"files_conflict", api.LevelLook, ofCluster, aboutFiles(filestatus.Conflict, filesConflict)},
+	{"files_restored", api.LevelLook, ofCluster, aboutFiles(filestatus.Restored, filesRestored)},
+	{"files_displaced", api.LevelLook, ofCluster, aboutFiles(filestatus.Displaced, filesDisplaced)},
 	{"lock_free", api.LevelLook, ofCluster, lockFree},
 
 	// One device needs attention.
@@ -44,6 +51,7 @@ var online = []entry{
 	{"member_silent", api.LevelWait, ofCluster, memberSilent},
 	{"two_devices", api.LevelFine, ofCluster, twoDevices},
 	{"lock_alone", api.LevelFine, ofCluster, lockAlone},
+	{"files_left_out", api.LevelFine, ofCluster, aboutFiles(filestatus.LeftOut, filesLeftOut)},
 	{"wants_to_join", api.LevelFine, ofDevice, wantsToJoin},
 	{"new_identity", api.LevelFine, ofDevice, newIdentity},
 	{"storage_kept", api.LevelFine, ofDevice, storageKept},

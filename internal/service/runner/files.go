@@ -2,7 +2,11 @@ package runner
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
 )
 
 // saveTimeout is the limit of the last save. The session does not renew the lock meanwhile. The
@@ -12,15 +16,41 @@ const saveTimeout = 5 * time.Second
 // fetchFiles starts to put the files in place, if necessary. The session renews the lock meanwhile.
 // The result tells whether the program may start.
 func (s *session) fetchFiles(ctx context.Context) (ready bool) {
-	if s.Files == nil || s.fetched {
+	if s.Files == nil || (s.fetched && !s.filesOutdated(ctx)) {
 		return true
 	}
+	s.fetched = false
 	if s.fetching == nil {
 		fetching := make(chan error, 1)
 		s.fetching = fetching
-		go func() { fetching <- s.Files.Fetch(ctx, s.held.Token) }()
+		go func() {
+			err := s.Files.Fetch(ctx, s.held.Token)
+			s.followFiles(ctx, err)
+			fetching <- err
+		}()
 	}
 	return false
+}
+
+// filesOutdated reports whether the files must be fetched again before the program restarts.
+func (s *session) filesOutdated(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, retryAfter)
+	defer cancel()
+	files, ok := s.Files.(interface{ Outdated(context.Context) bool })
+	return ok && files.Outdated(ctx)
+}
+
+// followFiles hands the lock over if the error of Fetch names another device that has the files.
+func (s *session) followFiles(ctx context.Context, err error) {
+	var refused interface{ Holder() string }
+	if !s.Restart || !errors.As(err, &refused) {
+		return
+	}
+	members, err := s.Agent.Members(ctx)
+	canRun := func(m api.Member) bool { return m.ID == refused.Holder() && !m.Self && m.State == api.MemberAlive }
+	if err == nil && slices.ContainsFunc(members.Members, canRun) {
+		_, _ = s.Agent.MoveLock(ctx, s.Name, refused.Holder()) // the next attempt to start asks again
+	}
 }
 
 // saveFiles saves the files after the end of the program. cancel ends a Fetch that is under way.
@@ -28,7 +58,7 @@ func (s *session) saveFiles(ctx context.Context, cancel func()) {
 	if s.fetching != nil {
 		cancel()
 		<-s.fetching
-	} else if !s.fetched {
+	} else if s.Files == nil {
 		return
 	}
 	ctx, stop := context.WithTimeout(ctx, saveTimeout)

@@ -74,22 +74,23 @@ var mayImport = map[string]row{
 	"internal/config":            {ours: []string{"internal/sys/format", "mqttcomms", "raft"}, modules: []string{"github.com/BurntSushi/toml"}},
 	"internal/sys/format":        {},
 	// Doctor uses the adapters for its checks, but does not connect them.
-	"internal/monitor/doctor": {ours: []string{"app/api", "discovery", "internal/sys/format", "mqttcomms", "raft", "udpcomms"}, modules: []string{"golang.org/x/sys"}},
-	"internal/data/filesync":  {ours: []string{"app/api", "app/client"}, modules: []string{"golang.org/x/sys"}},
-	"internal/service/vip":    {modules: []string{"golang.org/x/sys"}},
-	"internal/sys/proctree":   {modules: []string{"golang.org/x/sys"}},
-	"internal/test/archtest":  {},
-	"internal/identity":       {ours: []string{"raft"}},
-	"internal/sys/qr":         {modules: []string{"rsc.io/qr"}},
-	"internal/test/testenv":   {},                                                  // for tests only
-	"internal/test/powercut":  {modules: []string{"github.com/hanwen/go-fuse/v2"}}, // for tests only
-	"internal/sys/smallfile":  {},
-	"internal/seal":           {ours: []string{"internal/identity", "internal/sys/smallfile", "raft"}, modules: []string{"github.com/flynn/noise"}},
+	"internal/monitor/doctor":  {ours: []string{"app/api", "discovery", "internal/sys/format", "mqttcomms", "raft", "udpcomms"}, modules: []string{"golang.org/x/sys"}},
+	"internal/data/filestatus": {},
+	"internal/data/filesync":   {ours: []string{"app/api", "app/client", "internal/data/filestatus"}, modules: []string{"golang.org/x/sys"}},
+	"internal/service/vip":     {modules: []string{"golang.org/x/sys"}},
+	"internal/sys/proctree":    {modules: []string{"golang.org/x/sys"}},
+	"internal/test/archtest":   {},
+	"internal/identity":        {ours: []string{"raft"}},
+	"internal/sys/qr":          {modules: []string{"rsc.io/qr"}},
+	"internal/test/testenv":    {},                                                  // for tests only
+	"internal/test/powercut":   {modules: []string{"github.com/hanwen/go-fuse/v2"}}, // for tests only
+	"internal/sys/smallfile":   {},
+	"internal/seal":            {ours: []string{"internal/identity", "internal/sys/smallfile", "raft"}, modules: []string{"github.com/flynn/noise"}},
 	"mqttcomms": {ours: []string{"internal/sys/smallfile", "raft"}, modules: []string{"github.com/eclipse/paho.golang"},
 		tests: []string{"github.com/mochi-mqtt/server/v2"}},
 	"internal/monitor/history": {ours: []string{"app/api", "internal/sys/format", "raft"}},
 	"internal/monitor/web":     {ours: []string{"app", "app/api", "internal/monitor/history", "raft"}, modules: []string{"golang.org/x/net"}},
-	"internal/monitor/health":  {ours: []string{"app/api", "internal/monitor/card", "internal/sys/format"}},
+	"internal/monitor/health":  {ours: []string{"app/api", "internal/data/filestatus", "internal/monitor/card", "internal/sys/format"}},
 	"raft": {notStd: []string{
 		"context", "crypto/rand", "io", "log", "math/rand", "net", "os", "sync", "syscall", "time",
 	}},
