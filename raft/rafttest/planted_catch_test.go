@@ -4,6 +4,7 @@ package rafttest
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -13,7 +14,7 @@ import (
 
 // caught describes how the simulator found a bug.
 type caught struct {
-	first     uint64 // first seed with a violation, 0 for none
+	first     uint64 // a seed with a violation, 0 for none
 	seeds, of int    // seeds with a violation, of all seeds
 	by        map[string]int
 }
@@ -31,20 +32,27 @@ func (b bug) run() func(seed uint64, trace int) Result {
 	return run
 }
 
-// catch runs seeds with the bug switched on, until the bug is found and at least
-// perBug seeds have run.
-func catch(b bug) caught {
+// catch runs seeds with the bug switched on until the bug is found. With -perbug it
+// also counts the catching seeds among the first ones.
+func catch(b bug, stored catchingSeeds) caught {
 	raft.Planted = b.name
 	defer func() { raft.Planted = "" }()
 	c, run := caught{by: map[string]int{}}, b.run()
-	for seed := uint64(1); seed <= b.seeds && c.first == 0 || seed <= *perBug; seed++ {
+	catches := func(seed uint64) bool {
 		c.of++
-		if v := run(seed, 0).Violation; v != nil {
+		v := run(seed, 0).Violation
+		if v != nil {
 			c.seeds++
 			c.by[v.Invariant]++
-			if c.first == 0 {
-				c.first = seed
-			}
+		}
+		return v != nil
+	}
+	c.first = stored.find(b, catches)
+	if *perBug > 0 {
+		c.seeds = 0
+		c.of = 0
+		for seed := range *perBug {
+			catches(seed + 1)
 		}
 	}
 	return c
@@ -78,13 +86,18 @@ func TestCatch(t *testing.T) {
 		return
 	}
 	for _, kind := range []bug{{}, {foundings: true}, {rescues: true}, {locks: true}} {
-		if kind.seeds = 30; catch(kind).seeds > 0 {
-			c := catch(kind)
+		kind.seeds = 30
+		if c := catch(kind, nil); c.seeds > 0 {
 			t.Fatalf("seed %d fails without any bug switched on: %s", c.first, c.invariants())
 		}
 	}
+	stored := readSeeds(t, seedsFile)
+	found := catchingSeeds{}
+	if *oneBug != "" {
+		found = maps.Clone(stored)
+	}
 	var firsts []int
-	table := fmt.Sprintf("%-34s %10s %6s  %s\n", "bug", "seeds", "first", "caught by")
+	table := fmt.Sprintf("%-34s %10s %6s  %s\n", "bug", "seeds", "seed", "caught by")
 	for _, b := range readBugs(t) {
 		if *oneBug != "" && *oneBug != b.name {
 			continue
@@ -93,12 +106,13 @@ func TestCatch(t *testing.T) {
 			continue // TestPlanted runs it
 		}
 		fmt.Println("trying", b.name) // names the bug if it makes the core loop for ever
-		c := catch(b)
+		c := catch(b, stored)
 		table += fmt.Sprintf("%-34s %4d of %3d %6d  %s\n", b.name, c.seeds, c.of, c.first, c.invariants())
 		if c.first == 0 {
 			t.Errorf("the bug %s is not caught within %d seeds", b.name, b.seeds)
 			continue
 		}
+		found[b.name] = c.first
 		firsts = append(firsts, int(c.first))
 	}
 	slices.Sort(firsts)
@@ -106,4 +120,9 @@ func TestCatch(t *testing.T) {
 		table += fmt.Sprintf("%d bugs caught; seeds needed: median %d, most %d", len(firsts), firsts[len(firsts)/2], firsts[len(firsts)-1])
 	}
 	t.Log("\n" + table)
+	if *update {
+		found.write(t, seedsFile)
+	} else if !maps.Equal(found, stored) {
+		t.Logf("%s is outdated, which makes this test slow; run: go test ./raft/rafttest -run Planted -update", seedsFile)
+	}
 }

@@ -13,7 +13,7 @@ import (
 
 var (
 	oneBug = flag.String("bug", "", "of the planted bugs, try this one only; with -seed, show what happens there")
-	perBug = flag.Uint64("perbug", 10, "of how many seeds to say which share catches a planted bug")
+	perBug = flag.Uint64("perbug", 0, "of how many seeds to say which share catches a planted bug")
 )
 
 // switchFile is the switch of the planted bugs in package raft. It exists only
@@ -84,8 +84,8 @@ func TestPlanted(t *testing.T) {
 		t.Skip("one goroutine, and many runs: nothing for the race detector")
 	}
 	bugs := readBugs(t)
-	file := overlay(t, bugs)
-	out, err := runPlanted(file, "", ".", "TestCatch",
+	build := plantedBuild{t: t, overlay: overlay(t, bugs), binaries: map[string]string{}}
+	out, err := build.run("", "raft/rafttest", "TestCatch", fmt.Sprint("-update=", *update),
 		"-bug", *oneBug, "-perbug", fmt.Sprint(*perBug), "-seed", fmt.Sprint(*oneSeed), "-events", fmt.Sprint(*traced))
 	t.Logf("%s", out)
 	if err != nil {
@@ -95,11 +95,10 @@ func TestPlanted(t *testing.T) {
 		if b.scene == "" || *oneBug != "" && *oneBug != b.name {
 			continue
 		}
-		scene := []string{filepath.Join(root, b.in), b.scene}
-		if out, err := runPlanted(file, "", scene[0], scene[1]); err != nil {
+		if out, err := build.run("", b.in, b.scene); err != nil {
 			t.Errorf("%s of %s fails without any bug switched on:\n%s", b.scene, b.in, out)
 		}
-		out, err := runPlanted(file, b.name, scene[0], scene[1])
+		out, err := build.run(b.name, b.in, b.scene, "-test.failfast")
 		if !strings.Contains(string(out), "--- FAIL: "+b.scene) {
 			t.Errorf("the bug %s is not caught by %s of %s: %v\n%s", b.name, b.scene, b.in, err, out)
 			continue
@@ -108,11 +107,33 @@ func TestPlanted(t *testing.T) {
 	}
 }
 
-// runPlanted runs one test of a package in the build with the bugs. One bug is
-// switched on, or none.
-func runPlanted(overlay, bug, pkg, test string, args ...string) ([]byte, error) {
-	args = append([]string{"test", "-count=1", "-v", "-tags", "planted", "-timeout", "60m", "-overlay", overlay, "-run", "^" + test + "$", pkg}, args...)
-	cmd := exec.Command("go", args...)
-	cmd.Env = append(os.Environ(), "EDGERAFT_PLANTED="+bug)
+// plantedBuild has the test binaries with the bugs. Each package is linked once.
+type plantedBuild struct {
+	t        *testing.T
+	overlay  string
+	binaries map[string]string // by the directory of the package
+}
+
+func (p plantedBuild) binary(dir string) string {
+	p.t.Helper()
+	if binary, ok := p.binaries[dir]; ok {
+		return binary
+	}
+	binary := filepath.Join(p.t.TempDir(), "planted.test")
+	build := exec.Command("go", "test", "-c", "-o", binary, "-vet=off", "-ldflags=-w", "-tags", "planted", "-overlay", p.overlay, dir)
+	if out, err := build.CombinedOutput(); err != nil {
+		p.t.Fatalf("build %s with the planted bugs: %v\n%s", dir, err, out)
+	}
+	p.binaries[dir] = binary
+	return binary
+}
+
+// run runs one test of a package. One bug is switched on, or none.
+func (p plantedBuild) run(bug, pkg, test string, args ...string) ([]byte, error) {
+	p.t.Helper()
+	dir := filepath.Join(root, pkg)
+	cmd := exec.Command(p.binary(dir), append([]string{"-test.v", "-test.timeout=60m", "-test.run=^" + test + "$"}, args...)...)
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), "EDGERAFT_PLANTED="+bug)
 	return cmd.CombinedOutput()
 }
