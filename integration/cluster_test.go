@@ -173,6 +173,7 @@ func TestThreeDevices(t *testing.T) {
 	for i := range 3 {
 		c.agents = append(c.agents, newAgent(t, net, i+1))
 	}
+	detectRaces(c.agents...)
 	c.survive()
 }
 

@@ -34,6 +34,7 @@ func deviceID(n int) raft.NodeID { return raft.NodeIDFrom([10]byte{byte(n)}) }
 // Three devices on a network discover each other at their addresses. An isolated device discovers
 // new devices after the isolation ends.
 func TestDiscovery(t *testing.T) {
+	t.Parallel()
 	n := lab.New(t, 3)
 	var devices []*lab.Process
 	start := func(i int) {

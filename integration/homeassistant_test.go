@@ -59,6 +59,7 @@ func TestHomeAssistant(t *testing.T) {
 	for i := range 3 {
 		c.agents = append(c.agents, newAgent(t, net, i+1, "EDGERAFT_HOME_ASSISTANT=mqtt://anyone:secret@"+net.Addr(4)))
 	}
+	detectRaces(c.agents...)
 	formOf(t, c.agents...)
 	b.start()
 	leader := c.awaitLeader(c.agents)

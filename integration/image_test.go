@@ -16,6 +16,7 @@ import (
 // identity. At least one of them stops and reports the next step. After that step all devices form
 // one cluster.
 func TestImageWithAnIdentity(t *testing.T) {
+	t.Parallel()
 	net := lab.New(t, 4)
 	c := &cluster{t: t, net: net, agents: withKey(t, net, 4, append(peersOf(4), "EDGERAFT_BOOTSTRAP_EXPECT=3")...)}
 	first, last := c.agents[0], c.agents[3]

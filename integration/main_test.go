@@ -21,6 +21,8 @@ const (
 var (
 	// program is the program under test, after its runner if there is one.
 	program []string
+	// buildDir holds the programs that the tests build.
+	buildDir string
 	// slowness multiplies every deadline, because emulation is several times slower.
 	slowness time.Duration = 1
 )
@@ -52,6 +54,7 @@ func testAll(m *testing.M) int {
 			return 1
 		}
 		defer os.RemoveAll(dir)
+		buildDir = dir
 		binary = filepath.Join(dir, "edgeraft")
 		if err := buildProgram(binary, ""); err != nil {
 			fmt.Fprintln(os.Stderr, err)

@@ -36,6 +36,7 @@ func TestThreeDevicesThroughABroker(t *testing.T) {
 		t.Skip("NOT TESTED: needs isolated ports and Mosquitto, and says nothing about the machine code")
 	}
 	c, b := throughBroker(t, true)
+	detectRaces(c.agents...)
 	c.form()
 	c.load = startLoad(t, c.agents)
 	c.awaitProgress(c.agents)
@@ -109,6 +110,7 @@ func TestBrokerTrouble(t *testing.T) {
 // A broker that requires client certificates accepts a device with a valid one. Any other device
 // reports the missing certificate.
 func TestClientCertificates(t *testing.T) {
+	t.Parallel()
 	if emulated() {
 		t.Skip("NOT TESTED: says nothing about the machine code")
 	}
@@ -219,10 +221,16 @@ func TestUDPIsCut(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	paths := pathChanges{used: map[[2]string]string{}}
+	paths.sample(c.agents)
 	cut := time.Now()
 	net.ClientIsolation(true, 1, 2, 3)
 	c.awaitProgress(c.agents)
 	awaitPath(t, leader, "mqtt")
+	// TestPathsUnderLoss has only an upper bound, so it relies on this proof that the count works.
+	if paths.sample(c.agents); paths.count < 2 {
+		t.Errorf("counted %d changes of path, want at least the leader's two", paths.count)
+	}
 	for _, a := range c.agents {
 		if gap := c.load.longestGap(a, cut); gap > 2*mqttElection {
 			t.Errorf("%s had nothing acknowledged for %v", a.name(), gap)
@@ -261,6 +269,33 @@ func (l *load) longestGap(a *agent, after time.Time) (gap time.Duration) {
 	return gap
 }
 
+// pathChanges counts how often the status of a device shows another transport to a member.
+type pathChanges struct {
+	used  map[[2]string]string // by the names of the device and the member
+	count int
+}
+
+func (p *pathChanges) sample(agents []*agent) {
+	for _, a := range agents {
+		st, err := a.status()
+		if err != nil {
+			a.t.Fatal(err)
+		}
+		for _, m := range st.Members {
+			way := [2]string{a.name(), m.Name}
+			for _, path := range m.Paths {
+				if !path.Used {
+					continue
+				}
+				if before, ok := p.used[way]; ok && before != path.Transport {
+					p.count++
+				}
+				p.used[way] = path.Transport
+			}
+		}
+	}
+}
+
 // With constant loss on UDP, devices change to the broker and back, but not too often. The leader
 // stays.
 func TestPathsUnderLoss(t *testing.T) {
@@ -272,7 +307,7 @@ func TestPathsUnderLoss(t *testing.T) {
 	b.start()
 	c := &cluster{t: t, net: net}
 	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1, append(b.settings("udp,mqtt"), "EDGERAFT_LOG_LEVEL=debug")...))
+		c.agents = append(c.agents, newAgent(t, net, i+1, b.settings("udp,mqtt")...))
 	}
 	c.form()
 	c.load = startLoad(t, c.agents)
@@ -282,20 +317,17 @@ func TestPathsUnderLoss(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	switches := func() (n int) {
-		for _, a := range c.agents {
-			n += strings.Count(a.proc.Log(), "another link is used")
-		}
-		return n
-	}
-	settled := switches()
+	paths := pathChanges{used: map[[2]string]string{}}
+	paths.sample(c.agents)
 	net.LoseUDP(30)
 	const lasts = 20 * time.Second
 	began := time.Now()
 	for time.Since(began) < lasts {
-		c.awaitProgress(c.agents)
+		time.Sleep(50 * time.Millisecond)
+		paths.sample(c.agents)
 	}
-	n := switches() - settled
+	c.awaitProgress(c.agents)
+	n := paths.count
 	t.Logf("%d changes of path on six ways in %v", n, lasts)
 	// A device leaves a path at most once per second, and returns to it as often.
 	if n > 60 {

@@ -41,6 +41,7 @@ func TestOnce(t *testing.T) {
 		a.env = append(a.env, "BOOT_ID=first")
 		c.agents = append(c.agents, a)
 	}
+	detectRaces(c.agents...)
 	c.form()
 	one, two, three := c.agents[0], c.agents[1], c.agents[2]
 

@@ -22,6 +22,7 @@ func TestStolenDevice(t *testing.T) {
 	for i := range 3 {
 		c.agents = append(c.agents, newAgent(t, net, i+1))
 	}
+	detectRaces(c.agents...)
 	c.form()
 	one, two, thief := c.agents[0], c.agents[1], c.agents[2]
 	here := []*agent{one, two}

@@ -37,6 +37,7 @@ func TestWebPage(t *testing.T) {
 	for i := range 3 {
 		c.agents = append(c.agents, newAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521", "EDGERAFT_TIMING_ELECTION=1s"))
 	}
+	detectRaces(c.agents...)
 	c.form()
 	for _, a := range c.agents {
 		c.startWrapper(a)

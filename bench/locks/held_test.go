@@ -20,7 +20,7 @@ var held = flag.Duration("held", 0, "measure for this time what a held lock cost
 // TestHeld measures the packets and writes of three idle devices, with and without a held lock.
 func TestHeld(t *testing.T) {
 	if *held == 0 {
-		return
+		t.Skip("a measurement, which needs -held")
 	}
 	for _, name := range strings.Split(*systems, ",") {
 		s := newSystem(t, name, *lockTTL)
