@@ -1,92 +1,156 @@
-#!/bin/sh
-# Runs every test there is, and installs what they need where it may.
+#!/usr/bin/env bash
+# Runs the tests, and installs what they need where it may.
 #
-#   scripts/test.sh          everything
-#   scripts/test.sh quick    without the race detector's repeats, qemu and cross builds
+#   scripts/test.sh            the tests for every change; "quick" means the same
+#   scripts/test.sh full       also the files of a release, systemd, 32 bits and ARM emulation
+#   scripts/test.sh STEP...    only these steps, such as "lint race"
 #
 # With EDGERAFT_TEST_NO_SKIP=1 a test that cannot run here fails instead of being
 # skipped.
-set -eu
-cd "$(dirname "$0")/.."
+set -u
+cd "$(dirname "$0")/.." || exit
+source scripts/lib.sh
+source scripts/steps.sh
 
-step() { printf '\n== %s\n' "$*"; }
+# A program with the race detector would otherwise sleep for a second when it exits.
+export GORACE="atexit_sleep_ms=0 ${GORACE:-}"
 
-# emulated QEMU: whether this machine can run the code of other processors. With
-# EDGERAFT_TEST_NO_SKIP=1 it must.
-emulated() {
-	command -v "$1" >/dev/null && return
-	echo "SKIPPED: $1 is missing (Debian: qemu-user-static)" >&2
-	[ "${EDGERAFT_TEST_NO_SKIP:-}" != 1 ] || exit 1
-	return 1
+# The race detector finds nothing in a single goroutine, and makes it up to ten times as slow.
+# These packages run without it.
+single_threaded=(./raft ./raft/wire ./raft/rafttest ./app/envelope ./internal/test/archtest)
+# These packages run without it as a whole, and with it except for the long single-threaded tests.
+mixed=(./boltlog ./app/kv ./internal/monitor/health)
+long_tests='AgainstAModel|SnapshotRoundTrip|FlippedBits|RandomPages|RandomSaves|EveryOperationFails|DiskFullIsAMode'
+long_tests+='|Inspect(AgreesWithOpen|While|Damage)|WeeksWithoutAWrongAlarm'
+
+# Go's cache of results does not see the programs that a test builds or starts. Vet is a step.
+go_test() { go test -count=1 -vet=off -timeout 40m "$@"; }
+
+# go_test_only PATTERN ARGUMENT... also fails if no test matches the pattern.
+go_test_only() {
+	go_test -v -run "$@" | awk '{ print } /^--- (PASS|SKIP)/ { ran = 1 } END { exit !ran }'
 }
 
-step "what the tests need"
-scripts/test-deps.sh
+step_deps() { scripts/test-deps.sh; }
+step_vet() { go vet ./...; }
+step_lint() { scripts/lint.sh; }
+step_api() { scripts/apidiff.sh; }
 
-step "format and vet"
-unformatted=$(gofmt -l .)
-if [ -n "$unformatted" ]; then
-	echo "not formatted by gofmt: $unformatted" >&2
-	exit 1
-fi
-go vet ./...
+step_format() {
+	gofmt -l . | awk '{ print "not formatted by gofmt: " $0 } END { exit NR > 0 }'
+}
 
-step "tests, with the race detector"
-# More at a time than there are cores: those of real processes mostly wait.
-# The broker that the tests of mqttcomms bring with them has races of its own, in what
-# it retains; it is not what is tested.
-go test -race -gcflags='github.com/mochi-mqtt/server/v2/...=-race=false' -parallel 4 -timeout 30m ./...
+# The models have small heaps and allocate much, so fewer collections save time.
+step_models() { GOGC=400 go_test -skip '^TestPlanted$' "${single_threaded[@]}" "${mixed[@]}"; }
+step_planted() { GOGC=400 go_test_only '^TestPlanted$' ./raft/rafttest; }
 
-step "the simulator, and the bugs planted for it to catch"
-go test -timeout 40m ./raft/rafttest -v -run 'Sim$|Founding$|Planted$'
+step_race() {
+	local packages status=0
+	packages=$(go list ./... | grep -vxFf <(go list "${single_threaded[@]}" "${mixed[@]}" ./integration ./integration/systemd/...))
+	# The broker in the tests of mqttcomms has races of its own, and is not under test.
+	# shellcheck disable=SC2086 # a list of packages
+	go_test -race -gcflags='github.com/mochi-mqtt/server/v2/...=-race=false' -p 3 -parallel 4 $packages || status=1
+	go_test -race -skip "$long_tests" "${mixed[@]}" || status=1
+	return "$status"
+}
 
-step "the comparisons do the work they measure"
-# A module of its own, which is no part of the product.
-if (cd bench && go mod download); then
-	(cd bench && go vet ./... && go test ./...)
-else
-	echo "LEFT OUT: bench, since the compared systems cannot be fetched" >&2
-fi
+# Tests of real processes mostly wait, so more of them run at a time than there are cores.
+step_integration() { go_test -parallel 8 ./integration; }
 
-step "a program of another module with its own state machine"
-dir=$(mktemp -d)
-(cd examples/embed && go vet . && printf 'one\ntwo\n' | go run . -dir "$dir" >"$dir/out" && grep -x 'note 2' "$dir/out")
-rm -r "$dir"
+# The comparisons are a module of their own. Their tests check that they do the work they measure.
+step_bench() {
+	cd bench || return
+	if ! go mod download; then
+		echo "LEFT OUT: bench, since the compared systems cannot be fetched"
+		return
+	fi
+	go vet ./...
+	go_test -parallel 4 ./...
+}
 
-step "the demonstration"
-go run ./cmd/edgeraft demo
+# The example announces itself by mDNS and opens a fixed port, so it gets a network of its own.
+step_embed() {
+	cd examples/embed || return
+	go vet .
+	go build -o "$logs/embed" .
+	unshare --map-root-user --net true || skip "this user cannot create a network namespace" || return 0
+	printf 'one\ntwo\n' |
+		unshare --map-root-user --net sh -c 'ip link set lo up && exec "$@"' sh "$logs/embed" -dir "$logs/notes" |
+		grep -x 'note 2'
+}
 
-[ "${1:-}" = quick ] && exit 0
+# These flags share the compiled packages with the integration tests.
+step_demo() { CGO_ENABLED=0 go run -trimpath ./cmd/edgeraft demo; }
 
-step "32 bits"
-if GOARCH=386 CGO_ENABLED=0 go test -run '^$' ./app/api >/dev/null 2>&1; then
-	GOARCH=386 CGO_ENABLED=0 go test -timeout 30m -skip 'Planted|Calm' ./raft/... ./boltlog ./app/... ./internal/... ./comms/... ./udpcomms ./mqttcomms
-elif emulated qemu-arm-static; then
-	# This kernel runs no 386 code. The emulator sometimes crashes programs with many threads, so
-	# these are the packages with few.
-	as_arm() { GODEBUG=asyncpreemptoff=1 GOARCH=arm GOARM=6 CGO_ENABLED=0 go test -exec qemu-arm-static -timeout 15m "$@"; }
-	as_arm ./raft ./raft/wire ./boltlog ./app/envelope ./app/kv ./app/lock ./internal/config ./internal/sys/format ./internal/monitor/health ./internal/seal
-	as_arm ./raft/rafttest -run 'Sim$|Founding$|Rescue$|Locks$' -seeds 10
-fi
+# Two builds of a release must have equal bytes.
+step_release() {
+	scripts/release.sh 0.1.0
+	(umask 077 && TZ=Asia/Tokyo DIST=$logs/again scripts/release.sh 0.1.0 >/dev/null)
+	diff dist/SHA256SUMS "$logs/again/SHA256SUMS"
+}
 
-step "the files of a release, twice with equal bytes"
-scripts/release.sh 0.1.0
-again=$(mktemp -d)
-(umask 077 && TZ=Asia/Tokyo DIST=$again scripts/release.sh 0.1.0 >/dev/null)
-diff dist/SHA256SUMS "$again/SHA256SUMS"
-rm -r "$again"
+# This step and the next need the files of step_release.
+step_systemd() { EDGERAFT_TEST_RELEASE=$PWD/dist go_test -parallel 4 ./integration/systemd/...; }
 
-step "a cluster of a package, an archive and a container image"
-EDGERAFT_TEST_RELEASE=$PWD/dist go test -count=1 -timeout 10m -run ReleasedFiles -v ./integration/systemd
+step_arm() {
+	local target qemu status=0
+	for target in armv6:arm arm64:aarch64; do
+		qemu=qemu-${target#*:}-static
+		have "$qemu" || continue
+		EDGERAFT_TEST_BINARY=$PWD/dist/edgeraft-linux-${target%:*} EDGERAFT_TEST_RUNNER=$qemu \
+			go_test_only ThreeDevicesConfigured ./integration || status=1
+	done
+	return "$status"
+}
 
-step "three agents as ARM code"
-for target in "armv6 qemu-arm-static" "arm64 qemu-aarch64-static"; do
-	# Two words on purpose.
-	# shellcheck disable=SC2086
-	set -- $target
-	emulated "$2" || continue
-	EDGERAFT_TEST_BINARY=$PWD/dist/edgeraft-linux-$1 EDGERAFT_TEST_RUNNER=$2 \
-		go test -count=1 -timeout 15m -run ThreeDevicesConfigured -v ./integration
-done
+step_32bit() {
+	export CGO_ENABLED=0
+	if GOARCH=386 go_test -run '^$' ./app/api >/dev/null 2>&1; then
+		GOARCH=386 go_test -skip 'Planted|Calm' ./raft/... ./boltlog ./app/... ./internal/... ./comms/... ./udpcomms ./mqttcomms
+	elif have qemu-arm-static; then
+		# This kernel runs no 386 code. The emulator sometimes crashes programs with many threads, so
+		# these are the packages with few.
+		as_arm() { GODEBUG=asyncpreemptoff=1 GOARCH=arm GOARM=6 go_test -exec qemu-arm-static "$@"; }
+		as_arm ./raft ./raft/wire ./boltlog ./app/envelope ./app/kv ./app/lock ./internal/config ./internal/sys/format ./internal/monitor/health ./internal/seal
+		as_arm ./raft/rafttest -run 'Sim$|Founding$|Rescue$|Locks$' -seeds 10
+	fi
+}
 
-step "all tests passed"
+steps() {
+	local name
+	for name; do step "$name"; done
+}
+
+# Steps without deadlines get the processor time that the waiting ones leave.
+at_low_priority() {
+	renice -n 10 -p "$BASHPID" >/dev/null
+	steps "$@"
+}
+
+computing() { at_low_priority format vet lint api models planted; }
+packages() { steps race bench embed demo; }
+devices() { steps integration; }
+building() { at_low_priority release; }
+services() { steps systemd; }
+architectures() { steps 32bit arm; }
+
+case "$*" in
+"" | quick)
+	step deps
+	side_by_side computing packages devices
+	;;
+full)
+	step deps
+	side_by_side computing packages devices building
+	side_by_side services architectures
+	;;
+*)
+	if ! declare -F "${@/#/step_}" >/dev/null; then
+		echo "usage: scripts/test.sh [quick | full | STEP...]" >&2
+		echo "steps: $(compgen -A function step_ | sed 's/^step_//' | xargs)" >&2
+		exit 2
+	fi
+	steps "$@"
+	;;
+esac
+summary

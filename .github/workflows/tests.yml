@@ -13,4 +13,5 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - run: sudo env "PATH=$PATH" scripts/test.sh
+      - run: pipx install 'ruff==0.16.*'
+      - run: sudo env "PATH=$PATH" scripts/test.sh full

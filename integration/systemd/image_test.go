@@ -106,7 +106,7 @@ func commandsOf(t testing.TB, page, heading string) []string {
 func TestReleasedFiles(t *testing.T) {
 	dist := os.Getenv("EDGERAFT_TEST_RELEASE")
 	if dist == "" {
-		t.Skip("scripts/test.sh runs it after it made the files of a release")
+		t.Skip("scripts/test.sh full runs it after it made the files of a release")
 	}
 	const version = "0.1.0"
 	needSystemd(t)
