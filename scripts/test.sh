@@ -18,9 +18,9 @@ export GORACE="atexit_sleep_ms=0 ${GORACE:-}"
 # The race detector finds nothing in a single goroutine, and makes it up to ten times as slow.
 # These packages run without it.
 single_threaded=(./raft ./raft/wire ./raft/rafttest ./app/envelope ./internal/test/archtest)
-# These packages run without it as a whole, and with it except for the long single-threaded tests.
-mixed=(./boltlog ./app/kv ./internal/monitor/health)
-long_tests='AgainstAModel|SnapshotRoundTrip|FlippedBits|RandomPages|RandomSaves|EveryOperationFails|DiskFullIsAMode'
+# In these packages only the long sequential tests run without it.
+mixed=(./boltlog ./app/kv ./internal/monitor/health ./internal/test/powercut)
+long_tests='AgainstAModel|SnapshotRoundTrip|FlippedBits|RandomPages|RandomSaves|Every(Operation|Call)Fails|DiskFullIsAMode'
 long_tests+='|Inspect(AgreesWithOpen|While|Damage)|WeeksWithoutAWrongAlarm'
 
 # Go's cache of results does not see the programs that a test builds or starts. Vet is a step.
@@ -41,7 +41,13 @@ step_format() {
 }
 
 # The models have small heaps and allocate much, so fewer collections save time.
-step_models() { GOGC=400 go_test -skip '^TestPlanted$' "${single_threaded[@]}" "${mixed[@]}"; }
+step_models() {
+	local status=0
+	GOGC=400 go_test -skip '^TestPlanted$' "${single_threaded[@]}" || status=1
+	GOGC=400 go_test -run "$long_tests" "${mixed[@]}" || status=1
+	return "$status"
+}
+
 step_planted() { GOGC=400 go_test_only '^TestPlanted$' ./raft/rafttest; }
 
 step_race() {
