@@ -55,7 +55,6 @@ type Founder interface {
 //
 // Deprecated: Implement Node.Invite.
 type KeyKeeper interface {
-	//lint:ignore SA1019 The interface is deprecated together with its types.
 	ChangeKeys(ctx context.Context, change api.KeyChange) (api.KeyChanged, error)
 }
 

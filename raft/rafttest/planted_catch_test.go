@@ -12,6 +12,9 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
+// seedsFile stores a seed that catches each planted bug, which saves the search for one.
+const seedsFile = "planted/seeds.json"
+
 // caught describes how the simulator found a bug.
 type caught struct {
 	first     uint64 // a seed with a violation, 0 for none

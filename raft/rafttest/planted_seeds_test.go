@@ -8,9 +8,6 @@ import (
 	"testing"
 )
 
-// seedsFile stores a seed that catches each planted bug, which saves the search for one.
-const seedsFile = "planted/seeds.json"
-
 // catchingSeeds maps the name of a bug to its seed.
 type catchingSeeds map[string]uint64
 
