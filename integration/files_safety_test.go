@@ -68,3 +68,21 @@ func TestFilesAreRestoredAndNeverLeftBehind(t *testing.T) {
 	one.must("locks", "move", "app", two.name())
 	awaitText(t, runs, "good 3\ngood 3\ngood 9000000\n")
 }
+
+// Wrappers of the last release and of today hand a folder to each other.
+func TestFilesMoveBetweenReleases(t *testing.T) {
+	t.Parallel()
+	old := []string{lab.ReleaseBinary(t, lab.PreviousRelease)}
+	c := newFolders(t, 2)
+	want := ""
+	for i, wrapper := range [][]string{old, program, old, old, program, program, old} {
+		a := c.agents[i%2]
+		file := filepath.Join(c.dirs[a], "runs")
+		args := append(slices.Clone(wrapper), "lock", "--files", c.dirs[a], "app", "--", "sh", "-c", fmt.Sprintf("echo %d >> %s", i, file))
+		if err := c.net.Start(a.i, lab.Command{Name: "a wrapper", Env: a.env, Args: args}).Wait(60 * time.Second * slowness); err != nil {
+			t.Fatal(err)
+		}
+		want += fmt.Sprintln(i)
+		awaitText(t, file, want)
+	}
+}
