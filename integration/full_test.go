@@ -19,6 +19,7 @@ import (
 // smallDisk mounts a file system of the given size as the data directory of an agent.
 func (a *agent) smallDisk(bytes int) {
 	a.t.Helper()
+	a.env = append(a.env, allowVolatile)
 	dir := filepath.Join(a.dir, "data")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		a.t.Fatal(err)

@@ -14,6 +14,9 @@ type Message struct {
 	// Both belong to the driver.
 	Notice     string `cbor:"8,keyasint,omitempty"`
 	NoticeSeen uint32 `cbor:"9,keyasint,omitempty"`
+	// Volatile says that the storage of the sender does not survive a reboot. It
+	// belongs to the driver.
+	Volatile bool `cbor:"12,keyasint,omitempty"`
 }
 
 // MaxNoticeLen limits Message.Notice, in bytes. With the longest notice, a

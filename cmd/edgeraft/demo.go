@@ -134,6 +134,7 @@ func (d *demo) startDevices(ctx context.Context) (err error) {
 		a.args = []string{
 			"run", "--config", os.DevNull, "--name", name, "--data-dir", home, "--socket", a.client.Socket(),
 			"--key-file", home + ".key", "--udp-listen", strings.Split(peers, ",")[i], "--discovery", "off", "--peers", peers,
+			"--volatile-storage", "allow", // the temporary directory may be a tmpfs
 		}
 		d.devices = append(d.devices, a)
 		if err := d.start(a, a.args...); err != nil {

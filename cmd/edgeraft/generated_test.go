@@ -38,6 +38,7 @@ var settingNotes = map[string]string{
 	"join":                       "auto: new devices with the invitation join by themselves for an hour after `edgeraft init`, and for 15 minutes after `edgeraft invite`. At other times, and with manual, they wait for `edgeraft members add ID`.",
 	"bootstrap_expect":           "0, or 2 to 32. For devices that are flashed from one image, with the same number and the same invitation on all. With 3, power on at most 5 new devices before the cluster exists, or two clusters could start. Later devices join.",
 	"max_voters":                 "1 to 9. Further devices also hold all data. One of them gets the vote of a device that dies.",
+	"volatile_storage":           "On a tmpfs, or an overlay in memory, a device forgets acknowledged changes when it reboots. With demote, the status says so, and the device loses its vote as soon as the voters with a disk can go on without it. allow is for experiments.",
 	"dead_after":                 "At least 4 times timing.election. The silent device loses its vote only while most devices are alive and another device is ready. When it returns, it gets a vote again if one is free.",
 	"timing.heartbeat":           "20ms to 1m. The same on all devices. Each heartbeat costs one packet to each device and one back.",
 	"timing.election":            "At least twice timing.heartbeat. The same on all devices. On a good network a dead leader is replaced earlier. Use a longer time if leaders that work are replaced.",

@@ -17,6 +17,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/config"
+	"github.com/edgeraft/edgeraft/internal/monitor/doctor"
 	"github.com/edgeraft/edgeraft/internal/monitor/web"
 	"github.com/edgeraft/edgeraft/internal/seal"
 )
@@ -30,6 +31,8 @@ type agent struct {
 	db      *boltlog.Log
 	opened  boltlog.Opened
 	program *Program // the program that contains this agent, or nil
+	// volatile: the data directory lies in memory, and the settings do not allow that.
+	volatile bool
 
 	// The replicated state.
 	app    *envelope.App // contains store, the locks, and the state of program
@@ -62,6 +65,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 		cfg: cfg, log: logger, started: time.Now(), db: db, opened: opened, program: o.program,
 		watchers: app.NewHistory(cfg.Limits.WatchHistoryBytes),
 		events:   app.NewEvents(),
+		volatile: cfg.VolatileStorage != config.VolatileAllow && doctor.IsVolatile(cfg.DataDir),
 	}
 	a.store = kv.New(kv.Options{Restored: a.watchers.Restored, Observe: a.keysChanged})
 	withLocks := lock.New(o.program.beside(a.store))

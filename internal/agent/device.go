@@ -180,6 +180,7 @@ func (a *agent) serverConfig(d *device) server.Config {
 		SnapshotBytes: a.cfg.Limits.LogBytes / snapshotShare,
 		ManualJoin:    a.cfg.Join == config.JoinManual,
 		MayJoin:       a.mayJoin,
+		Volatile:      a.volatile,
 		MaxVoters:     a.cfg.MaxVoters,
 		DeadAfter:     a.cfg.DeadAfter,
 		Replaces:      id.Replaces,

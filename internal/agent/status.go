@@ -32,6 +32,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 		Findings: []api.Finding{}, Members: []api.Member{}, Locks: []api.Lock{},
 		Traffic: api.Traffic{Dropped: map[string]uint64{}}, State: a.state(),
 	}}
+	f.Device.Volatile = a.volatile
 	s := &f.Status
 	a.fillStorage(&s.Storage)
 	s.Clock = &api.Clock{Time: f.Now.UTC().Format(time.RFC3339), Plausible: !f.Now.Before(release.Time)}

@@ -26,7 +26,8 @@ type Config struct {
 	// BootstrapExpect is the number of blank devices that found the cluster together, 2 to
 	// raft.MaxExpect. 0 means that one device founds the cluster with init.
 	BootstrapExpect int
-	MaxVoters       int // odd, 1 to 9
+	VolatileStorage string // volatileDemote or VolatileAllow
+	MaxVoters       int    // odd, 1 to 9
 	// DeadAfter is the silence after which a learner replaces a voter. 0 means never.
 	DeadAfter time.Duration
 	Timing    TimingConfig
@@ -58,10 +59,12 @@ type LimitsConfig struct {
 
 // The values of discovery and join.
 const (
-	discoveryMDNS = "mdns" // announce and browse with multicast DNS
-	DiscoveryOff  = "off"  // use the configured peers only
-	joinAuto      = "auto" // join a cluster with this key and name as soon as discovery finds one
-	JoinManual    = "manual"
+	discoveryMDNS  = "mdns" // announce and browse with multicast DNS
+	DiscoveryOff   = "off"  // use the configured peers only
+	joinAuto       = "auto" // join a cluster with this key and name as soon as discovery finds one
+	volatileDemote = "demote"
+	VolatileAllow  = "allow"
+	JoinManual     = "manual"
 )
 
 // The transports.
@@ -74,17 +77,18 @@ const (
 // this host stays empty. Validate reports such a field unless another source sets it.
 func Default(h Host) Config {
 	c := Config{
-		Name:       defaultName(h.Name),
-		Cluster:    "default",
-		Transports: []string{TransportUDP},
-		UDP:        UDPConfig{Listen: ":7521"},
-		Discovery:  discoveryMDNS,
-		Join:       joinAuto,
-		MaxVoters:  5,
-		DeadAfter:  10 * time.Minute,
-		Timing:     TimingConfig{Heartbeat: 500 * time.Millisecond, Election: 1200 * time.Millisecond},
-		Limits:     LimitsConfig{CommandBytes: 64 << 10, LogBytes: 64 << 20, WatchHistoryBytes: 4 << 20},
-		LogLevel:   "info",
+		Name:            defaultName(h.Name),
+		Cluster:         "default",
+		Transports:      []string{TransportUDP},
+		UDP:             UDPConfig{Listen: ":7521"},
+		Discovery:       discoveryMDNS,
+		Join:            joinAuto,
+		VolatileStorage: volatileDemote,
+		MaxVoters:       5,
+		DeadAfter:       10 * time.Minute,
+		Timing:          TimingConfig{Heartbeat: 500 * time.Millisecond, Election: 1200 * time.Millisecond},
+		Limits:          LimitsConfig{CommandBytes: 64 << 10, LogBytes: 64 << 20, WatchHistoryBytes: 4 << 20},
+		LogLevel:        "info",
 	}
 	c.DataDir, c.Socket, c.KeyFile = h.dataDir(), h.socket(), joinBelow(h.dataDir(), keyName)
 	return c

@@ -123,6 +123,9 @@ type Config struct {
 	// MaxVoters is the largest number of voters that the leader creates by itself.
 	// It must be odd.
 	MaxVoters int
+	// Volatile: the Log does not survive a reboot. The leader then keeps this device
+	// a learner, unless all voters are volatile.
+	Volatile bool
 }
 
 // Parts are the components of a Server. Lessor and Monitor may be nil.

@@ -202,6 +202,7 @@ func (l *list) all() []string {
 }
 
 type device struct {
+	volatile bool
 	*Server
 	id    raft.NodeID
 	card  *card
@@ -283,7 +284,7 @@ func (w *world) boot(d *device, m Monitor) {
 			Founding: raft.FoundingConfig{Expect: d.expect, Name: "device", MaxVoters: 5},
 		},
 		SnapshotBytes: w.snapshotBytes, ManualJoin: w.manualJoin,
-		Tick: testTick, Session: (h.Sum64() ^ d.salt) | 1, Version: "1.2.3", Name: "device " + string(d.id[:4]), MaxVoters: 5, Replaces: d.replaces, MayJoin: w.mayJoin,
+		Volatile: d.volatile, Tick: testTick, Session: (h.Sum64() ^ d.salt) | 1, Version: "1.2.3", Name: "device " + string(d.id[:4]), MaxVoters: 5, Replaces: d.replaces, MayJoin: w.mayJoin,
 	}, Parts{Comms: w.lan.port(d.id), Log: d.card, App: app, Lessor: lessor, Monitor: m}, d.card.stored)
 	if err != nil {
 		w.t.Fatal(err)

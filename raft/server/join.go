@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -249,13 +250,13 @@ func clip(text string, n int) string {
 // dead.
 func (s *Server) proposeMembership() {
 	conf := s.core.Config()
-	if s.core.Role() != raft.Leader || len(conf.Members) == conf.Voters() && conf.Voters() <= 3 {
+	if s.core.Role() != raft.Leader || (len(conf.Members) == conf.Voters() && conf.Voters() <= 3 && !slices.ContainsFunc(conf.Members, s.isVolatile)) {
 		return // there is no learner to promote, and no voter to demote
 	}
 	policy := raft.VoterPolicy{
 		MaxVoters: s.cfg.MaxVoters, MaxSilent: 3 * s.cfg.Core.HeartbeatTicks, DeadAfter: int(s.cfg.DeadAfter / s.cfg.Tick),
 	}
-	if ch, ok := raft.NextVoterChange(s.core.Status(), policy); ok {
+	if ch, ok := s.nextVoterChange(s.core.Status(), policy); ok {
 		// The change fits the configuration. If it fails, the next tick repeats it.
 		_ = s.core.ProposeChange(ch)
 	}

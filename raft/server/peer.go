@@ -18,6 +18,7 @@ type PeerInfo struct {
 	// Notice is the notice that this device has received in this term; "" for none.
 	Notice   string
 	exchange exchange
+	volatile bool // as in Config
 
 	copied time.Time // when a copy of the device was last refused
 	left   time.Time // when the device last announced its stop

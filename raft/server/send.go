@@ -10,6 +10,7 @@ import (
 func (s *Server) send(ms []raft.Message) {
 	s.addNotices(ms)
 	for _, m := range ms {
+		m.Volatile = s.cfg.Volatile
 		s.parts.Comms.Send(m)
 	}
 }

@@ -233,6 +233,7 @@ func (s *Server) receive(m raft.Message) {
 	case err == nil:
 		s.noteLeader(m)
 		s.receiveNotice(m)
+		s.noteStorage(m)
 	case errors.Is(err, raft.ErrForeign):
 		s.foreign(m)
 		s.tellForeign(m.From)

@@ -33,6 +33,13 @@ func (h host) storage(dir string) []Finding {
 	return append(out, judgeJournal(d)...)
 }
 
+// IsVolatile reports whether dir is known to lie in memory. An overlay whose upper layer cannot be
+// seen, as in a container, does not count.
+func IsVolatile(dir string) bool {
+	d := host("/").lookAtDisk(dir)
+	return slices.ContainsFunc([]string{d.mount.kind, d.upper}, func(kind string) bool { return kind == "tmpfs" || kind == "ramfs" })
+}
+
 func (h host) lookAtDisk(dir string) disk {
 	d := disk{at: nearest(dir)}
 	var st unix.Statfs_t

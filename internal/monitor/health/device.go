@@ -17,6 +17,7 @@ type Device struct {
 	LogLimit uint64 // limits.log_bytes
 	// DeadAfter is the setting dead_after; 0: never.
 	DeadAfter time.Duration
+	Volatile  bool // DataDir lies in memory
 	TooLarge  bool // the state does not fit a snapshot
 
 	// Looking is how long a device without a cluster has searched for one. LookingBy describes the
@@ -182,4 +183,10 @@ func (f *Facts) isCause() bool {
 		return m.Transport == "udp" && !m.Self && m.State == api.MemberAlive
 	})
 	return f.brokerDown() >= SilentAfter && !heard
+}
+
+func storageVolatile(f *Facts) []found {
+	return f.when(f.Device.Volatile, "The data of "+f.self()+" lie in memory, and are lost when it restarts.",
+		"It gets no vote beside devices with a disk, so fewer devices may fail. Put "+f.Device.DataDir+" on a disk, or switch the overlay file system off.",
+		"sudo edgeraft doctor")
 }

@@ -121,6 +121,7 @@ var cases = []struct {
 	{"second_cluster", facts(device(func(d *Device) { d.Foreign = Foreign{Relation: ForeignSecond, Other: "uuid", From: "x"} })), "A second cluster with this name and invitation exists: uuid."},
 	{"former_cluster", facts(device(func(d *Device) { d.Foreign = Foreign{Relation: ForeignPredecessor, From: "x"} })), "A device of the former cluster is back: x."},
 	{"recovered_without", facts(leaderless(time.Hour), device(func(d *Device) { d.Foreign = Foreign{Relation: ForeignSuccessor} })), "recovered without attic."},
+	{"storage_volatile", facts(device(func(d *Device) { d.Volatile = true })), "The data of attic lie in memory"},
 	{"copied_device", facts(device(func(d *Device) { d.Copies = []string{"shed"} })), "a copy of the data of shed was refused"},
 	{"wants_to_join", facts(device(func(d *Device) { d.Applicants = []Applicant{{"dddddddddddddddd", "garage"}} })), "garage wants to join."},
 	{"new_identity", facts(device(func(d *Device) { d.Was = "dddddddddddddddd" })), "attic joins as a new device"},

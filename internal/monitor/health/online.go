@@ -38,6 +38,7 @@ var online = []entry{
 	{"lock_free", api.LevelLook, ofCluster, lockFree},
 
 	// One device needs attention.
+	{"storage_volatile", api.LevelLook, ofDevice, storageVolatile},
 	{"disk_full", api.LevelLook, ofDevice, diskFull},
 	{"log_full", api.LevelLook, ofDevice, logFull},
 	{"snapshot_too_large", api.LevelLook, ofDevice, snapshotTooLarge},
