@@ -35,8 +35,18 @@ type restorer struct {
 	plan   envelope.RestorePlan
 }
 
+// backupConverter is a Node that can bring the backup of an earlier release into today's format.
+type backupConverter interface {
+	ConvertBackup(file io.Reader) (io.Reader, error)
+}
+
 // run restores the backup in body.
 func (r *restorer) run(body io.Reader) (restored api.Restored, err error) {
+	if node, ok := r.server.Node.(backupConverter); ok {
+		if body, err = node.ConvertBackup(body); err != nil {
+			return restored, err
+		}
+	}
 	if r.from, err = backup.NewReader(body); err != nil {
 		return restored, err
 	}

@@ -116,6 +116,9 @@ func (c *content) put(tx *bolt.Tx, slots int) error {
 func readContent(f io.ReaderAt, size int64, known identityFile) (*content, *ring, error) {
 	c := &content{state: map[string][]byte{}, value: []byte{}} // the data of an empty snapshot is not nil
 	damage := readTree(f, size, c.visit)
+	if err := c.otherFormat(); err != nil {
+		return c, nil, err
+	}
 	r, err := c.readState(size)
 	switch {
 	case damage != nil:

@@ -44,7 +44,11 @@ func readIdentity(dir string) (identityFile, error) {
 		return identityFile{}, fmt.Errorf("read the identity: %w", err)
 	}
 	var id identityFile
-	valid := wire.DecodeStored(b, format, &id) == nil && id.ID.Valid()
+	err = wire.DecodeStored(b, format, &id)
+	if errors.Is(err, wire.ErrVersion) {
+		return identityFile{}, unreadable("the identity file", err)
+	}
+	valid := err == nil && id.ID.Valid()
 	if !valid {
 		id = identityFile{}
 	}

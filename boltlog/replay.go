@@ -44,6 +44,8 @@ func (r *ring) replay(all []byte, c *content) error {
 	for i := at; i < r.slots; i++ {
 		s, ok := slot(i)
 		switch {
+		case s.otherVersion:
+			return fmt.Errorf("%w: slot %d of the ring", ErrVersion, i)
 		case !ok || s.epoch < c.ring.Epoch:
 		case s.epoch > c.ring.Epoch:
 			return fmt.Errorf("%w: slot %d of the ring is of epoch %d, and the newest whole transaction of epoch %d",

@@ -38,6 +38,7 @@ type head struct {
 
 // sector is one sector of a save.
 type sector struct {
+	otherVersion      bool // intact, but written by another release
 	epoch, start      uint64
 	slot, first, last uint32
 	state             raft.HardState
@@ -72,6 +73,7 @@ func decodeSector(b []byte, seed uint32) (sector, bool) {
 		state:   raft.HardState{Cluster: h.Cluster, Term: h.Term, Vote: raft.NodeID(bytes.TrimRight(h.Vote[:], "\x00")), Commit: h.Commit},
 		payload: b[sectorHead : sectorHead+used],
 	}
+	s.otherVersion = h.Version != sectorVersion
 	valid := s.state.Vote == "" || s.state.Vote.Valid()
 	return s, valid && h.Version == sectorVersion && s.first <= s.slot && s.slot <= s.last
 }

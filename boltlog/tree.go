@@ -228,7 +228,7 @@ func parse(page []byte, s span) ([]element, error) {
 			return nil, fmt.Errorf("element %d lies outside", i)
 		}
 		elements[i].bucket = flags == bucketValue
-		if kind == branchPage && elements[i].child == 0 || kind == leafPage && elements[i].bucket != (s.bucket == nil) || flags > bucketValue {
+		if kind == branchPage && elements[i].child == 0 || kind == leafPage && elements[i].bucket != (s.bucket == nil || string(s.bucket) == oldBucketChunks) || flags > bucketValue {
 			return nil, fmt.Errorf("element %d is of another kind", i)
 		}
 		key := page[start : start+uint64(keyLen)]

@@ -36,6 +36,7 @@ var commands = []command{
 	backupCommand,
 	restoreCommand,
 	recoverCommand,
+	migrateCommand,
 	logVerifyCommand,
 	logDumpCommand,
 	keygenCommand,

@@ -110,6 +110,7 @@ func (a *agent) run(ctx context.Context, socket net.Listener) error {
 		a.alarms.run,
 		a.homeAssistant.run,
 		a.manager.run,
+		a.awaitMigration,
 		a.awaitReopen,
 	)
 	_ = a.web.Listen(0) // close it, after a.health, which opens it

@@ -127,6 +127,8 @@ type device struct {
 	started  time.Time
 	cancel   context.CancelFunc // ends the device
 
+	backInCluster atomic.Bool // the cluster has listed one of replaces
+
 	server    *server.Server
 	comms     *transports
 	gate      *gate
@@ -201,6 +203,7 @@ func (d *device) Changed(c server.Change) {
 	}
 	if c.Config != d.reported.Config {
 		d.gate.setMembers(c.Config)
+		d.noteFormerMember(c.Config)
 		d.log.Info("the configuration is", "cluster_id", c.Cluster, "members", len(c.Config.Members), "voters", c.Config.Voters())
 	}
 	d.judge.wake()

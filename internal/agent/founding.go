@@ -22,6 +22,9 @@ import (
 func (a *agent) Init(ctx context.Context) (api.Setup, error) {
 	a.setup.Lock()
 	defer a.setup.Unlock()
+	if a.upgrade().has(pendingName) {
+		return api.Setup{}, errAwaitsMigration
+	}
 	d := a.current()
 	if d == nil {
 		key, err := initialKey(a.cfg)
@@ -116,7 +119,7 @@ func newClusterID() raft.ClusterID {
 // storage may have belonged to a cluster. It joins that one, and does not found another.
 func foundingConfig(cfg config.Config, id boltlog.Identity) raft.FoundingConfig {
 	f := raft.FoundingConfig{Expect: cfg.BootstrapExpect, Name: cfg.Name, MaxVoters: cfg.MaxVoters}
-	if len(id.Replaces) > 0 {
+	if len(id.Replaces) > 0 || (upgrade{cfg: cfg}).has(pendingName) {
 		f.Expect = 0
 	}
 	return f

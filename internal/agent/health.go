@@ -3,12 +3,9 @@ package agent
 import (
 	"context"
 	"errors"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/raft"
@@ -68,6 +65,7 @@ func (t *healthTask) update(ctx context.Context) time.Duration {
 		return judgeSoon // it fails only during shutdown
 	}
 	_ = a.showPage() // it logs its errors, and the next update tries again
+	a.recordHealing(f)
 	t.publish(f.Status)
 	a.history.update(ctx, f)
 	a.alarms.update(f.Status)
@@ -141,11 +139,6 @@ func (d *device) fillFacts(f *health.Device, st server.Status) {
 		f.Stranger = health.Stranger{From: from, Reason: reason.Error(), SameKey: errors.Is(reason, seal.ErrAuth)}
 	}
 	f.Was = string(d.formerMember(st))
-	if damaged := filepath.Join(d.cfg.DataDir, boltlog.DamagedName); f.Was == "" {
-		if _, err := os.Stat(damaged); err == nil {
-			f.Damaged = damaged
-		}
-	}
 	if found := d.discovery.current(); found.Peers == 0 && len(st.Config.Members) == 0 {
 		f.Others = found.Others
 	}

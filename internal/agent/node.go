@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/backup"
 	"github.com/edgeraft/edgeraft/app/envelope"
+	"github.com/edgeraft/edgeraft/internal/compat/firstrelease"
 	"github.com/edgeraft/edgeraft/internal/sys/release"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/server"
@@ -39,6 +40,14 @@ func (a *agent) errNotUp(doing string) error {
 
 // Propose implements app.Node.
 func (a *agent) Propose(ctx context.Context, command []byte) (envelope.Result, error) {
+	result, err := a.commit(ctx, command)
+	if err == nil && result.Status == envelope.KeyReused {
+		return firstrelease.Repeat(command, result, func(old []byte) (envelope.Result, error) { return a.commit(ctx, old) })
+	}
+	return result, err
+}
+
+func (a *agent) commit(ctx context.Context, command []byte) (envelope.Result, error) {
 	d := a.current()
 	if d == nil {
 		return envelope.Result{}, a.errNotUp("propose")

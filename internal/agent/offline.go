@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -16,11 +17,17 @@ import (
 // InitOffline founds a cluster while no agent runs. It writes the key and the first entry of the log.
 // It fails if an agent runs, because that has locked the database.
 func InitOffline(cfg config.Config) (setup api.Setup, err error) {
-	db, opened, err := boltlog.Open(cfg.DataDir, boltlog.Options{ClusterName: cfg.Cluster})
+	u := upgrade{cfg, slog.New(slog.DiscardHandler)}
+	db, opened, err := u.open(func() (*boltlog.Log, boltlog.Opened, error) {
+		return boltlog.Open(cfg.DataDir, boltlog.Options{ClusterName: cfg.Cluster})
+	})
 	if err != nil {
 		return api.Setup{}, fmt.Errorf("found a cluster: %w", err)
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
+	if u.has(pendingName) {
+		return api.Setup{}, errAwaitsMigration
+	}
 	core, err := raft.New(raft.Config{
 		ID: opened.Identity.ID, HeartbeatTicks: 1, ElectionTicks: 2, Random: rand.IntN,
 		Founding: foundingConfig(cfg, opened.Identity),

@@ -72,6 +72,9 @@ func runAt(root, command string) error {
 	case recoverCluster:
 		_, err := recoverFiles(context.Background(), cfg, lostCluster.String(), raft.Holding{})
 		return err
+	case upgradeFolder:
+		_, err := openUpgraded(cfg)
+		return err
 	case asNew:
 		return StartOverOffline(context.Background(), cfg, seal.Key{})
 	case asNewWithKey:
@@ -135,9 +138,10 @@ func tryOpen(dir string) (boltlog.Opened, error) {
 type cutter struct {
 	t       *testing.T
 	command string
-	was     boltlog.Opened  // the content of the database before the command
-	base    *powercut.Image // the disk before the command
-	checked map[uint64]bool // the checksums of disks
+	was     boltlog.Opened          // the content of the database before the command
+	base    *powercut.Image         // the disk before the command
+	checked map[uint64]bool         // the checksums of disks
+	verify  func(root string) error // checks a disk after a cut
 
 	// These count the checked disks by their state.
 	before, halfway, after int
@@ -182,7 +186,9 @@ func imageOf(t *testing.T, root string) *powercut.Image {
 func newCutter(t *testing.T, command string) *cutter {
 	root := shmDir(t)
 	was := survivorAt(t, root)
-	return &cutter{t: t, command: command, was: was, base: imageOf(t, root), checked: map[uint64]bool{}}
+	c := &cutter{t: t, command: command, was: was, base: imageOf(t, root), checked: map[uint64]bool{}}
+	c.verify = c.check
+	return c
 }
 
 // run runs the command on a disk with the events of r. If n is not 0, the nth new event fails.
@@ -244,7 +250,7 @@ func (c *cutter) cut(origin string, r powercut.Recording, from, step int, seeds 
 				if err := im.Materialise(root); err != nil {
 					c.t.Fatal(err)
 				}
-				if err := c.check(root); err != nil {
+				if err := c.verify(root); err != nil {
 					c.t.Errorf("%s: power cut after event %d of %d, %v, seed %d: %v", origin, pos, h.Len()-1, mode, seed, err)
 				}
 				if err := os.RemoveAll(filepath.Dir(root)); err != nil {

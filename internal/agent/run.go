@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/edgeraft/edgeraft/app"
+	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/sys/release"
 )
@@ -63,7 +64,7 @@ func runAgentOnce(ctx context.Context, o options) (err error) {
 	if err := refuseCopy(cfg.DataDir); err != nil {
 		return fmt.Errorf("start the agent: %w", err)
 	}
-	db, opened, err := openStorage(cfg, logger)
+	db, opened, err := upgrade{cfg, logger}.open(func() (*boltlog.Log, boltlog.Opened, error) { return openStorage(cfg, logger) })
 	if err != nil {
 		return fmt.Errorf("start the agent: %w", explainStorage(err, cfg.DataDir))
 	}
@@ -75,5 +76,8 @@ func runAgentOnce(ctx context.Context, o options) (err error) {
 	a := newAgent(o, logger, db, opened)
 	logger.Info("started", "version", release.Version(), "id", opened.Identity.ID, "name", cfg.Name,
 		"cluster", cfg.Cluster, "socket", cfg.Socket, "log_entries", len(opened.Stored.Entries))
+	for _, setting := range cfg.Deprecated.Ignored {
+		logger.Warn("this setting is obsolete and has no effect; remove it", "setting", setting)
+	}
 	return a.run(ctx, socket)
 }

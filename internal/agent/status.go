@@ -35,6 +35,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	f.Device.Volatile = a.volatile
 	s := &f.Status
 	a.fillStorage(&s.Storage)
+	a.fillKeptFiles(&f.Device)
 	s.Clock = &api.Clock{Time: f.Now.UTC().Format(time.RFC3339), Plausible: !f.Now.Before(release.Time)}
 	d := a.current()
 	if d == nil {

@@ -23,6 +23,10 @@ func openStorage(cfg config.Config, logger *slog.Logger) (*boltlog.Log, boltlog.
 	}
 	logger.Error("this device lost its storage; it takes its old place in the cluster with a new identity",
 		"error", err, "data_dir", cfg.DataDir, "kept_as", boltlog.DamagedName)
+	// Replace overwrites the older of two damaged files, which may be a database of 623af0f.
+	if again := (upgrade{cfg, logger}).retire(olderDamagedName, raft.ClusterID{}); again != nil {
+		return nil, boltlog.Opened{}, errors.Join(err, again)
+	}
 	if again := boltlog.Replace(cfg.DataDir, boltlog.DamagedName, opt); again != nil {
 		return nil, boltlog.Opened{}, errors.Join(err, again)
 	}

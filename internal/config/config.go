@@ -36,6 +36,9 @@ type Config struct {
 	// HomeAssistant is the URL of the MQTT broker that Home Assistant uses; "": none.
 	HomeAssistant string
 	LogLevel      string // debug, info, warn or error
+	MetricsListen string // loopback address:port for scrapers; "": none
+
+	Deprecated DeprecatedConfig // derived by Load; not a setting
 }
 
 // UDPConfig has the settings of the UDP transport.

@@ -162,7 +162,7 @@ func TestEverySettingInEveryLayer(t *testing.T) {
 		"mqtt.brokers": "mqtts://b:8883", "mqtt.user": "u", "mqtt.password_file": "/p", "mqtt.ca_file": "/ca", "mqtt.cert_file": "/c", "mqtt.key_file": "/ck",
 		"mqtt.keepalive": "7s", "discovery": "off", "join": "manual", "volatile_storage": "allow",
 		"bootstrap_expect": "3", "max_voters": "1", "dead_after": "5m0s", "timing.heartbeat": "100ms", "timing.election": "1s", "limits.command_bytes": "1000",
-		"limits.log_bytes": "2000000", "limits.watch_history_bytes": "3000", "log.level": "warn", "on_alarm": "/bin/tell", "home_assistant": "mqtt://b:1",
+		"limits.log_bytes": "2000000", "limits.watch_history_bytes": "3000", "log.level": "warn", "metrics.listen": "localhost:7522", "on_alarm": "/bin/tell", "home_assistant": "mqtt://b:1",
 	}
 	var env []string
 	var file strings.Builder

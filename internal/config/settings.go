@@ -43,12 +43,13 @@ var Settings = []Setting{
 	{"limits.watch_history_bytes", "bytes of past changes that are kept for watchers", func(c *Config) any { return &c.Limits.WatchHistoryBytes }, checkHistoryBytes},
 	{"on_alarm", "program that runs when a person is needed, and again when the problem is over", func(c *Config) any { return &c.OnAlarm }, checkOnAlarm},
 	{"home_assistant", "URL of the MQTT broker through which Home Assistant shows devices and services", func(c *Config) any { return &c.HomeAssistant }, checkHomeAssistant},
+	{"metrics.listen", "loopback address:port that serves /metrics, /healthz and /readyz without a token", func(c *Config) any { return &c.MetricsListen }, checkMetricsListen},
 	{"log.level", "debug, info, warn or error", func(c *Config) any { return &c.LogLevel }, oneOf(func(c *Config) string { return c.LogLevel }, "debug", "info", "warn", "error")},
 }
 
 // FindSetting returns the setting with a key.
 func FindSetting(key string) (Setting, bool) {
-	for _, s := range Settings {
+	for _, s := range accepted() {
 		if s.Key == key {
 			return s, true
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
@@ -20,7 +21,9 @@ func ReadKeyFile(path string) (Key, error) {
 	if err != nil {
 		return Key{}, fmt.Errorf("read the cluster key: %w", err)
 	}
-	k, err := ParseKey(string(text))
+	// During a key rotation, release 623af0f kept older keys on the following lines.
+	first, _, _ := strings.Cut(strings.TrimSpace(string(text)), "\n"+keyPrefix)
+	k, err := ParseKey(first)
 	if err != nil {
 		return Key{}, fmt.Errorf("read the cluster key in %s: %w", path, err)
 	}

@@ -40,7 +40,11 @@ type Device struct {
 	FoundingHeld   bool
 
 	Was     string // the previous ID of this device, if it lost or left its storage
-	Damaged string // the file with the rest of a damaged database, which has healed
+	Damaged string // the file with the rest of a damaged database
+	Healed  bool   // the data of that database have come back from the cluster
+
+	OldLog     string   // a database of release 623af0f that waits for its migration
+	OldBackups []string // data of that release that are not in this cluster
 }
 
 // Applicant is a device that wants to join.

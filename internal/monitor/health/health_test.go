@@ -125,7 +125,10 @@ var cases = []struct {
 	{"copied_device", facts(device(func(d *Device) { d.Copies = []string{"shed"} })), "a copy of the data of shed was refused"},
 	{"wants_to_join", facts(device(func(d *Device) { d.Applicants = []Applicant{{"dddddddddddddddd", "garage"}} })), "garage wants to join."},
 	{"new_identity", facts(device(func(d *Device) { d.Was = "dddddddddddddddd" })), "attic joins as a new device"},
-	{"storage_kept", facts(device(func(d *Device) { d.Damaged = "/data/x" })), "has healed"},
+	{"storage_kept", facts(device(func(d *Device) { d.Damaged, d.Healed = "/data/x", true })), "has healed"},
+	{"storage_set_aside", facts(device(func(d *Device) { d.Damaged = "/data/x" })), "may not have come back"},
+	{"migration_pending", facts(device(func(d *Device) { d.OldLog = "/data/x" })), "waits for their migration"},
+	{"old_data_kept", facts(device(func(d *Device) { d.OldBackups = []string{"/data/x"} })), "not in this cluster"},
 	{"stranger", facts(device(func(d *Device) { d.Stranger = Stranger{From: "10.0.0.9:1", Reason: "another key"} })), "cannot be read arrive from 10.0.0.9:1. Most likely"},
 	{"other_name", facts(device(func(d *Device) { d.Stranger = Stranger{From: "10.0.0.9:1", SameKey: true} })), "another cluster name arrive"},
 

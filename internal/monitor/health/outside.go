@@ -18,7 +18,7 @@ func starting(f *Facts) []found {
 }
 
 func noKey(f *Facts) []found {
-	if f.Status.Node.State != "waiting_for_key" {
+	if f.Status.Node.State != "waiting_for_key" || f.Device.OldLog != "" {
 		return nil
 	}
 	return []found{{
@@ -32,7 +32,7 @@ func noKey(f *Facts) []found {
 
 // isLooking reports whether this device has a key but no cluster.
 func (f *Facts) isLooking() bool {
-	return f.Status.Node.State == "waiting_for_cluster" && f.Status.Founding == nil && f.Device.Refused == ""
+	return f.Status.Node.State == "waiting_for_cluster" && f.Status.Founding == nil && f.Device.Refused == "" && f.Device.OldLog == ""
 }
 
 func wrongName(f *Facts) []found {
@@ -176,7 +176,7 @@ func newIdentity(f *Facts) []found {
 }
 
 func storageKept(f *Facts) []found {
-	return f.when(f.Device.Damaged != "", "The storage of "+f.self()+" was damaged, and has healed.",
+	return f.when(f.Device.Healed && f.Device.Was == "", "The storage of "+f.self()+" was damaged, and has healed.",
 		"If it happens again, replace the card. The damaged file may be deleted.", format.Command("sudo rm %s", f.Device.Damaged))
 }
 

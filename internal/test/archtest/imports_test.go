@@ -69,10 +69,13 @@ var mayImport = map[string]row{
 	"internal/monitor/card":      {ours: []string{"app/api"}, modules: []string{"golang.org/x/sys"}},
 	"internal/agent":             {ours: []string{"*"}, modules: []string{"github.com/coreos/go-systemd/v22", "golang.org/x/sync", "golang.org/x/sys"}},
 	"internal/service/runner":    {ours: []string{"app/api", "app/client", "app/client/held", "app/lock", "internal/service/vip", "internal/sys/proctree", "raft"}, modules: []string{"github.com/coreos/go-systemd/v22", "golang.org/x/sys"}},
-	"internal/compat/unit":       {ours: []string{"app/lock", "internal/sys/proctree", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},
-	"internal/sys/release":       {},
-	"internal/config":            {ours: []string{"internal/sys/format", "mqttcomms", "raft"}, modules: []string{"github.com/BurntSushi/toml"}},
-	"internal/sys/format":        {},
+	"internal/compat/firstrelease": {ours: []string{
+		"app/backup", "app/envelope", "app/kv", "app/lock", "boltlog", "raft", "raft/wire",
+	}},
+	"internal/compat/unit": {ours: []string{"app/lock", "internal/sys/proctree", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},
+	"internal/sys/release": {},
+	"internal/config":      {ours: []string{"internal/sys/format", "mqttcomms", "raft"}, modules: []string{"github.com/BurntSushi/toml"}},
+	"internal/sys/format":  {},
 	// Doctor uses the adapters for its checks, but does not connect them.
 	"internal/monitor/doctor":  {ours: []string{"app/api", "discovery", "internal/sys/format", "mqttcomms", "raft", "udpcomms"}, modules: []string{"golang.org/x/sys"}},
 	"internal/data/filestatus": {},

@@ -1,0 +1,360 @@
+package agent
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/boltlog"
+	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/compat/firstrelease"
+	"github.com/edgeraft/edgeraft/internal/config"
+	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/test/powercut"
+	"github.com/edgeraft/edgeraft/raft/wire"
+)
+
+// The files in testdata were written by the real releases: scripts/make-fixtures.sh.
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func contentOf(t *testing.T, path ...string) []byte {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(path...))
+	must(t, err)
+	return b
+}
+
+// folderOf unpacks a fixture, or none for "", and returns a configuration for it.
+func folderOf(t *testing.T, fixture string) config.Config {
+	t.Helper()
+	dir := filepath.Join(shmDir(t), "data")
+	must(t, os.Mkdir(dir, 0o700))
+	if fixture != "" {
+		must(t, exec.Command("tar", "-xzf", "testdata/"+fixture+".tar.gz", "-C", dir).Run())
+	}
+	cfg, err := config.ForProgram(dir, map[string]string{
+		"cluster": "home", "discovery": "off", "udp.listen": "127.0.0.1:0", "timing.heartbeat": "50ms", "timing.election": "200ms",
+	})
+	must(t, err)
+	return cfg
+}
+
+func openUpgraded(cfg config.Config) (boltlog.Opened, error) {
+	log := slog.New(slog.DiscardHandler)
+	db, opened, err := upgrade{cfg, log}.open(func() (*boltlog.Log, boltlog.Opened, error) { return openStorage(cfg, log) })
+	if err != nil {
+		return opened, err
+	}
+	return opened, db.Close()
+}
+
+// served is an agent in this process.
+type served struct {
+	*client.Client
+	t    *testing.T
+	cfg  config.Config
+	stop func()
+}
+
+func serve(t *testing.T, cfg config.Config) served {
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		if err := runAgents(ctx, options{config: cfg, stderr: t.Output()}); err != nil {
+			t.Error(err)
+		}
+	})
+	s := served{Client: client.New(cfg.Socket), t: t, cfg: cfg}
+	s.stop = func() {
+		s.Close()
+		cancel()
+		running.Wait()
+	}
+	t.Cleanup(s.stop)
+	s.await("the agent has started", func(st api.Status) bool { return st.Node.State != "starting" })
+	return s
+}
+
+func (s served) await(what string, holds func(api.Status) bool) {
+	s.t.Helper()
+	lab.Eventually(s.t, what, time.Minute, func() error {
+		st, err := s.Status(s.t.Context())
+		if err == nil && !holds(st) {
+			err = fmt.Errorf("the status is %+v", st)
+		}
+		return err
+	})
+}
+
+func hasLeader(st api.Status) bool { return st.Cluster.Leader != "" }
+
+// expectFindings compares the findings about kept files.
+func (s served) expectFindings(want ...string) {
+	s.t.Helper()
+	st, err := s.Status(s.t.Context())
+	must(s.t, err)
+	var got []string
+	for _, f := range st.Findings {
+		if slices.Contains([]string{"migration_pending", "old_data_kept", "storage_kept", "storage_set_aside"}, f.Code) {
+			got = append(got, f.Code)
+		}
+	}
+	if !slices.Equal(got, want) {
+		s.t.Errorf("the findings are %q, want %q", got, want)
+	}
+}
+
+// expect sends a request, with an idempotency key unless that is "". The answer must contain want.
+func (s served) expect(request, key, body, want string) http.Header {
+	s.t.Helper()
+	method, path, _ := strings.Cut(request, " ")
+	r, err := http.NewRequest(method, "http://localhost"+path, strings.NewReader(body))
+	must(s.t, err)
+	if key != "" {
+		r.Header.Set(api.HeaderKey, key)
+	}
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+		return net.Dial("unix", s.cfg.Socket)
+	}}
+	answer, err := transport.RoundTrip(r)
+	must(s.t, err)
+	defer answer.Body.Close()
+	got, err := io.ReadAll(answer.Body)
+	if err != nil || !strings.Contains(string(got), want) {
+		s.t.Errorf("%s: %q, %v; want %q", request, got, err, want)
+	}
+	return answer.Header
+}
+
+// expectFixtureState checks keys, expiry and idempotency keys of the fixture "single".
+func (s served) expectFixtureState() {
+	s.t.Helper()
+	s.await("a leader", hasLeader)
+	for _, part := range []string{"snapshot", "sealed", "ring"} {
+		path := " /v1/kv/" + part
+		s.expect("GET"+path+"/binary", "", "", "\x00\xff")
+		s.expect("GET"+path+"/deleted", "", "", "not_found")
+		s.expect("GET"+path+"/held", "", "", "then")
+		s.expect("GET"+path+"/failed", "", "", "else")
+		left, err := time.ParseDuration(s.expect("GET"+path+"/ttl", "", "", "expires").Get(api.HeaderExpiresIn) + "ms")
+		if err != nil || left.Round(time.Hour) != 1000*time.Hour {
+			s.t.Errorf("%s/ttl expires in %v: %v", part, left, err)
+		}
+
+		s.expect("PUT"+path+"/once?if_index=0", part+"/once", "first", `{"index":`)
+		s.expect("PUT"+path+"/once", part+"/once", "another change", "key_reused")
+		s.expect("GET"+path+"/once", "", "", "second")
+		for index, key := range []string{part + "/held", part + "/failed"} {
+			txn := fmt.Sprintf(`{"compare":[{"key":"absent","index":%d}],
+				"then":[{"op":"put","key":%[2]q,"value":"then"}],"else":[{"op":"put","key":%[2]q,"value":"else"}]}`, index, key)
+			if s.expect("POST /v1/txn", key, txn, fmt.Sprintf(`"succeeded":%t`, index == 0)).Get(api.HeaderRepeated) == "" {
+				s.t.Errorf("the transaction %s was applied again", key)
+			}
+		}
+	}
+	if st, err := s.Status(s.t.Context()); err != nil || st.State.Keys != 15 || st.State.IdempotencyKeys != 9 {
+		s.t.Errorf("the state has %+v: %v", st.State, err)
+	}
+}
+
+func (s served) restoreFile(path string) {
+	s.t.Helper()
+	file := contentOf(s.t, path)
+	_, err := s.Restore(s.t.Context(), bytes.NewReader(file), int64(len(file)))
+	must(s.t, err)
+}
+
+func TestFoldersOfReleasesOpenWhole(t *testing.T) {
+	for _, fixture := range []string{"623af0f/single", "623af0f/restored", "623af0f/set-aside", "9c539d0/single", "9c539d0/restored"} {
+		t.Run(fixture, func(t *testing.T) {
+			cfg := folderOf(t, fixture)
+			for range 2 {
+				s := serve(t, cfg)
+				s.expectFixtureState()
+				s.expectFindings()
+				s.stop()
+			}
+		})
+	}
+}
+
+func TestBackupsOfReleasesRestore(t *testing.T) {
+	for _, release := range []string{lab.FirstRelease, lab.PreviousRelease} {
+		t.Run(release, func(t *testing.T) {
+			s := serve(t, folderOf(t, ""))
+			s.expect("POST /v1/init", "", "", "cluster_id")
+			path := filepath.Join("testdata", release, "single.backup")
+			s.expect("POST /v1/restore", "", strings.Replace(string(contentOf(t, path)), "second", "SECOND", 1), "damaged")
+			s.restoreFile(path)
+			s.expectFixtureState()
+		})
+	}
+}
+
+func TestNewerWritesStayBesideOldData(t *testing.T) {
+	s := serve(t, folderOf(t, "623af0f/set-aside-and-written"))
+	s.await("a leader", hasLeader)
+	s.expect("GET /v1/kv/newer", "", "", "write")
+	s.expectFindings("old_data_kept")
+	s.restoreFile(upgrade{cfg: s.cfg}.files(oldBackupNames)[0])
+	s.expectFixtureState()
+}
+
+func TestNewClusterIsNotHealed(t *testing.T) {
+	cfg := folderOf(t, "9c539d0/single")
+	must(t, os.Truncate(filepath.Join(cfg.DataDir, "log.db"), 9000))
+	s := serve(t, cfg)
+	s.expect("POST /v1/init", "", "", "cluster_id")
+	s.expectFindings("storage_set_aside")
+}
+
+// The key of 623af0f was beside the configuration, and had an older one after it during a rotation.
+func TestOldKeyIsAdopted(t *testing.T) {
+	cfg := folderOf(t, "623af0f/cluster-a")
+	key := contentOf(t, cfg.KeyFile)
+	cfg.Deprecated.KeyFile = filepath.Join(t.TempDir(), "cluster.key")
+	must(t, os.WriteFile(cfg.Deprecated.KeyFile, []byte(string(key)+seal.NewKey().Text()+"\n"), 0o600))
+	must(t, os.Remove(cfg.KeyFile))
+	if _, err := InitOffline(cfg); !errors.Is(err, errAwaitsMigration) {
+		t.Errorf("init on a former member: %v", err)
+	}
+	if !bytes.Equal(contentOf(t, cfg.KeyFile), key) {
+		t.Error("the device has another key")
+	}
+}
+
+func TestOtherFormatsAreLeftAlone(t *testing.T) {
+	newer := folderOf(t, "")
+	identity, err := wire.AppendStored(nil, 2, "a later identity")
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(newer.DataDir, "identity"), identity, 0o600))
+	must(t, os.WriteFile(filepath.Join(newer.DataDir, "log.db"), []byte("a later layout"), 0o600))
+	misnamed := folderOf(t, "623af0f/single")
+	misnamed.Cluster = "other"
+	for want, cfg := range map[error]config.Config{boltlog.ErrVersion: newer, boltlog.ErrOtherCluster: misnamed} {
+		before := contentOf(t, cfg.DataDir, "log.db")
+		if _, err := openUpgraded(cfg); !errors.Is(err, want) {
+			t.Errorf("got %v, want %v", err, want)
+		}
+		if !bytes.Equal(before, contentOf(t, cfg.DataDir, "log.db")) {
+			t.Errorf("%v: the database was changed", want)
+		}
+	}
+}
+
+// A changed byte is detected, or is harmless. Only the last save may vanish, like one that a power cut
+// interrupted.
+func TestDamagedOldDatabaseIsNeverImportedInPart(t *testing.T) {
+	image := contentOf(t, folderOf(t, "623af0f/cluster-a").DataDir, "log.db")
+	whole, err := firstrelease.Read(bytes.NewReader(image), int64(len(image)))
+	must(t, err)
+	detected := 0
+	for at := 0; at < len(image); at += 5 {
+		if image[at] == 0 {
+			continue
+		}
+		image[at] ^= 0x10
+		got, err := firstrelease.Read(bytes.NewReader(image), int64(len(image)))
+		if err != nil {
+			detected++
+		} else if !reflect.DeepEqual(got, whole) && got.End().Index != whole.End().Index-1 {
+			t.Errorf("with byte %d changed, the log ends at %v instead of %v", at, got.End(), whole.End())
+		}
+		image[at] ^= 0x10
+	}
+	if detected == 0 {
+		t.Error("no damage was detected")
+	}
+}
+
+// Device c missed the last acknowledged write.
+func TestMigrateNeedsMajority(t *testing.T) {
+	for _, c := range []struct {
+		other           string
+		withoutMajority bool
+		refusal, door   string
+	}{
+		{other: "623af0f/cluster-b", door: "closed"},
+		{other: "623af0f/cluster-c", refusal: "not those of a majority"},
+		{other: "623af0f/cluster-c", withoutMajority: true, door: "open"},
+		{other: "623af0f/single", withoutMajority: true, refusal: "different clusters"},
+		{other: "9c539d0/single", refusal: "not a database of release"},
+	} {
+		t.Run(c.other, func(t *testing.T) {
+			cfg := folderOf(t, "623af0f/cluster-c")
+			must(t, os.RemoveAll(filepath.Join(cfg.DataDir, "addresses")))
+			s := serve(t, cfg)
+			s.expectFindings("migration_pending")
+			s.expect("POST /v1/init", "", "", "edgeraft migrate")
+			other, err := os.Open(filepath.Join(folderOf(t, c.other).DataDir, "log.db"))
+			must(t, err)
+			defer other.Close()
+			_, err = Migrate(t.Context(), cfg, []*os.File{other}, c.withoutMajority)
+			if c.refusal != "" {
+				if err == nil || !strings.Contains(err.Error(), c.refusal) {
+					t.Errorf("got %v, want %q", err, c.refusal)
+				}
+				return
+			}
+			must(t, err)
+			s.await("a leader", hasLeader)
+			s.expect("GET /v1/kv/door", "", "", c.door)
+			s.expectFindings()
+			if again, err := Migrate(t.Context(), cfg, nil, false); err != nil || !again.Already {
+				t.Errorf("a repetition: %+v, %v", again, err)
+			}
+		})
+	}
+}
+
+const upgradeFolder = "upgrade"
+
+func TestUpgradeSurvivesPowerCuts(t *testing.T) {
+	dir := folderOf(t, "623af0f/single").DataDir
+	root := filepath.Dir(dir)
+	must(t, storeKey(configAt(root), oldKey))
+	old := contentOf(t, dir, "log.db")
+	c := &cutter{t: t, command: upgradeFolder, base: imageOf(t, root), checked: map[uint64]bool{}}
+	want, err := openUpgraded(configAt(root))
+	must(t, err)
+	c.verify = func(root string) error {
+		cfg := configAt(root)
+		got, err := openUpgraded(cfg)
+		if err != nil {
+			return err
+		}
+		if !reflect.DeepEqual(got.Stored.Entries, want.Stored.Entries) || !bytes.Equal(got.Stored.Snapshot.Data, want.Stored.Snapshot.Data) {
+			return errors.New("the imported log differs")
+		}
+		if kept := (upgrade{cfg: cfg}).files(pendingName + "-*"); len(kept) != 1 || !bytes.Equal(contentOf(t, kept[0]), old) {
+			return fmt.Errorf("the old database is not in %q", kept)
+		}
+		return nil
+	}
+	r, err := c.run(powercut.Recording{Base: c.base}, 0, 0)
+	must(t, err)
+	c.cut("upgrade", r, 0, 1, 1)
+	t.Logf("%d different disks", len(c.checked))
+}

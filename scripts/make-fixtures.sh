@@ -1,0 +1,118 @@
+#!/bin/sh
+# Stores data folders and a backup that the real program of a release wrote, in
+# internal/agent/testdata/REVISION. Run it once for each new release. Needs Go, git and curl.
+#
+#   scripts/make-fixtures.sh 9c539d0
+set -eu
+cd "$(dirname "$0")/.."
+revision=${1:?give the revision of a release}
+repository=$PWD
+out=$PWD/internal/agent/testdata/$revision
+work=$(mktemp -d)
+trap 'cat "$work"/*.pid 2>/dev/null | xargs -r kill -9; rm -rf "$work"' EXIT
+mkdir -p "$out"
+cd "$work"
+touch empty.toml
+export EDGERAFT_CONFIG="$work/empty.toml" EDGERAFT_CLUSTER=home EDGERAFT_DISCOVERY=off EDGERAFT_LIMITS_LOG_BYTES=1048576
+
+use() { # revision
+	program=$work/$1/edgeraft
+	[ ! -e "$program" ] || return 0
+	mkdir "$1"
+	git -C "$repository" archive "$1" | tar -x -C "$1"
+	CGO_ENABLED=0 go -C "$1" build -trimpath -o "$program" ./cmd/edgeraft
+}
+on() { # device command...
+	socket=$work/$1.sock
+	shift
+	"$program" "$@" --socket "$socket"
+}
+await() { # command...
+	for _ in $(seq 300); do
+		if "$@" >/dev/null 2>&1; then return; fi
+		sleep 0.2
+	done
+	"$@"
+}
+start() { # device [port]
+	"$program" run --name "$1" --data-dir "$work/$1" --key-file "$work/$1/cluster.key" --socket "$work/$1.sock" \
+		--udp-listen "127.0.0.1:${2:-27521}" --peers 127.0.0.1:27521 --log-level error &
+	echo $! >"$1.pid"
+	await on "$1" members list
+}
+crash() { # device
+	pid=$(cat "$1.pid")
+	rm "$1.pid"
+	kill -9 "$pid"
+	wait "$pid" || true
+}
+store() { tar -C "$1" -c --owner=0 --group=0 . | gzip -9n >"$out/$2.tar.gz"; }
+txn() { # idempotency-key index
+	curl -fsS --unix-socket single.sock -H "Idempotency-Key: $1" http://localhost/v1/txn -d '{
+		"compare": [{"key": "absent", "index": '"$2"'}],
+		"then": [{"op": "put", "key": "'"$1"'", "value": "then"}],
+		"else": [{"op": "put", "key": "'"$1"'", "value": "else"}]}'
+}
+write() { # prefix
+	on single put "$1/once" first --idempotency-key "$1/once" --if-index 0
+	on single put "$1/once" second
+	on single put "$1/ttl" expires --ttl 1000h
+	printf '\000\377' | on single put "$1/binary" -
+	on single put "$1/deleted" x
+	on single delete "$1/deleted"
+	txn "$1/held" 0
+	txn "$1/failed" 1
+	on single propose "$1 command"
+}
+three_voters() { [ "$(on a members list | grep -c voter)" = 3 ]; }
+
+exec >/dev/null
+use "$revision"
+# Each prefix names the part of the database in which its keys end up.
+start single
+on single init
+write snapshot
+for _ in 1 2 3 4 5 6; do head -c 60000 /dev/zero | on single put filler -; done
+on single delete filler
+write sealed
+crash single
+start single
+write ring
+on single backup --overwrite "$out/single.backup"
+crash single
+store single single
+
+cp -a single restored
+start restored
+on restored put undone x
+on restored restore --yes "$out/single.backup"
+crash restored
+store restored restored
+
+# The rest is for the migration, which only the first release needs.
+[ "$revision" = 623af0f ] || exit 0
+
+# Device c misses the last write.
+start a
+on a init
+start b 27522
+start c 27523
+for device in b c; do on $device join --file a/cluster.key; done
+await three_voters
+on c put door open
+crash c
+on a put door closed
+crash a
+crash b
+for device in a b c; do store $device "cluster-$device"; done
+
+# 9c539d0 takes a database of 623af0f for damaged.
+use 9c539d0
+start single
+crash single
+store single set-aside
+start single
+on single init
+on single put newer write
+crash single
+store single set-aside-and-written
