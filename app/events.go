@@ -52,6 +52,15 @@ func (e *Events) now() api.ClusterEvent {
 func (s *Server) events(_ context.Context, req *request) (any, error) {
 	w := &watcher{server: s, req: req, applied: s.History.newest()}
 	encode := func(out *bytes.Buffer, e api.ClusterEvent) { appendLine(out, e) }
+	switch from, given := req.streamStart(); {
+	case req.invalid != nil:
+		return nil, req.invalid
+	case given && from == 0:
+		return nil, badRequest("from=0: the first event is 1; leave from out to begin with the present state")
+	case given:
+		w.next = from
+		return nil, stream(w, &s.Events.backlog, encode, nil)
+	}
 	return nil, stream(w, &s.Events.backlog, encode, func() error {
 		state := s.Events.now()
 		w.next = state.Seq + 1

@@ -38,23 +38,23 @@ func (s *Server) probe(ctx context.Context, _ *request) (any, error) {
 	return api.Probes{Members: probes}, err
 }
 
-func (s *Server) addMember(ctx context.Context, _ *request, body api.MemberRequest) (any, error) {
+func (s *Server) addMember(ctx context.Context, req *request, body api.MemberRequest) (any, error) {
 	if len(body.Name) > raft.MaxNameLen || !utf8.ValidString(body.Name) {
 		return nil, badRequest("the name may have %d bytes of UTF-8", raft.MaxNameLen)
 	}
-	return s.changeMember(ctx, body.ID, raft.Change{Kind: raft.AddLearner, Name: body.Name})
+	return s.changeMember(ctx, req, body.ID, raft.Change{Kind: raft.AddLearner, Name: body.Name})
 }
 
 func (s *Server) removeMember(ctx context.Context, req *request) (any, error) {
-	return s.changeMember(ctx, req.name, raft.Change{Kind: raft.Remove})
+	return s.changeMember(ctx, req, req.name, raft.Change{Kind: raft.Remove})
 }
 
-func (s *Server) changeMember(ctx context.Context, id string, change raft.Change) (any, error) {
+func (s *Server) changeMember(ctx context.Context, req *request, id string, change raft.Change) (any, error) {
 	var err error
 	if change.ID, err = nodeID(id); err != nil {
 		return nil, err
 	}
-	return api.MemberChanged{ID: id}, s.Node.ChangeMember(ctx, change)
+	return api.MemberChanged{ID: id}, s.unlessRepeated(ctx, req, change, s.Node.ChangeMember(ctx, change))
 }
 
 // shutOut removes a stolen member.
@@ -79,7 +79,12 @@ func (s *Server) transfer(ctx context.Context, req *request) (any, error) {
 	return api.MemberChanged{ID: string(leader)}, err
 }
 
-func (s *Server) found(ctx context.Context, _ *request) (any, error) { return s.Node.Init(ctx) }
+func (s *Server) found(ctx context.Context, req *request) (any, error) {
+	if req.key != "" {
+		return s.foundOnce(ctx, req)
+	}
+	return s.Node.Init(ctx)
+}
 
 func (s *Server) join(ctx context.Context, _ *request, body api.JoinRequest) (any, error) {
 	body.Key = strings.TrimSpace(body.Key) // a key from a file ends with a newline

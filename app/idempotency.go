@@ -12,9 +12,8 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// readKey reads the headers Idempotency-Key and Edgeraft-Key-Since. remembered reports whether the
-// replicated state stores the keys of this call (package envelope).
-func (req *request) readKey(remembered bool) error {
+// readKey reads the headers Idempotency-Key and Edgeraft-Key-Since.
+func (req *request) readKey(e endpoint) error {
 	keys, sinces := req.r.Header.Values(api.HeaderKey), req.r.Header.Values(api.HeaderKeySince)
 	switch {
 	case len(keys) == 0 && len(sinces) == 0:
@@ -25,7 +24,9 @@ func (req *request) readKey(remembered bool) error {
 		return badRequest("%s and %s can be given once", api.HeaderKey, api.HeaderKeySince)
 	case keys[0] == "" || len(keys[0]) > envelope.MaxKeyBytes:
 		return badRequest("an %s has 1 to %d bytes, this one %d", api.HeaderKey, envelope.MaxKeyBytes, len(keys[0]))
-	case !remembered:
+	case e.repeatable && len(sinces) > 0:
+		return badRequest("this call takes no %s, because its keys are not stored", api.HeaderKeySince)
+	case !e.keyed && !e.repeatable:
 		return badRequest("this call takes no %s, since a repetition could do it once more", api.HeaderKey)
 	}
 	req.key = keys[0]

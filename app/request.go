@@ -50,7 +50,7 @@ func (req *request) readHead(e endpoint) error {
 		return err
 	}
 	if req.r.Method != http.MethodGet {
-		if err := req.readKey(e.keyed); err != nil {
+		if err := req.readKey(e); err != nil {
 			return err
 		}
 	}

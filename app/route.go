@@ -12,12 +12,13 @@ import (
 
 // endpoint is one call of the socket.
 type endpoint struct {
-	method string
-	params []string          // the allowed query parameters; other parameters are refused
-	body   func(*Server) int // the size limit of the body; nil: no body
-	stream bool              // the endpoint reads its body itself, piece by piece
-	keyed  bool              // a repetition with the same Idempotency-Key has no effect
-	exempt bool              // not counted in maxRequests
+	method     string
+	params     []string          // the allowed query parameters; other parameters are refused
+	body       func(*Server) int // the size limit of the body; nil: no body
+	stream     bool              // the endpoint reads its body itself, piece by piece
+	keyed      bool              // a repetition with the same Idempotency-Key has no effect
+	repeatable bool              // it asks for a state, so it accepts an Idempotency-Key without storing it
+	exempt     bool              // not counted in maxRequests
 	// serve returns the answer, which is sent as JSON, or nil if it has sent the answer itself. ctx
 	// ends after the timeout of the call, or when the caller disconnects.
 	serve handler
@@ -57,18 +58,19 @@ var fixedPaths = map[string][]endpoint{
 	"/v1/recover": {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, serve: withJSON((*Server).recoverCluster)}},
 	"/v1/restore": {{method: http.MethodPost, params: []string{"timeout"}, stream: true, serve: (*Server).restore}},
 	"/v1/watch":   {{method: http.MethodGet, params: []string{"from", "prefix", "current"}, exempt: true, serve: (*Server).watch}},
-	"/v1/events":  {{method: http.MethodGet, exempt: true, serve: (*Server).events}},
+	"/v1/events":  {{method: http.MethodGet, params: []string{"from"}, exempt: true, serve: (*Server).events}},
 	"/v1/status":  {{method: http.MethodGet, exempt: true, serve: (*Server).status}},
 	"/v1/members": {
 		{method: http.MethodGet, serve: (*Server).members},
-		{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, serve: withJSON((*Server).addMember)},
+		{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, repeatable: true, serve: withJSON((*Server).addMember)},
 	},
 	"/v1/probe":      {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).probe}},
 	"/v1/locks":      {{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: (*Server).listLocks}},
 	"/v1/transfer":   {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).transfer}},
-	"/v1/init":       {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).found}},
-	"/v1/join":       {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, serve: withJSON((*Server).join)}},
+	"/v1/init":       {{method: http.MethodPost, params: []string{"timeout"}, repeatable: true, serve: (*Server).found}},
+	"/v1/join":       {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, repeatable: true, serve: withJSON((*Server).join)}},
 	"/v1/invitation": {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, serve: withJSON((*Server).invite)}},
+	"/v1/keys":       {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, serve: withJSON((*Server).changeKeys)}},
 	"/v1/web":        {{method: http.MethodPost, params: []string{"port", "timeout"}, serve: (*Server).openPage}},
 	"/healthz":       {{method: http.MethodGet, exempt: true, serve: (*Server).healthz}},
 	"/readyz":        {{method: http.MethodGet, exempt: true, serve: (*Server).readyz}},
@@ -90,9 +92,11 @@ var keyCalls = []endpoint{
 
 // memberCalls has the calls on one member, by the part of the path after the ID.
 var memberCalls = map[string][]endpoint{
-	"":       {{method: http.MethodDelete, params: []string{"timeout"}, serve: (*Server).removeMember}},
-	"lead":   {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).transfer}},
-	"stolen": {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).shutOut}},
+	"":        {{method: http.MethodDelete, params: []string{"timeout"}, repeatable: true, serve: (*Server).removeMember}},
+	"lead":    {{method: http.MethodPost, params: []string{"timeout"}, repeatable: true, serve: (*Server).transfer}},
+	"promote": {{method: http.MethodPost, params: []string{"timeout"}, repeatable: true, serve: (*Server).promoteMember}},
+	"demote":  {{method: http.MethodPost, params: []string{"timeout"}, repeatable: true, serve: (*Server).demoteMember}},
+	"stolen":  {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).shutOut}},
 }
 
 // lockCalls has the calls on one lock, by the part of the path after the name.

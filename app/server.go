@@ -41,6 +41,8 @@ type Server struct {
 	// The holder of the slot in restores owns it.
 	unfinished []byte
 
+	keyedInit keyedInit
+
 	stopping    context.Context // ends the watchers
 	endWatchers context.CancelFunc
 }

@@ -25,8 +25,11 @@ type watcher struct {
 // ?current=true, the present keys come first.
 func (s *Server) watch(_ context.Context, req *request) (any, error) {
 	w, prefix := &watcher{server: s, req: req, applied: s.History.newest()}, req.text("prefix")
-	from, given := req.uint("from")
+	from, given := req.streamStart()
 	current := req.query["current"]
+	if req.resumesSSE() {
+		current = "" // the caller already has the present keys
+	}
 	switch {
 	case req.invalid != nil:
 		return nil, req.invalid
@@ -163,15 +166,23 @@ func (w *watcher) send(size int, encode func(*bytes.Buffer)) error {
 	if w.begun && out.Len() == 0 {
 		return nil
 	}
+	body := out.Bytes()
+	contentType := "application/x-ndjson"
+	if w.req.wantsSSE() {
+		contentType = sseType
+		if body, err = asSSE(body); err != nil {
+			return err
+		}
+	}
 	if !w.begun {
 		w.begun = true
 		header := w.req.w.Header()
-		header.Set("Content-Type", "application/x-ndjson")
+		header.Set("Content-Type", contentType)
 		header.Set("Cache-Control", "no-store")
 		header.Set(api.HeaderApplied, strconv.FormatUint(w.applied, 10))
 		w.req.w.WriteHeader(http.StatusOK)
 	}
-	if err := w.req.write(out.Bytes()); err != nil {
+	if err := w.req.write(body); err != nil {
 		return err
 	}
 	return w.req.control.Flush()

@@ -73,6 +73,12 @@ func (s *Stored) Holding() Holding {
 	return Holding{last.Index, last.Term}
 }
 
+// Config returns the newest stored configuration.
+func (s *Stored) Config() *Configuration {
+	_, conf := s.last()
+	return conf
+}
+
 // last returns the last entry, or a substitute from the snapshot, and the
 // configuration in force.
 func (s *Stored) last() (Entry, *Configuration) {

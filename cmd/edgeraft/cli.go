@@ -72,6 +72,8 @@ type invocation struct {
 	stdin   io.Reader
 	stdout  *checkedWriter
 	stderr  io.Writer
+
+	invitation *string // the deprecated argument of join
 }
 
 // run executes one command line and returns the exit code. It uses no global state, so tests can call it.
@@ -99,7 +101,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	}
 	fs := flag.NewFlagSet(c.name, flag.ContinueOnError)
 	fs.SetOutput(io.Discard)
-	act := inv.defineFlags(fs)
+	act := inv.addDeprecatedFlags(fs, inv.defineFlags(fs))
 	inv.args, err = parseFlags(fs, rest)
 	if errors.Is(err, flag.ErrHelp) {
 		commandHelp(inv.stdout, c, fs, inv.from.Host)

@@ -24,6 +24,8 @@ var commands = []command{
 	filesRemoveCommand,
 	membersListCommand,
 	membersAddCommand,
+	membersPromoteCommand,
+	membersDemoteCommand,
 	membersRemoveCommand,
 	membersTransferCommand,
 	proposeCommand,

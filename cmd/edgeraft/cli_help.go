@@ -136,7 +136,7 @@ func commandHelp(out io.Writer, c *command, fs *flag.FlagSet, h config.Host) {
 	fmt.Fprintf(out, "\nFlags:\n")
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fs.VisitAll(func(f *flag.Flag) {
-		if own.Lookup(f.Name) == nil && f.Name != "json" && !isRun {
+		if f.Usage == unlisted || (own.Lookup(f.Name) == nil && f.Name != "json" && !isRun) {
 			return
 		}
 		value, usage := flag.UnquoteUsage(f)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/agent"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -29,14 +30,14 @@ var recoverCommand = command{
 			if *yes && *clusterID == "" {
 				return usageError{"--yes needs --cluster-id, the UUID that `edgeraft recover --show` tells"}
 			}
-			status, err := call(ctx, inv, (*client.Client).Status)
+			status, send, err := inv.survivor(ctx)
 			switch {
 			case err != nil:
 				return err
 			case status.Cluster.ID == "":
 				return errors.New("this device belongs to no cluster, so there is nothing to recover; see edgeraft why")
 			case *show && inv.json:
-				return inv.sayJSON(status)
+				return inv.sayJSON(survivorJSONOf(status))
 			}
 			inv.showSurvivors(status)
 			if *show {
@@ -46,18 +47,38 @@ var recoverCommand = command{
 			if *clusterID != "" {
 				request.ClusterID = *clusterID
 			}
-			return inv.recover(ctx, request, status, *yes)
+			return inv.recover(ctx, send, request, status, *yes)
 		}
 	},
 }
 
-// recover first asks the agent whether a recovery is possible, and then the user.
-func (inv *invocation) recover(ctx context.Context, request api.RecoverRequest, status api.Status, yes bool) error {
-	send := func(agent *client.Client, ctx context.Context) (api.Recovered, error) {
-		return agent.Recover(ctx, request)
+// recoverFunc checks or makes a recovery.
+type recoverFunc func(api.RecoverRequest) (api.Recovered, error)
+
+// survivor returns the status of this device and the way to recover it: through its agent, or in its files
+// if no agent runs.
+func (inv *invocation) survivor(ctx context.Context) (api.Status, recoverFunc, error) {
+	status, err := call(ctx, inv, (*client.Client).Status)
+	if !isAbsent(err) {
+		return status, func(r api.RecoverRequest) (api.Recovered, error) {
+			return call(ctx, inv, func(c *client.Client, ctx context.Context) (api.Recovered, error) { return c.Recover(ctx, r) })
+		}, err
 	}
+	c, offlineErr := inv.localConfig()
+	if offlineErr == nil {
+		status, offlineErr = agent.StatusOffline(ctx, c)
+	}
+	if offlineErr != nil {
+		return status, nil, errors.Join(err, offlineErr)
+	}
+	inv.note("warning: no agent runs, so this device cannot tell whether the others are alive or have newer data")
+	return status, func(r api.RecoverRequest) (api.Recovered, error) { return agent.RecoverOffline(ctx, c, r) }, nil
+}
+
+// recover first asks the agent whether a recovery is possible, and then the user.
+func (inv *invocation) recover(ctx context.Context, send recoverFunc, request api.RecoverRequest, status api.Status, yes bool) error {
 	request.Check = true
-	recovered, err := call(ctx, inv, send)
+	recovered, err := send(request)
 	if err != nil {
 		return err
 	}
@@ -69,7 +90,7 @@ func (inv *invocation) recover(ctx context.Context, request api.RecoverRequest, 
 			}
 		}
 		request.Check = false
-		if recovered, err = call(ctx, inv, send); err != nil {
+		if recovered, err = send(request); err != nil {
 			return err
 		}
 	}

@@ -30,7 +30,7 @@ var joinCommand = command{
 	name: "join", max: 1, scope: scopeSetup, json: true,
 	summary: "bring this device into a cluster",
 	details: "It asks for the invitation, which `edgeraft invite` prints on a member. Scripts give it on standard input or as a\n" +
-		"file. It is never an argument, because other users of this device can read arguments. A device that was removed from\n" +
+		"file. Avoid it as an argument, because other users of this device can read arguments. A device that was removed from\n" +
 		"its cluster comes back as a new device.",
 	example: "sudo edgeraft join\nsudo edgeraft join --file /media/usb/invitation\nssh kitchen sudo edgeraft invite | sudo edgeraft join",
 	define: func(flags *flag.FlagSet) action {
@@ -40,8 +40,6 @@ var joinCommand = command{
 		yes := flags.Bool("yes", false, "do not ask, with --as-new")
 		return func(ctx context.Context, inv *invocation) error {
 			switch {
-			case len(inv.args) > 0:
-				return usageError{"the invitation is no argument, since other users could read it there; type only: sudo edgeraft join"}
 			case *replace && *asNew:
 				return usageError{"--replace-key and --as-new do different things; give one of them"}
 			case *asNew:

@@ -31,7 +31,7 @@ var whyCommand = command{
 	example: "edgeraft why",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		first, answer := inv.diagnose(ctx).first()
-		err := inv.show(first, func() {
+		err := inv.show(whyJSONOf(first), func() {
 			inv.say("%s", format.Printable(strings.TrimSpace(first.Text+" "+first.Detail)))
 			if first.Next != "" {
 				inv.say("Next: %s", format.Printable(first.Next))

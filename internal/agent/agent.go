@@ -110,6 +110,7 @@ func (a *agent) run(ctx context.Context, socket net.Listener) error {
 		a.alarms.run,
 		a.homeAssistant.run,
 		a.manager.run,
+		a.serveMetrics,
 		a.awaitMigration,
 		a.awaitReopen,
 	)

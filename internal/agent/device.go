@@ -183,6 +183,7 @@ func (a *agent) serverConfig(d *device) server.Config {
 		ManualJoin:    a.cfg.Join == config.JoinManual,
 		MayJoin:       a.mayJoin,
 		Volatile:      a.volatile,
+		MayPromote:    a.mayPromote,
 		MaxVoters:     a.cfg.MaxVoters,
 		DeadAfter:     a.cfg.DeadAfter,
 		Replaces:      id.Replaces,

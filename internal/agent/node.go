@@ -79,7 +79,14 @@ func (a *agent) ChangeMember(ctx context.Context, change raft.Change) error {
 			return err
 		}
 	}
-	return d.server.ChangeMember(ctx, change)
+	if change.Kind == raft.Demote {
+		return a.demote(ctx, d, change.ID)
+	}
+	if err := d.server.ChangeMember(ctx, change); err != nil {
+		return err
+	}
+	a.forgetDemotion(ctx, change.ID)
+	return nil
 }
 
 // Transfer implements app.Node.

@@ -16,9 +16,9 @@ type DeprecatedConfig struct {
 	Ignored []string
 }
 
-// ObsoleteSettings have no effect any more. They are accepted with any value, so that an old
+// obsoleteSettings have no effect any more. They are accepted with any value, so that an old
 // configuration does not stop the agent.
-var ObsoleteSettings = []Setting{
+var obsoleteSettings = []Setting{
 	obsolete("flash.commit_window"),
 	obsolete("limits.watch_history_events"),
 	obsolete("mqtt.max_packet"),
@@ -28,15 +28,15 @@ func obsolete(key string) Setting {
 	return Setting{Key: key, Field: func(*Config) any { return new(string) }}
 }
 
-// accepted returns all settings that a source may have.
-func accepted() []Setting { return slices.Concat(Settings, ObsoleteSettings) }
+// Accepted returns all settings that a source may have.
+func Accepted() []Setting { return slices.Concat(Settings, obsoleteSettings) }
 
 func deprecatedOf(h Host, origins map[string]string) DeprecatedConfig {
 	var d DeprecatedConfig
 	if file := h.ConfigFile(); file != "" && origins["key_file"] == "" {
 		d.KeyFile = filepath.Join(filepath.Dir(file), keyName)
 	}
-	for _, s := range ObsoleteSettings {
+	for _, s := range obsoleteSettings {
 		if origin := origins[s.Key]; origin != "" {
 			d.Ignored = append(d.Ignored, origin+": "+s.Key)
 		}

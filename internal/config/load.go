@@ -45,7 +45,7 @@ func Load(from Source) (Config, map[string]string, error) {
 	l := loader{config: Default(from.Host), origins: map[string]string{}}
 	l.readFile(from.Path(), from.File != "" || from.Host.Env[envConfig] != "")
 	l.readEnv(from.Host.Env)
-	for _, s := range accepted() {
+	for _, s := range Accepted() {
 		if text, ok := from.Flags[s.Key]; ok {
 			l.fail(l.set(s, text, "--"+s.FlagName()))
 		}
@@ -117,7 +117,7 @@ func (l *loader) finish() error {
 // name would otherwise have no effect.
 func (l *loader) readEnv(env map[string]string) {
 	byName := make(map[string]Setting, len(Settings))
-	for _, s := range accepted() {
+	for _, s := range Accepted() {
 		byName[s.EnvName()] = s
 	}
 	for _, name := range slices.Sorted(maps.Keys(env)) {

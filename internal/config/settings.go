@@ -49,7 +49,7 @@ var Settings = []Setting{
 
 // FindSetting returns the setting with a key.
 func FindSetting(key string) (Setting, bool) {
-	for _, s := range accepted() {
+	for _, s := range Accepted() {
 		if s.Key == key {
 			return s, true
 		}

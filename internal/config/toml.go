@@ -152,7 +152,7 @@ func (r *rawTOML) UnmarshalTOML(value any) error {
 
 // isGroup reports whether key is a table with settings.
 func isGroup(key string) bool {
-	for _, s := range accepted() {
+	for _, s := range Accepted() {
 		if strings.HasPrefix(s.Key, key+".") {
 			return true
 		}

@@ -113,6 +113,9 @@ type Config struct {
 	// MayJoin reports whether new devices are admitted now; nil: always. The loop
 	// calls it, so it must not block.
 	MayJoin func() bool
+	// MayPromote reports whether a learner may get a vote automatically; nil: each
+	// may. The loop calls it, so it must not block.
+	MayPromote func(raft.NodeID) bool
 	// SnapshotBytes is the size of the applied log, in bytes of memory, after which
 	// a snapshot replaces it. 0: DefaultSnapshotBytes.
 	SnapshotBytes int

@@ -256,7 +256,13 @@ func (s *Server) proposeMembership() {
 	policy := raft.VoterPolicy{
 		MaxVoters: s.cfg.MaxVoters, MaxSilent: 3 * s.cfg.Core.HeartbeatTicks, DeadAfter: int(s.cfg.DeadAfter / s.cfg.Tick),
 	}
-	if ch, ok := s.nextVoterChange(s.core.Status(), policy); ok {
+	st := s.core.Status()
+	for _, m := range conf.Members {
+		if m.Role == raft.Learner && s.cfg.MayPromote != nil && !s.cfg.MayPromote(m.ID) {
+			delete(st.Peers, m.ID)
+		}
+	}
+	if ch, ok := s.nextVoterChange(st, policy); ok {
 		// The change fits the configuration. If it fails, the next tick repeats it.
 		_ = s.core.ProposeChange(ch)
 	}

@@ -3,7 +3,6 @@ package firstrelease
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -18,17 +17,7 @@ func (l *Log) Cluster() raft.ClusterID { return l.stored.State.Cluster }
 func (l *Log) End() raft.Holding { return l.stored.Holding() }
 
 // Config returns the newest configuration.
-func (l *Log) Config() *raft.Configuration {
-	for _, e := range slices.Backward(l.tail()) {
-		if e.Kind == raft.EntryConfig {
-			return e.Config
-		}
-	}
-	if s := l.stored.Snapshot; s != nil {
-		return s.Config
-	}
-	return &raft.Configuration{}
-}
+func (l *Log) Config() *raft.Configuration { return l.stored.Config() }
 
 // Newest returns the log that would win an election among the given ones, whose agents must have
 // stopped. It has every acknowledged write (Leader Completeness, thesis §3.6.1). With
