@@ -29,6 +29,7 @@ type agent struct {
 	dir string
 	// program is the command to run; nil: the program under test.
 	program []string
+	release string // the binary of an earlier release, for the agent and all commands; "": none
 	env     []string
 	proc    *lab.Process
 	client  *client.Client
@@ -83,9 +84,17 @@ func agentsOn(net *lab.Network) []*agent {
 
 func (a *agent) name() string { return fmt.Sprintf("device-%d", a.i) }
 
+// commandLine returns a command of the version that is installed on this device.
+func (a *agent) commandLine(args ...string) []string {
+	if a.release != "" {
+		return append([]string{a.release}, args...)
+	}
+	return slices.Concat(program, args)
+}
+
 func (a *agent) start() {
 	a.t.Helper()
-	run := program
+	run := a.commandLine()
 	if a.program != nil {
 		run = a.program
 	}
@@ -140,7 +149,7 @@ func (a *agent) awaitLog(words string) {
 func (a *agent) cli(stdin string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute*slowness)
 	defer cancel()
-	argv := append(append([]string{}, program...), args...)
+	argv := a.commandLine(args...)
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	for _, v := range os.Environ() {
 		if !strings.HasPrefix(v, "EDGERAFT_") {

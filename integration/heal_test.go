@@ -49,6 +49,9 @@ func TestDamagedStorageHeals(t *testing.T) {
 		}
 		victim.start()
 		c.awaitPlace(victim, old, harm.what)
+		if round == 0 {
+			victim.awaitFinding("storage_kept", "has healed")
+		}
 		c.agents[(round+1)%3].must("put", fmt.Sprint("round/", round), "after")
 		if got := victim.must("list", "--json"); got != c.others(victim)[0].must("list", "--json") {
 			t.Errorf("%s: the states differ", harm.what)

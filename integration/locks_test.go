@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -28,7 +28,8 @@ type locked struct {
 	*cluster
 	file     string
 	wrappers map[*agent]*lab.Process
-	started  int // the number of started wrappers
+	started  int           // the number of started wrappers
+	ttl      time.Duration // 0: lockTTL
 }
 
 // startWrapper starts the wrapper of a device. Every second worker ignores SIGTERM.
@@ -41,7 +42,7 @@ func (c *locked) startWrapper(a *agent) {
 	}
 	c.wrappers[a] = c.net.Start(a.i, lab.Command{
 		Name: "the wrapper of " + a.name(), Env: append([]string{envRole + "=" + roleWorker}, a.env...),
-		Args: append(slices.Clone(program), "lock", "--restart", "--ttl", lockTTL.String(), "boiler", "--", self, c.file, strconv.Itoa(a.i), mode),
+		Args: a.commandLine("lock", "--restart", "--ttl", cmp.Or(c.ttl, lockTTL).String(), "boiler", "--", self, c.file, strconv.Itoa(a.i), mode),
 	})
 }
 
@@ -152,7 +153,7 @@ func (c *locked) judge() {
 		}
 	}
 	gap := runs.LongestGap(all, 0, runs.Now())
-	c.t.Logf("%d workers, %d overlaps, longest gap %v with a TTL of %v", len(all), len(overlaps), gap.Round(time.Millisecond), lockTTL)
+	c.t.Logf("%d workers, %d overlaps, longest gap %v with a TTL of %v", len(all), len(overlaps), gap.Round(time.Millisecond), cmp.Or(c.ttl, lockTTL))
 }
 
 // lockFaults are faults of the device that runs the program, with their repair.

@@ -36,7 +36,7 @@ await() { # command...
 }
 start() { # device [port]
 	"$program" run --name "$1" --data-dir "$work/$1" --key-file "$work/$1/cluster.key" --socket "$work/$1.sock" \
-		--udp-listen "127.0.0.1:${2:-27521}" --peers 127.0.0.1:27521 --log-level error &
+		--udp-listen "127.0.0.1:${2:-27521}" --peers 127.0.0.1:27521,127.0.0.1:27522 --log-level error &
 	echo $! >"$1.pid"
 	await on "$1" members list
 }
@@ -92,16 +92,36 @@ store restored restored
 # The rest is for the migration, which only the first release needs.
 [ "$revision" = 623af0f ] || exit 0
 
-# Device c misses the last write.
+# A snapshot falls between the pieces of a restore.
+cp -a single staged
+start staged
+for key in 1 2 3; do head -c 60000 /dev/zero | on staged put "$key" -; done
+on staged backup large.backup
+on staged put undone x
+on staged restore --yes large.backup
+for key in 1 2 3; do on staged delete "$key"; done
+crash staged
+store staged staged
+
+# A new leader overwrites an entry of device a, and device c misses the last write.
 start a
 on a init
 start b 27522
 start c 27523
 for device in b c; do on $device join --file a/cluster.key; done
 await three_voters
-on c put door open
+on a put door new
+crash b
 crash c
-on a put door closed
+on a put overwritten x --timeout 1s || true
+crash a
+start b 27522
+start c 27523
+await on c put door open
+start a
+await on a get door
+crash c
+await on a put door closed
 crash a
 crash b
 for device in a b c; do store $device "cluster-$device"; done

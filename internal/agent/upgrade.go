@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/envelope"
@@ -224,7 +225,8 @@ func (u upgrade) retireAll(cluster raft.ClusterID) {
 func (u upgrade) retire(name string, cluster raft.ClusterID) error {
 	old, err := firstrelease.ReadFile(u.path(name))
 	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, firstrelease.ErrOtherFormat), errors.Is(err, boltlog.ErrDamaged):
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, firstrelease.ErrOtherFormat),
+		errors.Is(err, boltlog.ErrDamaged), errors.Is(err, syscall.EIO):
 		return nil
 	case err != nil:
 		return err

@@ -187,7 +187,7 @@ func (s served) restoreFile(path string) {
 }
 
 func TestFoldersOfReleasesOpenWhole(t *testing.T) {
-	for _, fixture := range []string{"623af0f/single", "623af0f/restored", "623af0f/set-aside", "9c539d0/single", "9c539d0/restored"} {
+	for _, fixture := range []string{"623af0f/single", "623af0f/restored", "623af0f/staged", "623af0f/set-aside", "9c539d0/single", "9c539d0/restored"} {
 		t.Run(fixture, func(t *testing.T) {
 			cfg := folderOf(t, fixture)
 			for range 2 {
@@ -296,6 +296,7 @@ func TestMigrateNeedsMajority(t *testing.T) {
 		withoutMajority bool
 		refusal, door   string
 	}{
+		{other: "623af0f/cluster-a", door: "closed"},
 		{other: "623af0f/cluster-b", door: "closed"},
 		{other: "623af0f/cluster-c", refusal: "not those of a majority"},
 		{other: "623af0f/cluster-c", withoutMajority: true, door: "open"},
@@ -321,6 +322,7 @@ func TestMigrateNeedsMajority(t *testing.T) {
 			must(t, err)
 			s.await("a leader", hasLeader)
 			s.expect("GET /v1/kv/door", "", "", c.door)
+			s.expect("GET /v1/kv/overwritten", "", "", "not_found")
 			s.expectFindings()
 			if again, err := Migrate(t.Context(), cfg, nil, false); err != nil || !again.Already {
 				t.Errorf("a repetition: %+v, %v", again, err)
