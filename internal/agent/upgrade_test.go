@@ -56,6 +56,7 @@ func folderOf(t *testing.T, fixture string) config.Config {
 	}
 	cfg, err := config.ForProgram(dir, map[string]string{
 		"cluster": "home", "discovery": "off", "udp.listen": "127.0.0.1:0", "timing.heartbeat": "50ms", "timing.election": "200ms",
+		"volatile_storage": "allow",
 	})
 	must(t, err)
 	return cfg
