@@ -116,7 +116,7 @@ var soleImporters = map[string][]string{
 	"github.com/grandcat/zeroconf":    {"discovery"},
 	"github.com/miekg/dns":            {"discovery", "integration"},
 	"raft/server":                     {"internal/agent", "examples/bankteller"},
-	"boltlog":                         {"cmd/edgeraft", "internal/agent", "examples/bankteller"},
+	"boltlog":                         {"cmd/edgeraft", "internal/agent", "internal/compat/firstrelease", "examples/bankteller"},
 	"comms":                           {"comms/linktest", "internal/agent", "examples/bankteller"},
 	"udpcomms":                        {"internal/agent", "internal/monitor/doctor", "examples/bankteller"},
 	"mqttcomms":                       {"internal/agent", "internal/config", "internal/monitor/doctor", "examples/bankteller"},
