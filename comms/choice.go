@@ -87,10 +87,7 @@ func (c *Comms) route(p *peer, m raft.Message, now time.Time) (use linkSet) {
 			return lately
 		}
 	}
-	use = c.allLinks()
-	if best >= 0 && now.Sub(p.links[best].heard) < c.presenceTimeout() {
-		use = 1 << best
-	}
+	use = c.linksTo(p, best, now)
 	if !answer {
 		for i := range p.links {
 			if use.has(i) {
@@ -99,6 +96,14 @@ func (c *Comms) route(p *peer, m raft.Message, now time.Time) (use linkSet) {
 		}
 	}
 	return use
+}
+
+// linksTo returns the best link if the device was heard on it lately, and otherwise all links.
+func (c *Comms) linksTo(p *peer, best int, now time.Time) linkSet {
+	if best >= 0 && now.Sub(p.links[best].heard) < c.presenceTimeout() {
+		return 1 << best
+	}
+	return c.allLinks()
 }
 
 // presenceTimeout returns the time after its last packet for which a device counts as present.

@@ -44,6 +44,9 @@ type Config struct {
 	// Told, if not nil, is called with the data that another device sent with Tell. It must
 	// neither block nor keep the data.
 	Told func(from raft.NodeID, data []byte)
+	// Posted, if not nil, is called with the data that a member sent with Post. It must neither
+	// block nor keep the data.
+	Posted func(from raft.NodeID, data []byte)
 	// Logger, if not nil, gets warnings about strangers and about names without an address.
 	Logger *slog.Logger
 }

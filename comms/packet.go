@@ -11,7 +11,7 @@ import (
 // The kinds of decrypted packets. After its kind, a packet has these fields, with big-endian
 // numbers:
 //
-//	message    the message, encoded by package wire
+//	message    the message, encoded by package wire; or postMarker and the data of a post
 //	fragment   ID of the message (8 bytes), index (2), data length of the other fragments (4), total length (4), data
 //	missing    ID of the message (8), then runs: first index (2), count (2)
 //	where-is   device ID (16)

@@ -21,7 +21,8 @@ type peer struct {
 	queue      []outgoing // oldest first
 	queueBytes int
 	controls   []control
-	sending    bool // a goroutine sends the queued packets
+	posts      []post // at most maxPosts
+	sending    bool   // a goroutine sends the queued packets
 }
 
 // peerLink is the state of one link to one device.

@@ -153,6 +153,9 @@ func (c *Comms) assemble(l *link, from raft.NodeID, plain []byte, now time.Time)
 // deliver decodes a message and puts it into the channel of Received. If it drops the message,
 // it returns the reason. The message shares no memory with encoded.
 func (c *Comms) deliver(l *link, from raft.NodeID, encoded []byte, now time.Time) drop {
+	if len(encoded) > 0 && encoded[0] == postMarker {
+		return c.deliverPost(from, encoded[1:])
+	}
 	waiting := len(c.received)
 	if waiting == maxReceived || len(encoded) > largeMessage && waiting >= maxReceivedLarge {
 		return dropReceiveFull

@@ -85,7 +85,7 @@ func (c *Comms) sendInline(p *peer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p.sending = false
-	if len(p.queue)+len(p.controls) > 0 {
+	if len(p.queue)+len(p.controls)+len(p.posts) > 0 {
 		c.startSending(p)
 	}
 }
@@ -195,6 +195,11 @@ func (c *Comms) sendNext(p *peer, s *scratch) bool {
 		m := p.pop()
 		c.mu.Unlock()
 		c.sendMessage(p, s, m, now)
+	case len(p.posts) > 0:
+		next := p.posts[0]
+		p.posts = slices.Delete(p.posts, 0, 1)
+		c.mu.Unlock()
+		c.sendEncoded(p, s, next.plain, next.use, now)
 	default:
 		p.sending = false
 		c.mu.Unlock()
@@ -248,10 +253,15 @@ func (c *Comms) sendMessage(p *peer, s *scratch, m outgoing, now time.Time) {
 		c.dropInvalid(err, now)
 		return
 	}
-	s.single = m.use&(m.use-1) == 0
+	c.sendEncoded(p, s, plain, m.use, now)
+}
+
+// sendEncoded sends a packet of kindMessage over some links, as fragments where it is too long.
+func (c *Comms) sendEncoded(p *peer, s *scratch, plain []byte, use linkSet, now time.Time) {
+	s.single = use&(use-1) == 0
 	found := false
 	for i, l := range c.links {
-		if !m.use.has(i) {
+		if !use.has(i) {
 			continue
 		}
 		c.target(p, l, s, now)
@@ -259,13 +269,13 @@ func (c *Comms) sendMessage(p *peer, s *scratch, m outgoing, now time.Time) {
 		case len(s.targets) == 0:
 		case len(plain) <= l.maxPlain():
 			found = true
-			c.sendPacket(s, l, m.To, plain)
-		case m.To == "":
+			c.sendPacket(s, l, p.id, plain)
+		case p.id == "":
 			c.dropInvalid(fmt.Errorf("a Join of %d bytes is too long", len(plain)), now)
 			return
 		default:
 			found = true
-			c.sendLarge(s, l, m.To, plain[1:], now)
+			c.sendLarge(s, l, p.id, plain[1:], now)
 		}
 	}
 	if !found {

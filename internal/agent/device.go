@@ -16,6 +16,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/identity"
+	"github.com/edgeraft/edgeraft/internal/peercall"
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/internal/sys/release"
 	"github.com/edgeraft/edgeraft/raft"
@@ -66,6 +67,8 @@ func (t *deviceTask) run(ctx context.Context) error {
 		d.discovery.run,
 		d.addresses.run,
 		d.passHints,
+		d.calls.Run,
+		d.long.run,
 	)
 }
 
@@ -134,6 +137,8 @@ type device struct {
 	gate      *gate
 	discovery *discoveryTask
 	addresses *addressTask
+	calls     *peercall.Endpoint
+	long      *longNotices
 
 	judge    wakeup        // has healthTask judge the status
 	reported server.Change // the last state that the server reported; used by Changed alone
@@ -147,8 +152,14 @@ func (a *agent) newDevice(invitation seal.Key) (*device, error) {
 	d.gate = newGate(d, invitation)
 	d.addresses = &addressTask{device: d, moved: newWakeup()}
 	d.discovery = &discoveryTask{device: d}
+	d.long = newLongNotices(d)
+	d.calls = peercall.New(func(to raft.NodeID, data []byte) { d.comms.Post(to, data) }, map[string]peercall.Handler{
+		topicHistory: a.history.serve,
+		topicReport:  d.long.handler(topicReport),
+		topicSummary: d.long.handler(topicSummary),
+	})
 	var err error
-	if d.comms, err = openTransports(a.cfg, id, invitation, d.gate, a.log); err != nil {
+	if d.comms, err = openTransports(a.cfg, id, invitation, d.gate, d.calls.Receive, a.log); err != nil {
 		return nil, err
 	}
 	d.comms.SetBlocked(d.gate.state.blocked())
@@ -205,6 +216,7 @@ func (d *device) Changed(c server.Change) {
 	if c.Config != d.reported.Config {
 		d.gate.setMembers(c.Config)
 		d.noteFormerMember(c.Config)
+		d.long.keepOnly(c.Config)
 		d.log.Info("the configuration is", "cluster_id", c.Cluster, "members", len(c.Config.Members), "voters", c.Config.Voters())
 	}
 	d.judge.wake()

@@ -3,15 +3,12 @@ package agent
 import (
 	"context"
 	"encoding/json"
-	"fmt"
-	"io"
-	"net/http"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/monitor/history"
-	"github.com/edgeraft/edgeraft/internal/monitor/web"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 const (
@@ -48,10 +45,10 @@ func (t *historyTask) run(ctx context.Context) error {
 // fetchFrom adds the history of the first member that sends it.
 func (t *historyTask) fetchFrom(ctx context.Context, members []api.Member) (fetched bool) {
 	for _, m := range members {
-		if m.Self || m.State != api.MemberAlive || web.Host(m.Address) == "" {
+		if m.Self || m.State != api.MemberAlive {
 			continue
 		}
-		past, err := t.fetch(ctx, web.Host(m.Address))
+		past, err := t.fetch(ctx, raft.NodeID(m.ID))
 		if err == nil {
 			t.Adopt(past)
 			return true
@@ -61,28 +58,21 @@ func (t *historyTask) fetchFrom(ctx context.Context, members []api.Member) (fetc
 	return false
 }
 
-// fetch requests the history from the web page of another device.
-func (t *historyTask) fetch(ctx context.Context, host string) (past history.Past, err error) {
+// fetch requests the history from another device.
+func (t *historyTask) fetch(ctx context.Context, from raft.NodeID) (past history.Past, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%s:%d%s", host, t.agent.pagePort(), web.PastPath), nil)
+	answer, err := t.agent.current().calls.Call(ctx, from, topicHistory, nil)
 	if err != nil {
 		return past, err
 	}
-	r.Close = true
-	if token, _ := t.agent.Token(); token != "" {
-		r.Header.Set("Authorization", "Bearer "+token)
-	}
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return past, err
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		return past, fmt.Errorf("it answers %s", answer.Status)
-	}
-	err = json.NewDecoder(io.LimitReader(answer.Body, history.MaxBytes)).Decode(&past)
+	err = json.Unmarshal(answer, &past)
 	return past, err
+}
+
+// serve answers the fetch of another device.
+func (t *historyTask) serve(context.Context, raft.NodeID, []byte) ([]byte, error) {
+	return json.Marshal(t.Past())
 }
 
 // update records a new status, and reports the locks that have moved.

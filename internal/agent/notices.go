@@ -22,10 +22,10 @@ func (a *agent) setNotices(ctx context.Context, f health.Facts) {
 	own, _ := health.Judge(&f)
 	traits := a.traits(f.Status)
 	traits.Device = ""
-	report := health.Summary{Reports: health.ReportsOf(own, ""), Traits: []health.Traits{traits}}.Encode(raft.MaxNoticeLen)
-	summary := health.Summary{
+	report := d.long.publish(topicReport, health.Summary{Reports: health.ReportsOf(own, ""), Traits: []health.Traits{traits}})
+	summary := d.long.publish(topicSummary, health.Summary{
 		Absent: d.view.absences(), Reports: append(health.ReportsOf(own, string(d.self)), others...), Traits: f.Traits,
-	}.Encode(raft.MaxNoticeLen)
+	})
 	if notices := report + summary; notices != d.notices {
 		if err := d.server.SetNotices(ctx, report, summary); err == nil { // it fails only during shutdown
 			d.notices = notices
@@ -44,17 +44,17 @@ func (a *agent) traits(s api.Status) health.Traits {
 
 // summaryOf returns the reports and traits of the other devices. A follower has them from the summary
 // of its leader. complete reports whether there is such a summary, which also lists the absent members.
-func summaryOf(st server.Status) (s health.Summary, complete bool) {
+func (n *longNotices) summaryOf(st server.Status) (s health.Summary, complete bool) {
 	if st.Role != raft.Leader {
 		text := st.Known[st.Leader].Notice
-		s = health.Decode(text)
+		s = n.read(noticeSource{st.Leader, topicSummary}, text)
 		own := string(st.ID) // this device has newer facts of its own
 		s.Reports = slices.DeleteFunc(s.Reports, func(r health.Report) bool { return r.Device == own })
 		s.Traits = slices.DeleteFunc(s.Traits, func(t health.Traits) bool { return t.Is(own) })
 		return s, text != ""
 	}
 	for _, m := range st.Config.Members {
-		notice := health.Decode(st.Known[m.ID].Notice)
+		notice := n.read(noticeSource{m.ID, topicReport}, st.Known[m.ID].Notice)
 		for _, r := range notice.Reports {
 			r.Device = string(m.ID)
 			s.Reports = append(s.Reports, r)

@@ -59,7 +59,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	s.Traffic, s.MQTT = d.traffic(st.Drops), d.comms.brokerStatus()
 	s.Storage.LogBytes, s.Storage.Snapshot = uint64(st.LogBytes), uint64(st.Snapshot)
 	s.Storage.WritingMS = st.Writing.Milliseconds()
-	others := d.view.update(&f, st, d.tick())
+	others := d.view.update(&f, st, d.long, d.tick())
 	f.Reports = others.Reports
 	f.Files = filestatus.Read(a.nextKey)
 	a.fillLocks(&f, st.Config, append(others.Traits, a.traits(*s)))

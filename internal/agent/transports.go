@@ -25,7 +25,7 @@ type transports struct {
 }
 
 // openTransports opens the configured links.
-func openTransports(cfg config.Config, id boltlog.Identity, invitation seal.Key, g *gate, logger *slog.Logger) (*transports, error) {
+func openTransports(cfg config.Config, id boltlog.Identity, invitation seal.Key, g *gate, posted func(raft.NodeID, []byte), logger *slog.Logger) (*transports, error) {
 	t := &transports{hints: make(chan hint, maxHints)}
 	var links []comms.Link
 	for _, name := range cfg.Transports {
@@ -58,6 +58,7 @@ func openTransports(cfg config.Config, id boltlog.Identity, invitation seal.Key,
 		Lost:          t.hint(false),
 		Met:           func(id raft.NodeID) { g.later(trustEvent{from: id}) },
 		Told:          func(from raft.NodeID, data []byte) { g.later(trustEvent{from, bytes.Clone(data)}) },
+		Posted:        posted,
 		Logger:        logger,
 	})
 	if err != nil {

@@ -23,7 +23,7 @@ type view struct {
 }
 
 // update sets the states of the members in f, and returns the summary of the other devices.
-func (v *view) update(f *health.Facts, st server.Status, tick time.Duration) health.Summary {
+func (v *view) update(f *health.Facts, st server.Status, notices *longNotices, tick time.Duration) health.Summary {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if st.Role != raft.Leader {
@@ -32,7 +32,7 @@ func (v *view) update(f *health.Facts, st server.Status, tick time.Duration) hea
 	} else if v.leadsSince.IsZero() {
 		v.leadsSince = f.Now
 	}
-	summary, complete := summaryOf(st)
+	summary, complete := notices.summaryOf(st)
 	now := map[raft.NodeID]health.Absence{}
 	switch {
 	case complete:

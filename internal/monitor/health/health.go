@@ -7,8 +7,8 @@
 //
 // Every device gives the same answer. Only the leader hears all members. So each follower reports
 // its own findings to the leader, and the leader sends all reports and the list of silent members
-// to all devices (Summary). Heartbeats carry these notices of at most 900 bytes. Unchanged notices
-// are not sent again.
+// to all devices (Summary). Heartbeats carry notices of up to 900 bytes, and the checksum of a longer
+// one, which the receiver then fetches. Unchanged notices are not sent again.
 package health
 
 import (

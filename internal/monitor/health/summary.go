@@ -14,6 +14,20 @@ type Summary struct {
 	Absent  []Absence `json:"a,omitempty"`
 	Reports []Report  `json:"r,omitempty"`
 	Traits  []Traits  `json:"t,omitempty"`
+	// Whole is the checksum of the whole notice if this one is shortened, and otherwise 0.
+	Whole uint32 `json:"w,omitempty"`
+}
+
+// Clone returns a copy whose lists the caller may change.
+func (s Summary) Clone() Summary {
+	return Summary{slices.Clone(s.Absent), slices.Clone(s.Reports), slices.Clone(s.Traits), s.Whole}
+}
+
+// Shortened returns the parts that a device of level 1 reads, which fetches no whole notice.
+func (s Summary) Shortened(whole uint32) Summary {
+	s = s.Clone()
+	s.Whole = whole
+	return s
 }
 
 // Report is a finding of a device about itself, in the form that the other devices receive.

@@ -8,8 +8,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// Traits has facts about a device that the other devices receive in addition to its findings. The
-// notice of a leader has room for those of about eight devices with four locks.
+// Traits has facts about a device that the other devices receive in addition to its findings.
 type Traits struct {
 	Device string `json:"d,omitempty"` // the ID or its first characters; empty in the device's own notice
 	// CardYears is the expected life of the card. It is rounded, so that it seldom changes; 0:

@@ -21,8 +21,6 @@ import (
 )
 
 const (
-	// MaxBytes limits the size of a history from another device.
-	MaxBytes = 1 << 20
 	// maxAge limits the age of the spans.
 	maxAge    = 7 * 24 * time.Hour
 	maxEvents = 256

@@ -44,7 +44,7 @@ const (
 	viewTimeout = 4 * time.Second
 
 	viewPath = "/v1/view"
-	// PastPath returns the history of the cluster. Restarted devices copy it.
+	// PastPath returns the history of the cluster.
 	PastPath = "/v1/past"
 )
 

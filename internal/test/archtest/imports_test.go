@@ -83,6 +83,7 @@ var mayImport = map[string]row{
 	"internal/service/vip":     {modules: []string{"golang.org/x/sys"}},
 	"internal/sys/proctree":    {modules: []string{"golang.org/x/sys"}},
 	"internal/test/archtest":   {},
+	"internal/peercall":        {ours: []string{"raft"}},
 	"internal/identity":        {ours: []string{"raft"}},
 	"internal/sys/qr":          {modules: []string{"rsc.io/qr"}},
 	"internal/test/testenv":    {},                                                  // for tests only

@@ -1,0 +1,36 @@
+package comms
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+func TestPostsArriveOnlyFromMembers(t *testing.T) {
+	posts := make(chan []byte, 4)
+	a := listen(t, alice)
+	b := listen(t, bob, func(s *setup) {
+		s.Posted = func(_ raft.NodeID, data []byte) { posts <- bytes.Clone(data) }
+	})
+	introduce(t, a, b)
+	a.Send(note(alice, bob, 1))
+	receiveNote(t, b, 1)
+
+	guest := newDevice(t, carol)
+	guest.connect(b)
+	guest.send(b, []byte{kindMessage, postMarker, 'x'})
+	guest.settle(b)
+	if len(posts) > 0 {
+		t.Fatal("a device that is only invited could post")
+	}
+
+	b.SetMembers([]raft.NodeID{alice, bob})
+	for _, size := range []int{1, 50_000} {
+		want := bytes.Repeat([]byte{7}, size)
+		a.Post(bob, want)
+		if got := <-posts; !bytes.Equal(got, want) {
+			t.Errorf("a post of %d bytes arrived with %d", size, len(got))
+		}
+	}
+}
