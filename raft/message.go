@@ -219,6 +219,8 @@ type Join struct {
 	// Expect, if not 0, says that the sender is blank. It founds a cluster together
 	// with other devices, and Expect is the total number.
 	Expect int `cbor:"4,keyasint,omitempty"`
+	// Level is the highest level of commands that the sender's state machine can apply. 0 stands for 1.
+	Level int `cbor:"9,keyasint,omitempty"`
 }
 
 // MaxReasonLen limits JoinAnswer.Reason, in bytes.

@@ -56,8 +56,8 @@ func (a *Agent) Acquire(ctx context.Context, r Request) (l Lock, err error) {
 	if r.TTL == 0 {
 		r.TTL = max(DefaultTTL, a.minTTL)
 	}
-	if r.TTL < a.minTTL {
-		return Lock{}, fmt.Errorf("%w: the TTL is %d ms; give at least %d ms, %d election timeouts", ErrBadCommand, r.TTL, a.minTTL, minElections)
+	if err := a.CheckTTL(r.TTL); err != nil {
+		return Lock{}, err
 	}
 	if r.Refuse == nil {
 		r.Refuse = func() error { return nil }
@@ -102,6 +102,17 @@ func (a *Agent) Acquire(ctx context.Context, r Request) (l Lock, err error) {
 			return l, nil
 		}
 	}
+}
+
+// CheckTTL returns an error that wraps ErrBadCommand if a TTL does not suit this cluster.
+func (a *Agent) CheckTTL(ttl raft.Time) error {
+	switch {
+	case ttl < a.minTTL:
+		return fmt.Errorf("%w: the TTL is %d ms; give at least %d ms, %d election timeouts", ErrBadCommand, ttl, a.minTTL, minElections)
+	case ttl > MaxTTL:
+		return fmt.Errorf("%w: a TTL must be 1 s to 15 min, not %d ms", ErrBadCommand, ttl)
+	}
+	return nil
 }
 
 // take proposes to take a lock. The end of ctx does not end the proposal, because the command could
@@ -200,6 +211,9 @@ func (a *Agent) Move(ctx context.Context, name string, to raft.NodeID) error {
 		return err
 	}
 	l := a.state.Lock(name)
+	if l.Pin != 0 {
+		return fmt.Errorf("move the lock %s: %w", name, ErrPinned)
+	}
 	command := record{Kind: kindAsk, Name: name, Token: l.Token, Device: to}
 	switch l.Owner {
 	case "":

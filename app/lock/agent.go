@@ -146,6 +146,9 @@ func (a *Agent) Renew(ctx context.Context, held Held) (Lock, error) {
 
 // Release frees the lock after the program has ended. After an error, Run tries again.
 func (a *Agent) Release(ctx context.Context, held Held) error {
+	if l := a.state.Lock(held.Name); l.Pin != 0 && l.Token == held.Token {
+		return fmt.Errorf("release the lock %s: %w", held.Name, ErrPinned)
+	}
 	needed := func() bool {
 		a.mu.Lock()
 		defer a.mu.Unlock()
@@ -187,6 +190,8 @@ func (a *Agent) propose(ctx context.Context, r record) error {
 		return ErrLost
 	case outcome == TooMany:
 		return ErrTooMany
+	case outcome == Changed:
+		return ErrChanged
 	}
 	return nil
 }

@@ -1,12 +1,10 @@
 package lock
 
 import (
-	"encoding/binary"
-	"fmt"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/raft"
-	"github.com/edgeraft/edgeraft/raft/wire"
 )
 
 // Inner is the App beside the locks.
@@ -18,8 +16,7 @@ type Inner interface {
 // App is a state machine with locks and an inner App. It is the inner App of an envelope. Commands
 // of this package change the locks. The inner App gets all other commands.
 //
-// A snapshot is the length of the encoded locks as an uvarint, the locks, and the inner
-// App's snapshot.
+// A snapshot is the encoded State (snapshot.go), followed by the inner App's snapshot.
 type App struct {
 	State
 	inner Inner
@@ -49,30 +46,15 @@ func (a *App) Due() raft.Time { return a.inner.Due() }
 // Snapshot returns the whole state as bytes.
 func (a *App) Snapshot() []byte {
 	a.mu.RLock()
-	locks, err := wire.Marshal(a.locks)
+	own := stored{Level: a.level, Locks: a.locks, Settings: a.settings}
 	a.mu.RUnlock()
-	if err != nil {
-		panic("lock: structs of texts and numbers did not encode: " + err.Error())
-	}
-	inner := a.inner.Snapshot()
-	b := make([]byte, 0, binary.MaxVarintLen64+len(locks)+len(inner))
-	b = binary.AppendUvarint(b, uint64(len(locks)))
-	return append(append(b, locks...), inner...)
-}
-
-// split decodes the locks in a snapshot, and returns the snapshot of the inner App.
-func split(data []byte) (locks []Lock, inner []byte, err error) {
-	r := wire.Reader{Rest: data}
-	if err := wire.Unmarshal(r.Take(r.Size(len(data))), &locks); err != nil {
-		return nil, nil, fmt.Errorf("not a snapshot of locks: %w", err)
-	}
-	return locks, r.Rest, nil
+	return slices.Concat(own.encode(), a.inner.Snapshot())
 }
 
 // Restore replaces the whole state by the state in a Snapshot. After an error the state is
 // unchanged.
 func (a *App) Restore(data []byte) error {
-	locks, inner, err := split(data)
+	own, inner, err := split(data)
 	if err != nil {
 		return err
 	}
@@ -81,12 +63,14 @@ func (a *App) Restore(data []byte) error {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.set(locks)
+	a.level = own.Level
+	a.settings = own.Settings
+	a.set(own.Locks)
 	return nil
 }
 
 // Adopt replaces the state of the inner App by the state in a backup. The locks are unchanged,
-// because the locks in the backup name old owners.
+// because the locks in the backup name old owners. So are the settings, which only root may change.
 func (a *App) Adopt(data []byte, taken raft.Time, e raft.Entry) error {
 	_, inner, err := split(data)
 	if err != nil {

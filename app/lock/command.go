@@ -53,6 +53,12 @@ const (
 	// kindAsk is the question to a device whether a program waits there for the lock. If the device is
 	// the owner, the command withdraws the last question.
 	kindAsk kind = 4
+
+	// The kinds of LevelServices.
+	kindSet   kind = 5
+	kindPin   kind = 6
+	kindUnpin kind = 7 // Token is the pin
+	kindEvict kind = 8 // frees a pinned lock; Token is the pin
 )
 
 // Held identifies a lock and one period of ownership.
@@ -73,6 +79,7 @@ type record struct {
 	Term    raft.Term   `cbor:"8,keyasint,omitempty"`  // of the leader that releases
 	Boot    uint64      `cbor:"9,keyasint,omitempty"`  // kindAcquire
 	Agent   uint64      `cbor:"10,keyasint,omitempty"` // kindAcquire
+	Setting *Setting    `cbor:"11,keyasint,omitempty"` // kindSet
 }
 
 // Start identifies the present run of a device. Both numbers change with each start.
@@ -116,6 +123,9 @@ func decode(data []byte) (r record, ok bool) {
 
 // check validates a record before encoding and after decoding.
 func (r *record) check() error {
+	if r.Kind == kindSet {
+		return r.Setting.check()
+	}
 	if r.Kind == kindRelease {
 		if len(r.Release) == 0 || len(r.Release) > MaxRelease {
 			return fmt.Errorf("%w: a release of %d locks", ErrBadCommand, len(r.Release))
@@ -132,7 +142,7 @@ func (r *record) check() error {
 		return fmt.Errorf("%w: a TTL must be 1 s to 15 min, not %d ms", ErrBadCommand, r.TTL)
 	case len(r.Address) > MaxAddressBytes:
 		return fmt.Errorf("%w: the address has %d bytes", ErrBadCommand, len(r.Address))
-	case r.Kind < kindAcquire || r.Kind > kindAsk:
+	case r.Kind < kindAcquire || r.Kind > kindEvict:
 		return fmt.Errorf("%w: unknown kind of command %d", ErrBadCommand, r.Kind)
 	}
 	return nil
@@ -150,6 +160,14 @@ func Describe(data []byte) (op, name, text string, ok bool) {
 		return "acquire", r.Name, fmt.Sprintf("for device %s, TTL %d ms", r.Device, r.TTL), true
 	case kindAsk:
 		return "ask", r.Name, fmt.Sprintf("device %s to take it", r.Device), true
+	case kindSet:
+		return "set", r.Setting.Key, string(r.Setting.Value), true
+	case kindPin:
+		return "pin", r.Name, fmt.Sprintf("to device %s", r.Device), true
+	case kindUnpin:
+		return "unpin", r.Name, "", true
+	case kindEvict:
+		return "unpin", r.Name, "by force", true
 	case kindMove:
 		return "move", r.Name, fmt.Sprintf("to device %s", r.Device), true
 	}

@@ -70,6 +70,15 @@
 //  2. A TTL after f the agent proposes a release that names term t. Only L can give it effect, and L
 //     drops it if it has heard a newer incarnation. Under a later leader the agent starts over.
 //
+// # Pins
+//
+// The state machine refuses every release of a pinned lock, so its owner needs no renewals, and may
+// store the token and use it again after a reboot. The owner relies on a pin only after its own pin
+// command has succeeded. To unpin, it first deletes the stored token durably and stops relying on the
+// pin. Then it renews the lock, so that the argument above covers it again, and only then proposes the
+// unpin. Each pin command gives the pin a new number, and an unpin names that number. So a delayed
+// unpin cannot remove a later pin. A forced unpin frees the lock on the word of a person.
+//
 // # Limits
 //
 // Incarnations are ordered by raft.Config.Boot. Of two with the same number, one is stopped as soon

@@ -102,6 +102,11 @@ func (h *Holder) Unclaimed(now raft.Time) []Held {
 		if !known {
 			c.asked = now
 		}
+		if l.Pin != 0 {
+			c.fence = fence{} // an expiry starts over after the unpin
+			claims[l.Token] = c
+			continue
+		}
 		if !h.inherited(l) && (now >= c.due(l.TTL) || (!c.gone && h.turnIsOver(l))) {
 			c.gone, c.released = true, now
 			out = append(out, Held{l.Name, l.Token})
@@ -122,6 +127,9 @@ func (h *Holder) nextCheck(now raft.Time) (next raft.Time) {
 		due := h.claims[l.Token].due(l.TTL)
 		if h.inherited(l) {
 			due = h.nextExpiry(l, now)
+		}
+		if l.Pin != 0 {
+			due = now + l.TTL
 		}
 		if at := min(due, now+l.TTL/2); next == 0 || at < next {
 			next = at

@@ -57,7 +57,7 @@ func (h *Holder) Expire(now raft.Time) (step Expiry, due bool) {
 	term := h.state.lastTerm()
 	var unfenced, expired []Held
 	for _, l := range h.state.Locks() {
-		if !h.inherited(l) {
+		if !h.inherited(l) || l.Pin != 0 {
 			continue
 		}
 		switch c := h.claims[l.Token]; {

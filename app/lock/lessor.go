@@ -70,6 +70,9 @@ func (l *Lessor) Revoke(lead raft.Term, ledBefore, now raft.Time) []byte {
 		if k.Owner == "" || k.Owner == l.self {
 			continue
 		}
+		if k.Pin != 0 {
+			continue
+		}
 		if now > max(l.since[k.Token], l.heard[k.Owner])+k.TTL && (from == "" || from == k.Owner) && len(silent) < MaxRelease {
 			from, silent = k.Owner, append(silent, Held{k.Name, k.Token})
 		}

@@ -44,6 +44,8 @@ type Lock struct {
 	// Boot and Agent are the Start of the owner that took the lock.
 	Boot  uint64 `cbor:"11,keyasint,omitempty"`
 	Agent uint64 `cbor:"12,keyasint,omitempty"`
+	// Pin is the index of the entry that pinned the lock, or 0. No release frees a pinned lock.
+	Pin raft.Index `cbor:"14,keyasint,omitempty"`
 }
 
 // FreeFor reports whether a device may take the lock at this cluster time.
@@ -61,7 +63,7 @@ func (l *Lock) FreeFor(device raft.NodeID, now raft.Time) bool {
 
 // claimableBy reports whether a waiting device may ask the owner to hand the lock over.
 func (l *Lock) claimableBy(device raft.NodeID, now raft.Time) bool {
-	return l.Owner != device && (l.Lost != device || now >= l.Since+claimPause)
+	return l.Owner != device && l.Pin == 0 && (l.Lost != device || now >= l.Since+claimPause)
 }
 
 // Outcome is the result of a command of this package. Apply returns it as one byte.
@@ -73,12 +75,13 @@ const (
 	Malformed Outcome = 1 // this version cannot read the command
 	NotFree   Outcome = 2 // another device holds the lock, or may take it first
 	NotHeld   Outcome = 3 // no lock has this name and token
-	TooMany   Outcome = 4 // MaxLocks is reached
+	TooMany   Outcome = 4 // MaxLocks or MaxSettings is reached
+	Changed   Outcome = 5 // the setting has another version
 )
 
 // ParseOutcome decodes the result of Apply for a command of this package.
 func ParseOutcome(result []byte) (Outcome, bool) {
-	if len(result) != 1 || Outcome(result[0]) > TooMany {
+	if len(result) != 1 || Outcome(result[0]) > Changed {
 		return 0, false
 	}
 	return Outcome(result[0]), true
@@ -87,10 +90,12 @@ func ParseOutcome(result []byte) (Outcome, bool) {
 // State is the replicated state. Any goroutine may call its methods. Only one goroutine may call
 // the methods of App that change it.
 type State struct {
-	mu      sync.RWMutex
-	locks   []Lock        // by name; the slice is replaced, and its elements never change
-	term    raft.Term     // term of the last applied entry
-	changed chan struct{} // closed with the next change
+	mu       sync.RWMutex
+	locks    []Lock        // by name; the slice is replaced, and its elements never change
+	term     raft.Term     // term of the last applied entry
+	settings []Setting     // by key; replaced like locks
+	level    int           // of the applied commands; 0 stands for LevelLocks
+	changed  chan struct{} // closed with the next change
 }
 
 // Locks returns all locks in order of their names. The result includes free locks that are
@@ -110,7 +115,7 @@ func (s *State) Lock(name string) Lock {
 	return Lock{Name: name}
 }
 
-// Changed returns a channel that is closed when a lock changes after this call.
+// Changed returns a channel that is closed when a lock or a setting changes after this call.
 func (s *State) Changed() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -148,7 +153,16 @@ func (s *State) apply(e raft.Entry) Outcome {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if r.Kind >= kindSet {
+		s.level = max(s.level, LevelServices)
+	}
 	switch r.Kind {
+	case kindSet:
+		return s.store(*r.Setting, e.Index)
+	case kindPin:
+		return s.pin(r, e)
+	case kindUnpin, kindEvict:
+		return s.unpin(r)
 	case kindAcquire:
 		return s.acquire(r, e)
 	case kindRelease:
@@ -186,6 +200,9 @@ func (s *State) release(r record, e raft.Entry) Outcome {
 			continue
 		}
 		l := &locks[i]
+		if l.Pin != 0 {
+			continue
+		}
 		switch {
 		case r.Term != 0:
 			l.Lost, l.Successor, l.Until = l.Owner, "", e.Time+l.TTL/othersFirst
@@ -214,6 +231,8 @@ func (s *State) move(r record, now raft.Time) Outcome {
 	}
 	l := &locks[i]
 	switch {
+	case l.Pin != 0:
+		return NotHeld
 	case r.Kind == kindAsk && l.Owner == r.Device:
 		l.Asked = ""
 	case r.Kind == kindAsk:

@@ -96,6 +96,10 @@ type Config struct {
 	Name string
 	// Version is the version of this program, for the status on other devices.
 	Version string
+	// Level is the highest level of commands that the App can apply; 0 stands for 1. UsedLevel, if not
+	// nil, returns the highest level that the cluster has used. A leader admits no device below it.
+	Level     int
+	UsedLevel func() int
 	// HealthChanged is called when a member announces its stop, or sends another
 	// notice. It must not block. It may be nil.
 	HealthChanged func()
