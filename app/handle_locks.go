@@ -29,7 +29,7 @@ func (s *Server) listLocks(ctx context.Context, req *request) (any, error) {
 func ShowLock(l lock.Lock, now raft.Time) api.Lock {
 	shown := api.Lock{
 		Name: l.Name, Owner: string(l.Owner), TTLMS: int64(l.TTL), Address: l.VirtualIP(),
-		State: api.LockFree, SinceMS: int64(max(now, l.Since) - l.Since),
+		Pin: uint64(l.Pin), State: api.LockFree, SinceMS: int64(max(now, l.Since) - l.Since),
 	}
 	if l.Successor != l.Owner { // otherwise the program only restarts
 		shown.Successor = string(l.Successor)
@@ -54,16 +54,22 @@ func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 		Name: req.name, TTL: req.milliseconds("ttl", "0s"), Address: req.text("address"), Priority: priority,
 		Wait: time.Duration(req.milliseconds("wait", req.timeout.String())) * time.Millisecond,
 	}
-	if every := req.milliseconds("every", "0s"); every > 0 {
-		wanted.Refuse = func() error { return s.ranLately(req.name, "") }
+	every := req.milliseconds("every", "0s")
+	wanted.Refuse = func() error {
+		if err := s.barred(req.name); err != nil || every == 0 {
+			return err
+		}
+		return s.ranLately(req.name, "")
 	}
 	if req.invalid != nil {
 		return nil, req.invalid
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	// Without this, an agent that restarts would be silent until its callers have waited.
-	defer context.AfterFunc(s.stopping, cancel)()
+	ctx, cancel := s.untilStop(ctx)
+	defer cancel()
+	if err := s.awaitUnbarred(ctx, req.name, wanted.Wait); err != nil {
+		return nil, err
+	}
 	l, err := s.Locks.Acquire(ctx, wanted)
 	if err != nil {
 		return nil, err

@@ -78,9 +78,10 @@ var fixedPaths = map[string][]endpoint{
 }
 
 const (
-	keyPath    = "/v1/kv/"
-	memberPath = "/v1/members/"
-	lockPath   = "/v1/locks/"
+	keyPath     = "/v1/kv/"
+	memberPath  = "/v1/members/"
+	lockPath    = "/v1/locks/"
+	servicePath = "/v1/services/"
 )
 
 // keyCalls has the calls on one key. The key is the rest of the path.
@@ -97,15 +98,34 @@ var memberCalls = map[string][]endpoint{
 	"promote": {{method: http.MethodPost, params: []string{"timeout"}, repeatable: true, serve: (*Server).promoteMember}},
 	"demote":  {{method: http.MethodPost, params: []string{"timeout"}, repeatable: true, serve: (*Server).demoteMember}},
 	"stolen":  {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).shutOut}},
+	"drain": {
+		{method: http.MethodPut, params: []string{"timeout"}, serve: withServices(forRoot((*Server).drain))},
+		{method: http.MethodDelete, params: []string{"timeout"}, serve: withServices(forRoot((*Server).drain))},
+	},
 }
 
 // lockCalls has the calls on one lock, by the part of the path after the name.
 var lockCalls = map[string][]endpoint{
-	"acquire": {{method: http.MethodPost, params: []string{"ttl", "wait", "address", "priority", "every", "timeout"}, serve: (*Server).acquireLock}},
-	"renew":   {{method: http.MethodPost, params: []string{"token", "timeout"}, serve: (*Server).renewLock}},
-	"release": {{method: http.MethodPost, params: []string{"token", "timeout"}, serve: (*Server).releaseLock}},
+	"acquire": {{method: http.MethodPost, params: []string{"ttl", "wait", "address", "priority", "every", "timeout"}, serve: guarded((*Server).acquireLock)}},
+	"renew":   {{method: http.MethodPost, params: []string{"token", "timeout"}, serve: guarded((*Server).renewLock)}},
+	"release": {{method: http.MethodPost, params: []string{"token", "timeout"}, serve: guarded((*Server).releaseLock)}},
 	"move":    {{method: http.MethodPost, params: []string{"to", "timeout"}, serve: (*Server).moveLock}},
 	"once":    {{method: http.MethodPost, params: []string{"every", "timeout"}, keyed: true, serve: (*Server).startOnce}},
+
+	"pin":   {{method: http.MethodPost, params: []string{"token", "timeout"}, serve: forRoot((*Server).pinLock)}},
+	"unpin": {{method: http.MethodPost, params: []string{"pin", "force", "timeout"}, serve: forRoot((*Server).unpinLock)}},
+	"report": {{method: http.MethodPost, params: []string{"wrapper", "seq", "timeout"}, body: reportBody,
+		serve: withServices(guarded(withJSON((*Server).reportProgram)))}},
+	"call":   {{method: http.MethodPost, params: []string{"topic", "to", "timeout"}, body: relayBody, serve: withServices(guarded((*Server).callProgram))}},
+	"serve":  {{method: http.MethodPost, params: []string{"topic", "timeout"}, serve: withServices(guarded((*Server).serveProgram))}},
+	"answer": {{method: http.MethodPost, params: []string{"call", "failed"}, body: relayBody, serve: withServices(guarded((*Server).answerProgram))}},
+}
+
+// serviceCalls has the calls on the definition of one service.
+var serviceCalls = []endpoint{
+	{method: http.MethodGet, params: []string{"after", "timeout"}, serve: withServices((*Server).getService)},
+	{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, serve: withServices(forRoot(withJSON((*Server).defineService)))},
+	{method: http.MethodDelete, params: []string{"timeout"}, serve: withServices(forRoot((*Server).deleteService))},
 }
 
 // route finds the endpoint, and sets req.name from the path. It uses the path as sent, because a
@@ -121,6 +141,8 @@ func (req *request) route() (endpoint, error) {
 	} else if rest, ok := strings.CutPrefix(path, lockPath); ok {
 		name, action, _ := strings.Cut(rest, "/")
 		calls, req.name = lockCalls[action], name
+	} else if rest, ok := strings.CutPrefix(path, servicePath); ok {
+		calls, req.name = serviceCalls, rest
 	}
 	if calls == nil {
 		return endpoint{}, fail(http.StatusNotFound, api.CodeNotFound, "there is no call %s", path)

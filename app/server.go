@@ -14,13 +14,14 @@ import (
 	"github.com/edgeraft/edgeraft/app/lock"
 )
 
-// Config has the parts of a Server. All except Log are required.
+// Config has the parts of a Server. All except Log and Services are required.
 type Config struct {
-	Node    Node
-	Store   *kv.Store
-	Locks   *lock.Agent
-	History *History // its Publish observes Store
-	Events  *Events
+	Node     Node
+	Store    *kv.Store
+	Locks    *lock.Agent
+	History  *History // its Publish observes Store
+	Events   *Events
+	Services *Services
 	// MaxValueBytes is the size of a value or an opaque command, at most kv.MaxValueBytes. A larger
 	// value gets 413. A transaction as a whole may have kv.MaxOverhead more.
 	MaxValueBytes int
@@ -86,7 +87,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 	}
 	defer s.endWatchers()
 	served := make(chan error, 1)
-	go func() { served <- server.Serve(netutil.LimitListener(l, maxConnections)) }()
+	go func() { served <- server.Serve(netutil.LimitListener(peerListener{l}, maxConnections)) }()
 	select {
 	case err := <-served:
 		return fmt.Errorf("serving the socket %s: %w", l.Addr(), errors.Join(err, server.Close()))

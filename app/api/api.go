@@ -24,7 +24,7 @@ type ErrorDetail struct {
 // The error codes with their HTTP statuses.
 const (
 	CodeBadRequest     = "bad_request"       // 400
-	CodeForbidden      = "forbidden"         // 403: a web page of another site sent the request
+	CodeForbidden      = "forbidden"         // 403: a web page of another site sent the request, or the call is for root only
 	CodeNotFound       = "not_found"         // 404
 	CodeCompareFailed  = "compare_failed"    // 409
 	CodeKeyReused      = "key_reused"        // 409: another change used this idempotency key; not applied
@@ -143,7 +143,8 @@ type Status struct {
 	Node     Node      `json:"node"`
 	Cluster  Cluster   `json:"cluster"`
 	Members  []Member  `json:"members"`
-	Locks    []Lock    `json:"locks"` // sorted by name; includes free locks for which a program waits
+	Locks    []Lock    `json:"locks"`    // sorted by name; includes free locks for which a program waits
+	Services []Service `json:"services"` // sorted by name; includes the programs under plain locks
 	Traffic  Traffic   `json:"traffic"`
 	MQTT     *MQTT     `json:"mqtt,omitempty"` // nil if the agent does not use MQTT
 	Storage  Storage   `json:"storage"`
@@ -246,6 +247,8 @@ type Member struct {
 	LastTerm  uint64 `json:"last_term,omitempty"`
 	// Version is the last known program version of the member. It is absent while it is unknown.
 	Version string `json:"version,omitempty"`
+	// Drained is true while the member acquires no lock, for maintenance.
+	Drained bool `json:"drained,omitempty"`
 	// JoinedMS is the time since this device first saw the member in the configuration. It is
 	// absent if the member was there before this device.
 	JoinedMS *int64 `json:"joined_ms,omitempty"`

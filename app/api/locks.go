@@ -17,6 +17,8 @@ type Lock struct {
 	// Successor is the device that the owner has to hand the lock to. The owner ends its program
 	// and then releases the lock.
 	Successor string `json:"successor,omitempty"`
+	// Pin identifies the pin that keeps the lock with its owner. It is absent for a lock with a lease.
+	Pin uint64 `json:"pin,omitempty"`
 	// LostBy is the label of the device that lost the lock by its silence, while the next owner has it.
 	LostBy string `json:"lost_by,omitempty"`
 	// Waiting has the names of the other devices on which a program waits for the lock.

@@ -86,6 +86,6 @@ func (c *Client) StartOnce(ctx context.Context, name string, every time.Duration
 
 func (c *Client) lock(ctx context.Context, name, action string, query url.Values) (api.Lock, error) {
 	return ask[api.Lock](ctx, c, call{
-		method: http.MethodPost, path: "/v1/locks/" + url.PathEscape(name) + "/" + action, query: query, reads: action == "renew", keyed: action == "once",
+		method: http.MethodPost, path: lockPath(name, action), query: query, reads: action == "renew", keyed: action == "once",
 	})
 }

@@ -44,6 +44,7 @@ type agent struct {
 	web      *web.Server
 	webPort  atomic.Int64 // of the web page while the cluster cannot store it; 0 for none
 	showing  sync.Mutex   // held by showPage
+	services *services
 	watchers *app.History
 	events   *app.Events
 	setup    sync.Mutex // held while a request founds, joins, leaves or recovers a cluster
@@ -72,9 +73,10 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.app = envelope.New(withLocks)
 	a.lessor = lock.NewLessor(&withLocks.State, opened.Identity.ID)
 	a.locks = lock.NewAgent(&withLocks.State, a, opened.Identity.ID, osBoot(), cfg.Timing.Election)
+	a.services = newServices(a)
 	a.socket = app.New(app.Config{
 		Node: a, Store: a.store, Locks: a.locks, History: a.watchers, Events: a.events, Log: logger,
-		MaxValueBytes: cfg.Limits.CommandBytes,
+		MaxValueBytes: cfg.Limits.CommandBytes, Services: a.services.forSocket(),
 	})
 	a.web = web.New(a, a.socket, logger)
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/identity"
 	"github.com/edgeraft/edgeraft/internal/peercall"
@@ -154,6 +155,7 @@ func (a *agent) newDevice(invitation seal.Key) (*device, error) {
 	d.discovery = &discoveryTask{device: d}
 	d.long = newLongNotices(d)
 	d.calls = peercall.New(func(to raft.NodeID, data []byte) { d.comms.Post(to, data) }, map[string]peercall.Handler{
+		topicProgram: a.services.relay.Receive,
 		topicHistory: a.history.serve,
 		topicReport:  d.long.handler(topicReport),
 		topicSummary: d.long.handler(topicSummary),
@@ -187,6 +189,8 @@ func (a *agent) serverConfig(d *device) server.Config {
 		Tick:          tick,
 		Name:          a.cfg.Name,
 		Version:       release.Version(),
+		Level:         lock.Level,
+		UsedLevel:     a.locks.State().Level,
 		Session:       identity.NewRun(id.Key, id.Boot),
 		MadeRun:       func(r raft.Run) bool { return identity.IsRun(id.Key, r.Boot, r.Session) },
 		HealthChanged: d.judge.wake,

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/server"
@@ -35,7 +36,7 @@ func (a *agent) setNotices(ctx context.Context, f health.Facts) {
 
 // traits returns the facts about this device that all devices show.
 func (a *agent) traits(s api.Status) health.Traits {
-	t := health.Traits{Device: s.Node.ID, Waits: a.locks.Waiting()}
+	t := health.Traits{Device: s.Node.ID, Waits: a.locks.Waiting(), Level: lock.Level, Programs: a.services.reports()}
 	if s.Storage.Forecast != nil {
 		t.CardYears = health.RoundYears(s.Storage.Forecast.Years)
 	}

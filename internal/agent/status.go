@@ -30,7 +30,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 		Version: release.Version(), UptimeMS: time.Since(a.started).Milliseconds(),
 		Node:     api.Node{ID: string(a.opened.Identity.ID), Name: a.cfg.Name, PID: os.Getpid(), State: "waiting_for_key"},
 		Cluster:  api.Cluster{Name: a.cfg.Cluster},
-		Findings: []api.Finding{}, Members: []api.Member{}, Locks: []api.Lock{},
+		Findings: []api.Finding{}, Members: []api.Member{}, Locks: []api.Lock{}, Services: []api.Service{},
 		Traffic: api.Traffic{Dropped: map[string]uint64{}}, State: a.state(),
 	}}
 	f.Device.Volatile = a.volatile
@@ -63,6 +63,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	f.Reports = others.Reports
 	f.Files = filestatus.Read(a.nextKey)
 	a.fillLocks(&f, st.Config, append(others.Traits, a.traits(*s)))
+	a.services.fill(&f)
 	d.fillFacts(&f.Device, st)
 	return f, nil
 }
@@ -146,7 +147,7 @@ func (a *agent) fillLocks(f *health.Facts, members *raft.Configuration, traits [
 		if contact := s.Cluster.LeaderContactMS; s.Cluster.Leader == "" && l.Owner != "" && contact != nil {
 			own := l.Owner == a.opened.Identity.ID
 			switch {
-			case own && *contact >= int64(l.TTL):
+			case own && l.Pin == 0 && *contact >= int64(l.TTL):
 				shown.State, shown.SinceMS = api.LockStopped, *contact
 			case !own && *contact >= health.SilentAfter.Milliseconds():
 				shown.State, shown.SinceMS = api.LockUnknown, *contact

@@ -19,6 +19,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/filestatus"
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -36,6 +37,9 @@ type Facts struct {
 	AllTold bool
 	// Files are the reports about folders in the replicated state.
 	Files []filestatus.Report
+	// Services has the state of the services, and Level the level of the replicated format in use.
+	Services []service.Status
+	Level    int
 	// Offline is set if no agent answers. Then only Now and Offline are set.
 	Offline *Offline
 }
@@ -110,6 +114,9 @@ func answer(f *Facts, all []api.Finding) api.Answer {
 	switch a.Level {
 	case api.LevelFine:
 		a.Text, a.Detail = "Everything is fine.", f.about()
+		if reason.Code == "service_stopped" || reason.Code == "service_pinned" { // on purpose, so no alarm
+			a.Text, a.Detail = f.services("The cluster works."), reason.Text
+		}
 	case api.LevelWait:
 		a.Text, a.Detail = reason.Text, reason.Detail
 		if reason.Code == "awaiting_quorum" {
@@ -127,7 +134,8 @@ func answer(f *Facts, all []api.Finding) api.Answer {
 		}
 	case api.LevelDown:
 		a.Text = "The cluster does not work here."
-		if len(f.Status.Locks) > 0 && f.Status.Cluster.Leader == "" {
+		pinnedHere := func(l api.Lock) bool { return l.Pin != 0 && l.Owner == f.Status.Node.ID }
+		if len(f.Status.Locks) > 0 && f.Status.Cluster.Leader == "" && !slices.ContainsFunc(f.Status.Locks, pinnedHere) {
 			a.Text = "No service runs here."
 		}
 		if reason.Code == "no_quorum" {

@@ -15,9 +15,19 @@ const (
 	lockAloneFor = 2 * time.Minute
 )
 
-// countLocks counts the held and the free locks.
+// countLocks counts the locks whose program runs, and the others.
 func (f *Facts) countLocks() (held, free int) {
+	for _, s := range f.Services {
+		if s.State == api.ServiceRunning {
+			held++
+		} else {
+			free++
+		}
+	}
 	for _, l := range f.Status.Locks {
+		if _, counted := f.serviceOf(l.Name); counted {
+			continue
+		}
 		switch l.State {
 		case api.LockHeld:
 			held++
@@ -53,7 +63,7 @@ func run(n int) string {
 
 func lockFree(f *Facts) (all []found) {
 	for _, l := range f.Status.Locks {
-		if l.State != api.LockFree || len(l.Waiting) == 0 || milliseconds(l.SinceMS-l.TTLMS) < lockFreeFor || f.Status.Cluster.Leader == "" {
+		if f.permanent(l.Name) || l.State != api.LockFree || len(l.Waiting) == 0 || milliseconds(l.SinceMS-l.TTLMS) < lockFreeFor || f.Status.Cluster.Leader == "" {
 			continue
 		}
 		all = append(all, found{
@@ -68,7 +78,7 @@ func lockFree(f *Facts) (all []found) {
 // lockAlone returns findings about locks that no other device would take over.
 func lockAlone(f *Facts) (all []found) {
 	for _, l := range f.Status.Locks {
-		if l.State != api.LockHeld || len(l.Waiting) > 0 || milliseconds(l.SinceMS) < lockAloneFor || !f.AllTold || len(f.Status.Members) < 2 {
+		if f.permanent(l.Name) || l.State != api.LockHeld || len(l.Waiting) > 0 || milliseconds(l.SinceMS) < lockAloneFor || !f.AllTold || len(f.Status.Members) < 2 {
 			continue
 		}
 		all = append(all, found{

@@ -37,6 +37,11 @@ var online = []entry{
 	{"files_restored", api.LevelLook, ofCluster, aboutFiles(filestatus.Restored, filesRestored)},
 	{"files_displaced", api.LevelLook, ofCluster, aboutFiles(filestatus.Displaced, filesDisplaced)},
 	{"lock_free", api.LevelLook, ofCluster, lockFree},
+	{"member_outdated", api.LevelLook, ofCluster, memberOutdated},
+	{"service_failing", api.LevelLook, ofCluster, perService(serviceFailing)},
+	{"service_down", api.LevelLook, ofCluster, perService(serviceDown)},
+	{"service_warning", api.LevelLook, ofCluster, perService(serviceWarning)},
+	{"no_standby", api.LevelLook, ofCluster, perService(noStandby)},
 
 	// One device needs attention.
 	{"storage_volatile", api.LevelLook, ofDevice, storageVolatile},
@@ -52,6 +57,13 @@ var online = []entry{
 
 	// These findings end without help, or are only information.
 	{"member_silent", api.LevelWait, ofCluster, memberSilent},
+	{"service_starting", api.LevelWait, ofCluster, perService(serviceStarting)},
+	{"awaiting_standby", api.LevelWait, ofCluster, perService(awaitingStandby)},
+	{"service_stopped", api.LevelFine, ofCluster, perService(serviceStopped)},
+	{"service_pinned", api.LevelFine, ofCluster, perService(servicePinned)},
+	{"member_drained", api.LevelFine, ofCluster, memberDrained},
+	{"standby_not_ready", api.LevelFine, ofCluster, perService(standbyNotReady)},
+	{"service_versions", api.LevelFine, ofCluster, perService(serviceVersions)},
 	{"two_devices", api.LevelFine, ofCluster, twoDevices},
 	{"lock_alone", api.LevelFine, ofCluster, lockAlone},
 	{"files_left_out", api.LevelFine, ofCluster, aboutFiles(filestatus.LeftOut, filesLeftOut)},

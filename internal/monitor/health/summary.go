@@ -27,6 +27,9 @@ func (s Summary) Clone() Summary {
 func (s Summary) Shortened(whole uint32) Summary {
 	s = s.Clone()
 	s.Whole = whole
+	for i := range s.Traits {
+		s.Traits[i].Programs = nil
+	}
 	return s
 }
 

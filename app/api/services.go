@@ -1,0 +1,110 @@
+package api
+
+// ServiceSpec is the definition of a supervised service. It is the same on all devices.
+type ServiceSpec struct {
+	Name string `json:"name"`
+
+	// These fields decide what root runs and overwrites, so root accepts them on each device.
+	Units      []string `json:"units,omitempty"`       // systemd services, in the order of their start
+	Compose    string   `json:"compose,omitempty"`     // path of a Compose file; its project starts after the units
+	ComposeSum string   `json:"compose_sum,omitempty"` // checksum of that file and its override file
+	Files      []string `json:"files,omitempty"`       // small folders that move with the service
+	Check      string   `json:"check,omitempty"`       // health check: a URL or a shell command
+	Socket     bool     `json:"socket,omitempty"`      // the units may use the agent's socket
+
+	// All devices follow these fields by themselves.
+	Address  string `json:"address,omitempty"` // virtual IP with its network
+	TTLMS    int64  `json:"ttl_ms,omitempty"`  // 0: the agent's default
+	Prefer   string `json:"prefer,omitempty"`  // name or ID of the preferred device
+	Stopped  bool   `json:"stopped,omitempty"`
+	PinnedTo string `json:"pinned_to,omitempty"` // ID of the device that is to keep the service
+	Restarts uint64 `json:"restarts,omitempty"`  // each change restarts the service
+
+	// Version is the index of the last change. PUT needs the present one, or 0 for a new service.
+	Version uint64 `json:"version,omitempty"`
+}
+
+// ServiceOrder is the answer to GET /v1/services/NAME: all that the supervisor on this device follows.
+type ServiceOrder struct {
+	Spec    *ServiceSpec `json:"spec,omitempty"` // absent if the cluster has no such service
+	Device  string       `json:"device"`         // ID of this device
+	Drained bool         `json:"drained,omitempty"`
+	Pin     uint64       `json:"pin,omitempty"` // as in Lock, if this device has the lock
+	// Tag changes with the other fields. A call with ?after=TAG waits for that.
+	Tag string `json:"tag"`
+}
+
+// Service is the state of a supervised service, or of a program under a plain lock.
+type Service struct {
+	Name   string `json:"name"`
+	State  string `json:"state"`            // starting, running, failing, stopping, stopped or unknown
+	Detail string `json:"detail,omitempty"` // the last error, or what the service waits for
+	// Device is the ID of the device that has the lock, and DeviceName its label.
+	Device     string           `json:"device,omitempty"`
+	DeviceName string           `json:"device_name,omitempty"`
+	Token      uint64           `json:"token,omitempty"`
+	Version    string           `json:"version,omitempty"` // of the packages or images on Device
+	Pinned     bool             `json:"pinned,omitempty"`
+	Standbys   []Standby        `json:"standbys"`
+	Warnings   []ServiceWarning `json:"warnings,omitempty"`
+	Spec       *ServiceSpec     `json:"spec,omitempty"` // absent for a plain lock
+}
+
+// Standby is a device that has a service, and does not run it.
+type Standby struct {
+	Device     string `json:"device"`
+	DeviceName string `json:"device_name"`
+	Ready      bool   `json:"ready"`
+	Reason     string `json:"reason,omitempty"` // why it is not ready
+	Version    string `json:"version,omitempty"`
+}
+
+// ServiceWarning is a fault of a service on one device that needs a person, but does not stop the service.
+type ServiceWarning struct {
+	DeviceName string `json:"device_name,omitempty"`
+	Code       string `json:"code,omitempty"` // for programs; absent for most warnings
+	Text       string `json:"text"`
+	Next       string `json:"next,omitempty"` // the command to type on that device
+}
+
+// WarningUnprotected is the code of the warning that a device runs a unit of the service without the lock.
+const WarningUnprotected = "unprotected"
+
+// ProgramReport is the state of a lock's program on one device, as its wrapper or supervisor tells it.
+type ProgramReport struct {
+	State    string           `json:"state"` // standby, not_ready, starting, running, failing or stopping
+	Detail   string           `json:"detail,omitempty"`
+	Token    uint64           `json:"token,omitempty"`   // of the lock, while the wrapper has it
+	Restart  bool             `json:"restart,omitempty"` // the program is to run all the time
+	Version  string           `json:"version,omitempty"`
+	Warnings []ServiceWarning `json:"warnings,omitempty"`
+}
+
+// The states of services and programs.
+const (
+	ServiceStarting = "starting"
+	ServiceRunning  = "running"
+	ServiceFailing  = "failing"
+	ServiceStopping = "stopping"
+	ServiceStopped  = "stopped"
+	ServiceUnknown  = "unknown" // this device hears no leader, or the leader does not hear the holder
+
+	ProgramStandby  = "standby"
+	ProgramNotReady = "not_ready"
+)
+
+// The headers of a call that the agent relays to a wrapper or supervisor.
+const (
+	HeaderCall = "Edgeraft-Call" // the number with which the program answers
+	HeaderFrom = "Edgeraft-From" // ID of the calling device
+)
+
+// MaxRelayBytes is the size of the largest relayed request or answer.
+const MaxRelayBytes = 256 << 10
+
+// The error codes of services.
+const (
+	CodeUpgradeNeeded = "upgrade_needed" // 409: a member does not know this kind of change; not applied
+	CodeLockPinned    = "lock_pinned"    // 409: the lock stays on its device until it is unpinned
+	CodeNoAnswer      = "no_answer"      // 502: the program on the other device failed, or did not answer
+)

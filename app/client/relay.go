@@ -1,0 +1,52 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+)
+
+// servePause is the pause of ServeProgram after an error of the agent.
+const servePause = 500 * time.Millisecond
+
+// CallProgram sends a request to the wrapper or supervisor of a lock on the device with the ID to, and
+// returns its answer. The request may arrive more than once.
+func (c *Client) CallProgram(ctx context.Context, name, topic, to string, request []byte) ([]byte, error) {
+	answer, _, err := c.read(ctx, call{
+		method: http.MethodPost, path: lockPath(name, "call"), query: url.Values{"topic": {topic}, "to": {to}, "timeout": {longPoll}},
+		body: bytes.NewReader(request), reads: true,
+	})
+	return answer, err
+}
+
+// ServeProgram answers the calls of CallProgram for one topic, one at a time, until ctx ends. from is
+// the ID of the calling device. It outlasts restarts of the agent.
+func (c *Client) ServeProgram(ctx context.Context, name, topic string, serve func(ctx context.Context, from string, request []byte) ([]byte, error)) {
+	for ctx.Err() == nil {
+		request, header, err := c.read(ctx, call{
+			method: http.MethodPost, path: lockPath(name, "serve"), query: url.Values{"topic": {topic}, "timeout": {longPoll}}, reads: true,
+		})
+		if err != nil {
+			select {
+			case <-time.After(servePause):
+			case <-ctx.Done():
+			}
+			continue
+		}
+		if header.Get(api.HeaderCall) == "" {
+			continue // no call came
+		}
+		query := url.Values{"call": {header.Get(api.HeaderCall)}}
+		answer, err := serve(ctx, header.Get(api.HeaderFrom), request)
+		if err != nil {
+			answer = []byte(err.Error())
+			query.Set("failed", "true")
+		}
+		// After an error the caller's own timeout ends its call.
+		_, _, _ = c.read(ctx, call{method: http.MethodPost, path: lockPath(name, "answer"), query: query, body: bytes.NewReader(answer)})
+	}
+}

@@ -1,0 +1,78 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// Services has the optional parts of a Server that supervised services need.
+type Services struct {
+	Catalog  Catalog
+	Programs Programs
+	Relay    Relay
+}
+
+// Catalog has the definitions of services, and the drained devices.
+type Catalog interface {
+	// Order returns what this device has applied about a service.
+	Order(name string) api.ServiceOrder
+	Define(ctx context.Context, spec api.ServiceSpec) error
+	Delete(ctx context.Context, name string) error
+	Drain(ctx context.Context, device raft.NodeID, drained bool) error
+	// Supervised reports whether only root may use this lock on this device.
+	Supervised(name string) bool
+}
+
+// Programs keeps the reports of this device's wrappers.
+type Programs interface {
+	// Report stores a report. The caller calls done when the wrapper's call has ended.
+	Report(name string, wrapper, seq uint64, report api.ProgramReport) (done func(), err error)
+}
+
+// Relay carries calls to the wrappers of a lock on any member.
+type Relay interface {
+	Call(ctx context.Context, to raft.NodeID, name, topic string, request []byte) ([]byte, error)
+	// Next waits for a call to this device. It fails only when ctx ends.
+	Next(ctx context.Context, name, topic string) (call uint64, from raft.NodeID, request []byte, err error)
+	Answer(name string, call uint64, answer []byte, failed bool)
+}
+
+// Errors of a Catalog.
+var (
+	ErrUpgradeNeeded = errors.New("not all devices are known to support this")
+	ErrBadService    = errors.New("invalid service")
+)
+
+// withServices returns a handler that needs Config.Services.
+func withServices(serve handler) handler {
+	return func(s *Server, ctx context.Context, req *request) (any, error) {
+		if s.Services == nil {
+			return nil, fail(http.StatusNotFound, api.CodeNotFound, "this agent has no services")
+		}
+		return serve(s, ctx, req)
+	}
+}
+
+// forRoot returns a handler that refuses other callers than root.
+func forRoot(serve handler) handler {
+	return func(s *Server, ctx context.Context, req *request) (any, error) {
+		if !req.fromRoot() {
+			return nil, fail(http.StatusForbidden, api.CodeForbidden, "only root may control services; use sudo")
+		}
+		return serve(s, ctx, req)
+	}
+}
+
+// guarded is forRoot for the lock of a supervised service. All callers may use other locks.
+func guarded(serve handler) handler {
+	return func(s *Server, ctx context.Context, req *request) (any, error) {
+		if s.Services != nil && s.Services.Catalog.Supervised(req.name) {
+			return forRoot(serve)(s, ctx, req)
+		}
+		return serve(s, ctx, req)
+	}
+}

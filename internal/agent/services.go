@@ -1,0 +1,95 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app"
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/catalog"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// levelTimeout is the time in which the levels of all living members arrive after a join or an election.
+const levelTimeout = 5 * time.Second
+
+// services has the agent's part of supervised services.
+type services struct {
+	catalog  catalog.Catalog
+	programs catalog.Programs
+	relay    catalog.Relay
+	assessor service.Assessor
+}
+
+func newServices(a *agent) *services {
+	return &services{
+		catalog:  catalog.Catalog{Locks: a.locks, Require: a.requireLevel},
+		programs: catalog.Programs{Changed: func() { a.health.changed.wake() }},
+		relay:    catalog.Relay{Self: a.opened.Identity.ID, Send: a.relayTo},
+	}
+}
+
+func (s *services) forSocket() *app.Services {
+	return &app.Services{Catalog: &s.catalog, Programs: &s.programs, Relay: &s.relay}
+}
+
+// reports returns the state of this device's programs.
+func (s *services) reports() map[string]api.ProgramReport {
+	reports := s.programs.Reports()
+	catalog.AddUnits(reports, s.catalog.Specs())
+	return reports
+}
+
+// fill adds the services to facts that have their locks and traits.
+func (s *services) fill(f *health.Facts) {
+	for i := range f.Status.Members {
+		m := &f.Status.Members[i]
+		m.Drained = s.catalog.Drained(raft.NodeID(m.ID))
+	}
+	f.Level = s.catalog.Locks.State().Level()
+	f.Services = s.assessor.Assess(f.Now, s.catalog.Specs(), f.Status.Locks, f.ServiceDevices())
+	for _, status := range f.Services {
+		f.Status.Services = append(f.Status.Services, status.Service)
+	}
+}
+
+func (a *agent) relayTo(ctx context.Context, to raft.NodeID, call []byte) ([]byte, error) {
+	d := a.current()
+	if d == nil {
+		return nil, a.errNotUp("call another device")
+	}
+	return d.calls.Call(ctx, to, topicProgram, call)
+}
+
+// requireLevel returns an error unless every member can apply commands of this level. Once the cluster
+// has used a level, it admits no device below it, so members that are off need not be asked again.
+func (a *agent) requireLevel(ctx context.Context, level int) error {
+	if err := a.Barrier(ctx); err != nil || a.locks.State().Level() >= level {
+		return err
+	}
+	timeout := time.After(levelTimeout)
+	for {
+		f, err := a.facts(ctx)
+		if err != nil {
+			return err
+		}
+		older, unknown := f.Below(level)
+		if len(older)+len(unknown) == 0 {
+			return nil
+		}
+		select {
+		case <-time.After(judgeOften):
+			continue
+		case <-timeout:
+		case <-ctx.Done():
+		}
+		if len(older) > 0 {
+			return fmt.Errorf("%w: upgrade edgeraft on %s", app.ErrUpgradeNeeded, strings.Join(older, ", "))
+		}
+		return fmt.Errorf("%w: no word from %s; start it, or type: edgeraft members remove NAME", app.ErrUpgradeNeeded, strings.Join(unknown, ", "))
+	}
+}

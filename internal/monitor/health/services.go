@@ -1,0 +1,215 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+const (
+	// downFor is longer than a failover with the usual TTL.
+	downFor = 25 * time.Second
+	// startsFor is the time that a service may take to start or to stop on its device.
+	startsFor = 5 * time.Minute
+	// settlesFor hides the moments in which the reports about a plain lock are under way.
+	settlesFor = 3 * time.Second
+)
+
+// ServiceDevices returns the members with what they have told about their programs.
+func (f *Facts) ServiceDevices() (devices []service.Device) {
+	for _, m := range f.Status.Members {
+		t, told := f.traitsOf(m.ID)
+		devices = append(devices, service.Device{
+			ID: m.ID, Name: f.nameOf(m.ID), Alive: m.State == api.MemberAlive, Drained: m.Drained,
+			Told: told, Waits: t.Waits, Reports: t.Programs,
+		})
+	}
+	return devices
+}
+
+// perService returns a rule that judges each service. Without a leader the states are unknown, and
+// another finding says so.
+func perService(rule func(f *Facts, s service.Status) []found) func(*Facts) []found {
+	return func(f *Facts) (all []found) {
+		if f.Status.Cluster.Leader == "" {
+			return nil
+		}
+		for _, s := range f.Services {
+			all = append(all, rule(f, s)...)
+		}
+		return all
+	}
+}
+
+func showService(s service.Status) string { return "edgeraft service status " + s.Name }
+
+// whyNotReady lists the standbys that are not ready.
+func whyNotReady(s service.Status) string {
+	var reasons []string
+	for _, b := range s.Standbys {
+		if !b.Ready {
+			reasons = append(reasons, fmt.Sprintf("%s: %s.", b.DeviceName, b.Reason))
+		}
+	}
+	return strings.Join(reasons, " ")
+}
+
+// serviceFailing names no device in its text, so that a crash loop that moves is one finding.
+func serviceFailing(_ *Facts, s service.Status) []found {
+	if s.State != api.ServiceFailing {
+		return nil
+	}
+	next := showService(s)
+	if s.Spec != nil {
+		next = "sudo edgeraft service logs " + s.Name
+	}
+	return []found{{device: s.DeviceName, text: s.Name + " is failing.", detail: "Its last error: " + s.Detail, next: next}}
+}
+
+// inTransit reports whether a service is expected to run, and neither runs nor fails.
+func inTransit(s service.Status) bool {
+	return s.Permanent && slices.Contains([]string{api.ServiceStarting, api.ServiceStopping, api.ServiceUnknown}, s.State)
+}
+
+func overdue(s service.Status) bool {
+	if s.Device == "" || (s.Pinned && s.State == api.ServiceUnknown) {
+		return s.Down >= downFor
+	}
+	return s.Down >= startsFor
+}
+
+func serviceDown(_ *Facts, s service.Status) []found {
+	switch {
+	case !inTransit(s) || !overdue(s):
+		return nil
+	case s.Device == "":
+		return []found{{text: s.Name + " runs on no device.", detail: whyNotReady(s), next: showService(s)}}
+	case s.Pinned && s.State == api.ServiceUnknown:
+		return []found{{
+			text:   fmt.Sprintf("%s is pinned to %s, which does not answer.", s.Name, s.DeviceName),
+			detail: "No other device takes over. Unpin it only if that device is off.",
+			next:   "sudo edgeraft service unpin --force " + s.Name,
+		}}
+	}
+	return []found{{device: s.DeviceName, text: fmt.Sprintf("%s is stuck on %s.", s.Name, s.DeviceName), detail: s.Detail, next: showService(s)}}
+}
+
+func serviceStarting(_ *Facts, s service.Status) []found {
+	if !inTransit(s) || overdue(s) || (s.Spec == nil && s.Down < settlesFor) {
+		return nil
+	}
+	text := fmt.Sprintf("%s is %s.", s.Name, s.State)
+	if s.State == api.ServiceUnknown {
+		text = fmt.Sprintf("No word from %s on %s.", s.Name, s.DeviceName)
+	}
+	return []found{{text: text, detail: s.Detail, next: showService(s)}}
+}
+
+// alone returns a finding about a service that runs, and would not fail over. A cluster of one device
+// is that way on purpose.
+func alone(f *Facts, s service.Status, text string) []found {
+	if !s.Permanent || s.State != api.ServiceRunning || s.Pinned || service.HasStandby(s.Service) || len(f.Status.Members) < 2 {
+		return nil
+	}
+	x := found{text: s.Name + text, detail: whyNotReady(s), next: showService(s)}
+	if len(s.Standbys) == 0 {
+		x.detail = "Only " + s.DeviceName + " can run it."
+		x.next = "sudo edgeraft service add " + s.Name + "   (on another device)"
+		if s.Spec == nil {
+			x.next = "edgeraft lock --restart " + s.Name + " -- COMMAND   (on another device)"
+		}
+	}
+	return []found{x}
+}
+
+func noStandby(f *Facts, s service.Status) []found {
+	if s.Alone < lockAloneFor {
+		return nil
+	}
+	return alone(f, s, " has no ready standby.")
+}
+
+func awaitingStandby(f *Facts, s service.Status) []found {
+	if s.Alone >= lockAloneFor || (s.Spec == nil && s.Alone < settlesFor) {
+		return nil
+	}
+	return alone(f, s, " waits for a standby.")
+}
+
+func standbyNotReady(_ *Facts, s service.Status) []found {
+	why := whyNotReady(s)
+	if why == "" || s.Spec == nil || !service.HasStandby(s.Service) {
+		return nil
+	}
+	return []found{{text: "Not all standbys of " + s.Name + " are ready.", detail: why, next: showService(s)}}
+}
+
+func serviceWarning(_ *Facts, s service.Status) (all []found) {
+	for _, w := range s.Warnings {
+		next := showService(s)
+		if w.Next != "" {
+			next = w.Next + "   (on " + w.DeviceName + ")"
+		}
+		all = append(all, found{device: w.DeviceName, text: fmt.Sprintf("%s on %s: %s.", s.Name, w.DeviceName, w.Text), next: next})
+	}
+	return all
+}
+
+func serviceVersions(_ *Facts, s service.Status) (all []found) {
+	for _, b := range s.Standbys {
+		if b.Version != "" && s.Version != "" && b.Version != s.Version {
+			all = append(all, found{
+				device: b.DeviceName,
+				text:   fmt.Sprintf("%s has another version of %s than %s.", b.DeviceName, s.Name, s.DeviceName),
+				detail: fmt.Sprintf("It has %s, not %s.", b.Version, s.Version),
+				next:   showService(s),
+			})
+		}
+	}
+	return all
+}
+
+func serviceStopped(_ *Facts, s service.Status) []found {
+	if s.Spec == nil || s.State != api.ServiceStopped {
+		return nil
+	}
+	return []found{{text: s.Name + " is stopped.", next: "sudo edgeraft service start " + s.Name}}
+}
+
+func servicePinned(_ *Facts, s service.Status) []found {
+	if !s.Pinned {
+		return nil
+	}
+	return []found{{
+		text: fmt.Sprintf("%s is pinned to %s, and does not fail over.", s.Name, s.DeviceName),
+		next: "sudo edgeraft service unpin " + s.Name,
+	}}
+}
+
+func memberDrained(f *Facts) (all []found) {
+	for _, m := range f.Status.Members {
+		if m.Drained {
+			name := f.nameOf(m.ID)
+			all = append(all, found{device: name, text: name + " is drained, and runs no service.", next: "sudo edgeraft undrain " + m.ID})
+		}
+	}
+	return all
+}
+
+// serviceOf returns the state of a lock's program.
+func (f *Facts) serviceOf(lock string) (service.Status, bool) {
+	if i := slices.IndexFunc(f.Services, func(s service.Status) bool { return s.Name == lock }); i >= 0 {
+		return f.Services[i], true
+	}
+	return service.Status{}, false
+}
+
+// permanent reports whether the rules of this file judge a lock.
+func (f *Facts) permanent(lock string) bool {
+	s, _ := f.serviceOf(lock)
+	return s.Permanent
+}

@@ -1,0 +1,85 @@
+package health
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// redis adds a service that runs on cellar, with shed as its ready standby, and then changes it.
+func redis(change func(*service.Status)) *Facts {
+	s := service.Status{Permanent: true, Service: api.Service{
+		Name: "redis", State: api.ServiceRunning, Device: "bbbbbbbbbbbbbbbb", DeviceName: "cellar", Version: "8",
+		Spec: &service.Spec{}, Standbys: []api.Standby{{DeviceName: "shed", Ready: true}},
+	}}
+	change(&s)
+	return facts(func(f *Facts) { f.Services = []service.Status{s} })
+}
+
+func levels(of ...int) func(*Facts) {
+	return func(f *Facts) {
+		for i, level := range of {
+			f.Traits = append(f.Traits, Traits{Device: f.Status.Members[i].ID, Level: level})
+		}
+	}
+}
+
+func init() {
+	noImage := []api.Standby{{DeviceName: "attic", Reason: "no image"}}
+	cases = append(cases, []struct {
+		code  string
+		facts *Facts
+		says  string
+	}{
+		{"fine", redis(func(*service.Status) {}), "Everything is fine. 1 service runs"},
+		{"service_failing", redis(func(s *service.Status) { s.State, s.Detail = api.ServiceFailing, "exit code 1" }), "redis is failing. Its last error: exit code 1"},
+		{"service_starting", redis(func(s *service.Status) { s.State, s.Down = api.ServiceStarting, time.Minute }), "redis is starting."},
+		{"service_down", redis(func(s *service.Status) { s.State, s.Down = api.ServiceStarting, time.Hour }), "redis is stuck on cellar."},
+		{"service_down", redis(func(s *service.Status) {
+			s.State, s.Device, s.Down, s.Standbys = api.ServiceStarting, "", downFor, noImage
+		}), "redis runs on no device. attic: no image."},
+		{"service_down", redis(func(s *service.Status) { s.State, s.Pinned, s.Down = api.ServiceUnknown, true, downFor }), "pinned to cellar, which does not answer"},
+		{"awaiting_standby", redis(func(s *service.Status) { s.Standbys = nil }), "Only cellar can run it."},
+		{"no_standby", redis(func(s *service.Status) { s.Standbys, s.Alone = noImage, time.Hour }), "redis has no ready standby. attic: no image."},
+		{"standby_not_ready", redis(func(s *service.Status) { s.Standbys = append(s.Standbys, noImage...) }), "attic: no image."},
+		{"service_warning", redis(func(s *service.Status) { s.Warnings = []api.ServiceWarning{{DeviceName: "attic", Text: "x"}} }), "redis on attic: x."},
+		{"service_versions", redis(func(s *service.Status) { s.Standbys[0].Version = "7" }), "It has 7, not 8."},
+		{"service_stopped", redis(func(s *service.Status) { s.State = api.ServiceStopped }), "redis is stopped."},
+		{"service_pinned", redis(func(s *service.Status) { s.Pinned = true }), "does not fail over"},
+		{"member_drained", facts(status(func(s *api.Status) { s.Members[2].Drained = true })), "shed is drained"},
+		{"member_outdated", facts(levels(2, 2, 0), func(f *Facts) { f.Level = 2 }), "shed runs a version"},
+		{"fine", facts(levels(2, 2, 0), func(f *Facts) { f.Level = 1 }), "Everything is fine."},
+	}...)
+}
+
+func TestFineOnlyIfRunningWithAStandby(t *testing.T) {
+	states := []string{api.ServiceStarting, api.ServiceRunning, api.ServiceFailing, api.ServiceStopping, api.ServiceStopped, api.ServiceUnknown}
+	for _, state := range states {
+		for bits := range 8 {
+			ready, pinned, long := bits&1 != 0, bits&2 != 0, time.Duration(bits&4)*time.Hour
+			_, answer := Judge(redis(func(s *service.Status) {
+				s.State, s.Pinned, s.Standbys[0].Ready, s.Down, s.Alone = state, pinned, ready, long, long
+			}))
+			if want := state == api.ServiceRunning && ready && !pinned; (answer.Text == "Everything is fine.") != want {
+				t.Errorf("%s for %v, standby ready %t, pinned %t: %+v", state, long, ready, pinned, answer)
+			}
+		}
+	}
+}
+
+func TestBelowNamesTheDevicesToUpgrade(t *testing.T) {
+	for want, f := range map[string]*Facts{
+		"/":           facts(levels(2, 2, 2)),
+		"shed/":       facts(levels(2, 2, 0)),
+		"/shed":       facts(levels(2, 2)),
+		"cellar/shed": facts(levels(2, 0, 0)), // the old leader hides the level of shed
+	} {
+		older, unknown := f.Below(2)
+		if got := strings.Join(older, ",") + "/" + strings.Join(unknown, ","); got != want {
+			t.Errorf("older/unknown: %s, want %s", got, want)
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package service
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+)
+
+const (
+	acceptedFormat   = 1
+	acceptedName     = "service.json"
+	maxAcceptedBytes = 64 << 10
+)
+
+// Accepted is the definition that root on this device has agreed to, with the options of this device.
+// The supervisor takes units, paths and commands only from here, never from the cluster.
+type Accepted struct {
+	Format int    `json:"format"`
+	Spec   Spec   `json:"spec"`
+	Agent  string `json:"agent"` // path of the socket
+	// Interface is the network interface of the virtual IP, or "" for the one with its network.
+	Interface string `json:"interface,omitempty"`
+	// Follow accepts later definitions without a person.
+	Follow bool `json:"follow,omitempty"`
+	// Yields is true if the service did not run here when it was added. It then does not start beside an
+	// unprotected copy on another member.
+	Yields bool `json:"yields,omitempty"`
+}
+
+// AcceptedFile returns the path of the accepted definition of a service.
+func AcceptedFile(name string) string { return filepath.Join(AcceptedDir, name, acceptedName) }
+
+// ComposeFile returns the path of the accepted Compose configuration of a service.
+func ComposeFile(name string) string { return filepath.Join(AcceptedDir, name, "compose.json") }
+
+// PinFile returns the path of the file that exists while a service is pinned to this device.
+func PinFile(name string) string { return filepath.Join(AcceptedDir, name, "pin.json") }
+
+// AcceptedNames returns the names of this device's services. Every user may call it.
+func AcceptedNames() []string {
+	names, _ := filepath.Glob(AcceptedFile("*")) // the pattern is valid
+	for i, path := range names {
+		names[i] = filepath.Base(strings.TrimSuffix(path, acceptedName))
+	}
+	return names
+}
+
+// LoadAccepted reads an accepted definition. Without one, the error wraps fs.ErrNotExist.
+func LoadAccepted(name string) (Accepted, error) {
+	if err := lock.CheckName(name); err != nil {
+		return Accepted{}, err
+	}
+	var a Accepted
+	text, err := smallfile.Read(AcceptedFile(name), maxAcceptedBytes)
+	if err == nil {
+		err = json.Unmarshal(text, &a)
+	}
+	if err == nil && a.Format != acceptedFormat {
+		err = fmt.Errorf("it has format %d, and this version of edgeraft reads format %d", a.Format, acceptedFormat)
+	}
+	if err == nil {
+		err = Validate(a.Spec)
+	}
+	if err != nil {
+		return Accepted{}, fmt.Errorf("read the accepted definition of %s: %w", name, err)
+	}
+	return a, nil
+}
+
+// Encode returns the content of the file. It leaves out the desired state, which only the cluster knows.
+func (a Accepted) Encode() ([]byte, error) {
+	a.Format = acceptedFormat
+	a.Spec.Stopped = false
+	a.Spec.PinnedTo = ""
+	a.Spec.Restarts = 0
+	a.Spec.Version = 0
+	text, err := json.MarshalIndent(a, "", "\t")
+	return append(text, '\n'), err
+}
+
+// Address returns a virtual IP with the interface of this device, in the form of --ip.
+func (a Accepted) Address(address string) string {
+	if a.Interface == "" || address == "" {
+		return address
+	}
+	return address + "%" + a.Interface
+}

@@ -1,0 +1,143 @@
+package catalog
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// pickUpTimeout is the time after which a call fails if no wrapper has fetched it.
+const pickUpTimeout = 5 * time.Second
+
+// Relay implements app.Relay. Between agents a call is the name of the lock, a slash, the topic, a
+// newline and the request. Each waiting call belongs to a request of the socket or of a peer, and those
+// have limits.
+type Relay struct {
+	Self raft.NodeID
+	// Send calls Receive on another member.
+	Send func(ctx context.Context, to raft.NodeID, call []byte) ([]byte, error)
+
+	mu      sync.Mutex
+	calls   []*call       // oldest first
+	arrived chan struct{} // closed with the next call
+}
+
+type call struct {
+	number      uint64
+	name, topic string
+	from        raft.NodeID
+	request     []byte
+	fetched     bool
+	results     chan result
+}
+
+type result struct {
+	answer []byte
+	err    error
+}
+
+// Call implements app.Relay.
+func (r *Relay) Call(ctx context.Context, to raft.NodeID, name, topic string, request []byte) ([]byte, error) {
+	encoded := append([]byte(name+"/"+topic+"\n"), request...)
+	if to == r.Self {
+		return r.Receive(ctx, to, encoded)
+	}
+	return r.Send(ctx, to, encoded)
+}
+
+// Receive passes a call to the wrapper on this device, and returns its answer.
+func (r *Relay) Receive(ctx context.Context, from raft.NodeID, encoded []byte) ([]byte, error) {
+	head, request, ok := bytes.Cut(encoded, []byte("\n"))
+	if !ok || len(request) > api.MaxRelayBytes {
+		return nil, errors.New("malformed call")
+	}
+	name, topic, _ := bytes.Cut(head, []byte("/"))
+	c := &call{number: rand.Uint64(), name: string(name), topic: string(topic), from: from, request: request, results: make(chan result, 1)}
+	r.add(c)
+	defer r.remove(c)
+	pickUp := time.After(pickUpTimeout)
+	for {
+		select {
+		case res := <-c.results:
+			return res.answer, res.err
+		case <-ctx.Done():
+			return nil, fmt.Errorf("%.64s does not answer on that device: %w", name, ctx.Err())
+		case <-pickUp:
+			r.mu.Lock()
+			fetched := c.fetched
+			r.mu.Unlock()
+			if !fetched {
+				return nil, fmt.Errorf("no supervisor of %.64s answers on that device", name)
+			}
+		}
+	}
+}
+
+func (r *Relay) add(c *call) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.calls = append(r.calls, c)
+	if r.arrived != nil {
+		close(r.arrived)
+		r.arrived = nil
+	}
+}
+
+func (r *Relay) remove(c *call) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.calls = slices.DeleteFunc(r.calls, func(other *call) bool { return other == c })
+}
+
+// Next implements app.Relay.
+func (r *Relay) Next(ctx context.Context, name, topic string) (number uint64, from raft.NodeID, request []byte, err error) {
+	for ctx.Err() == nil {
+		c, arrived := r.fetch(name, topic)
+		if c != nil {
+			return c.number, c.from, c.request, nil
+		}
+		select {
+		case <-arrived:
+		case <-ctx.Done():
+		}
+	}
+	return 0, "", nil, ctx.Err()
+}
+
+// fetch returns the oldest call that waits, or a channel that tells of the next one.
+func (r *Relay) fetch(name, topic string) (*call, <-chan struct{}) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, c := range r.calls {
+		if !c.fetched && c.name == name && c.topic == topic {
+			c.fetched = true
+			return c, nil
+		}
+	}
+	if r.arrived == nil {
+		r.arrived = make(chan struct{})
+	}
+	return nil, r.arrived
+}
+
+// Answer implements app.Relay. It drops the answer to a call that has ended.
+func (r *Relay) Answer(name string, number uint64, answer []byte, failed bool) {
+	res := result{answer: answer}
+	if failed {
+		res = result{err: errors.New(string(answer))}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if i := slices.IndexFunc(r.calls, func(c *call) bool { return c.number == number && c.name == name }); i >= 0 {
+		r.calls[i].results <- res
+		r.calls = slices.Delete(r.calls, i, i+1)
+	}
+}

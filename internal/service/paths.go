@@ -1,0 +1,39 @@
+package service
+
+import (
+	"path/filepath"
+	"strings"
+)
+
+// The folders of supervised services. Only root may write to them, so none lies below a folder of the agent.
+const (
+	AcceptedDir = "/etc/edgeraft/services"
+	RuntimeDir  = "/run/edgeraft-services"
+	UnitDir     = "/etc/systemd/system"
+)
+
+// TopicLogs is the relayed call for the log of a service. Its request is the number of lines.
+const TopicLogs = "logs"
+
+const supervisorPrefix = "edgeraft-service@"
+
+// SupervisorUnit returns the unit that supervises a service.
+func SupervisorUnit(name string) string { return supervisorPrefix + name + ".service" }
+
+// Slice returns the slice that holds all processes of a service. A hyphen would nest it into the slice
+// of another service, and "@" would make it an instance.
+func Slice(name string) string {
+	return "edgeraft-" + strings.NewReplacer("-", `\x2d`, "@", `\x40`).Replace(name) + ".slice"
+}
+
+// GateDropIn returns the path of the drop-in that gates a unit. Its name sorts last, so that it
+// overrides other drop-ins.
+func GateDropIn(unit string) string {
+	return filepath.Join(UnitDir, unit+".d", "zz-edgeraft-service.conf")
+}
+
+// WrapperDropIn returns the path of the drop-in with which an earlier release runs a unit under
+// `edgeraft lock`.
+func WrapperDropIn(unit string) string {
+	return filepath.Join(UnitDir, unit+".d", "zz-edgeraft-lock.conf")
+}

@@ -1,0 +1,160 @@
+// Package service says what a service is: its definition (Spec), and its state across the cluster
+// (Assessor). The packages below it do the work:
+//
+//	catalog      in the agent: the replicated definitions, the reports of wrappers, and calls to them
+//	runner       the lease loop, which `edgeraft lock` and the supervisor share
+//	supervisor   as root on each device: follows the definition, and drives the resources
+//	install      puts a service under a supervisor, after a look at the device
+//	control      stop, move, pin, drain and the other commands, from any device
+//	systemd, compose, vip   one resource each
+//	fence        the gate and the control group that end a service when its lease ends
+package service
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/lock"
+)
+
+// Spec is the definition of a service. It is also the form in which the socket carries one.
+type Spec = api.ServiceSpec
+
+// Limits of services.
+const (
+	MaxServices = 128
+	MaxUnits    = 16 // of one service
+	MaxFolders  = 16 // of one service
+)
+
+// unitName matches the name of a service of systemd that is no template (systemd.unit(5)).
+var unitName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9:_.\\-]*(@[A-Za-z0-9:_.@\\-]+)?\.service$`)
+
+// Validate checks all that is true or false on every device alike. A definition may come from a stolen
+// member, and parts of it end up in paths and in unit files.
+func Validate(s Spec) error {
+	if err := lock.CheckName(s.Name); err != nil {
+		return err
+	}
+	switch {
+	case len(s.Units) == 0 && s.Compose == "":
+		return errors.New("it needs a unit or a Compose file")
+	case len(s.Units) > MaxUnits || len(s.Files) > MaxFolders:
+		return fmt.Errorf("it may have %d units and %d folders", MaxUnits, MaxFolders)
+	case s.Stopped && s.PinnedTo != "":
+		return fmt.Errorf("it cannot be pinned and stopped at once; see: edgeraft service status %s", s.Name)
+	case strings.ContainsAny(s.Check, "\r\x00"):
+		return fmt.Errorf("the check %q has a control character", s.Check)
+	}
+	for i, unit := range s.Units {
+		switch {
+		case !unitName.MatchString(unit):
+			return fmt.Errorf("%q is not the name of a systemd service; of a template, name one instance", unit)
+		case unit == "edgeraft.service" || strings.HasPrefix(unit, supervisorPrefix):
+			return fmt.Errorf("%s belongs to edgeraft itself", unit)
+		case slices.Index(s.Units, unit) < i:
+			return fmt.Errorf("%s is named twice", unit)
+		}
+	}
+	paths := slices.Clone(s.Files)
+	if s.Compose != "" {
+		paths = append(paths, s.Compose)
+	}
+	for _, path := range paths {
+		if !filepath.IsAbs(path) || filepath.Clean(path) != path || strings.ContainsFunc(path, unicode.IsControl) {
+			return fmt.Errorf("%q is not a plain absolute path", path)
+		}
+	}
+	if _, err := netip.ParsePrefix(s.Address); s.Address != "" && err != nil {
+		return fmt.Errorf("invalid address %q: write it like 192.168.1.5/24", s.Address)
+	}
+	return nil
+}
+
+// Conflict returns an error if two services claim the same resource.
+func Conflict(s, other Spec) error {
+	var shared string
+	for _, unit := range s.Units {
+		if slices.Contains(other.Units, unit) {
+			shared = unit
+		}
+	}
+	for _, folder := range s.Files {
+		if slices.ContainsFunc(other.Files, func(theirs string) bool { return Within(folder, theirs) || Within(theirs, folder) }) {
+			shared = folder
+		}
+	}
+	if s.Compose != "" && s.Compose == other.Compose {
+		shared = s.Compose
+	}
+	if s.Address != "" && IP(s) == IP(other) {
+		shared = IP(s)
+	}
+	if shared == "" || s.Name == other.Name {
+		return nil
+	}
+	return fmt.Errorf("%s belongs to the service %s; to keep programs together, make them one service with several --unit", shared, other.Name)
+}
+
+// Within reports whether path is folder, or lies below it.
+func Within(path, folder string) bool {
+	return path == folder || strings.HasPrefix(path, strings.TrimSuffix(folder, "/")+"/")
+}
+
+// IP returns the virtual IP without its network, or "".
+func IP(s Spec) string {
+	ip, _, _ := strings.Cut(s.Address, "/")
+	return ip
+}
+
+// TTL returns the TTL of the service's lock, or 0 for the default.
+func TTL(s Spec) time.Duration { return time.Duration(s.TTLMS) * time.Millisecond }
+
+// Unaccepted names the parts of s that differ from an accepted definition, and that need root's consent.
+func Unaccepted(s, accepted Spec) (parts []string) {
+	differs := func(part string, equal bool) {
+		if !equal {
+			parts = append(parts, part)
+		}
+	}
+	differs("units", slices.Equal(s.Units, accepted.Units))
+	differs("Compose file", s.Compose == accepted.Compose && s.ComposeSum == accepted.ComposeSum)
+	differs("folders", slices.Equal(s.Files, accepted.Files))
+	differs("check", s.Check == accepted.Check)
+	differs("socket access", s.Socket == accepted.Socket)
+	return parts
+}
+
+// Flags returns the options of `service add` that make this definition.
+func Flags(s Spec) (flags []string) {
+	flag := func(name string, values ...string) {
+		for _, value := range values {
+			if value != "" {
+				flags = append(flags, "--"+name+"="+value)
+			}
+		}
+	}
+	if !slices.Equal(s.Units, []string{s.Name + ".service"}) {
+		flag("unit", s.Units...)
+	}
+	flag("compose", s.Compose)
+	flag("check", s.Check)
+	flag("files", s.Files...)
+	flag("ip", s.Address)
+	flag("prefer", s.Prefer)
+	if s.TTLMS != 0 {
+		flag("ttl", TTL(s).String())
+	}
+	if s.Socket {
+		flags = append(flags, "--allow-socket")
+	}
+	return flags
+}

@@ -1,0 +1,216 @@
+package service
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+)
+
+// StateWrapped is the report of an agent about a unit that has the drop-in of an earlier release. The
+// wrapper in it may not report itself.
+const StateWrapped = "wrapped"
+
+// Device is a member, and what it has told about its programs.
+type Device struct {
+	ID, Name       string
+	Alive, Drained bool
+	// Told is false while no notice of the device has arrived, as after a change of the leader.
+	Told    bool
+	Waits   []string                     // the locks for which a program waits
+	Reports map[string]api.ProgramReport // by the name of the lock
+}
+
+// Status is the state of a service, with the facts that decide whether it is a finding.
+type Status struct {
+	api.Service
+	// Permanent is true if the program is to run all the time, unlike a job under a lock.
+	Permanent bool
+	// Down is the time since the service last ran or was stopped on purpose. Alone is the time for which
+	// it has had no ready standby.
+	Down, Alone time.Duration
+}
+
+// HasStandby reports whether another device would take the service over.
+func HasStandby(s api.Service) bool {
+	return slices.ContainsFunc(s.Standbys, func(b api.Standby) bool { return b.Ready })
+}
+
+// Assessor derives the state of all services. It is safe for concurrent use.
+type Assessor struct {
+	mu    sync.Mutex
+	told  map[string]Device // the last notice of each member
+	since map[string]since  // by the name of the service
+}
+
+// since has the times at which the troubles of a service began, or zero.
+type since struct{ down, alone time.Time }
+
+// Assess returns the services and the programs under plain locks, ordered by name.
+func (a *Assessor) Assess(now time.Time, specs []Spec, locks []api.Lock, devices []Device) []Status {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	devices = a.remember(devices)
+	lockOf := map[string]api.Lock{}
+	specOf := map[string]*Spec{}
+	for _, d := range devices {
+		for name, report := range d.Reports {
+			if d.Alive && report.Restart {
+				lockOf[name] = api.Lock{Name: name}
+			}
+		}
+	}
+	for _, spec := range specs {
+		specOf[spec.Name] = &spec
+		lockOf[spec.Name] = api.Lock{Name: spec.Name}
+	}
+	for _, l := range locks {
+		lockOf[l.Name] = l
+	}
+	var all []Status
+	times := map[string]since{}
+	for _, name := range slices.Sorted(maps.Keys(lockOf)) {
+		s := assess(specOf[name], lockOf[name], devices)
+		t := a.since[name]
+		s.Down = lasts(&t.down, now, s.State != api.ServiceRunning && s.State != api.ServiceStopped)
+		s.Alone = lasts(&t.alone, now, !HasStandby(s.Service))
+		times[name] = t
+		all = append(all, s)
+	}
+	a.since = times
+	return all
+}
+
+// lasts returns how long a condition has held, and keeps its start in began.
+func lasts(began *time.Time, now time.Time, holds bool) time.Duration {
+	if !holds {
+		*began = time.Time{}
+		return 0
+	}
+	if began.IsZero() {
+		*began = now
+	}
+	return now.Sub(*began)
+}
+
+// remember fills in the last notice of devices without a present one, and orders the devices.
+func (a *Assessor) remember(devices []Device) []Device {
+	devices = slices.Clone(devices)
+	told := map[string]Device{}
+	for i := range devices {
+		d := &devices[i]
+		if !d.Told && d.Alive {
+			d.Waits = a.told[d.ID].Waits
+			d.Reports = a.told[d.ID].Reports
+		}
+		told[d.ID] = *d
+	}
+	a.told = told
+	slices.SortFunc(devices, func(x, y Device) int { return cmp.Compare(x.Name, y.Name) })
+	return devices
+}
+
+func assess(spec *Spec, l api.Lock, devices []Device) Status {
+	s := Status{Permanent: spec != nil, Service: api.Service{
+		Name: l.Name, Spec: spec, Device: l.Owner, DeviceName: l.Owner, Token: l.Token, Pinned: l.Pin != 0, Standbys: []api.Standby{},
+	}}
+	var holder Device
+	var failure string
+	for _, d := range devices {
+		report := d.Reports[l.Name]
+		if d.ID == l.Owner {
+			holder = d
+			s.DeviceName = d.Name
+			s.Version = report.Version
+		} else if b, ok := standby(d, l.Name); ok {
+			s.Standbys = append(s.Standbys, b)
+		}
+		if !d.Alive {
+			continue
+		}
+		s.Permanent = s.Permanent || report.Restart
+		if report.State == api.ServiceFailing {
+			failure = report.Detail
+		}
+		for _, w := range report.Warnings {
+			w.DeviceName = d.Name
+			s.Warnings = append(s.Warnings, w)
+		}
+	}
+	switch {
+	case l.Owner != "":
+		s.State, s.Detail = heldState(l, holder, spec != nil)
+	case !s.Permanent || (spec != nil && spec.Stopped):
+		s.State = api.ServiceStopped
+	case failure != "":
+		s.State = api.ServiceFailing
+		s.Detail = failure
+	case HasStandby(s.Service):
+		s.State = api.ServiceStarting
+	default:
+		s.State = api.ServiceStarting
+		s.Detail = "no device is ready"
+	}
+	return s
+}
+
+// heldState returns the state of a service whose lock has an owner.
+func heldState(l api.Lock, holder Device, supervised bool) (state, detail string) {
+	report := holder.Reports[l.Name]
+	switch {
+	case l.State == api.LockStopped:
+		return api.ServiceUnknown, "it was stopped here, because this device has no quorum"
+	case l.State != api.LockHeld || !holder.Alive:
+		return api.ServiceUnknown, "no word from its device"
+	case report.Token == l.Token:
+		return report.State, report.Detail
+	case report.State == api.ServiceFailing:
+		return report.State, report.Detail
+	case report.State == StateWrapped || (!supervised && !report.Restart):
+		return api.ServiceRunning, "" // a program with a lock of its own, which tells nothing more
+	}
+	return api.ServiceStarting, ""
+}
+
+// standby describes a device that does not hold the lock. ok is false if it does not have the service.
+func standby(d Device, name string) (b api.Standby, ok bool) {
+	report := d.Reports[name]
+	waits := slices.Contains(d.Waits, name)
+	b = api.Standby{Device: d.ID, DeviceName: d.Name, Version: report.Version}
+	switch {
+	case report.State == "" && !waits:
+		return b, false
+	case !d.Alive:
+		b.Reason = "no word from the device"
+	case d.Drained:
+		b.Reason = "the device is drained"
+	case report.State == api.ProgramNotReady:
+		b.Reason = report.Detail
+	case report.State == api.ServiceFailing:
+		b.Reason = "it failed here: " + report.Detail
+	case report.State == api.ProgramStandby || waits:
+		b.Ready = true
+	default:
+		b.Reason = "it does not wait for the lock"
+	}
+	return b, true
+}
+
+// Find returns the service with this name.
+func Find(all []api.Service, name string) (api.Service, bool) {
+	if i := slices.IndexFunc(all, func(s api.Service) bool { return s.Name == name }); i >= 0 {
+		return all[i], true
+	}
+	return api.Service{}, false
+}
+
+// StandbyOn returns the standby of a service on the device with this ID.
+func StandbyOn(s api.Service, device string) (api.Standby, bool) {
+	if i := slices.IndexFunc(s.Standbys, func(b api.Standby) bool { return b.Device == device }); i >= 0 {
+		return s.Standbys[i], true
+	}
+	return api.Standby{}, false
+}
