@@ -18,7 +18,8 @@ const (
 
 // watch calls check regularly until ctx ends. When the program hangs, it sends the last error once.
 func watch(ctx context.Context, check func(context.Context) error, hangs chan<- error) {
-	ticker := time.NewTicker(CheckEvery)
+	pause := firstCheck
+	ticker := time.NewTicker(pause)
 	defer ticker.Stop()
 	failures, grace := 0, time.Now().Add(CheckGrace)
 	for {
@@ -28,6 +29,13 @@ func watch(ctx context.Context, check func(context.Context) error, hangs chan<- 
 		case <-ticker.C:
 		}
 		err := check(ctx)
+		if pause < CheckEvery {
+			pause = min(2*pause, CheckEvery)
+			if err == nil {
+				pause = CheckEvery
+			}
+			ticker.Reset(pause)
+		}
 		switch {
 		case err == nil:
 			failures, grace = 0, time.Time{}
@@ -45,6 +53,9 @@ func watch(ctx context.Context, check func(context.Context) error, hangs chan<- 
 func (o Options) check(ctx context.Context, token uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
 	defer cancel()
+	if isProbe(o.Check) {
+		return probe(ctx, o.Check)
+	}
 	cmd := exec.CommandContext(ctx, "sh", "-c", o.Check)
 	cmd.Env = programEnv(o.env(token)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}

@@ -15,8 +15,8 @@ func TestWatch(t *testing.T) {
 		ok   func(i int) bool
 		want time.Duration // time until the program counts as hanging
 	}{
-		{"never ready", func(int) bool { return false }, CheckGrace + CheckFailures*CheckEvery},
-		{"hangs later", func(i int) bool { return i <= 5 }, (5 + CheckFailures) * CheckEvery},
+		{"never ready", func(int) bool { return false }, 127*firstCheck + 13*CheckEvery}, // 7 quick checks; the last 3 are after CheckGrace
+		{"hangs later", func(i int) bool { return i <= 5 }, firstCheck + (4+CheckFailures)*CheckEvery},
 		{"slow now and then", func(i int) bool { return i == 1 || i%CheckFailures == 0 || i > 100 }, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -12,5 +12,7 @@
 // or killed. The guard then also frees the lock, so that the other devices need not wait for the
 // TTL. If the wrapper and the guard are both stopped, the watchdog of systemd ends the program.
 //
+// The supervisor of a service uses the same loop with a Workload, which brings its own guard.
+//
 // The wrapper and the guard read CLOCK_BOOTTIME, which all processes of a device share.
 package runner

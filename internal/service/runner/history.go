@@ -40,6 +40,7 @@ type history struct {
 	interrupted bool
 	// unknownPreferred: the wrapper has logged that the preferred device is not a member.
 	unknownPreferred bool
+	failures         failures
 }
 
 func newHistory() *history { return &history{pause: firstPause, limit: firstStarts, claim: firstClaim} }

@@ -84,7 +84,7 @@ func (m *manager) setStatus(format string, args ...any) {
 
 // setWatchdog makes the watchdog end the program in time if this wrapper and the guard hang.
 func (s *session) setWatchdog(ctx context.Context) {
-	if s.program == nil {
+	if s.program == nil || (s.killed && s.Workload != nil) { // the kill of a control group cannot fail
 		s.manager.idle(ctx)
 		return
 	}

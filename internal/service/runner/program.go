@@ -25,7 +25,7 @@ var forwarded = []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, sys
 type program struct {
 	guard     *exec.Cmd
 	deadlines *os.File
-	ended     chan int // gets the exit code after the end of the program and all its descendants
+	ended     chan Exit // gets the result after the end of the program and all its descendants
 	// terminal: the program is in the foreground of the terminal, as without the wrapper. So it can
 	// read from the terminal and gets Ctrl-C itself.
 	terminal bool
@@ -62,7 +62,7 @@ func (o Options) startProgram(token uint64, startBy raft.Time) (*program, error)
 		return nil, fmt.Errorf("make a pipe: %w", err)
 	}
 	defer resultOut.Close()
-	p := &program{deadlines: deadlines, ended: make(chan int, 1), terminal: hasTerminal()}
+	p := &program{deadlines: deadlines, ended: make(chan Exit, 1), terminal: hasTerminal()}
 	address := ""
 	if o.Address != nil {
 		address = o.Address.String()
@@ -120,7 +120,7 @@ func (p *program) wait(result *os.File) {
 	if p.terminal {
 		takeTerminal()
 	}
-	p.ended <- int(code[0])
+	p.ended <- Exit{Code: int(code[0]), Final: p.terminal && code[0] == exitSignal+byte(syscall.SIGINT)}
 }
 
 // killAll kills all descendants, and waits for their end without a limit, because the lock must not
@@ -154,11 +154,21 @@ func reapGroup(leader int) {
 	}
 }
 
-// allow tells the guard until when the program may run. With 0 the guard kills it at once.
-func (p *program) allow(until raft.Time) {
+// Allow tells the guard until when the program may run. With 0 the guard kills it at once.
+func (p *program) Allow(until raft.Time) {
 	// After an error the guard has ended.
 	_, _ = p.deadlines.Write(binary.NativeEndian.AppendUint64(nil, uint64(until)))
 }
 
-// signal sends a signal to all processes of the group.
-func (p *program) signal(s syscall.Signal) { _ = unix.Kill(-p.guard.Process.Pid, s) }
+// Signal sends a signal to all processes of the group.
+func (p *program) Signal(s syscall.Signal) { _ = unix.Kill(-p.guard.Process.Pid, s) }
+
+// Ended implements Process.
+func (p *program) Ended() <-chan Exit { return p.ended }
+
+// Progress implements Process. A plain program is up as soon as it is started.
+func (p *program) Progress() <-chan Progress {
+	up := make(chan Progress, 1)
+	up <- Progress{Up: true}
+	return up
+}

@@ -38,12 +38,26 @@ var (
 	ErrMoved       = errors.New("the lock goes to another device")
 )
 
+// ErrRestart, as the cause of the end of Run's context, keeps the lock reserved for the next Run.
+var ErrRestart = errors.New("the service restarts")
+
 // Options has the command, its lock and the options of Run.
 type Options struct {
 	Agent   *client.Client
 	Name    string
 	TTL     time.Duration // 0: the agent's default
 	Command []string
+	// Workload, if not nil, runs in place of Command.
+	Workload Workload
+	// StopTimeout is the time between SIGTERM and SIGKILL when the program must end although the device
+	// owns the lock. The lock is renewed meanwhile. 0 stands for DefaultStopTimeout.
+	StopTimeout time.Duration
+	// Eligible, if not nil, returns the reason why this device must not take the lock now. Run then ends.
+	Eligible func() error
+	// Pin, if not nil, allows the lock to be pinned.
+	Pin Pin
+	// Reporter tells the agent the state of the program. If it is nil, Run uses one of its own.
+	Reporter *Reporter
 	// Address is the floating address that moves with the lock, or nil.
 	Address *vip.Address
 	// Files are the files that move with the lock, or nil.
@@ -55,7 +69,7 @@ type Options struct {
 	Restart bool
 	// Prefer is the name or the ID of the preferred owner of the lock.
 	Prefer string
-	// Check is a shell command that fails if the program hangs.
+	// Check is a URL (http, https, tcp) or a shell command that fails if the program hangs.
 	Check string
 	// Every, if not 0, is the time within which the command runs to its end only once, on one
 	// device. For a second run within this time, Run returns ErrRanLately.
@@ -80,10 +94,16 @@ type Files interface {
 // Run waits for the lock, runs the command and frees the lock. It returns the exit code of
 // the command. When ctx ends, the command gets SIGTERM.
 func Run(ctx context.Context, o Options) (code int, err error) {
-	if err := checkRights(o.Command[0], os.Geteuid()); err != nil {
-		return 0, err
+	if o.Workload == nil {
+		if err := checkRights(o.Command[0], os.Geteuid()); err != nil {
+			return 0, err
+		}
+		proctree.AdoptOrphans()
 	}
-	proctree.AdoptOrphans()
+	if o.Reporter == nil {
+		o.Reporter = NewReporter(o.Agent, o.Name, o.Restart)
+		defer o.Reporter.Close()
+	}
 	o.manager = &manager{}
 	if os.Getenv("NOTIFY_SOCKET") != "" {
 		// `systemctl reload` sends signals for the program, which may run elsewhere.
@@ -91,7 +111,8 @@ func Run(ctx context.Context, o Options) (code int, err error) {
 	}
 	h := newHistory()
 	for {
-		asked, held, err := o.acquire(ctx, h)
+		o.Reporter.Set(h.failures.state(api.ProgramStandby), h.failures.detail(""), 0)
+		asked, held, err := o.resumeOrAcquire(ctx, h)
 		if err != nil {
 			return 0, err
 		}
@@ -101,10 +122,12 @@ func Run(ctx context.Context, o Options) (code int, err error) {
 		if o.Every > 0 && err == nil && ctx.Err() == nil {
 			err = o.recordRun(ctx, time.Since(began))
 		}
-		if err == nil && isRestarting(ctx) {
+		if err == nil && (errors.Is(context.Cause(ctx), ErrRestart) || isRestarting(ctx)) {
 			o.reserve(ctx, held)
 		}
-		if err := o.release(ctx, held); err != nil {
+		if _, pinned := o.storedPin(); pinned {
+			o.Log("the lock %s stays pinned to this device", o.Name)
+		} else if err := o.release(ctx, held); err != nil {
 			o.Log("the lock %s will be free after its TTL: %v", o.Name, err)
 		}
 		if !(o.Restart || o.Every > 0 && errors.Is(err, ErrLost)) || ctx.Err() != nil || h.interrupted {
@@ -129,6 +152,11 @@ func (o Options) recordRun(ctx context.Context, took time.Duration) error {
 func (o Options) acquire(ctx context.Context, h *history) (asked raft.Time, held api.Lock, err error) {
 	began := time.Now()
 	for told := false; ; {
+		if o.Eligible != nil {
+			if err := o.Eligible(); err != nil {
+				return 0, held, fmt.Errorf("%w: %w", ErrNotAcquired, err)
+			}
+		}
 		o.manager.idle(ctx)
 		wait := time.Duration(acquireTimeout)
 		if o.Wait >= 0 {
@@ -152,7 +180,7 @@ func (o Options) acquire(ctx context.Context, h *history) (asked raft.Time, held
 			return 0, held, fmt.Errorf("%w: %w", ErrNotAcquired, err)
 		case code == api.CodeRanLately:
 			return 0, held, ErrRanLately
-		case code == api.CodeBadRequest:
+		case code == api.CodeBadRequest || code == api.CodeForbidden:
 			return 0, held, err
 		case code == api.CodeLockHeld:
 			o.tellOwner(ctx)

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -15,9 +16,8 @@ import (
 )
 
 const (
-	// stopGrace is the time between SIGTERM and SIGKILL when the program must end although the
-	// device owns the lock. The session renews the lock meanwhile.
-	stopGrace = 10 * time.Second
+	// DefaultStopTimeout is the default of Options.StopTimeout.
+	DefaultStopTimeout = 10 * time.Second
 	// The guard must kill the program within a twentieth of the TTL.
 	guardShare = 20
 )
@@ -31,9 +31,13 @@ type session struct {
 	tenure *lock.Tenure
 	timer  *bootTimer // expires when the phase of the tenure changes
 
-	program *program // nil while no program runs
-	started time.Time
-	ended   <-chan int // exit code of program
+	pin *pinning
+
+	program  Process // nil while no program runs
+	started  time.Time
+	ended    <-chan Exit
+	progress <-chan Progress
+	condition
 	hangs   chan error // result of the health check
 	unwatch context.CancelFunc
 	// stopping: the program got SIGTERM. After grace it gets SIGKILL.
@@ -60,6 +64,8 @@ func (s *session) run(ctx context.Context) (code int, err error) {
 	renewals, stopRenewals := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopRenewals()
 	answers := make(chan answer)
+	s.pin = s.keepPin(renewals, s.held)
+	defer s.pin.stop()
 	go s.renew(renewals, answers)
 	defer s.saveFiles(context.WithoutCancel(ctx), stopRenewals)
 	defer s.dropAddress()
@@ -76,16 +82,22 @@ func (s *session) run(ctx context.Context) (code int, err error) {
 			return code, err
 		}
 		s.setWatchdog(ctx)
+		s.report()
 		select {
-		case code = <-s.ended:
-			s.unwatch()
-			s.interrupted = s.program.terminal && code == exitSignal+int(syscall.SIGINT)
-			s.program, s.ended, s.killed, s.grace, s.hangs = nil, nil, false, nil, nil
-			if !s.restart(time.Since(s.started), fmt.Sprintf("the program ended with exit code %d", code)) {
+		case exit := <-s.ended:
+			code = exit.Code
+			if !s.handleExit(exit) {
 				return code, s.endReason()
 			}
+		case p := <-s.progress:
+			s.handleProgress(renewals, p)
+		case err := <-s.checks:
+			s.handleCheck(err)
+		case <-s.recovered:
+			s.failures.recover()
 		case err := <-s.hangs:
 			s.Log("the program is killed, as the check failed %d times: %v", CheckFailures, err)
+			s.hung = fmt.Errorf("the health check failed: %w", err)
 			s.kill()
 		case a := <-answers:
 			s.handleAnswer(a)
@@ -102,6 +114,8 @@ func (s *session) run(ctx context.Context) (code int, err error) {
 		case <-s.grace:
 			if s.killed { // the guard does not answer
 				s.signal(syscall.SIGKILL)
+			} else {
+				s.Log("the program has not ended in time, and is killed; --stop-timeout gives it longer")
 			}
 			s.kill()
 		case <-done:
@@ -113,6 +127,20 @@ func (s *session) run(ctx context.Context) (code int, err error) {
 	}
 }
 
+// handleExit handles the end of the program, and reports whether it will start again under this lock.
+func (s *session) handleExit(exit Exit) bool {
+	s.stopChecks()
+	why := cmp.Or(s.hung, exit.Err, fmt.Errorf("the program ended with exit code %d", exit.Code))
+	var ran time.Duration
+	if s.wasUp {
+		ran = time.Since(s.started)
+	}
+	s.interrupted = exit.Final
+	s.condition = condition{}
+	s.program, s.ended, s.progress, s.killed, s.grace = nil, nil, nil, false, nil
+	return s.restart(ran, why.Error())
+}
+
 // renew renews the lock a few times within each TTL. It tries more often while it cannot reach the
 // agent.
 func (s *session) renew(ctx context.Context, answers chan<- answer) {
@@ -122,6 +150,7 @@ func (s *session) renew(ctx context.Context, answers chan<- answer) {
 		attempt, cancel := context.WithTimeout(ctx, ttl/lock.RenewalsPerTTL)
 		a := answer{asked: now()}
 		a.lock, a.err = s.Agent.RenewLock(attempt, s.Name, s.held.Token)
+		a = s.pin.amend(attempt, a)
 		cancel()
 		if a.err != nil {
 			next = time.After(min(ttl/lock.RetriesPerTTL, retryAfter))
@@ -133,6 +162,7 @@ func (s *session) renew(ctx context.Context, answers chan<- answer) {
 		}
 		select {
 		case <-next:
+		case <-s.Reporter.moves:
 		case <-ctx.Done():
 			return
 		}
@@ -144,7 +174,7 @@ func (s *session) handleAnswer(a answer) {
 	switch {
 	case a.err == nil:
 		if s.tenure.Renewed(a.asked, now()) == lock.Running && s.program != nil && !s.killed {
-			s.program.allow(s.tenure.GuardAt())
+			s.program.Allow(s.tenure.GuardAt())
 			s.keepAddress()
 		}
 		if a.lock.Successor != "" {
@@ -166,7 +196,7 @@ func (s *session) act(ctx context.Context) (over bool, err error) {
 	switch phase {
 	case lock.Running:
 		if s.program == nil && s.resume == nil && s.fetchFiles(ctx) {
-			if err := s.start(ctx); err != nil && !s.restart(0, err.Error()) {
+			if err := s.start(); err != nil && !s.restart(0, err.Error()) {
 				return true, err
 			}
 		}
@@ -181,17 +211,16 @@ func (s *session) act(ctx context.Context) (over bool, err error) {
 }
 
 // start gives this device the address and starts the program.
-func (s *session) start(ctx context.Context) error {
+func (s *session) start() error {
 	if err := s.takeAddress(); err != nil {
 		return err
 	}
-	program, err := s.startProgram(s.held.Token, s.tenure.GuardAt())
+	program, err := s.startWorkload(s.held.Token, s.tenure.GuardAt())
 	if err != nil {
 		return err
 	}
-	s.program, s.started, s.ended = program, time.Now(), program.ended
-	s.manager.setStatus("runs here")
-	s.watch(ctx)
+	s.program, s.started, s.ended = program, time.Now(), program.Ended()
+	s.progress = program.Progress()
 	return nil
 }
 
@@ -209,7 +238,7 @@ func (s *session) endReason() error {
 // stop sends SIGTERM to the program.
 func (s *session) stop() {
 	if !s.stopping {
-		s.stopping, s.grace = true, time.After(stopGrace)
+		s.stopping, s.grace = true, time.After(cmp.Or(s.StopTimeout, DefaultStopTimeout))
 		s.signal(syscall.SIGTERM)
 	}
 }
@@ -219,22 +248,13 @@ func (s *session) stop() {
 func (s *session) kill() {
 	if !s.killed && s.program != nil {
 		s.killed, s.grace = true, time.After(time.Duration(s.held.TTLMS)*time.Millisecond/guardShare)
-		s.program.allow(0)
+		s.program.Allow(0)
 	}
 }
 
 func (s *session) signal(sig syscall.Signal) {
 	if s.program != nil {
-		s.program.signal(sig)
-	}
-}
-
-// watch starts the health check of a new program.
-func (s *session) watch(ctx context.Context) {
-	ctx, s.unwatch = context.WithCancel(ctx)
-	if s.Check != "" {
-		s.hangs = make(chan error, 1) // the session may have ended
-		go watch(ctx, func(ctx context.Context) error { return s.check(ctx, s.held.Token) }, s.hangs)
+		s.program.Signal(sig)
 	}
 }
 
@@ -245,7 +265,13 @@ func (s *session) restart(ran time.Duration, why string) bool {
 		return false
 	}
 	pause, here := s.restartPause(ran)
-	if !here {
+	s.failures.note(ran, why)
+	if s.Eligible != nil && s.Eligible() != nil {
+		here = false
+	}
+	if !here && s.pin.relied.Load() {
+		pause = maxPause
+	} else if !here {
 		s.Log("%s; another device may try", why)
 		return false
 	}

@@ -1,0 +1,67 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+)
+
+// isProbe reports whether a health check is a URL. No shell command begins like one.
+func isProbe(check string) bool {
+	scheme, _, found := strings.Cut(strings.ToLower(check), "://")
+	return found && (scheme == "http" || scheme == "https" || scheme == "tcp")
+}
+
+// ValidateCheck returns an error for a health check that is a malformed URL.
+func ValidateCheck(check string) error {
+	if !isProbe(check) {
+		return nil
+	}
+	_, err := parseProbe(check)
+	return err
+}
+
+func parseProbe(check string) (*url.URL, error) {
+	u, err := url.Parse(check)
+	if err != nil || u.Host == "" || (u.Scheme == "tcp" && u.Port() == "") {
+		return nil, errors.New("invalid URL in --check: write it like http://localhost:8080/health or tcp://localhost:1883")
+	}
+	return u, nil
+}
+
+// probe succeeds if a TCP port accepts a connection, or if a GET has a status below 400. It uses no proxy
+// and follows no redirect, because either would check another server.
+func probe(ctx context.Context, check string) error {
+	u, err := parseProbe(check)
+	if err != nil {
+		return err
+	}
+	if u.Scheme == "tcp" {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", u.Host)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, check, nil)
+	if err != nil {
+		return err
+	}
+	direct := http.Client{
+		Transport:     &http.Transport{DisableKeepAlives: true},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	answer, err := direct.Do(request)
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode >= http.StatusBadRequest {
+		return fmt.Errorf("%s answers %s", u.Redacted(), answer.Status)
+	}
+	return nil
+}

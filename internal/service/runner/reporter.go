@@ -1,0 +1,109 @@
+package runner
+
+import (
+	"context"
+	"math/rand/v2"
+	"reflect"
+	"sync"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// reportPause is the least time between two calls with the same report.
+const reportPause = 250 * time.Millisecond
+
+// Reporter keeps the agent informed about the program of one lock. It is safe for concurrent use. The
+// program runs on if the agent takes no reports, as that of an earlier release.
+type Reporter struct {
+	agent *client.Client
+	name  string
+	moves chan struct{} // the lock is to move, so the session should not wait for its next renewal
+	stop  context.CancelFunc
+	ended chan struct{}
+
+	mu        sync.Mutex
+	report    api.ProgramReport
+	interrupt context.CancelFunc // ends the call that has an outdated report
+}
+
+// NewReporter starts a Reporter. restart says that the program is to run all the time.
+func NewReporter(agent *client.Client, name string, restart bool) *Reporter {
+	ctx, stop := context.WithCancel(context.Background())
+	r := &Reporter{
+		agent: agent, name: name, moves: make(chan struct{}, 1), stop: stop, ended: make(chan struct{}),
+		report: api.ProgramReport{Restart: restart}, interrupt: func() {},
+	}
+	go r.run(ctx)
+	return r
+}
+
+// Close ends the reports.
+func (r *Reporter) Close() {
+	r.stop()
+	<-r.ended
+}
+
+// Set reports the state of the program. token is 0 while this device does not have the lock.
+func (r *Reporter) Set(state, detail string, token uint64) {
+	r.Update(func(report *api.ProgramReport) {
+		report.State = state
+		report.Detail = detail
+		report.Token = token
+	})
+}
+
+// Update changes the report. change must replace a list, not edit it.
+func (r *Reporter) Update(change func(*api.ProgramReport)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	before := r.report
+	change(&r.report)
+	if !reflect.DeepEqual(before, r.report) {
+		r.interrupt()
+	}
+}
+
+// Holds reports whether this device has the lock.
+func (r *Reporter) Holds() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.report.Token != 0
+}
+
+func (r *Reporter) run(ctx context.Context) {
+	defer close(r.ended)
+	wrapper := rand.Uint64()
+	for seq := uint64(1); ctx.Err() == nil; seq++ {
+		r.send(ctx, wrapper, seq)
+	}
+}
+
+func (r *Reporter) send(ctx context.Context, wrapper, seq uint64) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	r.mu.Lock()
+	report := service.Clip(r.report)
+	r.interrupt = cancel
+	r.mu.Unlock()
+	if report.State == "" {
+		<-ctx.Done()
+		return
+	}
+	next := time.After(reportPause)
+	l, err := r.agent.ReportProgram(ctx, r.name, wrapper, seq, report)
+	if err != nil {
+		next = time.After(retryAfter)
+	} else if l.Successor != "" && report.Token != 0 && l.Token == report.Token {
+		select {
+		case r.moves <- struct{}{}:
+		default:
+		}
+	}
+	select {
+	case <-next:
+	case <-ctx.Done():
+	}
+}

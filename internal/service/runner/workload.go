@@ -1,0 +1,52 @@
+package runner
+
+import (
+	"os/exec"
+	"syscall"
+
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// Workload is something other than a command that runs under a lock.
+type Workload interface {
+	// Start begins one run without waiting for it. The run must end by itself at the time until, on
+	// CLOCK_BOOTTIME, even if this process hangs.
+	Start(token uint64, until raft.Time) (Process, error)
+}
+
+// Process is one run of a command or of a Workload. No method blocks.
+type Process interface {
+	// Allow moves the time at which the run is killed. 0 kills it at once.
+	Allow(until raft.Time)
+	// Signal passes a signal on. SIGTERM asks for an orderly end.
+	Signal(syscall.Signal)
+	// Progress is called once.
+	Progress() <-chan Progress
+	// Ended delivers one value, when no process of the run is left and none can start.
+	Ended() <-chan Exit
+}
+
+// Progress tells whether a run serves its clients.
+type Progress struct {
+	Up     bool
+	Detail string // what it waits for
+}
+
+// Exit is the end of a run.
+type Exit struct {
+	Code int
+	Err  error // the cause, if more is known than the code
+	// Final is true if a person has ended the run, so that it must not start again.
+	Final bool
+}
+
+func (o Options) startWorkload(token uint64, until raft.Time) (Process, error) {
+	if o.Workload != nil {
+		return o.Workload.Start(token, until)
+	}
+	// The guard would turn this error into the exit code of a shell, which only a single run passes on.
+	if _, err := exec.LookPath(o.Command[0]); err != nil && o.Restart {
+		return nil, err
+	}
+	return o.startProgram(token, until)
+}
