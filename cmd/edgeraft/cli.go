@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -33,6 +34,8 @@ type command struct {
 	max     int    // largest number of them
 	scope   scope
 	json    bool // whether it has --json
+	// timeout, if not 0, replaces defaultTimeout.
+	timeout time.Duration
 	// define adds the command's own flags and returns its action.
 	define func(*flag.FlagSet) action
 }
@@ -126,6 +129,7 @@ func (inv *invocation) defineFlags(fs *flag.FlagSet) action {
 		fs.BoolVar(&inv.json, "json", false, "print JSON")
 	}
 	if c.scope.agent() {
+		inv.timeout = cmp.Or(c.timeout, inv.timeout)
 		fs.Var((*duration)(&inv.timeout), "timeout", "the `TIME` to wait for the agent")
 	}
 	if c.scope != scopeNone {

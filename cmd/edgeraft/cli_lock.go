@@ -24,7 +24,15 @@ const (
 	exitLost        = 76
 )
 
-// lockFlags has the flags that `lock` and `service add` share. `service add` writes them into the drop-in.
+// The help of the flags that `lock` and `service add` share.
+var (
+	ttlHelp    = "another device may take over after this `TIME` of silence (0s: the agent's default, 10s or more)"
+	preferHelp = "the `MEMBER` that runs it whenever it can; it takes over when it has waited for a minute"
+	checkHelp  = fmt.Sprintf("a health `CHECK`: http://HOST:PORT/PATH, tcp://HOST:PORT or a shell command; run every %v, for %v at most; %d failures in a row end the program",
+		runner.CheckEvery, runner.CheckTimeout, runner.CheckFailures)
+)
+
+// lockFlags has the flags of `lock`.
 type lockFlags struct {
 	runner.Options
 	ip      string
@@ -33,17 +41,24 @@ type lockFlags struct {
 
 func defineLockFlags(fs *flag.FlagSet) *lockFlags {
 	f := new(lockFlags)
-	fs.Var((*duration)(&f.TTL), "ttl", "another device may take over after this `TIME` of silence (0s: the agent's default, 10s or more)")
+	fs.Var((*duration)(&f.TTL), "ttl", ttlHelp)
 	fs.StringVar(&f.ip, "ip", "", "an `ADDRESS` with its network, such as 192.168.1.5/24, that moves with the lock (needs root)")
 	fs.Var(&f.folders, "files", "a `FOLDER` whose small files move with the lock; may be repeated")
-	fs.StringVar(&f.Prefer, "prefer", "", "the `MEMBER` that runs the command whenever it can; it takes over when it has waited for a minute")
-	fs.StringVar(&f.Check, "check", "", fmt.Sprintf("a shell `COMMAND` that fails when the program hangs: run every %v, for %v at most; %d failures in a row end the program",
-		runner.CheckEvery, runner.CheckTimeout, runner.CheckFailures))
+	fs.StringVar(&f.Prefer, "prefer", "", preferHelp)
+	fs.StringVar(&f.Check, "check", "", checkHelp)
+	f.StopTimeout = runner.DefaultStopTimeout
+	fs.Var((*duration)(&f.StopTimeout), "stop-timeout", "the `TIME` between SIGTERM and SIGKILL at a move or a stop; a lost lock leaves less")
 	return f
 }
 
 // check checks the address and the folders. It makes their paths absolute, also in the flag.
 func (f *lockFlags) check() (err error) {
+	if f.StopTimeout <= 0 {
+		return usageError{"--stop-timeout must be more than 0"}
+	}
+	if err := runner.ValidateCheck(f.Check); err != nil {
+		return usageError{err.Error()}
+	}
 	err = f.folders.check()
 	if err == nil && f.ip != "" {
 		f.Address, err = vip.Find(f.ip)

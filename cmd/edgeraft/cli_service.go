@@ -5,213 +5,144 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"fmt"
-	"os"
-	"os/user"
-	"slices"
-	"strconv"
 	"strings"
-	"syscall"
 
-	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/internal/compat/unit"
-	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/service/install"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 var serviceCommand = command{
 	name: "service", scope: scopeNone,
-	summary: "list the systemd services of this device that are under locks",
+	summary: "list the services of this device, with their options",
 	example: "edgeraft service",
-	define: withoutFlags(func(_ context.Context, inv *invocation) error {
-		names := unit.Locked()
-		if len(names) == 0 {
+	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
+		all, err := install.List(ctx)
+		if err == nil && len(all) == 0 {
 			inv.say("No service of this device is under a lock. To change that: sudo edgeraft service add SERVICE")
 		}
-		for _, name := range names {
-			status, err := unit.Status(name)
-			if err != nil {
-				return err
-			}
-			flags := unit.Flags(name)
-			for i := range flags {
-				flags[i] = format.Word(flags[i])
-			}
-			inv.say("%s\t%s\t%s", format.Printable(name), format.Printable(status), strings.Join(flags, " "))
+		for _, s := range all {
+			inv.say("%s\t%s\t%s", format.Printable(s.Name), format.Printable(s.Status), format.Words(s.Flags))
 		}
-		return nil
+		return err
 	}),
 }
 
 var serviceAddCommand = command{
-	name: "service add", args: "SERVICE", min: 1, max: 1, scope: scopeAgent,
-	summary: "run an existing systemd service on one device at a time",
-	details: "Type the same on every device that has the service. One runs it, the others wait. If that device dies, another one\n" +
-		"takes over. The unit file stays as it is: a small file beside it runs the service under `edgeraft lock`.\n" +
-		"To add an option later, type the command with this option. The others stay. An empty value removes one: --ip= (for the TTL: --ttl=0s)",
-	example: "sudo edgeraft service add zigbee2mqtt\nsudo edgeraft service add zigbee2mqtt --ip 192.168.1.5/24",
+	name: "service add", args: "SERVICE", max: 1, scope: scopeAgent, timeout: serviceTimeout,
+	summary: "make systemd units or a Compose project fail over, or become their standby",
+	details: "On the first device, give the options: they define the service for the cluster. On each standby, give only the name.\n" +
+		"Units and Compose files stay as they are. To change an option later, type the command with this option. The others\n" +
+		"stay. An empty value removes one: --ip= (for the TTL: --ttl=0s)",
+	example: "sudo edgeraft service add redis-server --ip 192.168.1.5\nsudo edgeraft service add wiki --unit redis-server --unit wiki\n" +
+		"sudo edgeraft service add ha --compose /srv/ha/compose.yaml\nsudo edgeraft service add --all",
 	define: func(fs *flag.FlagSet) action {
-		lock := defineLockFlags(fs)
+		options := defineServiceFlags(fs)
+		all := fs.Bool("all", false, "become a standby of all services of the cluster, as on a replacement device")
 		return func(ctx context.Context, inv *invocation) error {
-			if err := needRoot(inv); err != nil {
-				return err
+			o := options()
+			switch {
+			case !*all && len(inv.args) == 0:
+				return usageError{"an argument is missing: edgeraft service add SERVICE"}
+			case *all && (len(inv.args) > 0 || o != install.Options{Follow: o.Follow}):
+				return usageError{"--all takes no name, and no other option than --follow"}
 			}
-			u, err := unit.Find(inv.args[0])
-			if err != nil {
-				return err
-			}
-			if lock.Prefer != "" {
-				if err := inv.withMember(ctx, lock.Prefer, func(_ context.Context, _ *client.Client, m api.Member) error {
-					lock.Prefer = cmp.Or(m.Name, m.ID) // an abbreviation would have no effect
-					return nil
-				}); err != nil {
-					return err
+			return inv.onDevice(ctx, func(ctx context.Context, device *install.Device) (err error) {
+				if *all {
+					return device.AddAll(ctx, o)
 				}
-			}
-			keepFlags(fs, unit.Flags(u.Name))
-			if err := lock.check(); err != nil {
-				return err
-			}
-			l, locks, err := inv.unitLock(ctx)
-			if err != nil {
-				return err
-			}
-			l.TTL, l.Address = lock.TTL, lock.ip != ""
-			handedOn := flag.NewFlagSet("", flag.ContinueOnError)
-			defineLockFlags(handedOn)
-			fs.Visit(func(f *flag.Flag) {
-				if handedOn.Lookup(f.Name) != nil && f.Value.String() != f.DefValue {
-					l.Flags = append(l.Flags, "--"+f.Name+"="+f.Value.String())
+				if o.Prefer != nil && *o.Prefer != "" {
+					if *o.Prefer, err = preferred(ctx, device.Agent, *o.Prefer); err != nil {
+						return err
+					}
 				}
+				return device.Add(ctx, inv.args[0], o)
 			})
-			return inv.addService(u, l, locks)
 		}
 	},
 }
 
-// keepFlags sets the flags of an earlier `service add` that are not given now.
-func keepFlags(fs *flag.FlagSet, earlier []string) {
-	given := map[string]bool{}
-	fs.Visit(func(f *flag.Flag) { given[f.Name] = true })
-	for _, e := range earlier {
-		if name, value, _ := strings.Cut(strings.TrimLeft(e, "-"), "="); !given[name] {
-			_ = fs.Set(name, value) // the value was valid before
+// defineServiceFlags returns a function that has the given options once the flags are parsed.
+func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
+	units := listFlag(fs, "unit", "a systemd `UNIT` of the service; several start in this order (default: the unit SERVICE)")
+	compose := fs.String("compose", "", "a Compose `FILE`, whose project starts after the units")
+	files := listFlag(fs, "files", "a `FOLDER` whose small files move with the service; each use adds one")
+	check := fs.String("check", "", checkHelp)
+	socket := fs.Bool("allow-socket", false, "let the units use the agent's socket, with all rights of the group edgeraft")
+	address := fs.String("ip", "", "a virtual IP `ADDRESS`, such as 192.168.1.5, that moves with the service")
+	ttl := durationFlag(fs, "ttl", 0, ttlHelp)
+	prefer := fs.String("prefer", "", preferHelp)
+	follow := fs.Bool("follow", false, "accept later definitions on this device without a person; any member then decides what root runs here")
+	return func() install.Options {
+		return install.Options{
+			Units:   ifGiven(fs, "unit", units),
+			Compose: ifGiven(fs, "compose", compose),
+			Files:   ifGiven(fs, "files", files),
+			Check:   ifGiven(fs, "check", check),
+			Socket:  ifGiven(fs, "allow-socket", socket),
+			Address: ifGiven(fs, "ip", address),
+			TTL:     ifGiven(fs, "ttl", ttl),
+			Prefer:  ifGiven(fs, "prefer", prefer),
+			Follow:  ifGiven(fs, "follow", follow),
 		}
 	}
 }
 
-func (inv *invocation) addService(u *unit.Unit, l unit.Lock, locks []api.Lock) error {
-	text, err := u.DropIn(l)
-	if err != nil {
-		return err
-	}
-	path, err := u.Add(text)
-	if err != nil {
-		return err
-	}
-	// A service that is stopped here would never take over. If a device has the lock, the service can
-	// safely start here: it waits. Otherwise it may still run without a lock on another device.
-	held := func(x api.Lock) bool { return x.Name == u.Name && x.State == api.LockHeld }
-	starts := !u.Active && slices.ContainsFunc(locks, held)
-	if starts {
-		if err := u.Start(); err != nil {
-			return u.Restore(err)
-		}
-	}
-	status, err := unit.Status(u.Name)
-	if err == nil && strings.HasPrefix(status, runner.NoAgent) {
-		err = errors.New("the unit hides the socket of the agent from it, or forbids its use")
-	}
-	if err != nil {
-		return u.Restore(err)
-	}
-	if starts && u.Disabled {
-		if err := u.Enable(); err != nil {
-			return err
-		}
-	}
-	name := format.Printable(u.Name)
-	inv.say("%s runs on one device at a time now. This was written to %s:\n", name, path)
-	for line := range strings.Lines(text) {
-		inv.say("%s", strings.TrimRight("  "+format.Printable(strings.TrimSpace(line)), " "))
-	}
-	if u.Active || starts {
-		inv.say("\nIts state on this device: %s", format.Printable(status))
-	}
-	switch {
-	case starts:
-	case u.Disabled:
-		inv.say("\nIt does not start when this device boots. If it runs on no other device now, type: sudo systemctl enable --now %s", name)
-	case !u.Active:
-		inv.say("\nIt is stopped on this device. If it runs on no other device now, type: sudo systemctl start %s", name)
-	}
-	inv.say("\nNow type the same on each other device that has %s. To see where it runs: edgeraft locks", name)
-	return nil
+func listFlag(fs *flag.FlagSet, name, help string) *[]string {
+	list := new([]string)
+	fs.Func(name, help, func(value string) error {
+		*list = append(*list, value)
+		return nil
+	})
+	return list
 }
 
-// unitLock returns the options of the drop-in that depend on the agent, and the present locks.
-func (inv *invocation) unitLock(ctx context.Context) (l unit.Lock, locks []api.Lock, err error) {
-	if l.Program, err = os.Executable(); err != nil {
-		return l, nil, fmt.Errorf("find this program: %w", err)
+// ifGiven returns nil for a flag that is not on the command line.
+func ifGiven[T any](fs *flag.FlagSet, name string, value *T) (given *T) {
+	fs.Visit(func(f *flag.Flag) {
+		if f.Name == name {
+			given = value
+		}
+	})
+	return given
+}
+
+// preferred returns the whole name or ID of a member. A name outlasts a new card, but may be ambiguous.
+func preferred(ctx context.Context, agent *client.Client, text string) (string, error) {
+	_, m, err := findMember(ctx, agent, text)
+	if m.Name != text && strings.HasPrefix(m.ID, text) {
+		return m.ID, err
 	}
-	c, err := inv.config()
-	if err != nil {
-		return l, nil, err
-	}
-	l.Socket = c.Socket
-	all, err := call(ctx, inv, (*client.Client).Locks)
-	if err != nil {
-		return l, nil, err
-	}
-	info, err := os.Stat(l.Socket)
-	if err != nil {
-		return l, nil, fmt.Errorf("find the group of the socket: %w", err)
-	}
-	l.Group = strconv.FormatUint(uint64(info.Sys().(*syscall.Stat_t).Gid), 10)
-	if group, err := user.LookupGroupId(l.Group); err == nil {
-		l.Group = group.Name
-	}
-	return l, all.Locks, nil
+	return m.Name, err
 }
 
 var serviceRemoveCommand = command{
-	name: "service remove", args: "SERVICE", min: 1, max: 1, scope: scopeNone,
-	summary: "restore a systemd service that is under a lock",
-	details: "This also stops the service on this device, because it may run on another one.",
-	example: "sudo edgeraft service remove zigbee2mqtt",
-	define: withoutFlags(func(_ context.Context, inv *invocation) error {
+	name: "service remove", args: "SERVICE", min: 1, max: 1, scope: scopeAgent, timeout: serviceTimeout,
+	summary: "undo service add on this device",
+	details: "This also stops the service on this device, because it may run on another one. The last device deletes its definition.",
+	example: "sudo edgeraft service remove redis-server",
+	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		if err := needRoot(inv); err != nil {
 			return err
 		}
-		u, broken := unit.Find(inv.args[0])
-		if u == nil || broken != nil && !u.Locked() {
-			return broken
-		}
-		name := format.Printable(u.Name)
-		if !u.Locked() {
-			return fmt.Errorf("%s is under no lock; see: edgeraft service", name)
-		}
-		path, err := u.Remove()
-		if err != nil {
-			return err
-		}
-		if broken != nil { // the service was uninstalled
-			inv.say("%s was deleted.", path)
-			return nil
-		}
-		inv.say("%s is as it was before, and stopped on this device. %s was deleted.", name, path)
-		inv.say("To start it without a lock: sudo systemctl start %s", name)
-		if !u.Disabled {
-			inv.say("It also starts at the next boot. Where it should not: sudo systemctl disable %s", name)
-		}
-		return nil
+		agent, _ := inv.agent() // it must work without a usable configuration, when the package is removed
+		device := install.Device{Cluster: inv.cluster(agent)}
+		return device.Remove(ctx, inv.args[0])
 	}),
+}
+
+func (inv *invocation) onDevice(ctx context.Context, act func(context.Context, *install.Device) error) error {
+	if err := needRoot(inv); err != nil {
+		return err
+	}
+	return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
+		return act(ctx, &install.Device{Cluster: inv.cluster(agent)})
+	})
 }
 
 func needRoot(inv *invocation) error {
 	if inv.from.Host.Root {
 		return nil
 	}
-	return errors.New("only root may change services: sudo edgeraft " + inv.command.name + " " + inv.args[0])
+	return errors.New("only root may change services: sudo edgeraft " + inv.command.name + " " + cmp.Or(strings.Join(inv.args, " "), "--all"))
 }

@@ -15,11 +15,11 @@ import (
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/agent"
-	"github.com/edgeraft/edgeraft/internal/compat/unit"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/monitor/card"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/service/systemd"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -149,7 +149,7 @@ func checkService(ctx context.Context, l *health.Offline) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	// After an error the properties are empty.
-	is, _ := unit.Properties(ctx, "edgeraft.service", "LoadState", "ActiveState", "SubState", "NRestarts", "InvocationID", "Result", "Requires")
+	is, _ := systemd.Show(ctx, "edgeraft.service", "LoadState", "ActiveState", "SubState", "NRestarts", "InvocationID", "Result", "Requires")
 	switch is["LoadState"] {
 	case "masked":
 		l.Service = "masked"
@@ -166,7 +166,7 @@ func checkService(ctx context.Context, l *health.Offline) {
 		if !strings.HasSuffix(required, ".mount") {
 			continue
 		}
-		mount, _ := unit.Properties(ctx, required, "ActiveState", "Where")
+		mount, _ := systemd.Show(ctx, required, "ActiveState", "Where")
 		if state := mount["ActiveState"]; state == "failed" || state == "inactive" {
 			l.Unmounted = mount["Where"]
 		}

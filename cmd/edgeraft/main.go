@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/compat/unit"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/service/supervisor"
 )
 
 func main() {
@@ -18,6 +19,9 @@ func main() {
 	}
 	if unit.IsExec(os.Args) {
 		unit.Exec(os.Args)
+	}
+	if supervisor.IsCommand(os.Args) {
+		os.Exit(supervisor.Main(os.Args))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	// The first signal asks for an orderly end; a second one is not caught

@@ -28,3 +28,12 @@ func Command(format string, args ...any) string {
 	}
 	return fmt.Sprintf(format, words...)
 }
+
+// Words returns a command line in which a shell takes each text as one word.
+func Words(texts []string) string {
+	words := make([]string, len(texts))
+	for i, text := range texts {
+		words[i] = Word(text)
+	}
+	return strings.Join(words, " ")
+}

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/control"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+var serviceStatusCommand = command{
+	name: "service status", args: "[SERVICE]", max: 1, scope: scopeAgent, json: true,
+	summary: "show where each service runs, and whether its standbys are ready",
+	example: "edgeraft service status\nedgeraft service status redis-server",
+	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
+		if len(inv.args) > 0 {
+			return inv.withService(ctx, func(_ control.Cluster, _ context.Context, s api.Service) error {
+				return inv.show(s, func() { printService(inv.stdout, s) })
+			})
+		}
+		status, err := call(ctx, inv, (*client.Client).Status)
+		if err != nil {
+			return err
+		}
+		return inv.show(map[string][]api.Service{"services": status.Services}, func() {
+			if len(status.Services) == 0 {
+				inv.say("The cluster has no services. To define one: sudo edgeraft service add SERVICE")
+			}
+			for _, s := range status.Services {
+				printService(inv.stdout, s)
+			}
+		})
+	}),
+}
+
+func printService(out io.Writer, s api.Service) {
+	line := func(text string, args ...any) { fmt.Fprintln(out, format.Printable(fmt.Sprintf(text, args...))) }
+	state := s.State
+	if s.Device != "" {
+		state += " on " + s.DeviceName
+	}
+	if s.Pinned {
+		state += ", pinned"
+	}
+	if s.Detail != "" {
+		state += ": " + s.Detail
+	}
+	line("%s: %s", s.Name, state)
+	for _, b := range s.Standbys {
+		switch {
+		case !b.Ready:
+			line("  %s: not ready: %s", b.DeviceName, b.Reason)
+		case b.Version != "" && s.Version != "" && b.Version != s.Version:
+			line("  %s: ready, with %s in place of %s", b.DeviceName, b.Version, s.Version)
+		default:
+			line("  %s: ready", b.DeviceName)
+		}
+	}
+	if len(s.Standbys) == 0 {
+		line("  no standby")
+	}
+	for _, w := range s.Warnings {
+		line("  warning on %s: %s", w.DeviceName, w.Text)
+	}
+	if s.Spec == nil {
+		return
+	}
+	if flags := service.Flags(*s.Spec); len(flags) > 0 {
+		line("  options: %s", format.Words(flags))
+	}
+}

@@ -1,0 +1,115 @@
+package compose
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+const (
+	engineSocket   = "/var/run/docker.sock"
+	engineTimeout  = 5 * time.Second
+	maxAnswerBytes = 4 << 20
+)
+
+var errNotFound = errors.New("not found")
+
+// engine asks dockerd directly. The command docker takes 20 MB and more for each question, which is too
+// much for regular looks.
+var engine = &http.Client{Transport: &http.Transport{
+	DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", engineSocket)
+	},
+}}
+
+func open(ctx context.Context, path string) (io.ReadCloser, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://docker"+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	answer, err := engine.Do(request)
+	if err != nil {
+		return nil, errors.New("dockerd does not answer; see: systemctl status docker")
+	}
+	if answer.StatusCode == http.StatusOK {
+		return answer.Body, nil
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode == http.StatusNotFound {
+		return nil, errNotFound
+	}
+	return nil, fmt.Errorf("dockerd answers %s", answer.Status)
+}
+
+func get[T any](ctx context.Context, path string) (value T, err error) {
+	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
+	defer cancel()
+	body, err := open(ctx, path)
+	if err != nil {
+		return value, err
+	}
+	defer body.Close()
+	err = json.NewDecoder(io.LimitReader(body, maxAnswerBytes)).Decode(&value)
+	return value, err
+}
+
+// container is a row of the engine's list.
+type container struct {
+	ID     string
+	State  string // created, running, paused, restarting, exited, ...
+	Status string // such as "Up 5 seconds (unhealthy)" or "Exited (1) 2 seconds ago"
+	Labels map[string]string
+	Mounts []struct{ Type, Source string }
+}
+
+func (c container) alive() bool {
+	return c.State == "running" || c.State == "paused" || c.State == "restarting"
+}
+
+// filter selects the containers of the project, without those of `docker compose run`.
+func (p *Project) filter(events ...string) string {
+	filters := map[string][]string{"label": {labelProject + "=" + p.config.Name, labelOneOff + "=False"}}
+	if len(events) > 0 {
+		filters["event"] = events
+	}
+	text, _ := json.Marshal(filters) // texts always encode
+	return "filters=" + url.QueryEscape(string(text))
+}
+
+func (p *Project) containers(ctx context.Context) ([]container, error) {
+	return get[[]container](ctx, "/containers/json?all=true&"+p.filter())
+}
+
+// Watch implements service.Resource.
+func (p *Project) Watch(ctx context.Context, changed func()) {
+	for ctx.Err() == nil {
+		if events, err := open(ctx, "/events?"+p.filter("start", "die", "pause", "unpause", "health_status")); err == nil {
+			changed() // events may have been missed
+			for lines := bufio.NewScanner(events); lines.Scan(); {
+				changed()
+			}
+			_ = events.Close() // it was only read
+		}
+		select {
+		case <-time.After(engineTimeout):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func ping(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
+	defer cancel()
+	body, err := open(ctx, "/_ping")
+	if err != nil {
+		return err
+	}
+	return body.Close()
+}

@@ -1,0 +1,169 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// proofTime is the time for which a service must keep running on a standby to pass its rehearsal.
+const proofTime = 3 * time.Second
+
+// Move moves a service to the device with the ID to, or to any ready standby if that is "".
+func (c Cluster) Move(ctx context.Context, s api.Service, to string) (api.Service, error) {
+	switch {
+	case s.Pinned:
+		return s, pinned(s)
+	case s.Device == "":
+		return s, fmt.Errorf("%s runs on no device, so there is nothing to move; see: edgeraft service status %[1]s", s.Name)
+	case s.Device == to:
+		c.Say("%s runs on %s already.", s.Name, s.DeviceName)
+		return s, nil
+	}
+	var target api.Standby
+	from, err := c.Await(ctx, s.Name, func(s api.Service) (_ bool, err error) {
+		target, err = readyStandby(s, to)
+		return err == nil, err
+	})
+	if err != nil {
+		return s, err
+	}
+	began := time.Now()
+	if _, err := c.Agent.MoveLock(ctx, s.Name, target.Device); err != nil {
+		return s, err
+	}
+	s, err = c.Await(ctx, s.Name, func(s api.Service) (bool, error) {
+		if s.Token == from.Token {
+			return false, nil // it may be moved because it fails there
+		}
+		return s.State == api.ServiceRunning, Failure(s)
+	})
+	if err != nil {
+		return s, err
+	}
+	if s.Device != target.Device {
+		return s, fmt.Errorf("%s did not take %s over, which runs on %s; see: edgeraft service status %[2]s", target.DeviceName, s.Name, s.DeviceName)
+	}
+	c.Say("%s moved from %s to %s in %.1f s.", s.Name, from.DeviceName, s.DeviceName, time.Since(began).Seconds())
+	return s, nil
+}
+
+func readyStandby(s api.Service, device string) (api.Standby, error) {
+	if device == "" {
+		if i := slices.IndexFunc(s.Standbys, func(b api.Standby) bool { return b.Ready }); i >= 0 {
+			return s.Standbys[i], nil
+		}
+		return api.Standby{}, fmt.Errorf("%s has no ready standby; see: edgeraft service status %[1]s", s.Name)
+	}
+	b, ok := service.StandbyOn(s, device)
+	switch {
+	case !ok:
+		return b, fmt.Errorf("that device is no standby of %s; type there: sudo edgeraft service add %[1]s", s.Name)
+	case !b.Ready:
+		return b, fmt.Errorf("%s is not ready: %s", b.DeviceName, b.Reason)
+	}
+	return b, nil
+}
+
+// Test moves a service to each standby, and then back to its device.
+func (c Cluster) Test(ctx context.Context, s api.Service) error {
+	switch {
+	case s.Pinned:
+		return pinned(s)
+	case s.State != api.ServiceRunning:
+		return fmt.Errorf("%s is %s, and only a running service can be tested; see: edgeraft service status %[1]s", s.Name, s.State)
+	case len(s.Standbys) == 0:
+		return fmt.Errorf("%s has no standby; type on another device: sudo edgeraft service add %[1]s", s.Name)
+	}
+	home := s
+	var failed []string
+	for _, b := range home.Standbys {
+		var err error
+		if s, err = c.Move(ctx, s, b.Device); err == nil {
+			err = c.keepsRunning(ctx, s)
+		}
+		if err != nil {
+			c.Say("%s failed the test: %v", b.DeviceName, err)
+			failed = append(failed, b.DeviceName)
+		}
+	}
+	s, err := c.Await(ctx, home.Name, func(s api.Service) (bool, error) { return s.Device != "", Failure(s) })
+	if err == nil && s.Device != home.Device {
+		_, err = c.Move(ctx, s, home.Device)
+	}
+	if err != nil {
+		return fmt.Errorf("move %s back to %s: %w", home.Name, home.DeviceName, err)
+	}
+	if len(failed) > 0 {
+		return fmt.Errorf("%s would not fail over to %s", home.Name, strings.Join(failed, ", "))
+	}
+	c.Say("%s ran on each standby, and is back on %s.", home.Name, home.DeviceName)
+	return nil
+}
+
+func (c Cluster) keepsRunning(ctx context.Context, run api.Service) error {
+	began := time.Now()
+	ended := func(s api.Service) bool { return s.Token != run.Token || s.State != api.ServiceRunning }
+	s, err := c.Await(ctx, run.Name, func(s api.Service) (bool, error) { return ended(s) || time.Since(began) >= proofTime, nil })
+	if err == nil && ended(s) {
+		err = fmt.Errorf("it did not keep running: %s", s.Detail)
+	}
+	return err
+}
+
+// Drain moves all services off a device, and keeps them off. Without force it changes nothing if a
+// service would stop.
+func (c Cluster) Drain(ctx context.Context, device api.Member, force bool) error {
+	status, err := c.Agent.Status(ctx)
+	if err != nil {
+		return err
+	}
+	here := slices.DeleteFunc(status.Services, func(s api.Service) bool { return s.Device != device.ID })
+	for _, s := range here {
+		if s.Pinned {
+			return pinned(s)
+		}
+		if s.Spec != nil && !service.HasStandby(s) && !force {
+			return fmt.Errorf("%s has no ready standby, and would stop; nothing was changed. To drain anyway, add --force", s.Name)
+		}
+	}
+	if err := c.Agent.Drain(ctx, device.ID, true); err != nil {
+		return err
+	}
+	var errs []error
+	for _, s := range here {
+		errs = append(errs, c.leave(ctx, s))
+	}
+	return errors.Join(errs...)
+}
+
+// leave waits until a service has left its drained device.
+func (c Cluster) leave(ctx context.Context, s api.Service) error {
+	target, alone := readyStandby(s, "")
+	switch {
+	case alone != nil && s.Spec == nil:
+		c.Say("%s runs on until it ends: no other device waits for its lock.", s.Name)
+		return nil
+	case alone != nil:
+		c.Say("%s stops: it has no ready standby.", s.Name)
+		_, err := c.Await(ctx, s.Name, func(now api.Service) (bool, error) { return now.Token != s.Token, nil })
+		return err
+	}
+	// A supervisor leaves by itself, and may have done so. A plain wrapper must be asked.
+	if now, err := c.Find(ctx, s.Name); err == nil && now.Token == s.Token {
+		if _, err := c.Agent.MoveLock(ctx, s.Name, target.Device); err != nil && s.Spec == nil {
+			return err
+		}
+	}
+	moved, err := c.awaitRun(ctx, s.Name, s.Token)
+	if err == nil {
+		c.Say("%s runs on %s.", s.Name, moved.DeviceName)
+	}
+	return err
+}

@@ -1,0 +1,112 @@
+package fence
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// hierarchies has the places of systemd's control groups: cgroup v2, the hybrid layout, and cgroup v1.
+var hierarchies = []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd"}
+
+// The pause between two attempts to empty a slice doubles from firstKillPause to maxKillPause.
+const (
+	firstKillPause = 2 * time.Millisecond
+	maxKillPause   = 250 * time.Millisecond
+)
+
+// Slice is the folder of a service's control group.
+type Slice string
+
+// SliceOf finds the control group of a service. It exists while the supervisor's unit is active.
+func SliceOf(name string) (Slice, error) {
+	for _, root := range hierarchies {
+		dir := filepath.Join(root, "edgeraft.slice", service.Slice(name))
+		if _, err := os.Stat(dir); err == nil {
+			return Slice(dir), nil
+		}
+	}
+	return "", fmt.Errorf("find the control group of %s: %w", service.Slice(name), fs.ErrNotExist)
+}
+
+func (s Slice) file(name string) string { return filepath.Join(string(s), name) }
+
+func (s Slice) write(name, value string) error {
+	f, err := os.OpenFile(s.file(name), os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(value)
+	return errors.Join(err, f.Close())
+}
+
+// Processes returns the IDs of all processes in the slice.
+func (s Slice) Processes() (pids []int) {
+	// Groups come and go during the walk, so errors are expected.
+	_ = filepath.WalkDir(string(s), func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.IsDir() {
+			return nil
+		}
+		text, _ := os.ReadFile(filepath.Join(path, "cgroup.procs"))
+		for word := range strings.FieldsSeq(string(text)) {
+			if pid, err := strconv.Atoi(word); err == nil && pid > 0 { // 0: of another PID namespace
+				pids = append(pids, pid)
+			}
+		}
+		return nil
+	})
+	return pids
+}
+
+// Empty reports whether the slice has no process.
+func (s Slice) Empty() bool {
+	if events, err := os.ReadFile(s.file("cgroup.events")); err == nil {
+		return strings.Contains(string(events), "populated 0")
+	}
+	return len(s.Processes()) == 0
+}
+
+// Kill sends SIGKILL to all processes. Without cgroup.kill (Linux 5.14, cgroup v2) it may miss one that
+// is being forked.
+func (s Slice) Kill() {
+	if s.Empty() || s.write("cgroup.kill", "1") == nil {
+		return
+	}
+	for _, pid := range s.Processes() {
+		_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
+	}
+}
+
+// Clear kills processes until none is left, or ctx ends.
+func (s Slice) Clear(ctx context.Context) error {
+	for pause := firstKillPause; !s.Empty(); pause = min(2*pause, maxKillPause) {
+		s.Kill()
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return fmt.Errorf("the processes %v survive SIGKILL", s.Processes())
+		}
+	}
+	return nil
+}
+
+// Freeze stops or continues all processes of the slice, also those that enter it later. systemd must not
+// start a unit in a frozen slice: it waits for the exec of its child, and would hang.
+func (s Slice) Freeze(frozen bool) error {
+	if frozen {
+		return s.write("cgroup.freeze", "1")
+	}
+	if err := s.write("cgroup.freeze", "0"); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,197 @@
+package install
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/compat/unit"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/service/systemd"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+)
+
+const (
+	// reserveEvery is well below the time for which a lock stays reserved for its owner.
+	reserveEvery = 2 * time.Second
+	// noticeTime is the time in which the other members learn of a new service, and tell whether they run it.
+	noticeTime = 2 * time.Second
+)
+
+// file is a file that a service has on this device.
+type file struct {
+	path string
+	text []byte
+	mode fs.FileMode
+}
+
+func supervisorFile(name string) string {
+	return filepath.Join(service.UnitDir, service.SupervisorUnit(name))
+}
+
+// bootLink enables the supervisor.
+func bootLink(name string) string {
+	return filepath.Join(service.UnitDir, "multi-user.target.wants", service.SupervisorUnit(name))
+}
+
+func (d *Device) unit(name string) *systemd.Unit {
+	return &systemd.Unit{Manager: &d.manager, Name: name}
+}
+
+// files returns the files of a service in the order in which they are written. The gates come first, so
+// that a power cut leaves no supervisor with an ungated unit.
+func (d *draft) files() ([]file, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("find this program: %w", err)
+	}
+	socket, err := os.Stat(d.Agent)
+	if err != nil {
+		return nil, fmt.Errorf("find the group of the socket: %w", err)
+	}
+	accepted, err := d.Encode()
+	if err != nil {
+		return nil, err
+	}
+	texts := systemd.Files{Spec: d.Spec, Program: program, Group: socket.Sys().(*syscall.Stat_t).Gid}
+	var all []file
+	for _, u := range d.units {
+		all = append(all, file{service.GateDropIn(u.Name), []byte(texts.Gate(u)), 0o644})
+	}
+	if d.resolved != nil {
+		all = append(all, file{service.ComposeFile(d.Spec.Name), d.resolved, 0o600})
+	}
+	return append(all,
+		file{service.AcceptedFile(d.Spec.Name), accepted, 0o644},
+		file{supervisorFile(d.Spec.Name), []byte(texts.Supervisor()), 0o644},
+	), nil
+}
+
+func (f file) current() bool {
+	text, err := os.ReadFile(f.path)
+	return err == nil && bytes.Equal(text, f.text)
+}
+
+// write makes the file durable. With an empty gate after a power cut, a unit would run without its lock.
+func (f file) write() error {
+	dir := filepath.Dir(f.path)
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	if err := smallfile.Replace(f.path, f.text); err != nil {
+		return err
+	}
+	// The agent looks for these files, whatever root's umask is.
+	return errors.Join(os.Chmod(f.path, f.mode), os.Chmod(dir, 0o755), smallfile.SyncDir(filepath.Dir(dir)))
+}
+
+// apply changes this device. It leaves a service alone that runs here with the same files.
+func (d *Device) apply(ctx context.Context, draft *draft) (restarted bool, err error) {
+	name := draft.Spec.Name
+	files, err := draft.files()
+	if err != nil {
+		return false, err
+	}
+	files = slices.DeleteFunc(files, file.current)
+	holds := draft.before.Device == draft.device
+	if len(files) == 0 && holds && draft.before.State == api.ServiceRunning && !unit.Wrapped(name) {
+		return false, nil
+	}
+	if err := d.stopBefore(ctx, draft, holds); err != nil {
+		return false, err
+	}
+	if err := d.write(ctx, draft, files); err != nil {
+		return false, err
+	}
+	if draft.Spec.Compose != "" {
+		project, err := compose.Load(draft.Spec)
+		if err == nil {
+			_, err = project.Confine(ctx)
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	if draft.defined == nil && draft.Yields {
+		time.Sleep(noticeTime)
+	}
+	return true, d.unit(service.SupervisorUnit(name)).Restart(ctx)
+}
+
+// stopBefore stops the service in the way in which it was started. A holder keeps the lock reserved.
+func (d *Device) stopBefore(ctx context.Context, draft *draft, holds bool) error {
+	if holds {
+		reserving, stop := context.WithCancel(ctx)
+		defer stop()
+		d.reserve(reserving, draft)
+		go func() {
+			for reserving.Err() == nil {
+				time.Sleep(reserveEvery)
+				d.reserve(reserving, draft)
+			}
+		}()
+	}
+	for _, name := range slices.Backward(append(slices.Clone(draft.Spec.Units), service.SupervisorUnit(draft.Spec.Name))) {
+		if err := d.unit(name).Stop(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *Device) reserve(ctx context.Context, draft *draft) {
+	_, _ = d.Agent.MoveLock(ctx, draft.Spec.Name, draft.device) // after an error, a standby may take over
+}
+
+func (d *Device) write(ctx context.Context, draft *draft, files []file) error {
+	name := draft.Spec.Name
+	for _, f := range files {
+		if f.path == service.AcceptedFile(name) || f.path == supervisorFile(name) {
+			// After its gate, so that the unit is never unprotected, and before its supervisor.
+			if err := d.unwrap(ctx, name); err != nil {
+				return err
+			}
+		}
+		if err := f.write(); err != nil {
+			return err
+		}
+	}
+	if err := os.Symlink(supervisorFile(name), bootLink(name)); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	if err := smallfile.SyncDir(filepath.Dir(bootLink(name))); err != nil {
+		return err
+	}
+	if draft.previous != nil {
+		left := draft.previous.Spec
+		left.Units = slices.DeleteFunc(slices.Clone(left.Units), func(u string) bool { return slices.Contains(draft.Spec.Units, u) })
+		if left.Compose == draft.Spec.Compose {
+			left.Compose = ""
+		}
+		if err := d.release(ctx, left); err != nil {
+			return err
+		}
+	}
+	return d.manager.Reload(ctx)
+}
+
+// unwrap removes the drop-in of an earlier release from a stopped unit.
+func (d *Device) unwrap(ctx context.Context, name string) error {
+	if unit.EnabledByWrapper(name) {
+		if _, err := d.manager.Describe(ctx, unitName(name)); err == nil { // otherwise it was uninstalled
+			if err := d.manager.Disable(ctx, unitName(name)); err != nil {
+				return fmt.Errorf("disable %s: %w", name, err)
+			}
+		}
+	}
+	return removeDropIn(service.WrapperDropIn(unitName(name)))
+}

@@ -1,0 +1,148 @@
+package install
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/internal/compat/unit"
+	"github.com/edgeraft/edgeraft/internal/data/filesync"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/service/systemd"
+	"github.com/edgeraft/edgeraft/internal/service/vip"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+// look examines this device. It returns the reason for a refusal, and adds all else to the notes.
+func (d *Device) look(ctx context.Context, draft *draft) error {
+	if err := d.lookAtAddress(ctx, draft); err != nil {
+		return err
+	}
+	if err := cmp.Or(service.Validate(draft.Spec), runner.ValidateCheck(draft.Spec.Check), draft.lookAtUnits(), draft.lookAtFolders()); err != nil {
+		return err
+	}
+	for _, name := range service.AcceptedNames() {
+		if other, err := service.LoadAccepted(name); err == nil {
+			other.Spec.Address = "" // the cluster knows the present one
+			if err := service.Conflict(draft.Spec, other.Spec); err != nil {
+				return err
+			}
+		}
+	}
+	surveys, err := draft.survey(ctx)
+	if err != nil {
+		return err
+	}
+	if draft.previous == nil {
+		draft.Yields = !slices.ContainsFunc(surveys, func(s service.Survey) bool { return s.Active })
+	}
+	for _, survey := range surveys {
+		draft.noteSurvey(survey)
+	}
+	if draft.Spec.Socket {
+		draft.note("its units may use the agent's socket, and so read the invitation. To end that: sudo edgeraft service add %s --allow-socket=false", draft.Spec.Name)
+	}
+	return nil
+}
+
+func (d *Device) lookAtAddress(ctx context.Context, draft *draft) error {
+	if draft.Spec.Address == "" {
+		return nil
+	}
+	address, err := vip.Find(draft.Address(draft.Spec.Address))
+	if err != nil {
+		return err
+	}
+	draft.Spec.Address, _, _ = strings.Cut(address.String(), "%")
+	if draft.defined != nil && service.IP(*draft.defined) == service.IP(draft.Spec) {
+		return nil
+	}
+	locks, err := d.Agent.Locks(ctx)
+	if err != nil {
+		return err
+	}
+	for _, l := range locks.Locks {
+		switch {
+		case l.Address != service.IP(draft.Spec):
+		case l.Name == draft.Spec.Name:
+			return nil
+		default:
+			return service.Conflict(draft.Spec, service.Spec{Name: l.Name, Address: l.Address})
+		}
+	}
+	return address.InUse()
+}
+
+func (d *draft) lookAtUnits() error {
+	for _, u := range d.units {
+		if err := u.Refusal(); err != nil {
+			return err
+		}
+		if name := strings.TrimSuffix(u.Name, ".service"); name != d.Spec.Name && unit.Wrapped(name) {
+			return fmt.Errorf("%s is under a lock of its own; first type on each device: sudo edgeraft service remove %[1]s", name)
+		}
+	}
+	if unit.Wrapped(d.Spec.Name) && !slices.Contains(d.Spec.Units, unitName(d.Spec.Name)) {
+		return fmt.Errorf("the unit %s is under a lock of this name; first type: sudo edgeraft service remove %[1]s", d.Spec.Name)
+	}
+	hasProcess := slices.ContainsFunc(d.units, func(u systemd.Description) bool { return !u.Oneshot })
+	if !hasProcess && d.Spec.Compose == "" {
+		return errors.New("it has no process that edgeraft could watch and end (Type=oneshot)")
+	}
+	return nil
+}
+
+func (d *draft) lookAtFolders() error {
+	for _, folder := range d.Spec.Files {
+		if info, err := os.Stat(folder); err != nil || !info.IsDir() {
+			return fmt.Errorf("there is no folder %s; type: sudo mkdir -p %s", folder, format.Word(folder))
+		}
+		// Other members could choose through these folders what root runs here.
+		for _, other := range []string{service.AcceptedDir, service.UnitDir} {
+			if service.Within(folder, other) || service.Within(other, folder) {
+				return fmt.Errorf("the folder %s overlaps with %s", folder, other)
+			}
+		}
+	}
+	return filesync.CheckFolders(d.Spec.Files)
+}
+
+// survey also resolves the Compose file.
+func (d *draft) survey(ctx context.Context) (surveys []service.Survey, err error) {
+	for _, u := range d.units {
+		surveys = append(surveys, u.Survey)
+	}
+	if d.Spec.Compose == "" {
+		return surveys, nil
+	}
+	if d.resolved, err = compose.Resolve(ctx, d.Spec); err != nil {
+		return nil, err
+	}
+	project, err := compose.New(d.Spec, d.resolved)
+	if err != nil {
+		return nil, err
+	}
+	survey, err := project.Survey(ctx)
+	return append(surveys, survey), err
+}
+
+func (d *draft) noteSurvey(survey service.Survey) {
+	for _, folder := range survey.Folders {
+		if !slices.ContainsFunc(d.Spec.Files, func(moves string) bool { return service.Within(folder, moves) }) {
+			d.note("the data in %s stays behind at a failover. A small folder moves along with --files.", folder)
+		}
+	}
+	for _, device := range survey.Devices {
+		if err := service.Missing([]string{device}); err != nil {
+			d.note("%v, so this device cannot run the service yet.", err)
+		} else {
+			d.note("%s stays in this device at a failover. Each standby needs its own.", device)
+		}
+	}
+}

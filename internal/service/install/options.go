@@ -1,0 +1,109 @@
+package install
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/compose"
+)
+
+// Options has the options that a person has given. A nil field keeps the present value, and an empty
+// value removes it.
+type Options struct {
+	Units   *[]string
+	Compose *string
+	// Files adds folders. An empty one removes those before it.
+	Files   *[]string
+	Check   *string
+	Socket  *bool
+	Address *string
+	TTL     *time.Duration
+	Prefer  *string
+	Follow  *bool
+}
+
+func set[T any](field, given *T) {
+	if given != nil {
+		*field = *given
+	}
+}
+
+func (o Options) applyTo(a *service.Accepted) (err error) {
+	spec := &a.Spec
+	set(&spec.Check, o.Check)
+	set(&spec.Socket, o.Socket)
+	set(&spec.Prefer, o.Prefer)
+	set(&a.Follow, o.Follow)
+	if o.TTL != nil {
+		spec.TTLMS = o.TTL.Milliseconds()
+	}
+	if o.Address != nil {
+		spec.Address, a.Interface, _ = strings.Cut(*o.Address, "%")
+	}
+	if o.Units != nil {
+		spec.Units = nil
+		for _, unit := range *o.Units {
+			if unit != "" {
+				spec.Units = append(spec.Units, unitName(unit))
+			}
+		}
+	}
+	if o.Files != nil {
+		if spec.Files, err = addFolders(spec.Files, *o.Files); err != nil {
+			return err
+		}
+	}
+	if set(&spec.Compose, o.Compose); o.Compose != nil && spec.Compose != "" {
+		spec.Compose, err = compose.Find(spec.Compose)
+	}
+	return err
+}
+
+func addFolders(present, given []string) ([]string, error) {
+	folders := slices.Clone(present)
+	for _, name := range given {
+		if name == "" {
+			folders = nil
+			continue
+		}
+		folder, err := filepath.Abs(name)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Contains(folders, folder) {
+			folders = append(folders, folder)
+		}
+	}
+	return folders, nil
+}
+
+func unitName(name string) string { return strings.TrimSuffix(name, ".service") + ".service" }
+
+// wrapperOptions reads the flags in the drop-in of an earlier release, whose units could use the socket.
+func wrapperOptions(flags []string) (Options, error) {
+	o := Options{Socket: new(true)}
+	for _, flag := range flags {
+		switch name, value, _ := strings.Cut(flag, "="); name {
+		case "--ip":
+			o.Address = &value
+		case "--files":
+			o.Files = &[]string{value}
+		case "--check":
+			o.Check = &value
+		case "--prefer":
+			o.Prefer = &value
+		case "--ttl":
+			ttl, err := api.ParseDuration(value)
+			if err != nil {
+				return o, fmt.Errorf("read the drop-in: %w", err)
+			}
+			o.TTL = &ttl
+		}
+	}
+	return o, nil
+}

@@ -1,0 +1,128 @@
+package install
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/compat/unit"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/service/fence"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+)
+
+// clusterTimeout limits the part of Remove that needs the cluster. The rest works without one.
+const clusterTimeout = 8 * time.Second
+
+// Remove stops a service on this device, and undoes all changes of Add. It does not start the service
+// again, because another device may run it. The last device also deletes the definition.
+func (d *Device) Remove(ctx context.Context, name string) error {
+	name = d.withoutAlias(ctx, strings.TrimSuffix(name, ".service"))
+	accepted, err := service.LoadAccepted(name)
+	switch {
+	case unit.Wrapped(name):
+		accepted.Spec = service.Spec{Name: name, Units: []string{unitName(name)}}
+	case errors.Is(err, fs.ErrNotExist):
+		if d.leave(ctx, name) {
+			return nil
+		}
+		return fmt.Errorf("%s is under no lock on this device; see: edgeraft service", name)
+	case err != nil:
+		return err
+	}
+	if err := d.uninstall(context.WithoutCancel(ctx), accepted.Spec); err != nil {
+		return err
+	}
+	d.Say("%s is as it was before, and stopped on this device.", name)
+	d.leave(ctx, name)
+	return nil
+}
+
+func (d *Device) uninstall(ctx context.Context, spec service.Spec) error {
+	name := spec.Name
+	for _, u := range slices.Concat([]string{service.SupervisorUnit(name)}, spec.Units, []string{service.Slice(name)}) {
+		if err := d.unit(u).Stop(ctx); err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(removeFile(bootLink(name)), removeFile(supervisorFile(name)), removeFile(service.PinFile(name)), d.unwrap(ctx, name)); err != nil {
+		return err
+	}
+	if err := d.release(ctx, spec); err != nil {
+		return err
+	}
+	return errors.Join(os.RemoveAll(filepath.Dir(service.AcceptedFile(name))), os.RemoveAll(string(fence.GateOf(name))), d.manager.Reload(ctx))
+}
+
+// release gives stopped units and a stopped Compose project back to their owner.
+func (d *Device) release(ctx context.Context, spec service.Spec) error {
+	for _, name := range spec.Units {
+		if err := removeDropIn(service.GateDropIn(name)); err != nil {
+			return err
+		}
+		if u, err := d.manager.Describe(ctx, name); err == nil && u.Enabled {
+			d.Say("%s starts without a lock at the next boot. Where it should not: sudo systemctl disable %[1]s", name)
+		}
+	}
+	if spec.Compose == "" {
+		return nil
+	}
+	if err := compose.Release(ctx, spec.Compose); err != nil {
+		d.Say("The containers keep edgeraft's settings until the next `docker compose up`: %v", err)
+	}
+	return nil
+}
+
+// leave frees the pin of this device, and deletes a definition that no device has any more.
+func (d *Device) leave(ctx context.Context, name string) (deleted bool) {
+	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
+	defer cancel()
+	order, err := d.Agent.Service(ctx, name, "")
+	if err != nil || order.Spec == nil {
+		return false
+	}
+	if order.Pin != 0 {
+		if err := d.Evict(ctx, name); err != nil {
+			d.Say("It is still pinned to this device: %v; type: sudo edgeraft service unpin --force %s", err, name)
+		}
+	}
+	status, err := d.Agent.Status(ctx)
+	if err != nil || slices.ContainsFunc(status.Members, func(m api.Member) bool { return m.State != api.MemberAlive }) {
+		return false // a device that is off may have the service
+	}
+	elsewhere := func(s api.Service) bool { return s.Device != "" && s.Device != order.Device }
+	// The report of a device that has just removed the service takes a moment to end.
+	s, err := d.Await(ctx, name, func(s api.Service) (bool, error) {
+		standby := slices.ContainsFunc(s.Standbys, func(b api.Standby) bool { return b.Device != order.Device })
+		return elsewhere(s) || !standby, errors.New("it has a standby")
+	})
+	if err != nil || elsewhere(s) || d.Agent.DeleteService(ctx, name) != nil {
+		return false
+	}
+	d.Say("No device has %s any more, so its definition is deleted.", name)
+	return true
+}
+
+// removeFile removes a file durably, if it exists.
+func removeFile(path string) error {
+	err := os.Remove(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return cmp.Or(err, smallfile.SyncDir(filepath.Dir(path)))
+}
+
+func removeDropIn(path string) error {
+	err := removeFile(path)
+	_ = os.Remove(filepath.Dir(path)) // fails if the folder has other drop-ins
+	return err
+}

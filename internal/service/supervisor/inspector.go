@@ -1,0 +1,154 @@
+package supervisor
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/service/systemd"
+	"github.com/edgeraft/edgeraft/internal/service/vip"
+	"github.com/edgeraft/edgeraft/internal/sys/command"
+)
+
+const (
+	// inspectEvery is the pause between two inspections. inspectSoon is that pause after a problem, and
+	// inspectPause the least one.
+	inspectEvery = 10 * time.Second
+	inspectSoon  = 2 * time.Second
+	inspectPause = 250 * time.Millisecond
+	// warnAfter is the time for which a holder has a problem before it warns. Docker may be restarting.
+	warnAfter = 10 * time.Second
+	// strayedFor is the time for which a warning tells of containers that were started by hand.
+	strayedFor = 10 * time.Minute
+	// followEvery is the pause between two attempts to accept the same definition.
+	followEvery = time.Minute
+)
+
+// inspector finds out whether this device could run the service. It has its own goroutine, because
+// systemd and dockerd may hang.
+type inspector struct {
+	*supervisor
+	yields   bool
+	lastFine time.Time
+	followed struct {
+		version uint64
+		at      time.Time
+	}
+}
+
+func newInspector(s *supervisor) *inspector {
+	return &inspector{supervisor: s, yields: s.accepted.Yields, lastFine: time.Now()}
+}
+
+func (i *inspector) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		version, problem := i.inspect(ctx)
+		problem = cmp.Or(problem, i.checkAddress(), i.yield(ctx))
+		i.inspected.Store(&problem)
+		warnings := i.warnings()
+		i.reporter.Update(func(r *api.ProgramReport) {
+			r.Version = version
+			r.Warnings = warnings
+		})
+		wake(i.replan)
+		i.follow(ctx)
+
+		next := inspectEvery
+		if problem != nil {
+			next = inspectSoon
+		}
+		pause(ctx, inspectPause)
+		select {
+		case <-i.reinspect:
+		case <-time.After(next):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// spec returns the cluster's definition, or nil.
+func (i *inspector) spec() *service.Spec {
+	if order := i.order.Load(); order != nil {
+		return order.Spec
+	}
+	return nil
+}
+
+func (i *inspector) checkAddress() error {
+	spec := i.spec()
+	if spec == nil || spec.Address == "" {
+		return nil
+	}
+	_, err := vip.Find(i.accepted.Address(spec.Address))
+	return err
+}
+
+// yield implements service.Accepted.Yields, until the service has had a holder or no unprotected copy.
+func (i *inspector) yield(ctx context.Context) error {
+	if !i.yields {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	status, err := i.agent.Status(ctx)
+	if err != nil {
+		return err
+	}
+	s, _ := service.Find(status.Services, i.name)
+	for _, w := range s.Warnings {
+		if w.Code == api.WarningUnprotected && s.Device == "" {
+			return fmt.Errorf("%s runs it unprotected; type there: sudo edgeraft service add %s", w.DeviceName, i.name)
+		}
+	}
+	i.yields = false
+	return nil
+}
+
+func (i *inspector) warnings() (all []api.ServiceWarning) {
+	accept := "sudo edgeraft service add " + i.name
+	f := i.facts()
+	if err := f.notReady(); err == nil || !f.holds {
+		i.lastFine = time.Now()
+	} else if time.Since(i.lastFine) >= warnAfter {
+		all = append(all, api.ServiceWarning{Text: err.Error()})
+	}
+	if file := i.accepted.Spec.Compose; file != "" {
+		if sum, err := compose.Sum(file); err == nil && sum != i.accepted.Spec.ComposeSum {
+			all = append(all, api.ServiceWarning{Text: file + " was changed, and the change is not in use", Next: accept})
+		}
+	}
+	if at := i.strayed.Load(); at != nil && time.Since(*at) < strayedFor && !f.holds {
+		all = append(all, api.ServiceWarning{Text: "its containers were started by hand on a standby, and edgeraft has stopped them", Next: accept})
+	}
+	if i.runsDocker() {
+		all = append(all, api.ServiceWarning{Text: systemd.ErrEscapes.Error()})
+	}
+	return all
+}
+
+// follow accepts a changed definition for --follow. The command restarts this supervisor, so it runs in a
+// unit of its own.
+func (i *inspector) follow(ctx context.Context) {
+	spec := i.spec()
+	if !i.accepted.Follow || spec == nil || len(service.Unaccepted(*spec, i.accepted.Spec)) == 0 {
+		return
+	}
+	if spec.Version == i.followed.version && time.Since(i.followed.at) < followEvery {
+		return
+	}
+	i.followed.version = spec.Version
+	i.followed.at = time.Now()
+	program, err := os.Executable()
+	if err == nil {
+		_, err = command.Output(ctx, "systemd-run", "--quiet", "--collect", "--unit=edgeraft-follow@"+i.name+".service",
+			program, "service", "add", "--socket="+i.accepted.Agent, i.name)
+	}
+	if err != nil {
+		logf("the new definition is not accepted yet: %v", err)
+	}
+}

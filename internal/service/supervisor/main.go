@@ -1,0 +1,115 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"runtime"
+	"runtime/debug"
+	"syscall"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/service/fence"
+	"github.com/edgeraft/edgeraft/internal/service/systemd"
+)
+
+const (
+	commandGuard = "service-guard"
+	// fenceTimeout is below TimeoutStopSec= of the supervisor's unit.
+	fenceTimeout = 4 * time.Second
+	// gcPercent keeps the heap small. A device may have a hundred supervisors, and each is mostly idle.
+	gcPercent = 25
+)
+
+// commands has the processes that belong to a service. People do not type them.
+var commands = map[string]func(name string) error{
+	systemd.CommandSupervise: supervise,
+	systemd.CommandGate:      passGate,
+	systemd.CommandFence:     fenceOff,
+	commandGuard:             guard,
+}
+
+// IsCommand reports whether a process with these arguments must call Main.
+func IsCommand(args []string) bool { return len(args) == 3 && commands[args[1]] != nil }
+
+// Main runs one of the processes of a service, and returns its exit code.
+func Main(args []string) int {
+	err := lock.CheckName(args[2])
+	if err == nil {
+		err = commands[args[1]](args[2])
+	}
+	if err == nil {
+		return 0
+	}
+	logf("%v", err)
+	if errors.Is(err, errHalted) {
+		return systemd.ExitHalted
+	}
+	return 1
+}
+
+func logf(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }
+
+func supervise(name string) error {
+	debug.SetGCPercent(gcPercent)
+	runtime.GOMAXPROCS(min(runtime.NumCPU(), 2))
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	w, err := openWorkload(name)
+	if err != nil {
+		return err
+	}
+	go keepGuard(name)
+	return newSupervisor(w).run(ctx)
+}
+
+// passGate is the ExecCondition= of a unit.
+func passGate(name string) error {
+	if !fence.GateOf(name).Passable() {
+		return fmt.Errorf("this device does not hold %s; see: edgeraft service status %[1]s", name)
+	}
+	return nil
+}
+
+// fenceOff is the ExecStopPost= of the supervisor. It kills before it reads anything from the card.
+func fenceOff(name string) error {
+	revoked := fence.GateOf(name).Revoke()
+	slice, err := fence.SliceOf(name)
+	if err != nil {
+		return revoked // without a slice there is no process
+	}
+	slice.Kill()
+	ctx, cancel := context.WithTimeout(context.Background(), fenceTimeout)
+	defer cancel()
+	w, err := openWorkload(name)
+	if err != nil {
+		return errors.Join(err, slice.Clear(ctx))
+	}
+	return w.clear(ctx)
+}
+
+func guard(name string) error {
+	signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
+	slice, err := fence.SliceOf(name)
+	if err != nil {
+		return err
+	}
+	return fence.Guard(fence.GateOf(name), slice, syscall.Stdin)
+}
+
+// keepGuard runs a guard for as long as this process lives.
+func keepGuard(name string) {
+	for {
+		cmd := &exec.Cmd{Path: "/proc/self/exe", Args: []string{"edgeraft", commandGuard, name}, Env: []string{"GOMAXPROCS=1"}, Stderr: os.Stderr}
+		_, err := cmd.StdinPipe() // its end tells the guard of this process's end
+		if err == nil {
+			err = cmd.Run()
+		}
+		logf("the guard has ended, and is started again: %v", err)
+		time.Sleep(time.Second)
+	}
+}

@@ -1,0 +1,102 @@
+package supervisor
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+)
+
+const maxPinBytes = 16 << 10
+
+// pinFile implements runner.Pin.
+type pinFile struct {
+	path   string
+	order  func() *api.ServiceOrder
+	stored atomic.Pointer[storedPin]
+}
+
+// storedPin has all that a start without the cluster needs.
+type storedPin struct {
+	Lock api.Lock     `json:"lock"`
+	Spec service.Spec `json:"spec"`
+}
+
+func loadPin(name string, order func() *api.ServiceOrder) (*pinFile, error) {
+	p := &pinFile{path: service.PinFile(name), order: order}
+	text, err := smallfile.Read(p.path, maxPinBytes)
+	if errors.Is(err, fs.ErrNotExist) {
+		return p, nil
+	}
+	var stored storedPin
+	if err == nil {
+		err = json.Unmarshal(text, &stored)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the pin: %w; without the file %s the service runs with a lease again", err, p.path)
+	}
+	p.stored.Store(&stored)
+	return p, nil
+}
+
+func (p *pinFile) spec() *service.Spec {
+	if stored := p.stored.Load(); stored != nil {
+		return &stored.Spec
+	}
+	return nil
+}
+
+// Wanted implements runner.Pin.
+func (p *pinFile) Wanted() bool {
+	order := p.order()
+	if order == nil {
+		return p.spec() != nil
+	}
+	return order.Spec != nil && order.Spec.PinnedTo == order.Device
+}
+
+// Stored implements runner.Pin.
+func (p *pinFile) Stored() (api.Lock, bool) {
+	if stored := p.stored.Load(); stored != nil {
+		return stored.Lock, true
+	}
+	return api.Lock{}, false
+}
+
+// Store implements runner.Pin.
+func (p *pinFile) Store(held api.Lock) error {
+	order := p.order()
+	if order == nil || order.Spec == nil {
+		return errors.New("the cluster has no such service")
+	}
+	stored := storedPin{held, *order.Spec}
+	text, err := json.Marshal(stored)
+	if err == nil {
+		err = smallfile.Replace(p.path, text)
+	}
+	if err != nil {
+		return fmt.Errorf("store the pin: %w", err)
+	}
+	p.stored.Store(&stored)
+	return nil
+}
+
+// Forget implements runner.Pin.
+func (p *pinFile) Forget() error {
+	err := os.Remove(p.path)
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
+		err = smallfile.SyncDir(filepath.Dir(p.path))
+	}
+	if err != nil {
+		return fmt.Errorf("give up the pin: %w", err)
+	}
+	p.stored.Store(nil)
+	return nil
+}

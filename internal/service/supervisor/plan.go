@@ -1,0 +1,66 @@
+package supervisor
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// facts has all that a supervisor knows when it decides.
+type facts struct {
+	accepted service.Spec
+	order    *api.ServiceOrder // nil before the first answer of the cluster
+	pinned   *service.Spec     // the definition that was stored with a pin, or nil
+	problem  error             // of the last inspection
+	holds    bool
+}
+
+// plan is what a supervisor should do. A change of a plan that competes restarts the service in place.
+type plan struct {
+	compete  bool
+	notReady string // "" if it competes, or if the service is stopped
+
+	ttl      time.Duration
+	address  string
+	prefer   string
+	restarts uint64
+}
+
+func (f facts) plan() plan {
+	spec := f.pinned
+	if f.order != nil {
+		spec = f.order.Spec
+	}
+	// A service that runs is better than none, so a holder goes on although it could not take over.
+	keeps := f.pinned != nil || (f.holds && f.order != nil && !f.order.Drained)
+	err := f.notReady()
+	switch {
+	case err != nil && (spec == nil || spec.Stopped || !keeps):
+		return plan{notReady: err.Error()}
+	case spec.Stopped:
+		return plan{}
+	}
+	return plan{compete: true, ttl: service.TTL(*spec), address: spec.Address, prefer: spec.Prefer, restarts: spec.Restarts}
+}
+
+// notReady returns the reason why this device must not take the service over.
+func (f facts) notReady() error {
+	switch {
+	case f.order == nil:
+		return errors.New("it waits for the cluster")
+	case f.order.Spec == nil:
+		return fmt.Errorf("the cluster has no such service; type: sudo edgeraft service add %s", f.accepted.Name)
+	case f.order.Drained:
+		return errors.New("the device is drained")
+	case f.order.Pin != 0 && f.pinned == nil && !f.holds:
+		return errors.New("it gives up a pin that it has not stored")
+	}
+	if parts := service.Unaccepted(*f.order.Spec, f.accepted); len(parts) > 0 {
+		return fmt.Errorf("the definition has changed (%s); to accept it, type there: sudo edgeraft service add %s", strings.Join(parts, ", "), f.accepted.Name)
+	}
+	return f.problem
+}

@@ -1,0 +1,213 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/service/systemd"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+const (
+	// lookEvery is the pause between two looks at a service that is up, in case an event is lost.
+	// lookSoon is that pause while it is not.
+	lookEvery = 10 * time.Second
+	lookSoon  = 250 * time.Millisecond
+	// haltGrace lets a script stop a unit and start it again without a failover. upgradeGrace does the
+	// same for a package upgrade.
+	haltGrace    = time.Second
+	upgradeGrace = 10 * time.Minute
+	// clearTimeout limits one attempt to end a service. The lock is kept until one succeeds.
+	clearTimeout = 30 * time.Second
+)
+
+// run is one run of a service, from the opening of the gate until its last process has ended. It
+// implements runner.Process.
+type run struct {
+	*workload
+	progress chan runner.Progress
+	ended    chan runner.Exit
+	stop     context.CancelFunc // asks for an orderly end
+	abandon  context.CancelFunc // ends the orderly end
+
+	mu     sync.Mutex
+	until  raft.Time
+	opened bool
+	killed bool
+}
+
+// Start implements runner.Workload.
+func (w *workload) Start(token uint64, until raft.Time) (runner.Process, error) {
+	alive, abandon := context.WithCancel(context.Background())
+	wanted, stop := context.WithCancel(alive)
+	r := &run{workload: w, progress: make(chan runner.Progress), ended: make(chan runner.Exit, 1), stop: stop, abandon: abandon, until: until}
+	go func() {
+		w.busy.Lock()
+		defer w.busy.Unlock()
+		err := r.open(token)
+		if err == nil {
+			err = r.serve(wanted)
+		}
+		if wanted.Err() != nil {
+			err = nil
+		}
+		w.halted.Store(errors.Is(err, errHalted))
+		r.end(alive, err)
+		r.ended <- runner.Exit{Err: err, Final: w.halted.Load()}
+	}()
+	return r, nil
+}
+
+func (r *run) open(token uint64) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.killed {
+		return runner.ErrLost
+	}
+	if err := r.slice.Freeze(false); err != nil {
+		return err
+	}
+	r.opened = true
+	return r.gate.Open(token, r.until)
+}
+
+// serve starts the resources, and watches them until one fails or ctx ends.
+func (r *run) serve(ctx context.Context) error {
+	for {
+		for _, resource := range r.resources {
+			if err := resource.Start(ctx); err != nil {
+				return err
+			}
+		}
+		if err := r.watch(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// watch returns nil if the resources need another start: a package upgrade stops a unit that is not
+// enabled, and does not start it again.
+func (r *run) watch(ctx context.Context) error {
+	var told runner.Progress
+	var halt halt
+	for {
+		c := r.condition(ctx)
+		if c.Phase == service.Failed {
+			return errors.New(c.Detail)
+		}
+		if over, err := halt.judge(c.Phase == service.Halted, time.Now(), systemd.PackagesChanging); over {
+			return err
+		}
+		if p := (runner.Progress{Up: c.Phase == service.Up, Detail: c.Detail}); p != told {
+			told = p
+			r.progress <- p
+		}
+		pause := lookEvery
+		if !told.Up {
+			pause = lookSoon
+		}
+		select {
+		case <-r.changed:
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// halt decides what it means that a unit was stopped from outside.
+type halt struct {
+	since   time.Time
+	upgrade bool
+}
+
+// judge reports whether the wait for the unit is over. The error is nil if the unit should start again here.
+func (h *halt) judge(halted bool, now time.Time, packagesChanging func() bool) (over bool, err error) {
+	if !halted {
+		*h = halt{}
+		return false, nil
+	}
+	if h.since.IsZero() {
+		h.since = now
+	}
+	switch {
+	case packagesChanging():
+		h.upgrade = true
+		return now.Sub(h.since) >= upgradeGrace, errHalted
+	case h.upgrade:
+		return true, nil
+	}
+	return now.Sub(h.since) >= haltGrace, errHalted
+}
+
+// end stops the resources in reverse order, each with its own time, and kills what is left.
+func (r *run) end(alive context.Context, cause error) {
+	if cause != nil {
+		r.progress <- runner.Progress{Detail: cause.Error()}
+	}
+	err := r.gate.Close()
+	for _, resource := range slices.Backward(r.resources) {
+		err = errors.Join(err, resource.Stop(alive))
+	}
+	if err != nil && alive.Err() == nil {
+		logf("the service is killed, because its orderly stop failed: %v", err)
+	}
+	r.Allow(0)
+	for !r.tryClear() {
+		time.Sleep(time.Second)
+	}
+}
+
+func (r *run) tryClear() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), clearTimeout)
+	defer cancel()
+	if err := r.clear(ctx); err != nil {
+		logf("the lock is kept: %v", err)
+		r.progress <- runner.Progress{Detail: "the lock is kept: " + err.Error()}
+		return false
+	}
+	// A dockerd that does not answer must not keep the lock here. The next inspection tries again.
+	_ = r.confine(ctx)
+	return true
+}
+
+// Allow implements runner.Process.
+func (r *run) Allow(until raft.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var err error
+	switch {
+	case r.killed:
+	case until == 0:
+		r.killed = true
+		err = r.gate.Revoke()
+		r.slice.Kill()
+		r.abandon()
+	case r.opened:
+		err = r.gate.Extend(until)
+	default:
+		r.until = until
+	}
+	if err != nil {
+		logf("the guard ends the service, because its lease cannot be written: %v", err)
+	}
+}
+
+// Signal implements runner.Process. A reload goes to the unit itself, through systemd.
+func (r *run) Signal(sig syscall.Signal) {
+	if sig == syscall.SIGTERM {
+		r.stop()
+	}
+}
+
+// Progress implements runner.Process.
+func (r *run) Progress() <-chan runner.Progress { return r.progress }
+
+// Ended implements runner.Process.
+func (r *run) Ended() <-chan runner.Exit { return r.ended }

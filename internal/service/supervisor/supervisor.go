@@ -1,0 +1,225 @@
+// Package supervisor runs one service on this device whenever the device holds its lock.
+//
+// A supervisor is a systemd unit that runs as root, and a client of the agent's socket. It follows the
+// cluster's definition as far as root has accepted it. While the service should run and this device could
+// run it, package runner competes for the lock, and starts a run of the workload under it: files, virtual
+// IP, units and Compose project, in this order. Package fence ends the run if the supervisor cannot.
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/data/filesync"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/service/vip"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+const (
+	// retryPause is the pause after an error of the agent.
+	retryPause = 500 * time.Millisecond
+	// callTimeout limits a call of the agent that does not wait for a change.
+	callTimeout = 5 * time.Second
+	// noStopTimeout leaves the time for a stop to systemd and Docker.
+	noStopTimeout = 365 * 24 * time.Hour
+)
+
+var errHalted = errors.New("the service was stopped with systemctl; this device stays out until it is started again")
+
+type supervisor struct {
+	*workload
+	name     string
+	agent    *client.Client
+	reporter *runner.Reporter
+	pin      *pinFile
+
+	order     atomic.Pointer[api.ServiceOrder] // nil before the first answer of the cluster
+	inspected atomic.Pointer[error]            // the problem that the last inspection found; nil before the first
+	reinspect chan struct{}
+	replan    chan struct{}
+}
+
+func newSupervisor(w *workload) *supervisor {
+	return &supervisor{
+		workload: w, name: w.accepted.Spec.Name, agent: client.New(w.accepted.Agent),
+		reinspect: make(chan struct{}, 1), replan: make(chan struct{}, 1),
+	}
+}
+
+func wake(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}
+
+func (s *supervisor) run(ctx context.Context) (err error) {
+	if err := s.clear(ctx); err != nil {
+		return err
+	}
+	if s.pin, err = loadPin(s.name, s.order.Load); err != nil {
+		return err
+	}
+	s.reporter = runner.NewReporter(s.agent, s.name, true)
+	defer s.reporter.Close()
+
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	tasks.Go(func() { s.followOrders(ctx) })
+	tasks.Go(func() { newInspector(s).run(ctx) })
+	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, service.TopicLogs, s.logs) })
+	for _, r := range s.resources {
+		tasks.Go(func() {
+			r.Watch(ctx, func() {
+				wake(s.changed)
+				wake(s.reinspect)
+			})
+		})
+	}
+
+	for ctx.Err() == nil {
+		if s.halted.Load() {
+			return errHalted
+		}
+		if p := s.plan(); p.compete {
+			s.compete(ctx, p)
+		} else {
+			s.idle(ctx, p)
+		}
+	}
+	return nil
+}
+
+func (s *supervisor) followOrders(ctx context.Context) {
+	var tag string
+	for ctx.Err() == nil {
+		order, err := s.agent.Service(ctx, s.name, tag)
+		if err != nil {
+			pause(ctx, retryPause)
+			continue
+		}
+		if order.Tag != tag {
+			tag = order.Tag
+			s.order.Store(&order)
+			wake(s.reinspect)
+			wake(s.replan)
+		}
+	}
+}
+
+func (s *supervisor) facts() facts {
+	f := facts{accepted: s.accepted.Spec, order: s.order.Load(), holds: s.reporter.Holds(), problem: errors.New("its supervisor starts")}
+	if problem := s.inspected.Load(); problem != nil {
+		f.problem = *problem
+	}
+	f.pinned = s.pin.spec()
+	return f
+}
+
+func (s *supervisor) plan() plan { return s.facts().plan() }
+
+// idle waits for a change while this device does not compete for the lock.
+func (s *supervisor) idle(ctx context.Context, p plan) {
+	status := "is stopped"
+	if p.notReady != "" {
+		status = "is not ready: " + p.notReady
+		s.reporter.Set(api.ProgramNotReady, p.notReady, 0)
+	} else {
+		s.reporter.Set(api.ProgramStandby, "", 0)
+	}
+	// Without messages systemd restarts the supervisor, which is safe.
+	_, _ = daemon.SdNotify(false, "READY=1\nWATCHDOG=1\nSTATUS="+format.Printable(status))
+	s.dropPin(ctx)
+	select {
+	case <-s.replan:
+	case <-time.After(time.Minute):
+	case <-ctx.Done():
+	}
+}
+
+// dropPin gives up a pin that no run uses: one that was committed and never stored, or one that is no
+// longer wanted. After an error the next call tries again.
+func (s *supervisor) dropPin(ctx context.Context) {
+	order := s.order.Load()
+	_, stored := s.pin.Stored()
+	if order == nil || order.Pin == 0 || (stored && s.pin.Wanted()) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	err := s.pin.Forget()
+	if err == nil {
+		err = s.agent.UnpinLock(ctx, s.name, order.Pin, false)
+	}
+	if err != nil {
+		logf("%v", err)
+	}
+}
+
+// compete waits for the lock and runs the service under it, for as long as the plan stands.
+func (s *supervisor) compete(ctx context.Context, p plan) {
+	_, _ = daemon.SdNotify(false, daemon.SdNotifyReady)
+	running, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	ended := make(chan error, 1)
+	go func() { ended <- s.runUnderLock(running, p) }()
+	for {
+		select {
+		case <-s.replan:
+			if next := s.plan(); !next.compete {
+				stop(nil)
+			} else if next != p {
+				stop(runner.ErrRestart)
+			}
+		case err := <-ended:
+			if err != nil && running.Err() == nil && !s.halted.Load() {
+				s.idle(ctx, plan{notReady: err.Error()})
+			} else {
+				s.reporter.Set(api.ProgramStandby, "", 0)
+			}
+			return
+		}
+	}
+}
+
+func (s *supervisor) runUnderLock(ctx context.Context, p plan) (err error) {
+	o := runner.Options{
+		Agent: s.agent, Name: s.name, Workload: s.workload, Reporter: s.reporter, Pin: s.pin, Log: logf,
+		TTL: p.ttl, Prefer: p.prefer, Check: s.accepted.Spec.Check, Wait: -1, Restart: true, StopTimeout: noStopTimeout,
+		Eligible: func() error { return s.facts().notReady() },
+	}
+	if p.address != "" {
+		if o.Address, err = vip.Find(s.accepted.Address(p.address)); err != nil {
+			return err
+		}
+	}
+	if folders := s.accepted.Spec.Files; len(folders) > 0 {
+		host, err := os.Hostname()
+		if err != nil {
+			return fmt.Errorf("read the name of this device: %w", err)
+		}
+		o.Files = filesync.NewFolders(s.agent, s.name, folders, host, logf)
+	}
+	_, err = runner.Run(ctx, o)
+	return err
+}

@@ -1,0 +1,144 @@
+package supervisor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/service/fence"
+	"github.com/edgeraft/edgeraft/internal/service/systemd"
+)
+
+// killEvery is the pause between kills while systemd ends the units of a service without a lease.
+const killEvery = 100 * time.Millisecond
+
+// workload has the resources of a service on this device. It implements runner.Workload.
+type workload struct {
+	accepted service.Accepted
+	gate     fence.Gate
+	slice    fence.Slice
+
+	resources []service.Resource // in the order of their start
+	units     []*systemd.Unit
+	project   *compose.Project // nil without a Compose file
+
+	changed chan struct{} // a resource may have changed
+	// busy is held by a run, and while containers are replaced.
+	busy    sync.Mutex
+	halted  atomic.Bool               // a person has stopped a unit
+	strayed atomic.Pointer[time.Time] // when containers last ran outside of the slice
+}
+
+func openWorkload(name string) (*workload, error) {
+	accepted, err := service.LoadAccepted(name)
+	if err != nil {
+		return nil, err
+	}
+	slice, err := fence.SliceOf(name)
+	if err != nil {
+		return nil, err
+	}
+	w := &workload{accepted: accepted, gate: fence.GateOf(name), slice: slice, changed: make(chan struct{}, 1)}
+	manager := new(systemd.Manager)
+	for _, unitName := range accepted.Spec.Units {
+		unit := &systemd.Unit{Manager: manager, Name: unitName, Slice: service.Slice(name)}
+		w.units = append(w.units, unit)
+		w.resources = append(w.resources, unit)
+	}
+	if accepted.Spec.Compose != "" {
+		if w.project, err = compose.Load(accepted.Spec); err != nil {
+			return nil, err
+		}
+		w.resources = append(w.resources, w.project)
+	}
+	return w, nil
+}
+
+// clear kills the service. After a success it has no process, and no start is under way that could bring
+// one: systemd has no job for it, and a late container would enter a frozen slice.
+func (w *workload) clear(ctx context.Context) error {
+	if err := w.gate.Revoke(); err != nil {
+		return err
+	}
+	stopped := make(chan error, 1)
+	go func() {
+		var errs []error
+		for _, unit := range slices.Backward(w.units) {
+			errs = append(errs, unit.Stop(ctx))
+		}
+		stopped <- errors.Join(errs...)
+	}()
+	for {
+		w.slice.Kill()
+		select {
+		case <-time.After(killEvery):
+		case err := <-stopped:
+			if err == nil && w.project != nil {
+				_ = w.slice.Freeze(true) // fails before Linux 5.2, where the guard has to do
+			}
+			return errors.Join(err, w.slice.Clear(ctx))
+		}
+	}
+}
+
+// confine ends the containers that a person has started past the supervisor. The caller holds busy.
+func (w *workload) confine(ctx context.Context) error {
+	if w.project == nil {
+		return nil
+	}
+	ran, err := w.project.Confine(ctx)
+	if ran {
+		logf("containers of %s were started without edgeraft, and are stopped", w.project.Name())
+		w.strayed.Store(new(time.Now()))
+	}
+	return err
+}
+
+// inspect returns the versions of all resources, and the reason why this device could not run them.
+func (w *workload) inspect(ctx context.Context) (version string, problem error) {
+	if w.busy.TryLock() {
+		problem = w.confine(ctx)
+		w.busy.Unlock()
+	}
+	var versions []string
+	for _, r := range w.resources {
+		version, err := r.Inspect(ctx)
+		if version != "" {
+			versions = append(versions, version)
+		}
+		problem = cmp.Or(problem, err)
+	}
+	return strings.Join(slices.Compact(versions), ", "), cmp.Or(problem, service.Missing(w.accepted.Spec.Files))
+}
+
+// condition returns the worst condition of the resources. A systemd or dockerd that does not answer is no
+// reason to end a service that still has processes.
+func (w *workload) condition(ctx context.Context) (worst service.Condition) {
+	for _, r := range w.resources {
+		c, err := r.Condition(ctx)
+		if err != nil && w.slice.Empty() {
+			c = service.Condition{Phase: service.Failed, Detail: err.Error()}
+		}
+		if c.Phase > worst.Phase {
+			worst = c
+		}
+	}
+	return worst
+}
+
+// runsDocker reports whether a unit has started a client of Docker, in a way that `service add` could not see.
+func (w *workload) runsDocker() bool {
+	return w.project == nil && slices.ContainsFunc(w.slice.Processes(), func(pid int) bool {
+		line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+		return err == nil && systemd.StartsContainers(strings.ReplaceAll(string(line), "\x00", " "))
+	})
+}

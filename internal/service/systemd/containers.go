@@ -1,0 +1,53 @@
+package systemd
+
+import (
+	"bytes"
+	"errors"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+)
+
+// maxScriptBytes is the size of the largest start script that is searched.
+const maxScriptBytes = 256 << 10
+
+var (
+	// docker matches commands that make a daemon start containers outside of the unit.
+	docker = regexp.MustCompile(`(^|[/\s"';&|(])(docker|docker-compose|nerdctl|podman-compose)"?\s(.*\s)?(run|up|start|restart)\b`)
+	podman = regexp.MustCompile(`(^|[/\s"';&|(])podman\s(.*\s)?(run|start|play)\s`)
+	// inCgroup matches the flags with which Podman keeps a container in the control group of the unit.
+	inCgroup = regexp.MustCompile(`\s--cgroups[= ](split|disabled)\s`)
+)
+
+// ErrEscapes is the refusal of a unit whose containers a kill of its slice would miss.
+var ErrEscapes = errors.New("it starts containers, which would run on after it; use: sudo edgeraft service add NAME --compose FILE")
+
+// checkContainers looks for containers in a command, and in the scripts that it names.
+func checkContainers(c execCommand) error {
+	text := strings.Join(c.Args, " ") + "\n"
+	for _, path := range append(strings.Fields(text), c.Path) {
+		if !filepath.IsAbs(path) || service.Within(path, "/dev") { // to open a serial port may reset its stick
+			continue
+		}
+		script, err := smallfile.Read(path, maxScriptBytes)
+		if err == nil && (bytes.HasPrefix(script, []byte("#!")) || strings.HasSuffix(path, ".sh")) {
+			text += strings.ReplaceAll(string(script), "\\\n", " ") + "\n"
+		}
+	}
+	for line := range strings.Lines(text) {
+		switch {
+		case strings.HasPrefix(strings.TrimSpace(line), "#"):
+		case StartsContainers(line):
+			return ErrEscapes
+		case podman.MatchString(line) && !inCgroup.MatchString(line):
+			return errors.New("its container would run on after it; add --cgroups=split to podman run")
+		}
+	}
+	return nil
+}
+
+// StartsContainers reports whether a command line makes a daemon start containers.
+func StartsContainers(line string) bool { return docker.MatchString(line) }

@@ -1,0 +1,167 @@
+package systemd
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// execCommand is one command of a property such as ExecStart.
+type execCommand struct {
+	Path                   string
+	Args                   []string
+	IgnoreFailure          bool
+	Started, StartedUptime uint64
+	Exited, ExitedUptime   uint64
+	PID                    uint32
+	Code, Status           int32
+}
+
+// Description has the settings of a unit that matter to a supervisor.
+type Description struct {
+	service.Survey
+	Name    string // without an alias
+	Oneshot bool
+	Enabled bool
+	// Parts has the services for which a unit without a process stands, as postgresql.service does for
+	// its clusters.
+	Parts []string
+
+	remains  bool
+	triggers []string
+	commands []execCommand
+}
+
+// serialDevice matches the device files of USB sticks and of the ports of a board.
+var serialDevice = regexp.MustCompile(`/dev/(serial/by-[a-z]+/[\w.:+-]+|tty(USB|ACM|AMA)\d+|hidraw\d+|video\d+)`)
+
+// Describe asks systemd for a unit.
+func (m *Manager) Describe(ctx context.Context, name string) (Description, error) {
+	s, err := m.state(ctx, name)
+	if err == nil {
+		err = s.usable()
+	}
+	if err != nil {
+		return Description{}, err
+	}
+	p := m.properties(ctx, s.Path)
+	d := Description{
+		Name:     s.Name,
+		Oneshot:  property[string](p, "Service", "Type") == "oneshot",
+		Enabled:  strings.HasPrefix(property[string](p, "Unit", "UnitFileState"), "enabled"),
+		remains:  property[bool](p, "Service", "RemainAfterExit"),
+		triggers: property[[]string](p, "Unit", "TriggeredBy"),
+	}
+	for _, setting := range []string{"ExecStartPre", "ExecStart", "ExecStartPost"} {
+		d.commands = append(d.commands, property[[]execCommand](p, "Service", setting)...)
+	}
+	if d.Oneshot {
+		d.Parts = slices.DeleteFunc(property[[]string](p, "Unit", "ConsistsOf"), func(part string) bool { return !strings.HasSuffix(part, ".service") })
+		slices.Sort(d.Parts)
+	}
+	d.Survey = service.Survey{Active: !s.down(), Folders: dataFolders(p, s.Name), Devices: devices(p, d.commands)}
+	if p.err != nil {
+		return Description{}, fmt.Errorf("ask systemd for %s: %w", name, p.err)
+	}
+	return d, nil
+}
+
+func (s state) usable() error {
+	switch s.Load {
+	case "loaded":
+		return nil
+	case "not-found":
+		return fmt.Errorf("there is no service %s on this device; see: systemctl list-unit-files --type=service", strings.TrimSuffix(s.Name, ".service"))
+	}
+	return fmt.Errorf("%s cannot be loaded (%s); see: systemctl status %s", s.Name, s.Load, s.Name)
+}
+
+// Refusal returns the reason why a supervisor cannot keep the unit on one device, or nil.
+func (d Description) Refusal() error {
+	for _, c := range d.commands {
+		if err := checkContainers(c); err != nil {
+			return fmt.Errorf("%s: %w", d.Name, err)
+		}
+	}
+	switch {
+	case d.Oneshot && !d.remains:
+		return fmt.Errorf("%s runs and ends (Type=oneshot); for a job on one device type: edgeraft once --help", d.Name)
+	case len(d.triggers) > 0:
+		return fmt.Errorf("%s starts %s when needed, also on a standby; first type: sudo systemctl disable --now %[1]s", d.triggers[0], d.Name)
+	}
+	return nil
+}
+
+// dataFolders guesses where a unit keeps its data: where it says so, and where Debian puts it.
+func dataFolders(p *properties, name string) []string {
+	const state = "/var/lib"
+	base, _, _ := strings.Cut(strings.TrimSuffix(name, ".service"), "@")
+	folders := []string{filepath.Join(state, base)}
+	for _, dir := range property[[]string](p, "Service", "StateDirectory") {
+		folders = append(folders, filepath.Join(state, dir))
+	}
+	for _, dir := range property[[]string](p, "Service", "ReadWritePaths") {
+		if dir = strings.TrimLeft(dir, "-+"); service.Within(dir, state) || service.Within(dir, "/srv") {
+			folders = append(folders, dir)
+		}
+	}
+	if dir := strings.TrimLeft(property[string](p, "Service", "WorkingDirectory"), "-!"); filepath.IsAbs(dir) {
+		folders = append(folders, filepath.Join(dir, "data"))
+	}
+	slices.Sort(folders)
+	return slices.DeleteFunc(slices.Compact(folders), func(dir string) bool {
+		info, err := os.Stat(dir)
+		return err != nil || !info.IsDir()
+	})
+}
+
+// devices returns the device files that a unit requires, or names in its commands or variables.
+func devices(p *properties, commands []execCommand) []string {
+	words := property[[]string](p, "Service", "Environment")
+	for _, c := range commands {
+		words = append(words, c.Args...)
+	}
+	for _, unit := range slices.Concat(property[[]string](p, "Unit", "Requires"), property[[]string](p, "Unit", "BindsTo")) {
+		if name, ok := strings.CutSuffix(unit, ".device"); ok {
+			path, _ := strconv.Unquote(`"/` + strings.ReplaceAll(name, "-", "/") + `"`) // undoes \x2d
+			words = append(words, path)
+		}
+	}
+	found := serialDevice.FindAllString(strings.Join(words, " "), -1)
+	slices.Sort(found)
+	return slices.Compact(found)
+}
+
+// Inspect implements service.Resource.
+func (u *Unit) Inspect(ctx context.Context) (version string, err error) {
+	s, err := u.Manager.state(ctx, u.Name)
+	if err == nil {
+		err = s.usable()
+	}
+	if err != nil {
+		return "", err
+	}
+	p := u.Manager.properties(ctx, s.Path)
+	slice := property[string](p, "Service", "Slice")
+	commands := property[[]execCommand](p, "Service", "ExecStart")
+	needed := devices(p, commands)
+	file := property[string](p, "Unit", "FragmentPath")
+	if p.err != nil {
+		return "", fmt.Errorf("ask systemd for %s: %w", u.Name, p.err)
+	}
+	version = u.version.of(ctx, file)
+	if slice != u.Slice {
+		return version, fmt.Errorf("%s is not in %s: edgeraft's drop-in is missing or overridden", u.Name, u.Slice)
+	}
+	if len(commands) > 0 && filepath.IsAbs(commands[0].Path) && property[string](p, "Service", "RootDirectory")+property[string](p, "Service", "RootImage") == "" {
+		needed = append(needed, commands[0].Path)
+	}
+	return version, service.Missing(needed)
+}
