@@ -17,6 +17,13 @@ import (
 // time wait for each other.
 func DebianRoot(t testing.TB, suite, variant string, packages ...string) string {
 	t.Helper()
+	return CustomDebianRoot(t, suite, variant, "", packages...)
+}
+
+// CustomDebianRoot is DebianRoot with a shell script that finishes the root file system. The script runs
+// on this machine, with the path as $1, while the downloaded packages are still in apt's cache.
+func CustomDebianRoot(t testing.TB, suite, variant, script string, packages ...string) string {
+	t.Helper()
 	NeedCommand(t, "mmdebstrap", "mmdebstrap")
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -34,7 +41,7 @@ func DebianRoot(t testing.TB, suite, variant string, packages ...string) string 
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
 		t.Fatal(err)
 	}
-	root := filepath.Join(dir, fmt.Sprintf("%s-%08x", suite, crc32.ChecksumIEEE(fmt.Append(nil, variant, packages))))
+	root := filepath.Join(dir, fmt.Sprintf("%s-%08x", suite, crc32.ChecksumIEEE(fmt.Append(nil, variant+script, packages))))
 	if _, err := os.Stat(root); err == nil {
 		return root
 	}
@@ -44,6 +51,9 @@ func DebianRoot(t testing.TB, suite, variant string, packages ...string) string 
 	}
 	t.Logf("making a root file system of Debian %s, once, in %s", suite, root)
 	args := append([]string{"--mode=root", "--variant=" + variant, "--include=" + strings.Join(packages, ","), suite, making}, mirror()...)
+	if script != "" {
+		args = append(args, "--dpkgopt=force-unsafe-io", "--customize-hook="+script)
+	}
 	if out, err := exec.Command("mmdebstrap", args...).CombinedOutput(); err != nil {
 		t.Fatalf("mmdebstrap: %v\n%s", err, out)
 	}

@@ -44,6 +44,14 @@ type machine struct {
 // machine stores its changes separately.
 func boot(t testing.TB, net *lab.Network, root string, i int) *machine {
 	t.Helper()
+	m := newMachine(t, net, root, i)
+	m.powerOn()
+	return m
+}
+
+// newMachine returns a machine that is off. Further arguments of its command go to systemd-nspawn.
+func newMachine(t testing.TB, net *lab.Network, root string, i int) *machine {
+	t.Helper()
 	m := &machine{t: t, i: i, dir: t.TempDir()}
 	for _, sub := range []string{"upper/etc", "work", "merged"} {
 		if err := os.MkdirAll(filepath.Join(m.dir, sub), 0o755); err != nil {
@@ -60,14 +68,14 @@ func boot(t testing.TB, net *lab.Network, root string, i int) *machine {
 			if [ -e $top/cgroup.procs ]; then mkdir -p "$top/$2" && echo $$ >"$top/$2/cgroup.procs" || exit 1; fi
 		done
 		mount -t overlay overlay -o "lowerdir=$0,upperdir=$1/upper,workdir=$1/work" "$1/merged" &&
-		exec systemd-nspawn --quiet --directory "$1/merged" --boot --register=no --keep-unit --capability=CAP_NET_ADMIN --machine "$2" --network-namespace-path "$3" </dev/null`
+		dir=$1 name=$2 netns=$3 && shift 3 &&
+		exec systemd-nspawn "$@" --quiet --directory "$dir/merged" --boot --register=no --keep-unit --capability=CAP_NET_ADMIN --machine "$name" --network-namespace-path "$netns" </dev/null`
 	m.command = lab.Command{Name: "the container of " + m.name(), Args: []string{
 		"unshare", "--mount", "--propagation", "private", "sh", "-c", script, root, m.dir,
 		net.Namespace(i), "/run/netns/" + net.Namespace(i),
 	}}
 	t.Cleanup(m.kill)
 	t.Cleanup(m.tell)
-	m.powerOn()
 	return m
 }
 
@@ -114,7 +122,7 @@ func (m *machine) tell() {
 	if !m.t.Failed() || !m.proc.Running() {
 		return
 	}
-	out, err := m.try("journalctl", "--unit", "edgeraft", "--unit", "coordinator", "--no-hostname", "--output", "short-monotonic", "--lines", "60")
+	out, err := m.try("journalctl", "--unit", "edgeraft", "--unit", "coordinator", "--unit", "edgeraft-service@*", "--no-hostname", "--output", "short-monotonic", "--lines", "60")
 	m.t.Logf("-- the services on %s logged (%v):\n%s", m.name(), err, out)
 }
 

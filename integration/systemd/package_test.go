@@ -41,7 +41,7 @@ func TestExposure(t *testing.T) {
 
 // life is a test on three machines that installs, uses, upgrades, disturbs and removes the package.
 type life struct {
-	t        *testing.T
+	t        testing.TB
 	machines []*machine
 	old, new string // the files of the old and the new package
 }

@@ -42,7 +42,15 @@ live program "$1"
 `
 )
 
-// services puts a service under a lock on all machines, and then disturbs the machine that runs it.
+// addAsBefore runs `service add` of release 9c539d0, whose drop-in then starts the installed program.
+func (m *machine) addAsBefore(args string) {
+	m.t.Helper()
+	m.put(lab.ReleaseBinary(m.t, lab.PreviousRelease), "/root/previous")
+	m.must("unshare", "--mount", "sh", "-c", "chmod +x /root/previous && mount --bind /root/previous /usr/bin/edgeraft && edgeraft service add "+args)
+}
+
+// services gives a service the drop-in of release 9c539d0 on all machines, and then disturbs the machine
+// that runs it.
 func services(t *testing.T, all []*machine) {
 	const ip = "10.77.0.60"
 	before := map[*machine]string{}
@@ -59,13 +67,6 @@ func services(t *testing.T, all []*machine) {
 		}
 	}
 	addWrong()
-	all[0].write("/etc/systemd/system/hidden.service", "[Service]\nInaccessiblePaths=/run/edgeraft\nExecStart=/bin/sleep 10000\n")
-	all[0].must("systemctl", "start", "hidden")
-	if _, err := all[0].try("edgeraft", "service", "add", "hidden"); err == nil || !strings.Contains(err.Error(), "hides the socket") {
-		t.Errorf("service add of a service that does not see the socket: %v", err)
-	}
-	all[0].must("systemctl", "is-active", "hidden")
-	all[0].must("rm", "/etc/systemd/system/hidden.service")
 	all[0].write("/etc/systemd/system/gone.service", "[Service]\nUser=nobody\nExecStart=/bin/sleep 10000\n") // nobody has no home directory
 	all[0].must("systemctl", "start", "gone")
 	all[0].must("edgeraft", "service", "add", "gone")
@@ -78,9 +79,7 @@ func services(t *testing.T, all []*machine) {
 	address := " --ip " + ip + "/24"
 	add := func(ttl string) *machine {
 		for _, m := range all {
-			if out := m.asPi("sudo edgeraft service add coordinator --ttl " + ttl + address); !strings.Contains(out, "type the same on each other device") {
-				t.Errorf("service add says %q", out)
-			}
+			m.addAsBefore("coordinator --ttl " + ttl + address)
 		}
 		return awaitService(t, all, ip, nil)
 	}
@@ -136,6 +135,7 @@ func services(t *testing.T, all []*machine) {
 		t.Error("the program was killed before it had ended")
 	}
 	second.powerOn()
+	convert(t, all, third, ip)
 	third.must("dpkg", "--remove", "edgeraft")
 	if after := third.must("systemctl", "cat", "coordinator"); after+"\n" != "# /etc/systemd/system/coordinator.service\n"+serviceUnit {
 		t.Errorf("after edgeraft was removed, the unit is %s", after)
@@ -267,4 +267,21 @@ func awaitService(t *testing.T, on []*machine, ip string, not *machine) *machine
 		return nil
 	})
 	return runs
+}
+
+// convert replaces the drop-ins by supervisors, first on the holder. Until the last one, both kinds share
+// the lock.
+func convert(t *testing.T, all []*machine, stopped *machine, ip string) {
+	stopped.must("systemctl", "start", "coordinator")
+	holder := awaitService(t, all, ip, nil)
+	if out := holder.asPi("sudo edgeraft service add coordinator"); !strings.Contains(out, "--ip="+ip+"/24 --ttl=5s --allow-socket") {
+		t.Errorf("the conversion lost options: %s", out)
+	}
+	next := without(all, awaitService(t, all, ip, nil))[0]
+	holder.must("edgeraft", "service", "move", "coordinator", next.name())
+	for _, m := range without(all, holder) {
+		m.asPi("sudo edgeraft service add coordinator")
+	}
+	awaitService(t, all, ip, nil).must("sh", "-c", "! systemctl cat coordinator | grep ' lock '")
+	holdsInTurn(t, all)
 }

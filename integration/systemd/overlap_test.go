@@ -1,0 +1,98 @@
+package systemd
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+// sampleEvery is the pause between two looks at all processes.
+const sampleEvery = 50 * time.Millisecond
+
+// process is a process of the test machine.
+type process struct {
+	name   string
+	device int // 0 outside of the site
+	seen   int // the number of looks at it; a young process may still exec
+}
+
+// forbidOverlaps fails the test if processes with one of these names live on two devices at once. It asks
+// the kernel of the test machine, so it depends neither on edgeraft nor on the network. It also counts
+// processes outside of edgeraft's slices.
+func (s *site) forbidOverlaps(names ...string) (stop func()) {
+	done, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		known, found := map[int]process{}, map[string]bool{}
+		for {
+			known = s.processes(known)
+			for _, name := range names {
+				devices := devicesWith(known, name)
+				if len(devices) > 1 {
+					s.t.Errorf("%s runs on the devices %v at once", name, devices)
+					return
+				}
+				found[name] = found[name] || len(devices) == 1
+			}
+			select {
+			case <-time.After(sampleEvery):
+			case <-done:
+				for _, name := range names {
+					if !found[name] {
+						s.t.Errorf("no process was ever called %s", name)
+					}
+				}
+				return
+			}
+		}
+	}()
+	return sync.OnceFunc(func() {
+		close(done)
+		<-ended
+	})
+}
+
+func (s *site) processes(before map[int]process) map[int]process {
+	const young = 100
+	all := map[int]process{}
+	entries, _ := os.ReadDir("/proc")
+	for _, entry := range entries {
+		pid, err := strconv.Atoi(entry.Name())
+		if err != nil {
+			continue
+		}
+		p := before[pid]
+		if p.seen++; p.seen == 1 {
+			groups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
+			for _, m := range s.machines {
+				if strings.Contains(string(groups), "/"+s.net.Namespace(m.i)+"/") {
+					p.device = m.i
+				}
+			}
+		}
+		if p.device != 0 && p.seen < young {
+			name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
+			p.name = strings.TrimSpace(string(name))
+		}
+		all[pid] = p
+	}
+	return all
+}
+
+// devicesWith returns the devices with a process of this name. Each was listed before the call, and lives
+// during it, so they all lived at its start.
+func devicesWith(all map[int]process, name string) (devices []int) {
+	for pid, p := range all {
+		if p.name != name || slices.Contains(devices, p.device) {
+			continue
+		}
+		if _, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid)); err == nil { // fails for a zombie
+			devices = append(devices, p.device)
+		}
+	}
+	return devices
+}
