@@ -37,7 +37,16 @@ func (s *session) takeAddress() error {
 		return err
 	}
 	s.address.held = true
-	return s.Address.Announce()
+	s.announceAddress()
+	return nil
+}
+
+// announceAddress fails while the cable is out or the switch is off. That is no reason to stop the
+// program: the next renewals announce the address again.
+func (s *session) announceAddress() {
+	if s.Address.Announce() != nil {
+		s.address.renewals = 0
+	}
 }
 
 // holdAddress sets the lifetime of the address in the kernel to the deadline of the tenure.
@@ -46,16 +55,16 @@ func (s *session) holdAddress() error {
 }
 
 // keepAddress renews the address. After an error it stops the program, because clients cannot reach
-// the program without the address. Another device may then start it.
+// the program without the address. Another device may then start it, unless the lock is pinned.
 func (s *session) keepAddress() {
 	if !s.address.held {
 		return
 	}
 	err := s.holdAddress()
 	if s.address.renewals++; err == nil && (s.address.renewals <= announceOften || s.address.renewals%announceEvery == 0) {
-		err = s.Address.Announce()
+		s.announceAddress()
 	}
-	if err != nil {
+	if err != nil && !s.pin.relied.Load() {
 		s.Log("%v; stops the program", err)
 		s.stop()
 	}
