@@ -2,6 +2,7 @@ package integration
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -153,4 +154,30 @@ func TestFlagsOfReleases(t *testing.T) {
 			t.Errorf("the help of %s has only %d flags", revision, flags)
 		}
 	}
+}
+
+// Draining is the smallest command that the previous release cannot apply.
+func TestNewCommandsWaitForAllMembers(t *testing.T) {
+	t.Parallel()
+	c := releasedCluster(t, lab.PreviousRelease)
+	one, two, old := c.agents[0], c.agents[1], c.agents[2]
+	one.upgrade()
+	two.upgrade()
+	for _, leader := range []*agent{old, two} {
+		one.awaitCLI("members", "transfer", leader.name())
+		one.fails([]string{"drain", one.name()}, exitNo, "upgrade edgeraft on "+old.name())
+	}
+	released := old.release
+	old.upgrade()
+	one.awaitCLI("drain", one.name())
+	old.proc.Kill()
+	one.awaitCLI("undrain", one.name())
+
+	// A new card with the previous release stays out.
+	if err := os.RemoveAll(filepath.Join(old.dir, "data")); err != nil {
+		t.Fatal(err)
+	}
+	old.release = released
+	old.start()
+	old.awaitFinding("not_admitted", "newer version")
 }

@@ -1,0 +1,57 @@
+package catalog
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+)
+
+func TestReportsEndWithTheirWrapper(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &Programs{Changed: func() {}}
+		report := func(wrapper, seq uint64, state string, token uint64) func() {
+			done, err := p.Report("x", wrapper, seq, api.ProgramReport{State: state, Token: token})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return done
+		}
+		later := func(want string) {
+			t.Helper()
+			time.Sleep(2 * linger)
+			if got := p.Reports()["x"].State; got != want {
+				t.Errorf("the state is %q, want %q", got, want)
+			}
+		}
+		report(1, 1, api.ProgramStandby, 0)()
+		holder := report(1, 3, api.ServiceRunning, 7)
+		report(1, 2, api.ServiceStarting, 7)() // overtaken
+		second := report(2, 1, api.ServiceFailing, 0)
+		later(api.ServiceRunning)
+		holder()
+		later(api.ServiceFailing)
+		second()
+		later("")
+	})
+}
+
+func TestRelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &Relay{Self: "a"}
+		go func() {
+			call, from, request, _ := r.Next(t.Context(), "wiki", "logs")
+			time.Sleep(2 * pickUpTimeout)
+			r.Answer("other", call, []byte("from the wrapper of another lock"), false)
+			r.Answer("wiki", call, append([]byte(from), request...), false)
+		}()
+		if _, err := r.Call(t.Context(), "a", "wiki", "data", nil); err == nil || !strings.Contains(err.Error(), "no supervisor") {
+			t.Errorf("a topic that is not served: %v", err)
+		}
+		if got, err := r.Call(t.Context(), "a", "wiki", "logs", []byte("\n!")); string(got) != "a\n!" || err != nil || len(r.calls) > 0 {
+			t.Errorf("%q, %v; %d calls are left", got, err, len(r.calls))
+		}
+	})
+}

@@ -1,0 +1,84 @@
+package compose
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+const resolvedShop = `{"name":"shop","volumes":{"db":{"name":"shop_db"}},"services":{
+	"web":{"restart":"always","mem_limit":9007199254740993,"deploy":{"restart_policy":{"condition":"any"}},
+		"devices":["/dev/ttyUSB0:/dev/x",{"source":"/dev/ttyACM0"}],
+		"volumes":[{"type":"volume","source":"db"},{"type":"bind","source":"/srv/a"},
+			{"type":"bind","source":"/srv/b","read_only":true},{"type":"bind","source":"/var/run/docker.sock"}]},
+	"migrate":{},"spare":{"scale":0}}}`
+
+func shop(t *testing.T) (*Project, string) {
+	confined, err := confine([]byte(resolvedShop), "shop")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := New(service.Spec{Name: "shop"}, confined)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p, string(confined)
+}
+
+func TestAcceptedConfiguration(t *testing.T) {
+	p, text := shop(t)
+	for part, want := range map[string]int{`"restart": "no"`: 3, `"cgroup_parent": "edgeraft-shop.slice"`: 3, "restart_policy": 0, "9007199254740993": 1} {
+		if got := strings.Count(text, part); got != want {
+			t.Errorf("%s occurs %d times, want %d", part, got, want)
+		}
+	}
+	if got := append(p.devices(), p.mounts("/d")...); !slices.Equal(got, []string{"/dev/ttyUSB0", "/dev/ttyACM0", "/d/volumes/shop_db/_data", "/srv/a"}) {
+		t.Error(got)
+	}
+}
+
+func TestConditionOfContainers(t *testing.T) {
+	p, _ := shop(t)
+	one := func(part, owner, policy, state, status string) container {
+		return container{State: state, Status: status, Labels: map[string]string{labelPart: part, labelService: owner, labelRestart: policy}}
+	}
+	job := one("migrate", "shop", "", "exited", "Exited (0) 1 second ago")
+	for _, c := range []struct {
+		web  container
+		want service.Phase
+	}{
+		{one("web", "shop", "always", "running", "Up 2 seconds (healthy)"), service.Up},
+		{one("web", "shop", "always", "running", "Up 2 seconds (health: starting)"), service.Changing},
+		{one("web", "shop", "always", "running", "Up 2 seconds (unhealthy)"), service.Failed},
+		{one("web", "shop", "always", "exited", "Exited (0) 1 second ago"), service.Failed},
+		{one("web", "shop", "", "exited", "Exited (0) 1 second ago"), service.Failed}, // nothing runs
+		{one("web", "", "", "running", "Up 2 seconds"), service.Failed},
+		{one("other", "shop", "", "running", "Up 2 seconds"), service.Failed},
+	} {
+		if got, _ := p.judge([]container{job, c.web}); got.Phase != c.want {
+			t.Errorf("%+v: %+v", c.web, got)
+		}
+	}
+}
+
+func TestSumCoversTheOverrideButNotLineEnds(t *testing.T) {
+	dir := t.TempDir()
+	after := func(name, text string) string {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		sum, err := Sum(filepath.Join(dir, "compose.yaml"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return sum
+	}
+	first := after("compose.yaml", "services:\n")
+	if after("compose.yaml", "services:\r\n") != first || after(".env", "A=1") != first || after("compose.override.yml", "x") == first {
+		t.Error("the checksum covers the wrong things")
+	}
+}

@@ -1,0 +1,60 @@
+package service
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+)
+
+func device(id, state string, token uint64) Device {
+	d := Device{ID: id, Name: id, Alive: true, Told: true}
+	if state != "" {
+		d.Reports = map[string]api.ProgramReport{"wiki": {State: state, Detail: "why", Token: token, Restart: state != StateWrapped}}
+	}
+	return d
+}
+
+var heldByA = []api.Lock{{Name: "wiki", State: api.LockHeld, Owner: "a", Token: 7}}
+
+func TestAssess(t *testing.T) {
+	defined := []Spec{{Name: "wiki"}}
+	runs, waits := device("a", api.ServiceRunning, 7), device("b", api.ProgramStandby, 0)
+	silent, drained, silentHolder := waits, waits, runs
+	silent.Alive, drained.Drained, silentHolder.Alive = false, true, false
+	for what, c := range map[string]struct {
+		specs []Spec
+		locks []api.Lock
+		a, b  Device
+		want  string // the state, and whether a standby is ready
+	}{
+		"all is well":               {defined, heldByA, runs, waits, "running true"},
+		"a report of an older run":  {defined, heldByA, device("a", api.ServiceRunning, 6), waits, "starting true"},
+		"a dead supervisor":         {defined, heldByA, device("a", "", 0), waits, "starting true"},
+		"an old drop-in":            {defined, heldByA, device("a", StateWrapped, 0), waits, "running true"},
+		"a program with a lock":     {nil, heldByA, device("a", "", 0), device("b", "", 0), "running false"},
+		"a silent holder":           {defined, heldByA, silentHolder, waits, "unknown true"},
+		"a silent standby":          {defined, heldByA, runs, silent, "running false"},
+		"a drained standby":         {defined, heldByA, runs, drained, "running false"},
+		"a standby where it failed": {defined, heldByA, runs, device("b", api.ServiceFailing, 0), "running false"},
+		"a crash loop that moves":   {nil, nil, device("a", api.ServiceFailing, 0), waits, "failing true"},
+		"stopped":                   {[]Spec{{Name: "wiki", Stopped: true}}, nil, device("a", "", 0), waits, "stopped true"},
+	} {
+		s := new(Assessor).Assess(time.Now(), c.specs, c.locks, []Device{c.a, c.b})[0]
+		if got := fmt.Sprint(s.State, " ", HasStandby(s.Service)); got != c.want {
+			t.Errorf("%s: %s, want %s", what, got, c.want)
+		}
+	}
+}
+
+func TestAssessAcrossTime(t *testing.T) {
+	var a Assessor
+	now, specs := time.Now(), []Spec{{Name: "wiki"}}
+	a.Assess(now, specs, heldByA, []Device{device("a", api.ServiceRunning, 7)})
+	// A new leader has no notices yet.
+	s := a.Assess(now.Add(time.Minute), specs, heldByA, []Device{{ID: "a", Alive: true}})[0]
+	if s.State != api.ServiceRunning || s.Down != 0 || s.Alone != time.Minute {
+		t.Errorf("%+v", s)
+	}
+}

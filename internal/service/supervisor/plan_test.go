@@ -1,0 +1,70 @@
+package supervisor
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+func TestPlan(t *testing.T) {
+	for what, c := range map[string]struct {
+		change          func(*facts)
+		standby, holder bool // whether it competes
+		reason          string
+	}{
+		"ready":             {func(*facts) {}, true, true, ""},
+		"another TTL":       {func(f *facts) { f.order.Spec.TTLMS = 20_000 }, true, true, ""},
+		"stopped":           {func(f *facts) { f.order.Spec.Stopped = true }, false, false, ""},
+		"deleted":           {func(f *facts) { f.order.Spec = nil }, false, false, "no such service"},
+		"drained":           {func(f *facts) { f.order.Drained = true }, false, false, "drained"},
+		"another unit":      {func(f *facts) { f.order.Spec.Units = []string{"ssh.service"} }, false, true, "(units)"},
+		"another check":     {func(f *facts) { f.order.Spec.Check = "rm -r /srv" }, false, true, "(check)"},
+		"a missing image":   {func(f *facts) { f.problem = errors.New("no image") }, false, true, "no image"},
+		"no cluster":        {func(f *facts) { f.order = nil }, false, false, "waits for the cluster"},
+		"pinned, and alone": {func(f *facts) { f.pinned, f.order = f.order.Spec, nil }, true, true, ""},
+		"a pin not stored":  {func(f *facts) { f.order.Pin = 9 }, false, true, "gives up a pin"},
+	} {
+		spec := service.Spec{Name: "wiki", Units: []string{"wiki.service"}}
+		f := facts{accepted: spec, order: &api.ServiceOrder{Spec: &spec}}
+		c.change(&f)
+		if p := f.plan(); p.compete != c.standby || !strings.Contains(p.notReady, c.reason) {
+			t.Errorf("%s, on a standby: %+v", what, p)
+		}
+		f.holds = true
+		if p := f.plan(); p.compete != c.holder {
+			t.Errorf("%s, on the holder: %+v", what, p)
+		}
+	}
+}
+
+func TestStopByAPersonOrByAPackage(t *testing.T) {
+	start := time.Now()
+	var h halt
+	for i, step := range []struct {
+		at           time.Duration
+		halted, dpkg bool
+		want         string
+	}{
+		{0, true, true, "wait"},
+		{time.Minute, true, true, "wait"},
+		{time.Minute, true, false, "start"},
+		{time.Hour, false, false, "wait"},
+		{time.Hour, true, false, "wait"},
+		{time.Hour + haltGrace, true, false, "hand over"},
+		{time.Hour + upgradeGrace, true, true, "hand over"},
+	} {
+		got := "hand over"
+		if over, err := h.judge(step.halted, start.Add(step.at), func() bool { return step.dpkg }); !over {
+			got = "wait"
+		} else if err == nil {
+			got = "start"
+		}
+		if got != step.want {
+			t.Errorf("step %d: %s, want %s", i, got, step.want)
+		}
+	}
+}
