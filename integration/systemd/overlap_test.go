@@ -20,10 +20,18 @@ type process struct {
 	seen   int // the number of looks at it; a young process may still exec
 }
 
-// forbidOverlaps fails the test if processes with one of these names live on two devices at once. It asks
-// the kernel of the test machine, so it depends neither on edgeraft nor on the network. It also counts
-// processes outside of edgeraft's slices.
+// forbidOverlaps fails the test if processes with one of these names live on two devices at once.
 func (s *site) forbidOverlaps(names ...string) (stop func()) {
+	var once sync.Once
+	return s.watchOverlaps(names, func(name string, devices []int) {
+		once.Do(func() { s.t.Errorf("%s runs on the devices %v at once", name, devices) })
+	})
+}
+
+// watchOverlaps calls overlap for each sample with two copies of a program. It asks the kernel of the
+// test machine, so it depends neither on edgeraft nor on the network. It also counts processes outside of
+// edgeraft's slices.
+func (s *site) watchOverlaps(names []string, overlap func(name string, devices []int)) (stop func()) {
 	done, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -33,8 +41,7 @@ func (s *site) forbidOverlaps(names ...string) (stop func()) {
 			for _, name := range names {
 				devices := devicesWith(known, name)
 				if len(devices) > 1 {
-					s.t.Errorf("%s runs on the devices %v at once", name, devices)
-					return
+					overlap(name, devices)
 				}
 				found[name] = found[name] || len(devices) == 1
 			}

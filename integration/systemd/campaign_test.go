@@ -1,0 +1,104 @@
+package systemd
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+)
+
+var (
+	faultCount = flag.Int("faults", 10, "the number of faults of a benchmark")
+	faultSeed  = flag.Uint64("seed", 1, "the seed of their order")
+)
+
+// fault strikes the holder of a service. It returns the repair, which is made when the service has left
+// that run behind.
+type fault func(s *site, m *machine, name string) (repair func())
+
+func byCommands(strike, repair string) fault {
+	return func(_ *site, m *machine, name string) func() {
+		m.says("name=" + name + "; " + strike)
+		return func() { m.says(repair) }
+	}
+}
+
+// cutOff adds a pulled cable, so that nothing on the device can release or renew the lock.
+func cutOff(first fault) fault {
+	return func(s *site, m *machine, name string) func() {
+		repair := first(s, m, name)
+		s.net.Unplug(m.i, true)
+		return func() {
+			s.net.Unplug(m.i, false)
+			repair()
+		}
+	}
+}
+
+func powerCut(s *site, m *machine, _ string) func() {
+	s.cutPower(m)
+	return func() { s.powerOn(m) }
+}
+
+const signalMain = "systemctl kill --kill-whom=main --signal="
+
+var faults = map[string]fault{
+	"power cut":                     powerCut,
+	"pulled cable":                  cutOff(byCommands("true", "true")),
+	"stopped agent":                 byCommands(signalMain+"STOP edgeraft", signalMain+"CONT edgeraft"),
+	"stopped supervisor":            byCommands(signalMain+"STOP edgeraft-service@$name", "true"),
+	"killed supervisor":             byCommands(signalMain+"KILL edgeraft-service@$name", "true"),
+	"stopped supervisor and guard":  byCommands(`pkill -STOP --full "edgeraft service-(guard|supervise) $name$"`, "true"),
+	"killed supervisor and guard":   byCommands(`pkill -KILL --full "edgeraft service-(guard|supervise) $name$"`, "true"),
+	"stopped dockerd, pulled cable": cutOff(byCommands(signalMain+"STOP docker", signalMain+"CONT docker")),
+	"killed dockerd, pulled cable":  cutOff(byCommands(signalMain+"KILL docker", "systemctl reset-failed; systemctl start docker")),
+	"stopped dockerd during a restart, pulled cable": cutOff(byCommands(
+		"edgeraft service restart --timeout $(shuf -n 1 -i 100-2000)ms $name; "+signalMain+"STOP docker", signalMain+"CONT docker")),
+}
+
+// BenchmarkFaults strikes Redis and a Compose project with random faults. It fails at the first overlap.
+func BenchmarkFaults(b *testing.B) {
+	s := newSite(b, newest)
+	all := []stock{stockUnits[1], stockProject}
+	s.addStock(all, "--ttl 6s")
+	defer s.forbidOverlaps(processNames(all)...)()
+	random := rand.New(rand.NewPCG(*faultSeed, 0))
+	names := slices.Sorted(maps.Keys(faults))
+	for i := 1; i <= *faultCount && !b.Failed(); i++ {
+		kind, p := names[random.IntN(len(names))], all[random.IntN(len(all))]
+		s.forgetFailures(p)
+		m := s.holder(p.name)
+		witness := without(s.machines, m)[0]
+		before := s.awaitState(witness, p.name, "runs", func(found api.Service) bool { return found.State == api.ServiceRunning })
+		if before.DeviceName != m.name() { // it was still moving after the last fault
+			i--
+			continue
+		}
+		began := time.Now()
+		repair := faults[kind](s, m, p.name)
+		s.awaitState(witness, p.name, "runs again after a "+kind, func(found api.Service) bool {
+			return found.Token > before.Token && found.State == api.ServiceRunning
+		})
+		s.awaitClient(p)
+		fmt.Printf("fault %d\t%s\t%s\tserved after %.1f s\n", i, kind, p.name, time.Since(began).Seconds())
+		repair()
+	}
+}
+
+// forgetFailures does what a person does for a standby on which the service could not start.
+func (s *site) forgetFailures(p stock) {
+	s.awaitState(s.machines[0], p.name, "has ready standbys", func(found api.Service) bool {
+		for _, m := range s.machines {
+			if slices.ContainsFunc(found.Standbys, func(b api.Standby) bool { return b.DeviceName == m.name() && strings.HasPrefix(b.Reason, "it failed") }) {
+				m.says("edgeraft service add " + p.name)
+			}
+		}
+		return len(found.Standbys) == 2 && found.Standbys[0].Ready && found.Standbys[1].Ready
+	})
+}
