@@ -175,7 +175,19 @@ const HiddenPrefix = ".edgeraft/"
 
 // Matches reports whether a list or watch with this prefix includes the key.
 func Matches(key, prefix string) bool {
-	return strings.HasPrefix(key, prefix) && (!strings.HasPrefix(key, HiddenPrefix) || strings.HasPrefix(prefix, HiddenPrefix))
+	return strings.HasPrefix(key, prefix) && strings.HasPrefix(prefix, hiddenBelow(key))
+}
+
+// hiddenBelow returns the shortest prefix that shows a key. A program that deletes all listed keys must
+// not delete edgeraft's own. Other keys below agentKeys belong to programs, and stay visible.
+func hiddenBelow(key string) string {
+	if strings.HasPrefix(key, HiddenPrefix) {
+		return HiddenPrefix
+	}
+	if name, ok := strings.CutPrefix(key, agentKeys); ok && (name == "open" || name == "web" || strings.HasPrefix(name, "once/")) {
+		return agentKeys
+	}
+	return ""
 }
 
 // List returns keys in order of bytes, within the limits above.
