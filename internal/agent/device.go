@@ -196,6 +196,7 @@ func (a *agent) serverConfig(d *device) server.Config {
 		HealthChanged: d.judge.wake,
 		SnapshotBytes: a.cfg.Limits.LogBytes / snapshotShare,
 		ManualJoin:    a.cfg.Join == config.JoinManual,
+		Milestone:     raft.Time(openAfterFounding.Milliseconds()),
 		MayJoin:       a.mayJoin,
 		Volatile:      a.volatile,
 		MayPromote:    a.mayPromote,

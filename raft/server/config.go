@@ -51,8 +51,8 @@ type App interface {
 	// Due returns the next cluster time at which something in the state falls due,
 	// 0 for never. With every entry, Apply first executes the changes that were due
 	// before Entry.Time. If no other entry comes, the leader proposes a command
-	// without data as soon as its time is later than Due. Due is called on the
-	// goroutine of Apply, often.
+	// without data as soon as its time is later than Due, and now and then before
+	// that, to store the time. Due is called on the goroutine of Apply, often.
 	Due() raft.Time
 }
 
@@ -133,6 +133,9 @@ type Config struct {
 	// Volatile: the Log does not survive a reboot. The leader then keeps this device
 	// a learner, unless all voters are volatile.
 	Volatile bool
+	// Milestone is a cluster time after which the leader writes an entry, even in an
+	// idle cluster. So no power cut takes cluster time back before it. 0: none.
+	Milestone raft.Time
 }
 
 // Parts are the components of a Server. Lessor and Monitor may be nil.

@@ -10,6 +10,16 @@ import (
 // Changes that fall due within this time share an entry and a write.
 const dueEvery = 250
 
+// Only entries store cluster time, so a power cut of all devices takes it back to
+// the last entry. While a deadline exists, an idle leader therefore writes a
+// checkpoint after a share of the remaining time, within these limits in
+// milliseconds.
+const (
+	checkpointShare = 20
+	minCheckpoint   = 5 * 1000
+	maxCheckpoint   = 10 * 60 * 1000
+)
+
 // due is the state of a leader's empty command.
 type due struct {
 	proposed  bool      // there is a current command
@@ -37,7 +47,7 @@ func (s *Server) untilDue() (wait raft.Time, ok bool) {
 	if s.core.Role() != raft.Leader || s.due.proposed || s.failed != nil {
 		return 0, false
 	}
-	at := s.parts.App.Due()
+	at := s.nextEntryTime()
 	if at == 0 {
 		return 0, false
 	}
@@ -50,6 +60,21 @@ func (s *Server) untilDue() (wait raft.Time, ok bool) {
 		wait = max(wait, s.due.notBefore-now)
 	}
 	return wait, true
+}
+
+// nextEntryTime returns the cluster time after which the log needs another entry,
+// or 0.
+func (s *Server) nextEntryTime() raft.Time {
+	_, _, stored := s.core.AppliedEntry()
+	at := s.parts.App.Due()
+	if at > stored {
+		pause := min(max((at-stored)/checkpointShare, minCheckpoint), maxCheckpoint)
+		at = min(at, stored+pause)
+	}
+	if milestone := s.cfg.Milestone; stored < milestone && (at == 0 || milestone < at) {
+		return milestone
+	}
+	return at
 }
 
 // ClusterTime returns this device's estimate of cluster time. It may be called
