@@ -209,6 +209,9 @@ func (a *agent) startOver(ctx context.Context, r api.JoinRequest) error {
 			return fmt.Errorf("join as a new device: %w", err)
 		}
 	}
+	if err := a.checkQuorumWithout(ctx, st); err != nil {
+		return fmt.Errorf("join as a new device: %w", err)
+	}
 	return a.leave(ctx, st.Cluster, key)
 }
 
