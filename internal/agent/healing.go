@@ -48,6 +48,9 @@ func (a *agent) fillKeptFiles(f *health.Device) {
 		f.OldLog = u.path(pendingName)
 	}
 	f.OldBackups = u.files(oldBackupNames)
+	if u.has(damagedTrustName) {
+		f.DamagedTrust = u.path(damagedTrustName)
+	}
 	if u.has(boltlog.DamagedName) {
 		f.Damaged = u.path(boltlog.DamagedName)
 		id, err := os.ReadFile(u.path(healedName))

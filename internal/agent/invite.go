@@ -73,6 +73,7 @@ func (a *agent) useInvitation(ctx context.Context, text string) error {
 	}
 	return d.gate.change(func(s trustState) trustState {
 		s.Epoch, s.Invitation = 0, key // the members know better how often it was replaced
+		s.EpochLost = false
 		return s
 	})
 }

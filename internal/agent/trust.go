@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -16,6 +18,9 @@ import (
 // trustName is the file in the data directory that keeps which devices were removed as stolen, how
 // often the invitation was replaced, and when the members joined.
 const trustName = "trust"
+
+// damagedTrustName keeps a file trustName that this version could not read.
+const damagedTrustName = "trust.damaged"
 
 const (
 	// maxBlocked is how many devices may be shut out. More are refused.
@@ -61,9 +66,18 @@ func newGate(d *device, invitation seal.Key) *gate {
 	g := &gate{device: d, events: make(chan trustEvent, maxTrustEvents), changed: newWakeup(), unsaved: newWakeup(), inFile: invitation}
 	var err error
 	if g.state, err = readTrust(d.cfg.DataDir, invitation); err != nil {
-		d.log.Error("the list of stolen devices is lost until another member sends it, and so are the times at which members joined", "error", err)
+		d.log.Error("the list of stolen devices is lost until another member sends it, and so are the times at which members joined",
+			"error", errors.Join(err, keepDamagedTrust(d.cfg.DataDir)))
 	}
 	return g
+}
+
+// keepDamagedTrust links the file instead of renaming it, because a missing file would hide the damage
+// from the next start.
+func keepDamagedTrust(dir string) error {
+	kept := filepath.Join(dir, damagedTrustName)
+	_ = os.Remove(kept) // if an older one remains, Link fails
+	return os.Link(filepath.Join(dir, trustName), kept)
 }
 
 // later queues an event of a member. It never blocks.
@@ -196,7 +210,7 @@ func (g *gate) take(e trustEvent) {
 		return
 	}
 	ours, known := g.current(), g.known()
-	if next := ours.merge(theirs, known); !next.equal(ours) {
+	if next := ours.merge(theirs, known); !next.equal(ours) || ours.EpochLost {
 		g.device.log.Info("a member reports removed devices or another invitation", "from", e.from, "removed", next.blocked())
 		if err := g.replace(func(s trustState) trustState { return s.learn(theirs, known) }); err != nil {
 			g.device.log.Error("the new invitation of a member cannot be used", "from", e.from, "error", err)

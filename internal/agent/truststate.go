@@ -22,6 +22,8 @@ import (
 type trustState struct {
 	Epoch      uint64 // counts the invitations
 	Invitation seal.Key
+	// EpochLost is true from the damage of the file until the first report of a member.
+	EpochLost bool
 	// Blocked counts how often a device was blocked and admitted again. Odd means blocked.
 	Blocked map[raft.NodeID]uint64
 	// Joined has the cluster time at which this device first saw each member. A member that joined
@@ -47,6 +49,9 @@ func joinTimes(was map[raft.NodeID]raft.Time, members []raft.NodeID, self raft.N
 // maxRaise is by how much one report may raise a number. A thief could otherwise set it to the
 // end of its range, and no later command would count.
 const maxRaise = 1 << 32
+
+// lostEpochLead puts an invitation ahead of all that members which are off may still have.
+const lostEpochLead = 1 << 16
 
 // raise returns the newer of two numbers. If theirs is too far ahead, raise returns a number between them
 // that is odd if theirs is.
@@ -88,7 +93,13 @@ func (s trustState) merge(o trustState, known []raft.NodeID) trustState {
 // heard of a theft, the thief may know it. Then learn replaces it.
 func (s trustState) learn(o trustState, known []raft.NodeID) trustState {
 	next := s.merge(o, known)
+	next.EpochLost = false
 	if s.Invitation.Equal(o.Invitation) {
+		return next
+	}
+	if s.EpochLost { // either invitation may be the stolen one
+		next.Epoch += lostEpochLead
+		next.Invitation = seal.NewKey()
 		return next
 	}
 	winner, loser := s, o
@@ -173,6 +184,7 @@ type trustFile struct {
 	Invitation string                    `json:"invitation_id"`
 	Blocked    map[raft.NodeID]uint64    `json:"blocked"`
 	Joined     map[raft.NodeID]raft.Time `json:"joined"`
+	EpochLost  bool                      `json:"epoch_lost,omitempty"`
 }
 
 // readTrust returns the state that belongs to an invitation. Another invitation than that of
@@ -188,10 +200,12 @@ func readTrust(dir string, invitation seal.Key) (trustState, error) {
 		err = json.Unmarshal(text, &f)
 	}
 	if err != nil || f.Version != trustVersion {
+		s.EpochLost = true
 		return s, fmt.Errorf("read which devices were removed as stolen: %w", errors.Join(err, errBadTrust))
 	}
 	if f.Invitation == invitation.ID().String() {
 		s.Epoch = f.Epoch
+		s.EpochLost = f.EpochLost
 	}
 	s.Joined = f.Joined
 	for id, n := range f.Blocked {
@@ -206,6 +220,7 @@ func readTrust(dir string, invitation seal.Key) (trustState, error) {
 func writeTrust(dir string, s trustState) error {
 	text, err := json.Marshal(trustFile{
 		Version: trustVersion, Epoch: s.Epoch, Invitation: s.Invitation.ID().String(), Blocked: s.Blocked, Joined: s.Joined,
+		EpochLost: s.EpochLost,
 	})
 	if err == nil {
 		err = smallfile.Replace(filepath.Join(dir, trustName), append(text, '\n'))

@@ -43,6 +43,8 @@ type Device struct {
 	Damaged string // the file with the rest of a damaged database
 	Healed  bool   // the data of that database have come back from the cluster
 
+	DamagedTrust string // a trust file that could not be read
+
 	OldLog     string   // a database of release 623af0f that waits for its migration
 	OldBackups []string // data of that release that are not in this cluster
 }
@@ -187,6 +189,12 @@ func (f *Facts) isCause() bool {
 		return m.Transport == "udp" && !m.Self && m.State == api.MemberAlive
 	})
 	return f.brokerDown() >= SilentAfter && !heard
+}
+
+func trustDamaged(f *Facts) []found {
+	return f.when(f.Device.DamagedTrust != "", "The list of stolen devices on "+f.self()+" was damaged.",
+		"The other members send it again, and the invitation may change. After a theft, check the members on another device: this one has lost their join times.",
+		format.Command("sudo rm %s", f.Device.DamagedTrust))
 }
 
 func storageVolatile(f *Facts) []found {

@@ -125,6 +125,7 @@ var cases = []struct {
 	{"copied_device", facts(device(func(d *Device) { d.Copies = []string{"shed"} })), "a copy of the data of shed was refused"},
 	{"wants_to_join", facts(device(func(d *Device) { d.Applicants = []Applicant{{"dddddddddddddddd", "garage"}} })), "garage wants to join."},
 	{"new_identity", facts(device(func(d *Device) { d.Was = "dddddddddddddddd" })), "attic joins as a new device"},
+	{"trust_damaged", facts(device(func(d *Device) { d.DamagedTrust = "/data/trust.damaged" })), "lost their join times"},
 	{"storage_kept", facts(device(func(d *Device) { d.Damaged, d.Healed = "/data/x", true })), "has healed"},
 	{"storage_set_aside", facts(device(func(d *Device) { d.Damaged = "/data/x" })), "may not have come back"},
 	{"migration_pending", facts(device(func(d *Device) { d.OldLog = "/data/x" })), "waits for their migration"},

@@ -69,6 +69,7 @@ var online = []entry{
 	{"files_left_out", api.LevelFine, ofCluster, aboutFiles(filestatus.LeftOut, filesLeftOut)},
 	{"wants_to_join", api.LevelFine, ofDevice, wantsToJoin},
 	{"new_identity", api.LevelFine, ofDevice, newIdentity},
+	{"trust_damaged", api.LevelFine, ofDevice, trustDamaged},
 	{"storage_kept", api.LevelFine, ofDevice, storageKept},
 	{"storage_set_aside", api.LevelFine, ofDevice, storageSetAside},
 	{"copied_device", api.LevelFine, ofDevice, copiedDevice},
