@@ -21,7 +21,8 @@ type Config struct {
 	// StallTicks is the time after which a leader with uncommitted entries steps
 	// down if it commits nothing, or if its disk has no room for entries. Otherwise
 	// its heartbeats would keep a useless leader in office for ever. Progress of a
-	// snapshot transfer to a voter counts like a commit.
+	// snapshot transfer to a voter counts like a commit. A leader stays while the
+	// disks of a majority stall.
 	StallTicks int
 	// Random returns a number in [0, n). It is the only source of randomness.
 	Random func(n int) int
@@ -341,7 +342,7 @@ func (c *Core) TicksUntilWork() int {
 		n = c.cfg.ElectionTicks // their ticks do nothing
 	}
 	if c.PendingReads() > 0 {
-		n = min(n, c.cfg.HeartbeatTicks-c.reads.since)
+		n = min(n, c.readRepeatTicks()-c.reads.since)
 	}
 	if c.Founds() {
 		n = min(n, c.ticksUntilFounding())

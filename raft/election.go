@@ -85,15 +85,23 @@ func (c *Core) voteSaved() {
 
 // campaignTimeout returns the ticks that a campaign waits for answers. It starts
 // short and doubles with each campaign without a winner. So a lost pre-vote
-// request is soon repeated, and a device that reaches no other one sends few
-// requests.
+// request is soon repeated, and a device that reaches no other one sends about as
+// many requests as a leader sends heartbeats.
 func (c *Core) campaignTimeout() int {
-	n := min(1<<min(c.preVotes, maxDoublings), c.cfg.ElectionTicks)
+	longest := max(c.cfg.HeartbeatTicks, 2*c.questionTicks())
+	if c.preVotes < eagerPreVotes {
+		longest = 2 * c.questionTicks()
+	}
+	n := min(1<<min(c.preVotes, maxDoublings), longest)
 	if c.role == Candidate {
 		n = max(c.cfg.HeartbeatTicks/2, 2) << min(c.timedOutElections, maxDoublings)
 	}
 	return n + c.cfg.Random(n)
 }
+
+// eagerPreVotes is the number of pre-votes with short pauses. They cover the
+// seconds of a network outage in which a new leader can still save the leases.
+const eagerPreVotes = 24
 
 // maxDoublings limits the growth of campaign timeouts. A disk that needs longer
 // than the last one to store a vote is too slow for a leader

@@ -70,7 +70,7 @@ func (leader) tick(c *Core) {
 		c.become(Follower, c.hard.Term, "")
 		return
 	}
-	if c.majorityFull() {
+	if c.majorityFull() || c.majorityStalled() {
 		l.sinceCommit = 0 // no other leader could commit either
 	}
 	if l.sinceCommit > c.cfg.StallTicks && !c.loneVoter() {
@@ -79,6 +79,20 @@ func (leader) tick(c *Core) {
 	}
 	c.evadeFullDisk()
 	l.announce = l.announce || l.sinceHeartbeat >= beat
+}
+
+// majorityStalled reports whether every quorum has a voter that waits for its disk
+// to store the next entry. An election would need the same disks, and would end the
+// reads that this leader still serves.
+func (c *Core) majorityStalled() bool {
+	if c.log.last() == c.commit || c.store.short {
+		return false
+	}
+	able := c.count(c.conf(), func(p *progress) bool { return !c.alive(p) || !p.writing || p.match > c.commit })
+	if c.log.stable <= c.commit && c.conf().IsVoter(c.cfg.ID) {
+		able--
+	}
+	return able < c.conf().Quorum()
 }
 
 // abdicate ends the term of a leader that hears a quorum but commits nothing. If
@@ -136,7 +150,7 @@ func (leader) step(c *Core, m Message) error {
 	case TransferRequest:
 		return c.Transfer(b.Successor)
 	case ReadRequest:
-		c.receiveRead(m.From, b.Seq)
+		c.receiveRead(m.From, b.Seq, b.Plain)
 		return nil
 	case PreVoteResponse, VoteResponse:
 		return nil // late answer

@@ -76,12 +76,23 @@ func (c *Core) watchLeader() {
 	c.led.heard = c.clock.now
 	c.watch.suspected = false
 	c.watch.askAt = c.cfg.HeartbeatTicks + c.questionTicks()
+	c.elapsed = 0
+	c.expectAnswer()
 	if c.Removed() {
 		c.watch.askAt = math.MaxInt // members do not answer a removed device
 	}
-	c.elapsed = 0
 	c.lostAt = c.lossTicks()
 	c.timeout = c.lostAt + c.turn()
+}
+
+// expectAnswer brings the next request forward while a recent proposal waits. If
+// the leader died after it received the proposal, only a further packet makes its
+// kernel report the closed port.
+func (c *Core) expectAnswer() {
+	list := c.proposals.list
+	if len(list) > 0 && list[len(list)-1].age < c.cfg.HeartbeatTicks {
+		c.watch.askAt = min(c.watch.askAt, c.elapsed+c.questionTicks())
+	}
 }
 
 // heardLeader notes a message of the leader.

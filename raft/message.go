@@ -194,6 +194,8 @@ const (
 // ReadRequest asks the leader of Message.Term for a read index (thesis §6.4).
 type ReadRequest struct {
 	Seq uint64 `cbor:"1,keyasint,omitempty"`
+	// Plain says that no lease depends on the answer. A leader may ignore it.
+	Plain bool `cbor:"2,keyasint,omitempty"`
 }
 
 // ReadResponse answers a ReadRequest. The reads up to number Seq can be served

@@ -22,6 +22,7 @@ type progress struct {
 	window  int
 	arrived Index  // highest index that the member has reported as received
 	short   bool   // the member has reported a full disk
+	writing bool   // by its last answer, entries wait for its disk
 	silent  int    // ticks since its last message
 	readAck uint64 // newest read round that it confirmed
 	// sending is the snapshot that the member receives, nil while it receives
@@ -115,6 +116,7 @@ func (c *Core) receiveAppendResponse(m Message, b AppendResponse) error {
 		return fmt.Errorf("append response from %s beyond the end of the log: %w", m.From, ErrUnexpected)
 	}
 	p.silent, p.short = 0, b.Short
+	p.writing = b.Received > b.Match
 	c.lead.anyShort = c.lead.anyShort || b.Short
 	p.readAck = max(p.readAck, b.Read)
 	c.releaseReads()

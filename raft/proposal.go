@@ -226,6 +226,7 @@ func (c *Core) forwardProposals() {
 		if len(batch) > 0 {
 			c.send(c.leader, Forward{Boot: ps.boot, Proposals: batch})
 			batch, size = nil, 0
+			c.expectAnswer()
 		}
 	}
 	oldest := ps.lastSeq + 1

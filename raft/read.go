@@ -9,10 +9,11 @@ const readBootShift = 32
 // that is fresh enough for one read is also fresh enough for all earlier ones,
 // so one request to the leader covers all of them.
 type localReads struct {
-	want  uint64 // newest requested read
-	got   uint64 // newest answered read
-	since int    // ticks since the last request to the leader
-	done  []ReadDone
+	want    uint64 // newest requested read
+	got     uint64 // newest answered read
+	renewal uint64 // newest read that counts as a sign of life
+	since   int    // ticks since the last request to the leader
+	done    []ReadDone
 	// round is the newest read round that this device has confirmed as a follower
 	// in this term.
 	round uint64
@@ -32,6 +33,13 @@ type leaderRead struct {
 // before this call (§6.4). No clock is involved. Call Read once for a batch of
 // waiting readers.
 func (c *Core) Read() uint64 {
+	c.reads.renewal = c.reads.want + 1
+	return c.PlainRead()
+}
+
+// PlainRead is Read for a caller that renews no lease with the result. The leader
+// need not count it as a sign of life (Config.AcceptRead).
+func (c *Core) PlainRead() uint64 {
 	c.reads.want++
 	c.askRead()
 	return c.reads.want
@@ -47,7 +55,8 @@ func (c *Core) askRead() {
 	case c.cfg.ID:
 		c.addRead(c.cfg.ID, c.reads.want)
 	default:
-		c.send(c.leader, ReadRequest{Seq: c.reads.want})
+		// The answer covers all earlier reads, so each of them must be plain too.
+		c.send(c.leader, ReadRequest{Seq: c.reads.want, Plain: c.reads.renewal <= c.reads.got})
 	}
 }
 
@@ -57,9 +66,18 @@ func (c *Core) tickReads() {
 	if c.PendingReads() == 0 {
 		return
 	}
-	if c.reads.since++; c.reads.since >= c.cfg.HeartbeatTicks {
+	if c.reads.since++; c.reads.since >= c.readRepeatTicks() {
 		c.askRead()
 	}
+}
+
+// readRepeatTicks returns the time between two requests for the same read. A read
+// needs four messages, so a lossy network fails every other attempt.
+func (c *Core) readRepeatTicks() int {
+	if c.leader == "" {
+		return c.cfg.HeartbeatTicks
+	}
+	return min(c.questionTicks(), c.cfg.HeartbeatTicks)
 }
 
 // finishRead handles the leader's answer.
@@ -71,8 +89,8 @@ func (c *Core) finishRead(m Message, b ReadResponse) {
 }
 
 // receiveRead handles a read of another device. Only members get an answer, and
-// only if the read also counts as a sign of life (Config.AcceptRead).
-func (c *Core) receiveRead(from NodeID, seq uint64) {
+// only if the read is plain or counts as a sign of life (Config.AcceptRead).
+func (c *Core) receiveRead(from NodeID, seq uint64, plain bool) {
 	if _, member := c.conf().Member(from); !member {
 		c.TellRemoved(from)
 		return
@@ -80,7 +98,7 @@ func (c *Core) receiveRead(from NodeID, seq uint64) {
 	if w := c.newestBoot(from, seq>>readBootShift); w != nil && seq < w.boot<<readBootShift {
 		return // an older incarnation must not renew a lease that the newer one lets expire
 	}
-	if c.cfg.AcceptRead == nil || c.cfg.AcceptRead(from, c.clock.now) {
+	if plain || c.cfg.AcceptRead == nil || c.cfg.AcceptRead(from, c.clock.now) {
 		c.addRead(from, seq)
 	}
 }
@@ -89,6 +107,9 @@ func (c *Core) receiveRead(from NodeID, seq uint64) {
 // member asks again.
 func (c *Core) addRead(from NodeID, seq uint64) {
 	known := slices.ContainsFunc(c.lead.reads, func(r leaderRead) bool { return r.from == from && r.seq == seq })
+	if known && c.lead.sinceHeartbeat >= c.questionTicks() {
+		c.lead.announce = true // the round may be lost
+	}
 	if !known && len(c.lead.reads) < c.cfg.MaxPendingReads {
 		c.lead.reads = append(c.lead.reads, leaderRead{from: from, seq: seq})
 	}

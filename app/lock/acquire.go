@@ -135,6 +135,7 @@ func (a *Agent) deliver(name string) (Lock, bool) {
 // returns that lock.
 func (a *Agent) awaitFree(ctx context.Context, r Request, timeout <-chan time.Time) (Lock, error) {
 	delayed, claimed := r.Priority >= High, r.Priority != Claim
+	reported := r.Wait == 0
 	for {
 		changed, l, now := a.state.Changed(), a.state.Lock(r.Name), a.node.ClusterTime()
 		if err := r.Refuse(); err != nil {
@@ -147,6 +148,11 @@ func (a *Agent) awaitFree(ctx context.Context, r Request, timeout <-chan time.Ti
 		if l, ok := a.deliver(r.Name); ok {
 			return l, nil
 		}
+		if first, ok := a.state.precedenceAt(r.Name, now); ok && free && r.Priority < High {
+			l.Successor = first.device
+			l.Until = first.until
+			free = first.device == a.self
+		}
 		if free && (delayed || l.Successor == a.self && now < l.Until) {
 			return Lock{}, nil
 		}
@@ -158,6 +164,9 @@ func (a *Agent) awaitFree(ctx context.Context, r Request, timeout <-chan time.Ti
 			delay = time.After(r.delay())
 		case l.Owner == "":
 			delay = time.After(time.Duration(l.Until-now) * time.Millisecond)
+		case !reported && a.mustReportBack(l, now):
+			reported = true
+			a.proposeForSelf(ctx, kindMove, l)
 		case l.Asked == a.self && now < l.AskedUntil:
 			claimed = true
 			a.proposeForSelf(ctx, kindMove, l)

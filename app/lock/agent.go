@@ -101,9 +101,10 @@ func (a *Agent) releaseUnclaimed(ctx context.Context) (next raft.Time) {
 	a.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
+	unclaimed = unclaimed[:min(len(unclaimed), MaxRelease)]
 	if len(unclaimed) > 0 {
 		// After an error, Unclaimed returns these locks again.
-		_ = a.propose(ctx, record{Kind: kindRelease, Release: unclaimed[:min(len(unclaimed), MaxRelease)]})
+		_ = a.release(ctx, unclaimed...)
 	}
 	if due {
 		a.expire(ctx, step)
@@ -136,6 +137,7 @@ func (a *Agent) Renew(ctx context.Context, held Held) (Lock, error) {
 		}
 		a.mu.Lock()
 		valid = a.holder.Holds(held)
+		a.holder.answered(held)
 		a.mu.Unlock()
 	}
 	if !valid {
@@ -160,7 +162,7 @@ func (a *Agent) Release(ctx context.Context, held Held) error {
 			return err
 		}
 	}
-	err := a.propose(ctx, record{Kind: kindRelease, Release: []Held{held}})
+	err := a.release(ctx, held)
 	if errors.Is(err, ErrLost) {
 		return nil // it was free already
 	}

@@ -12,7 +12,7 @@
 //
 // # Renewal
 //
-// The wrapper of the program asks the agent of its device every quarter of the TTL whether the
+// The wrapper of the program asks the agent of its device ten times in each TTL whether the
 // token still holds the lock. The agent starts a linearizable read after the question arrived,
 // and then looks at the state (Agent.Renew). Let s be the time on the wrapper's clock just
 // before it asked. If the answer is yes, the wrapper owns the lock until 80 % of the TTL have
@@ -21,7 +21,9 @@
 // # Loss
 //
 // The leader revokes the locks of a device that was silent for a whole TTL (Lessor). Each read of
-// the device ends its silence. While a release is under way, the leader drops the reads of the
+// the device ends its silence, unless the device marks it as plain. It does so only while no renewal
+// waits for an answer, and agents of release 9c539d0 never do. Below, "read" means one without the
+// mark. While a release is under way, the leader drops the reads of the
 // owner. It counts by its monotonic clock. A new leader does not know when its predecessor heard
 // the owner. It counts from a time after which no earlier leader confirmed a read
 // (raft.Core.LedBefore). For this purpose each vote says how long ago the voter heard a leader.
@@ -60,8 +62,8 @@
 // An agent may find a lock of its device that it did not take, and that no wrapper claims. The
 // device may have rebooted. But the agent may also run on a clone of the card while the original
 // still runs the program, and neither a boot ID nor a missing wrapper tells the two apart. Only the
-// leader can end the renewals of the original. Its silence rule is not enough, because the reads of a
-// rebooted device would keep a dead lock alive. So the lock expires in two steps (Holder.Expire):
+// leader can end the renewals of the original. Its silence rule is not enough, because the other
+// reads of a rebooted device keep a dead lock alive. So the lock expires in two steps (Holder.Expire):
 //
 //  1. The agent commits a command without effect, the fence. Let leader L of term t accept it before
 //     time f. A leader serves only the newest incarnation of a device that it has heard, and no other

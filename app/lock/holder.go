@@ -13,12 +13,13 @@ type Holder struct {
 
 // claim is the agent's knowledge about one token.
 type claim struct {
-	asked     raft.Time // time of the last question, or when the agent first saw the token
-	delivered bool      // a caller has got the token
-	gone      bool      // a release was proposed, so the token is never valid again
-	released  raft.Time // time of the last proposed release
-	local     bool      // a wrapper has shown the token to this agent, so the program is on this hardware
-	fence     fence     // only for an inherited lock
+	asked      raft.Time // time of the last question, or when the agent first saw the token
+	delivered  bool      // a caller has got the token
+	gone       bool      // a release was proposed, so the token is never valid again
+	released   raft.Time // time of the last proposed release
+	local      bool      // a wrapper has shown the token to this agent, so the program is on this hardware
+	unanswered raft.Time // time of the first question since the last answer, or 0
+	fence      fence     // only for an inherited lock
 }
 
 // due returns the time at which the agent must propose a release, unless a wrapper asks before.
@@ -61,6 +62,9 @@ func (h *Holder) Claim(lock Held, now raft.Time) bool {
 	if h.Holds(lock) {
 		c.asked = now
 		c.local = true
+		if c.unanswered == 0 {
+			c.unanswered = max(now, 1)
+		}
 		h.claims[lock.Token] = c
 	}
 	return !c.gone

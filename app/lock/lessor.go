@@ -93,7 +93,7 @@ func (l *Lessor) Revoke(lead raft.Term, ledBefore, now raft.Time) []byte {
 }
 
 // count updates since. The silence of an owner starts when this leader first sees the lock. For a
-// lock of an earlier term it starts at ledBefore.
+// lock of an earlier term it starts at ledBefore, or later.
 func (l *Lessor) count(lead raft.Term, locks []Lock, ledBefore, now raft.Time) {
 	first := now
 	if l.term != lead {
@@ -111,7 +111,8 @@ func (l *Lessor) count(lead raft.Term, locks []Lock, ledBefore, now raft.Time) {
 		k := &locks[i]
 		at, known := l.since[k.Token]
 		if !known {
-			at = first
+			// After an outage of the whole cluster, the owner gets a moment to report back.
+			at = max(first, now-min(now, k.TTL-k.TTL/graceShare))
 		} else if stopped > k.TTL/4 {
 			// This process did not run for a while, and the reads of the owner may wait in its
 			// socket. Most of that time does not count. If none of it did, a leader that is

@@ -75,6 +75,9 @@ func (a *Agent) Pin(ctx context.Context, held Held) (Lock, error) {
 	if err != nil {
 		return Lock{}, fmt.Errorf("pin the lock %s: %w", held.Name, err)
 	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.holder.answered(held)
 	return a.state.Lock(held.Name), nil
 }
 

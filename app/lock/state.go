@@ -90,12 +90,13 @@ func ParseOutcome(result []byte) (Outcome, bool) {
 // State is the replicated state. Any goroutine may call its methods. Only one goroutine may call
 // the methods of App that change it.
 type State struct {
-	mu       sync.RWMutex
-	locks    []Lock        // by name; the slice is replaced, and its elements never change
-	term     raft.Term     // term of the last applied entry
-	settings []Setting     // by key; replaced like locks
-	level    int           // of the applied commands; 0 stands for LevelLocks
-	changed  chan struct{} // closed with the next change
+	mu         sync.RWMutex
+	locks      []Lock                // by name; the slice is replaced, and its elements never change
+	term       raft.Term             // term of the last applied entry
+	settings   []Setting             // by key; replaced like locks
+	level      int                   // of the applied commands; 0 stands for LevelLocks
+	precedence map[string]precedence // by the name of a free lock; not replicated
+	changed    chan struct{}         // closed with the next change
 }
 
 // Locks returns all locks in order of their names. The result includes free locks that are
@@ -182,6 +183,7 @@ func (s *State) acquire(r record, e raft.Entry) Outcome {
 	case !there:
 		locks = slices.Insert(locks, i, Lock{})
 	}
+	delete(s.precedence, r.Name)
 	locks[i] = Lock{
 		Name: r.Name, Owner: r.Device, Token: e.Index, TTL: r.TTL, Address: r.Address, Since: e.Time, Boot: r.Boot, Agent: r.Agent, Lost: locks[i].Lost,
 	}
@@ -205,6 +207,7 @@ func (s *State) release(r record, e raft.Entry) Outcome {
 		}
 		switch {
 		case r.Term != 0:
+			s.notePrecedence(l, e.Time)
 			l.Lost, l.Successor, l.Until = l.Owner, "", e.Time+l.TTL/othersFirst
 		case l.Successor != "" && l.Successor != l.Owner:
 			l.Until = e.Time + moveWindow

@@ -8,14 +8,20 @@ import "github.com/edgeraft/edgeraft/raft"
 const (
 	stopAt    = 50 // the program is asked to end
 	feedUntil = 55 // the wrapper resets the watchdog for the last time
+	termAt    = 60 // stopAt for a program that can be killed
 	killAt    = 70 // the wrapper kills the program
 	guardAt   = 75 // the guard process kills it, if the wrapper hangs
 	deadline  = 80 // the device must not act as the owner any more
 )
 
 const (
-	// RenewalsPerTTL is the number of renewals within a TTL.
+	// RenewalsPerTTL is the least number of renewals within a TTL. One attempt may take that long.
 	RenewalsPerTTL = 4
+	// SteadyRenewalsPerTTL is the number of renewals of edgeraft's own wrappers. The fresher a lease is
+	// when an outage begins, the longer the outage may last.
+	SteadyRenewalsPerTTL = 10
+	// SteadyRetriesPerTTL is their number of attempts while the agent cannot be reached.
+	SteadyRetriesPerTTL = 100
 	// RetriesPerTTL is the number of attempts within a TTL while the agent cannot be reached. So an
 	// agent may restart within a quarter of the TTL, and the program continues.
 	RetriesPerTTL = 16
@@ -41,8 +47,9 @@ type Tenure struct {
 	ttl raft.Time
 	// asked is the time just before the request for the last successful renewal. In phase Pending
 	// it is the time just before the call that acquired the lock.
-	asked raft.Time
-	phase Phase
+	asked    raft.Time
+	phase    Phase
+	killable bool
 }
 
 // NewTenure returns the Tenure of a lock that a call acquired. asked is the time just before that
@@ -50,6 +57,20 @@ type Tenure struct {
 func NewTenure(asked, ttl raft.Time) *Tenure { return &Tenure{asked: asked, ttl: ttl} }
 
 func (t *Tenure) at(part raft.Time) raft.Time { return t.asked + t.ttl*part/100 }
+
+// Killable delays the phase Stopping, for a wrapper that kills its program in the phase Over. It
+// returns t.
+func (t *Tenure) Killable() *Tenure {
+	t.killable = true
+	return t
+}
+
+func (t *Tenure) stopTime() raft.Time {
+	if t.killable {
+		return t.at(termAt)
+	}
+	return t.at(stopAt)
+}
 
 // Phase returns the phase at a time.
 func (t *Tenure) Phase(now raft.Time) Phase {
@@ -62,7 +83,7 @@ func (t *Tenure) Phase(now raft.Time) Phase {
 		}
 	case now >= t.at(killAt):
 		t.phase = Over
-	case now >= t.at(stopAt):
+	case now >= t.stopTime():
 		t.phase = max(t.phase, Stopping)
 	}
 	return t.phase
@@ -74,7 +95,7 @@ func (t *Tenure) Renewed(asked, now raft.Time) Phase {
 	if phase := t.Phase(now); phase >= Stopping {
 		return phase
 	}
-	if next := (Tenure{ttl: t.ttl, asked: asked, phase: Running}); next.Phase(now) == Running && (asked > t.asked || t.phase == Pending) {
+	if next := (Tenure{ttl: t.ttl, asked: asked, phase: Running, killable: t.killable}); next.Phase(now) == Running && (asked > t.asked || t.phase == Pending) {
 		*t = next
 	}
 	return t.phase
@@ -89,7 +110,7 @@ func (t *Tenure) Next() raft.Time {
 	case Pending:
 		return t.at(deadline)
 	case Running:
-		return t.at(stopAt)
+		return t.stopTime()
 	}
 	return t.at(killAt)
 }

@@ -85,7 +85,7 @@ func TestAgentReleasesUnclaimedLocks(t *testing.T) {
 		}
 		c.setOffline(false)
 		<-time.After(7 * time.Second) // half of the TTL later it tries again
-		if got := c.locks.Locks(); len(got) != 0 {
+		if got := c.locks.Lock("boiler"); got.Owner != "" {
 			t.Errorf("the agent did not release %+v", got)
 		}
 		cancel()

@@ -72,7 +72,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	withLocks := lock.New(o.program.beside(a.store))
 	a.app = envelope.New(withLocks)
 	a.lessor = lock.NewLessor(&withLocks.State, opened.Identity.ID)
-	a.locks = lock.NewAgent(&withLocks.State, a, opened.Identity.ID, osBoot(), cfg.Timing.Election)
+	a.locks = lock.NewAgent(&withLocks.State, lockNode{a}, opened.Identity.ID, osBoot(), cfg.Timing.Election)
 	a.services = newServices(a)
 	a.socket = app.New(app.Config{
 		Node: a, Store: a.store, Locks: a.locks, History: a.watchers, Events: a.events, Log: logger,

@@ -65,6 +65,17 @@ func (a *agent) Barrier(ctx context.Context) error {
 	if d == nil {
 		return a.errNotUp("read")
 	}
+	return d.server.PlainBarrier(ctx)
+}
+
+// lockNode implements lock.Node. Only its reads renew the locks of this device.
+type lockNode struct{ *agent }
+
+func (n lockNode) Barrier(ctx context.Context) error {
+	d := n.current()
+	if d == nil {
+		return n.errNotUp("read")
+	}
 	return d.server.Barrier(ctx)
 }
 

@@ -234,7 +234,7 @@ class AsyncLock:
 
     async def _keep(self) -> None:
         """Renews the lock until it is released or lost."""
-        ask_at = self._asked + self._ttl / 4
+        ask_at = self._asked + self._ttl / 10
         while True:
             lost_at = self._asked + self._ttl / 2
             # The pauses are short, because a device that was suspended must notice it.
@@ -249,7 +249,7 @@ class AsyncLock:
                 lock = await self._ask("renew", min(lost_at, now + self._ttl / 4))
                 if lock.get("successor"):
                     break
-                self._asked, ask_at = now, now + self._ttl / 4
+                self._asked, ask_at = now, now + self._ttl / 10
             except Error as error:
                 if error.code == "lock_lost":
                     break

@@ -171,14 +171,16 @@ func (c *Cluster) fail(n *Node, f raft.Failed) {
 
 // Read requests a linearizable read on node i. The result is nil if the node is
 // down.
-func (c *Cluster) Read(i int) *ReadOp {
+func (c *Cluster) Read(i int) *ReadOp { return c.read(i, (*raft.Core).Read) }
+
+func (c *Cluster) read(i int, request func(*raft.Core) uint64) *ReadOp {
 	n := c.Nodes[i]
 	if n.core == nil || n.paused > c.clock.now {
 		return nil
 	}
 	r := &ReadOp{Node: n, floor: c.check.committed.last()}
 	c.input(n, "gets a read", func(core *raft.Core) {
-		r.seq = core.Read()
+		r.seq = request(core)
 		n.reads = append(n.reads, r)
 	})
 	return r

@@ -40,6 +40,8 @@ type LockStats struct {
 	Acquired, Failed int // acquire commands
 	Late             int // acquire commands whose caller had given up
 	Lost             int // programs that stopped in a cluster without faults
+	Pins, Unpins     int // stored pins; unpin commands
+	Resumed          int // starts with a stored pin
 	TakenAfter       int // most ticks until a lost owner was replaced
 }
 
@@ -55,6 +57,9 @@ func (s *LockStats) add(o LockStats) {
 	s.Failed += o.Failed
 	s.Late += o.Late
 	s.Lost += o.Lost
+	s.Pins += o.Pins
+	s.Unpins += o.Unpins
+	s.Resumed += o.Resumed
 	s.TakenAfter = max(s.TakenAfter, o.TakenAfter)
 }
 

@@ -22,6 +22,11 @@ func RunLocks(seed uint64, trace int) (LockStats, *Violation) {
 	w.planClient()
 	w.planMembership()
 	w.trouble()
+	w.planPlainRead()
+	if w.rng.Chance(400) {
+		w.planPin()
+		w.checkPins()
+	}
 	if w.profile.snapshots {
 		w.planSnapshot()
 	}
@@ -30,6 +35,7 @@ func RunLocks(seed uint64, trace int) (LockStats, *Violation) {
 	for _, p := range w.wrappers {
 		p.paused = 0
 	}
+	w.endPins()
 	w.settles()
 	w.replacesLeader()
 	w.replacesOwner()
@@ -50,6 +56,10 @@ func lockProfile(rng *Rand) profile {
 }
 
 func newLockWorld(seed uint64, trace int, p profile) *lockWorld {
+	return newTimedLockWorld(seed, trace, p, p.config)
+}
+
+func newTimedLockWorld(seed uint64, trace int, p profile, config func(*raft.Config)) *lockWorld {
 	rng := NewRand(seed ^ locksSeed + 1)
 	c := &campaign{rng: rng.Fork(), profile: p, res: Result{Seed: seed}}
 	w := &lockWorld{
@@ -57,7 +67,7 @@ func newLockWorld(seed uint64, trace int, p profile) *lockWorld {
 		ttl: raft.Time(Tick) * raft.Time(10+rng.Intn(50)), spread: []Time{Tick / 10, Tick}[rng.Intn(2)],
 	}
 	c.Cluster = New(Options{
-		Seed: seed, Voters: p.voters, Blank: p.blank, Config: p.config, Trace: trace, SnapshotBytes: p.every, App: w.open, Sleepy: p.sleepy,
+		Seed: seed, Voters: p.voters, Blank: p.blank, Config: config, Trace: trace, SnapshotBytes: p.every, App: w.open, Sleepy: p.sleepy,
 	})
 	w.tracef("profile %+v, TTL %d", p, w.ttl)
 	if p.voters == 0 {
@@ -70,7 +80,7 @@ func newLockWorld(seed uint64, trace int, p profile) *lockWorld {
 
 // addWrapper starts a wrapper after a short random time.
 func (w *lockWorld) addWrapper(n *Node, name string) *wrapper {
-	p := &wrapper{w: w, id: len(w.wrappers) + 1, n: n, watchdog: w.rng.Chance(500)}
+	p := &wrapper{w: w, id: len(w.wrappers) + 1, n: n, watchdog: w.rng.Chance(500), old: w.rng.Chance(500)}
 	p.held.Name = name
 	w.wrappers = append(w.wrappers, p)
 	w.clock.after(w.rng.Between(1, 20*Tick), p.start)

@@ -25,6 +25,9 @@ type wrapper struct {
 	// stranded: a clone has replaced the agent. The wrapper and its program remain on
 	// the original, and get no more answers.
 	stranded bool
+	// old: the wrapper has the timing of release 9c539d0.
+	old bool
+	pin pinState
 
 	program  int // number of the running program, 0 for none
 	starting bool
@@ -87,6 +90,9 @@ func (p *wrapper) start() {
 	p.run++
 	p.held.Token, p.tenure, p.owns, p.program, p.starting = 0, nil, 0, 0, false
 	p.stranded = false
+	if p.resumePin() {
+		return
+	}
 	p.want()
 }
 
@@ -113,13 +119,21 @@ func (p *wrapper) want() {
 		p.w.acquire(p.n, p.held.Name, func(token raft.Index) {
 			reply(func() {
 				if p.tenure == nil {
-					p.held.Token, p.tenure = token, lock.NewTenure(asked, p.w.ttl)
+					p.held.Token, p.tenure = token, p.newTenure(asked)
 					p.renew()
 				}
 			})
 		})
 	})
 	p.after(p.n.real(p.w.ttl/4), p.want)
+}
+
+func (p *wrapper) newTenure(asked raft.Time) *lock.Tenure {
+	tenure := lock.NewTenure(asked, p.w.ttl)
+	if p.old {
+		return tenure
+	}
+	return tenure.Killable()
 }
 
 // renew asks the agent whether the lock is still held, and repeats this
@@ -131,7 +145,17 @@ func (p *wrapper) renew() {
 	w, held, asked := p.w, p.held, p.clock()
 	p.call(func(d *lockDevice, reply func(func())) {
 		answer := func(holds bool) {
-			reply(func() { p.answered(held, asked, holds) })
+			pin := d.locks.Lock(held.Name).Pin
+			reply(func() {
+				if !holds && p.pin.relied {
+					p.confirmPin()
+					return
+				}
+				if holds {
+					p.tendPin(asked, pin)
+				}
+				p.answered(held, asked, holds)
+			})
 		}
 		if !d.holder.Claim(held, p.n.now()) {
 			answer(false)
@@ -149,30 +173,38 @@ func (p *wrapper) renew() {
 		if r.Done { // with a single voter, the answer is immediate
 			r.Then()
 		}
-		w.stall(p, 30)
+		w.stall(p, 20)
 	})
 	p.renewLater()
+	if p.pin.relied { // the worst case: a renewal fails at once, and the pin stands in
+		p.answered(held, asked, true)
+	}
 }
 
 // renewLater asks again after a part of the TTL, or soon if the connection to
 // the agent breaks.
 func (p *wrapper) renewLater() {
 	boot, waited := p.n.boot, 0
+	const steps = 4
+	step := p.n.real(p.w.ttl / lock.SteadyRenewalsPerTTL / steps)
+	if p.old {
+		step = p.n.real(p.w.ttl / lock.RenewalsPerTTL / steps)
+	}
 	var wait func()
 	wait = func() {
-		if waited++; waited == lock.RetriesPerTTL/lock.RenewalsPerTTL || p.n.boot != boot || p.n.core == nil {
+		if waited++; waited == steps || p.n.boot != boot || p.n.core == nil {
 			p.renew()
 			return
 		}
-		p.after(p.n.real(p.w.ttl/lock.RetriesPerTTL), wait)
+		p.after(step, wait)
 	}
-	p.after(p.n.real(p.w.ttl/lock.RetriesPerTTL), wait)
+	p.after(step, wait)
 }
 
 func (p *wrapper) answered(held lock.Held, asked raft.Time, holds bool) {
 	w := p.w
 	if p.patient && holds && p.held == held {
-		p.tenure = lock.NewTenure(asked, w.ttl)
+		p.tenure = p.newTenure(asked)
 	}
 	switch {
 	case p.tenure == nil || p.held != held:
@@ -238,9 +270,13 @@ func (p *wrapper) terminate() {
 
 // release releases the lock after the program has ended.
 func (p *wrapper) release() {
+	if p.pin.stored != 0 {
+		p.restart()
+		return
+	}
 	w, held := p.w, p.held
 	p.call(func(d *lockDevice, _ func(func())) {
-		if d.holder.Release(held, p.n.now()) {
+		if d.locks.Lock(held.Name).Pin == 0 && d.holder.Release(held, p.n.now()) {
 			command, err := lock.Release(0, held)
 			w.proposeLock(p.n, command, err)
 		}

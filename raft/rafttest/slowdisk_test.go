@@ -73,9 +73,9 @@ func TestStuckDiskOfTheLeaderUntilFull(t *testing.T) {
 }
 
 // A leader sends heartbeats, but commits nothing, because the disks of a
-// majority hang. It must step down. When the disks work again, the cluster does
+// majority hang. It stays and serves reads. When the disks work again, the cluster does
 // too.
-func TestZombieLeaderStepsDown(t *testing.T) {
+func TestLeaderOutlastsStalledDisks(t *testing.T) {
 	play(t, Options{Voters: 3}, func(s *scene) {
 		lead := s.leader()
 		s.agree(lead.Index)
@@ -84,8 +84,9 @@ func TestZombieLeaderStepsDown(t *testing.T) {
 			s.Nodes[i].Disk.Stick()
 		}
 		op := s.Propose(lead.Index, []byte("x"))
-		s.never(StallTicks-2*HeartbeatTicks, "giving up at once", func() bool { return lead.Status().Role != raft.Leader })
-		s.within(4*HeartbeatTicks, "the leader steps down", func() bool { return lead.Status().Role != raft.Leader })
+		s.never(2*StallTicks, "giving up", func() bool { return lead.Status().Role != raft.Leader })
+		read := s.Read(slow[0])
+		s.within(4*HeartbeatTicks, "a read is served", func() bool { return read.Done })
 		s.never(5*ElectionTicks, "an acknowledgement", func() bool { return op.Outcome == Committed })
 		for _, i := range slow {
 			s.Nodes[i].Disk.Unstick()

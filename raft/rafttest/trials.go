@@ -113,20 +113,24 @@ func (c *campaign) tryLeaderDisk(lead, other *Node) {
 	c.commits(other, c.real(StallTicks+2*ElectionTicks)+c.anElection())
 }
 
-// tryZombie: a leader that cannot commit must step down, even if all followers
-// hear it.
+// tryZombie: a leader that cannot commit stays while the disks of a majority hang.
+// It must step down when a voter that it cannot reach might help another leader.
 func (c *campaign) tryZombie(lead, _ *Node) {
 	conf := lead.Status().Config
 	stuck := 0
+	var last *Node
 	for _, m := range conf.Members {
 		if n := c.node(m.ID); m.Role == raft.Voter && n != lead && stuck <= conf.Voters()-conf.Quorum() {
 			n.Disk.Stick()
 			stuck++
+			last = n
 		}
 	}
 	term := lead.Status().Term
 	c.Propose(lead.Index, nil)
-	c.within(c.real(StallTicks+2*HeartbeatTicks), "the leader gives up", func() bool { return !lead.leads(term) })
+	c.undisturbed(lead, c.real(StallTicks+2*HeartbeatTicks))
+	c.cut(last, true, true)
+	c.within(c.real(StallTicks+ElectionTicks+4*HeartbeatTicks), "the leader gives up", func() bool { return !lead.leads(term) })
 }
 
 // tryAway: a device that was away disturbs no other one when it returns

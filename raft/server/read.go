@@ -11,6 +11,7 @@ import (
 // reader is a caller of Barrier.
 type reader struct {
 	done  chan error
+	plain bool       // no lease depends on it
 	seq   uint64     // number of its read in the core; 0: not requested yet
 	index raft.Index // index that must be applied first; 0: unknown
 }
@@ -20,8 +21,13 @@ func (r *reader) end(err error) { r.done <- err } // never blocks: the buffer ha
 // Barrier returns nil when the App of this device has applied every command that
 // any device acknowledged before the call (thesis §6.4). If ctx ends first, the
 // error is raft.ErrNoLeader.
-func (s *Server) Barrier(ctx context.Context) error {
-	r := &reader{done: make(chan error, 1)}
+func (s *Server) Barrier(ctx context.Context) error { return s.barrier(ctx, false) }
+
+// PlainBarrier is Barrier, but need not renew the leases of this device (Lessor).
+func (s *Server) PlainBarrier(ctx context.Context) error { return s.barrier(ctx, true) }
+
+func (s *Server) barrier(ctx context.Context, plain bool) error {
+	r := &reader{done: make(chan error, 1), plain: plain}
 	busy := false
 	err := s.do(ctx, func() {
 		if busy = len(s.readers) >= maxReaders; !busy {
@@ -59,7 +65,11 @@ func (s *Server) startReads() {
 	if n == 0 || s.readers[n-1].seq != 0 || s.core.PendingReads() >= maxReadRounds {
 		return
 	}
-	seq := s.core.Read()
+	read := s.core.PlainRead
+	if slices.ContainsFunc(s.readers, func(r *reader) bool { return r.seq == 0 && !r.plain }) {
+		read = s.core.Read
+	}
+	seq := read()
 	for _, r := range s.readers {
 		if r.seq == 0 {
 			r.seq = seq

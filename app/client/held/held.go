@@ -64,7 +64,7 @@ func run(ctx context.Context, agent *client.Client, held api.Lock, tenure *lock.
 	go func() {
 		defer close(ended)
 		defer lost(ErrLost)
-		every := raft.Time(held.TTLMS) / lock.RenewalsPerTTL
+		every := raft.Time(held.TTLMS) / lock.SteadyRenewalsPerTTL
 		for next := now() + every; tenure.Phase(now()) == lock.Running; {
 			if now() >= next {
 				if next = now() + every; !renew(renewals, agent, held, tenure) {

@@ -5,8 +5,8 @@ import "github.com/edgeraft/edgeraft/app/lock"
 // The first announceOften renewals announce the address. After them, one of announceEvery renewals
 // does, for devices that missed the first announcements or have restarted.
 const (
-	announceOften = 4
-	announceEvery = 32
+	announceOften = 10
+	announceEvery = 80
 )
 
 // address is the state of a session's floating address.

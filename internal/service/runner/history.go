@@ -40,7 +40,9 @@ type history struct {
 	interrupted bool
 	// unknownPreferred: the wrapper has logged that the preferred device is not a member.
 	unknownPreferred bool
-	failures         failures
+	// unreleased is the token of a lock whose release failed, or 0.
+	unreleased uint64
+	failures   failures
 }
 
 func newHistory() *history { return &history{pause: firstPause, limit: firstStarts, claim: firstClaim} }

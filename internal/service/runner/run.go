@@ -129,6 +129,7 @@ func Run(ctx context.Context, o Options) (code int, err error) {
 			o.Log("the lock %s stays pinned to this device", o.Name)
 		} else if err := o.release(ctx, held); err != nil {
 			o.Log("the lock %s will be free after its TTL: %v", o.Name, err)
+			h.unreleased = held.Token
 		}
 		if !(o.Restart || o.Every > 0 && errors.Is(err, ErrLost)) || ctx.Err() != nil || h.interrupted {
 			return code, err
@@ -148,6 +149,19 @@ func (o Options) recordRun(ctx context.Context, took time.Duration) error {
 	return o.Agent.StartOnce(ctx, o.Name, max(o.Every-took, time.Second))
 }
 
+// releaseAgain repeats a release that failed. An agent that was away does not know that the program
+// has ended, and would keep the lock for another TTL.
+func (o Options) releaseAgain(ctx context.Context, h *history) {
+	if h.unreleased == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+	if o.Agent.ReleaseLock(ctx, o.Name, h.unreleased) == nil {
+		h.unreleased = 0
+	}
+}
+
 // acquire waits for the lock. asked is the time just before the successful call.
 func (o Options) acquire(ctx context.Context, h *history) (asked raft.Time, held api.Lock, err error) {
 	began := time.Now()
@@ -158,9 +172,13 @@ func (o Options) acquire(ctx context.Context, h *history) (asked raft.Time, held
 			}
 		}
 		o.manager.idle(ctx)
+		o.releaseAgain(ctx, h)
 		wait := time.Duration(acquireTimeout)
 		if o.Wait >= 0 {
 			wait = min(wait, max(o.Wait-time.Since(began), 0))
+		}
+		if h.unreleased != 0 {
+			wait = min(wait, retryAfter)
 		}
 		if !o.manager.ready {
 			wait = 0 // the service manager waits for the first answer
@@ -171,6 +189,7 @@ func (o Options) acquire(ctx context.Context, h *history) (asked raft.Time, held
 		held, err = o.Agent.AcquireLock(ctx, o.Name, client.AcquireOptions{TTL: o.TTL, Wait: wait, Address: o.addressText(), Priority: priority, Every: o.Every})
 		if err == nil {
 			h.failed = false
+			h.unreleased = 0
 			return asked, held, nil
 		}
 		switch code := client.Code(err); {
@@ -210,7 +229,7 @@ func (o Options) runUnderLock(ctx context.Context, h *history, asked raft.Time, 
 	}
 	defer timer.close()
 	s := &session{
-		Options: o, history: h, held: held, timer: timer, tenure: lock.NewTenure(asked, raft.Time(held.TTLMS)),
+		Options: o, history: h, held: held, timer: timer, tenure: lock.NewTenure(asked, raft.Time(held.TTLMS)).Killable(),
 	}
 	return s.run(ctx)
 }

@@ -146,14 +146,14 @@ func (s *session) handleExit(exit Exit) bool {
 func (s *session) renew(ctx context.Context, answers chan<- answer) {
 	ttl := time.Duration(s.held.TTLMS) * time.Millisecond
 	for {
-		next := time.After(ttl / lock.RenewalsPerTTL)
+		next := time.After(ttl / lock.SteadyRenewalsPerTTL)
 		attempt, cancel := context.WithTimeout(ctx, ttl/lock.RenewalsPerTTL)
 		a := answer{asked: now()}
 		a.lock, a.err = s.Agent.RenewLock(attempt, s.Name, s.held.Token)
 		a = s.pin.amend(attempt, a)
 		cancel()
 		if a.err != nil {
-			next = time.After(min(ttl/lock.RetriesPerTTL, retryAfter))
+			next = time.After(min(ttl/lock.SteadyRetriesPerTTL, retryAfter))
 		}
 		select {
 		case answers <- a:
