@@ -64,6 +64,12 @@ func TestFloatingAddress(t *testing.T) {
 	if out := first.must("locks"); !strings.Contains(out, ip) {
 		t.Errorf("edgeraft locks says %q", out)
 	}
+	for address, want := range map[string]string{ip: "it belongs to web", net.Addr(first.i): "own address"} {
+		argv := slices.Concat([]string{"env"}, first.env, program, []string{"lock", "--ip", address, "other", "--", "true"})
+		if out, err := in(first.i, argv...); err == nil || !strings.Contains(out, want) {
+			t.Errorf("lock --ip %s: %v: %s", address, err, out)
+		}
+	}
 	net.Isolate(first.i)
 	second := reached(first)
 	net.Heal()

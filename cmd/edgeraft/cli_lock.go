@@ -42,7 +42,7 @@ type lockFlags struct {
 func defineLockFlags(fs *flag.FlagSet) *lockFlags {
 	f := new(lockFlags)
 	fs.Var((*duration)(&f.TTL), "ttl", ttlHelp)
-	fs.StringVar(&f.ip, "ip", "", "an `ADDRESS` with its network, such as 192.168.1.5/24, that moves with the lock (needs root)")
+	fs.StringVar(&f.ip, "ip", "", "a virtual IP: an `ADDRESS` such as 192.168.1.5 that moves with the lock (needs root)")
 	fs.Var(&f.folders, "files", "a `FOLDER` whose small files move with the lock; may be repeated")
 	fs.StringVar(&f.Prefer, "prefer", "", preferHelp)
 	fs.StringVar(&f.Check, "check", "", checkHelp)

@@ -92,10 +92,8 @@ func keepLock(socket string) {
 // release removes the address and frees the lock, in place of the wrapper. After an error, the
 // kernel removes the address in time, and the lock is free after the TTL.
 func release(socket, address string) {
-	if address != "" {
-		if a, err := vip.Find(address); err != nil || a.Drop() != nil {
-			return
-		}
+	if address != "" && vip.Remove(address) != nil {
+		return
 	}
 	token, err := strconv.ParseUint(os.Getenv(envToken), 10, 64)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"os/signal"
 	"syscall"
@@ -99,6 +100,9 @@ func Run(ctx context.Context, o Options) (code int, err error) {
 			return 0, err
 		}
 		proctree.AdoptOrphans()
+	}
+	if err := o.addressConflict(math.MaxUint64); err != nil {
+		return 0, err
 	}
 	if o.Reporter == nil {
 		o.Reporter = NewReporter(o.Agent, o.Name, o.Restart)

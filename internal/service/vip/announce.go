@@ -11,9 +11,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// answerTime is the time to wait for an ARP answer. The address conflict detection of RFC 5227
-// takes six seconds. The service would start later by that time.
-const answerTime = 200 * time.Millisecond
+// The times to wait for an ARP answer. The address conflict detection of RFC 5227 takes six seconds.
+const (
+	// patientAnswer allows for a device whose Wi-Fi sleeps between beacons.
+	patientAnswer = 300 * time.Millisecond
+	// quickAnswer is part of each failover.
+	quickAnswer = 60 * time.Millisecond
+)
 
 // arpRequest is the operation code of an ARP request (RFC 826).
 const arpRequest = 1
@@ -23,7 +27,12 @@ const probes = 2
 
 // InUse sends ARP requests for the address. If another device answers, it returns ErrInUse with the
 // hardware address of that device. For IPv6 it does nothing.
-func (a *Address) InUse() error {
+func (a *Address) InUse() error { return a.probe(patientAnswer) }
+
+// InUseQuick is InUse for the moment in which clients wait for the service.
+func (a *Address) InUseQuick() error { return a.probe(quickAnswer) }
+
+func (a *Address) probe(answerTime time.Duration) error {
 	if a.prefix.Addr().Is6() {
 		return nil
 	}
@@ -43,7 +52,7 @@ func (a *Address) InUse() error {
 		for end := time.Now().Add(answerTime); time.Now().Before(end); {
 			var b [64]byte
 			n, _, err := unix.Recvfrom(fd, b[:], 0)
-			if other := owner(b[:max(n, 0)], a.prefix.Addr()); err == nil && other != nil && other.String() != a.link.HardwareAddr.String() {
+			if other := owner(b[:max(n, 0)], a.prefix.Addr()); err == nil && other != nil && !isLocal(other) {
 				return fmt.Errorf("%s: %w (%s); choose another, or turn that device off", a.prefix.Addr(), ErrInUse, other)
 			}
 		}

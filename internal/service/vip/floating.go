@@ -17,41 +17,52 @@ import (
 // capability CAP_NET_ADMIN. InUse and Announce also need CAP_NET_RAW.
 type Address struct {
 	prefix netip.Prefix
+	named  string // the interface that the user has named, or ""
 	link   *net.Interface
 }
 
-// Find parses an address like "192.168.1.5/24" or "192.168.1.5/24%eth0". Without the name of an
-// interface, it chooses the interface that has another address of the same network.
+// ErrInvalid is the error for an address that cannot serve as a virtual IP on this device.
+var ErrInvalid = errors.New("invalid virtual IP")
+
+// Find parses an address like "192.168.1.5", "192.168.1.5/24" or "192.168.1.5/24%eth0", and chooses its
+// interface. An address without a network gets that of the interface. Find changes nothing.
 func Find(text string) (*Address, error) {
-	prefixText, name, named := strings.Cut(text, "%")
-	prefix, err := netip.ParsePrefix(prefixText)
-	if err != nil || !prefix.Addr().IsGlobalUnicast() {
-		return nil, fmt.Errorf("%q is no address of a device with its network: write it like 192.168.1.5/24", text)
-	}
-	if named {
-		link, err := net.InterfaceByName(name)
-		if err != nil {
-			return nil, fmt.Errorf("find the interface of %s: %w; ip link lists the interfaces", text, err)
-		}
-		return &Address{prefix, link}, nil
-	}
-	links, err := net.Interfaces()
+	a, sized, err := parseAddress(text)
 	if err != nil {
-		return nil, fmt.Errorf("find an interface for %s: %w", text, err)
+		return nil, err
 	}
-	for _, link := range links {
-		addrs, err := link.Addrs()
-		if err != nil {
-			continue // the interface was removed meanwhile
-		}
-		for _, a := range addrs {
-			own, err := netip.ParsePrefix(a.String())
-			if err == nil && own.Addr() != prefix.Addr() && prefix.Contains(own.Addr().Unmap()) {
-				return &Address{prefix, &link}, nil
-			}
+	if !sized {
+		if err := a.adoptNetwork(); err != nil {
+			return nil, err
 		}
 	}
-	return nil, fmt.Errorf("no interface of this device has an address in %s: name one, like %s%%eth0", prefix.Masked(), prefix)
+	if reserved(a.prefix) {
+		return nil, fmt.Errorf("%w %s: it stands for the whole network %s; choose a free address in it", ErrInvalid, a.IP(), a.prefix.Masked())
+	}
+	if _, err := a.Locate(); err != nil {
+		return nil, err
+	}
+	return a, nil
+}
+
+// parseAddress also reports whether the text has the size of the network.
+func parseAddress(text string) (a *Address, sized bool, err error) {
+	address, name, _ := strings.Cut(strings.TrimSpace(text), "%")
+	prefix, err := netip.ParsePrefix(address)
+	sized = err == nil
+	if ip, err := netip.ParseAddr(address); err == nil {
+		prefix = netip.PrefixFrom(ip, ip.BitLen())
+	}
+	if !prefix.Addr().IsGlobalUnicast() || prefix.Addr().Is4In6() || prefix.Bits() == 0 {
+		return nil, false, fmt.Errorf("%w %q: write it like 192.168.1.5/24", ErrInvalid, text)
+	}
+	return &Address{prefix: prefix, named: name}, sized, nil
+}
+
+// reserved reports whether p is the network or broadcast address of an IPv4 network. Networks of two
+// addresses have neither (RFC 3021).
+func reserved(p netip.Prefix) bool {
+	return p.Addr().Is4() && p.Bits() < 31 && (!p.Contains(p.Addr().Prev()) || !p.Contains(p.Addr().Next()))
 }
 
 // IP returns the address without its network.
@@ -70,16 +81,34 @@ func (a *Address) Hold(d time.Duration) error {
 	if seconds == 0 {
 		return a.Drop()
 	}
-	if err := a.change(newAddress, seconds); err != nil {
+	if err := change(newAddress, a.prefix, a.link.Index, seconds); err != nil {
 		return fmt.Errorf("add the address %s: %w", a, err)
 	}
 	return nil
 }
 
-// Drop removes the address from the interface. If the address is absent, it does nothing.
+// Drop removes the address from each interface that has it as a virtual IP.
 func (a *Address) Drop() error {
-	if err := a.change(deleteAddress, 0); err != nil && !errors.Is(err, errAbsent) {
-		return fmt.Errorf("remove the address %s: %w", a, err)
+	all, err := assignments()
+	if err != nil {
+		return fmt.Errorf("remove the address %s: %w", a.IP(), err)
+	}
+	for _, x := range all {
+		if !x.virtual || x.prefix.Addr() != a.IP() {
+			continue
+		}
+		if err := change(deleteAddress, x.prefix, x.link, 0); err != nil && !isAbsent(err) {
+			return fmt.Errorf("remove the address %s: %w", a.IP(), err)
+		}
 	}
 	return nil
+}
+
+// Remove drops an address in the form of Find, even if its interface is gone.
+func Remove(text string) error {
+	a, _, err := parseAddress(text)
+	if err != nil {
+		return err
+	}
+	return a.Drop()
 }

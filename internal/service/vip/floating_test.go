@@ -104,7 +104,13 @@ func TestAddressOfAnotherDevice(t *testing.T) {
 func TestFindSaysWhatIsWrong(t *testing.T) {
 	network(t)
 	for text, want := range map[string]string{
-		"10.9.0.5":             "like 192.168.1.5/24",
+		"10.9.0":               "like 192.168.1.5/24",
+		"10.8.0.5":             "in no network of this device",
+		"10.9.0.0/24":          "the whole network",
+		"10.9.0.255":           "the whole network",
+		"10.9.0.1":             "own address",
+		"10.9.0.1/24%eth0":     "own address",
+		"fd09::1/64":           "own address",
 		"224.0.0.1/24":         "like 192.168.1.5/24",
 		"192.168.7.5/24":       "name one, like 192.168.7.5/24%eth0",
 		"192.168.7.5/24%wlan7": "ip link",

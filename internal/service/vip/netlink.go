@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"unsafe"
 
@@ -18,20 +19,25 @@ var (
 
 type request struct{ kind, flags uint16 }
 
-var errAbsent = unix.EADDRNOTAVAIL
+// isAbsent reports whether the kernel has no such address, or no such interface.
+func isAbsent(err error) bool {
+	return errors.Is(err, unix.EADDRNOTAVAIL) || errors.Is(err, unix.ENODEV)
+}
 
 // change adds, renews or removes the address. It waits for the answer of the kernel.
-func (a *Address) change(r request, seconds uint32) error {
-	ip := a.prefix.Addr().AsSlice()
+func change(r request, prefix netip.Prefix, link int, seconds uint32) error {
+	ip := prefix.Addr().AsSlice()
 	family := byte(unix.AF_INET)
-	if a.prefix.Addr().Is6() {
+	if prefix.Addr().Is6() {
 		family = unix.AF_INET6
 	}
-	body := binary.NativeEndian.AppendUint32([]byte{family, byte(a.prefix.Bits()), 0, unix.RT_SCOPE_UNIVERSE}, uint32(a.link.Index))
+	body := binary.NativeEndian.AppendUint32([]byte{family, byte(prefix.Bits()), 0, unix.RT_SCOPE_UNIVERSE}, uint32(link))
 	body = attribute(body, unix.IFA_LOCAL, ip)
 	body = attribute(body, unix.IFA_ADDRESS, ip)
 	if seconds > 0 {
-		info := unix.IfaCacheinfo{Prefered: seconds, Valid: seconds}
+		// A deprecated address takes connections, but is not chosen as the source of new ones (RFC 6724,
+		// rule 3). Those would break at the next move.
+		info := unix.IfaCacheinfo{Prefered: 0, Valid: seconds}
 		body = attribute(body, unix.IFA_CACHEINFO, (*[unsafe.Sizeof(info)]byte)(unsafe.Pointer(&info))[:])
 		// The lock already makes the address unique. Duplicate address detection would take a
 		// second.

@@ -1,0 +1,101 @@
+package vip
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+)
+
+// Locate chooses the interface anew, and reports whether it has changed. Interfaces come and go: a USB
+// adapter returns with another index, and Wi-Fi takes over from a pulled cable. After an error the last
+// choice stands.
+func (a *Address) Locate() (changed bool, err error) {
+	all, err := assignments()
+	if err != nil {
+		return false, err
+	}
+	if slices.ContainsFunc(all, func(x assignment) bool { return !x.virtual && x.prefix.Addr() == a.IP() }) {
+		return false, fmt.Errorf("%w %s: it is this device's own address; choose a free one outside of the router's DHCP range", ErrInvalid, a.IP())
+	}
+	links, err := a.candidates()
+	if err != nil {
+		return false, err
+	}
+	best := slices.MaxFunc(links, func(x, y net.Interface) int { return a.rank(x, all) - a.rank(y, all) })
+	if a.named == "" && a.rank(best, all) == 0 {
+		return false, fmt.Errorf("no interface of this device has an address in %s: name one, like %s%%eth0", a.prefix.Masked(), a.prefix)
+	}
+	changed = a.link == nil || a.link.Index != best.Index
+	a.link = &best
+	return changed, nil
+}
+
+// candidates returns the named interface, or all. The list is never empty.
+func (a *Address) candidates() ([]net.Interface, error) {
+	links, err := net.Interfaces()
+	if err != nil {
+		return nil, fmt.Errorf("find an interface for %s: %w", a.IP(), err)
+	}
+	links = slices.DeleteFunc(links, func(l net.Interface) bool { return a.named != "" && l.Name != a.named })
+	if len(links) == 0 {
+		return nil, fmt.Errorf("this device has no interface %q for %s; ip link lists the interfaces", a.named, a.IP())
+	}
+	return links, nil
+}
+
+// The merits of an interface, the weakest first.
+const (
+	hasAddress = 1 << iota // so the address stays where it is among equals
+	inNetwork
+	hasCarrier
+)
+
+// rank returns the merits of an interface, or 0 if it does not lead to the network. One without carrier
+// still counts, so that a switch that restarts stops no service.
+func (a *Address) rank(link net.Interface, all []assignment) (merits int) {
+	for _, x := range all {
+		switch {
+		case x.link != link.Index:
+		case x.prefix.Addr() == a.IP():
+			merits |= hasAddress
+		case !x.virtual && (a.prefix.Contains(x.prefix.Addr()) || x.prefix.Contains(a.IP())):
+			merits |= inNetwork
+		}
+	}
+	if merits != 0 && link.Flags&net.FlagRunning != 0 {
+		merits |= hasCarrier
+	}
+	return merits
+}
+
+// adoptNetwork gives the address the smallest network of this device that contains it.
+func (a *Address) adoptNetwork() error {
+	all, err := assignments()
+	if err != nil {
+		return err
+	}
+	links, err := a.candidates()
+	if err != nil {
+		return err
+	}
+	bits := 0
+	for _, x := range all {
+		if x.prefix.Contains(a.IP()) && slices.ContainsFunc(links, func(l net.Interface) bool { return l.Index == x.link }) {
+			bits = max(bits, x.prefix.Bits())
+		}
+	}
+	if bits == 0 {
+		return fmt.Errorf("%s is in no network of this device: check it, or add its network and interface, like 192.168.1.5/24%%eth0", a.IP())
+	}
+	a.prefix = netip.PrefixFrom(a.IP(), bits)
+	return nil
+}
+
+// isLocal reports whether an interface of this device has this hardware address. Linux answers ARP
+// requests for an address on all interfaces.
+func isLocal(hardware net.HardwareAddr) bool {
+	links, _ := net.Interfaces() // without them the answer counts as another device's, which is the safe side
+	return slices.ContainsFunc(links, func(l net.Interface) bool { return bytes.Equal(l.HardwareAddr, hardware) })
+}
