@@ -9,8 +9,9 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// maxEvents is the number of events that are kept for slow readers.
-const maxEvents = 256
+// maxEvents is the number of events that are kept for slow readers. When a device fails, each service
+// has up to three at once.
+const maxEvents = 1024
 
 // Events holds the newest changes of role and membership for callers of /v1/events. All methods may
 // be called from any goroutine.

@@ -81,6 +81,7 @@ func exposition(s api.Status) []byte {
 	x.one("edgeraft_stable_index", gauge, "Last entry on stable storage.", float64(s.Node.Stable))
 	x.members(s.Members)
 	x.locks(s.Locks)
+	x.services(s)
 	x.traffic(s.Traffic)
 	x.storage(s.Storage)
 	x.one("edgeraft_state_keys", gauge, "Keys of the key/value state.", float64(s.State.Keys))
@@ -124,6 +125,10 @@ func (x *exposed) members(members []api.Member) {
 	for _, m := range members {
 		x.sample("edgeraft_member_up", boolGauge(m.State == api.MemberAlive), "member", m.ID, "name", m.Name)
 	}
+	x.family("edgeraft_member_drained", gauge, "1 if a member is drained.")
+	for _, m := range members {
+		x.sample("edgeraft_member_drained", boolGauge(m.Drained), "member", m.ID, "name", m.Name)
+	}
 	x.family("edgeraft_member_lag_entries", gauge, "How many entries a member's stable log is behind; on the leader only.")
 	for _, m := range members {
 		if m.Lag != nil {
@@ -140,6 +145,43 @@ func (x *exposed) locks(locks []api.Lock) {
 	x.family("edgeraft_lock_waiting", gauge, "Other devices on which a program waits for the lock.")
 	for _, l := range locks {
 		x.sample("edgeraft_lock_waiting", float64(len(l.Waiting)), "lock", l.Name)
+	}
+}
+
+var serviceStates = []string{
+	api.ServiceStarting, api.ServiceRunning, api.ServiceFailing, api.ServiceStopping, api.ServiceStopped, api.ServiceUnknown,
+}
+
+// services adds the services. Their states and findings have no label for the device, so that an alert
+// lasts while a crash loop moves.
+func (x *exposed) services(status api.Status) {
+	x.family("edgeraft_service_state", gauge, "1 for the present state of a service, 0 for the other states.")
+	for _, s := range status.Services {
+		for _, state := range serviceStates {
+			x.sample("edgeraft_service_state", boolGauge(s.State == state), "service", s.Name, "state", state)
+		}
+	}
+	x.family("edgeraft_service_running", gauge, "1 if a service runs on the device that has its lock.")
+	for _, s := range status.Services {
+		x.sample("edgeraft_service_running", boolGauge(s.State == api.ServiceRunning), "service", s.Name, "name", s.DeviceName)
+	}
+	x.family("edgeraft_service_pinned", gauge, "1 if a service is pinned, and does not fail over.")
+	for _, s := range status.Services {
+		x.sample("edgeraft_service_pinned", boolGauge(s.Pinned), "service", s.Name)
+	}
+	x.family("edgeraft_service_standby_ready", gauge, "1 if a standby would take the service over.")
+	for _, s := range status.Services {
+		for _, b := range s.Standbys {
+			x.sample("edgeraft_service_standby_ready", boolGauge(b.Ready), "service", s.Name, "member", b.Device, "name", b.DeviceName)
+		}
+	}
+	x.family("edgeraft_service_finding", gauge, "1 for each finding about a service.")
+	seen := map[[2]string]bool{}
+	for _, f := range status.Findings {
+		if key := [2]string{f.Code, f.Service}; f.Service != "" && !seen[key] {
+			seen[key] = true
+			x.sample("edgeraft_service_finding", 1, "service", f.Service, "code", f.Code, "level", f.Level)
+		}
 	}
 }
 

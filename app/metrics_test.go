@@ -64,7 +64,8 @@ func fullStatus() api.Status {
 	lag := uint64(3)
 	return api.Status{
 		Answer: api.Answer{Level: api.LevelLook}, Version: "v1", UptimeMS: 2500,
-		Findings: []api.Finding{{Code: "member_missing", Level: "look", Device: "b"}, {Code: "member_missing", Level: "look", Device: "b"}},
+		Findings: []api.Finding{{Code: "member_missing", Level: "look", Device: "b"}, {Code: "member_missing", Level: "look", Device: "b"}, {Code: "service_failing", Level: "look", Service: "x"}},
+		Services: []api.Service{{Name: "x", State: api.ServiceFailing, DeviceName: "a", Pinned: true, Standbys: []api.Standby{{Device: "b", DeviceName: "b", Ready: true}}}},
 		Node:     api.Node{ID: "a", Name: "at\"tic\\\n\xff", Term: 7, Commit: 1 << 40},
 		Cluster:  api.Cluster{Name: "default", Leader: "a"},
 		Members:  []api.Member{{ID: "a", Role: "voter", State: "alive"}, {ID: "b", Name: "b", Role: "voter", State: "missing", Lag: &lag}, {ID: "c", Name: "b", Role: "learner"}},
@@ -94,6 +95,13 @@ func TestMetrics(t *testing.T) {
 		"edgeraft_sent_packets_total": 9, `edgeraft_dropped_total{reason="replayed"}`: 4,
 		"edgeraft_write_seconds": 12, "edgeraft_flash_written_bytes_total": 8192, "edgeraft_flash_syncs_total": 2,
 		"edgeraft_card_forecast_years": 11.5,
+
+		`edgeraft_service_state{service="x",state="failing"}`:                       1,
+		`edgeraft_service_state{service="x",state="running"}`:                       0,
+		`edgeraft_service_running{service="x",name="a"}`:                            0,
+		`edgeraft_service_pinned{service="x"}`:                                      1,
+		`edgeraft_service_standby_ready{service="x",member="b",name="b"}`:           1,
+		`edgeraft_service_finding{service="x",code="service_failing",level="look"}`: 1,
 	} {
 		if v, ok := got[name]; !ok || v != want {
 			t.Errorf("%s is %v (%v), want %v", name, v, ok, want)

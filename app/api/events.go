@@ -20,7 +20,8 @@ type ClusterEvent struct {
 	Members []EventMember `json:"members,omitempty"` // for the kind state: all members
 	Finding *Finding      `json:"finding,omitempty"` // for the kinds finding and finding_over
 	Lock    *Lock         `json:"lock,omitempty"`    // for the kind lock: the present state of the lock
-	Text    string        `json:"text,omitempty"`    // for the kind lock: a sentence for people
+	Text    string        `json:"text,omitempty"`    // for the kinds lock and service: a sentence for people
+	Service *Service      `json:"service,omitempty"` // for the kind service: its present state
 	// Error ends the stream.
 	Error *ErrorDetail `json:"error,omitempty"`
 
@@ -45,6 +46,7 @@ const (
 	EventMemberChanged = "member_changed" // the role or the name of a member changed
 	EventMemberRemoved = "member_removed"
 	EventLock          = "lock"         // the owner of a lock changed
+	EventService       = "service"      // the state, the device, the pin or the standbys of a service changed
 	EventFinding       = "finding"      // a new finding, as in Status.Findings
 	EventFindingOver   = "finding_over" // a finding no longer applies
 )

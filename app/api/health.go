@@ -32,6 +32,8 @@ type Finding struct {
 	Detail string `json:"detail,omitempty"` // details that only this device knows
 	Next   string `json:"next,omitempty"`   // the command to type next
 	Also   []Step `json:"also,omitempty"`   // alternatives to Next
+	// Service is the name of the service that the finding is about, if it is about one.
+	Service string `json:"service,omitempty"`
 }
 
 // NeedsPerson reports whether a person has to act.

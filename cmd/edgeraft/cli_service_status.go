@@ -39,17 +39,7 @@ var serviceStatusCommand = command{
 
 func printService(out io.Writer, s api.Service) {
 	line := func(text string, args ...any) { fmt.Fprintln(out, format.Printable(fmt.Sprintf(text, args...))) }
-	state := s.State
-	if s.Device != "" {
-		state += " on " + s.DeviceName
-	}
-	if s.Pinned {
-		state += ", pinned"
-	}
-	if s.Detail != "" {
-		state += ": " + s.Detail
-	}
-	line("%s: %s", s.Name, state)
+	line("%s: %s", s.Name, service.Describe(s))
 	for _, b := range s.Standbys {
 		switch {
 		case !b.Ready:

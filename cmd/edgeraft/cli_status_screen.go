@@ -9,20 +9,32 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // maxNameColumn limits the characters of a name in the list of devices.
 const maxNameColumn = 28
 
-// printStatus prints the answer, the findings with their remedies, the devices, the locks and the storage.
+// maxAlike limits the findings with one code about services. The table has all services.
+const maxAlike = 3
+
+// printStatus prints the answer, the findings with their remedies, the devices, the services and the storage.
 // Commands are not folded, so their lines may be longer than width.
 func printStatus(out io.Writer, s api.Status, now time.Time, width int) {
 	fmt.Fprintln(out, fold(s.Answer.Text, "", width))
 	if s.Answer.Detail != "" {
 		fmt.Fprintln(out, fold(s.Answer.Detail, "", width))
 	}
+	s = health.Labelled(s)
+	alike := map[string]int{}
+	omitted := 0
 	for _, f := range s.Findings {
+		if alike[f.Code]++; f.Service != "" && alike[f.Code] > maxAlike {
+			omitted++
+			continue
+		}
 		text := f.Text
 		switch text {
 		case s.Answer.Text:
@@ -51,11 +63,17 @@ func printStatus(out io.Writer, s api.Status, now time.Time, width int) {
 			fmt.Fprintln(out, "  $ "+format.Printable(step.Command))
 		}
 	}
+	if omitted > 0 {
+		fmt.Fprintf(out, "\nAnd %d more about services.\n  $ edgeraft service status\n", omitted)
+	}
 	if len(s.Members) > 0 {
 		fmt.Fprintln(out)
 		printDevices(out, s.Members, now)
 	}
-	if len(s.Locks) > 0 {
+	if len(s.Services) > 0 {
+		fmt.Fprintln(out)
+		printServices(out, s, now, width)
+	} else if len(s.Locks) > 0 { // the agent is of an earlier release
 		fmt.Fprintln(out)
 		printLocks(out, s.Locks, now)
 	}
@@ -89,6 +107,9 @@ func printDevices(out io.Writer, members []api.Member, now time.Time) {
 		if m.Self {
 			since += "(this device)"
 		}
+		if m.Drained {
+			since = strings.TrimSpace(since + " (drained)")
+		}
 		row(names[i], format.Printable(state), since)
 	}
 }
@@ -98,21 +119,56 @@ func printLocks(out io.Writer, locks []api.Lock, now time.Time) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "SERVICE\tRUNS ON\tSINCE\tADDRESS\tWAITING")
 	for _, l := range locks {
-		waiting := "-"
-		if n := len(l.Waiting); n > 0 {
-			waiting = format.Printable(strings.Join(l.Waiting[:min(n, maxWaiting)], ", "))
-			if n > maxWaiting {
-				waiting += fmt.Sprintf(" and %d more", n-maxWaiting)
-			}
-		}
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", format.Printable(l.Name), lockPlace(l),
-			format.Clock(now.Add(-milliseconds(l.SinceMS)), now), orDash(l.Address), waiting)
+			format.Clock(now.Add(-milliseconds(l.SinceMS)), now), orDash(l.Address), someNames(l.Waiting))
 	}
 	table.Flush()
 }
 
 // maxWaiting limits the names of the devices that wait for a lock.
 const maxWaiting = 3
+
+// someNames lists the first devices, and counts the rest.
+func someNames(names []string) string {
+	text := orDash(strings.Join(names[:min(len(names), maxWaiting)], ", "))
+	if len(names) > maxWaiting {
+		text += fmt.Sprintf(" and %d more", len(names)-maxWaiting)
+	}
+	return format.Printable(text)
+}
+
+// printServices prints a row for each service, and below it the last error and the standbys that are not ready.
+func printServices(out io.Writer, status api.Status, now time.Time, width int) {
+	var aligned strings.Builder
+	table := tabwriter.NewWriter(&aligned, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "SERVICE\tSTATE\tDEVICE\tSINCE\tADDRESS\tREADY")
+	for _, s := range status.Services {
+		state := s.State
+		if s.Pinned {
+			state += ", pinned"
+		}
+		since := "-"
+		l, _ := service.LockOf(status, s.Name)
+		if l.Owner != "" {
+			since = format.Clock(now.Add(-milliseconds(l.SinceMS)), now)
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", format.Printable(s.Name), format.Printable(state),
+			orDash(s.DeviceName), since, orDash(l.Address), someNames(service.Ready(s)))
+	}
+	table.Flush()
+	// The notes stay out of the tabwriter, which would begin new columns after each.
+	rows := strings.Split(aligned.String(), "\n")
+	fmt.Fprintln(out, rows[0])
+	for i, s := range status.Services {
+		fmt.Fprintln(out, rows[i+1])
+		if s.Detail != "" {
+			fmt.Fprintln(out, fold(s.Detail, "  ", width))
+		}
+		for _, note := range service.NotReady(s) {
+			fmt.Fprintln(out, fold(note, "  ", width))
+		}
+	}
+}
 
 // lockPlace returns the device that runs the program of a lock.
 func lockPlace(l api.Lock) string {

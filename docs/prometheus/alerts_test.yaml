@@ -32,3 +32,26 @@ tests:
           - exp_annotations:
               summary: "Prometheus hears no device of edgeraft"
               description: "Type on any device: edgeraft web"
+  - name: two services fail on one device, which is two alerts
+    input_series:
+      - series: edgeraft_finding{instance="a", code="service_failing", level="look", device="attic"}
+        values: 1x10
+      - series: edgeraft_service_finding{instance="a", code="service_failing", level="look", service="redis"}
+        values: 1x10
+      - series: edgeraft_service_finding{instance="a", code="service_failing", level="look", service="wiki"}
+        values: 1x10
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: EdgeraftFinding
+        exp_alerts: []
+      - eval_time: 5m
+        alertname: EdgeraftService
+        exp_alerts:
+          - exp_labels: {code: service_failing, service: redis}
+            exp_annotations:
+              summary: "redis: service_failing"
+              description: "Type on any device: edgeraft service status redis"
+          - exp_labels: {code: service_failing, service: wiki}
+            exp_annotations:
+              summary: "wiki: service_failing"
+              description: "Type on any device: edgeraft service status wiki"

@@ -11,11 +11,13 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 const (
 	// maxAlarms is how many alarms may wait for the program of on_alarm. Further ones are dropped.
-	maxAlarms = 32
+	// All services may fail at once.
+	maxAlarms = 256
 	// alarmTimeout is how long that program may run for one alarm.
 	alarmTimeout = time.Minute
 	// alarmAfter is how long a finding must last before an alarm. When a majority comes back, there
@@ -71,8 +73,9 @@ type alarmChoice struct{ known map[string]*knownFinding }
 type knownFinding struct {
 	api.Finding
 	began  time.Time
-	lasted bool // for alarmAfter, so there was an alarm
-	alone  bool // this device raised the alarm without a leader
+	seen   time.Time // when it last applied
+	lasted bool      // for alarmAfter, so there was an alarm
+	alone  bool      // this device raised the alarm without a leader
 }
 
 // update returns the alarms that this device raises after a change of the status.
@@ -92,6 +95,7 @@ func (m *alarmChoice) update(s api.Status, at time.Time) (raise []alarm) {
 			k = &knownFinding{Finding: x, began: at}
 			m.known[x.Text] = k
 		}
+		k.seen = at
 		if !k.lasted && at.Sub(k.began) >= alarmAfter {
 			k.lasted, k.alone = true, !led
 			if leads || !led {
@@ -105,12 +109,25 @@ func (m *alarmChoice) update(s api.Status, at time.Time) (raise []alarm) {
 		if present[text] || k.lasted && !led && !k.alone {
 			continue // without a leader, this device does not know whether the findings of the others are over
 		}
+		if k.mayReturn(s, at) {
+			continue
+		}
 		delete(m.known, text)
 		if k.lasted && (leads || k.alone) {
 			raise = append(raise, alarm{k.Finding, true})
 		}
 	}
 	return raise
+}
+
+// mayReturn reports whether it is too early to call the trouble of a service over. In a crash loop it
+// starts on each new device, and runs there for a moment.
+func (k *knownFinding) mayReturn(status api.Status, at time.Time) bool {
+	s, exists := service.Find(status.Services, k.Service)
+	if s.State == api.ServiceStarting {
+		k.seen = at
+	}
+	return exists && at.Sub(k.seen) < alarmAfter
 }
 
 // runAlarm runs the program for one alarm.
@@ -122,7 +139,7 @@ func runAlarm(ctx context.Context, program string, one alarm, log *slog.Logger) 
 		state = "over"
 	}
 	cmd := exec.CommandContext(ctx, program, state, strings.TrimSpace(x.Text+" "+x.Detail))
-	cmd.Env = append(os.Environ(), "EDGERAFT_CODE="+x.Code, "EDGERAFT_DEVICE="+x.Device, "EDGERAFT_NEXT="+x.Next)
+	cmd.Env = append(os.Environ(), "EDGERAFT_CODE="+x.Code, "EDGERAFT_DEVICE="+x.Device, "EDGERAFT_SERVICE="+x.Service, "EDGERAFT_NEXT="+x.Next)
 	cmd.WaitDelay = time.Second // for its child processes that still run
 	if out, err := cmd.CombinedOutput(); err != nil {
 		log.Error("the program of on_alarm failed", "program", program, "error", err, "output", string(out[:min(len(out), 500)]))

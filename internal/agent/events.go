@@ -2,9 +2,11 @@ package agent
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -58,6 +60,11 @@ func eventsOf(before, after api.Status) (out []api.ClusterEvent) {
 	if before.Cluster.Leader != after.Cluster.Leader {
 		add(api.EventLeader)
 	}
+	for _, s := range changedServices(before.Services, after.Services) {
+		e := add(api.EventService)
+		e.Service = &s
+		e.Text = fmt.Sprintf("%s: %s (%s)", s.Name, service.Describe(s), service.DescribeStandbys(s))
+	}
 	for _, x := range newFindings(before.Findings, after.Findings) {
 		add(api.EventFinding).Finding = &x
 	}
@@ -72,4 +79,24 @@ func newFindings(before, now []api.Finding) []api.Finding {
 	return slices.DeleteFunc(slices.Clone(now), func(x api.Finding) bool {
 		return slices.ContainsFunc(before, func(y api.Finding) bool { return x.Code == y.Code && x.Text == y.Text })
 	})
+}
+
+// changedServices returns the services with news. One that is gone has stopped.
+func changedServices(before, now []api.Service) (changed []api.Service) {
+	last := make(map[string]*api.Service, len(before))
+	for i := range before {
+		last[before[i].Name] = &before[i]
+	}
+	for _, s := range now {
+		if was := last[s.Name]; was == nil || service.Describe(*was) != service.Describe(s) || !slices.Equal(was.Standbys, s.Standbys) {
+			changed = append(changed, s)
+		}
+		delete(last, s.Name)
+	}
+	for _, s := range before {
+		if last[s.Name] != nil && s.State != api.ServiceStopped {
+			changed = append(changed, api.Service{Name: s.Name, State: api.ServiceStopped, Standbys: []api.Standby{}})
+		}
+	}
+	return changed
 }

@@ -20,6 +20,9 @@ const (
 	judgeSoon = time.Second
 	// judgeOften is that time for a new leader, which finds out whether the former one is silent.
 	judgeOften = 250 * time.Millisecond
+	// restShare is the pause after an update, as a multiple of its duration. So the reports of many
+	// services share one update, and a single change is still passed on at once.
+	restShare = 20
 )
 
 // healthTask watches the status of this device, and passes each change to all parts that report it.
@@ -40,7 +43,12 @@ func (t *healthTask) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
+		began := time.Now()
 		timer.Reset(t.update(ctx))
+		select {
+		case <-time.After(min(restShare*time.Since(began), judgeOften)):
+		case <-ctx.Done():
+		}
 	}
 }
 

@@ -88,7 +88,7 @@ func (t *historyTask) update(ctx context.Context, f health.Facts) {
 		a.health.changed.wake() // the status f is older than the barrier
 		return
 	}
-	for _, m := range t.See(f.Status, a.ClusterTime()) {
+	for _, m := range t.See(health.Labelled(f.Status), a.ClusterTime()) {
 		a.log.Info(m.Text, "lock", m.Lock.Name, "device", m.Lock.Owner, "token", m.Lock.Token)
 		event := clusterEvent(api.EventLock, f.Status)
 		event.Lock, event.Text = &m.Lock, m.Text

@@ -5,9 +5,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/config"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/release"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
@@ -46,7 +49,7 @@ func (t *homeAssistantTask) update(s api.Status) {
 	}
 	var set map[string]string
 	if s.Cluster.Leader != "" && s.Cluster.Leader == s.Node.ID {
-		set = homeAssistantMessages(s)
+		set = homeAssistantMessages(health.Labelled(s))
 	}
 	select {
 	case <-t.newest: // an older state
@@ -103,19 +106,32 @@ func homeAssistantMessages(s api.Status) map[string]string {
 		add(m.ID, m.Name, m.Version,
 			entity{"platform": "binary_sensor", "unique_id": "alive", "name": "Alive", "device_class": "connectivity"},
 			entity{"platform": "binary_sensor", "unique_id": "leads", "name": "Leads"},
+			entity{"platform": "binary_sensor", "unique_id": "drained", "name": "Drained"},
 			entity{"platform": "sensor", "unique_id": "card", "name": "Life of the card", "unit_of_measurement": "years"})
 		state[m.ID+"-alive"], state[m.ID+"-leads"] = onOff(m.State == api.MemberAlive), onOff(m.Leader)
+		state[m.ID+"-drained"] = onOff(m.Drained)
 		if m.CardYears > 0 {
 			state[m.ID+"-card"] = m.CardYears
 		}
 	}
-	for _, l := range s.Locks {
-		id := fmt.Sprintf("service-%x", l.Name) // names have characters that a topic of discovery may not have
-		add(id, l.Name, "", entity{"platform": "sensor", "unique_id": "device", "name": "Runs on"})
+	for _, x := range s.Services {
+		id := fmt.Sprintf("service-%x", x.Name) // names have characters that a topic of discovery may not have
+		add(id, x.Name, "",
+			entity{"platform": "sensor", "unique_id": "device", "name": "Runs on"},
+			entity{"platform": "sensor", "unique_id": "state", "name": "State"},
+			entity{"platform": "sensor", "unique_id": "detail", "name": "Detail"},
+			entity{"platform": "sensor", "unique_id": "standbys", "name": "Standbys"},
+			entity{"platform": "binary_sensor", "unique_id": "pinned", "name": "Pinned"},
+			entity{"platform": "binary_sensor", "unique_id": "problem", "name": "Problem", "device_class": "problem"})
 		state[id+"-device"] = "no device"
-		if l.State == api.LockHeld {
-			state[id+"-device"] = l.OwnerName
+		if x.State == api.ServiceRunning {
+			state[id+"-device"] = x.DeviceName
 		}
+		state[id+"-state"] = x.State
+		state[id+"-detail"] = clipState(x.Detail)
+		state[id+"-standbys"] = clipState(service.DescribeStandbys(x))
+		state[id+"-pinned"] = onOff(x.Pinned)
+		state[id+"-problem"] = onOff(slices.ContainsFunc(s.Findings, func(f api.Finding) bool { return f.Service == x.Name && f.NeedsPerson() }))
 	}
 	set[t.state()] = toJSON(state)
 	return set

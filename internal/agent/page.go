@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/discovery"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/monitor/history"
 	"github.com/edgeraft/edgeraft/internal/monitor/web"
 )
@@ -121,7 +122,7 @@ func (a *agent) Facts(ctx context.Context) (web.Facts, error) {
 		return web.Facts{}, err
 	}
 	f := web.Facts{
-		Now: time.Now(), Cluster: a.ClusterTime(), Status: status, Past: a.history.Past(),
+		Now: time.Now(), Cluster: a.ClusterTime(), Status: health.Labelled(status), Past: a.history.Past(),
 		Measured: web.Measured{Measured: a.history.Measured()}, Applied: uint64(a.store.Applied()),
 	}
 	f.Measured.Card = a.db.Stats().Days

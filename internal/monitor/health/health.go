@@ -20,7 +20,6 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/filestatus"
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // Facts has all facts that one device knows.
@@ -37,7 +36,7 @@ type Facts struct {
 	AllTold bool
 	// Files are the reports about folders in the replicated state.
 	Files []filestatus.Report
-	// Services has the state of the services, and Level the level of the replicated format in use.
+	// Services has the services in the order of their names, and Level the level of the replicated format in use.
 	Services []service.Status
 	Level    int
 	// Offline is set if no agent answers. Then only Now and Offline are set.
@@ -65,6 +64,7 @@ const (
 type found struct {
 	device, text, detail, next string
 	also                       []api.Step
+	service                    string
 }
 
 // Judge returns the findings, sorted by urgency, and the resulting answer.
@@ -88,7 +88,7 @@ func Judge(f *Facts) ([]api.Finding, api.Answer) {
 func (e *entry) judge(f *Facts) []api.Finding {
 	var all []api.Finding
 	for _, x := range e.find(f) {
-		all = append(all, api.Finding{Code: e.code, Level: e.level, Device: x.device, Text: x.text, Detail: x.detail, Next: x.next, Also: x.also})
+		all = append(all, api.Finding{Code: e.code, Level: e.level, Device: x.device, Text: x.text, Detail: x.detail, Next: x.next, Also: x.also, Service: x.service})
 	}
 	for _, r := range f.Reports {
 		if r.Code != e.code || e.scope == ofCluster || slices.ContainsFunc(all, func(x api.Finding) bool { return x.Text == r.Text }) {
@@ -161,31 +161,12 @@ func (f *Facts) about() string {
 		if f.Status.Cluster.LeaderName == "" { // for a moment
 			return fmt.Sprintf("%d devices.", n)
 		}
-		return fmt.Sprintf("%d devices, and %s leads.", n, f.Status.Cluster.LeaderName)
+		return fmt.Sprintf("%d devices, and %s leads.", n, Labelled(f.Status).Cluster.LeaderName)
 	}
 }
 
 // nameOf returns the name of a member. It adds the ID if another member has the same name.
-func (f *Facts) nameOf(id string) string {
-	name, same := "", 0
-	for _, m := range f.Status.Members {
-		if m.ID == id {
-			name = m.Name
-		}
-	}
-	for _, m := range f.Status.Members {
-		if m.Name == name {
-			same++
-		}
-	}
-	switch {
-	case name == "":
-		return format.ShortID(id)
-	case same > 1:
-		return name + " (" + format.ShortID(id) + ")"
-	}
-	return name
-}
+func (f *Facts) nameOf(id string) string { return Label(f.Status.Members, id) }
 
 // self returns the name of this device.
 func (f *Facts) self() string {

@@ -2,9 +2,11 @@ package health
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -43,6 +45,8 @@ func (f *Facts) countLocks() (held, free int) {
 func (f *Facts) services(otherwise string) string {
 	held, free := f.countLocks()
 	switch {
+	case held == 0 && slices.ContainsFunc(f.Services, func(s service.Status) bool { return s.State == api.ServiceFailing }):
+		return "No service runs."
 	case held == 0:
 		return otherwise
 	case free > 0:

@@ -3,6 +3,7 @@ package health
 import (
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -39,7 +40,10 @@ func perService(rule func(f *Facts, s service.Status) []found) func(*Facts) []fo
 			return nil
 		}
 		for _, s := range f.Services {
-			all = append(all, rule(f, s)...)
+			for _, x := range rule(f, s) {
+				x.service = s.Name
+				all = append(all, x)
+			}
 		}
 		return all
 	}
@@ -202,7 +206,7 @@ func memberDrained(f *Facts) (all []found) {
 
 // serviceOf returns the state of a lock's program.
 func (f *Facts) serviceOf(lock string) (service.Status, bool) {
-	if i := slices.IndexFunc(f.Services, func(s service.Status) bool { return s.Name == lock }); i >= 0 {
+	if i, ok := sort.Find(len(f.Services), func(i int) int { return strings.Compare(lock, f.Services[i].Name) }); ok {
 		return f.Services[i], true
 	}
 	return service.Status{}, false

@@ -12,10 +12,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -113,12 +115,34 @@ func (c *Chronicle) addNews(s api.Status, now raft.Time) {
 	if last := c.before.Cluster; last.Leader != s.Cluster.Leader {
 		c.add(fmt.Sprintf("%s leads, in place of %s.", s.Cluster.LeaderName, last.LeaderName), now)
 	}
+	c.addDecisions(s, now)
 	for _, x := range s.Findings {
 		same := func(y api.Finding) bool { return y.Text == x.Text }
 		// The same finding is reported again after a restart of the agent or a change of the leader.
 		lately := func(e Event) bool { return e.Text == x.Text && now < e.Time+findingPause }
 		if x.NeedsPerson() && !slices.ContainsFunc(c.before.Findings, same) && !slices.ContainsFunc(c.past.Events, lately) {
 			c.add(x.Text, now)
+		}
+	}
+}
+
+// addDecisions adds an event for each drain, pin and stop, and for its end.
+func (c *Chronicle) addDecisions(s api.Status, now raft.Time) {
+	note := func(name string, was, is bool, begun, ended string) {
+		if is && !was {
+			c.add(name+" was "+begun+".", now)
+		} else if was && !is {
+			c.add(name+" was "+ended+".", now)
+		}
+	}
+	for _, m := range s.Members {
+		drained := slices.ContainsFunc(c.before.Members, func(o api.Member) bool { return o.ID == m.ID && o.Drained })
+		note(m.Name, drained, m.Drained, "drained", "undrained")
+	}
+	for _, is := range s.Services {
+		if was, _ := service.Find(c.before.Services, is.Name); was.Spec != nil && is.Spec != nil {
+			note(is.Name, was.Pinned, is.Pinned, "pinned to "+is.DeviceName, "unpinned")
+			note(is.Name, was.Spec.Stopped, is.Spec.Stopped, "stopped", "started")
 		}
 	}
 }
@@ -181,8 +205,8 @@ func (c *Chronicle) moved(l api.Lock, from string) string {
 	asked := func(b api.Lock) bool { return b.Name == l.Name && b.Successor == l.Owner }
 	switch text := fmt.Sprintf("%s moved from %s to %s", l.Name, from, l.OwnerName); {
 	case from == "":
-		return fmt.Sprintf("%s runs on %s.", l.Name, l.OwnerName)
-	case l.LostBy == from:
+		return fmt.Sprintf("%s was assigned to %s.", l.Name, l.OwnerName)
+	case l.LostBy == from || strings.HasPrefix(from, l.LostBy+" ("): // from may have a short ID
 		return fmt.Sprintf("%s: %s was silent for %d s.", text, from, l.TTLMS/1000)
 	case slices.ContainsFunc(c.before.Locks, asked):
 		return text + ", as asked."

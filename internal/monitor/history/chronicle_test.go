@@ -94,7 +94,7 @@ func TestLockMoves(t *testing.T) {
 		want  string
 	}{
 		{nil, ""},
-		{held("attic", "", ""), "zigbee runs on attic."},
+		{held("attic", "", ""), "zigbee was assigned to attic."},
 		{held("attic", "", ""), ""},
 		{nil, ""}, // its program ended
 		{held("attic", "", ""), ""},

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -18,6 +19,7 @@ import (
 	"github.com/edgeraft/edgeraft/integration/browser"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/monitor/history"
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -43,7 +45,9 @@ func since(ago time.Duration) raft.Time { return raft.Time((clusterAge - ago).Mi
 // testCluster has the facts of one device about its cluster.
 type testCluster struct {
 	Facts
-	health health.Facts
+	health  health.Facts
+	specs   []service.Spec
+	reports map[[2]string]api.ProgramReport // by device and service; the others run or are ready
 }
 
 // newTestCluster returns a healthy cluster. The first device leads, and the last one is the source of
@@ -73,7 +77,7 @@ func newTestCluster(names ...string) *testCluster {
 
 // lock adds a lock that a device has held for duration. before has the earlier spans.
 func (h *testCluster) lock(name, on string, duration time.Duration, before ...history.Span) *testCluster {
-	l := api.Lock{Name: name, State: api.LockHeld, Owner: on, OwnerName: on, SinceMS: duration.Milliseconds(), TTLMS: 10_000, Address: fmt.Sprintf("192.168.1.%d", 5+len(h.Status.Locks))}
+	l := api.Lock{Name: name, State: api.LockHeld, Token: 1, Owner: on, OwnerName: on, SinceMS: duration.Milliseconds(), TTLMS: 10_000, Address: fmt.Sprintf("192.168.1.%d", 5+len(h.Status.Locks))}
 	for _, m := range h.Status.Members {
 		if m.Name != on && m.State == api.MemberAlive {
 			l.Waiting = append(l.Waiting, m.Name)
@@ -105,7 +109,7 @@ func (h *testCluster) event(ago time.Duration, text string) *testCluster {
 func three() *testCluster {
 	h := newTestCluster("cellar", "attic", "kitchen").lock("home-assistant", "kitchen", 27*day).lock("mosquitto", "cellar", 15*day)
 	h.Past.Away["cellar"] = []history.Span{{From: since(80 * hour), Until: since(79 * hour)}}
-	return h.event(15*day, "mosquitto runs on cellar.").event(13*day, "kitchen joined.").event(79*hour, "cellar is back after 48s.").event(41*hour, "zigbee2mqtt moved from cellar to attic, as asked.")
+	return h.event(15*day, "mosquitto was assigned to cellar.").event(13*day, "kitchen joined.").event(79*hour, "cellar is back after 48s.").event(41*hour, "zigbee2mqtt moved from cellar to attic, as asked.")
 }
 
 // moved adds the lock zigbee2mqtt, which moved to cellar because attic was silent.
@@ -113,6 +117,51 @@ func moved(h *testCluster) *testCluster {
 	return h.lock("zigbee2mqtt", "cellar", 14*minute, history.Span{Device: "cellar", From: since(10 * day), Until: since(41 * hour)}, history.Span{Device: "attic", From: since(41 * hour), Until: since(14 * minute)}).
 		event(14*minute, "zigbee2mqtt moved from attic to cellar: attic was silent for 10 s.")
 }
+
+// crowded returns a cluster with n services, of which some are in each state.
+func crowded(n int) *testCluster {
+	h := three()
+	names := []string{"frigate", "grafana", "nginx", "node-red", "pihole", "postgresql", "prometheus-alertmanager", "redis-server"}
+	for i := len(names) + 3; i < n; i++ {
+		names = append(names, fmt.Sprintf("sensor-%02d", i))
+	}
+	for i, name := range names {
+		h.lock(name, []string{"cellar", "kitchen"}[i%2], time.Duration(1+i*i)*hour)
+	}
+	h.Status.Locks[1].Pin = 1
+	h.Status.Members[1].Drained = n > 50
+	h.specs = []service.Spec{{Name: "wiki", Stopped: true}}
+	h.reports = map[[2]string]api.ProgramReport{
+		{"cellar", "frigate"}:  {State: api.ServiceFailing, Token: 1, Detail: "the container <frigate> ended with exit code 1"},
+		{"kitchen", "grafana"}: {State: api.ServiceStarting, Token: 1},
+		{"attic", "pihole"}:    {State: api.ProgramNotReady, Detail: "the image pihole/pihole is missing"},
+	}
+	return h
+}
+
+// assess derives the services as an agent does.
+func (h *testCluster) assess() {
+	var devices []service.Device
+	for _, m := range h.Status.Members {
+		d := service.Device{ID: m.ID, Name: m.Name, Alive: m.State == api.MemberAlive, Drained: m.Drained, Told: true, Reports: map[string]api.ProgramReport{}}
+		for _, l := range h.Status.Locks {
+			if slices.Contains(l.Waiting, m.Name) {
+				d.Waits = append(d.Waits, l.Name)
+			}
+			d.Reports[l.Name] = h.reports[[2]string{m.Name, l.Name}]
+		}
+		devices = append(devices, d)
+	}
+	h.health.Services = new(service.Assessor).Assess(testTime, h.specs, h.Status.Locks, devices)
+	h.Status.Services = nil
+	for _, s := range h.health.Services {
+		h.Status.Services = append(h.Status.Services, s.Service)
+	}
+}
+
+// overlaps counts the labels of the axes that touch the label before them.
+const overlaps = `[...document.querySelectorAll('.head .s span+span')].filter(e =>
+	e.getBoundingClientRect().left < e.previousSibling.getBoundingClientRect().right).length`
 
 // state is a state of the page, with the answer that the page must show.
 type state struct {
@@ -149,8 +198,10 @@ func states() map[string]state {
 		"silent":  {"No word from attic.", three().lock("zigbee2mqtt", "attic", 41*hour, zigbee...).away("attic", api.MemberSilent, 8*time.Second)},
 		"missing": {"All 3 services run.", moved(three().away("attic", api.MemberMissing, 14*minute))},
 		"quorum":  {"No service runs here.", noQuorum},
-		"two":     {"Everything is fine.", newTestCluster("attic", "kitchen").lock("home-assistant", "kitchen", 27*day).lock("zigbee2mqtt", "attic", 41*hour).event(41*hour, "zigbee2mqtt runs on attic.")},
+		"two":     {"Everything is fine.", newTestCluster("attic", "kitchen").lock("home-assistant", "kitchen", 27*day).lock("zigbee2mqtt", "attic", 41*hour).event(41*hour, "zigbee2mqtt was assigned to attic.")},
 		"twelve":  {"All 9 services run.", twelve},
+		"eleven":  {"8 of 11 services run.", crowded(11)},
+		"hundred": {"97 of 100 services run.", crowded(100)},
 		"first":   {"This device is new.", first},
 		"bare":    {"Everything is fine.", bare},
 	}
@@ -166,6 +217,7 @@ type testSource struct {
 }
 
 func (f *testSource) set(h *testCluster) {
+	h.assess()
 	h.health.Now, h.health.Status, h.health.AllTold = testTime, h.Status, true
 	h.Status.Findings, h.Status.Answer = health.Judge(&h.health)
 	f.mu.Lock()
@@ -209,11 +261,14 @@ func TestStates(t *testing.T) {
 	check := func(name, answer string) {
 		t.Helper()
 		p.Await(testTimeout, answer)
-		for _, width := range []int{360, 820, 1440} {
+		for _, width := range []int{360, 820, 1200, 1440} {
 			for _, dark := range []bool{false, true} {
 				p.Look(width, dark)
 				if wide := p.Eval("document.documentElement.scrollWidth"); wide != fmt.Sprint(width) {
 					t.Errorf("%s at %d px is %s px wide", name, width, wide)
+				}
+				if n := p.Eval(overlaps); n != "0" {
+					t.Errorf("%s at %d px: %s labels overlap", name, width, n)
 				}
 				if *pictures != "" {
 					file := filepath.Join(*pictures, fmt.Sprintf("%s-%d-%s.png", name, width, map[bool]string{false: "day", true: "night"}[dark]))
@@ -227,6 +282,14 @@ func TestStates(t *testing.T) {
 	for name, state := range states() {
 		source.set(state.cluster)
 		check(name, state.answer)
+	}
+	source.set(crowded(100))
+	for _, words := range []string{"the container <frigate> ended", "running, pinned", "attic is not ready: the device is drained", "Show all 100 services"} {
+		p.Await(testTimeout, words)
+	}
+	const green = `document.querySelector('#services .more').click(), document.querySelectorAll('#services i[class=now]').length`
+	if n := p.Eval(green); n != "97" {
+		t.Errorf("%s services are shown as running, want 97", n)
 	}
 	if faults := p.Faults(); len(faults) > 0 {
 		t.Errorf("the page has errors: %s", strings.Join(faults, "\n"))

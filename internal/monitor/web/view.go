@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"sort"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/monitor/history"
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -46,13 +48,14 @@ type Member struct {
 	Self      bool    `json:"self,omitempty"`
 	Leader    bool    `json:"leader,omitempty"`
 	State     string  `json:"state"`
+	Drained   bool    `json:"drained,omitempty"`
 	Since     int64   `json:"since,omitempty"`
 	Away      []Span  `json:"away"`
 	CardYears float64 `json:"card_years,omitempty"`
 	Host      string  `json:"host,omitempty"` // the IP address as URLs write it, with brackets for IPv6
 }
 
-// Lock is a lock. The page calls it a service.
+// Lock is a service with its lock.
 type Lock struct {
 	Name    string   `json:"name"`
 	State   string   `json:"state"`
@@ -61,6 +64,13 @@ type Lock struct {
 	Address string   `json:"address,omitempty"`
 	Waiting []string `json:"waiting"`
 	Held    []Span   `json:"held"`
+
+	Service  string   `json:"service"` // the state of the service; State is that of its lock
+	Detail   string   `json:"detail,omitempty"`
+	Pinned   bool     `json:"pinned,omitempty"`
+	Ready    []string `json:"ready,omitempty"`     // names of standbys
+	NotReady []string `json:"not_ready,omitempty"` // a line for each other standby
+	Trouble  bool     `json:"trouble,omitempty"`   // it needs a person
 }
 
 // Event is a line of the history.
@@ -134,7 +144,7 @@ func (v *viewer) view(f Facts) View {
 	}
 	out.Measured = v.measured
 	for _, m := range s.Members {
-		one := Member{Name: m.Name, Self: m.Self, Leader: m.Leader, State: m.State, Away: spans(f.Past.Away[m.ID]), CardYears: m.CardYears, Host: Host(m.Address)}
+		one := Member{Name: m.Name, Self: m.Self, Leader: m.Leader, State: m.State, Drained: m.Drained, Away: spans(f.Past.Away[m.ID]), CardYears: m.CardYears, Host: Host(m.Address)}
 		if since, err := time.Parse(time.RFC3339, m.Since); err == nil {
 			one.Since = since.UnixMilli()
 			if n := len(one.Away); n == 0 || one.Away[n-1].Until != 0 { // without a leader the history does not grow
@@ -144,11 +154,16 @@ func (v *viewer) view(f Facts) View {
 		out.Members = append(out.Members, one)
 	}
 	sort.SliceStable(out.Members, func(i, j int) bool { return out.Members[i].Name < out.Members[j].Name })
-	for _, l := range s.Locks {
+	for _, x := range s.Services {
+		l, _ := service.LockOf(s, x.Name)
 		state := l.Name + " " + l.State + " " + l.Owner
 		since[state] = steady(v.since[state], f.Now.UnixMilli()-l.SinceMS)
+		if l.SinceMS == 0 { // the time is unknown, and must not change with each view
+			since[state] = cmp.Or(v.since[state], since[state])
+		}
 		one := Lock{Name: l.Name, State: l.State, Owner: l.OwnerName, Since: since[state], Address: l.Address, Waiting: append([]string{}, l.Waiting...), Held: spans(f.Past.Locks[l.Name])}
 		one.fixHeld()
+		one.setService(x, s.Findings)
 		out.Locks = append(out.Locks, one)
 	}
 	for _, e := range slices.Backward(f.Past.Events) {
@@ -156,6 +171,15 @@ func (v *viewer) view(f Facts) View {
 	}
 	v.since = since
 	return out
+}
+
+func (l *Lock) setService(s api.Service, findings []api.Finding) {
+	l.Service = s.State
+	l.Detail = s.Detail
+	l.Pinned = s.Pinned
+	l.Ready = service.Ready(s)
+	l.NotReady = service.NotReady(s)
+	l.Trouble = slices.ContainsFunc(findings, func(x api.Finding) bool { return x.Service == s.Name && x.NeedsPerson() })
 }
 
 // fixHeld makes the last span agree with the state of the lock. The history may be older.
@@ -174,6 +198,9 @@ func (l *Lock) fixHeld() {
 func findings(s api.Status) []Finding {
 	out := []Finding{}
 	for i, x := range s.Findings {
+		if i > 0 && x.Service != "" && (x.Code == "standby_not_ready" || x.Level == api.LevelWait) {
+			continue // the row of the service says it
+		}
 		var text []string
 		if i > 0 || s.Answer.Level == api.LevelFine { // otherwise the answer has the text of this finding
 			text = append(text, x.Text)

@@ -102,8 +102,8 @@ var mayImport = map[string]row{
 	"internal/seal":            {ours: []string{"internal/identity", "internal/sys/smallfile", "raft"}, modules: []string{"github.com/flynn/noise"}},
 	"mqttcomms": {ours: []string{"internal/sys/smallfile", "raft"}, modules: []string{"github.com/eclipse/paho.golang"},
 		tests: []string{"github.com/mochi-mqtt/server/v2"}},
-	"internal/monitor/history": {ours: []string{"app/api", "internal/sys/format", "raft"}},
-	"internal/monitor/web":     {ours: []string{"app", "app/api", "internal/monitor/history", "raft"}, modules: []string{"golang.org/x/net"}},
+	"internal/monitor/history": {ours: []string{"internal/service", "app/api", "internal/sys/format", "raft"}},
+	"internal/monitor/web":     {ours: []string{"internal/service", "app", "app/api", "internal/monitor/history", "raft"}, modules: []string{"golang.org/x/net"}},
 	"internal/monitor/health":  {ours: []string{"app/api", "internal/data/filestatus", "internal/monitor/card", "internal/service", "internal/sys/format"}},
 	"raft": {notStd: []string{
 		"context", "crypto/rand", "io", "log", "math/rand", "net", "os", "sync", "syscall", "time",

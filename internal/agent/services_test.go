@@ -1,0 +1,84 @@
+package agent
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+)
+
+// withServices returns the status of a leader that holds the locks of the services x and y.
+func withServices(x, y string) api.Status {
+	s := api.Status{Node: api.Node{ID: "a"}, Cluster: api.Cluster{Name: "home", Leader: "a"}}
+	for _, one := range []api.Service{{Name: "x", State: x}, {Name: "y", State: y}} {
+		one.Device = "a"
+		one.DeviceName = "attic"
+		s.Services = append(s.Services, one)
+		s.Locks = append(s.Locks, api.Lock{Name: one.Name, State: api.LockHeld, Owner: "a", OwnerName: "attic"})
+		if one.State == api.ServiceFailing {
+			s.Findings = append(s.Findings, api.Finding{Code: "service_failing", Level: api.LevelLook, Service: one.Name, Text: one.Name + " is failing."})
+		}
+	}
+	return s
+}
+
+func TestEachCrashLoopIsOneAlarm(t *testing.T) {
+	var choice alarmChoice
+	start := time.Now()
+	for _, step := range []struct {
+		second     int
+		x, y, want string
+	}{
+		{0, "failing", "failing", ""},
+		{5, "running", "failing", ""},
+		{10, "failing", "failing", "+x+y"},
+		{40, "starting", "failing", ""},
+		{41, "running", "failing", ""},
+		{42, "failing", "running", ""},
+		{60, "failing", "running", "-y"},
+	} {
+		got := ""
+		for _, one := range choice.update(withServices(step.x, step.y), start.Add(time.Duration(step.second)*time.Second)) {
+			got += map[bool]string{false: "+", true: "-"}[one.over] + one.finding.Service
+		}
+		if got != step.want {
+			t.Errorf("at %d s: %q, want %q", step.second, got, step.want)
+		}
+	}
+}
+
+func TestServiceEvents(t *testing.T) {
+	for want, change := range map[string]func(*api.Status){
+		"":                                  func(s *api.Status) { s.Services[0].Token++ },
+		"x: starting on attic (no standby)": func(s *api.Status) { s.Services[0].State = api.ServiceStarting },
+		"x: running on attic, pinned (no standby)": func(s *api.Status) { s.Services[0].Pinned = true },
+		"y: stopped (no standby)":                  func(s *api.Status) { s.Services = s.Services[:1] },
+		"x: running on attic (ready: shed; barn is not ready: no image)": func(s *api.Status) {
+			s.Services[0].Standbys = []api.Standby{{DeviceName: "barn", Reason: "no image"}, {DeviceName: "shed", Ready: true}}
+		},
+	} {
+		after := withServices("running", "running")
+		change(&after)
+		got := ""
+		for _, e := range eventsOf(withServices("running", "running"), after) {
+			got += e.Text
+		}
+		if got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
+func TestHomeAssistantCallsNoHeldLockRunning(t *testing.T) {
+	got := fmt.Sprint(homeAssistantMessages(withServices("failing", "running")))
+	for _, want := range []string{
+		`"service-78-device":"no device"`, `"service-78-state":"failing"`, `"service-78-problem":"ON"`,
+		`"service-79-device":"attic"`, `"service-79-problem":"OFF"`,
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %s in %s", want, got)
+		}
+	}
+}

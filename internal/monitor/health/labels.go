@@ -1,0 +1,41 @@
+package health
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+// Label returns the name of a member for people: with its short ID if another member has the same name.
+func Label(members []api.Member, id string) string {
+	i := slices.IndexFunc(members, func(m api.Member) bool { return m.ID == id })
+	if i < 0 || members[i].Name == "" {
+		return format.ShortID(id)
+	}
+	name := members[i].Name
+	if slices.ContainsFunc(members, func(m api.Member) bool { return m.ID != id && m.Name == name }) {
+		return name + " (" + format.ShortID(id) + ")"
+	}
+	return name
+}
+
+// Labelled returns a copy of a status for display, with labels in place of the names of members.
+func Labelled(s api.Status) api.Status {
+	labels := map[string]string{}
+	for _, m := range s.Members {
+		labels[m.ID] = Label(s.Members, m.ID)
+	}
+	s.Node.Name = cmp.Or(labels[s.Node.ID], s.Node.Name)
+	s.Cluster.LeaderName = cmp.Or(labels[s.Cluster.Leader], s.Cluster.LeaderName)
+	s.Members = slices.Clone(s.Members)
+	for i, m := range s.Members {
+		s.Members[i].Name = labels[m.ID]
+	}
+	s.Locks = slices.Clone(s.Locks)
+	for i, l := range s.Locks {
+		s.Locks[i].OwnerName = cmp.Or(labels[l.Owner], l.OwnerName)
+	}
+	return s
+}
