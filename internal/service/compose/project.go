@@ -117,17 +117,16 @@ func (p *Project) Stop(ctx context.Context) error {
 func (p *Project) stray(c container) bool { return c.Labels[labelService] != p.spec.Name }
 
 // Confine replaces the containers that were made without edgeraft by stopped ones in the slice, and
-// reports whether one of them ran. Docker would start such a container at boot, and no kill would reach it.
-func (p *Project) Confine(ctx context.Context) (ran bool, err error) {
+// reports whether there were any. Docker would start such a container at boot, and no kill would reach it.
+func (p *Project) Confine(ctx context.Context) (found bool, err error) {
 	all, err := p.containers(ctx)
 	if err != nil || !slices.ContainsFunc(all, p.stray) {
 		return false, err
 	}
-	ran = slices.ContainsFunc(all, func(c container) bool { return p.stray(c) && c.alive() })
 	if err := p.Stop(ctx); err != nil {
-		return ran, err
+		return true, err
 	}
-	return ran, p.up(ctx, "--no-start")
+	return true, p.up(ctx, "--no-start")
 }
 
 // Release makes the containers of a stopped project those of the user's file again.

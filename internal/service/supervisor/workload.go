@@ -35,7 +35,7 @@ type workload struct {
 	// busy is held by a run, and while containers are replaced.
 	busy    sync.Mutex
 	halted  atomic.Bool               // a person has stopped a unit
-	strayed atomic.Pointer[time.Time] // when containers last ran outside of the slice
+	strayed atomic.Pointer[time.Time] // when containers were last found outside of the slice
 }
 
 func openWorkload(name string) (*workload, error) {
@@ -95,8 +95,8 @@ func (w *workload) confine(ctx context.Context) error {
 	if w.project == nil {
 		return nil
 	}
-	ran, err := w.project.Confine(ctx)
-	if ran {
+	found, err := w.project.Confine(ctx)
+	if found {
 		logf("containers of %s were started without edgeraft, and are stopped", w.project.Name())
 		w.strayed.Store(new(time.Now()))
 	}
