@@ -88,9 +88,10 @@ func (s *site) refusals() {
 func (s *site) addWiki() {
 	one, two, three := s.machines[0], s.machines[1], s.machines[2]
 	two.says("systemctl start redis-server")
-	one.says("edgeraft service add wiki --unit redis-server --unit wiki --ip 10.77.0.70/24", "wiki runs here")
+	// The check passes only as the user of the unit, and in its folder.
+	one.says("edgeraft service add wiki --unit redis-server --unit wiki --ip 10.77.0.70/24 --check 'test -O log'", "wiki runs here")
 	three.soon("edgeraft why; true", "wiki on device-2: redis-server.service runs unprotected")
-	two.says("edgeraft service add wiki", "--unit=redis-server.service --unit=wiki.service --ip=10.77.0.70/24", "ready standby")
+	two.says("edgeraft service add wiki", "--unit=redis-server.service --unit=wiki.service", "--ip=10.77.0.70/24", "ready standby")
 	three.says("edgeraft service add --all --follow", "ready standby")
 	three.soon("edgeraft status", "Everything is fine.")
 

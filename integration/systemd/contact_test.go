@@ -40,6 +40,7 @@ func getStarted(t *testing.T) []string {
 // TestGettingStarted runs the commands of the documentation unchanged, as an ordinary user with
 // sudo, on three machines of each Debian release.
 func TestGettingStarted(t *testing.T) {
+	t.Parallel()
 	needSystemd(t)
 	arch, err := exec.Command("dpkg", "--print-architecture").Output()
 	if err != nil {

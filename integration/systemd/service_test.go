@@ -46,7 +46,8 @@ live program "$1"
 func (m *machine) addAsBefore(args string) {
 	m.t.Helper()
 	m.put(lab.ReleaseBinary(m.t, lab.PreviousRelease), "/root/previous")
-	m.must("unshare", "--mount", "sh", "-c", "chmod +x /root/previous && mount --bind /root/previous /usr/bin/edgeraft && edgeraft service add "+args)
+	m.write("/root/empty.toml", "") // the packaged file has a table that the release does not know
+	m.must("unshare", "--mount", "sh", "-c", "chmod +x /root/previous && mount --bind /root/previous /usr/bin/edgeraft && edgeraft service add --config /root/empty.toml "+args)
 }
 
 // services gives a service the drop-in of release 9c539d0 on all machines, and then disturbs the machine

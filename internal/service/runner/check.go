@@ -60,6 +60,11 @@ func (o Options) check(ctx context.Context, token uint64) error {
 	cmd.Env = programEnv(o.env(token)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	if o.PrepareCheck != nil {
+		if err := o.PrepareCheck(ctx, cmd); err != nil {
+			return err
+		}
+	}
 	if err := cmd.Start(); err != nil {
 		return err
 	}

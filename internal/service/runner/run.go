@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"os/exec"
 	"os/signal"
 	"syscall"
 	"time"
@@ -72,6 +73,8 @@ type Options struct {
 	Prefer string
 	// Check is a URL (http, https, tcp) or a shell command that fails if the program hangs.
 	Check string
+	// PrepareCheck, if not nil, adapts the process of a shell check before it starts.
+	PrepareCheck func(context.Context, *exec.Cmd) error
 	// Every, if not 0, is the time within which the command runs to its end only once, on one
 	// device. For a second run within this time, Run returns ErrRanLately.
 	Every time.Duration

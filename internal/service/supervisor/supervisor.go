@@ -208,6 +208,9 @@ func (s *supervisor) runUnderLock(ctx context.Context, p plan) (err error) {
 		TTL: p.ttl, Prefer: p.prefer, Check: s.accepted.Spec.Check, Wait: -1, Restart: true, StopTimeout: noStopTimeout,
 		Eligible: func() error { return s.facts().notReady() },
 	}
+	if s.project == nil {
+		o.PrepareCheck = s.units[len(s.units)-1].Impersonate
+	}
 	if p.address != "" {
 		if o.Address, err = vip.Find(s.accepted.Address(p.address)); err != nil {
 			return err
