@@ -90,7 +90,7 @@ func (s *session) takeAddress() error {
 	return nil
 }
 
-// announceAddress fails while the cable is out or the switch is off. That is no reason to stop the
+// announceAddress fails while the interface is down. That is no reason to stop the
 // program: the next renewals announce the address again.
 func (s *session) announceAddress() {
 	if s.Address.Announce() != nil {
