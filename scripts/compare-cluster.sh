@@ -1,7 +1,7 @@
 #!/bin/sh
 # compare-cluster.sh - measures three edgeraft agents beside three members of etcd
 # in one run: writes a second with 1, 16 and 64 clients, and how long a killed
-# leader is missed. What is alike: bench/cluster. Needs Go, and about five
+# leader is missed. What is alike: bench/cluster. Needs Go, etcd, and about five
 # minutes. Arguments go to the measurement, such as -kills 50 or -lasts 10s.
 set -eu
 cd "$(dirname "$0")/../bench/cluster"

@@ -41,6 +41,8 @@ need setpriv util-linux
 need mkfs.btrfs btrfs-progs
 need promtool prometheus
 need keepalived keepalived
+need etcd etcd-server
+need etcdctl etcd-client
 need sqlite3 sqlite3
 need chromium chromium
 need zbarimg zbar-tools
@@ -75,9 +77,9 @@ apt-get -q update || echo "test-deps.sh: apt-get update failed; trying with the 
 # shellcheck disable=SC2086 # a list of packages
 apt-get -q -y install --no-install-recommends $missing
 # The tests need the programs of these packages, not their services.
-for service in mosquitto prometheus keepalived; do
+for service in mosquitto prometheus keepalived etcd; do
 	case "$missing " in
-	*" $service "*) ;;
+	*" $service "* | *" $service-server "*) ;;
 	*) continue ;;
 	esac
 	if command -v systemctl >/dev/null 2>&1 && [ -d /run/systemd/system ]; then

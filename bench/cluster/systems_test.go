@@ -61,7 +61,8 @@ func startEdgeraft(t *testing.T) *system {
 
 func startEtcd(t *testing.T) *system {
 	t.Helper()
-	binary, dir := agents.Build(t, ".", "go.etcd.io/etcd/server/v3"), t.TempDir()
+	lab.NeedCommand(t, "etcd", "etcd-server")
+	dir := t.TempDir()
 	var peers, users, all [devices]string
 	for i, port := range agents.Ports(t, 2*devices) {
 		url := fmt.Sprintf("http://127.0.0.1:%d", port)
@@ -85,7 +86,7 @@ func startEtcd(t *testing.T) *system {
 	}
 	for i := range devices {
 		s.commands[i] = lab.Command{Name: fmt.Sprint("etcd ", i), Args: []string{
-			binary, "--name", fmt.Sprint("m", i), "--data-dir", filepath.Join(dir, fmt.Sprint(i)),
+			"etcd", "--name", fmt.Sprint("m", i), "--data-dir", filepath.Join(dir, fmt.Sprint(i)),
 			"--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i],
 			"--listen-client-urls", users[i], "--advertise-client-urls", users[i],
 			"--initial-cluster", strings.Join(all[:], ","), "--log-level", "error",

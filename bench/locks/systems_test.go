@@ -34,7 +34,9 @@ func newSystem(t *testing.T, name string, ttl time.Duration) system {
 		}
 		return s
 	case "etcdctl":
-		return etcdctl{ttl, agents.Build(t, ".", "go.etcd.io/etcd/server/v3"), agents.Build(t, ".", "go.etcd.io/etcd/etcdctl/v3")}
+		lab.NeedCommand(t, "etcd", "etcd-server")
+		lab.NeedCommand(t, "etcdctl", "etcd-client")
+		return etcdctl{ttl, "etcd", "etcdctl"}
 	case "keepalived":
 		lab.NeedCommand(t, "keepalived", "keepalived")
 		return keepalived{ttl}
