@@ -53,8 +53,8 @@ func TestPythonClient(t *testing.T) {
 	a.must("init")
 	began := time.Now()
 	dist := t.TempDir()
-	if out, err := exec.Command("python3", "../packaging/python/wheel.py", "../python/edgeraft", "1.0", dist).CombinedOutput(); err != nil {
-		t.Fatalf("wheel.py: %v\n%s", err, out)
+	if out, err := exec.Command("../scripts/wheel.sh", "1.0", dist).CombinedOutput(); err != nil {
+		t.Fatalf("wheel.sh: %v\n%s", err, out)
 	}
 	env := append([]string{"PYTHONPATH=" + filepath.Join(dist, "edgeraft-1.0-py3-none-any.whl"), "PYTHONDONTWRITEBYTECODE=1"}, a.env...)
 	clients, outputs := map[string]*lab.Process{}, map[string]*collector{}

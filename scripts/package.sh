@@ -7,8 +7,8 @@
 # armhf has ARMv6 code, so it runs on every Raspberry Pi. VERSION names the
 # version (1.2.3); without it there is one made of the last commit's number and
 # hash, which sorts before the release that CHANGELOG.md has on top. The same
-# commit makes the same bytes. Needs Go, git and Python; the packages are made by nfpm,
-# whose version is pinned in packaging/nfpm/go.mod.
+# commit makes the same bytes. Needs Go, git, and Python with pip, setuptools and wheel.
+# The packages are made by nfpm, whose version is pinned in packaging/nfpm/go.mod.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -90,6 +90,6 @@ cp python/edgeraft/*.py python/edgeraft/py.typed "$STAGE/python/edgeraft/"
 chmod -R u=rwX,go=rX "$STAGE/python"
 pack packaging/python/nfpm.yaml python3-edgeraft all
 wheel=$(echo "$VERSION" | sed 's/~dev\([0-9]*\).*/.dev\1/') # in the form of PEP 440
-python3 packaging/python/wheel.py "$STAGE/python/edgeraft" "$wheel" "$DIST"
+scripts/wheel.sh "$wheel" "$DIST"
 printf '%-20s %14d\n' wheel "$(wc -c <"$DIST/edgeraft-$wheel-py3-none-any.whl")"
 echo "version $DEB_VERSION, in $DIST/"

@@ -34,6 +34,11 @@ need fish fish
 need mosquitto mosquitto
 need mosquitto_sub mosquitto-clients
 need python3 python3
+for module in pip setuptools wheel; do
+	[ -d "/usr/lib/python3/dist-packages/$module" ] || missing="$missing python3-$module"
+done
+need update-ca-certificates ca-certificates
+need lintian lintian
 need node nodejs
 need curl curl
 need mkfs.ext4 e2fsprogs

@@ -93,6 +93,7 @@ step_release() {
 	scripts/release.sh 0.1.0
 	(umask 077 && TZ=Asia/Tokyo DIST=$logs/again scripts/release.sh 0.1.0 >/dev/null)
 	diff dist/SHA256SUMS "$logs/again/SHA256SUMS"
+	lintian --allow-root --fail-on error,warning dist/*_0.1.0-1_armhf.deb dist/*_0.1.0-1_all.deb
 }
 
 # This step and the next need the files of step_release.

@@ -15,6 +15,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
+      - run: sudo apt-get update && sudo apt-get install -y python3-pip python3-setuptools python3-wheel
       - run: scripts/release.sh "${GITHUB_REF_NAME#v}"
       - name: Push the container image
         working-directory: dist

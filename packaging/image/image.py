@@ -1,7 +1,7 @@
 """Writes a container image for several platforms: image.py VERSION FILE PLATFORM=FOLDER...
 
 FILE is a tar of an OCI image layout. FOLDER has the program and its licences. All times are
-SOURCE_DATE_EPOCH, so the same folders make the same bytes.
+SOURCE_DATE_EPOCH, so the same folders and the same package ca-certificates make the same bytes.
 """
 import gzip
 import hashlib
@@ -28,6 +28,14 @@ def add(tar, name, data=None, mode=0o755, owner=0):
     tar.addfile(entry, io.BytesIO(data or b""))
 
 
+def ca_roots() -> bytes:
+    """Returns Mozilla's roots, for mqtts. The bundle in /etc may also have private ones of the build machine."""
+    files = sorted(pathlib.Path("/usr/share/ca-certificates/mozilla").glob("*.crt"))
+    if not files:
+        sys.exit("image.py: there are no CA certificates; install the package ca-certificates")
+    return b"".join(file.read_bytes().rstrip() + b"\n" for file in files)
+
+
 def layer(folder):
     """Returns the root file system as a tar."""
     out = io.BytesIO()
@@ -37,6 +45,9 @@ def layer(folder):
         add(tar, "usr/bin/edgeraft", (folder / "edgeraft").read_bytes())
         for name in "LICENSE", "NOTICES":
             add(tar, f"usr/share/doc/edgeraft/{name}", (folder / name).read_bytes(), mode=0o644)
+        for name in "etc", "etc/ssl", "etc/ssl/certs":
+            add(tar, name)
+        add(tar, "etc/ssl/certs/ca-certificates.crt", ca_roots(), mode=0o644)
         # A new volume takes its owner and mode from the directory.
         add(tar, "run/edgeraft", owner=USER)
         add(tar, "var/lib/edgeraft", mode=0o700, owner=USER)

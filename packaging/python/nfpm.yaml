@@ -28,6 +28,13 @@ contents:
     expand: true
     dst: /usr/share/doc/python3-edgeraft/changelog.Debian.gz
     file_info: {mode: 0644}
+  - src: ${STAGE}/changelog.gz
+    expand: true
+    dst: /usr/share/doc/python3-edgeraft/changelog.gz
+    file_info: {mode: 0644}
+  - src: packaging/python/lintian-overrides
+    dst: /usr/share/lintian/overrides/python3-edgeraft
+    file_info: {mode: 0644}
 scripts:
   postinstall: packaging/python/postinst
   preremove: packaging/python/prerm
