@@ -1,10 +1,12 @@
 package discovery
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"syscall"
 
@@ -58,37 +60,47 @@ func (l link) open() ([]*socket, error) {
 
 // openGroup opens a socket for an mDNS group. The socket also receives the packets of other
 // programs on this device.
+//
+// It is bound to the address of the group. Package net would bind the wildcard address, and the socket
+// would take the unicast queries away from avahi: only one socket gets those (RFC 6762 §15.1).
 func (l link) openGroup(ip netip.Addr) (*socket, error) {
-	network, options := "udp4", [][3]int{
-		{syscall.IPPROTO_IP, ipMulticastAll, 0},
-		{syscall.IPPROTO_IP, syscall.IP_MULTICAST_LOOP, 1},
-		{syscall.IPPROTO_IP, syscall.IP_MULTICAST_TTL, 255},
-	}
+	family, join := syscall.AF_INET, l.join4
 	if ip.Is6() {
-		ip = ip.WithZone(l.Name)
-		network, options = "udp6", [][3]int{
-			{syscall.IPPROTO_IPV6, syscall.IPV6_MULTICAST_LOOP, 1},
-			{syscall.IPPROTO_IPV6, syscall.IPV6_MULTICAST_HOPS, 255},
-		}
+		family, join = syscall.AF_INET6, l.join6
 	}
-	group := net.UDPAddrFromAddrPort(netip.AddrPortFrom(ip, mdnsPort))
-	conn, err := net.ListenMulticastUDP(network, &l.Interface, group)
+	fd, err := syscall.Socket(family, syscall.SOCK_DGRAM|syscall.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return nil, os.NewSyscallError("socket", err)
+	}
+	file := os.NewFile(uintptr(fd), "mDNS")
+	defer file.Close() // the connection has a duplicate
+	if err := cmp.Or(syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1), join(fd, ip)); err != nil {
+		return nil, err
+	}
+	conn, err := net.FilePacketConn(file)
 	if err != nil {
 		return nil, err
 	}
-	raw, err := conn.SyscallConn()
-	if err == nil {
-		var failed error
-		err = raw.Control(func(fd uintptr) {
-			for _, o := range options {
-				failed = errors.Join(failed, syscall.SetsockoptInt(int(fd), o[0], o[1], o[2]))
-			}
-		})
-		err = errors.Join(err, failed)
-	}
-	if err != nil {
-		conn.Close()
-		return nil, err
-	}
-	return &socket{conn, group}, nil
+	return &socket{conn.(*net.UDPConn), net.UDPAddrFromAddrPort(netip.AddrPortFrom(ip.WithZone(l.Name), mdnsPort))}, nil
+}
+
+func (l link) join4(fd int, group netip.Addr) error {
+	membership := &syscall.IPMreqn{Multiaddr: group.As4(), Ifindex: int32(l.Index)}
+	return cmp.Or(
+		syscall.SetsockoptInt(fd, syscall.IPPROTO_IP, ipMulticastAll, 0),
+		syscall.SetsockoptInt(fd, syscall.IPPROTO_IP, syscall.IP_MULTICAST_TTL, 255),
+		syscall.SetsockoptIPMreqn(fd, syscall.IPPROTO_IP, syscall.IP_MULTICAST_IF, membership),
+		syscall.SetsockoptIPMreqn(fd, syscall.IPPROTO_IP, syscall.IP_ADD_MEMBERSHIP, membership),
+		syscall.Bind(fd, &syscall.SockaddrInet4{Addr: group.As4(), Port: mdnsPort}),
+	)
+}
+
+func (l link) join6(fd int, group netip.Addr) error {
+	membership := &syscall.IPv6Mreq{Multiaddr: group.As16(), Interface: uint32(l.Index)}
+	return cmp.Or(
+		syscall.SetsockoptInt(fd, syscall.IPPROTO_IPV6, syscall.IPV6_MULTICAST_HOPS, 255),
+		syscall.SetsockoptInt(fd, syscall.IPPROTO_IPV6, syscall.IPV6_MULTICAST_IF, l.Index),
+		syscall.SetsockoptIPv6Mreq(fd, syscall.IPPROTO_IPV6, syscall.IPV6_JOIN_GROUP, membership),
+		syscall.Bind(fd, &syscall.SockaddrInet6{Addr: group.As16(), Port: mdnsPort, ZoneId: uint32(l.Index)}),
+	)
 }

@@ -3,6 +3,7 @@ package integration
 import (
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -28,6 +29,15 @@ X
 dbus-daemon --system --nofork --nopidfile &
 until [ -S /run/dbus/system_bus_socket ]; do sleep 0.05; done
 exec avahi-daemon -f /run/avahi.conf --no-chroot --no-rlimits --no-drop-root`
+
+// askAvahi asks a host for the address of avahi-host.local by unicast, and fails without an answer.
+const askAvahi = `
+import socket, sys
+s = socket.socket(type=socket.SOCK_DGRAM)
+s.settimeout(2)
+s.sendto(b"\0\1\0\0\0\1\0\0\0\0\0\0\x0aavahi-host\5local\0\0\1\0\1", (sys.argv[1], 5353))
+assert socket.inet_aton(sys.argv[1]) in s.recv(9000)
+`
 
 // Devices on hosts with avahi find each other, although avahi also answers mDNS there.
 func TestBesideAvahi(t *testing.T) {
@@ -56,6 +66,9 @@ func TestBesideAvahi(t *testing.T) {
 	c.form()
 	c.load = startLoad(t, c.agents)
 	c.found("beside avahi")
+	lab.Eventually(t, "avahi still answers unicast queries", 30*time.Second, func() error {
+		return exec.Command("ip", "netns", "exec", net.Namespace(3), "python3", "-c", askAvahi, net.Addr(1)).Run()
+	})
 	c.agents[0].doctor().must(t, "multicast", "ok", "this device itself answered")
 	for _, a := range c.agents {
 		a.proc.Kill()
