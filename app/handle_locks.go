@@ -3,12 +3,9 @@ package app
 import (
 	"context"
 	"errors"
-	"net/http"
-	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -59,7 +56,7 @@ func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 		if err := s.barred(req.name); err != nil || every == 0 {
 			return err
 		}
-		return s.ranLately(req.name, "")
+		return s.lastStart(req.name, every).refusal(req.name)
 	}
 	if req.invalid != nil {
 		return nil, req.invalid
@@ -112,47 +109,6 @@ func (s *Server) moveLock(ctx context.Context, req *request) (any, error) {
 		return nil, err
 	}
 	return s.showLock(s.Locks.State().Lock(req.name)), nil
-}
-
-// onceKey returns the key that exists while a job must not start again. Its value is the device that
-// started the job, and the Idempotency-Key of that call.
-func onceKey(job string) string { return "edgeraft/once/" + job }
-
-// ranLately returns an error if this device knows a start of the job by a call other than except,
-// and the job must not start again yet.
-func (s *Server) ranLately(job, except string) error {
-	it, started := s.Store.Lookup(onceKey(job))
-	if !started || it.Deadline < s.Node.ClusterTime() || string(it.Value) == except {
-		return nil
-	}
-	device, _, _ := strings.Cut(string(it.Value), " ")
-	return fail(http.StatusConflict, api.CodeRanLately, "%s: it ran already, on device %s", job, device)
-}
-
-// startOnce answers 200 if the job may start now. Every device then refuses the next start.
-func (s *Server) startOnce(ctx context.Context, req *request) (any, error) {
-	every, call, except := req.milliseconds("every", ""), string(s.Locks.Self())+" "+req.key, ""
-	if err := errors.Join(req.invalid, lock.CheckName(req.name)); err != nil {
-		return nil, err
-	}
-	if req.key != "" {
-		except = call // an earlier try of this call may have been committed
-	}
-	if err := s.ranLately(req.name, except); err != nil {
-		return nil, err // without writing an entry
-	}
-	// A tenth of the time is left out, because schedules and clocks are not exact: a daily job may start
-	// a second earlier than on the day before.
-	absent := uint64(0)
-	command, err := kv.PutTTL(onceKey(req.name), []byte(call), kv.TTL(max(every-every/10, 1)), &absent)
-	if err != nil {
-		return nil, err
-	}
-	_, result, err := s.commit(ctx, req, command)
-	if err == nil && result.Outcome == kv.CompareFailed {
-		err = fail(http.StatusConflict, api.CodeRanLately, "%s: it ran already", req.name)
-	}
-	return api.Lock{Name: req.name}, err
 }
 
 // held reads the name of the lock and its token.

@@ -9,7 +9,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/kv"
 )
 
-func (s *Server) txn(ctx context.Context, req *request, body api.Txn) (any, error) {
+func (s *Server) txn(ctx context.Context, req *request, body txnBody) (any, error) {
 	txn, err := transactionOf(body)
 	if err != nil {
 		return nil, err
@@ -30,7 +30,19 @@ func (s *Server) txn(ctx context.Context, req *request, body api.Txn) (any, erro
 	return api.TxnResult{Index: uint64(applied.Index), Term: uint64(applied.Term), Succeeded: result.Outcome != kv.CompareFailed}, nil
 }
 
-func transactionOf(body api.Txn) (kv.Transaction, error) {
+// txnBody is an api.Txn whose TTLs may also be numbers.
+type txnBody struct {
+	Compare []api.Compare   `json:"compare"`
+	Then    []operationBody `json:"then"`
+	Else    []operationBody `json:"else"`
+}
+
+type operationBody struct {
+	api.Operation
+	TTL durationText `json:"ttl"`
+}
+
+func transactionOf(body txnBody) (kv.Transaction, error) {
 	var txn kv.Transaction
 	for _, c := range body.Compare {
 		txn.Compare = append(txn.Compare, kv.Compare{Key: c.Key, Index: c.Index})
@@ -45,7 +57,7 @@ func transactionOf(body api.Txn) (kv.Transaction, error) {
 	return txn, nil
 }
 
-func operationsOf(list string, body []api.Operation) ([]kv.Operation, error) {
+func operationsOf(list string, body []operationBody) ([]kv.Operation, error) {
 	var ops []kv.Operation
 	for i, o := range body {
 		op := kv.Operation{Key: o.Key}
@@ -57,7 +69,7 @@ func operationsOf(list string, body []api.Operation) ([]kv.Operation, error) {
 			}
 			op.Kind, op.Value = kv.OpPut, value
 			if o.TTL != "" {
-				if op.TTL, err = ttlOf(o.TTL); err != nil {
+				if op.TTL, err = ttlOf(string(o.TTL)); err != nil {
 					return nil, badRequest("%s[%d]: %v", list, i, err)
 				}
 			}

@@ -218,10 +218,10 @@ func (req *request) json(v any) error {
 	if !utf8.Valid(req.body) {
 		return badRequest("the body is not UTF-8; give bytes as value_base64")
 	}
-	dec := json.NewDecoder(bytes.NewReader(req.body))
+	dec := json.NewDecoder(bytes.NewReader(bytes.TrimPrefix(req.body, []byte("\ufeff"))))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(v); err != nil {
-		return badRequest("the body is not the expected JSON: %v", err)
+		return badRequest("the body is not the expected JSON: %s", jsonProblem(err))
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
 		return badRequest("the body goes on after its JSON")

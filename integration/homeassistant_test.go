@@ -64,7 +64,7 @@ func TestHomeAssistant(t *testing.T) {
 	b.start()
 	leader := c.awaitLeader(c.agents)
 	other := c.others(leader)[0]
-	net.Start(other.i, lab.Command{Name: "a service", Args: append(program[:len(program):len(program)], "lock", "boiler", "--", "sleep", "1000"), Env: other.env})
+	boiler := net.Start(other.i, lab.Command{Name: "a service", Args: append(program[:len(program):len(program)], "lock", "boiler", "--", "sleep", "1000"), Env: other.env})
 	const service = "service-626f696c6572" // boiler in hexadecimal digits
 	id := map[*agent]string{}
 	for _, a := range c.agents {
@@ -79,6 +79,8 @@ func TestHomeAssistant(t *testing.T) {
 		id[leader] + "-alive": "ON", id[leader] + "-leads": "ON", id[other] + "-alive": "ON", id[other] + "-leads": "OFF",
 	})
 	checkDiscovery(t, all, 1+3+1)
+	boiler.Kill()
+	b.awaitHome(map[string]any{service + "-state": "stopped", service + "-device": "no device"})
 
 	var available collector
 	net.Start(4, lab.Command{Name: "a subscriber", Args: []string{"mosquitto_sub", "-h", "127.0.0.1", "-t", "edgeraft/default/home/available"}, Stdout: &available})
@@ -93,6 +95,9 @@ func TestHomeAssistant(t *testing.T) {
 	lab.Eventually(t, "nothing is available without a majority, and the takeover had no gap", 90*time.Second*slowness, func() error {
 		if said := strings.Join(available.lines(), ""); !strings.HasSuffix(said, "offline\n") || strings.Count(said, "offline") != 1 {
 			return fmt.Errorf("%q", said)
+		}
+		if state := b.retained()[homeState]; state != "" {
+			return fmt.Errorf("the broker keeps a stale state: %s", state)
 		}
 		return nil
 	})
@@ -141,13 +146,16 @@ func checkDevice(topic, text string, ids map[string]bool) error {
 		d.AvailabilityTopic == "" || d.StateTopic == "" || len(d.Components) == 0 {
 		return errors.New("a required key is missing")
 	}
-	known := map[string]bool{"platform": true, "unique_id": true, "name": true, "value_template": true, "device_class": true, "unit_of_measurement": true}
+	known := map[string]bool{"expire_after": true, "platform": true, "unique_id": true, "name": true, "value_template": true, "device_class": true, "unit_of_measurement": true}
 	for key, e := range d.Components {
 		if p := e["platform"]; p != "sensor" && p != "binary_sensor" || strings.Contains(key, " ") || e["unique_id"] == "" || ids[e["unique_id"]] {
 			return fmt.Errorf("%s has no platform, or no ID of its own", key)
 		}
 		if class := e["device_class"]; class != "" && (e["platform"] != "binary_sensor" || class != "problem" && class != "connectivity") {
 			return fmt.Errorf("%s has the class %s", key, class)
+		}
+		if e["expire_after"] == "" {
+			return fmt.Errorf("%s never expires", key)
 		}
 		for option := range e {
 			if !known[option] {

@@ -57,7 +57,7 @@ func TestFailingProgramsAreFindingsEverywhere(t *testing.T) {
 	for _, a := range c.agents {
 		a.awaitFinding("service_failing")
 	}
-	c.awaitScreens(`^No service runs\.`, `x is failing`, `y is failing`, `\nx +failing .*\n.*exit code 1\n`, `\ny +failing `)
+	c.awaitScreens(`^No service runs\.`, `x is failing`, `y is failing`, `\nx +failing .*\n.*exit code 1\n`, `\ny +failing .*\n  cannot start`)
 }
 
 // keepReporting stands in for the supervisor of a service until the test ends.

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/sys/parse"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -23,7 +24,7 @@ type Access struct {
 	User    string
 	// Password replaces PasswordFile unless it is "".
 	Password string
-	// PasswordFile holds the password. A newline at its end is ignored. Only the owner of the
+	// PasswordFile holds the password. Empty lines around it are ignored. Only the owner of the
 	// file may have permission to read or write it.
 	PasswordFile string
 	// CAFile holds the certificates (PEM) of the authorities that may sign a broker's
@@ -53,12 +54,14 @@ func BrokerAddress(text string) string {
 	return b.address
 }
 
+// parseBroker never quotes the text: any part of a mistyped URL may be a password.
 func parseBroker(text string) (broker, error) {
-	u, err := url.Parse(text)
+	rest, login := parse.Login(text)
+	u, err := url.Parse(rest)
 	if err != nil {
 		return broker{}, errors.New("a broker's URL is malformed; write it like mqtt://broker.local:1883 or mqtts://broker.local:8883")
 	}
-	if u.User != nil {
+	if login != nil {
 		return broker{}, fmt.Errorf("the URL of broker %s holds a user; give it as mqtt.user, and the password in mqtt.password_file", u.Host)
 	}
 	b, port := broker{host: u.Hostname()}, u.Port()
@@ -68,10 +71,10 @@ func parseBroker(text string) (broker, error) {
 	case "mqtts":
 		b.tls, port = true, cmp.Or(port, "8883")
 	default:
-		return broker{}, fmt.Errorf("%q is no broker's URL; write it like mqtt://broker.local:1883, or mqtts:// for TLS", text)
+		return broker{}, errors.New("a broker's URL has no scheme, or an unsupported one; write it like mqtt://broker.local:1883, or mqtts:// for TLS")
 	}
 	if b.host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
-		return broker{}, fmt.Errorf("%q is no broker's URL; write it like mqtt://broker.local:1883, with nothing behind the port", text)
+		return broker{}, errors.New("a broker's URL is malformed; write it like mqtt://broker.local:1883, with nothing behind the port")
 	}
 	b.address = net.JoinHostPort(b.host, port)
 	return b, nil
@@ -93,7 +96,7 @@ func (a Access) read() (password []byte, secure *tls.Config, err error) {
 		if err != nil {
 			return nil, nil, fmt.Errorf("read the password for the broker: %w", err)
 		}
-		password = []byte(strings.TrimSuffix(strings.TrimSuffix(string(text), "\n"), "\r"))
+		password = []byte(strings.Trim(parse.Text(text), "\r\n"))
 	}
 	if a.CAFile != "" {
 		text, err := smallfile.Read(a.CAFile, maxCertFile)
@@ -101,7 +104,7 @@ func (a Access) read() (password []byte, secure *tls.Config, err error) {
 			return nil, nil, fmt.Errorf("read the certificate authorities for the broker: %w", err)
 		}
 		secure.RootCAs = x509.NewCertPool()
-		if !secure.RootCAs.AppendCertsFromPEM(text) {
+		if !secure.RootCAs.AppendCertsFromPEM([]byte(parse.Text(text))) {
 			return nil, nil, fmt.Errorf("read the certificate authorities for the broker: %s holds no certificate in PEM form", a.CAFile)
 		}
 	}
@@ -116,7 +119,7 @@ func (a Access) read() (password []byte, secure *tls.Config, err error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the key of this device's certificate: %w", err)
 	}
-	pair, err := tls.X509KeyPair(cert, key)
+	pair, err := tls.X509KeyPair([]byte(parse.Text(cert)), []byte(parse.Text(key)))
 	if err != nil {
 		return nil, nil, fmt.Errorf("read this device's certificate %s with the key %s: %w", a.CertFile, a.KeyFile, err)
 	}

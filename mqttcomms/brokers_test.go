@@ -18,7 +18,7 @@ import (
 )
 
 // startMosquitto starts Mosquitto at an address. It ends with the test, or when kill is called.
-func startMosquitto(t testing.TB, address string) (kill func()) {
+func startMosquitto(t testing.TB, address string, settings ...string) (kill func()) {
 	t.Helper()
 	testenv.Command(t, "mosquitto", "mosquitto")
 	host, port, err := net.SplitHostPort(address)
@@ -26,7 +26,7 @@ func startMosquitto(t testing.TB, address string) (kill func()) {
 		t.Fatal(err)
 	}
 	conf := fmt.Sprintf("persistence false\nset_tcp_nodelay true\nlistener %s %s\nallow_anonymous true\n", port, host)
-	cmd := exec.Command("mosquitto", "-c", writeFile(t, conf, 0o600))
+	cmd := exec.Command("mosquitto", "-c", writeFile(t, conf+strings.Join(settings, "\n"), 0o600))
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -65,6 +65,8 @@ func (a Access) connect(ctx context.Context, url string, packet *paho.Connect, r
 	c.ack, err = c.Connect(ctx, packet)
 	if c.ack != nil && c.ack.ReasonCode >= codeFirstError {
 		return nil, faultError{loginFault(c.ack.ReasonCode), connectRefusal(c.ack), c.expires}
+	} else if errors.Is(err, errOldBroker) {
+		return nil, faultError{FaultProtocol, errOldBroker, c.expires}
 	} else if err != nil {
 		return nil, faultError{FaultEnded, fmt.Errorf("connect: %w", err), c.expires}
 	}

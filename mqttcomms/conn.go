@@ -70,6 +70,9 @@ func (c *conn) checkHeader() error {
 		if size > maxReceived {
 			break
 		}
+		if header[0]>>4 == packets.CONNACK && size == 2 { // of MQTT 3.1.1, which has no properties
+			return errOldBroker
+		}
 		c.left = n + int(size)
 		return checkType(header[0])
 	}

@@ -68,10 +68,19 @@ func Examine(ctx context.Context, access Access, cluster string) []Examination {
 	return out
 }
 
-func examine(ctx context.Context, access Access, cluster, url string) (x Examination) {
+// ExamineLogin is Examine for the broker of a RetainedSet. It publishes nothing.
+func ExamineLogin(ctx context.Context, access Access, url string) Examination {
+	c, x := tryLogin(ctx, access, url, testClientID())
+	if c != nil {
+		c.close(0)
+	}
+	return x
+}
+
+// tryLogin returns no client after a fault.
+func tryLogin(ctx context.Context, access Access, url string, self raft.NodeID) (_ *client, x Examination) {
 	x.Broker = url
 	began := time.Now()
-	topics, self := topicsOf(cluster), testClientID()
 	c, err := access.connect(ctx, url, connectPacket(string(self), MaxKeepAlive), func(c *client, p *paho.Publish) {
 		if len(p.Payload) == 0 {
 			c.recordEcho(p)
@@ -80,10 +89,26 @@ func examine(ctx context.Context, access Access, cluster, url string) (x Examina
 	if x.Took = time.Since(began); err != nil {
 		fault, _ := errors.AsType[faultError](err)
 		x.Fault, x.Err, x.Expires = fault.Fault, err, fault.expires
+		return nil, x
+	}
+	x.Expires = c.expires
+	// Such a broker refuses the retained will of an agent (MQTT 5 §3.2.2.3.5).
+	if p := c.ack.Properties; p != nil && !p.RetainAvailable {
+		c.close(0)
+		x.Fault = FaultConnect
+		x.Err = connectRefusal(&paho.Connack{ReasonCode: codeNoRetain})
+		return nil, x
+	}
+	return c, x
+}
+
+func examine(ctx context.Context, access Access, cluster, url string) Examination {
+	topics, self := topicsOf(cluster), testClientID()
+	c, x := tryLogin(ctx, access, url, self)
+	if c == nil {
 		return x
 	}
 	defer c.close(0)
-	x.Expires = c.expires
 	refused, err := c.subscribe(ctx, topics, self)
 	if err == nil {
 		x.Refused, x.Silent, _, err = c.testRights(ctx, topics, self, nil)

@@ -103,6 +103,7 @@ func TestExamineFaults(t *testing.T) {
 		"login":       {Access{Brokers: []string{connack(codeBadPassword)}}, FaultLogin},
 		"client ID":   {Access{Brokers: []string{connack(codeBadClientID)}}, FaultClientID},
 		"no MQTT 5":   {Access{Brokers: []string{connack(codeOldProtocol)}}, FaultProtocol},
+		"MQTT 3.1.1":  {Access{Brokers: []string{"mqtt://" + listen(t, answerOnce(0x20, 2, 0, 1))}}, FaultProtocol},
 		"banned":      {Access{Brokers: []string{connack(0x8A)}}, FaultConnect},
 		"plain ended": {Access{Brokers: []string{"mqtt://" + listen(t, answerOnce())}}, FaultEnded},
 	} {

@@ -17,7 +17,11 @@ const (
 	codeBadPassword   = 0x86
 	codeNotAuthorized = 0x87
 	codeTakenOver     = 0x8E
+	codeNoRetain      = 0x9A
 )
+
+// errOldBroker stands for the answer of an MQTT 3.1.1 broker, which the library cannot parse.
+var errOldBroker = connectRefusal(&paho.Connack{ReasonCode: codeOldProtocol})
 
 // reasons explains the codes to people. "It" is the broker.
 var reasons = map[byte]string{
@@ -39,7 +43,8 @@ var reasons = map[byte]string{
 	0x96:              "this device sends too much",
 	0x97:              "a quota is exceeded",
 	0x98:              "an administrator closed the connection",
-	0x9A:              "it does not retain messages",
+	codeNoRetain:      "it does not retain messages (Mosquitto: retain_available)",
+	0x9B:              "it does not support QoS 1 (Mosquitto: max_qos)",
 	0x9C:              "it asks devices to use another broker (mqtt.brokers)",
 	0x9D:              "it has moved (mqtt.brokers)",
 	0x9F:              "this device connects too often",

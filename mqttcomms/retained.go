@@ -2,6 +2,7 @@ package mqttcomms
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -12,10 +13,14 @@ import (
 )
 
 const (
-	// retainedKeepAlive is long because the messages are not urgent.
-	retainedKeepAlive = time.Minute
+	// retainedKeepAlive lets the broker notice a dead device after 15 s.
+	retainedKeepAlive = 10 * time.Second
 	// handoverTime is how long the broker waits for the next device before it says "offline".
-	handoverTime = 30 * time.Second
+	handoverTime = 15 * time.Second
+	// liveExpiry is the time for which the broker keeps a message of RetainedSet.Live, and liveRefresh
+	// the least time between two repeats.
+	liveExpiry  = 15 * time.Second
+	liveRefresh = 3 * time.Second
 	// maxFound is the number of topics of earlier connections that wait to be cleared. Further
 	// topics are found again at the next connection.
 	maxFound = 64
@@ -34,6 +39,19 @@ type RetainedSet struct {
 	// device has left there are cleared, unless they are in the set.
 	Filter string
 	Logger *slog.Logger
+	// Live has the topics whose messages are true only for the moment. They expire at the broker, which
+	// sends no will after its own power cut. A set must arrive every few seconds to renew them.
+	Live []string
+	// Report, if not nil, gets nil after each published set, and the error of each failed connection.
+	// refused means that the broker has answered, so waiting will hardly help.
+	Report func(err error, refused bool)
+}
+
+func (r *RetainedSet) report(err error) {
+	if r.Report != nil && !isTakenOver(err) {
+		cause, _ := errors.AsType[refusal](err)
+		r.Report(err, slices.Contains([]byte{codeOldProtocol, codeBadClientID, codeBadPassword, codeNotAuthorized, codeNoRetain}, cause.code))
+	}
 }
 
 // Run publishes each set that arrives. It sends only the differences to the set before. A set
@@ -55,6 +73,7 @@ func (r *RetainedSet) Run(ctx context.Context, sets <-chan map[string]string) {
 		if want, err = r.connectAndServe(ctx, want, sets); err == nil || ctx.Err() != nil {
 			continue
 		}
+		r.report(err)
 		if time.Since(began) > takenOverBackoff {
 			pause, out = 0, outage{}
 		}
@@ -84,7 +103,14 @@ func (r *RetainedSet) connectAndServe(ctx context.Context, want map[string]strin
 	// then out of date.
 	defer c.close(packets.DisconnectDisconnectWithWillMessage)
 	have := map[string]string{}
+	refreshed := time.Now()
 	for {
+		if time.Since(refreshed) >= liveRefresh {
+			refreshed = time.Now()
+			for _, topic := range r.Live {
+				delete(have, topic)
+			}
+		}
 		if err := r.update(ctx, c, have, want); err != nil {
 			select {
 			case err = <-c.ended: // the first reason is more exact
@@ -92,6 +118,7 @@ func (r *RetainedSet) connectAndServe(ctx context.Context, want map[string]strin
 			}
 			return want, err
 		}
+		r.report(nil)
 		select {
 		case topic := <-found:
 			if _, known := have[topic]; !known {
@@ -134,7 +161,7 @@ func (r *RetainedSet) connectPacket() *paho.Connect {
 	return &paho.Connect{
 		ClientID: r.ClientID, KeepAlive: uint16(retainedKeepAlive / time.Second),
 		Properties:     &paho.ConnectProperties{SessionExpiryInterval: &seconds},
-		WillMessage:    &paho.WillMessage{Topic: r.Available, Payload: []byte("offline"), Retain: true, QoS: 1},
+		WillMessage:    &paho.WillMessage{Topic: r.Available, Payload: []byte("offline"), Retain: true},
 		WillProperties: &paho.WillProperties{WillDelayInterval: &seconds},
 	}
 }
@@ -154,7 +181,11 @@ func (r *RetainedSet) update(ctx context.Context, c *client, have, want map[stri
 			continue
 		}
 		// A retained message without a payload clears the topic.
-		if err := c.publish(ctx, &paho.Publish{Topic: topic, Payload: []byte(text), Retain: true}); err != nil {
+		message := &paho.Publish{Topic: topic, Payload: []byte(text), Retain: true}
+		if slices.Contains(r.Live, topic) {
+			message.Properties = &paho.PublishProperties{MessageExpiry: new(uint32(liveExpiry / time.Second))}
+		}
+		if err := c.publish(ctx, message); err != nil {
 			return err
 		}
 		if have[topic] = text; !stays {

@@ -338,6 +338,7 @@ type State struct {
 	Expiring        uint64 `json:"expiring"` // the keys with a TTL
 	Bytes           uint64 `json:"bytes"`    // the memory of keys and values with their overhead
 	IdempotencyKeys uint64 `json:"idempotency_keys"`
+	LimitBytes      uint64 `json:"limit_bytes,omitempty"` // of Bytes
 }
 
 // Members is the answer to GET /v1/members.

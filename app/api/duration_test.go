@@ -14,7 +14,7 @@ func TestParseDuration(t *testing.T) {
 			t.Errorf("%q: %v, want %v; %v", text, got, want, err)
 		}
 	}
-	for _, text := range []string{"", "d", "1x", "d1", "soon", "-", "1h1d", "99999d0", "200000d"} {
+	for _, text := range []string{"", "d", "1x", "d1", "soon", "-", "1h1", "99999d0", "200000d"} {
 		if got, err := ParseDuration(text); err == nil {
 			t.Errorf("%q: %v", text, got)
 		}

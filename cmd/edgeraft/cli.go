@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/config"
@@ -109,6 +110,9 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	if errors.Is(err, flag.ErrHelp) {
 		commandHelp(inv.stdout, c, fs, inv.from.Host)
 		return fail(stderr, c, inv.stdout.err)
+	}
+	if err == nil && strings.HasSuffix(c.args, "-- COMMAND...") {
+		err = checkProgramWords(fs, rest)
 	}
 	if err == nil {
 		err = inv.checkArgs()

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -42,7 +43,7 @@ var backupCommand = command{
 				_, err = inv.stdout.Write(data)
 				return err
 			}
-			if err := smallfile.Replace(path, data); err != nil {
+			if err := writeBackup(path, data); err != nil {
 				return fmt.Errorf("write %s: %w", path, err)
 			}
 			return inv.show(backupFile{File: path, Header: h}, func() {
@@ -53,6 +54,24 @@ var backupCommand = command{
 			})
 		}
 	},
+}
+
+// writeBackup replaces the file to which path leads. A link without a target is an error: its disk may not
+// be mounted.
+func writeBackup(path string, data []byte) error {
+	if _, err := os.Lstat(path); err != nil {
+		return smallfile.Replace(path, data)
+	}
+	if info, err := os.Stat(path); err != nil {
+		return fmt.Errorf("follow the symbolic link: %w", err)
+	} else if !info.Mode().IsRegular() {
+		return usageError{"it is not a regular file; give the name of a file, or - for standard output"}
+	}
+	target, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return err
+	}
+	return smallfile.Replace(target, data)
 }
 
 // backupFile is the JSON of backup and of restore --check.

@@ -64,7 +64,10 @@ func (inv *invocation) subject(ctx context.Context, c config.Config) (doctor.Sub
 	}
 	s := doctor.Subject{
 		DataDir: c.DataDir, KeyFile: c.KeyFile, Cluster: c.Cluster,
-		MQTT: c.Uses(config.TransportMQTT), Brokers: c.MQTT.Access,
+		MQTT: c.Uses(config.TransportMQTT), Brokers: c.MQTT.Access, OnAlarm: c.OnAlarm,
+	}
+	if access, err := c.HomeAssistantAccess(); err == nil { // it is an error if none is set
+		s.HomeAssistant = access
 	}
 	if c.Uses(config.TransportUDP) {
 		s.UDP, s.Interfaces, s.Multicast = c.UDP.Listen, c.UDP.Interfaces, c.Discovery != config.DiscoveryOff

@@ -8,8 +8,11 @@ import (
 	"os"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/agent"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/vip"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -43,6 +46,8 @@ func exitCode(err error) int {
 	case errors.As(err, &status):
 		return int(status)
 	case errors.As(err, &usage), errors.As(err, &config):
+		return exitUsage
+	case client.Code(err) == api.CodeBadRequest, errors.Is(err, vip.ErrInvalid), errors.Is(err, service.ErrAmbiguous):
 		return exitUsage
 	case client.IsUnreachable(err):
 		return exitUnreachable

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"os/exec"
 	"regexp"
 	"strconv"
 	"strings"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // dashHelp is part of the help of commands with arguments.
@@ -40,6 +42,32 @@ func parseFlags(fs *flag.FlagSet, args []string) ([]string, error) {
 		args = args[n:]
 	}
 	return positional, nil
+}
+
+// checkProgramWords refuses a line of the form NAME -- COMMAND in which a word could belong to either side.
+func checkProgramWords(fs *flag.FlagSet, args []string) error {
+	positional := 0
+	for len(args) > 0 {
+		word := args[0]
+		n := flagWords(fs, word)
+		switch {
+		case positional > 1 && (n > 0 || word == "--"):
+			return usageError{fmt.Sprintf("%s could be meant for edgeraft or for the command; put -- between the name and the command", word)}
+		case word == "--" && positional == 0 && len(args) > 1 && isProgram(args[1]):
+			return usageError{fmt.Sprintf("the name is missing: edgeraft %s NAME -- %s", fs.Name(), format.Word(args[1]))}
+		case word == "--":
+			return nil
+		case n == 0:
+			positional++
+		}
+		args = args[min(max(n, 1), len(args)):]
+	}
+	return nil
+}
+
+func isProgram(name string) bool {
+	_, err := exec.LookPath(name)
+	return err == nil
 }
 
 // flagWord matches a word that could be a flag: its dashes, its name, and the = before a value.

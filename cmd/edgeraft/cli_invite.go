@@ -77,7 +77,7 @@ func (inv *invocation) invitationText(ctx context.Context, file string) (string,
 	return string(text), err
 }
 
-// askInvitation reads a line from the terminal without echo.
+// askInvitation reads from the terminal without echo, until the invitation is whole.
 func (inv *invocation) askInvitation(ctx context.Context) (string, error) {
 	terminal := inv.stdin.(*os.File)
 	before, err := term.MakeRaw(int(terminal.Fd()))
@@ -90,7 +90,11 @@ func (inv *invocation) askInvitation(ctx context.Context) (string, error) {
 		io.Writer
 	}{terminal, inv.stderr}, "")
 	text, err := await(ctx, func() (string, error) {
-		return screen.ReadPassword("Invitation (from `sudo edgeraft invite` on a member; it is not shown): ")
+		text, err := screen.ReadPassword("Invitation (from `sudo edgeraft invite` on a member; it is not shown): ")
+		for line := text; err == nil && line != "" && seal.IsKeyStart(text); text += "\n" + line {
+			line, err = screen.ReadPassword("The rest of it (Enter if there is none): ")
+		}
+		return text, err
 	})
 	if errors.Is(err, io.EOF) { // also Ctrl-C
 		err = errUnconfirmed

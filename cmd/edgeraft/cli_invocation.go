@@ -15,6 +15,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/agent"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/parse"
 )
 
 // config loads the configuration for the command.
@@ -145,7 +146,11 @@ func (inv *invocation) open(file string) (io.Reader, error) {
 	if file == "-" {
 		return inv.stdin, nil
 	}
-	return os.Open(file)
+	path, err := parse.Path(file, inv.from.Host.Env["HOME"])
+	if err != nil {
+		return nil, err
+	}
+	return os.Open(path)
 }
 
 // maxInput limits the bytes from standard input. No agent accepts a larger command or value.

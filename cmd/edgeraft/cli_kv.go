@@ -98,6 +98,9 @@ var putCommand = command{
 		ifIndex, key := ifIndexFlag(fs), keyFlags(fs)
 		ttl := fs.String("ttl", "", "the key expires after this `TIME`, such as 60 (seconds), 12h or 1d")
 		return func(ctx context.Context, inv *invocation) error {
+			if ifGiven(fs, "ttl", ttl) != nil && *ttl == "" {
+				inv.note("warning: --ttl is empty, so the key never expires")
+			}
 			value, err := inv.argOrInput(1)
 			if err != nil {
 				return err

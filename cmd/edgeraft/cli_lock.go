@@ -5,14 +5,13 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"os"
-	"os/exec"
-	"syscall"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/data/filesync"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/service/vip"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
@@ -125,13 +124,20 @@ var locksCommand = command{
 	name: "locks", scope: scopeAgent, json: true,
 	summary: "list the locks: which device runs which service, since when, and which devices wait",
 	example: "edgeraft locks",
-	define: withoutFlags(ask((*client.Client).Locks, func(inv *invocation, locks api.Locks) {
-		if len(locks.Locks) == 0 {
-			inv.say("There are no locks. To make one, type on every device: edgeraft lock NAME -- COMMAND")
-			return
+	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
+		locks, err := call(ctx, inv, (*client.Client).Locks)
+		if err != nil {
+			return err
 		}
-		printLocks(inv.stdout, locks.Locks, time.Now())
-	})),
+		return inv.show(locks, func() {
+			if len(locks.Locks) == 0 {
+				inv.say("There are no locks. To make one, type on every device: edgeraft lock NAME -- COMMAND")
+				return
+			}
+			members, _ := call(ctx, inv, (*client.Client).Members) // without them, equal names lack their IDs
+			printLocks(inv.stdout, health.Labelled(api.Status{Members: members.Members, Locks: locks.Locks}).Locks, time.Now())
+		})
+	}),
 }
 
 var locksMoveCommand = command{
@@ -141,6 +147,14 @@ var locksMoveCommand = command{
 	example: "edgeraft locks move zigbee cellar",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		return inv.withMember(ctx, inv.args[1], func(ctx context.Context, agent *client.Client, to api.Member) error {
+			status, err := agent.Status(ctx)
+			if err != nil {
+				return err
+			}
+			if inv.args[0], err = service.PickName(status, inv.args[0]); err != nil {
+				return err
+			}
+			to.Name = health.Label(status.Members, to.ID)
 			l, err := agent.MoveLock(ctx, inv.args[0], to.ID)
 			switch name := format.Printable(to.Name); client.Code(err) {
 			case api.CodeNoWaiter:
@@ -160,53 +174,4 @@ var locksMoveCommand = command{
 			})
 		})
 	}),
-}
-
-var onceCommand = command{
-	name: "once", args: "NAME -- COMMAND...", min: 2, max: maxWords, scope: scopeAgent,
-	summary: "run a command on one device only, at most once in a while, or on one device after the other",
-	details: "Put the same line into the crontab of every device. The first device runs the command. On the others, `once` ends\n" +
-		"with exit code 0. It allows the next run after 90 % of the time, because clocks differ.\n" +
-		"With --until-healthy, every device runs the command, one after the other, and may restart. The next device waits until\n" +
-		"all are alive again.",
-	example: "edgeraft once --every 24h backup -- /usr/local/bin/backup\nsudo edgeraft once --until-healthy reboot -- systemctl reboot",
-	define: func(fs *flag.FlagSet) action {
-		every := durationFlag(fs, "every", 24*time.Hour, "at most one run within this `TIME`, such as 1d or 12h")
-		retry := fs.Bool("retry", false, "the other devices wait for the end of the run; if its device dies, another one starts it again")
-		turns := fs.Bool("until-healthy", false, "every device runs it, one at a time and only while all others are alive")
-		return func(ctx context.Context, inv *invocation) error {
-			// A missing program must not count as the run of all devices.
-			path, err := exec.LookPath(inv.args[1])
-			if err != nil {
-				return err
-			}
-			if !*retry && !*turns {
-				return startOnce(ctx, inv, *every, path)
-			}
-			agent, err := inv.agent()
-			if err != nil {
-				return err
-			}
-			o := runner.Options{Agent: agent, Name: inv.args[0], Command: inv.args[1:], Wait: -1, Log: inv.note}
-			if *turns {
-				return inv.lockResult(runner.Turn(ctx, o))
-			}
-			o.Every = *every
-			return inv.lockResult(runner.Run(ctx, o))
-		}
-	},
-}
-
-// startOnce asks the agent whether the command may start now. Then the command replaces this process.
-func startOnce(ctx context.Context, inv *invocation, every time.Duration, path string) error {
-	err := inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
-		return agent.StartOnce(ctx, inv.args[0], every)
-	})
-	if client.Code(err) == api.CodeRanLately {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return syscall.Exec(path, inv.args[1:], os.Environ())
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 )
 
@@ -9,7 +10,7 @@ import (
 func TestOnceWithoutTheCommand(t *testing.T) {
 	a := serveFake(t, "", func(http.ResponseWriter, *http.Request) {})
 	for _, flag := range []string{"--every=1d", "--retry", "--until-healthy"} {
-		if got := runLine(t, "", "once", "--socket="+a.socket, flag, "backup", "--", "/no/such/program"); got.code != 1 || len(a.seen()) > 0 {
+		if got := runLine(t, "", "once", "--socket="+a.socket, flag, "backup", "--", "/no/such/program"); got.code != 1 || strings.Contains(strings.Join(a.seen(), " "), "POST") {
 			t.Errorf("%s: %+v; the agent got %q", flag, got, a.seen())
 		}
 	}

@@ -5,18 +5,14 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/raft"
 )
-
-// minIDPrefix is the least number of characters of an abbreviated ID. So a typing error seldom names
-// another member.
-const minIDPrefix = 4
 
 const memberDetails = "MEMBER is a name, an ID, or the first characters of an ID, as `edgeraft members list` shows them. If two members\nhave the same name, give the ID."
 
@@ -147,7 +143,7 @@ func (inv *invocation) withMember(ctx context.Context, text string, do func(cont
 func findMember(ctx context.Context, agent *client.Client, arg ...string) (all []api.Member, m api.Member, err error) {
 	members, err := agent.Members(ctx)
 	if err == nil && len(arg) > 0 {
-		m, err = pickMember(members.Members, arg[0])
+		m, err = service.PickMember(members.Members, arg[0])
 	}
 	return members.Members, m, err
 }
@@ -158,29 +154,4 @@ func (inv *invocation) memberChanged(m api.Member, outcome string) error {
 		label = fmt.Sprintf("%s (%s)", format.Printable(m.Name), label)
 	}
 	return inv.show(api.MemberChanged{ID: m.ID}, func() { inv.say("%s %s.", label, outcome) })
-}
-
-// pickMember returns the member that text names. A whole ID has priority, because another member may have
-// this ID as its name.
-func pickMember(members []api.Member, text string) (api.Member, error) {
-	var found []api.Member
-	for _, m := range members {
-		if m.ID == text {
-			return m, nil
-		}
-		if m.Name == text || len(text) >= minIDPrefix && strings.HasPrefix(m.ID, text) {
-			found = append(found, m)
-		}
-	}
-	switch len(found) {
-	case 0:
-		return api.Member{}, fmt.Errorf("no member is %q; see `edgeraft members list`", text)
-	case 1:
-		return found[0], nil
-	}
-	ids := make([]string, 0, len(found))
-	for _, m := range found {
-		ids = append(ids, m.ID)
-	}
-	return api.Member{}, usageError{fmt.Sprintf("%q could be %s; give the ID", text, strings.Join(ids, " or "))}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/service/install"
+	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -46,6 +47,11 @@ var serviceAddCommand = command{
 				return usageError{"an argument is missing: edgeraft service add SERVICE"}
 			case *all && (len(inv.args) > 0 || o != install.Options{Follow: o.Follow}):
 				return usageError{"--all takes no name, and no other option than --follow"}
+			}
+			if o.Check != nil {
+				if err := runner.ValidateCheck(*o.Check); err != nil {
+					return usageError{err.Error()}
+				}
 			}
 			return inv.onDevice(ctx, func(ctx context.Context, device *install.Device) (err error) {
 				if *all {

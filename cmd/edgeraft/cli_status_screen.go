@@ -189,6 +189,9 @@ func storageSummary(s api.Status) string {
 		keys = "key"
 	}
 	line := fmt.Sprintf("Storage: %d %s, %s", s.State.Keys, keys, format.Size(s.State.Bytes))
+	if s.State.LimitBytes > 0 {
+		line += " of " + format.Size(s.State.LimitBytes)
+	}
 	if c := s.Storage.Card; c != nil && c.FileSystemBytes > 0 {
 		line += fmt.Sprintf("; %s of %s free", format.Size(c.FreeBytes), format.Size(c.FileSystemBytes))
 	}

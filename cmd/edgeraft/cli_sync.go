@@ -3,16 +3,16 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
-	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/data/filesync"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/parse"
 )
 
 var syncCommand = command{
@@ -83,7 +83,12 @@ var filesRemoveCommand = command{
 	example: "edgeraft files remove /etc/app",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
-			return filesync.Remove(ctx, agent, inv.args[0])
+			name := inv.args[0]
+			err := filesync.Remove(ctx, agent, name)
+			if dir, bad := parse.AbsPath(name); errors.Is(err, filesync.ErrNotKept) && bad == nil && name != "" && dir != name {
+				return filesync.Remove(ctx, agent, dir) // sync names a copy by its absolute path
+			}
+			return err
 		})
 	}),
 }
@@ -116,12 +121,19 @@ func (l folderList) check() (err error) {
 
 // existingFolder returns the absolute path of a folder.
 func existingFolder(name string) (string, error) {
-	dir, err := filepath.Abs(name)
+	dir, err := parse.AbsPath(name)
 	if err != nil {
 		return "", err
 	}
-	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
-		return "", usageError{fmt.Sprintf("there is no folder %s; type `mkdir -p %s`", dir, dir)}
+	switch info, err := os.Stat(dir); {
+	case name == "":
+		return "", usageError{"the name of the folder is empty; the working directory is ."}
+	case errors.Is(err, os.ErrNotExist):
+		return "", usageError{format.Command("there is no folder %s; type `mkdir -p %s`", dir, dir)}
+	case err != nil:
+		return "", usageError{err.Error()}
+	case !info.IsDir():
+		return "", usageError{format.Command("%s is a file; give a folder", dir)}
 	}
 	return dir, nil
 }

@@ -56,6 +56,7 @@ type agent struct {
 	history       *historyTask
 	alarms        *alarmTask
 	homeAssistant *homeAssistantTask
+	paths         *pathTask
 	manager       *managerTask
 	reopen        wakeup // ends the agent with errReopen
 }
@@ -85,6 +86,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.history = &historyTask{agent: a, members: make(chan []api.Member)}
 	a.alarms = &alarmTask{program: cfg.OnAlarm, log: logger, queue: make(chan alarm, maxAlarms)}
 	a.homeAssistant = &homeAssistantTask{cfg: cfg, log: logger, newest: make(chan map[string]string, 1)}
+	a.paths = newPathTask(a)
 	a.manager = newManagerTask(a.progress, logger)
 	a.reopen = newWakeup()
 	return a
@@ -111,6 +113,7 @@ func (a *agent) run(ctx context.Context, socket net.Listener) error {
 		a.history.run,
 		a.alarms.run,
 		a.homeAssistant.run,
+		a.paths.run,
 		a.manager.run,
 		a.serveMetrics,
 		a.awaitMigration,

@@ -1,17 +1,21 @@
 package agent
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"os"
 	"os/exec"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/executable"
 )
 
 const (
@@ -23,6 +27,8 @@ const (
 	// alarmAfter is how long a finding must last before an alarm. When a majority comes back, there
 	// is no leader for some seconds, and the new leader has not heard all members yet.
 	alarmAfter = 10 * time.Second
+	// lostAlarmFor is how long an alarm that reached nobody is a finding.
+	lostAlarmFor = time.Hour
 )
 
 // alarm reports that a finding which needs a person has begun, or is over.
@@ -36,7 +42,28 @@ type alarmTask struct {
 	program string // "" without on_alarm
 	log     *slog.Logger
 	choice  alarmChoice
-	queue   chan alarm // at most maxAlarms
+	queue   chan alarm              // at most maxAlarms
+	last    atomic.Pointer[attempt] // to report a problem
+}
+
+// attempt is the outcome of a task's contact with the outside.
+type attempt struct {
+	err error
+	at  time.Time
+}
+
+// problem returns why alarms would reach nobody, or "".
+func (t *alarmTask) problem() string {
+	if t.program == "" {
+		return ""
+	}
+	if _, err := executable.Find(t.program); err != nil {
+		return err.Error()
+	}
+	if last := t.last.Load(); last != nil && last.err != nil && time.Since(last.at) < lostAlarmFor {
+		return last.err.Error()
+	}
+	return ""
 }
 
 func (t *alarmTask) run(ctx context.Context) error {
@@ -45,7 +72,9 @@ func (t *alarmTask) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case one := <-t.queue:
-			runAlarm(ctx, t.program, one, t.log)
+			if err := runAlarm(ctx, t.program, one, t.log); !one.over {
+				t.last.Store(&attempt{err, time.Now()})
+			}
 		}
 	}
 }
@@ -131,17 +160,29 @@ func (k *knownFinding) mayReturn(status api.Status, at time.Time) bool {
 }
 
 // runAlarm runs the program for one alarm.
-func runAlarm(ctx context.Context, program string, one alarm, log *slog.Logger) {
+func runAlarm(ctx context.Context, program string, one alarm, log *slog.Logger) error {
 	ctx, cancel := context.WithTimeout(ctx, alarmTimeout)
 	defer cancel()
 	x, state := one.finding, "problem"
 	if one.over {
 		state = "over"
 	}
-	cmd := exec.CommandContext(ctx, program, state, strings.TrimSpace(x.Text+" "+x.Detail))
-	cmd.Env = append(os.Environ(), "EDGERAFT_CODE="+x.Code, "EDGERAFT_DEVICE="+x.Device, "EDGERAFT_SERVICE="+x.Service, "EDGERAFT_NEXT="+x.Next)
-	cmd.WaitDelay = time.Second // for its child processes that still run
-	if out, err := cmd.CombinedOutput(); err != nil {
-		log.Error("the program of on_alarm failed", "program", program, "error", err, "output", string(out[:min(len(out), 500)]))
+	var cmd *exec.Cmd
+	var out bytes.Buffer
+	err := executable.Start([]string{program, state, strings.TrimSpace(x.Text + " " + x.Detail)}, func(path string, argv []string) error {
+		cmd = exec.CommandContext(ctx, path, argv[1:]...)
+		cmd.Env = append(os.Environ(), "EDGERAFT_CODE="+x.Code, "EDGERAFT_DEVICE="+x.Device, "EDGERAFT_SERVICE="+x.Service, "EDGERAFT_NEXT="+x.Next)
+		cmd.Stdout = &out
+		cmd.Stderr = &out
+		cmd.WaitDelay = time.Second // for its child processes that still run
+		return cmd.Start()
+	})
+	if err == nil {
+		err = cmd.Wait()
 	}
+	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
+		return nil
+	}
+	log.Error("the program of on_alarm failed", "program", program, "error", err, "output", string(out.Next(500)))
+	return err
 }

@@ -77,7 +77,8 @@ func (t *healthTask) update(ctx context.Context) time.Duration {
 	t.publish(f.Status)
 	a.history.update(ctx, f)
 	a.alarms.update(f.Status)
-	a.homeAssistant.update(f.Status)
+	a.homeAssistant.update(f.Status, a.history.LockNames)
+	a.paths.update(f.Status)
 	t.showStatus(f.Status)
 	a.setNotices(ctx, f)
 	switch d := a.current(); {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/config"
@@ -18,12 +20,40 @@ import (
 // maxState is how many characters the state of an entity in Home Assistant may have.
 const maxState = 255
 
+// expireAfter is the number of seconds without a state after which Home Assistant shows an entity as
+// unavailable. The state is repeated every judgeEvery.
+const expireAfter = "25"
+
 // homeAssistantTask publishes the state of the cluster to the broker of Home Assistant, while this
 // device leads.
 type homeAssistantTask struct {
 	cfg    config.Config
 	log    *slog.Logger
 	newest chan map[string]string // capacity 1: the messages by topic; nil while another device leads
+	// failure has the last error, and the time from which it needs a person. It is nil while all is well.
+	failure atomic.Pointer[attempt]
+}
+
+// report gives a broker that does not answer the time for a restart.
+func (t *homeAssistantTask) report(err error, refused bool) {
+	switch last := t.failure.Load(); {
+	case err == nil:
+		t.failure.Store(nil)
+	case refused:
+		t.failure.Store(&attempt{err, time.Now()})
+	case last != nil:
+		t.failure.Store(&attempt{err, last.at})
+	default:
+		t.failure.Store(&attempt{err, time.Now().Add(health.MissingAfter)})
+	}
+}
+
+// problem returns why Home Assistant gets no state, or "".
+func (t *homeAssistantTask) problem() string {
+	if last := t.failure.Load(); last != nil && time.Since(last.at) >= 0 {
+		return last.err.Error()
+	}
+	return ""
 }
 
 func (t *homeAssistantTask) run(ctx context.Context) error {
@@ -37,25 +67,40 @@ func (t *homeAssistantTask) run(ctx context.Context) error {
 	topics := homeTopics{t.cfg.Cluster}
 	set := mqttcomms.RetainedSet{
 		Access: access, ClientID: topics.node(), Available: topics.available(), Filter: topics.config("+"), Logger: t.log,
+		Live: []string{topics.available(), topics.state()}, Report: t.report,
 	}
 	set.Run(ctx, t.newest)
 	return nil
 }
 
-// update replaces the published state. It never blocks.
-func (t *homeAssistantTask) update(s api.Status) {
+// update replaces the published state. It never blocks. recent returns the locks of the last days.
+func (t *homeAssistantTask) update(s api.Status, recent func() []string) {
 	if t.cfg.HomeAssistant == "" {
 		return
 	}
 	var set map[string]string
 	if s.Cluster.Leader != "" && s.Cluster.Leader == s.Node.ID {
-		set = homeAssistantMessages(health.Labelled(s))
+		set = homeAssistantMessages(withStopped(health.Labelled(s), recent()))
+	} else {
+		t.failure.Store(nil)
 	}
 	select {
 	case <-t.newest: // an older state
 	default:
 	}
 	t.newest <- set
+}
+
+// withStopped adds the programs that have ended. The cluster forgets a plain lock at once, and Home
+// Assistant would delete its entities.
+func withStopped(s api.Status, names []string) api.Status {
+	s.Services = slices.Clip(s.Services)
+	for _, name := range names {
+		if _, known := service.Find(s.Services, name); !known {
+			s.Services = append(s.Services, api.Service{Name: name, State: api.ServiceStopped})
+		}
+	}
+	return s
 }
 
 // homeTopics are the topics of a cluster at the broker of Home Assistant.
@@ -89,6 +134,7 @@ func homeAssistantMessages(s api.Status) map[string]string {
 		for _, e := range entities {
 			key := id + "-" + e["unique_id"]
 			e["unique_id"], e["value_template"] = t.node()+"-"+key, "{{ value_json.get('"+key+"') }}"
+			e["expire_after"] = expireAfter
 			components[key] = e
 		}
 		set[t.config(id)] = toJSON(map[string]any{

@@ -64,6 +64,12 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	f.Files = filestatus.Read(a.nextKey)
 	a.fillLocks(&f, st.Config, append(others.Traits, a.traits(*s)))
 	a.services.fill(&f)
+	f.FailedJobs = health.ReadFailedJobs(a.nextKey)
+	f.Device.AlarmError = a.alarms.problem()
+	if st.Role == raft.Leader {
+		f.Device.HomeAssistantError = a.homeAssistant.problem()
+		f.Device.NarrowPaths = a.paths.narrow()
+	}
 	d.fillFacts(&f.Device, st)
 	return f, nil
 }
@@ -81,7 +87,7 @@ func (a *agent) state() api.State {
 	s := a.store.Stats()
 	return api.State{
 		Keys: uint64(s.Keys), Expiring: uint64(s.Expiring), Bytes: uint64(s.Bytes),
-		IdempotencyKeys: uint64(a.app.Keys()),
+		IdempotencyKeys: uint64(a.app.Keys()), LimitBytes: kv.MaxStateBytes,
 	}
 }
 

@@ -83,7 +83,7 @@ func Default(h Host) Config {
 		Name:            defaultName(h.Name),
 		Cluster:         "default",
 		Transports:      []string{TransportUDP},
-		UDP:             UDPConfig{Listen: ":7521"},
+		UDP:             UDPConfig{Listen: ":" + usualPort},
 		Discovery:       discoveryMDNS,
 		Join:            joinAuto,
 		VolatileStorage: volatileDemote,

@@ -42,7 +42,7 @@ func (from Source) Path() string {
 // variable or its flag. The configuration is usable only if the error is nil. The map has the
 // origin of each setting by key. Settings with their default are not in the map.
 func Load(from Source) (Config, map[string]string, error) {
-	l := loader{config: Default(from.Host), origins: map[string]string{}}
+	l := loader{config: Default(from.Host), home: from.Host.Env["HOME"], origins: map[string]string{}}
 	l.readFile(from.Path(), from.File != "" || from.Host.Env[envConfig] != "")
 	l.readEnv(from.Host.Env)
 	for _, s := range Accepted() {
@@ -82,6 +82,7 @@ type loader struct {
 	config  Config
 	origins map[string]string // of the settings without their default, by key
 	errs    []error
+	home    string
 }
 
 // fail records an error, unless it is nil.
@@ -94,6 +95,9 @@ func (l *loader) fail(err error) {
 // set sets one setting from a text or a value of the TOML decoder, and records its origin.
 func (l *loader) set(s Setting, value any, origin string) error {
 	text, err := textOf(value)
+	if err == nil {
+		text, err = plainForm(s.Key, text, l.homeFor(origin))
+	}
 	if err == nil {
 		err = s.setText(&l.config, text)
 	}

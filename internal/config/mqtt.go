@@ -3,10 +3,10 @@ package config
 import (
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/sys/parse"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
 
@@ -48,14 +48,12 @@ func (c *Config) settle(origins map[string]string) {
 // in the URL replaces mqtt.user. Errors do not contain the password.
 func (c *Config) HomeAssistantAccess() (mqttcomms.Access, error) {
 	a := c.MQTT.Access
-	u, err := url.Parse(c.HomeAssistant)
-	if err == nil && u.User != nil {
-		a.User, a.PasswordFile = u.User.Username(), ""
-		a.Password, _ = u.User.Password()
-		u.User = nil
-		a.Brokers = []string{u.String()}
-	} else {
-		a.Brokers = []string{c.HomeAssistant}
+	broker, login := parse.Login(c.HomeAssistant)
+	a.Brokers = []string{broker}
+	if login != nil {
+		a.User = login.Username()
+		a.Password, _ = login.Password()
+		a.PasswordFile = ""
 	}
 	return a, mqttcomms.ParseBroker(a.Brokers[0])
 }

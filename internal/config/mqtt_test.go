@@ -13,6 +13,7 @@ func TestHomeAssistantAccess(t *testing.T) {
 	for url, want := range map[string]mqttcomms.Access{
 		"mqtt://ha":              {Brokers: []string{"mqtt://ha"}, User: "edgeraft", PasswordFile: "/p", CAFile: "/ca"},
 		"mqtts://me:a%20b@ha:99": {Brokers: []string{"mqtts://ha:99"}, User: "me", Password: "a b", CAFile: "/ca"},
+		"mqtt://me:sec%ret@ha":   {Brokers: []string{"mqtt://ha"}, User: "me", Password: "sec%ret", CAFile: "/ca"},
 		"mqtt://me@ha":           {Brokers: []string{"mqtt://ha"}, User: "me", CAFile: "/ca"},
 	} {
 		c.HomeAssistant = url
@@ -20,7 +21,7 @@ func TestHomeAssistantAccess(t *testing.T) {
 			t.Errorf("%s: %+v, %v", url, got, err)
 		}
 	}
-	for _, url := range []string{"http://me:secret@ha", "mqtt://me:secret@", "mqtt://me:secret@ha:x", "mqtt://me:sec%ret@ha", "ha:1883", "mqtt://me:secret@ha/topic"} {
+	for _, url := range []string{"http://me:secret@ha", "mqtt://me:secret@", "mqtt://me:secret@ha:x", "ha:1883", "mqtt://me:secret@ha/topic"} {
 		c.HomeAssistant = url
 		if err := checkHomeAssistant(&c); err == nil || strings.Contains(err.Error(), "sec") {
 			t.Errorf("%s: %v", url, err)

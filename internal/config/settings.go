@@ -29,7 +29,7 @@ var Settings = []Setting{
 	{"mqtt.cert_file", "file with this device's certificate (PEM) for the broker", func(c *Config) any { return &c.MQTT.CertFile }, checkCertFile},
 	{"mqtt.key_file", "file with the private key (PEM) of mqtt.cert_file, mode 0600", func(c *Config) any { return &c.MQTT.KeyFile }, checkCertKeyFile},
 	{"mqtt.keepalive", "keep-alive interval of the connection to the broker (0s: chosen by the agent)", func(c *Config) any { return &c.MQTT.KeepAlive }, checkKeepAlive},
-	{"peers", "addresses (host:port) of other devices, if the search does not find them", func(c *Config) any { return &c.Peers }, checkPeers},
+	{"peers", "addresses (host or host:port) of other devices, if the search does not find them", func(c *Config) any { return &c.Peers }, checkPeers},
 	{"discovery", "search for devices on the local network: mdns or off", func(c *Config) any { return &c.Discovery }, oneOf(func(c *Config) string { return c.Discovery }, discoveryMDNS, DiscoveryOff)},
 	{"join", "auto or manual", func(c *Config) any { return &c.Join }, oneOf(func(c *Config) string { return c.Join }, joinAuto, JoinManual)},
 	{"bootstrap_expect", "number of new devices that start a cluster together (0: edgeraft init starts it)", func(c *Config) any { return &c.BootstrapExpect }, checkBootstrapExpect},

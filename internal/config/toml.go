@@ -11,7 +11,9 @@ import (
 	"strings"
 
 	"github.com/BurntSushi/toml"
+
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/parse"
 )
 
 // maxConfigFile is the size limit of a configuration file in bytes. A larger file is certainly the
@@ -45,7 +47,7 @@ func (l *loader) readFile(path string, wanted bool) {
 	case len(data) > maxConfigFile:
 		l.fail(fmt.Errorf("read the configuration %s: it is larger than %d bytes; is it the right file?", path, maxConfigFile))
 	default:
-		l.readTOML(path, string(data))
+		l.readTOML(path, parse.Text(data))
 	}
 }
 

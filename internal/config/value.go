@@ -6,6 +6,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+
+	"github.com/edgeraft/edgeraft/internal/sys/parse"
 )
 
 // maxListItems bounds every list before the check of its setting runs.
@@ -25,8 +28,11 @@ func (s Setting) setText(c *Config, text string) error {
 		}
 		*p = n
 	case *time.Duration:
-		d, err := time.ParseDuration(strings.TrimSpace(text))
+		d, err := parse.Duration(text)
 		if err != nil {
+			return err
+		}
+		if d != 0 && !strings.ContainsFunc(text, unicode.IsLetter) { // settings range from milliseconds to days
 			return fmt.Errorf(`%q is not a duration; use a number with a unit, as "500ms" or "1.5s"`, text)
 		}
 		*p = d

@@ -49,14 +49,10 @@ func NewKey() Key {
 	return k
 }
 
-// ParseKey reads a key as Text writes it. It ignores case, spaces, line ends and dashes. The
-// checksum detects mistyped characters. Errors wrap ErrBadKey and never contain the text.
-func ParseKey(text string) (Key, error) {
-	if len(text) > maxTextLen {
-		return Key{}, fmt.Errorf("%w: it has more than %d characters", ErrBadKey, maxTextLen)
-	}
+// parseBareKey reads a text that has nothing but a key.
+func parseBareKey(text string) (Key, error) {
 	bare := strings.Map(func(r rune) rune {
-		if strings.ContainsRune("- \t\r\n", r) {
+		if isSeparator(r) {
 			return -1
 		}
 		return r

@@ -57,7 +57,9 @@ type Subject struct {
 	Multicast        bool     // discovery uses it
 	Interfaces       []string // udp.interfaces
 	Brokers          mqttcomms.Access
-	MQTT             bool // MQTT is a transport
+	MQTT             bool             // MQTT is a transport
+	HomeAssistant    mqttcomms.Access // without brokers if home_assistant is not set
+	OnAlarm          string
 
 	// Agent is the finding about the agent as a whole.
 	Agent Finding

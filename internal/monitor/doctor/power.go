@@ -1,15 +1,18 @@
 package doctor
 
 import (
+	"os"
 	"strconv"
 	"strings"
 )
 
 // throttled has the power and heat problems of a Raspberry Pi (get_throttled of the firmware, see
-// "vcgencmd" on raspberrypi.com).
+// "vcgencmd" on raspberrypi.com). It serves only on kernels without the sensor rpi_volt.
 const throttled = "sys/devices/platform/soc/soc:firmware/get_throttled"
 
-// The bits of this value. The same bits, shifted by sinceStart, are about the time since the boot.
+const hwmon = "sys/class/hwmon/"
+
+// The bits of throttled. The same bits, shifted by sinceStart, are about the time since the boot.
 const (
 	underVoltage = 1 << 0
 	slowedDown   = 1<<1 | 1<<2
@@ -19,6 +22,19 @@ const (
 
 // power judges the power supply of a Raspberry Pi. Other devices have no such file.
 func (h host) power() []Finding {
+	sensors, _ := os.ReadDir(h.path(hwmon)) // a kernel without sensors has no such folder
+	for _, sensor := range sensors {
+		if name, _ := h.read(hwmon + sensor.Name() + "/name"); name != "rpi_volt" {
+			continue
+		}
+		// The driver clears the firmware's history every two seconds, and logs each dip.
+		switch alarm, _ := h.read(hwmon + sensor.Name() + "/in0_lcrit_alarm"); alarm {
+		case "0":
+			return []Finding{found(groupMachine, "power", OK, "the voltage is high enough now; `journalctl -k -g voltage` lists earlier dips")}
+		case "1":
+			return []Finding{judgePower(strconv.Itoa(underVoltage))}
+		}
+	}
 	text, err := h.read(throttled)
 	if err != nil {
 		return nil

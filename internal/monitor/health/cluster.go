@@ -213,3 +213,16 @@ func list(names []string) string {
 }
 
 func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
+
+func stateFull(f *Facts) []found {
+	s := f.Status.State
+	if s.LimitBytes == 0 || s.Bytes < s.LimitBytes/10*9 {
+		return nil
+	}
+	return []found{{
+		text:   "The storage for keys and files is nearly full.",
+		detail: fmt.Sprintf("It has %s of %s. At the limit, new values and files are refused.", format.Size(s.Bytes), format.Size(s.LimitBytes)),
+		next:   "edgeraft list",
+		also:   []api.Step{{Text: "The copies of folders count, too:", Command: "edgeraft files"}},
+	}}
+}

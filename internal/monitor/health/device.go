@@ -28,6 +28,10 @@ type Device struct {
 	Stranger  Stranger // the sender of unreadable packets
 	Others    []string // names of other clusters near a device that finds none
 
+	AlarmError         string   // why the program of on_alarm does not work
+	HomeAssistantError string   // why this device cannot publish there
+	NarrowPaths        []string // IDs of the members that answer only short packets
+
 	Foreign Foreign
 	Copies  []string // members with a refused copy
 	// Applicants are devices that wait for their admission.
@@ -201,4 +205,26 @@ func storageVolatile(f *Facts) []found {
 	return f.when(f.Device.Volatile, "The data of "+f.self()+" lie in memory, and are lost when it restarts.",
 		"It gets no vote beside devices with a disk, so fewer devices may fail. Put "+f.Device.DataDir+" on a disk, or switch the overlay file system off.",
 		"sudo edgeraft doctor")
+}
+
+func alarmFailed(f *Facts) []found {
+	return f.when(f.Device.AlarmError != "", "The alarm program of "+f.self()+" does not work.",
+		"on_alarm: "+f.Device.AlarmError+". It must be the path of a program, without arguments.", "journalctl -u edgeraft")
+}
+
+func homeAssistantFailed(f *Facts) []found {
+	return f.when(f.Device.HomeAssistantError != "", f.self()+" cannot publish to Home Assistant.",
+		"home_assistant: "+f.Device.HomeAssistantError+".", "sudo edgeraft doctor   (it tries the broker)")
+}
+
+func packetsTooLarge(f *Facts) (all []found) {
+	for _, id := range f.Device.NarrowPaths {
+		all = append(all, found{
+			device: f.nameOf(id),
+			text:   fmt.Sprintf("The network drops large packets between %s and %s.", f.self(), f.nameOf(id)),
+			detail: "Large changes do not arrive. Look for an interface, tunnel or VPN with a small MTU.",
+			next:   "sudo edgeraft doctor",
+		})
+	}
+	return all
 }

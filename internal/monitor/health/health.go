@@ -39,6 +39,8 @@ type Facts struct {
 	// Services has the services in the order of their names, and Level the level of the replicated format in use.
 	Services []service.Status
 	Level    int
+	// FailedJobs are the jobs of `edgeraft once` that could not start.
+	FailedJobs []FailedJob
 	// Offline is set if no agent answers. Then only Now and Offline are set.
 	Offline *Offline
 }

@@ -30,6 +30,7 @@ var online = []entry{
 	{"election", api.LevelWait, ofCluster, election},
 	{"second_cluster", api.LevelLook, ofDevice, secondCluster},
 	{"former_cluster", api.LevelLook, ofDevice, formerCluster},
+	{"packets_too_large", api.LevelLook, ofDevice, packetsTooLarge},
 	{"member_gone", api.LevelLook, ofCluster, memberGone},
 	{"member_missing", api.LevelLook, ofCluster, memberMissing},
 	{"files_behind", api.LevelLook, ofCluster, aboutFiles(filestatus.Behind, filesBehind)},
@@ -42,6 +43,8 @@ var online = []entry{
 	{"service_down", api.LevelLook, ofCluster, perService(serviceDown)},
 	{"service_warning", api.LevelLook, ofCluster, perService(serviceWarning)},
 	{"no_standby", api.LevelLook, ofCluster, perService(noStandby)},
+	{"job_failed", api.LevelLook, ofCluster, jobFailed},
+	{"state_full", api.LevelLook, ofCluster, stateFull},
 
 	// One device needs attention.
 	{"storage_volatile", api.LevelLook, ofDevice, storageVolatile},
@@ -50,6 +53,8 @@ var online = []entry{
 	{"snapshot_too_large", api.LevelLook, ofDevice, snapshotTooLarge},
 	{"mqtt_refused", api.LevelLook, ofDevice, mqttRefused},
 	{"mqtt_disconnected", api.LevelLook, ofDevice, mqttDisconnected},
+	{"alarm_failed", api.LevelLook, ofDevice, alarmFailed},
+	{"home_assistant_failed", api.LevelLook, ofDevice, homeAssistantFailed},
 	{"old_data_kept", api.LevelLook, ofDevice, oldDataKept},
 	{"card_worn", api.LevelLook, ofDevice, cardWorn},
 	{"disk_low", api.LevelLook, ofDevice, diskLow},

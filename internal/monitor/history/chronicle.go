@@ -215,6 +215,13 @@ func (c *Chronicle) moved(l api.Lock, from string) string {
 	}
 }
 
+// LockNames returns the locks that were held within the last week.
+func (c *Chronicle) LockNames() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Collect(maps.Keys(c.past.Locks))
+}
+
 // LastHeld returns the time at which a lock became free, and false if that is unknown.
 func (c *Chronicle) LastHeld(lock string) (raft.Time, bool) {
 	c.mu.Lock()

@@ -39,12 +39,13 @@ func (c Cluster) Find(ctx context.Context, name string) (api.Service, error) {
 	if err != nil {
 		return api.Service{}, err
 	}
-	base := strings.TrimSuffix(name, ".service")
-	for _, name := range []string{name, base} {
-		if s, ok := service.Find(status.Services, name); ok {
-			return s, nil
-		}
+	if name, err = service.PickName(status, name); err != nil {
+		return api.Service{}, err
 	}
+	if s, ok := service.Find(status.Services, name); ok {
+		return s, nil
+	}
+	base := strings.TrimSuffix(name, ".service")
 	for _, s := range status.Services {
 		if s.Spec != nil && slices.Contains(s.Spec.Units, base+".service") {
 			return api.Service{}, fmt.Errorf("%s is a part of the service %s; use that name", name, s.Name)

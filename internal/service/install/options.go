@@ -2,7 +2,6 @@ package install
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/sys/parse"
 )
 
 // Options has the options that a person has given. A nil field keeps the present value, and an empty
@@ -71,7 +71,7 @@ func addFolders(present, given []string) ([]string, error) {
 			folders = nil
 			continue
 		}
-		folder, err := filepath.Abs(name)
+		folder, err := parse.AbsPath(name)
 		if err != nil {
 			return nil, err
 		}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/service/vip"
+	"github.com/edgeraft/edgeraft/internal/sys/executable"
 	"github.com/edgeraft/edgeraft/internal/sys/proctree"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -37,8 +38,16 @@ const (
 // File descriptors of a guard.
 const (
 	deadlinesFD = 3 // the wrapper sends times until which the program may run, in 8 bytes each
-	resultFD    = 4 // the guard sends the exit code of the program in 1 byte
+	resultFD    = 4 // the guard sends the exit code of the program in 1 byte, and then why it did not start
 )
+
+// maxResult is the size of the guard's result. It is below PIPE_BUF, so one read gets all.
+const maxResult = 512
+
+// StartError is the reason why the guard could not start the program.
+type StartError string
+
+func (e StartError) Error() string { return string(e) }
 
 // Exit codes of shells and env(1).
 const (
@@ -66,9 +75,13 @@ func Guard(args []string) {
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "edgeraft lock: %v\n", err)
 	}
+	result := []byte{byte(code)}
+	if err != nil && code < exitSignal {
+		result = append(result, err.Error()...)
+	}
 	go keepLock(args[argSocket])
 	killAll()
-	if _, err := os.NewFile(resultFD, "result").Write([]byte{byte(code)}); err != nil || alone {
+	if _, err := os.NewFile(resultFD, "result").Write(result[:min(len(result), maxResult)]); err != nil || alone {
 		release(args[argSocket], args[argAddress]) // the wrapper is dead or hangs
 	}
 	_ = unix.Kill(0, unix.SIGKILL)
@@ -122,10 +135,15 @@ func guard(args []string) (code int, alone bool, err error) {
 	if err := timer.set(raft.Time(startBy)); err != nil {
 		return exitNotExecutable, false, err
 	}
-	program := exec.Command(args[argProgram], args[argProgram+1:]...)
-	program.Stdin, program.Stdout, program.Stderr = os.Stdin, os.Stdout, os.Stderr
-	program.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := program.Start(); err != nil {
+	var program *exec.Cmd
+	err = executable.Start(args[argProgram:], func(path string, argv []string) error {
+		program = &exec.Cmd{
+			Path: path, Args: argv, Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
+			SysProcAttr: &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL},
+		}
+		return program.Start()
+	})
+	if err != nil {
 		if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
 			return exitNotFound, false, err
 		}

@@ -2,10 +2,9 @@ package runner
 
 import (
 	"context"
-	"slices"
 	"time"
 
-	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 const (
@@ -38,7 +37,7 @@ type history struct {
 	// interrupted: Ctrl-C killed the program, so the wrapper does not restart it. As in the loops
 	// of shells, a program that handles Ctrl-C and then ends by itself does not count.
 	interrupted bool
-	// unknownPreferred: the wrapper has logged that the preferred device is not a member.
+	// unknownPreferred: the wrapper has logged that the preferred device is not exactly one member.
 	unknownPreferred bool
 	// unreleased is the token of a lock whose release failed, or 0.
 	unreleased uint64
@@ -96,21 +95,17 @@ func (o Options) priority(ctx context.Context, h *history, waited time.Duration)
 	if err != nil {
 		return ""
 	}
-	isPreferred := func(member api.Member) bool { return member.Name == o.Prefer || member.ID == o.Prefer }
-	if !h.unknownPreferred && !slices.ContainsFunc(members.Members, isPreferred) {
-		h.unknownPreferred = true
-		o.Log("no device of the cluster is called %q, so none is preferred; see: edgeraft members list", o.Prefer)
-	}
-	for _, member := range members.Members {
-		switch {
-		case !member.Self:
-		case !isPreferred(member):
-			return "low"
-		case waited >= h.claim:
-			return "claim"
-		default:
-			return "high"
+	switch preferred, err := service.PickMember(members.Members, o.Prefer); {
+	case err != nil:
+		if !h.unknownPreferred {
+			o.Log("no device is preferred: %v", err)
 		}
+		h.unknownPreferred = true
+		return "low"
+	case !preferred.Self:
+		return "low"
+	case waited >= h.claim:
+		return "claim"
 	}
-	return ""
+	return "high"
 }

@@ -117,18 +117,19 @@ func (o Options) reserve(ctx context.Context, held api.Lock) {
 }
 
 // tellOwner shows the device that runs the program while this device waits.
-func (o Options) tellOwner(ctx context.Context) {
+func (o Options) tellOwner(ctx context.Context) (told bool) {
 	locks, err := o.Agent.LocksHere(ctx)
 	if err != nil {
-		return
+		return false
 	}
 	for _, l := range locks.Locks {
 		if l.Name == o.Name && l.Owner != "" {
 			o.manager.setStatus("waits; %s runs on %s", o.Name, l.OwnerName)
-			return
+			return true
 		}
 	}
 	o.manager.setStatus("waits for the lock %s", o.Name)
+	return true
 }
 
 // programEnv returns the environment without the variables for the wrapper, plus more.

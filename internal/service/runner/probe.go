@@ -18,6 +18,9 @@ func isProbe(check string) bool {
 
 // ValidateCheck returns an error for a health check that is a malformed URL.
 func ValidateCheck(check string) error {
+	if strings.Contains(check, "\r") {
+		return fmt.Errorf("the check %q has a carriage return, as from a file with Windows line ends", check)
+	}
 	if !isProbe(check) {
 		return nil
 	}

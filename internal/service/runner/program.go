@@ -109,7 +109,7 @@ func (o Options) env(token uint64) []string {
 // If the guard itself was killed, its children belong to this process, which kills them here.
 func (p *program) wait(result *os.File) {
 	defer result.Close()
-	code := [1]byte{exitSignal + byte(syscall.SIGKILL)}
+	code := [maxResult]byte{exitSignal + byte(syscall.SIGKILL)}
 	n, _ := result.Read(code[:]) // 0 bytes if the guard was killed
 	endGroup(p.guard.Process.Pid)
 	_ = p.guard.Wait() // always killed
@@ -120,7 +120,11 @@ func (p *program) wait(result *os.File) {
 	if p.terminal {
 		takeTerminal()
 	}
-	p.ended <- Exit{Code: int(code[0]), Final: p.terminal && code[0] == exitSignal+byte(syscall.SIGINT)}
+	var failure error
+	if n > 1 {
+		failure = StartError(code[1:n])
+	}
+	p.ended <- Exit{Code: int(code[0]), Err: failure, Final: p.terminal && code[0] == exitSignal+byte(syscall.SIGINT)}
 }
 
 // killAll kills all descendants, and waits for their end without a limit, because the lock must not

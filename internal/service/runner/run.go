@@ -172,6 +172,7 @@ func (o Options) releaseAgain(ctx context.Context, h *history) {
 // acquire waits for the lock. asked is the time just before the successful call.
 func (o Options) acquire(ctx context.Context, h *history) (asked raft.Time, held api.Lock, err error) {
 	began := time.Now()
+	shown := "" // the answer for which the service manager has the owner
 	for told := false; ; {
 		if o.Eligible != nil {
 			if err := o.Eligible(); err != nil {
@@ -202,17 +203,21 @@ func (o Options) acquire(ctx context.Context, h *history) (asked raft.Time, held
 		switch code := client.Code(err); {
 		case ctx.Err() != nil:
 			return 0, held, fmt.Errorf("%w: %w", ErrNotAcquired, context.Cause(ctx))
+		case code == api.CodeBadRequest || code == api.CodeForbidden:
+			return 0, held, err
 		case o.Wait >= 0 && time.Since(began) >= o.Wait:
 			return 0, held, fmt.Errorf("%w: %w", ErrNotAcquired, err)
 		case code == api.CodeRanLately:
 			return 0, held, ErrRanLately
-		case code == api.CodeBadRequest || code == api.CodeForbidden:
-			return 0, held, err
 		case code == api.CodeLockHeld:
-			o.tellOwner(ctx)
+			// The answer has the ID of the owner. Its name costs the agent a whole status.
+			if err.Error() != shown && o.tellOwner(ctx) {
+				shown = err.Error()
+			}
 			continue // the agent waited
 		case !told:
 			told = true
+			shown = ""
 			state := "waits for the cluster"
 			if client.IsUnreachable(err) {
 				state = NoAgent

@@ -86,6 +86,9 @@ func (s *session) run(ctx context.Context) (code int, err error) {
 		select {
 		case exit := <-s.ended:
 			code = exit.Code
+			if s.Every > 0 && exit.Err != nil {
+				return code, exit.Err // a job that did not start has not run
+			}
 			if !s.handleExit(exit) {
 				return code, s.endReason()
 			}

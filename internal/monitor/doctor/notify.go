@@ -1,0 +1,46 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/internal/sys/executable"
+	"github.com/edgeraft/edgeraft/mqttcomms"
+)
+
+// alarmProgram checks the program of on_alarm without raising an alarm.
+func alarmProgram(s Subject) []Finding {
+	const check = "on_alarm"
+	if s.OnAlarm == "" {
+		return nil
+	}
+	switch _, err := executable.Find(s.OnAlarm); {
+	case errors.Is(err, os.ErrPermission) && lookAt(s.DataDir).uid != os.Geteuid():
+		return []Finding{found(groupFiles, check, Note, "this user may not run it").typing("sudo edgeraft doctor")}
+	case err != nil:
+		return []Finding{found(groupFiles, check, Error, "%v", err).do("give the path of a program that the agent's user may run; arguments need a script")}
+	}
+	return []Finding{found(groupFiles, check, OK, "%s is a program", s.OnAlarm)}
+}
+
+// homeAssistant logs in at the broker of Home Assistant.
+func homeAssistant(ctx context.Context, s Subject) []Finding {
+	const check = "home_assistant"
+	if len(s.HomeAssistant.Brokers) == 0 {
+		return nil
+	}
+	x := mqttcomms.ExamineLogin(ctx, s.HomeAssistant, s.HomeAssistant.Brokers[0])
+	if x.Fault == mqttcomms.NoFault {
+		return []Finding{found(groupBroker, check, OK, "%s: logged in within %v", x.Broker, short(x.Took))}
+	}
+	// The agent's transport may use the same broker with another login, so its status proves nothing.
+	f := brokerFinding(x, Subject{asOwner: lookAt(s.DataDir).uid == os.Geteuid()}, x.Err.Error())
+	f.Check = check
+	f.Remedy = strings.ReplaceAll(f.Remedy, "mqtt.brokers", check)
+	if x.Fault == mqttcomms.FaultLogin && s.HomeAssistant.PasswordFile == "" {
+		f = f.do("correct the user and the password in home_assistant; on the broker's host a password is set with:")
+	}
+	return []Finding{f}
+}
