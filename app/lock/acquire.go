@@ -43,6 +43,7 @@ type Request struct {
 	Address  string    // floating address that moves with the lock; only displayed
 	Wait     time.Duration
 	Priority Priority
+	DataID   string // of this device's copy, if the lock has Data
 	// Refuse, if not nil, is called before and after the device takes the lock, and after each change
 	// of a lock. Its error ends the call.
 	Refuse func() error
@@ -64,6 +65,7 @@ func (a *Agent) Acquire(ctx context.Context, r Request) (l Lock, err error) {
 	}
 	command := record{
 		Kind: kindAcquire, Name: r.Name, Device: a.self, TTL: r.TTL, Address: r.Address, Boot: a.start.Boot, Agent: a.start.Agent,
+		DataID: r.DataID,
 	}
 	if err := command.check(); err != nil {
 		return Lock{}, err
@@ -139,6 +141,10 @@ func (a *Agent) awaitFree(ctx context.Context, r Request, timeout <-chan time.Ti
 	for {
 		changed, l, now := a.state.Changed(), a.state.Lock(r.Name), a.node.ClusterTime()
 		if err := r.Refuse(); err != nil {
+			return Lock{}, err
+		}
+		// This also keeps a DataID out of the log of a cluster whose members may not know it.
+		if err := a.CheckData(r.Name, r.DataID); err != nil {
 			return Lock{}, err
 		}
 		free := l.FreeFor(a.self, now)

@@ -59,6 +59,7 @@ const (
 	kindPin   kind = 6
 	kindUnpin kind = 7 // Token is the pin
 	kindEvict kind = 8 // frees a pinned lock; Token is the pin
+	kindData  kind = 9
 )
 
 // Held identifies a lock and one period of ownership.
@@ -80,6 +81,8 @@ type record struct {
 	Boot    uint64      `cbor:"9,keyasint,omitempty"`  // kindAcquire
 	Agent   uint64      `cbor:"10,keyasint,omitempty"` // kindAcquire
 	Setting *Setting    `cbor:"11,keyasint,omitempty"` // kindSet
+	Data    *Data       `cbor:"12,keyasint,omitempty"` // kindData
+	DataID  string      `cbor:"13,keyasint,omitempty"` // kindAcquire, of a lock with Data
 }
 
 // Start identifies the present run of a device. Both numbers change with each start.
@@ -142,6 +145,8 @@ func (r *record) check() error {
 		return fmt.Errorf("%w: a TTL must be 1 s to 15 min, not %d ms", ErrBadCommand, r.TTL)
 	case len(r.Address) > MaxAddressBytes:
 		return fmt.Errorf("%w: the address has %d bytes", ErrBadCommand, len(r.Address))
+	case r.Kind == kindData:
+		return r.Data.check()
 	case r.Kind < kindAcquire || r.Kind > kindEvict:
 		return fmt.Errorf("%w: unknown kind of command %d", ErrBadCommand, r.Kind)
 	}
@@ -162,6 +167,8 @@ func Describe(data []byte) (op, name, text string, ok bool) {
 		return "ask", r.Name, fmt.Sprintf("device %s to take it", r.Device), true
 	case kindSet:
 		return "set", r.Setting.Key, string(r.Setting.Value), true
+	case kindData:
+		return "data", r.Name, fmt.Sprintf("is current on %v", r.Data.Current), true
 	case kindPin:
 		return "pin", r.Name, fmt.Sprintf("to device %s", r.Device), true
 	case kindUnpin:

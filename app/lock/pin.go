@@ -37,6 +37,9 @@ func (s *State) pin(r record, e raft.Entry) Outcome {
 	if l.Pin == 0 && l.Boot != r.Boot {
 		return NotHeld // only a pin outlasts a reboot
 	}
+	if !s.confineData(*l, e.Index) {
+		return NotHeld
+	}
 	l.Pin = e.Index
 	l.Boot = r.Boot
 	l.Successor = ""

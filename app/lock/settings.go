@@ -14,7 +14,7 @@ import (
 // ones. Callers must not propose a command before all members have its level.
 const (
 	LevelLocks    = 1 // acquire, release and move
-	LevelServices = 2 // settings and pins
+	LevelServices = 2 // settings, pins and data
 	// Level is the level of this version.
 	Level = LevelServices
 )

@@ -160,6 +160,8 @@ func (s *State) apply(e raft.Entry) Outcome {
 	switch r.Kind {
 	case kindSet:
 		return s.store(*r.Setting, e.Index)
+	case kindData:
+		return s.changeData(r, e.Index)
 	case kindPin:
 		return s.pin(r, e)
 	case kindUnpin, kindEvict:
@@ -177,6 +179,8 @@ func (s *State) acquire(r record, e raft.Entry) Outcome {
 	i, there := find(locks, r.Name)
 	switch {
 	case there && !locks[i].FreeFor(r.Device, e.Time):
+		return NotFree
+	case !s.data(r.Name).Admits(r.Device, r.DataID):
 		return NotFree
 	case !there && len(locks) >= MaxLocks:
 		return TooMany

@@ -38,6 +38,7 @@ var mayImport = map[string]row{
 	"bench/storage": {modules: []string{"github.com/hashicorp", "go.etcd.io/etcd/server/v3", "go.etcd.io/raft/v3", "go.uber.org/zap", "golang.org/x/sys"}},
 	"boltlog":       {ours: []string{"internal/identity", "internal/sys/smallfile", "raft", "raft/wire"}, modules: []string{"go.etcd.io/bbolt", "golang.org/x/sys"}},
 	"cmd/edgeraft": {ours: []string{
+		"internal/data/replica", "internal/data/replica/store", "internal/data/replica/tree",
 		"internal/sys/executable", "internal/sys/parse", "app/api", "app/backup", "app/client", "app/envelope", "app/kv", "app/lock", "boltlog", "discovery",
 		"internal/agent",
 		"internal/monitor/card",
@@ -64,7 +65,7 @@ var mayImport = map[string]row{
 	"examples/embed":             {ours: []string{"agent", "raft"}},                                                   // a module of its own
 	"integration":                {modules: []string{"github.com/miekg/dns", "go.etcd.io/bbolt", "golang.org/x/sys"}}, // tests only
 	"integration/browser":        {ours: []string{"internal/test/testenv"}},                                           // for tests only
-	"integration/lab":            {ours: []string{"internal/test/powercut", "internal/test/testenv"}},
+	"integration/lab":            {ours: []string{"internal/test/powercut", "internal/test/testenv"}, modules: []string{"golang.org/x/sys"}},
 	"integration/runs":           {modules: []string{"golang.org/x/sys"}}, // for tests only
 	"integration/systemd":        {},                                      // tests only
 	"internal/monitor/card":      {ours: []string{"app/api"}, modules: []string{"golang.org/x/sys"}},
@@ -73,13 +74,13 @@ var mayImport = map[string]row{
 	"internal/compat/firstrelease": {ours: []string{
 		"app/backup", "app/envelope", "app/kv", "app/lock", "boltlog", "raft", "raft/wire",
 	}},
-	"internal/service":            {ours: []string{"internal/sys/parse", "app/api", "app/lock", "internal/sys/smallfile"}},
+	"internal/service":            {ours: []string{"internal/data/replica/tree", "internal/sys/format", "internal/sys/parse", "app/api", "app/lock", "internal/sys/smallfile"}},
 	"internal/service/catalog":    {ours: []string{"app", "app/api", "app/lock", "internal/service", "raft"}},
 	"internal/service/compose":    {ours: []string{"internal/service", "internal/sys/command", "internal/sys/smallfile"}},
 	"internal/service/control":    {ours: []string{"app/api", "app/client", "internal/service"}},
 	"internal/service/fence":      {ours: []string{"app/client/held", "internal/service", "raft"}, modules: []string{"golang.org/x/sys"}},
-	"internal/service/install":    {ours: []string{"internal/sys/parse", "app/api", "internal/compat/unit", "internal/data/filesync", "internal/service", "internal/service/compose", "internal/service/control", "internal/service/fence", "internal/service/runner", "internal/service/systemd", "internal/service/vip", "internal/sys/format", "internal/sys/smallfile"}},
-	"internal/service/supervisor": {ours: []string{"app/api", "app/client", "app/lock", "internal/data/filesync", "internal/service", "internal/service/compose", "internal/service/fence", "internal/service/runner", "internal/service/systemd", "internal/service/vip", "internal/sys/command", "internal/sys/format", "internal/sys/smallfile", "raft"}, modules: []string{"github.com/coreos/go-systemd/v22"}},
+	"internal/service/install":    {ours: []string{"internal/data/replica", "internal/data/replica/tree", "internal/sys/parse", "app/api", "internal/compat/unit", "internal/data/filesync", "internal/service", "internal/service/compose", "internal/service/control", "internal/service/fence", "internal/service/runner", "internal/service/systemd", "internal/service/vip", "internal/sys/format", "internal/sys/smallfile"}},
+	"internal/service/supervisor": {ours: []string{"internal/data/replica", "internal/data/replica/store", "app/api", "app/client", "app/lock", "internal/data/filesync", "internal/service", "internal/service/compose", "internal/service/fence", "internal/service/runner", "internal/service/systemd", "internal/service/vip", "internal/sys/command", "internal/sys/format", "internal/sys/smallfile", "raft"}, modules: []string{"github.com/coreos/go-systemd/v22"}},
 	"internal/service/systemd":    {ours: []string{"internal/service", "internal/service/fence", "internal/sys/command", "internal/sys/smallfile"}, modules: []string{"github.com/godbus/dbus/v5", "golang.org/x/sys"}},
 	"internal/sys/command":        {},
 	"internal/peercall":           {ours: []string{"raft"}},
@@ -115,6 +116,14 @@ var mayImport = map[string]row{
 	"raft/rafttest/memory": {ours: []string{"raft"}}, // for tests only
 	"raft/wire":            {ours: []string{"raft"}, modules: []string{"github.com/fxamacker/cbor/v2"}},
 	"udpcomms":             {ours: []string{"raft"}, modules: []string{"golang.org/x/sys"}},
+
+	"internal/data/replica":          {ours: []string{"app/api", "app/client", "app/lock", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/stream", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/sys/format"}},
+	"internal/data/replica/capture":  {ours: []string{"internal/data/replica/tree", "internal/data/sqlite"}, modules: []string{"golang.org/x/sys"}},
+	"internal/data/replica/store":    {ours: []string{"internal/data/replica/takeover", "internal/data/replica/tree", "internal/data/sqlite", "internal/sys/format", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},
+	"internal/data/replica/stream":   {ours: []string{"internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/takeover", "internal/data/replica/tree"}},
+	"internal/data/replica/takeover": {ours: []string{"app/api"}},
+	"internal/data/replica/tree":     {ours: []string{"internal/sys/format"}, modules: []string{"github.com/dchest/siphash", "golang.org/x/sys"}},
+	"internal/data/sqlite":           {modules: []string{"golang.org/x/sys"}},
 }
 
 // testModules are allowed in every test. A test may also import every package of this module.
