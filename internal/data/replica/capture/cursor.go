@@ -1,0 +1,135 @@
+package capture
+
+import (
+	"io"
+	"os"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+// maxDoubts limits the blocks that wait for a second look. A sender reports further ones again.
+const maxDoubts = 4096
+
+// Change is the difference at one path. Its entries are immutable.
+type Change struct{ Old, New *tree.Entry }
+
+// Cursor follows the versions for one receiver, and may skip some. It belongs to one goroutine.
+type Cursor struct {
+	source  *Source
+	changes map[string]Change // guarded by source.mu
+	ready   chan struct{}
+	path    string
+	file    *os.File // of path, or nil
+}
+
+// doubt is a block that did not have the hash of its version.
+type doubt struct {
+	path  string
+	block int64
+	hash  uint64
+}
+
+// Subscribe returns a Cursor that begins with empty folders.
+func (s *Source) Subscribe() *Cursor {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := &Cursor{source: s, changes: make(map[string]Change, s.index.Len()), ready: make(chan struct{}, 1)}
+	for p, e := range s.index.All() {
+		c.changes[p] = Change{New: e}
+	}
+	if s.version.Number > 0 {
+		c.wake()
+	}
+	s.cursors[c] = true
+	return c
+}
+
+// Close ends the subscription.
+func (c *Cursor) Close() {
+	c.closeFile()
+	c.source.mu.Lock()
+	defer c.source.mu.Unlock()
+	delete(c.source.cursors, c)
+}
+
+func (c *Cursor) note(p string, old, e *tree.Entry) {
+	if earlier, ok := c.changes[p]; ok {
+		old = earlier.Old
+	}
+	c.changes[p] = Change{old, e}
+	if old == nil && e == nil {
+		delete(c.changes, p)
+	}
+}
+
+func (c *Cursor) wake() {
+	select {
+	case c.ready <- struct{}{}:
+	default:
+	}
+}
+
+// Ready gets a value after each new version.
+func (c *Cursor) Ready() <-chan struct{} { return c.ready }
+
+// Next returns the newest version, and its differences from that of the last call.
+func (c *Cursor) Next() (Version, map[string]Change) {
+	c.closeFile()
+	c.source.mu.Lock()
+	defer c.source.mu.Unlock()
+	changes := c.changes
+	c.changes = map[string]Change{}
+	return c.source.version, changes
+}
+
+// Read fills b with block n of an entry. It reports false if that content no longer exists.
+func (c *Cursor) Read(p string, e *tree.Entry, n int64, b *tree.Block) bool {
+	s := c.source
+	hash := e.Hashes.At(n)
+	if s.cache.Get(hash, b) || (b.Read(c.open(p), n, e.Size) == nil && s.key.Hash(b) == hash) {
+		return true
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.doubts) < maxDoubts {
+		s.doubts = append(s.doubts, doubt{p, n, hash})
+	}
+	return false
+}
+
+func (c *Cursor) open(p string) io.ReaderAt {
+	if follower, ok := c.source.followers.Load(p); ok {
+		return follower.(io.ReaderAt)
+	}
+	if c.path != p {
+		c.closeFile()
+		c.path = p
+		c.file, _ = c.source.folders.Read(p) // a nil file fails each read, and the next Capture tells why
+	}
+	return c.file
+}
+
+func (c *Cursor) closeFile() {
+	_ = c.file.Close()
+	c.file = nil
+	c.path = ""
+}
+
+// resolveDoubts has blocks read again whose change no version shows yet. Without it, one change that
+// left no trace would hold up a standby for ever.
+func (s *Source) resolveDoubts() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, d := range s.doubts {
+		if e := s.get(d.path); e == nil || e.Hashes.At(d.block) != d.hash {
+			continue
+		}
+		if db := s.databases[d.path]; db != nil {
+			db.add(span{d.block, d.block + 1})
+		} else {
+			s.written[d.path] = true
+			s.mark(d.path, false)
+		}
+	}
+	s.doubts = nil
+}

@@ -1,0 +1,248 @@
+package capture
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/sqlite"
+)
+
+const (
+	// maxPinnedBlocks is the most that is read while a database cannot checkpoint. More is read beforehand.
+	maxPinnedBlocks = 2048
+	// yieldTime is the time that a program gets to reset an overgrown WAL.
+	yieldTime = time.Second
+)
+
+// database is a SQLite database that the program has open in WAL mode. A version has it as one file, as
+// after a checkpoint.
+type database struct {
+	*sqlite.Follower
+	unread   []span
+	reopened bool // unread has the whole file, and not for the first time
+}
+
+// span has the blocks from first up to end.
+type span struct{ first, end int64 }
+
+var companions = []string{sqlite.WALSuffix, sqlite.IndexSuffix}
+
+// databaseOf returns the database to which a WAL or its index would belong, and otherwise p.
+func databaseOf(p string) string {
+	for _, suffix := range companions {
+		if db, ok := strings.CutSuffix(p, suffix); ok && tree.CheckPath(db) == nil {
+			return db
+		}
+	}
+	return p
+}
+
+// databaseEvent reports whether a Follower covers an event.
+func (s *scanner) databaseEvent(p string, mask uint32) bool {
+	db := databaseOf(p)
+	switch {
+	case s.databases[db] == nil:
+		if db != p {
+			s.mark(db, false) // the program may have opened it
+		}
+		return false
+	case mask&nameEvents != 0:
+		s.unfollow(db)
+		return false
+	}
+	return db != p || mask&unix.IN_ATTRIB == 0
+}
+
+// updateDatabase reports whether a file belongs to a database that is followed, from now on or already.
+func (s *scanner) updateDatabase(p string, found *tree.Entry) (followed bool, err error) {
+	if db := databaseOf(p); db != p {
+		return s.databases[db] != nil, nil
+	}
+	old := s.get(p)
+	if s.databases[p] != nil {
+		if old.Stamp.Inode != found.Stamp.Inode {
+			s.unfollow(p)
+		} else if old.Mode != found.Mode || old.Owner != found.Owner {
+			e := old.Clone()
+			e.Mode = found.Mode
+			e.Owner = found.Owner
+			s.stage(p, e)
+		}
+		return true, nil
+	}
+	if found.Size == 0 || found.Size%sqlite.MinPageSize != 0 {
+		return false, nil
+	}
+	follower, err := s.follow(p)
+	if errors.Is(err, sqlite.ErrBusy) {
+		s.restless = p
+		return false, ErrRestless
+	}
+	if err != nil {
+		return false, nil // it is read like any file
+	}
+	db := &database{Follower: follower}
+	if now, err := s.folders.Stat(p); err != nil || !unchanged(old, now) || s.written[p] {
+		db.unread = []span{{0, tree.Blocks(tree.MaxBytes)}}
+		db.reopened = old != nil
+	}
+	e := old.Clone()
+	e.Put(found.Meta)
+	e.Stamp = tree.Stamp{Inode: found.Stamp.Inode} // matches no file, so the database is read again after its close
+	s.stage(p, e)
+	for _, suffix := range companions {
+		s.stage(p+suffix, nil)
+	}
+	s.databases[p] = db
+	s.followers.Store(p, follower)
+	return true, nil
+}
+
+func (s *scanner) follow(p string) (*sqlite.Follower, error) {
+	shm, err := s.folders.Read(p + sqlite.IndexSuffix)
+	if err != nil {
+		return nil, err
+	}
+	wal, walErr := s.folders.Read(p + sqlite.WALSuffix)
+	db, err := s.folders.Read(p)
+	if time.Now().Before(s.yieldTill) {
+		err = sqlite.ErrBusy
+	}
+	if err = cmp.Or(walErr, err); err != nil {
+		for _, file := range []*os.File{shm, wal, db} {
+			_ = file.Close() // it may be nil
+		}
+		return nil, err
+	}
+	return sqlite.Follow(db, wal, shm)
+}
+
+func (s *scanner) unfollow(p string) {
+	db := s.databases[p]
+	if db == nil {
+		return
+	}
+	db.Close()
+	delete(s.databases, p)
+	s.followers.Delete(p)
+	s.mark(p, false)
+	for _, suffix := range companions {
+		s.mark(p+suffix, false)
+	}
+}
+
+// cutDatabases reads all databases as of one instant.
+func (s *scanner) cutDatabases(ctx context.Context) error {
+	snapshots := map[string]sqlite.Snapshot{}
+	failures := map[string]error{}
+	var last string
+	for p, db := range s.databases {
+		if snapshot, err := db.Snapshot(); err != nil {
+			failures[p] = err
+		} else {
+			snapshots[p] = snapshot
+			last = p
+		}
+	}
+	for p, snapshot := range snapshots {
+		if p != last && !snapshot.Newest() {
+			failures[p] = sqlite.ErrBusy
+		}
+	}
+	large := map[string]int64{}
+	for p, snapshot := range snapshots {
+		var err error
+		if s.databases[p].note(snapshot, s.get(p).Size) > maxPinnedBlocks {
+			large[p] = snapshot.Size()
+		} else {
+			err = s.readDatabase(ctx, p, snapshot, snapshot.Size())
+		}
+		failures[p] = cmp.Or(snapshot.Release(), err, failures[p])
+	}
+	for p, size := range large {
+		failures[p] = cmp.Or(s.readDatabase(ctx, p, s.databases[p], size), sqlite.ErrBusy)
+	}
+	return s.judge(failures)
+}
+
+// note adds the changes of a snapshot to the unread blocks, and returns their number. known is the size
+// of the database when it was last read.
+func (db *database) note(snapshot sqlite.Snapshot, known int64) (blocks int64) {
+	pages, pageSize := snapshot.TakeChanges()
+	for _, page := range pages {
+		at := int64(page) * pageSize
+		db.add(span{at / tree.BlockSize, tree.Blocks(at + pageSize)})
+	}
+	size := snapshot.Size()
+	if size != known {
+		db.add(span{min(size, known) / tree.BlockSize, tree.Blocks(size)})
+	}
+	for _, s := range db.unread {
+		blocks += max(0, min(s.end, tree.Blocks(size))-s.first)
+	}
+	return blocks
+}
+
+func (db *database) add(next span) {
+	if n := len(db.unread); n > 0 && db.unread[n-1].first <= next.first && next.first <= db.unread[n-1].end {
+		db.unread[n-1].end = max(db.unread[n-1].end, next.end)
+		return
+	}
+	db.unread = append(db.unread, next)
+}
+
+func (s *scanner) readDatabase(ctx context.Context, p string, from io.ReaderAt, size int64) error {
+	db := s.databases[p]
+	if err := tree.CheckSize(1, size); err != nil || len(db.unread) == 0 {
+		return err
+	}
+	e := s.get(p).Clone()
+	meta := e.Meta
+	meta.Size = size
+	e.Put(meta)
+	began := time.Now()
+	for _, unread := range db.unread {
+		if err := s.key.Rehash(ctx, e, from, unread.first, unread.end, &s.cache); err != nil {
+			return err
+		}
+	}
+	if db.reopened {
+		s.rereading += time.Since(began)
+	}
+	db.reopened = false
+	db.unread = nil
+	if !e.Equal(s.get(p)) {
+		e.ModTime = time.Now().UnixNano()
+		s.stage(p, e)
+		s.unflushed.Add(p + sqlite.WALSuffix)
+	}
+	return nil
+}
+
+// judge gives up the databases whose followers have failed, and returns the worst failure.
+func (s *scanner) judge(failures map[string]error) (worst error) {
+	for p, err := range failures {
+		switch {
+		case err == nil:
+			continue
+		case errors.Is(err, sqlite.ErrOvergrown):
+			s.yieldTill = time.Now().Add(yieldTime)
+			s.unfollow(p)
+		case errors.Is(err, sqlite.ErrClosed):
+			s.unfollow(p)
+		case !errors.Is(err, sqlite.ErrBusy):
+			worst = s.folders.Explain(p, err)
+		}
+		s.restless = p
+		worst = cmp.Or(worst, ErrRestless)
+	}
+	return worst
+}

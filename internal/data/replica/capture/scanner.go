@@ -1,0 +1,321 @@
+package capture
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"maps"
+	"path"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+// clockTick is the longest step of the clock from which Linux takes the times of files.
+const clockTick = 10 * time.Millisecond
+
+// ErrRestless means that the folders changed during an attempt. The next one reads only those changes.
+var ErrRestless = errors.New("it changes faster than it can be read")
+
+// scanner keeps an index in step with the folders. It belongs to one goroutine.
+type scanner struct {
+	folders *tree.Folders
+	key     tree.Key
+	program Program
+	watcher *watcher
+	cache   tree.Cache
+
+	index   tree.Index             // the last version
+	staged  map[string]*tree.Entry // what was read since
+	entries int                    // with staged
+	size    int64                  // with staged
+
+	dirty     map[string]bool // paths to look at; true: with all below them
+	written   map[string]bool // files to read even if their stamps are unchanged
+	linked    map[uint64]bool // changed inodes that have other names
+	unflushed tree.Unflushed
+	mapped    mapped
+	databases map[string]*database
+	followers sync.Map  // the Follower of each database, for other goroutines
+	yieldTill time.Time // no database is followed before, so that its program can reset the WAL
+
+	rereading time.Duration // spent on files that were read before
+	restless  string        // the file that spoiled the last attempt
+}
+
+func (s *scanner) get(p string) *tree.Entry {
+	if e, ok := s.staged[p]; ok {
+		return e
+	}
+	return s.index.Get(p)
+}
+
+func (s *scanner) all() iter.Seq2[string, *tree.Entry] {
+	return func(yield func(string, *tree.Entry) bool) {
+		for p, e := range s.staged {
+			if e != nil && !yield(p, e) {
+				return
+			}
+		}
+		for p, e := range s.index.All() {
+			if _, replaced := s.staged[p]; !replaced && !yield(p, e) {
+				return
+			}
+		}
+	}
+}
+
+func (s *scanner) pathsOf(inodes map[uint64]bool) (paths []string) {
+	if len(inodes) == 0 {
+		return nil
+	}
+	for p, e := range s.all() {
+		if inodes[e.Stamp.Inode] {
+			paths = append(paths, p)
+		}
+	}
+	return paths
+}
+
+func (s *scanner) stage(p string, e *tree.Entry) {
+	old := s.get(p)
+	if !e.Is(tree.File) {
+		delete(s.written, p)
+		s.unfollow(p)
+	}
+	if !e.Is(tree.Dir) {
+		s.watcher.remove(p)
+	}
+	if old == nil && e == nil {
+		return
+	}
+	s.count(old, -1)
+	s.count(e, 1)
+	s.staged[p] = e
+	if e == nil && s.index.Get(p) == nil {
+		delete(s.staged, p)
+	}
+	if e != nil && e.Kind != tree.Link {
+		s.unflushed.Add(p)
+	}
+	if !tree.IsRoot(p) && (old == nil || e == nil || old.Stamp.Inode != e.Stamp.Inode) {
+		s.unflushed.Add(path.Dir(p))
+		s.mapped.outdated = true
+	}
+}
+
+func (s *scanner) count(e *tree.Entry, sign int) {
+	if e == nil {
+		return
+	}
+	s.entries += sign
+	s.size += int64(sign) * e.Size
+	if e.Stamp.Linked {
+		s.linked[e.Stamp.Inode] = true
+	}
+}
+
+func (s *scanner) mark(p string, deep bool) { s.dirty[p] = deep || s.dirty[p] }
+
+// sweep makes the next attempt compare all stamps.
+func (s *scanner) sweep() {
+	for _, root := range s.folders.Roots() {
+		s.mark(root, true)
+	}
+}
+
+func (s *scanner) drainEvents() {
+	complete := s.watcher.drain(func(p string, mask uint32) {
+		if s.folders.Excludes(p) || s.databaseEvent(p, mask) {
+			return
+		}
+		s.mark(p, mask&nameEvents != 0)
+		if mask&unix.IN_MODIFY != 0 {
+			s.written[p] = true
+		}
+	})
+	if len(s.dirty) > tree.MaxEntries {
+		clear(s.dirty)
+		clear(s.written)
+		complete = false
+	}
+	if !complete {
+		s.sweep()
+	}
+}
+
+func unchanged(old, found *tree.Entry) bool {
+	if old == nil || found == nil {
+		return old == found
+	}
+	return old.Stamp == found.Stamp && old.Meta == found.Meta
+}
+
+func (s *scanner) checkStamps(paths []string) {
+	for _, p := range paths {
+		if s.databases[p] != nil || s.get(p) == nil {
+			continue
+		}
+		if found, err := s.folders.Stat(p); err != nil || !unchanged(s.get(p), found) {
+			s.mark(p, false)
+		}
+	}
+}
+
+// attempt reads all changes. After a success, index and staged show the folders as they were at one
+// instant, which is not before the returned time.
+func (s *scanner) attempt(ctx context.Context) (time.Time, error) {
+	if err := s.folders.InPlace(); err != nil {
+		return time.Time{}, err
+	}
+	s.drainEvents()
+	if err := s.refresh(ctx); err != nil {
+		return time.Time{}, err
+	}
+	at := time.Now()
+	if err := s.cutDatabases(ctx); err != nil {
+		return at, err
+	}
+	s.drainEvents()
+	s.checkMapped()
+	s.checkStamps(s.pathsOf(s.linked))
+	clear(s.linked)
+	if len(s.dirty) == 0 {
+		return at, tree.CheckSize(s.entries, s.size)
+	}
+	largest := int64(-1)
+	for p := range s.dirty {
+		if size := s.get(p).Clone().Size; size > largest {
+			largest = size
+			s.restless = p
+		}
+	}
+	return at, ErrRestless
+}
+
+// refresh reads the dirty paths. One that fails remains dirty.
+func (s *scanner) refresh(ctx context.Context) error {
+	dirty := s.dirty
+	s.dirty = map[string]bool{}
+	walked := map[string]bool{}
+	seen := map[string]bool{}
+	var failure error
+	for _, p := range slices.Sorted(maps.Keys(dirty)) {
+		if tree.Below(p, walked) {
+			continue
+		}
+		if err := s.refreshPath(ctx, p, dirty[p], walked, seen); err != nil {
+			s.mark(p, true)
+			failure = err
+			if s.get(p).Is(tree.Dir) {
+				delete(walked, p) // the walk has not seen all that is there
+			}
+		}
+	}
+	if len(walked) > 0 {
+		for p := range s.all() {
+			if !seen[p] && tree.Below(p, walked) {
+				s.stage(p, nil)
+			}
+		}
+	}
+	if failure == nil {
+		maps.DeleteFunc(s.written, func(p string, _ bool) bool { return s.get(p) == nil })
+	}
+	return failure
+}
+
+// refreshPath adds p to walked if only those entries below it remain that it adds to seen.
+func (s *scanner) refreshPath(ctx context.Context, p string, deep bool, walked, seen map[string]bool) (err error) {
+	var found *tree.Entry
+	if tree.IsRoot(p) || s.get(path.Dir(p)).Is(tree.Dir) {
+		if found, err = s.folders.Stat(p); err != nil {
+			return err
+		}
+	}
+	old := s.get(p)
+	if !found.Is(tree.Dir) {
+		if old.Is(tree.Dir) {
+			walked[p] = true
+		}
+		return s.update(ctx, p, found)
+	}
+	if !deep && old.Is(tree.Dir) && old.Stamp == found.Stamp {
+		return s.update(ctx, p, found)
+	}
+	walked[p] = true
+	var entries int
+	var size int64
+	return s.folders.Walk(ctx, p, func(p string, found *tree.Entry) error {
+		seen[p] = true
+		entries++
+		size += found.Size
+		if err := tree.CheckSize(entries, size); err != nil {
+			return err
+		}
+		return s.update(ctx, p, found)
+	})
+}
+
+func (s *scanner) update(ctx context.Context, p string, found *tree.Entry) error {
+	if found.Is(tree.Dir) {
+		if err := s.watcher.add(p, s.folders.Abs(p)); err != nil {
+			return err
+		}
+	}
+	if !found.Is(tree.File) {
+		if !unchanged(s.get(p), found) {
+			s.stage(p, found)
+		}
+		return nil
+	}
+	if followed, err := s.updateDatabase(p, found); followed || err != nil {
+		return err
+	}
+	if unchanged(s.get(p), found) && !s.written[p] {
+		return nil
+	}
+	err := s.read(ctx, p, found)
+	if tree.IsGone(err) {
+		s.mark(p, true)
+		return nil
+	}
+	return err
+}
+
+// read hashes a file. Each write that it may have missed leaves another stamp than that of found.
+func (s *scanner) read(ctx context.Context, p string, found *tree.Entry) error {
+	file, err := s.folders.Read(p)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if age := time.Since(time.Unix(0, found.Stamp.Changed)); age.Abs() < clockTick {
+		time.Sleep(clockTick - age)
+	}
+	// The writeback protects mapped pages, and the seek waits for the lock of a write that is under way.
+	if err := unix.SyncFileRange(int(file.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT); errors.Is(err, unix.EIO) {
+		return s.folders.Explain(p, err)
+	}
+	_, _ = file.Seek(0, unix.SEEK_DATA)
+
+	old := s.get(p)
+	e := old.Clone()
+	e.Put(found.Meta)
+	e.Stamp = found.Stamp
+	began := time.Now()
+	if err := s.key.Rehash(ctx, e, file, 0, tree.Blocks(e.Size), &s.cache); err != nil {
+		return s.folders.Explain(p, err)
+	}
+	if old != nil {
+		s.rereading += time.Since(began)
+	}
+	delete(s.written, p)
+	s.stage(p, e)
+	s.checkStamps([]string{p})
+	return nil
+}

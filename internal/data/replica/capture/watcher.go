@@ -1,0 +1,91 @@
+package capture
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+const (
+	nameEvents = unix.IN_CREATE | unix.IN_DELETE | unix.IN_MOVE
+	// IN_CLOSE_WRITE is the only trace of a file that was mapped, written and closed.
+	watchMask = nameEvents | unix.IN_MODIFY | unix.IN_ATTRIB | unix.IN_CLOSE_WRITE | unix.IN_ONLYDIR | unix.IN_DONT_FOLLOW | unix.IN_EXCL_UNLINK
+)
+
+// watcher reads inotify without a goroutine, so that "no event so far" is an exact statement.
+type watcher struct {
+	fd      int
+	paths   map[int]string
+	watches map[string]int
+	buffer  [16 << 10]byte
+}
+
+func newWatcher() (*watcher, error) {
+	fd, err := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
+	if err != nil {
+		return nil, fmt.Errorf("watch the data: %w; raise the sysctl fs.inotify.max_user_instances", err)
+	}
+	return &watcher{fd: fd, paths: map[int]string{}, watches: map[string]int{}}, nil
+}
+
+func (w *watcher) close() { _ = unix.Close(w.fd) }
+
+func (w *watcher) add(p, abs string) error {
+	watch, err := unix.InotifyAddWatch(w.fd, abs, watchMask)
+	switch {
+	case tree.IsGone(err):
+		return nil // its parent has an event
+	case errors.Is(err, unix.ENOSPC):
+		return errors.New("the data has too many directories to watch; raise the sysctl fs.inotify.max_user_watches")
+	case err != nil:
+		return fmt.Errorf("watch %s: %w", abs, err)
+	}
+	if w.watches[p] != watch {
+		w.remove(p)
+	}
+	w.paths[watch] = p
+	w.watches[p] = watch
+	return nil
+}
+
+func (w *watcher) remove(p string) {
+	// A renamed directory keeps its watch under the new path.
+	if watch, ok := w.watches[p]; ok && w.paths[watch] == p {
+		_, _ = unix.InotifyRmWatch(w.fd, uint32(watch)) // it ends by itself with its directory
+		delete(w.paths, watch)
+	}
+	delete(w.watches, p)
+}
+
+// drain visits all events so far. It reports false if some are missing.
+func (w *watcher) drain(visit func(p string, mask uint32)) (complete bool) {
+	complete = true
+	for {
+		n, err := unix.Read(w.fd, w.buffer[:])
+		if err != nil {
+			return complete && errors.Is(err, unix.EAGAIN)
+		}
+		for rest := w.buffer[:n]; len(rest) > 0; {
+			p, known := w.paths[int(int32(binary.NativeEndian.Uint32(rest)))]
+			mask := binary.NativeEndian.Uint32(rest[4:])
+			end := unix.SizeofInotifyEvent + binary.NativeEndian.Uint32(rest[12:])
+			if name := bytes.TrimRight(rest[unix.SizeofInotifyEvent:end], "\x00"); len(name) > 0 {
+				p += "/" + string(name)
+			}
+			rest = rest[end:]
+			if mask&unix.IN_Q_OVERFLOW != 0 {
+				complete = false
+			} else if known {
+				visit(p, mask)
+			}
+		}
+		if n < len(w.buffer)/2 {
+			return complete // the queue was empty, and a busy program must not keep this loop going
+		}
+	}
+}

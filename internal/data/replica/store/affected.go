@@ -1,0 +1,105 @@
+package store
+
+import (
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/sqlite"
+)
+
+// effect is what a replay will do to one path.
+type effect struct {
+	old      *tree.Entry
+	replaced bool
+	cut      int64            // the smallest size on the way
+	written  map[int64]uint64 // a bit for each block
+}
+
+// effects has the paths that a replay will change, and the other files of their databases.
+type effects map[string]*effect
+
+func (e *effect) writes(block int64) bool { return e.written[block/64]&(1<<(block%64)) != 0 }
+
+// overwrites reports whether a block of the old file is lost.
+func (e *effect) overwrites(block int64) bool {
+	return e.replaced || e.writes(block) || (e.cut < e.old.Size && block >= e.cut/tree.BlockSize)
+}
+
+// affected reads the journal. It does not need the index, so it also works in a recovery.
+func (s *Store) affected() (effects, error) {
+	all := effects{}
+	err := s.journal.replay(func(op tree.Op) error {
+		e, err := s.effectAt(all, op.Path)
+		if err != nil {
+			return err
+		}
+		switch block := op.Offset / tree.BlockSize; {
+		case op.Verb != tree.Write:
+			e.replaced = e.replaced || !e.old.Is(op.Meta.Kind) || e.old.Target != op.Meta.Target
+			e.cut = min(e.cut, op.Meta.Size)
+		case !e.writes(block):
+			if e.written == nil {
+				e.written = map[int64]uint64{}
+			}
+			e.written[block/64] |= 1 << (block % 64)
+			s.written += tree.BlockSize
+		}
+		return nil
+	})
+	if err != nil || !s.state.Unique {
+		return all, err
+	}
+	for _, p := range slices.Collect(maps.Keys(all.losses())) {
+		for _, relative := range family(p) {
+			if _, err := s.effectAt(all, relative); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return all, nil
+}
+
+func (s *Store) effectAt(all effects, p string) (_ *effect, err error) {
+	if e := all[p]; e != nil {
+		return e, nil
+	}
+	e := &effect{cut: tree.MaxBytes}
+	reachable := true
+	if !tree.IsRoot(p) {
+		parent, err := s.effectAt(all, path.Dir(p))
+		if err != nil {
+			return nil, err
+		}
+		reachable = parent.old.Is(tree.Dir) // and no symbolic link
+	}
+	if reachable {
+		e.old, err = s.folders.Stat(p)
+	}
+	all[p] = e
+	return e, err
+}
+
+// family returns p and the files without which it would be useless if it belonged to a SQLite database.
+func family(p string) []string {
+	db := strings.TrimSuffix(strings.TrimSuffix(p, sqlite.WALSuffix), sqlite.JournalSuffix)
+	return slices.DeleteFunc([]string{p, db, db + sqlite.WALSuffix, db + sqlite.JournalSuffix}, func(p string) bool { return tree.CheckPath(p) != nil })
+}
+
+// losses returns the files and links whose content the replay changes.
+func (all effects) losses() map[string]*tree.Entry {
+	lost := map[string]*tree.Entry{}
+	for p, e := range all {
+		if e.old == nil || e.old.Kind == tree.Dir || (!e.replaced && len(e.written) == 0 && e.cut >= e.old.Size) {
+			continue
+		}
+		for _, relative := range family(p) {
+			if r := all[relative]; r != nil && r.old != nil && r.old.Kind != tree.Dir {
+				lost[relative] = r.old
+			}
+		}
+	}
+	return lost
+}

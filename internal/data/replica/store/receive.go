@@ -1,0 +1,255 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"time"
+	"unique"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+const (
+	// patchGap is the number of equal bytes from which two patches are cheaper than one.
+	patchGap = 16
+	// The beginning of a version may take twice the size of the data, and spareJournals full journals.
+	spareJournals = 32
+)
+
+var errChangedOutside = errors.New("the files were changed on this device")
+
+// Index returns the state after all operations so far, or nil before Scan. The caller must not change it.
+func (s *Store) Index() *tree.Index { return s.index }
+
+// Begin prepares for the versions of a holder whose data takes the bytes used. diverged is the result of
+// takeover.Diverged. The Store must be Scanned.
+func (s *Store) Begin(ctx context.Context, used int64, diverged bool) error {
+	if len(s.Layout.Dirs) == 1 { // several may be on several disks
+		if err := s.makeRoom(s.Layout.Dirs[0], used-s.index.Used()); err != nil {
+			return err
+		}
+	}
+	if s.state.Filling {
+		return nil
+	}
+	if diverged && !s.state.Unique {
+		if err := s.Checkpoint(ctx); err != nil {
+			return err
+		}
+		s.state.Unique = true
+		if err := s.saveState(); err != nil || s.index == nil {
+			return err
+		}
+	}
+	// Files that are much like the holder's are repaired through the journal, which keeps only those that differ.
+	if s.Copy().Whole || s.journal.midVersion() || s.index.Used() > used/2 {
+		return nil
+	}
+	return s.beginFilling(ctx)
+}
+
+func (s *Store) beginFilling(ctx context.Context) error {
+	if err := s.Checkpoint(ctx); err != nil || s.index == nil {
+		return err
+	}
+	present := map[string]*tree.Entry{}
+	for p, e := range s.index.All() {
+		if e.Kind != tree.Dir {
+			present[p] = e
+		}
+	}
+	if err := errors.Join(s.keep(present), s.dropPoints()); err != nil {
+		return err
+	}
+	s.state.Commit = Commit{}
+	s.state.ID = s.scanned
+	s.state.Filling = true
+	s.state.Unique = false
+	s.state.Author = false
+	return s.nextGeneration()
+}
+
+// Receive takes the operations of one batch.
+func (s *Store) Receive(ops []tree.Op) error {
+	if err := s.reserveFor(ops); err != nil {
+		return err
+	}
+	for len(ops) > 0 {
+		end := 1
+		for end < len(ops) && ops[end].Verb == tree.Write {
+			end++
+		}
+		if err := s.receiveEntry(ops[0], ops[1:end]); err != nil {
+			return err
+		}
+		ops = ops[end:]
+	}
+	if s.state.Filling {
+		// The time of the journal tells a later Scan which changes are those of the first copy.
+		return errors.Join(s.applier.closeFile(), os.Chtimes(s.path(journalName), time.Time{}, time.Now()))
+	}
+	if s.journal.end-s.journal.committed > 2*s.index.Used()+spareJournals*defaultJournalBytes {
+		return errors.New("the data changes faster than it arrives")
+	}
+	return nil
+}
+
+// reserveFor makes sure that both the journal and its replay will fit.
+func (s *Store) reserveFor(ops []tree.Op) error {
+	dirs := map[string]bool{}
+	for _, op := range ops {
+		root, _ := s.folders.Locate(op.Path)
+		if root == nil {
+			return fmt.Errorf("%w: unknown folder", tree.ErrMalformed)
+		}
+		dirs[root.Name()] = true
+	}
+	for dir := range dirs {
+		if err := s.makeRoom(dir, s.growth+tree.MaxBatch); err != nil {
+			return err
+		}
+	}
+	return s.makeRoom(s.Dir, tree.MaxBatch)
+}
+
+func (s *Store) record(op tree.Op) error {
+	if s.state.Filling {
+		return s.applier.apply(op)
+	}
+	return s.journal.add(op)
+}
+
+func (s *Store) grow() {
+	if !s.state.Filling {
+		s.growth += tree.BlockSize
+	}
+}
+
+// check refuses an operation that a replay could not carry out.
+func (s *Store) check(op tree.Op) error {
+	old := s.index.Get(op.Path)
+	placed := tree.IsRoot(op.Path) || s.index.Get(path.Dir(op.Path)).Is(tree.Dir)
+	if !placed || s.folders.Excludes(op.Path) || (op.Verb == tree.Put && old != nil && old.Kind != op.Meta.Kind) {
+		return fmt.Errorf("%w: no place for %.80q", tree.ErrMalformed, op.Path)
+	}
+	if _, _, err := s.folders.OwnerIDs(op.Meta.Owner); err != nil {
+		return s.folders.Explain(op.Path, err)
+	}
+	// Within a version, one file may grow before another shrinks.
+	return tree.CheckSize(s.index.Len()/2, s.index.Size()/2)
+}
+
+func (s *Store) receiveEntry(op tree.Op, writes []tree.Op) error {
+	if err := s.check(op); err != nil {
+		return err
+	}
+	e := s.index.Get(op.Path)
+	s.index.Set(op.Path, nil)
+	if err := s.record(op); err != nil || op.Verb == tree.Remove {
+		return err
+	}
+	var file *os.File
+	if e == nil {
+		e = new(tree.Entry)
+		s.grow()
+	} else if len(writes) > 0 {
+		file, _ = s.folders.Read(op.Path) // it may exist only in the journal; a nil file fails each read
+		defer file.Close()
+	}
+	op.Meta.Owner = unique.Make(op.Meta.Owner).Value()
+	e.Put(op.Meta)
+	for _, write := range writes {
+		if err := s.receiveBlock(e, file, write); err != nil {
+			return err
+		}
+	}
+	s.index.Set(op.Path, e)
+	return nil
+}
+
+// receiveBlock records only the bytes that differ, if it can find the block's previous content.
+func (s *Store) receiveBlock(e *tree.Entry, file *os.File, op tree.Op) error {
+	var block, old tree.Block
+	n := op.Offset / tree.BlockSize
+	if op.Offset%tree.BlockSize != 0 || len(op.Data) != len(block.Within(n, e.Size)) {
+		return fmt.Errorf("%w: a part of a block", tree.ErrMalformed)
+	}
+	copy(block[:], op.Data)
+	oldHash := e.Hashes.At(n)
+	hash := s.key.Hash(&block)
+	e.Hashes.Set(n, hash)
+	if s.state.Filling {
+		return s.record(op)
+	}
+	if oldHash == tree.Zero {
+		s.grow()
+	}
+	known := s.cache.Get(oldHash, &old) || (old.Read(file, n, e.Size) == nil && s.key.Hash(&old) == oldHash)
+	s.cache.Replace(oldHash, hash, &block)
+	if !known {
+		return s.record(op)
+	}
+	for first := 0; first < len(op.Data); first++ {
+		if old[first] == block[first] {
+			continue
+		}
+		last := first
+		for i := first; i < len(op.Data) && i <= last+patchGap; i++ {
+			if old[i] != block[i] {
+				last = i
+			}
+		}
+		patch := op
+		patch.Offset += int64(first)
+		patch.Data = op.Data[first : last+1]
+		if err := s.record(patch); err != nil {
+			return err
+		}
+		first = last
+	}
+	return nil
+}
+
+// Commit ends a version. After a success the version survives a power cut.
+func (s *Store) Commit(ctx context.Context, c Commit) (err error) {
+	if c.ID != s.scanned || !c.Whole || c.Sums != s.index.Sums() {
+		return fmt.Errorf("%w: the operations do not lead to the version", tree.ErrMalformed)
+	}
+	if s.state.Filling {
+		err = s.endFilling(ctx, c)
+	} else {
+		err = s.commitJournal(ctx, c)
+	}
+	if err == nil && s.index == nil {
+		return errChangedOutside
+	}
+	return err
+}
+
+func (s *Store) endFilling(ctx context.Context, c Commit) error {
+	if err := s.applier.finish(); err != nil {
+		return err
+	}
+	s.state.Commit = c
+	s.state.Filling = false
+	return s.Checkpoint(ctx)
+}
+
+func (s *Store) commitJournal(ctx context.Context, c Commit) error {
+	before := s.journal.committed
+	if before == 0 {
+		s.oldest = time.Now()
+	}
+	if err := s.journal.commit(c); err != nil {
+		return err
+	}
+	s.written += s.journal.committed - before
+	// Unique content may turn out to have no room to be kept, and then the version must not be confirmed.
+	if s.state.Unique || max(s.journal.end, s.journal.plain/2) >= s.JournalBytes || time.Since(s.oldest) >= pointEvery {
+		return s.Checkpoint(ctx)
+	}
+	return nil
+}

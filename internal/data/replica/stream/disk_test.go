@@ -1,0 +1,103 @@
+package stream
+
+import (
+	"errors"
+	"flag"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+	"github.com/edgeraft/edgeraft/internal/test/powercut"
+)
+
+var cutEvery = flag.Int("cut-every", 25, "TestPowerCuts cuts the power at one in so many writes, and after each confirmation")
+
+// The standby runs on ext4, whose writes to its device are recorded. Each state that a power cut could
+// leave is mounted, and must have the last confirmed version or the next one.
+func TestPowerCuts(t *testing.T) {
+	t.Parallel()
+	recorded := filepath.Join(t.TempDir(), "disk")
+	disk := lab.Disk(t, recorded)
+	card := lab.NewCard(t, recorded, 16)
+	p := newPair(t, card.Dir)
+	check(t, writeAt(p.to+"/own", 0, []byte("only here")))
+	check(t, smallfile.SyncDir(recorded))
+	card.Written()
+	r := rand.New(rand.NewPCG(1, 0))
+	confirmedAt := []int{disk.Len()}
+	versions := []string{""}
+	p.connect()
+	for n := range 12 {
+		scramble(r, p.from, 15)
+		check(t, writeAt(p.from+"/db", int64(n)*1000, noise(uint64(n), 9000)))
+		p.send()
+		confirmedAt = append(confirmedAt, disk.Len())
+		versions = append(versions, describe(t, p.from))
+	}
+	history := powercut.NewHistory(disk.Recording(), powercut.Faults{})
+	modes := []powercut.Mode{powercut.Nothing, powercut.Sectors, powercut.Blocks, powercut.Everything}
+	image := filepath.Join(t.TempDir(), "image")
+	var confirmed, cuts int
+	for at := confirmedAt[0]; confirmed < len(versions)-1; at++ {
+		mode := modes[r.IntN(len(modes))]
+		if at >= confirmedAt[confirmed+1] {
+			confirmed++
+			mode = powercut.Nothing
+		} else if at%*cutEvery != 0 {
+			continue
+		}
+		p.close()
+		card.Unmount()
+		check(t, errors.Join(os.RemoveAll(image), history.State(min(at, history.Len()-1), mode, uint64(at)).Materialise(image)))
+		card.Mount(image)
+		p.reopen()
+		has := 0
+		if own := p.store.Copy(); own.Whole {
+			has = int(own.Version.Number)
+			p.expect(versions[has])
+		}
+		if has != confirmed && has != confirmed+1 {
+			t.Fatalf("cut at %d (%v): the standby has version %d, and has confirmed %d", at, mode, has, confirmed)
+		}
+		if own, _ := os.ReadFile(p.to + "/own"); string(own) != "only here" && p.kept("own") != "only here" {
+			t.Fatalf("cut at %d (%v): the standby's own file is lost", at, mode)
+		}
+		cuts++
+	}
+	t.Logf("%d power cuts", cuts)
+}
+
+func TestFullDiskAndIdleFolder(t *testing.T) {
+	t.Parallel()
+	card := lab.NewCard(t, t.TempDir(), 16)
+	p := newPair(t, card.Dir)
+	check(t, writeAt(p.from+"/db", 0, noise(1, 50_000)))
+	p.connect()
+	p.converge()
+	last := describe(t, p.from)
+	check(t, p.store.Maintain(t.Context()))
+	before := card.Written()
+	p.send()
+	check(t, p.store.Maintain(t.Context()))
+	if written := card.Written() - before; written > 0 {
+		t.Errorf("an idle folder has written %d bytes", written)
+	}
+
+	check(t, errors.Join(writeAt(card.Dir+"/other", 0, make([]byte, 7<<20)), writeAt(p.from+"/db", 10, noise(2, 2<<20))))
+	if _, err := p.round(); !errors.Is(err, store.ErrFull) {
+		t.Fatal(err)
+	}
+	if err := writeAt(card.Dir+"/other", 0, make([]byte, 16<<20)); err == nil {
+		t.Fatal("another program could not fill the disk")
+	}
+	p.reopen()
+	p.expect(last)
+	check(t, os.Remove(card.Dir+"/other"))
+	card.Written()
+	p.connect()
+	p.converge()
+}

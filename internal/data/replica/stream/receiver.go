@@ -1,0 +1,189 @@
+package stream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+var errNoStream = errors.New("the stream has ended")
+
+// StoreError is an error after which the Store must be closed.
+type StoreError struct{ error }
+
+func (e StoreError) Unwrap() error { return e.error }
+
+// Receiver answers the calls of senders. A new stream ends the last one. It is not safe for concurrent use.
+type Receiver struct {
+	Store *store.Store
+	// Accept returns an error unless the device may send this stream.
+	Accept func(ctx context.Context, from string, o Offer) error
+	Wear   *Wear
+
+	safe        takeover.Version
+	from        string
+	offer       Offer
+	index       *tree.Index // of the Store when the stream began
+	stream, seq uint64
+	answered    []byte   // to seq
+	unlisted    []string // paths
+}
+
+// Serve answers one call.
+func (r *Receiver) Serve(ctx context.Context, from string, message []byte) ([]byte, error) {
+	var req request
+	body, err := decode(message, &req)
+	if err != nil {
+		return nil, err
+	}
+	known := from == r.from && req.Stream == r.stream
+	var a answer
+	switch {
+	case known && (r.index == nil || r.index != r.Store.Index()):
+		return nil, errNoStream
+	case known && req.Seq == r.seq:
+		return r.answered, nil
+	case known && req.Seq == r.seq+1:
+		if a, body, err = r.handle(ctx, req, body); err != nil {
+			r.index = nil
+		}
+	case !known && req.Kind == kindOffer:
+		a, err = r.begin(ctx, from, req)
+		body = nil
+	default:
+		return nil, errNoStream
+	}
+	if err != nil {
+		return nil, err
+	}
+	r.seq = req.Seq
+	r.answered, err = encode(a, body)
+	return r.answered, err
+}
+
+func (r *Receiver) begin(ctx context.Context, from string, req request) (answer, error) {
+	o := req.Offer
+	if err := r.Accept(ctx, from, o); err != nil {
+		return answer{}, err
+	}
+	if !r.Store.Scanned(o.ID) {
+		return answer{}, errNoStream
+	}
+	if err := r.Store.Begin(ctx, o.Used, takeover.Diverged(r.Store.Copy(), o.ID, o.Run.Token, o.Base)); err != nil {
+		return answer{}, StoreError{err}
+	}
+	*r = Receiver{Store: r.Store, Accept: r.Accept, Wear: r.Wear, from: from, offer: o, stream: req.Stream, index: r.Store.Index()}
+	if r.index == nil {
+		return answer{}, errNoStream
+	}
+	return answer{Sums: r.index.Sums()}, nil
+}
+
+func (r *Receiver) handle(ctx context.Context, req request, body []byte) (a answer, _ []byte, err error) {
+	switch req.Kind {
+	case kindGroups:
+		body, err = r.compareGroups(wordsOf(body))
+		return a, body, err
+	case kindList:
+		a.Contents, body = r.list()
+		return a, body, nil
+	case kindHashes:
+		body, err = r.compareSegments(string(req.Path), int64(req.Segment), wordsOf(body))
+		return a, body, err
+	case kindOps:
+		err = r.receive(ctx, req, body)
+		return answer{Worn: r.Wear.high()}, nil, err
+	}
+	return a, nil, fmt.Errorf("%w: request %.20q", tree.ErrMalformed, req.Kind)
+}
+
+func (r *Receiver) compareGroups(theirs []uint64) (differing []byte, err error) {
+	if len(theirs) != groups {
+		return nil, tree.ErrMalformed
+	}
+	own := groupSums(r.index.All())
+	for group := range own {
+		if own[group] != theirs[group] {
+			differing = appendWords(differing, uint64(group))
+		}
+	}
+	r.unlisted = nil
+	for p := range r.index.All() {
+		if group := groupOf(p); own[group] != theirs[group] {
+			r.unlisted = append(r.unlisted, p)
+		}
+	}
+	return differing, nil
+}
+
+func (r *Receiver) list() (contents, puts []byte) {
+	var batch tree.Batch
+	for len(r.unlisted) > 0 && len(batch.Bytes) < listBytes {
+		e := r.index.Get(r.unlisted[0])
+		batch.Add(tree.Op{Verb: tree.Put, Path: r.unlisted[0], Meta: e.Meta})
+		contents = appendWords(contents, e.Hashes.Sum())
+		r.unlisted = r.unlisted[1:]
+	}
+	return contents, batch.Bytes
+}
+
+func (r *Receiver) compareSegments(p string, first int64, theirs []uint64) (differing []byte, err error) {
+	e := r.index.Get(p)
+	if e == nil || len(theirs) > hashSegments {
+		return nil, tree.ErrMalformed
+	}
+	for i, sum := range theirs {
+		segment := first + int64(i)
+		if e.Hashes.SegmentSum(segment) == sum {
+			continue
+		}
+		differing = appendWords(differing, uint64(i))
+		for n := range int64(tree.SegmentBlocks) {
+			differing = appendWords(differing, e.Hashes.At(segment*tree.SegmentBlocks+n))
+		}
+	}
+	return differing, nil
+}
+
+func (r *Receiver) receive(ctx context.Context, req request, batch []byte) error {
+	r.unlisted = nil
+	ops, err := tree.Decode(batch)
+	if err != nil {
+		return err
+	}
+	if c := req.Commit; c != nil {
+		own := r.Store.Copy()
+		if c.Version.Live() != r.offer.Run || (own.Whole && own.ID == c.ID && c.Version.Before(own.Version)) {
+			return fmt.Errorf("%w: an outdated version", tree.ErrMalformed)
+		}
+	}
+	if len(ops) > 0 {
+		err = r.Store.Receive(ops)
+	}
+	if err == nil && req.Commit != nil {
+		err = r.Store.Commit(ctx, *req.Commit)
+	}
+	if err != nil {
+		return StoreError{err}
+	}
+	r.Wear.note(ops, r.Store.TakeWritten())
+	if r.safe.Before(req.Safe) {
+		r.safe = req.Safe
+	}
+	return nil
+}
+
+// Safe returns the last safe version of which a sender of the data with this ID has told.
+func (r *Receiver) Safe(id string) takeover.Version {
+	if id != r.offer.ID {
+		return takeover.Version{}
+	}
+	return r.safe
+}
+
+// End ends the present stream.
+func (r *Receiver) End() { r.index = nil }

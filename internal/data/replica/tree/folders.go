@@ -1,0 +1,318 @@
+package tree
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// modeBits leaves out the set-ID bits: a member must not plant such a program on the others.
+	modeBits = 0o1777
+	// maxSingleFlushes is the number of files beyond which one flush of the file system is cheaper.
+	maxSingleFlushes = 64
+)
+
+// ErrReplaced means that a path no longer leads to the folder that was opened.
+var ErrReplaced = errors.New("the folder was removed, replaced or unmounted")
+
+// Folders gives access to the files of a Layout, and to no others. It is safe for concurrent use.
+type Folders struct {
+	Layout
+	folders map[string]folder // by the first name of a path
+	owners  owners
+}
+
+type folder struct {
+	*os.Root
+	info fs.FileInfo
+}
+
+// Open opens the folders.
+func Open(l Layout) (*Folders, error) {
+	f := &Folders{Layout: l, folders: map[string]folder{}, owners: owners{by: l.Owners, names: map[ids]string{}, ids: map[string]ids{}}}
+	for i, dir := range l.Dirs {
+		root, err := os.OpenRoot(dir)
+		if err != nil {
+			f.Close()
+			return nil, err
+		}
+		info, err := identify(root)
+		f.folders[strconv.Itoa(i)] = folder{root, info}
+		if err != nil {
+			f.Close()
+			return nil, err
+		}
+	}
+	return f, nil
+}
+
+// identify refuses a folder behind a symbolic link, with which the user of a service could point root
+// at any other folder.
+func identify(root *os.Root) (fs.FileInfo, error) {
+	dir, err := root.Open(".")
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	actual, err := os.Readlink(fmt.Sprint("/proc/self/fd/", dir.Fd()))
+	if err != nil {
+		return nil, err
+	}
+	if actual != root.Name() {
+		return nil, fmt.Errorf("%s leads through a symbolic link to %s; use a bind mount instead", root.Name(), actual)
+	}
+	return dir.Stat()
+}
+
+// Close closes the folders.
+func (f *Folders) Close() {
+	for _, root := range f.folders {
+		_ = root.Close()
+	}
+}
+
+// Roots returns the paths of the folders themselves.
+func (f *Folders) Roots() (paths []string) {
+	for i := range f.Dirs {
+		paths = append(paths, strconv.Itoa(i))
+	}
+	return paths
+}
+
+// InPlace returns an error that wraps ErrReplaced if a program would find other folders than these.
+func (f *Folders) InPlace() error {
+	for _, root := range f.folders {
+		if info, err := os.Stat(root.Name()); err != nil || !os.SameFile(info, root.info) {
+			return fmt.Errorf("%s: %w", root.Name(), ErrReplaced)
+		}
+	}
+	return nil
+}
+
+// Locate returns the folder of a path, or nil, and the name within it.
+func (f *Folders) Locate(p string) (root *os.Root, name string) {
+	number, name, _ := strings.Cut(p, "/")
+	return f.folders[number].Root, cmp.Or(name, ".")
+}
+
+// Abs returns the path as people know it.
+func (f *Folders) Abs(p string) string {
+	root, name := f.Locate(p)
+	return filepath.Join(root.Name(), name)
+}
+
+// Explain adds the whole path to an error. It returns nil for nil.
+func (f *Folders) Explain(p string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if inner, ok := errors.AsType[*fs.PathError](err); ok {
+		err = inner.Err
+	}
+	return fmt.Errorf("%s: %w", f.Abs(p), err)
+}
+
+// IsGone reports whether an error says that a path does not exist.
+func IsGone(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) }
+
+// Read opens a file for reading. It does not wait if a pipe has taken its place.
+func (f *Folders) Read(p string) (*os.File, error) {
+	root, name := f.Locate(p)
+	file, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOATIME, 0)
+	if errors.Is(err, syscall.EPERM) { // only the owner may spare the card the access time
+		file, err = root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	}
+	return file, f.Explain(p, err)
+}
+
+// Filled reports whether a folder has anything to replicate.
+func (f *Folders) Filled(root string) (bool, error) {
+	errFound := errors.New("found")
+	err := f.Walk(context.Background(), root, func(_ string, e *Entry) error {
+		if e.Kind != Dir {
+			return errFound
+		}
+		return nil
+	})
+	if errors.Is(err, errFound) {
+		return true, nil
+	}
+	return false, err
+}
+
+// Stat returns the entry at a path without its hashes. It is nil if nothing is there to replicate.
+func (f *Folders) Stat(p string) (*Entry, error) {
+	root, name := f.Locate(p)
+	return f.stat(root, name, p)
+}
+
+func (f *Folders) stat(dir *os.Root, name, p string) (*Entry, error) {
+	if f.Excludes(p) {
+		return nil, nil
+	}
+	info, err := dir.Lstat(name)
+	if IsGone(err) {
+		return nil, nil
+	}
+	if err = cmp.Or(err, CheckPath(p)); err != nil {
+		return nil, f.Explain(p, err)
+	}
+	st := info.Sys().(*syscall.Stat_t)
+	e := &Entry{Meta: Meta{Owner: f.owners.name(ids{st.Uid, st.Gid})}, Stamp: Stamp{Inode: st.Ino}}
+	switch info.Mode().Type() {
+	case 0:
+		e.Kind = File
+		e.Mode = st.Mode & modeBits
+		e.Size = st.Size
+		e.ModTime = st.Mtim.Nano()
+		e.Stamp.Changed = st.Ctim.Nano()
+		e.Stamp.Linked = st.Nlink > 1
+		err = CheckSize(1, e.Size)
+	case fs.ModeDir:
+		e.Kind = Dir
+		e.Mode = st.Mode&modeBits | 0o700 // a standby must be able to fill it
+		number, _, _ := strings.Cut(p, "/")
+		if st.Dev != f.folders[number].info.Sys().(*syscall.Stat_t).Dev {
+			err = errors.New("another file system is mounted there; leave it out with --exclude")
+		}
+	case fs.ModeSymlink:
+		e.Kind = Link
+		if e.Target, err = dir.Readlink(name); IsGone(err) {
+			return nil, nil
+		}
+	default:
+		return nil, nil
+	}
+	return e, f.Explain(p, err)
+}
+
+// Walk visits p and all below it, in the order of their names. It visits a directory before it lists it.
+func (f *Folders) Walk(ctx context.Context, p string, visit func(p string, e *Entry) error) error {
+	root, name := f.Locate(p)
+	return f.walk(ctx, root, name, p, visit)
+}
+
+// WalkAll walks all folders. It fails as soon as they exceed a limit.
+func (f *Folders) WalkAll(ctx context.Context, visit func(p string, e *Entry) error) error {
+	var entries int
+	var size int64
+	for _, root := range f.Roots() {
+		err := f.Walk(ctx, root, func(p string, e *Entry) error {
+			entries++
+			size += e.Size
+			if err := CheckSize(entries, size); err != nil {
+				return err
+			}
+			return visit(p, e)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *Folders) walk(ctx context.Context, parent *os.Root, name, p string, visit func(string, *Entry) error) error {
+	e, err := f.stat(parent, name, p)
+	if err = cmp.Or(err, ctx.Err()); err != nil || e == nil {
+		return err
+	}
+	if err := visit(p, e); err != nil || e.Kind != Dir {
+		return err
+	}
+	var names []string
+	dir, err := parent.OpenRoot(name)
+	if err == nil {
+		defer dir.Close()
+		names, err = list(dir)
+	}
+	if err != nil && !IsGone(err) {
+		return f.Explain(p, err)
+	}
+	for _, name := range names {
+		if err := f.walk(ctx, dir, name, p+"/"+name, visit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func list(dir *os.Root) ([]string, error) {
+	file, err := dir.Open(".")
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	names, err := file.Readdirnames(0)
+	slices.Sort(names)
+	return names, err
+}
+
+// Unflushed collects the files and directories whose changes may not be durable.
+type Unflushed map[string]bool
+
+// Add notes a path.
+func (u Unflushed) Add(p string) {
+	if len(u) <= maxSingleFlushes {
+		u[p] = true
+	}
+}
+
+// Flush makes the changes durable, and empties u.
+func (f *Folders) Flush(u Unflushed) error {
+	all := len(u) > maxSingleFlushes
+	for p := range u {
+		if all {
+			break
+		}
+		file, err := f.Read(p)
+		if err != nil {
+			all = !IsGone(err) // something else has taken its place
+			continue
+		}
+		if err := errors.Join(file.Sync(), file.Close()); err != nil && !errors.Is(err, syscall.EINVAL) {
+			return f.Explain(p, err)
+		}
+	}
+	if all {
+		if err := f.FlushAll(); err != nil {
+			return err
+		}
+	}
+	clear(u)
+	return nil
+}
+
+// FlushAll flushes the file systems of the folders.
+func (f *Folders) FlushAll() error {
+	for _, root := range f.Roots() {
+		dir, err := f.Read(root)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(unix.Syncfs(int(dir.Fd())), dir.Close()); err != nil {
+			return f.Explain(root, err)
+		}
+	}
+	return nil
+}
+
+// MountOf returns the top directory of the file system that has dir.
+func MountOf(dir string) string {
+	var own, above unix.Stat_t
+	for dir != "/" && unix.Stat(dir, &own) == nil && unix.Stat(filepath.Dir(dir), &above) == nil && own.Dev == above.Dev {
+		dir = filepath.Dir(dir)
+	}
+	return dir
+}

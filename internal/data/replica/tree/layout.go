@@ -1,0 +1,78 @@
+package tree
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+)
+
+// Layout says which files are replicated.
+type Layout struct {
+	Dirs []string // absolute, and without symbolic links
+	// Exclude has patterns of path.Match. One with a slash matches the path within a folder, any other
+	// the last name.
+	Exclude []string
+	Owners  Ownership
+}
+
+// alwaysExcluded has the directories of fsck and of --files.
+var alwaysExcluded = []string{"lost+found", ".edgeraft"}
+
+// Check refuses invalid patterns and folders that overlap. It does not look at the disk.
+func (l Layout) Check() error {
+	if len(l.Dirs) > MaxFolders {
+		return fmt.Errorf("--data takes up to %d folders", MaxFolders)
+	}
+	for _, pattern := range l.Exclude {
+		if _, err := path.Match(pattern, ""); err != nil || strings.Trim(pattern, "/") == "" {
+			return fmt.Errorf("invalid pattern %q for --exclude", pattern)
+		}
+	}
+	for i, outer := range l.Dirs {
+		for j, inner := range l.Dirs {
+			if i != j && Contains(outer, inner) {
+				return fmt.Errorf("the folder %s includes %s; give only the first", outer, inner)
+			}
+		}
+	}
+	return nil
+}
+
+// Contains reports whether the absolute path inner is outer, or lies below it.
+func Contains(outer, inner string) bool {
+	return strings.HasPrefix(inner+"/", strings.TrimSuffix(outer, "/")+"/")
+}
+
+// Shape describes what must be equal on all devices. The paths may differ, but the last names of several
+// folders may not, or a changed order would swap their content.
+func (l Layout) Shape() string {
+	var words []string
+	for _, dir := range l.Dirs {
+		words = append(words, "--data .../"+path.Base(dir))
+	}
+	if len(words) == 1 {
+		words[0] = "--data FOLDER"
+	}
+	for _, pattern := range slices.Sorted(slices.Values(l.Exclude)) {
+		words = append(words, "--exclude "+pattern)
+	}
+	return strings.ToValidUTF8(strings.Join(words, " "), "?")
+}
+
+// Excludes reports whether a path stays behind, given that its directory does not.
+func (l Layout) Excludes(p string) bool {
+	_, within, ok := strings.Cut(p, "/")
+	if !ok {
+		return false
+	}
+	return slices.Contains(alwaysExcluded, within) || slices.ContainsFunc(l.Exclude, func(pattern string) bool {
+		pattern = strings.TrimSuffix(pattern, "/")
+		subject := within
+		if !strings.Contains(pattern, "/") {
+			subject = path.Base(within)
+		}
+		matches, _ := path.Match(strings.TrimPrefix(pattern, "/"), subject) // Check has seen the pattern
+		return matches
+	})
+}

@@ -1,0 +1,79 @@
+package sqlite
+
+import (
+	"bytes"
+	"encoding/binary"
+	"io"
+	"math/bits"
+)
+
+// Sizes and offsets, from https://sqlite.org/walformat.html and https://sqlite.org/fileformat2.html.
+const (
+	indexVersion     = 3007000
+	indexCopyBytes   = 48 // the header is stored twice
+	indexHeaderBytes = 120
+	walHeaderBytes   = 32
+	frameHeaderBytes = 24
+	readMarks        = 5
+
+	// MinPageSize divides the size of every database.
+	MinPageSize = 512
+)
+
+// header is the header of the WAL index, which is the file -shm.
+type header struct {
+	commit
+	backfilled uint32 // frames that a checkpoint has copied to the database
+	marks      [readMarks]uint32
+}
+
+// commit identifies the last transaction in the WAL.
+type commit struct {
+	pageSize int64
+	frames   uint32
+	pages    uint32 // size of the database
+	salt     [8]byte
+}
+
+// parseHeader reports false for a header that is being written, or that is of an unknown version.
+func parseHeader(b *[indexHeaderBytes]byte) (h header, ok bool) {
+	word := func(at int) uint32 { return binary.NativeEndian.Uint32(b[at:]) }
+	var sum0, sum1 uint32
+	for at := 0; at < 40; at += 8 {
+		sum0 += word(at) + sum1
+		sum1 += word(at+4) + sum0
+	}
+	initialized := b[12] != 0
+	stable := bytes.Equal(b[:indexCopyBytes], b[indexCopyBytes:2*indexCopyBytes])
+	if !initialized || !stable || word(0) != indexVersion || sum0 != word(40) || sum1 != word(44) {
+		return h, false
+	}
+	h.commit = commit{pageSize: int64(binary.NativeEndian.Uint16(b[14:])), frames: word(16), pages: word(20), salt: [8]byte(b[32:])}
+	if h.pageSize == 1 {
+		h.pageSize = 1 << 16
+	}
+	h.backfilled = word(96)
+	for i := range h.marks {
+		h.marks[i] = word(100 + 4*i)
+	}
+	return h, h.frames == 0 || (h.pageSize >= MinPageSize && bits.OnesCount64(uint64(h.pageSize)) == 1)
+}
+
+// frameOffset returns the place of a frame in the WAL. Frames and pages count from 0 here.
+func (c commit) frameOffset(frame uint32) int64 {
+	return walHeaderBytes + int64(frame)*(frameHeaderBytes+c.pageSize)
+}
+
+// readFrames visits the committed frames from first on. It reports false if the WAL does not have them.
+func (c commit) readFrames(wal io.ReaderAt, first uint32, visit func(frame, page uint32)) bool {
+	var b [frameHeaderBytes]byte
+	for frame := first; frame < c.frames; frame++ {
+		_, err := wal.ReadAt(b[:], c.frameOffset(frame))
+		page := binary.BigEndian.Uint32(b[:])
+		if err != nil || page == 0 || [8]byte(b[8:]) != c.salt {
+			return false
+		}
+		visit(frame, page-1)
+	}
+	return true
+}
