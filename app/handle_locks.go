@@ -48,7 +48,7 @@ func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 		return nil, badRequest("priority=%s: give low, high or claim", req.query["priority"])
 	}
 	wanted := lock.Request{
-		Name: req.name, TTL: req.milliseconds("ttl", "0s"), Address: req.text("address"), Priority: priority,
+		Name: req.name, TTL: req.milliseconds("ttl", "0s"), Address: req.text("address"), Priority: priority, DataID: req.text("data"),
 		Wait: time.Duration(req.milliseconds("wait", req.timeout.String())) * time.Millisecond,
 	}
 	every := req.milliseconds("every", "0s")
@@ -65,6 +65,9 @@ func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 	ctx, cancel := s.untilStop(ctx)
 	defer cancel()
 	if err := s.awaitUnbarred(ctx, req.name, wanted.Wait); err != nil {
+		return nil, err
+	}
+	if err := s.awaitData(ctx, wanted); err != nil {
 		return nil, err
 	}
 	l, err := s.Locks.Acquire(ctx, wanted)

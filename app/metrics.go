@@ -82,6 +82,7 @@ func exposition(s api.Status) []byte {
 	x.members(s.Members)
 	x.locks(s.Locks)
 	x.services(s)
+	x.data(s.Services)
 	x.traffic(s.Traffic)
 	x.storage(s.Storage)
 	x.one("edgeraft_state_keys", gauge, "Keys of the key/value state.", float64(s.State.Keys))
@@ -146,6 +147,32 @@ func (x *exposed) locks(locks []api.Lock) {
 	for _, l := range locks {
 		x.sample("edgeraft_lock_waiting", float64(len(l.Waiting)), "lock", l.Name)
 	}
+}
+
+// data adds the standbys that copy the folders of a service.
+func (x *exposed) data(services []api.Service) {
+	family := func(name, help string, value func(api.DataProgress) (_ float64, known bool)) {
+		x.family(name, gauge, help)
+		for _, s := range services {
+			for _, b := range s.Standbys {
+				if b.Data == nil {
+					continue
+				}
+				if v, known := value(*b.Data); known {
+					x.sample(name, v, "service", s.Name, "member", b.Device, "name", b.DeviceName)
+				}
+			}
+		}
+	}
+	family("edgeraft_data_behind_seconds", "Worst recent lag of a standby's data.", func(p api.DataProgress) (float64, bool) {
+		return float64(p.BehindMS) / 1000, p.State == api.DataFollowing
+	})
+	family("edgeraft_data_copied_ratio", "Share of the data that a standby has, during a first copy or a repair.", func(p api.DataProgress) (float64, bool) {
+		return float64(p.Percent) / 100, p.State != api.DataFollowing
+	})
+	family("edgeraft_data_daily_written_bytes", "Daily writes of a standby's copy, at the rate of the last full hour.", func(p api.DataProgress) (float64, bool) {
+		return float64(p.WrittenPerDay), true
+	})
 }
 
 var serviceStates = []string{

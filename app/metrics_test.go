@@ -65,12 +65,15 @@ func fullStatus() api.Status {
 	return api.Status{
 		Answer: api.Answer{Level: api.LevelLook}, Version: "v1", UptimeMS: 2500,
 		Findings: []api.Finding{{Code: "member_missing", Level: "look", Device: "b"}, {Code: "member_missing", Level: "look", Device: "b"}, {Code: "service_failing", Level: "look", Service: "x"}},
-		Services: []api.Service{{Name: "x", State: api.ServiceFailing, DeviceName: "a", Pinned: true, Standbys: []api.Standby{{Device: "b", DeviceName: "b", Ready: true}}}},
-		Node:     api.Node{ID: "a", Name: "at\"tic\\\n\xff", Term: 7, Commit: 1 << 40},
-		Cluster:  api.Cluster{Name: "default", Leader: "a"},
-		Members:  []api.Member{{ID: "a", Role: "voter", State: "alive"}, {ID: "b", Name: "b", Role: "voter", State: "missing", Lag: &lag}, {ID: "c", Name: "b", Role: "learner"}},
-		Traffic:  api.Traffic{SentPackets: 9, Dropped: map[string]uint64{"replayed": 4, "malformed": 5}},
-		Storage:  api.Storage{WritingMS: 12000, Written: &api.Written{SinceStart: api.Amount{Bytes: 8192, Syncs: 2}}, Card: &api.Card{FreeBytes: 6}, Forecast: &api.Forecast{Years: 11.5}},
+		Services: []api.Service{{Name: "x", State: api.ServiceFailing, DeviceName: "a", Pinned: true, Standbys: []api.Standby{
+			{Device: "b", DeviceName: "b", Ready: true, Data: &api.DataProgress{State: api.DataFollowing, BehindMS: 2000}},
+			{Device: "c", DeviceName: "c", Data: &api.DataProgress{State: api.DataFirstCopy, Percent: 43}},
+		}}},
+		Node:    api.Node{ID: "a", Name: "at\"tic\\\n\xff", Term: 7, Commit: 1 << 40},
+		Cluster: api.Cluster{Name: "default", Leader: "a"},
+		Members: []api.Member{{ID: "a", Role: "voter", State: "alive"}, {ID: "b", Name: "b", Role: "voter", State: "missing", Lag: &lag}, {ID: "c", Name: "b", Role: "learner"}},
+		Traffic: api.Traffic{SentPackets: 9, Dropped: map[string]uint64{"replayed": 4, "malformed": 5}},
+		Storage: api.Storage{WritingMS: 12000, Written: &api.Written{SinceStart: api.Amount{Bytes: 8192, Syncs: 2}}, Card: &api.Card{FreeBytes: 6}, Forecast: &api.Forecast{Years: 11.5}},
 	}
 }
 

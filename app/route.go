@@ -106,7 +106,7 @@ var memberCalls = map[string][]endpoint{
 
 // lockCalls has the calls on one lock, by the part of the path after the name.
 var lockCalls = map[string][]endpoint{
-	"acquire": {{method: http.MethodPost, params: []string{"ttl", "wait", "address", "priority", "every", "timeout"}, serve: guarded((*Server).acquireLock)}},
+	"acquire": {{method: http.MethodPost, params: []string{"ttl", "wait", "address", "priority", "every", "data", "timeout"}, serve: guarded((*Server).acquireLock)}},
 	"renew":   {{method: http.MethodPost, params: []string{"token", "timeout"}, serve: guarded((*Server).renewLock)}},
 	"release": {{method: http.MethodPost, params: []string{"token", "timeout"}, serve: guarded((*Server).releaseLock)}},
 	"move":    {{method: http.MethodPost, params: []string{"to", "timeout"}, serve: (*Server).moveLock}},
@@ -116,6 +116,10 @@ var lockCalls = map[string][]endpoint{
 	"unpin": {{method: http.MethodPost, params: []string{"pin", "force", "timeout"}, serve: forRoot((*Server).unpinLock)}},
 	"report": {{method: http.MethodPost, params: []string{"wrapper", "seq", "timeout"}, body: reportBody,
 		serve: withServices(guarded(withJSON((*Server).reportProgram)))}},
+	"data": {
+		{method: http.MethodGet, params: []string{"after", "timeout"}, serve: withServices(guarded((*Server).getData))},
+		{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, serve: withServices(guarded(withJSON((*Server).changeData)))},
+	},
 	"call":   {{method: http.MethodPost, params: []string{"topic", "to", "timeout"}, body: relayBody, serve: withServices(guarded((*Server).callProgram))}},
 	"serve":  {{method: http.MethodPost, params: []string{"topic", "timeout"}, serve: withServices(guarded((*Server).serveProgram))}},
 	"answer": {{method: http.MethodPost, params: []string{"call", "failed"}, body: relayBody, serve: withServices(guarded((*Server).answerProgram))}},

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -23,6 +24,7 @@ type Catalog interface {
 	Define(ctx context.Context, spec api.ServiceSpec) error
 	Delete(ctx context.Context, name string) error
 	Drain(ctx context.Context, device raft.NodeID, drained bool) error
+	ChangeData(ctx context.Context, held lock.Held, next lock.Data) error
 	// Supervised reports whether only root may use this lock on this device.
 	Supervised(name string) bool
 }

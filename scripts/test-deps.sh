@@ -40,6 +40,7 @@ done
 need update-ca-certificates ca-certificates
 need lintian lintian
 need node nodejs
+need npm npm
 need curl curl
 need mkfs.ext4 e2fsprogs
 need setpriv util-linux
@@ -68,7 +69,18 @@ from_conda() {
 }
 from_conda ruff ruff=0.16
 
-[ -n "$missing" ] || exit 0
+# Node-RED and one palette node, from their makers' packages, for integration/systemd.
+node_red() {
+	dir=/opt/edgeraft-tests/node-red
+	[ "$(id -u)" -eq 0 ] && [ ! -e "$dir/package-lock.json" ] || return 0
+	mkdir -p "$dir"
+	npm install --prefix "$dir" --no-audit --no-fund --ignore-scripts node-red@4.0.9 node-red-node-random@0.4.1
+}
+
+if [ -z "$missing" ]; then
+	node_red
+	exit 0
+fi
 
 if [ "$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null 2>&1; then
 	echo "test-deps.sh: not installed, so some tests will be skipped:$missing" >&2
@@ -81,6 +93,7 @@ export DEBIAN_FRONTEND=noninteractive
 apt-get -q update || echo "test-deps.sh: apt-get update failed; trying with the index there is" >&2
 # shellcheck disable=SC2086 # a list of packages
 apt-get -q -y install --no-install-recommends $missing
+node_red
 # The tests need the programs of these packages, not their services.
 for service in mosquitto prometheus keepalived etcd; do
 	case "$missing " in

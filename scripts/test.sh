@@ -17,7 +17,7 @@ export GORACE="atexit_sleep_ms=0 ${GORACE:-}"
 
 # The race detector finds nothing in a single goroutine, and makes it up to ten times as slow.
 # These packages run without it.
-single_threaded=(./raft ./raft/wire ./raft/rafttest ./app/envelope ./internal/test/archtest)
+single_threaded=(./raft ./raft/wire ./raft/rafttest ./app/envelope ./internal/test/archtest ./internal/data/replica/takeover)
 # In these packages only the long sequential tests run without it.
 mixed=(./boltlog ./app/kv ./internal/monitor/health ./internal/test/powercut)
 long_tests='AgainstAModel|SnapshotRoundTrip|FlippedBits|RandomPages|RandomSaves|Every(Operation|Call)Fails|DiskFullIsAMode'
@@ -120,6 +120,9 @@ step_32bit() {
 		as_arm() { GODEBUG=asyncpreemptoff=1 GOARCH=arm GOARM=6 go_test -exec qemu-arm-static "$@"; }
 		as_arm ./raft ./raft/wire ./boltlog ./app/envelope ./app/kv ./app/lock ./internal/config ./internal/sys/format ./internal/monitor/health ./internal/seal
 		as_arm ./raft/rafttest -run 'Sim$|Founding$|Rescue$|Locks$' -seeds 10
+	fi
+	if have qemu-arm-static; then
+		GODEBUG=asyncpreemptoff=1 GOARCH=arm GOARM=6 go_test -exec qemu-arm-static ./internal/data/replica/stream -run SparseFile -large
 	fi
 }
 

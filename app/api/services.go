@@ -9,6 +9,8 @@ type ServiceSpec struct {
 	Compose    string   `json:"compose,omitempty"`     // path of a Compose file; its project starts after the units
 	ComposeSum string   `json:"compose_sum,omitempty"` // checksum of that file and its override file
 	Files      []string `json:"files,omitempty"`       // small folders that move with the service
+	Data       []string `json:"data,omitempty"`        // folders of any size that the standbys copy
+	Exclude    []string `json:"exclude,omitempty"`     // patterns for the files that Data leaves out
 	Check      string   `json:"check,omitempty"`       // health check: a URL or a shell command
 	Socket     bool     `json:"socket,omitempty"`      // the units may use the agent's socket
 
@@ -19,6 +21,9 @@ type ServiceSpec struct {
 	Stopped  bool   `json:"stopped,omitempty"`
 	PinnedTo string `json:"pinned_to,omitempty"` // ID of the device that is to keep the service
 	Restarts uint64 `json:"restarts,omitempty"`  // each change restarts the service
+
+	MaxLossMS    int64 `json:"max_loss_ms,omitempty"` // 0: one minute
+	DataOverMQTT bool  `json:"data_over_mqtt,omitempty"`
 
 	// Version is the index of the last change. PUT needs the present one, or 0 for a new service.
 	Version uint64 `json:"version,omitempty"`
@@ -52,11 +57,12 @@ type Service struct {
 
 // Standby is a device that has a service, and does not run it.
 type Standby struct {
-	Device     string `json:"device"`
-	DeviceName string `json:"device_name"`
-	Ready      bool   `json:"ready"`
-	Reason     string `json:"reason,omitempty"` // why it is not ready
-	Version    string `json:"version,omitempty"`
+	Device     string        `json:"device"`
+	DeviceName string        `json:"device_name"`
+	Ready      bool          `json:"ready"`
+	Reason     string        `json:"reason,omitempty"` // why it is not ready
+	Data       *DataProgress `json:"data,omitempty"`
+	Version    string        `json:"version,omitempty"`
 }
 
 // ServiceWarning is a fault of a service on one device that needs a person, but does not stop the service.
@@ -76,6 +82,7 @@ type ProgramReport struct {
 	Detail   string           `json:"detail,omitempty"`
 	Token    uint64           `json:"token,omitempty"`   // of the lock, while the wrapper has it
 	Restart  bool             `json:"restart,omitempty"` // the program is to run all the time
+	Data     *DataReport      `json:"data,omitempty"`
 	Version  string           `json:"version,omitempty"`
 	Warnings []ServiceWarning `json:"warnings,omitempty"`
 }

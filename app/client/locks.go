@@ -33,6 +33,8 @@ type AcquireOptions struct {
 	// Every, if not 0, refuses the lock for this time after the last StartOnce of the same name.
 	// The error has the code api.CodeRanLately.
 	Every time.Duration
+	// DataID is the ID of this device's copy, for a lock with replicated folders.
+	DataID string
 }
 
 // AcquireLock acquires a lock for a program on this device. If another program has the lock, the
@@ -47,6 +49,9 @@ func (c *Client) AcquireLock(ctx context.Context, name string, opts AcquireOptio
 	}
 	if opts.Priority != "" {
 		query.Set("priority", opts.Priority)
+	}
+	if opts.DataID != "" {
+		query.Set("data", opts.DataID)
 	}
 	if opts.Every != 0 {
 		query.Set("every", opts.Every.String())

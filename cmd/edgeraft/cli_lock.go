@@ -36,6 +36,9 @@ type lockFlags struct {
 	runner.Options
 	ip      string
 	folders folderList
+
+	data      dataFlags
+	dataState string
 }
 
 func defineLockFlags(fs *flag.FlagSet) *lockFlags {
@@ -43,6 +46,8 @@ func defineLockFlags(fs *flag.FlagSet) *lockFlags {
 	fs.Var((*duration)(&f.TTL), "ttl", ttlHelp)
 	fs.StringVar(&f.ip, "ip", "", "a virtual IP: an `ADDRESS` such as 192.168.1.5 that moves with the lock (needs root)")
 	fs.Var(&f.folders, "files", "a `FOLDER` whose small files move with the lock; may be repeated")
+	f.data = defineDataFlags(fs, "")
+	fs.StringVar(&f.dataState, "data-state", "", "the `FOLDER` for the journal and the restore points of --data (default: .NAME.edgeraft beside the first folder)")
 	fs.StringVar(&f.Prefer, "prefer", "", preferHelp)
 	fs.StringVar(&f.Check, "check", "", checkHelp)
 	f.StopTimeout = runner.DefaultStopTimeout
@@ -92,6 +97,11 @@ var lockCommand = command{
 			if *try {
 				lock.Wait = 0
 			}
+			stopData, err := lock.startData(ctx, inv.from.Host.Name)
+			if err != nil {
+				return err
+			}
+			defer stopData()
 			if len(lock.folders) > 0 {
 				lock.Files = filesync.NewFolders(agent, lock.Name, lock.folders, inv.from.Host.Name, lock.Log)
 			}

@@ -36,7 +36,7 @@ var serviceAddCommand = command{
 		"Units and Compose files stay as they are. To change an option later, type the command with this option. The others\n" +
 		"stay. An empty value removes one: --ip= (for the TTL: --ttl=0s)",
 	example: "sudo edgeraft service add redis-server --ip 192.168.1.5\nsudo edgeraft service add wiki --unit redis-server --unit wiki\n" +
-		"sudo edgeraft service add ha --compose /srv/ha/compose.yaml\nsudo edgeraft service add --all",
+		"sudo edgeraft service add ha --compose /srv/ha/compose.yaml --data auto\nsudo edgeraft service add --all",
 	define: func(fs *flag.FlagSet) action {
 		options := defineServiceFlags(fs)
 		all := fs.Bool("all", false, "become a standby of all services of the cluster, as on a replacement device")
@@ -73,6 +73,7 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 	units := listFlag(fs, "unit", "a systemd `UNIT` of the service; several start in this order (default: the unit SERVICE)")
 	compose := fs.String("compose", "", "a Compose `FILE`, whose project starts after the units")
 	files := listFlag(fs, "files", "a `FOLDER` whose small files move with the service; each use adds one")
+	data := defineDataFlags(fs, "; auto: its volumes or its StateDirectory")
 	check := fs.String("check", "", checkHelp)
 	socket := fs.Bool("allow-socket", false, "let the units use the agent's socket, with all rights of the group edgeraft")
 	address := fs.String("ip", "", "a virtual IP `ADDRESS`, such as 192.168.1.5, that moves with the service")
@@ -90,6 +91,11 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 			TTL:     ifGiven(fs, "ttl", ttl),
 			Prefer:  ifGiven(fs, "prefer", prefer),
 			Follow:  ifGiven(fs, "follow", follow),
+
+			Data:         ifGiven(fs, "data", data.folders),
+			Exclude:      ifGiven(fs, "exclude", data.exclude),
+			MaxLoss:      ifGiven(fs, "max-loss", data.maxLoss),
+			DataOverMQTT: ifGiven(fs, "data-over-mqtt", data.overMQTT),
 		}
 	}
 }
@@ -142,7 +148,9 @@ func (inv *invocation) onDevice(ctx context.Context, act func(context.Context, *
 		return err
 	}
 	return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
-		return act(ctx, &install.Device{Cluster: inv.cluster(agent)})
+		device := &install.Device{Cluster: inv.cluster(agent)}
+		device.Progress, device.Say = inv.progressBar(device.Say)
+		return act(ctx, device)
 	})
 }
 

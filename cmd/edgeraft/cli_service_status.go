@@ -41,13 +41,17 @@ func printService(out io.Writer, s api.Service) {
 	line := func(text string, args ...any) { fmt.Fprintln(out, format.Printable(fmt.Sprintf(text, args...))) }
 	line("%s: %s", s.Name, service.Describe(s))
 	for _, b := range s.Standbys {
+		ready := "ready"
+		if b.Data != nil {
+			ready += ", " + service.DescribeProgress(*b.Data)
+		}
 		switch {
 		case !b.Ready:
 			line("  %s: not ready: %s", b.DeviceName, b.Reason)
 		case b.Version != "" && s.Version != "" && b.Version != s.Version:
-			line("  %s: ready, with %s in place of %s", b.DeviceName, b.Version, s.Version)
+			line("  %s: %s, with %s in place of %s", b.DeviceName, ready, b.Version, s.Version)
 		default:
-			line("  %s: ready", b.DeviceName)
+			line("  %s: %s", b.DeviceName, ready)
 		}
 	}
 	if len(s.Standbys) == 0 {

@@ -56,9 +56,9 @@ const (
 
 	// demoProgram counts. The cluster keeps its count, so each next owner goes on
 	// where the last one stopped. A number is stored before it is printed, so none
-	// is printed twice.
+	// is printed twice. It also adds each number to a file in its data folder.
 	demoProgram = `while n=$("$EDGERAFT" get count); do
-	n=$((n + 1)); "$EDGERAFT" put count $n >/dev/null && echo "$DEVICE $n"; sleep 1
+	n=$((n + 1)); "$EDGERAFT" put count $n >/dev/null && echo $n >>"$0/numbers" && echo "$DEVICE $n" $(cat "$0/numbers"); sleep 1
 done`
 
 	// demoCountsBefore is how far the program counts before the power cut.
@@ -202,20 +202,35 @@ func (d *demo) startProgram(ctx context.Context) error {
 	if _, err := d.devices[0].client.Put(ctx, "count", []byte("0"), client.PutOptions{}); err != nil {
 		return fmt.Errorf("put count: %w", err)
 	}
-	d.say("On each device: edgeraft lock --restart --ttl %v counter -- ./count", demoTTL)
+	d.say("On each device: edgeraft lock --restart --ttl %v --data ./state counter -- ./count", demoTTL)
 	err := errors.Join(d.runProgram(d.devices[0]), d.awaitCount(ctx))
 	for _, a := range d.devices[1:] {
 		err = errors.Join(err, d.runProgram(a))
 	}
-	for err == nil && d.counted < demoCountsBefore {
+	for err == nil && (d.counted < demoCountsBefore || !d.hasStandbys(ctx)) {
 		err = d.awaitCount(ctx)
 	}
 	return err
 }
 
+// hasStandbys reports whether all other devices have a current copy of the program's folder.
+func (d *demo) hasStandbys(ctx context.Context) bool {
+	set, err := d.devices[0].client.Data(ctx, "counter", "")
+	return err == nil && len(set.Current) == len(d.devices)
+}
+
 // runProgram makes a device run the program, or wait for its turn.
 func (d *demo) runProgram(a *demoDevice) error {
-	return d.start(a, "lock", "--restart", "--ttl", demoTTL.String(), "counter", "--", "sh", "-c", demoProgram)
+	state := filepath.Join(d.dir, a.name+"-state")
+	if err := os.MkdirAll(state, 0o700); err != nil {
+		return err
+	}
+	if a == d.devices[0] && d.counted == 0 {
+		if err := os.WriteFile(filepath.Join(state, "numbers"), []byte("0\n"), 0o600); err != nil {
+			return err
+		}
+	}
+	return d.start(a, "lock", "--restart", "--ttl", demoTTL.String(), "--data", state, "counter", "--", "sh", "-c", demoProgram, state)
 }
 
 // awaitCount waits for the next number of the program, and prints it. After the
@@ -247,7 +262,11 @@ func (d *demo) awaitCount(ctx context.Context) error {
 			return fmt.Errorf("the program printed %d on %s after %d: two copies ran at a time", n, device, d.counted)
 		}
 		d.counted = n
-		d.say("   %-8s counts %d", device, n)
+		file := strings.Join(strings.Fields(line)[2:], " ")
+		if !strings.HasPrefix(file, "0 ") {
+			return fmt.Errorf("the file of the program has not followed it to %s: it has %q", device, file)
+		}
+		d.say("   %-8s counts %d    state/numbers: %s", device, n, file)
 		if d.powerCut.IsZero() || device != d.devices[0].name { // the killed device may have counted just before
 			return nil
 		}
@@ -272,6 +291,7 @@ func (d *demo) cutPower(ctx context.Context) error {
 		return err
 	}
 	d.explain("The program runs again, %.1f s after the power cut, and goes on where it was.", time.Since(d.powerCut).Seconds())
+	d.explain("Its folder has come along. A power cut may lose the writes of the last second.")
 	d.powerCut = time.Time{}
 	return d.awaitCount(ctx)
 }

@@ -88,7 +88,7 @@ func changedServices(before, now []api.Service) (changed []api.Service) {
 		last[before[i].Name] = &before[i]
 	}
 	for _, s := range now {
-		if was := last[s.Name]; was == nil || service.Describe(*was) != service.Describe(s) || !slices.Equal(was.Standbys, s.Standbys) {
+		if was := last[s.Name]; was == nil || service.Describe(*was) != service.Describe(s) || !slices.EqualFunc(was.Standbys, s.Standbys, service.SameStandby) {
 			changed = append(changed, s)
 		}
 		delete(last, s.Name)

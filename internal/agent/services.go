@@ -51,7 +51,7 @@ func (s *services) fill(f *health.Facts) {
 		m.Drained = s.catalog.Drained(raft.NodeID(m.ID))
 	}
 	f.Level = s.catalog.Locks.State().Level()
-	f.Services = s.assessor.Assess(f.Now, s.catalog.Specs(), f.Status.Locks, f.ServiceDevices())
+	f.Services = s.assessor.Assess(f.Now, s.catalog.Specs(), f.Status.Locks, s.catalog.WithData(f.ServiceDevices()))
 	for _, status := range f.Services {
 		f.Status.Services = append(f.Status.Services, status.Service)
 	}

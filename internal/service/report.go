@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/lock"
 )
 
 // Limits of a report, which all devices receive.
@@ -17,11 +18,25 @@ const (
 func Clip(r api.ProgramReport) api.ProgramReport {
 	r.Detail = clip(r.Detail)
 	r.Version = clip(r.Version)
-	r.Warnings = slices.Clone(r.Warnings[:min(len(r.Warnings), maxWarnings)])
-	for i, w := range r.Warnings {
-		r.Warnings[i] = api.ServiceWarning{Code: clip(w.Code), Text: clip(w.Text), Next: clip(w.Next)}
+	r.Warnings = clipWarnings(r.Warnings)
+	if r.Data != nil {
+		data := *r.Data
+		data.NotReady = clip(data.NotReady)
+		data.Warnings = clipWarnings(data.Warnings)
+		if len(data.Standbys) > lock.MaxCopies {
+			data.Standbys = nil
+		}
+		r.Data = &data
 	}
 	return r
+}
+
+func clipWarnings(all []api.ServiceWarning) []api.ServiceWarning {
+	all = slices.Clone(all[:min(len(all), maxWarnings)])
+	for i, w := range all {
+		all[i] = api.ServiceWarning{Code: clip(w.Code), Text: clip(w.Text), Next: clip(w.Next)}
+	}
+	return all
 }
 
 func clip(text string) string {

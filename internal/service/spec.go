@@ -64,7 +64,7 @@ func Validate(s Spec) error {
 			return fmt.Errorf("%s is named twice", unit)
 		}
 	}
-	paths := slices.Clone(s.Files)
+	paths := Folders(s)
 	if s.Compose != "" {
 		paths = append(paths, s.Compose)
 	}
@@ -76,7 +76,7 @@ func Validate(s Spec) error {
 	if _, err := netip.ParsePrefix(s.Address); s.Address != "" && err != nil {
 		return fmt.Errorf("invalid address %q: write it like 192.168.1.5/24", s.Address)
 	}
-	return nil
+	return ValidateData(s)
 }
 
 // Conflict returns an error if two services claim the same resource.
@@ -87,8 +87,8 @@ func Conflict(s, other Spec) error {
 			shared = unit
 		}
 	}
-	for _, folder := range s.Files {
-		if slices.ContainsFunc(other.Files, func(theirs string) bool { return Within(folder, theirs) || Within(theirs, folder) }) {
+	for _, folder := range Folders(s) {
+		if slices.ContainsFunc(Folders(other), func(theirs string) bool { return Within(folder, theirs) || Within(theirs, folder) }) {
 			shared = folder
 		}
 	}
@@ -128,6 +128,7 @@ func Unaccepted(s, accepted Spec) (parts []string) {
 	differs("units", slices.Equal(s.Units, accepted.Units))
 	differs("Compose file", s.Compose == accepted.Compose && s.ComposeSum == accepted.ComposeSum)
 	differs("folders", slices.Equal(s.Files, accepted.Files))
+	differs("data", slices.Equal(s.Data, accepted.Data) && slices.Equal(s.Exclude, accepted.Exclude))
 	differs("check", s.Check == accepted.Check)
 	differs("socket access", s.Socket == accepted.Socket)
 	return parts
@@ -148,6 +149,14 @@ func Flags(s Spec) (flags []string) {
 	flag("compose", s.Compose)
 	flag("check", s.Check)
 	flag("files", s.Files...)
+	flag("data", s.Data...)
+	flag("exclude", s.Exclude...)
+	if s.MaxLossMS != 0 {
+		flag("max-loss", MaxLoss(s).String())
+	}
+	if s.DataOverMQTT {
+		flags = append(flags, "--data-over-mqtt")
+	}
 	flag("ip", s.Address)
 	flag("prefer", s.Prefer)
 	if s.TTLMS != 0 {

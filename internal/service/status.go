@@ -22,6 +22,8 @@ type Device struct {
 	Told    bool
 	Waits   []string                     // the locks for which a program waits
 	Reports map[string]api.ProgramReport // by the name of the lock
+	// Current tells for each lock with replicated folders whether the device is in its current set.
+	Current map[string]bool
 }
 
 // Status is the state of a service, with the facts that decide whether it is a finding.
@@ -32,6 +34,9 @@ type Status struct {
 	// Down is the time since the service last ran or was stopped on purpose. Alone is the time for which
 	// it has had no ready standby.
 	Down, Alone time.Duration
+	// CurrentOn has the names of the devices with the current data. Outdated has those of the standbys that
+	// lack nothing else.
+	CurrentOn, Outdated []string
 }
 
 // HasStandby reports whether another device would take the service over.
@@ -135,11 +140,15 @@ func assess(spec *Spec, l api.Lock, devices []Device) Status {
 		if report.State == api.ServiceFailing {
 			failure = report.Detail
 		}
+		if report.Data != nil {
+			report.Warnings = slices.Concat(report.Warnings, report.Data.Warnings)
+		}
 		for _, w := range report.Warnings {
 			w.DeviceName = d.Name
 			s.Warnings = append(s.Warnings, w)
 		}
 	}
+	s.assessData(holder, devices)
 	switch {
 	case l.Owner != "":
 		s.State, s.Detail = heldState(l, holder, spec != nil)
@@ -153,6 +162,9 @@ func assess(spec *Spec, l api.Lock, devices []Device) Status {
 	default:
 		s.State = api.ServiceStarting
 		s.Detail = "no device is ready"
+		if use := s.UseCommand(); use != "" {
+			s.Detail += "; to accept an older copy of the data, type: " + use
+		}
 	}
 	return s
 }

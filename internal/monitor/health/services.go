@@ -119,7 +119,7 @@ func alone(f *Facts, s service.Status, text string) []found {
 	if !s.Permanent || s.State != api.ServiceRunning || s.Pinned || service.HasStandby(s.Service) || len(f.Status.Members) < 2 {
 		return nil
 	}
-	x := found{text: s.Name + text, detail: whyNotReady(s), next: showService(s)}
+	x := found{text: s.Name + text, detail: onlyOn(s) + whyNotReady(s), next: showService(s)}
 	if len(s.Standbys) == 0 {
 		x.detail = "Only " + s.DeviceName + " can run it."
 		x.next = "sudo edgeraft service add " + s.Name + "   (on another device)"

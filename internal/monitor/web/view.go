@@ -177,7 +177,7 @@ func (l *Lock) setService(s api.Service, findings []api.Finding) {
 	l.Service = s.State
 	l.Detail = s.Detail
 	l.Pinned = s.Pinned
-	l.Ready = service.Ready(s)
+	l.Ready = service.ReadyWithLag(s)
 	l.NotReady = service.NotReady(s)
 	l.Trouble = slices.ContainsFunc(findings, func(x api.Finding) bool { return x.Service == s.Name && x.NeedsPerson() })
 }

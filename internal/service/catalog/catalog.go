@@ -114,7 +114,10 @@ func (c *Catalog) Delete(ctx context.Context, name string) error {
 	if c.Locks.State().Lock(name).Pin != 0 {
 		return fmt.Errorf("delete the service %s: %w", name, lock.ErrPinned)
 	}
-	return c.replace(ctx, servicePrefix+name, nil)
+	if err := c.replace(ctx, servicePrefix+name, nil); err != nil {
+		return err
+	}
+	return c.replace(ctx, lock.DataPrefix+name, nil)
 }
 
 // Drain implements app.Catalog.

@@ -106,6 +106,9 @@ func (d *Device) apply(ctx context.Context, draft *draft) (restarted bool, err e
 	if len(files) == 0 && holds && draft.before.State == api.ServiceRunning && !unit.Wrapped(name) {
 		return false, nil
 	}
+	if err := d.prepareData(ctx, draft); err != nil {
+		return false, err
+	}
 	if err := d.stopBefore(ctx, draft, holds); err != nil {
 		return false, err
 	}

@@ -27,7 +27,8 @@ type draft struct {
 	before   api.Service
 
 	units    []systemd.Description
-	resolved []byte // the Compose configuration
+	resolved []byte   // the Compose configuration
+	chosen   []string // the folders of AutoData
 	notes    []string
 }
 

@@ -22,12 +22,17 @@ import (
 // Device is this device. Its methods need root's rights.
 type Device struct {
 	control.Cluster
-	manager systemd.Manager
+	// Progress, if not nil, shows how far the copy of the data has got.
+	Progress func(percent int, text string)
+	manager  systemd.Manager
 }
 
 // Add defines a service for the cluster or accepts its definition, and starts its supervisor here.
 func (d *Device) Add(ctx context.Context, name string, options Options) error {
 	draft, err := d.draft(ctx, name, options)
+	if err == nil && options.autoData() {
+		err = draft.chooseData(ctx)
+	}
 	if err == nil {
 		err = d.look(ctx, draft)
 	}
@@ -99,13 +104,18 @@ func (d *Device) awaitOutcome(ctx context.Context, draft *draft, restarted bool)
 			fresh := !restarted || s.Token != draft.before.Token || s.Pinned
 			return fresh && s.State == api.ServiceRunning, control.Failure(s)
 		}
-		if b, _ := service.StandbyOn(s, draft.device); !b.Ready {
+		if b, _ := service.StandbyOn(s, draft.device); d.showCopy(b) {
+			return false, nil
+		} else if !b.Ready {
 			return false, errNotReady
 		}
 		return s.Device != "" || s.State == api.ServiceStopped, nil
 	})
 	here, _ := service.StandbyOn(s, draft.device)
 	switch {
+	case service.Copying(here):
+		d.Say("The copy goes on in the background (%s). See: edgeraft service status %s", service.DescribeProgress(*here.Data), name)
+		return nil
 	case errors.Is(err, errNotReady):
 		d.Say("This device is not ready to run %s: %s", name, here.Reason)
 		return nil

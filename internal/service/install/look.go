@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -25,6 +26,9 @@ func (d *Device) look(ctx context.Context, draft *draft) error {
 		return err
 	}
 	if err := cmp.Or(service.Validate(draft.Spec), runner.ValidateCheck(draft.Spec.Check), draft.lookAtUnits(), draft.lookAtFolders()); err != nil {
+		return err
+	}
+	if err := draft.lookAtData(ctx); err != nil {
 		return err
 	}
 	for _, name := range service.AcceptedNames() {
@@ -134,8 +138,9 @@ func (d *draft) survey(ctx context.Context) (surveys []service.Survey, err error
 
 func (d *draft) noteSurvey(survey service.Survey) {
 	for _, folder := range survey.Folders {
-		if !slices.ContainsFunc(d.Spec.Files, func(moves string) bool { return service.Within(folder, moves) }) {
-			d.note("the data in %s stays behind at a failover. A small folder moves along with --files.", folder)
+		resolved, _ := filepath.EvalSymlinks(folder) // it may not exist yet
+		if !slices.ContainsFunc(service.Folders(d.Spec), func(moves string) bool { return service.Within(folder, moves) || service.Within(resolved, moves) }) {
+			d.note("the data in %s stays behind at a failover. A folder moves along with --data.", folder)
 		}
 	}
 	for _, device := range survey.Devices {

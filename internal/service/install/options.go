@@ -25,6 +25,11 @@ type Options struct {
 	TTL     *time.Duration
 	Prefer  *string
 	Follow  *bool
+
+	// Data and Exclude add to their lists, like Files.
+	Data, Exclude *[]string
+	MaxLoss       *time.Duration
+	DataOverMQTT  *bool
 }
 
 func set[T any](field, given *T) {
@@ -57,6 +62,9 @@ func (o Options) applyTo(a *service.Accepted) (err error) {
 		if spec.Files, err = addFolders(spec.Files, *o.Files); err != nil {
 			return err
 		}
+	}
+	if err := o.applyData(spec); err != nil {
+		return err
 	}
 	if set(&spec.Compose, o.Compose); o.Compose != nil && spec.Compose != "" {
 		spec.Compose, err = compose.Find(spec.Compose)

@@ -16,7 +16,7 @@ const saveTimeout = 5 * time.Second
 // fetchFiles starts to put the files in place, if necessary. The session renews the lock meanwhile.
 // The result tells whether the program may start.
 func (s *session) fetchFiles(ctx context.Context) (ready bool) {
-	if s.Files == nil || (s.fetched && !s.filesOutdated(ctx)) {
+	if (s.Files == nil && s.Data == nil) || (s.fetched && !s.filesOutdated(ctx)) {
 		return true
 	}
 	s.fetched = false
@@ -24,12 +24,22 @@ func (s *session) fetchFiles(ctx context.Context) (ready bool) {
 		fetching := make(chan error, 1)
 		s.fetching = fetching
 		go func() {
-			err := s.Files.Fetch(ctx, s.held.Token)
+			err := s.fetch(ctx)
 			s.followFiles(ctx, err)
 			fetching <- err
 		}()
 	}
 	return false
+}
+
+func (s *session) fetch(ctx context.Context) (err error) {
+	if s.Files != nil {
+		err = s.Files.Fetch(ctx, s.held.Token)
+	}
+	if s.Data != nil && err == nil {
+		err = s.Data.Take(ctx, s.held.Token, s.pin.relied.Load())
+	}
+	return err
 }
 
 // filesOutdated reports whether the files must be fetched again before the program restarts.
@@ -58,7 +68,8 @@ func (s *session) saveFiles(ctx context.Context, cancel func()) {
 	if s.fetching != nil {
 		cancel()
 		<-s.fetching
-	} else if s.Files == nil {
+	}
+	if s.Files == nil {
 		return
 	}
 	ctx, stop := context.WithTimeout(ctx, saveTimeout)

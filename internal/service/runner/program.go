@@ -77,6 +77,9 @@ func (o Options) startProgram(token uint64, startBy raft.Time) (*program, error)
 		_, _ = deadlines.Close(), result.Close()
 		return nil, fmt.Errorf("start the guard of the program: %w", err)
 	}
+	if o.Running != nil {
+		o.Running.guard.Store(int64(p.guard.Process.Pid))
+	}
 	go p.wait(result)
 	return p, nil
 }

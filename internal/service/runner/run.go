@@ -64,6 +64,10 @@ type Options struct {
 	Address *vip.Address
 	// Files are the files that move with the lock, or nil.
 	Files Files
+	// Data are the replicated folders, or nil.
+	Data Data
+	// Running, if not nil, is given the processes of Command.
+	Running *Command
 	// Wait is the limit of the wait for the lock. A negative value means no limit.
 	Wait time.Duration
 	// Restart restarts the program, on this device or another one, after its end and after a loss
@@ -191,10 +195,22 @@ func (o Options) acquire(ctx context.Context, h *history) (asked raft.Time, held
 		if !o.manager.ready {
 			wait = 0 // the service manager waits for the first answer
 		}
+		dataID, err := o.admitData(ctx, wait)
+		if err != nil {
+			if ctx.Err() != nil || (o.Wait >= 0 && time.Since(began) >= o.Wait) {
+				return 0, held, fmt.Errorf("%w: %w", ErrNotAcquired, err)
+			}
+			if wait > 0 && !told {
+				told = true
+				o.Log("this device cannot take over yet: %v", err)
+			}
+			o.manager.setStatus("waits: %v", err)
+			continue
+		}
 		priority := o.priority(ctx, h, time.Since(began))
 		called := time.Now()
 		asked = now()
-		held, err = o.Agent.AcquireLock(ctx, o.Name, client.AcquireOptions{TTL: o.TTL, Wait: wait, Address: o.addressText(), Priority: priority, Every: o.Every})
+		held, err = o.Agent.AcquireLock(ctx, o.Name, client.AcquireOptions{TTL: o.TTL, Wait: wait, Address: o.addressText(), Priority: priority, Every: o.Every, DataID: dataID})
 		if err == nil {
 			h.failed = false
 			h.unreleased = 0

@@ -48,6 +48,8 @@ type session struct {
 	address  address
 	fetching <-chan error // result of Files.Fetch; nil while no call is under way
 	fetched  bool
+	// dataFailure is the reason why the program cannot go on with the data of this device.
+	dataFailure error
 	// resume ends the pause before a restart of the program.
 	resume <-chan time.Time
 }
@@ -67,6 +69,7 @@ func (s *session) run(ctx context.Context) (code int, err error) {
 	s.pin = s.keepPin(renewals, s.held)
 	defer s.pin.stop()
 	go s.renew(renewals, answers)
+	defer s.handData(ctx, answers)
 	defer s.saveFiles(context.WithoutCancel(ctx), stopRenewals)
 	defer s.dropAddress()
 	defer s.manager.idle(ctx)
@@ -153,6 +156,9 @@ func (s *session) renew(ctx context.Context, answers chan<- answer) {
 		attempt, cancel := context.WithTimeout(ctx, ttl/lock.RenewalsPerTTL)
 		a := answer{asked: now()}
 		a.lock, a.err = s.Agent.RenewLock(attempt, s.Name, s.held.Token)
+		if a.err == nil && s.Data != nil {
+			a.err = s.Data.Overdue()
+		}
 		a = s.pin.amend(attempt, a)
 		cancel()
 		if a.err != nil {
@@ -174,6 +180,7 @@ func (s *session) renew(ctx context.Context, answers chan<- answer) {
 
 // handleAnswer handles the agent's answer to a renewal.
 func (s *session) handleAnswer(a answer) {
+	s.checkData()
 	switch {
 	case a.err == nil:
 		if s.tenure.Renewed(a.asked, now()) == lock.Running && s.program != nil && !s.killed {
@@ -230,6 +237,8 @@ func (s *session) start() error {
 // endReason returns the reason why the session ended the program, or nil.
 func (s *session) endReason() error {
 	switch {
+	case s.dataFailure != nil:
+		return fmt.Errorf("%s: %w: %w", s.Name, ErrLost, s.dataFailure)
 	case s.moved:
 		return fmt.Errorf("%s: %w", s.Name, ErrMoved)
 	case s.tenure.Phase(now()) >= lock.Stopping:
@@ -269,7 +278,7 @@ func (s *session) restart(ran time.Duration, why string) bool {
 	}
 	pause, here := s.restartPause(ran)
 	s.failures.note(ran, why)
-	if s.Eligible != nil && s.Eligible() != nil {
+	if (s.Eligible != nil && s.Eligible() != nil) || s.lacksData() {
 		here = false
 	}
 	if !here && s.pin.relied.Load() {

@@ -96,6 +96,7 @@ func (r *run) serve(ctx context.Context) error {
 func (r *run) watch(ctx context.Context) error {
 	var told runner.Progress
 	var halt halt
+	defer r.up.Store(nil)
 	for {
 		c := r.condition(ctx)
 		if c.Phase == service.Failed {
@@ -109,7 +110,10 @@ func (r *run) watch(ctx context.Context) error {
 			r.progress <- p
 		}
 		pause := lookEvery
-		if !told.Up {
+		if told.Up {
+			r.up.Store(r)
+		} else {
+			r.up.Store(nil)
 			pause = lookSoon
 		}
 		select {

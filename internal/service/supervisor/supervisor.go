@@ -43,6 +43,7 @@ type supervisor struct {
 	agent    *client.Client
 	reporter *runner.Reporter
 	pin      *pinFile
+	data     runner.Data // nil without replicated folders
 
 	order     atomic.Pointer[api.ServiceOrder] // nil before the first answer of the cluster
 	inspected atomic.Pointer[error]            // the problem that the last inspection found; nil before the first
@@ -80,6 +81,7 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	}
 	s.reporter = runner.NewReporter(s.agent, s.name, true)
 	defer s.reporter.Close()
+	defer s.startData()()
 
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
@@ -204,7 +206,7 @@ func (s *supervisor) compete(ctx context.Context, p plan) {
 
 func (s *supervisor) runUnderLock(ctx context.Context, p plan) (err error) {
 	o := runner.Options{
-		Agent: s.agent, Name: s.name, Workload: s.workload, Reporter: s.reporter, Pin: s.pin, Log: logf,
+		Agent: s.agent, Name: s.name, Workload: s.workload, Reporter: s.reporter, Pin: s.pin, Data: s.data, Log: logf,
 		TTL: p.ttl, Prefer: p.prefer, Check: s.accepted.Spec.Check, Wait: -1, Restart: true, StopTimeout: noStopTimeout,
 		Eligible: func() error { return s.facts().notReady() },
 	}

@@ -34,6 +34,7 @@ type workload struct {
 	changed chan struct{} // a resource may have changed
 	// busy is held by a run, and while containers are replaced.
 	busy    sync.Mutex
+	up      atomic.Pointer[run]       // the run whose resources are all up, or nil
 	halted  atomic.Bool               // a person has stopped a unit
 	strayed atomic.Pointer[time.Time] // when containers were last found outside of the slice
 }

@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# Measures and tortures --data. Needs root.
+#
+#   bench/data.sh figures [MB [FILES]]    lag, writes, traffic and memory; needs rsync, and litestream from conda-forge
+#   bench/data.sh slow-card               a first copy to a card of 2 MB/s
+#   bench/data.sh faults N [CLUSTERS]     N faults on each of several clusters with a SQLite program
+#   bench/data.sh storage N               a power cut at every write; N seeds, and N versions of each use of SQLite
+#   bench/data.sh planted                 the tests must catch each of several bugs
+set -euo pipefail
+cd "$(dirname "$0")/.."
+dir=$(mktemp -d)
+trap 'rm -r "$dir"' EXIT
+replica=internal/data/replica
+
+bench() { go test ./integration -run '^$' -benchtime 1x -timeout 2h -bench "$@"; }
+
+# plant NAME FILE EDIT PACKAGE TEST [FLAG...] runs a test with one file changed by sed.
+plant() {
+	sed "$3" "$2" >"$dir/planted.go"
+	printf '{"Replace": {"%s": "%s"}}' "$PWD/$2" "$dir/planted.go" >"$dir/overlay"
+	go test -overlay "$dir/overlay" -vet=off -failfast "./$replica/$4" -run "${@:5}" >"$dir/log" 2>&1 || true
+	if cmp -s "$2" "$dir/planted.go" || ! grep -q '^--- FAIL' "$dir/log"; then
+		echo "NOT CAUGHT: $1"
+		cat "$dir/log"
+		status=1
+	else
+		echo "caught: $1: $(grep -m1 -o '[a-z]*_test.go.*' "$dir/log" | cut -c-120)"
+	fi
+}
+
+status=0
+case "${1:-}" in
+figures)
+	bench 'Data$/(edgeraft|litestream|rsync)' -data-mb "${2:-200}" -data-files "${3:-0}"
+	;;
+slow-card)
+	bench 'Data$/slow-card' -data-mb 100 -data-lasts 10s
+	;;
+faults)
+	go test ./integration -v -run DataFaults -timeout 0 -parallel "${3:-1}" -data-clusters "${3:-1}" -data-faults "${2:?the number of faults}"
+	;;
+storage)
+	go test "./$replica/takeover" -seeds "${2:?the number of seeds}0"
+	go test "./$replica/stream" -v -timeout 0 -cut-every 1 -large -seeds "$2" -versions "$2"
+	;;
+planted)
+	plant "no WAL locks" internal/data/sqlite/locks.go 's/return setLock(shm, lock, unix.F_RDLCK)/return true/' stream 'SQLite/(steady|flatout)' -versions 40
+	plant "no second look" $replica/capture/scanner.go 's/if len(s.dirty) == 0 {/if true {/' stream OneInstant -versions 40
+	plant "confirm before the flush" $replica/store/journal.go 's/if err := j.flush(); err/if err := error(nil); err/' stream PowerCuts
+	plant "a stale -wal" $replica/store/applier.go 's/return root.RemoveAll(name)/return nil/' stream OldHolder
+	plant "no wait for a joining standby" $replica/takeover/tracker.go '/t.bind(current)/d' takeover Simulation
+	plant "losses add up" $replica/takeover/takeover.go 's/ && peer.Version == own.Version//' takeover Simulation
+	plant "no folder ID" app/lock/data.go 's/return d.ID == id && /return /' takeover Simulation
+	;;
+*)
+	echo "usage: bench/data.sh figures [MB [FILES]] | slow-card | faults N [CLUSTERS] | storage N | planted" >&2
+	exit 2
+	;;
+esac
+exit "$status"

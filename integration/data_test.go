@@ -1,0 +1,325 @@
+package integration
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+var (
+	dataFaults   = flag.Int("data-faults", 3, "faults in each cluster of TestDataFaults")
+	dataClusters = flag.Int("data-clusters", 1, "clusters of TestDataFaults, side by side")
+)
+
+const (
+	ledgerTTL  = 4 * time.Second
+	ledgerLoss = 5 * time.Second
+)
+
+// ledger is a cluster whose program records its SQLite commits. Each folder lies on a card of its own.
+type ledger struct {
+	*folders
+	cards   map[*agent]*lab.Card
+	record  string
+	keepers []*agent // the devices with data
+}
+
+func newLedger(t *testing.T, keepers int) *ledger {
+	lab.NeedCommand(t, "python3", "python3")
+	c := &ledger{folders: newFolders(t, 3), cards: map[*agent]*lab.Card{}, record: filepath.Join(t.TempDir(), "record")}
+	c.keepers = c.agents[:keepers]
+	c.args = func(a *agent) []string {
+		return []string{"lock", "--restart", "--ttl", ledgerTTL.String(), "--max-loss", ledgerLoss.String(), "--data", c.dirs[a], "ledger", "--",
+			"python3", "testdata/ledger.py", c.dirs[a] + "/db", c.record}
+	}
+	for _, a := range c.keepers {
+		c.cards[a] = lab.NewCard(t, t.TempDir(), 512)
+		c.dirs[a] = filepath.Join(c.cards[a].Dir, "state")
+		if err := os.Mkdir(c.dirs[a], 0o755); err != nil {
+			t.Fatal(err)
+		}
+		c.run(a)
+	}
+	return c
+}
+
+// awaitHolder waits until a program runs on one of these devices with a token above after, and the others are ready.
+func (c *folders) awaitHolder(name string, after uint64, among ...*agent) (holder *agent, token uint64) {
+	c.t.Helper()
+	lab.Eventually(c.t, name+" runs, with ready standbys", 90*time.Second*slowness, func() error {
+		status, err := among[0].status()
+		s, _ := service.Find(status.Services, name)
+		unready := slices.DeleteFunc(slices.Clone(among), func(a *agent) bool {
+			return slices.ContainsFunc(s.Standbys, func(b api.Standby) bool { return b.DeviceName == a.name() && b.Ready && b.Data != nil })
+		})
+		if len(unready) != 1 || unready[0].name() != s.DeviceName || s.State != api.ServiceRunning || s.Token <= after {
+			time.Sleep(100 * time.Millisecond) // spares the processor
+			return fmt.Errorf("%+v, %v", s, err)
+		}
+		holder = unready[0]
+		token = s.Token
+		return nil
+	})
+	return holder, token
+}
+
+// settled is awaitHolder, and also waits for a commit.
+func (c *ledger) settled(after uint64, among ...*agent) (holder *agent, token uint64) {
+	c.t.Helper()
+	before, _ := os.ReadFile(c.record)
+	lab.Eventually(c.t, "the program commits", 90*time.Second*slowness, func() error {
+		holder, token = c.awaitHolder("ledger", after, among...)
+		if text, _ := os.ReadFile(c.record); !strings.Contains(string(text[len(before):]), fmt.Sprintf("commit %d ", token)) {
+			return errors.New("it does not")
+		}
+		return nil
+	})
+	return holder, token
+}
+
+func (c *ledger) without(a *agent) []*agent {
+	return slices.DeleteFunc(slices.Clone(c.keepers), func(b *agent) bool { return a == b })
+}
+
+func (c *ledger) powerOff(a *agent) {
+	a.proc.Kill()
+	c.proc[a].Kill()
+	c.cards[a].CutPower()
+}
+
+func (c *ledger) powerOn(a *agent) {
+	a.start()
+	c.run(a)
+}
+
+// losses checks that each start has found a sound database with a prefix of the rows. It returns the time
+// that the lost commits span, by the token of the run that made them.
+func (c *ledger) losses() map[uint64]time.Duration {
+	c.t.Helper()
+	type row struct {
+		total     int64
+		committed time.Duration
+	}
+	text, _ := os.ReadFile(c.record)
+	history := []row{{}}
+	losses := map[uint64]time.Duration{}
+	var lastCommit time.Duration
+	var lastToken uint64
+	for line := range strings.Lines(string(text)) {
+		var event string
+		var token uint64
+		var rows int
+		var r row
+		if _, err := fmt.Sscan(line, &event, &token, &rows, &r.total, &r.committed); err != nil || !strings.HasSuffix(line, "\n") {
+			break // it is being written
+		}
+		switch {
+		case event == "begin" && token == lastToken:
+			history = append(history, row{total: r.total})
+		case event == "commit" && token == lastToken:
+			history[rows] = r
+			lastCommit = r.committed
+		case event == "start" && rows < len(history) && history[rows].total == r.total:
+			losses[lastToken] += 0
+			if i := slices.IndexFunc(history[rows+1:], func(r row) bool { return r.committed != 0 }); i >= 0 {
+				losses[lastToken] = max(lastCommit-history[rows+1+i].committed, 1)
+			}
+			history = history[:rows+1]
+			lastToken = token
+		default:
+			c.t.Fatalf("after %d rows of token %d: %s", len(history)-1, lastToken, line)
+		}
+	}
+	return losses
+}
+
+// fault causes one fault, and ends it. lossless is true if no commit may be missing afterwards.
+func (c *ledger) fault(kind int, holder, standby *agent, token uint64) (lossless bool) {
+	failover := func() { c.settled(token, c.without(holder)...) }
+	switch kind {
+	case 0:
+		c.powerOff(holder)
+		failover()
+		c.powerOn(holder)
+	case 1:
+		if _, err := standby.cli("", "locks", "move", "ledger", standby.name()); err == nil {
+			c.settled(token, c.keepers...)
+			return true
+		}
+	case 2:
+		c.cards[holder].Fail()
+		failover()
+		c.powerOff(holder)
+		c.powerOn(holder)
+	case 3:
+		c.powerOff(standby)
+		c.powerOn(standby)
+	case 4:
+		c.net.Isolate(holder.i)
+		failover()
+		c.net.Heal()
+	case 5:
+		c.proc[holder].Kill()
+		c.run(holder)
+		c.settled(token, c.keepers...)
+	case 6:
+		for _, a := range c.keepers {
+			c.powerOff(a)
+		}
+		for _, a := range c.keepers {
+			c.powerOn(a)
+		}
+	case 7:
+		holder.proc.Kill()
+		holder.start()
+	}
+	return false
+}
+
+func TestDataFaults(t *testing.T) {
+	t.Parallel()
+	for seed := range *dataClusters {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			const kinds = 8
+			r := rand.New(rand.NewPCG(uint64(seed), 0))
+			c := newLedger(t, 2+seed%2)
+			holder, token := c.settled(0, c.keepers...)
+			for n := range *dataFaults {
+				kind := n
+				if n >= kinds {
+					kind = r.IntN(kinds)
+				}
+				time.Sleep(time.Duration(r.IntN(1500)) * time.Millisecond) // any moment between two versions
+				t.Logf("fault %d, of kind %d: %s has token %d", n, kind, holder.name(), token)
+				if c.fault(kind, holder, c.without(holder)[r.IntN(len(c.keepers)-1)], token) && c.losses()[token] > 0 {
+					t.Fatal("a planned move has lost commits")
+				}
+				holder, token = c.settled(0, c.keepers...)
+			}
+			var worst time.Duration
+			for _, loss := range c.losses() {
+				worst = max(worst, loss)
+			}
+			if t.Logf("%d faults, %d takeovers, worst loss %v", *dataFaults, len(c.losses())-1, worst); worst > ledgerLoss+ledgerTTL {
+				t.Error("that is more than --max-loss and one TTL")
+			}
+		})
+	}
+}
+
+func (a *agent) prints(want string, args ...string) {
+	a.t.Helper()
+	if out, err := a.cli("", args...); !strings.Contains(fmt.Sprint(out, err), want) {
+		a.t.Fatalf("%v does not say %q: %s%v", args, want, out, err)
+	}
+}
+
+func TestDataCommands(t *testing.T) {
+	t.Parallel()
+	lab.NeedCommand(t, "sqlite3", "sqlite3")
+	c := newLedger(t, 2)
+	voter := c.agents[2]
+	holder, token := c.settled(0, c.keepers...)
+	standby := c.without(holder)[0]
+	holder.prints(" s behind", "service", "status", "ledger")
+
+	// The standby is off for too long, and returns when the holder has died.
+	c.proc[standby].Kill()
+	lab.Eventually(t, "the standby leaves the set", time.Minute, func() error {
+		if set, err := voter.client.Data(t.Context(), "ledger", ""); len(set.Current) != 1 {
+			return fmt.Errorf("%+v, %v", set, err)
+		}
+		return nil
+	})
+	dir := t.TempDir()
+	voter.must("data", "export", "ledger", dir+"/all.tar")
+	const inspect = `cd "$0" && tar xf all.tar && sqlite3 ".$1/db" 'pragma integrity_check; select count(*) > 0 from ledger'`
+	if out, err := exec.Command("sh", "-c", inspect, dir, c.dirs[holder]).CombinedOutput(); string(out) != "ok\n1\n" {
+		t.Errorf("the export: %v: %s", err, out)
+	}
+	c.powerOff(holder)
+	c.run(standby)
+	if found := voter.awaitFinding("data_outdated", "only on "+holder.name(), "last change"); !strings.Contains(found.Next, "data use ledger "+standby.name()) {
+		t.Errorf("%+v", found)
+	}
+	voter.prints("it needs --data", "lock", "--try", "ledger", "--", "true")
+	voter.prints("nothing was changed", "data", "use", "ledger", standby.name())
+	voter.prints("will lose all changes since", "data", "use", "--yes", "ledger", standby.name())
+	c.powerOn(holder)
+	_, token = c.settled(token, c.keepers...)
+	voter.awaitFinding("data_kept", holder.name())
+
+	// A mistake is undone.
+	lab.Eventually(t, "the new standby has a restore point of its own", time.Minute, func() error {
+		if out := voter.must("data", "list", "ledger"); strings.Count(out, "restore point") < 2 {
+			return errors.New(out)
+		}
+		return nil
+	})
+	if err := os.WriteFile(c.dirs[standby]+"/mistake", nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	voter.prints("no device has a restore point", "data", "restore", "--yes", "ledger", "--at", "2h ago")
+	voter.must("data", "restore", "--yes", "ledger", "--at", "0s ago")
+	c.settled(token, c.keepers...)
+	if _, err := os.Stat(c.dirs[standby] + "/mistake"); err == nil || c.losses()[token] == 0 {
+		t.Error("the restore has undone nothing")
+	}
+	voter.prints("stop it there first", "data", "forget", "ledger")
+}
+
+// The device that converts the folder has never had its files.
+func TestFilesBecomeData(t *testing.T) {
+	t.Parallel()
+	c := newFolders(t, 2)
+	one := c.agents[0]
+	two := c.agents[1]
+	one.must("lock", "--files", c.dirs[one], "notes", "--", "sh", "-c", `echo milk >"$0/list"`, c.dirs[one])
+	name := "notes"
+	c.args = func(a *agent) []string {
+		return []string{"lock", "--restart", "--data", c.dirs[a], name, "--", "sleep", "1000"}
+	}
+	c.run(two)
+	c.awaitHolder(name, 0, two)
+	one.prints("notes", "files")
+	c.run(one)
+	c.awaitHolder(name, 0, one, two)
+	lab.Eventually(t, "the cluster drops its copy", time.Minute, func() error {
+		if out := one.must("files", "--json"); strings.Contains(out, "notes") {
+			return errors.New(out)
+		}
+		return nil
+	})
+	if got := c.content(two, false); got["list"] != "milk\n" {
+		t.Errorf("the program runs on %v", got)
+	}
+
+	// A program that began with nothing does not replace real files.
+	name = "fresh"
+	c.dirs = map[*agent]string{one: t.TempDir(), two: t.TempDir()}
+	if err := os.WriteFile(c.dirs[two]+"/real", []byte("years"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	c.run(one)
+	_, token := c.awaitHolder(name, 0, one)
+	c.run(two)
+	one.awaitFinding("data_choice", two.name())
+	one.must("data", "use", "--yes", name, two.name())
+	c.awaitHolder(name, token, one, two)
+	if got := c.content(one, false); got["real"] != "years" {
+		t.Errorf("the standby has %v", got)
+	}
+}

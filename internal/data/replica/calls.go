@@ -1,0 +1,42 @@
+package replica
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/edgeraft/edgeraft/app/client"
+)
+
+// The topics of the calls beside the stream. Each is served by itself, so a slow one delays no other.
+// Requests and answers are JSON.
+const (
+	topicDescribe = "data-describe"
+	topicFollow   = "data-follow"
+	topicChoose   = "data-choose"
+)
+
+func call[Answer any](ctx context.Context, agent *client.Client, name, topic, device string, request any) (answer Answer, err error) {
+	text, err := json.Marshal(request)
+	if err == nil {
+		text, err = agent.CallProgram(ctx, name, topic, device, text)
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &answer)
+	}
+	return answer, err
+}
+
+func serve[Request, Answer any](ctx context.Context, r *Replica, topic string, handle func(context.Context, string, Request) (Answer, error)) {
+	r.Agent.ServeProgram(ctx, r.Name, topic, func(ctx context.Context, from string, text []byte) ([]byte, error) {
+		var request Request
+		if err := json.Unmarshal(text, &request); err != nil {
+			return nil, fmt.Errorf("malformed call: %w", err)
+		}
+		answer, err := handle(ctx, from, request)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(answer)
+	})
+}

@@ -1,0 +1,131 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+)
+
+// wornInterval is the time between two versions for a standby that writes too much. A longer one saves
+// little.
+const wornInterval = 5 * time.Second
+
+// following asks the holder for a stream.
+type following struct {
+	// Session tells a repeated request from that of a receiver that has started over.
+	Session uint64        `json:"session"`
+	Copy    takeover.Copy `json:"copy"`
+	// Guest asks for one version, for an export. The device does not become current by it.
+	Guest bool `json:"guest,omitempty"`
+}
+
+func (f following) topic() string {
+	if f.Guest {
+		return fmt.Sprintf("%s-%x", stream.Topic, f.Session)
+	}
+	return stream.Topic
+}
+
+type feedID struct {
+	device string
+	guest  bool
+}
+
+// feed is the holder's side of one stream. tenure.mu guards it.
+type feed struct {
+	following
+	stop  context.CancelFunc
+	ended bool
+	heard time.Time
+	gauge gauge
+}
+
+func (r *Replica) follow(_ context.Context, from string, request following) (struct{}, error) {
+	v, _ := r.look()
+	if v.tenure == nil {
+		// A standby hears of a new holder a moment before that one is ready.
+		r.disk.Lock()
+		v, _ = r.look()
+		r.disk.Unlock()
+	}
+	if v.tenure == nil {
+		return struct{}{}, errors.New("the program does not run on that device")
+	}
+	return struct{}{}, v.tenure.feed(feedID{from, request.Guest}, request)
+}
+
+func (t *tenure) feed(id feedID, request following) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	maps.DeleteFunc(t.feeds, func(id feedID, f *feed) bool { return f.ended && !t.tracker.Bound(id.device) })
+	switch old := t.feeds[id]; {
+	case t.ctx.Err() != nil:
+		return t.ctx.Err()
+	case old == nil && len(t.feeds) >= lock.MaxCopies-1:
+		return fmt.Errorf("the data has %d copies, which is the limit", lock.MaxCopies)
+	case old == nil:
+	case old.Session == request.Session && !old.ended:
+		old.heard = time.Now()
+		return nil
+	default:
+		old.stop()
+	}
+	if !id.guest {
+		t.tracker.Met(id.device, request.Copy)
+		t.wake()
+	}
+	ctx, stop := context.WithCancel(t.ctx)
+	f := &feed{following: request, stop: stop, heard: time.Now()}
+	t.feeds[id] = f
+	t.tasks.Go(func() {
+		defer stop()
+		t.send(ctx, id.device, f)
+		t.locked(func() { f.ended = true })
+	})
+	return nil
+}
+
+// send ends at the first error. The standby reports its own failures, and asks for a new stream.
+func (t *tenure) send(ctx context.Context, device string, f *feed) {
+	sender := stream.Sender{
+		Offer: t.offer, Cursor: t.source.Subscribe(),
+		Call: func(ctx context.Context, message []byte) ([]byte, error) {
+			return t.Agent.CallProgram(ctx, t.Name, f.topic(), device, message)
+		},
+		Progress: func(missing, total int64) {
+			t.locked(func() {
+				f.heard = time.Now()
+				f.gauge.note(missing, total, f.heard)
+			})
+		},
+	}
+	defer sender.Cursor.Close()
+	select {
+	case <-sender.Cursor.Ready():
+	case <-ctx.Done():
+	}
+	for ctx.Err() == nil {
+		var safe takeover.Version
+		t.locked(func() { safe = t.tracker.Safe() })
+		v, confirmed, err := sender.Round(ctx, safe)
+		if err != nil || (confirmed && f.Guest) {
+			return
+		}
+		t.locked(func() {
+			if confirmed && ctx.Err() == nil {
+				t.tracker.Confirmed(device, t.offer.Name(v), v.At, time.Now())
+				t.wake()
+			}
+		})
+		if sender.Worn && confirmed {
+			pause(ctx, min(wornInterval, t.maxLoss/lossShare), nil)
+		}
+		pause(ctx, heartbeat, sender.Cursor.Ready())
+	}
+}

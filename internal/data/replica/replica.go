@@ -1,0 +1,319 @@
+// Package replica makes folders of any size follow a lock. Each device that can run the program has them
+// as plain files. The holder sends the changed blocks once a second, and the cluster stores only which
+// devices are current. docs/data.md states the guarantees.
+//
+// This package connects its parts to the agent and to the lease loop:
+//
+//	takeover   the rules for who may start, without I/O
+//	tree       entries, hashes and operations
+//	capture    on the holder: versions of the live folders
+//	stream     the protocol between the holder and one standby
+//	store      on each device: journal, restore points and kept files
+//
+// A standby asks the holder for a stream (standby.go), and the holder runs one sender for each (tenure.go).
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+)
+
+const (
+	// retryPause is the pause after an error of the agent.
+	retryPause = 500 * time.Millisecond
+	// callTimeout limits a call that waits neither for a change nor for a disk.
+	callTimeout = 5 * time.Second
+	// emptyDelay lets a device with files found the data, if both start at the same time.
+	emptyDelay = time.Second
+)
+
+var (
+	errHolding = errors.New("the program runs on this device")
+	errOpening = errors.New("it checks its copy of the data")
+)
+
+// Config describes the data of one lock on this device.
+type Config struct {
+	store.Config
+	Agent   *client.Client
+	Name    string // of the lock
+	Program capture.Program
+	// MaxLoss and OverMQTT are asked when they are needed, because a definition may change.
+	MaxLoss  func() time.Duration
+	OverMQTT func() bool
+	Former   Former
+	Report   func(api.DataReport)
+	Log      func(format string, args ...any)
+}
+
+// Former is the copy that the cluster may have of the folders from their time under --files.
+type Former interface {
+	// Fetch brings the folders up to date before they become the first version.
+	Fetch(ctx context.Context, token uint64) error
+	// Drop removes the copy once two devices have the data.
+	Drop(ctx context.Context) error
+}
+
+// Replica is the data of one lock on this device. It implements runner.Data.
+type Replica struct {
+	Config
+	stop    func()
+	created time.Time
+	serving atomic.Bool // a call of a stream is under way
+
+	// disk guards the fields below it. It may be held for minutes, so seize interrupts its holder.
+	disk     sync.Mutex
+	store    *store.Store // nil while it cannot be opened
+	receiver *stream.Receiver
+	wear     stream.Wear
+	worn     error  // an I/O error, after which the page cache may show what the card lacks
+	foundsAs string // the ID of a founding whose outcome is unknown
+
+	mu        sync.Mutex
+	view      view
+	changed   chan struct{}      // closed with the next change of view
+	interrupt context.CancelFunc // of the standby's work on the store
+	seizing   int
+}
+
+// view is what all goroutines may know without waiting for the disk.
+type view struct {
+	set       *api.DataSet // nil before the first answer of the cluster
+	setError  error        // why there is none
+	copy      takeover.Copy
+	filled    bool  // the folders have a file; only known while the copy is not whole
+	scanned   bool  // for the ID of set
+	broken    error // why the store is not open
+	stuck     error // why the standby does not follow
+	stuckAt   time.Time
+	heard     time.Time // when the last call of a stream was answered
+	wear      stream.Wear
+	busiest   string
+	nextPoint store.Point
+	tenure    *tenure // nil on a standby
+}
+
+// New returns a Replica. The caller must call Close.
+func New(c Config) *Replica {
+	return &Replica{Config: c, stop: func() {}, created: time.Now(), view: view{broken: errOpening}, changed: make(chan struct{}), interrupt: func() {}}
+}
+
+// Open returns the reason why this device cannot keep a copy. Without this call, the Replica reports the
+// reason and keeps trying.
+func (r *Replica) Open(ctx context.Context) error {
+	return r.seize(ctx, func(*store.Store) error { return nil })
+}
+
+// Start makes this device a standby.
+func (r *Replica) Start() {
+	ctx, cancel := context.WithCancel(context.Background())
+	var tasks sync.WaitGroup
+	r.stop = func() {
+		cancel()
+		tasks.Wait()
+	}
+	v, _ := r.look()
+	r.Report(r.report(v)) // before the first report that this device is a standby
+	tasks.Go(func() {
+		r.watchSet(ctx, func(set api.DataSet) { r.update(func(v *view) { v.set = &set }) })
+	})
+	tasks.Go(func() { (&standby{Replica: r}).run(ctx) })
+	tasks.Go(func() { r.keepReporting(ctx) })
+	tasks.Go(func() { r.Agent.ServeProgram(ctx, r.Name, stream.Topic, r.serveStream) })
+	tasks.Go(func() { serve(ctx, r, topicDescribe, r.describe) })
+	tasks.Go(func() { serve(ctx, r, topicFollow, r.follow) })
+	tasks.Go(func() { serve(ctx, r, topicChoose, r.choose) })
+}
+
+// Close leaves the last version in the folders. The lock must have been handed over.
+func (r *Replica) Close() {
+	r.stop()
+	r.disk.Lock()
+	defer r.disk.Unlock()
+	if r.store == nil {
+		return
+	}
+	if err := r.store.Checkpoint(context.Background()); err != nil {
+		r.Log("the folders get their last version at the next start: %v", err)
+	}
+	r.store.Close()
+}
+
+func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) {
+	select {
+	case <-time.After(d):
+	case <-wake:
+	case <-ctx.Done():
+	}
+}
+
+func (r *Replica) look() (view, <-chan struct{}) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.view, r.changed
+}
+
+func (r *Replica) update(change func(*view)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	change(&r.view)
+	close(r.changed)
+	r.changed = make(chan struct{})
+}
+
+func (r *Replica) watchSet(ctx context.Context, each func(api.DataSet)) {
+	for tag := ""; ctx.Err() == nil; {
+		set, err := r.Agent.Data(ctx, r.Name, tag)
+		if tag = set.Tag; err != nil {
+			r.update(func(v *view) { v.setError = err })
+			pause(ctx, retryPause, nil)
+		} else {
+			each(set)
+		}
+	}
+}
+
+// seize runs use before all work of the standby. use must return only errors of the store.
+func (r *Replica) seize(ctx context.Context, use func(*store.Store) error) error {
+	r.mu.Lock()
+	r.seizing++
+	r.interrupt()
+	r.mu.Unlock()
+	r.disk.Lock()
+	defer r.disk.Unlock()
+	r.mu.Lock()
+	r.seizing--
+	r.mu.Unlock()
+	return r.useStore(ctx, use)
+}
+
+// share is seize for the work of the standby.
+func (r *Replica) share(ctx context.Context, use func(context.Context, *store.Store) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	r.disk.Lock()
+	defer r.disk.Unlock()
+	r.mu.Lock()
+	r.interrupt = cancel
+	if r.seizing > 0 {
+		cancel()
+	}
+	r.mu.Unlock()
+	return r.useStore(ctx, func(s *store.Store) error { return use(ctx, s) })
+}
+
+// useStore recovers the store after an error, so that this device can still take over. The caller holds disk.
+func (r *Replica) useStore(ctx context.Context, use func(*store.Store) error) error {
+	if v, _ := r.look(); v.tenure != nil {
+		return errHolding
+	}
+	if err := cmp.Or(ctx.Err(), r.openStore(ctx)); err != nil {
+		return err
+	}
+	err := use(r.store)
+	if err != nil && !errors.Is(err, context.Canceled) {
+		r.closeStore(err)
+		_ = r.openStore(ctx) // the view has its error
+	}
+	r.publish()
+	return err
+}
+
+func (r *Replica) openStore(ctx context.Context) (err error) {
+	if r.store != nil || r.worn != nil {
+		return r.worn
+	}
+	if r.store, err = store.Open(ctx, r.Config.Config); err != nil {
+		r.closeStore(err)
+		return err
+	}
+	r.receiver = &stream.Receiver{Store: r.store, Accept: r.accept, Wear: &r.wear}
+	return nil
+}
+
+func (r *Replica) closeStore(cause error) {
+	if r.store != nil {
+		r.store.Close()
+		r.store = nil
+	}
+	if errors.Is(cause, syscall.EIO) {
+		r.worn = fmt.Errorf("%w; check the disk, and reboot", cause)
+	}
+	r.update(func(v *view) {
+		v.broken = cmp.Or(r.worn, cause)
+		v.copy.Whole = false
+		v.scanned = false
+	})
+}
+
+// publish updates the view. The caller holds disk.
+func (r *Replica) publish() {
+	if r.store == nil {
+		return
+	}
+	own := r.store.Copy()
+	if safe := r.receiver.Safe(own.ID); own.Safe.Before(safe) {
+		own.Safe = safe
+	}
+	filled := own.Whole || r.store.Filled()
+	r.update(func(v *view) {
+		v.broken = nil
+		v.copy = own
+		v.filled = filled
+		v.nextPoint = r.store.NextPoint()
+		v.scanned = v.set != nil && r.store.Scanned(v.set.ID)
+		v.wear = r.wear
+		if r.wear.Busiest != "" {
+			v.busiest = r.store.Folders().Abs(r.wear.Busiest)
+		}
+	})
+}
+
+// notReady returns the reason why this device must not take the lock.
+func (v view) notReady() error {
+	switch {
+	case v.broken != nil:
+		return v.broken
+	case v.set == nil && v.setError != nil:
+		return fmt.Errorf("it waits for the cluster: %w", v.setError)
+	case v.set == nil:
+		return errors.New("it waits for the cluster")
+	case v.set.ID == "" && v.copy.ID != "" && !v.copy.Whole && v.filled:
+		return takeover.ErrNoCopy // the rest of an earlier set must not found a new one
+	}
+	return takeover.Admit(*v.set, v.copy)
+}
+
+// Admit waits until this device may take the lock, and returns the ID of its data.
+func (r *Replica) Admit(ctx context.Context, wait time.Duration) (id string, err error) {
+	for deadline := time.Now().Add(wait); ; {
+		v, changed := r.look()
+		err := v.notReady()
+		left := time.Until(deadline)
+		switch {
+		case v.set == nil:
+			left = max(left, callTimeout-time.Since(r.created))
+		case err == nil && v.set.ID == "" && !v.filled && time.Since(r.created) < emptyDelay:
+			left = emptyDelay - time.Since(r.created)
+		case err == nil:
+			return v.set.ID, nil
+		}
+		if left <= 0 || ctx.Err() != nil {
+			return "", cmp.Or(ctx.Err(), err)
+		}
+		pause(ctx, left, changed)
+	}
+}

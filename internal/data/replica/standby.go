@@ -1,0 +1,186 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
+)
+
+const (
+	// heartbeat is the longest pause between two calls of an idle stream. After two, the standby asks again.
+	heartbeat = 2 * time.Second
+	// maintainEvery is the least pause between two looks for changes from outside. They take one part in
+	// maintainShare of the time at most.
+	maintainEvery = 10 * time.Second
+	maintainShare = 200
+	// rereadEvery is the time after which a standby reads all files again, to find those that its card has damaged.
+	rereadEvery = 7 * 24 * time.Hour
+	// After a failure, a standby waits for stuckPause, and for stuckShare times the duration of its last scan.
+	stuckPause = 3 * time.Second
+	stuckShare = 10
+)
+
+var (
+	errNotHolder = errors.New("the sender does not hold the lock")
+	errChoice    = errors.New("the program began with empty folders on another device, and this device has other files")
+	errMQTT      = errors.New("only the MQTT broker leads to the holder; --data-over-mqtt allows that")
+)
+
+// standby keeps this device in a stream while another one holds the lock. It belongs to one goroutine.
+type standby struct {
+	*Replica
+	session      uint64 // changes with each scan
+	scannedID    string
+	scannedAt    time.Time
+	scanTook     time.Duration
+	nextMaintain time.Time
+	askedToken   uint64
+	askedAt      time.Time
+}
+
+func (s *standby) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		v, changed := s.look()
+		if v.tenure == nil {
+			s.noteStuck(s.step(ctx, v))
+		}
+		pause(ctx, retryPause, changed)
+	}
+}
+
+func (r *Replica) noteStuck(err error) {
+	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, errHolding) {
+		return
+	}
+	r.update(func(v *view) {
+		v.stuck = err
+		v.stuckAt = time.Now()
+	})
+}
+
+func (v view) hasOtherHolder() bool {
+	return v.set != nil && v.set.ID != "" && v.set.Holder != "" && v.set.Holder != v.set.Device
+}
+
+// awaitsChoice reports whether a stream would replace real files by those of a fresh installation.
+func (v view) awaitsChoice() bool {
+	return v.set != nil && v.set.BeganEmpty && v.copy.ID == "" && v.filled
+}
+
+func (s *standby) step(ctx context.Context, v view) error {
+	switch {
+	case time.Since(v.stuckAt) < stuckPause+stuckShare*s.scanTook:
+		return nil
+		// During a long checkpoint, only the requests for a stream tell the holder that this device lives.
+	case v.broken != nil || (time.Now().After(s.nextMaintain) && !s.serving.Load()):
+		return s.maintain(ctx, v)
+	case !v.hasOtherHolder() || v.awaitsChoice():
+		return nil
+	case !v.scanned || s.scannedID != v.set.ID || time.Since(s.scannedAt) >= rereadEvery:
+		return s.scan(ctx, v.set.ID)
+	case s.askedToken == v.set.Token && (time.Since(v.heard) < 2*heartbeat || time.Since(s.askedAt) < retryPause):
+		return nil
+	}
+	s.askedToken = v.set.Token
+	s.askedAt = time.Now()
+	s.update(func(v *view) { v.heard = time.Time{} })
+	ctx, cancel := context.WithTimeout(ctx, heartbeat)
+	defer cancel()
+	// After an error the standby asks again. The status shows a holder that does not answer.
+	_, _ = call[struct{}](ctx, s.Agent, s.Name, topicFollow, v.set.Holder, following{Session: s.session, Copy: v.copy})
+	return nil
+}
+
+func (s *standby) maintain(ctx context.Context, v view) error {
+	var route error
+	if v.hasOtherHolder() {
+		route = s.checkRoute(ctx, v.set.Holder)
+	}
+	var took time.Duration
+	err := s.share(ctx, func(ctx context.Context, st *store.Store) error {
+		if route != nil {
+			s.receiver.End()
+		}
+		began := time.Now()
+		defer func() { took = time.Since(began) }()
+		return st.Maintain(ctx)
+	})
+	s.nextMaintain = time.Now().Add(max(maintainEvery, maintainShare*took))
+	return err
+}
+
+func (s *standby) scan(ctx context.Context, id string) error {
+	s.scannedAt = time.Now()
+	s.scannedID = id
+	s.session = rand.Uint64()
+	s.askedToken = 0
+	err := s.share(ctx, func(ctx context.Context, st *store.Store) error { return st.Scan(ctx, id) })
+	s.scanTook = time.Since(s.scannedAt)
+	return err
+}
+
+// checkRoute keeps gigabytes away from a broker that may charge for them.
+func (r *Replica) checkRoute(ctx context.Context, holder string) error {
+	if r.OverMQTT() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	members, _ := r.Agent.Members(ctx) // without the agent no stream arrives
+	if slices.ContainsFunc(members.Members, func(m api.Member) bool { return m.ID == holder && m.Transport == "mqtt" }) {
+		return errMQTT
+	}
+	return nil
+}
+
+// accept admits only the stream of the present holder.
+func (r *Replica) accept(ctx context.Context, from string, o stream.Offer) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	set, err := r.Agent.Data(ctx, r.Name, "")
+	if err != nil {
+		return err
+	}
+	if set.Holder != from || set.Token != o.Run.Token || set.ID != o.ID {
+		return errNotHolder
+	}
+	if err = r.checkRoute(ctx, from); o.Shape != r.Layout.Shape() {
+		err = fmt.Errorf("this device has %s, but the holder has %s", r.Layout.Shape(), o.Shape)
+	}
+	r.noteStuck(err)
+	return err
+}
+
+func (r *Replica) serveStream(ctx context.Context, from string, message []byte) (answer []byte, err error) {
+	r.serving.Store(true)
+	defer r.serving.Store(false)
+	var advanced bool
+	failure := r.share(ctx, func(ctx context.Context, s *store.Store) error {
+		before := s.Copy()
+		answer, err = r.receiver.Serve(ctx, from, message)
+		advanced = s.Copy() != before
+		if _, ofStore := errors.AsType[stream.StoreError](err); ofStore {
+			return err
+		}
+		return nil
+	})
+	if r.noteStuck(failure); failure != nil {
+		return nil, failure
+	}
+	if err == nil {
+		r.update(func(v *view) {
+			v.heard = time.Now()
+			if advanced {
+				v.stuck = nil
+			}
+		})
+	}
+	return answer, err
+}

@@ -1,0 +1,148 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+)
+
+// peerTimeout is the time for which a takeover waits for the other current devices. One that answers too
+// late leaves the set, and joins again.
+const peerTimeout = 700 * time.Millisecond
+
+var errNotChosen = errors.New("a person has chosen another copy of the data")
+
+// Take makes the folders ready for the program, and from then on replicates them until Hand. pinned says
+// that the lock is pinned to this device, so that the cluster need not be asked.
+func (r *Replica) Take(ctx context.Context, token uint64, pinned bool) error {
+	if v, _ := r.look(); v.tenure != nil {
+		return nil
+	}
+	var refusal error
+	err := r.seize(ctx, func(s *store.Store) error {
+		r.receiver.End()
+		if err := s.Checkpoint(ctx); err != nil {
+			return err
+		}
+		set := api.DataSet{ID: s.Copy().ID}
+		if resumes := pinned && s.Copy().Whole && s.Copy().Version.Token == token; !resumes {
+			set, refusal = r.claim(ctx, s, token)
+		}
+		switch {
+		case errors.Is(refusal, takeover.ErrOldImage):
+			return s.Distrust()
+		case refusal != nil:
+			return nil
+		}
+		return r.beginTenure(s, set, token)
+	})
+	if err = cmp.Or(err, refusal); err != nil {
+		return fmt.Errorf("the data is not in place: %w", err)
+	}
+	return nil
+}
+
+// claim commits the set with which the program starts.
+func (r *Replica) claim(ctx context.Context, s *store.Store, token uint64) (api.DataSet, error) {
+	set, err := r.Agent.Data(ctx, r.Name, "")
+	if err != nil {
+		return set, err
+	}
+	change := api.DataChange{Revision: set.Revision, Token: token, ID: set.ID, BeganEmpty: set.BeganEmpty}
+	if set.ID == "" {
+		if err := r.Former.Fetch(ctx, token); err != nil {
+			return set, err
+		}
+		r.foundsAs = cmp.Or(r.foundsAs, rand.Text())
+		change.ID = r.foundsAs
+		change.Current = []string{set.Device}
+		change.BeganEmpty = !s.Filled()
+		err = s.Adopt(change.ID)
+	} else {
+		change.Current, err = takeover.Decide(set, s.Copy(), r.askPeers(ctx, set))
+	}
+	if err != nil {
+		return set, err
+	}
+	if set, err = r.Agent.ChangeData(ctx, r.Name, change); err != nil {
+		return set, err
+	}
+	if r.foundsAs = ""; set.ID != change.ID {
+		return set, errNotChosen
+	}
+	return set, nil
+}
+
+func (r *Replica) askPeers(ctx context.Context, set api.DataSet) map[string]takeover.Copy {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	members, _ := r.Agent.Members(ctx) // an error is like no answer
+	peers := map[string]takeover.Copy{}
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	for _, m := range members.Members {
+		if m.Self || m.State != api.MemberAlive || !slices.Contains(set.Current, m.ID) {
+			continue
+		}
+		calls.Go(func() {
+			if d, err := call[Description](ctx, r.Agent, r.Name, topicDescribe, m.ID, question{}); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				peers[m.ID] = d.Copy
+			}
+		})
+	}
+	calls.Wait()
+	return peers
+}
+
+// Overdue returns an error while the lease must not be extended.
+func (r *Replica) Overdue() error {
+	if v, _ := r.look(); v.tenure != nil && v.tenure.overdue() {
+		return errors.New("a standby that lacks too much data could still take over")
+	}
+	return nil
+}
+
+// Failed returns the reason why the program must leave this device, or nil.
+func (r *Replica) Failed() error {
+	if v, _ := r.look(); v.tenure != nil {
+		return v.tenure.failed()
+	}
+	return nil
+}
+
+// Hand makes this device a standby again, after the program has ended. If it returns before ctx ends, only
+// devices with the last version can take the lock. ctx must end with the lease.
+func (r *Replica) Hand(ctx context.Context) {
+	v, _ := r.look()
+	t := v.tenure
+	if t == nil {
+		return
+	}
+	last, shared := t.finish(ctx)
+	r.disk.Lock()
+	defer r.disk.Unlock()
+	r.update(func(v *view) { v.tenure = nil })
+	err := r.useStore(context.WithoutCancel(ctx), func(s *store.Store) error {
+		if err := t.failed(); isDiskFailure(err) {
+			return err
+		}
+		if err := s.NoteFilled(); err != nil || !shared {
+			return err
+		}
+		return s.Seal(last)
+	})
+	if err != nil {
+		r.Log("%v", err)
+	}
+}

@@ -1,0 +1,260 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+const (
+	// pauseAfter is the time without a version after which the program is paused for one.
+	pauseAfter = 3 * time.Second
+	// No wait of the holder takes more than one part in lossShare of the allowed loss.
+	lossShare = 4
+	// A handover waits for a current standby until it has been silent for silentFor, which a slow card may
+	// need for one flush. It waits joinFor for any other.
+	silentFor = 10 * time.Second
+	joinFor   = 3 * time.Second
+	// handPoll is the pause between two looks of a handover.
+	handPoll = 10 * time.Millisecond
+)
+
+// tenure replicates the folders while this device holds the lock.
+type tenure struct {
+	Config
+	offer   stream.Offer
+	maxLoss time.Duration
+	began   time.Time
+	source  *capture.Source
+	revise  chan struct{} // the set may need a change
+
+	ctx         context.Context // of the tasks
+	stop        context.CancelFunc
+	tasks       sync.WaitGroup
+	stopCapture func()
+
+	mu       sync.Mutex
+	tracker  *takeover.Tracker
+	set      api.DataSet // without a Revision while the cluster has none, or has not answered
+	feeds    map[feedID]*feed
+	captured time.Time
+	trouble  error // of the last capture
+	failure  error
+}
+
+// beginTenure is called with disk held.
+func (r *Replica) beginTenure(s *store.Store, set api.DataSet, token uint64) (err error) {
+	base := s.Copy().Version
+	now := time.Now()
+	t := &tenure{
+		Config: r.Config, maxLoss: r.MaxLoss(), began: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: make(chan struct{}, 1),
+		offer: stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape()},
+	}
+	t.tracker = takeover.NewTracker(set, base, t.maxLoss, now)
+	if err := s.Own(t.offer.Run); err != nil {
+		return err
+	}
+	if t.source, err = capture.New(s.Folders(), tree.KeyOf(set.ID), r.Program, min(pauseAfter, t.maxLoss/lossShare)); err != nil {
+		return err
+	}
+	t.ctx, t.stop = context.WithCancel(context.Background())
+	capturing, cancel := context.WithCancel(t.ctx)
+	var captures sync.WaitGroup
+	t.stopCapture = func() {
+		cancel()
+		captures.Wait()
+	}
+	captures.Go(func() {
+		t.keepCapturing(capturing, func() {
+			r.disk.Lock()
+			defer r.disk.Unlock()
+			_ = s.NoteFilled() // replication goes on with a full disk
+		})
+	})
+	t.tasks.Go(func() { r.watchSet(t.ctx, t.observe) })
+	t.tasks.Go(t.keepSet)
+	r.update(func(v *view) {
+		v.tenure = t
+		v.stuck = nil
+	})
+	return nil
+}
+
+func (t *tenure) locked(do func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	do()
+}
+
+func (t *tenure) wake() {
+	select {
+	case t.revise <- struct{}{}:
+	default:
+	}
+}
+
+func (t *tenure) overdue() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.set.Revision != 0 && t.tracker.Overdue(time.Now())
+}
+
+func (t *tenure) failed() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.failure
+}
+
+// isDiskFailure reports whether the copies of the standbys are better than that of this device.
+func isDiskFailure(err error) bool {
+	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EUCLEAN) || errors.Is(err, tree.ErrReplaced)
+}
+
+func (t *tenure) keepCapturing(ctx context.Context, noteFilled func()) {
+	var noted capture.Version
+	for ctx.Err() == nil && t.failed() == nil {
+		began := time.Now()
+		v, err := t.source.Capture(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		t.noteCapture(v, err)
+		if v.Number > noted.Number && (noted.Used == 0 || v.At.Sub(noted.At) >= maintainEvery) {
+			noted = v
+			noteFilled()
+		}
+		pause(ctx, max(capture.Interval-time.Since(began), t.source.Rest(t.maxLoss/lossShare)), nil)
+	}
+}
+
+func (t *tenure) noteCapture(v capture.Version, err error) {
+	defer t.wake()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.trouble = err
+	if err == nil {
+		t.captured = v.At
+		t.tracker.Captured(t.offer.Name(v), v.At)
+	} else if isDiskFailure(err) && len(t.set.Current) > 1 { // without a standby, the program is best left running
+		t.failure = err
+	}
+}
+
+func (t *tenure) observe(set api.DataSet) {
+	defer t.wake()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if set.ID != "" && set.ID != t.offer.ID {
+		t.failure = errNotChosen
+	} else if set.ID == "" || set.Revision >= t.set.Revision {
+		t.set = set
+		t.tracker.Observe(set)
+	}
+}
+
+// proposal returns the change that the set needs. A holder whose disk has failed removes no standby.
+func (t *tenure) proposal() (change api.DataChange, needed bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.failure != nil || t.set.Revision == 0 {
+		return change, false
+	}
+	return t.tracker.Propose(t.offer.Run.Token, t.set.Pinned, time.Now())
+}
+
+func (t *tenure) commit(change api.DataChange) error {
+	ctx, cancel := context.WithTimeout(t.ctx, callTimeout)
+	defer cancel()
+	set, err := t.Agent.ChangeData(ctx, t.Name, change)
+	if err == nil {
+		t.observe(set)
+	}
+	return err
+}
+
+func (t *tenure) keepSet() {
+	dropFormer := sync.OnceFunc(func() {
+		t.tasks.Go(func() {
+			if err := t.Former.Drop(t.ctx); err != nil && t.ctx.Err() == nil {
+				t.Log("the cluster keeps the copy of --files until the next start: %v", err)
+			}
+		})
+	})
+	for t.ctx.Err() == nil {
+		change, needed := t.proposal()
+		if needed && t.commit(change) != nil {
+			pause(t.ctx, retryPause/2, nil)
+			continue
+		}
+		if len(change.Current) > 1 {
+			dropFormer()
+		}
+		pause(t.ctx, retryPause, t.revise)
+	}
+}
+
+// finish sends the last version, and ends the tenure. shared is true if a standby has that version, and no
+// device without it is current.
+func (t *tenure) finish(ctx context.Context) (last store.Commit, shared bool) {
+	defer t.source.Close()
+	defer t.tasks.Wait()
+	defer t.locked(t.stop)
+	t.stopCapture()
+	var current []string
+	var alone bool
+	t.locked(func() {
+		current = t.set.Current
+		alone = len(current) < 2 && len(t.feeds) == 0
+	})
+	if ctx.Err() != nil || t.failed() != nil || alone {
+		return last, false
+	}
+	v, err := t.source.Last(ctx)
+	if t.noteCapture(v, err); ctx.Err() != nil || t.failed() != nil {
+		return last, false
+	}
+	name := t.offer.Name(v)
+	if err != nil {
+		t.Log("only this device has the last changes: %v", err)
+		name = t.offer.Run
+	}
+	for began := time.Now(); err == nil && ctx.Err() == nil && t.awaits(current, name, time.Since(began)); {
+		pause(ctx, handPoll, nil)
+	}
+	t.locked(func() { t.tracker.Finish(name) })
+	t.wake()
+	for ctx.Err() == nil {
+		if change, needed := t.proposal(); !needed {
+			t.locked(func() { last = t.offer.Commit(v, t.tracker.Safe()) })
+			return last, len(change.Current) > 1
+		}
+		pause(ctx, handPoll, nil)
+	}
+	return last, false
+}
+
+// awaits reports whether a standby is still likely to confirm the last version.
+func (t *tenure) awaits(current []string, last takeover.Version, waited time.Duration) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	expected := func(device string) bool {
+		heard := t.began
+		if f := t.feeds[feedID{device: device}]; f != nil {
+			heard = f.heard
+		}
+		return device != t.set.Device && !t.tracker.Has(device, last) && time.Since(heard) < silentFor
+	}
+	joins := slices.ContainsFunc(slices.Collect(maps.Keys(t.feeds)), func(id feedID) bool { return !id.guest && expected(id.device) })
+	return (joins && waited < joinFor) || (slices.ContainsFunc(current, expected) && waited < t.maxLoss+silentFor)
+}

@@ -1,0 +1,62 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// lagFor is the lag from which a standby is a finding, although it may still take over.
+const lagFor = 30 * time.Second
+
+// dataWarnings has the codes of the warnings that are findings of their own.
+var dataWarnings = []string{api.WarningDataStuck, api.WarningDataChoice, api.WarningDataWear, api.WarningDataKept}
+
+// warnings returns the rule for the warnings with one of these codes, or for all others if code is "".
+func warnings(code string) func(*Facts) []found {
+	return perService(func(f *Facts, s service.Status) []found {
+		s.Warnings = slices.DeleteFunc(slices.Clone(s.Warnings), func(w api.ServiceWarning) bool {
+			if slices.Contains(dataWarnings, w.Code) {
+				return w.Code != code
+			}
+			return code != ""
+		})
+		return serviceWarning(f, s)
+	})
+}
+
+// dataOutdated tells of a service that waits for the device with its current data.
+func dataOutdated(_ *Facts, s service.Status) []found {
+	if s.Device != "" || !inTransit(s) || service.HasStandby(s.Service) || len(s.Outdated) == 0 || s.Down < settlesFor {
+		return nil
+	}
+	return []found{{
+		text:   s.Name + " waits for its current data.",
+		detail: onlyOn(s) + whyNotReady(s),
+		next:   s.UseCommand() + "   (accepts an older copy)",
+	}}
+}
+
+func onlyOn(s service.Status) string {
+	if len(s.CurrentOn) != 1 {
+		return ""
+	}
+	return fmt.Sprintf("The current data of %s is only on %s. ", s.Name, s.CurrentOn[0])
+}
+
+func dataBehind(_ *Facts, s service.Status) (all []found) {
+	for _, b := range s.Standbys {
+		if b.Ready && b.Data != nil && b.Data.BehindMS >= lagFor.Milliseconds() {
+			all = append(all, found{
+				device: b.DeviceName,
+				text:   fmt.Sprintf("The data of %s reaches %s late.", s.Name, b.DeviceName),
+				detail: "It is " + service.DescribeProgress(*b.Data) + ". A failover would lose these changes.",
+				next:   showService(s),
+			})
+		}
+	}
+	return all
+}

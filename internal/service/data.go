@@ -1,0 +1,158 @@
+package service
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+// DataDir has the journal and the restore points of each service with replicated folders.
+const DataDir = "/var/lib/edgeraft-data"
+
+// The default and the limits of --max-loss.
+const (
+	DefaultMaxLoss = time.Minute
+	minMaxLoss     = 5 * time.Second
+	maxMaxLoss     = 24 * time.Hour
+)
+
+// DataStateDir returns the private directory of a service's data. It may be a symbolic link to another disk.
+func DataStateDir(name string) string { return filepath.Join(DataDir, name) }
+
+// MaxLoss returns the age of the oldest change that a current standby may lack.
+func MaxLoss(s Spec) time.Duration {
+	return cmp.Or(time.Duration(s.MaxLossMS)*time.Millisecond, DefaultMaxLoss)
+}
+
+// DataLayout returns the replicated folders of a service.
+func DataLayout(s Spec) tree.Layout {
+	l := tree.Layout{Dirs: s.Data, Exclude: s.Exclude, Owners: tree.ByName}
+	if s.Compose != "" {
+		l.Owners = tree.ByNumber
+	}
+	return l
+}
+
+// Folders returns the folders of --files and --data.
+func Folders(s Spec) []string { return slices.Concat(s.Files, s.Data) }
+
+// ValidateData checks the options of replicated folders. It also serves plain locks.
+func ValidateData(s Spec) error {
+	if len(s.Data) == 0 && (len(s.Exclude) > 0 || s.MaxLossMS != 0 || s.DataOverMQTT) {
+		return errors.New("--exclude, --max-loss and --data-over-mqtt need --data")
+	}
+	if loss := MaxLoss(s); loss < minMaxLoss || loss > maxMaxLoss {
+		return fmt.Errorf("--max-loss must be %s to %s", format.Duration(minMaxLoss), format.Duration(maxMaxLoss))
+	}
+	for _, folder := range s.Data {
+		if i := slices.IndexFunc(s.Files, func(other string) bool { return Within(folder, other) || Within(other, folder) }); i >= 0 {
+			return fmt.Errorf("--data %s overlaps with --files %s", folder, s.Files[i])
+		}
+	}
+	return DataLayout(s).Check()
+}
+
+// DescribeProgress returns the state of a standby's data for people.
+func DescribeProgress(p api.DataProgress) string {
+	ms := func(n int64) string {
+		if n < time.Minute.Milliseconds() {
+			return fmt.Sprintf("%d s", n/1000)
+		}
+		return fmt.Sprintf("%d min", (n+30_000)/60_000)
+	}
+	text := fmt.Sprintf("catching up, %d %%", p.Percent)
+	switch p.State {
+	case api.DataFollowing:
+		return ms(p.BehindMS) + " behind"
+	case api.DataFirstCopy:
+		text = fmt.Sprintf("first copy, %d %%", p.Percent)
+	}
+	if p.LeftMS > 0 {
+		text += ", " + ms(p.LeftMS) + " left"
+	}
+	return text
+}
+
+// Copying reports whether a standby is on its way to a current copy.
+func Copying(b api.Standby) bool { return b.Data != nil && b.Data.State != api.DataFollowing }
+
+// SameStandby reports whether two states of a standby differ only in lag or progress.
+func SameStandby(a, b api.Standby) bool {
+	if Copying(a) && Copying(b) {
+		a.Reason = b.Reason
+	}
+	a.Data = b.Data
+	return a == b
+}
+
+// ReadyWithLag is Ready, with the lag of each standby that has data.
+func ReadyWithLag(s api.Service) (names []string) {
+	for _, b := range s.Standbys {
+		if b.Ready && b.Data != nil {
+			names = append(names, fmt.Sprintf("%s (%s)", b.DeviceName, DescribeProgress(*b.Data)))
+		} else if b.Ready {
+			names = append(names, b.DeviceName)
+		}
+	}
+	return names
+}
+
+// assessData withdraws the readiness of the standbys without a current copy. It takes both the cluster's set
+// and the device's own word for a standby to be ready.
+func (s *Status) assessData(holder Device, devices []Device) {
+	var progress map[string]api.DataProgress
+	if report := holder.Reports[s.Name]; holder.Alive && report.Token == s.Token && report.Data != nil {
+		progress = report.Data.Standbys
+	}
+	for _, d := range devices {
+		own := d.Reports[s.Name].Data
+		current, hasData := d.Current[s.Name]
+		if current {
+			s.CurrentOn = append(s.CurrentOn, d.Name)
+		}
+		i := slices.IndexFunc(s.Standbys, func(b api.Standby) bool { return b.Device == d.ID })
+		if i < 0 || (own == nil && !hasData) {
+			continue
+		}
+		b := &s.Standbys[i]
+		if p, ok := progress[d.ID]; ok && own != nil && d.Alive {
+			p.WrittenPerDay = own.WrittenPerDay
+			b.Data = &p
+		}
+		if !b.Ready {
+			continue
+		}
+		switch {
+		case own == nil:
+			b.Reason = "it was started without --data"
+		case Copying(*b):
+			b.Reason = DescribeProgress(*b.Data)
+		case s.Pinned:
+			b.Reason = "the service is pinned"
+		case own.NotReady != "":
+			b.Reason = own.NotReady
+			s.Outdated = append(s.Outdated, d.Name)
+		case !current && (hasData || s.Device != ""):
+			b.Reason = "its copy of the data is not current"
+		}
+		b.Ready = b.Reason == ""
+	}
+}
+
+// UseCommand returns the command with which a person starts a service on an outdated copy, or "".
+func (s *Status) UseCommand() string {
+	switch len(s.Outdated) {
+	case 0:
+		return ""
+	case 1:
+		return format.Command("sudo edgeraft data use %s %s", s.Name, s.Outdated[0])
+	}
+	return "sudo edgeraft data use " + s.Name + " DEVICE"
+}

@@ -1,0 +1,53 @@
+package service
+
+import (
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+)
+
+func TestStandbyNeedsCurrentData(t *testing.T) {
+	following := api.DataProgress{State: api.DataFollowing, BehindMS: 1000}
+	for _, c := range []struct {
+		current  bool
+		own      *api.DataReport
+		progress api.DataProgress
+		reason   string
+	}{
+		{true, &api.DataReport{}, following, ""},
+		{true, nil, following, "it was started without --data"},
+		{true, &api.DataReport{NotReady: "damaged"}, following, "damaged"},
+		{false, &api.DataReport{}, following, "its copy of the data is not current"},
+		{false, &api.DataReport{}, api.DataProgress{State: api.DataFirstCopy, Percent: 43, LeftMS: 240_000}, "first copy, 43 %, 4 min left"},
+	} {
+		device := func(id string, current bool, report api.ProgramReport) Device {
+			return Device{ID: id, Name: id, Alive: true, Told: true, Current: map[string]bool{"ha": current}, Reports: map[string]api.ProgramReport{"ha": report}}
+		}
+		seen := &api.DataReport{Standbys: map[string]api.DataProgress{"b": c.progress}}
+		all := new(Assessor).Assess(time.Now(), nil, []api.Lock{{Name: "ha", Owner: "a", Token: 5, State: api.LockHeld}}, []Device{
+			device("a", true, api.ProgramReport{State: api.ServiceRunning, Token: 5, Data: seen}),
+			device("b", c.current, api.ProgramReport{State: api.ProgramStandby, Data: c.own}),
+		})
+		if b := all[0].Standbys[0]; b.Reason != c.reason || b.Ready != (c.reason == "") {
+			t.Errorf("%+v, want the reason %q", b, c.reason)
+		}
+	}
+}
+
+func TestInvalidData(t *testing.T) {
+	for _, s := range []Spec{
+		{Data: []string{"relative"}},
+		{Data: []string{"/a", "/a/b"}},
+		{Data: []string{"/a"}, Files: []string{"/a/b"}},
+		{Data: []string{"/a"}, Exclude: []string{"["}},
+		{Data: []string{"/a"}, MaxLossMS: -1},
+		{Exclude: []string{"*.log"}},
+	} {
+		s.Name = "ha"
+		s.Units = []string{"ha.service"}
+		if Validate(s) == nil {
+			t.Errorf("%+v is accepted", s)
+		}
+	}
+}

@@ -1,0 +1,197 @@
+package install
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"syscall"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+// AutoData, as a folder of --data, stands for the folders in which the service seems to keep its data.
+const AutoData = "auto"
+
+// anonymousVolume matches the folder of a volume that has another name on each device.
+var anonymousVolume = regexp.MustCompile(`/volumes/[0-9a-f]{64}/_data$`)
+
+// ownFolders belong to one device. Through some of them, other members could choose what root runs here.
+var ownFolders = []string{"/etc/edgeraft", "/var/lib/edgeraft", service.UnitDir, service.DataDir, "/proc", "/sys", "/dev", "/run", "/boot"}
+
+func (o Options) autoData() bool { return o.Data != nil && slices.Contains(*o.Data, AutoData) }
+
+func (o Options) applyData(spec *service.Spec) error {
+	if o.Data != nil {
+		for _, name := range *o.Data {
+			switch name {
+			case AutoData:
+			case "":
+				spec.Data = nil
+				spec.Exclude = nil
+				spec.MaxLossMS = 0
+				spec.DataOverMQTT = false
+			default:
+				folder, err := filepath.Abs(name)
+				if err != nil {
+					return err
+				}
+				addData(spec, folder)
+			}
+		}
+	}
+	if o.Exclude != nil {
+		for _, pattern := range *o.Exclude {
+			if pattern == "" {
+				spec.Exclude = nil
+			} else if !slices.Contains(spec.Exclude, pattern) {
+				spec.Exclude = append(slices.Clone(spec.Exclude), pattern)
+			}
+		}
+	}
+	if o.MaxLoss != nil {
+		spec.MaxLossMS = o.MaxLoss.Milliseconds()
+	}
+	set(&spec.DataOverMQTT, o.DataOverMQTT)
+	return nil
+}
+
+// addData converts a folder of --files, and returns its path without symbolic links.
+func addData(spec *service.Spec, folder string) string {
+	if i := slices.Index(spec.Files, folder); i >= 0 {
+		spec.Files = slices.Concat(spec.Files[:i], spec.Files[i+1:])
+	}
+	if resolved, err := filepath.EvalSymlinks(folder); err == nil {
+		folder = resolved
+	}
+	if !slices.Contains(spec.Data, folder) {
+		spec.Data = append(slices.Clone(spec.Data), folder)
+	}
+	return folder
+}
+
+func overlap(folder string, others []string) (string, bool) {
+	i := slices.IndexFunc(others, func(other string) bool { return service.Within(folder, other) || service.Within(other, folder) })
+	if i < 0 {
+		return "", false
+	}
+	return others[i], true
+}
+
+// chooseData implements AutoData.
+func (d *draft) chooseData(ctx context.Context) error {
+	surveys, err := d.survey(ctx)
+	if err != nil {
+		return err
+	}
+	var found []string
+	for _, survey := range surveys {
+		found = append(found, survey.Folders...)
+	}
+	slices.Sort(found)
+	for _, folder := range found {
+		if _, covered := overlap(folder, d.Spec.Data); covered {
+			continue
+		}
+		_, own := overlap(folder, ownFolders)
+		switch info, err := os.Stat(folder); {
+		case own:
+			d.note("--data auto leaves out %s, which belongs to this device.", folder)
+		case err == nil && !info.IsDir():
+			d.note("--data auto leaves out %s, which is not a folder.", folder)
+		case anonymousVolume.MatchString(folder):
+			d.note("--data auto leaves out %s. Give this volume a name in the Compose file.", folder)
+		default:
+			d.chosen = append(d.chosen, addData(&d.Spec, folder))
+			d.note("--data auto has chosen %s.", folder)
+		}
+	}
+	if len(d.Spec.Data) == 0 {
+		return errors.New("--data auto has found no volume and no StateDirectory=; name the folder: --data FOLDER")
+	}
+	return nil
+}
+
+func (d *draft) definedData() service.Spec {
+	if d.defined == nil {
+		return service.Spec{}
+	}
+	return *d.defined
+}
+
+func (d *draft) lookAtData(ctx context.Context) error {
+	defined := d.definedData()
+	changes := !slices.Equal(d.Spec.Data, defined.Data) || !slices.Equal(d.Spec.Exclude, defined.Exclude)
+	if changes && d.before.Device != "" && d.before.Device != d.device {
+		return fmt.Errorf("%s has the newest data of %s, so change --data and --exclude there", d.before.DeviceName, d.Spec.Name)
+	}
+	present := service.DataLayout(d.Spec)
+	present.Dirs = nil
+	for _, folder := range d.Spec.Data {
+		if other, ok := overlap(folder, ownFolders); ok {
+			return fmt.Errorf("the folder %s overlaps with %s", folder, other)
+		}
+		if _, err := os.Stat(folder); !errors.Is(err, fs.ErrNotExist) {
+			present.Dirs = append(present.Dirs, folder)
+		} else if !slices.Contains(defined.Data, folder) && !slices.Contains(d.chosen, folder) {
+			return fmt.Errorf("there is no folder %s; type: sudo mkdir -p %s", folder, format.Word(folder))
+		}
+	}
+	entries, size, err := replica.Measure(ctx, present)
+	switch {
+	case size == 0:
+	case changes:
+		d.note("each standby gets a copy of %s in %d files and folders.", format.Size(uint64(size)), entries)
+	case d.previous == nil && d.before.Device != "":
+		d.note("the data of %s replaces the files of this device. Those that differ are kept in %s.", d.before.DeviceName, service.DataStateDir(d.Spec.Name))
+	}
+	return err
+}
+
+// prepareData creates missing folders, and the private directory on the disk of the first one.
+func (d *Device) prepareData(ctx context.Context, draft *draft) error {
+	spec := draft.Spec
+	if len(spec.Data) == 0 {
+		if len(draft.definedData().Data) == 0 {
+			return nil
+		}
+		return d.Agent.ForgetData(ctx, spec.Name)
+	}
+	for _, folder := range spec.Data {
+		if err := os.MkdirAll(folder, 0o755); err != nil {
+			return err
+		}
+	}
+	if err := os.MkdirAll(service.DataDir, 0o700); err != nil {
+		return err
+	}
+	private := service.DataStateDir(spec.Name)
+	disk := tree.MountOf(spec.Data[0])
+	var top syscall.Stat_t
+	onlyRootWrites := syscall.Stat(disk, &top) == nil && top.Uid == 0 && top.Mode&0o022 == 0
+	if _, err := os.Lstat(private); err == nil || !onlyRootWrites || disk == spec.Data[0] || disk == tree.MountOf(service.DataDir) {
+		return nil
+	}
+	beside := filepath.Join(disk, ".edgeraft-data", spec.Name)
+	if err := os.MkdirAll(beside, 0o700); err != nil {
+		return err
+	}
+	return os.Symlink(beside, private)
+}
+
+// showCopy reports whether this device is getting its copy, and shows the progress.
+func (d *Device) showCopy(b api.Standby) bool {
+	copying := service.Copying(b)
+	if copying && d.Progress != nil {
+		d.Progress(b.Data.Percent, service.DescribeProgress(*b.Data))
+	}
+	return copying
+}

@@ -1,0 +1,116 @@
+package runner
+
+import (
+	"context"
+	"os"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/sys/proctree"
+)
+
+// admitWait limits one wait for the data, so that the other conditions of an acquire are checked in between.
+const admitWait = 5 * time.Second
+
+// Data are the replicated folders of the program (internal/data/replica).
+type Data interface {
+	// Admit waits until this device may take the lock, and returns the ID of its copy.
+	Admit(ctx context.Context, wait time.Duration) (id string, err error)
+	// Take makes the folders ready before the program starts. The session may repeat the call.
+	Take(ctx context.Context, token uint64, pinned bool) error
+	// Overdue returns an error while a renewal must not count. It does not block.
+	Overdue() error
+	// Failed returns the reason why the program must leave this device. It does not block.
+	Failed() error
+	// Hand sends the last version after the program has ended. ctx ends with the lease.
+	Hand(ctx context.Context)
+}
+
+// ReportData sets the part of the report about replicated folders.
+func (r *Reporter) ReportData(data api.DataReport) {
+	r.Update(func(report *api.ProgramReport) { report.Data = &data })
+}
+
+func (o Options) admitData(ctx context.Context, wait time.Duration) (id string, err error) {
+	if o.Data == nil {
+		return "", nil
+	}
+	return o.Data.Admit(ctx, min(wait, admitWait))
+}
+
+// lacksData reports whether another attempt to start on this device would be in vain.
+func (o Options) lacksData() bool {
+	_, err := o.admitData(context.Background(), 0)
+	return err != nil
+}
+
+// checkData stops a program whose data has failed.
+func (s *session) checkData() {
+	if s.Data == nil {
+		return
+	}
+	if s.dataFailure = s.Data.Failed(); s.dataFailure != nil {
+		s.stop()
+	}
+}
+
+// handData keeps the lease until the standbys have the last version.
+func (s *session) handData(ctx context.Context, answers <-chan answer) {
+	if s.Data == nil {
+		return
+	}
+	leased, lose := context.WithCancel(context.WithoutCancel(ctx))
+	defer lose()
+	if s.fetching != nil || s.tenure.Phase(now()) != lock.Running { // saveFiles has ended the renewals
+		lose()
+	}
+	s.Reporter.Set(s.failures.state(api.ServiceStopping), s.failures.detail("it sends the last changes of its data"), s.held.Token)
+	handed := make(chan struct{})
+	go func() {
+		defer close(handed)
+		s.Data.Hand(leased)
+	}()
+	for {
+		select {
+		case <-handed:
+			return
+		case a := <-answers:
+			if a.err == nil {
+				s.tenure.Renewed(a.asked, now())
+			} else if client.Code(a.err) == api.CodeLockLost {
+				s.tenure.Lost()
+			}
+		case <-time.After(retryAfter):
+		}
+		s.manager.idle(ctx)
+		if s.tenure.Phase(now()) != lock.Running {
+			lose()
+		}
+	}
+}
+
+// Command has the processes of the command that runs under a lock. It implements capture.Program.
+type Command struct{ guard atomic.Int64 }
+
+// Processes returns parents before their children. The guard is not among them, so it can always end them.
+func (c *Command) Processes() []int {
+	return proctree.DescendantsOfChild(os.Getpid(), int(c.guard.Load()))
+}
+
+// Pause stops the processes. Parents stop first and continue last, so no shell sees a stopped job.
+func (c *Command) Pause() (resume func()) {
+	pids := c.Processes()
+	for _, pid := range pids {
+		_ = syscall.Kill(pid, syscall.SIGSTOP) // it may have ended
+	}
+	return func() {
+		for _, pid := range slices.Backward(pids) {
+			_ = syscall.Kill(pid, syscall.SIGCONT)
+		}
+	}
+}

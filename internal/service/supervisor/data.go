@@ -1,0 +1,71 @@
+package supervisor
+
+import (
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+
+	"github.com/edgeraft/edgeraft/internal/data/filesync"
+	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// startData replicates the accepted folders for as long as the supervisor lives. So a device that is
+// drained, or not ready for another reason, keeps a current copy.
+func (s *supervisor) startData() (stop func()) {
+	accepted := s.accepted.Spec
+	if len(accepted.Data) == 0 {
+		return func() {}
+	}
+	newest := func() service.Spec {
+		if order := s.order.Load(); order != nil && order.Spec != nil {
+			return *order.Spec
+		}
+		return accepted
+	}
+	host, _ := os.Hostname() // it is only a label
+	data := replica.New(replica.Config{
+		Config: store.Config{Layout: service.DataLayout(accepted), Dir: service.DataStateDir(s.name)},
+		Agent:  s.agent, Name: s.name, Program: s.workload, Report: s.reporter.ReportData, Log: logf,
+		MaxLoss:  func() time.Duration { return service.MaxLoss(newest()) },
+		OverMQTT: func() bool { return newest().DataOverMQTT },
+		Former:   filesync.Former{Cluster: s.agent, Lock: s.name, Dirs: accepted.Data, Staying: accepted.Files, Device: host, Log: logf},
+	})
+	data.Start()
+	s.data = data
+	return func() {
+		// The journal may take longer to replay than systemd allows for a stop.
+		_, _ = daemon.SdNotify(false, fmt.Sprint("EXTEND_TIMEOUT_USEC=", time.Minute.Microseconds()))
+		data.Close()
+	}
+}
+
+// Processes implements capture.Program.
+func (w *workload) Processes() []int { return w.slice.Processes() }
+
+// Pause implements capture.Program. It does nothing unless the service is up, because systemd waits for a
+// unit that starts in a frozen slice.
+func (w *workload) Pause() (resume func()) {
+	r := w.up.Load()
+	if r == nil {
+		return func() {}
+	}
+	r.freeze(true)
+	return func() { r.freeze(false) }
+}
+
+func (r *run) freeze(frozen bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	// After the kill, the slice of a Compose project must stay frozen.
+	if r.killed && (frozen || r.project != nil) {
+		return
+	}
+	if err := r.slice.Freeze(frozen); err != nil && !frozen {
+		logf("the service is killed, because it cannot be continued: %v", err)
+		r.slice.Kill()
+	}
+}
