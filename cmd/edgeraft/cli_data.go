@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/parse"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -158,7 +158,7 @@ var dataRestoreCommand = command{
 
 func parsePast(text string, now time.Time) (time.Time, error) {
 	if age, ok := strings.CutSuffix(text, " ago"); ok {
-		if d, err := api.ParseDuration(age); err == nil && d >= 0 {
+		if d, err := parse.Duration(age); err == nil && d >= 0 {
 			return now.Add(-d), nil
 		}
 	}

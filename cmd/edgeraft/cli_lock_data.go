@@ -17,6 +17,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/sys/parse"
 )
 
 // dataFlags has the flags about replicated folders that `lock` and `service add` share.
@@ -68,7 +69,7 @@ func (f *lockFlags) dataStore(spec service.Spec) (c store.Config, err error) {
 		c.Layout.Owners = tree.NoOwners
 	}
 	parent, base := filepath.Split(spec.Data[0])
-	if c.Dir, err = filepath.Abs(cmp.Or(f.dataState, parent+"."+base+".edgeraft")); err != nil {
+	if c.Dir, err = parse.AbsPath(cmp.Or(f.dataState, parent+"."+base+".edgeraft")); err != nil {
 		return c, err
 	}
 	if slices.ContainsFunc(service.Folders(spec), func(dir string) bool { return service.Within(c.Dir, dir) || service.Within(dir, c.Dir) }) {

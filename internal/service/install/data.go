@@ -16,6 +16,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/parse"
 )
 
 // AutoData, as a folder of --data, stands for the folders in which the service seems to keep its data.
@@ -40,7 +41,7 @@ func (o Options) applyData(spec *service.Spec) error {
 				spec.MaxLossMS = 0
 				spec.DataOverMQTT = false
 			default:
-				folder, err := filepath.Abs(name)
+				folder, err := parse.AbsPath(name)
 				if err != nil {
 					return err
 				}
