@@ -141,14 +141,15 @@ func (i *inspector) follow(ctx context.Context) {
 	if spec.Version == i.followed.version && time.Since(i.followed.at) < followEvery {
 		return
 	}
-	i.followed.version = spec.Version
-	i.followed.at = time.Now()
 	program, err := os.Executable()
 	if err == nil {
 		_, err = command.Output(ctx, "systemd-run", "--quiet", "--collect", "--unit=edgeraft-follow@"+i.name+".service",
 			program, "service", "add", "--socket="+i.accepted.Agent, i.name)
 	}
-	if err != nil {
+	if err != nil { // the command for the previous definition may still run
 		logf("the new definition is not accepted yet: %v", err)
+		return
 	}
+	i.followed.version = spec.Version
+	i.followed.at = time.Now()
 }
