@@ -45,6 +45,7 @@ func TestServiceCommands(t *testing.T) {
 	// Small distributions have no D-Bus daemon.
 	s.machines[2].says("systemctl mask --now dbus.socket dbus.service")
 	s.step("refusals", s.refusals)
+	s.step("an old wrapper that may not signal its program", s.withoutCapKill)
 	s.step("add", s.addWiki)
 	defer s.forbidOverlaps("wiki", "redis-server")()
 	s.step("the unit as it is", s.unitAsItIs)
@@ -83,6 +84,23 @@ func (s *site) refusals() {
 	if after := m.says(traces); after != before {
 		s.t.Errorf("a refusal changed something:\n%s\n%s", before, after)
 	}
+}
+
+// withoutCapKill has a unit like Debian's openvpn-server@.service: root without CAP_KILL, and a program
+// that changes its user. Only systemd's watchdog can end it.
+func (s *site) withoutCapKill() {
+	pair := s.machines[:2]
+	defer s.forbidOverlaps("vpn")()
+	for _, m := range pair {
+		m.write("/etc/systemd/system/vpn.service",
+			"[Service]\nCapabilityBoundingSet=CAP_SETUID CAP_DAC_OVERRIDE\nExecStart=/usr/bin/setpriv --reuid=nobody /usr/local/bin/vpn 100000\n")
+		m.says("cp /bin/sleep /usr/local/bin/vpn")
+		m.addAsBefore("vpn")
+		m.says("systemctl start vpn")
+	}
+	s.holder("vpn", pair...)
+	pair[0].says("edgeraft service move vpn device-2 && ! pgrep --exact vpn")
+	s.on(pair, "edgeraft service remove vpn")
 }
 
 func (s *site) addWiki() {
@@ -145,7 +163,7 @@ func (s *site) crashLoop() {
 	m := s.holder("wiki")
 	other := without(s.machines, m)[0]
 	m.says("touch /var/lib/wiki/broken && systemctl kill --signal=KILL --kill-whom=main wiki")
-	other.soon("edgeraft why; true", "wiki.service ended: exit code 7: cannot read the pages")
+	other.soon("edgeraft service status wiki | grep 'failing on'", "exit code 7: cannot read the pages")
 	other.says("edgeraft service move wiki")
 	other.soon("edgeraft service status wiki", m.name()+": not ready: it failed here")
 	m.says("rm /var/lib/wiki/broken && edgeraft service add wiki", "ready standby")
