@@ -151,6 +151,10 @@ func (m *machine) kill() {
 			_ = p.Kill()
 		}
 	}
+	// systemd-nspawn ends after the last process. Until then one may still write to the machine's folder.
+	for end := time.Now().Add(bootTime); len(pids) > 0 && m.proc.Running() && time.Now().Before(end); {
+		time.Sleep(10 * time.Millisecond)
+	}
 	m.proc.Kill()
 }
 
