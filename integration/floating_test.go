@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
@@ -77,4 +78,50 @@ func TestFloatingAddress(t *testing.T) {
 	third := reached(second)
 	wrappers[third].Kill() // the guard of the wrapper removes the address
 	reached(third)
+}
+
+// The interface is chosen when the lock is acquired, and again while the program runs.
+func TestVirtualIPChangesItsInterface(t *testing.T) {
+	t.Parallel()
+	a := loneAgent(t)
+	ip := func(commands string) string {
+		cmd := exec.Command("ip", "-n", a.net.Namespace(a.i), "-batch", "-")
+		cmd.Stdin = strings.NewReader(commands)
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s: %v: %s", commands, err, out)
+		}
+		return string(out)
+	}
+	plug := func(link, address string) {
+		ip(fmt.Sprintf("link add %s up type veth peer name %[1]s-far\nlink set %[1]s-far up\naddr add %s dev %[1]s\n", link, address))
+	}
+	awaitOn := func(link string) {
+		lab.Eventually(t, "only "+link+" has the address", time.Minute*slowness, func() error {
+			if out := ip("addr show to 10.78.0.5\n"); strings.Count(out, "inet ") != 1 || !strings.Contains(out, link) {
+				return errors.New(out)
+			}
+			return nil
+		})
+	}
+	plug("usb0", "10.78.0.1/24")
+	status, err := a.status()
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &cluster{t: t, agents: []*agent{a}}
+	if err := a.client.Drain(t.Context(), status.Node.ID, true); err != nil {
+		t.Fatal(err)
+	}
+	a.run("lock", "--ip", "10.78.0.5", "--restart", "web", "--", "sleep", "1000")
+	c.awaitScreens("is not ready: the device is drained")
+	ip("link del usb0\n")
+	plug("usb0", "10.78.0.1/24")
+	if err := a.client.Drain(t.Context(), status.Node.ID, false); err != nil {
+		t.Fatal(err)
+	}
+	awaitOn("usb0")
+	plug("wlan0", "10.78.0.2/24")
+	ip("link set usb0-far down\n")
+	awaitOn("wlan0")
 }
