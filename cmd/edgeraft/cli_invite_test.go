@@ -10,7 +10,10 @@ import (
 // A terminal is asked for the invitation, and does not show it.
 func TestJoinAsksForTheInvitation(t *testing.T) {
 	key := seal.NewKey().Text()
-	for typed, code := range map[string]int{key + "\n": exitDone, "\x03": exitNo, key + "\x03": exitNo, "\n": exitUsage} {
+	for typed, code := range map[string]int{
+		key + "\n": exitDone, "\x03": exitNo, key + "\x03": exitNo, "\n": exitUsage,
+		"Invitation: " + key[:30] + "\r\n" + key[30:] + "\n": exitDone, key[:30] + "\n\n": exitUsage,
+	} {
 		agent := serveFake(t, "", answers(fakeAnswers))
 		p := onTerminal(t, []string{"EDGERAFT_SOCKET=" + agent.socket}, "join")
 		p.await("it is not shown): ")
