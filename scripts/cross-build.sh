@@ -55,6 +55,13 @@ for target in "$@"; do
 	settings "$target" >/dev/null
 done
 
+# These packages are on no hot path, and the binary is smaller if their calls are not inlined.
+compact=
+for packages in ./cmd ./internal/compat ./internal/config ./internal/monitor ./internal/service ./internal/data/filesync \
+	github.com/BurntSushi/toml github.com/godbus/dbus github.com/miekg/dns; do
+	compact="$compact -gcflags=$packages/...=-l"
+done
+
 dist=${DIST:-dist}
 mkdir -p "$dist"
 echo "edgeraft $version"
@@ -65,7 +72,7 @@ for target in "$@"; do
 	# The settings are words on purpose: NAME=value each.
 	# shellcheck disable=SC2086
 	env CGO_ENABLED=0 GOOS=linux $env_of_target \
-		go build -tags nethttpomithttp2 -trimpath -ldflags "-s -w -X github.com/edgeraft/edgeraft/internal/sys/release.version=$version" -o "$out" ./cmd/edgeraft
+		go build $compact -tags nethttpomithttp2 -trimpath -ldflags "-s -w -X github.com/edgeraft/edgeraft/internal/sys/release.version=$version" -o "$out" ./cmd/edgeraft
 	if ! is_static "$out"; then
 		echo "cross-build: $out is not a static ELF binary" >&2
 		exit 1
