@@ -41,11 +41,17 @@ func buildPackage(t testing.TB, version string) string {
 		t.Fatal(err)
 	}
 	name := strings.TrimSpace(string(arch))
+	built.Lock()
+	defer built.Unlock()
+	dist := filepath.Join(built.dir, version)
+	deb := filepath.Join(dist, fmt.Sprintf("edgeraft_%s-1_%s.deb", version, name))
+	if _, err := os.Stat(deb); err == nil {
+		return deb
+	}
 	cmd := exec.Command("../../scripts/package.sh", name)
-	dist := t.TempDir()
 	cmd.Env = append(os.Environ(), "VERSION="+version, "DIST="+dist)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("package.sh: %v\n%s", err, out)
 	}
-	return filepath.Join(dist, fmt.Sprintf("edgeraft_%s-1_%s.deb", version, name))
+	return deb
 }
