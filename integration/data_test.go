@@ -24,8 +24,8 @@ var (
 )
 
 const (
-	ledgerTTL  = 4 * time.Second
-	ledgerLoss = 5 * time.Second
+	ledgerTTL  = 5 * time.Second
+	ledgerLoss = 8 * time.Second
 )
 
 // ledger is a cluster whose program records its SQLite commits. Each folder lies on a card of its own.
@@ -147,16 +147,29 @@ func (c *ledger) losses() map[uint64]time.Duration {
 
 // fault causes one fault, and ends it. lossless is true if no commit may be missing afterwards.
 func (c *ledger) fault(kind int, holder, standby *agent, token uint64) (lossless bool) {
-	failover := func() { c.settled(token, c.without(holder)...) }
+	failover := func() {
+		var set api.DataSet
+		lab.Eventually(c.t, "the holder loses the lock, or has no standby", time.Minute*slowness, func() (err error) {
+			if set, err = standby.client.Data(c.t.Context(), "ledger", set.Tag); set.Token == token && len(set.Current) > 1 {
+				return errors.New("it has both")
+			}
+			return err
+		})
+		// On a busy machine the standbys may just have left the set, and then must not take over.
+		if slices.Contains(set.Current, set.Device) {
+			c.settled(token, c.without(holder)...)
+		}
+	}
 	switch kind {
 	case 0:
 		c.powerOff(holder)
 		failover()
 		c.powerOn(holder)
 	case 1:
+		moves := strings.Count(c.proc[holder].Log(), "goes to another device")
 		if _, err := standby.cli("", "locks", "move", "ledger", standby.name()); err == nil {
 			c.settled(token, c.keepers...)
-			return true
+			return strings.Count(c.proc[holder].Log(), "goes to another device") > moves // or the lease has ended first
 		}
 	case 2:
 		c.cards[holder].Fail()

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
@@ -91,12 +93,23 @@ func (t *tenure) feed(id feedID, request following) error {
 	return nil
 }
 
+// relay outlasts a restart of this device's agent. The receiver recognizes a repeated message.
+func (t *tenure) relay(ctx context.Context, topic, device string, message []byte) ([]byte, error) {
+	for {
+		answer, err := t.Agent.CallProgram(ctx, t.Name, topic, device, message)
+		if err == nil || ctx.Err() != nil || client.Code(err) == api.CodeNoAnswer {
+			return answer, err
+		}
+		pause(ctx, retryPause, nil)
+	}
+}
+
 // send ends at the first error. The standby reports its own failures, and asks for a new stream.
 func (t *tenure) send(ctx context.Context, device string, f *feed) {
 	sender := stream.Sender{
 		Offer: t.offer, Cursor: t.source.Subscribe(),
 		Call: func(ctx context.Context, message []byte) ([]byte, error) {
-			return t.Agent.CallProgram(ctx, t.Name, f.topic(), device, message)
+			return t.relay(ctx, f.topic(), device, message)
 		},
 		Progress: func(missing, total int64) {
 			t.locked(func() {
