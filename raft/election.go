@@ -80,6 +80,10 @@ func (c *Core) voteSaved() {
 	c.elapsed = 0
 	if c.role == Candidate {
 		c.timeout = c.campaignTimeout() + 2*wrote + c.cfg.Random(2*wrote+1)
+	} else {
+		// A campaign of this voter would depose the winner before it is known.
+		wait := min(wrote, c.cfg.StallTicks)
+		c.timeout += wait + c.cfg.Random(wait+1)
 	}
 }
 

@@ -15,9 +15,8 @@ import (
 // violation.
 func directed(t *testing.T, voters, ttlTicks int, prepare func(*lockWorld), harm func(w *lockWorld, owner *wrapper, lead *Node)) {
 	t.Helper()
-	runs := 0
-	for seed := uint64(1); seed <= directedRuns; seed++ {
-		w := newLockWorld(seed, *traced, profile{voters: voters})
+	run := func(seed uint64, events int) (v *Violation, harmed bool) {
+		w := newLockWorld(seed, events, profile{voters: voters})
 		w.ending, w.calm = true, true // no other faults
 		w.ttl, w.spread = raft.Time(ttlTicks)*raft.Time(Tick), Tick/10
 		prepare(w)
@@ -32,13 +31,21 @@ func directed(t *testing.T, voters, ttlTicks int, prepare func(*lockWorld), harm
 			}
 		}
 		if owner == nil || lead == nil || owner.n == lead {
-			continue
+			return nil, false
 		}
-		runs++
 		w.calm = false
 		harm(w, owner, lead)
-		if v := w.Failed(); v != nil {
-			t.Fatalf("run %d: %v", runs, v)
+		return w.Failed(), true
+	}
+	runs := 0
+	for seed := uint64(1); seed <= directedRuns; seed++ {
+		v, harmed := run(seed, 0)
+		if v != nil {
+			v, _ = run(seed, *traced) // a trace doubles the time of a run
+			t.Fatal(v)
+		}
+		if harmed {
+			runs++
 		}
 	}
 	if runs < directedRuns/3 {

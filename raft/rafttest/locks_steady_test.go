@@ -16,7 +16,7 @@ func steady(t *testing.T, seeds uint64, harm func(w *lockWorld, owner *wrapper))
 		seeds = *seedCount
 	}
 	for seed := range seeds {
-		w := newTimedLockWorld(seed, *traced, profile{voters: 3, sleepy: true}, func(cfg *raft.Config) {
+		w := newTimedLockWorld(seed, 0, profile{voters: 3, sleepy: true}, func(cfg *raft.Config) {
 			cfg.HeartbeatTicks = second / 2
 			cfg.ElectionTicks = second * 12 / 10
 			cfg.StallTicks = 0
