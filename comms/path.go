@@ -15,7 +15,7 @@ import (
 const (
 	// maxPaths is the number of sessions of one device with a confirmed address. It equals the
 	// number of sessions that a seal.Sealer stores for one device.
-	maxPaths = 4
+	maxPaths = 10
 	// challengePause is the least time between two challenges to one address.
 	challengePause = 50 * time.Millisecond
 )

@@ -37,6 +37,7 @@ type peerLink struct {
 	// confirmed means that a probe was answered since the link was last broken, so the link
 	// works in both directions.
 	confirmed, broken bool
+	loss              lossMeter
 	nextProbe         time.Time
 	probePause        time.Duration // from one probe of a broken link to the next
 }
@@ -122,6 +123,9 @@ type LinkStatus struct {
 	Broken    bool
 	Heard     time.Time // the last packet; zero: none
 	RoundTrip time.Duration
+	// LossPercent is the share of the packets from the device that are lost. It is 0 unless the
+	// loss is high and has lasted for a minute.
+	LossPercent int
 }
 
 // Peers returns the known devices, ordered by ID.
@@ -136,7 +140,7 @@ func (c *Comms) Peers() []Peer {
 			pl := &p.links[i]
 			info.Links = append(info.Links, LinkStatus{
 				Link: c.links[i].Name(), Used: i == best,
-				Broken: pl.broken, Heard: pl.heard, RoundTrip: pl.roundTrip,
+				Broken: pl.broken, Heard: pl.heard, RoundTrip: pl.roundTrip, LossPercent: pl.loss.lasting(now),
 			})
 		}
 		peers = append(peers, info)

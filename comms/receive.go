@@ -71,6 +71,7 @@ func (c *Comms) recordSource(l *link, in seal.Received, src netip.AddrPort, now 
 		return
 	}
 	p.links[l.index].recordPacket(now, c.presenceTimeout())
+	p.links[l.index].loss.record(in.Skipped, now)
 	if !l.Addressed() {
 		return
 	}

@@ -63,6 +63,9 @@ const (
 	// The backoff doubles from firstBackoff to maxBackoff.
 	firstBackoff = 200 * time.Millisecond
 	maxBackoff   = 10 * time.Second
+	// absentBackoff is the limit while no broker takes TCP connections. Such an attempt costs a
+	// broker nothing, and the cluster stands still until one succeeds.
+	absentBackoff = 600 * time.Millisecond
 	// takenOverBackoff follows when another client has connected with this device's client ID.
 	// It keeps the two clients from disconnecting each other all the time.
 	takenOverBackoff = 30 * time.Second

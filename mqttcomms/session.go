@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -74,9 +75,17 @@ func (l *Link) run() {
 		}
 		if index == 0 {
 			pause = nextBackoff(pause)
+			if isAbsent(err) {
+				pause = min(pause, absentBackoff)
+			}
 			waitFor(l.ctx, jitter(pause))
 		}
 	}
+}
+
+func isAbsent(err error) bool {
+	failed, ok := errors.AsType[*net.OpError](err)
+	return ok && failed.Op == "dial"
 }
 
 func isTakenOver(err error) bool {

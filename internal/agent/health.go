@@ -147,6 +147,13 @@ func (d *device) fillFacts(f *health.Device, st server.Status) {
 	if from, reason := d.comms.stranger(); reason != nil {
 		f.Stranger = health.Stranger{From: from, Reason: reason.Error(), SameKey: errors.Is(reason, seal.ErrAuth)}
 	}
+	for _, p := range d.comms.Peers() {
+		for _, link := range p.Links {
+			if name := nameOf(st.Config, p.ID); name != "" && link.LossPercent > 0 {
+				f.Lossy = append(f.Lossy, health.LossyLink{From: name, Percent: link.LossPercent})
+			}
+		}
+	}
 	f.Was = string(d.formerMember(st))
 	if found := d.discovery.current(); found.Peers == 0 && len(st.Config.Members) == 0 {
 		f.Others = found.Others

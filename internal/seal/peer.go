@@ -30,10 +30,10 @@ const (
 	// that run on an old copy. Forged and recorded packets can ask for both.
 	lostSessionPause = time.Second
 	outdatedPause    = 50 * time.Millisecond
-	// maxSessions is the number of sessions with one device: an old session, its successor,
-	// and those of a copy of the device. Beyond it, the session without packets for the
+	// maxSessions is the number of sessions with one device: an old session, its successors
+	// from the hellos of both sides, and those of a copy of the device. Beyond it, the session without packets for the
 	// longest time is removed.
-	maxSessions = 4
+	maxSessions = 2*maxHandshakes + 2
 	// maxRuns is the number of runs that are stored for one boot of a device.
 	maxRuns = 4
 	// maxPeers is the number of devices in the table of a Sealer. See evictPeer.
@@ -121,11 +121,27 @@ type session struct {
 func (p *peer) currentSession(now time.Time) *session {
 	var best *session
 	for _, x := range p.sessions {
-		if !x.heard.IsZero() && now.Sub(x.began) < maxAge && (best == nil || x.heard.After(best.heard)) {
+		if !x.heard.IsZero() && now.Sub(x.began) < maxAge && !p.replaced(x, now) && (best == nil || x.heard.After(best.heard)) {
 			best = x
 		}
 	}
 	return best
+}
+
+// replaced reports whether a session that was due for renewal has a living successor. Otherwise
+// each late packet would select the old session again, and start another handshake.
+func (p *peer) replaced(old *session, now time.Time) bool {
+	return !now.Before(old.renewAt) && slices.ContainsFunc(p.sessions, func(x *session) bool {
+		return now.Before(x.renewAt) && x.heard.After(old.heard.Add(-silentAfter))
+	})
+}
+
+// lastUse counts the begin of a session as a use, because its first packet may be under way.
+func (x *session) lastUse() time.Time {
+	if x.heard.IsZero() {
+		return x.began
+	}
+	return x.heard
 }
 
 // mayRetry reports whether it is time for another hello or introduction. If so, it counts this
@@ -211,19 +227,21 @@ func (s *Sealer) dropPending(p *peer, n int) {
 	p.pending = slices.Delete(p.pending, 0, n)
 }
 
-// addSession stores a new session, and removes the sessions of older boots. The caller holds
-// mu.
+// addSession stores a new session, and removes the sessions of older boots, and the expired
+// sessions of all devices. The caller holds mu.
 func (s *Sealer) addSession(x *session, now time.Time) {
 	p := x.peer
-	p.sessions = slices.DeleteFunc(p.sessions, func(old *session) bool {
-		ended := old.boot < x.boot && x.boot > 0 || now.Sub(old.began) >= maxAge
-		if ended {
-			delete(s.sessions, old.local)
-		}
-		return ended
-	})
+	for _, other := range s.peers {
+		other.sessions = slices.DeleteFunc(other.sessions, func(old *session) bool {
+			ended := (other == p && old.boot < x.boot) || now.Sub(old.began) >= maxAge
+			if ended {
+				delete(s.sessions, old.local)
+			}
+			return ended
+		})
+	}
 	if len(p.sessions) == maxSessions {
-		slices.SortFunc(p.sessions, func(a, b *session) int { return a.heard.Compare(b.heard) })
+		slices.SortFunc(p.sessions, func(a, b *session) int { return a.lastUse().Compare(b.lastUse()) })
 		delete(s.sessions, p.sessions[0].local)
 		p.sessions = slices.Delete(p.sessions, 0, 1)
 	}

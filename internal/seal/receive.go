@@ -21,6 +21,9 @@ type Received struct {
 	Plain []byte
 	// Met is true for the first packet of a new session.
 	Met bool
+	// Skipped is the number of packets of the session that are missing directly before this one.
+	// It is -1 for a late packet, which an earlier one has reported as missing.
+	Skipped int
 	// The caller sends Replies to the source of the packet. If Routed is set, it sends them to
 	// the known address of ReplyTo instead. An unproved sender gets at most one reply, and no
 	// longer one than its packet.
@@ -84,6 +87,10 @@ func (s *Sealer) receiveData(packet []byte, now time.Time) Received {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	in.Skipped = -1
+	if newest := x.window.newest; counter > newest {
+		in.Skipped = int(min(counter-newest-1, WindowSize))
+	}
 	if !x.window.accept(counter) {
 		return Received{Err: ErrReplay}
 	}

@@ -32,6 +32,7 @@ type Device struct {
 	HomeAssistantError string   // why this device cannot publish there
 	NarrowPaths        []string // IDs of the members that answer only short packets
 
+	Lossy   []LossyLink
 	Foreign Foreign
 	Copies  []string // members with a refused copy
 	// Applicants are devices that wait for their admission.

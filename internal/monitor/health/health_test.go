@@ -99,6 +99,7 @@ var cases = []struct {
 	{"disk_stuck", facts(leaderless(time.Minute), status(func(s *api.Status) { s.Storage.WritingMS = 42_000 })), "The disk of attic is stuck: a write does not come back. It has lasted 42s."},
 	{"log_full", facts(status(func(s *api.Status) { s.Storage.LogBytes = 95 })), "The log of attic is nearly full."},
 	{"snapshot_too_large", facts(device(func(d *Device) { d.TooLarge = true })), "too large"},
+	{"link_lossy", facts(device(func(d *Device) { d.Lossy = []LossyLink{{"cellar", 20}} })), "from cellar to attic. Up to 20 %"},
 	{"card_worn", facts(status(func(s *api.Status) { s.Storage.Card = &api.Card{Device: "mmcblk0", LifeUsedPercent: 110} })), "The card of attic is worn out. mmcblk0 reports that 100 %"},
 	{"clock_wrong", facts(status(func(s *api.Status) { s.Clock = &api.Clock{Time: "1970"} })), "The clock of attic is wrong. It says 1970."},
 	{"fine", facts(status(func(s *api.Status) { s.Clock, s.UptimeMS = &api.Clock{Time: "1970"}, 60_000 })), "Everything is fine."},

@@ -60,6 +60,7 @@ var online = []entry{
 	{"alarm_failed", api.LevelLook, ofDevice, alarmFailed},
 	{"home_assistant_failed", api.LevelLook, ofDevice, homeAssistantFailed},
 	{"old_data_kept", api.LevelLook, ofDevice, oldDataKept},
+	{"link_lossy", api.LevelLook, ofDevice, linkLossy},
 	{"card_worn", api.LevelLook, ofDevice, cardWorn},
 	{"disk_low", api.LevelLook, ofDevice, diskLow},
 	{"clock_wrong", api.LevelLook, ofDevice, clockWrong},
