@@ -24,7 +24,8 @@ type peerConn struct {
 
 type peerAddr struct {
 	net.Addr
-	uid uint32
+	uid  uint32
+	conn *net.UnixConn
 }
 
 func (c peerConn) LocalAddr() net.Addr { return c.addr }
@@ -33,7 +34,7 @@ func (l peerListener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
 	if local, ok := conn.(*net.UnixConn); ok {
 		if uid, ok := peerUser(local); ok {
-			return peerConn{local, peerAddr{local.LocalAddr(), uid}}, nil
+			return peerConn{local, peerAddr{local.LocalAddr(), uid, local}}, nil
 		}
 	}
 	return conn, err

@@ -12,6 +12,14 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
+const (
+	// watchPiece is the largest write to a watcher, in bytes.
+	watchPiece = 128 << 10
+	// smallBatch is the size up to which a write may block: all watchers together then hold half of
+	// maxAnswerBytes.
+	smallBatch = maxAnswerBytes / 2 / maxWatchers / sentFactor
+)
+
 // watcher streams changes to one caller.
 type watcher struct {
 	server  *Server
@@ -156,22 +164,37 @@ func (w *watcher) end(f *failure) {
 // waits until the memory for size bytes is free. The first call also sends the header, so that the
 // caller knows at once that the connection works.
 func (w *watcher) send(size int, encode func(*bytes.Buffer)) error {
+	for offset := 0; ; offset += watchPiece {
+		// A caller that does not read must hold none of the memory that all watchers share. So it
+		// waits here, and a large batch is encoded again for each piece.
+		if size > smallBatch {
+			if err := w.req.awaitWritable(); err != nil {
+				return err
+			}
+		}
+		if last, err := w.sendPiece(size, offset, encode); last || err != nil {
+			return err
+		}
+	}
+}
+
+func (w *watcher) sendPiece(size, offset int, encode func(*bytes.Buffer)) (last bool, err error) {
 	release, err := w.server.answers.take(w.req.r.Context(), sentFactor*size)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer release()
 	var out bytes.Buffer
 	encode(&out)
 	if w.begun && out.Len() == 0 {
-		return nil
+		return true, nil
 	}
 	body := out.Bytes()
 	contentType := "application/x-ndjson"
 	if w.req.wantsSSE() {
 		contentType = sseType
 		if body, err = asSSE(body); err != nil {
-			return err
+			return false, err
 		}
 	}
 	if !w.begun {
@@ -182,8 +205,9 @@ func (w *watcher) send(size int, encode func(*bytes.Buffer)) error {
 		header.Set(api.HeaderApplied, strconv.FormatUint(w.applied, 10))
 		w.req.w.WriteHeader(http.StatusOK)
 	}
-	if err := w.req.write(body); err != nil {
-		return err
+	end := min(offset+watchPiece, len(body))
+	if err := w.req.write(body[offset:end]); err != nil {
+		return false, err
 	}
-	return w.req.control.Flush()
+	return end == len(body), w.req.control.Flush()
 }
