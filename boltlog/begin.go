@@ -103,6 +103,10 @@ func (l *Log) startEpoch(c *content) error {
 	c.device.Boot++
 	l.stored, l.first, l.last = c.ring, c.ring.First, c.lastEntry()
 	l.ring.restart(c.ring.Epoch)
+	l.staging = c.staging
+	if s := c.stored.Snapshot; s != nil {
+		l.covered = s.Index
+	}
 	if err := l.disk.begin(c, l.ring.slots); err != nil {
 		return err
 	}
@@ -115,7 +119,7 @@ func (l *Log) startEpoch(c *content) error {
 	if err := l.ring.writeBoot(l.disk, c.ring.Epoch+1, c.device.Boot, c.stored.State); err != nil {
 		return err
 	}
-	return l.seal(sealing{state: c.stored.State, first: l.first, last: l.last, boot: &c.device, records: c.unsealed})
+	return l.seal(sealing{state: c.stored.State, first: l.first, last: l.last, boot: &c.device, records: c.unsealed, sweep: math.MaxInt})
 }
 
 // newRing gives c a new ring and an empty log.

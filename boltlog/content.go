@@ -17,6 +17,7 @@ import (
 //   - "ring" has the ring (ring.go).
 //   - "data" has the entries that are no longer in the ring, the snapshot, and the
 //     promise in a founding (values.go).
+//   - "snapshots" has the data of large snapshots (staging.go).
 //
 // The values in "state", the entries and the promise have a version and a
 // checksum of package wire. The head of the snapshot has a checksum of its data.
@@ -53,8 +54,10 @@ func (d *device) identity(known identityFile) Identity {
 }
 
 // putState stores a value in the bucket "state".
-func putState(tx *bolt.Tx, key []byte, value any) error {
-	b, err := wire.AppendStored(nil, format, value)
+func putState(tx *bolt.Tx, key []byte, value any) error { return putVersioned(tx, key, format, value) }
+
+func putVersioned(tx *bolt.Tx, key []byte, version byte, value any) error {
+	b, err := wire.AppendStored(nil, version, value)
 	if err != nil {
 		return err
 	}
@@ -73,9 +76,10 @@ type ringState struct {
 
 // content is the whole content of a database.
 type content struct {
-	device device
-	ring   ringState
-	stored raft.Stored
+	device  device
+	ring    ringState
+	stored  raft.Stored
+	staging staging
 
 	inRing   Written  // cost of the saves in the ring
 	unsealed []record // entries that are only in the ring
@@ -146,6 +150,10 @@ func (c *content) visit(bucket []byte, e element) {
 		c.state[string(e.key)] = e.value
 	case string(bucketRing):
 		c.ringAt, c.ringValue = e.at, e.value
+	case string(bucketSnapshots):
+		if c.err == nil {
+			c.err = c.addStaged(e.key, e.value)
+		}
 	case string(bucketData):
 		if c.err == nil {
 			c.err = c.addPiece(e.key, e.value)
@@ -165,7 +173,11 @@ func (c *content) readState(size int64) (*ring, error) {
 	if c.stored.State, err = wire.DecodeHardState(c.state[string(keyHard)]); err != nil {
 		return nil, unreadable("the hard state", err)
 	}
-	if err := wire.DecodeStored(c.state[string(keyRingState)], format, &c.ring); err != nil {
+	err = wire.DecodeStored(c.state[string(keyRingState)], format, &c.ring)
+	if errors.Is(err, wire.ErrVersion) {
+		err = wire.DecodeStored(c.state[string(keyRingState)], formatStaged, &c.ring)
+	}
+	if err != nil {
 		return nil, unreadable("the state of the ring", err)
 	}
 	if len(c.ring.ID) != ringIDLen || c.ring.First == 0 || c.ring.First-1 > c.ring.Last {

@@ -105,7 +105,17 @@ func (d *disk) update(f func(*bolt.Tx) error) error {
 	// Every page that was allocated was written, and then the meta page.
 	stats := tx.Stats()
 	d.wrote(int(stats.GetPageAlloc())+pageSize, 2)
+	d.dropMappedPages()
 	return d.countFree()
+}
+
+// dropMappedPages takes the pages that bbolt has read out of the resident memory of
+// the process. They stay in the page cache. An error only costs memory.
+func (d *disk) dropMappedPages() {
+	_ = d.db.View(func(tx *bolt.Tx) error {
+		_, _, _ = unix.Syscall(unix.SYS_MADVISE, d.db.Info().Data, uintptr(tx.Size()), unix.MADV_DONTNEED)
+		return nil
+	})
 }
 
 // zeros writes zeros between two offsets, and makes them durable. A

@@ -29,6 +29,8 @@ type Log struct {
 	state       raft.HardState
 	stored      ringState // as of the newest transaction
 	ring        ring
+	covered     raft.Index // by the stored snapshot
+	staging     staging
 	unsealed    []record // entries that are only in the ring
 	payload     []byte   // of the current save
 }
@@ -65,13 +67,18 @@ func (l *Log) Save(s raft.Save) error {
 	if err != nil || len(s.Entries) > 0 || s.Snapshot != nil { // a vote fits even if the disk is full
 		l.disk.full = errors.Is(err, raft.ErrDiskFull)
 	}
+	return l.conclude(fmt.Sprintf("save %d to", s.Seq), err)
+}
+
+// conclude ends a write. Each error but a full disk is final.
+func (l *Log) conclude(doing string, err error) error {
 	l.disk.publish()
 	switch {
 	case errors.Is(err, raft.ErrDiskFull):
-		return fmt.Errorf("save %d to %s: %w", s.Seq, l.db.Path(), err)
+		return fmt.Errorf("%s %s: %w", doing, l.db.Path(), err)
 	case err != nil:
 		err = readOnly(err)
-		l.failed = fmt.Errorf("save %d to %s: %w: %w", s.Seq, l.db.Path(), ErrFailed, err)
+		l.failed = fmt.Errorf("%s %s: %w: %w", doing, l.db.Path(), ErrFailed, err)
 		return l.failed
 	}
 	return nil
@@ -92,6 +99,11 @@ func (l *Log) save(s *raft.Save) error {
 	fresh, err := recordsOf(s.Entries)
 	if err != nil {
 		return err
+	}
+	if s.Snapshot != nil {
+		if err := l.prepare(s.Snapshot); err != nil {
+			return err
+		}
 	}
 	kept := l.unsealed
 	switch {
@@ -114,6 +126,9 @@ func (l *Log) save(s *raft.Save) error {
 	l.disk.stats.Saves++
 	l.disk.stats.Saving += time.Since(began)
 	l.disk.mu.Unlock()
+	if s.Snapshot != nil {
+		return l.sweepAll()
+	}
 	return nil
 }
 

@@ -245,7 +245,7 @@ func TestContentIsChecked(t *testing.T) {
 		}, ErrDamaged},
 		{"no ring", func(tx *bolt.Tx) error { return tx.DeleteBucket(bucketRing) }, ErrDamaged},
 		{"no state of the ring", remove(bucketState, keyRingState), ErrDamaged},
-		{"newer state of the ring", put(bucketState, keyRingState, stored(2, 1)), ErrVersion},
+		{"newer state of the ring", put(bucketState, keyRingState, stored(formatStaged+1, 1)), ErrVersion},
 		{"no data", func(tx *bolt.Tx) error { return tx.DeleteBucket(bucketData) }, ErrDamaged},
 		{"a key that is none", put(bucketData, []byte("abc"), entry(commands(2, 11, 11)[0])), ErrDamaged},
 		{"an empty entry", put(bucketData, pieceKey(kindEntry, 11, 0), nil), ErrDamaged},

@@ -20,6 +20,8 @@ type sealing struct {
 	snapshot    *raft.Snapshot
 	founding    *raft.Founding
 	boot        *device // not nil: store this device with its new boot number
+	stage       int     // bytes of the staged snapshot to write
+	sweep       int     // pieces of garbage to delete
 	leave       int     // pages that must stay free
 }
 
@@ -37,13 +39,25 @@ func (l *Log) seal(s sealing) error {
 	pages, old := fixedPages+pagesOf(kept), d.snapshot
 	if s.snapshot != nil {
 		d.snapshot = snapshotPages(s.snapshot) // the next one will have a similar size
-		pages += d.snapshot
+		pages += dataPages(len(s.snapshot.Data) - l.staging.written)
 		s.leave = fixedPages - old // the pages of the old snapshot become free
+		if d.free < pages+d.reserve() {
+			s.sweep = math.MaxInt
+		}
 	}
+	if s.stage > 0 {
+		pages += dataPages(s.stage)
+		s.leave = fixedPages
+	}
+	var staged staging
 	err := guard("commit", func() error {
 		err := d.fitting(pages, s.leave, func(tx *bolt.Tx) error {
 			state.FileBytes = uint64(d.size)
-			return errors.Join(l.putValues(tx.Bucket(bucketData), s), s.putState(tx), putState(tx, keyRingState, &state), d.putHistory(tx))
+			staged = l.staging // a transaction that does not fit is repeated
+			if err := errors.Join(l.putValues(tx.Bucket(bucketData), s), staged.put(tx, s)); err != nil {
+				return err
+			}
+			return errors.Join(s.putState(tx), putVersioned(tx, keyRingState, staged.format(), &state), d.putHistory(tx))
 		})
 		if err != nil {
 			return err
@@ -62,6 +76,12 @@ func (l *Log) seal(s sealing) error {
 	d.stats.Seals++
 	d.mu.Unlock()
 	l.stored = state
+	l.first = s.first
+	l.state = s.state
+	l.staging = staged
+	if s.snapshot != nil {
+		l.covered = s.snapshot.Index
+	}
 	l.ring.restart(state.Epoch)
 	l.unsealed = nil
 	return nil
@@ -78,11 +98,6 @@ func (l *Log) putValues(b *bolt.Bucket, s sealing) error {
 		if r.index >= s.first {
 			err = errors.Join(err, putValue(b, kindEntry, r.index, r.stored))
 		}
-	}
-	if s.snapshot != nil {
-		head, encoding := wire.AppendSnapshotHead(nil, *s.snapshot)
-		err = errors.Join(err, encoding, dropValues(b, kindSnapshotHead, 0, 1), dropValues(b, kindSnapshot, 0, 1),
-			putValue(b, kindSnapshotHead, 0, head), putValue(b, kindSnapshot, 0, s.snapshot.Data))
 	}
 	if s.founding != nil {
 		err = errors.Join(err, dropValues(b, kindFounding, 0, 1))

@@ -59,8 +59,10 @@ func pagesOf(records []record) int {
 }
 
 // snapshotPages returns the number of pages of a snapshot, with branches.
-func snapshotPages(s *raft.Snapshot) int {
-	leaves := len(s.Data)/pieceSize/4 + 1
+func snapshotPages(s *raft.Snapshot) int { return dataPages(len(s.Data)) }
+
+func dataPages(bytes int) int {
+	leaves := bytes/pieceSize/4 + 1
 	return leaves + leaves/32 + 1
 }
 
@@ -73,7 +75,7 @@ func (d *disk) forEntries() int { return fixedPages + d.snapshot + d.snapshot/4 
 func (d *disk) reserve() int { return d.forEntries() + underWay*d.slots }
 
 // step is the least number of pages by which the file grows.
-func (d *disk) step() int { return 4 * d.slots }
+func (d *disk) step() int { return 2 * d.slots }
 
 // Short reports whether less than the reserve is free. It first tries to enlarge
 // the file, so the caller should repeat the call from time to time while the

@@ -24,7 +24,7 @@ const (
 	pieceSize = (pageSize-headerLen)/4 - elementLen - keyLen
 )
 
-// Kinds of values. Only entries have an index.
+// Kinds of values. The index of a snapshot is its generation (staging.go).
 const (
 	kindFounding     = 1 // the promise of a blank device that founds a cluster with others
 	kindSnapshotHead = 2
@@ -36,6 +36,8 @@ func pieceKey(kind byte, index raft.Index, piece int) []byte {
 	key := binary.BigEndian.AppendUint64(append(make([]byte, 0, keyLen), kind), uint64(index))
 	return binary.BigEndian.AppendUint32(key, uint32(piece))
 }
+
+func indexOf(key []byte) raft.Index { return raft.Index(binary.BigEndian.Uint64(key[1:])) }
 
 func putValue(b *bolt.Bucket, kind byte, index raft.Index, value []byte) error {
 	for piece := 0; ; piece++ {
@@ -69,9 +71,15 @@ func (c *content) addPiece(key, piece []byte) error {
 	if len(key) != keyLen || len(piece) > pieceSize {
 		return fmt.Errorf("%w: %x is no value", ErrDamaged, key)
 	}
-	kind, index := key[0], raft.Index(binary.BigEndian.Uint64(key[1:]))
+	kind, index := key[0], indexOf(key)
 	if !bytes.Equal(key, pieceKey(kind, index, len(c.value)/pieceSize)) {
 		return fmt.Errorf("%w: a piece before %x is missing", ErrDamaged, key)
+	}
+	if kind == kindSnapshot && len(c.value) == 0 {
+		// A buffer that grows would need several times the memory. readSnapshot reports a bad head.
+		if _, size, err := wire.DecodeSnapshotHead(c.head); err == nil && size <= raft.DefaultMaxSnapshotBytes {
+			c.value = make([]byte, 0, size)
+		}
 	}
 	if c.value = append(c.value, piece...); len(piece) == pieceSize {
 		return nil
@@ -83,6 +91,7 @@ func (c *content) addPiece(key, piece []byte) error {
 		return c.readFounding(value)
 	case kindSnapshotHead:
 		c.head = value
+		c.staging.stored = index
 		return nil
 	case kindSnapshot:
 		return c.readSnapshot(value)

@@ -3,6 +3,7 @@ package raft
 import (
 	"fmt"
 	"hash/crc32"
+	"slices"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -236,6 +237,9 @@ func (c *Core) receiveSnapshot(m Message, b SnapshotRequest) error {
 		c.incoming = in
 	}
 	if b.Offset == uint64(len(in.Data)) {
+		if b.Offset > 0 { // a buffer that grows in steps would need several times the memory
+			in.Data = slices.Grow(in.Data, int(in.Size-b.Offset))
+		}
 		in.Data = append(in.Data, b.Data...)
 	}
 	if uint64(len(in.Data)) == in.Size {

@@ -121,8 +121,11 @@ type Config struct {
 	// may. The loop calls it, so it must not block.
 	MayPromote func(raft.NodeID) bool
 	// SnapshotBytes is the size of the applied log, in bytes of memory, after which
-	// a snapshot replaces it. 0: DefaultSnapshotBytes.
+	// a snapshot replaces it at the latest. 0: DefaultSnapshotBytes.
 	SnapshotBytes int
+	// DelaySnapshot, if not nil, reports that the state is growing for a
+	// short time. The log may then grow to maxDelay times SnapshotBytes. The loop calls it.
+	DelaySnapshot func() bool
 	// DeadAfter is the silence after which a voter counts as dead, so that a
 	// learner takes its place. 0: never. The leader counts it on its monotonic
 	// clock.

@@ -22,12 +22,13 @@ type disk struct {
 	short bool           // last reported value
 	tried time.Time      // when the goroutine last wrote, or last asked for room
 
-	began   atomic.Pointer[time.Time] // start of the current write; nil: no write
-	mu      sync.Mutex
-	waiting *raft.Save
-	wake    chan struct{} // has one element if there may be work
-	quit    chan struct{}
-	ended   chan struct{}
+	began      atomic.Pointer[time.Time]  // start of the current write; nil: no write
+	compaction atomic.Pointer[compaction] // nil: none; only the goroutine uses its fields
+	mu         sync.Mutex
+	waiting    *raft.Save
+	wake       chan struct{} // has one element if there may be work
+	quit       chan struct{}
+	ended      chan struct{}
 }
 
 // result reports which saves are durable, or the final error.
@@ -83,8 +84,8 @@ func (d *disk) run() {
 	}
 	for {
 		var retry <-chan time.Time // nil: never
-		if d.full || d.short {
-			retry = time.After(time.Until(d.tried.Add(roomEvery)))
+		if pause, ok := d.pause(); ok {
+			retry = time.After(pause)
 		}
 		select {
 		case <-d.wake:
@@ -95,18 +96,23 @@ func (d *disk) run() {
 		case <-d.quit:
 			return
 		}
-		r, tell := d.write()
-		if !tell {
-			continue
-		}
-		select {
-		case d.results <- r:
-		case <-d.quit:
+		if r, tell := d.write(); tell && !d.report(r) {
 			return
 		}
-		if r.err != nil {
+		if err := d.compact(); err != nil {
+			d.report(result{err: err})
 			return
 		}
+	}
+}
+
+// report passes a result to the loop, and returns whether the goroutine goes on.
+func (d *disk) report(r result) bool {
+	select {
+	case d.results <- r:
+		return r.err == nil
+	case <-d.quit:
+		return false
 	}
 }
 
@@ -117,7 +123,7 @@ func (d *disk) write() (r result, tell bool) {
 	s := d.take()
 	if s != nil {
 		d.began.Store(&began)
-		r.err = d.log.Save(*s)
+		r.err = d.save(*s)
 		if alone, rest, ok := snapshotFirst(s, d.state.Commit); ok && errors.Is(r.err, raft.ErrDiskFull) {
 			if r.err = d.log.Save(alone); r.err == nil {
 				s, d.state, r.state = &rest, alone.State, alone.Seq

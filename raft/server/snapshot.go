@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -31,10 +32,7 @@ const shortShare = 8
 
 // snapshot takes a snapshot when enough entries were applied since the last one.
 func (s *Server) snapshot() {
-	enough := s.cfg.SnapshotBytes
-	if s.core.Short() {
-		enough = min(enough/shortShare, s.cfg.Core.MaxUnsavedBytes/2)
-	}
+	enough := s.snapshotAfter()
 	if s.sinceSnapshot < enough || s.failed != nil {
 		return
 	}
@@ -46,7 +44,33 @@ func (s *Server) snapshot() {
 	s.drain()
 }
 
+// maxDelay limits Config.DelaySnapshot.
+const maxDelay = 2
+
+// snapshotAfter returns the size of applied entries at which a snapshot is due.
+func (s *Server) snapshotAfter() int {
+	usual := s.cfg.SnapshotBytes
+	was := s.snapshotDelayed
+	s.snapshotDelayed = s.cfg.DelaySnapshot != nil && s.cfg.DelaySnapshot()
+	switch {
+	case s.core.Short():
+		return min(usual/shortShare, s.cfg.Core.MaxUnsavedBytes/2)
+	case s.disk.compaction.Load() != nil:
+		return math.MaxInt // a newer snapshot would start the work again
+	case s.snapshotDelayed && !was:
+		return usual / shortShare // makes room for the entries of the delay
+	case s.snapshotDelayed:
+		return maxDelay * usual
+	}
+	return usual - s.snapshotEarly
+}
+
+// staggerSnapshot moves the next snapshot forward by up to a quarter of its interval.
+// All devices apply the same entries, and would keep their cards busy at the same time.
+func (s *Server) staggerSnapshot() { s.snapshotEarly = s.cfg.Core.Random(s.cfg.SnapshotBytes/4 + 1) }
+
 func (s *Server) takeSnapshot() error {
+	s.staggerSnapshot()
 	err := s.core.Snapshot(s.parts.App.Snapshot())
 	s.sinceSnapshot = 0
 	if !errors.Is(err, raft.ErrBusy) {

@@ -103,6 +103,9 @@ func (w *workload) snapshot(c content, i raft.Index) *raft.Snapshot {
 		}
 	}
 	data := w.bytes(w.r.IntN(3) * w.r.IntN(6000))
+	if !w.growing && w.r.IntN(8) == 0 {
+		data = w.bytes(140 << 10) // staged in several transactions
+	}
 	return &raft.Snapshot{
 		Index: i, Term: term, ConfigIndex: 1, Data: data, Sum: crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli)),
 		Config: &raft.Configuration{Members: []raft.Member{{ID: raft.NodeIDFrom([10]byte{1}), Name: "a", Role: raft.Voter}}},
