@@ -32,15 +32,23 @@ const (
 var ErrBadSnapshot = errors.New("not a snapshot of the replicated state")
 
 // Snapshot returns the whole state as bytes.
-func (a *App) Snapshot() []byte { return a.encode(a.staged) }
+func (a *App) Snapshot() []byte { return append(a.SnapshotHead(), a.inner.Snapshot()...) }
 
 // Backup returns the state for a backup: a snapshot without the staged restore.
-func (a *App) Backup() []byte { return a.encode(nil) }
+func (a *App) Backup() []byte { return append(a.BackupHead(), a.inner.Snapshot()...) }
 
-func (a *App) encode(s *staged) []byte {
-	inner := a.inner.Snapshot()
+// SnapshotHead returns the part of a Snapshot that precedes the inner App's.
+func (a *App) SnapshotHead() []byte { return a.encodeHead(a.staged) }
+
+// BackupHead returns the part of a Backup that precedes the inner App's snapshot.
+func (a *App) BackupHead() []byte { return a.encodeHead(nil) }
+
+// Restoring reports whether a Snapshot would also have the pieces of a restore.
+func (a *App) Restoring() bool { return a.staged != nil }
+
+func (a *App) encodeHead(s *staged) []byte {
 	const head, usualRecord = 128, 32
-	room := len(inner) + head + len(a.table.byKey)*usualRecord
+	room := head + len(a.table.byKey)*usualRecord
 	if s != nil {
 		room += len(s.data)
 	}
@@ -56,7 +64,7 @@ func (a *App) encode(s *staged) []byte {
 		b = binary.AppendUvarint(b, uint64(len(s.data)))
 		b = append(b, s.data...)
 	}
-	return append(b, inner...)
+	return b
 }
 
 func (t *table) append(b []byte) []byte {

@@ -18,11 +18,28 @@ const snapshotVersion = 1
 var ErrBadSnapshot = errors.New("not a snapshot of the key/value state")
 
 // Snapshot returns the whole state as bytes. It runs on the goroutine of Apply.
-func (s *Store) Snapshot() []byte {
+func (s *Store) Snapshot() []byte { return s.SnapshotAfter(nil) }
+
+// SnapshotAfter returns head followed by a Snapshot, in a new buffer.
+func (s *Store) SnapshotAfter(head []byte) []byte {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	// keyOverhead exceeds the size of the numbers of a key.
-	b := append(make([]byte, 0, s.bytes+32), snapshotVersion)
+	return s.encode(head, false)
+}
+
+// SharedSnapshot is SnapshotAfter. From then on the values of the state share memory
+// with the result, which must not be changed. So a snapshot that is kept costs little memory.
+func (s *Store) SharedSnapshot(head []byte) []byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.encode(head, true)
+}
+
+func (s *Store) encode(head []byte, share bool) []byte {
+	// The numbers of a key take at most numberBytes of its keyOverhead.
+	const numberBytes = 32
+	size := len(head) + numberBytes + s.bytes - len(s.items)*(keyOverhead-numberBytes)
+	b := append(append(make([]byte, 0, size), head...), snapshotVersion)
 	b = binary.AppendUvarint(b, uint64(s.applied))
 	b = binary.AppendUvarint(b, uint64(len(s.items)))
 	for key := range s.order.from("") {
@@ -33,6 +50,10 @@ func (s *Store) Snapshot() []byte {
 		b = binary.AppendUvarint(b, uint64(it.deadline))
 		b = binary.AppendUvarint(b, uint64(len(it.value)))
 		b = append(b, it.value...)
+		if share && it.value != nil {
+			it.value = b[len(b)-len(it.value) : len(b) : len(b)]
+			s.items[key] = it
+		}
 	}
 	return b
 }

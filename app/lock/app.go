@@ -44,11 +44,14 @@ func (a *App) Apply(e raft.Entry) []byte {
 func (a *App) Due() raft.Time { return a.inner.Due() }
 
 // Snapshot returns the whole state as bytes.
-func (a *App) Snapshot() []byte {
+func (a *App) Snapshot() []byte { return slices.Concat(a.SnapshotHead(), a.inner.Snapshot()) }
+
+// SnapshotHead returns the part of a Snapshot that precedes the inner App's.
+func (a *App) SnapshotHead() []byte {
 	a.mu.RLock()
 	own := stored{Level: a.level, Locks: a.locks, Settings: a.settings}
 	a.mu.RUnlock()
-	return slices.Concat(own.encode(), a.inner.Snapshot())
+	return own.encode()
 }
 
 // Restore replaces the whole state by the state in a Snapshot. After an error the state is

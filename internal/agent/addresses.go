@@ -55,7 +55,9 @@ func (t *addressTask) run(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
-			t.save()
+			if !d.hurried.Load() {
+				t.save()
+			}
 			return nil
 		case <-t.moved:
 			moved = time.Now()

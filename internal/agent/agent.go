@@ -12,7 +12,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/app"
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/boltlog"
@@ -29,13 +28,15 @@ type agent struct {
 	log     *slog.Logger
 	started time.Time
 	db      *boltlog.Log
-	opened  boltlog.Opened
-	program *Program // the program that contains this agent, or nil
+	opened  boltlog.Opened // only newDevice may use its Stored
+	blank   bool           // the database was empty at the start
+	founded bool           // it had a cluster
+	program *Program       // the program that contains this agent, or nil
 	// volatile: the data directory lies in memory, and the settings do not allow that.
 	volatile bool
 
 	// The replicated state.
-	app    *envelope.App // contains store, the locks, and the state of program
+	app    *machine // contains store, the locks, and the state of program
 	store  *kv.Store
 	lessor *lock.Lessor
 
@@ -65,15 +66,16 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	cfg := o.config
 	a := &agent{
 		cfg: cfg, log: logger, started: time.Now(), db: db, opened: opened, program: o.program,
+		blank:    boltlog.Blank(opened.Stored),
+		founded:  !opened.Stored.State.Cluster.IsZero(),
 		watchers: app.NewHistory(cfg.Limits.WatchHistoryBytes),
 		events:   app.NewEvents(),
 		volatile: cfg.VolatileStorage != config.VolatileAllow && doctor.IsVolatile(cfg.DataDir),
 	}
 	a.store = kv.New(kv.Options{Restored: a.watchers.Restored, Observe: a.keysChanged})
-	withLocks := lock.New(o.program.beside(a.store))
-	a.app = envelope.New(withLocks)
-	a.lessor = lock.NewLessor(&withLocks.State, opened.Identity.ID)
-	a.locks = lock.NewAgent(&withLocks.State, lockNode{a}, opened.Identity.ID, osBoot(), cfg.Timing.Election)
+	a.app = newMachine(a.store, o.program)
+	a.lessor = lock.NewLessor(&a.app.locks.State, opened.Identity.ID)
+	a.locks = lock.NewAgent(&a.app.locks.State, lockNode{a}, opened.Identity.ID, osBoot(), cfg.Timing.Election)
 	a.services = newServices(a)
 	a.socket = app.New(app.Config{
 		Node: a, Store: a.store, Locks: a.locks, History: a.watchers, Events: a.events, Log: logger,
@@ -103,7 +105,9 @@ func (a *agent) keysChanged(c kv.Change) {
 // run runs the agent until ctx ends or a task fails. It returns errReopen if the agent must be
 // created again.
 func (a *agent) run(ctx context.Context, socket net.Listener) error {
-	err := runTasks(ctx,
+	running, stop := a.afterWindDown(ctx)
+	defer stop()
+	err := runTasks(running,
 		func(ctx context.Context) error { return a.socket.Serve(ctx, socket) },
 		a.device.run,
 		func(ctx context.Context) error { return a.program.begin(ctx, a) },

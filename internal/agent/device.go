@@ -130,6 +130,7 @@ type device struct {
 	replaces []raft.NodeID // the IDs that this device had before it lost its storage
 	started  time.Time
 	cancel   context.CancelFunc // ends the device
+	hurried  atomic.Bool        // it stops while leases run out, so it stores no hints
 
 	backInCluster atomic.Bool // the cluster has listed one of replaces
 
@@ -168,6 +169,7 @@ func (a *agent) newDevice(invitation seal.Key) (*device, error) {
 	if d.server, err = server.New(a.serverConfig(d), server.Parts{Comms: d.comms, Log: a.db, App: a.app, Lessor: a.lessor, Monitor: d}, a.opened.Stored); err != nil {
 		return nil, errors.Join(err, d.comms.Close())
 	}
+	a.opened.Stored = raft.Stored{} // or the first snapshot and log would stay in memory
 	return d, nil
 }
 
@@ -195,6 +197,7 @@ func (a *agent) serverConfig(d *device) server.Config {
 		MadeRun:       func(r raft.Run) bool { return identity.IsRun(id.Key, r.Boot, r.Session) },
 		HealthChanged: d.judge.wake,
 		SnapshotBytes: a.cfg.Limits.LogBytes / snapshotShare,
+		DelaySnapshot: a.app.Restoring,
 		ManualJoin:    a.cfg.Join == config.JoinManual,
 		Milestone:     raft.Time(openAfterFounding.Milliseconds()),
 		MayJoin:       a.mayJoin,

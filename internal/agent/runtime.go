@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"os"
 	"runtime"
-	"runtime/debug"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -27,7 +26,7 @@ func setRuntime() {
 	}
 	var info unix.Sysinfo_t
 	if os.Getenv("GOMEMLIMIT") == "" && unix.Sysinfo(&info) == nil {
-		debug.SetMemoryLimit(memoryGoal(uint64(info.Totalram) * uint64(info.Unit)))
+		followLiveHeap(memoryGoal(uint64(info.Totalram) * uint64(info.Unit)))
 	}
 }
 

@@ -284,7 +284,7 @@ func (a *agent) awaitMigration(ctx context.Context) error {
 				return nil
 			}
 		}
-		if u.has(chosenName) && boltlog.Blank(a.opened.Stored) {
+		if u.has(chosenName) && a.blank {
 			return errReopen
 		}
 	}
