@@ -10,6 +10,7 @@
 #   -within TIME     stops after this time
 #
 # With "-test.run TestHeld -held 5m" it measures in place of that what a held lock costs.
+# With "-test.run TestSteady -rounds 8" it counts the stops by slow cards and network outages.
 set -eu
 self=$(realpath "$0")
 cd "$(dirname "$self")/../bench/locks"

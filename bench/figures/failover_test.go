@@ -24,6 +24,7 @@ type failure struct {
 
 var failures = []failure{
 	{"killed, clients write", false, kill, restart},
+	{"killed with a lone write in its socket", false, killAfterWrite, restart},
 	{"killed, no traffic", true, kill, restart},
 	{"without power or network, clients write", false, isolate, heal},
 	{"without power or network, no traffic", true, isolate, heal},
@@ -41,6 +42,12 @@ func restart(_ *lab.Network, _ int, leader *agents.Agent) {
 	leader.Start()
 }
 
+// killAfterWrite lets the next write reach the leader's socket, so that no closed port is reported for it.
+func killAfterWrite(_ *lab.Network, _ int, leader *agents.Agent) {
+	leader.Process.Pause()
+	time.AfterFunc(10*time.Millisecond, leader.Process.Kill)
+}
+
 // TestFailover measures how long the remaining devices are without a leader.
 func TestFailover(t *testing.T) {
 	c, net := found(t)
@@ -53,7 +60,7 @@ func TestFailover(t *testing.T) {
 // closed connections.
 func TestFailoverMQTT(t *testing.T) {
 	c, net := foundMQTT(t, 3, "mqtt")
-	for _, f := range failures[:4] {
+	for _, f := range failures[:5] {
 		f.name = "through a broker: " + f.name
 		f.measure(t, c, net)
 	}

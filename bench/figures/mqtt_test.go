@@ -22,16 +22,48 @@ allow_anonymous true
 func foundMQTT(t *testing.T, n int, transport string) (*agents.Cluster, *lab.Network) {
 	t.Helper()
 	needFigures(t)
-	lab.NeedCommand(t, "mosquitto", "mosquitto")
 	net := lab.New(t, n+1)
+	startBroker(t, net)
+	return foundAtBroker(t, net, transport), net
+}
+
+// startBroker starts a broker on the last device.
+func startBroker(t *testing.T, net *lab.Network) *lab.Process {
+	t.Helper()
+	lab.NeedCommand(t, "mosquitto", "mosquitto")
 	config := filepath.Join(t.TempDir(), "conf")
 	if err := os.WriteFile(config, []byte(brokerConfig), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	net.Start(n+1, lab.Command{Name: "the broker", Args: []string{"mosquitto", "-c", config}})
+	return net.Start(net.Devices(), lab.Command{Name: "the broker", Args: []string{"mosquitto", "-c", config}})
+}
+
+func foundAtBroker(t *testing.T, net *lab.Network, transport string) *agents.Cluster {
+	t.Helper()
+	n := net.Devices() - 1
 	c := agents.New(t, net, n, "EDGERAFT_TRANSPORTS="+transport, fmt.Sprintf("EDGERAFT_MQTT_BROKERS=mqtt://%s:1883", net.Addr(n+1)))
 	c.Found()
-	return c, net
+	return c
+}
+
+// TestBrokerReturnsMQTT measures the time from the start of a broker that was away to the first write.
+func TestBrokerReturnsMQTT(t *testing.T) {
+	needFigures(t)
+	net := lab.New(t, 4)
+	broker := startBroker(t, net)
+	c := foundAtBroker(t, net, "mqtt")
+	var times []time.Duration
+	for n := range *runs {
+		broker.Kill()
+		pause(time.Duration(4+3*n) * time.Second)
+		took, err := firstWrite(t.Context(), c.Agents[n%3], func() { broker = startBroker(t, net) })
+		if err != nil {
+			t.Fatal(err)
+		}
+		times = append(times, took)
+		c.Leader()
+	}
+	fmt.Printf("first write after the broker returns: %s\n", spread(times))
 }
 
 // TestMQTT compares the latency and the traffic of Raft over a broker and over UDP.

@@ -15,6 +15,9 @@
 // copy of the program runs. If two copies run for five TTLs, the overlap counts as endless, and the
 // test restarts the device of the older copy, as an operator would.
 //
+// A stop is needless if the fault hit another device, a disk or a clock, or if it lasted at most 0.4 TTL
+// and killed neither the program nor its wrapper. TestSteady has faults of the whole site.
+//
 // The processes have no service manager with control groups. So a copy whose wrapper was killed
 // continues, unless the lock tool itself ends it.
 package locks

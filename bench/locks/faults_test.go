@@ -47,6 +47,22 @@ func sequence(seed uint64, from int, ttl time.Duration) func() fault {
 	return next
 }
 
+// brief is the longest outage that a running copy should survive, in TTLs.
+const brief = 0.4
+
+// harmless reports whether the running copy should survive the fault.
+func (f fault) harmless(ttl time.Duration) bool {
+	switch kinds[f.kind].name {
+	case "program killed":
+		return false
+	case "power off", "all processes killed", "wrapper killed":
+		return !f.holder
+	case "disk stalled", "clock set", "program stopped":
+		return true
+	}
+	return !f.holder || f.lasts.Seconds() <= brief*ttl.Seconds()
+}
+
 // powerOff is the index of the power cut in kinds.
 const powerOff = 0
 

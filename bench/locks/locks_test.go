@@ -99,7 +99,8 @@ func (c *cluster) befall(f fault, r result, to *results) {
 			p.past = p.past[max(len(p.past)-1, 0):]
 		}
 	}
-	victim := c.newest().Device - 1
+	before := c.newest()
+	victim := before.Device - 1
 	kind, from := kinds[f.kind], runs.Now()
 	r.Holder = f.holder || kind.program
 	if !r.Holder {
@@ -113,6 +114,9 @@ func (c *cluster) befall(f fault, r result, to *results) {
 	r.Endless = c.settle(*lockTTL)
 	r.System, r.TTL, r.Fault, r.Lasted = c.system.name(), *lockTTL, kind.name, f.lasts
 	all := c.runs()
+	r.Needless = f.harmless(*lockTTL) && c.newest().PID != before.PID
+	r.Watched = runs.Now() - from
+	r.Served = served(all, from, from+r.Watched)
 	r.Gap = runs.LongestGap(all, from, runs.Now())
 	for _, o := range runs.Overlaps(all) {
 		if o.From >= from {
@@ -123,7 +127,7 @@ func (c *cluster) befall(f fault, r result, to *results) {
 	if err := to.add(r); err != nil {
 		c.t.Fatal(err)
 	}
-	if r.Overlaps > 0 || r.Gap.Seconds() > longGap*lockTTL.Seconds() {
+	if r.Overlaps > 0 || r.Needless || r.Gap.Seconds() > longGap*lockTTL.Seconds() {
 		c.keepLogs(r, all)
 	}
 }

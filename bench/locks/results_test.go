@@ -31,6 +31,11 @@ type result struct {
 	Endless bool `json:"endless"`
 	// Gap is the longest time without any copy.
 	Gap time.Duration `json:"gap_ns"`
+	// Needless means that the copy ended after a harmless fault.
+	Needless bool `json:"needless"`
+	// Watched is the time from the fault until the cluster was calm. A copy ran for Served of it.
+	Watched time.Duration `json:"watched_ns"`
+	Served  time.Duration `json:"served_ns"`
 }
 
 // results has the results of earlier runs and of this run.
@@ -88,11 +93,18 @@ func (r *results) done(system string, ttl time.Duration, seed uint64) (n int) {
 // summary has the totals of a system.
 type summary struct {
 	faults, overlaps, endless int // overlaps: the number of faults with an overlap
+	needless                  int
+	watched, served           time.Duration
 	overlap, gap              time.Duration
 }
 
 func (s *summary) add(one result) {
 	s.faults++
+	s.watched += one.Watched
+	s.served += one.Served
+	if one.Needless {
+		s.needless++
+	}
 	if one.Overlaps > 0 {
 		s.overlaps++
 	}
@@ -107,7 +119,7 @@ func (r *results) table(systems []string, ttl time.Duration) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var b, causes strings.Builder
-	fmt.Fprintf(&b, "TTL %v\n| system | faults | overlaps | longest overlap | longest gap |\n| --- | --- | --- | --- | --- |\n", ttl)
+	fmt.Fprintf(&b, "TTL %v\n| system | faults | overlaps | longest overlap | longest gap | needless stops | time served |\n| --- | --- | --- | --- | --- | --- | --- |\n", ttl)
 	for _, system := range systems {
 		var all summary
 		kind := map[string]*summary{}
@@ -125,14 +137,26 @@ func (r *results) table(systems []string, ttl time.Duration) string {
 		if all.endless > 0 {
 			overlaps += fmt.Sprintf(", of these %d without end", all.endless)
 		}
-		fmt.Fprintf(&b, "| %s | %d | %s | %.1f s | %.1f s (%.2f TTL) |\n", system, all.faults, overlaps, all.overlap.Seconds(), all.gap.Seconds(), float64(all.gap)/float64(ttl))
+		fmt.Fprintf(&b, "| %s | %d | %s | %.1f s | %.1f s (%.2f TTL) | %d | %.1f %% |\n",
+			system, all.faults, overlaps, all.overlap.Seconds(), all.gap.Seconds(), float64(all.gap)/float64(ttl),
+			all.needless, 100*float64(all.served)/float64(max(all.watched, 1)))
 		for _, k := range kinds {
 			if s := kind[k.name]; s != nil {
-				fmt.Fprintf(&causes, "%-11s %-21s %3d faults %3d overlaps %5.1f s, gap %4.1f s\n", system, k.name, s.faults, s.overlaps, s.overlap.Seconds(), s.gap.Seconds())
+				fmt.Fprintf(&causes, "%-11s %-21s %3d faults %3d overlaps %5.1f s, gap %4.1f s, %d needless stops\n", system, k.name, s.faults, s.overlaps, s.overlap.Seconds(), s.gap.Seconds(), s.needless)
 			}
 		}
 	}
 	return b.String() + "\n" + causes.String()
+}
+
+// served returns for how long at least one copy existed between two times. all is in order of the starts.
+func served(all []runs.Run, from, to time.Duration) (sum time.Duration) {
+	for _, r := range all {
+		end := min(r.Last(), to)
+		sum += max(end-max(r.First(), from), 0)
+		from = max(from, end)
+	}
+	return sum
 }
 
 // keepLogs writes the runs and the logs of all processes around a fault to a file beside the
