@@ -18,7 +18,7 @@ type row struct {
 // Only the agent and the example connect them.
 var mayImport = map[string]row{
 	"agent":           {ours: []string{"app/api", "app/client", "app/envelope", "internal/agent", "internal/config", "internal/seal", "raft"}},
-	"app":             {ours: []string{"app/api", "app/backup", "app/envelope", "app/kv", "app/lock", "raft"}, modules: []string{"golang.org/x/net", "golang.org/x/sync"}},
+	"app":             {ours: []string{"app/api", "app/backup", "app/envelope", "app/kv", "app/lock", "raft"}, modules: []string{"golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys"}},
 	"app/api":         {ours: []string{"internal/sys/parse"}},
 	"app/backup":      {},
 	"app/client":      {ours: []string{"app/api"}},
