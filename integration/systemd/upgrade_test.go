@@ -41,6 +41,7 @@ func brokerProcesses(all []*machine) (found []string) {
 // Debian's Mosquitto, added by the previous release, runs through a rolling upgrade of the packages. Then
 // it moves with its retained messages: from an old wrapper to a new one, and on to an old one.
 func TestMosquittoThroughUpgrade(t *testing.T) {
+	t.Parallel()
 	needSystemd(t)
 	const ip = "10.77.0.61"
 	root := lab.DebianRoot(t, oldest, "minbase", slices.Concat(packages, []string{"mosquitto", "mosquitto-clients"})...)
@@ -99,6 +100,7 @@ func TestMosquittoThroughUpgrade(t *testing.T) {
 
 // The steps of docs/upgrading.md, with the packages' users and paths. Release 623af0f kept its key in /etc.
 func TestPackageOfFirstRelease(t *testing.T) {
+	t.Parallel()
 	needSystemd(t)
 	root := debianRoot(t, oldest)
 	first := lab.ReleasePackage(t, lab.FirstRelease)
