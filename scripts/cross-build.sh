@@ -57,7 +57,7 @@ done
 
 # These packages are on no hot path, and the binary is smaller if their calls are not inlined.
 compact=
-for packages in ./cmd ./internal/compat ./internal/config ./internal/monitor ./internal/service ./internal/data/filesync \
+for packages in ./cmd ./internal/compat ./internal/config ./internal/monitor ./internal/service ./internal/data/filesync ./internal/data/replica archive/tar \
 	github.com/BurntSushi/toml github.com/godbus/dbus github.com/miekg/dns; do
 	compact="$compact -gcflags=$packages/...=-l"
 done
