@@ -5,6 +5,7 @@
 #   bench/data.sh slow-card               a first copy to a card of 2 MB/s
 #   bench/data.sh faults N [CLUSTERS]     N faults on each of several clusters with a SQLite program
 #   bench/data.sh storage N               a power cut at every write; N seeds, and N versions of each use of SQLite
+#   bench/data.sh arm                     SQLite and a file above 4 GiB, as 32-bit ARM code
 #   bench/data.sh planted                 the tests must catch each of several bugs
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -43,8 +44,12 @@ storage)
 	go test "./$replica/takeover" -seeds "${2:?the number of seeds}0"
 	go test "./$replica/stream" -v -timeout 0 -cut-every 1 -large -seeds "$2" -versions "$2"
 	;;
+arm)
+	GODEBUG=asyncpreemptoff=1 GOARCH=arm GOARM=6 go test -timeout 0 -exec qemu-arm-static "./$replica/stream" -run 'SparseFile|SQLite/steady' -large
+	;;
 planted)
-	plant "no WAL locks" internal/data/sqlite/locks.go 's/return setLock(shm, lock, unix.F_RDLCK)/return true/' stream 'SQLite/(steady|flatout)' -versions 40
+	# Without the locks alone, the follower notices each checkpoint and reads the file again.
+	plant "no WAL locks" internal/data/sqlite/follower.go 's/!share(f.shm, [a-z0]*)/false/; s/!mayBeReset/false/; s/db != f.frozen/false/' stream SQLite/flatout -versions 40
 	plant "no second look" $replica/capture/scanner.go 's/if len(s.dirty) == 0 {/if true {/' stream OneInstant -versions 40
 	plant "confirm before the flush" $replica/store/journal.go 's/if err := j.flush(); err/if err := error(nil); err/' stream PowerCuts
 	plant "a stale -wal" $replica/store/applier.go 's/return root.RemoveAll(name)/return nil/' stream OldHolder
@@ -53,7 +58,7 @@ planted)
 	plant "no folder ID" app/lock/data.go 's/return d.ID == id && /return /' takeover Simulation
 	;;
 *)
-	echo "usage: bench/data.sh figures [MB [FILES]] | slow-card | faults N [CLUSTERS] | storage N | planted" >&2
+	echo "usage: bench/data.sh figures [MB [FILES]] | slow-card | faults N [CLUSTERS] | storage N | arm | planted" >&2
 	exit 2
 	;;
 esac

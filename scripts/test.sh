@@ -123,9 +123,6 @@ step_32bit() {
 		as_arm ./raft ./raft/wire ./boltlog ./app/envelope ./app/kv ./app/lock ./internal/config ./internal/sys/format ./internal/monitor/health ./internal/seal
 		as_arm ./raft/rafttest -run 'Sim$|Founding$|Rescue$|Locks$' -seeds 10
 	fi
-	if have qemu-arm-static; then
-		GODEBUG=asyncpreemptoff=1 GOARCH=arm GOARM=6 go_test -exec qemu-arm-static ./internal/data/replica/stream -run SparseFile -large
-	fi
 }
 
 steps() {

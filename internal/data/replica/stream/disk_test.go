@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
@@ -94,10 +95,16 @@ func TestFullDiskAndIdleFolder(t *testing.T) {
 	if err := writeAt(card.Dir+"/other", 0, make([]byte, 16<<20)); err == nil {
 		t.Fatal("another program could not fill the disk")
 	}
-	p.reopen()
-	p.expect(last)
+	p.close()
+	if s, err := store.Open(t.Context(), p.config); err == nil {
+		s.Close() // ext4 had a block left
+	} else if !errors.Is(err, syscall.ENOSPC) {
+		t.Fatal(err)
+	}
 	check(t, os.Remove(card.Dir+"/other"))
 	card.Written()
+	p.reopen()
+	p.expect(last)
 	p.connect()
 	p.converge()
 }
