@@ -76,8 +76,10 @@ func stuckDisks(t *testing.T) []whyFault {
 				disks[a].Slow(func() time.Duration { <-stick; return 0 })
 			}
 			net.Start(leader.i, lab.Command{Name: "a write", Args: append(program, "put", "k", "v"), Env: leader.env})
-		}, leader, "no_leader", []string{"There is no leader, though " + leader.name() + " hears ", " of 3 voters", "disks are stuck"}, "edgeraft why   (on each of the others)", nil, nil},
-		{"the disk is stuck", nil, stuck[0], "disk_stuck", []string{"The disk of " + stuck[0].name() + " is stuck: a write does not come back. It has lasted "}, "dmesg", func(string) {
+		}, leader, "majority_stuck", []string{"Nothing can be changed: the disks of ", stuck[0].name(), stuck[1].name()}, "dmesg", nil, nil},
+		{"the disk is stuck", func() {
+			stuck[0].awaitFinding("disk_stuck", "The disk of "+stuck[0].name()+" is stuck")
+		}, stuck[0], "majority_stuck", []string{stuck[0].name()}, "dmesg", func(string) {
 			release()
 			for _, a := range c.agents {
 				awaitWell(t, a, "with disks that go on")

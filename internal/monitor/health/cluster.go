@@ -106,7 +106,21 @@ func noLeader(f *Facts) []found { return f.withoutLeader(true) }
 func election(f *Facts) []found { return f.withoutLeader(false) }
 
 func majorityFull(f *Facts) []found {
-	var full []string
+	return f.majorityUnable(f.isFull, "full", "have room", "df -h /var/lib/edgeraft")
+}
+
+// majorityStuck is needed because a leader that only waits for cards stays, so that leases go on.
+func majorityStuck(f *Facts) []found {
+	isStuck := func(m api.Member) bool {
+		reported := slices.ContainsFunc(f.Reports, func(r Report) bool { return r.Device == m.ID && r.Code == "disk_stuck" })
+		return reported || (m.Self && len(diskStuck(f)) > 0)
+	}
+	return f.majorityUnable(isStuck, "stuck", "be able to write", "dmesg | tail")
+}
+
+// majorityUnable returns a finding if the voters whose disks are in a bad state leave no quorum.
+func (f *Facts) majorityUnable(unable func(api.Member) bool, state, need, command string) []found {
+	var names []string
 	voters, able := 0, 0
 	for _, m := range f.Status.Members {
 		if m.Role != "voter" {
@@ -114,20 +128,20 @@ func majorityFull(f *Facts) []found {
 		}
 		voters++
 		switch {
-		case f.isFull(m):
-			full = append(full, f.nameOf(m.ID))
+		case unable(m):
+			names = append(names, f.nameOf(m.ID))
 		case m.Self || m.State == api.MemberAlive:
 			able++
 		}
 	}
-	slices.Sort(full)
-	if len(full) == 0 || able > voters/2 || f.Status.Cluster.Leader == "" {
+	slices.Sort(names)
+	if len(names) == 0 || able > voters/2 || f.Status.Cluster.Leader == "" {
 		return nil
 	}
 	return []found{{
-		text:   fmt.Sprintf("Nothing can be changed: the disks of %s are full.", list(full)),
-		detail: fmt.Sprintf("%d of %d voters must have room.", voters/2+1, voters),
-		next:   "df -h /var/lib/edgeraft   (on " + full[0] + ")",
+		text:   fmt.Sprintf("Nothing can be changed: the disks of %s are %s.", list(names), state),
+		detail: fmt.Sprintf("%d of %d voters must %s.", voters/2+1, voters, need),
+		next:   command + "   (on " + names[0] + ")",
 	}}
 }
 

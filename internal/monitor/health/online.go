@@ -22,6 +22,7 @@ var online = []entry{
 
 	// The cluster does not work, or a part of it is missing.
 	{"disk_stuck", api.LevelLook, ofDevice, diskStuck},
+	{"majority_stuck", api.LevelDown, ofCluster, majorityStuck},
 	{"majority_full", api.LevelDown, ofCluster, majorityFull},
 	{"no_quorum", api.LevelDown, ofCluster, noQuorum},
 	{"no_leader", api.LevelDown, ofCluster, noLeader},

@@ -19,6 +19,12 @@ func redis(change func(*service.Status)) *Facts {
 	return facts(func(f *Facts) { f.Services = []service.Status{s} })
 }
 
+func warned(code string) *Facts {
+	return redis(func(s *service.Status) {
+		s.Warnings = []api.ServiceWarning{{DeviceName: "attic", Code: code, Text: "x"}}
+	})
+}
+
 func levels(of ...int) func(*Facts) {
 	return func(f *Facts) {
 		for i, level := range of {
@@ -45,10 +51,22 @@ func init() {
 		{"awaiting_standby", redis(func(s *service.Status) { s.Standbys = nil }), "Only cellar can run it."},
 		{"no_standby", redis(func(s *service.Status) { s.Standbys, s.Alone = noImage, time.Hour }), "redis has no ready standby. attic: no image."},
 		{"standby_not_ready", redis(func(s *service.Status) { s.Standbys = append(s.Standbys, noImage...) }), "attic: no image."},
-		{"service_warning", redis(func(s *service.Status) { s.Warnings = []api.ServiceWarning{{DeviceName: "attic", Text: "x"}} }), "redis on attic: x."},
+		{"service_warning", warned(""), "redis on attic: x."},
 		{"service_versions", redis(func(s *service.Status) { s.Standbys[0].Version = "7" }), "It has 7, not 8."},
 		{"service_stopped", redis(func(s *service.Status) { s.State = api.ServiceStopped }), "redis is stopped."},
 		{"service_pinned", redis(func(s *service.Status) { s.Pinned = true }), "does not fail over"},
+		{"data_stuck", warned(api.WarningDataStuck), "redis on attic: x."},
+		{"data_choice", warned(api.WarningDataChoice), "redis on attic: x."},
+		{"data_wear", warned(api.WarningDataWear), "redis on attic: x."},
+		{"data_kept", warned(api.WarningDataKept), "redis on attic: x."},
+		{"data_behind", redis(func(s *service.Status) { s.Standbys[0].Data = &api.DataProgress{BehindMS: 40_000} }), "reaches shed late"},
+		{"data_outdated", redis(func(s *service.Status) {
+			s.State, s.Device, s.Down, s.Standbys = api.ServiceStarting, "", downFor, noImage
+			s.Outdated, s.CurrentOn = []string{"attic"}, []string{"cellar"}
+		}), "The current data of redis is only on cellar."},
+		{"majority_stuck", facts(func(f *Facts) {
+			f.Reports = []Report{{Device: "bbbbbbbbbbbbbbbb", Code: "disk_stuck"}, {Device: "cccccccccccccccc", Code: "disk_stuck"}}
+		}), "Nothing can be changed: the disks of cellar and shed are stuck."},
 		{"member_drained", facts(status(func(s *api.Status) { s.Members[2].Drained = true })), "shed is drained"},
 		{"member_outdated", facts(levels(2, 2, 0), func(f *Facts) { f.Level = 2 }), "shed runs a version"},
 		{"fine", facts(levels(2, 2, 0), func(f *Facts) { f.Level = 1 }), "Everything is fine."},
