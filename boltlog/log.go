@@ -67,6 +67,9 @@ func (l *Log) Save(s raft.Save) error {
 	if err != nil || len(s.Entries) > 0 || s.Snapshot != nil { // a vote fits even if the disk is full
 		l.disk.full = errors.Is(err, raft.ErrDiskFull)
 	}
+	if err == nil {
+		return l.conclude("", nil) // without the cost of a text
+	}
 	return l.conclude(fmt.Sprintf("save %d to", s.Seq), err)
 }
 
