@@ -14,6 +14,7 @@ func TestContract(t *testing.T) {
 		var all []rafttest.Comms
 		for _, id := range ids {
 			c := listen(t, id)
+			c.SetMembers(ids) // as an agent does; only members keep their place in a full address book
 			for _, other := range comms {
 				introduce(t, c, other)
 			}

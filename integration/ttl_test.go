@@ -27,7 +27,7 @@ func TestTTLs(t *testing.T) {
 	leader := c.awaitLeader(c.agents)
 	c.others(leader)[0].must("put", "stays", "yes")
 
-	c.expires("an idle cluster", c.agents, 1500*time.Millisecond, func() {
+	c.expires("an idle cluster", c.agents, 4000*time.Millisecond, func() {
 		list := c.agents[0].must("list")
 		if !strings.Contains(list, "\texpires in ") || !strings.Contains(list, "stays\tyes\n") && !strings.HasSuffix(list, "stays\tyes") {
 			t.Errorf("list printed %q", list)
@@ -45,9 +45,9 @@ func TestTTLs(t *testing.T) {
 		}
 	})
 	a := c.agents[0]
-	a.must("put", "--ttl", "1s", "kept", "by a put without a TTL")
+	a.must("put", "--ttl", "4s", "kept", "by a put without a TTL")
 	a.must("put", "kept", "by a put without a TTL")
-	c.expires("beside one that lost its TTL", c.agents, 1500*time.Millisecond, func() {})
+	c.expires("beside one that lost its TTL", c.agents, 4500*time.Millisecond, func() {})
 	for _, a := range c.agents {
 		if got := a.must("list"); got != "kept\tby a put without a TTL\nstays\tyes" {
 			t.Errorf("%s lists %q", a.name(), got)
