@@ -1,11 +1,15 @@
 package systemd
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
+	"time"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/data/replica"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -35,6 +39,25 @@ func (s *site) typeRecipes() {
 	}
 }
 
+// awaitCopies waits until the standbys have all changes up to now. A power cut may lose later ones.
+func (s *site) awaitCopies(name string) {
+	holder := s.holder(name)
+	found := s.awaitState(holder, name, "has two standbys", func(found api.Service) bool { return len(found.Standbys) == 2 })
+	agent := holder.client()
+	defer agent.Close()
+	now := time.Now()
+	for _, b := range found.Standbys {
+		lab.Eventually(s.t, b.DeviceName+" has the data of "+name, siteTime, func() error {
+			holder.says("date >" + found.Spec.Data[0] + "/mark")
+			has, err := replica.Describe(s.t.Context(), agent, name, b.Device)
+			if err == nil && !has.Time.After(now) {
+				err = fmt.Errorf("its copy is from %v", has.Time)
+			}
+			return paced(err)
+		})
+	}
+}
+
 func TestRecipes(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, newest)
@@ -44,11 +67,23 @@ func TestRecipes(t *testing.T) {
 		m.write("/etc/sudoers.d/pi", "pi ALL=(ALL) NOPASSWD: ALL\n")
 		m.write("/srv/shop/compose.yaml", shopFile)
 		m.write("/srv/shop/.env", "PORT=8080\n")
+		m.write("/srv/shop/compose.override.yaml", "services:\n  worker:\n    volumes: [./uploads:/uploads]\n")
 	}
 	first.write("/home/pi/.node-red/flows.json", diceFlow)
 	first.says("chown -R pi:pi /home/pi && cd /srv/shop && docker compose up -d")
 	s.onAll("systemctl enable --now mosquitto redis-server") // as apt leaves them
 	s.step("type the recipes", s.typeRecipes)
+	s.step("the examples of the README", func() {
+		s.holder("shop")
+		t.Log(first.says("edgeraft service test shop", "ran on each standby"))
+		const curl = "curl --unix-socket /run/edgeraft/edgeraft.sock "
+		first.says("systemd-run sh -c 'edgeraft watch >/root/cli & " + curl + "-N http://edgeraft/v1/watch >/root/curl'")
+		lab.Eventually(t, "both watchers get the proposals", siteTime, func() error {
+			standbys[0].says("edgeraft propose 'close the valve' && " + curl + "--data 'open the valve' http://edgeraft/v1/propose")
+			_, err := first.sh("grep 'open the valve' /root/cli && grep 'close the valve' /root/curl")
+			return paced(err)
+		})
+	})
 
 	all := []stock{
 		{name: "mosquitto", client: "mosquitto_sub -h 10.77.0.11 -t door -C 1 | grep open"},
@@ -59,17 +94,15 @@ func TestRecipes(t *testing.T) {
 	}
 	s.awaitClient(stock{name: "mosquitto", client: "mosquitto_pub -h 10.77.0.11 -q 1 --retain -t door -m open"})
 	s.awaitClient(stock{name: "redis-server", client: "redis-cli -h 10.77.0.12 -a secret set door open | grep OK"})
-	s.holder("shop").says("docker exec shop-worker-1 sh -c 'echo door >/orders/1'")
+	s.holder("shop").says("docker exec shop-worker-1 sh -c 'echo photo >/uploads/1; echo door >/orders/1'")
 	s.served(all)
-	for _, m := range standbys {
-		for _, name := range []string{"mosquitto", "redis-server", "shop"} {
-			// In its files or in its journal. A power cut may lose what has not arrived yet.
-			m.soon("grep -rqsa door "+service.DataDir+"/"+name+" $(edgeraft service status "+name+" | grep -o 'data=[^ ]*' | cut -d= -f2)", "")
-		}
+	s.holder("mosquitto").soon("grep door /var/lib/mosquitto/mosquitto.db", "") // by autosave_interval
+	for _, name := range []string{"mosquitto", "redis-server", "shop"} {
+		s.awaitCopies(name)
 	}
 	s.step("power cut", func() {
 		s.cutPower(first)
 		s.served(all, standbys...)
-		s.holder("shop", standbys...).says("docker exec shop-worker-1 cat /orders/1", "door")
+		s.holder("shop", standbys...).says("docker exec shop-worker-1 cat /orders/1 /uploads/1", "door\nphoto")
 	})
 }
