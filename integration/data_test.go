@@ -336,3 +336,36 @@ func TestFilesBecomeData(t *testing.T) {
 		t.Errorf("the standby has %v", got)
 	}
 }
+
+func TestDataPassesABrokerOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	devices, _ := throughBroker(t, false)
+	devices.form()
+	one := devices.agents[0]
+	two := devices.agents[1]
+	c := &folders{cluster: devices, dirs: map[*agent]string{one: t.TempDir(), two: t.TempDir()}, proc: map[*agent]*lab.Process{}}
+	photo := make([]byte, 1<<20) // larger than an MQTT message, also when compressed
+	_, _ = rand.NewChaCha8([32]byte{}).Read(photo)
+	if err := os.WriteFile(c.dirs[one]+"/photo", photo, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	options := []string{"lock", "--restart"}
+	c.args = func(a *agent) []string {
+		return slices.Concat(options, []string{"--data", c.dirs[a], "album", "--", "sleep", "1000"})
+	}
+	c.run(one)
+	c.awaitHolder("album", 0, one)
+	c.run(two)
+	one.awaitFinding("data_stuck", two.name(), "--data-over-mqtt")
+	if len(c.content(two, false)) > 0 {
+		t.Fatal("files have passed the broker")
+	}
+
+	c.proc[two].Kill()
+	options = append(options, "--data-over-mqtt")
+	c.run(two)
+	c.awaitHolder("album", 0, one, two)
+	if c.content(two, false)["photo"] != string(photo) {
+		t.Error("the standby is ready without the file")
+	}
+}
