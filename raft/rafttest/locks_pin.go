@@ -29,10 +29,19 @@ func (w *lockWorld) planPin() {
 	})
 }
 
-// endPins unpins all locks for the rest of the run.
+// endPins unpins all locks for the rest of the run. A removed device cannot unpin, so
+// the person ends its program, and leaves its pin to evictOrphans.
 func (w *lockWorld) endPins() {
+	lead := w.Leader()
 	for _, p := range w.wrappers {
 		p.pin.wanted = false
+		if lead == nil || p.pin.stored == 0 {
+			continue
+		}
+		if _, member := lead.Status().Config.Member(p.n.ID); !member {
+			p.pin.stored = 0
+			p.kill()
+		}
 	}
 	w.evictOrphans()
 	w.After(w.ttlTicks(), w.endPins)

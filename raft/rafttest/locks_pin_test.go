@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 // A revocation that was proposed for an unpinned lock is applied after the pin.
@@ -34,6 +35,22 @@ func TestLocksPinOutlastsAReboot(t *testing.T) {
 		w.RunFor(150)
 		if program == 0 || owner.program != program || locksOf(owner.n).locks.Lock(owner.held.Name).Pin != 0 {
 			w.violate("a pinned program runs alone, and through its unpin", "%s", w.holders())
+		}
+	})
+}
+
+// The removed device may not know of its removal, and still run the program.
+func TestLocksPinOutlastsARemoval(t *testing.T) {
+	directed(t, 3, 40, asIs, func(w *lockWorld, owner *wrapper, lead *Node) {
+		w.calm = true // no program ends by itself
+		owner.pin.wanted = true
+		w.RunUntil(100, func() bool { return owner.pin.relied })
+		w.Net.Isolate(len(w.Nodes), owner.n.Index)
+		w.RequestChange(lead.Index, raft.Change{Kind: raft.Remove, ID: owner.n.ID})
+		w.RunFor(100)
+		w.endPins()
+		if !w.RunUntil(250, func() bool { return owner.program == 0 && w.allHeld() }) {
+			w.violate("a person can free the lock of a removed device", "%s", w.holders())
 		}
 	})
 }
