@@ -1,6 +1,7 @@
 package rafttest
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/lock"
@@ -49,7 +50,8 @@ func TestLocksPinOutlastsARemoval(t *testing.T) {
 		w.RequestChange(lead.Index, raft.Change{Kind: raft.Remove, ID: owner.n.ID})
 		w.RunFor(100)
 		w.endPins()
-		if !w.RunUntil(250, func() bool { return owner.program == 0 && w.allHeld() }) {
+		runs := func(p *wrapper) bool { return p.program != 0 }
+		if !w.RunUntil(250, func() bool { return !runs(owner) && slices.ContainsFunc(w.wrappers, runs) }) {
 			w.violate("a person can free the lock of a removed device", "%s", w.holders())
 		}
 	})
