@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/sys/filelock"
 )
 
 // maxSocketPath is the longest path of a Unix socket on Linux (unix(7): sun_path has 108 bytes with
@@ -54,14 +56,14 @@ func listen(path, group string) (net.Listener, error) {
 		return nil, err
 	}
 	if err := removeStale(path); err != nil {
-		return nil, errors.Join(err, lock.Close())
+		return nil, errors.Join(err, filelock.Close(lock))
 	}
 	l, err := bind(path)
 	if err != nil {
-		return nil, errors.Join(err, lock.Close())
+		return nil, errors.Join(err, filelock.Close(lock))
 	}
 	if err := share(path, group); err != nil {
-		return nil, errors.Join(err, l.Close(), lock.Close())
+		return nil, errors.Join(err, l.Close(), filelock.Close(lock))
 	}
 	return &lockedListener{l, lock}, nil
 }
@@ -73,7 +75,9 @@ type lockedListener struct {
 }
 
 // Close implements net.Listener. It removes the socket before it frees the lock.
-func (l *lockedListener) Close() error { return errors.Join(l.Listener.Close(), l.lock.Close()) }
+func (l *lockedListener) Close() error {
+	return errors.Join(l.Listener.Close(), filelock.Close(l.lock))
+}
 
 // bind creates the socket with access for its owner only. On Linux a socket file inherits the mode
 // of its descriptor (unix_bind), so other users never have access, regardless of the umask. The
@@ -101,11 +105,7 @@ func lockFile(name string) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("locking it: %w", err)
 	}
-	err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-	if errors.Is(err, syscall.EWOULDBLOCK) {
-		err = errInUse()
-	}
-	if err != nil {
+	if err := filelock.Try(f, errInUse()); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil

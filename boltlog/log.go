@@ -10,6 +10,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/edgeraft/edgeraft/internal/sys/filelock"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
@@ -218,7 +219,7 @@ func (l *Log) Close() error {
 		return nil
 	}
 	l.closed = true
-	if err := errors.Join(l.writeEndMarker(), l.detach(l.failed), l.lock.Close()); err != nil {
+	if err := errors.Join(l.writeEndMarker(), l.detach(l.failed), filelock.Close(l.lock)); err != nil {
 		return fmt.Errorf("close the log: %w", err)
 	}
 	return nil

@@ -6,10 +6,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 	"time"
 	"unicode/utf8"
 
+	"github.com/edgeraft/edgeraft/internal/sys/filelock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -119,7 +119,7 @@ func Open(dir string, opt Options) (*Log, Opened, error) {
 	}
 	l, opened, err := openLocked(dir, opt)
 	if err != nil {
-		return nil, Opened{}, fmt.Errorf("open the log in %s: %w", dir, errors.Join(explained(err), lock.Close()))
+		return nil, Opened{}, fmt.Errorf("open the log in %s: %w", dir, errors.Join(explained(err), filelock.Close(lock)))
 	}
 	l.lock = lock
 	return l, opened, nil
@@ -136,10 +136,7 @@ func lockDir(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		if errors.Is(err, syscall.EWOULDBLOCK) {
-			err = ErrInUse
-		}
+	if err := filelock.Try(f, ErrInUse); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil

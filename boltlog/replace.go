@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/edgeraft/edgeraft/internal/sys/filelock"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -143,7 +144,7 @@ func KeepCopy(dir string) (string, error) {
 func locked(dir, doing string, f func() error) error {
 	lock, err := lockDir(dir)
 	if err == nil {
-		err = errors.Join(explained(f()), lock.Close())
+		err = errors.Join(explained(f()), filelock.Close(lock))
 	}
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", doing, dir, err)

@@ -18,7 +18,7 @@ type row struct {
 // Only the agent and the example connect them.
 var mayImport = map[string]row{
 	"agent":           {ours: []string{"app/api", "app/client", "app/envelope", "internal/agent", "internal/config", "internal/seal", "raft"}},
-	"app":             {ours: []string{"app/api", "app/backup", "app/envelope", "app/kv", "app/lock", "raft"}, modules: []string{"golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys"}},
+	"app":             {ours: []string{"app/api", "app/backup", "app/envelope", "app/kv", "app/lock", "internal/sys/filelock", "raft"}, modules: []string{"golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys"}},
 	"app/api":         {ours: []string{"internal/sys/parse"}},
 	"app/backup":      {},
 	"app/client":      {ours: []string{"app/api"}},
@@ -36,7 +36,7 @@ var mayImport = map[string]row{
 	"bench/figures": {},
 	"bench/locks":   {modules: []string{"golang.org/x/sys"}},
 	"bench/storage": {modules: []string{"github.com/hashicorp", "go.etcd.io/etcd/server/v3", "go.etcd.io/raft/v3", "go.uber.org/zap", "golang.org/x/sys"}},
-	"boltlog":       {ours: []string{"internal/identity", "internal/sys/smallfile", "raft", "raft/wire"}, modules: []string{"go.etcd.io/bbolt", "golang.org/x/sys"}},
+	"boltlog":       {ours: []string{"internal/identity", "internal/sys/filelock", "internal/sys/smallfile", "raft", "raft/wire"}, modules: []string{"go.etcd.io/bbolt", "golang.org/x/sys"}},
 	"cmd/edgeraft": {ours: []string{
 		"internal/data/replica", "internal/data/replica/store", "internal/data/replica/tree",
 		"internal/sys/executable", "internal/sys/parse", "app/api", "app/backup", "app/client", "app/envelope", "app/kv", "app/lock", "boltlog", "discovery",
@@ -89,6 +89,7 @@ var mayImport = map[string]row{
 	"internal/config":             {ours: []string{"internal/sys/parse", "internal/sys/format", "mqttcomms", "raft"}, modules: []string{"github.com/BurntSushi/toml"}},
 	"internal/sys/parse":          {},
 	"internal/sys/executable":     {},
+	"internal/sys/filelock":       {},
 	"internal/sys/format":         {},
 	// Doctor uses the adapters for its checks, but does not connect them.
 	"internal/monitor/doctor":  {ours: []string{"internal/sys/executable", "app/api", "discovery", "internal/sys/format", "mqttcomms", "raft", "udpcomms"}, modules: []string{"golang.org/x/sys"}},
@@ -119,7 +120,7 @@ var mayImport = map[string]row{
 
 	"internal/data/replica":          {ours: []string{"app/api", "app/client", "app/lock", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/stream", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/sys/format"}},
 	"internal/data/replica/capture":  {ours: []string{"internal/data/replica/tree", "internal/data/sqlite"}, modules: []string{"golang.org/x/sys"}},
-	"internal/data/replica/store":    {ours: []string{"internal/data/replica/takeover", "internal/data/replica/tree", "internal/data/sqlite", "internal/sys/format", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},
+	"internal/data/replica/store":    {ours: []string{"internal/data/replica/takeover", "internal/data/replica/tree", "internal/data/sqlite", "internal/sys/filelock", "internal/sys/format", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},
 	"internal/data/replica/stream":   {ours: []string{"internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/takeover", "internal/data/replica/tree"}},
 	"internal/data/replica/takeover": {ours: []string{"app/api"}},
 	"internal/data/replica/tree":     {ours: []string{"internal/sys/format"}, modules: []string{"github.com/dchest/siphash", "golang.org/x/sys"}},

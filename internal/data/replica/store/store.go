@@ -22,6 +22,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/sys/filelock"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -92,8 +93,8 @@ func (s *Store) openPrivate() (err error) {
 	if s.journal.file, err = os.OpenFile(s.path(journalName), os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600); err != nil {
 		return err
 	}
-	if syscall.Flock(int(s.journal.file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
-		return fmt.Errorf("%s: %w", s.Dir, ErrInUse)
+	if err := filelock.Try(s.journal.file, ErrInUse); err != nil {
+		return fmt.Errorf("%s: %w", s.Dir, err)
 	}
 	err = errors.Join(
 		os.MkdirAll(s.path(pointsName), 0o700), os.MkdirAll(s.path(keptName), 0o700),
@@ -109,7 +110,7 @@ func (s *Store) openPrivate() (err error) {
 // Close closes the files. It loses no confirmed version.
 func (s *Store) Close() {
 	_ = s.applier.closeFile()
-	_ = s.journal.file.Close()
+	_ = filelock.Close(s.journal.file)
 	s.folders.Close()
 }
 
