@@ -69,7 +69,7 @@ func newMachine(t testing.TB, net *lab.Network, root string, i int) *machine {
 		done
 		mount -t overlay overlay -o "lowerdir=$0,upperdir=$1/upper,workdir=$1/work" "$1/merged" &&
 		dir=$1 name=$2 netns=$3 && shift 3 &&
-		exec systemd-nspawn "$@" --quiet --directory "$dir/merged" --boot --register=no --keep-unit --capability=CAP_NET_ADMIN --machine "$name" --network-namespace-path "$netns" </dev/null`
+		exec systemd-nspawn "$@" --quiet --directory "$dir/merged" --boot --register=no --keep-unit --capability=CAP_NET_ADMIN --machine "$name" --network-namespace-path "$netns" systemd.show_status=error </dev/null`
 	m.command = lab.Command{Name: "the container of " + m.name(), Args: []string{
 		"unshare", "--mount", "--propagation", "private", "sh", "-c", script, root, m.dir,
 		net.Namespace(i), "/run/netns/" + net.Namespace(i),
@@ -117,12 +117,13 @@ func (m *machine) awaitUp() {
 	})
 }
 
-// tell logs the journal of the services if the test failed.
+// tell logs the journal of the services if the test failed. The machine is off by then, so it reads the files.
 func (m *machine) tell() {
-	if !m.t.Failed() || !m.proc.Running() {
+	if !m.t.Failed() {
 		return
 	}
-	out, err := m.try("journalctl", "--unit", "edgeraft", "--unit", "coordinator", "--unit", "edgeraft-service@*", "--no-hostname", "--output", "short-monotonic", "--lines", "60")
+	out, err := exec.Command("journalctl", "--directory", filepath.Join(m.dir, "upper/var/log/journal"), "--no-hostname", "--output", "short-precise",
+		"--unit", "edgeraft", "--unit", "coordinator", "--unit", "edgeraft-service@*", "--lines", "60").CombinedOutput()
 	m.t.Logf("-- the services on %s logged (%v):\n%s", m.name(), err, out)
 }
 
