@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -51,7 +52,7 @@ python3 -c 'import os
 for n in range(200): print("set", n, os.urandom(50000).hex())' | redis-cli >/dev/null
 until pg_isready; do sleep 0.2; done
 ` + psql + `'create table beats(at bigint)'
-mkdir -p ` + recorderVolume + `
+docker compose --file /srv/ha/compose.yaml create
 sqlite3 ` + recorderVolume + `/db 'create table beats(at); create table states as select hex(randomblob(50)) || zeroblob(1900) from generate_series(1, 100000); pragma journal_mode=wal'
 chown -R 1234 ` + recorderVolume + `
 mkdir /home/pi/.node-red/node_modules
@@ -106,7 +107,8 @@ func TestDataOfRealServices(t *testing.T) {
 		m.soon("redis-cli strlen 199", "100000")
 		m.soon(psql+"'select count(*) > 0 from beats'", "t")
 		m.soon("sqlite3 "+recorderVolume+"/db 'pragma integrity_check; select count(*) from states'", "ok\n100000")
-		m.says("stat -c %U /home/pi/.node-red/flows.json; stat -c %u "+recorderVolume+"/db", "pi\n1234")
+		m.says("stat -c %U /home/pi/.node-red/flows.json; stat -c %u "+recorderVolume+" "+recorderVolume+"/db", "pi\n1234\n1234")
+		m.soon(fmt.Sprintf("sqlite3 %s/db 'select count(*) > 0 from beats where at > %d'", recorderVolume, time.Now().Unix()), "1")
 	}
 	s.step("first copies", func() {
 		s.installData()
@@ -115,6 +117,7 @@ func TestDataOfRealServices(t *testing.T) {
 		one.says("edgeraft service add nodered --data /home/pi/.node-red", "runs here")
 		t.Log(one.says("edgeraft service add ha --compose /srv/ha/compose.yaml --data auto", "--data="+recorderVolume+"\n", "runs here"))
 		one.says("systemd-run sh /root/beat")
+		two.says("script --quiet --return --command 'edgeraft service add ha' /dev/null", "] first copy, ") // a terminal gets a progress bar
 		t.Log(two.says("edgeraft service add --all"))
 		two.refuses("edgeraft service add ha --data /srv", "device-1 has the newest data")
 		two.refuses("runuser -u pi -g edgeraft -- edgeraft data export ha /tmp/ha.tar", "only root")

@@ -212,6 +212,8 @@ func (s *site) dockerByHand() {
 	if text := standby.says("cat /srv/shop/compose.yaml"); text != strings.TrimSpace(shopFile) {
 		s.t.Errorf("the Compose file was changed:\n%s", text)
 	}
+	standby.write("/srv/proxy/compose.yaml", "services:\n  web:\n    image: lab/busybox\nnetworks:\n  default:\n    name: lan\n    external: true\n")
+	standby.refuses("edgeraft service add proxy --compose /srv/proxy", "the external network lan is missing")
 	standby.says("docker rmi --force lab/busybox")
 	standby.refuses("edgeraft service add my-shop", "the image lab/busybox is missing")
 	standby.refuses("echo '# older' >>/srv/shop/compose.yaml && edgeraft service add my-shop", "differs from the file")

@@ -149,7 +149,8 @@ func section(parent map[string]any, key string) map[string]any {
 type config struct {
 	Name     string
 	Services map[string]part
-	Volumes  map[string]struct{ Name string }
+	Volumes  map[string]volume
+	Networks map[string]object
 }
 
 // part is a service in the sense of Compose.

@@ -60,13 +60,15 @@ func get[T any](ctx context.Context, path string) (value T, err error) {
 	return value, err
 }
 
+type engineInfo struct{ CgroupDriver, DockerRootDir string }
+
 // container is a row of the engine's list.
 type container struct {
 	ID     string
 	State  string // created, running, paused, restarting, exited, ...
 	Status string // such as "Up 5 seconds (unhealthy)" or "Exited (1) 2 seconds ago"
 	Labels map[string]string
-	Mounts []struct{ Type, Source string }
+	Mounts []struct{ Type, Name, Source string }
 }
 
 func (c container) alive() bool {

@@ -12,9 +12,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
-// systemMounts are folders that containers mount to see their host, not to keep data.
-var systemMounts = []string{"/dev", "/proc", "/sys", "/run", "/var/run", "/tmp", "/usr", "/lib", "/etc/localtime", "/etc/timezone"}
-
 type image struct {
 	ID          string
 	RepoDigests []string
@@ -60,12 +57,12 @@ func (p *Project) Inspect(ctx context.Context) (version string, err error) {
 	if version, err = p.versions(ctx); err != nil {
 		return "", err
 	}
-	return version, service.Missing(p.devices())
+	return version, cmp.Or(p.missingExternal(ctx), service.Missing(p.devices()))
 }
 
 // Survey looks at the project before it is accepted. An error means that it cannot run under a supervisor.
 func (p *Project) Survey(ctx context.Context) (service.Survey, error) {
-	info, err := get[struct{ CgroupDriver, DockerRootDir string }](ctx, "/info")
+	info, err := get[engineInfo](ctx, "/info")
 	if err != nil {
 		return service.Survey{}, err
 	}
@@ -74,6 +71,9 @@ func (p *Project) Survey(ctx context.Context) (service.Survey, error) {
 			`add "exec-opts": ["native.cgroupdriver=systemd"] to /etc/docker/daemon.json`, info.CgroupDriver)
 	}
 	if _, err := p.versions(ctx); err != nil {
+		return service.Survey{}, err
+	}
+	if err := p.missingExternal(ctx); err != nil {
 		return service.Survey{}, err
 	}
 	all, err := p.containers(ctx)
@@ -85,30 +85,9 @@ func (p *Project) Survey(ctx context.Context) (service.Survey, error) {
 		if owner := c.Labels[labelService]; owner != "" && owner != p.spec.Name && slices.Contains(service.AcceptedNames(), owner) {
 			return service.Survey{}, fmt.Errorf("the Compose project %s belongs to the service %s", p.config.Name, owner)
 		}
-		for _, m := range c.Mounts {
-			if m.Type == "volume" && m.Source != "" { // also the anonymous ones that images declare
-				survey.Folders = append(survey.Folders, m.Source)
-			}
-		}
+		survey.Folders = append(survey.Folders, p.anonymousMounts(c)...)
 	}
 	slices.Sort(survey.Folders)
 	survey.Folders = slices.Compact(survey.Folders)
 	return survey, nil
-}
-
-// mounts returns the paths on the host to which the containers may write data.
-func (p *Project) mounts(dockerRoot string) (paths []string) {
-	for _, part := range p.config.Services {
-		for _, v := range part.Volumes {
-			system := v.Source == "/" || slices.ContainsFunc(systemMounts, func(dir string) bool { return service.Within(v.Source, dir) })
-			switch {
-			case v.ReadOnly || v.Source == "" || system:
-			case v.Type == "bind":
-				paths = append(paths, v.Source)
-			case v.Type == "volume":
-				paths = append(paths, filepath.Join(dockerRoot, "volumes", p.config.Volumes[v.Source].Name, "_data"))
-			}
-		}
-	}
-	return paths
 }

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,10 +11,12 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
-const resolvedShop = `{"name":"shop","volumes":{"db":{"name":"shop_db"}},"services":{
+const resolvedShop = `{"name":"shop","volumes":{"db":{"name":"shop_db"},
+	"stick":{"name":"shop_stick","driver_opts":{"type":"none","o":"bind","device":"/mnt/stick"}},
+	"nas":{"name":"shop_nas","driver_opts":{"type":"nfs","o":"addr=nas","device":":/share"}}},"services":{
 	"web":{"restart":"always","mem_limit":9007199254740993,"deploy":{"restart_policy":{"condition":"any"}},
 		"devices":["/dev/ttyUSB0:/dev/x",{"source":"/dev/ttyACM0"}],
-		"volumes":[{"type":"volume","source":"db"},{"type":"bind","source":"/srv/a"},
+		"volumes":[{"type":"volume","source":"db"},{"type":"volume","source":"stick"},{"type":"volume","source":"nas"},{"type":"bind","source":"/srv/a"},
 			{"type":"bind","source":"/srv/b","read_only":true},{"type":"bind","source":"/var/run/docker.sock"}]},
 	"migrate":{},"spare":{"scale":0}}}`
 
@@ -36,7 +39,15 @@ func TestAcceptedConfiguration(t *testing.T) {
 			t.Errorf("%s occurs %d times, want %d", part, got, want)
 		}
 	}
-	if got := append(p.devices(), p.mounts("/d")...); !slices.Equal(got, []string{"/dev/ttyUSB0", "/dev/ttyACM0", "/d/volumes/shop_db/_data", "/srv/a"}) {
+	if got := append(p.devices(), p.mounts("/d")...); !slices.Equal(got, []string{"/dev/ttyUSB0", "/dev/ttyACM0", "/d/volumes/shop_db/_data", "/mnt/stick", "/srv/a"}) {
+		t.Error(got)
+	}
+	var web container
+	if err := json.Unmarshal([]byte(`{"Mounts":[{"Type":"volume","Name":"shop_nas","Source":"/d/volumes/shop_nas/_data"},
+		{"Type":"volume","Name":"3f","Source":"/d/volumes/3f/_data"}]}`), &web); err != nil {
+		t.Fatal(err)
+	}
+	if got := p.anonymousMounts(web); !slices.Equal(got, []string{"/d/volumes/3f/_data"}) {
 		t.Error(got)
 	}
 }

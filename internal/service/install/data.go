@@ -15,6 +15,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/parse"
 )
@@ -166,6 +167,9 @@ func (d *Device) prepareData(ctx context.Context, draft *draft) error {
 		}
 		return d.Agent.ForgetData(ctx, spec.Name)
 	}
+	if err := draft.createVolumes(ctx); err != nil {
+		return err
+	}
 	for _, folder := range spec.Data {
 		if err := os.MkdirAll(folder, 0o755); err != nil {
 			return err
@@ -186,6 +190,17 @@ func (d *Device) prepareData(ctx context.Context, draft *draft) error {
 		return err
 	}
 	return os.Symlink(beside, private)
+}
+
+func (d *draft) createVolumes(ctx context.Context) error {
+	if d.Spec.Compose == "" {
+		return nil
+	}
+	project, err := compose.New(d.Spec, d.resolved)
+	if err != nil {
+		return err
+	}
+	return project.CreateVolumes(ctx, d.Spec.Data)
 }
 
 // showCopy reports whether this device is getting its copy, and shows the progress.
