@@ -115,7 +115,7 @@ func (s *site) addWiki() {
 
 	one.refuses("edgeraft service add nginx --ip 10.77.0.70/24", "belongs to the service wiki")
 	one.refuses("edgeraft service add redis-server", "belongs to the service wiki")
-	two.says("runuser -u pi -- edgeraft service status wiki", "running on device-1", "device-3: ready")
+	two.soon("runuser -u pi -- edgeraft service status wiki", "running on device-1\n  device-2: ready\n  device-3: ready")
 	for _, line := range []string{"service stop wiki", "service logs wiki", "drain device-1", "lock wiki -- true"} {
 		two.refuses("runuser -u pi -- edgeraft "+line, "only root")
 	}
@@ -156,7 +156,7 @@ func (s *site) redefine() {
 	s.holder("wiki", one, three)
 	three.says("edgeraft service move wiki device-3 && echo /srv/a/* /srv/b/* $(cat /srv/a/a /srv/b/b)", "/srv/a/a /srv/b/b A B")
 	three.says("edgeraft service add wiki --files=")
-	s.on([]*machine{one, two}, "edgeraft service add wiki")
+	s.on([]*machine{one, two, two}, "edgeraft service add wiki") // two at once wait for each other
 }
 
 func (s *site) crashLoop() {

@@ -8,6 +8,9 @@ import (
 	"github.com/edgeraft/edgeraft/app/lock"
 )
 
+// SupervisorStarts is the reason why a standby is not ready before its first inspection.
+const SupervisorStarts = "its supervisor starts"
+
 // Limits of a report, which all devices receive.
 const (
 	maxTextBytes = 300

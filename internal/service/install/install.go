@@ -29,28 +29,46 @@ type Device struct {
 
 // Add defines a service for the cluster or accepts its definition, and starts its supervisor here.
 func (d *Device) Add(ctx context.Context, name string, options Options) error {
+	var draft *draft
+	var restarted bool
+	err := service.Changes.Hold(ctx, func() (err error) {
+		if draft, err = d.prepare(ctx, name, options); err != nil {
+			return fmt.Errorf("%w. Nothing was changed", err)
+		}
+		restarted, err = d.commit(ctx, draft)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return d.awaitOutcome(ctx, draft, restarted)
+}
+
+// prepare changes nothing.
+func (d *Device) prepare(ctx context.Context, name string, options Options) (*draft, error) {
 	draft, err := d.draft(ctx, name, options)
 	if err == nil && options.autoData() {
 		err = draft.chooseData(ctx)
 	}
-	if err == nil {
-		err = d.look(ctx, draft)
-	}
 	if err != nil {
-		return fmt.Errorf("%w. Nothing was changed", err)
+		return nil, err
 	}
+	return draft, d.look(ctx, draft)
+}
+
+// commit changes the cluster, and then this device.
+func (d *Device) commit(ctx context.Context, draft *draft) (restarted bool, err error) {
 	if draft.redefines() {
 		if err := d.Agent.DefineService(ctx, draft.Spec); err != nil {
-			return err
+			return false, err
 		}
 	}
 	d.describe(draft)
 	// An interrupt must not leave the service stopped.
-	restarted, err := d.apply(context.WithoutCancel(ctx), draft)
-	if err != nil {
-		return fmt.Errorf("%w; type the command again, or undo it: sudo edgeraft service remove %s", err, draft.Spec.Name)
+	if restarted, err = d.apply(context.WithoutCancel(ctx), draft); err != nil {
+		return false, fmt.Errorf("%w; type the command again, or undo it: sudo edgeraft service remove %s", err, draft.Spec.Name)
 	}
-	return d.awaitOutcome(ctx, draft, restarted)
+	return restarted, nil
 }
 
 // AddAll accepts all services of the cluster. It goes on after a service that this device cannot run.
@@ -104,7 +122,7 @@ func (d *Device) awaitOutcome(ctx context.Context, draft *draft, restarted bool)
 			fresh := !restarted || s.Token != draft.before.Token || s.Pinned
 			return fresh && s.State == api.ServiceRunning, control.Failure(s)
 		}
-		if b, _ := service.StandbyOn(s, draft.device); d.showCopy(b) {
+		if b, _ := service.StandbyOn(s, draft.device); d.showCopy(b) || b.Reason == service.SupervisorStarts {
 			return false, nil
 		} else if !b.Ready {
 			return false, errNotReady

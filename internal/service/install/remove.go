@@ -39,7 +39,7 @@ func (d *Device) Remove(ctx context.Context, name string) error {
 	case err != nil:
 		return err
 	}
-	if err := d.uninstall(context.WithoutCancel(ctx), accepted.Spec); err != nil {
+	if err := service.Changes.Hold(ctx, func() error { return d.uninstall(context.WithoutCancel(ctx), accepted.Spec) }); err != nil {
 		return err
 	}
 	d.Say("%s is as it was before, and stopped on this device.", name)

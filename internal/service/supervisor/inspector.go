@@ -141,6 +141,9 @@ func (i *inspector) follow(ctx context.Context) {
 	if spec.Version == i.followed.version && time.Since(i.followed.at) < followEvery {
 		return
 	}
+	if service.Changes.Held() {
+		return // the change may come from this device, whose command then accepts it
+	}
 	program, err := os.Executable()
 	if err == nil {
 		_, err = command.Output(ctx, "systemd-run", "--quiet", "--collect", "--unit=edgeraft-follow@"+i.name+".service",

@@ -130,7 +130,7 @@ func (s *supervisor) followOrders(ctx context.Context) {
 }
 
 func (s *supervisor) facts() facts {
-	f := facts{accepted: s.accepted.Spec, order: s.order.Load(), holds: s.reporter.Holds(), problem: errors.New("its supervisor starts")}
+	f := facts{accepted: s.accepted.Spec, order: s.order.Load(), holds: s.reporter.Holds(), problem: errors.New(service.SupervisorStarts)}
 	if problem := s.inspected.Load(); problem != nil {
 		f.problem = *problem
 	}

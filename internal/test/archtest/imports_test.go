@@ -74,7 +74,7 @@ var mayImport = map[string]row{
 	"internal/compat/firstrelease": {ours: []string{
 		"app/backup", "app/envelope", "app/kv", "app/lock", "boltlog", "raft", "raft/wire",
 	}},
-	"internal/service":            {ours: []string{"internal/data/replica/tree", "internal/sys/format", "internal/sys/parse", "app/api", "app/lock", "internal/sys/smallfile"}},
+	"internal/service":            {ours: []string{"internal/data/replica/tree", "internal/sys/format", "internal/sys/parse", "app/api", "app/lock", "internal/sys/filelock", "internal/sys/smallfile"}},
 	"internal/service/catalog":    {ours: []string{"app", "app/api", "app/lock", "internal/service", "raft"}},
 	"internal/service/compose":    {ours: []string{"internal/service", "internal/sys/command", "internal/sys/smallfile"}},
 	"internal/service/control":    {ours: []string{"app/api", "app/client", "internal/service"}},
