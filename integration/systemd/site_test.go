@@ -170,7 +170,7 @@ func (m *machine) soon(line, text string) {
 	})
 }
 
-// paced keeps a poll that starts processes from taking the processor from the machines.
+// paced keeps a costly poll from taking the processor from the machines.
 func paced(err error) error {
 	if err != nil {
 		time.Sleep(150 * time.Millisecond)
@@ -212,7 +212,7 @@ func (s *site) awaitState(seenBy *machine, name, what string, reached func(api.S
 		if found, _ = service.Find(status.Services, name); err == nil && !reached(found) {
 			err = fmt.Errorf("%+v", found)
 		}
-		return err
+		return paced(err)
 	})
 	return found
 }
