@@ -3,6 +3,7 @@
 #
 #   bench/data.sh figures [MB [FILES]]    lag, writes, traffic and memory; needs rsync, and litestream from conda-forge
 #   bench/data.sh slow-card               a first copy to a card of 2 MB/s
+#   bench/data.sh limits                  500,000 files and a sparse one of 32 GiB; needs 5 GB
 #   bench/data.sh faults N [CLUSTERS]     N faults on each of several clusters with a SQLite program
 #   bench/data.sh storage N               a power cut at every write; N seeds, and N versions of each use of SQLite
 #   bench/data.sh arm                     SQLite and a file above 4 GiB, as 32-bit ARM code
@@ -37,6 +38,9 @@ figures)
 slow-card)
 	bench 'Data$/slow-card' -data-mb 100 -data-lasts 10s
 	;;
+limits)
+	go test "./$replica/stream" -run '^$' -benchtime 1x -timeout 0 -bench Limits
+	;;
 faults)
 	go test ./integration -v -run DataFaults -timeout 0 -parallel "${3:-1}" -data-clusters "${3:-1}" -data-faults "${2:?the number of faults}"
 	;;
@@ -58,7 +62,7 @@ planted)
 	plant "no folder ID" app/lock/data.go 's/return d.ID == id && /return /' takeover Simulation
 	;;
 *)
-	echo "usage: bench/data.sh figures [MB [FILES]] | slow-card | faults N [CLUSTERS] | storage N | arm | planted" >&2
+	echo "usage: bench/data.sh figures [MB [FILES]] | slow-card | limits | faults N [CLUSTERS] | storage N | arm | planted" >&2
 	exit 2
 	;;
 esac
