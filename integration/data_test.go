@@ -166,10 +166,12 @@ func (c *ledger) fault(kind int, holder, standby *agent, token uint64) (lossless
 		failover()
 		c.powerOn(holder)
 	case 1:
-		moves := strings.Count(c.proc[holder].Log(), "goes to another device")
+		logged := len(c.proc[holder].Log())
 		if _, err := standby.cli("", "locks", "move", "ledger", standby.name()); err == nil {
 			c.settled(token, c.keepers...)
-			return strings.Count(c.proc[holder].Log(), "goes to another device") > moves // or the lease has ended first
+			// On a busy machine the lease may end before or during the move, which is a failover.
+			log := c.proc[holder].Log()[logged:]
+			return strings.Contains(log, "goes to another device") && !strings.Contains(log, "the lease has ended")
 		}
 	case 2:
 		c.cards[holder].Fail()

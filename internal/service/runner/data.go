@@ -10,8 +10,8 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/sys/proctree"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 // admitWait limits one wait for the data, so that the other conditions of an acquire are checked in between.
@@ -59,14 +59,16 @@ func (s *session) checkData() {
 	}
 }
 
-// handData keeps the lease until the standbys have the last version.
+// handData keeps the lock until the standbys have the last version. The program has ended, so the work may
+// go on for the whole lease, and not only for the part in which the program may run. Otherwise a stall
+// during a planned move would cost the last changes.
 func (s *session) handData(ctx context.Context, answers <-chan answer) {
 	if s.Data == nil {
 		return
 	}
 	leased, lose := context.WithCancel(context.WithoutCancel(ctx))
 	defer lose()
-	if s.fetching != nil || s.tenure.Phase(now()) != lock.Running { // saveFiles has ended the renewals
+	if s.fetching != nil || now() >= s.leasedUntil { // after a fetch, saveFiles has ended the renewals
 		lose()
 	}
 	s.Reporter.Set(s.failures.state(api.ServiceStopping), s.failures.detail("it sends the last changes of its data"), s.held.Token)
@@ -78,19 +80,26 @@ func (s *session) handData(ctx context.Context, answers <-chan answer) {
 	for {
 		select {
 		case <-handed:
+			if s.moved && s.fetching == nil && leased.Err() != nil {
+				s.Log("the lease has ended during the move, so the last changes may be only on this device")
+			}
 			return
 		case a := <-answers:
-			if a.err == nil {
-				s.tenure.Renewed(a.asked, now())
-			} else if client.Code(a.err) == api.CodeLockLost {
-				s.tenure.Lost()
-			}
+			s.noteLease(a)
 		case <-time.After(retryAfter):
 		}
 		s.manager.idle(ctx)
-		if s.tenure.Phase(now()) != lock.Running {
+		if now() >= s.leasedUntil {
 			lose()
 		}
+	}
+}
+
+func (s *session) noteLease(a answer) {
+	if a.err == nil {
+		s.leasedUntil = a.asked + raft.Time(s.held.TTLMS)
+	} else if client.Code(a.err) == api.CodeLockLost {
+		s.leasedUntil = 0
 	}
 }
 

@@ -30,6 +30,8 @@ type session struct {
 	held   api.Lock
 	tenure *lock.Tenure
 	timer  *bootTimer // expires when the phase of the tenure changes
+	// leasedUntil is the earliest time at which another device may get the lock.
+	leasedUntil raft.Time
 
 	pin *pinning
 
@@ -181,6 +183,7 @@ func (s *session) renew(ctx context.Context, answers chan<- answer) {
 // handleAnswer handles the agent's answer to a renewal.
 func (s *session) handleAnswer(a answer) {
 	s.checkData()
+	s.noteLease(a)
 	switch {
 	case a.err == nil:
 		if s.tenure.Renewed(a.asked, now()) == lock.Running && s.program != nil && !s.killed {
