@@ -72,14 +72,9 @@ func BenchmarkFaults(b *testing.B) {
 	names := slices.Sorted(maps.Keys(faults))
 	for i := 1; i <= *faultCount && !b.Failed(); i++ {
 		kind, p := names[random.IntN(len(names))], all[random.IntN(len(all))]
-		s.forgetFailures(p)
-		m := s.holder(p.name)
+		before := s.forgetFailures(p)
+		m := s.machines[slices.IndexFunc(s.machines, func(m *machine) bool { return m.name() == before.DeviceName })]
 		witness := without(s.machines, m)[0]
-		before := s.awaitState(witness, p.name, "runs", func(found api.Service) bool { return found.State == api.ServiceRunning })
-		if before.DeviceName != m.name() { // it was still moving after the last fault
-			i--
-			continue
-		}
 		began := time.Now()
 		repair := faults[kind](s, m, p.name)
 		s.awaitState(witness, p.name, "runs again after a "+kind, func(found api.Service) bool {
@@ -91,14 +86,20 @@ func BenchmarkFaults(b *testing.B) {
 	}
 }
 
-// forgetFailures does what a person does for a standby on which the service could not start.
-func (s *site) forgetFailures(p stock) {
-	s.awaitState(s.machines[0], p.name, "has ready standbys", func(found api.Service) bool {
+// forgetFailures does what a person does for a standby on which the service could not start. It returns
+// when the service runs, and has ready standbys.
+func (s *site) forgetFailures(p stock) api.Service {
+	return s.awaitState(s.machines[0], p.name, "runs, with ready standbys", func(found api.Service) bool {
 		for _, m := range s.machines {
-			if slices.ContainsFunc(found.Standbys, func(b api.Standby) bool { return b.DeviceName == m.name() && strings.HasPrefix(b.Reason, "it failed") }) {
-				m.says("edgeraft service add " + p.name)
+			i := slices.IndexFunc(found.Standbys, func(b api.Standby) bool { return b.DeviceName == m.name() })
+			if i < 0 || !strings.HasPrefix(found.Standbys[i].Reason, "it failed") {
+				continue
 			}
+			if strings.Contains(found.Standbys[i].Reason, "port is already allocated") {
+				m.says("systemctl restart docker")
+			}
+			m.says("edgeraft service add " + p.name)
 		}
-		return len(found.Standbys) == 2 && found.Standbys[0].Ready && found.Standbys[1].Ready
+		return found.State == api.ServiceRunning && len(found.Standbys) == 2 && found.Standbys[0].Ready && found.Standbys[1].Ready
 	})
 }
