@@ -14,6 +14,7 @@ import (
 const brokerConfig = `user root
 persistence false
 set_tcp_nodelay true
+sys_interval 1
 listener 1883
 allow_anonymous true
 `
