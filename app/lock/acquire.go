@@ -15,7 +15,8 @@ const (
 	// at most maxSpread. Usually one device is first, and only that device writes an entry.
 	spreadShare = 10
 	maxSpread   = raft.Time(1000)
-	// Devices of low priority wait for a quarter of the longest random wait in addition.
+	// Devices of low priority wait for at least a quarter of the longest random wait. Those that go
+	// last wait for up to a quarter longer than that.
 	headStart = 4
 	// waitUntil, delayUntil and takeUntil are times of a call of Acquire, in hundredths of the TTL:
 	// the end of the wait for a free lock, of the random wait, and of the wait for the outcome. The
@@ -43,7 +44,9 @@ type Request struct {
 	Address  string    // floating address that moves with the lock; only displayed
 	Wait     time.Duration
 	Priority Priority
-	DataID   string // of this device's copy, if the lock has Data
+	// Last, with the priority Low, goes after all other devices, also those of low priority.
+	Last   bool
+	DataID string // of this device's copy, if the lock has Data
 	// Refuse, if not nil, is called before and after the device takes the lock, and after each change
 	// of a lock. Its error ends the call.
 	Refuse func() error
@@ -195,11 +198,14 @@ func (a *Agent) awaitFree(ctx context.Context, r Request, timeout <-chan time.Ti
 // delay returns the random time to wait before taking a free lock.
 func (r *Request) delay() time.Duration {
 	spread := time.Duration(min(r.TTL/spreadShare, maxSpread)) * time.Millisecond
-	delay := rand.N(spread)
-	if r.Priority == Low {
-		delay += spread / headStart
+	head := spread / headStart
+	switch {
+	case r.Last:
+		return spread + rand.N(head)
+	case r.Priority == Low:
+		return head + rand.N(spread-head)
 	}
-	return delay
+	return rand.N(spread)
 }
 
 // proposeForSelf proposes a command of kindAsk or kindMove for this device. After an error the program continues

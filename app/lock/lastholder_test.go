@@ -82,3 +82,24 @@ func TestStandbyTakesOverIfTheLastHolderVanishesAgain(t *testing.T) {
 		}
 	})
 }
+
+// A device on which the program keeps failing must not win the lock back from a standby.
+func TestLastLosesEveryRace(t *testing.T) {
+	for round := range 60 {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster()
+			var waiters sync.WaitGroup
+			for device, r := range map[raft.NodeID]Request{
+				attic:  {Name: "boiler", Priority: Low, Last: true},
+				cellar: {Name: "boiler", Priority: []Priority{Normal, Low}[round%2]},
+			} {
+				a := c.agent(device)
+				waiters.Go(func() { _, _ = a.Acquire(t.Context(), r) })
+			}
+			waiters.Wait()
+			if owner := c.locks.Lock("boiler").Owner; owner != cellar {
+				t.Fatalf("round %d: %q has the lock", round, owner)
+			}
+		})
+	}
+}

@@ -86,7 +86,7 @@ func (h *history) lost(held time.Duration, moved bool) {
 // which it has waited.
 func (o Options) priority(ctx context.Context, h *history, waited time.Duration) string {
 	if h.failed {
-		return "low"
+		return "last"
 	}
 	if o.Prefer == "" {
 		return ""

@@ -219,6 +219,9 @@ func (o Options) acquire(ctx context.Context, h *history) (asked raft.Time, held
 		switch code := client.Code(err); {
 		case ctx.Err() != nil:
 			return 0, held, fmt.Errorf("%w: %w", ErrNotAcquired, context.Cause(ctx))
+		case code == api.CodeBadRequest && h.failed:
+			h.failed = false // an agent of an earlier release does not know the priority
+			continue
 		case code == api.CodeBadRequest || code == api.CodeForbidden:
 			return 0, held, err
 		case o.Wait >= 0 && time.Since(began) >= o.Wait:
