@@ -174,6 +174,9 @@ func (c *copyBench) rsync() {
 	config := c.TempDir() + "/rsyncd.conf"
 	c.sh(`printf 'reverse lookup=no\n[copy]\npath=%s\nread only=no\nuid=0\ngid=0\n' >%s`, c.to, config)
 	c.start(2, "rsync", "--daemon", "--no-detach", "--config", config)
+	lab.Eventually(c, "rsync listens", time.Minute, func() error {
+		return exec.Command("ip", "netns", "exec", c.net.Namespace(1), "rsync", "rsync://"+c.net.Addr(2)).Run()
+	})
 	c.start(1, recorder(c.from)...)
 	pace := time.Tick(time.Second)
 	c.measure(func() time.Time {
