@@ -43,6 +43,13 @@ func (b *broker) awaitHome(want map[string]any) (all map[string]string) {
 				return fmt.Errorf("%s is %v: %v", key, state[key], state)
 			}
 		}
+		// The state may arrive before the messages that describe its devices.
+		for key := range state {
+			device := key[:strings.LastIndex(key, "-")]
+			if all["homeassistant/device/edgeraft-default/"+device+"/config"] == "" {
+				return fmt.Errorf("%s is not described: %v", device, all)
+			}
+		}
 		return nil
 	})
 	return all
