@@ -60,6 +60,8 @@ const (
 	kindUnpin kind = 7 // Token is the pin
 	kindEvict kind = 8 // frees a pinned lock; Token is the pin
 	kindData  kind = 9
+
+	kindLevel kind = 10 // raises the level of the cluster to LevelObjects or above
 )
 
 // Held identifies a lock and one period of ownership.
@@ -83,6 +85,7 @@ type record struct {
 	Setting *Setting    `cbor:"11,keyasint,omitempty"` // kindSet
 	Data    *Data       `cbor:"12,keyasint,omitempty"` // kindData
 	DataID  string      `cbor:"13,keyasint,omitempty"` // kindAcquire, of a lock with Data
+	Level   int         `cbor:"14,keyasint,omitempty"` // kindLevel
 }
 
 // Start identifies the present run of a device. Both numbers change with each start.
@@ -129,6 +132,12 @@ func (r *record) check() error {
 	if r.Kind == kindSet {
 		return r.Setting.check()
 	}
+	if r.Kind == kindLevel {
+		if r.Level < LevelObjects || r.Level > NewestLevel {
+			return fmt.Errorf("%w: there is no level %d", ErrBadCommand, r.Level)
+		}
+		return nil
+	}
 	if r.Kind == kindRelease {
 		if len(r.Release) == 0 || len(r.Release) > MaxRelease {
 			return fmt.Errorf("%w: a release of %d locks", ErrBadCommand, len(r.Release))
@@ -167,6 +176,8 @@ func Describe(data []byte) (op, name, text string, ok bool) {
 		return "ask", r.Name, fmt.Sprintf("device %s to take it", r.Device), true
 	case kindSet:
 		return "set", r.Setting.Key, string(r.Setting.Value), true
+	case kindLevel:
+		return "level", "", fmt.Sprintf("members need level %d", r.Level), true
 	case kindData:
 		return "data", r.Name, fmt.Sprintf("is current on %v", r.Data.Current), true
 	case kindPin:

@@ -15,8 +15,13 @@ import (
 const (
 	LevelLocks    = 1 // acquire, release and move
 	LevelServices = 2 // settings, pins and data
-	// Level is the level of this version.
+	LevelObjects  = 3 // replicated objects, versions of a program, and idempotency keys that expire out of order
+	// Level is the level that release c403432 has.
+	//
+	// Deprecated: Use NewestLevel.
 	Level = LevelServices
+	// NewestLevel is the level of this version.
+	NewestLevel = LevelObjects
 )
 
 // Limits of settings. All of them together fit into one record of package wire.
@@ -104,4 +109,9 @@ func (s *State) store(next Setting, index raft.Index) Outcome {
 // needs LevelServices.
 func (a *Agent) Set(ctx context.Context, next Setting) error {
 	return a.propose(ctx, record{Kind: kindSet, Setting: &next})
+}
+
+// Raise makes level the lowest level of the cluster. All members must have that level.
+func (a *Agent) Raise(ctx context.Context, level int) error {
+	return a.propose(ctx, record{Kind: kindLevel, Level: level})
 }

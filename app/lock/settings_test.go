@@ -41,7 +41,7 @@ func TestSnapshotLevels(t *testing.T) {
 	if got := hex.EncodeToString(snapshot); !strings.HasPrefix(got, "00020ca10281a301616b0241760302") {
 		t.Errorf("the format has changed: %s", got)
 	}
-	snapshot[1] = Level + 1
+	snapshot[1] = NewestLevel + 1
 	if err := l.app.Restore(snapshot); !errors.Is(err, wire.ErrVersion) {
 		t.Errorf("a snapshot of a later release: %v", err)
 	}
@@ -60,5 +60,23 @@ func TestFullSettingsFitASnapshot(t *testing.T) {
 	restored := newLog(t).app
 	if err := restored.Restore(l.app.Snapshot()); err != nil || len(restored.Settings()) != MaxSettings || restored.Level() != LevelServices {
 		t.Errorf("%v, with %d settings", err, len(restored.Settings()))
+	}
+}
+
+func TestRaisedLevelLasts(t *testing.T) {
+	l := newLog(t)
+	backup := l.app.Snapshot()
+	command, err := encode(record{Kind: kindLevel, Level: LevelObjects})
+	if got := hex.EncodeToString(command); got != "03a2010a0e03" {
+		t.Errorf("the format has changed: %s", got)
+	}
+	l.apply(0, command, err)
+	l.store("k", "v", 0)
+	if err := l.app.Adopt(backup, 0, l.last); err != nil {
+		t.Fatal(err)
+	}
+	restored := newLog(t).app
+	if err := restored.Restore(l.app.Snapshot()); err != nil || restored.Level() != LevelObjects {
+		t.Errorf("%v, level %d", err, restored.Level())
 	}
 }

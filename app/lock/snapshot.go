@@ -45,7 +45,7 @@ func split(data []byte) (s stored, inner []byte, err error) {
 		level = int(r.Byte())
 		content = &s
 	}
-	if level > Level {
+	if level > NewestLevel {
 		return s, nil, fmt.Errorf("a snapshot of locks has level %d: %w", level, wire.ErrVersion)
 	}
 	if err := wire.Unmarshal(r.Take(r.Size(len(data))), content); err != nil {

@@ -158,6 +158,9 @@ func (s *State) apply(e raft.Entry) Outcome {
 		s.level = max(s.level, LevelServices)
 	}
 	switch r.Kind {
+	case kindLevel:
+		s.level = max(s.level, r.Level)
+		return Done
 	case kindSet:
 		return s.store(*r.Setting, e.Index)
 	case kindData:

@@ -191,7 +191,7 @@ func (a *agent) serverConfig(d *device) server.Config {
 		Tick:          tick,
 		Name:          a.cfg.Name,
 		Version:       release.Version(),
-		Level:         lock.Level,
+		Level:         lock.NewestLevel,
 		UsedLevel:     a.locks.State().Level,
 		Session:       identity.NewRun(id.Key, id.Boot),
 		MadeRun:       func(r raft.Run) bool { return identity.IsRun(id.Key, r.Boot, r.Session) },

@@ -93,3 +93,14 @@ func (a *agent) requireLevel(ctx context.Context, level int) error {
 		return fmt.Errorf("%w: no word from %s; start it, or type: edgeraft members remove NAME", app.ErrUpgradeNeeded, strings.Join(unknown, ", "))
 	}
 }
+
+// useLevel raises the level of the cluster, so that commands of this level may follow.
+func (a *agent) useLevel(ctx context.Context, level int) error {
+	if a.locks.State().Level() >= level {
+		return nil
+	}
+	if err := a.requireLevel(ctx, level); err != nil || a.locks.State().Level() >= level {
+		return err
+	}
+	return a.locks.Raise(ctx, level)
+}

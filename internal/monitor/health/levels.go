@@ -33,7 +33,7 @@ func memberOutdated(f *Facts) (all []found) {
 		all = append(all, found{
 			device: name,
 			text:   name + " runs a version of edgeraft that is too old for this cluster.",
-			detail: "It does not know the services of the cluster, and may start a second copy of one.",
+			detail: "It does not know all commands of the cluster. It may answer wrongly, or start a second copy of a service.",
 			next:   "sudo apt install ./edgeraft_*.deb   (on " + name + ")",
 		})
 	}
