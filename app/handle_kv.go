@@ -174,16 +174,6 @@ func (s *Server) commit(ctx context.Context, req *request, command []byte) (enve
 	return applied, result, nil
 }
 
-func (s *Server) propose(ctx context.Context, req *request) (any, error) {
-	applied, err := s.submit(ctx, req, kv.Command(req.body))
-	if err != nil {
-		return nil, err
-	}
-	answer := appliedAt(req, applied)
-	answer.Result, answer.ResultNotKept = applied.Data, applied.DataLost
-	return answer, nil
-}
-
 func appliedAt(req *request, r envelope.Result) api.Applied {
 	req.w.Header().Set(api.HeaderIndex, strconv.FormatUint(uint64(r.Index), 10))
 	return api.Applied{Index: uint64(r.Index), Term: uint64(r.Term)}

@@ -51,7 +51,9 @@ const (
 type Applied struct {
 	Index  uint64          `json:"index"`
 	Term   uint64          `json:"term"`
-	Result json.RawMessage `json:"result,omitempty"`
+	Result json.RawMessage `json:"result,omitempty"` // of the application, if it is valid JSON
+	// ResultBytes has the exact bytes of the application's result.
+	ResultBytes []byte `json:"result_base64,omitempty"`
 	// ResultNotKept is true for a repetition whose first result was too long to be stored.
 	ResultNotKept bool `json:"result_not_kept,omitempty"`
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -34,7 +35,7 @@ var proposeCommand = command{
 			}
 			return inv.show(applied, func() {
 				inv.say("%d", applied.Index)
-				if result := string(applied.Result); result != "" && result != "null" {
+				if result := cmp.Or(string(applied.Result), string(applied.ResultBytes)); result != "" && result != "null" {
 					inv.say("%s", format.Printable(result))
 				}
 				if applied.ResultNotKept {

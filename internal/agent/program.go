@@ -133,7 +133,7 @@ func (p *Program) withCluster(ctx context.Context, f func(*running, *device) err
 // Propose commits a command of the program. key is the idempotency key, or "". logged may be nil, and
 // is explained at server.ProposeLogged.
 func (p *Program) Propose(ctx context.Context, key string, command []byte, logged func(raft.Index)) (result envelope.Result, err error) {
-	data, err := envelope.Command(key, 0, append([]byte{formatProgram}, command...))
+	data, err := envelope.Command(key, 0, encodeProgramCommand(command))
 	if err != nil {
 		return result, err
 	}

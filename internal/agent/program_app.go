@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
@@ -21,6 +22,16 @@ func ProgramCommand(data []byte) (command []byte, ok bool) {
 		return nil, false
 	}
 	return data[1:], true
+}
+
+func encodeProgramCommand(command []byte) []byte { return append([]byte{formatProgram}, command...) }
+
+// EncodeCommand returns the stored form of a command from the socket. A program's App gets that command.
+func (a *agent) EncodeCommand(command []byte) []byte {
+	if a.program == nil {
+		return kv.Command(command)
+	}
+	return encodeProgramCommand(command)
 }
 
 // App is the state machine of a program that contains the agent.
@@ -86,9 +97,8 @@ func (b *beside) Apply(e raft.Entry) []byte {
 	if e.Kind != raft.EntryCommand || !ok {
 		return b.Inner.Apply(e)
 	}
-	skipped := e
-	skipped.Kind, skipped.Data = raft.EntryNoOp, nil
-	b.Inner.Apply(skipped)
+	e.Data = kv.Command(command) // watchers get it as an event
+	b.Inner.Apply(e)
 	e.Data = command
 	b.program.mu.Lock()
 	defer b.program.mu.Unlock()

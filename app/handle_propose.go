@@ -1,0 +1,33 @@
+package app
+
+import (
+	"context"
+	"encoding/json"
+	"unicode/utf8"
+
+	"github.com/edgeraft/edgeraft/app/kv"
+)
+
+// programNode is a Node that may have the state machine of a Go program.
+type programNode interface {
+	// EncodeCommand returns the stored form of a command of POST /v1/propose.
+	EncodeCommand(command []byte) []byte
+}
+
+func (s *Server) propose(ctx context.Context, req *request) (any, error) {
+	encode := kv.Command
+	if node, ok := s.Node.(programNode); ok {
+		encode = node.EncodeCommand
+	}
+	applied, err := s.submit(ctx, req, encode(req.body))
+	if err != nil {
+		return nil, err
+	}
+	answer := appliedAt(req, applied)
+	answer.ResultBytes = applied.Data
+	answer.ResultNotKept = applied.DataLost
+	if json.Valid(applied.Data) && utf8.Valid(applied.Data) { // json.Valid allows any bytes in a string
+		answer.Result = applied.Data
+	}
+	return answer, nil
+}
