@@ -49,6 +49,9 @@ type Config struct {
 	Settings map[string]string
 	// Log receives the lines that the agent logs. The default is os.Stderr.
 	Log io.Writer
+	// SkipStateCheck turns off the finding states_differ, for an App whose Snapshot has different
+	// bytes for equal states.
+	SkipStateCheck bool
 }
 
 // Result is the result of a committed command.
@@ -95,6 +98,9 @@ func New(c Config) (*Agent, error) {
 	program, err := agent.NewProgram(cfg, c.App, c.Key, c.Devices == 1, c.Log)
 	if err != nil {
 		return nil, fmt.Errorf("make an agent: %w", err)
+	}
+	if c.SkipStateCheck {
+		program.SkipStateCheck()
 	}
 	return &Agent{program, client.New(cfg.Socket)}, nil
 }

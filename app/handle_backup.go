@@ -38,6 +38,10 @@ func (s *Server) backup(ctx context.Context, req *request) (any, error) {
 			h.LeaderContactMS = -1
 		}
 	}
+	if len(data) > backup.MaxDataBytes {
+		return nil, fail(http.StatusInsufficientStorage, api.CodeStateFull,
+			"the state has %d bytes, and a backup may have %d MiB; make the state smaller", len(data), backup.MaxDataBytes>>20)
+	}
 	before, after, size, err := backup.Encode(h, data)
 	if err != nil {
 		return nil, err

@@ -12,11 +12,16 @@ import (
 type programNode interface {
 	// EncodeCommand returns the stored form of a command of POST /v1/propose.
 	EncodeCommand(command []byte) []byte
+	// PrepareProgram waits until the state machine can take a command or a backup.
+	PrepareProgram(ctx context.Context) error
 }
 
 func (s *Server) propose(ctx context.Context, req *request) (any, error) {
 	encode := kv.Command
 	if node, ok := s.Node.(programNode); ok {
+		if err := node.PrepareProgram(ctx); err != nil {
+			return nil, err
+		}
 		encode = node.EncodeCommand
 	}
 	applied, err := s.submit(ctx, req, encode(req.body))

@@ -62,6 +62,11 @@ func (r *restorer) run(body io.Reader) (restored api.Restored, err error) {
 	rand.Read(r.plan.ID[:]) // rand.Read never returns an error; it ends the program instead
 	ctx, cancel := r.req.context()
 	defer cancel()
+	if node, ok := r.server.Node.(programNode); ok {
+		if err := node.PrepareProgram(ctx); err != nil {
+			return restored, err
+		}
+	}
 	if err := r.abortUnfinished(ctx); err != nil {
 		return restored, err
 	}

@@ -39,6 +39,9 @@ type Config struct {
 	// time of SetNow. A refused read gets no answer, and the member asks again.
 	// nil: all reads are accepted.
 	AcceptRead func(from NodeID, now Time) bool
+	// AcceptSnapshot decides whether the data of a leader's snapshot may replace the
+	// log. nil: all may.
+	AcceptSnapshot func(data []byte) bool
 	// Founding has the settings for founding a cluster together with other devices.
 	Founding FoundingConfig
 
@@ -162,6 +165,7 @@ type Core struct {
 	snap     *Snapshot        // newest snapshot, nil for none
 	restore  *Snapshot        // snapshot for the App, returned by the next Ready
 	incoming *SnapshotRequest // all pieces so far of the snapshot that the leader sends, nil for none
+	refused  SnapshotRequest  // Index and Sum of the last snapshot that AcceptSnapshot refused
 
 	store     storage
 	proposals proposals

@@ -223,6 +223,8 @@ type Join struct {
 	Expect int `cbor:"4,keyasint,omitempty"`
 	// Level is the highest level of commands that the sender's state machine can apply. 0 stands for 1.
 	Level int `cbor:"9,keyasint,omitempty"`
+	// AppVersion is the newest version of the sender's own state machine, 0 if it has none.
+	AppVersion int `cbor:"10,keyasint,omitempty"`
 }
 
 // MaxReasonLen limits JoinAnswer.Reason, in bytes.

@@ -231,6 +231,10 @@ func (c *Core) receiveSnapshot(m Message, b SnapshotRequest) error {
 		c.send(m.From, c.appendAnswer())
 		return nil
 	}
+	if b.Index == c.refused.Index && b.Sum == c.refused.Sum {
+		c.send(m.From, SnapshotResponse{Index: b.Index, Offset: b.Offset}) // no progress
+		return nil
+	}
 	in := c.incoming
 	if in == nil || in.Index != b.Index || in.Term != b.Term || in.Size != b.Size || in.Sum != b.Sum {
 		in = &SnapshotRequest{Index: b.Index, Term: b.Term, Size: b.Size, Sum: b.Sum}
@@ -248,6 +252,10 @@ func (c *Core) receiveSnapshot(m Message, b SnapshotRequest) error {
 			Index: b.Index, Term: b.Term, Time: b.Time, Config: b.Config, ConfigIndex: b.ConfigIndex, Data: in.Data, Sum: in.Sum,
 		}
 		if whole.Intact() {
+			if accept := c.cfg.AcceptSnapshot; accept != nil && !accept(whole.Data) {
+				c.refused = SnapshotRequest{Index: b.Index, Sum: b.Sum}
+				return nil
+			}
 			c.install(whole)
 			return nil // answered when it is durable
 		}

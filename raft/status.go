@@ -19,6 +19,8 @@ type Status struct {
 	// entry in the log.
 	Snapshot Index
 	First    Index
+	// RefusedSnapshot is the index of the last snapshot that Config.AcceptSnapshot refused.
+	RefusedSnapshot Index
 	// Config is the configuration in force, and ConfigIndex its index in the log.
 	// It is committed if ConfigIndex is not above Commit.
 	Config      *Configuration
@@ -51,7 +53,7 @@ func (c *Core) Status() Status {
 		ID: c.cfg.ID, Cluster: c.hard.Cluster, Role: c.role, Term: c.hard.Term, Leader: c.leader,
 		Commit: c.commit, Applied: c.applied, Last: c.log.last(), LastTerm: c.log.lastTerm(), Stable: c.log.stable,
 		LogBytes: c.log.bytes, Short: c.store.short, Snapshot: c.snapshotIndex(), First: c.log.base + 1, Config: c.conf(), ConfigIndex: c.confs.index(), Removed: c.Removed(), Fenced: c.fence.up,
-		Founding: c.foundingStatus(),
+		Founding: c.foundingStatus(), RefusedSnapshot: c.refused.Index,
 	}
 	if c.role == Leader {
 		s.CanChange = c.confs.index() <= c.commit && c.ownTermCommitted() && !c.Transferring()

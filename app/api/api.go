@@ -336,11 +336,19 @@ type Disk struct {
 
 // State is the size of the replicated state on this device.
 type State struct {
-	Keys            uint64 `json:"keys"`
-	Expiring        uint64 `json:"expiring"` // the keys with a TTL
-	Bytes           uint64 `json:"bytes"`    // the memory of keys and values with their overhead
-	IdempotencyKeys uint64 `json:"idempotency_keys"`
-	LimitBytes      uint64 `json:"limit_bytes,omitempty"` // of Bytes
+	Keys            uint64    `json:"keys"`
+	Expiring        uint64    `json:"expiring"` // the keys with a TTL
+	Bytes           uint64    `json:"bytes"`    // the memory of keys and values with their overhead
+	IdempotencyKeys uint64    `json:"idempotency_keys"`
+	LimitBytes      uint64    `json:"limit_bytes,omitempty"` // of Bytes
+	App             *AppState `json:"app,omitempty"`         // only in a Go program with its own state machine
+}
+
+// AppState describes the state machine of a Go program.
+type AppState struct {
+	Bytes    uint64 `json:"bytes"`    // of its last snapshot
+	Version  int    `json:"version"`  // in force
+	Compared bool   `json:"compared"` // with the other devices
 }
 
 // Members is the answer to GET /v1/members.

@@ -192,6 +192,9 @@ func storageSummary(s api.Status) string {
 	if s.State.LimitBytes > 0 {
 		line += " of " + format.Size(s.State.LimitBytes)
 	}
+	if app := s.State.App; app != nil {
+		line += fmt.Sprintf("; App version %d, %s", app.Version, format.Size(app.Bytes))
+	}
 	if c := s.Storage.Card; c != nil && c.FileSystemBytes > 0 {
 		line += fmt.Sprintf("; %s of %s free", format.Size(c.FreeBytes), format.Size(c.FileSystemBytes))
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
 var whyCommand = command{
@@ -107,6 +108,10 @@ func checkFiles(ctx context.Context, c config.Config, l *health.Offline) {
 	}
 	if info, err := card.Read(card.Sys, c.DataDir); err == nil {
 		l.FreeBytes = &info.FreeBytes
+	}
+	// A program has its socket in its data directory.
+	if text, err := smallfile.Read(filepath.Join(filepath.Dir(c.Socket), agent.StoppedName), 4<<10); err == nil {
+		l.Stopped = string(text)
 	}
 	l.Storage, l.StorageText = checkStorage(ctx, c)
 	if f, err := os.Open(c.KeyFile); err == nil { // otherwise the file is absent, or this user may not read it

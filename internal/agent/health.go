@@ -79,6 +79,7 @@ func (t *healthTask) update(ctx context.Context) time.Duration {
 	a.alarms.update(f.Status)
 	a.homeAssistant.update(f.Status, a.history.LockNames)
 	a.paths.update(f.Status)
+	a.program.observe(f)
 	t.showStatus(f.Status)
 	a.setNotices(ctx, f)
 	switch d := a.current(); {
@@ -133,6 +134,7 @@ func (a *agent) judge(ctx context.Context) (health.Facts, error) {
 // fillFacts adds the facts that are not in the status.
 func (d *device) fillFacts(f *health.Device, st server.Status) {
 	f.TooLarge, f.Refused = st.TooLarge, st.JoinReason
+	f.SnapshotRefused = st.RefusedSnapshot > st.Commit
 	f.Looking, f.LookingBy = time.Since(d.started), d.discovery.text()
 	f.Foreign, f.Copies = foreignOf(st), copiesOf(st)
 	if len(st.Config.Members) > 0 {

@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/internal/config"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -21,9 +22,10 @@ type Program struct {
 	cfg   config.Config
 	log   io.Writer
 	app   *programApp
-	key   seal.Key      // the first invitation; zero: none is known
-	alone bool          // a blank device founds a cluster by itself
-	ended chan struct{} // closed when Run returns
+	key   seal.Key          // the first invitation; zero: none is known
+	alone bool              // a blank device founds a cluster by itself
+	ended chan struct{}     // closed when Run returns
+	facts chan health.Facts // capacity 1: for watchProgram
 
 	mu      sync.Mutex
 	agent   *running      // the newest; nil before the first
@@ -42,7 +44,10 @@ type running struct {
 func NewProgram(cfg config.Config, app App, key string, alone bool, log io.Writer) (*Program, error) {
 	p := &Program{
 		cfg: cfg, log: log, app: newProgramApp(app), alone: alone,
-		ended: make(chan struct{}), another: make(chan struct{}),
+		ended: make(chan struct{}), another: make(chan struct{}), facts: make(chan health.Facts, 1),
+	}
+	if v := p.app.newest; v < 1 || v > maxVersion {
+		return nil, fmt.Errorf("App.Version is %d; use 1 to %d", v, maxVersion)
 	}
 	var err error
 	if key != "" {
@@ -57,11 +62,11 @@ func (p *Program) Run(ctx context.Context) error {
 	if err := p.storeFirstKey(); err != nil {
 		return fmt.Errorf("start the agent: %w", err)
 	}
-	return runAgents(ctx, options{config: p.cfg, stderr: p.log, program: p})
+	return p.runAndExplain(func() error { return runAgents(ctx, options{config: p.cfg, stderr: p.log, program: p}) })
 }
 
-// begin makes an agent the newest one, and founds a cluster if the program wants that. The agent runs
-// until ctx ends. Without a program, begin does nothing.
+// begin makes an agent the newest one, and founds a cluster if the program wants that. Then it watches the
+// program until ctx ends. Without a program, begin does nothing.
 func (p *Program) begin(ctx context.Context, a *agent) error {
 	if p == nil {
 		return nil
@@ -77,6 +82,7 @@ func (p *Program) begin(ctx context.Context, a *agent) error {
 			return fmt.Errorf("found a cluster of one device: %w", err)
 		}
 	}
+	a.watchProgram(ctx)
 	return nil
 }
 
@@ -137,7 +143,10 @@ func (p *Program) Propose(ctx context.Context, key string, command []byte, logge
 	if err != nil {
 		return result, err
 	}
-	err = p.withCluster(ctx, func(_ *running, d *device) error {
+	err = p.withCluster(ctx, func(r *running, d *device) error {
+		if err := r.PrepareProgram(ctx); err != nil {
+			return err
+		}
 		applied, err := d.server.ProposeLogged(ctx, data, logged)
 		if err == nil {
 			result, err = envelope.ParseResult(applied.Result)
@@ -156,7 +165,7 @@ func (p *Program) Read(ctx context.Context, f func()) error {
 		}
 		p.app.mu.RLock()
 		defer p.app.mu.RUnlock()
-		if r.ctx.Err() != nil {
+		if r.ctx.Err() != nil || p.app.failed != nil {
 			return raft.ErrStopped // reset may have removed all commands from the state
 		}
 		f()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
@@ -43,12 +44,27 @@ type App interface {
 
 // programApp guards the program's state machine with a lock.
 type programApp struct {
-	mu    sync.RWMutex
-	app   App
-	first []byte // a snapshot of the first state
+	mu     sync.RWMutex
+	app    App
+	first  []byte // a snapshot of the first state
+	newest int    // the newest version that app has
+	failed error  // why the state is unusable
+	stack  []byte // of the panic in failed
+
+	version atomic.Int64 // in force
+	used    atomic.Bool  // the state has commands or comes from a snapshot
+	checks  stateChecks
 }
 
-func newProgramApp(app App) *programApp { return &programApp{app: app, first: app.Snapshot()} }
+func newProgramApp(app App) *programApp {
+	a := &programApp{app: app, first: app.Snapshot(), newest: 1}
+	if v, ok := app.(versioned); ok {
+		a.newest = v.Version()
+	}
+	a.version.Store(1)
+	a.checks.forget()
+	return a
+}
 
 // beside returns a state machine that consists of the program's and of inner. Without a program it
 // returns inner.
@@ -61,14 +77,15 @@ func (p *Program) beside(inner lock.Inner) lock.Inner {
 
 // reset returns to the first state.
 func (a *programApp) reset() error {
-	if err := a.replace(a.first, func() error { return nil }); err != nil {
+	if err := a.replace(1, a.first, func() error { return nil }); err != nil {
 		return fmt.Errorf("App.Restore refuses the first App.Snapshot: %w", err)
 	}
+	a.used.Store(false)
 	return nil
 }
 
 // replace restores a snapshot, and then calls inner. If one of them fails, the state does not change.
-func (a *programApp) replace(data []byte, inner func() error) error {
+func (a *programApp) replace(version int, data []byte, inner func() error) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	old := a.app.Snapshot()
@@ -79,6 +96,10 @@ func (a *programApp) replace(data []byte, inner func() error) error {
 	if err != nil {
 		return errors.Join(err, a.app.Restore(old))
 	}
+	a.version.Store(int64(version))
+	a.used.Store(true)
+	a.checks.forget()
+	a.checks.size.Store(int64(len(data)))
 	return nil
 }
 
@@ -92,17 +113,30 @@ type beside struct {
 }
 
 // Apply implements server.App.
-func (b *beside) Apply(e raft.Entry) []byte {
+func (b *beside) Apply(e raft.Entry) (result []byte) {
+	b.program.mark(e)
+	if e.Kind == raft.EntryCommand && len(e.Data) > 0 && e.Data[0] == formatVersion {
+		r := wire.Reader{Rest: e.Data[1:]}
+		version := r.Size(maxVersion) // 0 if it is malformed, which switches nothing
+		b.program.change(e.Index, func() error { return b.program.switchTo(version) })
+		e.Kind, e.Data = raft.EntryNoOp, nil
+	}
 	command, ok := ProgramCommand(e.Data)
 	if e.Kind != raft.EntryCommand || !ok {
 		return b.Inner.Apply(e)
 	}
-	e.Data = kv.Command(command) // watchers get it as an event
-	b.Inner.Apply(e)
-	e.Data = command
-	b.program.mu.Lock()
-	defer b.program.mu.Unlock()
-	return b.program.app.Apply(e)
+	b.program.checks.grown += len(command)
+	b.program.change(e.Index, func() error {
+		own := e
+		own.Data = command
+		result = b.program.apply(own)
+		return nil
+	})
+	if b.program.failed == nil {
+		e.Data = kv.Command(command) // watchers get it as an event
+		b.Inner.Apply(e)
+	}
+	return result
 }
 
 // Snapshot implements server.App.
@@ -111,37 +145,61 @@ func (b *beside) Snapshot() []byte {
 	program := b.program.app.Snapshot()
 	b.program.mu.RUnlock()
 	inner := b.Inner.Snapshot()
-	data := make([]byte, 0, 1+binary.MaxVarintLen64+len(program)+len(inner))
-	data = binary.AppendUvarint(append(data, formatProgram), uint64(len(program)))
+	b.program.checks.size.Store(int64(len(program)))
+	head := []byte{formatProgram}
+	if version := b.program.inForce(); version > 1 {
+		head = encodeVersion(version)
+	}
+	data := make([]byte, 0, len(head)+binary.MaxVarintLen64+len(program)+len(inner))
+	data = binary.AppendUvarint(append(data, head...), uint64(len(program)))
 	return append(append(data, program...), inner...)
 }
 
 var errNotOfProgram = errors.New("this snapshot has no state of this program; run the same program on all devices of a cluster")
 
-func splitProgram(data []byte) (program, inner []byte, err error) {
+func splitProgram(data []byte) (version int, program, inner []byte, err error) {
 	r := wire.Reader{Rest: data}
-	format := r.Byte()
-	program = r.Take(r.Size(len(data)))
-	if r.Failed || format != formatProgram {
-		return nil, nil, errNotOfProgram
+	switch r.Byte() {
+	case formatProgram:
+		version = 1
+	case formatVersion:
+		version = r.Size(maxVersion)
 	}
-	return program, r.Rest, nil
+	program = r.Take(r.Size(len(data)))
+	if r.Failed || version == 0 {
+		return 0, nil, nil, errNotOfProgram
+	}
+	return version, program, r.Rest, nil
 }
 
 // Restore implements server.App.
 func (b *beside) Restore(data []byte) error {
-	program, inner, err := splitProgram(data)
+	version, program, inner, err := splitProgram(data)
 	if err != nil {
 		return err
 	}
-	return b.program.replace(program, func() error { return b.Inner.Restore(inner) })
+	if version > b.program.newest {
+		b.program.mu.Lock()
+		defer b.program.mu.Unlock()
+		b.program.failed = b.program.errLacks(version)
+		return b.program.failed
+	}
+	return b.program.replace(version, program, func() error { return b.Inner.Restore(inner) })
 }
 
-// Adopt implements envelope.Adopter.
+// Adopt implements envelope.Adopter. The version in force stays, and an older state is upgraded.
 func (b *beside) Adopt(data []byte, taken raft.Time, e raft.Entry) error {
-	program, inner, err := splitProgram(data)
+	version, program, inner, err := splitProgram(data)
 	if err != nil {
 		return err
 	}
-	return b.program.replace(program, func() error { return b.Inner.Adopt(inner, taken, e) })
+	inForce := b.program.inForce()
+	if version > inForce {
+		return fmt.Errorf("the backup has version %d of the App, and the cluster uses version %d", version, inForce)
+	}
+	if err := b.program.replace(version, program, func() error { return b.Inner.Adopt(inner, taken, e) }); err != nil {
+		return err
+	}
+	b.program.change(e.Index, func() error { return b.program.switchTo(inForce) })
+	return nil
 }

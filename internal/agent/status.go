@@ -34,6 +34,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 		Traffic: api.Traffic{Dropped: map[string]uint64{}}, State: a.state(),
 	}}
 	f.Device.Volatile = a.volatile
+	f.Status.State.App = a.program.state()
 	s := &f.Status
 	a.fillStorage(&s.Storage)
 	a.fillKeptFiles(&f.Device)

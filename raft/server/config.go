@@ -100,6 +100,11 @@ type Config struct {
 	// nil, returns the highest level that the cluster has used. A leader admits no device below it.
 	Level     int
 	UsedLevel func() int
+	// AppVersion is for raft.Join. Refuse, if not nil, returns why a leader does not admit a device, or "".
+	AppVersion int
+	Refuse     func(raft.Join) string
+	// AppFailed, if not nil, is called after each App.Apply. An error is final.
+	AppFailed func() error
 	// HealthChanged is called when a member announces its stop, or sends another
 	// notice. It must not block. It may be nil.
 	HealthChanged func()

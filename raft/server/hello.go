@@ -108,7 +108,7 @@ func (s *Server) sayHello(to raft.NodeID) {
 	}
 	s.say(to, raft.Join{
 		Name: clip(s.cfg.Name, raft.MaxNameLen), Member: member, Replaces: s.replaces(), Expect: expect,
-		Run: s.run(), Version: s.version(), Level: s.cfg.Level,
+		Run: s.run(), Version: s.version(), Level: s.cfg.Level, AppVersion: s.cfg.AppVersion,
 	})
 }
 

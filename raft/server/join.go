@@ -165,6 +165,8 @@ func (s *Server) receiveJoin(m raft.Message, b raft.Join) {
 	case known || st.Role != raft.Leader:
 	case s.cfg.UsedLevel != nil && max(b.Level, 1) < s.cfg.UsedLevel():
 		answer.Reason = "the cluster needs a newer version of edgeraft; upgrade this device"
+	case s.cfg.Refuse != nil && s.cfg.Refuse(b) != "":
+		answer.Reason = clip(s.cfg.Refuse(b), raft.MaxReasonLen)
 	case s.cfg.ManualJoin:
 		answer.Reason = "this cluster admits devices by hand: edgeraft members add " + string(m.From)
 	case s.closed() && !s.comesBack(st, b.Replaces):

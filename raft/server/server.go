@@ -331,18 +331,25 @@ func (s *Server) drain() {
 }
 
 func (s *Server) apply(es []raft.Entry) {
-	if s.failed != nil {
-		return
-	}
 	for _, e := range es {
-		s.sinceSnapshot += e.Size()
-		result := s.parts.App.Apply(e)
+		var result []byte
+		if s.failed == nil {
+			s.sinceSnapshot += e.Size()
+			result = s.parts.App.Apply(e)
+			if s.cfg.AppFailed != nil {
+				s.failed = s.cfg.AppFailed()
+			}
+		}
+		if s.failed != nil { // the entry is committed, so another device may apply it
+			s.finish(e.ID, outcome{err: fmt.Errorf("propose: %v: %w", s.failed, raft.ErrOutcomeUnknown)})
+			continue
+		}
 		s.applied = e.Index
 		if e.ID != 0 {
 			s.finish(e.ID, outcome{applied: Applied{Index: e.Index, Term: e.Term, Result: result}})
 		}
 	}
-	if len(es) > 0 {
+	if len(es) > 0 && s.failed == nil {
 		s.releaseReaders()
 	}
 }

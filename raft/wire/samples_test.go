@@ -65,6 +65,7 @@ func messageSamples() []messageSample {
 		{"join-member", raft.Message{Cluster: cluster, From: carol, Body: raft.Join{Name: "pi", Member: true}}},
 		{"join-replacing", raft.Message{Cluster: cluster, From: carol, Body: raft.Join{Name: "pi", Member: true, Replaces: bob}}},
 		{"join-expecting", raft.Message{From: carol, Body: raft.Join{Name: "pi", Expect: 3}}},
+		{"join-app", raft.Message{From: carol, Body: raft.Join{Name: "pi", AppVersion: 2}}},
 		{"join-run", raft.Message{Cluster: cluster, From: carol, Body: raft.Join{Name: "pi", Member: true, Run: raft.Run{Boot: 7, Session: 1 << 60}, Version: "1.2.3"}}},
 		{"join-answer-known", from(0, raft.JoinAnswer{Leader: carol, Run: raft.Run{Boot: 8, Session: 9}, Version: "1.2.3", Known: raft.Run{Boot: 7, Session: 1 << 61}})},
 		{"heartbeat-notice", raft.Message{Cluster: cluster, From: alice, To: bob, Term: 8, Notice: "küche is silent", NoticeSeen: 1 << 31, Body: raft.AppendRequest{PrevIndex: 300, PrevTerm: 6, Commit: 299}}},

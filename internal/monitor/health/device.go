@@ -19,6 +19,8 @@ type Device struct {
 	DeadAfter time.Duration
 	Volatile  bool // DataDir lies in memory
 	TooLarge  bool // the state does not fit a snapshot
+	// SnapshotRefused: the device needs a snapshot, and that of the leader is of another program.
+	SnapshotRefused bool
 
 	// Looking is how long a device without a cluster has searched for one. LookingBy describes the
 	// search.

@@ -26,6 +26,7 @@ type Offline struct {
 	NoMemory  bool   // the kernel killed the agent because memory was exhausted
 	Unmounted string // the mount point of a required disk that systemd could not mount; "": none
 	FreeBytes *uint64
+	Stopped   string // why the App of a Go program could not go on
 }
 
 // Reach is the result of a request to the agent.
@@ -74,6 +75,9 @@ var offline = []entry{
 	}},
 	{"agent_silent", api.LevelDown, ofDevice, func(f *Facts) []found {
 		return f.when(f.Offline.Reach == Silent, "The agent runs and does not answer.", "It is stopped, stuck or overloaded.", "sudo systemctl restart edgeraft")
+	}},
+	{"program_stopped", api.LevelDown, ofDevice, func(f *Facts) []found {
+		return f.when(f.Offline.Stopped != "", "The program has stopped: "+f.Offline.Stopped+".", "", "edgeraft log dump --data-dir DIR --from INDEX   (shows the command)")
 	}},
 	{"config_wrong", api.LevelDown, ofDevice, func(f *Facts) []found {
 		return f.when(f.Offline.Config != "", "The agent cannot start with its configuration: "+f.Offline.Config, "", "sudo nano "+f.Offline.ConfigFile)

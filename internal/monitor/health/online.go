@@ -32,6 +32,9 @@ var online = []entry{
 	{"second_cluster", api.LevelLook, ofDevice, secondCluster},
 	{"former_cluster", api.LevelLook, ofDevice, formerCluster},
 	{"packets_too_large", api.LevelLook, ofDevice, packetsTooLarge},
+	{"snapshot_refused", api.LevelLook, ofDevice, snapshotRefused},
+	{"programs_differ", api.LevelLook, ofCluster, programsDiffer},
+	{"states_differ", api.LevelLook, ofCluster, statesDiffer},
 	{"member_gone", api.LevelLook, ofCluster, memberGone},
 	{"member_missing", api.LevelLook, ofCluster, memberMissing},
 	{"files_behind", api.LevelLook, ofCluster, aboutFiles(filestatus.Behind, filesBehind)},
@@ -48,6 +51,7 @@ var online = []entry{
 	{"service_down", api.LevelLook, ofCluster, perService(serviceDown)},
 	{"service_warning", api.LevelLook, ofCluster, warnings("")},
 	{"no_standby", api.LevelLook, ofCluster, perService(noStandby)},
+	{"backup_limit", api.LevelLook, ofCluster, nearBackupLimit},
 	{"job_failed", api.LevelLook, ofCluster, jobFailed},
 	{"state_full", api.LevelLook, ofCluster, stateFull},
 

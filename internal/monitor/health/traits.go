@@ -18,6 +18,7 @@ type Traits struct {
 	Level     int      `json:"l,omitempty"` // of the replicated format (lock.NewestLevel); 0 stands for 1
 	// Programs has the state of the device's programs, by the name of their lock.
 	Programs map[string]api.ProgramReport `json:"p,omitempty"`
+	App      *App                         `json:"a,omitempty"`
 }
 
 const (

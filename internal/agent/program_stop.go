@@ -1,0 +1,52 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// StoppedName is the file in data_dir that tells `edgeraft why` why a program's App could not go on.
+const StoppedName = "stopped"
+
+// change runs f under mu. After an error or a panic of f, the state is unusable and the device stops.
+func (a *programApp) change(index raft.Index, f func() error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	defer func() {
+		if r := recover(); r != nil {
+			a.failed = fmt.Errorf("the App panicked at index %d: %.200s; change the program so that it handles this command, and start it on all devices",
+				index, fmt.Sprint(r))
+			a.stack = debug.Stack()
+		}
+	}()
+	a.checks.changed(index)
+	if err := f(); err != nil {
+		a.failed = fmt.Errorf("the App cannot go on at index %d: %w", index, err)
+	}
+}
+
+// failure implements server.Config.AppFailed. Only the loop sets failed while it runs.
+func (p *Program) failure() error {
+	if p == nil {
+		return nil
+	}
+	return p.app.failed
+}
+
+// runAndExplain runs the agents, and leaves the reason in a file if the App has stopped them.
+func (p *Program) runAndExplain(run func() error) error {
+	file := filepath.Join(p.cfg.DataDir, StoppedName)
+	_ = os.Remove(file) // it seldom exists
+	err := run()
+	if err == nil || p.app.failed == nil {
+		return err
+	}
+	_, _ = p.log.Write(p.app.stack)
+	return errors.Join(err, smallfile.Replace(file, []byte(p.app.failed.Error())))
+}
