@@ -370,3 +370,15 @@ func TestWhatFollowsOnASnapshotStays(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusedSnapshotLeavesTheLog(t *testing.T) {
+	s := newSingle(t, voters(idA, idB, idC))
+	asked := 0
+	s.Core.cfg.AcceptSnapshot = func([]byte) bool { asked++; return false }
+	for range 2 {
+		s.must(idB, 0, snapshotAt(10, 1, "state"))
+	}
+	if st := s.Status(); st.Last != 1 || st.RefusedSnapshot != 10 || asked != 1 {
+		t.Fatalf("asked %d times: %+v", asked, st)
+	}
+}
