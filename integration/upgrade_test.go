@@ -44,8 +44,17 @@ func (a *agent) upgrade() {
 // with an old and with a new leader, and afterwards moves to a new wrapper.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
+	for _, revision := range []string{lab.PreviousRelease, lab.ThirdRelease} {
+		t.Run(revision, func(t *testing.T) {
+			t.Parallel()
+			rollingUpgrade(t, revision)
+		})
+	}
+}
+
+func rollingUpgrade(t *testing.T, revision string) {
 	c := &locked{
-		cluster: releasedCluster(t, lab.PreviousRelease), wrappers: map[*agent]*lab.Process{}, file: filepath.Join(t.TempDir(), "runs"),
+		cluster: releasedCluster(t, revision), wrappers: map[*agent]*lab.Process{}, file: filepath.Join(t.TempDir(), "runs"),
 		ttl: 15 * time.Second, // an agent must restart within it, also on a busy machine
 	}
 	if err := runs.Create(c.file); err != nil {
@@ -135,7 +144,7 @@ func TestFlagsOfReleases(t *testing.T) {
 	commandLine := regexp.MustCompile(`(?m)^  ([a-z]+(?: [a-z]+)?)  `)
 	flagLine := regexp.MustCompile(`(?m)^  (--[a-z-]+)`)
 	now := newAgent(t, nil, 1)
-	for _, revision := range []string{lab.FirstRelease, lab.PreviousRelease} {
+	for _, revision := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease} {
 		then := newAgent(t, nil, 2)
 		then.release = lab.ReleaseBinary(t, revision)
 		flags := 0

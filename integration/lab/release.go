@@ -10,10 +10,11 @@ import (
 	"testing"
 )
 
-// The released revisions, whose programs and data must keep working.
+// The released revisions, oldest first, whose programs and data must keep working.
 const (
 	FirstRelease    = "623af0f"
-	PreviousRelease = "9c539d0"
+	PreviousRelease = "9c539d0" // the last one without supervisors and --data
+	ThirdRelease    = "c403432"
 )
 
 // ReleaseBinary returns the path of the edgeraft program of a released revision. It is built from
