@@ -1,8 +1,9 @@
 #!/bin/sh
 # Stores data folders and a backup that the real program of a release wrote, in
-# internal/agent/testdata/REVISION. Run it once for each new release. Needs Go, git and curl.
+# internal/agent/testdata/REVISION, and the files of services and of --data that its code wrote, beside
+# their packages. Run it as root, once for each new release. Needs Go, git, curl and Python.
 #
-#   scripts/make-fixtures.sh 9c539d0
+#   scripts/make-fixtures.sh c403432
 set -eu
 cd "$(dirname "$0")/.."
 revision=${1:?give the revision of a release}
@@ -63,6 +64,26 @@ write() { # prefix
 	txn "$1/held" 0
 	txn "$1/failed" 1
 	on single propose "$1 command"
+	if has_services; then write_services "$1"; fi
+}
+has_services() { [ -d "$revision/internal/service/supervisor" ]; }
+call() { # method path [body]
+	curl -fsS --unix-socket single.sock -X "$1" "http://localhost/v1/$2" ${3:+-d "$3"}
+}
+field() { python3 -c 'import json, sys; print(json.load(sys.stdin)[sys.argv[1]])' "$1"; }
+# A lock with a lease, and a service that has data and is pinned.
+write_services() { # prefix
+	device=$(call POST "locks/$1-leased/acquire?ttl=15m" | field owner)
+	call PUT "services/$1" '{"name": "'"$1"'", "units": ["'"$1"'.service"], "data": ["/srv/'"$1"'"], "exclude": ["*.tmp"],
+		"check": "true", "ttl_ms": 20000, "max_loss_ms": 30000, "pinned_to": "'"$device"'"}'
+	token=$(call POST "locks/$1/acquire?ttl=20s" | field token)
+	call PUT "locks/$1/data" '{"token": '"$token"', "id": "'"$1"'-data", "current": ["'"$device"'"]}'
+	call POST "locks/$1/pin?token=$token"
+}
+# Runs the writer in the testdata of a package as a test of that package in the release.
+write_files() { # package
+	cp "$repository/$1/testdata/write_fixtures_test.go" "$revision/$1"
+	FIXTURES=$repository/$1/testdata/$revision go -C "$revision" test -trimpath -count=1 -run '^TestWriteFixtures$' "./$1" >&2
 }
 three_voters() { [ "$(on a members list | grep -c voter)" = 3 ]; }
 
@@ -88,6 +109,11 @@ on restored put undone x
 on restored restore --yes "$out/single.backup"
 crash restored
 store restored restored
+
+if has_services; then
+	write_files internal/service/supervisor
+	write_files internal/data/replica/stream
+fi
 
 # The rest is for the migration, which only the first release needs.
 [ "$revision" = 623af0f ] || exit 0

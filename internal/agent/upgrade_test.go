@@ -180,6 +180,41 @@ func (s served) expectFixtureState() {
 	}
 }
 
+// expectFixtureServices checks the locks, definitions, pins and current sets of a release that has services.
+func (s served) expectFixtureServices() {
+	s.t.Helper()
+	all, err := s.Locks(s.t.Context())
+	must(s.t, err)
+	locks := map[string]api.Lock{}
+	for _, l := range all.Locks {
+		locks[l.Name] = l
+	}
+	for _, name := range []string{"snapshot", "sealed", "ring"} {
+		order, err := s.Service(s.t.Context(), name, "")
+		must(s.t, err)
+		if order.Spec == nil {
+			s.t.Fatalf("the service %s is missing", name)
+		}
+		want := api.ServiceSpec{
+			Name: name, Units: []string{name + ".service"}, Data: []string{"/srv/" + name}, Exclude: []string{"*.tmp"},
+			Check: "true", TTLMS: 20_000, MaxLossMS: 30_000, PinnedTo: order.Device, Version: order.Spec.Version,
+		}
+		if !reflect.DeepEqual(*order.Spec, want) || want.Version == 0 {
+			s.t.Errorf("the definition is %+v, want %+v", *order.Spec, want)
+		}
+		if l := locks[name]; l.Owner != order.Device || l.Token == 0 || l.Pin <= l.Token || l.Pin != order.Pin {
+			s.t.Errorf("the pinned lock %s is %+v", name, l)
+		}
+		if l := locks[name+"-leased"]; l.Owner != order.Device || l.Token == 0 || l.Pin != 0 || l.TTLMS != (15*time.Minute).Milliseconds() {
+			s.t.Errorf("the lock %s-leased is %+v", name, l)
+		}
+		set, err := s.Data(s.t.Context(), name, "")
+		if err != nil || set.ID != name+"-data" || !slices.Equal(set.Current, []string{order.Device}) || !set.Pinned {
+			s.t.Errorf("the data of %s is %+v: %v", name, set, err)
+		}
+	}
+}
+
 func (s served) restoreFile(path string) {
 	s.t.Helper()
 	file := contentOf(s.t, path)
@@ -188,12 +223,18 @@ func (s served) restoreFile(path string) {
 }
 
 func TestFoldersOfReleasesOpenWhole(t *testing.T) {
-	for _, fixture := range []string{"623af0f/single", "623af0f/restored", "623af0f/staged", "623af0f/set-aside", "9c539d0/single", "9c539d0/restored"} {
+	for _, fixture := range []string{
+		"623af0f/single", "623af0f/restored", "623af0f/staged", "623af0f/set-aside", "9c539d0/single", "9c539d0/restored",
+		"c403432/single", "c403432/restored",
+	} {
 		t.Run(fixture, func(t *testing.T) {
 			cfg := folderOf(t, fixture)
 			for range 2 {
 				s := serve(t, cfg)
 				s.expectFixtureState()
+				if strings.HasPrefix(fixture, lab.ThirdRelease) {
+					s.expectFixtureServices()
+				}
 				s.expectFindings()
 				s.stop()
 			}
@@ -202,7 +243,7 @@ func TestFoldersOfReleasesOpenWhole(t *testing.T) {
 }
 
 func TestBackupsOfReleasesRestore(t *testing.T) {
-	for _, release := range []string{lab.FirstRelease, lab.PreviousRelease} {
+	for _, release := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease} {
 		t.Run(release, func(t *testing.T) {
 			s := serve(t, folderOf(t, ""))
 			s.expect("POST /v1/init", "", "", "cluster_id")
@@ -210,6 +251,9 @@ func TestBackupsOfReleasesRestore(t *testing.T) {
 			s.expect("POST /v1/restore", "", strings.Replace(string(contentOf(t, path)), "second", "SECOND", 1), "damaged")
 			s.restoreFile(path)
 			s.expectFixtureState()
+			if all, err := s.Locks(t.Context()); err != nil || len(all.Locks) > 0 {
+				t.Errorf("the owners in the backup have locks: %+v, %v", all.Locks, err)
+			}
 		})
 	}
 }

@@ -54,8 +54,17 @@ func LoadAccepted(name string) (Accepted, error) {
 	if err := lock.CheckName(name); err != nil {
 		return Accepted{}, err
 	}
+	a, err := ReadAccepted(AcceptedFile(name))
+	if err != nil {
+		return Accepted{}, fmt.Errorf("read the accepted definition of %s: %w", name, err)
+	}
+	return a, nil
+}
+
+// ReadAccepted reads and validates a file that Encode wrote.
+func ReadAccepted(path string) (Accepted, error) {
 	var a Accepted
-	text, err := smallfile.Read(AcceptedFile(name), maxAcceptedBytes)
+	text, err := smallfile.Read(path, maxAcceptedBytes)
 	if err == nil {
 		err = json.Unmarshal(text, &a)
 	}
@@ -65,10 +74,7 @@ func LoadAccepted(name string) (Accepted, error) {
 	if err == nil {
 		err = Validate(a.Spec)
 	}
-	if err != nil {
-		return Accepted{}, fmt.Errorf("read the accepted definition of %s: %w", name, err)
-	}
-	return a, nil
+	return a, err
 }
 
 // Encode returns the content of the file. It leaves out the desired state, which only the cluster knows.

@@ -29,8 +29,8 @@ type storedPin struct {
 	Spec service.Spec `json:"spec"`
 }
 
-func loadPin(name string, order func() *api.ServiceOrder) (*pinFile, error) {
-	p := &pinFile{path: service.PinFile(name), order: order}
+func loadPin(path string, order func() *api.ServiceOrder) (*pinFile, error) {
+	p := &pinFile{path: path, order: order}
 	text, err := smallfile.Read(p.path, maxPinBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return p, nil

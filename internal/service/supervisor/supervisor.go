@@ -76,7 +76,7 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	if err := s.clear(ctx); err != nil {
 		return err
 	}
-	if s.pin, err = loadPin(s.name, s.order.Load); err != nil {
+	if s.pin, err = loadPin(service.PinFile(s.name), s.order.Load); err != nil {
 		return err
 	}
 	s.reporter = runner.NewReporter(s.agent, s.name, true)
