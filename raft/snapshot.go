@@ -299,3 +299,14 @@ func (c *Core) install(s *Snapshot) {
 	c.proposals.skipped(s.Term)
 	c.store.snapshot, c.store.resetSeq, c.store.dirty = s, c.store.seq+1, true
 }
+
+// TrimFullLog makes room in a log that is beyond MaxLogBytes, by dropping the
+// durable entries that the newest snapshot covers, except for MaxTrailBytes.
+// Snapshot leaves such entries if they are not durable yet, or if a member needs
+// them. A full log takes no commands, so no later snapshot would drop them. The
+// driver should call TrimFullLog after Saved, and after the start.
+func (c *Core) TrimFullLog() {
+	if c.log.bytes > c.cfg.MaxLogBytes {
+		c.log.compact(c.trail(min(c.snapshotIndex(), c.log.stable, c.log.handed)))
+	}
+}

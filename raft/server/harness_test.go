@@ -230,6 +230,7 @@ type world struct {
 	// snapshotBytes, trailBytes and unsavedBytes apply to devices that start from
 	// now on.
 	snapshotBytes, trailBytes, unsavedBytes int
+	logBytes                                int // raft.Config.MaxLogBytes
 	manualJoin                              bool
 	lan                                     *lan
 	devices                                 []*device
@@ -281,7 +282,8 @@ func (w *world) boot(d *device, m Monitor) {
 		Core: raft.Config{
 			ID: d.id, ElectionTicks: 30, HeartbeatTicks: 10, StallTicks: 200,
 			Random: rng.Intn, Boot: d.boot, ProposalBase: h.Sum64(), MaxTrailBytes: w.trailBytes, MaxUnsavedBytes: w.unsavedBytes, MaxAppendBytes: 1 << 10,
-			Founding: raft.FoundingConfig{Expect: d.expect, Name: "device", MaxVoters: 5},
+			MaxLogBytes: w.logBytes,
+			Founding:    raft.FoundingConfig{Expect: d.expect, Name: "device", MaxVoters: 5},
 		},
 		SnapshotBytes: w.snapshotBytes, ManualJoin: w.manualJoin,
 		Volatile: d.volatile, Tick: testTick, Session: (h.Sum64() ^ d.salt) | 1, Version: "1.2.3", Name: "device " + string(d.id[:4]), MaxVoters: 5, Replaces: d.replaces, MayJoin: w.mayJoin,

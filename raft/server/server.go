@@ -302,6 +302,7 @@ func (s *Server) settle() {
 	s.startReads()
 	s.drain()
 	s.snapshot()
+	s.core.TrimFullLog()
 	s.proposeDue()
 	s.proposeRevocation()
 	s.due.offset.Store(int64(s.core.ClusterTime()) - int64(s.clock.now()))
