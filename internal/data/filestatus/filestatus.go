@@ -44,7 +44,7 @@ type Report struct {
 	Name     string    `json:"-"` // name of the copy in the cluster
 	Lock     string    `json:"-"` // "" for a synced folder
 	Dir      string    `json:"dir"`
-	Device   string    `json:"device"`           // host name
+	Device   string    `json:"device"`           // name of the member; the host name in earlier releases
 	Member   string    `json:"member,omitempty"` // ID of the device, if known
 	Problems []Problem `json:"problems"`
 }

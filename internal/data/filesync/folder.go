@@ -42,13 +42,15 @@ type state struct {
 
 // folder is a folder of this device with its copy in the cluster. It belongs to one goroutine.
 type folder struct {
-	dir     string
-	device  string // name of this device
-	scanner scanner
-	store   *store
-	log     func(format string, args ...any)
-	budget  budget
-	told    map[string]time.Time // time of the last log line about each problem
+	dir      string
+	device   string // name of this member; the host name until identify
+	host     string // host name
+	reporter string // ID in the reports of a synced folder
+	scanner  scanner
+	store    *store
+	log      func(format string, args ...any)
+	budget   budget
+	told     map[string]time.Time // time of the last log line about each problem
 	// postponed is true while changes wait for the budget.
 	postponed bool
 	greeted   bool // the head has been read once
@@ -60,7 +62,7 @@ type folder struct {
 
 func newFolder(c Cluster, kind, name, dir, device string, log func(string, ...any)) *folder {
 	return &folder{
-		dir: dir, device: device, scanner: scanner{quiet: quietFor, names: newOwners()},
+		dir: dir, device: device, host: device, scanner: scanner{quiet: quietFor, names: newOwners()},
 		store: newStore(c, kind, name), log: log, told: map[string]time.Time{},
 	}
 }

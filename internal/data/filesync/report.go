@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/url"
@@ -71,7 +72,7 @@ func (p *pass) tellSkipped() {
 	}
 }
 
-// reportPrefix is the key of the report of a lock's owner. Other reports add the name of their device.
+// reportPrefix is the key of the report of a lock's owner. Other reports add the ID of their device.
 func (s *store) reportPrefix() string {
 	return filestatus.ReportPrefix + strings.TrimPrefix(s.prefix, keyPrefix)
 }
@@ -86,7 +87,7 @@ func (f *folder) report(ctx context.Context, by string, problems []filestatus.Pr
 	}
 	var value []byte
 	if len(problems) > 0 {
-		if value, err = json.Marshal(filestatus.Report{Dir: f.dir, Device: f.device, Member: f.member, Problems: problems}); err != nil {
+		if value, err = json.Marshal(filestatus.Report{Dir: f.dir, Device: f.device, Member: cmp.Or(f.member, f.reporter), Problems: problems}); err != nil {
 			return err
 		}
 		op.Op = "put"
@@ -100,6 +101,24 @@ func (f *folder) report(ctx context.Context, by string, problems []filestatus.Pr
 		return err
 	}
 	return nil
+}
+
+// reportAs publishes the problems of a synced folder under the ID of this device. It then removes the
+// report under its former ID, or else that under its host name, where earlier releases put it.
+func (s *synced) reportAs(ctx context.Context, id string, problems []filestatus.Problem) error {
+	if id == "" {
+		return errors.New("report the state of the folder: this device is no member of the cluster")
+	}
+	former := cmp.Or(s.reporter, s.host)
+	s.reporter = id
+	err := s.report(ctx, id, problems)
+	if err == nil && former != id {
+		err = s.report(ctx, former, nil)
+	}
+	if err != nil {
+		s.reporter = former // the next pass tries again
+	}
+	return err
 }
 
 // dropReports removes the reports of all devices.

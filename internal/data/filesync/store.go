@@ -27,6 +27,7 @@ type Cluster interface {
 	Txn(ctx context.Context, txn api.Txn) (api.TxnResult, error)
 	Watch(ctx context.Context, opts client.WatchOptions, each func(api.Event) error) error
 	Locks(ctx context.Context) (api.Locks, error)
+	Members(ctx context.Context) (api.Members, error)
 }
 
 const (

@@ -23,7 +23,7 @@ type SyncOptions struct {
 	Cluster Cluster
 	Name    string // name of the folder in the cluster; equal on all devices
 	Dir     string // absolute path on this device
-	Device  string // name of this device
+	Device  string // host name of this device
 	// Then, if not nil, runs after each change of the folder, on every device.
 	Then func(ctx context.Context) error
 	// Log writes a line for people.
@@ -104,6 +104,11 @@ func (s *synced) pass(ctx context.Context) error {
 		return err
 	}
 	defer p.root.Close()
+	self, err := s.identify(limited)
+	if err != nil {
+		s.scanner.done = nil
+		return err
+	}
 	p.merge(eachChange)
 	if !p.todo.merged.same(p.head.tree) {
 		if s.budget.wait(time.Now()) > 0 {
@@ -122,7 +127,7 @@ func (s *synced) pass(ctx context.Context) error {
 	if err := p.remember(placed, then); err != nil {
 		return err
 	}
-	if err := s.report(limited, s.device, p.found.problems()); err != nil {
+	if err := s.reportAs(limited, self.ID, p.found.problems()); err != nil {
 		s.scanner.done = nil
 		return err
 	}

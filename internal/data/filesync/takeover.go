@@ -47,6 +47,9 @@ func (l *Locked) decide(ctx context.Context, p *pass) (err error) {
 	if err := l.checkHeld(ctx); err != nil {
 		return err
 	}
+	if _, err := l.identify(ctx); err != nil {
+		return err
+	}
 	if l.epoch, err = ensureEpoch(ctx, l.store.cluster); err != nil {
 		return err
 	}
