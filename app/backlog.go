@@ -59,6 +59,7 @@ func (b *backlog[T]) add(c change[T]) {
 	}
 	b.next = c.index + 1
 	if c.size == 0 {
+		b.wake() // for watchers that report their progress
 		return
 	}
 	b.changes = append(b.changes, c)

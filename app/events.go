@@ -52,19 +52,43 @@ func (e *Events) now() api.ClusterEvent {
 // caller that needs only the state needs no other call.
 func (s *Server) events(_ context.Context, req *request) (any, error) {
 	w := &watcher{server: s, req: req, applied: s.History.newest()}
-	encode := func(out *bytes.Buffer, e api.ClusterEvent) { appendLine(out, e) }
-	switch from, given := req.streamStart(); {
+	from, given := req.streamStart()
+	switch {
 	case req.invalid != nil:
 		return nil, req.invalid
 	case given && from == 0:
 		return nil, badRequest("from=0: the first event is 1; leave from out to begin with the present state")
-	case given:
-		w.next = from
-		return nil, stream(w, &s.Events.backlog, encode, nil)
 	}
-	return nil, stream(w, &s.Events.backlog, encode, func() error {
-		state := s.Events.now()
+	w.next = from
+	return nil, w.serve(w.sendEvents)
+}
+
+func (w *watcher) sendEvents(ctx context.Context) error {
+	events := w.server.Events
+	if w.next == 0 {
+		state := events.now()
 		w.next = state.Seq + 1
-		return w.send(0, func(out *bytes.Buffer) { encode(out, state) })
-	})
+		if err := w.sendLine(state); err != nil {
+			return err
+		}
+	}
+	for {
+		b, err := events.read(w.next)
+		if err != nil {
+			return err
+		}
+		w.next = b.next
+		if err := w.send(b.size, func(out *bytes.Buffer) {
+			for _, e := range b.changes {
+				appendLine(out, e)
+			}
+		}); err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-b.changed:
+		}
+	}
 }

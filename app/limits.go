@@ -18,6 +18,8 @@ const (
 	// which bounds the commands made from the bodies. Further bodies stay unread in their sockets
 	// until enough bytes are free. A request gets 429 when its timeout ends first.
 	maxBodyBytes = 3 << 20
+	// maxUploadBytes is the same for checkpoints of objects.
+	maxUploadBytes = 8 << 20
 	// maxAnswerBytes is the total memory of lists and events that are being sent. Further answers
 	// wait. A list gets 429 when its timeout ends first.
 	maxAnswerBytes = 8 << 20

@@ -182,6 +182,15 @@ func (req *request) uint(name string) (n uint64, given bool) {
 	return n, err == nil
 }
 
+// flag reads true or false. A missing parameter is false.
+func (req *request) flag(name string) bool {
+	text := req.query[name]
+	if text != "" && text != "true" && text != "false" {
+		req.refuseValue(badRequest("%s=%s: give true or false", name, text))
+	}
+	return text == "true"
+}
+
 // milliseconds reads a duration. The parameter is required if standard is empty.
 func (req *request) milliseconds(name, standard string) raft.Time {
 	text, given := req.query[name]

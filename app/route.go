@@ -16,6 +16,7 @@ type endpoint struct {
 	params     []string          // the allowed query parameters; other parameters are refused
 	body       func(*Server) int // the size limit of the body; nil: no body
 	stream     bool              // the endpoint reads its body itself, piece by piece
+	upload     bool              // the body is a checkpoint
 	keyed      bool              // a repetition with the same Idempotency-Key has no effect
 	repeatable bool              // it asks for a state, so it accepts an Idempotency-Key without storing it
 	exempt     bool              // not counted in maxRequests
@@ -57,7 +58,7 @@ var fixedPaths = map[string][]endpoint{
 	"/v1/backup":  {{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: (*Server).backup}},
 	"/v1/recover": {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, serve: withJSON((*Server).recoverCluster)}},
 	"/v1/restore": {{method: http.MethodPost, params: []string{"timeout"}, stream: true, serve: (*Server).restore}},
-	"/v1/watch":   {{method: http.MethodGet, params: []string{"from", "prefix", "current"}, exempt: true, serve: (*Server).watch}},
+	"/v1/watch":   {{method: http.MethodGet, params: []string{"from", "cluster", "prefix", "current", "progress", "consistency", "timeout"}, exempt: true, serve: (*Server).watch}},
 	"/v1/events":  {{method: http.MethodGet, params: []string{"from"}, exempt: true, serve: (*Server).events}},
 	"/v1/status":  {{method: http.MethodGet, exempt: true, serve: (*Server).status}},
 	"/v1/members": {
@@ -66,6 +67,7 @@ var fixedPaths = map[string][]endpoint{
 	},
 	"/v1/probe":      {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).probe}},
 	"/v1/locks":      {{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: (*Server).listLocks}},
+	"/v1/objects":    {{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: (*Server).listObjects}},
 	"/v1/transfer":   {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).transfer}},
 	"/v1/init":       {{method: http.MethodPost, params: []string{"timeout"}, repeatable: true, serve: (*Server).found}},
 	"/v1/join":       {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, repeatable: true, serve: withJSON((*Server).join)}},
@@ -82,6 +84,7 @@ const (
 	memberPath  = "/v1/members/"
 	lockPath    = "/v1/locks/"
 	servicePath = "/v1/services/"
+	objectPath  = "/v1/objects/"
 )
 
 // keyCalls has the calls on one key. The key is the rest of the path.
@@ -132,6 +135,19 @@ var serviceCalls = []endpoint{
 	{method: http.MethodDelete, params: []string{"timeout"}, serve: withServices(forRoot((*Server).deleteService))},
 }
 
+// objectCalls has the calls on one replicated object, by the part of the path after the name.
+var objectCalls = map[string][]endpoint{
+	"": {
+		{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: onObject((*Server).getObject)},
+		{method: http.MethodPut, params: []string{"version", "timeout"}, serve: onObject((*Server).openObject)},
+		{method: http.MethodDelete, params: []string{"timeout"}, keyed: true, serve: onObject((*Server).deleteObject)},
+	},
+	"append": {{method: http.MethodPost, params: []string{"version", "timeout"}, body: valueBody, keyed: true, serve: onObject((*Server).appendToObject)}},
+	"follow": {{method: http.MethodGet, params: []string{"lineage", "after", "timeout"}, exempt: true, serve: onObject((*Server).followObject)}},
+	"checkpoint": {{method: http.MethodPut, params: []string{"lineage", "number", "timeout"}, body: checkpointBody, upload: true,
+		serve: onObject((*Server).storeCheckpoint)}},
+}
+
 // route finds the endpoint, and sets req.name from the path. It uses the path as sent, because a
 // key may have slashes, dots and escaped slashes.
 func (req *request) route() (endpoint, error) {
@@ -147,6 +163,9 @@ func (req *request) route() (endpoint, error) {
 		calls, req.name = lockCalls[action], name
 	} else if rest, ok := strings.CutPrefix(path, servicePath); ok {
 		calls, req.name = serviceCalls, rest
+	} else if rest, ok := strings.CutPrefix(path, objectPath); ok {
+		name, action, _ := strings.Cut(rest, "/")
+		calls, req.name = objectCalls[action], name
 	}
 	if calls == nil {
 		return endpoint{}, fail(http.StatusNotFound, api.CodeNotFound, "there is no call %s", path)

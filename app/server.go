@@ -1,12 +1,15 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
+	"sync/atomic"
+	"time"
 
 	"golang.org/x/net/netutil"
 
@@ -14,7 +17,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/lock"
 )
 
-// Config has the parts of a Server. All except Log and Services are required.
+// Config has the parts of a Server. Log, Services, Objects and LeaderSilence are optional.
 type Config struct {
 	Node     Node
 	Store    *kv.Store
@@ -22,6 +25,9 @@ type Config struct {
 	History  *History // its Publish observes Store
 	Events   *Events
 	Services *Services
+	Objects  *Objects
+	// LeaderSilence is the time without a leader after which streams report that.
+	LeaderSilence time.Duration
 	// MaxValueBytes is the size of a value or an opaque command, at most kv.MaxValueBytes. A larger
 	// value gets 413. A transaction as a whole may have kv.MaxOverhead more.
 	MaxValueBytes int
@@ -35,6 +41,7 @@ type Server struct {
 	requests chan struct{} // a slot for each request in flight
 	bodies   budget
 	answers  budget
+	uploads  budget        // for the bodies of checkpoints, which must not hold up other changes
 	watchers chan struct{} // a slot for each watcher
 	backups  chan struct{} // one slot
 	restores chan struct{} // one slot
@@ -43,6 +50,7 @@ type Server struct {
 	unfinished []byte
 
 	keyedInit keyedInit
+	cluster   atomic.Pointer[string] // its ID, once it is known
 
 	stopping    context.Context // ends the watchers
 	endWatchers context.CancelFunc
@@ -53,11 +61,13 @@ func New(c Config) *Server {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
+	c.LeaderSilence = cmp.Or(c.LeaderSilence, usualSilence)
 	stopping, endWatchers := context.WithCancel(context.Background())
 	return &Server{
 		Config:      c,
 		requests:    make(chan struct{}, maxRequests),
 		bodies:      newBudget(maxBodyBytes),
+		uploads:     newBudget(maxUploadBytes),
 		answers:     newBudget(maxAnswerBytes),
 		watchers:    make(chan struct{}, maxWatchers),
 		backups:     make(chan struct{}, 1),
@@ -138,7 +148,11 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request) error {
 		return req.refuse(err)
 	}
 	if !e.stream {
-		release, err := req.readBody(e.maxBody(s), s.bodies)
+		room := s.bodies
+		if e.upload {
+			room = s.uploads
+		}
+		release, err := req.readBody(e.maxBody(s), room)
 		if err != nil {
 			return req.refuse(err)
 		}

@@ -51,7 +51,7 @@ func asSSE(lines []byte) ([]byte, error) {
 			return nil, err
 		case e.Error != nil:
 			out = append(out, "event: end\n"...)
-		case !e.More && e.Kind != api.KindPresent:
+		case !e.More && e.Kind != api.KindPresent && e.Kind != api.KindNoLeader:
 			out = fmt.Appendf(out, "id: %d\n", max(e.Index, e.Seq))
 		}
 		out = fmt.Appendf(out, "data: %s\n", line)

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strconv"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -27,122 +27,56 @@ type watcher struct {
 	next    uint64 // the index to read next
 	applied uint64 // the applied index of this device at the start
 	begun   bool   // the header is sent
+	broken  bool   // a write has failed
 }
 
-// watch streams the changes of the keys, from ?from= or from the next new index on. With
-// ?current=true, the present keys come first.
-func (s *Server) watch(_ context.Context, req *request) (any, error) {
-	w, prefix := &watcher{server: s, req: req, applied: s.History.newest()}, req.text("prefix")
-	from, given := req.streamStart()
-	current := req.query["current"]
-	if req.resumesSSE() {
-		current = "" // the caller already has the present keys
-	}
-	switch {
-	case req.invalid != nil:
-		return nil, req.invalid
-	case given && from == 0:
-		return nil, badRequest("from=0: the first index is 1; leave from out for only what is new")
-	case current != "" && current != "true" && current != "false":
-		return nil, badRequest("current=%s: give true or false", current)
-	case current == "true" && given:
-		return nil, badRequest("current=true begins with the present state; leave from out")
-	case given:
-		w.next = from
-	default:
-		w.next = w.applied + 1
-	}
-	var first func() error
-	if current == "true" {
-		first = func() error { return w.sendPresent(prefix) }
-	}
-	encode := func(out *bytes.Buffer, c kv.Change) { encodeChange(out, prefix, c) }
-	return nil, stream(w, &s.History.backlog, encode, first)
-}
-
-// stream sends the changes in from, until the caller disconnects or is too slow, or the server
-// stops. It holds one batch at a time. The caller can resume after the last index that it received.
-// If first is not nil, it sends the beginning of the stream, and sets the index of the first change.
-func stream[T any](w *watcher, from *backlog[T], encode func(*bytes.Buffer, T), first func() error) error {
+// serve runs a stream until the caller disconnects or is too slow, the server stops, or run fails. An
+// error is the status of the answer, or its last line once the header is sent.
+func (w *watcher) serve(run func(context.Context) error) error {
 	s := w.server
 	if !acquire(s.watchers) {
 		return tooMany("%d watchers are connected, which is the limit; end one first", cap(s.watchers))
 	}
 	defer release(s.watchers)
-	if first != nil && first() != nil {
+	ctx, cancel := context.WithCancel(w.req.r.Context())
+	defer cancel()
+	defer context.AfterFunc(s.stopping, cancel)()
+	err := run(ctx)
+	if w.broken || w.req.r.Context().Err() != nil {
 		return nil
 	}
+	if s.stopping.Err() != nil {
+		f := fail(http.StatusServiceUnavailable, api.CodeStopping, "%v; watch again when it runs, or on another device", raft.ErrStopped)
+		f.ResumeFrom = w.next
+		err = f.retryAfter(retryNoLeaderMS)
+	}
+	if !w.begun {
+		return errors.Join(err, w.req.allowAnswer(writeTimeout))
+	}
+	w.end(failureOf(err))
+	return nil
+}
+
+// awaitLeader waits until the state of this device is as new as a linearizable read. It gives up only if
+// the caller has set a timeout.
+func (w *watcher) awaitLeader(ctx context.Context, news <-chan leaderNews, tellLost func() error) error {
+	if _, given := w.req.query["timeout"]; given {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, w.req.timeout)
+		defer cancel()
+	}
 	for {
-		b, err := from.read(w.next)
-		if err != nil && !w.begun {
-			return err // the status can still report the error
-		}
-		if err != nil {
-			w.end(failureOf(err))
-			return nil
-		}
-		w.next = b.next
-		if w.send(b.size, func(out *bytes.Buffer) {
-			for _, c := range b.changes {
-				encode(out, c)
-			}
-		}) != nil {
-			return nil
-		}
 		select {
-		case <-s.stopping.Done():
-			f := fail(http.StatusServiceUnavailable, api.CodeStopping, "%v; watch again when it runs, or on another device", raft.ErrStopped)
-			f.ResumeFrom = w.next
-			w.end(f.retryAfter(retryNoLeaderMS))
-			return nil
-		case <-w.req.r.Context().Done():
-			return nil
-		case <-b.changed:
-		}
-	}
-}
-
-// sendPresent sends the present keys, and then an event with their index. The stream continues with
-// the next index.
-func (w *watcher) sendPresent(prefix string) error {
-	present := w.server.Store.Present(prefix)
-	w.applied, w.next = uint64(present.Applied), uint64(present.Applied)+1
-	for items := present.Items; len(items) > 0; {
-		n, size := 0, 0
-		for ; n < len(items) && size < batchBytes; n++ {
-			size += eventOverhead + len(items[n].Key) + len(items[n].Value)
-		}
-		if err := w.send(size, func(out *bytes.Buffer) {
-			for _, it := range items[:n] {
-				appendLine(out, &api.Event{Index: uint64(it.Index), Kind: api.KindPresent, Key: it.Key, Bytes: api.BytesOf(it.Value)})
+		case <-ctx.Done():
+			return readFailure(ctx.Err())
+		case n := <-news:
+			if n.confirmed || n.err != nil {
+				return n.err
 			}
-		}); err != nil {
-			return err
+			if err := tellLost(); err != nil {
+				return err
+			}
 		}
-		items = items[n:]
-	}
-	return w.send(0, func(out *bytes.Buffer) { appendLine(out, &api.Event{Index: w.applied, Kind: api.KindCurrent}) })
-}
-
-// encodeChange appends the lines for the events of a change that match the prefix.
-func encodeChange(out *bytes.Buffer, prefix string, c kv.Change) {
-	var last *api.Event
-	for i := range c.Events {
-		e := &c.Events[i]
-		if prefix != "" && e.Kind == kv.EventCommand || !kv.Matches(e.Key, prefix) {
-			continue
-		}
-		if last != nil {
-			last.More = true
-			appendLine(out, last)
-		}
-		last = &api.Event{Index: uint64(c.Index), Term: uint64(c.Term), Kind: string(e.Kind), Key: e.Key}
-		if e.Kind == kv.EventCommand || e.Kind == kv.EventPut {
-			last.Bytes = api.BytesOf(e.Value)
-		}
-	}
-	if last != nil {
-		appendLine(out, last)
 	}
 }
 
@@ -156,14 +90,18 @@ func appendLine(out *bytes.Buffer, v any) {
 }
 
 // end sends the last line of a stream that ends with an error.
-func (w *watcher) end(f *failure) {
-	_ = w.send(0, func(out *bytes.Buffer) { appendLine(out, api.Error{Error: f.ErrorDetail}) })
+func (w *watcher) end(f *failure) { _ = w.sendLine(api.Error{Error: f.ErrorDetail}) }
+
+// sendLine sends one short line.
+func (w *watcher) sendLine(v any) error {
+	return w.send(0, func(out *bytes.Buffer) { appendLine(out, v) })
 }
 
 // send writes and flushes what encode appends, before the caller's time to read it ends. It first
 // waits until the memory for size bytes is free. The first call also sends the header, so that the
 // caller knows at once that the connection works.
-func (w *watcher) send(size int, encode func(*bytes.Buffer)) error {
+func (w *watcher) send(size int, encode func(*bytes.Buffer)) (err error) {
+	defer func() { w.broken = err != nil }()
 	for offset := 0; ; offset += watchPiece {
 		// A caller that does not read must hold none of the memory that all watchers share. So it
 		// waits here, and a large batch is encoded again for each piece.

@@ -124,9 +124,9 @@ func TestWatchWithoutFromShowsOnlyWhatIsNew(t *testing.T) {
 	}
 }
 
-func TestWatchFromTheFutureWaits(t *testing.T) {
+func TestStaleWatchFromTheFutureWaits(t *testing.T) {
 	s := serve(t, limits{}, historyBytes)
-	_, r := s.lines("/v1/watch?from=3")
+	_, r := s.lines("/v1/watch?from=3&consistency=stale")
 	for range 3 {
 		s.call("POST", "/v1/propose", "x")
 	}

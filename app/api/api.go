@@ -23,28 +23,29 @@ type ErrorDetail struct {
 
 // The error codes with their HTTP statuses.
 const (
-	CodeBadRequest     = "bad_request"       // 400
-	CodeForbidden      = "forbidden"         // 403: a web page of another site sent the request, or the call is for root only
-	CodeNotFound       = "not_found"         // 404
-	CodeCompareFailed  = "compare_failed"    // 409
-	CodeKeyReused      = "key_reused"        // 409: another change used this idempotency key; not applied
-	CodeKeyForgotten   = "key_forgotten"     // 409: the result of this idempotency key is forgotten; not applied now, but perhaps earlier
-	CodeOldMember      = "old_member"        // 409: a member runs a version that does not know the request; not applied
-	CodeNoQuorum       = "no_quorum"         // 409: the cluster would lose its quorum; not applied
-	CodeConflict       = "conflict"          // 409: does not fit the present state (already founded, pending change)
-	CodeCompacted      = "compacted"         // 410
-	CodeTooLarge       = "too_large"         // 413
-	CodeTooMany        = "too_many_requests" // 429
-	CodeTooManyKeys    = "too_many_keys"     // 429: the table of idempotency keys is full; not applied
-	CodeInternal       = "internal"          // 500
-	CodeNoLeader       = "no_leader"         // 503: not applied
-	CodeNotFounded     = "not_founded"       // 503: not applied
-	CodeRemoved        = "removed"           // 503: this device was removed from the cluster; not applied
-	CodeStopping       = "stopping"          // 503: not applied
-	CodeOutcomeUnknown = "outcome_unknown"   // 504
-	CodeDiskFull       = "disk_full"         // 507: no possible leader has free disk space for the log; not applied
-	CodeLogFull        = "log_full"          // 507: not applied
-	CodeStateFull      = "state_full"        // 507: the key/value state is at its limit; not applied
+	CodeBadRequest      = "bad_request"       // 400
+	CodeForbidden       = "forbidden"         // 403: a web page of another site sent the request, or the call is for root only
+	CodeNotFound        = "not_found"         // 404
+	CodeCompareFailed   = "compare_failed"    // 409
+	CodeKeyReused       = "key_reused"        // 409: another change used this idempotency key; not applied
+	CodeKeyForgotten    = "key_forgotten"     // 409: the result of this idempotency key is forgotten; not applied now, but perhaps earlier
+	CodeOldMember       = "old_member"        // 409: a member runs a version that does not know the request; not applied
+	CodeNoQuorum        = "no_quorum"         // 409: the cluster would lose its quorum; not applied
+	CodeConflict        = "conflict"          // 409: does not fit the present state (already founded, pending change)
+	CodeUnknownPosition = "unknown_position"  // 409: the index or lineage is not of this cluster
+	CodeCompacted       = "compacted"         // 410
+	CodeTooLarge        = "too_large"         // 413
+	CodeTooMany         = "too_many_requests" // 429
+	CodeTooManyKeys     = "too_many_keys"     // 429: the table of idempotency keys is full; not applied
+	CodeInternal        = "internal"          // 500
+	CodeNoLeader        = "no_leader"         // 503: not applied
+	CodeNotFounded      = "not_founded"       // 503: not applied
+	CodeRemoved         = "removed"           // 503: this device was removed from the cluster; not applied
+	CodeStopping        = "stopping"          // 503: not applied
+	CodeOutcomeUnknown  = "outcome_unknown"   // 504
+	CodeDiskFull        = "disk_full"         // 507: no possible leader has free disk space for the log; not applied
+	CodeLogFull         = "log_full"          // 507: not applied
+	CodeStateFull       = "state_full"        // 507: the key/value state is at its limit; not applied
 )
 
 // Applied is the answer to a committed and applied proposal.
@@ -86,12 +87,16 @@ type List struct {
 type Event struct {
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
-	Kind  string `json:"kind"` // command, put, delete, expire, present, current
+	Kind  string `json:"kind"` // command, put, delete, expire, present, current, progress, no_leader
 	Key   string `json:"key,omitempty"`
 	Bytes
 	// More means that another event with the same index follows on this stream. After an event
 	// without More, the reader has the complete index.
 	More bool `json:"more,omitempty"`
+	// ExpiresInMS is the approximate remaining life of a present key with a TTL.
+	ExpiresInMS int64 `json:"expires_in_ms,omitempty"`
+	// Cluster is the ID of the cluster whose log has Index. Only the marks of a watch with progress have it.
+	Cluster string `json:"cluster,omitempty"`
 	// Error ends the stream. The reader can resume from the index in it.
 	Error *ErrorDetail `json:"error,omitempty"`
 }
@@ -104,6 +109,16 @@ const (
 	// KindCurrent follows the last present key. Index is the applied index of the state with these
 	// keys. The later changes follow.
 	KindCurrent = "current"
+)
+
+// The further kinds of GET /v1/watch?progress=true. Such a watch also has KindCurrent each time it has
+// caught up with a leader.
+const (
+	// KindProgress says that all changes up to Index were sent.
+	KindProgress = "progress"
+	// KindNoLeader says that the device hears no leader, so the stream may lack changes until KindCurrent.
+	// It has no Index.
+	KindNoLeader = "no_leader"
 )
 
 // Compare is a condition of a transaction: the index of the last change of a key (0: the key is
@@ -145,8 +160,9 @@ type Status struct {
 	Node     Node      `json:"node"`
 	Cluster  Cluster   `json:"cluster"`
 	Members  []Member  `json:"members"`
-	Locks    []Lock    `json:"locks"`    // sorted by name; includes free locks for which a program waits
-	Services []Service `json:"services"` // sorted by name; includes the programs under plain locks
+	Locks    []Lock    `json:"locks"`             // sorted by name; includes free locks for which a program waits
+	Services []Service `json:"services"`          // sorted by name; includes the programs under plain locks
+	Objects  []Object  `json:"objects,omitempty"` // sorted by name
 	Traffic  Traffic   `json:"traffic"`
 	MQTT     *MQTT     `json:"mqtt,omitempty"` // nil if the agent does not use MQTT
 	Storage  Storage   `json:"storage"`
@@ -338,7 +354,7 @@ type Disk struct {
 type State struct {
 	Keys            uint64    `json:"keys"`
 	Expiring        uint64    `json:"expiring"` // the keys with a TTL
-	Bytes           uint64    `json:"bytes"`    // the memory of keys and values with their overhead
+	Bytes           uint64    `json:"bytes"`    // the memory of keys, values and objects with their overhead
 	IdempotencyKeys uint64    `json:"idempotency_keys"`
 	LimitBytes      uint64    `json:"limit_bytes,omitempty"` // of Bytes
 	App             *AppState `json:"app,omitempty"`         // only in a Go program with its own state machine

@@ -19,6 +19,8 @@ const (
 	HeaderIndex = "Edgeraft-Index"
 	// HeaderApplied is the applied index of the device when it answered a read or began a watch.
 	HeaderApplied = "Edgeraft-Applied"
+	// HeaderCluster is the ID of the cluster to which the indexes of a watch belong.
+	HeaderCluster = "Edgeraft-Cluster"
 	// HeaderLeaderContact is in the answer to a stale read. It is the time since the device last
 	// heard a leader in milliseconds (0 on the leader), or "unknown".
 	HeaderLeaderContact = "Edgeraft-Leader-Contact-Ms"

@@ -65,7 +65,7 @@ func (s *Store) fits(ops []Operation) bool {
 	for i := range ops {
 		after[ops[i].Key] = 0
 		if !strings.HasPrefix(ops[i].Key, agentKeys) {
-			limit = MaxStateBytes
+			limit = MaxStateBytes - s.reserved
 		}
 		if ops[i].Kind == OpPut {
 			after[ops[i].Key] = cost(ops[i].Key, ops[i].Value, ops[i].TTL != 0)

@@ -79,6 +79,7 @@ type Store struct {
 	order     order
 	deadlines deadlines
 	bytes     int // limited by MaxStateBytes
+	reserved  int // the part of MaxStateBytes that other state takes
 	applied   raft.Index
 }
 
@@ -143,6 +144,14 @@ func (s *Store) Stats() Stats {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return Stats{Keys: len(s.items), Expiring: s.deadlines.n, Bytes: s.bytes}
+}
+
+// Reserve sets the part of MaxStateBytes that other replicated state takes. It runs on the goroutine of
+// Apply, at the same entries on every device.
+func (s *Store) Reserve(bytes int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.reserved = bytes
 }
 
 // ListQuery selects the keys of a list.

@@ -79,7 +79,11 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.services = newServices(a)
 	a.socket = app.New(app.Config{
 		Node: a, Store: a.store, Locks: a.locks, History: a.watchers, Events: a.events, Log: logger,
-		MaxValueBytes: cfg.Limits.CommandBytes, Services: a.services.forSocket(),
+		MaxValueBytes: cfg.Limits.CommandBytes, Services: a.services.forSocket(), LeaderSilence: 2 * cfg.Timing.Election,
+		Objects: &app.Objects{
+			State: a.app.objects, Self: opened.Identity.ID,
+			Prepare: func(ctx context.Context) error { return a.useLevel(ctx, lock.LevelObjects) },
+		},
 	})
 	a.web = web.New(a, a.socket, logger)
 

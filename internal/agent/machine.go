@@ -1,22 +1,27 @@
 package agent
 
 import (
+	"slices"
+
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/app/object"
 )
 
 // machine is the replicated state machine. It encodes its layers into one buffer, whereas each layer by
 // itself would copy the snapshot of the layer below.
 type machine struct {
 	*envelope.App
-	locks *lock.App
-	store *kv.Store // nil if the state of a program lies between the locks and the keys
+	locks   *lock.App
+	objects *object.App
+	store   *kv.Store // nil if the state of a program lies between the objects and the keys
 }
 
 func newMachine(store *kv.Store, program *Program) *machine {
-	locks := lock.New(program.beside(store))
-	m := &machine{App: envelope.New(locks), locks: locks}
+	objects := object.New(program.beside(store), store)
+	locks := lock.New(objects)
+	m := &machine{App: envelope.New(locks), locks: locks, objects: objects}
 	if program == nil {
 		m.store = store
 	}
@@ -28,7 +33,7 @@ func (m *machine) Snapshot() []byte {
 	if m.store == nil {
 		return m.App.Snapshot()
 	}
-	return m.store.SharedSnapshot(append(m.SnapshotHead(), m.locks.SnapshotHead()...))
+	return m.store.SharedSnapshot(slices.Concat(m.SnapshotHead(), m.locks.SnapshotHead(), m.objects.SnapshotHead()))
 }
 
 // Backup is envelope.App.Backup.
@@ -36,5 +41,5 @@ func (m *machine) Backup() []byte {
 	if m.store == nil {
 		return m.App.Backup()
 	}
-	return m.store.SnapshotAfter(append(m.BackupHead(), m.locks.SnapshotHead()...))
+	return m.store.SnapshotAfter(slices.Concat(m.BackupHead(), m.locks.SnapshotHead(), m.objects.SnapshotHead()))
 }

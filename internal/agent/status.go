@@ -51,6 +51,10 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 		return f, err
 	}
 	fillNode(s, st)
+	for _, o := range a.app.objects.List() {
+		s.Objects = append(s.Objects, app.ShowObject(s.Cluster.ID, o))
+		s.State.Bytes += uint64(o.Bytes())
+	}
 	s.Founding = apiFounding(st.Founding, s.Node)
 	if ago, ok := d.server.LeaderContact(); ok {
 		ms := ago.Milliseconds()

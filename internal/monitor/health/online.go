@@ -53,6 +53,8 @@ var online = []entry{
 	{"no_standby", api.LevelLook, ofCluster, perService(noStandby)},
 	{"backup_limit", api.LevelLook, ofCluster, nearBackupLimit},
 	{"job_failed", api.LevelLook, ofCluster, jobFailed},
+	{"object_differs", api.LevelLook, ofCluster, objectDiffers},
+	{"object_unsaved", api.LevelLook, ofCluster, objectUnsaved},
 	{"state_full", api.LevelLook, ofCluster, stateFull},
 
 	// One device needs attention.

@@ -18,7 +18,7 @@ type row struct {
 // Only the agent and the example connect them.
 var mayImport = map[string]row{
 	"agent":           {ours: []string{"app/api", "app/client", "app/envelope", "internal/agent", "internal/config", "internal/seal", "raft"}},
-	"app":             {ours: []string{"app/api", "app/backup", "app/envelope", "app/kv", "app/lock", "internal/sys/filelock", "raft"}, modules: []string{"golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys"}},
+	"app":             {ours: []string{"app/api", "app/backup", "app/envelope", "app/kv", "app/lock", "app/object", "internal/sys/filelock", "raft"}, modules: []string{"golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys"}},
 	"app/api":         {ours: []string{"internal/sys/parse"}},
 	"app/backup":      {},
 	"app/client":      {ours: []string{"app/api"}},
@@ -26,6 +26,7 @@ var mayImport = map[string]row{
 	"app/envelope":    {ours: []string{"raft", "raft/wire"}},
 	"app/kv":          {ours: []string{"raft", "raft/wire"}},
 	"app/lock":        {ours: []string{"app/envelope", "raft", "raft/wire"}},
+	"app/object":      {ours: []string{"app/kv", "app/lock", "raft", "raft/wire"}},
 	"app/once":        {ours: []string{"app/envelope", "raft"}},
 	"app/restore":     {ours: []string{"app/envelope"}},
 	"app/kv/kvtest":   {ours: []string{"app/kv", "raft"}, modules: []string{"github.com/anishathalye/porcupine"}}, // for tests only
@@ -39,7 +40,7 @@ var mayImport = map[string]row{
 	"boltlog":       {ours: []string{"internal/identity", "internal/sys/filelock", "internal/sys/smallfile", "raft", "raft/wire"}, modules: []string{"go.etcd.io/bbolt", "golang.org/x/sys"}},
 	"cmd/edgeraft": {ours: []string{
 		"internal/data/replica", "internal/data/replica/store", "internal/data/replica/tree",
-		"internal/sys/executable", "internal/sys/parse", "app/api", "app/backup", "app/client", "app/envelope", "app/kv", "app/lock", "boltlog", "discovery",
+		"internal/sys/executable", "internal/sys/parse", "app/api", "app/backup", "app/client", "app/envelope", "app/kv", "app/lock", "app/object", "boltlog", "discovery",
 		"internal/agent",
 		"internal/monitor/card",
 		"internal/config",

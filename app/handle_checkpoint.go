@@ -1,0 +1,71 @@
+package app
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/object"
+)
+
+// uploadPatience is how long a checkpoint waits for another one that is being sent. Then it helps with
+// the pieces, or is offered again.
+const uploadPatience = 2 * time.Second
+
+func checkpointBody(*Server) int { return object.MaxCheckpointBytes }
+
+// storeCheckpoint returns when the cluster has this checkpoint or a later one.
+func (s *Server) storeCheckpoint(ctx context.Context, req *request) (any, error) {
+	number, _ := req.uint("number")
+	lineage := req.text("lineage")
+	if req.invalid != nil {
+		return nil, req.invalid
+	}
+	o, err := s.findObject(ctx, req.name, func(o object.Object) bool { return o.Number() >= number })
+	if err != nil {
+		return nil, err
+	}
+	cluster, err := s.clusterID(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case lineage != object.Lineage(cluster, o.Born):
+		return nil, fail(http.StatusConflict, api.CodeUnknownPosition, "the object %q does not have the lineage %q; follow it again, and take its checkpoint", o.Name, lineage)
+	case number == 0 || number > o.Number():
+		return nil, badRequest("number=%d: give the number of the last command in the state, 1 to %d", number, o.Number())
+	case number < o.Checkpoint.Number:
+		return ShowObject(cluster, o), nil
+	}
+	upload := object.NewUpload(o.Name, o.Born, number, s.Objects.Self, req.body)
+	for r := (object.Result{Outcome: object.Busy}); r.Outcome != object.Done; {
+		if r, err = s.changeObject(ctx, req, upload.Next(r, min(restorePiece, s.MaxValueBytes))); err != nil {
+			return nil, err
+		}
+		if r.Outcome != object.Busy && r.Outcome != object.Underway {
+			continue
+		}
+		// After Underway the sums are compared already.
+		if s.awaitCheckpoint(ctx, o.Name, number, r.Outcome) && r.Outcome == object.Underway {
+			break
+		}
+	}
+	return s.showObject(ctx, o.Name)
+}
+
+// awaitCheckpoint waits while another checkpoint is being sent, and reports whether the number is covered.
+func (s *Server) awaitCheckpoint(ctx context.Context, name string, number uint64, after object.Outcome) bool {
+	ctx, cancel := context.WithTimeout(ctx, uploadPatience)
+	defer cancel()
+	for {
+		o, _, changed := s.Objects.State.Get(name)
+		if o.Checkpoint.Number >= number || (after == object.Busy && !s.Objects.State.Receiving()) {
+			return o.Checkpoint.Number >= number
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}

@@ -1,0 +1,187 @@
+package app
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/app/object"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// Objects has the parts for the calls on replicated objects.
+type Objects struct {
+	State *object.App
+	Self  raft.NodeID
+	// Prepare returns nil once all members can apply the commands of package object.
+	Prepare func(ctx context.Context) error
+}
+
+// ShowObject describes an object of the cluster with this ID.
+func ShowObject(cluster string, o object.Object) api.Object {
+	shown := api.Object{
+		Name: o.Name, Lineage: object.Lineage(cluster, o.Born), Number: o.Number(), Version: o.Version,
+		Checkpoint: o.Checkpoint.Number, CheckpointBytes: len(o.Checkpoint.Data), CommandBytes: o.Backlog, LimitBytes: o.BacklogLimit(),
+	}
+	for _, d := range o.Differences {
+		shown.Differing = append(shown.Differing, string(d.Device))
+	}
+	return shown
+}
+
+// onObject checks the name before it calls serve.
+func onObject(serve handler) handler {
+	return func(s *Server, ctx context.Context, req *request) (any, error) {
+		if s.Objects == nil {
+			return nil, fail(http.StatusNotFound, api.CodeNotFound, "this agent has no replicated objects")
+		}
+		if lock.CheckName(req.name) != nil {
+			return nil, badRequest("the name %.80q must have 1 to %d letters, digits, or one of _ . @ -", req.name, object.MaxNameBytes)
+		}
+		return serve(s, ctx, req)
+	}
+}
+
+func (s *Server) listObjects(ctx context.Context, req *request) (any, error) {
+	if err := s.prepareRead(ctx, req); err != nil {
+		return nil, err
+	}
+	cluster, err := s.clusterID(ctx)
+	answer := api.Objects{Objects: []api.Object{}}
+	if s.Objects != nil {
+		for _, o := range s.Objects.State.List() {
+			answer.Objects = append(answer.Objects, ShowObject(cluster, o))
+		}
+	}
+	return answer, err
+}
+
+func (s *Server) getObject(ctx context.Context, req *request) (any, error) {
+	if err := s.prepareRead(ctx, req); err != nil {
+		return nil, err
+	}
+	return s.showObject(ctx, req.name)
+}
+
+func (s *Server) showObject(ctx context.Context, name string) (any, error) {
+	o, ok, _ := s.Objects.State.Get(name)
+	if !ok {
+		return nil, s.objectRefusal(name, object.Absent)
+	}
+	cluster, err := s.clusterID(ctx)
+	return ShowObject(cluster, o), err
+}
+
+// version reads the version of a program's code. It is 0 if the parameter is missing.
+func (req *request) version() int {
+	n, given := req.uint("version")
+	if given && (n == 0 || n > object.MaxVersion) {
+		req.refuseValue(badRequest("version=%d: give 1 to %d", n, object.MaxVersion))
+	}
+	return int(n)
+}
+
+// openObject writes only if that changes something, so that the start of a program spares the cards.
+func (s *Server) openObject(ctx context.Context, req *request) (any, error) {
+	version := max(req.version(), 1)
+	if req.invalid != nil {
+		return nil, req.invalid
+	}
+	if err := s.prepareRead(ctx, req); err != nil {
+		return nil, err
+	}
+	switch o, _, _ := s.Objects.State.Get(req.name); {
+	case o.Version > version:
+		return nil, s.objectRefusal(req.name, object.WrongVersion)
+	case o.Version < version || o.Differs(s.Objects.Self):
+		if err := s.Objects.Prepare(ctx); err != nil {
+			return nil, err
+		}
+		if _, err := s.changeObject(ctx, req, object.Open(req.name, version, s.Objects.Self)); err != nil {
+			return nil, err
+		}
+	}
+	return s.showObject(ctx, req.name)
+}
+
+func (s *Server) appendToObject(ctx context.Context, req *request) (any, error) {
+	command := object.Append(req.name, req.version(), req.body)
+	if req.invalid != nil {
+		return nil, req.invalid
+	}
+	return s.changeExisting(ctx, req, command)
+}
+
+func (s *Server) deleteObject(ctx context.Context, req *request) (any, error) {
+	_, err := s.changeExisting(ctx, req, object.Delete(req.name))
+	return struct{}{}, err
+}
+
+// changeExisting proposes nothing without the object, because members may then lack the level.
+func (s *Server) changeExisting(ctx context.Context, req *request, command []byte) (api.Position, error) {
+	if _, err := s.findObject(ctx, req.name, func(object.Object) bool { return true }); err != nil {
+		return api.Position{}, err
+	}
+	cluster, err := s.clusterID(ctx)
+	if err != nil {
+		return api.Position{}, err
+	}
+	r, err := s.changeObject(ctx, req, command)
+	return api.Position{Lineage: object.Lineage(cluster, r.Born), Number: r.Number}, err
+}
+
+// findObject returns an object. It asks the leader first if this device has none that is recent enough.
+func (s *Server) findObject(ctx context.Context, name string, recent func(object.Object) bool) (object.Object, error) {
+	if o, ok, _ := s.Objects.State.Get(name); ok && recent(o) {
+		return o, nil
+	}
+	if err := s.Node.Barrier(ctx); err != nil {
+		return object.Object{}, readFailure(err)
+	}
+	o, ok, _ := s.Objects.State.Get(name)
+	if !ok {
+		return o, s.objectRefusal(name, object.Absent)
+	}
+	return o, nil
+}
+
+// changeObject commits a command. A refusal is an error.
+func (s *Server) changeObject(ctx context.Context, req *request, command []byte) (object.Result, error) {
+	applied, err := s.submit(ctx, req, command)
+	if err != nil {
+		return object.Result{}, err
+	}
+	appliedAt(req, applied)
+	r, err := object.ParseResult(applied.Data)
+	if err != nil {
+		return r, err
+	}
+	return r, s.objectRefusal(req.name, r.Outcome)
+}
+
+// objectRefusal returns the error for an outcome, or nil if it is no refusal.
+func (s *Server) objectRefusal(name string, outcome object.Outcome) error {
+	switch outcome {
+	case object.Absent:
+		return fail(http.StatusNotFound, api.CodeNotFound, "there is no object %q: it was never opened, or a delete or a restore has removed it", name)
+	case object.WrongVersion:
+		o, _, _ := s.Objects.State.Get(name)
+		return fail(http.StatusConflict, api.CodeWrongVersion, "version %d of the object %q is in force; nothing was changed; run a program that has this version", o.Version, name)
+	case object.TooMany:
+		return fail(http.StatusInsufficientStorage, api.CodeStateFull, "there are %d objects, which is the limit; remove one: edgeraft objects delete NAME", object.MaxObjects)
+	case object.StateFull:
+		return fail(http.StatusInsufficientStorage, api.CodeStateFull, "keys and objects would exceed their limit of %d bytes; nothing was changed; delete something first", kv.MaxStateBytes)
+	case object.BacklogFull:
+		return fail(http.StatusInsufficientStorage, api.CodeCheckpointNeeded,
+			"the commands of the object %q are at their limit, because no program has stored a checkpoint; nothing was changed or dropped; start its program, and read its log", name)
+	case object.Differs:
+		return fail(http.StatusConflict, api.CodeStateDiffers,
+			"another program had another state of the object %q after the same commands; a restart of this program takes that state", name)
+	case object.Malformed:
+		return fmt.Errorf("this device could not apply its own command on the object %q", name)
+	}
+	return nil
+}

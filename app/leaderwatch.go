@@ -1,0 +1,101 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+const (
+	// usualSilence is the default of Config.LeaderSilence.
+	usualSilence = 2400 * time.Millisecond
+	// barrierPause is the wait after a read that failed.
+	barrierPause = 100 * time.Millisecond
+)
+
+// leaderNews tells a stream whether the state of this device is current.
+type leaderNews struct {
+	confirmed bool  // a linearizable read has just ended; otherwise the device hears no leader
+	err       error // no leader will ever answer
+}
+
+// watchLeader reports when a leader has confirmed the state, when the device has lost its leader, and
+// so on in turn, until ctx ends. While a leader is heard it sends nothing over the network.
+func (s *Server) watchLeader(ctx context.Context) <-chan leaderNews {
+	news := make(chan leaderNews)
+	tell := func(n leaderNews) bool {
+		select {
+		case news <- n:
+			return n.err == nil
+		case <-ctx.Done():
+			return false
+		}
+	}
+	go func() {
+		for began, lost := time.Now(), false; ctx.Err() == nil; {
+			err := s.confirm(ctx)
+			switch {
+			case err == nil:
+				if lost = tell(leaderNews{confirmed: true}) && s.awaitSilence(ctx) && tell(leaderNews{}); !lost {
+					return
+				}
+			case errors.Is(err, raft.ErrRemoved):
+				tell(leaderNews{err: err})
+				return
+			case !lost && time.Since(began) >= s.LeaderSilence:
+				lost = tell(leaderNews{})
+			default:
+				pause(ctx, barrierPause)
+			}
+		}
+	}()
+	return news
+}
+
+func (s *Server) confirm(ctx context.Context) error {
+	// A device that is catching up needs longer for a read than it takes to notice a lost leader.
+	patience := s.LeaderSilence
+	if ago, ok := s.Node.LeaderContact(); ok && ago < s.LeaderSilence {
+		patience = max(patience, callTimeout)
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return s.Node.Barrier(ctx)
+}
+
+// awaitSilence waits until no leader has been heard for LeaderSilence. It returns false if ctx ends first.
+func (s *Server) awaitSilence(ctx context.Context) bool {
+	for wait := s.LeaderSilence; pause(ctx, wait); {
+		ago, _ := s.Node.LeaderContact()
+		if wait = s.LeaderSilence - ago; wait <= 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// pause waits for d. It returns false if ctx ends first.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// clusterID returns the ID of this device's cluster, or "" while it has none. A device that changes its
+// cluster gets a new Server.
+func (s *Server) clusterID(ctx context.Context) (string, error) {
+	if id := s.cluster.Load(); id != nil {
+		return *id, nil
+	}
+	status, err := s.Node.Status(ctx)
+	id := status.Cluster.ID
+	if id != "" {
+		s.cluster.Store(&id)
+	}
+	return id, err
+}

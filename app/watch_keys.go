@@ -1,0 +1,250 @@
+package app
+
+import (
+	"bytes"
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/kv"
+)
+
+// progressEvery is the shortest time between two lines of kind progress.
+const progressEvery = 50 * time.Millisecond
+
+// keyWatcher streams the changes of the keys, and the commands.
+type keyWatcher struct {
+	*watcher
+	prefix   string
+	from     uint64 // 0: only new changes
+	cluster  string // whose index from is; "" if the caller does not say
+	current  bool   // the present keys come first
+	progress bool   // the caller knows the lines that are no changes
+	stale    bool   // no leader has to confirm the start
+
+	news     <-chan leaderNews
+	markAt   uint64    // a line of kind current is due when next has reached this index; 0: none is
+	told     uint64    // the caller knows that it has everything before this index
+	toldTime time.Time // of the last line of kind progress
+}
+
+// watch streams the changes from ?from= on, or the new ones. With ?current=true, the present keys come first.
+func (s *Server) watch(ctx context.Context, req *request) (any, error) {
+	w := &keyWatcher{
+		watcher: &watcher{server: s, req: req}, prefix: req.text("prefix"), cluster: req.text("cluster"),
+		progress: req.flag("progress"), stale: req.query["consistency"] == "stale",
+	}
+	from, given := req.streamStart()
+	w.from = from
+	w.current = req.flag("current") && !req.resumesSSE() // a caller that resumes has the present keys
+	switch c := req.query["consistency"]; {
+	case req.invalid != nil:
+		return nil, req.invalid
+	case given && from == 0:
+		return nil, badRequest("from=0: the first index is 1; leave from out for only what is new")
+	case w.current && given:
+		return nil, badRequest("current=true begins with the present state; leave from out")
+	case c != "" && c != "linearizable" && !w.stale:
+		return nil, badRequest("consistency=%s: give stale or linearizable", c)
+	}
+	if w.stale {
+		if err := s.prepareRead(ctx, req); err != nil {
+			return nil, err
+		}
+	}
+	return nil, w.serve(w.run)
+}
+
+func (w *keyWatcher) run(ctx context.Context) error {
+	// Past changes are the same on every device, so they need no leader.
+	past := w.from != 0 && w.from <= w.server.History.newest()+1
+	waits := !w.stale && !past
+	leaderCtx, ignoreLeader := context.WithCancel(ctx)
+	defer ignoreLeader()
+	if waits || w.progress {
+		w.news = w.server.watchLeader(leaderCtx)
+	}
+	if waits {
+		if err := w.awaitLeader(ctx, w.news, w.tellLost); err != nil {
+			return err
+		}
+	}
+	if !w.progress {
+		ignoreLeader()
+		w.news = nil
+	}
+	if err := w.begin(ctx, waits); err != nil {
+		return err
+	}
+	return w.follow(ctx)
+}
+
+// begin sets the first index, and sends the present keys.
+func (w *keyWatcher) begin(ctx context.Context, confirmed bool) error {
+	cluster, err := w.server.clusterID(ctx)
+	if err != nil {
+		return err
+	}
+	w.applied = w.server.History.newest()
+	switch {
+	case w.from != 0 && w.cluster != "" && cluster != "" && w.cluster != cluster:
+		return w.unknownPosition("index %d belongs to the cluster %s, and this device to %s", w.from, w.cluster, cluster)
+	case confirmed && w.from > w.applied+1:
+		return w.unknownPosition("the log ends at index %d, so index %d belongs to another cluster, or to the time before a recover", w.applied, w.from)
+	}
+	w.cluster = cluster
+	w.req.w.Header().Set(api.HeaderCluster, cluster)
+	if w.current {
+		return w.sendPresent()
+	}
+	w.next = w.from
+	if w.from == 0 {
+		w.next = w.applied + 1
+	}
+	w.told = w.next
+	switch {
+	case w.progress && w.from == 0 && confirmed:
+		return w.sendMark(api.KindCurrent) // before any change, so that the caller can resume
+	case w.progress && w.from == 0:
+		return w.sendMark(api.KindProgress)
+	case w.progress && confirmed:
+		w.markAt = w.applied + 1
+	}
+	return nil
+}
+
+func (w *keyWatcher) unknownPosition(format string, args ...any) error {
+	// The Python module of c403432 sends no User-Agent. It starts over in a new cluster, but only after status 200.
+	if w.req.r.UserAgent() == "" && !w.progress {
+		if err := w.send(0, func(*bytes.Buffer) {}); err != nil {
+			return err
+		}
+	}
+	return fail(http.StatusConflict, api.CodeUnknownPosition, format+"; read the present state anew, and then what follows", args...)
+}
+
+// follow sends the changes, and the marks between them.
+func (w *keyWatcher) follow(ctx context.Context) error {
+	for {
+		b, err := w.server.History.read(w.next)
+		if err != nil {
+			return err
+		}
+		if err := w.send(b.size, func(out *bytes.Buffer) {
+			for _, c := range b.changes {
+				if encodeChange(out, w.prefix, c) {
+					w.told = uint64(c.Index) + 1
+				}
+			}
+		}); err != nil {
+			return err
+		}
+		w.next = b.next
+		var later <-chan time.Time
+		switch wait := progressEvery - time.Since(w.toldTime); {
+		case w.markAt != 0 && w.next >= w.markAt:
+			w.markAt = 0
+			err = w.sendMark(api.KindCurrent)
+		case !w.progress || w.told == w.next:
+		case wait <= 0 || b.size >= batchBytes/2: // large changes soon lead to a compaction
+			err = w.sendMark(api.KindProgress)
+		default:
+			later = time.After(wait)
+		}
+		if err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-b.changed:
+		case <-later:
+		case n := <-w.news:
+			if err := w.takeNews(n); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func (w *keyWatcher) takeNews(n leaderNews) error {
+	switch {
+	case n.err != nil:
+		return n.err
+	case n.confirmed:
+		w.markAt = w.server.History.newest() + 1
+		return nil
+	}
+	w.markAt = 0
+	return w.tellLost()
+}
+
+func (w *keyWatcher) tellLost() error {
+	if !w.progress {
+		return nil
+	}
+	return w.sendLine(&api.Event{Kind: api.KindNoLeader})
+}
+
+// sendMark tells the caller that it has all changes up to an index.
+func (w *keyWatcher) sendMark(kind string) error {
+	w.told = w.next
+	w.toldTime = time.Now()
+	mark := api.Event{Index: w.next - 1, Kind: kind}
+	if w.progress {
+		mark.Cluster = w.cluster
+	}
+	return w.sendLine(&mark)
+}
+
+// sendPresent sends the present keys, and then an event with their index. The stream continues with
+// the next index.
+func (w *keyWatcher) sendPresent() error {
+	present := w.server.Store.Present(w.prefix)
+	w.applied = uint64(present.Applied)
+	for items := present.Items; len(items) > 0; {
+		// A large batch is encoded several times, so the clock is read here.
+		var expires []int64
+		size := 0
+		for len(expires) < len(items) && size < batchBytes {
+			it := items[len(expires)]
+			size += eventOverhead + len(it.Key) + len(it.Value)
+			expires = append(expires, w.server.expiresIn(it))
+		}
+		if err := w.send(size, func(out *bytes.Buffer) {
+			for i, it := range items[:len(expires)] {
+				appendLine(out, &api.Event{Index: uint64(it.Index), Kind: api.KindPresent, Key: it.Key, Bytes: api.BytesOf(it.Value), ExpiresInMS: expires[i]})
+			}
+		}); err != nil {
+			return err
+		}
+		items = items[len(expires):]
+	}
+	w.next = w.applied + 1
+	return w.sendMark(api.KindCurrent)
+}
+
+// encodeChange appends the lines for the events of a change that match the prefix, and reports whether
+// there were any.
+func encodeChange(out *bytes.Buffer, prefix string, c kv.Change) bool {
+	var last *api.Event
+	for i := range c.Events {
+		e := &c.Events[i]
+		if prefix != "" && e.Kind == kv.EventCommand || !kv.Matches(e.Key, prefix) {
+			continue
+		}
+		if last != nil {
+			last.More = true
+			appendLine(out, last)
+		}
+		last = &api.Event{Index: uint64(c.Index), Term: uint64(c.Term), Kind: string(e.Kind), Key: e.Key}
+		if e.Kind == kv.EventCommand || e.Kind == kv.EventPut {
+			last.Bytes = api.BytesOf(e.Value)
+		}
+	}
+	if last != nil {
+		appendLine(out, last)
+	}
+	return last != nil
+}
