@@ -12,13 +12,20 @@ from __future__ import annotations
 
 import os
 import threading
-from typing import Any, Callable, Dict, Iterator, Optional
+from typing import Any, Callable, Dict, Iterable, Iterator, Mapping, Optional, TypeVar, Union, cast
 
 from ._calls import AsyncEdgeraft, AsyncLock
+from ._commands import command, upgrade
 from ._http import Asyncio, Blocking, run
-from ._item import Error, Item, NotFound, Value
+from ._item import Error, Index, Item, NotFound, Value
+from ._machine import Applied, StateError
+from ._proxy import Proxy, wait
+from ._txn import Delete, Put, Step
 
-__all__ = ["AsyncEdgeraft", "AsyncLock", "Edgeraft", "Error", "Item", "Lock", "NotFound", "connect", "connect_async"]
+__all__ = ["Applied", "AsyncEdgeraft", "AsyncLock", "Delete", "Edgeraft", "Error", "Index", "Item", "Lock", "NotFound", "Put",
+           "StateError", "command", "connect", "connect_async", "upgrade", "wait"]
+
+_Object = TypeVar("_Object")
 
 SYSTEM_SOCKET = "/run/edgeraft/edgeraft.sock"
 
@@ -55,17 +62,17 @@ class Edgeraft:
     def __iter__(self) -> Iterator[str]:
         return (item.key for item in self.list())
 
-    def get(self, key: str, default: Any = None) -> Any:
-        """Returns the value of a key as text, or the default."""
-        return run(self._calls.get(key, default))
+    def get(self, key: str, default: Any = None, *, stale: bool = False) -> Any:
+        """Returns the value of a key as text, or the default. A `stale` read needs no leader, and may be outdated."""
+        return run(self._calls.get(key, default, stale=stale))
 
-    def read(self, key: str) -> Item:
+    def read(self, key: str, *, stale: bool = False) -> Item:
         """Returns a key with the index of its last change. Raises NotFound."""
-        return run(self._calls.read(key))
+        return run(self._calls.read(key, stale=stale))
 
-    def list(self, prefix: str = "") -> Iterator[Item]:
-        """Yields all keys that begin with the prefix."""
-        return _iterate(self._calls.list(prefix))
+    def list(self, prefix: str = "", *, stale: bool = False) -> Iterator[Item]:
+        """Yields all keys that begin with the prefix, as they were at one moment."""
+        return _iterate(self._calls.list(prefix, stale=stale))
 
     def put(self, key: str, value: Value, *, ttl: Optional[float] = None, if_index: Optional[int] = None,
             idempotency_key: str = "") -> int:
@@ -82,7 +89,13 @@ class Edgeraft:
         changes the key meanwhile, it begins anew with the newer value."""
         return run(self._calls.modify(key, change, ttl=ttl))
 
-    def propose(self, command: Value, *, idempotency_key: str = "") -> int:
+    def transaction(self, *then: Step, compare: Optional[Mapping[str, int]] = None, otherwise: Iterable[Step] = (),
+                    idempotency_key: str = "") -> bool:
+        """Makes all steps at once if each key of `compare` last changed at its index (0: is absent), and returns
+        True. If not, it makes the steps of `otherwise` and returns False."""
+        return run(self._calls.transaction(*then, compare=compare, otherwise=otherwise, idempotency_key=idempotency_key))
+
+    def propose(self, command: Value, *, idempotency_key: str = "") -> Index:
         """Commits a command, which all devices see in the same order, and returns its index."""
         return run(self._calls.propose(command, idempotency_key=idempotency_key))
 
@@ -90,14 +103,22 @@ class Edgeraft:
         """Returns what `edgeraft status --json` prints."""
         return run(self._calls.status())
 
-    def watch(self, prefix: str = "") -> Iterator[Item]:
-        """Yields the present keys that begin with the prefix, and then every change of them."""
-        return _iterate(self._calls.watch(prefix))
+    def watch(self, prefix: str = "", *, stale: bool = False, progress: bool = False) -> Iterator[Item]:
+        """Yields the present keys that begin with the prefix, and then every change of them. With `progress`, there
+        are also items of the kinds current, progress and no_leader."""
+        return _iterate(self._calls.watch(prefix, stale=stale, progress=progress))
 
-    def commands(self, since: Optional[int] = None) -> Iterator[Item]:
-        """Yields every command that is proposed from now on, or since an index. If the agent no longer has all of
-        them, the error has the code compacted."""
-        return _iterate(self._calls.commands(since))
+    def commands(self, since: Union[int, str, None] = None, *, progress: bool = False) -> Iterator[Item]:
+        """Yields every command that is proposed after this call, or after an index or the position of an item. If
+        the agent no longer has all of them, the error has the code compacted."""
+        return _iterate(self._calls.commands(run(self._calls._now()) if since is None else since, progress=progress))
+
+    def replicate(self, name: str, target: _Object, *, on_command: Optional[Callable[[Applied], object]] = None) -> _Object:
+        """Keeps an object the same on all devices, and returns its stand-in when it has caught up. Methods with
+        `@command` change it, and all others read it. `on_command` is called after each command."""
+        replica = self._calls._replica(name, target, on_command)
+        run(replica.start())
+        return cast(_Object, Proxy(replica, run))
 
     def lock(self, name: str, *, ttl: Optional[float] = None, wait: Optional[float] = None) -> Lock:
         """Returns a lock for `with`, which waits until no other program has it, or `wait` seconds."""

@@ -5,17 +5,20 @@ import json
 import os
 import random
 import urllib.parse
-from typing import Any, AsyncIterator, Callable, Dict, List, Optional, Set, Tuple
+from typing import Any, AsyncIterator, Callable, Dict, Iterable, Mapping, Optional, Set, Tuple, Union
 
-from ._http import Answer, advice, clock
-from ._item import Error, Item, NotFound, Value, to_bytes, to_error, to_item, to_text
-
-FIRST_PAUSE, LAST_PAUSE = 0.1, 5.0  # seconds between two tries. The pause doubles each time.
+from . import _txn
+from ._http import FIRST_PAUSE, LAST_PAUSE, Answer, advice, clock
+from ._item import Error, Index, Item, NotFound, Value, to_bytes, to_error, to_index, to_item, to_text
+from ._position import MARKS, Position
+from ._proxy import Starting
+from ._replica import Hook, Replica
 
 # A request that failed with one of these codes is repeated.
 TRANSIENT = {"no_leader", "stopping", "too_many_requests", "too_many_keys", "outcome_unknown"}
 # These codes are the outcome of a change, also after an earlier try with an unknown outcome.
-SETTLED = {"compare_failed", "not_found", "state_full", "conflict", "key_reused", "key_forgotten"}
+SETTLED = {"compare_failed", "not_found", "state_full", "conflict", "key_reused", "key_forgotten", "wrong_version",
+           "checkpoint_needed"}
 
 
 class AsyncEdgeraft:
@@ -23,36 +26,52 @@ class AsyncEdgeraft:
 
     def __init__(self, io: Any, path: str, timeout: float) -> None:
         self._io, self._path, self._timeout = io, path, timeout
-        self._reached = False  # only an agent that has answered before is waited for
+        self._reached = False
+        self._give_up: Optional[float] = None  # when the wait for an agent that has never answered ends
+        self._seen = 0  # an index of the log, for Edgeraft-Key-Since
+        self._starting: Set[Any] = set()  # the tasks that find where `commands` begins
 
-    async def get(self, key: str, default: Any = None) -> Any:
+    async def get(self, key: str, default: Any = None, *, stale: bool = False) -> Any:
         try:
-            return (await self.read(key)).value
+            return (await self.read(key, stale=stale)).value
         except NotFound:
             return default
 
-    async def read(self, key: str) -> Item:
-        headers, body = await self._call("GET", _path("kv", key))
+    async def read(self, key: str, *, stale: bool = False) -> Item:
+        headers, body = await self._call("GET", _path("kv", key), _consistency(stale))
         left = headers.get("edgeraft-expires-in-ms")
-        return Item(key, to_text(body), int(headers["edgeraft-index"]), expires_in=int(left) / 1000 if left else None)
+        return _aged(Item(key, to_text(body), int(headers["edgeraft-index"]), expires_in=int(left) / 1000 if left else None), headers)
 
-    async def list(self, prefix: str = "") -> AsyncIterator[Item]:
-        query = {"prefix": prefix}
-        while True:
-            page = json.loads((await self._call("GET", "/v1/kv", query))[1])
-            for item in page["items"]:
-                yield to_item(item)
-            if not page.get("next"):
-                return
-            query["after"] = page["next"]
+    async def list(self, prefix: str = "", *, stale: bool = False) -> AsyncIterator[Item]:
+        headers, body = await self._call("GET", "/v1/kv", {"prefix": prefix, **_consistency(stale)})
+        page = json.loads(body)
+        items = [to_item(item) for item in page["items"]]
+        if page.get("next"):  # each page has another index, but a watch begins with all keys at one
+            items = []
+            events: Any = self._follow(prefix, None, stale, clock() + self._timeout)
+            try:
+                async for item in events:
+                    if item.kind == "current":
+                        break
+                    if item.kind == "present":
+                        items.append(item)
+            finally:
+                await events.aclose()
+        for item in items:
+            yield _aged(item, headers)
 
     async def put(self, key: str, value: Value, *, ttl: Optional[float] = None, if_index: Optional[int] = None,
                   idempotency_key: str = "") -> int:
         query = {"ttl": _ms(ttl), "if_index": if_index}
-        return await self._change("PUT", _path("kv", key), query, to_bytes(value), idempotency_key)
+        return int((await self._change("PUT", _path("kv", key), query, to_bytes(value), idempotency_key))["index"])
 
     async def delete(self, key: str, *, if_index: Optional[int] = None, idempotency_key: str = "") -> int:
-        return await self._change("DELETE", _path("kv", key), {"if_index": if_index}, b"", idempotency_key)
+        return int((await self._change("DELETE", _path("kv", key), {"if_index": if_index}, b"", idempotency_key))["index"])
+
+    async def transaction(self, *then: _txn.Step, compare: Optional[Mapping[str, int]] = None,
+                          otherwise: Iterable[_txn.Step] = (), idempotency_key: str = "") -> bool:
+        body = _txn.encode(compare or {}, then, otherwise)
+        return bool((await self._change("POST", "/v1/txn", {}, body, idempotency_key))["succeeded"])
 
     async def modify(self, key: str, change: Callable[[Optional[str]], Value], *, ttl: Optional[float] = None) -> str:
         while True:
@@ -68,54 +87,94 @@ class AsyncEdgeraft:
                 if error.code != "compare_failed":
                     raise
 
-    async def propose(self, command: Value, *, idempotency_key: str = "") -> int:
-        return await self._change("POST", "/v1/propose", {}, to_bytes(command), idempotency_key)
+    async def propose(self, command: Value, *, idempotency_key: str = "") -> Index:
+        return to_index(await self._change("POST", "/v1/propose", {}, to_bytes(command), idempotency_key))
 
     async def status(self) -> Dict[str, Any]:
         return dict(json.loads((await self._call("GET", "/v1/status"))[1]))
 
-    async def watch(self, prefix: str = "") -> AsyncIterator[Item]:
-        async for item in self._follow(prefix, None):
-            if item.kind != "command":
+    async def watch(self, prefix: str = "", *, stale: bool = False, progress: bool = False) -> AsyncIterator[Item]:
+        async for item in self._follow(prefix, None, stale):
+            if item.kind != "command" and (progress or item.kind not in MARKS):
                 yield item
 
-    async def commands(self, since: Optional[int] = None) -> AsyncIterator[Item]:
-        if since is None:
-            since = int((await self._call("GET", "/v1/kv", {"limit": 1}))[0]["edgeraft-applied"])
-        async for item in self._follow("", since):
-            if item.kind == "command":
-                yield item
+    def commands(self, since: Union[int, str, None] = None, *, progress: bool = False) -> AsyncIterator[Item]:
+        start = self._io.begin(self._now) if since is None else None
+        if start:
+            self._starting.add(start)
+            start.add_done_callback(self._starting.discard)
+
+        async def follow() -> AsyncIterator[Item]:
+            async for item in self._follow("", since if since is not None else await (start or self._now())):
+                if item.kind == "command" or (progress and item.kind in MARKS):
+                    yield item
+        return follow()
+
+    def replicate(self, name: str, target: object, *, on_command: Optional[Hook] = None) -> Starting:
+        return Starting(self._replica(name, target, on_command))
 
     def lock(self, name: str, *, ttl: Optional[float] = None, wait: Optional[float] = None) -> AsyncLock:
         return AsyncLock(self, name, ttl, wait)
 
-    async def _follow(self, prefix: str, since: Optional[int]) -> AsyncIterator[Item]:
+    def _replica(self, name: str, target: object, on_command: Optional[Hook]) -> Replica:
+        return Replica(self, _path("objects", name), target, on_command)
+
+    async def _now(self) -> int:
+        """Returns an index at or after every acknowledged change. No key has a NUL, so the list is empty."""
+        self._seen = int((await self._call("GET", "/v1/kv", {"prefix": "\0"}))[0]["edgeraft-applied"])
+        return self._seen
+
+    async def _follow(self, prefix: str, since: Union[int, str, None], stale: bool = False,
+                      deadline: Optional[float] = None) -> AsyncIterator[Item]:
         """Yields all events after an index, or after the present keys. It goes on after every interruption."""
-        position, pause = Position(since), FIRST_PAUSE
+        position, pause, modern = Position(since), FIRST_PAUSE, True
         while True:
+            query = position.query(prefix)
+            if modern:
+                query.update(_consistency(stale), progress="true", cluster=position.cluster or None)
             try:
-                answer = await self._open("GET", "/v1/watch", position.query(prefix), clock() + self._timeout)
+                answer = await self._open("GET", "/v1/watch", query, deadline or clock() + self._timeout)
                 try:
-                    if position.enter((await self.status())["cluster"].get("id", "")):
-                        answer.deadline = None
+                    if position.enter(answer.headers.get("edgeraft-cluster") or (await self.status())["cluster"].get("id", "")):
+                        answer.deadline = deadline
                         async for event in answer.events():
                             for item in position.take(event):
                                 pause = FIRST_PAUSE
-                                yield item
+                                yield _aged(item, answer.headers) if item.kind == "present" else item
                 finally:
                     answer.close()
             except Error as error:
-                if not self._is_transient(error) and error.code != "compacted":
+                if error.code == "bad_request" and modern:
+                    modern = False  # agents up to c403432 refuse these parameters
+                    continue
+                resumes = self._is_transient(error) or error.code in ("compacted", "unknown_position")
+                if not resumes or (deadline and clock() >= deadline):
                     raise
                 position.interrupted(error)
             await self._io.sleep(pause * random.uniform(0.5, 1))
             pause = min(2 * pause, LAST_PAUSE)
 
-    async def _change(self, method: str, path: str, query: Dict[str, Any], body: bytes, key: str) -> int:
+    async def _change(self, method: str, path: str, query: Dict[str, Any], body: bytes, key: str) -> Dict[str, Any]:
+        """Makes a change once. The cluster may forget a key early if it comes with an index from before its first use."""
         if not key.isprintable():
             raise ValueError("an idempotency key has printable characters only")
-        headers = {"Idempotency-Key": key or os.urandom(16).hex()}
-        return int(json.loads((await self._call(method, path, query, body, headers))[1])["index"])
+        if self._starting:
+            await self._io.finish(self._starting)
+        if key:  # an earlier run of the program may have used it
+            return dict(json.loads((await self._call(method, path, query, body, {"Idempotency-Key": key}))[1]))
+        try:
+            return await self._change_since(method, path, query, body, self._seen or await self._now())
+        except Error as error:
+            if error.after_unknown or error.code not in ("key_forgotten", "bad_request"):
+                raise
+        # The index may have been too old, or ahead of a recovered log.
+        return await self._change_since(method, path, query, body, await self._now())
+
+    async def _change_since(self, method: str, path: str, query: Dict[str, Any], body: bytes, since: int) -> Dict[str, Any]:
+        headers = {"Idempotency-Key": os.urandom(16).hex(), "Edgeraft-Key-Since": str(since)}
+        answer_headers, answer = await self._call(method, path, query, body, headers)
+        self._seen = max(self._seen, int(answer_headers.get("edgeraft-index", 0)))
+        return dict(json.loads(answer))
 
     async def _call(self, method: str, path: str, query: Optional[Dict[str, Any]] = None, body: bytes = b"",
                     headers: Optional[Dict[str, str]] = None) -> Tuple[Dict[str, str], bytes]:
@@ -131,6 +190,7 @@ class AsyncEdgeraft:
             except Error as error:
                 if error.code == "outcome_unknown":
                     unknown = error
+                error.after_unknown = unknown is not None
                 delay = max(error.retry_after, pause * random.uniform(0.5, 1))
                 if not self._is_transient(error) or clock() + delay > deadline:
                     raise error if error.code in SETTLED or not unknown else unknown
@@ -138,7 +198,10 @@ class AsyncEdgeraft:
             pause = min(2 * pause, LAST_PAUSE)
 
     def _is_transient(self, error: Error) -> bool:
-        return error.code in TRANSIENT or error.code == "unreachable" and self._reached
+        if error.code != "unreachable" or self._reached:
+            return error.code in TRANSIENT or error.code == "unreachable"
+        self._give_up = self._give_up or clock() + self._timeout  # the agent may be starting, too
+        return clock() < self._give_up and not isinstance(error.__cause__, PermissionError)
 
     async def _open(self, method: str, path: str, query: Optional[Dict[str, Any]], deadline: float, body: bytes = b"",
                     headers: Optional[Dict[str, str]] = None) -> Answer:
@@ -257,62 +320,19 @@ class AsyncLock:
         self.lost.set()
 
 
-class Position:
-    """How far a reader of the log has come, over all its connections."""
-
-    def __init__(self, since: Optional[int]) -> None:
-        self.since, self.last = since, since or 0  # the last index of which the reader has all events
-        self.cluster = ""
-        self.wants_present = since is None  # the present keys come next
-        self.known: Set[str] = set()  # the present keys that the reader has seen
-        self.events: List[Item] = []  # of one index, or the present keys, until they are complete
-
-    def query(self, prefix: str) -> Dict[str, Any]:
-        self.events = []
-        return {"prefix": prefix, "current": "true"} if self.wants_present else {"prefix": prefix, "from": self.last + 1}
-
-    def enter(self, cluster: str) -> bool:
-        """Notes the cluster of a connection. Returns False if its indexes mean another log than those before."""
-        before, self.cluster = self.cluster, cluster or self.cluster  # it is not known while the agent starts
-        if before in ("", self.cluster) or self.wants_present:
-            return True
-        self.last = 0
-        self._skip(Error("compacted", "this device belongs to another cluster now"))
-        return False
-
-    def take(self, event: Dict[str, Any]) -> List[Item]:
-        """Returns the items of an index when its last event has come."""
-        if event["kind"] != "current":
-            self.events.append(to_item(event))
-            if event["kind"] == "present" or event.get("more"):
-                return []
-        items, self.events = self.events, []
-        if event["kind"] == "current":  # the reader may know an older state
-            gone = self.known.difference(item.key for item in items)
-            items = [item for item in items if item.index > self.last]
-            items += [Item(key, "", event["index"], "delete") for key in sorted(gone)]
-        self.last, self.wants_present = event["index"], False
-        if self.since is None:
-            for item in items:
-                (self.known.discard if item.kind in ("delete", "expire") else self.known.add)(item.key)
-        return items
-
-    def interrupted(self, error: Error) -> None:
-        """Prepares the next connection after an error."""
-        if error.code == "compacted" and error.resume_from > self.last + 1:
-            self._skip(error)
-        elif error.code == "stopping" and not self.events:
-            self.last = max(self.last, error.resume_from - 1)
-
-    def _skip(self, error: Error) -> None:
-        """Makes up for events that are gone by the present keys. Nothing makes up for commands."""
-        if self.since is not None:
-            raise error
-        self.wants_present = True
-
-
 def _path(kind: str, *names: str) -> str:
     return "/".join(["/v1", kind, *(urllib.parse.quote(name, safe="", errors="surrogateescape") for name in names)])
+
+
+def _consistency(stale: bool) -> Dict[str, Any]:
+    return {"consistency": "stale"} if stale else {}
+
+
+def _aged(item: Item, headers: Dict[str, str]) -> Item:
+    contact = headers.get("edgeraft-leader-contact-ms")
+    if contact:
+        item.age = float("inf") if contact == "unknown" else int(contact) / 1000
+    return item
 
 
 def _ms(seconds: Optional[float]) -> Optional[str]:

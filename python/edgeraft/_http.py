@@ -1,6 +1,7 @@
 """HTTP on the agent's socket, once for blocking programs and for asyncio."""
 from __future__ import annotations
 
+import contextlib
 import errno
 import json
 import socket
@@ -10,6 +11,7 @@ from typing import Any, AsyncIterator, Callable, Coroutine, Dict, Optional, Type
 
 from ._item import Error, to_error
 
+FIRST_PAUSE, LAST_PAUSE = 0.1, 5.0  # seconds between two tries. The pause doubles each time.
 READ_BYTES = 1 << 16
 MAX_BYTES = 16 << 20  # of an answer or event that is not read yet; beyond this the connection ends
 T = TypeVar("T")
@@ -56,6 +58,12 @@ class Answer:
     def close(self) -> None:
         self._io.close(self._connection)
 
+    def interrupt(self) -> None:
+        """Ends a read of another thread."""
+        if isinstance(self._connection, socket.socket):
+            with contextlib.suppress(OSError):
+                self._connection.shutdown(socket.SHUT_RDWR)
+
     def _broken(self, error: Optional[OSError] = None) -> Error:
         return Error(self._code, f"the agent ended the connection, or took too long: {error or 'no more data'}")
 
@@ -97,6 +105,8 @@ class Blocking:
     """Input and output by blocking calls. Coroutines that use it never suspend, so `run` can drive them."""
 
     Event = threading.Event
+    Lock = staticmethod(threading.RLock)
+    me = staticmethod(threading.current_thread)
 
     async def connect(self, path: str, deadline: Optional[float]) -> socket.socket:
         connection = socket.socket(socket.AF_UNIX)
@@ -125,6 +135,8 @@ class Blocking:
     async def wait(self, event: threading.Event, seconds: float) -> bool:
         return event.wait(seconds)
 
+    until = wait
+
     def start(self, task: Coroutine[Any, Any, None]) -> Callable[[], object]:
         threading.Thread(target=run, args=(task,), daemon=True).start()
         return lambda: None  # it ends by itself
@@ -137,6 +149,8 @@ class Asyncio:
         import asyncio  # only here, because it takes a small device 0.3 s
 
         self._asyncio, self.Event, self.sleep = asyncio, asyncio.Event, asyncio.sleep
+        self.Lock = contextlib.nullcontext  # nothing awaits while it holds one
+        self.me = asyncio.current_task
 
     async def _in_time(self, task: Any, deadline: Optional[float]) -> Any:
         try:
@@ -160,6 +174,22 @@ class Asyncio:
     async def wait(self, event: Any, seconds: float) -> bool:
         await self.sleep(seconds)
         return bool(event.is_set())
+
+    async def until(self, event: Any, seconds: float) -> bool:
+        with contextlib.suppress(OSError):
+            await self._in_time(event.wait(), clock() + seconds)
+        return bool(event.is_set())
+
+    def begin(self, call: Callable[[], Coroutine[Any, Any, Any]]) -> Any:
+        """Returns a task for the call, or None outside of an event loop."""
+        try:
+            loop = self._asyncio.get_running_loop()
+        except RuntimeError:
+            return None
+        return loop.create_task(call())
+
+    async def finish(self, tasks: Any) -> None:
+        await self._asyncio.wait(tasks)
 
     def start(self, task: Coroutine[Any, Any, None]) -> Callable[[], object]:
         return self._asyncio.ensure_future(task).cancel

@@ -2,9 +2,11 @@
 from __future__ import annotations
 
 from base64 import b64decode
-from typing import Any, Dict, NamedTuple, Optional, Union
+from typing import Any, Dict, List, NamedTuple, Optional, Union
 
-Value = Union[str, bytes, int, float]
+from . import _json
+
+Value = Union[str, bytes, bytearray, int, float, Dict[str, Any], List[Any], None]
 
 
 class Error(Exception):
@@ -16,6 +18,7 @@ class Error(Exception):
         self.message = message
         self.retry_after = retry_after  # seconds
         self.resume_from = resume_from  # an index, for code "compacted"
+        self.after_unknown = False  # an earlier try of the same call may have taken effect
 
     def __str__(self) -> str:
         return f"{self.message} ({self.code})"
@@ -25,19 +28,41 @@ class NotFound(Error, KeyError):
     """There is no such key."""
 
 
-class Item(NamedTuple):
-    """A key with its value, a change of a key, or a command."""
-
+class _Fields(NamedTuple):
     key: str
     value: str  # empty after a deletion
     index: int  # type: ignore[assignment]  # where it changed in the log
     kind: str = "present"  # or "put", "delete", "expire", "command"
     expires_in: Optional[float] = None  # seconds
 
+
+class Item(_Fields):
+    """A key with its value, a change of a key, or a command."""
+
+    position = ""  # in a stream: the index with its cluster, for `commands(since=...)`
+    age = 0.0  # in a stale read: the seconds since the device heard a leader
+
     @property
     def data(self) -> bytes:
         """The value as it was stored, for values that are no text."""
         return to_bytes(self.value)
+
+
+class Index(int):
+    """The index of a change."""
+
+    result: Optional[bytes] = None  # of a command, at the socket of a Go program
+
+
+def to_index(answer: Dict[str, Any]) -> Index:
+    index = Index(answer["index"])
+    if "result_base64" in answer:
+        index.result = b64decode(answer["result_base64"])
+    return index
+
+
+def data_of(event: Dict[str, Any]) -> bytes:
+    return b64decode(event["value_base64"]) if "value_base64" in event else str(event.get("value", "")).encode()
 
 
 def to_item(event: Dict[str, Any]) -> Item:
@@ -54,7 +79,11 @@ def to_error(detail: Dict[str, Any]) -> Error:
 
 
 def to_bytes(value: Value) -> bytes:
-    return value if isinstance(value, bytes) else str(value).encode(errors="surrogateescape")
+    if isinstance(value, (bytes, bytearray, memoryview)):
+        return bytes(value)
+    if value is None or isinstance(value, (dict, list, tuple, set, frozenset)):
+        return _json.encode(value)
+    return str(value).encode(errors="surrogateescape")
 
 
 def to_text(data: bytes) -> str:

@@ -6,8 +6,9 @@ import unittest
 from contextlib import closing
 
 import edgeraft
-from edgeraft._calls import AsyncEdgeraft, AsyncLock, Position
+from edgeraft._calls import AsyncEdgeraft, AsyncLock
 from edgeraft._http import Blocking, run
+from edgeraft._position import Position
 
 ME = f"python{sys.version_info.minor}/"  # several versions share the agent
 
@@ -18,7 +19,7 @@ def event(index, kind, key="", value="", **more):
 
 class TestPosition(unittest.TestCase):
     def items(self, position, *events):
-        return [(item.kind, item.key, item.index) for e in events for item in position.take(e)]
+        return [(item.kind, item.key, item.index) for e in events for item in position.take(e) if item.key]
 
     def test_present_keys_make_up_for_lost_events(self):
         p = Position(None)

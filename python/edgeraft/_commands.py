@@ -1,0 +1,65 @@
+"""The decorators of a replicated object, and the versions of its code."""
+from __future__ import annotations
+
+import inspect
+from contextvars import ContextVar
+from typing import Any, Callable
+
+Method = Callable[..., Any]
+
+# The version of the command that is being applied. A command that calls another one gets that of the same version.
+applying: ContextVar[float] = ContextVar("edgeraft_version", default=float("inf"))
+
+
+class Command:
+    """A method that changes the state, with its code for each version from which it differs."""
+
+    def __init__(self, methods: dict[int, Method]) -> None:
+        for version, method in methods.items():
+            _check(version, method)
+        self.methods = methods
+        self.__doc__ = methods[max(methods)].__doc__
+
+    def since(self, version: int) -> Callable[[Method], Command]:
+        """Decorates the code of this command from a later version on. Earlier commands keep the earlier code."""
+        return lambda method: Command({**self.methods, version: method})
+
+    def at(self, version: float) -> Method | None:
+        """Returns the code in force at a version."""
+        older = [v for v in self.methods if v <= version]
+        return self.methods[max(older)] if older else None
+
+    def __get__(self, instance: object, owner: type | None = None) -> Any:
+        if instance is None:
+            return self
+        method = self.at(applying.get()) or self.methods[min(self.methods)]
+        return method.__get__(instance, owner)
+
+
+class Upgrade:
+    """A method that converts the state at the switch to a version."""
+
+    def __init__(self, version: int, method: Method) -> None:
+        _check(version, method)
+        self.version = version
+        self.method = method
+
+
+def command(method: Method | None = None, *, since: int = 1) -> Any:
+    """Marks a method that changes the state. It must do the same on every device, so it uses no clock, random
+    number or file. `since` is the version of the code that has it first."""
+    if method is None:
+        return lambda later: Command({since: later})
+    return Command({since: method})
+
+
+def upgrade(version: int) -> Callable[[Method], Upgrade]:
+    """Marks a method that converts the state of the previous version. Every device runs it once, at the switch."""
+    return lambda method: Upgrade(version, method)
+
+
+def _check(version: int, method: Method) -> None:
+    if type(version) is not int or version < 1:
+        raise ValueError(f"a version is a whole number from 1 on, not {version!r}")
+    if not inspect.isfunction(method) or inspect.iscoroutinefunction(method) or inspect.isgeneratorfunction(method):
+        raise TypeError("a command is a plain method, without async or yield")

@@ -1,0 +1,176 @@
+"""Replicated objects, lists and transactions against a real agent, which integration/python_test.go starts."""
+import asyncio
+import json
+import logging
+import queue
+import sys
+import threading
+import unittest
+from collections import defaultdict
+from contextlib import closing
+
+import edgeraft
+
+ME = f"python{sys.version_info.minor}-"  # several versions share the agent
+logging.getLogger("edgeraft").addHandler(logging.NullHandler())
+
+
+class Bank:
+    def __init__(self):
+        self.accounts = {}
+
+    @edgeraft.command
+    def deposit(self, name, amount):
+        self.accounts[name] = self.accounts.get(name, 0) + amount
+        return self.accounts[name]
+
+    @edgeraft.command
+    def close(self, name):
+        return self.accounts.pop(name)
+
+    @edgeraft.command
+    def inflate(self, size):
+        self.accounts["note"] = "x" * size
+
+    def balance(self, name):
+        return self.accounts.get(name, 0)
+
+
+class BankWithFee(Bank):
+    def __init__(self):
+        super().__init__()
+        self.fees = 0
+
+    @Bank.deposit.since(2)
+    def deposit(self, name, amount):
+        self.fees += 1
+        self.accounts[name] = self.balance(name) + amount - 1
+        return self.accounts[name]
+
+    @edgeraft.upgrade(2)
+    def welcome(self):
+        self.accounts["bonus"] = self.balance("bonus") + 1
+
+
+class TestObjects(unittest.TestCase):
+    def setUp(self):
+        self.er = edgeraft.connect(timeout=120)
+        self.name = ME + self._testMethodName[:50]
+
+    def replicate(self, target, **options):
+        bank = self.er.replicate(self.name, target, **options).__enter__()
+        self.addCleanup(bank.__exit__)
+        return bank
+
+    def fails(self, code, call, *args):
+        with self.assertRaises(edgeraft.Error) as refused:
+            call(*args)
+        self.assertEqual(refused.exception.code, code)
+
+    def test_results_exceptions_and_hook(self):
+        seen = queue.Queue()
+        bank = self.replicate(Bank())
+        self.assertEqual(bank.deposit("ann", 5), 5)
+        other = self.replicate(Bank(), on_command=seen.put)
+        with self.assertRaises(KeyError):
+            bank.close("bob")
+        self.assertEqual(other.deposit("ann", amount=2), 7)
+        bank.accounts["ann"] = 99  # a copy
+        self.assertEqual(bank.balance("ann"), 7)
+        told = [seen.get(timeout=60) for _ in range(3)]
+        self.assertEqual([(c.name, c.result, type(c.error), c.replay) for c in told],
+                         [("deposit", 5, type(None), True), ("close", None, KeyError, False), ("deposit", 7, type(None), False)])
+
+    def test_threads_get_their_own_results_across_checkpoints(self):
+        banks = [self.replicate(Bank()) for _ in range(2)]
+        results = defaultdict(list)
+        threads = [threading.Thread(target=lambda i=i: results[i].extend(banks[i % 2].deposit(str(i) * 2000, 1) for _ in range(20)))
+                   for i in range(4)]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
+        self.assertEqual(list(results.values()), [list(range(1, 21))] * 4)
+        self.assertEqual(list(self.replicate(Bank()).accounts.values()), [20] * 4)
+        shown = next(o for o in self.er.status()["objects"] if o["name"] == self.name)
+        self.assertTrue(shown["checkpoint"] > 1 and "differing" not in shown, shown)
+
+    def test_a_new_version_keeps_the_past(self):
+        old = self.replicate(Bank())
+        old.deposit("ann", 5)
+        self.assertEqual(self.replicate(BankWithFee()).deposit("ann", 5), 9)
+        fresh = self.replicate(BankWithFee())
+        self.assertEqual((fresh.accounts, fresh.fees), ({"ann": 9, "bonus": 1}, 1))
+        self.fails("wrong_version", old.deposit, "ann", 1)
+        self.fails("wrong_version", edgeraft.wait, old)
+        self.fails("wrong_version", self.replicate, Bank())
+
+    def test_bad_input_loses_nothing(self):
+        bank = self.replicate(Bank())
+        bank.deposit("ann", 5)
+        for value in (1, 2), {1}, {1: 2}, float("nan"), b"x", defaultdict(int):
+            with self.assertRaises(TypeError):
+                bank.deposit("ann", value)
+        self.fails("too_large", bank.deposit, "x" * 100_000, 1)
+        self.fails("state_not_json", bank.deposit, 7, 1)
+        self.assertEqual(self.replicate(Bank()).accounts, {"ann": 5, 7: 1})
+        bank.close(7)
+        bank.inflate(5 << 20)
+        self.fails("too_large", bank.deposit, "x" * 20_000, 1)
+        self.assertEqual(len(self.replicate(Bank()).accounts), 3)
+
+    def test_asyncio(self):
+        async def use():
+            er = edgeraft.connect_async(timeout=120)
+            async with er.replicate(self.name, Bank()) as bank:
+                results = await asyncio.gather(*(bank.deposit("a" * 2000, 1) for _ in range(20)))
+                with self.assertRaises(KeyError):
+                    await bank.close("bob")
+                commands = er.commands()
+                await er.propose(self.name)
+                async for command in commands:
+                    if command.value == self.name:
+                        break
+                return sorted(results), await bank.balance("a" * 2000)
+
+        self.assertEqual(asyncio.run(use(), debug=True), (list(range(1, 21)), 20))
+
+    def test_commands_begin_at_the_call(self):
+        with closing(self.er.commands()) as commands:
+            self.er.propose(self.name)
+            found = next(c for c in commands if c.value == self.name)
+        self.fails("unknown_position", next, self.er.commands(found.position + "0"))
+        self.fails("unknown_position", next, self.er.commands(found.index + 10**9))
+        with closing(self.er.commands(found.position, progress=True)) as commands:
+            self.assertGreaterEqual(next(c for c in commands if c.kind == "current").index, found.index)
+
+    def test_values(self):
+        for value in {"on": True}, None, [1]:
+            self.er[self.name] = value
+            self.assertEqual(json.loads(self.er.get(self.name, stale=True)), value)
+        self.er[self.name] = bytearray(b"\1")
+        self.assertEqual(self.er.read(self.name).data, b"\1")
+
+    def test_a_long_list_is_of_one_moment(self):
+        keys = [f"{self.name}/{i:04}" for i in range(1100)]
+        for first in range(0, len(keys), 100):
+            self.er.transaction(*(edgeraft.Put(key, 100) for key in keys[first:first + 100]))
+        self.assertFalse(self.er.transaction(edgeraft.Delete(keys[0]), compare={keys[0]: 0}))
+        done = threading.Event()
+
+        def move():
+            amount = 0
+            while not done.is_set():
+                amount += 1
+                self.er.transaction(edgeraft.Put(keys[0], 100 - amount), edgeraft.Put(keys[-1], 100 + amount))
+
+        mover = threading.Thread(target=move)
+        mover.start()
+        sums = {sum(int(item.value) for item in self.er.list(self.name + "/", stale=i % 2 == 1)) for i in range(6)}
+        done.set()
+        mover.join()
+        self.assertEqual(sums, {110_000})
+
+
+if __name__ == "__main__":
+    unittest.main()
