@@ -39,7 +39,7 @@ func (s *Server) storeCheckpoint(ctx context.Context, req *request) (any, error)
 	}
 	upload := object.NewUpload(o.Name, o.Born, number, s.Objects.Self, req.body)
 	for r := (object.Result{Outcome: object.Busy}); r.Outcome != object.Done; {
-		if r, err = s.changeObject(ctx, req, upload.Next(r, min(restorePiece, s.MaxValueBytes))); err != nil {
+		if r, _, err = s.changeObject(ctx, req, upload.Next(r, min(restorePiece, s.MaxValueBytes))); err != nil {
 			return nil, err
 		}
 		if r.Outcome != object.Busy && r.Outcome != object.Underway {

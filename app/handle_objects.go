@@ -100,7 +100,7 @@ func (s *Server) openObject(ctx context.Context, req *request) (any, error) {
 		if err := s.Objects.Prepare(ctx); err != nil {
 			return nil, err
 		}
-		if _, err := s.changeObject(ctx, req, object.Open(req.name, version, s.Objects.Self)); err != nil {
+		if _, _, err := s.changeObject(ctx, req, object.Open(req.name, version, s.Objects.Self)); err != nil {
 			return nil, err
 		}
 	}
@@ -116,21 +116,21 @@ func (s *Server) appendToObject(ctx context.Context, req *request) (any, error) 
 }
 
 func (s *Server) deleteObject(ctx context.Context, req *request) (any, error) {
-	_, err := s.changeExisting(ctx, req, object.Delete(req.name))
-	return struct{}{}, err
+	deleted, err := s.changeExisting(ctx, req, object.Delete(req.name))
+	return map[string]uint64{"index": deleted.Index}, err
 }
 
 // changeExisting proposes nothing without the object, because members may then lack the level.
-func (s *Server) changeExisting(ctx context.Context, req *request, command []byte) (api.Position, error) {
+func (s *Server) changeExisting(ctx context.Context, req *request, command []byte) (api.Appended, error) {
 	if _, err := s.findObject(ctx, req.name, func(object.Object) bool { return true }); err != nil {
-		return api.Position{}, err
+		return api.Appended{}, err
 	}
 	cluster, err := s.clusterID(ctx)
 	if err != nil {
-		return api.Position{}, err
+		return api.Appended{}, err
 	}
-	r, err := s.changeObject(ctx, req, command)
-	return api.Position{Lineage: object.Lineage(cluster, r.Born), Number: r.Number}, err
+	r, index, err := s.changeObject(ctx, req, command)
+	return api.Appended{Position: api.Position{Lineage: object.Lineage(cluster, r.Born), Number: r.Number}, Index: index}, err
 }
 
 // findObject returns an object. It asks the leader first if this device has none that is recent enough.
@@ -148,18 +148,17 @@ func (s *Server) findObject(ctx context.Context, name string, recent func(object
 	return o, nil
 }
 
-// changeObject commits a command. A refusal is an error.
-func (s *Server) changeObject(ctx context.Context, req *request, command []byte) (object.Result, error) {
+// changeObject commits a command, and returns its result and its index. A refusal is an error.
+func (s *Server) changeObject(ctx context.Context, req *request, command []byte) (object.Result, uint64, error) {
 	applied, err := s.submit(ctx, req, command)
 	if err != nil {
-		return object.Result{}, err
+		return object.Result{}, 0, err
 	}
-	appliedAt(req, applied)
 	r, err := object.ParseResult(applied.Data)
 	if err != nil {
-		return r, err
+		return r, 0, err
 	}
-	return r, s.objectRefusal(req.name, r.Outcome)
+	return r, appliedAt(req, applied).Index, s.objectRefusal(req.name, r.Outcome)
 }
 
 // objectRefusal returns the error for an outcome, or nil if it is no refusal.

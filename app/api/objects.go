@@ -33,6 +33,12 @@ type Position struct {
 	Number  uint64 `json:"number"`
 }
 
+// Appended is the answer to POST /v1/objects/NAME/append.
+type Appended struct {
+	Position
+	Index uint64 `json:"index"` // in the log of the cluster
+}
+
 // The kinds of ObjectEvent, besides KindCurrent and KindNoLeader.
 const (
 	KindCheckpoint = "checkpoint" // replaces the program's state; at Number 0 by its first state

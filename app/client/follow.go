@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,33 +28,53 @@ type Reconnect struct {
 	Report func(error)
 }
 
+// errNoLeader is reported while a stream is connected to a device that hears no leader.
+var errNoLeader = errors.New("this device hears no leader, so changes may be missing")
+
 // Follow is Watch with automatic reconnection, without gap or repeat. It returns an error if the
 // agent does not answer the first time. The events of one index reach each together. With
 // opts.Current, Follow reads the present keys again if the agent has dropped changes. Without
-// opts.Current, dropped changes return an *Error with code "compacted".
+// opts.Current, dropped changes return an *Error with code "compacted". r.Report also learns when the
+// device has lost its leader, and when it has caught up again.
 func (c *Client) Follow(ctx context.Context, opts WatchOptions, r Reconnect, each func(api.Event) error) error {
-	at := position{next: opts.From, present: opts.Current, sync: opts.Current, known: make(map[string]bool)}
+	at := position{next: opts.From, cluster: opts.Cluster, present: opts.Current, sync: opts.Current, known: make(map[string]bool)}
+	leaderless := false
 	return persist(ctx, r, func(reached func()) (again bool, err error) {
 		if err := at.locate(ctx, c); err != nil {
 			return isInterruption(err), err
 		}
 		reached()
-		at.events = nil
-		opts.From, opts.Current = at.next, at.present
-		if at.present {
-			opts.From = 0
-		}
 		var ended error
-		err = c.Watch(ctx, opts, func(e api.Event) error {
-			for _, e := range at.take(e) {
+		take := func(e api.Event) error {
+			if lost := e.Kind == api.KindNoLeader; lost != leaderless && (lost || e.Kind == api.KindCurrent) {
+				leaderless = lost
+				r.reportLeader(lost)
+			}
+			for _, e := range at.take(e, opts.Progress) {
 				if ended = each(e); ended != nil {
 					return ended
 				}
 			}
 			return nil
-		})
+		}
+		err = c.Watch(ctx, at.options(opts, false), take)
+		if ended == nil && Code(err) == api.CodeBadRequest { // agents up to c403432 know fewer parameters
+			if err = at.locateOld(ctx, c); err == nil {
+				err = c.Watch(ctx, at.options(opts, true), take)
+			}
+		}
 		return ended == nil && at.resume(err), err
 	})
+}
+
+func (r Reconnect) reportLeader(lost bool) {
+	switch {
+	case r.Report == nil:
+	case lost:
+		r.Report(errNoLeader)
+	default:
+		r.Report(nil)
+	}
 }
 
 // FollowEvents is Events with automatic reconnection. Each connection begins with the present
@@ -128,8 +149,36 @@ type position struct {
 	events  []api.Event     // the events of an incomplete index, or of an incomplete list of present keys
 }
 
-// locate asks the agent for its cluster and its applied index. The first call sets the start of a
-// watch for new events. Later calls check that the agent still has the same log.
+// options prepares the next connection, and returns its options.
+func (p *position) options(wanted WatchOptions, oldAgent bool) WatchOptions {
+	p.events = nil
+	opts := WatchOptions{Prefix: wanted.Prefix, Current: p.present}
+	if !p.present {
+		opts.From = p.next
+	}
+	if !oldAgent {
+		opts.Progress = true
+		opts.Stale = wanted.Stale
+		if opts.From != 0 {
+			opts.Cluster = p.cluster
+		}
+	}
+	return opts
+}
+
+// locateOld sets the start of a watch for new events, for an agent that does not report it.
+func (p *position) locateOld(ctx context.Context, c *Client) error {
+	if p.next != 0 || p.present {
+		return nil
+	}
+	list, err := c.List(ctx, "\x00", ListOptions{}) // no key has a NUL
+	if err == nil {
+		p.next = list.Applied + 1
+	}
+	return err
+}
+
+// locate checks that the agent still has the same log.
 func (p *position) locate(ctx context.Context, c *Client) error {
 	ctx, cancel := context.WithTimeout(ctx, locateTimeout)
 	defer cancel()
@@ -147,14 +196,22 @@ func (p *position) locate(ctx context.Context, c *Client) error {
 	default:
 		p.cluster = now
 	}
-	if p.next == 0 && !p.present {
-		p.next = status.Node.Applied + 1
-	}
 	return nil
 }
 
-// take collects events. It returns the events of an index when the index is complete.
-func (p *position) take(e api.Event) []api.Event {
+// take collects events. It returns the events of an index when the index is complete. Of the
+// marks it returns only the one after the present keys, unless marks is set.
+func (p *position) take(e api.Event, marks bool) []api.Event {
+	p.cluster = cmp.Or(e.Cluster, p.cluster)
+	if e.Kind == api.KindNoLeader || e.Kind == api.KindProgress || (e.Kind == api.KindCurrent && !p.present) {
+		if e.Kind != api.KindNoLeader {
+			p.next = e.Index + 1
+		}
+		if !marks {
+			return nil
+		}
+		return []api.Event{e}
+	}
 	p.events = append(p.events, e)
 	if e.More || e.Kind == api.KindPresent {
 		return nil
@@ -199,6 +256,11 @@ func (p *position) resume(err error) bool {
 			p.present = p.sync
 		}
 		return p.sync || answer.ResumeFrom != 0 && answer.ResumeFrom <= p.next
+	}
+	if answer != nil && answer.Code == api.CodeUnknownPosition && p.sync {
+		p.next = 0
+		p.present = true
+		return true
 	}
 	if answer != nil && answer.Code == api.CodeStopping && len(p.events) == 0 {
 		p.next = max(p.next, answer.ResumeFrom)

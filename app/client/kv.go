@@ -3,6 +3,7 @@ package client
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -105,7 +106,8 @@ type ListOptions struct {
 }
 
 // List returns the keys with a prefix, sorted by their bytes. The agent limits the size of a page.
-// If the answer has a Next, call List again with After set to Next.
+// If the answer has a Next, call List again with After set to Next. Each page is of another
+// index; ListAll returns one moment.
 func (c *Client) List(ctx context.Context, prefix string, opts ListOptions) (api.List, error) {
 	q := url.Values{"prefix": {prefix}}
 	if opts.Stale {
@@ -120,17 +122,40 @@ func (c *Client) List(ctx context.Context, prefix string, opts ListOptions) (api
 	return ask[api.List](ctx, c, call{method: http.MethodGet, path: "/v1/kv", query: q})
 }
 
-// ListAll returns all keys with a prefix after opts.After. Applied is the index of the first page.
+// listTimeout is how long the watch of ListAll waits for a leader, like any other read.
+const listTimeout = "10s"
+
+// errListed ends the watch of ListAll.
+var errListed = errors.New("the list is complete")
+
+// ListAll returns all keys with a prefix after opts.After, as they were at the index Applied.
 func (c *Client) ListAll(ctx context.Context, prefix string, opts ListOptions) (api.List, error) {
 	all, err := c.List(ctx, prefix, opts)
-	// A Next that does not advance would cause an endless loop.
-	for err == nil && all.Next > opts.After {
-		opts.After = all.Next
-		var page api.List
-		page, err = c.List(ctx, prefix, opts)
-		all.Items, all.Next = append(all.Items, page.Items...), page.Next
+	if err != nil || all.Next == "" {
+		return all, err
 	}
-	return all, err
+	// Each page has another index, but a watch begins with all keys at one.
+	all = api.List{Items: []api.KeyValue{}}
+	collect := func(e api.Event) error {
+		if e.Kind == api.KindCurrent {
+			all.Applied = e.Index
+			return errListed
+		}
+		if e.Key > opts.After {
+			all.Items = append(all.Items, api.KeyValue{Key: e.Key, Bytes: e.Bytes, Index: e.Index, ExpiresInMS: e.ExpiresInMS})
+		}
+		return nil
+	}
+	q := WatchOptions{Prefix: prefix, Current: true, Stale: opts.Stale}.query()
+	q.Set("timeout", listTimeout)
+	err = stream(ctx, c, "/v1/watch", q, collect)
+	if Code(err) == api.CodeBadRequest { // agents up to c403432 know fewer parameters
+		err = c.Watch(ctx, WatchOptions{Prefix: prefix, Current: true}, collect)
+	}
+	if !errors.Is(err, errListed) {
+		return api.List{}, fmt.Errorf("list the keys: %w", err)
+	}
+	return all, nil
 }
 
 // Txn commits a transaction. Then is applied if every compare holds, and Else otherwise.

@@ -20,9 +20,9 @@ const maxLineBytes = 7 << 20
 
 // WatchOptions selects the events of a watch.
 type WatchOptions struct {
-	// From is the first index of the watch. It may be in the past or in the future. 0 means only
-	// new events. If the agent has dropped the index, the error is an *Error with code "compacted"
-	// and ResumeFrom.
+	// From is the first index of the watch. 0 means only new events: none that was acknowledged before
+	// the call. If the agent has dropped the index, the error is an *Error with code "compacted" and
+	// ResumeFrom. An index beyond the next one of the log has the code "unknown_position".
 	From uint64
 	// Prefix limits the events to keys with this prefix. It may be empty.
 	Prefix string
@@ -30,6 +30,13 @@ type WatchOptions struct {
 	// kind api.KindCurrent. From must be 0. After an error before the KindCurrent event, start
 	// again. After a later error, resume from the index of the last event.
 	Current bool
+	// Cluster is the ID of the cluster to which From belongs, if it is known. Another cluster, also a
+	// recovered one, then answers with the code "unknown_position".
+	Cluster string
+	// Stale begins at the state of this device. Otherwise new and present events wait for a leader.
+	Stale bool
+	// Progress adds events of the kinds api.KindCurrent, api.KindProgress and api.KindNoLeader.
+	Progress bool
 }
 
 // Watch calls each for every event, in order of index, without gap or repeat. It ends when the
@@ -55,6 +62,15 @@ func (opts WatchOptions) query() url.Values {
 	}
 	if opts.Current {
 		q.Set("current", "true")
+	}
+	if opts.Cluster != "" {
+		q.Set("cluster", opts.Cluster)
+	}
+	if opts.Stale {
+		q.Set("consistency", "stale")
+	}
+	if opts.Progress {
+		q.Set("progress", "true")
 	}
 	return q
 }
@@ -122,8 +138,11 @@ func endOf(line []byte) error {
 		return nil // an event with that text in its value, or a malformed line, which each checks
 	}
 	status := http.StatusServiceUnavailable
-	if event.Error.Code == api.CodeCompacted {
+	switch event.Error.Code {
+	case api.CodeCompacted:
 		status = http.StatusGone
+	case api.CodeUnknownPosition:
+		status = http.StatusConflict
 	}
 	return &Error{Status: status, ErrorDetail: *event.Error}
 }

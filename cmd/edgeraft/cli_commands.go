@@ -51,6 +51,8 @@ var commands = []command{
 	listCommand,
 	watchCommand,
 	eventsCommand,
+	objectsListCommand,
+	objectsDeleteCommand,
 	backupCommand,
 	restoreCommand,
 	recoverCommand,

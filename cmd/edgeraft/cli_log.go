@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/app/object"
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/agent"
 	"github.com/edgeraft/edgeraft/raft"
@@ -195,6 +196,10 @@ func (d *dumpedEntry) describe(stored []byte) {
 		d.IdempotencyKey = &b
 	}
 	if op, name, text, ok := lock.Describe(enveloped.Data); ok {
+		d.Op, d.Key, d.Text = op, name, text
+		return
+	}
+	if op, name, text, ok := object.Describe(enveloped.Data); ok {
 		d.Op, d.Key, d.Text = op, name, text
 		return
 	}

@@ -16,18 +16,19 @@ var watchCommand = command{
 	name: "watch", args: "[PREFIX]", max: 1, scope: scopeAgent, json: true,
 	summary: "print committed commands and changes as they happen, until Ctrl-C",
 	details: "If the agent restarts, the command waits for it and continues without a gap. With --current, the present keys come\n" +
-		"first. Use it also when older changes are no longer available.",
+		"first. Use it also when older changes are no longer available. Without a leader, the command says so and waits.",
 	example: "edgeraft watch --current door/\nedgeraft watch --from 1 --json",
 	define: func(fs *flag.FlagSet) action {
 		from := fs.Uint64("from", 0, "first `INDEX` wanted (0: only new ones)")
 		prefix := prefixFlag(fs)
 		current := fs.Bool("current", false, "first the present keys, then every change")
+		stale := fs.Bool("stale", false, "begin at the state of this device, also without a leader")
 		giveUp := giveUpFlag(fs)
 		return func(ctx context.Context, inv *invocation) error {
 			if *current && *from > 0 {
 				return usageError{"--current begins with the present keys; leave --from out"}
 			}
-			opts := client.WatchOptions{From: *from, Prefix: inv.prefix(prefix), Current: *current}
+			opts := client.WatchOptions{From: *from, Prefix: inv.prefix(prefix), Current: *current, Stale: *stale}
 			return inv.follow(ctx, *giveUp, func(agent *client.Client, r client.Reconnect) error {
 				return agent.Follow(ctx, opts, r, func(e api.Event) error {
 					if e.Kind == api.KindCurrent && !inv.json {

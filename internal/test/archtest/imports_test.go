@@ -17,19 +17,20 @@ type row struct {
 // (boltlog, udpcomms, mqttcomms, discovery) import neither each other nor the driver raft/server.
 // Only the agent and the example connect them.
 var mayImport = map[string]row{
-	"agent":           {ours: []string{"app/api", "app/client", "app/envelope", "internal/agent", "internal/config", "internal/seal", "raft"}},
-	"app":             {ours: []string{"app/api", "app/backup", "app/envelope", "app/kv", "app/lock", "app/object", "internal/sys/filelock", "raft"}, modules: []string{"golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys"}},
-	"app/api":         {ours: []string{"internal/sys/parse"}},
-	"app/backup":      {},
-	"app/client":      {ours: []string{"app/api"}},
-	"app/client/held": {ours: []string{"app/api", "app/client", "app/lock", "raft"}, modules: []string{"golang.org/x/sys"}},
-	"app/envelope":    {ours: []string{"raft", "raft/wire"}},
-	"app/kv":          {ours: []string{"raft", "raft/wire"}},
-	"app/lock":        {ours: []string{"app/envelope", "raft", "raft/wire"}},
-	"app/object":      {ours: []string{"app/kv", "app/lock", "raft", "raft/wire"}},
-	"app/once":        {ours: []string{"app/envelope", "raft"}},
-	"app/restore":     {ours: []string{"app/envelope"}},
-	"app/kv/kvtest":   {ours: []string{"app/kv", "raft"}, modules: []string{"github.com/anishathalye/porcupine"}}, // for tests only
+	"agent":                 {ours: []string{"app/api", "app/client", "app/envelope", "internal/agent", "internal/config", "internal/seal", "raft"}},
+	"app":                   {ours: []string{"app/api", "app/backup", "app/envelope", "app/kv", "app/lock", "app/object", "internal/sys/filelock", "raft"}, modules: []string{"golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys"}},
+	"app/api":               {ours: []string{"internal/sys/parse"}},
+	"app/backup":            {},
+	"app/client":            {ours: []string{"app/api"}},
+	"app/client/held":       {ours: []string{"app/api", "app/client", "app/lock", "raft"}, modules: []string{"golang.org/x/sys"}},
+	"app/client/replicated": {ours: []string{"app/api", "app/client", "raft"}},
+	"app/envelope":          {ours: []string{"raft", "raft/wire"}},
+	"app/kv":                {ours: []string{"raft", "raft/wire"}},
+	"app/lock":              {ours: []string{"app/envelope", "raft", "raft/wire"}},
+	"app/object":            {ours: []string{"app/kv", "app/lock", "raft", "raft/wire"}},
+	"app/once":              {ours: []string{"app/envelope", "raft"}},
+	"app/restore":           {ours: []string{"app/envelope"}},
+	"app/kv/kvtest":         {ours: []string{"app/kv", "raft"}, modules: []string{"github.com/anishathalye/porcupine"}}, // for tests only
 	// The module bench has measurements only.
 	"bench/agents":  {ours: []string{"app/client", "integration/lab", "internal/test/powercut"}},
 	"bench/cluster": {modules: []string{"go.etcd.io/etcd/client/v3", "google.golang.org/grpc"}},

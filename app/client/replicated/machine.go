@@ -1,0 +1,115 @@
+package replicated
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// App is the state machine of package agent, so one App runs inside of an agent or beside one. Of an
+// entry it gets Data, Time, and the command's number as Index.
+type App interface {
+	Apply(e raft.Entry) []byte
+	// Snapshot must return equal bytes for equal states, because devices compare them.
+	Snapshot() []byte
+	Restore(data []byte) error
+}
+
+// versioned and upgrader are agent.Versioned and agent.Upgrader.
+type (
+	versioned interface {
+		Version() int
+		ApplyVersion(version int, e raft.Entry) []byte
+	}
+	upgrader interface{ Upgrade(version int) }
+)
+
+// ErrOutdated means that a newer version of the App is in force.
+var ErrOutdated = errors.New("a newer version of this program has taken over; run that one")
+
+// machine applies the lines of an object's stream to an App.
+type machine struct {
+	app      App
+	first    []byte // a snapshot of the first state
+	newest   int    // the version of app
+	at       api.Position
+	version  int    // in force at that position
+	caughtUp bool   // since the last checkpoint
+	pieces   []byte // of a checkpoint that is not whole yet
+}
+
+func newMachine(app App) machine {
+	m := machine{app: app, first: app.Snapshot(), newest: 1}
+	if v, ok := app.(versioned); ok {
+		m.newest = v.Version()
+	}
+	return m
+}
+
+// take applies one line. It returns what a command did, and nil for other lines.
+func (m *machine) take(e api.ObjectEvent) (*Applied, error) {
+	if e.Version > m.newest {
+		return nil, fmt.Errorf("version %d is in force, and this program has %d: %w", e.Version, m.newest, ErrOutdated)
+	}
+	switch e.Kind {
+	case api.KindCheckpoint:
+		return nil, m.restore(e)
+	case api.KindCommand:
+		return m.apply(e)
+	case api.KindVersion:
+		if app, ok := m.app.(upgrader); ok {
+			for version := max(m.version, 1) + 1; version <= e.Version; version++ {
+				app.Upgrade(version)
+			}
+		}
+		m.version = e.Version
+		m.at.Number = e.Number
+	case api.KindCurrent:
+		m.caughtUp = true
+	}
+	return nil, nil
+}
+
+func (m *machine) restore(e api.ObjectEvent) error {
+	piece, err := e.Data()
+	if err != nil {
+		return fmt.Errorf("read the checkpoint at %d: %w", e.Number, err)
+	}
+	if m.pieces = append(m.pieces, piece...); e.More {
+		return nil
+	}
+	state := m.pieces
+	if m.pieces = nil; e.Number == 0 {
+		state = m.first
+	}
+	if err := m.app.Restore(state); err != nil {
+		return fmt.Errorf("restore the checkpoint at %d: %w", e.Number, err)
+	}
+	m.at = api.Position{Lineage: e.Lineage, Number: e.Number}
+	m.version = e.Version
+	m.caughtUp = false
+	return nil
+}
+
+func (m *machine) apply(e api.ObjectEvent) (applied *Applied, err error) {
+	command, err := e.Data()
+	if err != nil {
+		return nil, fmt.Errorf("read command %d: %w", e.Number, err)
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("command %d makes Apply panic: %v; correct Apply, and start again", e.Number, r)
+		}
+	}()
+	entry := raft.Entry{Index: raft.Index(e.Number), Kind: raft.EntryCommand, Time: raft.Time(e.TimeMS), Data: command}
+	var result []byte
+	if app, ok := m.app.(versioned); ok {
+		result = app.ApplyVersion(m.version, entry)
+	} else {
+		result = m.app.Apply(entry)
+	}
+	m.at.Number = e.Number
+	return &Applied{Number: e.Number, Command: command, Result: append([]byte(nil), result...), Replay: !m.caughtUp}, nil
+}

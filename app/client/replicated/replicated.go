@@ -1,0 +1,220 @@
+// Package replicated keeps the state of a Go program the same on all devices, beside the packaged agent.
+// The agent stores the program's checkpoint and every later command, so the program gets its state back
+// on any device and at any time.
+//
+//	notes, err := replicated.Open(ctx, client.New(socket), "notes", app, replicated.Options{})
+//	result, err := notes.Propose(ctx, []byte("buy milk"))
+//	err = notes.Read(ctx, func() { ... })
+package replicated
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log"
+	"sync"
+	"sync/atomic"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+)
+
+// maxResults is the number of results that are kept while callers wait for the numbers of their commands.
+// The oldest one is dropped.
+const maxResults = 8192
+
+var (
+	// ErrResultLost means that a command was committed, but its result is unknown. Do not repeat it unseen.
+	ErrResultLost = errors.New("the command was committed, but its result is unknown")
+	// ErrClosed is the error of an Object after Close.
+	ErrClosed = errors.New("the object was closed")
+)
+
+// Applied is a command that the App has applied.
+type Applied struct {
+	Number  uint64
+	Command []byte
+	Result  []byte
+	Replay  bool // it was committed before this program had caught up
+}
+
+// Options has the optional settings of an Object.
+type Options struct {
+	// OnCommand is called after each command. Later commands wait for it, so it may look at the App, but
+	// must not call methods of the Object.
+	OnCommand func(Applied)
+	// Report gets the errors after which the Object goes on, such as a refused checkpoint. The default logs them.
+	Report func(error)
+}
+
+// Object is a replicated App. Its methods may be called from any goroutine.
+type Object struct {
+	agent   *client.Client
+	name    string
+	options Options
+	life    context.Context
+	stop    context.CancelCauseFunc
+	tasks   sync.WaitGroup
+	seen    atomic.Uint64 // an index of the log for idempotency keys; 0: unknown
+
+	mu      sync.Mutex
+	machine machine
+	callers int                     // of Propose
+	results map[api.Position][]byte // kept only while there are callers
+	unsent  *checkpoint
+	moved   chan struct{} // closed and replaced after each step
+}
+
+// Open returns when app, which must be in its first state, has caught up with the object of this name. It
+// creates the object if necessary, and waits for the agent and a leader until ctx ends.
+func Open(ctx context.Context, agent *client.Client, name string, app App, options Options) (*Object, error) {
+	if options.Report == nil {
+		options.Report = func(err error) { log.Print("edgeraft: ", err) }
+	}
+	o := &Object{agent: agent, name: name, options: options, machine: newMachine(app), results: map[api.Position][]byte{}, moved: make(chan struct{})}
+	if err := persist(ctx, func() error { return o.open(ctx) }); err != nil {
+		return nil, fmt.Errorf("open the object %s: %w", name, err)
+	}
+	o.life, o.stop = context.WithCancelCause(context.WithoutCancel(ctx))
+	o.tasks.Go(func() { o.stop(o.follow(o.life)) })
+	o.tasks.Go(func() { o.stop(o.store(o.life)) })
+	// A program that ends soon has then stored what was due.
+	if err := o.await(ctx, func() bool { return o.machine.caughtUp && o.unsent == nil }); err != nil {
+		o.Close()
+		return nil, fmt.Errorf("catch up with the object %s: %w", name, err)
+	}
+	return o, nil
+}
+
+// Close stops following the cluster. The App is not called after it returns.
+func (o *Object) Close() {
+	o.stop(ErrClosed)
+	o.tasks.Wait()
+}
+
+// Wait returns the error that stops the Object, or that of ctx.
+func (o *Object) Wait(ctx context.Context) error { return o.await(ctx, func() bool { return false }) }
+
+// Propose commits a command once, and returns its result. Its errors are those of client.Retry, and
+// ErrResultLost.
+func (o *Object) Propose(ctx context.Context, command []byte) (result []byte, err error) {
+	if err := o.await(ctx, func() bool { o.callers++; return true }); err != nil {
+		return nil, err
+	}
+	defer o.leave()
+	at, err := o.append(ctx, command)
+	if client.Code(err) == api.CodeWrongVersion { // a restore may have brought back an earlier version
+		if err = o.open(ctx); err == nil {
+			at, err = o.append(ctx, command)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("propose to the object %s: %w", o.name, err)
+	}
+	var found bool
+	look := func() { result, found = o.results[at.Position] }
+	err = o.await(ctx, func() bool {
+		look()
+		return o.machine.at.Lineage != at.Lineage || o.machine.at.Number >= at.Number
+	})
+	if err == nil && !found {
+		err = o.Read(ctx, look) // the stream may have been in an earlier lineage
+	}
+	if !found {
+		return nil, errors.Join(fmt.Errorf("command %d of the object %s: %w", at.Number, o.name, ErrResultLost), err)
+	}
+	return result, nil
+}
+
+// append commits a command. The index of the previous one saves a call for the idempotency key. That index
+// may be too old, or ahead of a recovered log; then the first try is refused, and nothing has happened.
+func (o *Object) append(ctx context.Context, command []byte) (at api.Appended, err error) {
+	tries := 0
+	try := func(ctx context.Context, keyed *client.Client) error {
+		tries++
+		if at, err = keyed.Append(ctx, o.name, o.machine.newest, command); err == nil {
+			o.seen.Store(at.Index)
+		}
+		return err
+	}
+	key := client.Key{Text: rand.Text(), Since: o.seen.Load()}
+	if key.Since != 0 {
+		err := o.agent.Retry(ctx, key, try)
+		code := client.Code(err)
+		if refused := code == api.CodeKeyForgotten || code == api.CodeBadRequest || errors.Is(err, client.ErrUnreachable); !refused || tries > 1 {
+			return at, err
+		}
+	}
+	if err := persist(ctx, func() (err error) { key, err = o.agent.NewKey(ctx); return err }); err != nil {
+		return at, err
+	}
+	err = o.agent.Retry(ctx, key, try)
+	return at, err
+}
+
+func (o *Object) leave() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.callers--; o.callers == 0 {
+		clear(o.results)
+	}
+}
+
+// Read calls f when the App has every command that was acknowledged on any device before the call. The App
+// does not change while f runs, so f must not call methods of the Object.
+func (o *Object) Read(ctx context.Context, f func()) error {
+	m := &o.machine
+	for done := false; !done; {
+		var before string
+		var now api.Object
+		err := o.await(ctx, func() bool { before = m.at.Lineage; return true })
+		if err == nil {
+			err = persist(ctx, func() (err error) { now, err = o.agent.Object(ctx, o.name); return err })
+		}
+		if err == nil {
+			err = o.await(ctx, func() bool {
+				if done = m.caughtUp && m.at.Lineage == now.Lineage && m.at.Number >= now.Number; done {
+					f()
+				}
+				return done || m.at.Lineage != before
+			})
+		}
+		if err != nil {
+			return fmt.Errorf("read the object %s: %w", o.name, err)
+		}
+	}
+	return nil
+}
+
+// await calls done with mu held after each step, until it returns true.
+func (o *Object) await(ctx context.Context, done func() bool) error {
+	for {
+		moved, err := o.test(done)
+		if moved == nil {
+			return err
+		}
+		select {
+		case <-moved:
+		case <-o.life.Done():
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// test returns a channel to wait for, or nil if the wait is over.
+func (o *Object) test(done func() bool) (<-chan struct{}, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if err := context.Cause(o.life); err != nil || done() {
+		return nil, err
+	}
+	return o.moved, nil
+}
+
+// wake wakes the callers of await. The caller holds mu.
+func (o *Object) wake() {
+	close(o.moved)
+	o.moved = make(chan struct{})
+}
