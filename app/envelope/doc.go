@@ -14,6 +14,10 @@
 // floor is new. Without since the two cases cannot be distinguished. Such a key is kept for at
 // least KeepAtLeast of cluster time. New keys are refused while the table is full of such keys.
 //
+// A full table forgets the oldest key that it may forget. Below LevelOutOfOrder, or with an inner App
+// that is not Leveled, it looks only at the oldest key of all, and refuses new keys while that one
+// must be kept.
+//
 // # Restores
 //
 // A state can be larger than the largest command, so it arrives in pieces. Every device stages the

@@ -25,13 +25,26 @@ type Adopter interface {
 	Adopt(data []byte, taken raft.Time, e raft.Entry) error
 }
 
-// App implements the App interface of raft/server. Its methods are for one goroutine, except Keys.
+// Leveled is an Inner that knows the level of the replicated format, which all members have. The
+// level must be a part of its replicated state.
+type Leveled interface {
+	Level() int
+}
+
+// LevelOutOfOrder is the level from which keys with since are forgotten before an older key that
+// must be kept. It equals lock.LevelObjects. Members of a lower level would decide differently.
+const LevelOutOfOrder = 3
+
+// App implements the App interface of raft/server. Its methods are for one goroutine, except Keys
+// and RefusesUntil.
 type App struct {
 	inner  Inner
 	table  table
 	keys   atomic.Int64 // the number of keys in the table, for Keys
 	staged *staged      // nil: no restore is under way
 	last   restored
+
+	refusesUntil atomic.Uint64 // a cluster time, for RefusesUntil
 }
 
 // New wraps an App.
@@ -46,6 +59,17 @@ func NewLimited(inner Inner, l Limits) *App {
 
 // Keys returns the number of idempotency keys in the table. It may be called from any goroutine.
 func (a *App) Keys() int { return int(a.keys.Load()) }
+
+// RefusesUntil returns the cluster time at which the table has room again after it refused a key.
+// It returns 0 if room has come back before, or if no key was refused since the last Restore. It may
+// be called from any goroutine.
+func (a *App) RefusesUntil() raft.Time { return raft.Time(a.refusesUntil.Load()) }
+
+// outOfOrder reports whether the cluster has reached LevelOutOfOrder.
+func (a *App) outOfOrder() bool {
+	inner, ok := a.inner.(Leveled)
+	return ok && inner.Level() >= LevelOutOfOrder
+}
 
 // Apply applies the next committed entry. For a command it returns an encoded Result. The leader
 // itself proposes a command without data when a deadline passes (raft/server).
@@ -62,7 +86,11 @@ func (a *App) Apply(e raft.Entry) []byte {
 	}
 	c, ok := decode(e.Data)
 	if ok && c.kind == kindCommand {
-		return a.applyCommand(c, e).encode()
+		r := a.applyCommand(c, e)
+		if a.RefusesUntil() != 0 && a.outOfOrder() && a.table.seekGuarded() {
+			a.refusesUntil.Store(0) // the command has raised the level, so there is a key to forget
+		}
+		return r.encode()
 	}
 	a.skip(e)
 	if !ok {
@@ -83,7 +111,10 @@ func (a *App) applyCommand(c command, e raft.Entry) Result {
 		return Result{Index: e.Index, Term: e.Term, Data: a.inner.Apply(e)}
 	}
 	next := recordOf(c, e)
-	r := a.table.check(&next, c.since)
+	r := a.table.check(&next, c.since, a.outOfOrder())
+	if r.Status == TooManyKeys {
+		a.refusesUntil.Store(uint64(e.Time + r.RetryAfter))
+	}
 	if r.Status != Applied || r.Repeated {
 		a.skip(e)
 		return r
@@ -91,6 +122,7 @@ func (a *App) applyCommand(c command, e raft.Entry) Result {
 	e.Data = c.data
 	r.Data = a.inner.Apply(e)
 	a.table.remember(next, r.Data)
+	a.refusesUntil.Store(0)
 	a.keys.Store(int64(len(a.table.byKey)))
 	return r
 }

@@ -16,7 +16,10 @@ import (
 type list struct {
 	Commands []string
 	Last     raft.Index
+	Format   int `json:",omitempty"` // the level of the cluster
 }
+
+func (l *list) Level() int { return l.Format }
 
 func (l *list) Apply(e raft.Entry) []byte {
 	if e.Index != l.Last+1 {
@@ -247,6 +250,8 @@ type model struct {
 	limits  Limits
 	records []modelRecord // sorted by first use
 	floor   raft.Index
+
+	outOfOrder bool // any record may be forgotten, and not only the first
 }
 
 type modelRecord struct {
@@ -271,10 +276,12 @@ func (m *model) judge(key, command string, since, index raft.Index, now raft.Tim
 		return KeyForgotten, m.floor
 	}
 	if len(m.records) == m.limits.Keys {
-		if r := m.records[0]; !r.guarded && now <= r.time+m.limits.KeepAtLeast {
+		i := slices.IndexFunc(m.records, func(r modelRecord) bool { return r.guarded || now > r.time+m.limits.KeepAtLeast })
+		if i < 0 || i > 0 && !m.outOfOrder {
 			return TooManyKeys, 0
 		}
-		m.floor, m.records = m.records[0].index, m.records[1:]
+		m.floor = max(m.floor, m.records[i].index)
+		m.records = slices.Delete(m.records, i, i+1)
 	}
 	m.records = append(m.records, modelRecord{key, command, index, now, since != 0})
 	return Applied, index

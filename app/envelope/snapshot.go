@@ -108,6 +108,7 @@ func (a *App) Restore(data []byte) error {
 		return err
 	}
 	a.table, a.last, a.staged = s.table, s.last, s.staged
+	a.refusesUntil.Store(0)
 	a.keys.Store(int64(len(a.table.byKey)))
 	return nil
 }

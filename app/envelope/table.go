@@ -64,34 +64,47 @@ type record struct {
 	result  string
 	guarded bool // the command had since, so the record may be forgotten at any time
 	lost    bool // the result was longer than Limits.ResultBytes
+	next    slot // of the following record in a table
 }
 
 func (r *record) cost() int { return recordCost + len(r.result) }
 
-// table holds the known keys, numbered in order of their first use. The numbers may wrap, because
-// MaxKeys is a power of two.
+// slot is the position of a record in table.slots.
+type slot uint32
+
+// noSlot ends a list. It also stands for the place before the oldest record.
+const noSlot slot = 0
+
+// table holds the known keys as a linked list in order of their first use. A record stays in its
+// slot: a slice that moves forward would have to be copied again and again, and each copy stops the
+// loop of the device.
 type table struct {
 	limits Limits
-	// ring has the record with a number at that number modulo limits.Keys. A slice that moves forward
-	// would have to be copied again and again, and each copy stops the loop of the device.
-	ring  []record
-	first uint32            // number of the oldest record
-	byKey map[digest]uint32 // numbers of the records
-	bytes int               // limited by limits.TableBytes
+	slots  []record // slots[noSlot] is no record; its next is the oldest one
+	newest slot
+	free   slot // begins the list of the unused slots
+	// passed is where the search for a guarded record goes on: none up to this one is guarded. It
+	// only saves time, so a snapshot does not have it.
+	passed slot
+	byKey  map[digest]slot
+	bytes  int // limited by limits.TableBytes
 	// floor is the index of the newest forgotten key, or of the last restore that added the keys of
 	// another cluster: a since below that may be an index of the other cluster's log. 0: none.
 	floor raft.Index
 }
 
-func newTable(l Limits) table { return table{limits: l, byKey: make(map[digest]uint32)} }
+func newTable(l Limits) table {
+	return table{limits: l, slots: make([]record, 1), byKey: make(map[digest]slot)}
+}
 
-func (t *table) at(number uint32) *record { return &t.ring[number%uint32(t.limits.Keys)] }
+// after returns the slot of the record that follows the one in s.
+func (t *table) after(s slot) slot { return t.slots[s].next }
 
 // records returns the records in order of their first use.
 func (t *table) records() iter.Seq[record] {
 	return func(yield func(record) bool) {
-		for i := range uint32(len(t.byKey)) {
-			if !yield(*t.at(t.first + i)) {
+		for s := t.after(noSlot); s != noSlot; s = t.after(s) {
+			if !yield(t.slots[s]) {
 				return
 			}
 		}
@@ -99,11 +112,11 @@ func (t *table) records() iter.Seq[record] {
 }
 
 func (t *table) find(key digest) *record {
-	number, known := t.byKey[key]
+	s, known := t.byKey[key]
 	if !known {
 		return nil
 	}
-	return t.at(number)
+	return &t.slots[s]
 }
 
 // recordOf returns the record of a command with a key, without its result.
@@ -116,7 +129,7 @@ func recordOf(c command, e raft.Entry) record {
 
 // check decides whether a command with a key is applied. The caller applies it if the Status is
 // Applied and Repeated is false. The table then has space for its record.
-func (t *table) check(next *record, since raft.Index) Result {
+func (t *table) check(next *record, since raft.Index, outOfOrder bool) Result {
 	if r := t.find(next.key); r != nil {
 		if r.sum != next.sum {
 			return Result{Status: KeyReused, Index: r.index, Term: r.term}
@@ -129,7 +142,7 @@ func (t *table) check(next *record, since raft.Index) Result {
 	case since != 0 && since < t.floor:
 		return Result{Status: KeyForgotten, Index: t.floor}
 	}
-	if wait, ok := t.makeRoom(next.time); !ok {
+	if wait, ok := t.makeRoom(next.time, outOfOrder); !ok {
 		return Result{Status: TooManyKeys, RetryAfter: wait}
 	}
 	return Result{Index: next.index, Term: next.term}
@@ -144,37 +157,68 @@ func (t *table) remember(r record, result []byte) {
 }
 
 // makeRoom forgets the oldest keys until the table has space for one more record with the longest
-// result. If the oldest key must be kept, makeRoom returns the remaining time in milliseconds.
-func (t *table) makeRoom(now raft.Time) (wait raft.Time, ok bool) {
+// result. With outOfOrder it skips the keys that must be kept. If it can forget no more, it returns
+// the remaining time of the oldest key in milliseconds.
+func (t *table) makeRoom(now raft.Time, outOfOrder bool) (wait raft.Time, ok bool) {
 	for len(t.byKey) >= t.limits.Keys || len(t.byKey) > 0 && t.bytes+recordCost+t.limits.ResultBytes > t.limits.TableBytes {
-		oldest := t.at(t.first)
-		// Times are rounded down, so one more millisecond must pass.
-		if age := max(now, oldest.time) - oldest.time; !oldest.guarded && age <= t.limits.KeepAtLeast {
+		oldest := &t.slots[t.after(noSlot)]
+		age := max(now, oldest.time) - oldest.time
+		switch {
+		case oldest.guarded || age > t.limits.KeepAtLeast: // times are rounded down, so one more millisecond must pass
+			t.forgetAfter(noSlot)
+		case outOfOrder && t.seekGuarded(): // the other unguarded records are even younger
+			t.forgetAfter(t.passed)
+		default:
 			return t.limits.KeepAtLeast - age + 1, false
 		}
-		t.forget()
 	}
 	return 0, true
 }
 
-func (t *table) forget() {
-	oldest := t.at(t.first)
-	t.floor = max(t.floor, oldest.index)
-	t.bytes -= oldest.cost()
-	delete(t.byKey, oldest.key)
-	*oldest = record{} // frees the result
-	t.first++
+// seekGuarded moves passed to the place before the oldest guarded record, and reports whether there
+// is one. All calls together pass each record once.
+func (t *table) seekGuarded() bool {
+	for s := t.after(t.passed); s != noSlot; s = t.after(s) {
+		if t.slots[s].guarded {
+			return true
+		}
+		t.passed = s
+	}
+	return false
+}
+
+// forgetAfter forgets the record that follows the one in before.
+func (t *table) forgetAfter(before slot) {
+	s := t.after(before)
+	r := &t.slots[s]
+	t.floor = max(t.floor, r.index)
+	t.bytes -= r.cost()
+	delete(t.byKey, r.key)
+	t.slots[before].next = r.next
+	if t.newest == s {
+		t.newest = before
+	}
+	if t.passed == s {
+		t.passed = before
+	}
+	*r = record{next: t.free} // frees the result
+	t.free = s
 }
 
 // add appends a record. The caller ensures that the key is new and that the table has space.
 func (t *table) add(r record) {
-	number := t.first + uint32(len(t.byKey))
-	t.byKey[r.key] = number
-	if number%uint32(t.limits.Keys) == uint32(len(t.ring)) { // the ring is not complete yet
-		t.ring = append(t.ring, r)
+	r.next = noSlot
+	s := t.free
+	if s == noSlot {
+		s = slot(len(t.slots))
+		t.slots = append(t.slots, r)
 	} else {
-		*t.at(number) = r
+		t.free = t.after(s)
+		t.slots[s] = r
 	}
+	t.slots[t.newest].next = s
+	t.newest = s
+	t.byKey[r.key] = s
 	t.bytes += r.cost()
 }
 
