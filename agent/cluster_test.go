@@ -79,18 +79,36 @@ func (s *site) run(device int, app agent.App) *process {
 	return s.launch(&process{agent: a, socket: a.Client()}, a.Run)
 }
 
-// runPackaged starts the agent without a program on a device.
-func (s *site) runPackaged(device int) *process {
+// startPackaged starts the agent without a program on a device that has no invitation.
+func (s *site) startPackaged(device int) *process {
 	s.t.Helper()
 	c := s.configs[device]
 	cfg, err := config.ForProgram(c.Dir, c.Settings)
 	s.check(err)
 	cfg.Peers, cfg.Discovery = c.Peers, config.DiscoveryOff
-	p := s.launch(&process{socket: client.New(cfg.Socket)}, func(ctx context.Context) error {
+	return s.launch(&process{socket: client.New(cfg.Socket)}, func(ctx context.Context) error {
 		return internal.Run(ctx, cfg, io.Discard, nil)
 	})
-	_, err = p.socket.Join(s.ctx, c.Key)
+}
+
+// runPackaged has the agent without a program join the cluster.
+func (s *site) runPackaged(device int) *process {
+	s.t.Helper()
+	p := s.startPackaged(device)
+	_, err := p.socket.Join(s.ctx, s.configs[device].Key)
 	s.check(err)
+	return p
+}
+
+// foundPackaged has the agent without a program found a cluster. All devices get its invitation.
+func (s *site) foundPackaged(device int) *process {
+	s.t.Helper()
+	p := s.startPackaged(device)
+	setup, err := p.socket.Init(s.ctx)
+	s.check(err)
+	for i := range s.configs {
+		s.configs[i].Key = setup.Key
+	}
 	return p
 }
 

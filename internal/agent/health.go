@@ -131,6 +131,12 @@ func (a *agent) judge(ctx context.Context) (health.Facts, error) {
 	return f, nil
 }
 
+// keysRefusedFor returns the time until the table of idempotency keys has room again, or 0.
+func (a *agent) keysRefusedFor() time.Duration {
+	until := a.app.RefusesUntil()
+	return time.Duration(until-min(until, a.ClusterTime())) * time.Millisecond
+}
+
 // fillFacts adds the facts that are not in the status.
 func (d *device) fillFacts(f *health.Device, st server.Status) {
 	f.TooLarge, f.Refused = st.TooLarge, st.JoinReason

@@ -6,6 +6,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -27,5 +28,12 @@ func TestMachineSharesOneSnapshotWithItsState(t *testing.T) {
 	snapshot := m.Snapshot()
 	if value, _, _ := store.Get("door"); string(value) != "open" || &value[3] != &snapshot[len(snapshot)-1] {
 		t.Errorf("the value %q is no part of the snapshot", value)
+	}
+}
+
+func TestTheEnvelopeFollowsTheLevelOfTheLocks(t *testing.T) {
+	var locks envelope.Leveled = newMachine(kv.New(kv.Options{}), nil).locks
+	if locks.Level() >= envelope.LevelOutOfOrder || envelope.LevelOutOfOrder != lock.LevelObjects {
+		t.Errorf("a new cluster has level %d, the envelope asks for %d, and Propose raises to %d", locks.Level(), envelope.LevelOutOfOrder, lock.LevelObjects)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/backup"
 	"github.com/edgeraft/edgeraft/app/envelope"
+	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/compat/firstrelease"
 	"github.com/edgeraft/edgeraft/internal/sys/release"
 	"github.com/edgeraft/edgeraft/raft"
@@ -40,7 +41,12 @@ func (a *agent) errNotUp(doing string) error {
 
 // Propose implements app.Node.
 func (a *agent) Propose(ctx context.Context, command []byte) (envelope.Result, error) {
+	level := a.locks.State().Level() // before the commit, because another caller may raise it meanwhile
 	result, err := a.commit(ctx, command)
+	// At the higher level the table may have keys to forget. If a member lacks it, the refusal stands.
+	if err == nil && result.Status == envelope.TooManyKeys && level < lock.LevelObjects && a.useLevel(ctx, lock.LevelObjects) == nil {
+		result, err = a.commit(ctx, command)
+	}
 	if err == nil && result.Status == envelope.KeyReused {
 		return firstrelease.Repeat(command, result, func(old []byte) (envelope.Result, error) { return a.commit(ctx, old) })
 	}

@@ -70,6 +70,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	a.fillLocks(&f, st.Config, append(others.Traits, a.traits(*s)))
 	a.services.fill(&f)
 	f.FailedJobs = health.ReadFailedJobs(a.nextKey)
+	f.KeysRefusedFor = a.keysRefusedFor()
 	f.Device.AlarmError = a.alarms.problem()
 	if st.Role == raft.Leader {
 		f.Device.HomeAssistantError = a.homeAssistant.problem()

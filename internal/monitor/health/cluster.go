@@ -228,6 +228,18 @@ func list(names []string) string {
 
 func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 
+func idempotencyFull(f *Facts) []found {
+	if f.KeysRefusedFor <= 0 {
+		return nil
+	}
+	return []found{{
+		text: "Changes with a new idempotency key are refused, because the table of keys is full.",
+		detail: "It has room again in " + format.Duration(f.KeysRefusedFor) + ". A key that is sent without Edgeraft-Key-Since is kept for an hour." +
+			" With a member of an earlier release, the keys after it are kept as long.",
+		next: "edgeraft watch   (to find the program that makes so many changes)",
+	}}
+}
+
 func stateFull(f *Facts) []found {
 	s := f.Status.State
 	if s.LimitBytes == 0 || s.Bytes < s.LimitBytes/10*9 {

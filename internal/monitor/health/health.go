@@ -41,6 +41,8 @@ type Facts struct {
 	Level    int
 	// FailedJobs are the jobs of `edgeraft once` that could not start.
 	FailedJobs []FailedJob
+	// KeysRefusedFor is the time until the table of idempotency keys has room again; 0: it refuses none.
+	KeysRefusedFor time.Duration
 	// Offline is set if no agent answers. Then only Now and Offline are set.
 	Offline *Offline
 }

@@ -115,6 +115,7 @@ var cases = []struct {
 	{"files_left_out", facts(fileReport(filestatus.LeftOut)), "shed does not copy /data/db"},
 	{"lock_alone", facts(locks(held(time.Hour))), "Only cellar can run zigbee."},
 	{"state_full", facts(status(func(s *api.Status) { s.State = api.State{Bytes: 15 << 20, LimitBytes: 16 << 20} })), "15 MiB of 16 MiB"},
+	{"idempotency_full", facts(func(f *Facts) { f.KeysRefusedFor = 90 * time.Second }), "room again in 1m30s"},
 	{"job_failed", facts(func(f *Facts) { f.FailedJobs = []FailedJob{{api.KeyJobFailed + "backup/cccccccccccccccc", "x"}} }), "backup could not start on shed"},
 	{"alarm_failed", facts(device(func(d *Device) { d.AlarmError = "no such file" })), "on_alarm: no such file"},
 	{"home_assistant_failed", facts(device(func(d *Device) { d.HomeAssistantError = "wrong password" })), "wrong password"},

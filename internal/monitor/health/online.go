@@ -56,6 +56,7 @@ var online = []entry{
 	{"object_differs", api.LevelLook, ofCluster, objectDiffers},
 	{"object_unsaved", api.LevelLook, ofCluster, objectUnsaved},
 	{"state_full", api.LevelLook, ofCluster, stateFull},
+	{"idempotency_full", api.LevelLook, ofCluster, idempotencyFull},
 
 	// One device needs attention.
 	{"storage_volatile", api.LevelLook, ofDevice, storageVolatile},
