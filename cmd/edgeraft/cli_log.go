@@ -203,6 +203,10 @@ func (d *dumpedEntry) describe(stored []byte) {
 		d.Op, d.Key, d.Text = op, name, text
 		return
 	}
+	if version, ok := agent.VersionSwitch(enveloped.Data); ok {
+		d.Op, d.Text = "version", fmt.Sprintf("the program switches to version %d", version)
+		return
+	}
 	c, ok := kv.Describe(enveloped.Data)
 	if command, of := agent.ProgramCommand(enveloped.Data); of {
 		c, ok = kv.Description{Op: "command", Value: command}, true

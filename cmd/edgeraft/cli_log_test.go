@@ -102,6 +102,22 @@ func TestLogDump(t *testing.T) {
 	}
 }
 
+func TestLogDumpOfAVersionSwitch(t *testing.T) {
+	for command, want := range map[string]string{
+		"\x12\x02": "version: the program switches to version 2",
+		"\x12":     "unknown: ",
+		"\x12\x00": "unknown: ",
+	} {
+		stored, err := envelope.Command("", 0, []byte(command))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if d := entryOf(raft.Entry{Kind: raft.EntryCommand, Data: stored}); d.Op+": "+d.Text != want {
+			t.Errorf("%x is %s: %s, want %s", command, d.Op, d.Text, want)
+		}
+	}
+}
+
 func TestLogOfDamagedFiles(t *testing.T) {
 	sound := storedLog(t)
 	path := func(dir string) string { return filepath.Join(dir, "log.db") }

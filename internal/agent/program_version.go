@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
+	"github.com/edgeraft/edgeraft/raft/wire"
 )
 
 // formatVersion, followed by a version as an uvarint, is the command that switches to that version.
@@ -23,6 +24,16 @@ var errLacksVersion = errors.New("a newer program is needed")
 
 func encodeVersion(version int) []byte {
 	return binary.AppendUvarint([]byte{formatVersion}, uint64(version))
+}
+
+// VersionSwitch returns the version in data, if it is the command that switches a program's version.
+func VersionSwitch(data []byte) (version int, ok bool) {
+	r := wire.Reader{Rest: data}
+	if r.Byte() != formatVersion {
+		return 0, false
+	}
+	version = r.Size(maxVersion)
+	return version, !r.Failed && version > 0
 }
 
 type versioned interface {
