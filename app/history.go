@@ -23,6 +23,9 @@ func (h *History) Publish(c kv.Change) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if uint64(c.Index)+1 == h.floor {
+		return // the entry of a restore, whose changes no watcher gets
+	}
 	h.add(change[kv.Change]{uint64(c.Index), size, c})
 }
 

@@ -82,5 +82,14 @@ func TestPythonClient(t *testing.T) {
 			t.Errorf("the Python %s: %v\n%s", name, err, client.Log())
 		}
 	}
+	for name, python := range versions {
+		clients[name] = lab.Start(t, lab.Command{Name: "the Python " + name, Env: env,
+			Args: append(python, "-X", "dev", "-W", "error", "../python/tests/test_objects.py")})
+	}
+	for name, client := range clients {
+		if err := client.Wait(5 * time.Minute); err != nil {
+			t.Errorf("objects with the Python %s: %v\n%s", name, err, client.Log())
+		}
+	}
 	t.Logf("%d versions took %v", len(versions), time.Since(began))
 }

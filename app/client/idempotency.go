@@ -24,7 +24,7 @@ const (
 type Key struct {
 	Text string // 1 to 64 bytes, chosen by the caller
 	// Since is an index that the caller had seen before its first use of the key; 0: unknown. The
-	// cluster forgets a key after 65,536 later keys. With Since, a forgotten key is refused
+	// cluster keeps 65,536 keys, and forgets those with Since first. With Since, a forgotten key is refused
 	// (api.CodeKeyForgotten). Without Since, a forgotten key counts as a new key.
 	Since uint64
 }

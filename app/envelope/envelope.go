@@ -92,7 +92,11 @@ func (a *App) Apply(e raft.Entry) []byte {
 		}
 		return r.encode()
 	}
-	a.skip(e)
+	if _, adopts := a.inner.(Adopter); adopts && c.kind == kindCommit {
+		defer a.skip(e) // a watcher that got the index before the new state could pass it unwarned
+	} else {
+		a.skip(e)
+	}
 	if !ok {
 		return Result{Status: Malformed}.encode()
 	}

@@ -35,7 +35,10 @@ func (a *watchAgent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, `{"node":{"applied":%s},"cluster":{"id":%q}}`, a.applied, a.cluster)
 		return
 	}
-	a.from = append(a.from, r.URL.RawQuery)
+	query := r.URL.Query()
+	query.Del("progress")
+	query.Del("cluster")
+	a.from = append(a.from, query.Encode())
 	if len(a.streams) == 0 {
 		a.ended()
 		return
@@ -94,9 +97,14 @@ func TestWatchResumes(t *testing.T) {
 			"6  put  a = v\n6  put  b = v\n6  put  c = v\n",
 		}, {
 			"before the first event of a watch from now on", "",
-			[]string{"", event(42, "a", false)},
-			[]string{"from=41", "from=41", "from=43"},
+			[]string{current(40), event(42, "a", false)},
+			[]string{"", "from=41", "from=43"},
 			"42  put  a = v\n",
+		}, {
+			"after progress without events", "--from 5",
+			[]string{`{"kind":"no_leader"}` + "\n" + current(6) + `{"index":80,"kind":"progress"}` + "\n"},
+			[]string{"from=5", "from=81"},
+			"",
 		}, {
 			"in the middle of a line", "--from 5 --prefix x/",
 			[]string{event(5, "x/a", false) + event(6, "x/b", false)[:20], event(6, "x/b", false)},
