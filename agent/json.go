@@ -12,7 +12,7 @@ import (
 //
 // The package encoding/json must be able to encode every value of the state. Otherwise the program
 // panics, because a snapshot without a part of the state would lose that part. Unexported fields are
-// not encoded, so the state must not need them.
+// not encoded, so the state must not need them. If state is an Upgrader, it converts itself.
 func JSON[State any](state *State, apply func(e raft.Entry) []byte) App {
 	return &jsonApp[State]{state, apply}
 }
@@ -24,6 +24,13 @@ type jsonApp[State any] struct {
 
 // Apply implements App.
 func (a *jsonApp[State]) Apply(e raft.Entry) []byte { return a.apply(e) }
+
+// Upgrade implements Upgrader.
+func (a *jsonApp[State]) Upgrade(version int) {
+	if state, ok := any(a.state).(Upgrader); ok {
+		state.Upgrade(version)
+	}
+}
 
 // Snapshot implements App.
 func (a *jsonApp[State]) Snapshot() []byte {
