@@ -1,6 +1,8 @@
 package agent_test
 
 import (
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/agent"
@@ -42,6 +44,75 @@ func TestRollingUpgradeKeepsThePast(t *testing.T) {
 func TestNewClusterNeedsNoOldCode(t *testing.T) {
 	s, a := newSite(t, 1, 1), &account{}
 	s.run(0, agent.Versions(agent.JSON(a, nil), a.withFee(1))).propose("5", "4")
+}
+
+// purse counts euros in version 1, tens of cents in version 2, and cents in version 3.
+type purse struct{ Sum int }
+
+func (p *purse) Upgrade(int) { p.Sum *= 10 }
+
+// add returns the rules of a version. A command is a number of euros, and the result is the new sum.
+func (p *purse) add(perEuro int) func(raft.Entry) []byte {
+	return func(e raft.Entry) []byte {
+		euros, _ := strconv.Atoi(string(e.Data)) // other commands add nothing
+		p.Sum += euros * perEuro
+		return strconv.AppendInt(nil, int64(p.Sum), 10)
+	}
+}
+
+func TestUpgradeRunsOnceForEachStep(t *testing.T) {
+	type upgradingApp struct {
+		agent.App
+		agent.Upgrader
+	}
+	for name, appOf := range map[string]func(*purse) agent.App{
+		"of the App":        func(p *purse) agent.App { return upgradingApp{agent.JSON(p, p.add(1)), p} },
+		"of the JSON state": func(p *purse) agent.App { return agent.JSON(p, p.add(1)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			v3 := func() agent.App {
+				p := &purse{}
+				return agent.Versions(appOf(p), p.add(10), p.add(100))
+			}
+			s := newSite(t, 2, 1)
+			a := s.run(0, appOf(&purse{}))
+			a.propose("5", "5")
+			old := a.backup()
+			a.stop()
+
+			a = s.run(0, v3())
+			a.until("version 3", func(st api.Status) bool { return st.State.App.Version == 3 })
+			a.propose("1", "600")
+			a.stop()
+			a = s.run(0, v3()) // from the log
+			a.propose("1", "700")
+			a.snapshot()
+			a.stop()
+			a = s.run(0, v3()) // from a snapshot
+			a.propose("1", "800")
+
+			b := s.run(1, v3()) // a new member
+			b.voters(2)
+			b.propose("1", "900")
+			s.check(a.restore(old))
+			a.propose("1", "600")
+			b.propose("1", "700")
+		})
+	}
+}
+
+func TestPlainClusterRefusesAProgram(t *testing.T) {
+	s := newSite(t, 2, 1)
+	a := s.foundPackaged(0)
+	a.voters(1)
+	b := s.run(1, bank(0))
+	f, _ := findingOf(b.finding("not_admitted", "runs the packaged agent"), "not_admitted")
+	if strings.Contains(f.Next, "members add") {
+		t.Errorf("the next step is %q, which would mix the programs", f.Next)
+	}
+	if st := a.until("a status", func(api.Status) bool { return true }); len(st.Members) != 1 {
+		t.Errorf("the members are %+v", st.Members)
+	}
 }
 
 func TestStatesDiffer(t *testing.T) {

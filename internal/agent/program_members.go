@@ -5,6 +5,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -22,11 +23,11 @@ func (p *Program) refusal(j raft.Join) string {
 	case j.Level < lock.LevelObjects: // earlier releases do not tell
 		return ""
 	case p == nil && j.AppVersion > 0:
-		return "the cluster runs the packaged agent, which cannot keep the state of this program; do not add this device by hand"
+		return health.RefusedProgram
 	case p != nil && j.AppVersion == 0:
-		return "the cluster runs a Go program with its own state; run that program here instead of adding this device by hand"
+		return health.RefusedPackaged
 	case p != nil && j.AppVersion < p.app.inForce():
-		return "the cluster uses a newer version of the program; run that here instead of adding this device by hand"
+		return health.RefusedOlderProgram
 	}
 	return ""
 }

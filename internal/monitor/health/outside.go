@@ -72,8 +72,21 @@ func (f *Facts) lookFor(final bool) []found {
 func noCluster(f *Facts) []found         { return f.lookFor(true) }
 func lookingForCluster(f *Facts) []found { return f.lookFor(false) }
 
+// The reasons for which a leader refuses a device that runs other code than the cluster. They reach
+// the device as text, so a change of their words would hide them from other releases.
+const (
+	RefusedProgram      = "the cluster runs the packaged agent, which cannot keep the state of this program; do not add this device by hand"
+	RefusedPackaged     = "the cluster runs a Go program with its own state; run that program here instead of adding this device by hand"
+	RefusedOlderProgram = "the cluster uses a newer version of the program; run that here instead of adding this device by hand"
+)
+
 func notAdmitted(f *Facts) []found {
-	return f.when(f.Status.Node.State == "waiting_for_cluster" && f.Device.Refused != "", "The cluster has not admitted "+f.self()+".", f.Device.Refused+".", "edgeraft members add "+f.Status.Node.ID+"   (on a member)")
+	next := "edgeraft members add " + f.Status.Node.ID + "   (on a member)"
+	switch f.Device.Refused {
+	case RefusedProgram, RefusedPackaged, RefusedOlderProgram:
+		next = "edgeraft status   (here, once this device runs the same program as the members)"
+	}
+	return f.when(f.Status.Node.State == "waiting_for_cluster" && f.Device.Refused != "", "The cluster has not admitted "+f.self()+".", f.Device.Refused+".", next)
 }
 
 func removed(f *Facts) []found {
