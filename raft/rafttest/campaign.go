@@ -35,6 +35,7 @@ type Result struct {
 	Rescues, Kept, Lost, Quorate, Fenced int
 	Recovery                             int // ticks from the end of the faults to convergence
 	Locks                                LockStats
+	Objects                              ObjectStats
 	Violation                            *Violation
 }
 

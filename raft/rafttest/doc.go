@@ -23,9 +23,9 @@
 //	go test ./raft/rafttest -run Scripts [-update]
 //
 // There are other campaigns for foundings (founding_campaign.go), for locks
-// (locks_campaign.go), and for recoveries from a lost majority
-// (rescue_campaign.go). The last one has two clusters on one network, each with
-// its own invariants.
+// (locks_campaign.go), for replicated objects (objects_campaign.go), and for
+// recoveries from a lost majority (rescue_campaign.go). The last one has two
+// clusters on one network, each with its own invariants.
 //
 // The simulator must find the planted bugs in planted/ (planted*_test.go):
 //

@@ -31,6 +31,8 @@ func (b bug) run() func(seed uint64, trace int) Result {
 		return runRescue
 	case b.locks:
 		return runLocks
+	case b.objects:
+		return runObjects
 	}
 	return run
 }
@@ -88,7 +90,7 @@ func TestCatch(t *testing.T) {
 		t.Logf("bug %q, seed %d: %v", *oneBug, *oneSeed, run(*oneSeed, *traced).Violation)
 		return
 	}
-	for _, kind := range []bug{{}, {foundings: true}, {rescues: true}, {locks: true}} {
+	for _, kind := range []bug{{}, {foundings: true}, {rescues: true}, {locks: true}, {objects: true}} {
 		kind.seeds = 30
 		if c := catch(kind, nil); c.seeds > 0 {
 			t.Fatalf("seed %d fails without any bug switched on: %s", c.first, c.invariants())

@@ -31,6 +31,8 @@ type bug struct {
 	rescues bool
 	// locks: the campaign of clusters with locks must find the bug.
 	locks bool
+	// objects: the campaign of replicated objects must find the bug.
+	objects bool
 }
 
 // hunk replaces lines of one file.
@@ -110,6 +112,10 @@ func (b *bug) read(line string) (err error) {
 		return err
 	case key == "locks":
 		b.locks = true
+		b.seeds, err = strconv.ParseUint(rest, 10, 32)
+		return err
+	case key == "objects":
+		b.objects = true
 		b.seeds, err = strconv.ParseUint(rest, 10, 32)
 		return err
 	case key == "scene":

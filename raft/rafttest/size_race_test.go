@@ -11,5 +11,6 @@ const (
 	defaultFoundings = 100
 	defaultRescues   = 40
 	defaultLocks     = 20
+	defaultObjects   = 15
 	directedRuns     = 12 // per situation with locks
 )

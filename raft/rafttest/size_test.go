@@ -9,5 +9,6 @@ const (
 	defaultFoundings = 2000
 	defaultRescues   = 150
 	defaultLocks     = 150
+	defaultObjects   = 100
 	directedRuns     = 60 // per situation with locks
 )

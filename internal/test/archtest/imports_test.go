@@ -114,7 +114,7 @@ var mayImport = map[string]row{
 	"raft": {notStd: []string{
 		"context", "crypto/rand", "io", "log", "math/rand", "net", "os", "sync", "syscall", "time",
 	}},
-	"raft/rafttest":        {ours: []string{"app/envelope", "app/kv", "app/kv/kvtest", "app/lock", "raft"}}, // for tests only
+	"raft/rafttest":        {ours: []string{"app/envelope", "app/kv", "app/kv/kvtest", "app/lock", "app/object", "raft"}}, // for tests only
 	"raft/server":          {ours: []string{"raft"}},
 	"raft/rafttest/memory": {ours: []string{"raft"}}, // for tests only
 	"raft/wire":            {ours: []string{"raft"}, modules: []string{"github.com/fxamacker/cbor/v2"}},
