@@ -1,0 +1,113 @@
+package object
+
+import (
+	"slices"
+	"testing"
+)
+
+func (b *bench) wantStored(name, state string, commands int) {
+	b.t.Helper()
+	if o := b.object(name); string(o.Checkpoint.Data) != state || len(o.Commands) != commands {
+		b.t.Fatalf("%s has the checkpoint %q and %d commands, want %q and %d", name, o.Checkpoint.Data, len(o.Commands), state, commands)
+	}
+}
+
+func TestLastPieceReplacesTheCommands(t *testing.T) {
+	b := newBench(t, "bank")
+	u := b.upload("bank", deviceA, []byte("state"))
+	b.want(Done, Append("bank", 1, []byte("later")))
+	b.want(Send, offerOf(u))
+	for _, piece := range [][]byte{pieceOf(u, 0, 2), pieceOf(u, 0, 2), pieceOf(u, 4, 1)} {
+		if r := b.want(Send, piece); r.Number != 2 {
+			t.Fatalf("the next piece is at %d, want 2", r.Number)
+		}
+	}
+	b.wantStored("bank", "", 2)
+	b.want(Done, pieceOf(u, 2, 3))
+	b.wantStored("bank", "state", 1)
+}
+
+func TestDamagedCheckpointDropsNothing(t *testing.T) {
+	b := newBench(t, "bank")
+	u := b.upload("bank", deviceA, []byte("state"))
+	u.data = []byte("stale")
+	b.wantSent(Malformed, u)
+	b.wantStored("bank", "", 1)
+}
+
+func TestOlderCheckpointIsIgnored(t *testing.T) {
+	b := newBench(t, "bank")
+	older := b.upload("bank", deviceB, []byte("older"))
+	b.want(Done, Append("bank", 1, nil))
+	b.wantSent(Done, b.upload("bank", deviceA, []byte("newer")))
+	b.wantSent(Done, older)
+	b.wantStored("bank", "newer", 0)
+}
+
+func TestCheckpointOfADeletedObjectIsRefused(t *testing.T) {
+	b := newBench(t, "bank")
+	u := b.upload("bank", deviceA, []byte("state"))
+	b.want(Send, offerOf(u))
+	b.want(Done, Delete("bank"))
+	b.want(Done, Open("bank", 1, deviceA))
+	b.want(Absent, pieceOf(u, 0, 5))
+	b.wantSent(Done, b.upload("bank", deviceA, []byte("new")))
+	b.wantStored("bank", "new", 0)
+}
+
+func TestAbandonedUploadGivesWay(t *testing.T) {
+	b := newBench(t, "bank", "queue")
+	abandoned, waiting := b.upload("bank", deviceA, []byte("state")), b.upload("queue", deviceB, []byte("jobs"))
+	b.want(Send, offerOf(abandoned))
+	b.now += AbandonAfter
+	b.want(Send, pieceOf(abandoned, 0, 2))
+	b.now += AbandonAfter
+	b.wantSent(Busy, waiting)
+	b.now++
+	b.wantSent(Done, waiting)
+	b.want(Busy, pieceOf(abandoned, 2, 3))
+	b.wantStored("bank", "", 1)
+	b.wantStored("queue", "jobs", 0)
+}
+
+func TestAnotherProgramCompletesAnUpload(t *testing.T) {
+	b := newBench(t, "bank")
+	first, second := b.upload("bank", deviceA, []byte("state")), b.upload("bank", deviceB, []byte("state"))
+	b.want(Send, offerOf(first))
+	b.want(Send, pieceOf(first, 0, 2))
+	r := b.want(Underway, offerOf(second))
+	b.want(Done, second.Next(r, 3))
+	b.wantStored("bank", "state", 0)
+}
+
+func TestDifferenceLastsUntilItIsOutdated(t *testing.T) {
+	for name, outdate := range map[string]func(*bench){
+		"the program starts again": func(b *bench) { b.want(Done, Open("bank", 1, deviceB)) },
+		"two later checkpoints": func(b *bench) {
+			for range 2 {
+				if o := b.object("bank"); !o.Differs(deviceB) {
+					b.t.Error("the difference is forgotten too early")
+				}
+				b.want(Done, Append("bank", 1, nil))
+				b.wantSent(Done, b.upload("bank", deviceA, []byte("later")))
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBench(t, "bank")
+			u, other := b.upload("bank", deviceA, []byte("state")), b.upload("bank", deviceB, []byte("other"))
+			b.want(Send, offerOf(u))
+			b.wantSent(Differs, other)
+			b.wantSent(Done, u)
+			b.wantSent(Differs, other)
+			b.wantStored("bank", "state", 0)
+			if got := b.object("bank").Differences; !slices.Equal(got, []Difference{{deviceB, 1}}) {
+				t.Fatalf("differences: %v", got)
+			}
+			outdate(b)
+			if got := b.object("bank").Differences; len(got) > 0 {
+				t.Errorf("differences remain: %v", got)
+			}
+		})
+	}
+}
