@@ -27,13 +27,12 @@ class Bank:
 
 
 def serve(bank: Bank) -> None:
-    calls = {"deposit": bank.deposit, "transfer": bank.transfer, "balance": bank.balance}
     for line in sys.stdin:
         try:
             verb, *words = line.split()
-            arguments = words if verb == "balance" else [*words[:-1], int(words[-1])]
-            print(calls[verb](*arguments), flush=True)
-        except (edgeraft.Error, LookupError, TypeError, ValueError) as error:
+            amounts = [] if verb == "balance" else [int(words.pop())]
+            print(getattr(bank, verb)(*words, *amounts), flush=True)
+        except (edgeraft.Error, AttributeError, LookupError, TypeError, ValueError) as error:
             print("error:", error, flush=True)
 
 

@@ -112,7 +112,7 @@ class Machine:
             result = method(self.target, *args, **kwargs)
         except MemoryError:
             raise  # other devices may have enough
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001 - it is the command's result
             failure = error
         finally:
             applying.reset(token)

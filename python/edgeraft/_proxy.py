@@ -32,7 +32,7 @@ class Proxy:
     def __setattr__(self, name: str, value: object) -> None:
         raise AttributeError(f"only a method with @edgeraft.command may change {name}")
 
-    def __enter__(self) -> Proxy:
+    def __enter__(self) -> Any:
         return self
 
     def __exit__(self, *error: object) -> None:

@@ -1,6 +1,7 @@
 """Keeps a program's object in step with the agent. The blocking client runs the same code."""
 from __future__ import annotations
 
+import contextlib
 import copy
 import inspect
 import json
@@ -8,7 +9,7 @@ import logging
 import os
 import random
 import time
-from collections.abc import Iterator, MappingView
+from collections.abc import ItemsView, Iterator, KeysView, ValuesView
 from typing import TYPE_CHECKING, Any, Callable
 
 from ._http import FIRST_PAUSE, LAST_PAUSE, Answer, clock
@@ -35,6 +36,7 @@ class Replica:
         self._calls = calls
         self._io = calls._io
         self._path = path
+        self._process = os.getpid()
         self._hook = hook
         self._guard = self._io.Lock()
         self._moved = self._io.Event()  # set and replaced after each step
@@ -80,9 +82,10 @@ class Replica:
         self._own[sender] = None
         try:
             at = await self._append(command)
-            await self._until(lambda: self.machine.lineage != at["lineage"] or self.machine.number >= at["number"], after=at)
+            await self._until(lambda: bool(self.machine.lineage != at["lineage"] or self.machine.number >= at["number"]), after=at)
             if self._own[sender] is None:
-                await self._sync()  # the stream may have been in an earlier lineage
+                with contextlib.suppress(Error):
+                    await self._sync()  # the stream may have been in an earlier lineage
             applied = self._own[sender]
         finally:
             del self._own[sender]
@@ -117,17 +120,20 @@ class Replica:
         return await self._append(command, again=False)
 
     async def _sync(self) -> None:
+        while not await self._sync_in(self.machine.lineage):
+            pass
+
+    async def _sync_in(self, lineage: str) -> bool:
+        """Waits for every acknowledged command. Returns False if the stream leaves this lineage first."""
         machine = self.machine
-        while True:
-            before = machine.lineage
-            now = json.loads((await self._calls._call("GET", self._path))[1])
-            await self._until(lambda: machine.lineage != before or (machine.lineage == now["lineage"] and machine.number >= now["number"]))
-            if machine.lineage == before:
-                await self._until(lambda: self._caught_up)
-                return
+        now = json.loads((await self._calls._call("GET", self._path))[1])
+        await self._until(lambda: machine.lineage != lineage or (self._caught_up and lineage == now["lineage"] and machine.number >= now["number"]))
+        return machine.lineage == lineage
 
     async def _until(self, done: Callable[[], bool], *, patient: bool = False, after: dict[str, Any] | None = None) -> None:
         """Waits for a condition. Unless it is patient, it gives up after the client's timeout without any step."""
+        if os.getpid() != self._process:
+            raise RuntimeError("a replicated object does not survive a fork; call replicate in each process")
         while True:
             with self._guard:
                 if self._ended:
@@ -156,7 +162,7 @@ class Replica:
     async def _run(self, task: Callable[[], Any]) -> None:
         try:
             await task()
-        except (Exception, SystemExit) as error:
+        except (Exception, SystemExit) as error:  # noqa: BLE001 - every caller gets it
             if not self._ended:
                 log.error("the object at %s has stopped: %s", self._path, error)
                 self._end(error if isinstance(error, Error) else Error("internal", f"the object has stopped: {error!r}"))
@@ -215,7 +221,7 @@ class Replica:
         if sender in self._own or self._hook:
             try:
                 applied = applied._replace(result=_detached(applied.result))
-            except Exception as error:
+            except Exception as error:  # noqa: BLE001 - only this device copies, so it must not stop
                 applied = applied._replace(result=None, error=TypeError(f"the command took effect, but its result cannot be copied: {error}"))
         if sender in self._own:
             self._own[sender] = applied
@@ -281,4 +287,4 @@ def _committed(at: dict[str, Any] | None) -> str:
 
 def _detached(value: Any) -> Any:
     """Returns a value that shares nothing with the state, which changes while the caller uses it."""
-    return copy.deepcopy(list(value) if isinstance(value, (Iterator, MappingView)) else value)
+    return copy.deepcopy(list(value) if isinstance(value, (Iterator, KeysView, ValuesView, ItemsView)) else value)

@@ -114,6 +114,12 @@ var cases = []struct {
 	{"files_displaced", facts(fileReport(filestatus.Displaced)), "shed keeps in /data/db"},
 	{"files_left_out", facts(fileReport(filestatus.LeftOut)), "shed does not copy /data/db"},
 	{"lock_alone", facts(locks(held(time.Hour))), "Only cellar can run zigbee."},
+	{"object_differs", facts(status(func(s *api.Status) {
+		s.Objects = []api.Object{{Name: "bank", Differing: []string{"cccccccccccccccc"}}}
+	})), "bank has another state on shed"},
+	{"object_unsaved", facts(status(func(s *api.Status) {
+		s.Objects = []api.Object{{Name: "bank", CommandBytes: 3 << 20, LimitBytes: 4 << 20}}
+	})), "checkpoint of the object bank"},
 	{"state_full", facts(status(func(s *api.Status) { s.State = api.State{Bytes: 15 << 20, LimitBytes: 16 << 20} })), "15 MiB of 16 MiB"},
 	{"idempotency_full", facts(func(f *Facts) { f.KeysRefusedFor = 90 * time.Second }), "room again in 1m30s"},
 	{"job_failed", facts(func(f *Facts) { f.FailedJobs = []FailedJob{{api.KeyJobFailed + "backup/cccccccccccccccc", "x"}} }), "backup could not start on shed"},
