@@ -116,7 +116,7 @@ func (b *backlog[T]) read(from uint64) (batch[T], error) {
 	defer b.mu.Unlock()
 	if from < b.floor {
 		f := fail(http.StatusGone, api.CodeCompacted,
-			"the changes from index %d on are not kept any more, only those from index %d on; read the present state anew, and then what follows", from, b.floor)
+			"the changes from index %d on are not kept any more, or a restore has replaced them; those from index %d on are; read the present keys anew, or keep commands in a replicated object", from, b.floor)
 		f.ResumeFrom = b.floor
 		return batch[T]{}, f
 	}

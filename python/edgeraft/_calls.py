@@ -14,6 +14,7 @@ from ._position import MARKS, Position
 from ._proxy import Starting
 from ._replica import Hook, Replica
 
+AGENT_TIMEOUT = 10  # seconds for which the agent waits for the cluster, unless a request says otherwise
 # A request that failed with one of these codes is repeated.
 TRANSIENT = {"no_leader", "stopping", "too_many_requests", "too_many_keys", "outcome_unknown"}
 # These codes are the outcome of a change, also after an earlier try with an unknown outcome.
@@ -181,6 +182,10 @@ class AsyncEdgeraft:
         """Repeats a request until its outcome is known. Returns the headers and the body of the answer."""
         deadline, pause, unknown = clock() + self._timeout, FIRST_PAUSE, None
         while True:
+            # The agent gives up first, because it knows the reason.
+            left = 0.9 * (deadline - clock())
+            if left < AGENT_TIMEOUT and path != "/v1/status":
+                query = {**(query or {}), "timeout": _ms(max(left, 0.001))}
             try:
                 answer = await self._open(method, path, query, deadline, body, headers)
                 try:

@@ -6,9 +6,11 @@ from contextvars import ContextVar
 from typing import Any, Callable
 
 Method = Callable[..., Any]
+NOT_APPLYING = float("inf")
 
 # The version of the command that is being applied. A command that calls another one gets that of the same version.
-applying: ContextVar[float] = ContextVar("edgeraft_version", default=float("inf"))
+applying: ContextVar[float] = ContextVar("edgeraft_version", default=NOT_APPLYING)
+replicated: set[int] = set()  # the IDs of the objects that follow a cluster
 
 
 class Command:
@@ -33,6 +35,9 @@ class Command:
         if instance is None:
             return self
         method = self.at(applying.get()) or self.methods[min(self.methods)]
+        if id(instance) in replicated and applying.get() == NOT_APPLYING:
+            raise RuntimeError(f"{method.__name__} would change only this program's copy; call it on what replicate returned, "
+                               "or from a method with @edgeraft.command")
         return method.__get__(instance, owner)
 
 

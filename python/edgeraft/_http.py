@@ -101,10 +101,21 @@ class Answer:
         self._received += data
 
 
+class ThreadSlots(threading.Semaphore):
+    """A semaphore of threads for `async with`."""
+
+    async def __aenter__(self) -> None:
+        self.acquire()
+
+    async def __aexit__(self, *error: object) -> None:
+        self.release()
+
+
 class Blocking:
     """Input and output by blocking calls. Coroutines that use it never suspend, so `run` can drive them."""
 
     Event = threading.Event
+    Slots = ThreadSlots
     Lock = staticmethod(threading.RLock)
     me = staticmethod(threading.current_thread)
 
@@ -150,13 +161,21 @@ class Asyncio:
 
         self._asyncio, self.Event, self.sleep = asyncio, asyncio.Event, asyncio.sleep
         self.Lock = contextlib.nullcontext  # nothing awaits while it holds one
+        self.Slots = asyncio.Semaphore
         self.me = asyncio.current_task
 
     async def _in_time(self, task: Any, deadline: Optional[float]) -> Any:
+        """Unlike wait_for before Python 3.12, it loses no cancellation that comes together with the result."""
+        if deadline is None:
+            return await task
+        future = self._asyncio.ensure_future(task)
         try:
-            return await self._asyncio.wait_for(task, left(deadline))
-        except self._asyncio.TimeoutError as error:
-            raise OSError("no answer in time") from error
+            await self._asyncio.wait([future], timeout=left(deadline))
+        finally:
+            late = future.cancel()
+        if late:
+            raise OSError("no answer in time")
+        return future.result()
 
     async def connect(self, path: str, deadline: Optional[float]) -> Any:
         return await self._in_time(self._asyncio.open_unix_connection(path), deadline)

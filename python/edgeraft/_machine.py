@@ -3,10 +3,13 @@ from __future__ import annotations
 
 import inspect
 import json
+import weakref
+from collections import deque
+from functools import cached_property
 from typing import Any, NamedTuple
 
 from . import _json
-from ._commands import Command, Upgrade, applying
+from ._commands import Command, Upgrade, applying, replicated
 from ._item import Error
 
 MAX_STATE_BYTES = 4 << 20  # object.MaxCheckpointBytes
@@ -24,7 +27,7 @@ class Applied(NamedTuple):
     args: list[Any]
     kwargs: dict[str, Any]
     result: Any
-    error: Exception | None  # that the method raised
+    error: BaseException | None  # that the method raised
     replay: bool  # it was committed before this program had caught up
 
 
@@ -35,8 +38,7 @@ class Machine:
         members = {name: inspect.getattr_static(target, name) for name in dir(type(target))}
         self.commands = {name: m for name, m in members.items() if isinstance(m, Command)}
         self._upgrades = sorted((m for m in members.values() if isinstance(m, Upgrade)), key=lambda u: u.version)
-        if not self.commands or not hasattr(target, "__dict__") or isinstance(target, type):
-            raise TypeError("replicate needs an instance of a class that has a method with @edgeraft.command, and no __slots__")
+        _check_class(target, members)
         self.newest = max([max(c.methods) for c in self.commands.values()] + [u.version for u in self._upgrades])
         self.target = target
         self.lineage = ""
@@ -44,6 +46,8 @@ class Machine:
         self.version = 0  # in force at number
         self._attributes = set(vars(target))
         self._first = self.state()
+        replicated.add(id(target))
+        weakref.finalize(target, replicated.discard, id(target))
 
     def check(self) -> None:
         """Raises StateError if a device that restores this state would get another one."""
@@ -57,7 +61,10 @@ class Machine:
     def state(self) -> bytes:
         """Returns a checkpoint. Raises StateError."""
         self.check()
-        data = json.dumps(vars(self.target), separators=(",", ":")).encode()
+        try:
+            data = json.dumps(vars(self.target), separators=(",", ":")).encode()
+        except ValueError as error:  # a number with too many digits
+            raise StateError("state_not_json", f"the state of {type(self.target).__name__} cannot be stored: {error}") from error
         if len(data) > MAX_STATE_BYTES:
             raise StateError("too_large", f"the state of {type(self.target).__name__} has {len(data)} bytes, and at most {MAX_STATE_BYTES} can be stored")
         return data
@@ -112,7 +119,7 @@ class Machine:
             result = method(self.target, *args, **kwargs)
         except MemoryError:
             raise  # other devices may have enough
-        except Exception as error:  # noqa: BLE001 - it is the command's result
+        except (Exception, SystemExit) as error:  # noqa: BLE001 - it is the command's result
             failure = error
         finally:
             applying.reset(token)
@@ -127,6 +134,22 @@ class Machine:
         if not self._attributes <= vars(self.target).keys():
             for name, value in json.loads(self._first).items():
                 vars(self.target).setdefault(name, value)
+
+
+def _check_class(target: object, members: dict[str, Any]) -> None:
+    """Raises TypeError if the object may have state outside of its attributes, which no checkpoint would have."""
+    if isinstance(target, type) or not any(isinstance(m, Command) for m in members.values()):
+        raise TypeError("replicate needs an instance of a class that has a method with @edgeraft.command")
+    if isinstance(target, (dict, list, set, bytearray, deque)):
+        raise TypeError("only attributes are stored, so keep the dict or list in an attribute, and do not inherit from it")
+    if not hasattr(target, "__dict__") or any(vars(base).get("__slots__") for base in type(target).__mro__):
+        raise TypeError("__slots__ are not stored; use plain attributes")
+    for name, member in members.items():
+        if isinstance(member, cached_property):
+            raise TypeError(f"reading {name} would change the state; make it a plain property")
+        constant = name.isupper() or name.startswith("__") or name in vars(target)
+        if isinstance(member, (dict, list, set, bytearray, deque)) and not constant:
+            raise TypeError(f"the class attribute {name} is not stored; set it in __init__, or name a constant {name.upper()}")
 
 
 def encode_call(name: str, args: tuple[Any, ...], kwargs: dict[str, Any], sender: str) -> bytes:

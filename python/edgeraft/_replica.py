@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 # CHECK_SHARE of the time.
 QUICK_CHECK = 0.0002
 CHECK_SHARE = 20
+MAX_CALLS = 32  # at the agent at a time; further ones wait here
 
 Hook = Callable[[Applied], object]
 log = logging.getLogger("edgeraft")
@@ -39,6 +40,7 @@ class Replica:
         self._process = os.getpid()
         self._hook = hook
         self._guard = self._io.Lock()
+        self._slots = self._io.Slots(MAX_CALLS)
         self._moved = self._io.Event()  # set and replaced after each step
         self._own: dict[str, Applied | None] = {}  # the commands for which a caller waits, by ID
         self._caught_up = False  # since the last checkpoint
@@ -79,6 +81,19 @@ class Replica:
         sender = os.urandom(8).hex()
         command = encode_call(name, args, kwargs, sender)
         await self._until(lambda: True)
+        async with self._slots:
+            return await self._commit(sender, command)
+
+    async def read(self, look: Callable[[], Any]) -> Any:
+        """Returns a copy of what look finds, once every acknowledged command is applied."""
+        if self._follower != self._io.me():
+            await self._until(lambda: True)
+            async with self._slots:
+                await self._sync()
+        with self._guard:
+            return _detached(look())
+
+    async def _commit(self, sender: str, command: bytes) -> Any:
         self._own[sender] = None
         try:
             at = await self._append(command)
@@ -98,13 +113,6 @@ class Replica:
             raise applied.error
         return applied.result
 
-    async def read(self, look: Callable[[], Any]) -> Any:
-        """Returns a copy of what look finds, once every acknowledged command is applied."""
-        if self._follower != self._io.me():
-            await self._sync()
-        with self._guard:
-            return _detached(look())
-
     async def _open(self) -> None:
         await self._calls._call("PUT", self._path, {"version": self.machine.newest})
 
@@ -113,7 +121,7 @@ class Replica:
             return await self._calls._change("POST", self._path + "/append", {"version": self.machine.newest}, command, "")
         except Error as error:
             if error.code == "checkpoint_needed" and self._problem:
-                raise Error(error.code, f"{error.message}: {self._problem.message}") from error
+                raise Error(error.code, f"{error.message}: {self._problem.message}; a new version with @edgeraft.upgrade can mend it") from error
             if error.code != "wrong_version" or not again:
                 raise
         await self._open()  # a restore may have brought back an earlier version
@@ -143,7 +151,7 @@ class Replica:
                 moved = self._moved
             if not await self._io.until(moved, self._calls._timeout) and not patient:
                 code = "result_lost" if after else "no_leader"
-                raise Error(code, "the object does not catch up; see edgeraft status" + _committed(after))
+                raise Error(code, "the object does not catch up; see edgeraft status, or whether on_command is slow" + _committed(after))
 
     def _wake(self) -> None:
         with self._guard:
@@ -223,6 +231,9 @@ class Replica:
                 applied = applied._replace(result=_detached(applied.result))
             except Exception as error:  # noqa: BLE001 - only this device copies, so it must not stop
                 applied = applied._replace(result=None, error=TypeError(f"the command took effect, but its result cannot be copied: {error}"))
+        if self._hook and applied.name:  # the state may refer to the arguments
+            call = json.loads(data_of(event))
+            applied = applied._replace(args=list(call.get("args", [])), kwargs=dict(call.get("kwargs", {})))
         if sender in self._own:
             self._own[sender] = applied
             self._check_state()

@@ -28,6 +28,8 @@ Step = Union[Put, Delete]
 
 def encode(compare: Mapping[str, int], then: Iterable[Step], otherwise: Iterable[Step]) -> bytes:
     """Returns the body of POST /v1/txn."""
+    if isinstance(otherwise, (Put, Delete)):
+        raise TypeError("otherwise is a list of steps")
     compares = [{"key": key, "index": index} for key, index in compare.items()]
     return json.dumps({"compare": compares, "then": [_step(s) for s in then], "else": [_step(s) for s in otherwise]}).encode()
 

@@ -10,6 +10,7 @@ from collections import defaultdict
 from contextlib import closing
 
 import edgeraft
+from edgeraft._http import Asyncio
 
 ME = f"python{sys.version_info.minor}-"  # several versions share the agent
 logging.getLogger("edgeraft").addHandler(logging.NullHandler())
@@ -119,11 +120,41 @@ class TestObjects(unittest.TestCase):
         self.fails("too_large", bank.deposit, "x" * 20_000, 1)
         self.assertEqual(len(self.replicate(Bank()).accounts), 3)
 
+    def test_nothing_changes_only_one_copy(self):
+        class Notes:
+            def __init__(self):
+                self.notes = []
+
+            @edgeraft.command
+            def add(self, note):
+                self.notes.append(note)
+
+            @edgeraft.command
+            def leave(self):
+                sys.exit(3)
+
+            def unmarked(self):
+                self.add("local")
+
+            def __iter__(self):
+                return iter(self.notes)
+
+        original = Notes()
+        notes = self.replicate(original, on_command=lambda c: c.args and c.args[0].append("hook"))
+        notes.add([1])
+        self.assertRaises(SystemExit, notes.leave)
+        self.assertRaises(RuntimeError, notes.unmarked)
+        self.assertRaises(RuntimeError, lambda: original.add("local"))
+        self.assertEqual([note for note in notes], [[1]])
+        for bases, members in ((Notes, dict), {}), ((Notes,), {"shared": []}), ((Notes,), {"__slots__": ("x",)}):
+            self.assertRaises(TypeError, self.replicate, type("Unstored", bases, members)())
+
     def test_asyncio(self):
         async def use():
             er = edgeraft.connect_async(timeout=120)
             async with er.replicate(self.name, Bank()) as bank:
                 results = await asyncio.gather(*(bank.deposit("a" * 2000, 1) for _ in range(20)))
+                self.assertEqual(max(await asyncio.gather(*(bank.deposit("b", 1) for _ in range(100)))), 100)
                 with self.assertRaises(KeyError):
                     await bank.close("bob")
                 commands = er.commands()
@@ -134,6 +165,19 @@ class TestObjects(unittest.TestCase):
                 return sorted(results), await bank.balance("a" * 2000)
 
         self.assertEqual(asyncio.run(use(), debug=True), (list(range(1, 21)), 20))
+
+    def test_a_cancellation_that_comes_with_the_result_is_not_lost(self):
+        async def race():
+            event = asyncio.Event()
+            waiting = asyncio.ensure_future(Asyncio().until(event, 60))
+            for _ in range(3):
+                await asyncio.sleep(0)  # lets it reach the event
+            event.set()
+            await asyncio.sleep(0)
+            waiting.cancel()
+            await waiting
+
+        self.assertRaises(asyncio.CancelledError, asyncio.run, race())
 
     def test_commands_begin_at_the_call(self):
         with closing(self.er.commands()) as commands:
