@@ -47,7 +47,7 @@ func TestThousandWaitingClients(t *testing.T) {
 		request := []string{
 			"GET /v1/kv/door?timeout=60s HTTP/1.1\r\nHost: x\r\n\r\n",
 			fmt.Sprintf("PUT /v1/kv/lamps/%d?timeout=60s HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\non", i),
-			"GET /v1/watch?prefix=lamps/ HTTP/1.1\r\nHost: x\r\n\r\n",
+			"GET /v1/watch?prefix=lamps/&current=true HTTP/1.1\r\nHost: x\r\n\r\n",
 		}[i%3]
 		waiting[i] = dialWaiting(t, one, request)
 	}

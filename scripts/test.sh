@@ -120,7 +120,7 @@ step_32bit() {
 		# This kernel runs no 386 code. The emulator sometimes crashes programs with many threads, so
 		# these are the packages with few.
 		as_arm() { GODEBUG=asyncpreemptoff=1 GOARCH=arm GOARM=6 go_test -exec qemu-arm-static "$@"; }
-		as_arm ./raft ./raft/wire ./boltlog ./app/envelope ./app/kv ./app/lock ./internal/config ./internal/sys/format ./internal/monitor/health ./internal/seal
+		as_arm ./raft ./raft/wire ./boltlog ./app/envelope ./app/kv ./app/lock ./app/object ./internal/config ./internal/sys/format ./internal/monitor/health ./internal/seal
 		as_arm ./raft/rafttest -run 'Sim$|Founding$|Rescue$|Locks$' -seeds 10
 	fi
 }
