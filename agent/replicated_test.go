@@ -90,6 +90,9 @@ func TestAppBesideTheAgentChangesItsVersionAndIsRestored(t *testing.T) {
 	if err := old.Wait(t.Context()); !errors.Is(err, replicated.ErrOutdated) {
 		t.Errorf("the old program: %v", err)
 	}
+	if _, err := replicated.Open(t.Context(), c, "notes", agent.Versions(&notes{}, nil), replicated.Options{Encoding: "other"}); client.Code(err) != api.CodeConflict {
+		t.Errorf("another program with the same name: %v", err)
+	}
 	expect := func(command, want string) {
 		t.Helper()
 		_, err := o.Propose(t.Context(), []byte(command))

@@ -87,20 +87,26 @@ func (req *request) version() int {
 // openObject writes only if that changes something, so that the start of a program spares the cards.
 func (s *Server) openObject(ctx context.Context, req *request) (any, error) {
 	version := max(req.version(), 1)
+	encoding := req.text("encoding")
 	if req.invalid != nil {
 		return nil, req.invalid
+	}
+	if len(encoding) > object.MaxNameBytes {
+		return nil, badRequest("encoding has %d bytes; give at most %d", len(encoding), object.MaxNameBytes)
 	}
 	if err := s.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
 	switch o, _, _ := s.Objects.State.Get(req.name); {
+	case !o.Admits(encoding):
+		return nil, s.objectRefusal(req.name, object.WrongEncoding)
 	case o.Version > version:
 		return nil, s.objectRefusal(req.name, object.WrongVersion)
 	case o.Version < version || o.Differs(s.Objects.Self):
 		if err := s.Objects.Prepare(ctx); err != nil {
 			return nil, err
 		}
-		if _, _, err := s.changeObject(ctx, req, object.Open(req.name, version, s.Objects.Self)); err != nil {
+		if _, _, err := s.changeObject(ctx, req, object.OpenAs(req.name, encoding, version, s.Objects.Self)); err != nil {
 			return nil, err
 		}
 	}
@@ -169,6 +175,9 @@ func (s *Server) objectRefusal(name string, outcome object.Outcome) error {
 	case object.WrongVersion:
 		o, _, _ := s.Objects.State.Get(name)
 		return fail(http.StatusConflict, api.CodeWrongVersion, "version %d of the object %q is in force; nothing was changed; run a program that has this version", o.Version, name)
+	case object.WrongEncoding:
+		o, _, _ := s.Objects.State.Get(name)
+		return fail(http.StatusConflict, api.CodeConflict, "the object %q belongs to another program, with the encoding %q; nothing was changed; choose another name", name, o.Encoding)
 	case object.TooMany:
 		return fail(http.StatusInsufficientStorage, api.CodeStateFull, "there are %d objects, which is the limit; remove one: edgeraft objects delete NAME", object.MaxObjects)
 	case object.StateFull:

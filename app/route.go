@@ -139,7 +139,7 @@ var serviceCalls = []endpoint{
 var objectCalls = map[string][]endpoint{
 	"": {
 		{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: onObject((*Server).getObject)},
-		{method: http.MethodPut, params: []string{"version", "timeout"}, serve: onObject((*Server).openObject)},
+		{method: http.MethodPut, params: []string{"version", "encoding", "timeout"}, serve: onObject((*Server).openObject)},
 		{method: http.MethodDelete, params: []string{"timeout"}, keyed: true, serve: onObject((*Server).deleteObject)},
 	},
 	"append": {{method: http.MethodPost, params: []string{"version", "timeout"}, body: valueBody, keyed: true, serve: onObject((*Server).appendToObject)}},

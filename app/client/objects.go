@@ -20,9 +20,11 @@ func (c *Client) Object(ctx context.Context, name string) (api.Object, error) {
 	return ask[api.Object](ctx, c, call{method: http.MethodGet, path: objectPath(name)})
 }
 
-// OpenObject creates an object if necessary, and switches it to a version of its code.
-func (c *Client) OpenObject(ctx context.Context, name string, version int) (api.Object, error) {
-	return ask[api.Object](ctx, c, call{method: http.MethodPut, path: objectPath(name), query: url.Values{"version": {strconv.Itoa(version)}}})
+// OpenObject creates an object if necessary, and switches it to a version of its code. An object
+// that was created with another encoding refuses that. The encoding may be empty.
+func (c *Client) OpenObject(ctx context.Context, name, encoding string, version int) (api.Object, error) {
+	q := url.Values{"encoding": {encoding}, "version": {strconv.Itoa(version)}}
+	return ask[api.Object](ctx, c, call{method: http.MethodPut, path: objectPath(name), query: q})
 }
 
 // DeleteObject removes an object with its checkpoint and its commands.

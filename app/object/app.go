@@ -121,8 +121,11 @@ func (a *App) open(o *Object, r record, e raft.Entry) Result {
 		if len(a.objects) >= MaxObjects {
 			return Result{Outcome: TooMany}
 		}
-		o = &Object{Name: r.name, Born: e.Index}
+		o = &Object{Name: r.name, Born: e.Index, Encoding: string(r.data)}
 		a.objects[r.name] = o
+	}
+	if !o.Admits(string(r.data)) {
+		return Result{Outcome: WrongEncoding}
 	}
 	if r.version < o.Version {
 		return Result{Outcome: WrongVersion}

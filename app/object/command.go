@@ -33,13 +33,19 @@ type record struct {
 	number  uint64      // kindOffer, kindPiece
 	bytes   int         // kindOffer: the size; kindPiece: the offset
 	sum     Sum         // stored only for kindOffer and kindPiece
-	data    []byte      // kindAppend, kindPiece
+	data    []byte      // kindAppend, kindPiece; kindOpen: the encoding
 }
 
 // Open encodes the command with which a program starts on a device. It creates the object if necessary,
 // and switches to the version if that is newer.
 func Open(name string, version int, device raft.NodeID) []byte {
-	return record{kind: kindOpen, name: name, version: version, device: device}.encode()
+	return OpenAs(name, "", version, device)
+}
+
+// OpenAs is Open for a program that names the encoding of its commands and checkpoints, in at most
+// MaxNameBytes. An object that was created with another encoding refuses it.
+func OpenAs(name, encoding string, version int, device raft.NodeID) []byte {
+	return record{kind: kindOpen, name: name, version: version, device: device, data: []byte(encoding)}.encode()
 }
 
 // Append encodes a command of a program. Version 0 stands for the version in force.
@@ -79,7 +85,7 @@ func decode(data []byte) (r record, ok bool) {
 	}
 	r.data = in.Rest
 	known := r.kind >= kindOpen && r.kind <= kindDelete
-	return r, !in.Failed && known && r.name != "" && (r.kind != kindOpen || r.version > 0)
+	return r, !in.Failed && known && r.name != "" && (r.kind != kindOpen || (r.version > 0 && len(r.data) <= MaxNameBytes))
 }
 
 func appendText[T ~string | ~[]byte](b []byte, text T) []byte {
@@ -129,6 +135,8 @@ const (
 	Underway Outcome = 8  // another program sends the same checkpoint, and has come to Result.Number
 	Busy     Outcome = 9  // another checkpoint is being sent; offer this one again later
 	Differs  Outcome = 10 // another program had another state at this number
+
+	WrongEncoding Outcome = 11 // the object belongs to another kind of program
 )
 
 // Result is the result of a command.
@@ -146,7 +154,7 @@ func (r Result) encode() []byte {
 func ParseResult(b []byte) (Result, error) {
 	in := wire.Reader{Rest: b}
 	r := Result{Outcome: Outcome(in.Byte()), Born: raft.Index(in.Number()), Number: in.Number()}
-	if !in.End() || r.Outcome > Differs {
+	if !in.End() || r.Outcome > WrongEncoding {
 		return Result{}, fmt.Errorf("these bytes are not the result of a command on an object: %.100x", b)
 	}
 	return r, nil

@@ -72,7 +72,7 @@ func richBench(t *testing.T) *bench {
 
 func TestSnapshotBytes(t *testing.T) {
 	want := "\x11\x01\x01" + // format, version, one object
-		"\x04bank\x01\x44\x00" + // name, born, bytes since the last due command, shift
+		"\x04bank\x00\x01\x44\x00" + // name, encoding, born, bytes since the last due command, shift
 		"\x01\x01\x03old" + // checkpoint: number, version, data
 		"\x02" + "\xe8\x07\x02\x01\x00" + "\xe8\x07\x00\x00\x04data" + // commands: time, version, due, data
 		"\x01" + storedDevice(deviceB) + "\x01" + // differences

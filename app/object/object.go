@@ -59,6 +59,7 @@ type Difference struct {
 type Object struct {
 	Name        string
 	Born        raft.Index // of the entry that created or restored it
+	Encoding    string     // of commands and checkpoints, as the first program named it; may be empty
 	Version     int        // in force
 	Checkpoint  Checkpoint
 	Commands    []Command // after the checkpoint
@@ -75,6 +76,12 @@ func (o *Object) Number() uint64 { return o.Checkpoint.Number + uint64(len(o.Com
 
 // Bytes returns the size that counts towards kv.MaxStateBytes.
 func (o *Object) Bytes() int { return len(o.Checkpoint.Data) + o.Backlog }
+
+// Admits reports whether a program with this encoding may open the object. Its checkpoint would otherwise
+// replace a state that it cannot read.
+func (o *Object) Admits(encoding string) bool {
+	return encoding == "" || o.Encoding == "" || encoding == o.Encoding
+}
 
 // BacklogLimit returns the Backlog beyond which commands are refused.
 func (o *Object) BacklogLimit() int { return len(o.Checkpoint.Data) + MaxBacklogBytes }

@@ -39,7 +39,7 @@ func (a *App) SnapshotHead() []byte {
 }
 
 func (o *Object) append(b []byte) []byte {
-	b = appendText(b, o.Name)
+	b = appendText(appendText(b, o.Name), o.Encoding)
 	b = appendNumbers(b, uint64(o.Born), uint64(o.sinceDue), uint64(o.shift), o.Checkpoint.Number, uint64(o.Checkpoint.Version))
 	b = appendText(b, o.Checkpoint.Data)
 	b = appendNumbers(b, uint64(len(o.Commands)))
@@ -59,6 +59,7 @@ func (o *Object) append(b []byte) []byte {
 
 func readObject(in *wire.Reader) *Object {
 	o := &Object{Name: string(in.Take(in.Size(MaxNameBytes)))}
+	o.Encoding = string(in.Take(in.Size(MaxNameBytes)))
 	o.Born = raft.Index(in.Number())
 	o.sinceDue = in.Size(kv.MaxStateBytes)
 	o.shift = raft.Time(in.Number())

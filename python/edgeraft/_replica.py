@@ -114,7 +114,7 @@ class Replica:
         return applied.result
 
     async def _open(self) -> None:
-        await self._calls._call("PUT", self._path, {"version": self.machine.newest})
+        await self._calls._call("PUT", self._path, {"version": self.machine.newest, "encoding": "python"})
 
     async def _append(self, command: bytes, again: bool = True) -> dict[str, Any]:
         try:
@@ -231,7 +231,9 @@ class Replica:
                 applied = applied._replace(result=_detached(applied.result))
             except Exception as error:  # noqa: BLE001 - only this device copies, so it must not stop
                 applied = applied._replace(result=None, error=TypeError(f"the command took effect, but its result cannot be copied: {error}"))
-        if self._hook and applied.name:  # the state may refer to the arguments
+        if not applied.name:
+            log.warning("command %d at %s is no call of a method, and changes nothing", applied.number, self._path)
+        elif self._hook:  # the state may refer to the arguments
             call = json.loads(data_of(event))
             applied = applied._replace(args=list(call.get("args", [])), kwargs=dict(call.get("kwargs", {})))
         if sender in self._own:

@@ -1,6 +1,7 @@
 package replicated
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -34,7 +35,7 @@ func persist(ctx context.Context, call func() error) error {
 }
 
 func (o *Object) open(ctx context.Context) error {
-	_, err := o.agent.OpenObject(ctx, o.name, o.machine.newest)
+	_, err := o.agent.OpenObject(ctx, o.name, cmp.Or(o.options.Encoding, "go"), o.machine.newest)
 	if client.Code(err) == api.CodeWrongVersion {
 		return fmt.Errorf("%w: %w", ErrOutdated, err)
 	}

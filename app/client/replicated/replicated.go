@@ -41,6 +41,9 @@ type Applied struct {
 
 // Options has the optional settings of an Object.
 type Options struct {
+	// Encoding names the format of the App's commands and snapshots. An object refuses programs with another
+	// one than its first. The default is "go".
+	Encoding string
 	// OnCommand is called after each command. Later commands wait for it, so it may look at the App, but
 	// must not call methods of the Object.
 	OnCommand func(Applied)
