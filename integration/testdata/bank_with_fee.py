@@ -1,7 +1,6 @@
 """Version 2 of examples/bank: each deposit costs 1, and the upgrade pays a bonus once."""
-from bank import Bank, serve
-
 import edgeraft
+from bank import Bank, serve
 
 
 class BankWithFee(Bank):
