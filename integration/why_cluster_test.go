@@ -41,7 +41,7 @@ func networkFaults(t *testing.T) []whyFault {
 		{"it hears nothing, though it is heard", func() { net.Deafen(3, true) }, three, "awaiting_quorum",
 			[]string{"There is no quorum: 2 of 3 voters are needed, and device-3 does not hear device-1 and device-2."}, "edgeraft status", func(string) { net.Deafen(3, false) }, nil},
 		{"two of three are off", func() { two.proc.Kill(); three.proc.Kill() }, one, "awaiting_quorum",
-			[]string{"2 of 3 voters are needed, and device-1 does not hear device-2 and device-3."}, "edgeraft status", func(string) { two.start() }, nil},
+			[]string{"2 of 3 voters are needed, and device-1 does not hear device-2 and device-3."}, "edgeraft status", func(string) { two.start(); three.start() }, nil},
 	}
 }
 
