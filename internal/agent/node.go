@@ -41,6 +41,9 @@ func (a *agent) errNotUp(doing string) error {
 
 // Propose implements app.Node.
 func (a *agent) Propose(ctx context.Context, command []byte) (envelope.Result, error) {
+	if a.current() == nil {
+		return envelope.Result{}, a.errNotUp("propose")
+	}
 	level := a.locks.State().Level() // before the commit, because another caller may raise it meanwhile
 	result, err := a.commit(ctx, command)
 	// At the higher level the table may have keys to forget. If a member lacks it, the refusal stands.
