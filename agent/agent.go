@@ -162,5 +162,6 @@ func (a *Agent) OpenPage(ctx context.Context, port int) (api.Page, error) {
 }
 
 // Client returns a client of the agent's socket, for the built-in keys and values, locks,
-// membership and backups.
+// membership and backups. Its calls fail while there is no socket. The function Run waits for the
+// socket; a program that runs the agent itself can wait with Status.
 func (a *Agent) Client() *client.Client { return a.client }

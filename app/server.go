@@ -163,6 +163,9 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, cancel := req.context()
 	defer cancel()
+	if err := s.awaitStart(ctx, e, req); err != nil {
+		return req.refuse(err)
+	}
 	answer, err := e.serve(s, ctx, req)
 	if err == nil && answer != nil {
 		writeJSON(w, http.StatusOK, answer)

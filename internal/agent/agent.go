@@ -34,6 +34,10 @@ type agent struct {
 	program *Program       // the program that contains this agent, or nil
 	// volatile: the data directory lies in memory, and the settings do not allow that.
 	volatile bool
+	// foundedAlone is closed when the program has founded its cluster of one device, or will not do so.
+	foundedAlone chan struct{}
+	// awaitsFounders: the program founds its cluster with other devices, and no call has seen that done.
+	awaitsFounders atomic.Bool
 
 	// The replicated state.
 	app    *machine // contains store, the locks, and the state of program
@@ -72,6 +76,8 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 		events:   app.NewEvents(),
 		volatile: cfg.VolatileStorage != config.VolatileAllow && doctor.IsVolatile(cfg.DataDir),
 	}
+	a.foundedAlone = make(chan struct{})
+	a.awaitsFounders.Store(o.program != nil && !a.founded && foundingConfig(cfg, opened.Identity).Expect > 1)
 	a.store = kv.New(kv.Options{Restored: a.watchers.Restored, Observe: a.keysChanged})
 	a.app = newMachine(a.store, o.program)
 	a.lessor = lock.NewLessor(&a.app.locks.State, opened.Identity.ID)

@@ -39,6 +39,15 @@ func (a *agent) errNotUp(doing string) error {
 	return fmt.Errorf("%s: without a cluster key %w", doing, raft.ErrNotFounded)
 }
 
+// errNoMembers is the error of a check of all members on a device that knows none.
+func (a *agent) errNoMembers() error {
+	const doing = "check the versions of the members"
+	if a.current() == nil {
+		return a.errNotUp(doing)
+	}
+	return fmt.Errorf("%s: %w", doing, raft.ErrNotFounded)
+}
+
 // Propose implements app.Node.
 func (a *agent) Propose(ctx context.Context, command []byte) (envelope.Result, error) {
 	if a.current() == nil {

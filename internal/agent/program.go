@@ -66,9 +66,10 @@ func (p *Program) Run(ctx context.Context) error {
 }
 
 // begin makes an agent the newest one, and founds a cluster if the program wants that. Then it watches the
-// program until ctx ends. Without a program, begin does nothing.
+// program until ctx ends. Without a program, it only lets the calls in AwaitStart go on.
 func (p *Program) begin(ctx context.Context, a *agent) error {
 	if p == nil {
+		close(a.foundedAlone)
 		return nil
 	}
 	p.mu.Lock()
@@ -82,8 +83,14 @@ func (p *Program) begin(ctx context.Context, a *agent) error {
 			return fmt.Errorf("found a cluster of one device: %w", err)
 		}
 	}
+	close(a.foundedAlone)
 	a.watchProgram(ctx)
 	return nil
+}
+
+// AwaitSocket waits until the socket of the agent takes calls.
+func (p *Program) AwaitSocket(ctx context.Context) error {
+	return p.withAgent(ctx, func(*running) error { return nil })
 }
 
 // withAgent waits for the agent, and calls f with it. If that agent stops and another one follows, it

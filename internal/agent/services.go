@@ -77,6 +77,9 @@ func (a *agent) requireLevel(ctx context.Context, level int) error {
 		if err != nil {
 			return err
 		}
+		if len(f.Status.Members) == 0 { // its cluster may appear before the caller proposes
+			return a.errNoMembers()
+		}
 		older, unknown := f.Below(level)
 		if len(older)+len(unknown) == 0 {
 			return nil

@@ -1,0 +1,29 @@
+package app
+
+import (
+	"context"
+	"slices"
+)
+
+// startingNode is a Node whose socket answers before the device can serve calls.
+type startingNode interface {
+	// AwaitStart waits for a device that starts without a person's help. It returns at once on any other.
+	AwaitStart(ctx context.Context) error
+	// AwaitFounders does the same for a cluster that several devices are founding.
+	AwaitFounders(ctx context.Context) error
+}
+
+// awaitStart holds back a call that would wait for a leader a moment later. It does so before the
+// handler runs, because a handler decides by the members and the state, and a starting device has neither.
+func (s *Server) awaitStart(ctx context.Context, e endpoint, req *request) error {
+	node, starts := s.Node.(startingNode)
+	waitsForCluster := slices.Contains(e.params, "timeout") && req.query["consistency"] != "stale"
+	// The exempt calls with a timeout are streams. They wait without end, and tell their caller so.
+	if !starts || !waitsForCluster || e.exempt {
+		return nil
+	}
+	if err := node.AwaitStart(ctx); err != nil || !e.keyed {
+		return err
+	}
+	return node.AwaitFounders(ctx)
+}
