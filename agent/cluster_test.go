@@ -3,6 +3,7 @@ package agent_test
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"io"
 	"slices"
 	"strconv"
@@ -19,7 +20,7 @@ import (
 )
 
 // patience only ends a test that would hang.
-const patience = time.Minute
+const patience = 3 * time.Minute
 
 // site has the settings of the devices a, b, c and so on, which may run different programs over time.
 type site struct {
@@ -31,12 +32,18 @@ type site struct {
 // newSite returns n devices. The first ones found the cluster, and the others join it.
 func newSite(t *testing.T, n, founders int) *site {
 	t.Parallel()
+	return newHeavySite(t, n, founders)
+}
+
+// newHeavySite is newSite for a test that runs alone. With the race detector, a large state stops the
+// whole process for seconds, and with it the elections of other tests.
+func newHeavySite(t *testing.T, n, founders int) *site {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	t.Cleanup(cancel)
 	s := &site{t: t, ctx: ctx}
 	key, at := agent.NewKey(), addresses(t, n)
 	for i := range n {
-		c := agent.Config{Dir: t.TempDir(), Key: key, Peers: at, Log: io.Discard, Settings: map[string]string{
+		c := agent.Config{Dir: t.TempDir(), Key: key, Peers: at, Log: t.Output(), Settings: map[string]string{
 			"udp.listen": at[i], "name": string(rune('a' + i)), "volatile_storage": "allow",
 		}}
 		if i < founders {
@@ -87,7 +94,7 @@ func (s *site) startPackaged(device int) *process {
 	s.check(err)
 	cfg.Peers, cfg.Discovery = c.Peers, config.DiscoveryOff
 	return s.launch(&process{socket: client.New(cfg.Socket)}, func(ctx context.Context) error {
-		return internal.Run(ctx, cfg, io.Discard, nil)
+		return internal.Run(ctx, cfg, c.Log, nil)
 	})
 }
 
@@ -198,10 +205,14 @@ func (p *process) voters(n int) {
 	})
 }
 
-// propose commits a command, also across a change of leader, and checks its result.
+// propose commits a command once, also across a slow change of leader, and checks its result.
 func (p *process) propose(command, want string) {
 	p.t.Helper()
-	got, err := p.socket.Propose(p.ctx, []byte(command))
+	once := p.socket.WithKey(client.Key{Text: rand.Text()})
+	got, err := once.Propose(p.ctx, []byte(command))
+	for client.Code(err) == api.CodeNoLeader || client.Code(err) == api.CodeOutcomeUnknown {
+		got, err = once.Propose(p.ctx, []byte(command))
+	}
 	if err != nil || string(got.Result) != want {
 		p.t.Fatalf("propose %.20q: %q, %v; want %s", command, got.Result, err, want)
 	}
@@ -209,7 +220,7 @@ func (p *process) propose(command, want string) {
 
 func (p *process) backup() []byte {
 	p.t.Helper()
-	body, _, err := p.socket.Backup(p.ctx, client.BackupOptions{})
+	body, _, err := p.socket.Backup(p.ctx, client.BackupOptions{Timeout: time.Minute})
 	p.check(err)
 	defer body.Close()
 	file, err := io.ReadAll(body)

@@ -34,7 +34,7 @@ func (s *site) fullTable() []byte {
 }
 
 func TestFullTableOfKeys(t *testing.T) {
-	s := newSite(t, 1, 1)
+	s := newHeavySite(t, 1, 1)
 	p := s.foundPackaged(0)
 	p.voters(1)
 	s.check(p.restore(s.fullTable()))

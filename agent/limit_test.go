@@ -20,7 +20,7 @@ func (b *ballast) Restore(data []byte) error { b.mib = len(data) >> 20; return n
 
 // TestBackupLimit: a finding comes while a backup still works, and beyond the limit the error is clear.
 func TestBackupLimit(t *testing.T) {
-	s := newSite(t, 1, 1)
+	s := newHeavySite(t, 1, 1)
 	p := s.run(0, &ballast{})
 	p.propose(strings.Repeat("x", 33), "")
 	_, _, err := p.socket.Backup(s.ctx, client.BackupOptions{})

@@ -2,11 +2,14 @@ package agent_test
 
 import (
 	"context"
+	"io"
+	"net"
+	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/agent"
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/app/client"
 )
 
 // TestFirstCallOfAProgram: a program may use its client at once, in a new cluster and after a restart.
@@ -26,16 +29,33 @@ func TestFirstCallOfAProgram(t *testing.T) {
 	}
 }
 
-// TestWriteWaitsForTheFounders: devices that found their cluster by themselves do not ask for `edgeraft init`.
+// TestWriteWaitsForTheFounders: a write at the socket waits for the other founders, like Agent.Propose.
 func TestWriteWaitsForTheFounders(t *testing.T) {
 	s := newSite(t, 2, 2)
 	a := s.run(0, bank(0))
 	a.until("the search for b", func(st api.Status) bool { return st.Founding != nil })
-	written := make(chan error, 1)
-	go func() {
-		_, err := a.socket.Put(s.ctx, "door", []byte("open"), client.PutOptions{})
-		written <- err
-	}()
+	if got := a.put("1s"); !strings.Contains(got, "gave up waiting for the 2 devices") || !strings.Contains(got, api.CodeNotFounded) {
+		t.Errorf("without b: %s", got)
+	}
+	written := make(chan string, 1)
+	go func() { written <- a.put("60s") }()
 	s.run(1, bank(0))
-	s.check(<-written)
+	if got := <-written; !strings.HasPrefix(got, `{"index":`) {
+		t.Errorf("with b: %s", got)
+	}
+}
+
+// put writes a key with a timeout, which package client cannot set. It returns the answer or the error.
+func (p *process) put(timeout string) string {
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+		return net.Dial("unix", p.socket.Socket())
+	}}
+	request, _ := http.NewRequestWithContext(p.ctx, http.MethodPut, "http://edgeraft/v1/kv/door?timeout="+timeout, nil)
+	answer, err := transport.RoundTrip(request)
+	if err != nil {
+		return err.Error()
+	}
+	defer answer.Body.Close()
+	body, _ := io.ReadAll(answer.Body)
+	return string(body)
 }
