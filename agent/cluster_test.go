@@ -5,6 +5,8 @@ import (
 	"context"
 	"crypto/rand"
 	"io"
+	"net"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -216,6 +218,24 @@ func (p *process) propose(command, want string) {
 	if err != nil || string(got.Result) != want {
 		p.t.Fatalf("propose %.20q: %q, %v; want %s", command, got.Result, err, want)
 	}
+}
+
+func (p *process) transport() *http.Transport {
+	return &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+		return net.Dial("unix", p.socket.Socket())
+	}}
+}
+
+// send makes a call with a timeout, which package client cannot set. It returns the answer or the error.
+func (p *process) send(method, target string, body []byte) string {
+	request, _ := http.NewRequestWithContext(p.ctx, method, "http://edgeraft"+target, bytes.NewReader(body))
+	answer, err := p.transport().RoundTrip(request)
+	if err != nil {
+		return err.Error()
+	}
+	defer answer.Body.Close()
+	text, _ := io.ReadAll(answer.Body)
+	return string(text)
 }
 
 func (p *process) backup() []byte {

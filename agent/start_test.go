@@ -2,9 +2,6 @@ package agent_test
 
 import (
 	"context"
-	"io"
-	"net"
-	"net/http"
 	"strings"
 	"testing"
 
@@ -34,28 +31,13 @@ func TestWriteWaitsForTheFounders(t *testing.T) {
 	s := newSite(t, 2, 2)
 	a := s.run(0, bank(0))
 	a.until("the search for b", func(st api.Status) bool { return st.Founding != nil })
-	if got := a.put("1s"); !strings.Contains(got, "gave up waiting for the 2 devices") || !strings.Contains(got, api.CodeNotFounded) {
+	if got := a.send("PUT", "/v1/kv/door?timeout=1s", nil); !strings.Contains(got, "gave up waiting for the 2 devices") || !strings.Contains(got, api.CodeNotFounded) {
 		t.Errorf("without b: %s", got)
 	}
 	written := make(chan string, 1)
-	go func() { written <- a.put("60s") }()
+	go func() { written <- a.send("PUT", "/v1/kv/door?timeout=60s", nil) }()
 	s.run(1, bank(0))
 	if got := <-written; !strings.HasPrefix(got, `{"index":`) {
 		t.Errorf("with b: %s", got)
 	}
-}
-
-// put writes a key with a timeout, which package client cannot set. It returns the answer or the error.
-func (p *process) put(timeout string) string {
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
-		return net.Dial("unix", p.socket.Socket())
-	}}
-	request, _ := http.NewRequestWithContext(p.ctx, http.MethodPut, "http://edgeraft/v1/kv/door?timeout="+timeout, nil)
-	answer, err := transport.RoundTrip(request)
-	if err != nil {
-		return err.Error()
-	}
-	defer answer.Body.Close()
-	body, _ := io.ReadAll(answer.Body)
-	return string(body)
 }

@@ -2,10 +2,12 @@ package app
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/object"
@@ -156,7 +158,9 @@ func (s *Server) findObject(ctx context.Context, name string, recent func(object
 
 // changeObject commits a command, and returns its result and its index. A refusal is an error.
 func (s *Server) changeObject(ctx context.Context, req *request, command []byte) (object.Result, uint64, error) {
-	applied, err := s.submit(ctx, req, command)
+	// The pieces of one checkpoint can fill a small log until the next snapshot.
+	logFull := func(err error) bool { return errors.Is(err, raft.ErrLogFull) }
+	applied, err := repeat(ctx, logFull, func() (envelope.Result, error) { return s.submit(ctx, req, command) })
 	if err != nil {
 		return object.Result{}, 0, err
 	}

@@ -21,8 +21,6 @@ const (
 	// committed before the next one is proposed, so that a restore does not delay the commands of
 	// other callers.
 	restorePiece = 64 << 10
-	// pieceRetry is the wait before a refused piece is proposed again.
-	pieceRetry = 100 * time.Millisecond
 	// abortTimeout bounds the attempt to abort a failed restore.
 	abortTimeout = 5 * time.Second
 )
@@ -127,20 +125,7 @@ func (r *restorer) commit(command []byte) (envelope.Result, error) {
 // propose repeats a command until it is committed, or until ctx ends. Each command of a restore can
 // be repeated without harm.
 func (r *restorer) propose(ctx context.Context, command []byte) (envelope.Result, error) {
-	for {
-		applied, err := r.server.Node.Propose(ctx, command)
-		if err == nil {
-			return applied, nil
-		}
-		if !mayRepeat(err) {
-			return envelope.Result{}, err
-		}
-		select {
-		case <-time.After(pieceRetry):
-		case <-ctx.Done():
-			return envelope.Result{}, err
-		}
-	}
+	return repeat(ctx, mayRepeat, func() (envelope.Result, error) { return r.server.Node.Propose(ctx, command) })
 }
 
 func mayRepeat(err error) bool {

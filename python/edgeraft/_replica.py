@@ -24,6 +24,10 @@ if TYPE_CHECKING:
 QUICK_CHECK = 0.0002
 CHECK_SHARE = 20
 MAX_CALLS = 32  # at the agent at a time; further ones wait here
+# After these codes a checkpoint is offered again, with pauses in seconds. Each offer may write to the cards.
+NO_ROOM = {"log_full", "disk_full", "state_full"}
+FIRST_ROOM_PAUSE = 1
+LAST_ROOM_PAUSE = 60
 
 Hook = Callable[[Applied], object]
 log = logging.getLogger("edgeraft")
@@ -48,17 +52,18 @@ class Replica:
         self._follower: object = None  # the thread or task that applies
         self._answer: Answer | None = None
         self._unsent: tuple[dict[str, Any], bytes] | None = None  # the newest checkpoint that is not stored yet
+        self._no_room = False  # the cluster had none for the last checkpoint
         self._problem: StateError | None = None  # why the state cannot be stored
         self._problem_is_new = False
         self._check_at = 0.0
         self._stops: list[Callable[[], object]] = []
 
     async def start(self) -> None:
-        """Returns when the object has caught up. A program that ends soon has then stored what was due."""
+        """Returns when the object has caught up. A program that ends soon has then stored what was due, if there is room."""
         await self._open()
         self._stops = [self._io.start(self._run(self._follow)), self._io.start(self._run(self._store))]
         try:
-            await self._until(lambda: self._caught_up and self._unsent is None)
+            await self._until(lambda: self._caught_up and (self._unsent is None or self._no_room))
         except BaseException:
             self.close()
             raise
@@ -277,6 +282,7 @@ class Replica:
             log.exception("on_command failed for command %d", applied.number)
 
     async def _store(self) -> None:
+        pause = FIRST_ROOM_PAUSE
         while True:
             await self._until(lambda: self._unsent is not None, patient=True)
             sending = self._unsent
@@ -288,7 +294,15 @@ class Replica:
                     continue
                 if error.code != "unknown_position":
                     log.error("a checkpoint was not stored: %s", error)
+                if error.code in NO_ROOM:  # an object whose commands are at their limit gets no later checkpoint
+                    self._no_room = True
+                    self._wake()
+                    await self._io.sleep(pause)
+                    pause = min(2 * pause, LAST_ROOM_PAUSE)
+                    continue
+            pause = FIRST_ROOM_PAUSE
             with self._guard:
+                self._no_room = False
                 if self._unsent is sending:
                     self._unsent = None
             self._wake()

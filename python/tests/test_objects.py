@@ -8,8 +8,10 @@ import threading
 import unittest
 from collections import defaultdict
 from contextlib import closing
+from unittest import mock
 
 import edgeraft
+from edgeraft._calls import AsyncEdgeraft
 from edgeraft._http import Asyncio
 
 ME = f"python{sys.version_info.minor}-"  # several versions share the agent
@@ -119,6 +121,22 @@ class TestObjects(unittest.TestCase):
         bank.inflate(5 << 20)
         self.fails("too_large", bank.deposit, "x" * 20_000, 1)
         self.assertEqual(len(self.replicate(Bank()).accounts), 3)
+
+    def test_a_checkpoint_without_room_is_repeated(self):
+        call, room, stored = AsyncEdgeraft._call, threading.Event(), threading.Event()
+
+        async def refuse(calls, method, path, *rest):
+            if path.endswith("/checkpoint") and not room.is_set():
+                raise edgeraft.Error("log_full", "the log is full")
+            answer = await call(calls, method, path, *rest)
+            if path.endswith("/checkpoint"):
+                stored.set()
+            return answer
+
+        with mock.patch.object(AsyncEdgeraft, "_call", refuse):
+            self.replicate(Bank())  # its first version makes a checkpoint due, and no command follows
+            room.set()
+            self.assertTrue(stored.wait(120))
 
     def test_nothing_changes_only_one_copy(self):
         class Notes:

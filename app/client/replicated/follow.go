@@ -13,6 +13,17 @@ import (
 // retryPause is the wait for an agent that is away or has no leader.
 const retryPause = 200 * time.Millisecond
 
+// The waits before a checkpoint is offered again to a cluster without room. Each offer may write to the cards.
+const (
+	firstRoomPause = time.Second
+	lastRoomPause  = time.Minute
+)
+
+func lacksRoom(err error) bool {
+	code := client.Code(err)
+	return code == api.CodeLogFull || code == api.CodeDiskFull || code == api.CodeStateFull
+}
+
 // checkpoint is a state that is to be stored.
 type checkpoint struct {
 	at    api.Position
@@ -84,7 +95,7 @@ func (o *Object) take(e api.ObjectEvent) (*Applied, error) {
 
 // store sends the newest checkpoint that is due.
 func (o *Object) store(ctx context.Context) error {
-	for {
+	for pause := firstRoomPause; ; {
 		var c *checkpoint
 		if err := o.await(ctx, func() bool { c = o.unsent; return c != nil }); err != nil {
 			return err
@@ -94,10 +105,21 @@ func (o *Object) store(ctx context.Context) error {
 			o.options.Report(fmt.Errorf("store the checkpoint of %s with %d bytes: %w", o.name, len(c.state), err))
 		}
 		o.mu.Lock()
-		if o.unsent == c {
+		o.noRoom = lacksRoom(err)
+		if o.unsent == c && !o.noRoom { // an object whose commands are at their limit gets no later checkpoint
 			o.unsent = nil
 		}
 		o.wake()
 		o.mu.Unlock()
+		if !lacksRoom(err) {
+			pause = firstRoomPause
+			continue
+		}
+		select {
+		case <-time.After(pause):
+			pause = min(2*pause, lastRoomPause)
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
 }

@@ -66,6 +66,7 @@ type Object struct {
 	callers int                     // of Propose
 	results map[api.Position][]byte // kept only while there are callers
 	unsent  *checkpoint
+	noRoom  bool          // the cluster had none for the last checkpoint
 	moved   chan struct{} // closed and replaced after each step
 }
 
@@ -83,7 +84,7 @@ func Open(ctx context.Context, agent *client.Client, name string, app App, optio
 	o.tasks.Go(func() { o.stop(o.follow(o.life)) })
 	o.tasks.Go(func() { o.stop(o.store(o.life)) })
 	// A program that ends soon has then stored what was due.
-	if err := o.await(ctx, func() bool { return o.machine.caughtUp && o.unsent == nil }); err != nil {
+	if err := o.await(ctx, func() bool { return o.machine.caughtUp && (o.unsent == nil || o.noRoom) }); err != nil {
 		o.Close()
 		return nil, fmt.Errorf("catch up with the object %s: %w", name, err)
 	}

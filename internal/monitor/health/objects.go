@@ -29,7 +29,7 @@ func objectUnsaved(f *Facts) (all []found) {
 		if o.CommandBytes > (o.CheckpointBytes+o.LimitBytes)/2 {
 			all = append(all, found{
 				text:   fmt.Sprintf("No program stores a checkpoint of the object %s, which takes no more commands at %s.", o.Name, format.Size(uint64(o.LimitBytes))),
-				detail: "Its program does not run, or its state is too large or no JSON. No command is dropped.",
+				detail: "Its program does not run, its state is too large or no JSON, or the cluster has no room. No command is dropped.",
 				next:   "edgeraft objects list   (then start its program, and read its log)",
 			})
 		}

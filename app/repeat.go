@@ -1,0 +1,21 @@
+package app
+
+import (
+	"context"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/envelope"
+)
+
+// pieceRetry is the wait before a refused command is proposed again.
+const pieceRetry = 100 * time.Millisecond
+
+// repeat calls propose until it succeeds, its error is none to repeat, or ctx ends.
+func repeat(ctx context.Context, again func(error) bool, propose func() (envelope.Result, error)) (envelope.Result, error) {
+	for {
+		applied, err := propose()
+		if err == nil || !again(err) || !pause(ctx, pieceRetry) {
+			return applied, err
+		}
+	}
+}
