@@ -9,10 +9,14 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 // sseType is the content type of server-sent events (HTML Living Standard, section 9.2).
 const sseType = "text/event-stream"
+
+// idSeparator stands between the index and the cluster in the id of an event.
+const idSeparator = "@"
 
 func (req *request) wantsSSE() bool { return strings.Contains(req.r.Header.Get("Accept"), sseType) }
 
@@ -28,16 +32,31 @@ func (req *request) streamStart() (from uint64, given bool) {
 		return req.uint("from")
 	}
 	text := req.r.Header.Get("Last-Event-ID")
-	last, err := strconv.ParseUint(text, 10, 64)
-	if err != nil || last == math.MaxUint64 {
+	index, cluster, named := strings.Cut(text, idSeparator)
+	last, err := strconv.ParseUint(index, 10, 64)
+	if err != nil || last == math.MaxUint64 || (named && cluster == "") {
 		req.refuseValue(badRequest("Last-Event-ID: %s: give the id of an event", text))
 	}
 	return last + 1, true
 }
 
+// streamCluster returns the cluster to which the index of streamStart belongs, or "" if the caller does not say.
+func (req *request) streamCluster() string {
+	if _, cluster, named := strings.Cut(req.r.Header.Get("Last-Event-ID"), idSeparator); named && req.resumesSSE() {
+		return cluster
+	}
+	return req.text("cluster")
+}
+
+// wasRecovered reports whether a recover has made the cluster, whose log then uses lost indexes again.
+func wasRecovered(cluster string) bool {
+	id, err := raft.ParseClusterID(cluster)
+	return err == nil && id.Recovered()
+}
+
 // asSSE frames the JSON lines of a stream as server-sent events. An event gets an id only if the
-// stream can resume after it.
-func asSSE(lines []byte) ([]byte, error) {
+// stream can resume after it. idSuffix follows the index in each id.
+func asSSE(lines []byte, idSuffix string) ([]byte, error) {
 	var out []byte
 	for line := range bytes.Lines(lines) {
 		var e struct {
@@ -52,7 +71,7 @@ func asSSE(lines []byte) ([]byte, error) {
 		case e.Error != nil:
 			out = append(out, "event: end\n"...)
 		case !e.More && e.Kind != api.KindPresent && e.Kind != api.KindNoLeader:
-			out = fmt.Appendf(out, "id: %d\n", max(e.Index, e.Seq))
+			out = fmt.Appendf(out, "id: %d%s\n", max(e.Index, e.Seq), idSuffix)
 		}
 		out = fmt.Appendf(out, "data: %s\n", line)
 	}

@@ -5,8 +5,11 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 // flushRecorder ends its request after the first part of a stream.
@@ -42,6 +45,42 @@ func TestServerSentEvents(t *testing.T) {
 		}
 		if got := w.Header().Get("Content-Type"); w.Code == http.StatusOK && got != sseType {
 			t.Errorf("%s has the type %s", c.path, got)
+		}
+	}
+}
+
+// TestEventIDsAcrossARecover: the log of a recovered cluster uses lost indexes again, so a bare one proves nothing.
+func TestEventIDsAcrossARecover(t *testing.T) {
+	first := raft.ClusterIDFrom([16]byte{1})
+	second := raft.SuccessorID(first, [16]byte{2})
+	third := raft.SuccessorID(second, [16]byte{3})
+	const refused = `"code":"unknown_position"`
+	for _, c := range []struct {
+		cluster             raft.ClusterID
+		query, lastID, want string
+	}{
+		{first, "", "1", "id: 2\n"},
+		{first, "progress=true", "1", "id: 2@" + first.String() + "\n"},
+		{first, "", "1@" + second.String(), refused},
+		{second, "", "1", refused},
+		{second, "current=true", "1", refused},
+		{second, "cluster=" + second.String(), "1", "id: 2@" + second.String() + "\n"},
+		{second, "from=1", "", "id: 1@" + second.String() + "\n"},
+		{second, "", "1@" + second.String(), "id: 2@" + second.String() + "\n"},
+		{third, "", "1@" + second.String(), refused},
+		{third, "", "1@", "bad_request"},
+	} {
+		s := serve(t, limits{}, historyBytes)
+		s.node.status.Cluster.ID = c.cluster.String()
+		s.call("PUT", "/v1/kv/a", "1")
+		s.call("PUT", "/v1/kv/a", "2")
+		ctx, cancel := context.WithCancel(t.Context())
+		r := httptest.NewRequestWithContext(ctx, "GET", "http://localhost/v1/watch?"+c.query, nil)
+		r.Header = http.Header{"Accept": {sseType}, "Last-Event-Id": {c.lastID}, "User-Agent": {"browser"}}
+		w := flushRecorder{httptest.NewRecorder(), cancel}
+		s.server.ServeHTTP(w, r)
+		if !strings.Contains(w.Body.String(), c.want) {
+			t.Errorf("%v, ?%s after %q sends\n%s\nwant %q", c.cluster, c.query, c.lastID, w.Body, c.want)
 		}
 	}
 }

@@ -28,6 +28,8 @@ type watcher struct {
 	applied uint64 // the applied index of this device at the start
 	begun   bool   // the header is sent
 	broken  bool   // a write has failed
+	// idSuffix names the cluster in the ids of server-sent events; "" for bare indexes.
+	idSuffix string
 }
 
 // serve runs a stream until the caller disconnects or is too slow, the server stops, or run fails. An
@@ -131,7 +133,7 @@ func (w *watcher) sendPiece(size, offset int, encode func(*bytes.Buffer)) (last 
 	contentType := "application/x-ndjson"
 	if w.req.wantsSSE() {
 		contentType = sseType
-		if body, err = asSSE(body); err != nil {
+		if body, err = asSSE(body, w.idSuffix); err != nil {
 			return false, err
 		}
 	}

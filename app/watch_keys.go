@@ -32,7 +32,7 @@ type keyWatcher struct {
 // watch streams the changes from ?from= on, or the new ones. With ?current=true, the present keys come first.
 func (s *Server) watch(ctx context.Context, req *request) (any, error) {
 	w := &keyWatcher{
-		watcher: &watcher{server: s, req: req}, prefix: req.text("prefix"), cluster: req.text("cluster"),
+		watcher: &watcher{server: s, req: req}, prefix: req.text("prefix"), cluster: req.streamCluster(),
 		progress: req.flag("progress"), stale: req.query["consistency"] == "stale",
 	}
 	from, given := req.streamStart()
@@ -90,10 +90,16 @@ func (w *keyWatcher) begin(ctx context.Context, confirmed bool) error {
 	switch {
 	case w.from != 0 && w.cluster != "" && cluster != "" && w.cluster != cluster:
 		return w.unknownPosition("index %d belongs to the cluster %s, and this device to %s", w.from, w.cluster, cluster)
+	case w.req.resumesSSE() && w.cluster == "" && wasRecovered(cluster):
+		return w.unknownPosition("the event before index %d may belong to the time before a recover", w.from)
 	case confirmed && w.from > w.applied+1:
 		return w.unknownPosition("the log ends at index %d, so index %d belongs to another cluster, or to the time before a recover", w.applied, w.from)
 	}
 	w.cluster = cluster
+	// Clients may read an id as a number, so it stays one unless they ask, or an index has had two meanings.
+	if cluster != "" && (w.progress || wasRecovered(cluster)) {
+		w.idSuffix = idSeparator + cluster
+	}
 	w.req.w.Header().Set(api.HeaderCluster, cluster)
 	if w.current {
 		return w.sendPresent()

@@ -39,6 +39,9 @@ func successorHash(old ClusterID, random []byte) []byte {
 // recovered reports whether SuccessorID created c.
 func (c ClusterID) recovered() bool { return c[6]>>4 == 8 }
 
+// Recovered reports whether the cluster was made by a recovery.
+func (c ClusterID) Recovered() bool { return c.recovered() }
+
 // Succeeds reports whether SuccessorID created c from old.
 func (c ClusterID) Succeeds(old ClusterID) bool {
 	if c.IsZero() || old.IsZero() || !c.recovered() {

@@ -20,6 +20,7 @@ var watchCommand = command{
 	example: "edgeraft watch --current door/\nedgeraft watch --from 1 --json",
 	define: func(fs *flag.FlagSet) action {
 		from := fs.Uint64("from", 0, "first `INDEX` wanted (0: only new ones)")
+		cluster := fs.String("cluster-id", "", "refuse --from unless the cluster still has this `UUID`, which a recover changes")
 		prefix := prefixFlag(fs)
 		current := fs.Bool("current", false, "first the present keys, then every change")
 		stale := fs.Bool("stale", false, "begin at the state of this device, also without a leader")
@@ -28,7 +29,10 @@ var watchCommand = command{
 			if *current && *from > 0 {
 				return usageError{"--current begins with the present keys; leave --from out"}
 			}
-			opts := client.WatchOptions{From: *from, Prefix: inv.prefix(prefix), Current: *current, Stale: *stale}
+			if *cluster != "" && *from == 0 {
+				return usageError{"--cluster-id says whose index --from is; give both"}
+			}
+			opts := client.WatchOptions{From: *from, Cluster: *cluster, Prefix: inv.prefix(prefix), Current: *current, Stale: *stale}
 			return inv.follow(ctx, *giveUp, func(agent *client.Client, r client.Reconnect) error {
 				return agent.Follow(ctx, opts, r, func(e api.Event) error {
 					if e.Kind == api.KindCurrent && !inv.json {

@@ -287,3 +287,21 @@ func TestExitCodes(t *testing.T) {
 		}
 	}
 }
+
+func TestWatchRefusesAnIndexOfAnotherCluster(t *testing.T) {
+	for args, want := range map[string]string{
+		"--from 5 --cluster-id c":    "5  put  a = v",
+		"--from 5 --cluster-id lost": "another cluster now (c, before: lost)",
+		"--cluster-id c":             "give both",
+	} {
+		ctx, cancel := context.WithCancel(t.Context())
+		handler := &watchAgent{applied: "40", cluster: "c", streams: []string{event(5, "a", false)}, ended: cancel}
+		agent := serveFake(t, "", handler.ServeHTTP)
+		var out bytes.Buffer
+		code := run(ctx, append([]string{"watch", "--socket", agent.socket}, strings.Fields(args)...), nil, &out, &out, []string{"HOME=" + t.TempDir()})
+		if printed := strings.Contains(out.String(), "5  put"); !strings.Contains(out.String(), want) || printed != (code == 0) {
+			t.Errorf("%s: exit code %d, printed:\n%s", args, code, out.String())
+		}
+		cancel()
+	}
+}
