@@ -3,6 +3,8 @@ package object
 import (
 	"slices"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 func (b *bench) wantStored(name, state string, commands int) {
@@ -110,4 +112,23 @@ func TestDifferenceLastsUntilItIsOutdated(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestNewVersionIsUnsavedUntilItsCheckpoint(t *testing.T) {
+	b := newBench(t, "bank")
+	expect := func(when string, now, want raft.Time) {
+		t.Helper()
+		o := b.object("bank")
+		if got := o.UnsavedVersionFor(now); got != want {
+			t.Errorf("%s: %d ms, want %d", when, got, want)
+		}
+	}
+	expect("at the first version", b.now+500, 0)
+	b.want(Done, Open("bank", 2, deviceA))
+	expect("on a device whose clock is behind", b.now-1, 0)
+	b.now += 100
+	b.want(Done, Append("bank", 2, []byte("x")))
+	expect("after the switch", b.now+500, 600)
+	b.send(b.upload("bank", deviceA, []byte("state")))
+	expect("after the checkpoint", b.now+500, 0)
 }

@@ -174,3 +174,17 @@ func (o *Object) differ(d Difference) {
 func (o *Object) forget(outdated func(Difference) bool) {
 	o.Differences = slices.DeleteFunc(slices.Clone(o.Differences), outdated)
 }
+
+// UnsavedVersionFor returns for how long a version above the first has been in force without a checkpoint,
+// in milliseconds. A program stores one as soon as it has converted the state.
+func (o *Object) UnsavedVersionFor(now raft.Time) raft.Time {
+	if o.Version == 1 || o.Checkpoint.Version == o.Version {
+		return 0
+	}
+	for _, c := range slices.Backward(o.Commands) {
+		if c.Version != 0 {
+			return raft.Time(max(int64(now+o.shift-c.Time), 0))
+		}
+	}
+	return 0
+}

@@ -51,7 +51,9 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 		return f, err
 	}
 	fillNode(s, st)
+	f.UnsavedVersionFor = map[string]time.Duration{}
 	for _, o := range a.app.objects.List() {
+		f.UnsavedVersionFor[o.Name] = time.Duration(o.UnsavedVersionFor(d.server.ClusterTime())) * time.Millisecond
 		s.Objects = append(s.Objects, app.ShowObject(s.Cluster.ID, o))
 		s.State.Bytes += uint64(o.Bytes())
 	}

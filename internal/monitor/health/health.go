@@ -43,6 +43,8 @@ type Facts struct {
 	FailedJobs []FailedJob
 	// KeysRefusedFor is the time until the table of idempotency keys has room again; 0: it refuses none.
 	KeysRefusedFor time.Duration
+	// UnsavedVersionFor has, by the name of an object, for how long its newest version has had no checkpoint.
+	UnsavedVersionFor map[string]time.Duration
 	// Offline is set if no agent answers. Then only Now and Offline are set.
 	Offline *Offline
 }

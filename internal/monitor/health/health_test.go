@@ -120,6 +120,10 @@ var cases = []struct {
 	{"object_unsaved", facts(status(func(s *api.Status) {
 		s.Objects = []api.Object{{Name: "bank", CommandBytes: 3 << 20, LimitBytes: 4 << 20}}
 	})), "checkpoint of the object bank"},
+	{"object_unsaved", facts(func(f *Facts) {
+		f.Status.Objects = []api.Object{{Name: "bank", Version: 2, LimitBytes: 4 << 20}}
+		f.UnsavedVersionFor = map[string]time.Duration{"bank": time.Minute}
+	}), "version 2 of the object bank"},
 	{"state_full", facts(status(func(s *api.Status) { s.State = api.State{Bytes: 15 << 20, LimitBytes: 16 << 20} })), "15 MiB of 16 MiB"},
 	{"idempotency_full", facts(func(f *Facts) { f.KeysRefusedFor = 90 * time.Second }), "room again in 1m30s"},
 	{"job_failed", facts(func(f *Facts) { f.FailedJobs = []FailedJob{{api.KeyJobFailed + "backup/cccccccccccccccc", "x"}} }), "backup could not start on shed"},

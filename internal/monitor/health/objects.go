@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
@@ -23,10 +24,21 @@ func objectDiffers(f *Facts) (all []found) {
 	return all
 }
 
-// objectUnsaved warns when the commands have used half of the room that is left after a checkpoint fell due.
+// upgradePatience is the time for a program to convert the state of an object, and to store the checkpoint.
+const upgradePatience = 30 * time.Second
+
+// objectUnsaved warns when a new version gets no checkpoint, and when the commands have used half of the
+// room that is left after one fell due.
 func objectUnsaved(f *Facts) (all []found) {
 	for _, o := range f.Status.Objects {
-		if o.CommandBytes > (o.CheckpointBytes+o.LimitBytes)/2 {
+		switch {
+		case f.UnsavedVersionFor[o.Name] > upgradePatience:
+			all = append(all, found{
+				text:   fmt.Sprintf("No program has stored a checkpoint of version %d of the object %s.", o.Version, o.Name),
+				detail: "Its upgrade has failed, or its program has ended. Programs with an earlier version cannot run any more. No command is dropped.",
+				next:   "edgeraft objects list   (then read the log of its program, correct that, and start it)",
+			})
+		case o.CommandBytes > (o.CheckpointBytes+o.LimitBytes)/2:
 			all = append(all, found{
 				text:   fmt.Sprintf("No program stores a checkpoint of the object %s, which takes no more commands at %s.", o.Name, format.Size(uint64(o.LimitBytes))),
 				detail: "Its program does not run, its state is too large or no JSON, or the cluster has no room. No command is dropped.",
