@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -62,8 +63,7 @@ var interpreters = map[string][]string{
 	"sh":     {"bash", "-c"},
 	"python": {"python3", "-u", "-c"},
 	"js":     {"node", "-e"},
-	"go": {"bash", "-c", `d=$(dirname "$EDGERAFT_CONFIG") && printf %s "$0" >"$d/main.go" &&
-		go build -o "$d/main" "$d/main.go" && setpriv --pdeathsig KILL "$d/main"`},
+	"go":     {"setpriv", "--pdeathsig", "KILL"}, // gets the program that compile has made
 }
 
 // preludes matches the lines that a reader types once per page. Other variables are not kept
@@ -119,6 +119,9 @@ func (a *agent) runExample(where, prelude string, e example) {
 	if strings.HasPrefix(e.code, "#!") { // a script for the reader's own services: the test checks only its syntax
 		code = "bash -n <<'END'\n" + e.code + "\nEND"
 	}
+	if e.language == "go" {
+		code = a.compile(where, code)
+	}
 	var out collector
 	p := lab.Start(a.t, lab.Command{Name: where, Args: append(slices.Clone(interpreters[e.language]), code), Stdout: &out,
 		Env: append([]string{"PYTHONPATH=../python", "PYTHONDONTWRITEBYTECODE=1"}, a.env...)})
@@ -136,6 +139,21 @@ func (a *agent) runExample(where, prelude string, e example) {
 	if err := errors.Join(p.Wait(time.Minute), says()); err != nil {
 		a.t.Fatalf("%s: %v\n%s", where, err, p.Log())
 	}
+}
+
+// compile returns the program of a Go example. With an empty cache that may take longer than an example may run.
+func (a *agent) compile(where, code string) string {
+	a.t.Helper()
+	binary := filepath.Join(a.t.TempDir(), "main")
+	if err := os.WriteFile(binary+".go", []byte(code), 0o600); err != nil {
+		a.t.Fatal(err)
+	}
+	build := exec.Command("go", "build", "-trimpath", "-o", binary, binary+".go")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0") // shares the compiled packages with the agent
+	if out, err := build.CombinedOutput(); err != nil {
+		a.t.Fatalf("%s: %v\n%s", where, err, out)
+	}
+	return binary
 }
 
 // pages returns all pages for users.
