@@ -60,12 +60,13 @@ func (a *App) Due() raft.Time { return a.inner.Due() }
 // Apply takes the next committed entry. For a command of this package it returns an encoded Result.
 func (a *App) Apply(e raft.Entry) []byte {
 	if e.Kind != raft.EntryCommand || !isCommand(e.Data) {
-		return a.inner.Apply(e)
+		return a.applyInner(e)
 	}
 	result := Result{Outcome: Malformed}
 	if r, ok := decode(e.Data); ok {
 		a.mu.Lock()
 		result = a.apply(r, e)
+		a.makeRoom(r.kind == kindAppend && result.Outcome == StateFull, e.Time)
 		a.publish()
 		a.mu.Unlock()
 	}
@@ -73,6 +74,17 @@ func (a *App) Apply(e raft.Entry) []byte {
 	e.Data = nil
 	a.inner.Apply(e)
 	return result.encode()
+}
+
+// applyInner applies an entry of the inner App, whose keys may take the room of the objects.
+func (a *App) applyInner(e raft.Entry) []byte {
+	result := a.inner.Apply(e)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.makeRoom(false, e.Time) {
+		a.publish()
+	}
+	return result
 }
 
 // publish passes a change on to the readers and to the limit of the keys. The caller holds mu.

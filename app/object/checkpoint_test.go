@@ -1,9 +1,11 @@
 package object
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -131,4 +133,56 @@ func TestNewVersionIsUnsavedUntilItsCheckpoint(t *testing.T) {
 	expect("after the switch", b.now+500, 600)
 	b.send(b.upload("bank", deviceA, []byte("state")))
 	expect("after the checkpoint", b.now+500, 0)
+}
+
+// serve stores a checkpoint of a fixed size for each object whose commands ask for one, as a program does.
+func (b *bench) serve(size int) {
+	b.t.Helper()
+	for _, o := range b.app.List() {
+		for _, c := range slices.Backward(o.Commands) {
+			if c.Due {
+				b.wantSent(Done, NewUpload(o.Name, o.Born, c.Number, deviceA, make([]byte, size)))
+				break
+			}
+		}
+	}
+}
+
+const largeState = 7 * mebibyte / 2
+
+func TestCommandsDoNotFillTheState(t *testing.T) {
+	names := []string{"a", "b", "c"}
+	b := newBench(t, names...)
+	b.serve(largeState)
+	for range 10 { // more than the room that is left, and less than makes a usual checkpoint due
+		for _, name := range names {
+			b.want(Done, Append(name, 1, make([]byte, mebibyte/4)))
+		}
+		b.serve(largeState)
+	}
+}
+
+func TestKeysGetTheRoomOfAnIdleObjectsCommands(t *testing.T) {
+	b := newBench(t, "a")
+	b.serve(largeState)
+	b.want(Done, Append("a", 1, make([]byte, 3*mebibyte)))
+	for key := range 12 {
+		if got := b.put(fmt.Sprint(key), mebibyte); got != kv.Done {
+			t.Fatalf("key %d: %s", key, got)
+		}
+		b.serve(largeState)
+	}
+}
+
+func TestRefusalsAskForOneCheckpoint(t *testing.T) {
+	b := newBench(t, "bank")
+	b.want(Done, Append("bank", 1, []byte("clear")))
+	b.fillWithKeys()
+	for range 3 {
+		b.want(StateFull, Append("bank", 1, make([]byte, 1000)))
+	}
+	o := b.object("bank")
+	if last := o.Commands[len(o.Commands)-1]; o.Number() != 3 || !last.Due || last.Version != 1 {
+		t.Errorf("the newest step is %+v, want number 3 with a checkpoint due", last)
+	}
 }

@@ -12,7 +12,7 @@
 // checkpoint. So checkpoints wear a card no more than the commands do, and all programs make theirs at
 // the same number. Each one offers the checksum. The first offer is followed by the bytes, in pieces, and
 // the last piece replaces checkpoint and covered commands at once. Any other checksum at that number is
-// recorded as a Difference.
+// recorded as a Difference. When the state runs out of room, checkpoints fall due earlier (room.go).
 //
 // # Versions
 //

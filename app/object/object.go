@@ -34,7 +34,7 @@ type Sum [sha256.Size]byte
 type Command struct {
 	Number  uint64
 	Time    raft.Time // never decreases within an object
-	Version int       // not 0: the command switches to this version, and has no Data
+	Version int       // not 0: the command switches to this version, or repeats it, and has no Data
 	Due     bool      // a checkpoint is due after it
 	Data    []byte
 }
