@@ -65,8 +65,8 @@ func (s *Server) events(_ context.Context, req *request) (any, error) {
 
 func (w *watcher) sendEvents(ctx context.Context) error {
 	events := w.server.Events
-	if w.next == 0 {
-		state := events.now()
+	// A caller that is ahead has its position from before a restart of the agent.
+	if state := events.now(); w.next == 0 || w.next > state.Seq+1 {
 		w.next = state.Seq + 1
 		if err := w.sendLine(state); err != nil {
 			return err

@@ -33,6 +33,7 @@ func TestServerSentEvents(t *testing.T) {
 		{"/v1/watch?current=true", "1", transaction},
 		{"/v1/watch", "x", `{"error":.*Last-Event-ID.*\n`},
 		{"/v1/events?from=2", "", `id: 2\ndata: {.*"leader":"b".*}\n\n`},
+		{"/v1/events", "19", `id: 2\ndata: {.*"kind":"state".*}\n\n`},
 		{"/v1/events?from=0", "", `{"error":.*from=0.*\n`},
 	} {
 		ctx, cancel := context.WithCancel(t.Context())
