@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -32,7 +33,7 @@ var watchCommand = command{
 			if *cluster != "" && *from == 0 {
 				return usageError{"--cluster-id says whose index --from is; give both"}
 			}
-			opts := client.WatchOptions{From: *from, Cluster: *cluster, Prefix: inv.prefix(prefix), Current: *current, Stale: *stale}
+			opts := client.WatchOptions{From: *from, Cluster: strings.ToLower(*cluster), Prefix: inv.prefix(prefix), Current: *current, Stale: *stale}
 			return inv.follow(ctx, *giveUp, func(agent *client.Client, r client.Reconnect) error {
 				return agent.Follow(ctx, opts, r, func(e api.Event) error {
 					if e.Kind == api.KindCurrent && !inv.json {

@@ -290,7 +290,7 @@ func TestExitCodes(t *testing.T) {
 
 func TestWatchRefusesAnIndexOfAnotherCluster(t *testing.T) {
 	for args, want := range map[string]string{
-		"--from 5 --cluster-id c":    "5  put  a = v",
+		"--from 5 --cluster-id C":    "5  put  a = v",
 		"--from 5 --cluster-id lost": "another cluster now (c, before: lost)",
 		"--cluster-id c":             "give both",
 	} {
