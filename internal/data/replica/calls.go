@@ -5,8 +5,18 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/app/api"
 )
+
+// Agent is what replication needs of this device's agent. *client.Client implements it.
+type Agent interface {
+	Data(ctx context.Context, name, after string) (api.DataSet, error)
+	ChangeData(ctx context.Context, name string, change api.DataChange) (api.DataSet, error)
+	Members(ctx context.Context) (api.Members, error)
+	Status(ctx context.Context) (api.Status, error)
+	CallProgram(ctx context.Context, name, topic, to string, request []byte) ([]byte, error)
+	ServeProgram(ctx context.Context, name, topic string, serve func(ctx context.Context, from string, request []byte) ([]byte, error))
+}
 
 // The topics of the calls beside the stream. Each is served by itself, so a slow one delays no other.
 // Requests and answers are JSON.
@@ -16,7 +26,7 @@ const (
 	topicChoose   = "data-choose"
 )
 
-func call[Answer any](ctx context.Context, agent *client.Client, name, topic, device string, request any) (answer Answer, err error) {
+func call[Answer any](ctx context.Context, agent Agent, name, topic, device string, request any) (answer Answer, err error) {
 	text, err := json.Marshal(request)
 	if err == nil {
 		text, err = agent.CallProgram(ctx, name, topic, device, text)

@@ -34,7 +34,7 @@ type question struct {
 }
 
 // Describe asks a device for its copy and its restore points.
-func Describe(ctx context.Context, agent *client.Client, name, device string) (Description, error) {
+func Describe(ctx context.Context, agent Agent, name, device string) (Description, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	return call[Description](ctx, agent, name, topicDescribe, device, question{Points: true})
@@ -73,7 +73,7 @@ type chosen struct {
 
 // Choose makes a device the only current one. A program that runs elsewhere stops, and its device keeps
 // the files that only it has.
-func Choose(ctx context.Context, agent *client.Client, name, device string, c Choice) error {
+func Choose(ctx context.Context, agent Agent, name, device string, c Choice) error {
 	set, err := agent.Data(ctx, name, "")
 	if err != nil {
 		return err

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 )
 
@@ -23,7 +22,7 @@ type DeviceCopy struct {
 }
 
 // Copies asks all devices that have the program or its current data. They are ordered by name.
-func Copies(ctx context.Context, agent *client.Client, name string) (all []DeviceCopy, err error) {
+func Copies(ctx context.Context, agent Agent, name string) (all []DeviceCopy, err error) {
 	set, err := agent.Data(ctx, name, "")
 	if err != nil {
 		return nil, err

@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
@@ -26,7 +25,7 @@ import (
 
 // Export writes one version of a running program's data as a tar archive, with the paths of the holder. It
 // gets the version like a standby, in the directory scratch. So it works on any device.
-func Export(ctx context.Context, agent *client.Client, name, scratch string, out io.Writer) error {
+func Export(ctx context.Context, agent Agent, name, scratch string, out io.Writer) error {
 	set, err := agent.Data(ctx, name, "")
 	if err != nil {
 		return err
@@ -75,7 +74,7 @@ func openScratch(ctx context.Context, scratch string, folders int) (*store.Store
 	return store.Open(ctx, c)
 }
 
-func fetchVersion(ctx context.Context, agent *client.Client, name string, set api.DataSet, s *store.Store) error {
+func fetchVersion(ctx context.Context, agent Agent, name string, set api.DataSet, s *store.Store) error {
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	ctx, cancel := context.WithCancel(ctx)

@@ -24,7 +24,6 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
@@ -48,7 +47,7 @@ var (
 // Config describes the data of one lock on this device.
 type Config struct {
 	store.Config
-	Agent   *client.Client
+	Agent   Agent
 	Name    string // of the lock
 	Program capture.Program
 	// MaxLoss and OverMQTT are asked when they are needed, because a definition may change.
@@ -75,7 +74,7 @@ type Replica struct {
 	serving atomic.Bool // a call of a stream is under way
 
 	// disk guards the fields below it. It may be held for minutes, so seize interrupts its holder.
-	disk     sync.Mutex
+	disk     diskLock
 	store    *store.Store // nil while it cannot be opened
 	receiver *stream.Receiver
 	wear     stream.Wear
@@ -88,6 +87,12 @@ type Replica struct {
 	interrupt context.CancelFunc // of the standby's work on the store
 	seizing   int
 }
+
+// diskLock is a mutex whose waiters count as blocked under testing/synctest.
+type diskLock chan struct{}
+
+func (l diskLock) Lock()   { l <- struct{}{} }
+func (l diskLock) Unlock() { <-l }
 
 // view is what all goroutines may know without waiting for the disk.
 type view struct {
@@ -108,7 +113,7 @@ type view struct {
 
 // New returns a Replica. The caller must call Close.
 func New(c Config) *Replica {
-	return &Replica{Config: c, stop: func() {}, created: time.Now(), view: view{broken: errOpening}, changed: make(chan struct{}), interrupt: func() {}}
+	return &Replica{Config: c, disk: make(diskLock, 1), stop: func() {}, created: time.Now(), view: view{broken: errOpening}, changed: make(chan struct{}), interrupt: func() {}}
 }
 
 // Open returns the reason why this device cannot keep a copy. Without this call, the Replica reports the

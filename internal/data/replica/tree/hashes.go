@@ -9,6 +9,7 @@ import (
 	"io"
 	"iter"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/dchest/siphash"
@@ -53,9 +54,16 @@ func readPadded(r io.ReaderAt, b []byte, at, size int64) error {
 // Key keeps the clients of a service from making two blocks with the same hash.
 type Key struct{ k0, k1 uint64 }
 
-// KeyOf derives the key from the random ID of the data.
+// Lineage returns the part of an ID of the data that outlasts a person's choice of a copy.
+func Lineage(id string) string {
+	lineage, _, _ := strings.Cut(id, ".")
+	return lineage
+}
+
+// KeyOf derives the key from the random ID of the data. All IDs of one Lineage have the same key, so
+// stored hashes stay valid.
 func KeyOf(id string) Key {
-	sum := sha256.Sum256([]byte(id))
+	sum := sha256.Sum256([]byte(Lineage(id)))
 	return Key{binary.LittleEndian.Uint64(sum[:]), binary.LittleEndian.Uint64(sum[8:])}
 }
 

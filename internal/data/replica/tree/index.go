@@ -70,6 +70,13 @@ func (x *Index) count(path string, e *Entry, sign int64) {
 	x.used += sign * e.Hashes.used
 }
 
+// Clone returns an Index with the same entries, which both share.
+func (x *Index) Clone() *Index {
+	c := *x
+	c.entries = maps.Clone(x.entries)
+	return &c
+}
+
 // All yields the entries in no order.
 func (x *Index) All() iter.Seq2[string, *Entry] { return maps.All(x.entries) }
 
