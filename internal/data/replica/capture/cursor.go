@@ -89,12 +89,16 @@ func (c *Cursor) Read(p string, e *tree.Entry, n int64, b *tree.Block) bool {
 	if s.cache.Get(hash, b) || (b.Read(c.open(p), n, e.Size) == nil && s.key.Hash(b) == hash) {
 		return true
 	}
+	s.doubt(doubt{p, n, hash})
+	return false
+}
+
+func (s *Source) doubt(d doubt) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.doubts) < maxDoubts {
-		s.doubts = append(s.doubts, doubt{p, n, hash})
+		s.doubts = append(s.doubts, d)
 	}
-	return false
 }
 
 func (c *Cursor) open(p string) io.ReaderAt {
@@ -115,19 +119,19 @@ func (c *Cursor) closeFile() {
 	c.path = ""
 }
 
-// resolveDoubts has blocks read again whose change no version shows yet. Without it, one change that
-// left no trace would hold up a standby for ever.
+// resolveDoubts has blocks read again whose change no version shows yet. Each is damage, or a write
+// that left no trace and would hold up a standby for ever.
 func (s *Source) resolveDoubts() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, d := range s.doubts {
-		if e := s.get(d.path); e == nil || e.Hashes.At(d.block) != d.hash {
+		if e := s.get(d.path); e == nil || e.Hashes.At(d.block) != d.hash || s.damage.isHeld(d.path, d.block) {
 			continue
 		}
 		if db := s.databases[d.path]; db != nil {
-			db.add(span{d.block, d.block + 1})
+			db.doubted = extend(db.doubted, span{d.block, d.block + 1})
 		} else {
-			s.written[d.path] = true
+			s.doubted[d.path] = true
 			s.mark(d.path, false)
 		}
 	}

@@ -28,6 +28,11 @@ type database struct {
 	*sqlite.Follower
 	unread   []span
 	reopened bool // unread has the whole file, and not for the first time
+
+	id        fileID
+	unchecked bool // its hashes are those of the baseline
+	uncertain bool // that baseline is not certain
+	doubted   []span
 }
 
 // span has the blocks from first up to end.
@@ -81,7 +86,7 @@ func (s *scanner) updateDatabase(p string, found *tree.Entry) (followed bool, er
 	if found.Size == 0 || found.Size%sqlite.MinPageSize != 0 {
 		return false, nil
 	}
-	follower, err := s.follow(p)
+	follower, id, err := s.follow(p)
 	if errors.Is(err, sqlite.ErrBusy) {
 		s.restless = p
 		return false, ErrRestless
@@ -89,11 +94,18 @@ func (s *scanner) updateDatabase(p string, found *tree.Entry) (followed bool, er
 	if err != nil {
 		return false, nil // it is read like any file
 	}
-	db := &database{Follower: follower}
-	if now, err := s.folders.Stat(p); err != nil || !unchanged(old, now) || s.written[p] {
+	db := &database{Follower: follower, id: id}
+	s.damage.attach(p, id)
+	now, _ := s.folders.Stat(p) // without it, the whole file is read
+	if good, first := s.expected(p, now); good == nil {
 		db.unread = []span{{0, tree.Blocks(tree.MaxBytes)}}
 		db.reopened = old != nil
+	} else {
+		old = good
+		db.unchecked = first || s.doubted[p]
+		db.uncertain = first && !s.damage.certain
 	}
+	delete(s.doubted, p)
 	e := old.Clone()
 	e.Put(found.Meta)
 	e.Stamp = tree.Stamp{Inode: found.Stamp.Inode} // matches no file, so the database is read again after its close
@@ -106,10 +118,10 @@ func (s *scanner) updateDatabase(p string, found *tree.Entry) (followed bool, er
 	return true, nil
 }
 
-func (s *scanner) follow(p string) (*sqlite.Follower, error) {
+func (s *scanner) follow(p string) (*sqlite.Follower, fileID, error) {
 	shm, err := s.folders.Read(p + sqlite.IndexSuffix)
 	if err != nil {
-		return nil, err
+		return nil, fileID{}, err
 	}
 	wal, walErr := s.folders.Read(p + sqlite.WALSuffix)
 	db, err := s.folders.Read(p)
@@ -120,9 +132,11 @@ func (s *scanner) follow(p string) (*sqlite.Follower, error) {
 		for _, file := range []*os.File{shm, wal, db} {
 			_ = file.Close() // it may be nil
 		}
-		return nil, err
+		return nil, fileID{}, err
 	}
-	return sqlite.Follow(db, wal, shm)
+	id := identify(db)
+	follower, err := sqlite.Follow(db, wal, shm)
+	return follower, id, err
 }
 
 func (s *scanner) unfollow(p string) {
@@ -144,7 +158,13 @@ func (s *scanner) cutDatabases(ctx context.Context) error {
 	snapshots := map[string]sqlite.Snapshot{}
 	failures := map[string]error{}
 	var last string
+	for p := range s.databases {
+		failures[p] = s.compareWithBaseline(ctx, p)
+	}
 	for p, db := range s.databases {
+		if failures[p] != nil {
+			continue
+		}
 		if snapshot, err := db.Snapshot(); err != nil {
 			failures[p] = err
 		} else {
@@ -159,18 +179,30 @@ func (s *scanner) cutDatabases(ctx context.Context) error {
 	}
 	large := map[string]int64{}
 	for p, snapshot := range snapshots {
-		var err error
 		if s.databases[p].note(snapshot, s.get(p).Size) > maxPinnedBlocks {
 			large[p] = snapshot.Size()
+			failures[p] = cmp.Or(snapshot.Release(), failures[p])
 		} else {
-			err = s.readDatabase(ctx, p, snapshot, snapshot.Size())
+			failures[p] = cmp.Or(s.readSnapshot(ctx, p, snapshot), failures[p])
 		}
-		failures[p] = cmp.Or(snapshot.Release(), err, failures[p])
 	}
 	for p, size := range large {
 		failures[p] = cmp.Or(s.readDatabase(ctx, p, s.databases[p], size), sqlite.ErrBusy)
 	}
 	return s.judge(failures)
+}
+
+// readSnapshot reads the unread and the doubted blocks, and releases the snapshot.
+func (s *scanner) readSnapshot(ctx context.Context, p string, snapshot sqlite.Snapshot) error {
+	var doubted *tree.Entry
+	err := s.readDatabase(ctx, p, snapshot, snapshot.Size())
+	if err == nil {
+		doubted, err = s.readDoubted(ctx, p, snapshot)
+	}
+	if err = cmp.Or(snapshot.Release(), err); err == nil {
+		s.examineDatabase(p, doubted)
+	}
+	return err
 }
 
 // note adds the changes of a snapshot to the unread blocks, and returns their number. known is the size
@@ -179,11 +211,11 @@ func (db *database) note(snapshot sqlite.Snapshot, known int64) (blocks int64) {
 	pages, pageSize := snapshot.TakeChanges()
 	for _, page := range pages {
 		at := int64(page) * pageSize
-		db.add(span{at / tree.BlockSize, tree.Blocks(at + pageSize)})
+		db.unread = extend(db.unread, span{at / tree.BlockSize, tree.Blocks(at + pageSize)})
 	}
 	size := snapshot.Size()
 	if size != known {
-		db.add(span{min(size, known) / tree.BlockSize, tree.Blocks(size)})
+		db.unread = extend(db.unread, span{min(size, known) / tree.BlockSize, tree.Blocks(size)})
 	}
 	for _, s := range db.unread {
 		blocks += max(0, min(s.end, tree.Blocks(size))-s.first)
@@ -191,12 +223,12 @@ func (db *database) note(snapshot sqlite.Snapshot, known int64) (blocks int64) {
 	return blocks
 }
 
-func (db *database) add(next span) {
-	if n := len(db.unread); n > 0 && db.unread[n-1].first <= next.first && next.first <= db.unread[n-1].end {
-		db.unread[n-1].end = max(db.unread[n-1].end, next.end)
-		return
+func extend(spans []span, next span) []span {
+	if n := len(spans); n > 0 && spans[n-1].first <= next.first && next.first <= spans[n-1].end {
+		spans[n-1].end = max(spans[n-1].end, next.end)
+		return spans
 	}
-	db.unread = append(db.unread, next)
+	return append(spans, next)
 }
 
 func (s *scanner) readDatabase(ctx context.Context, p string, from io.ReaderAt, size int64) error {
@@ -208,12 +240,14 @@ func (s *scanner) readDatabase(ctx context.Context, p string, from io.ReaderAt, 
 	meta := e.Meta
 	meta.Size = size
 	e.Put(meta)
+	s.damage.reveal(p, e)
 	began := time.Now()
 	for _, unread := range db.unread {
 		if err := s.key.Rehash(ctx, e, from, unread.first, unread.end, &s.cache); err != nil {
 			return err
 		}
 	}
+	s.damage.conceal(p, e)
 	if db.reopened {
 		s.rereading += time.Since(began)
 	}

@@ -1,14 +1,11 @@
 package capture
 
 import (
-	"fmt"
 	"maps"
-	"os"
-	"strconv"
-	"strings"
+	"slices"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
 // listMappedEvery is the pause between two searches for mapped files while nothing else changes.
@@ -17,10 +14,11 @@ const listMappedEvery = 2 * time.Second
 // mapped has the files that the program may write through mmap. Such a write causes no event, but the
 // first one after a writeback changes the stamp.
 type mapped struct {
-	inodes   map[uint64]bool
+	uses     map[uint64]use // by inode
 	paths    []string
 	listed   time.Time
 	outdated bool // a path has got another inode
+	ran      bool // the program has had a process
 }
 
 // checkMapped marks the mapped files whose stamps have changed.
@@ -29,39 +27,28 @@ func (s *scanner) checkMapped() {
 	paths := m.paths
 	if len(s.staged) > 0 || time.Since(m.listed) >= listMappedEvery {
 		m.listed = time.Now()
-		if inodes := mappable(s.program.Processes()); m.outdated || !maps.Equal(inodes, m.inodes) {
-			m.inodes = inodes
-			m.paths = s.pathsOf(inodes)
+		if uses := s.listUses(); m.outdated || !maps.Equal(uses, m.uses) {
+			m.uses = uses
+			m.paths = pathsOf(s, uses)
 			m.outdated = false
-			paths = append(paths, m.paths...)
+			paths = slices.Concat(paths, m.paths)
 		}
 	}
 	s.checkStamps(paths)
 }
 
-// mappable returns the inodes that processes have mapped for sharing, or have open so that they could. One
-// of another file system only costs a needless look. Processes come and go, so errors are expected.
-func mappable(pids []int) map[uint64]bool {
-	inodes := map[uint64]bool{}
-	for _, pid := range pids {
-		dir := fmt.Sprint("/proc/", pid)
-		files, _ := os.ReadDir(dir + "/fd")
-		for _, file := range files {
-			var st unix.Stat_t
-			link := dir + "/fd/" + file.Name()
-			writable := unix.Lstat(link, &st) == nil && st.Mode&unix.S_IWUSR != 0
-			if writable && unix.Stat(link, &st) == nil && st.Mode&unix.S_IFMT == unix.S_IFREG {
-				inodes[st.Ino] = true
-			}
-		}
-		text, _ := os.ReadFile(dir + "/maps")
-		for line := range strings.Lines(string(text)) {
-			// The fields are address, permissions, offset, device, inode and path: proc_pid_maps(5).
-			if fields := strings.Fields(line); len(fields) > 5 && strings.HasSuffix(fields[1], "s") {
-				inode, _ := strconv.ParseUint(fields[4], 10, 64)
-				inodes[inode] = true
-			}
-		}
+func (s *scanner) listUses() map[uint64]use {
+	pids := s.program.Processes()
+	s.mapped.ran = s.mapped.ran || len(pids) > 0
+	return usesOf(pids)
+}
+
+// mayHideWrites reports whether the program may have written to a file without an event or a new stamp.
+// first says that the stamp is older than the program.
+func (s *scanner) mayHideWrites(p string, e *tree.Entry, first bool) bool {
+	u := s.listUses()[e.Stamp.Inode] | s.mapped.uses[e.Stamp.Inode]
+	if !s.folders.StampsMappedWrites(p) {
+		return s.mapped.ran
 	}
-	return inodes
+	return !first && u&(useMapped|useDirect) != 0
 }

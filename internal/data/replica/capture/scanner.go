@@ -36,9 +36,11 @@ type scanner struct {
 
 	dirty     map[string]bool // paths to look at; true: with all below them
 	written   map[string]bool // files to read even if their stamps are unchanged
+	doubted   map[string]bool // the same, but without a sign of a write
 	linked    map[uint64]bool // changed inodes that have other names
 	unflushed tree.Unflushed
 	mapped    mapped
+	damage    damage
 	databases map[string]*database
 	followers sync.Map  // the Follower of each database, for other goroutines
 	yieldTill time.Time // no database is followed before, so that its program can reset the WAL
@@ -69,12 +71,12 @@ func (s *scanner) all() iter.Seq2[string, *tree.Entry] {
 	}
 }
 
-func (s *scanner) pathsOf(inodes map[uint64]bool) (paths []string) {
+func pathsOf[T any](s *scanner, inodes map[uint64]T) (paths []string) {
 	if len(inodes) == 0 {
 		return nil
 	}
 	for p, e := range s.all() {
-		if inodes[e.Stamp.Inode] {
+		if _, ok := inodes[e.Stamp.Inode]; ok {
 			paths = append(paths, p)
 		}
 	}
@@ -85,6 +87,7 @@ func (s *scanner) stage(p string, e *tree.Entry) {
 	old := s.get(p)
 	if !e.Is(tree.File) {
 		delete(s.written, p)
+		delete(s.doubted, p)
 		s.unfollow(p)
 	}
 	if !e.Is(tree.Dir) {
@@ -172,6 +175,10 @@ func (s *scanner) attempt(ctx context.Context) (time.Time, error) {
 	if err := s.folders.InPlace(); err != nil {
 		return time.Time{}, err
 	}
+	if err := s.watcher.open(); err != nil {
+		s.sweep()
+		return time.Time{}, err
+	}
 	s.drainEvents()
 	if err := s.refresh(ctx); err != nil {
 		return time.Time{}, err
@@ -182,7 +189,7 @@ func (s *scanner) attempt(ctx context.Context) (time.Time, error) {
 	}
 	s.drainEvents()
 	s.checkMapped()
-	s.checkStamps(s.pathsOf(s.linked))
+	s.checkStamps(pathsOf(s, s.linked))
 	clear(s.linked)
 	if len(s.dirty) == 0 {
 		return at, tree.CheckSize(s.entries, s.size)
@@ -276,7 +283,7 @@ func (s *scanner) update(ctx context.Context, p string, found *tree.Entry) error
 	if followed, err := s.updateDatabase(p, found); followed || err != nil {
 		return err
 	}
-	if unchanged(s.get(p), found) && !s.written[p] {
+	if unchanged(s.get(p), found) && !s.written[p] && !s.doubted[p] {
 		return nil
 	}
 	err := s.read(ctx, p, found)
@@ -303,6 +310,7 @@ func (s *scanner) read(ctx context.Context, p string, found *tree.Entry) error {
 	}
 	_, _ = file.Seek(0, unix.SEEK_DATA)
 
+	good, first := s.expected(p, found)
 	old := s.get(p)
 	e := old.Clone()
 	e.Put(found.Meta)
@@ -315,6 +323,13 @@ func (s *scanner) read(ctx context.Context, p string, found *tree.Entry) error {
 		s.rereading += time.Since(began)
 	}
 	delete(s.written, p)
+	delete(s.doubted, p)
+	id := identify(file)
+	s.damage.attach(p, id)
+	if good != nil {
+		s.examine(p, id, good, e, first)
+	}
+	s.damage.conceal(p, e)
 	s.stage(p, e)
 	s.checkStamps([]string{p})
 	return nil

@@ -48,11 +48,12 @@ type Version struct {
 	Number uint64    // counts from 1
 	At     time.Time // the last instant at which the folders were seen in this state
 	Sums   tree.Sums
+	Size   int64 // as tree.Index.Size
 	Used   int64 // as tree.Index.Used
 }
 
 // Source makes the versions of one run of a program. One goroutine calls Capture, Rest, Last and Close.
-// Any goroutine may call Subscribe.
+// Any goroutine may call the other methods, except for Expect.
 type Source struct {
 	scanner
 	pauseAfter time.Duration
@@ -68,15 +69,13 @@ type Source struct {
 }
 
 // New returns a Source that pauses the program when it has had no version for the time pauseAfter.
+// It does not fail for a lack of inotify: Capture reports that, so the program can run meanwhile.
 func New(folders *tree.Folders, key tree.Key, program Program, pauseAfter time.Duration) (*Source, error) {
-	w, err := newWatcher()
-	if err != nil {
-		return nil, err
-	}
 	return &Source{pauseAfter: pauseAfter, succeeded: time.Now(), cursors: map[*Cursor]bool{}, scanner: scanner{
-		folders: folders, key: key, program: program, watcher: w,
+		folders: folders, key: key, program: program, watcher: newWatcher(),
 		staged: map[string]*tree.Entry{}, dirty: map[string]bool{}, written: map[string]bool{}, linked: map[uint64]bool{},
-		unflushed: tree.Unflushed{}, databases: map[string]*database{},
+		unflushed: tree.Unflushed{}, databases: map[string]*database{}, doubted: map[string]bool{},
+		damage: damage{holds: map[fileID]*hold{}, byPath: map[string]*hold{}},
 	}}, nil
 }
 
@@ -99,10 +98,15 @@ func (s *Source) Capture(ctx context.Context) (Version, error) {
 		s.swept = time.Now()
 		s.sweep()
 	}
+	s.acceptDamage()
 	s.resolveDoubts()
 	at, err := s.attempts(ctx)
 	if errors.Is(err, ErrRestless) && s.mayPause() {
 		at, err = s.attemptPaused(ctx)
+	}
+	s.settleDamage(err == nil)
+	if s.damage.exceeded {
+		err = ErrTooDamaged
 	}
 	if errors.Is(err, ErrRestless) {
 		err = fmt.Errorf("%s: %w; use WAL mode if it is a SQLite database, or leave it out with --exclude", s.folders.Abs(s.restless), err)
@@ -123,6 +127,13 @@ func (s *Source) Last(ctx context.Context) (Version, error) {
 	s.yieldTill = time.Time{}
 	s.sweep()
 	return s.Capture(ctx)
+}
+
+// Index returns the entries of the last version.
+func (s *Source) Index() *tree.Index {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.index.Clone()
 }
 
 // Rest returns the time that should pass before the next Capture to limit the load, up to a limit.
@@ -177,7 +188,7 @@ func (s *Source) publish(at time.Time) Version {
 		s.index.Set(p, e)
 	}
 	s.staged = map[string]*tree.Entry{}
-	s.version = Version{Number: s.version.Number, At: at, Sums: s.index.Sums(), Used: s.index.Used()}
+	s.version = Version{Number: s.version.Number, At: at, Sums: s.index.Sums(), Size: s.index.Size(), Used: s.index.Used()}
 	if changed {
 		s.version.Number++
 		for c := range s.cursors {

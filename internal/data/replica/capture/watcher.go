@@ -5,6 +5,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"os"
+	"strconv"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -25,15 +28,46 @@ type watcher struct {
 	buffer  [16 << 10]byte
 }
 
-func newWatcher() (*watcher, error) {
-	fd, err := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
-	if err != nil {
-		return nil, fmt.Errorf("watch the data: %w; raise the sysctl fs.inotify.max_user_instances", err)
-	}
-	return &watcher{fd: fd, paths: map[int]string{}, watches: map[string]int{}}, nil
+func newWatcher() *watcher {
+	return &watcher{fd: -1, paths: map[int]string{}, watches: map[string]int{}}
 }
 
-func (w *watcher) close() { _ = unix.Close(w.fd) }
+// open gets an inotify instance, unless the watcher has one.
+func (w *watcher) open() error {
+	if w.fd >= 0 {
+		return nil
+	}
+	fd, err := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
+	if err != nil {
+		return fmt.Errorf("watch the data: %w; raise the sysctl fs.inotify.max_user_instances", err)
+	}
+	w.fd = fd
+	return nil
+}
+
+func (w *watcher) close() {
+	if w.fd >= 0 {
+		_ = unix.Close(w.fd)
+	}
+}
+
+// Probe returns an error unless a new Source could watch this many directories. It does not see the watches
+// that other programs of the same user have taken.
+func Probe(directories int) error {
+	w := newWatcher()
+	if err := w.open(); err != nil {
+		return err
+	}
+	w.close()
+	// The second limit is that of the user namespace. Both apply.
+	for _, name := range []string{"fs.inotify.max_user_watches", "user.max_inotify_watches"} {
+		text, _ := os.ReadFile("/proc/sys/" + strings.ReplaceAll(name, ".", "/"))
+		if limit, err := strconv.Atoi(strings.TrimSpace(string(text))); err == nil && directories > limit {
+			return fmt.Errorf("the data has %d directories, and only %d can be watched; raise the sysctl %s", directories, limit, name)
+		}
+	}
+	return nil
+}
 
 func (w *watcher) add(p, abs string) error {
 	watch, err := unix.InotifyAddWatch(w.fd, abs, watchMask)

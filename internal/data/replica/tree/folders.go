@@ -35,7 +35,8 @@ type Folders struct {
 
 type folder struct {
 	*os.Root
-	info fs.FileInfo
+	info       fs.FileInfo
+	fileSystem uint32
 }
 
 // Open opens the folders.
@@ -48,7 +49,7 @@ func Open(l Layout) (*Folders, error) {
 			return nil, err
 		}
 		info, err := identify(root)
-		f.folders[strconv.Itoa(i)] = folder{root, info}
+		f.folders[strconv.Itoa(i)] = folder{root, info, fileSystemOf(dir)}
 		if err != nil {
 			f.Close()
 			return nil, err

@@ -1,0 +1,173 @@
+package capture
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+var key = tree.KeyOf("test")
+
+// holder is a Source on a real folder.
+type holder struct {
+	*testing.T
+	*Source
+	dir  string
+	pids []int
+}
+
+func (h *holder) Processes() []int { return h.pids }
+func (h *holder) Pause() func()    { return func() {} }
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newHolder(t *testing.T, dir string, exclude ...string) *holder {
+	h := &holder{T: t, dir: dir}
+	folders, err := tree.Open(tree.Layout{Dirs: []string{dir}, Exclude: exclude})
+	check(t, err)
+	t.Cleanup(folders.Close)
+	h.Source, err = New(folders, key, h, 0)
+	check(t, err)
+	t.Cleanup(h.Close)
+	return h
+}
+
+func (h *holder) path(name string) string { return filepath.Join(h.dir, name) }
+
+func filled(b byte) []byte { return bytes.Repeat([]byte{b}, tree.BlockSize) }
+
+func hashOf(b byte) uint64 { return key.Hash((*tree.Block)(filled(b))) }
+
+func (h *holder) write(name string, n int64, b byte) {
+	h.Helper()
+	file, err := os.OpenFile(h.path(name), os.O_WRONLY|os.O_CREATE, 0o644)
+	check(h, err)
+	_, err = file.WriteAt(filled(b), n*tree.BlockSize)
+	check(h, errors.Join(err, file.Close()))
+}
+
+func (h *holder) capture() {
+	h.Helper()
+	_, err := h.Capture(h.Context())
+	check(h, err)
+}
+
+// expect makes a version, and checks the hash of one block and the damaged files.
+func (h *holder) expect(name string, n int64, hash uint64, damaged ...string) {
+	h.Helper()
+	h.capture()
+	if got := h.Index().Get("0/" + name).Hashes.At(n); got != hash || !slices.Equal(h.Damaged(), damaged) {
+		h.Fatalf("block %d of %s has the hash %x, want %x; damaged are %q, want %q", n, name, got, hash, h.Damaged(), damaged)
+	}
+}
+
+func (h *holder) expectSuspects(paths ...string) {
+	h.Helper()
+	if got := h.Suspects(); !slices.Equal(got, paths) {
+		h.Fatalf("the suspects are %q, want %q", got, paths)
+	}
+}
+
+// baseline says that block 1 of a file should be filled with 'g'.
+func (h *holder) baseline(name string) *tree.Index {
+	e, err := h.folders.Stat("0/" + name)
+	check(h, err)
+	file, err := os.Open(h.path(name))
+	check(h, err)
+	defer file.Close()
+	check(h, key.Rehash(h.Context(), e, file, 0, tree.Blocks(e.Size), nil))
+	e.Hashes.Set(1, hashOf('g'))
+	index := new(tree.Index)
+	index.Set("0/"+name, e)
+	return index
+}
+
+// misremember has the effect of damage below the file system: the last version has 'g' in block 1, the
+// disk has something else, and the stamp is the same.
+func (h *holder) misremember(name string) {
+	e := h.index.Get("0/" + name).Clone()
+	e.Hashes.Set(1, hashOf('g'))
+	h.index.Set("0/"+name, e)
+}
+
+func damagedHolder(t *testing.T, certain bool) *holder {
+	h := newHolder(t, t.TempDir())
+	h.write("f", 1, 'b')
+	h.Expect(h.baseline("f"), certain)
+	return h
+}
+
+func TestDamageIsHeldUntilItIsOverwritten(t *testing.T) {
+	h := damagedHolder(t, true)
+	h.expect("f", 1, hashOf('g'), "0/f")
+	h.write("f", 2, 'n')
+	h.expect("f", 1, hashOf('g'), "0/f")
+	h.expect("f", 2, hashOf('n'), "0/f")
+	check(t, os.Rename(h.path("f"), h.path("renamed")))
+	h.write("f", 1, 'b')
+	h.expect("renamed", 1, hashOf('g'), "0/renamed")
+	h.expect("f", 1, hashOf('b'), "0/renamed")
+	h.expectSuspects()
+	h.write("renamed", 1, 'n')
+	h.expect("renamed", 1, hashOf('n'))
+	h.expectSuspects("0/renamed")
+}
+
+func TestHoldEndsWithItsFile(t *testing.T) {
+	h := damagedHolder(t, true)
+	h.capture()
+	check(t, os.Remove(h.path("f")))
+	h.write("f", 1, 'b')
+	h.expect("f", 1, hashOf('b'))
+}
+
+func TestAcceptDamage(t *testing.T) {
+	h := damagedHolder(t, true)
+	h.capture()
+	h.AcceptDamage()
+	h.expect("f", 1, hashOf('b'))
+}
+
+func TestUncertainBaselineMakesASuspect(t *testing.T) {
+	h := damagedHolder(t, false)
+	h.expect("f", 1, hashOf('b'))
+	h.expectSuspects("0/f")
+}
+
+func TestWriteBeforeTheFirstReadIsNoDamage(t *testing.T) {
+	h := damagedHolder(t, true)
+	h.write("f", 2, 'n')
+	h.expect("f", 1, hashOf('b'))
+	h.expectSuspects()
+}
+
+func TestScrubFindsDamage(t *testing.T) {
+	h := newHolder(t, t.TempDir())
+	h.write("f", 1, 'b')
+	h.capture()
+	h.misremember("f")
+	h.Scrub(t.Context())
+	h.expect("f", 1, hashOf('g'), "0/f")
+}
+
+func TestTooMuchDamageEndsTheVersions(t *testing.T) {
+	h := damagedHolder(t, true)
+	h.damage.blocks = maxHeldBlocks
+	for range 2 {
+		if _, err := h.Capture(t.Context()); !errors.Is(err, ErrTooDamaged) {
+			t.Fatal(err)
+		}
+	}
+	h.AcceptDamage()
+	h.expect("f", 1, hashOf('b'))
+}

@@ -1,0 +1,61 @@
+package capture
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// use has the ways in which a program can write to a file.
+type use uint8
+
+const (
+	useOpen   use = 1 << iota // it could map the file for writing at any time
+	useMapped                 // shared and writable
+	useDirect                 // O_DIRECT
+)
+
+// usesOf returns the inodes that processes can write to. One of another file system only costs a needless
+// look. Processes come and go, so errors are expected.
+func usesOf(pids []int) map[uint64]use {
+	uses := map[uint64]use{}
+	for _, pid := range pids {
+		dir := fmt.Sprint("/proc/", pid)
+		files, _ := os.ReadDir(dir + "/fd")
+		for _, file := range files {
+			var st unix.Stat_t
+			link := dir + "/fd/" + file.Name()
+			writable := unix.Lstat(link, &st) == nil && st.Mode&unix.S_IWUSR != 0
+			if writable && unix.Stat(link, &st) == nil && st.Mode&unix.S_IFMT == unix.S_IFREG {
+				uses[st.Ino] |= useOpen
+				if openFlags(dir+"/fdinfo/"+file.Name())&unix.O_DIRECT != 0 {
+					uses[st.Ino] |= useDirect
+				}
+			}
+		}
+		text, _ := os.ReadFile(dir + "/maps")
+		for line := range strings.Lines(string(text)) {
+			// The fields are address, permissions, offset, device, inode and path: proc_pid_maps(5).
+			if fields := strings.Fields(line); len(fields) > 5 && strings.HasSuffix(fields[1], "s") {
+				inode, _ := strconv.ParseUint(fields[4], 10, 64)
+				uses[inode] |= useOpen
+				if strings.Contains(fields[1], "w") {
+					uses[inode] |= useMapped
+				}
+			}
+		}
+	}
+	return uses
+}
+
+// openFlags reads the flags of an open file: proc_pid_fdinfo(5).
+func openFlags(fdinfo string) uint64 {
+	text, _ := os.ReadFile(fdinfo)
+	_, rest, _ := strings.Cut(string(text), "flags:\t")
+	octal, _, _ := strings.Cut(rest, "\n")
+	flags, _ := strconv.ParseUint(octal, 8, 64)
+	return flags
+}
