@@ -63,4 +63,8 @@ const (
 	WarningDataChoice = "data_choice" // a person must choose a copy
 	WarningDataWear   = "data_wear"
 	WarningDataKept   = "data_kept" // files that only this device had were set aside
+
+	WarningDataDamaged = "data_damaged"  // a card has changed content without a write
+	WarningDataHistory = "data_history"  // restore points have ended for lack of room
+	WarningDataLeftOut = "data_left_out" // properties of files that do not follow
 )

@@ -33,6 +33,8 @@ var commands = []command{
 	dataUseCommand,
 	dataRestoreCommand,
 	dataExportCommand,
+	dataImportCommand,
+	dataDropCommand,
 	dataForgetCommand,
 	syncCommand,
 	filesCommand,

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
 )
 
 // Agent is what replication needs of this device's agent. *client.Client implements it.
@@ -24,6 +25,10 @@ const (
 	topicDescribe = "data-describe"
 	topicFollow   = "data-follow"
 	topicChoose   = "data-choose"
+	topicOrder    = "data-order"
+	topicBlocks   = "data-blocks"
+	topicPage     = "data-page"
+	topicImport   = "data-import"
 )
 
 func call[Answer any](ctx context.Context, agent Agent, name, topic, device string, request any) (answer Answer, err error) {
@@ -35,6 +40,20 @@ func call[Answer any](ctx context.Context, agent Agent, name, topic, device stri
 		err = json.Unmarshal(text, &answer)
 	}
 	return answer, err
+}
+
+// insist repeats a call whose work may take longer than the relay waits.
+func insist[Answer any](ctx context.Context, agent Agent, name, topic, device string, request any) (Answer, error) {
+	for {
+		answer, err := call[Answer](ctx, agent, name, topic, device, request)
+		if client.Code(err) != api.CodeNoAnswer {
+			return answer, err
+		}
+		if _, gone := Describe(ctx, agent, name, device); client.Code(gone) == api.CodeNoAnswer || ctx.Err() != nil {
+			return answer, err
+		}
+		pause(ctx, retryPause, nil)
+	}
 }
 
 func serve[Request, Answer any](ctx context.Context, r *Replica, topic string, handle func(context.Context, string, Request) (Answer, error)) {

@@ -10,53 +10,17 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
 // chooseTimeout limits the attempts to commit a choice while the holder changes the set too.
 const chooseTimeout = 20 * time.Second
 
-// Description tells of the copy on one device.
-type Description struct {
-	takeover.Copy
-	// Usable is true for a whole copy, and for files that were never replicated.
-	Usable  bool          `json:"usable"`
-	Running bool          `json:"running"`
-	Folders []string      `json:"folders"`
-	Points  []store.Point `json:"points,omitempty"` // oldest first
-	Kept    string        `json:"kept,omitempty"`   // the directory of kept files, if there are any
-}
-
-type question struct {
-	Points bool `json:"points,omitempty"`
-}
-
-// Describe asks a device for its copy and its restore points.
-func Describe(ctx context.Context, agent Agent, name, device string) (Description, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	return call[Description](ctx, agent, name, topicDescribe, device, question{Points: true})
-}
-
-func usable(c takeover.Copy, filled bool) bool { return c.Whole || (c.ID == "" && filled) }
-
-func (r *Replica) describe(_ context.Context, _ string, q question) (Description, error) {
-	v, _ := r.look()
-	d := Description{Copy: v.copy, Usable: usable(v.copy, v.filled), Running: v.tenure != nil, Folders: r.Layout.Dirs}
-	if q.Points {
-		d.Points = slices.DeleteFunc(append(r.Points(), v.nextPoint), func(p store.Point) bool { return p.Time.IsZero() })
-		if dir, sets := r.Kept(); sets > 0 {
-			d.Kept = dir
-		}
-	}
-	return d, v.broken
-}
-
 // Choice is a person's decision that the program is to run on the copy of one device.
 type Choice struct {
-	Point uint64 `json:"point,omitempty"` // the restore point to go back to first, or 0
+	Point uint64 `json:"point,omitempty"` // the number of the saved state to go back to first, or 0
 	Force bool   `json:"force,omitempty"` // the copy need not be usable
 }
 
@@ -67,42 +31,58 @@ type choosing struct {
 	NewID string `json:"new_id"`
 }
 
-type chosen struct {
-	Refusal string `json:"refusal,omitempty"`
-}
-
 // Choose makes a device the only current one. A program that runs elsewhere stops, and its device keeps
-// the files that only it has.
+// the content that only it has.
 func Choose(ctx context.Context, agent Agent, name, device string, c Choice) error {
 	set, err := agent.Data(ctx, name, "")
 	if err != nil {
 		return err
 	}
-	request := choosing{Choice: c, OldID: set.ID, NewID: rand.Text()}
-	for {
-		answer, err := call[chosen](ctx, agent, name, topicChoose, device, request)
-		if answer.Refusal != "" {
-			return errors.New(answer.Refusal)
-		}
-		if client.Code(err) != api.CodeNoAnswer { // a restore may take longer than one call
-			return err
-		}
-		pause(ctx, retryPause, nil)
+	copies, err := Copies(ctx, agent, name)
+	if err != nil {
+		return err
 	}
+	answer, err := insist[outcome](ctx, agent, name, topicChoose, device, choosing{Choice: c, OldID: set.ID, NewID: nextID(set.ID, device, copies)})
+	if err = cmp.Or(err, answer.err()); err != nil || c.Point != 0 {
+		return err
+	}
+	for _, other := range copies {
+		if other.AwaitsChoice && other.Device != device {
+			if err := Yield(ctx, agent, name, other.Device); err != nil {
+				return fmt.Errorf("%s still keeps to its own data: %w", other.DeviceName, err)
+			}
+		}
+	}
+	return nil
 }
 
-func (r *Replica) choose(ctx context.Context, _ string, c choosing) (chosen, error) {
-	if err := r.carryOut(ctx, c); err != nil {
-		return chosen{err.Error()}, nil
+// nextID continues the lineage of the chosen copy, so that its stored hashes stay valid. An earlier release
+// derives its key from all of the ID.
+func nextID(old, chosen string, copies []DeviceCopy) string {
+	if slices.ContainsFunc(copies, func(c DeviceCopy) bool { return c.Error == "" && c.Format == 0 }) {
+		return rand.Text()
 	}
-	return chosen{}, nil
+	for _, c := range copies {
+		if c.Device == chosen {
+			old = cmp.Or(c.ID, old)
+		}
+	}
+	return cmp.Or(tree.Lineage(old), rand.Text()) + "." + rand.Text()
 }
 
-var errChosenMeanwhile = errors.New("another copy was chosen meanwhile")
+func (r *Replica) choose(ctx context.Context, _ string, c choosing) (outcome, error) {
+	return outcomeOf(r.carryOut(ctx, c)), nil
+}
+
+var (
+	errChosenMeanwhile = errors.New("another copy was chosen meanwhile")
+	errRestoring       = errors.New("a person restores a saved state of the data")
+)
 
 func (r *Replica) carryOut(ctx context.Context, c choosing) error {
 	set, err := r.Agent.Data(ctx, r.Name, "")
-	switch v, _ := r.look(); {
+	v, _ := r.look()
+	switch {
 	case err != nil || set.ID == c.NewID:
 		return err
 	case set.ID != c.OldID || c.NewID == "":
@@ -110,21 +90,23 @@ func (r *Replica) carryOut(ctx context.Context, c choosing) error {
 	case set.Pinned && set.Holder != set.Device:
 		return fmt.Errorf("%s is pinned; first type: sudo edgeraft service unpin %[1]s", r.Name)
 	case v.tenure != nil && c.Point == 0:
-		change, _ := v.tenure.proposal()
-		if change.BeganEmpty = false; change.ID == "" {
-			return errors.New("the program is about to stop there; try again")
+		return v.tenure.confirm()
+	case v.tenure != nil:
+		resume, err := r.stopFor(ctx, v.tenure, c.Point)
+		defer resume()
+		if err != nil {
+			return err
 		}
-		return v.tenure.commit(change)
+	}
+	if c.Point != 0 && v.copy.ID != c.NewID {
+		if err := r.gather(ctx); err != nil {
+			return err
+		}
 	}
 	var refusal error
 	err = r.seize(ctx, func(s *store.Store) error {
-		if err := s.Checkpoint(ctx); err != nil {
+		if err := prepareChoice(ctx, s, c); err != nil {
 			return err
-		}
-		if c.Point != 0 && s.Copy().ID != c.NewID {
-			if err := s.Restore(ctx, c.Point, c.NewID); err != nil {
-				return err
-			}
 		}
 		if !c.Force && !usable(s.Copy(), s.Filled()) {
 			refusal = takeover.ErrNoCopy
@@ -137,6 +119,58 @@ func (r *Replica) carryOut(ctx context.Context, c choosing) error {
 		return nil
 	})
 	return cmp.Or(err, refusal)
+}
+
+func prepareChoice(ctx context.Context, s *store.Store, c choosing) error {
+	if c.Point != 0 && s.Copy().ID != c.NewID {
+		return s.Restore(ctx, c.Point, c.NewID)
+	}
+	return s.Checkpoint(ctx)
+}
+
+// confirm is the choice of the data on which the program runs, as it is on the card.
+func (t *tenure) confirm() error {
+	change, _ := t.proposal()
+	if change.ID == "" {
+		return errors.New("the program is about to stop there; try again")
+	}
+	if len(change.Current) < 2 {
+		t.source.AcceptDamage()
+	}
+	change.BeganEmpty = false
+	return t.commit(change)
+}
+
+// stopFor ends the program for the restore of a state that can be restored. The lock stays until resume is
+// called, so that no standby starts in between.
+func (r *Replica) stopFor(ctx context.Context, t *tenure, number uint64) (resume func(), err error) {
+	done := make(chan struct{})
+	resume = func() { close(done) }
+	if err := r.visit(ctx, func(ctx context.Context, s *store.Store) error { return s.Restorable(ctx, number) }); err != nil {
+		return resume, err
+	}
+	t.locked(func() {
+		t.leaving = errRestoring
+		t.restored = done
+	})
+	for v, changed := r.look(); v.tenure == t && ctx.Err() == nil; v, changed = r.look() {
+		pause(ctx, retryPause, changed)
+	}
+	return resume, ctx.Err()
+}
+
+// gather fetches the blocks that the restore points still need.
+func (r *Replica) gather(ctx context.Context) error {
+	err := r.seize(ctx, func(s *store.Store) error {
+		if s.AnchorID() == "" {
+			return nil
+		}
+		return s.Know(ctx, s.AnchorID())
+	})
+	if err != nil {
+		return err
+	}
+	return (&mender{Replica: r}).mend(ctx, (*store.Store).Present)
 }
 
 func (r *Replica) commitChoice(ctx context.Context, c choosing) error {

@@ -6,11 +6,60 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
+
+// describeFormat tells a device that has the calls for saved states from one of release c403432, which has 0.
+const describeFormat = 2
+
+// Description tells of the copy on one device.
+type Description struct {
+	takeover.Copy
+	Format int `json:"format,omitempty"`
+	// Usable is true for a whole copy, and for files that were never replicated.
+	Usable  bool `json:"usable"`
+	Running bool `json:"running"`
+	// AwaitsChoice is true while the device keeps to its own data, which is larger than that of the service.
+	AwaitsChoice bool           `json:"awaits_choice,omitempty"`
+	Extent       store.Extent   `json:"extent,omitzero"`
+	Folders      []string       `json:"folders"`
+	Owners       tree.Ownership `json:"owners,omitempty"`
+	Points       []store.Point  `json:"points,omitempty"`
+	Kept         string         `json:"kept,omitempty"` // the directory of the files that c403432 has kept, if there are any
+}
+
+type question struct {
+	Points bool `json:"points,omitempty"`
+}
+
+// Describe asks a device for its copy and its saved states.
+func Describe(ctx context.Context, agent Agent, name, device string) (Description, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return call[Description](ctx, agent, name, topicDescribe, device, question{Points: true})
+}
+
+func usable(c takeover.Copy, filled bool) bool { return c.Whole || (c.ID == "" && filled) }
+
+func (r *Replica) describe(_ context.Context, _ string, q question) (Description, error) {
+	v, _ := r.look()
+	d := Description{
+		Copy: v.copy, Format: describeFormat, Usable: usable(v.copy, v.filled), Running: v.tenure != nil, AwaitsChoice: v.awaitsChoice(),
+		Extent: v.extent, Folders: r.Layout.Dirs, Owners: r.Layout.Owners,
+	}
+	if t := v.tenure; t != nil {
+		t.locked(func() { d.Extent = t.extent })
+	}
+	if q.Points {
+		d.Points = v.points
+		d.Kept = v.keptSets
+	}
+	return d, v.broken
+}
 
 // DeviceCopy is the copy of one device, as people see it.
 type DeviceCopy struct {
@@ -19,10 +68,30 @@ type DeviceCopy struct {
 	Current    bool   `json:"current"`
 	Error      string `json:"error,omitempty"` // why there is no Description
 	Description
+
+	tag uint64
 }
 
 // Copies asks all devices that have the program or its current data. They are ordered by name.
-func Copies(ctx context.Context, agent Agent, name string) (all []DeviceCopy, err error) {
+func Copies(ctx context.Context, agent Agent, name string) ([]DeviceCopy, error) {
+	all, err := devicesOf(ctx, agent, name)
+	var calls sync.WaitGroup
+	for i := range all {
+		if c := &all[i]; c.Error == "" {
+			calls.Go(func() {
+				var err error
+				if c.Description, err = Describe(ctx, agent, name, c.Device); err != nil {
+					c.Error = err.Error()
+				}
+			})
+		}
+	}
+	calls.Wait()
+	return all, err
+}
+
+// devicesOf is Copies without the descriptions.
+func devicesOf(ctx context.Context, agent Agent, name string) (all []DeviceCopy, err error) {
 	set, err := agent.Data(ctx, name, "")
 	if err != nil {
 		return nil, err
@@ -39,40 +108,23 @@ func Copies(ctx context.Context, agent Agent, name string) (all []DeviceCopy, er
 			}
 		}
 	}
-	members := slices.DeleteFunc(status.Members, func(m api.Member) bool { return !slices.Contains(devices, m.ID) })
-	if len(members) == 0 || (set.ID == "" && set.Holder != "") {
-		return nil, fmt.Errorf("no device has %s with --data; see: edgeraft service status", name)
+	var members []string
+	for _, m := range status.Members {
+		members = append(members, m.ID)
 	}
-	slices.SortFunc(members, func(a, b api.Member) int { return strings.Compare(a.Name, b.Name) })
-	all = make([]DeviceCopy, len(members))
-	var calls sync.WaitGroup
-	for i, m := range members {
-		c := &all[i]
-		*c = DeviceCopy{Device: m.ID, DeviceName: m.Name, Current: !set.Recovered && slices.Contains(set.Current, m.ID)}
+	tags := tagsOf(members)
+	for _, m := range status.Members {
+		c := DeviceCopy{Device: m.ID, DeviceName: m.Name, Current: !set.Recovered && slices.Contains(set.Current, m.ID), tag: tags[m.ID]}
 		if m.State != api.MemberAlive {
 			c.Error = "no word from the device"
-			continue
 		}
-		calls.Go(func() {
-			var err error
-			if c.Description, err = Describe(ctx, agent, name, m.ID); err != nil {
-				c.Error = err.Error()
-			}
-		})
+		if slices.Contains(devices, m.ID) {
+			all = append(all, c)
+		}
 	}
-	calls.Wait()
+	if len(all) == 0 || (set.ID == "" && set.Holder != "") {
+		return nil, fmt.Errorf("no device has %s with --data; see: edgeraft service status", name)
+	}
+	slices.SortFunc(all, func(a, b DeviceCopy) int { return strings.Compare(a.DeviceName, b.DeviceName) })
 	return all, nil
-}
-
-// PointAt returns the newest restore point that is not after a time, to the second.
-func PointAt(copies []DeviceCopy, at time.Time) (on DeviceCopy, point store.Point, ok bool) {
-	for _, c := range copies {
-		for _, p := range c.Points {
-			if !p.Time.Truncate(time.Second).After(at) && p.Time.After(point.Time) {
-				on = c
-				point = p
-			}
-		}
-	}
-	return on, point, on.Device != ""
 }

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"archive/tar"
 	"context"
 	"errors"
 	"fmt"
@@ -9,15 +8,14 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/replica/archive"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
@@ -53,13 +51,13 @@ func Export(ctx context.Context, agent Agent, name, scratch string, out io.Write
 	if err := fetchVersion(ctx, agent, name, set, s); err != nil {
 		return err
 	}
-	archive := tar.NewWriter(out)
+	w := archive.NewWriter(out, holder.Folders, s.Copy().Time)
 	for _, p := range slices.Sorted(maps.Keys(maps.Collect(s.Index().All()))) {
-		if err := errors.Join(ctx.Err(), archiveEntry(archive, s, p, holder.Folders)); err != nil {
+		if err := errors.Join(ctx.Err(), archiveEntry(w, s, p)); err != nil {
 			return err
 		}
 	}
-	return archive.Close()
+	return w.Close()
 }
 
 func openScratch(ctx context.Context, scratch string, folders int) (*store.Store, error) {
@@ -113,24 +111,9 @@ func fetchVersion(ctx context.Context, agent Agent, name string, set api.DataSet
 	}
 }
 
-var tarTypes = map[tree.Kind]byte{tree.File: tar.TypeReg, tree.Dir: tar.TypeDir, tree.Link: tar.TypeSymlink}
-
-func archiveEntry(archive *tar.Writer, s *store.Store, p string, folders []string) error {
-	e := s.Index().Get(p)
-	root, within, _ := strings.Cut(p, "/")
-	folder := folders[slices.Index(s.Folders().Roots(), root)]
-	h := &tar.Header{
-		Typeflag: tarTypes[e.Kind], Name: path.Join("/", folder, within)[1:], Linkname: e.Target, Size: e.Size,
-		Mode: int64(e.Mode), ModTime: s.Copy().Time, Uid: os.Getuid(), Gid: os.Getgid(),
-	}
-	user, group, _ := strings.Cut(e.Owner, ":")
-	setOwner(user, &h.Uid, &h.Uname)
-	setOwner(group, &h.Gid, &h.Gname)
-	if e.Kind == tree.File {
-		h.ModTime = time.Unix(0, e.ModTime)
-	}
-	h.ModTime = h.ModTime.Truncate(time.Second)
-	if err := archive.WriteHeader(h); err != nil || e.Size == 0 {
+func archiveEntry(w *archive.Writer, s *store.Store, p string) error {
+	meta := s.Index().Get(p).Meta
+	if err := w.Add(tree.Op{Verb: tree.Put, Path: p, Meta: meta}); err != nil || meta.Size == 0 {
 		return err
 	}
 	file, err := s.Folders().Read(p)
@@ -138,14 +121,14 @@ func archiveEntry(archive *tar.Writer, s *store.Store, p string, folders []strin
 		return err
 	}
 	defer file.Close()
-	_, err = io.Copy(archive, file)
-	return err
-}
-
-func setOwner(text string, id *int, name *string) {
-	if number, err := strconv.Atoi(text); err == nil {
-		*id = number
-	} else {
-		*name = text
+	var block tree.Block
+	for n := range tree.Blocks(meta.Size) {
+		if err := block.Read(file, n, meta.Size); err != nil {
+			return err
+		}
+		if err := w.Add(tree.Op{Verb: tree.Write, Path: p, Meta: meta, Offset: n * tree.BlockSize, Data: block.Within(n, meta.Size)}); err != nil {
+			return err
+		}
 	}
+	return nil
 }

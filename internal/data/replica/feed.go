@@ -119,6 +119,9 @@ func (t *tenure) send(ctx context.Context, device string, f *feed) {
 		},
 	}
 	defer sender.Cursor.Close()
+	if !f.Guest {
+		sender.Suspects = func() []string { return t.suspectsFor(device) }
+	}
 	select {
 	case <-sender.Cursor.Ready():
 	case <-ctx.Done():
@@ -133,6 +136,7 @@ func (t *tenure) send(ctx context.Context, device string, f *feed) {
 		t.locked(func() {
 			if confirmed && ctx.Err() == nil {
 				t.tracker.Confirmed(device, t.offer.Name(v), v.At, time.Now())
+				t.confirmed[device] = v.Number
 				t.wake()
 			}
 		})

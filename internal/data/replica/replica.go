@@ -8,7 +8,8 @@
 //	tree       entries, hashes and operations
 //	capture    on the holder: versions of the live folders
 //	stream     the protocol between the holder and one standby
-//	store      on each device: journal, restore points and kept files
+//	store      on each device: journal, hashes and saved states
+//	archive    tar files for export and import
 //
 // A standby asks the holder for a stream (standby.go), and the holder runs one sender for each (tenure.go).
 package replica
@@ -20,7 +21,6 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -74,12 +74,14 @@ type Replica struct {
 	serving atomic.Bool // a call of a stream is under way
 
 	// disk guards the fields below it. It may be held for minutes, so seize interrupts its holder.
-	disk     diskLock
-	store    *store.Store // nil while it cannot be opened
-	receiver *stream.Receiver
-	wear     stream.Wear
-	worn     error  // an I/O error, after which the page cache may show what the card lacks
-	foundsAs string // the ID of a founding whose outcome is unknown
+	disk      diskLock
+	store     *store.Store // nil while it cannot be opened
+	receiver  *stream.Receiver
+	wear      stream.Wear
+	worn      error  // an I/O error, after which the page cache may show what the card lacks
+	foundsAs  string // the ID of a founding whose outcome is unknown
+	reading   *reading
+	importing importing
 
 	mu        sync.Mutex
 	view      view
@@ -88,27 +90,26 @@ type Replica struct {
 	seizing   int
 }
 
-// diskLock is a mutex whose waiters count as blocked under testing/synctest.
-type diskLock chan struct{}
-
-func (l diskLock) Lock()   { l <- struct{}{} }
-func (l diskLock) Unlock() { <-l }
-
 // view is what all goroutines may know without waiting for the disk.
 type view struct {
-	set       *api.DataSet // nil before the first answer of the cluster
-	setError  error        // why there is none
-	copy      takeover.Copy
-	filled    bool  // the folders have a file; only known while the copy is not whole
-	scanned   bool  // for the ID of set
-	broken    error // why the store is not open
-	stuck     error // why the standby does not follow
-	stuckAt   time.Time
-	heard     time.Time // when the last call of a stream was answered
-	wear      stream.Wear
-	busiest   string
-	nextPoint store.Point
-	tenure    *tenure // nil on a standby
+	set         *api.DataSet // nil before the first answer of the cluster
+	setError    error        // why there is none
+	copy        takeover.Copy
+	filled      bool  // the folders have a file; only known while the copy is not whole
+	scanned     bool  // for the ID of set
+	broken      error // why the store is not open
+	stuck       error // why the standby does not follow
+	stuckAt     time.Time
+	heard       time.Time // when the last call of a stream was answered
+	wear        stream.Wear
+	busiest     string
+	obstacle    error // to a takeover
+	unwatchable error // why a takeover could not follow the folders
+	extent      store.Extent
+	notes       store.Notes
+	points      []store.Point
+	keptSets    string
+	tenure      *tenure // nil on a standby
 }
 
 // New returns a Replica. The caller must call Close.
@@ -135,12 +136,16 @@ func (r *Replica) Start() {
 	tasks.Go(func() {
 		r.watchSet(ctx, func(set api.DataSet) { r.update(func(v *view) { v.set = &set }) })
 	})
-	tasks.Go(func() { (&standby{Replica: r}).run(ctx) })
+	tasks.Go(func() { (&standby{mender: mender{Replica: r}}).run(ctx) })
 	tasks.Go(func() { r.keepReporting(ctx) })
 	tasks.Go(func() { r.Agent.ServeProgram(ctx, r.Name, stream.Topic, r.serveStream) })
 	tasks.Go(func() { serve(ctx, r, topicDescribe, r.describe) })
 	tasks.Go(func() { serve(ctx, r, topicFollow, r.follow) })
 	tasks.Go(func() { serve(ctx, r, topicChoose, r.choose) })
+	tasks.Go(func() { serve(ctx, r, topicOrder, r.obey) })
+	tasks.Go(func() { serve(ctx, r, topicBlocks, r.findBlocks) })
+	tasks.Go(func() { serve(ctx, r, topicPage, r.readPage) })
+	tasks.Go(func() { serve(ctx, r, topicImport, r.takeUpload) })
 }
 
 // Close leaves the last version in the folders. The lock must have been handed over.
@@ -154,6 +159,8 @@ func (r *Replica) Close() {
 	if err := r.store.Checkpoint(context.Background()); err != nil {
 		r.Log("the folders get their last version at the next start: %v", err)
 	}
+	r.endReading()
+	r.importing.end()
 	r.store.Close()
 }
 
@@ -191,107 +198,13 @@ func (r *Replica) watchSet(ctx context.Context, each func(api.DataSet)) {
 	}
 }
 
-// seize runs use before all work of the standby. use must return only errors of the store.
-func (r *Replica) seize(ctx context.Context, use func(*store.Store) error) error {
-	r.mu.Lock()
-	r.seizing++
-	r.interrupt()
-	r.mu.Unlock()
-	r.disk.Lock()
-	defer r.disk.Unlock()
-	r.mu.Lock()
-	r.seizing--
-	r.mu.Unlock()
-	return r.useStore(ctx, use)
-}
-
-// share is seize for the work of the standby.
-func (r *Replica) share(ctx context.Context, use func(context.Context, *store.Store) error) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	r.disk.Lock()
-	defer r.disk.Unlock()
-	r.mu.Lock()
-	r.interrupt = cancel
-	if r.seizing > 0 {
-		cancel()
-	}
-	r.mu.Unlock()
-	return r.useStore(ctx, func(s *store.Store) error { return use(ctx, s) })
-}
-
-// useStore recovers the store after an error, so that this device can still take over. The caller holds disk.
-func (r *Replica) useStore(ctx context.Context, use func(*store.Store) error) error {
-	if v, _ := r.look(); v.tenure != nil {
-		return errHolding
-	}
-	if err := cmp.Or(ctx.Err(), r.openStore(ctx)); err != nil {
-		return err
-	}
-	err := use(r.store)
-	if err != nil && !errors.Is(err, context.Canceled) {
-		r.closeStore(err)
-		_ = r.openStore(ctx) // the view has its error
-	}
-	r.publish()
-	return err
-}
-
-func (r *Replica) openStore(ctx context.Context) (err error) {
-	if r.store != nil || r.worn != nil {
-		return r.worn
-	}
-	if r.store, err = store.Open(ctx, r.Config.Config); err != nil {
-		r.closeStore(err)
-		return err
-	}
-	r.receiver = &stream.Receiver{Store: r.store, Accept: r.accept, Wear: &r.wear}
-	return nil
-}
-
-func (r *Replica) closeStore(cause error) {
-	if r.store != nil {
-		r.store.Close()
-		r.store = nil
-	}
-	if errors.Is(cause, syscall.EIO) {
-		r.worn = fmt.Errorf("%w; check the disk, and reboot", cause)
-	}
-	r.update(func(v *view) {
-		v.broken = cmp.Or(r.worn, cause)
-		v.copy.Whole = false
-		v.scanned = false
-	})
-}
-
-// publish updates the view. The caller holds disk.
-func (r *Replica) publish() {
-	if r.store == nil {
-		return
-	}
-	own := r.store.Copy()
-	if safe := r.receiver.Safe(own.ID); own.Safe.Before(safe) {
-		own.Safe = safe
-	}
-	filled := own.Whole || r.store.Filled()
-	r.update(func(v *view) {
-		v.broken = nil
-		v.copy = own
-		v.filled = filled
-		v.nextPoint = r.store.NextPoint()
-		v.scanned = v.set != nil && r.store.Scanned(v.set.ID)
-		v.wear = r.wear
-		if r.wear.Busiest != "" {
-			v.busiest = r.store.Folders().Abs(r.wear.Busiest)
-		}
-	})
-}
-
 // notReady returns the reason why this device must not take the lock.
 func (v view) notReady() error {
 	switch {
 	case v.broken != nil:
 		return v.broken
+	case v.obstacle != nil:
+		return v.obstacle
 	case v.set == nil && v.setError != nil:
 		return fmt.Errorf("it waits for the cluster: %w", v.setError)
 	case v.set == nil:

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -19,6 +21,9 @@ const (
 	reportPause = 100 * time.Millisecond
 	// troubleFor is the time without a version after which the holder warns.
 	troubleFor = 20 * time.Second
+	// A warning about damage lasts for damagedFor, and one about ended restore points for shortenedFor.
+	damagedFor   = 7 * 24 * time.Hour
+	shortenedFor = 24 * time.Hour
 )
 
 func (r *Replica) keepReporting(ctx context.Context) {
@@ -48,6 +53,7 @@ func (r *Replica) report(v view) (report api.DataReport) {
 	} else {
 		report.NotReady = v.explain()
 		report.WrittenPerDay = v.wear.PerDay
+		stuck = cmp.Or(stuck, v.obstacle)
 	}
 	if v.hasOtherHolder() {
 		stuck = cmp.Or(stuck, v.stuck)
@@ -55,16 +61,47 @@ func (r *Replica) report(v view) (report api.DataReport) {
 	if stuck != nil && !errors.Is(stuck, errOpening) && !errors.Is(stuck, context.Canceled) {
 		warn(api.WarningDataStuck, "the data is not copied: "+stuck.Error(), "")
 	}
+	if stuck == nil && v.tenure == nil && v.unwatchable != nil {
+		warn(api.WarningDataStuck, "after a takeover the data would not be copied: "+v.unwatchable.Error(), "")
+	}
+	list := format.Command("sudo edgeraft data list %s", r.Name)
 	if v.awaitsChoice() {
-		warn(api.WarningDataChoice, errChoice.Error(), "sudo edgeraft data use "+r.Name+" DEVICE")
+		warn(api.WarningDataChoice, fmt.Sprintf("%v: %s", errChoice, format.Size(uint64(v.extent.Size))), format.Command("sudo edgeraft data use %s DEVICE", r.Name))
+	}
+	if text := v.damage(); text != "" {
+		warn(api.WarningDataDamaged, text, list)
+	}
+	if time.Since(v.notes.ShortenedAt) < shortenedFor {
+		warn(api.WarningDataHistory, "restore points have ended early, because the disk has too little room", list)
 	}
 	if v.tenure == nil && v.wear.Excessive() {
 		warn(api.WarningDataWear, fmt.Sprintf("the copy writes %s a day, much of it for %s", format.Size(uint64(v.wear.PerDay)), v.busiest), "")
 	}
-	if dir, sets := r.Kept(); sets > 0 {
-		warn(api.WarningDataKept, "files that only this device had are kept in "+dir+" until you remove them", format.Command("sudo du -h -d1 %s", dir))
+	if slices.ContainsFunc(v.points, func(p store.Point) bool { return p.Kept }) {
+		warn(api.WarningDataKept, "data that only this device had is kept until you drop it", list)
+	}
+	if v.tenure != nil {
+		if notes := v.tenure.source.Notes(); len(notes) > 0 {
+			warn(api.WarningDataLeftOut, strings.Join(notes, "; "), "")
+		}
 	}
 	return report
+}
+
+// damage tells what a card has done to the data.
+func (v view) damage() string {
+	file := format.Printable(v.notes.DamagedFile)
+	switch {
+	case v.tenure != nil && len(v.tenure.source.Damaged()) > 0:
+		return "its card has changed " + file + " without a write, and no standby has a good copy now; `data use` for this device accepts the file as it is"
+	case time.Since(v.notes.DamagedAt) < damagedFor && !v.copy.Whole:
+		return "its card has changed " + file + " without a write; the copy waits for a repair, and the card should be replaced"
+	case time.Since(v.notes.DamagedAt) < damagedFor:
+		return "its card has changed " + file + " without a write; the copy is in use again, but the card should be replaced"
+	case slices.ContainsFunc(v.points, func(p store.Point) bool { return p.Reason == store.Suspect && p.Kept }):
+		return "the holder has lost or changed files, perhaps by a fault of its card; this device keeps them as they were"
+	}
+	return ""
 }
 
 // explain returns the reason why the program cannot start here. Without a holder, a person may have to

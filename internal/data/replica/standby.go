@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 )
 
 const (
@@ -29,18 +31,19 @@ const (
 
 var (
 	errNotHolder = errors.New("the sender does not hold the lock")
-	errChoice    = errors.New("the program began with empty folders on another device, and this device has other files")
+	errChoice    = errors.New("it has more data of its own than the service has")
 	errMQTT      = errors.New("only the MQTT broker leads to the holder; --data-over-mqtt allows that")
 )
 
 // standby keeps this device in a stream while another one holds the lock. It belongs to one goroutine.
 type standby struct {
-	*Replica
+	mender
 	session      uint64 // changes with each scan
 	scannedID    string
 	scannedAt    time.Time
 	scanTook     time.Duration
 	nextMaintain time.Time
+	settled      takeover.Version
 	askedToken   uint64
 	askedAt      time.Time
 }
@@ -69,11 +72,6 @@ func (v view) hasOtherHolder() bool {
 	return v.set != nil && v.set.ID != "" && v.set.Holder != "" && v.set.Holder != v.set.Device
 }
 
-// awaitsChoice reports whether a stream would replace real files by those of a fresh installation.
-func (v view) awaitsChoice() bool {
-	return v.set != nil && v.set.BeganEmpty && v.copy.ID == "" && v.filled
-}
-
 func (s *standby) step(ctx context.Context, v view) error {
 	switch {
 	case time.Since(v.stuckAt) < stuckPause+stuckShare*s.scanTook:
@@ -81,8 +79,12 @@ func (s *standby) step(ctx context.Context, v view) error {
 		// During a long checkpoint, only the requests for a stream tell the holder that this device lives.
 	case v.broken != nil || (time.Now().After(s.nextMaintain) && !s.serving.Load()):
 		return s.maintain(ctx, v)
+	case v.set != nil && v.set.Holder == "" && s.settled != v.copy.Version:
+		return s.settle(ctx, v)
 	case !v.hasOtherHolder() || v.awaitsChoice():
 		return nil
+	case v.hasOwnData():
+		return s.weigh(ctx, v)
 	case !v.scanned || s.scannedID != v.set.ID || time.Since(s.scannedAt) >= rereadEvery:
 		return s.scan(ctx, v.set.ID)
 	case s.askedToken == v.set.Token && (time.Since(v.heard) < 2*heartbeat || time.Since(s.askedAt) < retryPause):
@@ -110,10 +112,34 @@ func (s *standby) maintain(ctx context.Context, v view) error {
 		}
 		began := time.Now()
 		defer func() { took = time.Since(began) }()
-		return st.Maintain(ctx)
+		if err := st.Maintain(ctx); err != nil {
+			return err
+		}
+		obstacle := st.Obstacle()
+		unwatchable := capture.Probe(st.Extent().Dirs)
+		s.update(func(v *view) {
+			v.obstacle = obstacle
+			v.unwatchable = unwatchable
+		})
+		return nil
 	})
+	if err == nil {
+		err = s.mend(ctx, (*store.Store).Present)
+	}
 	s.nextMaintain = time.Now().Add(max(maintainEvery, maintainShare*took))
 	return err
+}
+
+// settle gives the folders the last version while the program runs nowhere. A person who looks at them then
+// finds what the service has left, and the next takeover has less to do.
+func (s *standby) settle(ctx context.Context, v view) error {
+	s.settled = v.copy.Version
+	return s.share(ctx, func(ctx context.Context, st *store.Store) error {
+		if !st.Behind() {
+			return nil
+		}
+		return st.Checkpoint(ctx)
+	})
 }
 
 func (s *standby) scan(ctx context.Context, id string) error {
@@ -123,7 +149,12 @@ func (s *standby) scan(ctx context.Context, id string) error {
 	s.askedToken = 0
 	err := s.share(ctx, func(ctx context.Context, st *store.Store) error { return st.Scan(ctx, id) })
 	s.scanTook = time.Since(s.scannedAt)
-	return err
+	if err != nil {
+		return err
+	}
+	// The first replay ends the chance to fetch what the restore points lack.
+	s.mender = mender{Replica: s.Replica}
+	return s.mend(ctx, (*store.Store).Present)
 }
 
 // checkRoute keeps gigabytes away from a broker that may charge for them.
@@ -150,6 +181,9 @@ func (r *Replica) accept(ctx context.Context, from string, o stream.Offer) error
 	}
 	if set.Holder != from || set.Token != o.Run.Token || set.ID != o.ID {
 		return errNotHolder
+	}
+	if v, _ := r.look(); v.hasOwnData() {
+		return errChoice
 	}
 	if err = r.checkRoute(ctx, from); o.Shape != r.Layout.Shape() {
 		err = fmt.Errorf("this device has %s, but the holder has %s", r.Layout.Shape(), o.Shape)

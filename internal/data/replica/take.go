@@ -19,7 +19,10 @@ import (
 // late leaves the set, and joins again.
 const peerTimeout = 700 * time.Millisecond
 
-var errNotChosen = errors.New("a person has chosen another copy of the data")
+var (
+	errNotChosen   = errors.New("a person has chosen another copy of the data")
+	errDamagedCopy = errors.New("the card of this device has damaged a file, and another device has a good copy")
+)
 
 // Take makes the folders ready for the program, and from then on replicates them until Hand. pinned says
 // that the lock is pinned to this device, so that the cluster need not be asked.
@@ -33,17 +36,23 @@ func (r *Replica) Take(ctx context.Context, token uint64, pinned bool) error {
 		if err := s.Checkpoint(ctx); err != nil {
 			return err
 		}
+		found, err := s.Inspect(ctx)
+		if err != nil {
+			return err
+		}
 		set := api.DataSet{ID: s.Copy().ID}
 		if resumes := pinned && s.Copy().Whole && s.Copy().Version.Token == token; !resumes {
-			set, refusal = r.claim(ctx, s, token)
+			set, refusal = r.claim(ctx, s, token, found)
 		}
 		switch {
 		case errors.Is(refusal, takeover.ErrOldImage):
 			return s.Distrust()
+		case errors.Is(refusal, errDamagedCopy):
+			return s.Spoil(found.Damaged)
 		case refusal != nil:
 			return nil
 		}
-		return r.beginTenure(s, set, token)
+		return r.beginTenure(ctx, s, set, token, found)
 	})
 	if err = cmp.Or(err, refusal); err != nil {
 		return fmt.Errorf("the data is not in place: %w", err)
@@ -52,7 +61,7 @@ func (r *Replica) Take(ctx context.Context, token uint64, pinned bool) error {
 }
 
 // claim commits the set with which the program starts.
-func (r *Replica) claim(ctx context.Context, s *store.Store, token uint64) (api.DataSet, error) {
+func (r *Replica) claim(ctx context.Context, s *store.Store, token uint64, found store.Inspection) (api.DataSet, error) {
 	set, err := r.Agent.Data(ctx, r.Name, "")
 	if err != nil {
 		return set, err
@@ -68,7 +77,11 @@ func (r *Replica) claim(ctx context.Context, s *store.Store, token uint64) (api.
 		change.BeganEmpty = !s.Filled()
 		err = s.Adopt(change.ID)
 	} else {
-		change.Current, err = takeover.Decide(set, s.Copy(), r.askPeers(ctx, set))
+		peers := r.askPeers(ctx, set)
+		change.Current, err = takeover.Decide(set, s.Copy(), peers)
+		if err == nil && leavesToOthers(found, set, peers) {
+			err = errDamagedCopy
+		}
 	}
 	if err != nil {
 		return set, err
@@ -80,6 +93,19 @@ func (r *Replica) claim(ctx context.Context, s *store.Store, token uint64) (api.
 		return set, errNotChosen
 	}
 	return set, nil
+}
+
+// leavesToOthers reports whether another device should start, because the files of this one do not have their
+// hashes. The only current device starts anyway, as a single device would. Where a write cannot be ruled out,
+// the program waits for no device that is off.
+func leavesToOthers(found store.Inspection, set api.DataSet, peers map[string]takeover.Copy) bool {
+	if found.Damaged == "" {
+		return false
+	}
+	return slices.ContainsFunc(set.Current, func(device string) bool {
+		peer, answered := peers[device]
+		return device != set.Device && ((answered && peer.Whole && peer.ID == set.ID) || (!answered && found.Certain))
+	})
 }
 
 func (r *Replica) askPeers(ctx context.Context, set api.DataSet) map[string]takeover.Copy {
@@ -116,7 +142,7 @@ func (r *Replica) Overdue() error {
 // Failed returns the reason why the program must leave this device, or nil.
 func (r *Replica) Failed() error {
 	if v, _ := r.look(); v.tenure != nil {
-		return v.tenure.failed()
+		return v.tenure.reasonToStop()
 	}
 	return nil
 }
@@ -130,19 +156,38 @@ func (r *Replica) Hand(ctx context.Context) {
 		return
 	}
 	last, shared := t.finish(ctx)
-	r.disk.Lock()
-	defer r.disk.Unlock()
+	r.lockFirst()
 	r.update(func(v *view) { v.tenure = nil })
-	err := r.useStore(context.WithoutCancel(ctx), func(s *store.Store) error {
-		if err := t.failed(); isDiskFailure(err) {
-			return err
-		}
-		if err := s.NoteFilled(); err != nil || !shared {
-			return err
-		}
-		return s.Seal(last)
-	})
+	err := r.useStore(context.WithoutCancel(ctx), func(s *store.Store) error { return t.leave(s, last, shared) })
+	r.disk.Unlock()
 	if err != nil {
 		r.Log("%v", err)
 	}
+	var restored <-chan struct{}
+	t.locked(func() { restored = t.restored })
+	if restored != nil {
+		select {
+		case <-restored:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// leave records the end of the program in the store.
+func (t *tenure) leave(s *store.Store, last store.Commit, shared bool) error {
+	if err := t.failed(); isDiskFailure(err) {
+		return err
+	}
+	err := s.NoteFilled()
+	if index := t.source.Index(); err == nil && index.Len() > 0 {
+		err = s.Record(index, t.offer.ID)
+	}
+	if err != nil || !shared {
+		return err
+	}
+	damaged := t.source.Damaged()
+	if err := s.Seal(last); err != nil || len(damaged) == 0 {
+		return err
+	}
+	return s.Spoil(damaged[0])
 }

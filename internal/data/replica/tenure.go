@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -49,24 +50,39 @@ type tenure struct {
 	set      api.DataSet // without a Revision while the cluster has none, or has not answered
 	feeds    map[feedID]*feed
 	captured time.Time
-	trouble  error // of the last capture
-	failure  error
+	trouble  error           // of the last capture
+	failure  error           // after which no further version is sent
+	leaving  error           // the reason for a planned stop
+	restored <-chan struct{} // closed at the end of the restore for which the program stops, or nil
+
+	newest     capture.Version
+	extent     store.Extent
+	suspicions []suspicion
+	suspected  int               // how many of Source.Suspects are among them
+	confirmed  map[string]uint64 // the last version of each standby
 }
 
 // beginTenure is called with disk held.
-func (r *Replica) beginTenure(s *store.Store, set api.DataSet, token uint64) (err error) {
+func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataSet, token uint64, found store.Inspection) (err error) {
 	base := s.Copy().Version
 	now := time.Now()
 	t := &tenure{
 		Config: r.Config, maxLoss: r.MaxLoss(), began: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: make(chan struct{}, 1),
-		offer: stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape()},
+		offer:  stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape()},
+		extent: s.Extent(), confirmed: map[string]uint64{},
+	}
+	for _, p := range found.Lost {
+		t.suspicions = append(t.suspicions, suspicion{p, 1})
 	}
 	t.tracker = takeover.NewTracker(set, base, t.maxLoss, now)
-	if err := s.Own(t.offer.Run); err != nil {
+	if err := s.Own(ctx, t.offer.Run); err != nil {
 		return err
 	}
 	if t.source, err = capture.New(s.Folders(), tree.KeyOf(set.ID), r.Program, min(pauseAfter, t.maxLoss/lossShare)); err != nil {
 		return err
+	}
+	if found.ID == tree.Lineage(set.ID) {
+		t.source.Expect(found.Baseline, found.Certain)
 	}
 	t.ctx, t.stop = context.WithCancel(context.Background())
 	capturing, cancel := context.WithCancel(t.ctx)
@@ -75,18 +91,15 @@ func (r *Replica) beginTenure(s *store.Store, set api.DataSet, token uint64) (er
 		cancel()
 		captures.Wait()
 	}
-	captures.Go(func() {
-		t.keepCapturing(capturing, func() {
-			r.disk.Lock()
-			defer r.disk.Unlock()
-			_ = s.NoteFilled() // replication goes on with a full disk
-		})
-	})
+	captures.Go(func() { t.keepCapturing(capturing) })
+	t.tasks.Go(func() { (&custody{mender: mender{Replica: r}, tenure: t}).run(t.ctx) })
+	t.tasks.Go(t.keepScrubbing)
 	t.tasks.Go(func() { r.watchSet(t.ctx, t.observe) })
 	t.tasks.Go(t.keepSet)
 	r.update(func(v *view) {
 		v.tenure = t
 		v.stuck = nil
+		v.obstacle = nil
 	})
 	return nil
 }
@@ -116,13 +129,18 @@ func (t *tenure) failed() error {
 	return t.failure
 }
 
+func (t *tenure) reasonToStop() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return cmp.Or(t.failure, t.leaving)
+}
+
 // isDiskFailure reports whether the copies of the standbys are better than that of this device.
 func isDiskFailure(err error) bool {
 	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EUCLEAN) || errors.Is(err, tree.ErrReplaced)
 }
 
-func (t *tenure) keepCapturing(ctx context.Context, noteFilled func()) {
-	var noted capture.Version
+func (t *tenure) keepCapturing(ctx context.Context) {
 	for ctx.Err() == nil && t.failed() == nil {
 		began := time.Now()
 		v, err := t.source.Capture(ctx)
@@ -130,10 +148,6 @@ func (t *tenure) keepCapturing(ctx context.Context, noteFilled func()) {
 			return
 		}
 		t.noteCapture(v, err)
-		if v.Number > noted.Number && (noted.Used == 0 || v.At.Sub(noted.At) >= maintainEvery) {
-			noted = v
-			noteFilled()
-		}
 		pause(ctx, max(capture.Interval-time.Since(began), t.source.Rest(t.maxLoss/lossShare)), nil)
 	}
 }
@@ -145,6 +159,12 @@ func (t *tenure) noteCapture(v capture.Version, err error) {
 	t.trouble = err
 	if err == nil {
 		t.captured = v.At
+		if v.Number > max(t.newest.Number, 1) {
+			t.extent.Changed = v.At
+		}
+		t.extent.Size = v.Size
+		t.newest = v
+		t.noteSuspects(v.Number)
 		t.tracker.Captured(t.offer.Name(v), v.At)
 	} else if isDiskFailure(err) && len(t.set.Current) > 1 { // without a standby, the program is best left running
 		t.failure = err

@@ -3,17 +3,22 @@ package health
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // lagFor is the lag from which a standby is a finding, although it may still take over.
 const lagFor = 30 * time.Second
 
 // dataWarnings has the codes of the warnings that are findings of their own.
-var dataWarnings = []string{api.WarningDataStuck, api.WarningDataChoice, api.WarningDataWear, api.WarningDataKept}
+var dataWarnings = []string{
+	api.WarningDataStuck, api.WarningDataChoice, api.WarningDataWear, api.WarningDataKept,
+	api.WarningDataDamaged, api.WarningDataHistory, api.WarningDataLeftOut,
+}
 
 // warnings returns the rule for the warnings with one of these codes, or for all others if code is "".
 func warnings(code string) func(*Facts) []found {
@@ -26,6 +31,23 @@ func warnings(code string) func(*Facts) []found {
 		})
 		return serviceWarning(f, s)
 	})
+}
+
+// dataKept is one finding for all services and devices.
+func dataKept(f *Facts) []found {
+	all := warnings(api.WarningDataKept)(f)
+	if len(all) < 2 {
+		return all
+	}
+	var places []string
+	for _, x := range all {
+		places = append(places, x.service+" on "+x.device)
+	}
+	return []found{{
+		text:   "Data that only one device had is kept until you drop it.",
+		detail: "It is that of " + strings.Join(places, ", ") + ".",
+		next:   format.Command("sudo edgeraft data list %s", all[0].service),
+	}}
 }
 
 // dataOutdated tells of a service that waits for the device with its current data.

@@ -58,6 +58,9 @@ func init() {
 		{"data_stuck", warned(api.WarningDataStuck), "redis on attic: x."},
 		{"data_choice", warned(api.WarningDataChoice), "redis on attic: x."},
 		{"data_wear", warned(api.WarningDataWear), "redis on attic: x."},
+		{"data_damaged", warned(api.WarningDataDamaged), "redis on attic: x."},
+		{"data_history", warned(api.WarningDataHistory), "redis on attic: x."},
+		{"data_left_out", warned(api.WarningDataLeftOut), "redis on attic: x."},
 		{"data_kept", warned(api.WarningDataKept), "redis on attic: x."},
 		{"data_behind", redis(func(s *service.Status) { s.Standbys[0].Data = &api.DataProgress{BehindMS: 40_000} }), "reaches shed late"},
 		{"data_outdated", redis(func(s *service.Status) {

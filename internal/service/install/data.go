@@ -147,11 +147,11 @@ func (d *draft) lookAtData(ctx context.Context) error {
 			return fmt.Errorf("there is no folder %s; type: sudo mkdir -p %s", folder, format.Word(folder))
 		}
 	}
-	entries, size, err := replica.Measure(ctx, present)
+	own, err := replica.Measure(ctx, present)
 	switch {
-	case size == 0:
+	case own.Size == 0:
 	case changes:
-		d.note("each standby gets a copy of %s in %d files and folders.", format.Size(uint64(size)), entries)
+		d.note("each standby gets a copy of %s in %d files and folders.", format.Size(uint64(own.Size)), own.Entries)
 	case d.previous == nil && d.before.Device != "":
 		d.note("the data of %s replaces the files of this device. Those that differ are kept in %s.", d.before.DeviceName, service.DataStateDir(d.Spec.Name))
 	}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"maps"
+	"math/bits"
 	"path"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ type effect struct {
 	old      *tree.Entry
 	replaced bool
 	cut      int64            // the smallest size on the way
+	new      tree.Meta        // without a Kind if it is removed, or only belongs to a database that changes
 	written  map[int64]uint64 // a bit for each block
 }
 
@@ -40,6 +42,7 @@ func (s *Store) affected() (effects, error) {
 		case op.Verb != tree.Write:
 			e.replaced = e.replaced || !e.old.Is(op.Meta.Kind) || e.old.Target != op.Meta.Target
 			e.cut = min(e.cut, op.Meta.Size)
+			e.new = op.Meta
 		case !e.writes(block):
 			if e.written == nil {
 				e.written = map[int64]uint64{}
@@ -49,7 +52,7 @@ func (s *Store) affected() (effects, error) {
 		}
 		return nil
 	})
-	if err != nil || !s.state.Unique {
+	if err != nil || !s.state.stays() {
 		return all, err
 	}
 	for _, p := range slices.Collect(maps.Keys(all.losses())) {
@@ -84,6 +87,9 @@ func (s *Store) effectAt(all effects, p string) (_ *effect, err error) {
 
 // family returns p and the files without which it would be useless if it belonged to a SQLite database.
 func family(p string) []string {
+	if tree.IsRoot(p) {
+		return []string{p}
+	}
 	db := strings.TrimSuffix(strings.TrimSuffix(p, sqlite.WALSuffix), sqlite.JournalSuffix)
 	return slices.DeleteFunc([]string{p, db, db + sqlite.WALSuffix, db + sqlite.JournalSuffix}, func(p string) bool { return tree.CheckPath(p) != nil })
 }
@@ -102,4 +108,49 @@ func (all effects) losses() map[string]*tree.Entry {
 		}
 	}
 	return lost
+}
+
+func isCompanion(p string) bool {
+	return strings.HasSuffix(p, sqlite.WALSuffix) || strings.HasSuffix(p, sqlite.JournalSuffix) || strings.HasSuffix(p, sqlite.IndexSuffix)
+}
+
+// matter reports whether the replay changes more than times and owners.
+func (all effects) matter() bool {
+	for _, e := range all {
+		if e.replaced || len(e.written) > 0 || (e.old != nil && e.new.Kind != 0 && (e.new.Size != e.old.Size || e.new.Mode != e.old.Mode)) {
+			return true
+		}
+	}
+	return false
+}
+
+// growth returns the room that the replay takes beyond the ends of the present files.
+func (all effects) growth() (need demand) {
+	for _, e := range all {
+		var had int64
+		if e.old != nil {
+			had = tree.Blocks(e.old.Size)
+		} else if e.new.Kind != 0 {
+			need.inodes++
+		}
+		for word, set := range e.written {
+			need.bytes += int64(bits.OnesCount64(set>>max(0, min(64, had-word*64)))) * tree.BlockSize
+		}
+	}
+	return need
+}
+
+// overwritten returns about the bytes of the folders that the replay destroys.
+func (all effects) overwritten() (size int64) {
+	for _, e := range all {
+		if e.old == nil {
+			continue
+		}
+		lost := max(0, e.old.Size-e.cut)
+		for _, set := range e.written {
+			lost += int64(bits.OnesCount64(set)) * tree.BlockSize
+		}
+		size += min(lost, e.old.Size)
+	}
+	return size
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"encoding/json"
 	"os"
 
@@ -26,9 +27,32 @@ type opWriter struct {
 	end     int64
 	flushed int64
 	plain   int64 // bytes before compression
+	limit   int64 // of end, or 0
+	lacks   bool  // batch will be a frameLack
 }
 
-func (w *opWriter) add(op tree.Op) error {
+func (w *opWriter) add(op tree.Op) error { return w.addTo(false, op) }
+
+// addUnlessZeros is add for operations that begin with empty folders.
+func (w *opWriter) addUnlessZeros(op tree.Op) error {
+	if op.Verb == tree.Write && len(bytes.TrimLeft(op.Data, "\x00")) == 0 {
+		return nil
+	}
+	return w.add(op)
+}
+
+// addLack notes that the content of block n is lost.
+func (w *opWriter) addLack(p string, meta tree.Meta, n int64) error {
+	return w.addTo(true, tree.Op{Verb: tree.Write, Path: p, Meta: meta, Offset: n * tree.BlockSize, Data: []byte{0}})
+}
+
+func (w *opWriter) addTo(lacks bool, op tree.Op) error {
+	if lacks != w.lacks {
+		if err := w.endBatch(); err != nil {
+			return err
+		}
+		w.lacks = lacks
+	}
 	if w.batch.Add(op); len(w.batch.Bytes) < batchBytes {
 		return nil
 	}
@@ -41,10 +65,13 @@ func (w *opWriter) endBatch() error {
 	}
 	defer w.batch.Reset()
 	w.plain += int64(len(w.batch.Bytes))
+	if w.lacks {
+		return w.write(frameLack, tree.Compress(nil, w.batch.Bytes))
+	}
 	return w.write(frameBatch, tree.Compress(nil, w.batch.Bytes))
 }
 
-func (w *opWriter) writeCommit(c Commit) error {
+func (w *opWriter) writeCommit(c any) error {
 	body, err := json.Marshal(c)
 	if err == nil {
 		err = w.endBatch()
@@ -56,6 +83,9 @@ func (w *opWriter) writeCommit(c Commit) error {
 }
 
 func (w *opWriter) write(kind byte, body []byte) error {
+	if w.limit > 0 && w.end+int64(len(body)) > w.limit {
+		return ErrFull
+	}
 	n, err := w.file.WriteAt(encodeFrame(w.salt, w.end, kind, body), w.end)
 	if w.end += int64(n); err != nil || w.end-w.flushed < flushBytes {
 		return err
@@ -69,6 +99,9 @@ func (w *opWriter) flush() error {
 }
 
 // journal has the versions that the folders do not have yet, and the beginning of the next one.
+//
+// An empty frame, the seal, follows each commit once that is durable. So an invalid frame before a seal is
+// damage, and not the end of a write that a power cut has torn.
 type journal struct {
 	opWriter
 	size      int64 // of the file
@@ -76,25 +109,39 @@ type journal struct {
 	committed int64 // the end of last, or 0
 }
 
-// load finds the last commit. The caller must reset the journal before it adds to it.
+// load finds the last commit. It returns errDamaged if confirmed versions are lost. The caller must reset
+// the journal before it adds to it.
 func (j *journal) load() error {
 	info, err := j.file.Stat()
 	if err != nil {
 		return err
 	}
 	j.size = info.Size()
-	_, err = readFrames(j.file, j.salt, j.size, func(kind byte, body []byte, end int64) error {
-		if kind != frameCommit {
+	end, err := readFrames(j.file, j.salt, 0, j.size, func(f frame) error {
+		if f.kind != frameCommit {
 			return nil
 		}
-		j.committed = end
+		j.committed = f.end
 		j.last = Commit{}
-		return json.Unmarshal(body, &j.last)
+		return json.Unmarshal(f.body, &j.last)
 	})
+	if err == nil {
+		err = j.flush() // a killed process may have left the commit in the page cache
+	}
 	if err != nil {
 		return err
 	}
-	return j.flush() // a killed process may have left the commit in the page cache
+	seal := encodeFrame(j.salt, 0, frameBatch, nil)
+	found := make([]byte, len(seal))
+	for at := tree.Blocks(end+1) * tree.BlockSize; at+frameHeaderBytes <= j.size; at += tree.BlockSize {
+		if _, err := j.file.ReadAt(found, at); err != nil {
+			return err
+		}
+		if bytes.Equal(found, seal) {
+			return errDamaged
+		}
+	}
+	return nil
 }
 
 // commit ends a version, and makes it durable.
@@ -102,7 +149,7 @@ func (j *journal) commit(c Commit) error {
 	if err := j.writeCommit(c); err != nil {
 		return err
 	}
-	if j.end > j.size {
+	if j.end+frameHeaderBytes > j.size {
 		// Single blocks keep the page cache from using large folios, which would be written as a whole.
 		var zeros tree.Block
 		for j.size = j.end; j.size < j.end+growBytes; j.size += tree.BlockSize {
@@ -116,11 +163,13 @@ func (j *journal) commit(c Commit) error {
 	}
 	j.last = c
 	j.committed = j.end
-	return nil
+	return j.write(frameBatch, nil) // it reaches the card with the next version, or by the kernel's writeback
 }
 
 // midVersion reports whether operations follow the last commit.
-func (j *journal) midVersion() bool { return j.end > j.committed || len(j.batch.Bytes) > 0 }
+func (j *journal) midVersion() bool {
+	return j.end > j.committed+frameHeaderBytes || len(j.batch.Bytes) > 0
+}
 
 func (j *journal) replay(visit func(tree.Op) error) error {
 	return readOps(j.file, j.salt, j.committed, visit)

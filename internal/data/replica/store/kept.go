@@ -1,72 +1,174 @@
 package store
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
-	"path/filepath"
+	"path"
+	"slices"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
-// unfinishedName is the name of a restore point or of kept files until they are durable.
-const unfinishedName = "unfinished"
+const (
+	// A kept state also has the files that stay as they are, unless those take more than this, and more than
+	// the others.
+	wholeBytes = 64 << 20
+	// maxKept limits the kept states. Beyond it nothing that would have to be kept is overwritten.
+	maxKept = 200
+)
 
-// Kept returns the directory of the files that only a person removes, and the number of sets in it.
-func (c Config) Kept() (dir string, sets int) {
-	dir = filepath.Join(c.Dir, keptName)
-	entries, _ := os.ReadDir(dir) // a person may have removed it
-	return dir, len(entries)
-}
+var errTooManyKept = fmt.Errorf("%d states are kept on this device, which is the limit; remove some with: edgeraft data drop", maxKept)
 
-// keep copies files to a new set of kept files, under their absolute paths.
-func (s *Store) keep(files map[string]*tree.Entry) error {
-	if len(files) == 0 {
+// keep saves files until a person drops them. whole is true if it has saved all of the folders.
+func (s *Store) keep(ctx context.Context, lost map[string]*tree.Entry, reserved int64) (whole bool, err error) {
+	if len(lost) == 0 {
+		return false, nil
+	}
+	if n := len(s.kept); n > 0 && s.kept[n-1].Reason == s.state.Reason && s.kept[n-1].Sums == s.state.Sums && !s.kept[n-1].Partial {
+		return true, nil // an interrupted attempt has done it
+	}
+	if len(s.kept) >= maxKept {
+		return false, errTooManyKept
+	}
+	all := map[string]*tree.Entry{}
+	err = s.folders.WalkAll(ctx, func(p string, e *tree.Entry) error {
+		all[p] = e
 		return nil
+	})
+	if err != nil {
+		return false, err
 	}
-	unfinished := s.path(unfinishedName)
-	defer os.RemoveAll(unfinished)
-	need := s.growth
-	for _, e := range files {
-		need += tree.Blocks(e.Size) * tree.BlockSize
+	if rest := bytesOf(all) - bytesOf(lost); rest <= max(wholeBytes, bytesOf(lost)) {
+		if err := s.writeKept(all, false, reserved); !isFull(err) {
+			return err == nil, err
+		}
 	}
-	err := errors.Join(os.RemoveAll(unfinished), s.makeRoom(s.Dir, need), os.Mkdir(unfinished, 0o700), os.MkdirAll(s.path(keptName), 0o700))
-	if err == nil {
-		err = s.copyAll(files, unfinished)
+	for _, p := range slices.Collect(maps.Keys(lost)) {
+		for !tree.IsRoot(p) {
+			p = path.Dir(p)
+			lost[p] = all[p]
+		}
 	}
-	if err == nil {
-		err = os.Rename(unfinished, s.path(keptName, time.Now().UTC().Format("2006-01-02T150405.000Z")))
+	if err = s.writeKept(lost, true, reserved); isFull(err) && s.state.Reason != Replaced {
+		if err = s.makeRoom(s.Dir, demand{bytes: bytesOf(lost) + reserved + tree.MaxBatch}); err == nil {
+			err = s.writeKept(lost, true, reserved)
+		}
 	}
 	if err != nil {
-		return fmt.Errorf("keep the files that only this device has: %w", err)
+		return false, fmt.Errorf("keep the files that only this device has: %w", err)
 	}
-	return smallfile.SyncDir(s.path(keptName))
+	return false, nil
 }
 
-func (s *Store) copyAll(files map[string]*tree.Entry, dir string) error {
-	root, err := os.OpenRoot(dir)
+func bytesOf(entries map[string]*tree.Entry) (size int64) {
+	for _, e := range entries {
+		size += e.Size
+	}
+	return size
+}
+
+func (s *Store) writeKept(entries map[string]*tree.Entry, partial bool, reserved int64) error {
+	room, err := s.room(s.Dir)
 	if err != nil {
 		return err
 	}
-	defer root.Close()
-	for p, e := range files {
-		name := "." + s.folders.Abs(p)
-		uid, gid, err := s.folders.OwnerIDs(e.Owner)
-		if err = errors.Join(err, root.MkdirAll(filepath.Dir(name), 0o700)); err != nil {
-			return err
+	p := s.newKept(s.state.Reason)
+	p.Commit = s.state.Commit
+	p.Time = cmp.Or(p.Time, p.Made)
+	p.Partial = partial
+	p, err = s.writePoint(p, room-reserved, func(w *opWriter) error {
+		for _, name := range slices.Sorted(maps.Keys(entries)) {
+			if entries[name] == nil {
+				return errChangedOutside
+			}
+			if err := s.emitEntry(name, entries[name].Meta, func(int64) bool { return true }, w.addUnlessZeros); err != nil {
+				return err
+			}
 		}
-		if e.Kind == tree.Link {
-			err = root.Symlink(e.Target, name)
-		} else if err = copyFile(s.folders, p, root, name); err == nil {
-			err = errors.Join(root.Chown(name, uid, gid), root.Chmod(name, os.FileMode(e.Mode).Perm()), root.Chtimes(name, time.Time{}, time.Unix(0, e.ModTime)))
-		}
-		if err != nil {
+		return nil
+	})
+	if err == nil {
+		s.kept = append(s.kept, p)
+	}
+	return err
+}
+
+func (s *Store) newKept(reason Reason) pointFile {
+	return pointFile{number: s.state.nextNumber(), suffix: keptSuffix, header: header{Reason: reason, Made: time.Now()}}
+}
+
+func (s *Store) dropKept(number uint64) error {
+	i := indexOf(s.kept, number)
+	if i < 0 {
+		return s.dropKeptSet(number)
+	}
+	// The number must not return for another state.
+	if err := errors.Join(os.Remove(s.pathOf(s.kept[i])), smallfile.SyncDir(s.path(pointsName)), s.saveState()); err != nil {
+		return err
+	}
+	s.kept = slices.Delete(s.kept, i, i+1)
+	return nil
+}
+
+// Import is a state that arrives from outside. It becomes a kept state.
+type Import struct {
+	store *Store
+	point pointFile
+	w     opWriter
+}
+
+// BeginImport replaces an unfinished import. The caller must call Close.
+func (s *Store) BeginImport() (*Import, error) {
+	if len(s.kept) >= maxKept {
+		return nil, errTooManyKept
+	}
+	room, err := s.room(s.Dir)
+	if err = errors.Join(err, os.RemoveAll(s.path(importName))); err != nil {
+		return nil, err
+	}
+	i := &Import{store: s, point: s.newKept(Imported)}
+	i.point.Time = i.point.Made
+	i.w = opWriter{salt: i.point.number, limit: max(room, 1)}
+	if i.w.file, err = os.OpenFile(s.path(importName), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600); err != nil {
+		return nil, err
+	}
+	if err := i.w.writeCommit(i.point.header); err != nil {
+		i.Close()
+		return nil, err
+	}
+	return i, nil
+}
+
+// Add takes the next operations.
+func (i *Import) Add(s *Store, ops []tree.Op) error {
+	if s != i.store {
+		return errors.New("the import was interrupted")
+	}
+	for _, op := range ops {
+		if err := i.w.addUnlessZeros(op); err != nil {
 			return err
 		}
 	}
-	return unix.Syncfs(int(s.journal.file.Fd())) // for the directories
+	return nil
+}
+
+// Finish returns the number of the new state.
+func (i *Import) Finish() (uint64, error) {
+	p, err := i.store.finishPoint(i.point, &i.w)
+	if err == nil {
+		i.store.kept = append(i.store.kept, p)
+	}
+	return p.number, err
+}
+
+// Close removes what is unfinished.
+func (i *Import) Close() {
+	_ = i.w.file.Close()
+	_ = os.Remove(i.w.file.Name())
 }

@@ -1,222 +1,420 @@
 package store
 
 import (
-	"context"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
+	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
-	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
-// Limits of the restore points. Beyond them the oldest one goes.
+// Limits of the chain of restore points.
 const (
-	maxPoints   = 1000
 	maxPointAge = 7 * 24 * time.Hour
-	roomShare   = 5 // they take one part in this many of the free room
+	// Beyond maxListed points, the routine point that is closest to the next one becomes a mere link.
+	maxListed = 1000
+	// Beyond maxChain points and links, or one part in roomShare of the room, the oldest one goes. The
+	// newest one may take all of the room.
+	maxChain  = 20_000
+	roomShare = 2
 )
 
-// Point is an earlier version. Its file has its Commit, and the operations that lead back to it from the
-// next Point, or from the folders.
+// The name of a file in pointsName is its number, and one of these suffixes.
+const (
+	listedSuffix = ""
+	linkSuffix   = ".link" // not listed, but older points build on it
+	keptSuffix   = ".kept" // not in the chain
+)
+
+// ErrNoPoint means that a saved state has expired or was dropped.
+var ErrNoPoint = errors.New("the saved state no longer exists")
+
+// Point is a saved state of the folders.
 type Point struct {
 	Number uint64    `json:"number"`
 	Time   time.Time `json:"time"`
+	Reason Reason    `json:"reason,omitempty"`
+	Size   int64     `json:"size"` // that it takes on the card
+	// Kept is true if the state stays until a person drops it.
+	Kept bool `json:"kept,omitempty"`
+	// Partial is true if it has only some files. A restore lays them over the present data.
+	Partial bool `json:"partial,omitempty"`
+	// Lacks names a file of which no device has all blocks any more. The other files can be exported.
+	Lacks string `json:"lacks,omitempty"`
+}
 
-	commit Commit
+// header is the first frame of the file of a Point. The other frames have operations. In the chain they lead
+// back from the next point, from the anchor or from the folders. Those of a kept state begin with nothing.
+type header struct {
+	Commit
+	Reason  Reason    `json:"reason,omitempty"`
+	Made    time.Time `json:"made,omitzero"`
+	Partial bool      `json:"partial,omitempty"`
+	Gap     gap       `json:"gap,omitzero"`
+}
+
+// gap says that this point, and the older ones down to From, lack blocks of a file.
+type gap struct {
+	File string `json:"file"`
+	From uint64 `json:"from"`
+}
+
+// pointFile is a file in pointsName.
+type pointFile struct {
+	header
+	number uint64
+	suffix string
 	size   int64
-	made   time.Time
 }
 
-func (c Config) pointFile(number uint64) string {
-	return filepath.Join(c.Dir, pointsName, fmt.Sprintf("%016d", number))
+func (s *Store) pathOf(p pointFile) string {
+	return s.path(pointsName, fmt.Sprintf("%016d%s", p.number, p.suffix))
 }
 
-// Points returns the restore points, oldest first. A damaged one has no Time. It needs no open Store.
-func (c Config) Points() (points []Point) {
-	entries, _ := os.ReadDir(filepath.Join(c.Dir, pointsName))
+func (p pointFile) point() Point {
+	return Point{Number: p.number, Time: p.Time, Reason: p.Reason, Size: p.size, Kept: p.suffix == keptSuffix, Partial: p.Partial}
+}
+
+// loadPoints reads the headers. A damaged one ends the chain.
+func (s *Store) loadPoints() error {
+	entries, err := os.ReadDir(s.path(pointsName))
+	if err != nil {
+		return err
+	}
+	lostState := s.state.Format == 0
+	var broken int
 	for _, entry := range entries {
-		number, badName := strconv.ParseUint(entry.Name(), 10, 64)
-		info, err := entry.Info()
-		if badName != nil || err != nil {
+		p, ours, err := s.readPoint(entry)
+		if !ours {
 			continue
 		}
-		p := Point{Number: number, size: info.Size(), made: info.ModTime()}
-		if file, err := os.Open(c.pointFile(number)); err == nil {
-			_, _ = readFrames(file, number, tree.BlockSize, func(_ byte, body []byte, _ int64) error { return json.Unmarshal(body, &p.commit) })
-			_ = file.Close()
+		s.state.LastNumber = max(s.state.LastNumber, p.number)
+		if err != nil && !errors.Is(err, errDamaged) {
+			return err
 		}
-		if p.commit.Whole {
-			p.Time = p.commit.Time
+		if err != nil {
+			s.noteDamage(s.pathOf(p))
 		}
-		points = append(points, p)
+		switch {
+		case p.suffix == keptSuffix && err == nil:
+			s.kept = append(s.kept, p)
+		case p.suffix == keptSuffix: // it stays on the card for a person who wants to rescue it
+		case !lostState && s.unfinished(p):
+			if err := os.Remove(s.pathOf(p)); err != nil {
+				return err
+			}
+		default:
+			s.chain = append(s.chain, p)
+			if err != nil || lostState {
+				broken = len(s.chain)
+			}
+		}
 	}
+	if lostState {
+		s.state.Generation = s.state.nextNumber()
+	}
+	return errors.Join(s.removeOldest(broken), s.loadKeptSets())
+}
+
+// unfinished reports whether the step that wrote a point was interrupted. It will be repeated.
+func (s *Store) unfinished(p pointFile) bool {
+	if a := s.state.Anchor; a != nil {
+		return p.number >= a.Number
+	}
+	return p.number >= s.state.Generation && s.state.Replaying == 0
+}
+
+func (s *Store) readPoint(entry fs.DirEntry) (p pointFile, ours bool, err error) {
+	digits, _, _ := strings.Cut(entry.Name(), ".")
+	p.suffix = entry.Name()[len(digits):]
+	p.number, err = strconv.ParseUint(digits, 10, 64)
+	if err != nil || !slices.Contains([]string{listedSuffix, linkSuffix, keptSuffix}, p.suffix) {
+		return p, false, nil
+	}
+	info, err := entry.Info()
+	if err != nil {
+		return p, true, err
+	}
+	file, err := os.Open(s.pathOf(p))
+	if err != nil {
+		return p, true, err
+	}
+	defer file.Close()
+	p.size = info.Size()
+	first, err := readFrame(file, p.number, 0)
+	if err == nil && json.Unmarshal(first.body, &p.header) != nil {
+		err = errDamaged
+	}
+	if p.Made.IsZero() { // format 1
+		p.Made = info.ModTime()
+		if !p.Whole {
+			p.Time = time.Time{}
+		}
+	}
+	return p, true, err
+}
+
+// Points returns the saved states in the order of their numbers.
+func (s *Store) Points() (points []Point) {
+	var lack gap
+	add := func(p Point, own gap) {
+		if own.File != "" && (lack.File == "" || own.From < lack.From) {
+			lack = own
+		}
+		if p.Number >= lack.From {
+			p.Lacks = lack.File
+		}
+		if !p.Time.IsZero() {
+			points = append(points, p)
+		}
+	}
+	if s.pending() {
+		add(Point{Number: s.state.Generation, Time: s.state.Time, Reason: s.state.Reason}, gap{})
+	}
+	if a := s.state.Anchor; a != nil {
+		p := pointFile{header: a.header, number: a.Number, size: s.anchorSize()}.point()
+		if a.Hidden {
+			p.Time = time.Time{}
+		}
+		add(p, a.Gap)
+	}
+	for _, file := range slices.Backward(s.chain) {
+		p := file.point()
+		if file.suffix == linkSuffix {
+			p.Time = time.Time{}
+		}
+		add(p, file.Gap)
+	}
+	for _, p := range s.kept {
+		points = append(points, p.point())
+	}
+	points = append(points, s.keptSets...)
+	slices.SortFunc(points, func(a, b Point) int { return cmp.Compare(a.Number, b.Number) })
 	return points
 }
 
-// NextPoint returns the Point that the next Checkpoint will make. It has no Time if there will be none.
-func (s *Store) NextPoint() Point {
-	if s.journal.committed == 0 || !s.state.Whole || s.journal.last.Sums == s.state.Sums {
-		return Point{}
-	}
-	return Point{Number: s.state.Generation, Time: s.state.Time}
+// pending reports whether the folders have an earlier version than the journal. The next replay saves it.
+func (s *Store) pending() bool {
+	return s.journal.committed > 0 && s.state.Whole && s.state.Replaying == 0 && !sameFiles(s.journal.last.Sums, s.state.Sums)
 }
 
-func sizeOf(points []Point) (size int64) {
-	for _, p := range points {
+func (s *Store) point(number uint64) (Point, error) {
+	points := s.Points()
+	if i := slices.IndexFunc(points, func(p Point) bool { return p.Number == number }); i >= 0 {
+		return points[i], nil
+	}
+	return Point{}, ErrNoPoint
+}
+
+func indexOf(files []pointFile, number uint64) int {
+	return slices.IndexFunc(files, func(p pointFile) bool { return p.number == number })
+}
+
+func (s *Store) chainSize() int64 {
+	size := s.anchorSize()
+	for _, p := range s.chain {
 		size += p.size
 	}
 	return size
 }
 
-func (s *Store) dropPoints() error { return s.prunePoints(s.Points(), -1) }
+// writePoint writes the file of a point. It fails with ErrFull when that has grown beyond limit.
+func (s *Store) writePoint(p pointFile, limit int64, fill func(*opWriter) error) (pointFile, error) {
+	unfinished := s.path(unfinishedName)
+	if err := os.RemoveAll(unfinished); err != nil {
+		return p, err
+	}
+	file, err := os.OpenFile(unfinished, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return p, err
+	}
+	defer os.Remove(unfinished)
+	defer file.Close()
+	w := &opWriter{file: file, salt: p.number, limit: max(limit, 1)}
+	if err := w.writeCommit(p.header); err != nil {
+		return p, err
+	}
+	if err := fill(w); err != nil {
+		return p, err
+	}
+	return s.finishPoint(p, w)
+}
 
-func (s *Store) prunePoints(points []Point, budget int64) error {
-	size := sizeOf(points)
-	for i, p := range points {
-		if size <= budget && len(points)-i <= maxPoints && time.Since(p.made) <= maxPointAge {
-			break
-		}
-		if err := os.Remove(s.pointFile(p.Number)); err != nil {
+func (s *Store) finishPoint(p pointFile, w *opWriter) (pointFile, error) {
+	if err := errors.Join(w.endBatch(), w.flush()); err != nil {
+		return p, err
+	}
+	p.size = w.end
+	s.written += w.end
+	if err := os.Rename(w.file.Name(), s.pathOf(p)); err != nil {
+		return p, err
+	}
+	return p, smallfile.SyncDir(s.path(pointsName))
+}
+
+// extendChain adds the newest point. Older ones make room for it if they must. reserved is the room that
+// must remain.
+func (s *Store) extendChain(p pointFile, reserved int64, fill func(*opWriter) error) error {
+	for {
+		room, err := s.room(s.Dir)
+		if err != nil {
 			return err
 		}
-		size -= p.size
+		// A point may use half of the reserve, so that a nearly full disk can still go on.
+		written, err := s.writePoint(p, room+s.Reserve/2-reserved, fill)
+		if isFull(err) && len(s.chain) > 0 {
+			if err := s.prune((s.chainSize() + s.anchorSize()) / 2); err != nil {
+				return err
+			}
+			continue
+		}
+		if err == nil {
+			s.chain = append(s.chain, written)
+		}
+		return err
 	}
-	if len(points) == 0 {
+}
+
+// trim applies the limits of the chain. It spares the newest point.
+func (s *Store) trim() error {
+	expired := slices.IndexFunc(s.chain, func(p pointFile) bool { return time.Since(p.Made) <= maxPointAge })
+	if expired < 0 {
+		expired = len(s.chain)
+	}
+	for expired < len(s.chain) && s.chain[expired].suffix == linkSuffix {
+		expired++
+	}
+	if err := s.removeOldest(expired); err != nil {
+		return err
+	}
+	if a := s.state.Anchor; a != nil && len(s.chain) == 0 && (a.Hidden || time.Since(a.Made) > maxPointAge) {
+		return s.dropAnchor()
+	}
+	return s.thin()
+}
+
+// limitChain keeps the chain within its share of the room.
+func (s *Store) limitChain() error {
+	room, err := s.room(s.Dir)
+	if err != nil || len(s.chain) == 0 {
+		return err
+	}
+	newest := s.chain[len(s.chain)-1].size
+	return s.prune(max((room+s.chainSize())/roomShare, newest+s.anchorSize()))
+}
+
+// prune drops the oldest points for lack of room, until the chain takes no more than budget.
+func (s *Store) prune(budget int64) error {
+	size := s.chainSize()
+	count := 0
+	for ; count < len(s.chain) && (size > budget || len(s.chain)-count > maxChain); count++ {
+		size -= s.chain[count].size
+	}
+	dropsAnchor := size > budget && s.state.Anchor != nil
+	if count == 0 && !dropsAnchor {
 		return nil
+	}
+	s.state.ShortenedAt = time.Now()
+	if err := s.removeOldest(count); err != nil {
+		return err
+	}
+	if dropsAnchor {
+		return s.dropAnchor()
+	}
+	return s.saveState()
+}
+
+// dropChain ends all restore points.
+func (s *Store) dropChain() error {
+	if err := s.removeOldest(len(s.chain)); err != nil {
+		return err
+	}
+	return s.dropAnchor()
+}
+
+func (s *Store) removeOldest(count int) error {
+	if count == 0 {
+		return nil
+	}
+	s.found = nil
+	for range count {
+		if err := os.Remove(s.pathOf(s.chain[0])); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		s.chain = s.chain[1:]
 	}
 	return smallfile.SyncDir(s.path(pointsName))
 }
 
-// addPoint makes the present content of the folders a restore point.
-func (s *Store) addPoint(affected effects) error {
-	if len(affected) == 0 {
+func (s *Store) thin() error {
+	var listed []int
+	for i, p := range s.chain {
+		if p.suffix == listedSuffix {
+			listed = append(listed, i)
+		}
+	}
+	if len(listed) <= maxListed {
 		return nil
 	}
-	unfinished := s.path(unfinishedName)
-	room, err := s.room(s.Dir)
-	if err = errors.Join(err, os.RemoveAll(unfinished)); err != nil {
+	// The oldest point and the newest hundred remain.
+	const recent = 100
+	worth := func(at int) time.Duration {
+		p := s.chain[listed[at]]
+		span := s.chain[listed[at+1]].Made.Sub(s.chain[listed[at-1]].Made)
+		if p.Reason != Routine {
+			span += maxPointAge
+		}
+		return span
+	}
+	least := 1
+	for at := 2; at < len(listed)-recent; at++ {
+		if worth(at) < worth(least) {
+			least = at
+		}
+	}
+	return s.hide(listed[least])
+}
+
+func (s *Store) hide(i int) error {
+	link := s.chain[i]
+	link.suffix = linkSuffix
+	if err := os.Rename(s.pathOf(s.chain[i]), s.pathOf(link)); err != nil {
 		return err
 	}
-	room -= s.growth
-	budget := (room + sizeOf(s.Points())) / roomShare
-	file, err := os.OpenFile(unfinished, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	s.chain[i] = link
+	s.found = nil
+	return smallfile.SyncDir(s.path(pointsName))
+}
+
+// Drop removes a saved state from the list. The room of a restore point returns when no older one needs it.
+func (s *Store) Drop(number uint64) error {
+	p, err := s.point(number)
 	if err != nil {
 		return err
 	}
-	defer os.Remove(unfinished)
-	defer file.Close()
-	w := &opWriter{file: file, salt: s.state.Generation}
-	if err := w.writeCommit(s.state.Commit); err != nil {
-		return err
+	if p.Kept {
+		return s.dropKept(number)
 	}
-	err = s.undo(affected, func(op tree.Op) error {
-		if w.end > min(room, budget) {
-			return ErrFull
-		}
-		return w.add(op)
-	})
-	if err = errors.Join(err, w.endBatch(), w.flush()); err != nil {
-		return err
-	}
-	s.written += w.end
-	if err := os.Rename(unfinished, s.pointFile(s.state.Generation)); err != nil {
-		return err
-	}
-	return s.prunePoints(s.Points(), budget)
-}
+	if number == s.state.Generation {
 
-// undo emits the operations that reverse a replay. Like a sender, it removes each entry by itself.
-func (s *Store) undo(affected effects, emit func(tree.Op) error) error {
-	paths := slices.Sorted(maps.Keys(affected))
-	for _, p := range slices.Backward(paths) {
-		if affected[p].replaced {
-			if err := emit(tree.Op{Verb: tree.Remove, Path: p}); err != nil {
-				return err
-			}
-		}
+		s.state.Time = time.Time{}
+		return s.saveState()
 	}
-	for _, p := range paths {
-		if e := affected[p]; e.old != nil {
-			if err := s.undoEntry(p, e, emit); err != nil {
-				return err
-			}
-		}
+	if i := indexOf(s.chain, number); i >= 0 {
+		err = s.hide(i)
+	} else {
+		s.state.Anchor.Hidden = true
+		err = s.saveState()
 	}
-	return nil
-}
-
-func (s *Store) undoEntry(p string, e *effect, emit func(tree.Op) error) error {
-	meta := e.old.Meta
-	if err := emit(tree.Op{Verb: tree.Put, Path: p, Meta: meta}); err != nil || meta.Size == 0 {
-		return err
-	}
-	file, err := s.folders.Read(p)
 	if err != nil {
 		return err
 	}
-	defer file.Close()
-	var block tree.Block
-	for n := range tree.Blocks(meta.Size) {
-		if !e.overwrites(n) {
-			continue
-		}
-		if err := block.Read(file, n, meta.Size); err != nil {
-			return err
-		}
-		if err := emit(tree.Op{Verb: tree.Write, Path: p, Meta: meta, Offset: n * tree.BlockSize, Data: block.Within(n, meta.Size)}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// Restore takes the folders back to a restore point in one step, as the data with a new ID. It keeps the
-// files that it changes. The caller has made a Checkpoint.
-func (s *Store) Restore(ctx context.Context, number uint64, id string) error {
-	points := s.Points()
-	i := slices.IndexFunc(points, func(p Point) bool { return p.Number == number && !p.Time.IsZero() })
-	if i < 0 {
-		return errors.New("the restore point no longer exists")
-	}
-	s.Unscan()
-	for _, p := range slices.Backward(points[i:]) {
-		if err := s.journalPoint(p); err != nil {
-			return fmt.Errorf("restore from %s: %w", s.pointFile(p.Number), err)
-		}
-	}
-	s.state.Unique = true
-	if err := s.saveState(); err != nil {
-		return err
-	}
-	restored := Commit{Copy: takeover.Copy{ID: id, Whole: true, Time: points[i].Time}, Sums: points[i].commit.Sums}
-	if err := s.journal.commit(restored); err != nil {
-		return err
-	}
-	if err := s.Checkpoint(ctx); err != nil {
-		return err
-	}
-	if err := s.verify(ctx); err != nil || s.state.Whole {
-		return err
-	}
-	return errChangedOutside
-}
-
-func (s *Store) journalPoint(p Point) error {
-	if room, err := s.room(s.Dir); err != nil || room < p.size {
-		return errors.Join(err, ErrFull)
-	}
-	file, err := os.Open(s.pointFile(p.Number))
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	return readOps(file, p.Number, p.size, s.journal.add)
+	return s.trim()
 }

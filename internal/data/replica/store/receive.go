@@ -19,36 +19,80 @@ const (
 	spareJournals = 32
 )
 
-var errChangedOutside = errors.New("the files were changed on this device")
+var (
+	errChangedOutside = errors.New("the files were changed on this device")
+	errInterrupted    = errors.New("a checkpoint has interrupted the version")
+)
 
 // Index returns the state after all operations so far, or nil before Scan. The caller must not change it.
 func (s *Store) Index() *tree.Index { return s.index }
 
-// Begin prepares for the versions of a holder whose data takes the bytes used. diverged is the result of
+// Begin prepares for the versions of a holder whose data takes the bytes used. isDiverged is the result of
 // takeover.Diverged. The Store must be Scanned.
-func (s *Store) Begin(ctx context.Context, used int64, diverged bool) error {
+func (s *Store) Begin(ctx context.Context, used int64, isDiverged bool) error {
 	if len(s.Layout.Dirs) == 1 { // several may be on several disks
-		if err := s.makeRoom(s.Layout.Dirs[0], used-s.index.Used()); err != nil {
+		if err := s.makeRoom(s.Layout.Dirs[0], demand{bytes: used - s.index.Used()}); err != nil {
 			return err
 		}
 	}
-	if s.state.Filling {
+	if s.state.Phase == filling {
 		return nil
 	}
-	if diverged && !s.state.Unique {
-		if err := s.Checkpoint(ctx); err != nil {
-			return err
-		}
-		s.state.Unique = true
-		if err := s.saveState(); err != nil || s.index == nil {
+	if isDiverged {
+		if err := s.setApart(ctx, s.reasonToYield()); err != nil || s.index == nil {
 			return err
 		}
 	}
-	// Files that are much like the holder's are repaired through the journal, which keeps only those that differ.
+	// Files that are much like the holder's are repaired through the journal, which saves only what differs.
 	if s.Copy().Whole || s.journal.midVersion() || s.index.Used() > used/2 {
 		return nil
 	}
 	return s.beginFilling(ctx)
+}
+
+// reasonToYield names content that the data of the next stream never had.
+func (s *Store) reasonToYield() Reason {
+	switch own := s.Copy().ID; {
+	case !s.state.Whole && s.state.Reason != Routine:
+		return s.state.Reason
+	case own == s.scanned:
+		return Failover
+	case tree.Lineage(own) == tree.Lineage(s.scanned):
+		return Replaced
+	case own == "" || s.state.Phase.author():
+		return OwnData
+	}
+	return Replaced
+}
+
+// setApart makes the present version a state that is saved before the next one is confirmed.
+func (s *Store) setApart(ctx context.Context, reason Reason) error {
+	if s.journal.committed > 0 {
+		if err := s.Checkpoint(ctx); err != nil {
+			return err
+		}
+	}
+	switch s.state.Phase {
+	case following:
+		s.state.enter(diverged)
+	case handedOver:
+		s.state.enter(authoring)
+	}
+	if !s.state.stays() {
+		s.state.Reason = reason
+	}
+	return s.saveState()
+}
+
+// KeepSuspect keeps the files that the next version changes, because the holder's card may have spoiled them.
+func (s *Store) KeepSuspect(ctx context.Context) error {
+	if s.state.Phase == filling {
+		return nil
+	}
+	if err := s.setApart(ctx, Suspect); err != nil || s.index != nil {
+		return err
+	}
+	return errInterrupted
 }
 
 func (s *Store) beginFilling(ctx context.Context) error {
@@ -61,19 +105,24 @@ func (s *Store) beginFilling(ctx context.Context) error {
 			present[p] = e
 		}
 	}
-	if err := errors.Join(s.keep(present), s.dropPoints()); err != nil {
+	if _, err := s.keep(ctx, present, 0); err != nil {
+		return err
+	}
+	if err := s.openAnchor(Routine); err != nil {
 		return err
 	}
 	s.state.Commit = Commit{}
 	s.state.ID = s.scanned
-	s.state.Filling = true
-	s.state.Unique = false
-	s.state.Author = false
-	return s.nextGeneration()
+	s.state.enter(filling)
+	s.state.Reason = Routine
+	return s.emptyJournal()
 }
 
 // Receive takes the operations of one batch.
-func (s *Store) Receive(ops []tree.Op) error {
+func (s *Store) Receive(ctx context.Context, ops []tree.Op) error {
+	if err := s.saveBeforeDeletion(ctx, ops); err != nil {
+		return err
+	}
 	if err := s.reserveFor(ops); err != nil {
 		return err
 	}
@@ -87,7 +136,7 @@ func (s *Store) Receive(ops []tree.Op) error {
 		}
 		ops = ops[end:]
 	}
-	if s.state.Filling {
+	if s.state.Phase == filling {
 		// The time of the journal tells a later Scan which changes are those of the first copy.
 		return errors.Join(s.applier.closeFile(), os.Chtimes(s.path(journalName), time.Time{}, time.Now()))
 	}
@@ -100,31 +149,39 @@ func (s *Store) Receive(ops []tree.Op) error {
 // reserveFor makes sure that both the journal and its replay will fit.
 func (s *Store) reserveFor(ops []tree.Op) error {
 	dirs := map[string]bool{}
+	need := demand{bytes: s.growth.bytes + tree.MaxBatch}
 	for _, op := range ops {
 		root, _ := s.folders.Locate(op.Path)
 		if root == nil {
 			return fmt.Errorf("%w: unknown folder", tree.ErrMalformed)
 		}
 		dirs[root.Name()] = true
+		if op.Verb == tree.Put && s.index.Get(op.Path) == nil {
+			need.inodes++
+		}
+	}
+	if need.inodes > 0 {
+		need.inodes += s.growth.inodes
 	}
 	for dir := range dirs {
-		if err := s.makeRoom(dir, s.growth+tree.MaxBatch); err != nil {
+		if err := s.makeRoom(dir, need); err != nil {
 			return err
 		}
 	}
-	return s.makeRoom(s.Dir, tree.MaxBatch)
+	return s.makeRoom(s.Dir, demand{bytes: tree.MaxBatch})
 }
 
 func (s *Store) record(op tree.Op) error {
-	if s.state.Filling {
+	if s.state.Phase == filling {
 		return s.applier.apply(op)
 	}
 	return s.journal.add(op)
 }
 
-func (s *Store) grow() {
-	if !s.state.Filling {
-		s.growth += tree.BlockSize
+func (s *Store) grow(inodes int64) {
+	if s.state.Phase != filling {
+		s.growth.bytes += tree.BlockSize
+		s.growth.inodes += inodes
 	}
 }
 
@@ -135,11 +192,21 @@ func (s *Store) check(op tree.Op) error {
 	if !placed || s.folders.Excludes(op.Path) || (op.Verb == tree.Put && old != nil && old.Kind != op.Meta.Kind) {
 		return fmt.Errorf("%w: no place for %.80q", tree.ErrMalformed, op.Path)
 	}
-	if _, _, err := s.folders.OwnerIDs(op.Meta.Owner); err != nil {
-		return s.folders.Explain(op.Path, err)
+	if err := s.checkMeta(op); err != nil {
+		return err
 	}
 	// Within a version, one file may grow before another shrinks.
 	return tree.CheckSize(s.index.Len()/2, s.index.Size()/2)
+}
+
+func (s *Store) checkMeta(op tree.Op) error {
+	_, _, err := s.folders.OwnerIDs(op.Meta.Owner)
+	return s.folders.Explain(op.Path, err)
+}
+
+// excluded reports whether a path, or a directory above it, stays behind.
+func (s *Store) excluded(p string) bool {
+	return !tree.IsRoot(p) && (s.folders.Excludes(p) || s.excluded(path.Dir(p)))
 }
 
 func (s *Store) receiveEntry(op tree.Op, writes []tree.Op) error {
@@ -153,13 +220,13 @@ func (s *Store) receiveEntry(op tree.Op, writes []tree.Op) error {
 	}
 	var file *os.File
 	if e == nil {
-		e = new(tree.Entry)
-		s.grow()
+		s.grow(1)
 	} else if len(writes) > 0 {
 		file, _ = s.folders.Read(op.Path) // it may exist only in the journal; a nil file fails each read
 		defer file.Close()
 	}
 	op.Meta.Owner = unique.Make(op.Meta.Owner).Value()
+	e = e.Clone() // the stored hashes share it
 	e.Put(op.Meta)
 	for _, write := range writes {
 		if err := s.receiveBlock(e, file, write); err != nil {
@@ -181,11 +248,11 @@ func (s *Store) receiveBlock(e *tree.Entry, file *os.File, op tree.Op) error {
 	oldHash := e.Hashes.At(n)
 	hash := s.key.Hash(&block)
 	e.Hashes.Set(n, hash)
-	if s.state.Filling {
+	if s.state.Phase == filling {
 		return s.record(op)
 	}
 	if oldHash == tree.Zero {
-		s.grow()
+		s.grow(0)
 	}
 	known := s.cache.Get(oldHash, &old) || (old.Read(file, n, e.Size) == nil && s.key.Hash(&old) == oldHash)
 	s.cache.Replace(oldHash, hash, &block)
@@ -218,7 +285,7 @@ func (s *Store) Commit(ctx context.Context, c Commit) (err error) {
 	if c.ID != s.scanned || !c.Whole || c.Sums != s.index.Sums() {
 		return fmt.Errorf("%w: the operations do not lead to the version", tree.ErrMalformed)
 	}
-	if s.state.Filling {
+	if s.state.Phase == filling {
 		err = s.endFilling(ctx, c)
 	} else {
 		err = s.commitJournal(ctx, c)
@@ -233,8 +300,11 @@ func (s *Store) endFilling(ctx context.Context, c Commit) error {
 	if err := s.applier.finish(); err != nil {
 		return err
 	}
+	if err := s.Record(s.index.Clone(), c.ID); err != nil {
+		return err
+	}
 	s.state.Commit = c
-	s.state.Filling = false
+	s.state.enter(following)
 	return s.Checkpoint(ctx)
 }
 
@@ -248,7 +318,7 @@ func (s *Store) commitJournal(ctx context.Context, c Commit) error {
 	}
 	s.written += s.journal.committed - before
 	// Unique content may turn out to have no room to be kept, and then the version must not be confirmed.
-	if s.state.Unique || max(s.journal.end, s.journal.plain/2) >= s.JournalBytes || time.Since(s.oldest) >= pointEvery {
+	if s.state.Phase.unique() || max(s.journal.end, s.journal.plain/2) >= s.JournalBytes || time.Since(s.oldest) >= pointEvery {
 		return s.Checkpoint(ctx)
 	}
 	return nil

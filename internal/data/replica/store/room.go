@@ -3,6 +3,8 @@ package store
 import (
 	"errors"
 	"fmt"
+	"math"
+	"os"
 
 	"golang.org/x/sys/unix"
 
@@ -13,25 +15,122 @@ import (
 // ErrFull means that the Store has refused data. It still has its last version.
 var ErrFull = errors.New("the disk is full")
 
-// room returns the bytes that the Store may still use on the disk of a directory. It may be negative.
-func (s *Store) room(dir string) (int64, error) {
+const (
+	// reserveInodes are left to other programs, and to the private directory.
+	reserveInodes = 64
+	// A takeover needs this much besides the replay, to save the state and the hashes.
+	takeoverBytes  = 64 << 10
+	takeoverInodes = 2
+)
+
+// demand is an amount of room on a disk.
+type demand struct{ bytes, inodes int64 }
+
+// free returns all the room that this process could take on the disk of a directory.
+func free(dir string) (all demand, forUsers int64, err error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
-		return 0, fmt.Errorf("%s: %w", dir, err)
+		return all, 0, fmt.Errorf("%s: %w", dir, err)
 	}
-	return int64(st.Bavail)*int64(st.Bsize) - s.Reserve, nil
+	forUsers = int64(st.Bavail) * int64(st.Bsize)
+	all = demand{bytes: forUsers, inodes: int64(min(st.Ffree, math.MaxInt32))}
+	if os.Geteuid() == 0 {
+		all.bytes = int64(st.Bfree) * int64(st.Bsize)
+	}
+	if st.Files == 0 { // btrfs and others have no limit
+		all.inodes = math.MaxInt32
+	}
+	return all, forUsers, nil
 }
 
-// makeRoom drops the oldest restore points until the bytes fit, unless that would not be enough.
-func (s *Store) makeRoom(dir string, bytes int64) error {
-	room, err := s.room(dir)
-	if err != nil || bytes <= max(room, 0) {
-		return err
-	}
-	missing := bytes - room
-	if points := s.Points(); tree.MountOf(dir) == tree.MountOf(s.Dir) && sizeOf(points) >= missing {
-		return s.prunePoints(points, sizeOf(points)-missing)
-	}
+// room returns the bytes that the Store may still use on the disk of a directory. It may be negative.
+func (s *Store) room(dir string) (int64, error) {
+	_, forUsers, err := free(dir)
+	return forUsers - s.Reserve, err
+}
+
+func errNeeds(dir string, missing int64) error {
 	const step = 16 << 20 // keeps the text steady
 	return fmt.Errorf("%w: %s needs %s more", ErrFull, dir, format.Size(uint64(missing/step+1)*step))
+}
+
+func errNoInodes(dir string) error {
+	return fmt.Errorf("%w: %s has too few inodes for the files; see: df -i", ErrFull, dir)
+}
+
+// makeRoom drops the oldest restore points until the demand fits beside the reserve, unless that would not
+// be enough.
+func (s *Store) makeRoom(dir string, need demand) error {
+	all, forUsers, err := free(dir)
+	if err != nil {
+		return err
+	}
+	if need.inodes > 0 && need.inodes+reserveInodes > all.inodes {
+		return errNoInodes(dir)
+	}
+	if need.bytes <= max(forUsers-s.Reserve, 0) {
+		return nil
+	}
+	return s.freeBytes(dir, need.bytes-forUsers+s.Reserve)
+}
+
+func (s *Store) freeBytes(dir string, missing int64) error {
+	if size := s.freeable(dir); size >= missing {
+		return s.prune(size - missing)
+	}
+	return errNeeds(dir, missing)
+}
+
+// freeable returns the bytes that the restore points take on the disk of a directory.
+func (s *Store) freeable(dir string) int64 {
+	if tree.MountOf(dir) != tree.MountOf(s.Dir) {
+		return 0
+	}
+	return s.chainSize()
+}
+
+// fitReplay checks that a replay, which must not stop halfway, finds its room. It may use the reserve.
+// short gets the bytes that are missing on a disk.
+func (s *Store) fitReplay(need demand, short func(dir string, missing int64) error) error {
+	for _, dir := range append([]string{s.Dir}, s.Layout.Dirs...) {
+		all, _, err := free(dir)
+		if err != nil {
+			return err
+		}
+		wanted := demand{takeoverBytes, takeoverInodes}
+		if dir != s.Dir && s.receivesOn(dir) {
+			wanted.bytes += need.bytes
+			wanted.inodes += need.inodes
+		}
+		if wanted.inodes > all.inodes {
+			return errNoInodes(dir)
+		}
+		if wanted.bytes <= all.bytes {
+			continue
+		}
+		if err := short(dir, wanted.bytes-all.bytes); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// receivesOn reports whether all growth of the folders lands on the disk of one of them.
+func (s *Store) receivesOn(dir string) bool {
+	for _, other := range s.Layout.Dirs {
+		if tree.MountOf(other) != tree.MountOf(dir) {
+			return false
+		}
+	}
+	return true
+}
+
+// Obstacle returns the reason why a takeover would fail for lack of room, or nil.
+func (s *Store) Obstacle() error {
+	return s.fitReplay(s.growth, func(dir string, missing int64) error {
+		if s.freeable(dir) >= missing {
+			return nil
+		}
+		return errNeeds(dir, missing)
+	})
 }

@@ -1,12 +1,15 @@
 package store
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"math/rand/v2"
 	"path/filepath"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
@@ -15,16 +18,23 @@ import (
 
 // The names in the private directory.
 const (
-	stateName   = "state.json"
-	journalName = "journal"
-	pointsName  = "points"
-	keptName    = "kept"
+	stateName        = "state.json"
+	journalName      = "journal"
+	hashesName       = "hashes"
+	anchorHashesName = "anchor-hashes"
+	anchorBlocksName = "anchor-blocks"
+	pointsName       = "points"
+	keptName         = "kept"       // format 1 kept plain files there
+	unfinishedName   = "unfinished" // any file until it is durable
+	importName       = "import"     // an import until it is complete
 )
 
 const (
-	// stateFormat also stands for the formats of the journal and of the restore points.
-	stateFormat   = 1
+	// stateFormat also stands for the formats of the other files.
+	stateFormat   = 2
 	maxStateBytes = 1 << 20
+	// The state ends with this field: the CRC-32 of all that precedes it.
+	checksumField = `,"checksum":`
 )
 
 // Commit ends a version.
@@ -37,23 +47,35 @@ type Commit struct {
 type state struct {
 	Format int `json:"format"`
 	Commit
+	Phase   phase        `json:"phase"`
+	Reason  Reason       `json:"reason,omitempty"` // for which the content will be saved
 	Folders []folderMark `json:"folders"`
 	Exclude []string     `json:"exclude,omitempty"`
 
-	// Author: the program made this content here. So a person may edit it while the program is stopped.
-	Author bool `json:"author,omitempty"`
-	// Unique: no other device may have this content.
-	Unique bool `json:"unique,omitempty"`
-	// Filling: a first copy is under way, and bypasses the journal.
-	Filling bool `json:"filling,omitempty"`
-
-	// Generation counts the uses of the journal. The other fields belong to the present one.
+	// Generation is the number of the restore point that the content will become. LastNumber is the highest
+	// number so far.
 	Generation uint64 `json:"generation"`
-	Salt       uint64 `json:"salt"`
+	LastNumber uint64 `json:"last_number"`
+	Salt       uint64 `json:"salt"` // of the journal
 	// Replaying is the end of the journal of which the folders may have any part, or 0.
 	Replaying int64 `json:"replaying,omitempty"`
-	// Tainted: the folders are not those for which the journal was written.
-	Tainted bool `json:"tainted,omitempty"`
+
+	Anchor *anchorMark `json:"anchor,omitempty"`
+	// KeptSets has a number for each directory in keptName.
+	KeptSets map[string]uint64 `json:"kept_sets,omitempty"`
+	Notes
+}
+
+// Notes has what a person must learn, or has decided. It outlasts a restart.
+type Notes struct {
+	// DamagedFile is the last file that the card has changed.
+	DamagedFile string    `json:"damaged_file,omitempty"`
+	DamagedAt   time.Time `json:"damaged_at,omitzero"`
+	// ShortenedAt is when restore points last ended for lack of room.
+	ShortenedAt time.Time `json:"shortened_at,omitzero"`
+	// Contests is the ID of smaller data, to which the folders yield only if YieldsTo has it too.
+	Contests string `json:"contests,omitempty"`
+	YieldsTo string `json:"yields_to,omitempty"`
 }
 
 // folderMark tells a folder from one that has taken its place.
@@ -61,12 +83,53 @@ type folderMark struct {
 	Path   string `json:"path"`
 	Mount  string `json:"mount"`
 	Inode  uint64 `json:"inode"`
-	Filled bool   `json:"filled,omitempty"` // only up to date for an Author
+	Filled bool   `json:"filled,omitempty"` // only up to date for an author
+}
+
+// asInJSON returns a text as it comes back from JSON, which replaces each byte that is not UTF-8.
+func asInJSON(text string) string { return string([]rune(text)) }
+
+func (s *state) enter(p phase) {
+	s.Phase = p
+	s.Whole = p.whole()
+}
+
+func (s *state) nextNumber() uint64 {
+	s.LastNumber = max(s.LastNumber, s.Generation) + 1
+	return s.LastNumber
+}
+
+func encodeState(s state) ([]byte, error) {
+	s.Format = stateFormat
+	text, err := json.Marshal(s)
+	return withChecksum(bytes.TrimSuffix(text, []byte("}"))), err
+}
+
+func withChecksum(fields []byte) []byte {
+	return fmt.Appendf(bytes.Clone(fields), "%s%d}", checksumField, crc32.ChecksumIEEE(fields))
+}
+
+func decodeState(text []byte) (s state, err error) {
+	end := bytes.LastIndex(text, []byte(checksumField))
+	if json.Unmarshal(text, &s) != nil || (end >= 0 && !bytes.Equal(text, withChecksum(text[:end]))) {
+		return state{}, errDamaged
+	}
+	if end >= 0 || s.Format > stateFormat {
+		return s, nil
+	}
+	var old flags
+	if s.Format != 1 || s.Phase != "" || json.Unmarshal(text, &old) != nil {
+		return state{}, errDamaged
+	}
+	s.enter(old.phase())
+	return s, nil
 }
 
 func (s *Store) path(names ...string) string { return filepath.Join(s.Dir, filepath.Join(names...)) }
 
+// loadState makes the folders foreign if the state is missing or damaged.
 func (s *Store) loadState() error {
+	s.state.enter(foreign)
 	text, err := smallfile.Read(s.path(stateName), maxStateBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -74,33 +137,66 @@ func (s *Store) loadState() error {
 	if err != nil {
 		return err
 	}
-	if json.Unmarshal(text, &s.state) != nil {
-		s.state = state{} // the folders then count as foreign, and are repaired
-	}
-	if s.state.Format > stateFormat {
-		return fmt.Errorf("%s has format %d; install the newest edgeraft on this device", s.Dir, s.state.Format)
+	loaded, err := decodeState(text)
+	switch {
+	case err != nil:
+		s.state.Reason = Damaged
+		s.noteDamage(s.path(stateName))
+	case loaded.Format > stateFormat:
+		return fmt.Errorf("%s has format %d; install the newest edgeraft on this device", s.Dir, loaded.Format)
+	default:
+		s.state = loaded
 	}
 	return nil
 }
 
 func (s *Store) saveState() error {
-	s.state.Format = stateFormat
-	text, err := json.Marshal(s.state)
-	if err != nil {
-		return err
+	text, err := encodeState(s.state)
+	if err == nil {
+		err = smallfile.Replace(s.path(stateName), text)
 	}
-	return smallfile.Replace(s.path(stateName), text)
+	if err != nil {
+		return fmt.Errorf("save the state of the copy: %w", err)
+	}
+	return nil
 }
 
-// nextGeneration saves the state, and with the same write empties the journal.
-func (s *Store) nextGeneration() error {
-	s.state.Generation++
+// emptyJournal saves the state, and with the same write empties the journal.
+func (s *Store) emptyJournal() error {
 	s.state.Salt = rand.Uint64()
 	s.state.Replaying = 0
-	s.state.Tainted = false
-	s.growth = 0
+	if s.state.Phase == tainted {
+		s.state.enter(foreign)
+	}
+	s.growth = demand{}
 	if err := s.saveState(); err != nil {
 		return err
 	}
 	return s.journal.reset(s.state.Salt, s.JournalBytes)
+}
+
+// Notes returns the present notes.
+func (s *Store) Notes() Notes { return s.state.Notes }
+
+func (s *Store) noteDamage(file string) {
+	s.state.DamagedFile = asInJSON(file)
+	s.state.DamagedAt = time.Now()
+}
+
+// NoteDamage records that the card has changed a file of the folders.
+func (s *Store) NoteDamage(p string) error {
+	s.noteDamage(s.folders.Abs(p))
+	return s.saveState()
+}
+
+// Contest records that the folders have more than the data with this ID.
+func (s *Store) Contest(id string) error {
+	s.state.Contests = id
+	return s.saveState()
+}
+
+// Yield records that the data with this ID may replace the content of the folders.
+func (s *Store) Yield(id string) error {
+	s.state.YieldsTo = id
+	return s.saveState()
 }

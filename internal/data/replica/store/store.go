@@ -6,8 +6,11 @@
 // Recovery is the same replay. So after a power cut at any write, the device has its last confirmed version
 // or the next one. Only a first copy bypasses the journal, because it has no version to lose.
 //
-// Before a replay, the checkpoint writes the operations that would undo it: a restore point. If no other
-// device may have the old content, it also keeps the affected files until a person removes them.
+// The hashes of all blocks are stored with the version (hashes.go). They tell damage from a write.
+//
+// Before a replay, the checkpoint writes the operations that would undo it: a restore point (undo.go). The
+// points form a chain that leads back from the folders (points.go), or from an anchor while a program
+// changes those (anchor.go). A person's own data is kept outside of the chain (kept.go).
 package store
 
 import (
@@ -53,12 +56,21 @@ type Store struct {
 	state   state
 	journal journal
 	applier applier
+	hashes  hashes // of the folders without the journal
+	extent  Extent
+
+	chain    []pointFile // oldest first
+	anchor   *anchor     // nil until it is needed
+	kept     []pointFile
+	keptSets []Point
+	found    *finder
+	deleted  deletions
 
 	index   *tree.Index // the folders with the whole journal; nil until Scan
 	scanned string      // the ID whose key the index uses
 	key     tree.Key
 	cache   *tree.Cache
-	growth  int64     // room that the replay will take
+	growth  demand    // room that the replay will take
 	oldest  time.Time // of the first commit in the journal
 	written int64
 }
@@ -97,14 +109,24 @@ func (s *Store) openPrivate() (err error) {
 		return fmt.Errorf("%s: %w", s.Dir, err)
 	}
 	err = errors.Join(
-		os.MkdirAll(s.path(pointsName), 0o700), os.MkdirAll(s.path(keptName), 0o700),
+		os.MkdirAll(s.path(pointsName), 0o700), os.RemoveAll(s.path(importName)), os.RemoveAll(s.path(unfinishedName)),
 		smallfile.SyncDir(s.Dir), smallfile.SyncDir(filepath.Dir(s.Dir)), s.loadState(),
 	)
 	if err != nil {
 		return err
 	}
+	if s.hashes, err = loadHashes(s.path(hashesName), noLimit); err != nil {
+		return err
+	}
+	if err := s.loadPoints(); err != nil {
+		return err
+	}
 	s.journal.salt = s.state.Salt
-	return s.journal.load()
+	err = s.journal.load()
+	if errors.Is(err, errDamaged) || (err == nil && s.state.Replaying > s.journal.committed) {
+		return s.loseJournal()
+	}
+	return err
 }
 
 // Close closes the files. It loses no confirmed version.
@@ -119,7 +141,7 @@ func (s *Store) Folders() *tree.Folders { return s.folders }
 
 // Copy describes the last durable version.
 func (s *Store) Copy() takeover.Copy {
-	if s.journal.committed > 0 && !s.state.Tainted {
+	if s.journal.committed > 0 && s.state.Phase != tainted {
 		return s.journal.last.Copy
 	}
 	return s.state.Copy
@@ -132,105 +154,134 @@ func (s *Store) TakeWritten() int64 {
 	return n
 }
 
-// Maintain looks for changes from outside, and makes the hourly restore point.
+// Maintain looks for changes from outside, makes the hourly restore point, and ends old ones.
 func (s *Store) Maintain(ctx context.Context) error {
 	if err := s.verify(ctx); err != nil {
 		return err
 	}
-	if s.state.Tainted || (s.journal.committed > 0 && !s.journal.midVersion() && time.Since(s.oldest) >= pointEvery) {
-		return s.replay()
+	if s.state.Phase == tainted || (s.journal.committed > 0 && !s.journal.midVersion() && time.Since(s.oldest) >= pointEvery) {
+		if err := s.replay(ctx); err != nil {
+			return err
+		}
 	}
-	return nil
+	return s.Expire()
 }
+
+// Behind reports whether the folders lack a version that is in the journal.
+func (s *Store) Behind() bool { return s.journal.committed > 0 }
 
 // Checkpoint gives the folders the last version, and drops the beginning of the next one.
 func (s *Store) Checkpoint(ctx context.Context) error {
 	if err := s.verify(ctx); err != nil {
 		return err
 	}
-	return s.replay()
+	return s.replay(ctx)
 }
 
-func (s *Store) replay() error {
+// replay is not interrupted: the takeover that would do so needs it too.
+func (s *Store) replay(ctx context.Context) error {
+	ctx = context.WithoutCancel(ctx)
 	if s.journal.midVersion() {
 		s.Unscan()
 	}
 	if s.journal.committed == 0 {
-		return s.nextGeneration()
+		return s.emptyJournal()
 	}
-	if s.state.Replaying == 0 {
-		if err := s.preserve(); err != nil {
-			return err
-		}
-		s.state.Replaying = s.journal.committed
-		if err := s.saveState(); err != nil {
-			return err
-		}
+	err := s.beginReplay(ctx)
+	if err == nil {
+		err = errors.Join(s.journal.replay(s.applier.apply), s.applier.finish())
 	}
-	if err := errors.Join(s.journal.replay(s.applier.apply), s.applier.finish()); err != nil {
+	if errors.Is(err, errDamaged) {
+		return s.loseJournal()
+	}
+	if err != nil {
 		return fmt.Errorf("replay the journal: %w", err)
 	}
-	s.state.Commit = s.journal.last
-	s.state.Whole = !s.state.Tainted
-	s.state.Unique = s.state.Tainted
-	s.state.Author = false
-	return s.nextGeneration()
+	return s.endReplay(ctx)
 }
 
-// preserve saves what the replay will overwrite.
-func (s *Store) preserve() error {
+// beginReplay saves what the replay will overwrite, and checks that it can be finished.
+func (s *Store) beginReplay(ctx context.Context) error {
+	if s.state.Replaying > 0 {
+		return nil
+	}
 	affected, err := s.affected()
+	if err == nil {
+		err = s.fitReplay(affected.growth(), s.freeBytes)
+	}
+	if err == nil && s.state.Phase != tainted {
+		err = s.preserve(ctx, affected)
+	}
+	if damage, ok := errors.AsType[damageError](err); ok {
+		s.noteDamage(s.folders.Abs(damage.path))
+		err = s.disown(Damaged, tainted)
+	}
+	if err != nil && s.state.Phase.unique() && s.state.Phase != tainted {
+		// No version in this journal was confirmed, and the old content must remain usable.
+		s.Unscan()
+		return errors.Join(err, s.emptyJournal())
+	}
 	if err != nil {
 		return err
 	}
-	if s.state.Unique {
-		if err := s.keep(affected.losses()); err != nil {
-			// No whole version in this journal was confirmed, and the old content must remain usable.
-			return errors.Join(err, s.nextGeneration())
+	s.state.Replaying = s.journal.committed
+	return s.saveState()
+}
+
+func (s *Store) endReplay(ctx context.Context) error {
+	last := s.journal.last
+	intact := s.state.Phase != tainted
+	if intact && s.hashes.keyed(last.ID) && (s.hashesFit() || sameFiles(s.hashes.Sums(), last.Sums)) {
+		index, err := s.replayedIndex(ctx)
+		if err != nil {
+			return err
+		}
+		intact = index.Sums().Content == last.Sums.Content
+		if intact {
+			err = s.Record(index, last.ID)
+		} else {
+			err = s.spoilReplay(index)
+		}
+		if err != nil {
+			return err
 		}
 	}
-	if err := s.addPoint(affected); err != nil {
-		return s.dropPoints() // the older ones build on the missing one
+	s.state.Commit = last
+	s.state.Generation = s.state.nextNumber()
+	if intact {
+		s.state.enter(following)
+		s.state.Reason = Routine
+	} else {
+		s.state.enter(foreign)
 	}
-	return nil
-}
-
-// Adopt declares the present content to be the data with a new ID. The caller has made a Checkpoint.
-func (s *Store) Adopt(id string) error {
-	s.state.Copy = takeover.Copy{ID: id, Version: takeover.Version{}.Live(), Whole: true, Time: s.state.Time}
-	return s.becomeAuthor()
-}
-
-// Own hands the folders to the program, whose run has this Live version. The caller has made a Checkpoint.
-// The restore points end, because nothing records how to undo the program's writes.
-func (s *Store) Own(live takeover.Version) error {
-	if err := s.dropPoints(); err != nil {
+	if err := s.emptyJournal(); err != nil {
 		return err
 	}
-	s.state.Version = live
-	return s.becomeAuthor()
+	return errors.Join(s.trim(), s.limitChain())
 }
 
-func (s *Store) becomeAuthor() (err error) {
+// spoilReplay handles a replay whose patches have met damaged blocks.
+func (s *Store) spoilReplay(found *tree.Index) error {
+	name := s.folders.Roots()[0]
+	for p, e := range found.All() {
+		if s.index != nil && s.index.Get(p) != nil && s.index.Get(p).Hashes.Sum() != e.Hashes.Sum() {
+			name = p
+		}
+	}
+	s.noteDamage(s.folders.Abs(name))
+	return s.disown(Damaged, tainted)
+}
+
+// loseJournal gives up the versions in a damaged journal. The device has confirmed them, so it must not
+// count as current any more.
+func (s *Store) loseJournal() error {
+	s.noteDamage(s.path(journalName))
+	if s.state.Replaying > 0 {
+		if err := s.disown(Damaged, foreign); err != nil {
+			return err
+		}
+	}
 	s.Unscan()
-	s.state.Author = true
-	s.state.Unique = true
-	s.state.Filling = false
-	if s.state.Folders, err = s.marks(); err != nil {
-		return err
-	}
-	return s.saveState()
-}
-
-// Seal records the last version of a program that has ended. No device without it may be current.
-func (s *Store) Seal(c Commit) error {
-	s.state.Commit = c
-	s.state.Unique = false
-	return s.saveState()
-}
-
-// Distrust records that the program must not start on this copy. The caller has made a Checkpoint.
-func (s *Store) Distrust() error {
-	s.state.Whole = false
-	return s.saveState()
+	s.state.enter(foreign)
+	return s.emptyJournal()
 }

@@ -1,16 +1,17 @@
 package store
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
+	"path"
 	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
-
-// fillingSlack is the time after the last batch of a first copy within which a change counts as its own.
-const fillingSlack = 2 * time.Second
 
 func (s *Store) marks() (marks []folderMark, err error) {
 	if err := s.folders.InPlace(); err != nil {
@@ -27,7 +28,7 @@ func (s *Store) marks() (marks []folderMark, err error) {
 		}
 		filled, err := s.folders.Filled(root)
 		// What cannot be listed is not empty. A walk reports the error where it matters.
-		marks = append(marks, folderMark{Path: dir, Mount: tree.MountOf(dir), Inode: e.Stamp.Inode, Filled: filled || err != nil})
+		marks = append(marks, folderMark{Path: asInJSON(dir), Mount: asInJSON(tree.MountOf(dir)), Inode: e.Stamp.Inode, Filled: filled || err != nil})
 	}
 	return marks, nil
 }
@@ -48,61 +49,141 @@ func (s *Store) NoteFilled() error {
 	return s.saveState()
 }
 
+// Extent is the amount of data in the folders.
+type Extent struct {
+	Size    int64     `json:"size"`
+	Entries int       `json:"entries"` // with the folders themselves, so 0 stands for unknown
+	Changed time.Time `json:"changed,omitzero"`
+	Dirs    int       `json:"-"`
+}
+
+// Add counts an entry.
+func (x *Extent) Add(e *tree.Entry) {
+	x.Size += e.Size
+	x.Entries++
+	if e.Kind == tree.Dir {
+		x.Dirs++
+	}
+	if at := time.Unix(0, e.ModTime); e.Kind == tree.File && at.After(x.Changed) {
+		x.Changed = at
+	}
+}
+
+// Extent returns what the last look at the folders has found.
+func (s *Store) Extent() Extent { return s.extent }
+
 // verify compares the folders with the state, without reading a file.
 func (s *Store) verify(ctx context.Context) error {
 	if err := s.verifyMarks(); err != nil {
 		return err
 	}
-	if s.state.Replaying > s.journal.committed { // the card has lost a part of the journal
-		return s.changedOutside()
-	}
-	if s.state.Filling || s.state.Replaying > 0 {
+	if s.state.Phase == filling || s.state.Replaying > 0 {
 		return nil
 	}
 	var outline uint64
-	var newest int64
+	var extent Extent
 	err := s.folders.WalkAll(ctx, func(p string, e *tree.Entry) error {
 		outline += tree.SumsOf(p, e).Outline
-		newest = max(newest, e.ModTime)
+		extent.Add(e)
 		return nil
 	})
 	// A file that cannot be replicated must not keep the program from the only copy.
-	if err != nil && (!s.state.Author || ctx.Err() != nil) {
+	if err != nil && (!s.state.Phase.author() || ctx.Err() != nil) {
 		return err
 	}
+	s.extent = extent
 	if outline == s.state.Sums.Outline {
 		return nil
 	}
-	s.state.Sums.Outline = outline
-	if newest > 0 {
-		s.state.Time = time.Unix(0, newest)
-	}
-	return s.changedOutside()
-}
-
-func (s *Store) changedOutside() error {
-	s.Unscan()
-	s.state.Unique = true
-	s.state.Tainted = true
-	s.state.Filling = false
-	if s.state.Author && s.state.Replaying == 0 && s.journal.committed == 0 {
-		s.state.Version = s.state.Version.Live()
-	} else {
-		s.state.Whole = false
-	}
-	if err := s.dropPoints(); err != nil {
+	next, err := s.phaseAfterEdit()
+	if err != nil {
 		return err
 	}
-	return s.saveState()
+	reason := Edited
+	if s.state.Phase == authoring || !s.state.Whole {
+		reason = s.state.Reason
+	}
+	if err := s.leave(reason, next); err != nil {
+		return err
+	}
+	s.state.Sums = tree.Sums{Outline: outline}
+	s.state.Time = cmp.Or(extent.Changed, s.state.Time)
+	return s.settle()
 }
 
-// verifyMarks notices other folders than those of the state. Only an Author may add or drop one.
+// phaseAfterEdit decides what becomes of the journal when somebody has changed the files. Its versions may
+// be the newest that exist, but they must not be mixed into the files that a person has put there.
+func (s *Store) phaseAfterEdit() (phase, error) {
+	switch {
+	case s.journal.committed == 0 && s.state.Phase.author():
+		return authoring, nil
+	case s.journal.committed == 0 || !s.hashesFit() || s.state.Phase.unique():
+		return foreign, nil
+	}
+	affected, err := s.affected()
+	if err != nil {
+		return foreign, unlessDamaged(err)
+	}
+	for _, changed := range slices.Collect(maps.Keys(affected)) {
+		for _, p := range family(changed) {
+			e, err := s.effectAt(affected, p)
+			if err != nil {
+				return foreign, err
+			}
+			if known := s.hashes.Get(p); (known == nil) != (e.old == nil) || (known != nil && !sameOutline(p, known, e.old)) {
+				return foreign, nil
+			}
+		}
+	}
+	return tainted, nil
+}
+
+func unlessDamaged(err error) error {
+	if errors.Is(err, errDamaged) {
+		return nil
+	}
+	return err
+}
+
+// leave records that the folders are no longer what the state describes. The caller then calls settle.
+func (s *Store) leave(reason Reason, next phase) error {
+	s.Unscan()
+	if err := s.openAnchor(Routine); err != nil {
+		return err
+	}
+	s.state.enter(next)
+	if !s.state.stays() {
+		s.state.Reason = reason
+	}
+	s.state.Sums.Content = tree.Unknown
+	if next == authoring {
+		s.state.Version = s.state.Version.Live()
+	}
+	return nil
+}
+
+// settle saves the state. Only tainted folders keep their journal.
+func (s *Store) settle() error {
+	if s.state.Phase == tainted {
+		return s.saveState()
+	}
+	return s.emptyJournal()
+}
+
+func (s *Store) disown(reason Reason, next phase) error {
+	if err := s.leave(reason, next); err != nil {
+		return err
+	}
+	return s.settle()
+}
+
+// verifyMarks notices other folders than those of the state. Only an author may add or drop one.
 func (s *Store) verifyMarks() error {
 	marks, err := s.marks()
 	if err != nil {
 		return err
 	}
-	author := s.state.Author && s.journal.committed == 0
+	author := s.state.Phase.author() && s.journal.committed == 0
 	var intact, lost int
 	for _, old := range s.state.Folders {
 		i := slices.IndexFunc(marks, func(m folderMark) bool { return m.Path == old.Path })
@@ -117,89 +198,31 @@ func (s *Store) verifyMarks() error {
 		}
 	}
 	samePaths := slices.EqualFunc(marks, s.state.Folders, func(a, b folderMark) bool { return a.Path == b.Path })
-	if lost == 0 && samePaths && slices.Equal(s.state.Exclude, s.Layout.Exclude) {
+	sameExclude := slices.EqualFunc(s.state.Exclude, s.Layout.Exclude, func(a, b string) bool { return asInJSON(a) == asInJSON(b) })
+	if lost == 0 && samePaths && sameExclude {
 		return nil
 	}
-	s.Unscan()
-	if err := s.dropPoints(); err != nil {
+	next := foreign
+	if author && lost == 0 && intact > 0 {
+		next = authoring
+	}
+	reason := s.state.Reason
+	if lost > 0 {
+		reason = Edited
+	}
+	if err := s.leave(reason, next); err != nil {
 		return err
+	}
+	// A saved state names its folders by their places in the list, so only folders at the end may be new.
+	if n := len(s.state.Folders); n > len(marks) || !slices.EqualFunc(marks[:n], s.state.Folders, sameBase) {
+		if err := errors.Join(s.dropChain(), s.forgetHashes()); err != nil {
+			return err
+		}
 	}
 	s.state.Folders = marks
 	s.state.Exclude = s.Layout.Exclude
-	s.state.Author = author && lost == 0 && intact > 0
-	s.state.Whole = s.state.Whole && s.state.Author
 	s.state.Version = s.state.Version.Live()
-	s.state.Unique = true
-	s.state.Filling = false
-	return s.nextGeneration()
+	return s.settle()
 }
 
-// Scanned reports whether the Store can receive the data with this ID.
-func (s *Store) Scanned(id string) bool { return s.index != nil && s.scanned == id }
-
-// Unscan drops the result of Scan.
-func (s *Store) Unscan() {
-	s.index = nil
-	s.cache = nil
-}
-
-// Scan reads all files, so that the Store can receive the data with this ID. It notices damaged content.
-func (s *Store) Scan(ctx context.Context, id string) error {
-	s.Unscan()
-	if err := s.Checkpoint(ctx); err != nil {
-		return err
-	}
-	s.key = tree.KeyOf(id)
-	index := new(tree.Index)
-	var changed int64
-	err := s.folders.WalkAll(ctx, func(p string, e *tree.Entry) error {
-		changed = max(changed, e.Stamp.Changed)
-		if e.Kind != tree.Link {
-			s.applier.unflushed.Add(p) // a killed process may have left it in the page cache
-		}
-		err := s.hash(ctx, p, e)
-		index.Set(p, e)
-		return err
-	})
-	if err == nil {
-		err = s.applier.finish()
-	}
-	if err != nil {
-		return err
-	}
-	if s.differs(id, index.Sums(), time.Unix(0, changed)) {
-		s.state.Sums = index.Sums()
-		s.state.Author = false // an edit would have changed the outline
-		if err := s.changedOutside(); err != nil {
-			return err
-		}
-		if err := s.nextGeneration(); err != nil {
-			return err
-		}
-	}
-	s.index = index
-	s.scanned = id
-	s.cache = new(tree.Cache)
-	return nil
-}
-
-// differs reports whether a Scan has found content that the Store did not put there.
-func (s *Store) differs(id string, found tree.Sums, lastChange time.Time) bool {
-	if s.state.Filling {
-		info, err := s.journal.file.Stat()
-		return err != nil || lastChange.After(info.ModTime().Add(fillingSlack))
-	}
-	return s.state.ID == id && !s.state.Unique && found.Content != s.state.Sums.Content
-}
-
-func (s *Store) hash(ctx context.Context, p string, e *tree.Entry) error {
-	if e.Size == 0 {
-		return nil
-	}
-	file, err := s.folders.Read(p)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	return s.folders.Explain(p, s.key.Rehash(ctx, e, file, 0, tree.Blocks(e.Size), nil))
-}
+func sameBase(a, b folderMark) bool { return path.Base(a.Path) == path.Base(b.Path) }

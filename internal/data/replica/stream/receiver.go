@@ -70,6 +70,12 @@ func (r *Receiver) begin(ctx context.Context, from string, req request) (answer,
 	if err := r.Accept(ctx, from, o); err != nil {
 		return answer{}, err
 	}
+	// The version on which a holder has started becomes a restore point: that device's own points need its blocks.
+	if r.Store.Behind() && r.Store.Copy().Version.Live() != o.Run {
+		if err := r.Store.Checkpoint(ctx); err != nil {
+			return answer{}, StoreError{err}
+		}
+	}
 	if !r.Store.Scanned(o.ID) {
 		return answer{}, errNoStream
 	}
@@ -161,8 +167,11 @@ func (r *Receiver) receive(ctx context.Context, req request, batch []byte) error
 			return fmt.Errorf("%w: an outdated version", tree.ErrMalformed)
 		}
 	}
-	if len(ops) > 0 {
-		err = r.Store.Receive(ops)
+	if req.Suspect {
+		err = r.Store.KeepSuspect(ctx)
+	}
+	if err == nil && len(ops) > 0 {
+		err = r.Store.Receive(ctx, ops)
 	}
 	if err == nil && req.Commit != nil {
 		err = r.Store.Commit(ctx, *req.Commit)

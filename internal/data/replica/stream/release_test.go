@@ -57,8 +57,8 @@ func (r released) open(t *testing.T, device string) *pair {
 	return p
 }
 
-// relocate undoes what storing the fixture has changed: the place of the folder, and the age of the
-// restore points.
+// relocate undoes what storing the fixture has changed: the place of the folder, also in the paths of the
+// kept files, and the age of the restore points.
 func (p *pair) relocate() {
 	var folder syscall.Stat_t
 	name := p.config.Dir + "/state.json"
@@ -66,6 +66,8 @@ func (p *pair) relocate() {
 	check(p, errors.Join(err, syscall.Stat(p.to, &folder)))
 	place := fmt.Appendf(nil, `"path":%q,"mount":%q,"inode":%d`, p.to, tree.MountOf(p.to), folder.Ino)
 	check(p, os.WriteFile(name, regexp.MustCompile(`"path":.*"inode":\d+`).ReplaceAllLiteral(state, place), 0o600))
+	const move = `for set in "$0"/kept/*Z; do [ ! -d "$set" ] || { from=$(find "$set" -name data -type d) && mkdir -p "$set$1" && mv -T "$from" "$set$1"; }; done`
+	check(p, exec.Command("sh", "-c", move, p.config.Dir, p.to).Run())
 	points, err := filepath.Glob(p.config.Dir + "/points/*")
 	check(p, err)
 	for _, point := range points {
@@ -91,19 +93,27 @@ func TestStandbyOfReleaseOpensWhole(t *testing.T) {
 	p.expectCopy(r.Standby)
 	p.expect(r.Versions[2])
 
-	dir, sets := p.store.Kept()
-	own, err := exec.Command("find", dir, "-name", "own", "-exec", "cat", "{}", "+").Output()
-	if err != nil || sets != 1 || string(own) != "only here" {
-		t.Errorf("%d sets of kept files have %q: %v", sets, own, err)
-	}
-
 	points := p.store.Points()
-	first := slices.IndexFunc(points, func(point store.Point) bool { return !point.Time.IsZero() })
+	first := slices.IndexFunc(points, func(point store.Point) bool { return !point.Kept })
 	if first < 0 {
 		t.Fatalf("the restore points are %+v", points)
 	}
 	check(t, p.store.Restore(t.Context(), points[first].Number, "restored"))
 	p.expect(r.Versions[0])
+
+	// The kept files are a saved state, which a restore lays over the data.
+	kept := slices.IndexFunc(points, func(point store.Point) bool { return point.Kept && point.Partial && point.Size > 0 })
+	if kept < 0 {
+		t.Fatalf("the saved states are %+v", points)
+	}
+	check(t, p.store.Restore(t.Context(), points[kept].Number, "restored.again"))
+	if own, err := os.ReadFile(p.to + "/own"); string(own) != "only here" {
+		t.Errorf("the kept file has %q: %v", own, err)
+	}
+	check(t, p.store.Drop(points[kept].Number))
+	if p.store.KeptSets() != "" {
+		t.Error("the kept files outlast their drop")
+	}
 }
 
 func TestHolderOfReleaseStartsOnItsFiles(t *testing.T) {

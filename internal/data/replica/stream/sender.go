@@ -28,6 +28,8 @@ type Sender struct {
 	Call   func(ctx context.Context, message []byte) ([]byte, error)
 	// Progress is called after each answer, with the bytes that the receiver lacks and those of all data.
 	Progress func(missing, total int64)
+	// Suspects returns the paths that the holder's card may have spoiled. It may be nil.
+	Suspects func() []string
 	// Worn is true while the receiver asks for fewer versions.
 	Worn bool
 
@@ -56,6 +58,11 @@ func (s *Sender) Round(ctx context.Context, safe takeover.Version) (v capture.Ve
 			return v, false, err
 		}
 	}
+	if s.Suspects != nil && slices.ContainsFunc(s.Suspects(), s.overwrites) {
+		if err := s.flush(ctx, request{Suspect: true}); err != nil {
+			return v, false, err
+		}
+	}
 	if err := s.sendChanges(ctx); err != nil {
 		return v, false, err
 	}
@@ -66,6 +73,12 @@ func (s *Sender) Round(ctx context.Context, safe takeover.Version) (v capture.Ve
 	}
 	err = s.flush(ctx, last)
 	return v, err == nil && len(s.todo) == 0, err
+}
+
+// overwrites reports whether the receiver is about to lose content at a path.
+func (s *Sender) overwrites(p string) bool {
+	c := s.todo[p]
+	return c.Old.Is(tree.File) && c.Old.Size > 0 && !c.Old.Equal(c.New)
 }
 
 // Name returns the name of a version of this run.

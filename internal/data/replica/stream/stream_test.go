@@ -91,18 +91,31 @@ func TestFirstCopyResumesAndFollowsAWriter(t *testing.T) {
 	}
 	p.onCall = func() error { return nil }
 	p.converge()
-	if _, kept := p.store.Kept(); p.sent > size*21/20 || kept > 0 {
-		t.Errorf("%d bytes were sent for %d, and %d sets of files kept", p.sent, size, kept)
+	if kept := len(p.store.Points()); p.sent > size*21/20 || kept > 0 {
+		t.Errorf("%d bytes were sent for %d, and %d states saved", p.sent, size, kept)
 	}
 }
 
-func (p *pair) kept(name string) string {
-	dir, _ := p.store.Kept()
-	found, _ := filepath.Glob(filepath.Join(dir, "*", p.to, name))
+// saved returns the content of the matching files in all states that were saved for a reason.
+func (p *pair) saved(reason store.Reason, pattern string) string {
 	var all []byte
-	for _, file := range found {
-		text, _ := os.ReadFile(file)
-		all = append(all, text...)
+	for _, point := range p.store.Points() {
+		if point.Reason != reason {
+			continue
+		}
+		past, err := p.store.Past(p.Context(), point.Number)
+		check(p, err)
+		for _, name := range past.Paths() {
+			size := past.Index.Get(name).Size
+			for n := range tree.Blocks(size) {
+				var block tree.Block
+				if matches, _ := filepath.Match("0/"+pattern, name); matches {
+					check(p, past.Read(name, n, &block))
+					all = append(all, block.Within(n, size)...)
+				}
+			}
+		}
+		past.Close()
 	}
 	return string(all)
 }
@@ -110,16 +123,17 @@ func (p *pair) kept(name string) string {
 func TestChangesFromOutside(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(p *pair) error
+		reason store.Reason
 		kept   string
 	}{
-		"edit":     {func(p *pair) error { return writeAt(p.to+"/db", 0, []byte("edited by hand")) }, "edited by hand"},
-		"emptied":  {func(p *pair) error { return os.Remove(p.to + "/db") }, ""},
-		"replaced": {func(p *pair) error { return errors.Join(os.Rename(p.to, p.to+".old"), os.Mkdir(p.to, 0o755)) }, ""},
-		"state":    {func(p *pair) error { return os.Truncate(p.config.Dir+"/state.json", 9) }, "one"},
+		"edit":     {func(p *pair) error { return writeAt(p.to+"/db", 0, []byte("edited by hand")) }, store.Edited, "edited by hand"},
+		"emptied":  {func(p *pair) error { return os.Remove(p.to + "/db") }, store.Edited, ""},
+		"replaced": {func(p *pair) error { return errors.Join(os.Rename(p.to, p.to+".old"), os.Mkdir(p.to, 0o755)) }, store.Edited, ""},
+		"state":    {func(p *pair) error { return os.Truncate(p.config.Dir+"/state.json", 9) }, store.Damaged, "one"},
 		"bit rot": {func(p *pair) error {
 			info, _ := os.Stat(p.to + "/db")
 			return errors.Join(writeAt(p.to+"/db", 0, []byte("O")), os.Chtimes(p.to+"/db", time.Time{}, info.ModTime()))
-		}, "One two"},
+		}, store.Damaged, "One two"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -139,7 +153,7 @@ func TestChangesFromOutside(t *testing.T) {
 			}
 			p.connect()
 			p.converge()
-			if kept := p.kept("db"); !strings.Contains(kept, c.kept) {
+			if kept := p.saved(c.reason, "db"); !strings.Contains(kept, c.kept) {
 				t.Errorf("%q is kept, want %q", kept, c.kept)
 			}
 		})
@@ -153,13 +167,13 @@ func TestOldHolderReturns(t *testing.T) {
 		check(t, errors.Join(writeAt(dir+"/db", 0, []byte("pages")), writeAt(dir+"/same", 0, []byte("same"))))
 	}
 	p.reopen()
-	check(t, errors.Join(p.store.Adopt(dataID), p.store.Own(takeover.Version{}.Next(3)), writeAt(p.to+"/db-wal", 0, []byte("last commit"))))
+	check(t, errors.Join(p.store.Adopt(dataID), p.store.Own(t.Context(), takeover.Version{}.Next(3)), writeAt(p.to+"/db-wal", 0, []byte("last commit"))))
 	if p.reopen(); !p.store.Copy().Whole {
 		t.Fatal("the holder cannot start on its own files")
 	}
 	p.connect()
 	p.converge()
-	if got := p.kept("*"); got != "pageslast commit" {
+	if got := p.saved(store.Failover, "*"); got != "pageslast commit" {
 		t.Errorf("%q is kept, want the database and its WAL", got)
 	}
 }

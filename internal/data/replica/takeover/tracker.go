@@ -113,6 +113,11 @@ func (t *Tracker) Bound(device string) bool { return t.bound[device] }
 // Has reports whether v is the last version that a standby has confirmed.
 func (t *Tracker) Has(device string, v Version) bool { return t.standbys[device].version == v }
 
+// Confirms reports whether a standby has confirmed any version of a run.
+func (t *Tracker) Confirms(device string, run Version) bool {
+	return t.standbys[device].version.Live() == run
+}
+
 // Behind returns the age of the oldest change that a standby may lack. ok is false if it has no version.
 func (t *Tracker) Behind(device string, now time.Time) (lag time.Duration, ok bool) {
 	has, ok := t.standbys[device]

@@ -1,0 +1,145 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+const (
+	// custodyEvery is the least pause between two passes. They take one part in custodyShare of the time at most.
+	custodyEvery = time.Second
+	custodyShare = 20
+	// While there is a standby, the holder stores its hashes after recordEvery, or after maintainEvery if the
+	// number of files has changed.
+	recordEvery = 10 * time.Minute
+)
+
+var errDamagedHere = errors.New("the card of this device has damaged a file, and a standby has a good copy")
+
+// custody looks after the store while the program runs: its hashes, its restore points, and damage. It
+// belongs to one goroutine.
+type custody struct {
+	mender
+	tenure     *tenure
+	recorded   capture.Version
+	recordedAt time.Time
+	entries    int // of recorded
+	maintained time.Time
+	damaged    string
+	failure    string // that was logged last
+}
+
+func (c *custody) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		began := time.Now()
+		err := c.pass(ctx)
+		if err != nil && ctx.Err() == nil && !errors.Is(err, context.Canceled) && err.Error() != c.failure {
+			c.failure = err.Error()
+			c.Log("the program and its copies go on: %v", err)
+		}
+		pause(ctx, max(custodyEvery, min(custodyShare*time.Since(began), mendFor)), nil)
+	}
+}
+
+func (c *custody) pass(ctx context.Context) error {
+	t := c.tenure
+	var v capture.Version
+	var shared bool
+	t.locked(func() {
+		v = t.newest
+		shared = len(t.set.Current) > 1
+	})
+	if v.Number == 0 {
+		return nil
+	}
+	err := c.visit(ctx, func(_ context.Context, s *store.Store) error {
+		return errors.Join(c.noteDamage(s), c.maintain(s, v, shared))
+	})
+	return errors.Join(err, c.mend(ctx, func(_ *store.Store, lineage string) *tree.Index {
+		if lineage != tree.Lineage(t.offer.ID) {
+			return nil
+		}
+		return t.source.Index()
+	}))
+}
+
+// noteDamage has the program leave as soon as a standby has confirmed a version with the good content.
+func (c *custody) noteDamage(s *store.Store) error {
+	t := c.tenure
+	damaged := t.source.Damaged()
+	if len(damaged) == 0 {
+		return nil
+	}
+	t.locked(func() {
+		if slices.ContainsFunc(t.set.Current, func(device string) bool { return t.tracker.Confirms(device, t.offer.Run) }) {
+			t.leaving = errDamagedHere
+		}
+	})
+	if damaged[0] == c.damaged {
+		return nil
+	}
+	c.damaged = damaged[0]
+	return s.NoteDamage(c.damaged)
+}
+
+func (c *custody) maintain(s *store.Store, v capture.Version, shared bool) error {
+	changed := v.Number != c.recorded.Number
+	empty := c.recorded.Used == 0 && changed // the first files must not wait
+	if !empty && time.Since(c.maintained) < maintainEvery {
+		return nil
+	}
+	c.maintained = time.Now()
+	if !changed {
+		return s.Expire()
+	}
+	err := errors.Join(s.NoteFilled(), s.Expire())
+	index := c.tenure.source.Index()
+	if empty || (shared && (index.Len() != c.entries || time.Since(c.recordedAt) >= recordEvery)) {
+		c.recorded = v
+		c.recordedAt = time.Now()
+		c.entries = index.Len()
+		err = errors.Join(err, s.Record(index, c.tenure.offer.ID))
+	}
+	return err
+}
+
+// keepScrubbing finds damage in the files that nothing else reads.
+func (t *tenure) keepScrubbing() {
+	for pause(t.ctx, rereadEvery, nil); t.ctx.Err() == nil; pause(t.ctx, rereadEvery, nil) {
+		t.source.Scrub(t.ctx)
+	}
+}
+
+// suspicion is a file that the holder's card may have spoiled. The version with this number is the first to show it.
+type suspicion struct {
+	path    string
+	version uint64
+}
+
+// suspectsFor returns the files of which a standby may still have the earlier content.
+func (t *tenure) suspectsFor(device string) (paths []string) {
+	found := t.source.Suspects()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, s := range t.suspicions {
+		if s.version > t.confirmed[device] {
+			paths = append(paths, s.path)
+		}
+	}
+	return append(paths, found[min(t.suspected, len(found)):]...)
+}
+
+// noteSuspects is called with mu held, after each version.
+func (t *tenure) noteSuspects(version uint64) {
+	found := t.source.Suspects()
+	for _, p := range found[t.suspected:] {
+		t.suspicions = append(t.suspicions, suspicion{p, version})
+	}
+	t.suspected = len(found)
+}

@@ -1,0 +1,145 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
+)
+
+// diskLock is a mutex whose waiters count as blocked under testing/synctest.
+type diskLock chan struct{}
+
+func (l diskLock) Lock()   { l <- struct{}{} }
+func (l diskLock) Unlock() { <-l }
+
+// lockFirst takes disk before all who share or visit the store, and interrupts the one that has it.
+func (r *Replica) lockFirst() {
+	r.mu.Lock()
+	r.seizing++
+	r.interrupt()
+	r.mu.Unlock()
+	r.disk.Lock()
+	r.mu.Lock()
+	r.seizing--
+	r.mu.Unlock()
+}
+
+// lockShared takes disk for work that cancel interrupts.
+func (r *Replica) lockShared(cancel context.CancelFunc) {
+	r.disk.Lock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.interrupt = cancel
+	if r.seizing > 0 {
+		cancel()
+	}
+}
+
+// seize runs use before all work of the standby. use must return only errors of the store.
+func (r *Replica) seize(ctx context.Context, use func(*store.Store) error) error {
+	r.lockFirst()
+	defer r.disk.Unlock()
+	return r.useStore(ctx, use)
+}
+
+// share is seize for the work of the standby.
+func (r *Replica) share(ctx context.Context, use func(context.Context, *store.Store) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	r.lockShared(cancel)
+	defer r.disk.Unlock()
+	return r.useStore(ctx, func(s *store.Store) error { return use(ctx, s) })
+}
+
+// visit is share for work that changes neither the folders nor the journal. So it may be done while the
+// program runs, and its errors leave the store open.
+func (r *Replica) visit(ctx context.Context, use func(context.Context, *store.Store) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	r.lockShared(cancel)
+	defer r.disk.Unlock()
+	if v, _ := r.look(); r.store == nil || ctx.Err() != nil {
+		return cmp.Or(ctx.Err(), v.broken, errOpening)
+	}
+	defer r.publish()
+	return use(ctx, r.store)
+}
+
+// useStore recovers the store after an error, so that this device can still take over. The caller holds disk.
+func (r *Replica) useStore(ctx context.Context, use func(*store.Store) error) error {
+	if v, _ := r.look(); v.tenure != nil {
+		return errHolding
+	}
+	if err := cmp.Or(ctx.Err(), r.openStore(ctx)); err != nil {
+		return err
+	}
+	err := use(r.store)
+	if err != nil && !errors.Is(err, context.Canceled) {
+		r.closeStore(err)
+		_ = r.openStore(ctx) // the view has its error
+	}
+	r.publish()
+	return err
+}
+
+func (r *Replica) openStore(ctx context.Context) (err error) {
+	if r.store != nil || r.worn != nil {
+		return r.worn
+	}
+	if r.store, err = store.Open(ctx, r.Config.Config); err != nil {
+		r.closeStore(err)
+		return err
+	}
+	r.receiver = &stream.Receiver{Store: r.store, Accept: r.accept, Wear: &r.wear}
+	return nil
+}
+
+func (r *Replica) closeStore(cause error) {
+	if r.store != nil {
+		r.endReading()
+		r.importing.end()
+		r.store.Close()
+		r.store = nil
+	}
+	if errors.Is(cause, syscall.EIO) {
+		r.worn = fmt.Errorf("%w; check the disk, and reboot", cause)
+	}
+	r.update(func(v *view) {
+		v.broken = cmp.Or(r.worn, cause)
+		v.copy.Whole = false
+		v.scanned = false
+	})
+}
+
+// publish updates the view. The caller holds disk.
+func (r *Replica) publish() {
+	if r.store == nil {
+		return
+	}
+	own := r.store.Copy()
+	if safe := r.receiver.Safe(own.ID); own.Safe.Before(safe) {
+		own.Safe = safe
+	}
+	filled := own.Whole || r.store.Filled()
+	points := r.store.Points()
+	r.endIdleTransfers()
+	r.update(func(v *view) {
+		v.broken = nil
+		v.copy = own
+		v.filled = filled
+		v.extent = r.store.Extent()
+		v.notes = r.store.Notes()
+		v.points = points
+		v.keptSets = r.store.KeptSets()
+		v.scanned = v.set != nil && r.store.Scanned(v.set.ID)
+		v.wear = r.wear
+		if r.wear.Busiest != "" {
+			v.busiest = r.store.Folders().Abs(r.wear.Busiest)
+		}
+	})
+}

@@ -1,0 +1,115 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+// The last two digits of the ID of a saved state stand for its device.
+const deviceTags = 100
+
+// Saved is a saved state on one device.
+type Saved struct {
+	ID         uint64 `json:"id"`
+	Device     string `json:"device"`
+	DeviceName string `json:"device_name"`
+	store.Point
+}
+
+// History returns the saved states of all devices, oldest first.
+func History(copies []DeviceCopy) (all []Saved) {
+	for _, c := range copies {
+		for _, p := range c.Points {
+			all = append(all, Saved{ID: p.Number*deviceTags + c.tag, Device: c.Device, DeviceName: c.DeviceName, Point: p})
+		}
+	}
+	slices.SortFunc(all, func(a, b Saved) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.ID, b.ID)) })
+	return all
+}
+
+// tagsOf gives each member a tag that does not depend on which devices answer.
+func tagsOf(members []string) map[string]uint64 {
+	tags := map[string]uint64{}
+	var taken [deviceTags]bool
+	for i, member := range slices.Sorted(slices.Values(members)) {
+		tag := tree.HashText(member) % deviceTags
+		for i < deviceTags && taken[tag] {
+			tag = (tag + 1) % deviceTags
+		}
+		taken[tag] = true
+		tags[member] = tag
+	}
+	return tags
+}
+
+// SavedAt returns the newest whole state of the service that is not after a time, to the second.
+func SavedAt(history []Saved, at time.Time) (Saved, bool) {
+	foreign := []store.Reason{store.OwnData, store.Edited, store.Damaged, store.Imported}
+	for _, s := range slices.Backward(history) {
+		if !s.Time.Truncate(time.Second).After(at) && !s.Partial && s.Lacks == "" && !slices.Contains(foreign, s.Reason) {
+			return s, true
+		}
+	}
+	return Saved{}, false
+}
+
+// order asks a device for one change to its store.
+type order struct {
+	Drop  uint64 `json:"drop,omitempty"`  // the number of a saved state
+	Yield string `json:"yield,omitempty"` // the ID of the data that may replace the device's own
+}
+
+// outcome carries an error that a repeated call would not change.
+type outcome struct {
+	Refusal string `json:"refusal,omitempty"`
+}
+
+func outcomeOf(err error) outcome {
+	if err != nil {
+		return outcome{err.Error()}
+	}
+	return outcome{}
+}
+
+func (o outcome) err() error {
+	if o.Refusal != "" {
+		return errors.New(o.Refusal)
+	}
+	return nil
+}
+
+// Drop removes a saved state.
+func Drop(ctx context.Context, agent Agent, name string, s Saved) error {
+	answer, err := call[outcome](ctx, agent, name, topicOrder, s.Device, order{Drop: s.Number})
+	if err = cmp.Or(err, answer.err()); err != nil {
+		return fmt.Errorf("drop state %d on %s: %w", s.ID, s.DeviceName, err)
+	}
+	return nil
+}
+
+// Yield lets the present data of the service replace the larger data that a device has of its own. The
+// device keeps that as a saved state.
+func Yield(ctx context.Context, agent Agent, name, device string) error {
+	set, err := agent.Data(ctx, name, "")
+	if err != nil {
+		return err
+	}
+	answer, err := call[outcome](ctx, agent, name, topicOrder, device, order{Yield: set.ID})
+	return cmp.Or(err, answer.err())
+}
+
+func (r *Replica) obey(ctx context.Context, _ string, o order) (outcome, error) {
+	return outcomeOf(r.visit(ctx, func(_ context.Context, s *store.Store) error {
+		if o.Yield != "" {
+			return s.Yield(o.Yield)
+		}
+		return s.Drop(o.Drop)
+	})), nil
+}

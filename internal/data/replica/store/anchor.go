@@ -1,0 +1,245 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+)
+
+// The chain of restore points leads back from the folders. When those leave the Store's control, as for a
+// running program, an anchor takes their place: the hashes of that moment, and a pool with the blocks that
+// have been overwritten since. The pool gets them from the other devices, which save each block before they
+// overwrite it. The next replay turns the anchor into an ordinary point.
+
+// spareBytes of the folders are copied to the pool before the program starts. Small data then keeps its
+// restore points even if no other device ever returns.
+const spareBytes = 4 << 20
+
+// anchorMark is the part of an anchor in the state.
+type anchorMark struct {
+	header
+	Number   uint64 `json:"number"`
+	HashesID string `json:"hashes_id"`
+	// HashesEnd is the end of its commit in anchorHashesName, which is a second name of the file of hashes.
+	HashesEnd int64 `json:"hashes_end"`
+	Hidden    bool  `json:"hidden,omitempty"`
+}
+
+type anchor struct {
+	*tree.Index
+	pool    *library
+	end     int64  // of the pool's file
+	missing []Want // as of the last Assess
+}
+
+// AnchorID returns the lineage of the blocks that the anchor wants, or "" if there is no anchor.
+func (s *Store) AnchorID() string {
+	if s.state.Anchor == nil {
+		return ""
+	}
+	return tree.Lineage(s.state.Anchor.HashesID)
+}
+
+func (s *Store) poolFile() opFile { return opFile{s.path(anchorBlocksName), s.state.Anchor.Number} }
+
+func (s *Store) anchorSize() int64 {
+	if s.state.Anchor == nil {
+		return 0
+	}
+	info, err := os.Stat(s.path(anchorBlocksName))
+	if err != nil {
+		return 0
+	}
+	return info.Size()
+}
+
+// openAnchor is called before the state learns that the folders change. The caller saves the state.
+func (s *Store) openAnchor(reason Reason) error {
+	if s.state.Anchor != nil {
+		return nil
+	}
+	if i := indexOf(s.chain, s.state.Generation); i >= 0 { // of a replay that cannot be finished
+		if err := os.Remove(s.pathOf(s.chain[i])); err != nil {
+			return err
+		}
+		s.chain = s.chain[:i]
+	}
+	if !s.hashesFit() || (len(s.chain) == 0 && !s.pending()) {
+		return s.dropChain()
+	}
+	err := errors.Join(s.removeAnchorFiles(), os.Link(s.path(hashesName), s.path(anchorHashesName)), os.WriteFile(s.path(anchorBlocksName), nil, 0o600))
+	if isFull(err) {
+		s.state.ShortenedAt = time.Now()
+		return s.dropChain()
+	}
+	if err != nil {
+		return fmt.Errorf("anchor the restore points: %w", err)
+	}
+	s.state.Anchor = &anchorMark{
+		header: header{Commit: s.state.Commit, Reason: cmp.Or(s.state.Reason, reason), Made: time.Now()},
+		Number: s.state.Generation, HashesID: s.hashes.id, HashesEnd: s.hashes.end,
+	}
+	s.state.Generation = s.state.nextNumber()
+	s.anchor = &anchor{Index: s.hashes.Clone(), pool: newLibrary(tree.KeyOf(s.hashes.id))}
+	return smallfile.SyncDir(s.Dir)
+}
+
+func (s *Store) removeAnchorFiles() error {
+	return errors.Join(os.RemoveAll(s.path(anchorHashesName)), os.RemoveAll(s.path(anchorBlocksName)))
+}
+
+// dropAnchor must only be called when no point builds on the anchor.
+func (s *Store) dropAnchor() error {
+	if s.state.Anchor == nil {
+		return nil
+	}
+	s.state.Anchor = nil
+	s.anchor = nil
+	s.found = nil
+	// The pool goes first, because the state may need its room.
+	return errors.Join(os.RemoveAll(s.path(anchorBlocksName)), s.saveState(), s.removeAnchorFiles())
+}
+
+// loadAnchor ends the chain if the card has damaged the anchor.
+func (s *Store) loadAnchor(ctx context.Context) (*anchor, error) {
+	if s.anchor != nil {
+		return s.anchor, nil
+	}
+	mark := s.state.Anchor
+	h, err := loadHashes(s.path(anchorHashesName), mark.HashesEnd)
+	if err != nil {
+		return nil, err
+	}
+	a := &anchor{Index: h.Index, pool: newLibrary(tree.KeyOf(mark.HashesID))}
+	a.end, err = a.pool.add(ctx, s.poolFile(), 0, func(tree.Op, uint64) {})
+	switch {
+	case errors.Is(err, fs.ErrNotExist): // dropAnchor was interrupted
+	case err != nil:
+		return nil, err
+	case h.end != mark.HashesEnd:
+		s.noteDamage(s.path(anchorHashesName))
+	default:
+		s.anchor = a
+		return a, nil
+	}
+	return nil, cmp.Or(s.dropChain(), ErrNoPoint)
+}
+
+// addToPool appends the blocks that fill emits. Old points make room for them.
+func (s *Store) addToPool(ctx context.Context, a *anchor, size int64, fill func(emit func(tree.Op) error) error) error {
+	room, err := s.room(s.Dir)
+	if err != nil {
+		return err
+	}
+	if err := s.prune(max((room+s.chainSize())/roomShare-size, -1)); err != nil || s.state.Anchor == nil {
+		return err
+	}
+	file, err := os.OpenFile(s.path(anchorBlocksName), os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	w := opWriter{file: file, salt: s.state.Anchor.Number, end: a.end, flushed: a.end}
+	if err := errors.Join(fill(w.add), w.endBatch(), w.flush()); err != nil {
+		return fmt.Errorf("save blocks for the restore points: %w", err)
+	}
+	a.end, err = a.pool.add(context.WithoutCancel(ctx), s.poolFile(), a.end, func(tree.Op, uint64) {})
+	return err
+}
+
+// spare copies the files that have changed last to the pool, as far as spareBytes and the room go.
+func (s *Store) spare(ctx context.Context) error {
+	a := s.anchor
+	if a == nil || a.end > 0 {
+		return nil
+	}
+	room, err := s.room(s.Dir)
+	if err != nil {
+		return err
+	}
+	paths, size := newestFiles(a.Index, min(spareBytes, (room+s.chainSize())/roomShare-s.chainSize()))
+	if len(paths) == 0 {
+		return nil
+	}
+	reader := blockReader{folders: s.folders}
+	defer reader.close()
+	return s.addToPool(ctx, a, size, func(emit func(tree.Op) error) error {
+		var block tree.Block
+		for _, p := range paths {
+			e := a.Get(p)
+			for n := range e.Hashes.Differing(new(tree.Hashes), tree.Blocks(e.Size)) {
+				if !reader.read(a.pool.key, p, n, e.Size, e.Hashes.At(n), &block) {
+					continue
+				}
+				if err := emit(writeOf(p, e.Meta, n, &block)); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// newestFiles returns the files that have changed last, without those that do not fit into the budget.
+func newestFiles(index *tree.Index, budget int64) (paths []string, size int64) {
+	all := slices.DeleteFunc(sortedPaths(index), func(p string) bool { return index.Get(p).Size == 0 || index.Get(p).Size > budget })
+	slices.SortStableFunc(all, func(a, b string) int { return cmp.Compare(index.Get(b).ModTime, index.Get(a).ModTime) })
+	for _, p := range all {
+		if blocks := tree.Blocks(index.Get(p).Size) * tree.BlockSize; size+blocks <= budget {
+			size += blocks
+			paths = append(paths, p)
+		}
+	}
+	return paths, size
+}
+
+// closeAnchor turns the anchor into a point that leads back from the folders. The stored hashes must fit.
+func (s *Store) closeAnchor(ctx context.Context, reserved int64) error {
+	mark := s.state.Anchor
+	if mark == nil {
+		return nil
+	}
+	present := s.hashes.Index
+	var err error
+	if !s.hashes.keyed(mark.HashesID) {
+		if present, _, err = s.readAll(ctx, tree.KeyOf(mark.HashesID)); err != nil {
+			return err
+		}
+	}
+	if _, err := s.Assess(ctx, present); err != nil || s.state.Anchor == nil {
+		return err
+	}
+	a := s.anchor
+	p := pointFile{number: mark.Number, header: mark.header}
+	if mark.Hidden {
+		p.suffix = linkSuffix
+	}
+	reader := blockReader{folders: s.folders}
+	defer reader.close()
+	err = s.extendChain(p, reserved, func(w *opWriter) error {
+		var block tree.Block
+		return differences(present, a.Index, false, w.add, func(name string, e *tree.Entry, n int64) error {
+			hash := e.Hashes.At(n)
+			if a.pool.get(hash, &block) || reader.read(a.pool.key, name, n, e.Size, hash, &block) {
+				return w.add(writeOf(name, e.Meta, n, &block))
+			}
+			return w.addLack(name, e.Meta, n)
+		})
+	})
+	if isFull(err) {
+		s.state.ShortenedAt = time.Now()
+		return s.dropChain()
+	}
+	if err != nil {
+		return err
+	}
+	return s.dropAnchor()
+}

@@ -1,0 +1,155 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+const (
+	// Before a program starts, the files that have changed last are compared with their hashes: up to
+	// inspectBytes, for up to inspectFor. The first capture compares the others.
+	inspectBytes = 32 << 20
+	inspectFor   = time.Second
+	// firstHashesBytes is the size up to which a copy of format 1 is read to save its restore points.
+	firstHashesBytes = 256 << 20
+	// maxLost limits Inspection.Lost.
+	maxLost = 32
+)
+
+// Inspection is the state of the folders before a program starts.
+type Inspection struct {
+	// Baseline has the files whose hashes are known, with their present stamps.
+	Baseline *tree.Index
+	ID       string // the lineage of their key
+	// Certain is false if the program ran here until the device stopped. A write may then have reached the
+	// card without its stamp.
+	Certain bool
+	// Damaged is a file that does not have its hashes, or "".
+	Damaged string
+	// Lost has files that had content when the program last ran here, and are now missing or empty.
+	Lost []string
+}
+
+// Inspect compares the folders with the stored hashes. The caller has made a Checkpoint.
+func (s *Store) Inspect(ctx context.Context) (Inspection, error) {
+	found := Inspection{Baseline: new(tree.Index), Certain: s.state.Phase != authoring}
+	if s.hashes.Index == nil && len(s.chain) > 0 && s.state.Whole && s.extent.Size <= firstHashesBytes {
+		if err := s.Scan(ctx, s.state.ID); err != nil {
+			return found, err
+		}
+	}
+	if !s.hashes.keyed(s.state.ID) {
+		return found, nil
+	}
+	found.ID = tree.Lineage(s.state.ID)
+	filled := map[string]bool{}
+	// After an error the baseline is smaller. A file that cannot be replicated must not stop the program.
+	walkErr := s.folders.WalkAll(ctx, func(p string, e *tree.Entry) error {
+		filled[p] = e.Size > 0
+		if known := s.hashes.Get(p); known.Is(tree.File) && e.Kind == tree.File && sameOutline(p, known, e) {
+			expected := known.Clone()
+			expected.Meta = e.Meta
+			expected.Stamp = e.Stamp
+			found.Baseline.Set(p, expected)
+		}
+		return nil
+	})
+	chosen := s.state.Version.Token == 0
+	for p, e := range s.hashes.All() {
+		if walkErr == nil && !chosen && e.Size > 0 && !filled[p] && !isCompanion(p) && len(found.Lost) < maxLost {
+			found.Lost = append(found.Lost, p)
+		}
+	}
+	slices.Sort(found.Lost)
+	found.Damaged = s.findDamage(ctx, found.Baseline)
+	return found, ctx.Err()
+}
+
+func sameOutline(p string, a, b *tree.Entry) bool {
+	// The sums have whole seconds, for file systems that store no more.
+	return tree.SumsOf(p, a).Outline == tree.SumsOf(p, b).Outline && (a.ModTime == b.ModTime || b.ModTime%int64(time.Second) == 0)
+}
+
+func (s *Store) findDamage(ctx context.Context, baseline *tree.Index) string {
+	ctx, cancel := context.WithTimeout(ctx, inspectFor)
+	defer cancel()
+	paths, _ := newestFiles(baseline, inspectBytes)
+	key := tree.KeyOf(s.hashes.id)
+	for _, p := range paths {
+		e := baseline.Get(p).Clone()
+		if err := hashFile(ctx, s.folders, key, p, e); err == nil && e.Hashes.Sum() != baseline.Get(p).Hashes.Sum() {
+			return p
+		}
+	}
+	return ""
+}
+
+// Spoil records that the card has damaged a file, so that no program starts on the folders before a repair.
+func (s *Store) Spoil(p string) error {
+	s.noteDamage(s.folders.Abs(p))
+	return s.disown(Damaged, foreign)
+}
+
+// Adopt declares the present content to be the data with a new ID. The caller has made a Checkpoint.
+func (s *Store) Adopt(id string) error {
+	if !s.state.Whole { // the person accepts the files as they are
+		if err := errors.Join(s.openAnchor(Routine), s.forgetHashes()); err != nil {
+			return err
+		}
+	}
+	s.state.Copy = takeover.Copy{ID: id, Version: takeover.Version{}.Live(), Time: s.state.Time}
+	return s.becomeAuthor(context.Background())
+}
+
+// Own hands the folders to the program, whose run has this Live version. The caller has made a Checkpoint.
+func (s *Store) Own(ctx context.Context, live takeover.Version) error {
+	s.state.Version = live
+	return s.becomeAuthor(ctx)
+}
+
+func (s *Store) becomeAuthor(ctx context.Context) (err error) {
+	s.Unscan()
+	if s.state.Anchor == nil {
+		s.state.Whole = s.state.Phase.whole()
+		if err := s.openAnchor(Takeover); err != nil {
+			return err
+		}
+		_ = s.spare(ctx) // the program starts also on a full disk
+	}
+	s.state.enter(authoring)
+	s.state.Reason = Routine
+	s.state.Sums = tree.Sums{}
+	if s.state.Folders, err = s.marks(); err != nil {
+		return err
+	}
+	return s.saveState()
+}
+
+// Seal records the last version of a program that has ended. No device without it may be current.
+func (s *Store) Seal(c Commit) error {
+	s.state.Commit = c
+	s.state.enter(handedOver)
+	return s.saveState()
+}
+
+// Distrust records that the program must not start on this copy. The caller has made a Checkpoint.
+func (s *Store) Distrust() error {
+	s.state.enter(foreign)
+	return s.saveState()
+}
+
+// Expire ends the restore points that are too old. It may be called while the program runs.
+func (s *Store) Expire() error {
+	if s.found != nil && time.Since(s.found.used) >= findFor {
+		s.found = nil
+	}
+	if err := s.loadKeptSets(); err != nil {
+		return err
+	}
+	return s.trim()
+}

@@ -1,0 +1,293 @@
+package store
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+)
+
+// The file of hashes has each entry of the folders with the hashes of its blocks. A change appends the
+// differences and a commit, so the file up to any commit is an earlier state.
+//
+// A frame of the kind frameHashes has records. A record is one operation (Put or Remove) after its length,
+// the number of a block, a count, and that many hashes from this block on.
+const (
+	hashesSalt = 0x686173686573
+	// The file is written anew when it has twice its first size, and spareHashBytes more.
+	spareHashBytes = 1 << 20
+)
+
+// hashes is the content of that file.
+type hashes struct {
+	*tree.Index        // nil if there is no usable file
+	id          string // of the data, for the key
+	first, end  int64  // of the first and of the last commit
+}
+
+func (h *hashes) keyed(id string) bool {
+	return h.Index != nil && tree.Lineage(h.id) == tree.Lineage(id)
+}
+
+// loadHashes reads the file up to its last commit before limit.
+func loadHashes(name string, limit int64) (h hashes, err error) {
+	file, err := os.Open(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return h, nil
+	}
+	if err != nil {
+		return h, err
+	}
+	defer file.Close()
+	index := new(tree.Index)
+	staged := map[string]*tree.Entry{}
+	_, err = readFrames(file, hashesSalt, 0, limit, func(f frame) error {
+		if f.kind == frameHashes {
+			return stageRecords(index, staged, f.body)
+		}
+		var c Commit
+		if err := json.Unmarshal(f.body, &c); err != nil {
+			return errDamaged
+		}
+		for p, e := range staged {
+			index.Set(p, e)
+		}
+		staged = map[string]*tree.Entry{}
+		if h.Index == nil {
+			h.first = f.end
+		}
+		h = hashes{Index: index, id: c.ID, first: h.first, end: f.end}
+		return nil
+	})
+	if errors.Is(err, errDamaged) {
+		return hashes{}, nil // the next Scan makes them again
+	}
+	return h, err
+}
+
+func stageRecords(index *tree.Index, staged map[string]*tree.Entry, records []byte) error {
+	const lengthBytes, placeBytes, hashBytes = 4, 8, 8
+	for len(records) >= lengthBytes {
+		length := uint64(binary.BigEndian.Uint32(records))
+		records = records[lengthBytes:]
+		if length+placeBytes > uint64(len(records)) {
+			return errDamaged
+		}
+		ops, err := tree.Decode(records[:length])
+		first := int64(binary.BigEndian.Uint32(records[length:]))
+		count := int64(binary.BigEndian.Uint32(records[length+4:]))
+		records = records[length+placeBytes:]
+		if err != nil || len(ops) != 1 || count*hashBytes > int64(len(records)) || first+count > tree.Blocks(ops[0].Meta.Size) {
+			return errDamaged
+		}
+		op := ops[0]
+		if op.Verb == tree.Remove {
+			staged[op.Path] = nil
+			continue
+		}
+		e := staged[op.Path]
+		if e == nil {
+			e = index.Get(op.Path).Clone()
+			staged[op.Path] = e
+		}
+		e.Put(op.Meta)
+		for n := range count {
+			e.Hashes.Set(first+n, binary.BigEndian.Uint64(records))
+			records = records[hashBytes:]
+		}
+	}
+	return nil
+}
+
+// hashWriter appends records.
+type hashWriter struct {
+	opWriter
+	records []byte
+}
+
+func (w *hashWriter) record(op tree.Op, first int64, run []uint64) error {
+	var b tree.Batch
+	b.Add(op)
+	w.records = append(binary.BigEndian.AppendUint32(w.records, uint32(len(b.Bytes))), b.Bytes...)
+	w.records = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(w.records, uint32(first)), uint32(len(run)))
+	for _, hash := range run {
+		w.records = binary.BigEndian.AppendUint64(w.records, hash)
+	}
+	if len(w.records) < batchBytes {
+		return nil
+	}
+	return w.endRecords()
+}
+
+func (w *hashWriter) endRecords() error {
+	records := w.records
+	w.records = records[:0]
+	return w.write(frameHashes, records)
+}
+
+// change records the step from one entry to the next.
+func (w *hashWriter) change(p string, old, e *tree.Entry) error {
+	if e == nil {
+		return w.record(tree.Op{Verb: tree.Remove, Path: p}, 0, nil)
+	}
+	known := old.Clone()
+	known.Put(e.Meta)
+	put := tree.Op{Verb: tree.Put, Path: p, Meta: e.Meta}
+	var first int64
+	var run []uint64
+	// A few equal hashes are cheaper than another record.
+	const gap = 8
+	for n := range e.Hashes.Differing(&known.Hashes, tree.Blocks(e.Size)) {
+		if len(run) > 0 && (n > first+int64(len(run))+gap || len(run) >= tree.SegmentBlocks) {
+			if err := w.record(put, first, run); err != nil {
+				return err
+			}
+			run = run[:0]
+		}
+		if len(run) == 0 {
+			first = n
+		}
+		for next := first + int64(len(run)); next <= n; next++ {
+			run = append(run, e.Hashes.At(next))
+		}
+	}
+	return w.record(put, first, run)
+}
+
+// append writes the differences between two states, if there are any.
+func (w *hashWriter) append(old, index *tree.Index, id string) error {
+	changed := w.end == 0
+	for p := range old.All() {
+		if index.Get(p) == nil {
+			changed = true
+			if err := w.change(p, nil, nil); err != nil {
+				return err
+			}
+		}
+	}
+	for p, e := range index.All() {
+		if !e.Equal(old.Get(p)) {
+			changed = true
+			if err := w.change(p, old.Get(p), e); err != nil {
+				return err
+			}
+		}
+	}
+	if !changed {
+		return nil
+	}
+	c := Commit{Sums: index.Sums()}
+	c.ID = id
+	return errors.Join(w.endRecords(), w.writeCommit(c), w.flush())
+}
+
+// Record stores the hashes of the folders. They belong to the data with this ID. The caller must not change
+// the index afterwards.
+func (s *Store) Record(index *tree.Index, id string) error {
+	old := s.hashes
+	name := s.path(hashesName)
+	anew := !old.keyed(id) || old.end > 2*old.first+spareHashBytes
+	if anew {
+		old = hashes{Index: new(tree.Index)}
+		name = s.path(unfinishedName)
+		defer os.Remove(name)
+	}
+	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return fmt.Errorf("store the hashes: %w", err)
+	}
+	defer file.Close()
+	w := hashWriter{opWriter: opWriter{file: file, salt: hashesSalt, end: old.end, flushed: old.end}}
+	if size, _ := file.Seek(0, io.SeekEnd); size > old.end { // a torn tail must not continue the new frames
+		err = file.Truncate(old.end)
+	}
+	if err == nil {
+		err = w.append(old.Index, index, id)
+	}
+	if err == nil && anew {
+		old.first = w.end
+		err = errors.Join(os.Rename(name, s.path(hashesName)), smallfile.SyncDir(s.Dir))
+	}
+	if err != nil {
+		return fmt.Errorf("store the hashes: %w", err)
+	}
+	s.written += w.end - old.end
+	s.hashes = hashes{Index: index, id: id, first: old.first, end: w.end}
+	return nil
+}
+
+// hashesFit reports whether the stored hashes describe the folders, as far as the state knows.
+func (s *Store) hashesFit() bool {
+	return s.hashes.Index != nil && s.state.Phase != filling && sameFiles(s.hashes.Sums(), s.state.Sums)
+}
+
+// sameFiles ignores the owners, which a device may store in another way than it got them.
+func sameFiles(a, b tree.Sums) bool { return a.Outline == b.Outline && a.Content == b.Content }
+
+// replayedIndex returns the stored hashes with the changes of the journal. It reads those blocks from the
+// folders, so a patch that has met a damaged block shows in the sums.
+func (s *Store) replayedIndex(ctx context.Context) (*tree.Index, error) {
+	changed := map[string]*tree.Entry{}
+	err := s.journal.replay(func(op tree.Op) error {
+		e, known := changed[op.Path]
+		if !known {
+			e = s.hashes.Get(op.Path).Clone()
+		} else if e == nil {
+			e = new(tree.Entry)
+		}
+		changed[op.Path] = e
+		switch op.Verb {
+		case tree.Remove:
+			changed[op.Path] = nil
+		case tree.Put:
+			e.Put(op.Meta)
+		case tree.Write:
+			e.Hashes.Set(op.Offset/tree.BlockSize, tree.Unknown)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	index := s.hashes.Clone()
+	for p, e := range changed {
+		if err := s.hashUnknown(ctx, p, e); err != nil {
+			return nil, err
+		}
+		index.Set(p, e)
+	}
+	return index, nil
+}
+
+func (s *Store) hashUnknown(ctx context.Context, p string, e *tree.Entry) error {
+	if !e.Is(tree.File) || e.Size == 0 {
+		return nil
+	}
+	file, err := s.folders.Read(p)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	key := tree.KeyOf(s.hashes.id)
+	for n := range tree.Blocks(e.Size) {
+		if e.Hashes.At(n) != tree.Unknown {
+			continue
+		}
+		if err := key.Rehash(ctx, e, file, n, n+1, nil); err != nil {
+			return s.folders.Explain(p, err)
+		}
+	}
+	return nil
+}
+
+func (s *Store) forgetHashes() error {
+	s.hashes = hashes{}
+	return os.RemoveAll(s.path(hashesName))
+}

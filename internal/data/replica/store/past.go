@@ -1,0 +1,188 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+// ErrMissingBlock means that neither the saved states nor the folders have a block. If the folders have
+// changed meanwhile, a new Past may find it.
+var ErrMissingBlock = errors.New("a block of the saved state is missing")
+
+// Past gives access to a saved state. The caller must close it.
+type Past struct {
+	Point
+	Index *tree.Index
+	// Incomplete has the files that lack blocks, in order. They are not in Index.
+	Incomplete []string
+
+	*library
+	blockReader
+	ownsFolders bool
+}
+
+// Past opens a saved state. It reads that state and all newer ones of its chain, and changes no file of the
+// folders. A damaged point ends, and with it all that build on it.
+func (s *Store) Past(ctx context.Context, number uint64) (*Past, error) {
+	p, err := s.point(number)
+	if err != nil {
+		return nil, err
+	}
+	past := &Past{Point: p, Index: new(tree.Index), library: newLibrary(tree.KeyOf(s.hashes.id)), blockReader: blockReader{folders: s.folders}}
+	if i := indexOf(s.kept, number); i >= 0 {
+		err = s.applyPoint(ctx, past, s.kept[i])
+	} else if p.Kept {
+		err = s.readKeptSet(ctx, past, number)
+	} else {
+		err = s.walkChain(ctx, past)
+	}
+	if err == nil && p.Reason == Imported {
+		err = s.addMissingDirs(past.Index)
+	}
+	if err == nil {
+		err = past.check()
+	}
+	if err != nil {
+		past.Close()
+		return nil, fmt.Errorf("open the saved state: %w", err)
+	}
+	return past, nil
+}
+
+func (s *Store) walkChain(ctx context.Context, past *Past) error {
+	switch {
+	case s.state.Anchor != nil && past.Number <= s.state.Anchor.Number:
+		a, err := s.loadAnchor(ctx)
+		if err != nil {
+			return err
+		}
+		past.Index = a.Clone()
+		past.library = newLibrary(a.pool.key)
+		if _, err := past.add(ctx, s.poolFile(), 0, func(tree.Op, uint64) {}); err != nil {
+			return err
+		}
+		for _, want := range a.missing {
+			e := past.Index.Get(string(want.Path)).Clone()
+			e.Hashes.Set(want.Block, tree.Unknown)
+			past.Index.Set(string(want.Path), e)
+		}
+	case s.hashesFit():
+		past.Index = s.hashes.Clone()
+	default:
+		return errors.New("this device has not read its copy yet; try again")
+	}
+	for _, p := range slices.Backward(slices.Clone(s.chain)) {
+		if p.number < past.Number {
+			break
+		}
+		if err := s.applyPoint(ctx, past, p); err != nil {
+			return err
+		}
+		if p.number == past.Number && p.Whole && past.Index.Sums().Outline != p.Sums.Outline {
+			return errors.New("a restore point on the way is missing")
+		}
+	}
+	return nil
+}
+
+func (s *Store) applyPoint(ctx context.Context, past *Past, p pointFile) error {
+	changed := map[string]*tree.Entry{}
+	end, err := past.add(ctx, opFile{s.pathOf(p), p.number}, 0, func(op tree.Op, hash uint64) {
+		e, known := changed[op.Path]
+		if !known {
+			e = past.Index.Get(op.Path).Clone()
+		} else if e == nil {
+			e = new(tree.Entry)
+		}
+		changed[op.Path] = e
+		switch last := op.Meta.Size / tree.BlockSize; op.Verb {
+		case tree.Remove:
+			changed[op.Path] = nil
+		case tree.Write:
+			e.Hashes.Set(op.Offset/tree.BlockSize, hash)
+		case tree.Put:
+			// Unless a Write follows, the file has only grown by zeros, which leave the hash of a block as it is.
+			tail := e.Hashes.At(last)
+			if e.Put(op.Meta); op.Meta.Size%tree.BlockSize != 0 {
+				e.Hashes.Set(last, tail)
+			}
+		}
+	})
+	if err == nil && end != p.size {
+		s.noteDamage(s.pathOf(p))
+		err = errors.Join(fmt.Errorf("%s: %w", s.pathOf(p), errDamaged), s.removeOldest(indexOf(s.chain, p.number)+1), s.saveState())
+	}
+	for name, e := range changed {
+		past.Index.Set(name, e)
+	}
+	return err
+}
+
+// addMissingDirs completes an archive that names only its files.
+func (s *Store) addMissingDirs(index *tree.Index) error {
+	missing := map[string]bool{}
+	for p := range index.All() {
+		if root, _ := s.folders.Locate(p); root == nil {
+			return tree.ErrMalformed
+		}
+		for !tree.IsRoot(p) {
+			p = path.Dir(p)
+			if index.Get(p) == nil {
+				missing[p] = true
+			}
+		}
+	}
+	for _, p := range slices.Sorted(maps.Keys(missing)) {
+		if err := s.describeLostDir(index, p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// check refuses entries without a place, and sets the incomplete files aside.
+func (p *Past) check() error {
+	for name, e := range p.Index.All() {
+		root, _ := p.folders.Locate(name)
+		if root == nil || (!tree.IsRoot(name) && !p.Index.Get(path.Dir(name)).Is(tree.Dir)) {
+			return fmt.Errorf("%.80q has no place in the present folders", name)
+		}
+		for n := range e.Hashes.Differing(new(tree.Hashes), tree.Blocks(e.Size)) {
+			if e.Hashes.At(n) == tree.Unknown {
+				p.Incomplete = append(p.Incomplete, name)
+				break
+			}
+		}
+	}
+	slices.Sort(p.Incomplete)
+	for _, name := range p.Incomplete {
+		p.Index.Set(name, nil)
+	}
+	return tree.CheckSize(p.Index.Len(), p.Index.Size())
+}
+
+// Paths returns the paths of the entries in order.
+func (p *Past) Paths() []string { return sortedPaths(p.Index) }
+
+// Read fills b with block n of a file.
+func (p *Past) Read(name string, n int64, b *tree.Block) error {
+	e := p.Index.Get(name)
+	if hash := e.Hashes.At(n); p.get(hash, b) || p.read(p.key, name, n, e.Size, hash, b) {
+		return nil
+	}
+	return p.folders.Explain(name, ErrMissingBlock)
+}
+
+// Close closes the files.
+func (p *Past) Close() {
+	p.close()
+	if p.ownsFolders {
+		p.folders.Close()
+	}
+}

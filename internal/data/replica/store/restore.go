@@ -1,0 +1,168 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+// Restore takes the folders to a saved state in one step, as the data with a new ID. The content from before
+// becomes a saved state itself. After an error the folders and the saved state are as they were.
+func (s *Store) Restore(ctx context.Context, number uint64, id string) error {
+	if _, err := s.point(number); err != nil {
+		return err
+	}
+	skipsJournal, err := s.prepareRestore(ctx, id)
+	if err != nil {
+		return err
+	}
+	past, err := s.Past(ctx, number)
+	if err != nil {
+		return err
+	}
+	defer past.Close()
+	if err := past.complete(); err != nil {
+		return err
+	}
+	result, err := s.rehearse(ctx, past)
+	if err != nil {
+		return err
+	}
+	s.Unscan()
+	if !s.state.stays() {
+		s.state.Reason = Replaced
+	}
+	if skipsJournal {
+		s.state.enter(foreign) // it gives up versions that it has confirmed
+	} else if s.state.Phase == following {
+		s.state.enter(diverged)
+	}
+	if err := s.emptyJournal(); err != nil {
+		return err
+	}
+	if err := s.emitRestore(ctx, past, s.journal.add); err != nil {
+		return err
+	}
+	restored := Commit{Copy: takeover.Copy{ID: id, Whole: true, Time: time.Now()}, Sums: result.Sums()}
+	if err := s.journal.commit(restored); err != nil {
+		return err
+	}
+	if err := s.Checkpoint(context.WithoutCancel(ctx)); err != nil {
+		return err
+	}
+	if s.Copy().ID != id || !s.Copy().Whole {
+		return errChangedOutside
+	}
+	return nil
+}
+
+// prepareRestore makes the stored hashes describe the folders. It replays the journal, unless the room would
+// then not suffice to go back: the versions in it must not cost the point that the person has asked for.
+func (s *Store) prepareRestore(ctx context.Context, id string) (skipsJournal bool, err error) {
+	if err := s.verify(ctx); err != nil {
+		return false, err
+	}
+	if s.pending() && s.hashesFit() && s.hashes.keyed(id) {
+		affected, err := s.affected()
+		if err != nil {
+			return false, err
+		}
+		room, err := s.room(s.Dir)
+		// The blocks go to a point, from there to the journal, and into the folders.
+		if err != nil || 3*affected.overwritten()+affected.growth().bytes+s.chainSize() > room {
+			return true, err
+		}
+	}
+	if err := s.Checkpoint(ctx); err != nil {
+		return false, err
+	}
+	if err := s.Know(ctx, id); err != nil {
+		return false, err
+	}
+	if s.state.Anchor != nil && s.AnchorID() != tree.Lineage(id) {
+		return false, s.closeAnchor(ctx, 0)
+	}
+	_, err = s.Assess(ctx, s.hashes.Index)
+	return false, err
+}
+
+// Restorable returns the reason why a saved state cannot be restored, as far as the running program lets it tell.
+func (s *Store) Restorable(ctx context.Context, number uint64) error {
+	past, err := s.Past(ctx, number)
+	if err != nil {
+		return err
+	}
+	defer past.Close()
+	return past.complete()
+}
+
+func (p *Past) complete() error {
+	if len(p.Incomplete) > 0 {
+		return fmt.Errorf("no device has all of %s from that time; `data export` saves the other files", p.folders.Abs(p.Incomplete[0]))
+	}
+	return nil
+}
+
+// Know reads the folders, unless the stored hashes describe them with the key of this ID.
+func (s *Store) Know(ctx context.Context, id string) error {
+	if s.hashesFit() && s.hashes.keyed(id) {
+		return nil
+	}
+	return s.Scan(ctx, id)
+}
+
+// rehearse reads all that a restore needs, checks the room, and returns the result.
+func (s *Store) rehearse(ctx context.Context, past *Past) (*tree.Index, error) {
+	result := s.hashes.Clone()
+	var journaled int64
+	var inodes int64
+	err := s.emitRestore(ctx, past, func(op tree.Op) error {
+		journaled += int64(len(op.Data))
+		switch op.Verb {
+		case tree.Remove:
+			result.Set(op.Path, nil)
+		case tree.Put:
+			if result.Get(op.Path) == nil {
+				inodes++
+			}
+			result.Set(op.Path, past.Index.Get(op.Path))
+			return s.checkMeta(op)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	// A person waits for this, so it may use the reserve for a moment. It must end no restore point.
+	need := demand{bytes: max(0, result.Used()-s.hashes.Used()), inodes: inodes}
+	if tree.MountOf(s.Dir) == tree.MountOf(s.Layout.Dirs[0]) {
+		need.bytes += journaled
+	}
+	return result, s.fitReplay(need, errNeeds)
+}
+
+func (s *Store) emitRestore(ctx context.Context, past *Past, emit func(tree.Op) error) error {
+	target := past.Index.Clone()
+	for p := range past.Index.All() {
+		if s.excluded(p) {
+			target.Set(p, nil)
+		}
+	}
+	for p, e := range s.hashes.All() {
+		if root, _, _ := strings.Cut(p, "/"); past.Index.Get(root) == nil { // a folder that the state does not have stays as it is
+			target.Set(p, e)
+		}
+	}
+	var block tree.Block
+	return differences(s.hashes.Index, target, past.Partial, emit, func(p string, e *tree.Entry, n int64) error {
+		if err := errors.Join(ctx.Err(), past.Read(p, n, &block)); err != nil {
+			return err
+		}
+		return emit(writeOf(p, e.Meta, n, &block))
+	})
+}

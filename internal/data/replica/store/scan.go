@@ -1,0 +1,112 @@
+package store
+
+import (
+	"context"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+// fillingSlack is the time after the last batch of a first copy within which a change counts as its own.
+const fillingSlack = 2 * time.Second
+
+// Scanned reports whether the Store can receive the data with this ID.
+func (s *Store) Scanned(id string) bool { return s.index != nil && s.scanned == id }
+
+// Unscan drops the result of Scan.
+func (s *Store) Unscan() {
+	s.index = nil
+	s.cache = nil
+}
+
+// Present returns the stored hashes if they describe the folders with the key of this ID, and otherwise nil.
+func (s *Store) Present(id string) *tree.Index {
+	if !s.hashesFit() || !s.hashes.keyed(id) {
+		return nil
+	}
+	return s.hashes.Index
+}
+
+// Scan reads all files, so that the Store can receive the data with this ID. It notices damaged content.
+func (s *Store) Scan(ctx context.Context, id string) error {
+	s.Unscan()
+	if err := s.Checkpoint(ctx); err != nil {
+		return err
+	}
+	s.key = tree.KeyOf(id)
+	index, changed, err := s.readAll(ctx, s.key)
+	if err != nil {
+		return err
+	}
+	if err := s.judge(id, index, changed); err != nil {
+		return err
+	}
+	if s.state.Phase != filling {
+		if err := s.Record(index.Clone(), id); err != nil {
+			return err
+		}
+		s.state.Sums = index.Sums()
+		if err := s.saveState(); err != nil {
+			return err
+		}
+	}
+	s.index = index
+	s.scanned = id
+	s.cache = new(tree.Cache)
+	return nil
+}
+
+// readAll hashes and flushes all files. changed is the time of the last change to any.
+func (s *Store) readAll(ctx context.Context, key tree.Key) (index *tree.Index, changed time.Time, err error) {
+	index = new(tree.Index)
+	var newest int64
+	err = s.folders.WalkAll(ctx, func(p string, e *tree.Entry) error {
+		newest = max(newest, e.Stamp.Changed)
+		if e.Kind != tree.Link {
+			s.applier.unflushed.Add(p) // a killed process may have left it in the page cache
+		}
+		err := hashFile(ctx, s.folders, key, p, e)
+		index.Set(p, e)
+		return err
+	})
+	if err == nil {
+		err = s.applier.finish()
+	}
+	return index, time.Unix(0, newest), err
+}
+
+// judge makes the folders foreign if a Scan has found content that the Store did not put there.
+func (s *Store) judge(id string, found *tree.Index, lastChange time.Time) error {
+	switch {
+	case s.state.Phase == filling:
+		info, err := s.journal.file.Stat()
+		if err != nil || !lastChange.After(info.ModTime().Add(fillingSlack)) {
+			return err
+		}
+		s.state.Time = lastChange
+		return s.disown(Edited, foreign)
+	case found.Sums().Outline != s.state.Sums.Outline:
+		return errChangedOutside // during the Scan
+	case s.Present(id) != nil:
+		for p, e := range found.All() {
+			if e.Hashes.Sum() != s.hashes.Get(p).Clone().Hashes.Sum() {
+				return s.Spoil(p)
+			}
+		}
+	case !s.state.Phase.unique() && tree.Lineage(s.state.ID) == tree.Lineage(id) && found.Sums().Content != s.state.Sums.Content:
+		return s.Spoil(s.folders.Roots()[0])
+	}
+	return nil
+}
+
+func hashFile(ctx context.Context, folders *tree.Folders, key tree.Key, p string, e *tree.Entry) error {
+	if e.Size == 0 {
+		return nil
+	}
+	file, err := folders.Read(p)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return folders.Explain(p, key.Rehash(ctx, e, file, 0, tree.Blocks(e.Size), nil))
+}

@@ -1,0 +1,38 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// ChangeData calls change, which gives a service other data, and waits until the service runs on that.
+func (c Cluster) ChangeData(ctx context.Context, name string, change func() error) error {
+	before, _ := c.Find(ctx, name) // a lock that nobody waits for is no service
+	if err := change(); err != nil {
+		return err
+	}
+	if before.Spec != nil && before.Spec.Stopped {
+		c.Say("%s has that data now, and is stopped. To start it, type: edgeraft service start %[1]s", name)
+		return nil
+	}
+	s, err := c.Await(ctx, name, func(s api.Service) (bool, error) {
+		set, err := c.Agent.Data(ctx, name, "")
+		onChosen := err == nil && set.Token == s.Token && slices.Contains(set.Current, s.Device)
+		if s.State == api.ServiceRunning && s.Token > before.Token && onChosen {
+			return true, nil
+		}
+		if (s.Device == "" && !service.HasStandby(s)) || s.Token > before.Token {
+			return false, Failure(s)
+		}
+		return false, nil // a failure is still that of the data from before
+	})
+	if err != nil {
+		return fmt.Errorf("%s has that data now, but does not run on it: %w", name, err)
+	}
+	c.Say("%s runs on that data, on %s.", name, s.DeviceName)
+	return nil
+}
