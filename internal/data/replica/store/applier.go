@@ -7,7 +7,6 @@ import (
 	"os"
 	"path"
 	"syscall"
-	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
@@ -53,10 +52,30 @@ func (a *applier) applyToName(op tree.Op) error {
 		}
 		a.unflushed.Add(path.Dir(op.Path))
 	}
+	return a.within(path.Dir(op.Path), func() error { return a.change(op) })
+}
+
+// within runs a repeatable change of a directory's entries. Without root, a read-only directory becomes
+// writable for that time.
+func (a *applier) within(dir string, change func() error) error {
+	err := change()
+	root, name := a.folders.Locate(dir)
+	if !errors.Is(err, syscall.EACCES) || root == nil {
+		return err
+	}
+	info, statErr := root.Lstat(name)
+	if statErr != nil || info.Mode()&0o700 == 0o700 || root.Chmod(name, info.Mode()|0o700) != nil {
+		return err
+	}
+	a.unflushed.Add(dir)
+	return errors.Join(change(), root.Chmod(name, info.Mode()))
+}
+
+func (a *applier) change(op tree.Op) error {
 	root, name := a.folders.Locate(op.Path)
 	switch {
 	case op.Verb == tree.Remove:
-		return root.RemoveAll(name)
+		return a.remove(op.Path)
 	case op.Meta.Kind == tree.File:
 		return a.openFile(op)
 	case op.Meta.Kind == tree.Link:
@@ -64,7 +83,7 @@ func (a *applier) applyToName(op tree.Op) error {
 		if err != nil {
 			return err
 		}
-		return errors.Join(root.RemoveAll(name), root.Symlink(op.Meta.Target, name), root.Lchown(name, uid, gid))
+		return errors.Join(a.remove(op.Path), root.Symlink(op.Meta.Target, name), root.Lchown(name, uid, gid))
 	}
 	if err := a.makeDirs(op.Path); err != nil {
 		return err
@@ -73,7 +92,7 @@ func (a *applier) applyToName(op tree.Op) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(a.setAccess(dir, op), dir.Close())
+	return errors.Join(a.setMeta(dir, op), dir.Close(), a.putBack(op.Path))
 }
 
 // makeWay removes what is at a path unless it has this kind. It returns what remains, or nil.
@@ -90,7 +109,7 @@ func (a *applier) makeWay(p string, kind tree.Kind) (fs.FileInfo, error) {
 	if err != nil {
 		return nil, nil
 	}
-	return nil, root.RemoveAll(name)
+	return nil, a.remove(p)
 }
 
 func (a *applier) makeDirs(p string) error {
@@ -98,18 +117,25 @@ func (a *applier) makeDirs(p string) error {
 		if err := a.makeDirs(path.Dir(p)); err != nil {
 			return err
 		}
-		root, name := a.folders.Locate(p)
-		info, err := a.makeWay(p, tree.Dir)
-		if err == nil && info == nil {
-			err = root.Mkdir(name, 0o700)
-		} else if err == nil && info.Mode()&0o700 != 0o700 {
-			err = root.Chmod(name, info.Mode()|0o700)
-		}
-		if err != nil {
+		if err := a.within(path.Dir(p), func() error { return a.makeDir(p) }); err != nil {
 			return err
 		}
 	}
 	a.dir = p
+	return nil
+}
+
+func (a *applier) makeDir(p string) error {
+	root, name := a.folders.Locate(p)
+	info, err := a.makeWay(p, tree.Dir)
+	switch {
+	case err != nil:
+		return err
+	case info == nil:
+		return root.Mkdir(name, 0o700)
+	case info.Mode()&0o500 != 0o500 && os.Geteuid() != 0:
+		return root.Chmod(name, info.Mode()|0o500)
+	}
 	return nil
 }
 
@@ -173,28 +199,16 @@ func copyFile(folders *tree.Folders, p string, root *os.Root, name string) error
 	}
 }
 
-func (a *applier) setAccess(file *os.File, op tree.Op) error {
+func (a *applier) setMeta(file *os.File, op tree.Op) error {
 	a.unflushed.Add(op.Path)
-	uid, gid, err := a.folders.OwnerIDs(op.Meta.Owner)
-	if err == nil && uid != -1 {
-		err = file.Chown(uid, gid)
-	}
-	if err != nil {
-		return err
-	}
-	var st syscall.Stat_t
-	if syscall.Fstat(int(file.Fd()), &st) == nil && st.Mode&^syscall.S_IFMT == op.Meta.Mode {
-		return nil // the directory may belong to another user
-	}
-	return syscall.Fchmod(int(file.Fd()), op.Meta.Mode)
+	return a.folders.SetMeta(file, op.Meta)
 }
 
 func (a *applier) closeFile() error {
 	if a.file == nil {
 		return nil
 	}
-	root, name := a.folders.Locate(a.put.Path)
-	err := errors.Join(a.setAccess(a.file, a.put), a.file.Close(), root.Chtimes(name, time.Time{}, time.Unix(0, a.put.Meta.ModTime)))
+	err := errors.Join(a.setMeta(a.file, a.put), a.file.Close())
 	a.file = nil
 	return err
 }

@@ -34,11 +34,46 @@ const (
 // Meta is all that is replicated about an entry, except for the content of a file.
 type Meta struct {
 	Kind    Kind
-	Mode    uint32 // permission bits and the sticky bit
+	Mode    uint32 // permission bits, the sticky bit, and the set-group-ID bit of a Dir
 	Size    int64  // of a File
 	ModTime int64  // of a File, in Unix nanoseconds
 	Owner   string // "user:group", or "" if owners are not replicated
 	Target  string // of a Link
+
+	Attributes Attributes // of a File or Dir
+}
+
+// Plain returns the part of m that the first format of operations has.
+func (m Meta) Plain() Meta {
+	m.Mode = plainMode(m.Kind, m.Mode)
+	m.Attributes = ""
+	return m
+}
+
+func plainMode(kind Kind, mode uint32) uint32 {
+	if kind == Dir {
+		mode |= 0o700
+	}
+	return mode & modeBits
+}
+
+// Listed returns the form in which a standby names an entry to a holder, which may only know the first
+// format. What that lacks becomes a digest in the place of the owner. So such a holder finds a difference,
+// and sends a Put; any other compares with the Listed form of its own entry.
+func (m Meta) Listed() Meta {
+	plain := m.Plain()
+	if plain != m {
+		plain.Owner = fmt.Sprintf("#%x", m.accessHash())
+	}
+	return plain
+}
+
+// accessHash stands for the owner, and for all that Plain leaves out.
+func (m Meta) accessHash() uint64 {
+	if m == m.Plain() {
+		return HashText(m.Owner)
+	}
+	return HashText(string(Meta{Kind: m.Kind, Mode: m.Mode, Owner: m.Owner, Attributes: m.Attributes}.append(nil)))
 }
 
 // Stamp changes whenever a file of this device does, given that a clock tick has passed.
@@ -46,6 +81,7 @@ type Stamp struct {
 	Inode   uint64
 	Changed int64 // ctime, in Unix nanoseconds
 	Linked  bool  // the file has several names
+	Omitted Omission
 }
 
 // Entry is a file, a directory or a symbolic link. nil stands for a path that does not exist.

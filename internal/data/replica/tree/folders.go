@@ -19,6 +19,8 @@ import (
 const (
 	// modeBits leaves out the set-ID bits: a member must not plant such a program on the others.
 	modeBits = 0o1777
+	// dirModeBits adds set-group-ID, which on a directory only chooses the group of new files.
+	dirModeBits = modeBits | unix.S_ISGID
 	// maxSingleFlushes is the number of files beyond which one flush of the file system is cheaper.
 	maxSingleFlushes = 64
 )
@@ -31,6 +33,7 @@ type Folders struct {
 	Layout
 	folders map[string]folder // by the first name of a path
 	owners  owners
+	tried   tried
 }
 
 type folder struct {
@@ -66,7 +69,7 @@ func identify(root *os.Root) (fs.FileInfo, error) {
 		return nil, err
 	}
 	defer dir.Close()
-	actual, err := os.Readlink(fmt.Sprint("/proc/self/fd/", dir.Fd()))
+	actual, err := os.Readlink(pathOf(dir))
 	if err != nil {
 		return nil, err
 	}
@@ -155,10 +158,39 @@ func (f *Folders) Filled(root string) (bool, error) {
 // Stat returns the entry at a path without its hashes. It is nil if nothing is there to replicate.
 func (f *Folders) Stat(p string) (*Entry, error) {
 	root, name := f.Locate(p)
-	return f.stat(root, name, p)
+	return f.stat(directory{Root: root}, name, p)
 }
 
-func (f *Folders) stat(dir *os.Root, name, p string) (*Entry, error) {
+// IsLinked reports whether p is a file with several names. It is cheaper than Stat.
+func (f *Folders) IsLinked(p string) bool {
+	var st unix.Stat_t
+	return unix.Lstat(f.Abs(p), &st) == nil && st.Mode&unix.S_IFMT == unix.S_IFREG && st.Nlink > 1
+}
+
+func modeBitsOf(kind Kind) uint32 {
+	if kind == Dir {
+		return dirModeBits
+	}
+	return modeBits
+}
+
+// directory is a place from which names are resolved.
+type directory struct {
+	*os.Root
+	file *os.File // the same directory, if it is open and the names have no slash
+}
+
+func (f *Folders) statAttributes(dir directory, name string, e *Entry) (err error) {
+	if dir.file == nil {
+		if dir.file, err = dir.OpenFile(filepath.Dir(name), unix.O_PATH|unix.O_DIRECTORY, 0); err != nil {
+			return err
+		}
+		defer dir.file.Close()
+	}
+	return f.readAttributes(named(dir.file, filepath.Base(name)), e)
+}
+
+func (f *Folders) stat(dir directory, name, p string) (*Entry, error) {
 	if f.Excludes(p) {
 		return nil, nil
 	}
@@ -170,7 +202,10 @@ func (f *Folders) stat(dir *os.Root, name, p string) (*Entry, error) {
 		return nil, f.Explain(p, err)
 	}
 	st := info.Sys().(*syscall.Stat_t)
-	e := &Entry{Meta: Meta{Owner: f.owners.name(ids{st.Uid, st.Gid})}, Stamp: Stamp{Inode: st.Ino}}
+	e := &Entry{Stamp: Stamp{Inode: st.Ino}}
+	if f.Owners != NoOwners {
+		e.Owner = f.owners.name(ids{st.Uid, st.Gid})
+	}
 	switch info.Mode().Type() {
 	case 0:
 		e.Kind = File
@@ -179,10 +214,16 @@ func (f *Folders) stat(dir *os.Root, name, p string) (*Entry, error) {
 		e.ModTime = st.Mtim.Nano()
 		e.Stamp.Changed = st.Ctim.Nano()
 		e.Stamp.Linked = st.Nlink > 1
+		if st.Mode&(unix.S_ISUID|unix.S_ISGID) != 0 {
+			e.Stamp.Omitted |= SetID
+		}
+		if f.lacksCommitLog(p) {
+			e.Stamp.Omitted |= CommitLog
+		}
 		err = CheckSize(1, e.Size)
 	case fs.ModeDir:
 		e.Kind = Dir
-		e.Mode = st.Mode&modeBits | 0o700 // a standby must be able to fill it
+		e.Mode = st.Mode & dirModeBits
 		number, _, _ := strings.Cut(p, "/")
 		if st.Dev != f.folders[number].info.Sys().(*syscall.Stat_t).Dev {
 			err = errors.New("another file system is mounted there; leave it out with --exclude")
@@ -192,8 +233,16 @@ func (f *Folders) stat(dir *os.Root, name, p string) (*Entry, error) {
 		if e.Target, err = dir.Readlink(name); IsGone(err) {
 			return nil, nil
 		}
+		if f.leaves(p, e.Target) {
+			e.Stamp.Omitted |= OutsideTarget
+		}
 	default:
 		return nil, nil
+	}
+	if err == nil && e.Kind != Link {
+		if err = f.statAttributes(dir, name, e); IsGone(err) {
+			return nil, nil
+		}
 	}
 	return e, f.Explain(p, err)
 }
@@ -201,7 +250,7 @@ func (f *Folders) stat(dir *os.Root, name, p string) (*Entry, error) {
 // Walk visits p and all below it, in the order of their names. It visits a directory before it lists it.
 func (f *Folders) Walk(ctx context.Context, p string, visit func(p string, e *Entry) error) error {
 	root, name := f.Locate(p)
-	return f.walk(ctx, root, name, p, visit)
+	return f.walk(ctx, directory{Root: root}, name, p, visit)
 }
 
 // WalkAll walks all folders. It fails as soon as they exceed a limit.
@@ -224,7 +273,7 @@ func (f *Folders) WalkAll(ctx context.Context, visit func(p string, e *Entry) er
 	return nil
 }
 
-func (f *Folders) walk(ctx context.Context, parent *os.Root, name, p string, visit func(string, *Entry) error) error {
+func (f *Folders) walk(ctx context.Context, parent directory, name, p string, visit func(string, *Entry) error) error {
 	e, err := f.stat(parent, name, p)
 	if err = cmp.Or(err, ctx.Err()); err != nil || e == nil {
 		return err
@@ -233,10 +282,15 @@ func (f *Folders) walk(ctx context.Context, parent *os.Root, name, p string, vis
 		return err
 	}
 	var names []string
-	dir, err := parent.OpenRoot(name)
-	if err == nil {
+	var dir directory
+	if dir.Root, err = parent.OpenRoot(name); err == nil {
 		defer dir.Close()
-		names, err = list(dir)
+		dir.file, err = dir.Open(".")
+	}
+	if err == nil {
+		defer dir.file.Close()
+		names, err = dir.file.Readdirnames(0)
+		slices.Sort(names)
 	}
 	if err != nil && !IsGone(err) {
 		return f.Explain(p, err)
@@ -247,17 +301,6 @@ func (f *Folders) walk(ctx context.Context, parent *os.Root, name, p string, vis
 		}
 	}
 	return nil
-}
-
-func list(dir *os.Root) ([]string, error) {
-	file, err := dir.Open(".")
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	names, err := file.Readdirnames(0)
-	slices.Sort(names)
-	return names, err
 }
 
 // Unflushed collects the files and directories whose changes may not be durable.

@@ -13,7 +13,8 @@ type Sums struct {
 	// Outline covers names, kinds, modes, sizes and times, so a walk can check it without reading a file.
 	Outline uint64 `json:"outline"`
 	Content uint64 `json:"content"`
-	// Owners is apart, because a device may store owners in another way than it got them.
+	// Owners is apart, because a device may store owners in another way than it got them. It also
+	// covers what Meta.Plain leaves out, so that a stored Outline is valid whichever release has stored it.
 	Owners uint64 `json:"owners"`
 }
 
@@ -22,14 +23,14 @@ func HashText(text string) uint64 { return siphash.Hash(0, 0, []byte(text)) }
 
 // SumsOf returns the share of one entry.
 func SumsOf(path string, e *Entry) Sums {
-	outline := e.Meta
+	outline := e.Plain()
 	outline.Owner = ""
 	outline.ModTime = time.Unix(0, e.ModTime).Unix() // some file systems store no more
 	place := HashText(path)
 	return Sums{
 		Outline: siphash.Hash(place, 0, outline.append(make([]byte, 0, 64))),
 		Content: bind(place, e.Hashes.Sum()),
-		Owners:  bind(place, HashText(e.Owner)),
+		Owners:  bind(place, e.accessHash()),
 	}
 }
 

@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -14,9 +15,11 @@ type Layout struct {
 	// the last name.
 	Exclude []string
 	Owners  Ownership
+	// Scratch folders only hold content, as for an export. They store no Attributes, and need no users.
+	Scratch bool
 }
 
-// alwaysExcluded has the directories of fsck and of --files.
+// alwaysExcluded has the directories of fsck and of edgeraft.
 var alwaysExcluded = []string{"lost+found", ".edgeraft"}
 
 // Check refuses invalid patterns and folders that overlap. It does not look at the disk.
@@ -60,7 +63,35 @@ func (l Layout) Shape() string {
 	return strings.ToValidUTF8(strings.Join(words, " "), "?")
 }
 
-// Excludes reports whether a path stays behind, given that its directory does not.
+// Difference tells a person how the Shape of the holder differs from that of l.
+func (l Layout) Difference(holder string) string {
+	ownData, ownPatterns := splitShape(l.Shape())
+	data, patterns := splitShape(holder)
+	var parts []string
+	if data != ownData {
+		parts = append(parts, fmt.Sprintf("this device has --data %s, but the holder has %s", strings.Join(l.Dirs, " --data "), describeFolders(data)))
+	}
+	if patterns != ownPatterns {
+		const none = "no --exclude"
+		parts = append(parts, fmt.Sprintf("this device has %s, but the holder has %s", cmp.Or(ownPatterns, none), cmp.Or(patterns, none)))
+	}
+	return strings.ToValidUTF8(strings.Join(parts, "; "), "?")
+}
+
+func splitShape(shape string) (data, patterns string) {
+	data, _, _ = strings.Cut(shape, " --exclude ")
+	return data, strings.TrimPrefix(shape[len(data):], " ")
+}
+
+func describeFolders(data string) string {
+	names := strings.Split(" "+data, " --data .../")[1:]
+	if len(names) == 0 {
+		return "one folder"
+	}
+	return fmt.Sprintf("%d folders, in this order: %s", len(names), strings.Join(names, ", "))
+}
+
+// Excludes reports whether a pattern matches a path, given that none matches its directory.
 func (l Layout) Excludes(p string) bool {
 	_, within, ok := strings.Cut(p, "/")
 	if !ok {

@@ -14,6 +14,10 @@ import (
 // MaxBatch is the most bytes in a batch, which is a sequence of encoded operations.
 const MaxBatch = 512 << 10
 
+// extendedFlag is added to the Kind of a Meta that is not Plain, and its Attributes follow. A release that
+// only knows the first format refuses that Kind.
+const extendedFlag = 4
+
 // ErrMalformed means that bytes are no valid batch.
 var ErrMalformed = errors.New("malformed data stream")
 
@@ -69,10 +73,18 @@ func appendText[T string | []byte](b []byte, text T) []byte {
 }
 
 func (m Meta) append(b []byte) []byte {
-	for _, n := range []int64{int64(m.Kind), int64(m.Mode), m.Size, m.ModTime} {
+	kind := int64(m.Kind)
+	if m != m.Plain() {
+		kind |= extendedFlag
+	}
+	for _, n := range []int64{kind, int64(m.Mode), m.Size, m.ModTime} {
 		b = binary.AppendVarint(b, n)
 	}
-	return appendText(appendText(b, m.Owner), m.Target)
+	b = appendText(appendText(b, m.Owner), m.Target)
+	if kind&extendedFlag != 0 {
+		b = appendText(b, string(m.Attributes))
+	}
+	return b
 }
 
 // Decode returns the operations of a batch. Their Data points into it.
@@ -112,6 +124,8 @@ func (op Op) valid() bool {
 		return false
 	case op.Verb != Put:
 		return op.Verb == Remove
+	case m.Mode&^modeBitsOf(m.Kind) != 0 || !m.Attributes.valid(m.Kind):
+		return false
 	case m.Kind == Link:
 		return m.Size == 0 && m.Target != "" && !strings.Contains(m.Target, "\x00")
 	}
@@ -155,14 +169,19 @@ func (d *decoder) text(limit int64) []byte {
 
 func (d *decoder) meta() Meta {
 	const maxOwnerBytes, maxTargetBytes = 513, 4095
-	return Meta{
-		Kind:    Kind(d.upTo(int64(Link))),
-		Mode:    uint32(d.upTo(modeBits)),
+	kind := d.upTo(int64(Link) | extendedFlag)
+	m := Meta{
+		Kind:    Kind(kind &^ extendedFlag),
+		Mode:    uint32(d.upTo(dirModeBits)),
 		Size:    d.upTo(MaxBytes),
 		ModTime: d.number(),
 		Owner:   string(d.text(maxOwnerBytes)),
 		Target:  string(d.text(maxTargetBytes)),
 	}
+	if kind&extendedFlag != 0 {
+		m.Attributes = internAttributes(d.text(MaxAttributeBytes))
+	}
+	return m
 }
 
 // compressor is shared, because it takes a megabyte.

@@ -31,9 +31,6 @@ type owners struct {
 }
 
 func (o *owners) name(of ids) string {
-	if o.by == NoOwners {
-		return ""
-	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if name, ok := o.names[of]; ok {
@@ -41,7 +38,7 @@ func (o *owners) name(of ids) string {
 	}
 	owner := fmt.Sprint(of.user)
 	group := fmt.Sprint(of.group)
-	if o.by == ByName {
+	if o.by != ByNumber { // an ACL has names also with NoOwners
 		if u, err := user.LookupId(owner); err == nil {
 			owner = u.Username
 		}
@@ -62,6 +59,11 @@ func (f *Folders) OwnerIDs(name string) (uid, gid int, err error) {
 	if o.by == NoOwners || name == "" {
 		return -1, -1, nil
 	}
+	found, err := o.numbers(name)
+	return int(found.user), int(found.group), err
+}
+
+func (o *owners) numbers(name string) (_ ids, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	found, ok := o.ids[name]
@@ -70,7 +72,7 @@ func (f *Folders) OwnerIDs(name string) (uid, gid int, err error) {
 			o.ids[name] = found
 		}
 	}
-	return int(found.user), int(found.group), err
+	return found, err
 }
 
 func lookUp(name string) (ids, error) {
