@@ -3,12 +3,15 @@ package capture
 import (
 	"bytes"
 	"errors"
+	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 var key = tree.KeyOf("test")
@@ -170,4 +173,75 @@ func TestTooMuchDamageEndsTheVersions(t *testing.T) {
 	}
 	h.AcceptDamage()
 	h.expect("f", 1, hashOf('b'))
+}
+
+// openDatabase makes a database whose block 1 is a table that no statement touches. Its program only starts
+// after prepare.
+func (h *holder) openDatabase(prepare func()) (execute func(sql string)) {
+	testenv.Command(h, "sqlite3", "sqlite3")
+	check(h, exec.Command("sqlite3", h.path("db"), "pragma journal_mode=wal; create table idle(v); create table t(v)").Run())
+	prepare()
+	cmd := exec.Command("sqlite3", "-bail", h.path("db"))
+	in, err := cmd.StdinPipe()
+	check(h, err)
+	out, err := cmd.StdoutPipe()
+	check(h, errors.Join(err, cmd.Start()))
+	h.Cleanup(func() { check(h, errors.Join(in.Close(), cmd.Wait())) })
+	h.pids = []int{cmd.Process.Pid}
+	execute = func(sql string) {
+		_, err := io.WriteString(in, sql+"; select 1;\n")
+		check(h, err)
+		_, err = io.ReadFull(out, make([]byte, 2))
+		check(h, err)
+	}
+	execute("insert into t values(1)")
+	return execute
+}
+
+func TestDamageOfAFollowedDatabase(t *testing.T) {
+	h := newHolder(t, t.TempDir())
+	execute := h.openDatabase(func() { h.Expect(h.baseline("db"), true) })
+	h.expect("db", 1, hashOf('g'), "0/db")
+	if h.databases["0/db"] == nil {
+		t.Fatal("the database is not followed")
+	}
+	execute("insert into t values(zeroblob(9000))")
+	h.expect("db", 1, hashOf('g'), "0/db")
+	_, err := h.Last(t.Context())
+	check(t, err)
+	h.expect("db", 1, hashOf('g'), "0/db")
+	h.expectSuspects()
+}
+
+func TestUncertainBaselineOfADatabase(t *testing.T) {
+	h := newHolder(t, t.TempDir())
+	h.openDatabase(func() { h.Expect(h.baseline("db"), false) })
+	h.capture()
+	if h.expectSuspects("0/db"); h.Index().Get("0/db").Hashes.At(1) == hashOf('g') {
+		t.Error("the content was not taken as found")
+	}
+}
+
+func TestScrubTellsDamageFromCommits(t *testing.T) {
+	h := newHolder(t, t.TempDir())
+	execute := h.openDatabase(func() {})
+	h.capture()
+	execute("insert into t values(2)")
+	h.misremember("db")
+	h.Scrub(t.Context())
+	h.expect("db", 1, hashOf('g'), "0/db")
+	if h.damage.blocks != 1 {
+		t.Errorf("%d blocks are held", h.damage.blocks)
+	}
+}
+
+func TestSenderFindsDamage(t *testing.T) {
+	h := newHolder(t, t.TempDir())
+	h.write("f", 1, 'b')
+	h.capture()
+	h.misremember("f")
+	if h.Subscribe().Read("0/f", h.Index().Get("0/f"), 1, new(tree.Block)) {
+		t.Fatal("the damaged block would be sent")
+	}
+	h.expect("f", 1, hashOf('g'), "0/f")
 }

@@ -75,10 +75,11 @@ func (s *scanner) updateDatabase(p string, found *tree.Entry) (followed bool, er
 	if s.databases[p] != nil {
 		if old.Stamp.Inode != found.Stamp.Inode {
 			s.unfollow(p)
-		} else if old.Mode != found.Mode || old.Owner != found.Owner {
+		} else if old.Mode != found.Mode || old.Owner != found.Owner || old.Attributes != found.Attributes {
 			e := old.Clone()
 			e.Mode = found.Mode
 			e.Owner = found.Owner
+			e.Attributes = found.Attributes
 			s.stage(p, e)
 		}
 		return true, nil

@@ -25,16 +25,20 @@ type mapped struct {
 func (s *scanner) checkMapped() {
 	m := &s.mapped
 	paths := m.paths
-	if len(s.staged) > 0 || time.Since(m.listed) >= listMappedEvery {
+	if len(s.staged) > 0 || !s.stampsTell() || time.Since(m.listed) >= listMappedEvery {
 		m.listed = time.Now()
 		if uses := s.listUses(); m.outdated || !maps.Equal(uses, m.uses) {
 			m.uses = uses
-			m.paths = pathsOf(s, uses)
+			m.paths = s.pathsOf(uses)
 			m.outdated = false
 			paths = slices.Concat(paths, m.paths)
 		}
 	}
 	s.checkStamps(paths)
+}
+
+func (s *scanner) stampsTell() bool {
+	return !slices.ContainsFunc(s.folders.Roots(), func(root string) bool { return !s.folders.StampsMappedWrites(root) })
 }
 
 func (s *scanner) listUses() map[uint64]use {

@@ -3,6 +3,7 @@ package capture
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"maps"
 	"path"
@@ -29,15 +30,17 @@ type scanner struct {
 	watcher *watcher
 	cache   tree.Cache
 
-	index   tree.Index             // the last version
-	staged  map[string]*tree.Entry // what was read since
-	entries int                    // with staged
-	size    int64                  // with staged
+	index          tree.Index             // the last version
+	staged         map[string]*tree.Entry // what was read since
+	entries        int                    // with staged
+	size           int64                  // with staged
+	attributeBytes int                    // with staged
 
-	dirty     map[string]bool // paths to look at; true: with all below them
-	written   map[string]bool // files to read even if their stamps are unchanged
-	doubted   map[string]bool // the same, but without a sign of a write
-	linked    map[uint64]bool // changed inodes that have other names
+	dirty     map[string]bool      // paths to look at; true: with all below them
+	written   map[string]bool      // files to read even if their stamps are unchanged
+	doubted   map[string]bool      // the same, but without a sign of a write
+	unsettled map[string]time.Time // when a file was read after a change, up to settleTime ago
+	links     links
 	unflushed tree.Unflushed
 	mapped    mapped
 	damage    damage
@@ -71,12 +74,12 @@ func (s *scanner) all() iter.Seq2[string, *tree.Entry] {
 	}
 }
 
-func pathsOf[T any](s *scanner, inodes map[uint64]T) (paths []string) {
+func (s *scanner) pathsOf(inodes map[uint64]use) (paths []string) {
 	if len(inodes) == 0 {
 		return nil
 	}
 	for p, e := range s.all() {
-		if _, ok := inodes[e.Stamp.Inode]; ok {
+		if inodes[e.Stamp.Inode] != 0 {
 			paths = append(paths, p)
 		}
 	}
@@ -88,6 +91,7 @@ func (s *scanner) stage(p string, e *tree.Entry) {
 	if !e.Is(tree.File) {
 		delete(s.written, p)
 		delete(s.doubted, p)
+		delete(s.unsettled, p)
 		s.unfollow(p)
 	}
 	if !e.Is(tree.Dir) {
@@ -98,6 +102,7 @@ func (s *scanner) stage(p string, e *tree.Entry) {
 	}
 	s.count(old, -1)
 	s.count(e, 1)
+	s.links.note(p, e)
 	s.staged[p] = e
 	if e == nil && s.index.Get(p) == nil {
 		delete(s.staged, p)
@@ -117,9 +122,7 @@ func (s *scanner) count(e *tree.Entry, sign int) {
 	}
 	s.entries += sign
 	s.size += int64(sign) * e.Size
-	if e.Stamp.Linked {
-		s.linked[e.Stamp.Inode] = true
-	}
+	s.attributeBytes += sign * len(e.Attributes)
 }
 
 func (s *scanner) mark(p string, deep bool) { s.dirty[p] = deep || s.dirty[p] }
@@ -133,9 +136,14 @@ func (s *scanner) sweep() {
 
 func (s *scanner) drainEvents() {
 	complete := s.watcher.drain(func(p string, mask uint32) {
-		if s.folders.Excludes(p) || s.databaseEvent(p, mask) {
+		if s.folders.Excludes(p) {
+			s.excludedEvent(p, mask)
 			return
 		}
+		if s.databaseEvent(p, mask) {
+			return
+		}
+		s.noteClose(p, mask)
 		s.mark(p, mask&nameEvents != 0)
 		if mask&unix.IN_MODIFY != 0 {
 			s.written[p] = true
@@ -148,6 +156,19 @@ func (s *scanner) drainEvents() {
 	}
 	if !complete {
 		s.sweep()
+		s.markUntraced()
+	}
+}
+
+// excludedEvent marks the files that an excluded database takes out of the versions by being there.
+func (s *scanner) excludedEvent(p string, mask uint32) {
+	if mask&nameEvents == 0 {
+		return
+	}
+	for _, suffix := range tree.CompanionSuffixes {
+		if s.get(p+suffix) != nil && s.folders.Excludes(p+suffix) {
+			s.mark(p+suffix, false)
+		}
 	}
 }
 
@@ -189,8 +210,14 @@ func (s *scanner) attempt(ctx context.Context) (time.Time, error) {
 	}
 	s.drainEvents()
 	s.checkMapped()
-	s.checkStamps(pathsOf(s, s.linked))
-	clear(s.linked)
+	if len(s.dirty) == 0 {
+		s.checkLinked()
+	}
+	if len(s.dirty) == 0 {
+		if err := s.confirmBlind(ctx); err != nil {
+			return at, err
+		}
+	}
 	if len(s.dirty) == 0 {
 		return at, tree.CheckSize(s.entries, s.size)
 	}
@@ -269,6 +296,9 @@ func (s *scanner) refreshPath(ctx context.Context, p string, deep bool, walked, 
 }
 
 func (s *scanner) update(ctx context.Context, p string, found *tree.Entry) error {
+	if err := s.checkAttributes(p, found); err != nil {
+		return err
+	}
 	if found.Is(tree.Dir) {
 		if err := s.watcher.add(p, s.folders.Abs(p)); err != nil {
 			return err
@@ -292,6 +322,20 @@ func (s *scanner) update(ctx context.Context, p string, found *tree.Entry) error
 		return nil
 	}
 	return err
+}
+
+func (s *scanner) checkAttributes(p string, found *tree.Entry) error {
+	if found == nil || found.Attributes == "" {
+		return nil
+	}
+	total := s.attributeBytes + len(found.Attributes)
+	if old := s.get(p); old != nil {
+		total -= len(old.Attributes)
+	}
+	if total > tree.MaxAllAttributeBytes {
+		return fmt.Errorf("the extended attributes of the data exceed the limit of %d MiB; leave files out with --exclude", tree.MaxAllAttributeBytes>>20)
+	}
+	return nil
 }
 
 // read hashes a file. Each write that it may have missed leaves another stamp than that of found.
@@ -330,7 +374,10 @@ func (s *scanner) read(ctx context.Context, p string, found *tree.Entry) error {
 		s.examine(p, id, good, e, first)
 	}
 	s.damage.conceal(p, e)
-	s.stage(p, e)
+	s.noteRead(p, old, e)
+	if !unchanged(old, e) || !old.Equal(e) { // a needless version would cost an fsync
+		s.stage(p, e)
+	}
 	s.checkStamps([]string{p})
 	return nil
 }

@@ -62,21 +62,37 @@ type Source struct {
 	swept      time.Time
 	paidUntil  time.Time // when the rereads so far are within their share
 
-	mu      sync.Mutex // also guards changes of the index
-	version Version
-	cursors map[*Cursor]bool
-	doubts  []doubt
+	mu        sync.Mutex // also guards changes of the index
+	version   Version
+	cursors   map[*Cursor]bool
+	doubts    []doubt
+	omissions map[string]tree.Omission // of the index
 }
 
 // New returns a Source that pauses the program when it has had no version for the time pauseAfter.
 // It does not fail for a lack of inotify: Capture reports that, so the program can run meanwhile.
 func New(folders *tree.Folders, key tree.Key, program Program, pauseAfter time.Duration) (*Source, error) {
-	return &Source{pauseAfter: pauseAfter, succeeded: time.Now(), cursors: map[*Cursor]bool{}, scanner: scanner{
-		folders: folders, key: key, program: program, watcher: newWatcher(),
-		staged: map[string]*tree.Entry{}, dirty: map[string]bool{}, written: map[string]bool{}, linked: map[uint64]bool{},
-		unflushed: tree.Unflushed{}, databases: map[string]*database{}, doubted: map[string]bool{},
-		damage: damage{holds: map[fileID]*hold{}, byPath: map[string]*hold{}},
-	}}, nil
+	return &Source{
+		pauseAfter: pauseAfter,
+		succeeded:  time.Now(),
+		cursors:    map[*Cursor]bool{},
+		omissions:  map[string]tree.Omission{},
+		scanner: scanner{
+			folders:   folders,
+			key:       key,
+			program:   program,
+			watcher:   newWatcher(),
+			staged:    map[string]*tree.Entry{},
+			dirty:     map[string]bool{},
+			written:   map[string]bool{},
+			doubted:   map[string]bool{},
+			unsettled: map[string]time.Time{},
+			links:     links{paths: map[string]bool{}, inodes: map[uint64]use{}},
+			unflushed: tree.Unflushed{},
+			damage:    damage{holds: map[fileID]*hold{}, byPath: map[string]*hold{}},
+			databases: map[string]*database{},
+		},
+	}, nil
 }
 
 // Close releases all files and locks.
@@ -100,6 +116,8 @@ func (s *Source) Capture(ctx context.Context) (Version, error) {
 	}
 	s.acceptDamage()
 	s.resolveDoubts()
+	s.patrol()
+	s.markBlind(false)
 	at, err := s.attempts(ctx)
 	if errors.Is(err, ErrRestless) && s.mayPause() {
 		at, err = s.attemptPaused(ctx)
@@ -123,6 +141,7 @@ func (s *Source) Capture(ctx context.Context) (Version, error) {
 
 // Last is Capture after the end of the program. The version has the files exactly as they are on the disk.
 func (s *Source) Last(ctx context.Context) (Version, error) {
+	s.markBlind(true)
 	s.unfollowAll()
 	s.yieldTill = time.Time{}
 	s.sweep()
@@ -186,6 +205,7 @@ func (s *Source) publish(at time.Time) Version {
 			}
 		}
 		s.index.Set(p, e)
+		s.noteOmissions(p, e)
 	}
 	s.staged = map[string]*tree.Entry{}
 	s.version = Version{Number: s.version.Number, At: at, Sums: s.index.Sums(), Size: s.index.Size(), Used: s.index.Used()}

@@ -13,9 +13,10 @@ import (
 type use uint8
 
 const (
-	useOpen   use = 1 << iota // it could map the file for writing at any time
-	useMapped                 // shared and writable
-	useDirect                 // O_DIRECT
+	useOpen     use = 1 << iota // open for writing, or mapped for sharing
+	useMappable                 // it could write through a mapping at any time
+	useMapped                   // shared and writable
+	useDirect                   // O_DIRECT
 )
 
 // usesOf returns the inodes that processes can write to. One of another file system only costs a needless
@@ -31,7 +32,11 @@ func usesOf(pids []int) map[uint64]use {
 			writable := unix.Lstat(link, &st) == nil && st.Mode&unix.S_IWUSR != 0
 			if writable && unix.Stat(link, &st) == nil && st.Mode&unix.S_IFMT == unix.S_IFREG {
 				uses[st.Ino] |= useOpen
-				if openFlags(dir+"/fdinfo/"+file.Name())&unix.O_DIRECT != 0 {
+				flags := openFlags(dir + "/fdinfo/" + file.Name())
+				if flags&unix.O_ACCMODE == unix.O_RDWR {
+					uses[st.Ino] |= useMappable
+				}
+				if flags&unix.O_DIRECT != 0 {
 					uses[st.Ino] |= useDirect
 				}
 			}
@@ -43,7 +48,7 @@ func usesOf(pids []int) map[uint64]use {
 				inode, _ := strconv.ParseUint(fields[4], 10, 64)
 				uses[inode] |= useOpen
 				if strings.Contains(fields[1], "w") {
-					uses[inode] |= useMapped
+					uses[inode] |= useMapped | useMappable
 				}
 			}
 		}
