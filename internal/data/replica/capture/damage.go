@@ -168,14 +168,18 @@ func (d *damage) conceal(p string, e *tree.Entry) {
 	}
 }
 
-// expected returns the entry whose content a file must have unless it was written, or nil.
+// expected returns the entry whose content a file must have unless it was written, or nil. Its stamp
+// may differ: many programs begin with chown -R. first says that it is from the baseline.
 func (s *scanner) expected(p string, found *tree.Entry) (good *tree.Entry, first bool) {
 	good = s.get(p)
 	if good == nil && s.damage.baseline != nil {
 		good = s.damage.baseline.Get(p)
 		first = true
 	}
-	if s.written[p] || !unchanged(good, found) {
+	if s.written[p] || !good.Is(tree.File) || !found.Is(tree.File) {
+		return nil, false
+	}
+	if good.Stamp.Inode != found.Stamp.Inode || good.Size != found.Size || good.ModTime != found.ModTime {
 		return nil, false
 	}
 	return good, first
@@ -187,10 +191,11 @@ func (s *scanner) examine(p string, id fileID, good, e *tree.Entry, first bool) 
 		return
 	}
 	s.drainEvents()
-	if now, err := s.folders.Stat(p); err != nil || !unchanged(good, now) || s.written[p] {
+	if now, err := s.folders.Stat(p); err != nil || !unchanged(e, now) || s.written[p] {
 		return
 	}
-	doubtful := (first && !s.damage.certain) || s.mayHideWrites(p, e, first)
+	// A new stamp may stand for a write after which the date was put back.
+	doubtful := good.Stamp != e.Stamp || (first && !s.damage.certain) || s.mayHideWrites(p, e, first)
 	for n := range e.Hashes.Differing(&good.Hashes, tree.Blocks(e.Size)) {
 		if !doubtful || s.damage.isHeld(p, n) {
 			s.damage.add(p, id, good, n, e.Hashes.At(n))

@@ -10,9 +10,9 @@ import (
 // A Follower sees each page that the program changes. So a block of a followed database that differs after
 // all changes were read is damage, unless something has written to the file without SQLite.
 
-// compareWithBaseline reads a whole database without holding up its checkpoints. The blocks that differ
+// checkDatabase reads a whole database without holding up its checkpoints. The blocks that differ
 // may only have changed meanwhile, so they get a second look in a snapshot.
-func (s *scanner) compareWithBaseline(ctx context.Context, p string) error {
+func (s *scanner) checkDatabase(ctx context.Context, p string) error {
 	db := s.databases[p]
 	if !db.unchecked {
 		return nil

@@ -154,6 +154,14 @@ func TestWriteBeforeTheFirstReadIsNoDamage(t *testing.T) {
 	h.expectSuspects()
 }
 
+func TestChmodDoesNotHideDamage(t *testing.T) {
+	h := damagedHolder(t, true)
+	h.damage.baseline.Get("0/f").Stamp.Changed-- // the clock may not tick before the chmod
+	check(t, os.Chmod(h.path("f"), 0o600))
+	h.expect("f", 1, hashOf('b'))
+	h.expectSuspects("0/f")
+}
+
 func TestScrubFindsDamage(t *testing.T) {
 	h := newHolder(t, t.TempDir())
 	h.write("f", 1, 'b')

@@ -30,8 +30,8 @@ type database struct {
 	reopened bool // unread has the whole file, and not for the first time
 
 	id        fileID
-	unchecked bool // its hashes are those of the baseline
-	uncertain bool // that baseline is not certain
+	unchecked bool // its hashes are from before it was followed, and need a check
+	uncertain bool // a difference from those hashes may be a write
 	doubted   []span
 }
 
@@ -103,8 +103,8 @@ func (s *scanner) updateDatabase(p string, found *tree.Entry) (followed bool, er
 		db.reopened = old != nil
 	} else {
 		old = good
-		db.unchecked = first || s.doubted[p]
-		db.uncertain = first && !s.damage.certain
+		db.uncertain = good.Stamp != now.Stamp || (first && !s.damage.certain)
+		db.unchecked = first || db.uncertain || s.doubted[p]
 	}
 	delete(s.doubted, p)
 	e := old.Clone()
@@ -160,7 +160,7 @@ func (s *scanner) cutDatabases(ctx context.Context) error {
 	failures := map[string]error{}
 	var last string
 	for p := range s.databases {
-		failures[p] = s.compareWithBaseline(ctx, p)
+		failures[p] = s.checkDatabase(ctx, p)
 	}
 	for p, db := range s.databases {
 		if failures[p] != nil {
