@@ -176,7 +176,7 @@ func (s *scanner) expected(p string, found *tree.Entry) (good *tree.Entry, first
 		good = s.damage.baseline.Get(p)
 		first = true
 	}
-	if s.written[p] || !good.Is(tree.File) || !found.Is(tree.File) {
+	if s.written[p] || !good.Is(tree.File) || !found.Is(tree.File) || good.Stamp.Changed == unreadStamp {
 		return nil, false
 	}
 	if good.Stamp.Inode != found.Stamp.Inode || good.Size != found.Size || good.ModTime != found.ModTime {

@@ -3,6 +3,7 @@ package capture
 import (
 	"context"
 	"io"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
@@ -19,12 +20,17 @@ func (s *scanner) checkDatabase(ctx context.Context, p string) error {
 	}
 	good := s.get(p)
 	e := good.Clone()
+	began := time.Now()
 	if err := s.key.Rehash(ctx, e, db, 0, tree.Blocks(e.Size), nil); err != nil {
 		return err
 	}
 	for n := range e.Hashes.Differing(&good.Hashes, tree.Blocks(e.Size)) {
 		db.doubted = extend(db.doubted, span{n, n + 1})
 	}
+	if db.reopened {
+		s.rereading += time.Since(began)
+	}
+	db.reopened = false
 	db.unchecked = false
 	return nil
 }

@@ -230,6 +230,17 @@ func TestUncertainBaselineOfADatabase(t *testing.T) {
 	}
 }
 
+func TestDatabaseThatClosesBeforeItsFirstReadIsNoSuspect(t *testing.T) {
+	h := newHolder(t, t.TempDir())
+	h.openDatabase(func() {})
+	found, err := h.folders.Stat("0/db")
+	check(t, err)
+	check(t, h.update(t.Context(), "0/db", found))
+	h.unfollow("0/db")
+	h.capture()
+	h.expectSuspects()
+}
+
 func TestScrubTellsDamageFromCommits(t *testing.T) {
 	h := newHolder(t, t.TempDir())
 	execute := h.openDatabase(func() {})

@@ -20,6 +20,8 @@ const (
 	maxPinnedBlocks = 2048
 	// yieldTime is the time that a program gets to reset an overgrown WAL.
 	yieldTime = time.Second
+	// unreadStamp marks an entry that has its date before its hashes, so that a difference proves nothing.
+	unreadStamp = -1
 )
 
 // database is a SQLite database that the program has open in WAL mode. A version has it as one file, as
@@ -27,7 +29,7 @@ const (
 type database struct {
 	*sqlite.Follower
 	unread   []span
-	reopened bool // unread has the whole file, and not for the first time
+	reopened bool // the file was read before, so a whole read counts as a reread
 
 	id        fileID
 	unchecked bool // its hashes are from before it was followed, and need a check
@@ -97,19 +99,23 @@ func (s *scanner) updateDatabase(p string, found *tree.Entry) (followed bool, er
 	}
 	db := &database{Follower: follower, id: id}
 	s.damage.attach(p, id)
+	db.reopened = old != nil
 	now, _ := s.folders.Stat(p) // without it, the whole file is read
 	if good, first := s.expected(p, now); good == nil {
 		db.unread = []span{{0, tree.Blocks(tree.MaxBytes)}}
-		db.reopened = old != nil
 	} else {
 		old = good
 		db.uncertain = good.Stamp != now.Stamp || (first && !s.damage.certain)
 		db.unchecked = first || db.uncertain || s.doubted[p]
+		db.reopened = db.reopened && db.unchecked
 	}
 	delete(s.doubted, p)
 	e := old.Clone()
 	e.Put(found.Meta)
 	e.Stamp = tree.Stamp{Inode: found.Stamp.Inode} // matches no file, so the database is read again after its close
+	if db.unread != nil {
+		e.Stamp.Changed = unreadStamp
+	}
 	s.stage(p, e)
 	for _, suffix := range companions {
 		s.stage(p+suffix, nil)
