@@ -153,7 +153,7 @@ func TestDatesThatAStandbyCannotSet(t *testing.T) {
 		seconds := time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC).Unix()
 		meta := tree.Meta{Kind: tree.File, Mode: 0o644, ModTime: seconds * int64(time.Second)}
 		check(t, p.store.Folders().CheckMeta("0/f", meta))
-		check(t, p.store.Receive([]tree.Op{{Verb: tree.Put, Path: "0/f", Meta: meta}}))
+		check(t, p.store.Receive(t.Context(), []tree.Op{{Verb: tree.Put, Path: "0/f", Meta: meta}}))
 		v, err := p.source.Capture(t.Context())
 		check(t, err)
 		v.Number++
