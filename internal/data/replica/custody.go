@@ -29,7 +29,8 @@ type custody struct {
 	tenure     *tenure
 	recorded   capture.Version
 	recordedAt time.Time
-	entries    int // of recorded
+	entries    int    // of recorded
+	seen       uint64 // the number of a version
 	maintained time.Time
 	damaged    string
 	failure    string // that was logged last
@@ -89,24 +90,30 @@ func (c *custody) noteDamage(s *store.Store) error {
 }
 
 func (c *custody) maintain(s *store.Store, v capture.Version, shared bool) error {
-	changed := v.Number != c.recorded.Number
-	empty := c.recorded.Used == 0 && changed // the first files must not wait
-	if !empty && time.Since(c.maintained) < maintainEvery {
-		return nil
+	var err error
+	due := time.Since(c.maintained) >= maintainEvery
+	if due {
+		c.maintained = time.Now()
+		err = s.Expire()
 	}
-	c.maintained = time.Now()
-	if !changed {
-		return s.Expire()
+	if v.Number == c.recorded.Number || (!due && v.Number == c.seen) {
+		return err
 	}
-	err := errors.Join(s.NoteFilled(), s.Expire())
+	c.seen = v.Number
+	first := c.recorded.Used == 0
+	if due || first {
+		err = errors.Join(err, s.NoteFilled())
+	}
 	index := c.tenure.source.Index()
-	if empty || (shared && (index.Len() != c.entries || time.Since(c.recordedAt) >= recordEvery)) {
-		c.recorded = v
-		c.recordedAt = time.Now()
-		c.entries = index.Len()
-		err = errors.Join(err, s.Record(index, c.tenure.offer.ID))
+	stale := due && shared && (index.Len() != c.entries || time.Since(c.recordedAt) >= recordEvery)
+	// After a power cut, a file that the program has removed must not look like one that the card has lost.
+	if !first && !stale && !s.HasMoreFiles(index) {
+		return err
 	}
-	return err
+	c.recorded = v
+	c.recordedAt = time.Now()
+	c.entries = index.Len()
+	return errors.Join(err, s.Record(index, c.tenure.offer.ID))
 }
 
 // keepScrubbing finds damage in the files that nothing else reads.

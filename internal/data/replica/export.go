@@ -61,7 +61,7 @@ func Export(ctx context.Context, agent Agent, name, scratch string, out io.Write
 }
 
 func openScratch(ctx context.Context, scratch string, folders int) (*store.Store, error) {
-	c := store.Config{Dir: filepath.Join(scratch, "state")}
+	c := store.Config{Dir: filepath.Join(scratch, "state"), Layout: tree.Layout{Scratch: true}}
 	for i := range folders {
 		dir := filepath.Join(scratch, strconv.Itoa(i))
 		if err := os.Mkdir(dir, 0o700); err != nil {

@@ -3,7 +3,6 @@ package replica
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -186,7 +185,7 @@ func (r *Replica) accept(ctx context.Context, from string, o stream.Offer) error
 		return errChoice
 	}
 	if err = r.checkRoute(ctx, from); o.Shape != r.Layout.Shape() {
-		err = fmt.Errorf("this device has %s, but the holder has %s", r.Layout.Shape(), o.Shape)
+		err = errors.New(r.Layout.Difference(o.Shape))
 	}
 	r.noteStuck(err)
 	return err

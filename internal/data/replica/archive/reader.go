@@ -223,16 +223,21 @@ func (r *Reader) locate(name string) (string, error) {
 }
 
 func (r *Reader) metaOf(h *tar.Header) (m tree.Meta, err error) {
-	const permissions = 0o1777
+	const permissions, setGroup = 0o1777, 0o2000
 	switch h.Typeflag {
 	case tar.TypeReg, tar.TypeGNUSparse:
 		m = tree.Meta{Kind: tree.File, Mode: uint32(h.Mode & permissions), Size: h.Size, ModTime: h.ModTime.UnixNano()}
 	case tar.TypeDir:
-		m = tree.Meta{Kind: tree.Dir, Mode: uint32(h.Mode&permissions) | 0o700}
+		m = tree.Meta{Kind: tree.Dir, Mode: uint32(h.Mode & (permissions | setGroup))}
 	case tar.TypeSymlink:
 		m = tree.Meta{Kind: tree.Link, Target: h.Linkname}
 	default:
 		return m, errors.New("it is not a file, a directory or a link")
+	}
+	if m.Kind != tree.Link {
+		if err := takeAttributes(h, &m); err != nil {
+			return m, err
+		}
 	}
 	m.Owner = r.nameOf(h.Uname, h.Uid) + ":" + r.nameOf(h.Gname, h.Gid)
 	if r.owners == tree.NoOwners {

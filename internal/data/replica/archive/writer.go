@@ -80,13 +80,14 @@ func (w *Writer) headerOf(p string, m tree.Meta) (*tar.Header, error) {
 	}
 	h := &tar.Header{
 		Typeflag: tarTypes[m.Kind], Name: path.Join("/", w.folders[i], within)[1:], Linkname: m.Target, Size: m.Size,
-		Mode: int64(m.Mode), ModTime: w.made, Uid: os.Getuid(), Gid: os.Getgid(),
+		ModTime: w.made, Uid: os.Getuid(), Gid: os.Getgid(),
 	}
+	putAttributes(h, m)
 	user, group, _ := strings.Cut(m.Owner, ":")
 	setOwner(user, &h.Uid, &h.Uname)
 	setOwner(group, &h.Gid, &h.Gname)
 	if m.Kind == tree.File {
-		h.ModTime = time.Unix(0, m.ModTime)
+		h.ModTime = m.Date()
 	}
 	h.ModTime = h.ModTime.Truncate(time.Second)
 	return h, nil

@@ -85,7 +85,7 @@ func (s *Store) openAnchor(reason Reason) error {
 	}
 	s.state.Anchor = &anchorMark{
 		header: header{Commit: s.state.Commit, Reason: cmp.Or(s.state.Reason, reason), Made: time.Now()},
-		Number: s.state.Generation, HashesID: s.hashes.id, HashesEnd: s.hashes.end,
+		Number: s.state.Generation, HashesID: s.hashes.id, HashesEnd: s.hashes.end, Hidden: s.repeatsLastPoint(),
 	}
 	s.state.Generation = s.state.nextNumber()
 	s.anchor = &anchor{Index: s.hashes.Clone(), pool: newLibrary(tree.KeyOf(s.hashes.id))}

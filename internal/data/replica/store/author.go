@@ -70,6 +70,19 @@ func (s *Store) Inspect(ctx context.Context) (Inspection, error) {
 	return found, ctx.Err()
 }
 
+// HasMoreFiles reports whether the stored hashes have a file that is missing or empty in an index.
+func (s *Store) HasMoreFiles(index *tree.Index) bool {
+	if s.hashes.Index == nil {
+		return false
+	}
+	for p, e := range s.hashes.All() {
+		if now := index.Get(p); e.Size > 0 && (now == nil || now.Size == 0) && !isCompanion(p) {
+			return true
+		}
+	}
+	return false
+}
+
 func sameOutline(p string, a, b *tree.Entry) bool {
 	// The sums have whole seconds, for file systems that store no more.
 	return tree.SumsOf(p, a).Outline == tree.SumsOf(p, b).Outline && (a.ModTime == b.ModTime || b.ModTime%int64(time.Second) == 0)

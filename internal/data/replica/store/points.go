@@ -175,7 +175,7 @@ func (s *Store) Points() (points []Point) {
 			points = append(points, p)
 		}
 	}
-	if s.pending() {
+	if s.pending() && !s.repeatsLastPoint() {
 		add(Point{Number: s.state.Generation, Time: s.state.Time, Reason: s.state.Reason}, gap{})
 	}
 	if a := s.state.Anchor; a != nil {
@@ -203,6 +203,16 @@ func (s *Store) Points() (points []Point) {
 // pending reports whether the folders have an earlier version than the journal. The next replay saves it.
 func (s *Store) pending() bool {
 	return s.journal.committed > 0 && s.state.Whole && s.state.Replaying == 0 && !sameFiles(s.journal.last.Sums, s.state.Sums)
+}
+
+// repeatsLastPoint reports whether the folders have what the newest listed point has, as in a crash loop.
+func (s *Store) repeatsLastPoint() bool {
+	for _, p := range slices.Backward(s.chain) {
+		if p.suffix == listedSuffix {
+			return s.state.Reason == Routine && p.Gap.File == "" && s.hashesFit() && sameFiles(p.Sums, s.state.Sums)
+		}
+	}
+	return false
 }
 
 func (s *Store) point(number uint64) (Point, error) {

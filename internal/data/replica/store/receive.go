@@ -192,16 +192,11 @@ func (s *Store) check(op tree.Op) error {
 	if !placed || s.folders.Excludes(op.Path) || (op.Verb == tree.Put && old != nil && old.Kind != op.Meta.Kind) {
 		return fmt.Errorf("%w: no place for %.80q", tree.ErrMalformed, op.Path)
 	}
-	if err := s.checkMeta(op); err != nil {
+	if err := s.folders.CheckMeta(op.Path, op.Meta); err != nil {
 		return err
 	}
 	// Within a version, one file may grow before another shrinks.
 	return tree.CheckSize(s.index.Len()/2, s.index.Size()/2)
-}
-
-func (s *Store) checkMeta(op tree.Op) error {
-	_, _, err := s.folders.OwnerIDs(op.Meta.Owner)
-	return s.folders.Explain(op.Path, err)
 }
 
 // excluded reports whether a path, or a directory above it, stays behind.

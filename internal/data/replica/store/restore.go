@@ -131,7 +131,7 @@ func (s *Store) rehearse(ctx context.Context, past *Past) (*tree.Index, error) {
 				inodes++
 			}
 			result.Set(op.Path, past.Index.Get(op.Path))
-			return s.checkMeta(op)
+			return s.folders.CheckMeta(op.Path, op.Meta)
 		}
 		return nil
 	})
