@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
@@ -34,7 +32,7 @@ func describeAttributes(t testing.TB, dir string) string {
 	check(t, filepath.WalkDir(dir, func(name string, _ fs.DirEntry, err error) error {
 		for _, attribute := range []string{tree.AccessACL, tree.DefaultACL, "user.DOSATTRIB", "security.NTACL"} {
 			value := make([]byte, 200)
-			if n, err := unix.Lgetxattr(name, attribute, value); err == nil {
+			if n, err := syscall.Getxattr(name, attribute, value); err == nil {
 				fmt.Fprintf(&text, "%s %s %x\n", name[len(dir):], attribute, value[:n])
 			}
 		}
@@ -60,16 +58,16 @@ func TestAccessFollows(t *testing.T) {
 	p := newPair(t, t.TempDir())
 	check(t, errors.Join(os.Mkdir(p.from+"/share", 0o700), syscall.Chmod(p.from+"/share", 0o2770),
 		writeAt(p.from+"/share/older", 0, []byte("no ACL")), writeAt(p.from+"/tax", 0, []byte("secret")),
-		unix.Setxattr(p.from+"/share", tree.DefaultACL, aclForUser(1), 0), unix.Setxattr(p.from+"/tax", tree.AccessACL, aclForUser(54321), 0),
-		unix.Setxattr(p.from+"/tax", "user.DOSATTRIB", []byte{0, 1}, 0), unix.Setxattr(p.from+"/tax", "security.NTACL", []byte{4}, 0)))
+		syscall.Setxattr(p.from+"/share", tree.DefaultACL, aclForUser(1), 0), syscall.Setxattr(p.from+"/tax", tree.AccessACL, aclForUser(54321), 0),
+		syscall.Setxattr(p.from+"/tax", "user.DOSATTRIB", []byte{0, 1}, 0), syscall.Setxattr(p.from+"/tax", "security.NTACL", []byte{4}, 0)))
 	p.connect()
 	p.convergeWithAttributes()
 
 	check(t, errors.Join(writeAt(p.from+"/share/inherits", 0, nil), os.Mkdir(p.from+"/share/sub", 0o777), syscall.Chmod(p.from+"/share/sub", 0o555),
-		unix.Removexattr(p.from+"/tax", tree.AccessACL), unix.Setxattr(p.from+"/tax", "user.DOSATTRIB", nil, 0)))
+		syscall.Removexattr(p.from+"/tax", tree.AccessACL), syscall.Setxattr(p.from+"/tax", "user.DOSATTRIB", nil, 0)))
 	p.convergeWithAttributes()
 
-	check(t, unix.Removexattr(p.from+"/share", tree.DefaultACL))
+	check(t, syscall.Removexattr(p.from+"/share", tree.DefaultACL))
 	p.convergeWithAttributes()
 }
 
@@ -79,7 +77,7 @@ func TestStandbyWithItsOwnACLStaysWhole(t *testing.T) {
 	check(t, errors.Join(os.Mkdir(p.from+"/d", 0o755), os.Chmod(p.from+"/d", 0o755)))
 	p.connect()
 	p.converge()
-	check(t, errors.Join(unix.Setxattr(p.to+"/d", tree.DefaultACL, aclForUser(1), 0), syscall.Chmod(p.to+"/d", 0o2555)))
+	check(t, errors.Join(syscall.Setxattr(p.to+"/d", tree.DefaultACL, aclForUser(1), 0), syscall.Chmod(p.to+"/d", 0o2555)))
 	if p.reopen(); !p.store.Copy().Whole {
 		t.Fatal("the copy is not whole")
 	}
@@ -104,11 +102,11 @@ func TestReadOnlyDirectoriesWithoutRoot(t *testing.T) {
 		return errors.Join(os.Chmod(p.from, mode), os.Chmod(p.from+"/a", mode), os.Chmod(p.from+"/a/b", mode))
 	}
 	check(t, errors.Join(os.MkdirAll(p.from+"/a/b", 0o755), writeAt(p.from+"/a/b/f", 0, []byte("x")),
-		unix.Setxattr(p.from+"/a/b/f", "user.DOSATTRIB", []byte{1}, 0), os.Chmod(p.from+"/a/b/f", 0o444), modes(0o555)))
+		syscall.Setxattr(p.from+"/a/b/f", "user.DOSATTRIB", []byte{1}, 0), os.Chmod(p.from+"/a/b/f", 0o444), modes(0o555)))
 	p.connect()
 	p.convergeWithAttributes()
 	check(t, errors.Join(modes(0o755), os.Rename(p.from+"/a/b/f", p.from+"/a/g"), os.Symlink("g", p.from+"/link"),
-		unix.Setxattr(p.from+"/a", "user.DOSATTRIB", []byte{2}, 0), modes(0o555)))
+		syscall.Setxattr(p.from+"/a", "user.DOSATTRIB", []byte{2}, 0), modes(0o555)))
 	p.convergeWithAttributes()
 	check(t, errors.Join(modes(0o755), os.RemoveAll(p.from+"/a"), os.Chmod(p.from, 0o555)))
 	p.convergeWithAttributes()
@@ -117,8 +115,8 @@ func TestReadOnlyDirectoriesWithoutRoot(t *testing.T) {
 func TestCheckMeta(t *testing.T) {
 	testenv.Root(t)
 	bare := t.TempDir()
-	check(t, unix.Mount("none", bare, "ramfs", 0, "")) // it has no extended attributes
-	defer unix.Unmount(bare, unix.MNT_DETACH)
+	check(t, syscall.Mount("none", bare, "ramfs", 0, "")) // it has no extended attributes
+	defer syscall.Unmount(bare, syscall.MNT_DETACH)
 	folders, err := tree.Open(tree.Layout{Dirs: []string{t.TempDir(), bare}, Owners: tree.ByName})
 	check(t, err)
 	defer folders.Close()
