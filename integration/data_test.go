@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -15,6 +16,8 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -242,6 +245,74 @@ func (a *agent) prints(want string, args ...string) {
 	}
 }
 
+func (a *agent) history(name string) []replica.Saved {
+	a.t.Helper()
+	var list struct{ History []replica.Saved }
+	if err := json.Unmarshal([]byte(a.must("data", "list", "--json", name)), &list); err != nil {
+		a.t.Fatal(err)
+	}
+	return list.History
+}
+
+// A device without the service exports a saved state, imports it, and drops what that has replaced.
+func TestDataHistory(t *testing.T) {
+	t.Parallel()
+	c := newFolders(t, 3)
+	one := c.agents[0]
+	voter := c.agents[2]
+	c.args = func(a *agent) []string {
+		return []string{"lock", "--restart", "--data", c.dirs[a], "flows", "--", "sleep", "1000"}
+	}
+	write := func(text string) {
+		if err := os.WriteFile(c.dirs[one]+"/flows.json", []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	find := func(reason store.Reason) (id string) {
+		lab.Eventually(t, "a state is saved", time.Minute, func() error {
+			history := voter.history("flows")
+			i := slices.IndexFunc(history, func(s replica.Saved) bool { return s.Reason == reason })
+			if i < 0 {
+				return fmt.Errorf("%+v", history)
+			}
+			id = fmt.Sprint(history[i].ID)
+			return nil
+		})
+		return id
+	}
+	write("years of work")
+	c.run(one)
+	c.awaitHolder("flows", 0, one)
+	c.run(c.agents[1])
+	_, token := c.awaitHolder("flows", 0, c.agents[:2]...)
+	write("")
+	archive := t.TempDir() + "/x.tar"
+	voter.must("data", "export", "FLOWS", "--id", find(store.Deletion), archive)
+	voter.prints("before a file was removed or emptied", "data", "list", "flows")
+
+	write("the wrong thing")
+	outside := t.TempDir() + "/outside.tar"
+	if out, err := exec.Command("tar", "-cf", outside, "-C", "/", "etc/passwd").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	voter.prints("outside of the service's folders", "data", "import", "--yes", "flows", outside)
+	voter.prints("nothing was changed", "data", "import", "flows", archive)
+	voter.prints("runs on that data", "data", "import", "--yes", "flows", archive)
+	if got := c.content(one, false); got["flows.json"] != "years of work" {
+		t.Errorf("the program runs on %v", got)
+	}
+	c.awaitHolder("flows", token, c.agents[:2]...)
+
+	for _, s := range voter.history("flows") {
+		if s.Kept {
+			voter.prints("KEPT: before `data use`", "data", "drop", "flows", "--id", fmt.Sprint(s.ID))
+		}
+	}
+	if slices.ContainsFunc(voter.history("flows"), func(s replica.Saved) bool { return s.Kept }) {
+		t.Error("a dropped state is still listed")
+	}
+}
+
 func TestDataCommands(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "sqlite3", "sqlite3")
@@ -278,17 +349,22 @@ func TestDataCommands(t *testing.T) {
 	voter.awaitFinding("data_kept", holder.name())
 
 	// A mistake is undone.
+	var earlier replica.Saved
 	lab.Eventually(t, "the new standby has a restore point of its own", time.Minute, func() error {
-		if out := voter.must("data", "list", "ledger"); strings.Count(out, "restore point") < 2 {
-			return errors.New(out)
+		history := voter.history("ledger")
+		i := slices.IndexFunc(history, func(s replica.Saved) bool { return s.DeviceName == holder.name() && s.Reason == store.Routine })
+		if i < 0 {
+			return fmt.Errorf("%+v", history)
 		}
+		earlier = history[i]
 		return nil
 	})
 	if err := os.WriteFile(c.dirs[standby]+"/mistake", nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
 	voter.prints("no device has a restore point", "data", "restore", "--yes", "ledger", "--at", "2h ago")
-	voter.must("data", "restore", "--yes", "ledger", "--at", "0s ago")
+	voter.prints("no device has a saved state", "data", "restore", "--yes", "ledger", "--id", "999999")
+	voter.prints("runs on that data, on "+holder.name(), "data", "restore", "--yes", "ledger", "--id", fmt.Sprint(earlier.ID))
 	c.settled(token, c.keepers...)
 	if _, err := os.Stat(c.dirs[standby] + "/mistake"); err == nil || c.losses()[token] == 0 {
 		t.Error("the restore has undone nothing")

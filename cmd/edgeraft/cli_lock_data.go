@@ -88,6 +88,11 @@ func (f *lockFlags) startData(ctx context.Context, device string) (stop func(), 
 	if err != nil {
 		return nil, err
 	}
+	if _, err := os.Stat(c.Dir); err != nil { // a program that has run here before goes on, with a finding
+		if err := c.Layout.CheckFileSystems(); err != nil {
+			return nil, usageError{err.Error()}
+		}
+	}
 	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("%w; name another place for the journal with --data-state", err)
 	}

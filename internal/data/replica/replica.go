@@ -71,7 +71,9 @@ type Replica struct {
 	Config
 	stop    func()
 	created time.Time
-	serving atomic.Bool // a call of a stream is under way
+	// unfollowable is the reason why changes to a folder may go unseen. It does not stop a service that has run so far.
+	unfollowable error
+	serving      atomic.Bool // a call of a stream is under way
 
 	// disk guards the fields below it. It may be held for minutes, so seize interrupts its holder.
 	disk      diskLock
@@ -108,13 +110,14 @@ type view struct {
 	extent      store.Extent
 	notes       store.Notes
 	points      []store.Point
+	setAside    []string // directories with excluded files
 	keptSets    string
 	tenure      *tenure // nil on a standby
 }
 
 // New returns a Replica. The caller must call Close.
 func New(c Config) *Replica {
-	return &Replica{Config: c, disk: make(diskLock, 1), stop: func() {}, created: time.Now(), view: view{broken: errOpening}, changed: make(chan struct{}), interrupt: func() {}}
+	return &Replica{Config: c, unfollowable: c.Layout.CheckFileSystems(), disk: make(diskLock, 1), stop: func() {}, created: time.Now(), view: view{broken: errOpening}, changed: make(chan struct{}), interrupt: func() {}}
 }
 
 // Open returns the reason why this device cannot keep a copy. Without this call, the Replica reports the

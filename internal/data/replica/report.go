@@ -64,6 +64,9 @@ func (r *Replica) report(v view) (report api.DataReport) {
 	if stuck == nil && v.tenure == nil && v.unwatchable != nil {
 		warn(api.WarningDataStuck, "after a takeover the data would not be copied: "+v.unwatchable.Error(), "")
 	}
+	if r.unfollowable != nil {
+		warn(api.WarningDataStuck, r.unfollowable.Error(), "")
+	}
 	list := format.Command("sudo edgeraft data list %s", r.Name)
 	if v.awaitsChoice() {
 		warn(api.WarningDataChoice, fmt.Sprintf("%v: %s", errChoice, format.Size(uint64(v.extent.Size))), format.Command("sudo edgeraft data use %s DEVICE", r.Name))
@@ -80,12 +83,20 @@ func (r *Replica) report(v view) (report api.DataReport) {
 	if slices.ContainsFunc(v.points, func(p store.Point) bool { return p.Kept }) {
 		warn(api.WarningDataKept, "data that only this device had is kept until you drop it", list)
 	}
-	if v.tenure != nil {
-		if notes := v.tenure.source.Notes(); len(notes) > 0 {
-			warn(api.WarningDataLeftOut, strings.Join(notes, "; "), "")
-		}
+	if notes := v.leftOut(); len(notes) > 0 {
+		warn(api.WarningDataLeftOut, strings.Join(notes, "; "), "")
 	}
 	return report
+}
+
+func (v view) leftOut() (notes []string) {
+	if v.tenure != nil {
+		notes = v.tenure.source.Notes()
+	}
+	for _, dir := range v.setAside {
+		notes = append(notes, "excluded files wait in "+dir+" for the return of their directory")
+	}
+	return notes
 }
 
 // damage tells what a card has done to the data.

@@ -116,9 +116,11 @@ func (s *standby) maintain(ctx context.Context, v view) error {
 		}
 		obstacle := st.Obstacle()
 		unwatchable := capture.Probe(st.Extent().Dirs)
+		setAside := st.SetAside()
 		s.update(func(v *view) {
 			v.obstacle = obstacle
 			v.unwatchable = unwatchable
+			v.setAside = setAside
 		})
 		return nil
 	})

@@ -137,7 +137,8 @@ func (t *tenure) reasonToStop() error {
 
 // isDiskFailure reports whether the copies of the standbys are better than that of this device.
 func isDiskFailure(err error) bool {
-	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EUCLEAN) || errors.Is(err, tree.ErrReplaced)
+	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EUCLEAN) || errors.Is(err, tree.ErrReplaced) ||
+		errors.Is(err, capture.ErrTooDamaged)
 }
 
 func (t *tenure) keepCapturing(ctx context.Context) {

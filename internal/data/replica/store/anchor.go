@@ -234,7 +234,7 @@ func (s *Store) closeAnchor(ctx context.Context, reserved int64) error {
 			return w.addLack(name, e.Meta, n)
 		})
 	})
-	if isFull(err) {
+	if isFull(err) && !s.restoring {
 		s.state.ShortenedAt = time.Now()
 		return s.dropChain()
 	}

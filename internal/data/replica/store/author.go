@@ -156,7 +156,7 @@ func (s *Store) Distrust() error {
 	return s.saveState()
 }
 
-// Expire ends the restore points that are too old. It may be called while the program runs.
+// Expire ends the restore points that are too old or damaged. It may be called while the program runs.
 func (s *Store) Expire() error {
 	if s.found != nil && time.Since(s.found.used) >= findFor {
 		s.found = nil
@@ -164,5 +164,5 @@ func (s *Store) Expire() error {
 	if err := s.loadKeptSets(); err != nil {
 		return err
 	}
-	return s.trim()
+	return errors.Join(s.auditSome(), s.trim())
 }

@@ -45,40 +45,50 @@ func (s *Store) keep(ctx context.Context, lost map[string]*tree.Entry, reserved 
 		return false, err
 	}
 	if rest := bytesOf(all) - bytesOf(lost); rest <= max(wholeBytes, bytesOf(lost)) {
-		if err := s.writeKept(all, false, reserved); !isFull(err) {
+		if err := s.writeKept(all, s.state.Reason, false, reserved); !isFull(err) {
 			return err == nil, err
 		}
 	}
-	for _, p := range slices.Collect(maps.Keys(lost)) {
-		for !tree.IsRoot(p) {
+	return false, s.keepPart(lost, s.state.Reason, reserved)
+}
+
+// keepPart saves some files as a partial state. It adds their directories to files.
+func (s *Store) keepPart(files map[string]*tree.Entry, reason Reason, reserved int64) (err error) {
+	for _, p := range slices.Collect(maps.Keys(files)) {
+		for !tree.IsRoot(p) && files[path.Dir(p)] == nil {
 			p = path.Dir(p)
-			lost[p] = all[p]
+			if files[p], err = s.folders.Stat(p); err != nil {
+				return err
+			}
 		}
 	}
-	if err = s.writeKept(lost, true, reserved); isFull(err) && s.state.Reason != Replaced {
-		if err = s.makeRoom(s.Dir, demand{bytes: bytesOf(lost) + reserved + tree.MaxBatch}); err == nil {
-			err = s.writeKept(lost, true, reserved)
+	err = s.writeKept(files, reason, true, reserved)
+	if isFull(err) && reason != Replaced { // which has a restore point to fall back on
+		if err = s.makeRoom(s.Dir, demand{bytes: bytesOf(files) + reserved + tree.MaxBatch}); err == nil {
+			err = s.writeKept(files, reason, true, reserved)
 		}
 	}
 	if err != nil {
-		return false, fmt.Errorf("keep the files that only this device has: %w", err)
+		return fmt.Errorf("keep the files that only this device has: %w", err)
 	}
-	return false, nil
+	return nil
 }
 
 func bytesOf(entries map[string]*tree.Entry) (size int64) {
 	for _, e := range entries {
-		size += e.Size
+		if e != nil {
+			size += e.Size
+		}
 	}
 	return size
 }
 
-func (s *Store) writeKept(entries map[string]*tree.Entry, partial bool, reserved int64) error {
+func (s *Store) writeKept(entries map[string]*tree.Entry, reason Reason, partial bool, reserved int64) error {
 	room, err := s.room(s.Dir)
 	if err != nil {
 		return err
 	}
-	p := s.newKept(s.state.Reason)
+	p := s.newKept(reason)
 	p.Commit = s.state.Commit
 	p.Time = cmp.Or(p.Time, p.Made)
 	p.Partial = partial

@@ -115,8 +115,7 @@ func (s *Store) applyPoint(ctx context.Context, past *Past, p pointFile) error {
 		}
 	})
 	if err == nil && end != p.size {
-		s.noteDamage(s.pathOf(p))
-		err = errors.Join(fmt.Errorf("%s: %w", s.pathOf(p), errDamaged), s.removeOldest(indexOf(s.chain, p.number)+1), s.saveState())
+		err = errors.Join(fmt.Errorf("%s: %w", s.pathOf(p), errDamaged), s.losePoint(p))
 	}
 	for name, e := range changed {
 		past.Index.Set(name, e)

@@ -99,13 +99,12 @@ func (s *Store) loadPoints() error {
 		if err != nil && !errors.Is(err, errDamaged) {
 			return err
 		}
-		if err != nil {
+		if err != nil && p.suffix != keptSuffix {
 			s.noteDamage(s.pathOf(p))
 		}
 		switch {
-		case p.suffix == keptSuffix && err == nil:
+		case p.suffix == keptSuffix: // the audit sets a damaged one aside
 			s.kept = append(s.kept, p)
-		case p.suffix == keptSuffix: // it stays on the card for a person who wants to rescue it
 		case !lostState && s.unfinished(p):
 			if err := os.Remove(s.pathOf(p)); err != nil {
 				return err
@@ -193,7 +192,9 @@ func (s *Store) Points() (points []Point) {
 		add(p, file.Gap)
 	}
 	for _, p := range s.kept {
-		points = append(points, p.point())
+		if !p.Time.IsZero() {
+			points = append(points, p.point())
+		}
 	}
 	points = append(points, s.keptSets...)
 	slices.SortFunc(points, func(a, b Point) int { return cmp.Compare(a.Number, b.Number) })
@@ -278,8 +279,12 @@ func (s *Store) extendChain(p pointFile, reserved int64, fill func(*opWriter) er
 			return err
 		}
 		// A point may use half of the reserve, so that a nearly full disk can still go on.
-		written, err := s.writePoint(p, room+s.Reserve/2-reserved, fill)
-		if isFull(err) && len(s.chain) > 0 {
+		room += s.Reserve/2 - reserved
+		if s.restoring {
+			room += s.Reserve/2 - takeoverBytes
+		}
+		written, err := s.writePoint(p, room, fill)
+		if isFull(err) && len(s.chain) > 0 && !s.restoring {
 			if err := s.prune((s.chainSize() + s.anchorSize()) / 2); err != nil {
 				return err
 			}

@@ -52,8 +52,10 @@ func (s *Store) Restore(ctx context.Context, number uint64, id string) error {
 	if err := s.journal.commit(restored); err != nil {
 		return err
 	}
+	s.restoring = true
+	defer func() { s.restoring = false }()
 	if err := s.Checkpoint(context.WithoutCancel(ctx)); err != nil {
-		return err
+		return fmt.Errorf("save the present data, and replace it: %w", err)
 	}
 	if s.Copy().ID != id || !s.Copy().Whole {
 		return errChangedOutside

@@ -75,7 +75,7 @@ func (s *Store) makeRoom(dir string, need demand) error {
 }
 
 func (s *Store) freeBytes(dir string, missing int64) error {
-	if size := s.freeable(dir); size >= missing {
+	if size := s.freeable(dir); size >= missing && !s.restoring {
 		return s.prune(size - missing)
 	}
 	return errNeeds(dir, missing)

@@ -59,12 +59,14 @@ type Store struct {
 	hashes  hashes // of the folders without the journal
 	extent  Extent
 
-	chain    []pointFile // oldest first
-	anchor   *anchor     // nil until it is needed
-	kept     []pointFile
-	keptSets []Point
-	found    *finder
-	deleted  deletions
+	chain     []pointFile // oldest first
+	anchor    *anchor     // nil until it is needed
+	kept      []pointFile
+	keptSets  []Point
+	found     *finder
+	deleted   deletions
+	audit     audit
+	restoring bool // the next point may take the reserve, and ends no other
 
 	index   *tree.Index // the folders with the whole journal; nil until Scan
 	scanned string      // the ID whose key the index uses

@@ -95,6 +95,9 @@ func (s *Store) verify(ctx context.Context) error {
 	if outline == s.state.Sums.Outline {
 		return nil
 	}
+	if removed, err := s.removeStaleCompanions(ctx); removed || err != nil {
+		return err
+	}
 	next, err := s.phaseAfterEdit()
 	if err != nil {
 		return err
@@ -109,6 +112,28 @@ func (s *Store) verify(ctx context.Context) error {
 	s.state.Sums = tree.Sums{Outline: outline}
 	s.state.Time = cmp.Or(extent.Changed, s.state.Time)
 	return s.settle()
+}
+
+// removeStaleCompanions handles a standby of format 1, where --exclude could leave the WAL of an earlier
+// state beside a database. It keeps those files, and reports whether they were the only difference.
+func (s *Store) removeStaleCompanions(ctx context.Context) (removed bool, err error) {
+	if s.state.Format != 1 || s.state.Phase != following {
+		return false, nil
+	}
+	stale, err := s.folders.StaleCompanions(ctx, s.state.Sums.Outline)
+	if err != nil || len(stale) == 0 {
+		return false, err
+	}
+	paths := slices.Collect(maps.Keys(stale))
+	if err := s.keepPart(stale, Failover, 0); err != nil {
+		return false, err
+	}
+	for _, p := range paths {
+		if err := s.applier.apply(tree.Op{Verb: tree.Remove, Path: p}); err != nil {
+			return false, err
+		}
+	}
+	return true, s.applier.finish()
 }
 
 // phaseAfterEdit decides what becomes of the journal when somebody has changed the files. Its versions may

@@ -58,7 +58,9 @@ func (s *Sender) compareEntry(ctx context.Context, p string, meta tree.Meta, con
 	}
 	// The hashes beyond the wanted size do not matter, because the first round cuts the file there.
 	theirs := want.Clone()
-	theirs.Meta = meta
+	if meta != want.Listed() {
+		theirs.Meta = meta
+	}
 	s.todo[p] = capture.Change{Old: theirs, New: want}
 	blocks := tree.Blocks(want.Size)
 	if content == want.Hashes.Sum() {

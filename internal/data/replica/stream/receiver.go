@@ -130,7 +130,7 @@ func (r *Receiver) list() (contents, puts []byte) {
 	var batch tree.Batch
 	for len(r.unlisted) > 0 && len(batch.Bytes) < listBytes {
 		e := r.index.Get(r.unlisted[0])
-		batch.Add(tree.Op{Verb: tree.Put, Path: r.unlisted[0], Meta: e.Meta})
+		batch.Add(tree.Op{Verb: tree.Put, Path: r.unlisted[0], Meta: e.Listed()})
 		contents = appendWords(contents, e.Hashes.Sum())
 		r.unlisted = r.unlisted[1:]
 	}

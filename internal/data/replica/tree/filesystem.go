@@ -64,3 +64,13 @@ func (f *Folders) StampsMappedWrites(p string) bool {
 	}
 	return false
 }
+
+// CheckFileSystems is CheckFileSystem for all folders.
+func (l Layout) CheckFileSystems() error {
+	for _, dir := range l.Dirs {
+		if err := CheckFileSystem(dir); err != nil {
+			return err
+		}
+	}
+	return nil
+}
