@@ -245,7 +245,7 @@ func (a *agent) prints(want string, args ...string) {
 	}
 }
 
-func (a *agent) history(name string) []replica.Saved {
+func (a *agent) savedStates(name string) []replica.Saved {
 	a.t.Helper()
 	var list struct{ History []replica.Saved }
 	if err := json.Unmarshal([]byte(a.must("data", "list", "--json", name)), &list); err != nil {
@@ -270,7 +270,7 @@ func TestDataHistory(t *testing.T) {
 	}
 	find := func(reason store.Reason) (id string) {
 		lab.Eventually(t, "a state is saved", time.Minute, func() error {
-			history := voter.history("flows")
+			history := voter.savedStates("flows")
 			i := slices.IndexFunc(history, func(s replica.Saved) bool { return s.Reason == reason })
 			if i < 0 {
 				return fmt.Errorf("%+v", history)
@@ -303,12 +303,12 @@ func TestDataHistory(t *testing.T) {
 	}
 	c.awaitHolder("flows", token, c.agents[:2]...)
 
-	for _, s := range voter.history("flows") {
+	for _, s := range voter.savedStates("flows") {
 		if s.Kept {
 			voter.prints("KEPT: before `data use`", "data", "drop", "flows", "--id", fmt.Sprint(s.ID))
 		}
 	}
-	if slices.ContainsFunc(voter.history("flows"), func(s replica.Saved) bool { return s.Kept }) {
+	if slices.ContainsFunc(voter.savedStates("flows"), func(s replica.Saved) bool { return s.Kept }) {
 		t.Error("a dropped state is still listed")
 	}
 }
@@ -351,7 +351,7 @@ func TestDataCommands(t *testing.T) {
 	// A mistake is undone.
 	var earlier replica.Saved
 	lab.Eventually(t, "the new standby has a restore point of its own", time.Minute, func() error {
-		history := voter.history("ledger")
+		history := voter.savedStates("ledger")
 		i := slices.IndexFunc(history, func(s replica.Saved) bool { return s.DeviceName == holder.name() && s.Reason == store.Routine })
 		if i < 0 {
 			return fmt.Errorf("%+v", history)

@@ -71,7 +71,12 @@ func nextID(old, chosen string, copies []DeviceCopy) string {
 }
 
 func (r *Replica) choose(ctx context.Context, _ string, c choosing) (outcome, error) {
-	return outcomeOf(r.carryOut(ctx, c)), nil
+	for {
+		// The program may start here at any moment before the choice has the store.
+		if err := r.carryOut(ctx, c); !errors.Is(err, errHolding) {
+			return outcomeOf(err), nil
+		}
+	}
 }
 
 var (
@@ -112,7 +117,7 @@ func (r *Replica) carryOut(ctx context.Context, c choosing) error {
 			refusal = takeover.ErrNoCopy
 			return nil
 		}
-		if err := s.Adopt(c.NewID); err != nil {
+		if err := s.Adopt(ctx, c.NewID); err != nil {
 			return err
 		}
 		refusal = r.commitChoice(ctx, c)

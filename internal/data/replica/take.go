@@ -75,7 +75,7 @@ func (r *Replica) claim(ctx context.Context, s *store.Store, token uint64, found
 		change.ID = r.foundsAs
 		change.Current = []string{set.Device}
 		change.BeganEmpty = !s.Filled()
-		err = s.Adopt(change.ID)
+		err = s.Adopt(ctx, change.ID)
 	} else {
 		peers := r.askPeers(ctx, set)
 		change.Current, err = takeover.Decide(set, s.Copy(), peers)

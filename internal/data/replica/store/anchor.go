@@ -124,7 +124,7 @@ func (s *Store) loadAnchor(ctx context.Context) (*anchor, error) {
 	case errors.Is(err, fs.ErrNotExist): // dropAnchor was interrupted
 	case err != nil:
 		return nil, err
-	case h.end != mark.HashesEnd:
+	case h.end != mark.HashesEnd || !sameFiles(h.Sums(), mark.Sums):
 		s.noteDamage(s.path(anchorHashesName))
 	default:
 		s.anchor = a

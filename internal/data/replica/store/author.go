@@ -15,8 +15,10 @@ const (
 	// inspectBytes, for up to inspectFor. The first capture compares the others.
 	inspectBytes = 32 << 20
 	inspectFor   = time.Second
-	// firstHashesBytes is the size up to which a copy of format 1 is read to save its restore points.
+	// firstHashesBytes is the size up to which a takeover reads a copy without hashes.
 	firstHashesBytes = 256 << 20
+	// inUseFor is the time after its last write for which a file counts as in use.
+	inUseFor = time.Minute
 	// maxLost limits Inspection.Lost.
 	maxLost = 32
 )
@@ -38,10 +40,8 @@ type Inspection struct {
 // Inspect compares the folders with the stored hashes. The caller has made a Checkpoint.
 func (s *Store) Inspect(ctx context.Context) (Inspection, error) {
 	found := Inspection{Baseline: new(tree.Index), Certain: s.state.Phase != authoring}
-	if s.hashes.Index == nil && len(s.chain) > 0 && s.state.Whole && s.extent.Size <= firstHashesBytes {
-		if err := s.Scan(ctx, s.state.ID); err != nil {
-			return found, err
-		}
+	if err := s.ensureHashes(ctx); err != nil {
+		return found, err
 	}
 	if !s.hashes.keyed(s.state.ID) {
 		return found, nil
@@ -51,7 +51,7 @@ func (s *Store) Inspect(ctx context.Context) (Inspection, error) {
 	// After an error the baseline is smaller. A file that cannot be replicated must not stop the program.
 	walkErr := s.folders.WalkAll(ctx, func(p string, e *tree.Entry) error {
 		filled[p] = e.Size > 0
-		if known := s.hashes.Get(p); known.Is(tree.File) && e.Kind == tree.File && sameOutline(p, known, e) {
+		if known := s.expected(p, e); known != nil {
 			expected := known.Clone()
 			expected.Meta = e.Meta
 			expected.Stamp = e.Stamp
@@ -68,6 +68,30 @@ func (s *Store) Inspect(ctx context.Context) (Inspection, error) {
 	slices.Sort(found.Lost)
 	found.Damaged = s.findDamage(ctx, found.Baseline)
 	return found, ctx.Err()
+}
+
+// ensureHashes reads small folders whose hashes are missing or damaged. Without hashes there is no anchor, and
+// the restore points would end.
+func (s *Store) ensureHashes(ctx context.Context) error {
+	if s.hashesFit() || len(s.chain) == 0 || s.state.Anchor != nil || !s.state.Whole || s.extent.Size > firstHashesBytes {
+		return nil
+	}
+	return s.Scan(ctx, s.state.ID)
+}
+
+// expected returns the stored entry of a file that shows no sign of a write, or nil.
+func (s *Store) expected(p string, found *tree.Entry) *tree.Entry {
+	known := s.hashes.Get(p)
+	if !known.Is(tree.File) || found.Kind != tree.File || !sameOutline(p, known, found) {
+		return nil
+	}
+	// fdatasync(2) does not store the time of a write. So after a power cut, a file that was in use may have
+	// new content under its old time.
+	written := known.Date()
+	if s.state.Phase == authoring && written.After(s.state.Started) && s.hashes.at.Sub(written) < inUseFor {
+		return nil
+	}
+	return known
 }
 
 // HasMoreFiles reports whether the stored hashes have a file that is missing or empty in an index.
@@ -109,14 +133,17 @@ func (s *Store) Spoil(p string) error {
 }
 
 // Adopt declares the present content to be the data with a new ID. The caller has made a Checkpoint.
-func (s *Store) Adopt(id string) error {
+func (s *Store) Adopt(ctx context.Context, id string) error {
+	if err := s.ensureHashes(ctx); err != nil {
+		return err
+	}
 	if !s.state.Whole { // the person accepts the files as they are
 		if err := errors.Join(s.openAnchor(Routine), s.forgetHashes()); err != nil {
 			return err
 		}
 	}
 	s.state.Copy = takeover.Copy{ID: id, Version: takeover.Version{}.Live(), Time: s.state.Time}
-	return s.becomeAuthor(context.Background())
+	return s.becomeAuthor(ctx)
 }
 
 // Own hands the folders to the program, whose run has this Live version. The caller has made a Checkpoint.
@@ -137,6 +164,7 @@ func (s *Store) becomeAuthor(ctx context.Context) (err error) {
 	s.state.enter(authoring)
 	s.state.Reason = Routine
 	s.state.Sums = tree.Sums{}
+	s.state.Started = time.Now()
 	if s.state.Folders, err = s.marks(); err != nil {
 		return err
 	}

@@ -6,9 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
@@ -27,9 +27,10 @@ const (
 
 // hashes is the content of that file.
 type hashes struct {
-	*tree.Index        // nil if there is no usable file
-	id          string // of the data, for the key
-	first, end  int64  // of the first and of the last commit
+	*tree.Index           // nil if there is no usable file
+	id          string    // of the data, for the key
+	at          time.Time // of the last change
+	first, end  int64     // of the first and of the last commit
 }
 
 func (h *hashes) keyed(id string) bool {
@@ -63,7 +64,7 @@ func loadHashes(name string, limit int64) (h hashes, err error) {
 		if h.Index == nil {
 			h.first = f.end
 		}
-		h = hashes{Index: index, id: c.ID, first: h.first, end: f.end}
+		h = hashes{Index: index, id: c.ID, at: c.Time, first: h.first, end: f.end}
 		return nil
 	})
 	if errors.Is(err, errDamaged) {
@@ -185,6 +186,7 @@ func (w *hashWriter) append(old, index *tree.Index, id string) error {
 	}
 	c := Commit{Sums: index.Sums()}
 	c.ID = id
+	c.Time = time.Now()
 	return errors.Join(w.endRecords(), w.writeCommit(c), w.flush())
 }
 
@@ -194,9 +196,13 @@ func (s *Store) Record(index *tree.Index, id string) error {
 	old := s.hashes
 	name := s.path(hashesName)
 	anew := !old.keyed(id) || old.end > 2*old.first+spareHashBytes
+	if info, err := os.Stat(name); err != nil || info.Size() != old.end {
+		anew = true // its tail is torn or damaged, and the anchor may share the file
+	}
 	if anew {
 		old = hashes{Index: new(tree.Index)}
 		name = s.path(unfinishedName)
+		_ = os.Remove(name) // usually there is none
 		defer os.Remove(name)
 	}
 	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o600)
@@ -205,12 +211,7 @@ func (s *Store) Record(index *tree.Index, id string) error {
 	}
 	defer file.Close()
 	w := hashWriter{opWriter: opWriter{file: file, salt: hashesSalt, end: old.end, flushed: old.end}}
-	if size, _ := file.Seek(0, io.SeekEnd); size > old.end { // a torn tail must not continue the new frames
-		err = file.Truncate(old.end)
-	}
-	if err == nil {
-		err = w.append(old.Index, index, id)
-	}
+	err = w.append(old.Index, index, id)
 	if err == nil && anew {
 		old.first = w.end
 		err = errors.Join(os.Rename(name, s.path(hashesName)), smallfile.SyncDir(s.Dir))
@@ -219,13 +220,22 @@ func (s *Store) Record(index *tree.Index, id string) error {
 		return fmt.Errorf("store the hashes: %w", err)
 	}
 	s.written += w.end - old.end
-	s.hashes = hashes{Index: index, id: id, first: old.first, end: w.end}
+	s.hashes = hashes{Index: index, id: id, at: time.Now(), first: old.first, end: w.end}
 	return nil
 }
 
 // hashesFit reports whether the stored hashes describe the folders, as far as the state knows.
 func (s *Store) hashesFit() bool {
 	return s.hashes.Index != nil && s.state.Phase != filling && sameFiles(s.hashes.Sums(), s.state.Sums)
+}
+
+// hashesDamaged reports whether the file of hashes lacks a version that it has had.
+func (s *Store) hashesDamaged() bool {
+	if (s.state.Phase != following && s.state.Phase != handedOver) || s.state.Replaying > 0 || s.hashesFit() {
+		return false
+	}
+	info, err := os.Stat(s.path(hashesName))
+	return err == nil && info.Size() > s.hashes.end
 }
 
 // sameFiles ignores the owners, which a device may store in another way than it got them.

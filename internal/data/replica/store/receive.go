@@ -53,10 +53,12 @@ func (s *Store) Begin(ctx context.Context, used int64, isDiverged bool) error {
 // reasonToYield names content that the data of the next stream never had.
 func (s *Store) reasonToYield() Reason {
 	switch own := s.Copy().ID; {
-	case !s.state.Whole && s.state.Reason != Routine:
+	case !s.state.Whole && s.state.Reason != Routine && (own == s.scanned || own == ""):
 		return s.state.Reason
 	case own == s.scanned:
 		return Failover
+	case !s.state.Whole:
+		return OwnData
 	case tree.Lineage(own) == tree.Lineage(s.scanned):
 		return Replaced
 	case own == "" || s.state.Phase.author():
@@ -86,7 +88,7 @@ func (s *Store) setApart(ctx context.Context, reason Reason) error {
 
 // KeepSuspect keeps the files that the next version changes, because the holder's card may have spoiled them.
 func (s *Store) KeepSuspect(ctx context.Context) error {
-	if s.state.Phase == filling {
+	if !s.Copy().Whole {
 		return nil
 	}
 	if err := s.setApart(ctx, Suspect); err != nil || s.index != nil {

@@ -93,6 +93,12 @@ func (s *Store) judge(id string, found *tree.Index, lastChange time.Time) error 
 				return s.Spoil(p)
 			}
 		}
+	case s.state.Phase == authoring && s.hashes.keyed(id):
+		for p, e := range found.All() {
+			if known := s.expected(p, e); known != nil && known.Hashes.Sum() != e.Hashes.Sum() {
+				return s.Spoil(p)
+			}
+		}
 	case !s.state.Phase.unique() && tree.Lineage(s.state.ID) == tree.Lineage(id) && found.Sums().Content != s.state.Sums.Content:
 		return s.Spoil(s.folders.Roots()[0])
 	}

@@ -52,6 +52,8 @@ type state struct {
 	Folders []folderMark `json:"folders"`
 	Exclude []string     `json:"exclude,omitempty"`
 
+	Started time.Time `json:"started,omitzero"` // the last start of the program here
+
 	// Generation is the number of the restore point that the content will become. LastNumber is the highest
 	// number so far.
 	Generation uint64 `json:"generation"`

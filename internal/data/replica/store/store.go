@@ -120,6 +120,9 @@ func (s *Store) openPrivate() (err error) {
 	if s.hashes, err = loadHashes(s.path(hashesName), noLimit); err != nil {
 		return err
 	}
+	if s.hashesDamaged() {
+		s.noteDamage(s.path(hashesName))
+	}
 	if err := s.loadPoints(); err != nil {
 		return err
 	}

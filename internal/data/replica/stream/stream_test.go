@@ -167,21 +167,21 @@ func TestOldHolderReturns(t *testing.T) {
 		check(t, errors.Join(writeAt(dir+"/db", 0, []byte("pages")), writeAt(dir+"/same", 0, []byte("same"))))
 	}
 	p.reopen()
-	check(t, errors.Join(p.store.Adopt(dataID), p.store.Own(t.Context(), takeover.Version{}.Next(3)), writeAt(p.to+"/db-wal", 0, []byte("last commit"))))
+	check(t, errors.Join(p.store.Adopt(t.Context(), dataID), p.store.Own(t.Context(), takeover.Version{}.Next(3)), writeAt(p.to+"/db-wal", 0, []byte("last commit"))))
 	if p.reopen(); !p.store.Copy().Whole {
 		t.Fatal("the holder cannot start on its own files")
 	}
 	p.connect()
 	p.converge()
-	if got := p.saved(store.Failover, "*"); got != "pageslast commit" {
-		t.Errorf("%q is kept, want the database and its WAL", got)
+	if got := p.saved(store.Failover, "*"); got != "pageslast commitsame" {
+		t.Errorf("%q is kept, want all files, with the WAL", got)
 	}
 }
 
 func TestEmptiedHolderCannotStart(t *testing.T) {
 	p := newPair(t, t.TempDir())
 	p.reopen()
-	check(t, errors.Join(p.store.Adopt(dataID), writeAt(p.to+"/db", 0, []byte("x")), p.store.NoteFilled(), os.Remove(p.to+"/db")))
+	check(t, errors.Join(p.store.Adopt(t.Context(), dataID), writeAt(p.to+"/db", 0, []byte("x")), p.store.NoteFilled(), os.Remove(p.to+"/db")))
 	if p.reopen(); p.store.Copy().Whole {
 		t.Error("an empty folder would replace the data of the standbys")
 	}

@@ -105,9 +105,6 @@ func replaceAttributes(fd int, stored, wanted map[string]string) error {
 
 func (f *Folders) setMode(fd int, m Meta) error {
 	mode := m.Mode
-	if f.Scratch {
-		mode = m.ModeWithoutACL()
-	}
 	if m.Kind == Dir && f.Scratch {
 		mode |= 0o700 // it must be removable
 	} else if m.Kind == Dir && os.Geteuid() != 0 {

@@ -15,7 +15,8 @@ type Layout struct {
 	// the last name.
 	Exclude []string
 	Owners  Ownership
-	// Scratch folders only hold content, as for an export. They store no Attributes, and need no users.
+	// Scratch folders only hold content, as for an export. They store no Attributes, and need no users. So
+	// their modes may be too wide, and the directory above them must be closed to others.
 	Scratch bool
 }
 
