@@ -47,7 +47,7 @@ func defineLockFlags(fs *flag.FlagSet) *lockFlags {
 	fs.StringVar(&f.ip, "ip", "", "a virtual IP: an `ADDRESS` such as 192.168.1.5 that moves with the lock (needs root)")
 	fs.Var(&f.folders, "files", "a `FOLDER` whose small files move with the lock; may be repeated")
 	f.data = defineDataFlags(fs, "")
-	fs.StringVar(&f.dataState, "data-state", "", "the `FOLDER` for the journal and the restore points of --data (default: .NAME.edgeraft beside the first folder)")
+	fs.StringVar(&f.dataState, "data-state", "", "the `FOLDER` for the journal and the restore points of --data (default: .FOLDER.edgeraft beside the first folder)")
 	fs.StringVar(&f.Prefer, "prefer", "", preferHelp)
 	fs.StringVar(&f.Check, "check", "", checkHelp)
 	f.StopTimeout = runner.DefaultStopTimeout

@@ -1,0 +1,89 @@
+package integration
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/data/replica"
+)
+
+// Each release is the holder of the other in turn. In the end, what c403432 has saved is restored.
+func TestUpgradeOfData(t *testing.T) {
+	t.Parallel()
+	c := &folders{cluster: releasedCluster(t, lab.ThirdRelease), dirs: map[*agent]string{}, proc: map[*agent]*lab.Process{}}
+	one := c.agents[0]
+	two := c.agents[1]
+	run := func(a *agent) {
+		args := a.commandLine("lock", "--restart", "--data", c.dirs[a], "notes", "--", "sleep", "1000")
+		c.proc[a] = c.net.Start(a.i, lab.Command{Name: "the notes of " + a.name(), Env: a.env, Args: args})
+	}
+	write := func(a *agent, name, text string) {
+		if err := os.WriteFile(c.dirs[a]+"/"+name, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var token uint64
+	moveTo := func(a *agent, want string) {
+		t.Helper()
+		a.awaitCLI("locks", "move", "notes", a.name())
+		_, token = c.awaitHolder("notes", token, one, two)
+		if got := c.content(a, false); got["list"] != want {
+			t.Fatalf("the program runs on %v, want %q", got, want)
+		}
+	}
+	upgrade := func(a *agent) {
+		c.proc[a].Kill()
+		a.upgrade()
+		run(a)
+		lab.Eventually(t, "the new release answers", time.Minute, func() error {
+			copies, err := replica.Copies(t.Context(), a.client, "notes")
+			if !slices.ContainsFunc(copies, func(c replica.DeviceCopy) bool { return c.DeviceName == a.name() && c.Format > 0 }) {
+				return fmt.Errorf("%+v, %v", copies, err)
+			}
+			return nil
+		})
+		_, token = c.awaitHolder("notes", 0, one, two)
+	}
+	c.dirs[one] = t.TempDir()
+	c.dirs[two] = t.TempDir()
+	write(one, "list", "milk")
+	write(two, "own", "mine")
+	run(one)
+	c.awaitHolder("notes", 0, one)
+	run(two)
+	c.awaitHolder("notes", 0, one, two)
+	write(one, "list", "milk, eggs")
+	lab.Eventually(t, "the release has a restore point", time.Minute, func() error {
+		if out := two.must("data", "list", "notes"); !strings.Contains(out, "restore point") {
+			return errors.New(out)
+		}
+		return nil
+	})
+
+	upgrade(two)
+	old := two.savedStates("notes")
+	write(one, "list", "milk, eggs, tea")
+	moveTo(two, "milk, eggs, tea")
+	write(two, "list", "tea, and more of it")
+	moveTo(one, "tea, and more of it")
+	moveTo(two, "tea, and more of it")
+	upgrade(one)
+
+	for _, kept := range []bool{false, true} {
+		i := slices.IndexFunc(old, func(s replica.Saved) bool { return s.Kept == kept })
+		if i < 0 {
+			t.Fatalf("the saved states are %+v", old)
+		}
+		one.must("data", "restore", "--yes", "notes", "--id", fmt.Sprint(old[i].ID))
+		if got := c.content(two, false); got["list"] != "milk" || (got["own"] == "mine") != kept {
+			t.Fatalf("after the restore of %+v, the program runs on %v", old[i], got)
+		}
+		_, token = c.awaitHolder("notes", token, one, two)
+	}
+}
