@@ -14,7 +14,7 @@ import (
 const (
 	// custodyEvery is the least pause between two passes. They take one part in custodyShare of the time at most.
 	custodyEvery = time.Second
-	custodyShare = 20
+	custodyShare = 100
 	// While there is a standby, the holder stores its hashes after recordEvery, or after maintainEvery if the
 	// number of files has changed.
 	recordEvery = 10 * time.Minute
@@ -56,12 +56,17 @@ func (c *custody) pass(ctx context.Context) error {
 		v = t.newest
 		shared = len(t.set.Current) > 1
 	})
-	if v.Number == 0 {
+	changed := v.Number != c.seen
+	if v.Number == 0 || (!changed && time.Since(c.maintained) < maintainEvery && len(t.source.Damaged()) == 0) {
 		return nil
 	}
+	c.seen = v.Number
 	err := c.visit(ctx, func(_ context.Context, s *store.Store) error {
 		return errors.Join(c.noteDamage(s), c.maintain(s, v, shared))
 	})
+	if !changed && !c.missing {
+		return err
+	}
 	return errors.Join(err, c.mend(ctx, func(_ *store.Store, lineage string) *tree.Index {
 		if lineage != tree.Lineage(t.offer.ID) {
 			return nil
@@ -96,10 +101,9 @@ func (c *custody) maintain(s *store.Store, v capture.Version, shared bool) error
 		c.maintained = time.Now()
 		err = s.Expire()
 	}
-	if v.Number == c.recorded.Number || (!due && v.Number == c.seen) {
+	if v.Number == c.recorded.Number {
 		return err
 	}
-	c.seen = v.Number
 	first := c.recorded.Used == 0
 	if due || first {
 		err = errors.Join(err, s.NoteFilled())

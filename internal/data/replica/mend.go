@@ -12,8 +12,9 @@ import (
 const (
 	// wantsPerCall keeps a request and its answer below api.MaxRelayBytes.
 	wantsPerCall = 32
-	// A device that lacked a block is asked again after firstRetry, and then after twice the time before.
+	// A device that lacked a block is asked again after firstRetry, and then after twice the time before, up to lastRetry.
 	firstRetry = 5 * time.Second
+	lastRetry  = time.Hour
 	// mendFor limits the time for which a standby or a restore waits for blocks.
 	mendFor = time.Minute
 )
@@ -22,6 +23,7 @@ const (
 // The other devices have saved them in their own points. It belongs to one goroutine.
 type mender struct {
 	*Replica
+	missing bool // blocks, after the last pass
 	lacking map[lack]bool
 	retry   time.Duration
 	retryAt time.Time
@@ -37,36 +39,36 @@ type lack struct {
 func (m *mender) mend(ctx context.Context, present func(s *store.Store, lineage string) *tree.Index) error {
 	var wants store.Wants
 	var index *tree.Index
-	assess := func(ctx context.Context, s *store.Store) (err error) {
-		if index == nil && s.AnchorID() != "" {
+	err := m.visit(ctx, func(ctx context.Context, s *store.Store) (err error) {
+		if s.AnchorID() != "" {
 			index = present(s, s.AnchorID())
 		}
-		if index != nil {
-			wants, err = s.Assess(ctx, index)
+		if index == nil {
+			return nil
 		}
-		return err
-	}
-	if err := m.visit(ctx, assess); err != nil || len(wants.Blocks) == 0 {
+		if wants, err = s.Wanted(ctx, index); err != nil || len(wants.Blocks) > 0 {
+			return err
+		}
+		return s.Assess(ctx, index)
+	})
+	m.missing = len(wants.Blocks) > 0
+	if err != nil || !m.missing {
 		return err
 	}
 	if time.Now().After(m.retryAt) {
 		m.lacking = map[lack]bool{}
-		m.retry = max(2*m.retry, firstRetry)
+		m.retry = min(max(2*m.retry, firstRetry), lastRetry)
 		m.retryAt = time.Now().Add(m.retry)
 	}
 	asking, cancel := context.WithTimeout(ctx, mendFor)
 	defer cancel()
-	missing := len(wants.Blocks)
 	for _, device := range m.peers(asking) {
-		var err error
 		if wants.Blocks, err = m.fetch(asking, device, wants); err != nil && asking.Err() == nil {
 			return err
 		}
 	}
-	if len(wants.Blocks) == missing {
-		return nil
-	}
-	return m.visit(ctx, assess)
+	m.missing = len(wants.Blocks) > 0
+	return m.visit(ctx, func(ctx context.Context, s *store.Store) error { return s.Assess(ctx, index) })
 }
 
 func (m *mender) peers(ctx context.Context) (devices []string) {

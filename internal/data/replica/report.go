@@ -58,7 +58,7 @@ func (r *Replica) report(v view) (report api.DataReport) {
 	if v.hasOtherHolder() {
 		stuck = cmp.Or(stuck, v.stuck)
 	}
-	if stuck != nil && !errors.Is(stuck, errOpening) && !errors.Is(stuck, context.Canceled) {
+	if stuck != nil && !errors.Is(stuck, errOpening) && !errors.Is(stuck, context.Canceled) && !errors.Is(stuck, errNotChosen) {
 		warn(api.WarningDataStuck, "the data is not copied: "+stuck.Error(), "")
 	}
 	if stuck == nil && v.tenure == nil && v.unwatchable != nil {

@@ -35,9 +35,10 @@ type anchorMark struct {
 
 type anchor struct {
 	*tree.Index
-	pool    *library
-	end     int64  // of the pool's file
-	missing []Want // as of the last Assess
+	pool     *library
+	end      int64  // of the pool's file
+	missing  []Want // as of the last Wanted
+	assessed int    // their number when the gap was found
 }
 
 // AnchorID returns the lineage of the blocks that the anchor wants, or "" if there is no anchor.
@@ -214,7 +215,10 @@ func (s *Store) closeAnchor(ctx context.Context, reserved int64) error {
 			return err
 		}
 	}
-	if _, err := s.Assess(ctx, present); err != nil || s.state.Anchor == nil {
+	if s.anchor != nil {
+		s.anchor.assessed = 0 // this gap is for good
+	}
+	if err := s.Assess(ctx, present); err != nil || s.state.Anchor == nil {
 		return err
 	}
 	a := s.anchor

@@ -89,8 +89,7 @@ func (s *Store) prepareRestore(ctx context.Context, id string) (skipsJournal boo
 	if s.state.Anchor != nil && s.AnchorID() != tree.Lineage(id) {
 		return false, s.closeAnchor(ctx, 0)
 	}
-	_, err = s.Assess(ctx, s.hashes.Index)
-	return false, err
+	return false, s.Assess(ctx, s.hashes.Index)
 }
 
 // Restorable returns the reason why a saved state cannot be restored, as far as the running program lets it tell.

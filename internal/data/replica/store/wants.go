@@ -35,9 +35,30 @@ type Wants struct {
 	Blocks  []Want    `json:"blocks"`
 }
 
-// Assess compares the anchor with the present state of the folders, which has the key of AnchorID. It returns
-// the blocks that are neither there nor in the pool, and marks the points that need them.
-func (s *Store) Assess(ctx context.Context, present *tree.Index) (Wants, error) {
+// Assess marks the points that need the blocks which Wanted returns.
+func (s *Store) Assess(ctx context.Context, present *tree.Index) error {
+	if _, err := s.Wanted(ctx, present); err != nil || s.state.Anchor == nil {
+		return err
+	}
+	a := s.anchor
+	mark := s.state.Anchor
+	// The search for the gap may read the whole chain. More missing blocks cannot widen one that covers it all.
+	coversAll := mark.Gap.File != "" && (len(s.chain) == 0 || mark.Gap.From <= s.chain[0].number)
+	if a.assessed > 0 && (len(a.missing) == a.assessed || (coversAll && len(a.missing) > a.assessed)) {
+		a.assessed = len(a.missing)
+		return nil
+	}
+	found, err := s.gapOf(ctx, a.missing)
+	if err == nil {
+		mark.Gap = found
+		a.assessed = len(a.missing)
+	}
+	return err
+}
+
+// Wanted compares the anchor with the present state of the folders, which has the key of AnchorID. It returns
+// the blocks that are neither there nor in the pool.
+func (s *Store) Wanted(ctx context.Context, present *tree.Index) (Wants, error) {
 	mark := s.state.Anchor
 	if mark == nil {
 		return Wants{}, nil
@@ -75,8 +96,7 @@ func (s *Store) Assess(ctx context.Context, present *tree.Index) (Wants, error) 
 			a.missing = append(a.missing, Want{Path: name, Block: n, Size: e.Size, Hash: hash})
 		}
 	}
-	mark.Gap, err = s.gapOf(ctx, a.missing)
-	return Wants{Lineage: s.AnchorID(), Since: mark.Made, Blocks: a.missing}, err
+	return Wants{Lineage: s.AnchorID(), Since: mark.Made, Blocks: a.missing}, nil
 }
 
 // gapOf finds the oldest point that needs a missing block. An older one has its own content for that place.
