@@ -58,6 +58,7 @@ var reasonTexts = map[store.Reason]string{
 	store.Damaged:  "damaged by the card, before its repair",
 	store.Imported: "imported archive",
 	store.Replaced: "before `data use`, `data restore` or `data import`",
+	store.Initial:  "the files that the device had before it became a standby",
 	store.OwnData:  "the device's own data",
 	store.Edited:   "files that were changed on a standby",
 	store.Suspect:  "before the holder lost or changed files, perhaps by a fault of its card",
@@ -65,7 +66,7 @@ var reasonTexts = map[store.Reason]string{
 
 func describeReason(s replica.Saved) string {
 	text := reasonTexts[s.Reason]
-	if s.Kept {
+	if s.Kept && s.Reason != store.Initial {
 		text = "KEPT: " + text
 	}
 	if s.Partial {

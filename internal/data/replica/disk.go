@@ -56,8 +56,8 @@ func (r *Replica) share(ctx context.Context, use func(context.Context, *store.St
 	return r.useStore(ctx, func(s *store.Store) error { return use(ctx, s) })
 }
 
-// visit is share for work that changes neither the folders nor the journal. So it may be done while the
-// program runs, and its errors leave the store open.
+// visit is share for work that writes no file of the folders. So it may be done while the program runs, and
+// its errors leave the store open.
 func (r *Replica) visit(ctx context.Context, use func(context.Context, *store.Store) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

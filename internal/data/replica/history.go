@@ -51,7 +51,7 @@ func tagsOf(members []string) map[string]uint64 {
 
 // SavedAt returns the newest whole state of the service that is not after a time, to the second.
 func SavedAt(history []Saved, at time.Time) (Saved, bool) {
-	foreign := []store.Reason{store.OwnData, store.Edited, store.Damaged, store.Imported}
+	foreign := []store.Reason{store.Initial, store.OwnData, store.Edited, store.Damaged, store.Imported}
 	for _, s := range slices.Backward(history) {
 		if !s.Time.Truncate(time.Second).After(at) && !s.Partial && s.Lacks == "" && !slices.Contains(foreign, s.Reason) {
 			return s, true

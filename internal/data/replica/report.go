@@ -24,6 +24,8 @@ const (
 	// A warning about damage lasts for damagedFor, and one about ended restore points for shortenedFor.
 	damagedFor   = 7 * 24 * time.Hour
 	shortenedFor = 24 * time.Hour
+	// initialFor is the same for the files that a new standby has had.
+	initialFor = 24 * time.Hour
 )
 
 func (r *Replica) keepReporting(ctx context.Context) {
@@ -80,13 +82,18 @@ func (r *Replica) report(v view) (report api.DataReport) {
 	if v.tenure == nil && v.wear.Excessive() {
 		warn(api.WarningDataWear, fmt.Sprintf("the copy writes %s a day, much of it for %s", format.Size(uint64(v.wear.PerDay)), v.busiest), "")
 	}
-	if slices.ContainsFunc(v.points, func(p store.Point) bool { return p.Kept }) {
+	if slices.ContainsFunc(v.points, needsReminder) {
 		warn(api.WarningDataKept, "data that only this device had is kept until you drop it", list)
 	}
 	if notes := v.leftOut(); len(notes) > 0 {
 		warn(api.WarningDataLeftOut, strings.Join(notes, "; "), "")
 	}
 	return report
+}
+
+// needsReminder is false for old stock files, so that the data of a person stands out.
+func needsReminder(p store.Point) bool {
+	return p.Kept && (p.Reason != store.Initial || time.Since(p.Made) < initialFor)
 }
 
 func (v view) leftOut() (notes []string) {

@@ -129,6 +129,9 @@ func (s *Store) findDamage(ctx context.Context, baseline *tree.Index) string {
 // Spoil records that the card has damaged a file, so that no program starts on the folders before a repair.
 func (s *Store) Spoil(p string) error {
 	s.noteDamage(s.folders.Abs(p))
+	if s.Behind() {
+		return s.disown(Damaged, tainted)
+	}
 	return s.disown(Damaged, foreign)
 }
 

@@ -22,6 +22,7 @@ type Past struct {
 	// Incomplete has the files that lack blocks, in order. They are not in Index.
 	Incomplete []string
 
+	store *Store
 	*library
 	blockReader
 	ownsFolders bool
@@ -34,7 +35,7 @@ func (s *Store) Past(ctx context.Context, number uint64) (*Past, error) {
 	if err != nil {
 		return nil, err
 	}
-	past := &Past{Point: p, Index: new(tree.Index), library: newLibrary(tree.KeyOf(s.hashes.id)), blockReader: blockReader{folders: s.folders}}
+	past := &Past{Point: p, store: s, Index: new(tree.Index), library: newLibrary(tree.KeyOf(s.hashes.id)), blockReader: blockReader{folders: s.folders}}
 	if i := indexOf(s.kept, number); i >= 0 {
 		err = s.applyPoint(ctx, past, s.kept[i])
 	} else if p.Kept {
@@ -169,13 +170,29 @@ func (p *Past) check() error {
 // Paths returns the paths of the entries in order.
 func (p *Past) Paths() []string { return sortedPaths(p.Index) }
 
-// Read fills b with block n of a file.
+// Read fills b with block n of a file. If it meets a damaged block of the folders, the Store waits for a repair.
 func (p *Past) Read(name string, n int64, b *tree.Block) error {
 	e := p.Index.Get(name)
-	if hash := e.Hashes.At(n); p.get(hash, b) || p.read(p.key, name, n, e.Size, hash, b) {
+	hash := e.Hashes.At(n)
+	if p.get(hash, b) || p.read(p.key, name, n, e.Size, hash, b) {
 		return nil
 	}
+	if s := p.store; !p.ownsFolders && s.hashesFit() && s.isDamaged(name, n) {
+		return errors.Join(fmt.Errorf("the card has damaged %s, so %w; try again after the repair", s.folders.Abs(name), ErrMissingBlock), s.Spoil(name))
+	}
 	return p.folders.Explain(name, ErrMissingBlock)
+}
+
+// isDamaged reports whether a block of the folders lacks its stored hash, although the file looks unchanged.
+func (s *Store) isDamaged(p string, n int64) bool {
+	found, err := s.folders.Stat(p)
+	if err != nil || found == nil {
+		return false
+	}
+	known := s.expected(p, found)
+	reader := blockReader{folders: s.folders}
+	defer reader.close()
+	return known != nil && !reader.read(tree.KeyOf(s.hashes.id), p, n, known.Size, known.Hashes.At(n), new(tree.Block))
 }
 
 // Close closes the files.

@@ -1,5 +1,7 @@
 package store
 
+import "slices"
+
 // phase says where the content of the folders comes from, and whether other devices have it.
 type phase string
 
@@ -59,7 +61,7 @@ func (f flags) phase() phase {
 // Reason says why a state was saved. The values are stored, and shown by `data list --json`.
 type Reason string
 
-// The reasons. The last three stay until a person drops them.
+// The reasons. The last four stay until a person drops them.
 const (
 	Routine  Reason = ""         // the journal was full, an hour had passed, or the program had stopped
 	Deletion Reason = "deletion" // the next version removed or emptied a file
@@ -69,12 +71,13 @@ const (
 	Imported Reason = "imported"
 	Replaced Reason = "replaced" // a person chose other data; it stays if the program made it here
 
-	OwnData Reason = "own"     // the device had it before it became a standby
+	Initial Reason = "initial" // the device had it before it became a standby; usually a package's stock files
+	OwnData Reason = "own"     // the same, but it was more than the service had, or belonged to an earlier service
 	Edited  Reason = "edited"  // somebody changed the files of a standby
 	Suspect Reason = "suspect" // the holder lost or changed these files, perhaps without a write
 )
 
 // stays reports whether the content of the folders must be kept until a person drops it.
 func (s *state) stays() bool {
-	return s.Reason == OwnData || s.Reason == Edited || s.Reason == Suspect || (s.Reason == Replaced && s.Phase.author())
+	return slices.Contains([]Reason{Initial, OwnData, Edited, Suspect}, s.Reason) || (s.Reason == Replaced && s.Phase.author())
 }

@@ -40,6 +40,7 @@ var ErrNoPoint = errors.New("the saved state no longer exists")
 type Point struct {
 	Number uint64    `json:"number"`
 	Time   time.Time `json:"time"`
+	Made   time.Time `json:"-"` // when it was saved
 	Reason Reason    `json:"reason,omitempty"`
 	Size   int64     `json:"size"` // that it takes on the card
 	// Kept is true if the state stays until a person drops it.
@@ -79,7 +80,7 @@ func (s *Store) pathOf(p pointFile) string {
 }
 
 func (p pointFile) point() Point {
-	return Point{Number: p.number, Time: p.Time, Reason: p.Reason, Size: p.size, Kept: p.suffix == keptSuffix, Partial: p.Partial}
+	return Point{Number: p.number, Time: p.Time, Made: p.Made, Reason: p.Reason, Size: p.size, Kept: p.suffix == keptSuffix, Partial: p.Partial}
 }
 
 // loadPoints reads the headers. A damaged one ends the chain.

@@ -53,15 +53,15 @@ func (s *Store) Begin(ctx context.Context, used int64, isDiverged bool) error {
 // reasonToYield names content that the data of the next stream never had.
 func (s *Store) reasonToYield() Reason {
 	switch own := s.Copy().ID; {
-	case !s.state.Whole && s.state.Reason != Routine && (own == s.scanned || own == ""):
+	case !s.state.Whole && s.state.Reason != Routine && (own == "" || tree.Lineage(own) == tree.Lineage(s.scanned)):
 		return s.state.Reason
 	case own == s.scanned:
 		return Failover
-	case !s.state.Whole:
-		return OwnData
-	case tree.Lineage(own) == tree.Lineage(s.scanned):
+	case own == "" && s.state.Contests == "":
+		return Initial
+	case s.state.Whole && tree.Lineage(own) == tree.Lineage(s.scanned):
 		return Replaced
-	case own == "" || s.state.Phase.author():
+	case !s.state.Whole || s.state.Phase.author():
 		return OwnData
 	}
 	return Replaced

@@ -96,6 +96,9 @@ func (s *Store) judge(id string, found *tree.Index, lastChange time.Time) error 
 	case s.state.Phase == authoring && s.hashes.keyed(id):
 		for p, e := range found.All() {
 			if known := s.expected(p, e); known != nil && known.Hashes.Sum() != e.Hashes.Sum() {
+				if id != s.state.ID { // the rest may be a person's newest data, which must stay
+					return s.NoteDamage(p)
+				}
 				return s.Spoil(p)
 			}
 		}

@@ -252,6 +252,7 @@ func (s *Store) endReplay(ctx context.Context) error {
 		}
 	}
 	s.state.Commit = last
+	s.extent.Changed = last.Time
 	s.state.Generation = s.state.nextNumber()
 	if intact {
 		s.state.enter(following)

@@ -69,8 +69,18 @@ func (x *Extent) Add(e *tree.Entry) {
 	}
 }
 
-// Extent returns what the last look at the folders has found.
-func (s *Store) Extent() Extent { return s.extent }
+// Extent returns that of the last version, or else what the last look at the folders has found.
+func (s *Store) Extent() Extent {
+	x := s.extent
+	if s.index != nil && s.state.Phase == following && !s.journal.midVersion() {
+		x.Size = s.index.Size()
+		x.Entries = s.index.Len()
+		if s.Behind() {
+			x.Changed = s.Copy().Time
+		}
+	}
+	return x
+}
 
 // verify compares the folders with the state, without reading a file.
 func (s *Store) verify(ctx context.Context) error {

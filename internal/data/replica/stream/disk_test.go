@@ -64,7 +64,7 @@ func TestPowerCuts(t *testing.T) {
 		if has != confirmed && has != confirmed+1 {
 			t.Fatalf("cut at %d (%v): the standby has version %d, and has confirmed %d", at, mode, has, confirmed)
 		}
-		if own, _ := os.ReadFile(p.to + "/own"); string(own) != "only here" && p.saved(store.OwnData, "own") != "only here" {
+		if own, _ := os.ReadFile(p.to + "/own"); string(own) != "only here" && p.saved(store.Initial, "own") != "only here" {
 			t.Fatalf("cut at %d (%v): the standby's own file is lost", at, mode)
 		}
 		cuts++
