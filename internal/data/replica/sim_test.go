@@ -1,0 +1,312 @@
+package replica_test
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "the first seed of TestSimulation")
+	seedCount = flag.Uint64("seeds", 20, "the number of seeds of TestSimulation")
+)
+
+const stepsPerSeed = 20
+
+// TestSimulation runs two or three Replicas on real files and a fake clock, and mixes the program's writes
+// with moves, power cuts, crash loops, full cards, damage on one card, and the data commands. It checks:
+//
+//  1. Damage never spreads, and a warning names the card.
+//  2. A saved state has existed, can be restored, and ends only for a reason. A failed restore changes nothing.
+//  3. A standby that is shown as ready can take over.
+//  4. A failover loses no more than the bound, and a planned move nothing.
+//
+// A power cut comes between two messages or within a call, and loses no write. stream.TestPowerCuts covers cuts
+// between two writes. A seed usually replays; the product's random IDs and the order of goroutines are not fixed.
+//
+//	go test ./internal/data/replica -run Simulation -seed 17 -seeds 1 -trace -v
+func TestSimulation(t *testing.T) {
+	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			s := setup{seed: seed, devices: 3, journalBytes: []int64{32 << 10, 128 << 10, 0}[seed%3]}
+			if seed%4 == 0 {
+				s.devices = 2
+			}
+			simulate(t, s, func(w *world) { (&campaign{world: w}).run() })
+		})
+	}
+}
+
+// campaign is the random story of one seed.
+type campaign struct {
+	*world
+	badCard *device // nil if no card damages files
+	archive []byte  // of the last export
+}
+
+func (c *campaign) run() {
+	c.provide(c.devices[0], map[string]int{flows: 300, "db": 12 * block, "logs/today": 5000})
+	if c.chance(4) {
+		c.provide(c.devices[1], map[string]int{"stock.conf": 100})
+	}
+	c.found()
+	c.settle()
+	steps := []func(){
+		c.idle, c.moveAtRandom, c.moveAtRandom, c.cutAny, c.cutAny, c.cutAll, c.bootAny, c.bootAny, c.bootAny, c.failOver,
+		c.crashLoop, c.restart, c.useAny, c.restoreAny, c.exportNow, c.importAny, c.dropAny,
+	}
+	// A fault excuses some failures, so there are also seeds without it.
+	if c.chance(2) {
+		c.badCard = pick(c.world, c.devices)
+		steps = append(steps, c.flipAny, c.flipAny, c.flipAndRead)
+	}
+	if c.chance(2) {
+		steps = append(steps, c.fillOrFree, c.fillOrFree, c.fillOrFree)
+	}
+	for range stepsPerSeed {
+		c.work(c.upTo(6 * time.Second))
+		pick(c.world, steps)()
+		c.judgeOwedWarning()
+		if c.chance(2) {
+			c.look()
+		}
+	}
+	c.heal()
+}
+
+func (c *campaign) idle() { c.sleep(c.upTo(30 * time.Second)) }
+
+// maybeCut returns nil, or what cuts the power of a random device in the middle of a command.
+func (c *campaign) maybeCut() func() {
+	if !c.chance(4) {
+		return nil
+	}
+	return func() { c.cutAfter(pick(c.world, c.where((*device).on)), 1+c.rand.IntN(12)) }
+}
+
+func (c *campaign) moveAtRandom() {
+	to := pick(c.world, c.where((*device).ready))
+	if to == nil {
+		return
+	}
+	c.editAtRandom()
+	c.move(to)
+	if cut := c.maybeCut(); cut != nil {
+		c.sleep(c.upTo(2 * renewEvery))
+		cut()
+	}
+}
+
+func (c *campaign) cutAny() {
+	if d := pick(c.world, c.where((*device).on)); d != nil {
+		c.cutAfter(d, 1+c.rand.IntN(8))
+		if c.chance(2) {
+			c.work(c.upTo(3 * ttl))
+			d.boot()
+		}
+	}
+}
+
+// cutAll is a power failure of the whole house.
+func (c *campaign) cutAll() {
+	for _, d := range c.where((*device).on) {
+		d.cutPower()
+	}
+	c.sleep(pick(c.world, []time.Duration{time.Second, time.Minute, 2 * time.Hour}))
+	for range c.devices {
+		c.bootAny()
+		c.work(c.upTo(ttl))
+	}
+}
+
+func (c *campaign) bootAny() {
+	if d := pick(c.world, c.where((*device).off)); d != nil {
+		d.boot()
+	}
+}
+
+// failOver checks that the program starts again if a standby with a sound card is shown as ready.
+func (c *campaign) failOver() {
+	holder := c.judge.running()
+	sound := c.where(func(d *device) bool { return d.ready() && !d.flipped && !d.tight })
+	if holder == nil || len(sound) == 0 {
+		return
+	}
+	last := c.judge.last
+	holder.cutPower()
+	if !c.within(ttl+noticeWithin, func() bool { return c.judge.last != last }) {
+		c.fail("rule 3: %v was shown as ready, but the program does not start", sound)
+	}
+}
+
+func (c *campaign) restart() {
+	c.stopService()
+	c.sleep(c.upTo(noticeWithin))
+	c.look()
+	c.startService()
+}
+
+// crashLoop empties the file that the program needs, and lets the failover visit each device.
+func (c *campaign) crashLoop() {
+	if s := c.judge.last.state; !c.calm() || s.entries[flows].size == 0 || s.damage[flows] != nil {
+		return
+	}
+	c.sleep(3 * time.Second)
+	witnesses := c.where(func(d *device) bool { return d.ready() && !d.flipped && !d.tight })
+	if c.judge.running() == nil {
+		return
+	}
+	c.empty(flows)
+	c.sleep(10*time.Second + c.upTo(30*time.Second))
+	back := slices.DeleteFunc(slices.Clone(c.look()), func(y *way) bool { return !y.whole() || y.state.entries[flows].size == 0 })
+	if len(back) == 0 && len(witnesses) > 0 {
+		c.fail("rule 2: after the crash loop, no saved state has the content of %s", flows)
+	}
+	if len(back) > 0 {
+		_ = c.restore(back[len(back)-1], nil) // restore has judged the failure
+	}
+	c.mendFlows()
+}
+
+// mendFlows is a person who ends a crash loop with an editor.
+func (c *campaign) mendFlows() {
+	if c.crashes() && c.within(noticeWithin, func() bool { return c.judge.running() != nil }) && c.crashes() {
+		c.write(flows, 0, 300)
+	}
+}
+
+func (c *campaign) useAny() {
+	if d := pick(c.world, c.where((*device).on)); d != nil {
+		_ = c.use(d, false, c.judge.unknown, c.maybeCut()) // a device may have no whole copy
+		c.mendFlows()
+	}
+}
+
+func (c *campaign) restoreAny() {
+	y := pick(c.world, c.look())
+	if y == nil {
+		return
+	}
+	if c.examine(y); y.state != nil {
+		_ = c.restore(y, c.maybeCut()) // restore has judged the failure
+		c.mendFlows()
+	}
+}
+
+func (c *campaign) exportNow() {
+	if c.judge.running() == nil {
+		return
+	}
+	if archive := c.export(); archive != nil {
+		c.archive = archive
+	}
+}
+
+func (c *campaign) importAny() {
+	if c.archive == nil {
+		c.exportNow()
+	} else if d := pick(c.world, c.where((*device).on)); d != nil {
+		_ = c.importOn(d, c.archive, c.maybeCut()) // importOn has judged the failure
+		c.mendFlows()
+	}
+}
+
+func (c *campaign) dropAny() {
+	if y := pick(c.world, c.look()); y != nil {
+		c.drop(y)
+	}
+}
+
+func (c *campaign) fillOrFree() {
+	switch d := pick(c.world, c.devices); {
+	case d.tight:
+		c.relieve(d)
+	case c.chance(3):
+		c.squeeze(d, cardBytes, c.rand.Int64N(12))
+	default:
+		c.squeeze(d, pick(c.world, []int64{0, reserve, 2 * reserve})+c.rand.Int64N(64)*block, cardInodes)
+	}
+}
+
+func (c *campaign) flipAny() {
+	if c.chance(2) {
+		c.flipAnyData(c.badCard)
+	} else {
+		c.flipAnyPrivate(c.badCard)
+	}
+}
+
+// flipAndRead damages a standby's file, and then makes the standby read it.
+func (c *campaign) flipAndRead() {
+	d := c.badCard
+	if !c.calm() || c.crashes() || !d.ready() || d.tight {
+		return
+	}
+	c.sleep(3 * time.Second)
+	since := time.Now()
+	name := c.flipAnyData(d)
+	s, err := readFolder(d.folder, nil)
+	c.must(err)
+	// The journal may have a newer version, which overwrites the damage before anything reads it.
+	if name == "" || !d.ready() || s.key != c.judge.last.state.key {
+		return
+	}
+	if c.chance(2) {
+		c.move(d)
+	} else {
+		d.cutPower()
+		d.boot()
+	}
+	if !c.warnsSince(d, api.WarningDataDamaged, since) {
+		c.fail("rule 1: %s has read its damaged %s, and no warning says so", d, name)
+	}
+}
+
+// heal ends all faults. The service must then come back, on every device, and need a person only after damage.
+func (c *campaign) heal() {
+	c.note("HEAL")
+	for _, d := range c.devices {
+		if d.off() {
+			d.boot()
+		}
+		if d.tight {
+			c.relieve(d)
+		}
+	}
+	c.mendFlows()
+	if damaged := c.badCard != nil && c.badCard.flipped; damaged && !c.within(patience/2, c.calm) {
+		sound := pick(c.world, c.where(func(d *device) bool { return !d.flipped }))
+		if c.use(sound, false, c.judge.unknown, nil) != nil {
+			c.must(c.use(sound, true, func(*state) string { return "" }, nil))
+		}
+		c.mendFlows()
+	}
+	// A device that has lost its state takes its files for its own, and asks if they are more than the holder's.
+	if c.badCard != nil && !c.within(noticeWithin, c.calm) && c.badCard.warns(api.WarningDataChoice) && c.judge.running() != nil {
+		c.must(c.use(c.judge.running(), false, c.judge.unknown, nil))
+	}
+	c.settle()
+	for _, y := range c.look() {
+		if c.chance(4) {
+			c.examine(y)
+		}
+	}
+	for _, d := range c.devices {
+		if d.runs() {
+			continue
+		}
+		last := c.judge.last
+		c.move(d)
+		c.await("the program has moved", func() bool { return c.judge.last != last })
+		if !d.flipped {
+			c.awaitRun(d)
+		}
+		c.settle()
+	}
+	c.look()
+}
