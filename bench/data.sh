@@ -6,6 +6,7 @@
 #   bench/data.sh limits                  500,000 files and a sparse one of 32 GiB; needs 5 GB
 #   bench/data.sh faults N [CLUSTERS]     N faults on each of several clusters with a SQLite program
 #   bench/data.sh storage N               a power cut at every write; N seeds, and N versions of each use of SQLite
+#   bench/data.sh simulation [N [FIRST]]  N seeds (5,000) of moves, cuts, full disks, damage and data commands
 #   bench/data.sh arm                     SQLite and a file above 4 GiB, as 32-bit ARM code
 #   bench/data.sh planted                 the tests must catch each of several bugs
 set -euo pipefail
@@ -48,6 +49,9 @@ storage)
 	go test "./$replica/takeover" -seeds "${2:?the number of seeds}0"
 	go test "./$replica/stream" -v -timeout 0 -cut-every 1 -large -seeds "$2" -versions "$2"
 	;;
+simulation)
+	GOGC=400 go test "./$replica" -count 1 -timeout 0 -run Simulation -seeds "${2:-5000}" -seed "${3:-1}"
+	;;
 arm)
 	GODEBUG=asyncpreemptoff=1 GOARCH=arm GOARM=6 go test -timeout 0 -exec qemu-arm-static "./$replica/stream" -run 'SparseFile|SQLite/steady' -large
 	;;
@@ -62,7 +66,7 @@ planted)
 	plant "no folder ID" app/lock/data.go 's/return d.ID == id && /return /' takeover Simulation
 	;;
 *)
-	echo "usage: bench/data.sh figures [MB [FILES]] | slow-card | limits | faults N [CLUSTERS] | storage N | arm | planted" >&2
+	echo "usage: bench/data.sh figures [MB [FILES]] | slow-card | limits | faults N [CLUSTERS] | storage N | simulation [N [FIRST]] | arm | planted" >&2
 	exit 2
 	;;
 esac
