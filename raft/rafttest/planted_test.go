@@ -99,6 +99,10 @@ func TestPlanted(t *testing.T) {
 			t.Errorf("%s of %s fails without any bug switched on:\n%s", b.scene, b.in, out)
 		}
 		out, err := build.run(b.name, b.in, b.scene, "-test.failfast")
+		if strings.Contains(string(out), "--- SKIP: "+b.scene) {
+			t.Logf("NOT TESTED: %s, since %s cannot run here:\n%s", b.name, b.scene, out)
+			continue
+		}
 		if !strings.Contains(string(out), "--- FAIL: "+b.scene) {
 			t.Errorf("the bug %s is not caught by %s of %s: %v\n%s", b.name, b.scene, b.in, err, out)
 			continue
