@@ -112,7 +112,7 @@ func (w *world) restore(y *way, meanwhile func()) error {
 		w.fail("rule 2: %v was restored", y)
 	case err == nil && w.set("").ID == before:
 		w.fail("rule 2: the restore of %v reports a success, but the data has its old ID", y)
-	case err != nil && y.Lacks == "" && meanwhile == nil && !w.hindered(y):
+	case err != nil && y.Lacks == "" && meanwhile == nil && !w.hindered(y.device):
 		w.fail("rule 2: %v is listed, but cannot be restored: %v", y, err)
 	}
 	return err
@@ -131,7 +131,7 @@ func (w *world) export() []byte {
 	err := w.command(pick(w, w.where((*device).on)), func(ctx context.Context, a *agent) error {
 		return replica.Export(ctx, a, lockName, scratch, &archive)
 	}, nil)
-	if w.judge.last != run || !run.ended.IsZero() || (err != nil && run.device.flipped) {
+	if w.judge.last != run || !run.ended.IsZero() || (err != nil && len(run.state.damage) > 0) {
 		return nil
 	}
 	w.must(err)
@@ -156,7 +156,7 @@ func (w *world) importOn(d *device, archive []byte, meanwhile func()) error {
 	err = w.choose(fmt.Sprintf("import %s on %s", s.key, d), d, exactly(s), func(ctx context.Context, a *agent) error {
 		return replica.Import(ctx, a, lockName, d.id, bytes.NewReader(archive))
 	}, meanwhile)
-	if err != nil && meanwhile == nil && !d.tight && !d.flipped {
+	if err != nil && meanwhile == nil && !w.hindered(d) {
 		w.fail("the import on %s has failed: %v", d, err)
 	}
 	return err
@@ -170,7 +170,7 @@ func (w *world) drop(y *way) {
 		return replica.Drop(ctx, a, lockName, y.Saved)
 	}, nil)
 	w.note("DATA drop %v: %v", y, err)
-	if err != nil && !w.hindered(y) {
+	if err != nil && !w.hindered(y.device) {
 		w.fail("%v cannot be dropped: %v", y, err)
 	}
 	for _, other := range w.look() {

@@ -9,8 +9,12 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// noticeWithin is the time that a device gets to notice a change of its card and to report it.
-const noticeWithin = 15 * time.Second
+const (
+	// noticeWithin is the time that a device gets to notice a change of its card and to report it.
+	noticeWithin = 15 * time.Second
+	// recordWithin is the time that a holder gets to store that the program has removed a file.
+	recordWithin = 3 * time.Second
+)
 
 // judge knows each state that the folder ever had, and decides on which of them a program may start.
 type judge struct {
@@ -23,9 +27,9 @@ type judge struct {
 	intent, chosen wish
 	// claimed is the set that the last holder found, with the ID that it started on. A choice may come after the acquire.
 	claimed api.DataSet
-	// resumed: a program has started where it had ended abruptly. Its last removals then look like those of fsck.
-	resumed bool
-	// owed is the device that has started on known damage, and must say so.
+	// likeFsck: a run has ended with removals that its device could not record.
+	likeFsck bool
+	// owed is the device that has met damage at a takeover, and must say so.
 	owed   *device
 	owedAt time.Time
 }
@@ -41,6 +45,7 @@ type run struct {
 	ended    time.Time            // zero while the program runs
 	state    *state               // the newest
 	replaced map[string]time.Time // when each earlier state ended, by key
+	removed  time.Time            // when a file last lost its name or all of its content
 	handed   bool                 // the handover has had all the time that it wanted
 }
 
@@ -62,6 +67,11 @@ func (j *judge) running() *device {
 // record notes a state that the running program has made.
 func (j *judge) record(s *state) {
 	j.last.replaced[j.last.state.key] = time.Now()
+	for name, old := range j.last.state.entries {
+		if old.size > 0 && s.entries[name].size == 0 {
+			j.last.removed = time.Now()
+		}
+	}
 	j.last.state = s
 	j.existed[s.key] = s
 }
@@ -156,7 +166,6 @@ func (w *world) judgeStart(d *device) {
 	j.excuse(s)
 	j.existed[s.key] = s
 	j.last = &run{device: d, dataID: j.claimed.ID, began: time.Now(), state: s, replaced: map[string]time.Time{}}
-	j.resumed = j.resumed || d.unsealed
 	d.unsealed = true
 }
 
@@ -164,6 +173,9 @@ func (w *world) judgeStart(d *device) {
 func (w *world) judgeStop(d *device, why string) {
 	w.note("%s: STOP on %s, by %s", d, w.judge.last.state.key, why)
 	w.judge.last.ended = time.Now()
+	if time.Since(w.judge.last.removed) < recordWithin || !d.tightSince.IsZero() {
+		w.judge.likeFsck = true
+	}
 	s, err := readFolder(d.folder, nil)
 	if err != nil {
 		w.violate("%v", err)
@@ -175,7 +187,7 @@ func (w *world) judgeStop(d *device, why string) {
 func (w *world) judgeHandover(d *device, inTime bool) {
 	d.closeFlips()
 	// A holder that finds damage may give way to a standby that lacks the last changes.
-	w.judge.last.handed = inTime && !d.flipped
+	w.judge.last.handed = inTime && len(w.judge.last.state.damage) == 0
 	// Without room, the device cannot record the end of its run.
 	d.unsealed = !inTime || d.tight
 }
@@ -184,6 +196,10 @@ func (w *world) judgeHandover(d *device, inTime bool) {
 func (w *world) judgeRefusal(d *device, before takeover, err error) {
 	w.note("%s: cannot take over: %v", d, err)
 	surprised := d.flipped || (d.tight && time.Since(d.tightSince) < noticeWithin)
+	if d.flipped && !d.tight && before.ready && before.set.ID == w.set("").ID {
+		w.judge.owed = d
+		w.judge.owedAt = w.began
+	}
 	if before.ready && !surprised && before.set.ID == w.set("").ID {
 		w.violate("rule 3: %s was shown as ready, but cannot take over: %v", d, err)
 	}
@@ -193,20 +209,20 @@ func (w *world) judgeRefusal(d *device, before takeover, err error) {
 func (w *world) judgeWarning(d *device, warning api.ServiceWarning) {
 	damaged := d.flipped
 	if strings.HasPrefix(warning.Text, "the holder") {
-		damaged = w.judge.resumed || len(w.where(func(other *device) bool { return other.flipped })) > 0
+		damaged = w.judge.likeFsck || len(w.where(func(other *device) bool { return other.flipped })) > 0
 	}
 	if (warning.Code == api.WarningDataDamaged && !damaged) || (warning.Code == api.WarningDataHistory && d.tightSince.IsZero()) {
 		w.violate("false alarm on %s: %s: %s", d, warning.Code, warning.Text)
 	}
 }
 
-// judgeOwedWarning checks that a start on damage does not go unreported.
+// judgeOwedWarning checks that damage at a takeover does not go unreported.
 func (w *world) judgeOwedWarning() {
 	j := &w.judge
 	d := j.owed
 	j.owed = nil
 	if d != nil && d.on() && !w.warnsSince(d, api.WarningDataDamaged, j.owedAt) {
-		w.fail("rule 1: the program has started on damage on %s, and no warning says so", d)
+		w.fail("rule 1: a takeover has met damage on %s, and no warning says so", d)
 	}
 }
 

@@ -63,10 +63,11 @@ func (c *campaign) run() {
 	// A fault excuses some failures, so there are also seeds without it.
 	if c.chance(2) {
 		c.badCard = pick(c.world, c.devices)
-		steps = append(steps, c.flipAny, c.flipAny, c.flipAndRead)
+		steps = append(steps, c.flipAndRead)
+		steps = append(steps, slices.Repeat([]func(){c.flipAny}, 1+c.rand.IntN(8))...)
 	}
 	if c.chance(2) {
-		steps = append(steps, c.fillOrFree, c.fillOrFree, c.fillOrFree)
+		steps = append(steps, slices.Repeat([]func(){c.fillOrFree}, 1+c.rand.IntN(6))...)
 	}
 	for range stepsPerSeed {
 		c.work(c.upTo(6 * time.Second))

@@ -97,7 +97,7 @@ func (w *world) examine(y *way) {
 	}
 	if err != nil {
 		w.note("%v cannot be exported: %v", y, err)
-		if !w.hindered(y) {
+		if !w.admitsDamage(y.device) {
 			w.fail("rule 2: %v is listed, but cannot be exported: %v", y, err)
 		}
 		return
@@ -111,7 +111,7 @@ func (w *world) examine(y *way) {
 	}
 	y.state = s
 	// What a repair replaces is saved as it is, and so are the files of a holder that did not hand over.
-	asFound := y.device.flipped && slices.Contains([]store.Reason{store.Damaged, store.Failover, store.Replaced}, y.Reason)
+	asFound := y.device.flipped && slices.Contains([]store.Reason{store.Damaged, store.Failover, store.Replaced, store.OwnData}, y.Reason)
 	if damage := w.judge.inexcusable(s); damage != "" && !asFound {
 		w.fail("rule 1: in %v, %s", y, damage)
 	}
@@ -120,8 +120,12 @@ func (w *world) examine(y *way) {
 	}
 }
 
-// hindered reports whether the card is a reason why a saved state cannot be had.
-func (w *world) hindered(y *way) bool { return y.device.flipped || y.device.tight }
+// hindered reports whether its card is a reason why a device cannot carry out a command.
+func (w *world) hindered(d *device) bool { return d.tight || w.admitsDamage(d) }
+
+func (w *world) admitsDamage(d *device) bool {
+	return d.flipped && w.warnsSince(d, api.WarningDataDamaged, w.began)
+}
 
 // judgeEnd checks the reason why a saved state is no longer listed.
 func (w *world) judgeEnd(y *way) {
