@@ -170,6 +170,21 @@ func TestDamagedJournalIsNotCurrent(t *testing.T) {
 	})
 }
 
+func TestExportThatMeetsDamageLeadsToRepair(t *testing.T) {
+	scene(t, setup{devices: 2}, ledger, func(w *world, _, b *device) {
+		good := w.judge.last.state
+		w.empty("notes")
+		w.settle()
+		y := w.wayTo(good, good.names()...)
+		w.flipData(b, "ledger", 10*block)
+		w.examine(y)
+		w.expectWarning(b, api.WarningDataDamaged)
+		w.settle()
+		w.must(w.restore(w.wayTo(good, good.names()...), nil))
+		w.expectEverywhere(good)
+	})
+}
+
 // The last commit of a file is where damage looks like a write that a power cut has torn.
 func TestDamagedHashesEndNoPointSilently(t *testing.T) {
 	for _, role := range []string{"standby", "holder"} {

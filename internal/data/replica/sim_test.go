@@ -67,6 +67,7 @@ func (c *campaign) run() {
 		steps = append(steps, slices.Repeat([]func(){c.flipAny}, 1+c.rand.IntN(8))...)
 	}
 	if c.chance(2) {
+		steps = append(steps, c.fillAndFailOver, c.fillAndFailOver)
 		steps = append(steps, slices.Repeat([]func(){c.fillOrFree}, 1+c.rand.IntN(6))...)
 	}
 	for range stepsPerSeed {
@@ -193,7 +194,7 @@ func (c *campaign) restoreAny() {
 	if y == nil {
 		return
 	}
-	if c.examine(y); y.state != nil {
+	if c.examine(y); y.state != nil && !y.missed {
 		_ = c.restore(y, c.maybeCut()) // restore has judged the failure
 		c.mendFlows()
 	}
@@ -224,12 +225,42 @@ func (c *campaign) dropAny() {
 }
 
 func (c *campaign) fillOrFree() {
-	switch d := pick(c.world, c.devices); {
-	case d.tight:
+	if d := pick(c.world, c.devices); d.tight {
 		c.relieve(d)
-	case c.chance(3):
-		c.squeeze(d, cardBytes, c.rand.Int64N(12))
-	default:
+	} else {
+		c.fill(d)
+	}
+}
+
+// fillAndFailOver checks that a standby with a full card is only shown as ready if it can take over.
+func (c *campaign) fillAndFailOver() {
+	d := pick(c.world, c.where(func(d *device) bool { return d.ready() && !d.flipped && !d.tight }))
+	if d == nil {
+		return
+	}
+	c.fill(d)
+	for range c.rand.IntN(16) {
+		if c.judge.running() != nil && !c.crashes() {
+			c.write(c.newName("f"), 0, c.rand.IntN(4*block))
+		}
+	}
+	c.sleep(noticeWithin)
+	holder := c.judge.running()
+	if holder == nil || !d.ready() {
+		return
+	}
+	last := c.judge.last
+	c.move(d)
+	holder.cutPower()
+	if !c.within(ttl+noticeWithin, func() bool { return c.judge.last != last }) || c.judge.last.device != d {
+		c.fail("rule 3: %s was shown as ready, but the program does not start there", d)
+	}
+}
+
+func (c *campaign) fill(d *device) {
+	if c.chance(2) {
+		c.squeeze(d, cardBytes, pick(c.world, []int64{0, 60})+c.rand.Int64N(12))
+	} else {
 		c.squeeze(d, pick(c.world, []int64{0, reserve, 2 * reserve})+c.rand.Int64N(64)*block, cardInodes)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -26,6 +27,7 @@ type way struct {
 	state    *state // nil until an export has succeeded
 	lastSeen time.Time
 	dropped  bool // by a person
+	missed   bool // it has ended between a listing and its export, so no later listing may have it
 }
 
 func newWays() ways { return ways{known: map[string]*way{}} }
@@ -66,6 +68,9 @@ func (w *world) look() []*way {
 			y = &way{device: w.byID(saved.Device)}
 			w.ways.known[name] = y
 		}
+		if y.missed {
+			w.fail("rule 2: %v is listed, but its device says that it no longer exists", y)
+		}
 		y.Saved = saved
 		y.lastSeen = now
 		w.ways.listed = append(w.ways.listed, y)
@@ -97,7 +102,8 @@ func (w *world) examine(y *way) {
 	}
 	if err != nil {
 		w.note("%v cannot be exported: %v", y, err)
-		if !w.admitsDamage(y.device) {
+		y.missed = strings.Contains(err.Error(), store.ErrNoPoint.Error())
+		if !y.missed && !w.admitsDamage(y.device) {
 			w.fail("rule 2: %v is listed, but cannot be exported: %v", y, err)
 		}
 		return
