@@ -182,8 +182,11 @@ func (t *tenure) leave(s *store.Store, last store.Commit, shared bool) error {
 	if index := t.source.Index(); err == nil && index.Len() > 0 {
 		err = s.Record(index, t.offer.ID)
 	}
-	if err != nil || !shared {
+	if err != nil {
 		return err
+	}
+	if !shared {
+		return s.NoteEnd()
 	}
 	damaged := t.source.Damaged()
 	if err := s.Seal(last); err != nil || len(damaged) == 0 {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"slices"
 	"time"
@@ -170,14 +171,32 @@ func (s *Store) spare(ctx context.Context) error {
 	if len(paths) == 0 {
 		return nil
 	}
+	return s.copyToPool(ctx, a, paths, size, func(string, int64) bool { return true })
+}
+
+// poolOverwritten saves the anchor's blocks from a replay that makes no point. After an error the anchor
+// asks the other devices for them.
+func (s *Store) poolOverwritten(ctx context.Context, affected effects) {
+	a, err := s.loadAnchor(ctx)
+	if err != nil {
+		return
+	}
+	_ = s.copyToPool(ctx, a, slices.Sorted(maps.Keys(affected)), affected.overwritten(), func(p string, n int64) bool {
+		return affected[p].old != nil && affected[p].overwrites(n)
+	})
+}
+
+// copyToPool copies the wanted blocks of some files, if the folders still have them as the anchor does.
+func (s *Store) copyToPool(ctx context.Context, a *anchor, paths []string, size int64, wanted func(p string, n int64) bool) error {
 	reader := blockReader{folders: s.folders}
 	defer reader.close()
 	return s.addToPool(ctx, a, size, func(emit func(tree.Op) error) error {
 		var block tree.Block
 		for _, p := range paths {
-			e := a.Get(p)
+			e := a.Get(p).Clone()
 			for n := range e.Hashes.Differing(new(tree.Hashes), tree.Blocks(e.Size)) {
-				if !reader.read(a.pool.key, p, n, e.Size, e.Hashes.At(n), &block) {
+				hash := e.Hashes.At(n)
+				if !wanted(p, n) || a.pool.has(hash) || !reader.read(a.pool.key, p, n, e.Size, hash, &block) {
 					continue
 				}
 				if err := emit(writeOf(p, e.Meta, n, &block)); err != nil {

@@ -39,7 +39,7 @@ type Inspection struct {
 
 // Inspect compares the folders with the stored hashes. The caller has made a Checkpoint.
 func (s *Store) Inspect(ctx context.Context) (Inspection, error) {
-	found := Inspection{Baseline: new(tree.Index), Certain: s.state.Phase != authoring}
+	found := Inspection{Baseline: new(tree.Index), Certain: !s.state.cutOff()}
 	if err := s.ensureHashes(ctx); err != nil {
 		return found, err
 	}
@@ -88,7 +88,7 @@ func (s *Store) expected(p string, found *tree.Entry) *tree.Entry {
 	// fdatasync(2) does not store the time of a write. So after a power cut, a file that was in use may have
 	// new content under its old time.
 	written := known.Date()
-	if s.state.Phase == authoring && written.After(s.state.Started) && s.hashes.at.Sub(written) < inUseFor {
+	if s.state.cutOff() && written.After(s.state.Started) && s.hashes.at.Sub(written) < inUseFor {
 		return nil
 	}
 	return known
@@ -168,9 +168,19 @@ func (s *Store) becomeAuthor(ctx context.Context) (err error) {
 	s.state.Reason = Routine
 	s.state.Sums = tree.Sums{}
 	s.state.Started = time.Now()
+	s.state.Ended = false
 	if s.state.Folders, err = s.marks(); err != nil {
 		return err
 	}
+	return s.saveState()
+}
+
+// NoteEnd records the orderly end of a program whose last version no other device has.
+func (s *Store) NoteEnd() error {
+	if err := s.folders.FlushAll(); err != nil {
+		return err
+	}
+	s.state.Ended = true
 	return s.saveState()
 }
 

@@ -81,3 +81,6 @@ const (
 func (s *state) stays() bool {
 	return slices.Contains([]Reason{Initial, OwnData, Edited, Suspect}, s.Reason) || (s.Reason == Replaced && s.Phase.author())
 }
+
+// cutOff reports whether the program ran here until the device or this process stopped.
+func (s *state) cutOff() bool { return s.Phase == authoring && !s.Ended }

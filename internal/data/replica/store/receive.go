@@ -79,6 +79,7 @@ func (s *Store) setApart(ctx context.Context, reason Reason) error {
 		s.state.enter(diverged)
 	case handedOver:
 		s.state.enter(authoring)
+		s.state.Ended = true
 	}
 	if !s.state.stays() {
 		s.state.Reason = reason

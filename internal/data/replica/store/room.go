@@ -18,9 +18,9 @@ var ErrFull = errors.New("the disk is full")
 const (
 	// reserveInodes are left to other programs, and to the private directory.
 	reserveInodes = 64
-	// A takeover needs this much besides the replay, to save the state and the hashes.
+	// A takeover needs this much besides the replay, for the state, the hashes, a point and the anchor.
 	takeoverBytes  = 64 << 10
-	takeoverInodes = 2
+	takeoverInodes = 8
 )
 
 // demand is an amount of room on a disk.

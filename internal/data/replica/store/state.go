@@ -53,6 +53,7 @@ type state struct {
 	Exclude []string     `json:"exclude,omitempty"`
 
 	Started time.Time `json:"started,omitzero"` // the last start of the program here
+	Ended   bool      `json:"ended,omitempty"`  // that run has ended in order, and its writes are flushed
 
 	// Generation is the number of the restore point that the content will become. LastNumber is the highest
 	// number so far.

@@ -221,6 +221,9 @@ func (s *Store) beginReplay(ctx context.Context) error {
 		s.noteDamage(s.folders.Abs(damage.path))
 		err = s.disown(Damaged, tainted)
 	}
+	if err == nil && s.state.Anchor != nil {
+		s.poolOverwritten(ctx, affected)
+	}
 	if err != nil && s.state.Phase.unique() && s.state.Phase != tainted {
 		// No version in this journal was confirmed, and the old content must remain usable.
 		s.Unscan()
