@@ -21,21 +21,28 @@ func (inv *invocation) confirm(ctx context.Context, text, withoutAsking string) 
 	if !isTerminal(inv.stdin) {
 		return usageError{"this asks first, and standard input is no terminal, so nothing was changed; " + withoutAsking + " does without"}
 	}
-	fmt.Fprintf(inv.stderr, "Type %q to go on, anything else to leave all as it is: ", text)
+	answer, err := inv.prompt(ctx, fmt.Sprintf("Type %q to go on, anything else to leave all as it is: ", text))
+	if err == nil && answer != text {
+		return errUnconfirmed
+	}
+	return err
+}
+
+// prompt returns the line that the user types, or "" at the end of the input.
+func (inv *invocation) prompt(ctx context.Context, question string) (string, error) {
+	fmt.Fprint(inv.stderr, question)
 	line, err := await(ctx, func() (string, error) {
 		return bufio.NewReader(io.LimitReader(inv.stdin, maxTyped)).ReadString('\n')
 	})
 	switch {
 	case errors.Is(err, io.EOF): // also after the text, without Enter
 		fmt.Fprintln(inv.stderr)
-		return errUnconfirmed
+		return "", nil
 	case err != nil:
 		fmt.Fprintln(inv.stderr)
-		return fmt.Errorf("nothing was changed: %w", err)
-	case strings.TrimSpace(line) != text:
-		return errUnconfirmed
+		return "", fmt.Errorf("nothing was changed: %w", err)
 	}
-	return nil
+	return strings.TrimSpace(line), nil
 }
 
 // await returns the result of get, or an error if ctx ends first. get then continues until the end of the

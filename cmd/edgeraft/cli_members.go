@@ -49,18 +49,32 @@ var membersAddCommand = command{
 var membersRemoveCommand = command{
 	name: "members remove", args: "MEMBER", min: 1, max: 1, scope: scopeAgent, json: true,
 	summary: "take a device out of the cluster",
-	details: memberDetails + "\n\n--stolen is for a device that somebody else may have. All members refuse it at once, even if it leads or if there is\n" +
+	details: memberDetails + "\n\nIt asks first if the device has the only current copy of a service's data.\n\n--stolen is for a device that somebody else may have. All members refuse it at once, even if it leads or if there is\n" +
 		"no majority, and the old invitation no longer works. `edgeraft members add` lets the device in again.\n" +
 		"Then the command lists the devices that joined lately, because a thief can let others in.",
 	example: "edgeraft members remove attic\nedgeraft members remove k3jd72mq\nsudo edgeraft members remove --stolen attic",
 	define: func(flags *flag.FlagSet) action {
 		stolen := flags.Bool("stolen", false, "shut the device out at once, and replace the invitation")
+		yes := flags.Bool("yes", false, "do not ask")
 		since := durationFlag(flags, "since", 7*24*time.Hour, "with --stolen: list the devices that joined within the last `TIME`")
 		return func(ctx context.Context, inv *invocation) error {
 			if *stolen {
 				return inv.do(ctx, func(ctx context.Context, agent *client.Client) error { return inv.shutOut(ctx, agent, *since) })
 			}
-			return inv.withMember(ctx, inv.args[0], func(ctx context.Context, agent *client.Client, m api.Member) error {
+			var m api.Member
+			var stranded bool
+			err := inv.withMember(ctx, inv.args[0], func(ctx context.Context, agent *client.Client, found api.Member) (err error) {
+				m = found
+				stranded, err = inv.warnStranded(ctx, agent, m)
+				return err
+			})
+			if err == nil && stranded && !*yes {
+				err = inv.confirm(ctx, cmp.Or(m.Name, m.ID), "--yes")
+			}
+			if err != nil {
+				return err
+			}
+			return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
 				if err := agent.RemoveMember(ctx, m.ID); err != nil {
 					return err
 				}
@@ -86,7 +100,24 @@ func (inv *invocation) shutOut(ctx context.Context, agent *client.Client, since 
 	if !inv.json {
 		inv.listNew(members, m.ID, since)
 	}
+	asking, cancel := context.WithTimeout(ctx, strandedTimeout)
+	defer cancel()
+	if _, err := inv.warnStranded(asking, agent, m); err != nil {
+		inv.note("it may have had the only current copy of a service's data; see: edgeraft service status")
+	}
 	return err
+}
+
+// strandedTimeout limits the question for the copies of the data after a shut-out, which needs no quorum.
+const strandedTimeout = 2 * time.Second
+
+// warnStranded names the services whose only current data is on a member, and reports whether there are any.
+func (inv *invocation) warnStranded(ctx context.Context, agent *client.Client, m api.Member) (bool, error) {
+	stranded, err := inv.cluster(agent).StrandedBy(ctx, m.ID)
+	for _, k := range stranded {
+		inv.note("%s", k.Warning(cmp.Or(m.Name, m.ID)))
+	}
+	return len(stranded) > 0, err
 }
 
 // listNew prints the members that joined lately. The thief may have invited them.

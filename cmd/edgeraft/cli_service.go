@@ -40,13 +40,14 @@ var serviceAddCommand = command{
 	define: func(fs *flag.FlagSet) action {
 		options := defineServiceFlags(fs)
 		all := fs.Bool("all", false, "become a standby of all services of the cluster, as on a replacement device")
+		side := defineSideFlag(fs)
 		return func(ctx context.Context, inv *invocation) error {
 			o := options()
 			switch {
 			case !*all && len(inv.args) == 0:
 				return usageError{"an argument is missing: edgeraft service add SERVICE"}
 			case *all && (len(inv.args) > 0 || o != install.Options{Follow: o.Follow}):
-				return usageError{"--all takes no name, and no other option than --follow"}
+				return usageError{"--all takes no name, and no other option than --follow and --if-more-data"}
 			}
 			if o.Check != nil {
 				if err := runner.ValidateCheck(*o.Check); err != nil {
@@ -54,6 +55,7 @@ var serviceAddCommand = command{
 				}
 			}
 			return inv.onDevice(ctx, func(ctx context.Context, device *install.Device) (err error) {
+				device.ChooseSide = func(ctx context.Context) (install.Side, error) { return inv.chooseSide(ctx, *side) }
 				if *all {
 					return device.AddAll(ctx, o)
 				}
@@ -126,21 +128,6 @@ func preferred(ctx context.Context, agent *client.Client, text string) (string, 
 		return m.ID, err
 	}
 	return m.Name, err
-}
-
-var serviceRemoveCommand = command{
-	name: "service remove", args: "SERVICE", min: 1, max: 1, scope: scopeAgent, timeout: serviceTimeout,
-	summary: "undo service add on this device",
-	details: "This also stops the service on this device, because it may run on another one. The last device deletes its definition.",
-	example: "sudo edgeraft service remove redis-server",
-	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
-		if err := needRoot(inv); err != nil {
-			return err
-		}
-		agent, _ := inv.agent() // it must work without a usable configuration, when the package is removed
-		device := install.Device{Cluster: inv.cluster(agent)}
-		return device.Remove(ctx, inv.args[0])
-	}),
 }
 
 func (inv *invocation) onDevice(ctx context.Context, act func(context.Context, *install.Device) error) error {

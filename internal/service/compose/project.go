@@ -137,6 +137,14 @@ func Release(ctx context.Context, file string) error {
 	return err
 }
 
+// Resume starts the containers of a project after Release.
+func Resume(ctx context.Context, file string) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute) // a container may wait for the health of another
+	defer cancel()
+	_, err := original(ctx, file, "up", "--detach", "--no-build", "--pull", "never")
+	return err
+}
+
 // Condition implements service.Resource.
 func (p *Project) Condition(ctx context.Context) (service.Condition, error) {
 	all, err := p.containers(ctx)

@@ -183,6 +183,7 @@ func (d *Device) write(ctx context.Context, draft *draft, files []file) error {
 		if err := d.release(ctx, left); err != nil {
 			return err
 		}
+		d.warnEnabled(ctx, left.Units)
 	}
 	return d.manager.Reload(ctx)
 }

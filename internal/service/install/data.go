@@ -129,6 +129,11 @@ func (d *draft) definedData() service.Spec {
 	return *d.defined
 }
 
+// hadData reports whether the cluster or this device replicates a folder already.
+func (d *draft) hadData(folder string) bool {
+	return slices.Contains(d.definedData().Data, folder) || (d.previous != nil && slices.Contains(d.previous.Spec.Data, folder))
+}
+
 func (d *draft) lookAtData(ctx context.Context) error {
 	defined := d.definedData()
 	changes := !slices.Equal(d.Spec.Data, defined.Data) || !slices.Equal(d.Spec.Exclude, defined.Exclude)
@@ -140,6 +145,12 @@ func (d *draft) lookAtData(ctx context.Context) error {
 	for _, folder := range d.Spec.Data {
 		if other, ok := overlap(folder, ownFolders); ok {
 			return fmt.Errorf("the folder %s overlaps with %s", folder, other)
+		}
+		if err := tree.CheckFileSystem(folder); err != nil {
+			if !d.hadData(folder) {
+				return err
+			}
+			d.note("%v.", err)
 		}
 		if _, err := os.Stat(folder); !errors.Is(err, fs.ErrNotExist) {
 			present.Dirs = append(present.Dirs, folder)
@@ -153,7 +164,7 @@ func (d *draft) lookAtData(ctx context.Context) error {
 	case changes:
 		d.note("each standby gets a copy of %s in %d files and folders.", format.Size(uint64(own.Size)), own.Entries)
 	case d.previous == nil && d.before.Device != "":
-		d.note("the data of %s replaces the files of this device. Those that differ are kept in %s.", d.before.DeviceName, service.DataStateDir(d.Spec.Name))
+		d.note("the data of %s replaces the files of this device, unless this device has more. They stay as a saved state; see: sudo edgeraft data list %s", d.before.DeviceName, d.Spec.Name)
 	}
 	return err
 }

@@ -2,7 +2,7 @@
 //
 // Add has three steps. It drafts the definition from that of the cluster and the given options
 // (draft.go). It looks at the device, and may refuse (look.go). Only then does it change the cluster and
-// the device (apply.go).
+// the device (apply.go). A standby with more data than the service then asks whose data counts (contest.go).
 package install
 
 import (
@@ -24,7 +24,11 @@ type Device struct {
 	control.Cluster
 	// Progress, if not nil, shows how far the copy of the data has got.
 	Progress func(percent int, text string)
-	manager  systemd.Manager
+	// ChooseSide asks whose data the service is to use. Add needs it.
+	ChooseSide func(context.Context) (Side, error)
+	// Confirm returns an error unless the person agrees to strand this service. Remove needs it.
+	Confirm func(ctx context.Context, name string) error
+	manager systemd.Manager
 }
 
 // Add defines a service for the cluster or accepts its definition, and starts its supervisor here.
@@ -39,6 +43,9 @@ func (d *Device) Add(ctx context.Context, name string, options Options) error {
 		return err
 	})
 	if err != nil {
+		return err
+	}
+	if err := d.settleData(ctx, draft); err != nil {
 		return err
 	}
 	return d.awaitOutcome(ctx, draft, restarted)
@@ -87,7 +94,9 @@ func (d *Device) AddAll(ctx context.Context, options Options) error {
 	var failed []string
 	for _, s := range defined {
 		if err := d.Add(ctx, s.Name, options); err != nil {
-			d.Say("%s: %v", s.Name, err)
+			for line := range strings.SplitSeq(err.Error(), "\n") {
+				d.Say("%s: %s", s.Name, line)
+			}
 			failed = append(failed, s.Name)
 		}
 		d.Say("")

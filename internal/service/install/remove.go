@@ -39,10 +39,25 @@ func (d *Device) Remove(ctx context.Context, name string) error {
 	case err != nil:
 		return err
 	}
-	if err := service.Changes.Hold(ctx, func() error { return d.uninstall(context.WithoutCancel(ctx), accepted.Spec) }); err != nil {
+	spec := accepted.Spec
+	keepers := d.keepers(ctx, spec)
+	if keepers != nil && keepers.Stranded() {
+		d.Say("%s", keepers.Warning("This device"))
+		if err := d.Confirm(ctx, name); err != nil {
+			return err
+		}
+	}
+	if err := service.Changes.Hold(ctx, func() error { return d.uninstall(context.WithoutCancel(ctx), spec) }); err != nil {
 		return err
 	}
-	d.Say("%s is as it was before, and stopped on this device.", name)
+	if keepers != nil { // the stop may have changed which copies are current
+		keepers = d.keepers(ctx, spec)
+	}
+	for _, line := range farewell(spec, keepers) {
+		d.Say("%s", line)
+	}
+	d.sayHistoryStays(spec)
+	d.warnEnabled(ctx, spec.Units)
 	d.leave(ctx, name)
 	return nil
 }
@@ -69,9 +84,6 @@ func (d *Device) release(ctx context.Context, spec service.Spec) error {
 		if err := removeDropIn(service.GateDropIn(name)); err != nil {
 			return err
 		}
-		if u, err := d.manager.Describe(ctx, name); err == nil && u.Enabled {
-			d.Say("%s starts without a lock at the next boot. Where it should not: sudo systemctl disable %[1]s", name)
-		}
 	}
 	if spec.Compose == "" {
 		return nil
@@ -80,6 +92,14 @@ func (d *Device) release(ctx context.Context, spec service.Spec) error {
 		d.Say("The containers keep edgeraft's settings until the next `docker compose up`: %v", err)
 	}
 	return nil
+}
+
+func (d *Device) warnEnabled(ctx context.Context, units []string) {
+	for _, name := range units {
+		if d.enabled(ctx, name) {
+			d.Say("%s starts without a lock at the next boot. Where it should not: sudo systemctl disable %[1]s", name)
+		}
+	}
 }
 
 // leave frees the pin of this device, and deletes a definition that no device has any more.

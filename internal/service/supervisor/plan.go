@@ -54,7 +54,7 @@ func (f facts) notReady() error {
 	case f.order == nil:
 		return errors.New("it waits for the cluster")
 	case f.order.Spec == nil:
-		return fmt.Errorf("the cluster has no such service; type: sudo edgeraft service add %s", f.accepted.Name)
+		return fmt.Errorf("the cluster has no such service; if its failover was ended, type `sudo edgeraft service remove %s`, and otherwise: sudo edgeraft service add %[1]s", f.accepted.Name)
 	case f.order.Drained:
 		return errors.New("the device is drained")
 	case f.order.Pin != 0 && f.pinned == nil && !f.holds:

@@ -88,6 +88,14 @@ func (m *Manager) Reload(ctx context.Context) error {
 	return nil
 }
 
+// Enable makes a unit start at boot, if it has an [Install] section.
+func (m *Manager) Enable(ctx context.Context, unit string) error {
+	if err := m.call(ctx, "EnableUnitFiles", []string{unit}, false, false).Err; err != nil {
+		return fmt.Errorf("enable %s: %w", unit, err)
+	}
+	return m.Reload(ctx)
+}
+
 // Disable keeps a unit from starting at boot.
 func (m *Manager) Disable(ctx context.Context, unit string) error {
 	return m.call(ctx, "DisableUnitFiles", []string{unit}, false).Err
