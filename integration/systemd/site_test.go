@@ -60,11 +60,12 @@ func newSite(t testing.TB, suite string) *site {
 	s := &site{t: t, net: lab.New(t, 4), docker: suite == newest}
 	installed := slices.Concat(packages, []string{"mosquitto", "mosquitto-clients", "redis-server", "nginx", "postgresql", "curl"})
 	if s.docker {
-		installed = append(installed, "docker.io", "docker-cli", "docker-compose", "iptables", "busybox-static", "sqlite3", "nodejs", "unbound")
+		installed = append(installed, "docker.io", "docker-cli", "docker-compose", "iptables", "busybox-static", "sqlite3", "nodejs", "unbound",
+			"mariadb-server", "samba", "smbclient", "acl")
 	}
 	script := siteScript
 	if s.docker {
-		script += "\nchroot . systemctl disable unbound unbound-resolvconf\nrm -f etc/unbound/unbound.conf.d/root-auto-trust-anchor-file.conf"
+		script += "\nchroot . systemctl disable unbound unbound-resolvconf mariadb smbd nmbd\nrm -f etc/unbound/unbound.conf.d/root-auto-trust-anchor-file.conf"
 	}
 	s.root = lab.CustomDebianRoot(t, suite, "minbase", script, installed...)
 	deb := buildPackage(t, "0.0.1")
