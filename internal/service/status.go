@@ -14,6 +14,9 @@ import (
 // wrapper in it may not report itself.
 const StateWrapped = "wrapped"
 
+// FailedHere begins the reason of a standby on which the service has failed.
+const FailedHere = "it failed here: "
+
 // Device is a member, and what it has told about its programs.
 type Device struct {
 	ID, Name       string
@@ -202,7 +205,7 @@ func standby(d Device, name string) (b api.Standby, ok bool) {
 	case report.State == api.ProgramNotReady:
 		b.Reason = report.Detail
 	case report.State == api.ServiceFailing:
-		b.Reason = "it failed here: " + report.Detail
+		b.Reason = FailedHere + report.Detail
 	case report.State == api.ProgramStandby || waits:
 		b.Ready = true
 	default:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -18,6 +19,9 @@ func (c Cluster) ChangeData(ctx context.Context, name string, change func() erro
 	if before.Spec != nil && before.Spec.Stopped {
 		c.Say("%s has that data now, and is stopped. To start it, type: edgeraft service start %[1]s", name)
 		return nil
+	}
+	if err := c.forgetFailures(ctx, name); err != nil {
+		return fmt.Errorf("%s has that data now, but its standbys still count as failed: %w; type: sudo edgeraft service restart %[1]s", name, err)
 	}
 	s, err := c.Await(ctx, name, func(s api.Service) (bool, error) {
 		set, err := c.Agent.Data(ctx, name, "")
@@ -35,4 +39,14 @@ func (c Cluster) ChangeData(ctx context.Context, name string, change func() erro
 	}
 	c.Say("%s runs on that data, on %s.", name, s.DeviceName)
 	return nil
+}
+
+// forgetFailures makes standbys of the devices on which the service has failed with the data from before.
+func (c Cluster) forgetFailures(ctx context.Context, name string) error {
+	s, _ := c.Find(ctx, name) // after an error there is no definition
+	failed := func(b api.Standby) bool { return strings.HasPrefix(b.Reason, service.FailedHere) }
+	if s.Spec == nil || !slices.ContainsFunc(s.Standbys, failed) {
+		return nil
+	}
+	return c.Update(ctx, name, func(spec *service.Spec) { spec.Restarts++ })
 }
