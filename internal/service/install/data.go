@@ -129,9 +129,14 @@ func (d *draft) definedData() service.Spec {
 	return *d.defined
 }
 
-// hadData reports whether the cluster or this device replicates a folder already.
-func (d *draft) hadData(folder string) bool {
-	return slices.Contains(d.definedData().Data, folder) || (d.previous != nil && slices.Contains(d.previous.Spec.Data, folder))
+// refuseIfNew turns the problem of a folder into a note if the cluster or this device replicates it already.
+func (d *draft) refuseIfNew(folder string, problem error) error {
+	known := slices.Contains(d.definedData().Data, folder) || (d.previous != nil && slices.Contains(d.previous.Spec.Data, folder))
+	if problem != nil && known {
+		d.note("%v.", problem)
+		return nil
+	}
+	return problem
 }
 
 func (d *draft) lookAtData(ctx context.Context) error {
@@ -146,11 +151,8 @@ func (d *draft) lookAtData(ctx context.Context) error {
 		if other, ok := overlap(folder, ownFolders); ok {
 			return fmt.Errorf("the folder %s overlaps with %s", folder, other)
 		}
-		if err := tree.CheckFileSystem(folder); err != nil {
-			if !d.hadData(folder) {
-				return err
-			}
-			d.note("%v.", err)
+		if err := d.refuseIfNew(folder, tree.CheckFileSystem(folder)); err != nil {
+			return err
 		}
 		if _, err := os.Stat(folder); !errors.Is(err, fs.ErrNotExist) {
 			present.Dirs = append(present.Dirs, folder)

@@ -1,6 +1,7 @@
 package install
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -44,6 +45,19 @@ func TestJudge(t *testing.T) {
 	} {
 		if got, rival := judge(c.copies, "own", c.measured, api.DataSet{ID: "data"}); got != c.want || rival.Device != c.rival {
 			t.Errorf("%s: verdict %d against %q, want %d against %q", c.name, got, rival.Device, c.want, c.rival)
+		}
+	}
+}
+
+func TestOnlyNewFoldersAreRefused(t *testing.T) {
+	problem := errors.New("on a network file system")
+	spec := service.Spec{Data: []string{"/mnt/old"}}
+	for _, d := range []*draft{{defined: &spec}, {previous: &service.Accepted{Spec: spec}}} {
+		if err := d.refuseIfNew("/mnt/old", problem); err != nil || len(d.notes) != 1 {
+			t.Errorf("a replicated folder: %v, with the notes %q", err, d.notes)
+		}
+		if err := d.refuseIfNew("/mnt/new", problem); !errors.Is(err, problem) {
+			t.Errorf("a new folder: %v", err)
 		}
 	}
 }
