@@ -74,7 +74,7 @@ func TestDatabaseThroughPowerCuts(t *testing.T) {
 
 	s.holder(name)
 	for _, saved := range first.history(name) {
-		if saved.Kept && saved.Reason == store.OwnData { // the standbys' files from apt
+		if saved.Reason == store.Initial { // the standbys' files from apt
 			first.says(fmt.Sprint("edgeraft data drop mariadb --id ", saved.ID))
 		}
 	}
