@@ -106,7 +106,10 @@ func (inv *invocation) useCopy(ctx context.Context, agent *client.Client, c repl
 		return err
 	}
 	inv.say("%s now has the current data of %s. See: edgeraft service status %[2]s", device, name)
-	return nil
+	if c.Running {
+		return nil // its data is as it was
+	}
+	return inv.cluster(agent).ForgetFailures(ctx, name)
 }
 
 func (inv *invocation) confirmData(ctx context.Context, yes bool) error {

@@ -20,7 +20,7 @@ func (c Cluster) ChangeData(ctx context.Context, name string, change func() erro
 		c.Say("%s has that data now, and is stopped. To start it, type: edgeraft service start %[1]s", name)
 		return nil
 	}
-	if err := c.forgetFailures(ctx, name); err != nil {
+	if err := c.ForgetFailures(ctx, name); err != nil {
 		return fmt.Errorf("%s has that data now, but its standbys still count as failed: %w; type: sudo edgeraft service restart %[1]s", name, err)
 	}
 	s, err := c.Await(ctx, name, func(s api.Service) (bool, error) {
@@ -41,8 +41,8 @@ func (c Cluster) ChangeData(ctx context.Context, name string, change func() erro
 	return nil
 }
 
-// forgetFailures makes standbys of the devices on which the service has failed with the data from before.
-func (c Cluster) forgetFailures(ctx context.Context, name string) error {
+// ForgetFailures makes standbys of the devices on which the service has failed with the data from before.
+func (c Cluster) ForgetFailures(ctx context.Context, name string) error {
 	s, _ := c.Find(ctx, name) // after an error there is no definition
 	failed := func(b api.Standby) bool { return strings.HasPrefix(b.Reason, service.FailedHere) }
 	if s.Spec == nil || !slices.ContainsFunc(s.Standbys, failed) {
