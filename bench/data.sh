@@ -60,7 +60,7 @@ planted)
 	plant "no WAL locks" internal/data/sqlite/follower.go 's/!share(f.shm, [a-z0]*)/false/; s/!mayBeReset/false/; s/db != f.frozen/false/' stream SQLite/flatout -versions 40
 	plant "no second look" $replica/capture/scanner.go 's/if len(s.dirty) == 0 {/if true {/' stream OneInstant -versions 40
 	plant "confirm before the flush" $replica/store/journal.go 's/if err := j.flush(); err/if err := error(nil); err/' stream PowerCuts
-	plant "a stale -wal" $replica/store/applier.go 's/return root.RemoveAll(name)/return nil/' stream OldHolder
+	plant "a stale -wal" $replica/store/applier.go 's/return a.remove(op.Path)$/return nil/' stream OldHolder
 	plant "no wait for a joining standby" $replica/takeover/tracker.go '/t.bind(current)/d' takeover Simulation
 	plant "losses add up" $replica/takeover/takeover.go 's/ && peer.Version == own.Version//' takeover Simulation
 	plant "no folder ID" app/lock/data.go 's/return d.ID == id && /return /' takeover Simulation
