@@ -33,7 +33,8 @@ type custody struct {
 	seen       uint64 // the number of a version
 	maintained time.Time
 	damaged    string
-	failure    string // that was logged last
+	damagedAt  time.Time // of the store, at the last mend
+	failure    string    // that was logged last
 }
 
 func (c *custody) run(ctx context.Context) {
@@ -64,9 +65,11 @@ func (c *custody) pass(ctx context.Context) error {
 	err := c.visit(ctx, func(_ context.Context, s *store.Store) error {
 		return errors.Join(c.noteDamage(s), c.maintain(s, v, shared))
 	})
-	if !changed && !c.missing {
+	seen, _ := c.look()
+	if !changed && !c.missing && seen.notes.DamagedAt.Equal(c.damagedAt) {
 		return err
 	}
+	c.damagedAt = seen.notes.DamagedAt
 	return errors.Join(err, c.mend(ctx, func(_ *store.Store, lineage string) *tree.Index {
 		if lineage != tree.Lineage(t.offer.ID) {
 			return nil
@@ -144,6 +147,19 @@ func (t *tenure) suspectsFor(device string) (paths []string) {
 		}
 	}
 	return append(paths, found[min(t.suspected, len(found)):]...)
+}
+
+// describeFile names a file of this device for the people at another one.
+func (t *tenure) describeFile(ctx context.Context, p string) string {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	members, _ := t.Agent.Members(ctx) // the file alone will do
+	for _, m := range members.Members {
+		if m.Self {
+			return t.folders.Abs(p) + " on " + m.Name
+		}
+	}
+	return t.folders.Abs(p)
 }
 
 // noteSuspects is called with mu held, after each version.

@@ -124,6 +124,10 @@ func (r *Replica) readPage(ctx context.Context, _ string, request paging) (p pag
 		}
 		r.reading.used = time.Now()
 		p, err = r.reading.page(request)
+		if v, _ := r.look(); v.tenure != nil && errors.Is(err, store.ErrMissingBlock) {
+			missed := r.reading.Missed
+			v.tenure.source.Doubt(string(missed.Path), missed.Block, missed.Hash) // unless it was overwritten, it is damaged
+		}
 		if err != nil || p.Next == nil {
 			for _, name := range r.reading.Incomplete[:min(len(r.reading.Incomplete), maxLeftOut)] {
 				p.LeftOut = append(p.LeftOut, s.Folders().Abs(name))

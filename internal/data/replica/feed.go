@@ -121,6 +121,7 @@ func (t *tenure) send(ctx context.Context, device string, f *feed) {
 	defer sender.Cursor.Close()
 	if !f.Guest {
 		sender.Suspects = func() []string { return t.suspectsFor(device) }
+		sender.Describe = func(p string) string { return t.describeFile(ctx, p) }
 	}
 	select {
 	case <-sender.Cursor.Ready():

@@ -109,15 +109,18 @@ func (v view) leftOut() (notes []string) {
 // damage tells what a card has done to the data.
 func (v view) damage() string {
 	file := format.Printable(v.notes.DamagedFile)
+	holds := file != "" && v.tenure != nil && len(v.tenure.source.Damaged()) > 0
 	switch {
-	case v.tenure != nil && len(v.tenure.source.Damaged()) > 0:
+	case holds && v.set != nil && len(v.set.Current) < 2:
 		return "its card has changed " + file + " without a write, and no standby has a good copy now; `data use` for this device accepts the file as it is"
+	case holds:
+		return "its card has changed " + file + " without a write; the service moves to a standby with a good copy"
 	case time.Since(v.notes.DamagedAt) < damagedFor && !v.copy.Whole:
 		return "its card has changed " + file + " without a write; the copy waits for a repair, and the card should be replaced"
 	case time.Since(v.notes.DamagedAt) < damagedFor:
 		return "its card has changed " + file + " without a write; the copy is in use again, but the card should be replaced"
 	case slices.ContainsFunc(v.points, func(p store.Point) bool { return p.Reason == store.Suspect && p.Kept }):
-		return "the holder has lost or changed files, perhaps by a fault of its card; this device keeps them as they were"
+		return "the holder has lost or changed files, perhaps by a fault of its card: " + format.Printable(v.notes.Suspect) + "; this device keeps them as they were"
 	}
 	return ""
 }

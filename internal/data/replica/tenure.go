@@ -38,6 +38,7 @@ type tenure struct {
 	maxLoss time.Duration
 	began   time.Time
 	source  *capture.Source
+	folders *tree.Folders
 	revise  chan struct{} // the set may need a change
 
 	ctx         context.Context // of the tasks
@@ -68,8 +69,8 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 	now := time.Now()
 	t := &tenure{
 		Config: r.Config, maxLoss: r.MaxLoss(), began: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: make(chan struct{}, 1),
-		offer:  stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape()},
-		extent: s.Extent(), confirmed: map[string]uint64{},
+		offer:   stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape()},
+		folders: s.Folders(), extent: s.Extent(), confirmed: map[string]uint64{},
 	}
 	for _, p := range found.Lost {
 		t.suspicions = append(t.suspicions, suspicion{p, 1})

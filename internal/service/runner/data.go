@@ -43,6 +43,15 @@ func (o Options) admitData(ctx context.Context, wait time.Duration) (id string, 
 	return o.Data.Admit(ctx, min(wait, admitWait))
 }
 
+// noteData forgets the failures of the program when a person has given it other data.
+func (o Options) noteData(h *history, id string) {
+	if h.dataID != "" && id != h.dataID && h.failures.failing {
+		h.failures = failures{}
+		o.Reporter.Set(api.ProgramStandby, "", 0)
+	}
+	h.dataID = id
+}
+
 // lacksData reports whether another attempt to start on this device would be in vain.
 func (o Options) lacksData() bool {
 	_, err := o.admitData(context.Background(), 0)

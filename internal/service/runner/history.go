@@ -28,6 +28,7 @@ const (
 
 // history is the state that a wrapper keeps between sessions.
 type history struct {
+	dataID string        // with which the lock was last asked for
 	pause  time.Duration // pause before the next restart on this device
 	starts int           // restarts under the present lock
 	limit  int           // limit of starts

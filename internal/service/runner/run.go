@@ -207,6 +207,7 @@ func (o Options) acquire(ctx context.Context, h *history) (asked raft.Time, held
 			o.manager.setStatus("waits: %v", err)
 			continue
 		}
+		o.noteData(h, dataID)
 		priority := o.priority(ctx, h, time.Since(began))
 		called := time.Now()
 		asked = now()

@@ -60,7 +60,7 @@ func Open(in io.ReadSeeker, places [][]string, owners tree.Ownership) (*Reader, 
 		}
 		first = cmp.Or(first, err)
 	}
-	return nil, fmt.Errorf("%w (%s)", first, strings.Join(places[0], ", "))
+	return nil, fmt.Errorf("%w (%s); `tar -C FOLDER -cf FILE .` packs one folder", first, strings.Join(places[0], ", "))
 }
 
 // sniff reports whether the first entry is the present directory.

@@ -172,6 +172,9 @@ func (d *damage) conceal(p string, e *tree.Entry) {
 // may differ: many programs begin with chown -R. first says that it is from the baseline.
 func (s *scanner) expected(p string, found *tree.Entry) (good *tree.Entry, first bool) {
 	good = s.get(p)
+	if found != nil && s.traces.moved[found.Stamp.Inode] != nil && (good == nil || good.Stamp.Inode != found.Stamp.Inode) {
+		good = s.traces.moved[found.Stamp.Inode]
+	}
 	if good == nil && s.damage.baseline != nil {
 		good = s.damage.baseline.Get(p)
 		first = true
@@ -179,7 +182,7 @@ func (s *scanner) expected(p string, found *tree.Entry) (good *tree.Entry, first
 	if s.written[p] || !good.Is(tree.File) || !found.Is(tree.File) || good.Stamp.Changed == unreadStamp {
 		return nil, false
 	}
-	if good.Stamp.Inode != found.Stamp.Inode || good.Size != found.Size || good.ModTime != found.ModTime {
+	if good.Stamp.Inode != found.Stamp.Inode || good.Size != found.Size || (good.ModTime != found.ModTime && !s.touched(p, good)) {
 		return nil, false
 	}
 	return good, first
@@ -194,8 +197,12 @@ func (s *scanner) examine(p string, id fileID, good, e *tree.Entry, first bool) 
 	if now, err := s.folders.Stat(p); err != nil || !unchanged(e, now) || s.written[p] {
 		return
 	}
-	// A new stamp may stand for a write after which the date was put back.
-	doubtful := good.Stamp != e.Stamp || (first && !s.damage.certain) || s.mayHideWrites(p, e, first)
+	// Without events, a new stamp may stand for a write after which the date was put back.
+	unexplained := (good.Stamp != e.Stamp && first) || good.ModTime != e.ModTime
+	if good.Stamp != e.Stamp || s.traces.events[p]&unix.IN_CLOSE_WRITE != 0 {
+		unexplained = unexplained || !s.tracesTell(p, good, e)
+	}
+	doubtful := unexplained || (first && !s.damage.certain) || s.mayHideWrites(p, e, first)
 	for n := range e.Hashes.Differing(&good.Hashes, tree.Blocks(e.Size)) {
 		if !doubtful || s.damage.isHeld(p, n) {
 			s.damage.add(p, id, good, n, e.Hashes.At(n))
@@ -236,6 +243,7 @@ func (s *scanner) settleDamage(complete bool) {
 	maps.DeleteFunc(d.byPath, func(p string, h *hold) bool { return len(h.blocks) == 0 || !s.get(p).Is(tree.File) })
 	if complete {
 		d.baseline = nil
+		s.traces = traces{}
 		named := map[*hold]bool{}
 		for _, h := range d.byPath {
 			named[h] = true

@@ -162,6 +162,49 @@ func TestChmodDoesNotHideDamage(t *testing.T) {
 	h.expectSuspects("0/f")
 }
 
+// What is no write does not turn damage into a version. Where a write cannot be ruled out, both contents stay.
+func TestDamageOutlastsOtherChanges(t *testing.T) {
+	for _, c := range []struct {
+		command, name string
+		held          bool
+	}{
+		{"mv d/f d/g", "d/g", true},
+		{"mv d e", "e/f", true},
+		{"chmod 600 d/f", "d/f", true},
+		{"touch -d 2001-01-01 d/f", "d/f", false},
+		{": <>d/f", "d/f", false},
+	} {
+		t.Run(c.command, func(t *testing.T) {
+			h := newHolder(t, t.TempDir())
+			check(t, os.Mkdir(h.path("d"), 0o755))
+			h.write("d/f", 1, 'b')
+			h.capture()
+			h.misremember("d/f")
+			cmd := exec.Command("sh", "-c", c.command)
+			cmd.Dir = h.dir
+			check(t, cmd.Run())
+			if c.held {
+				h.expect(c.name, 1, hashOf('g'), "0/"+c.name)
+				h.expectSuspects()
+			} else {
+				h.expect(c.name, 1, hashOf('b'))
+				h.expectSuspects("0/" + c.name)
+			}
+		})
+	}
+}
+
+func TestWriteWithTheOldDateIsNoDamage(t *testing.T) {
+	h := newHolder(t, t.TempDir())
+	h.write("f", 1, 'g')
+	h.capture()
+	date := h.Index().Get("0/f").Date()
+	h.write("f", 1, 'n')
+	check(t, errors.Join(os.Chtimes(h.path("f"), date, date), os.Rename(h.path("f"), h.path("g"))))
+	h.expect("g", 1, hashOf('n'))
+	h.expectSuspects()
+}
+
 func TestScrubFindsDamage(t *testing.T) {
 	h := newHolder(t, t.TempDir())
 	h.write("f", 1, 'b')

@@ -44,6 +44,7 @@ type scanner struct {
 	unflushed tree.Unflushed
 	mapped    mapped
 	damage    damage
+	traces    traces
 	databases map[string]*database
 	followers sync.Map  // the Follower of each database, for other goroutines
 	yieldTill time.Time // no database is followed before, so that its program can reset the WAL
@@ -143,6 +144,7 @@ func (s *scanner) drainEvents() {
 		if s.databaseEvent(p, mask) {
 			return
 		}
+		s.noteTrace(p, mask)
 		s.noteClose(p, mask)
 		s.mark(p, mask&nameEvents != 0)
 		if mask&unix.IN_MODIFY != 0 {
@@ -155,6 +157,7 @@ func (s *scanner) drainEvents() {
 		complete = false
 	}
 	if !complete {
+		s.traces.lost = true
 		s.sweep()
 		s.markUntraced()
 	}
@@ -197,6 +200,7 @@ func (s *scanner) attempt(ctx context.Context) (time.Time, error) {
 		return time.Time{}, err
 	}
 	if err := s.watcher.open(); err != nil {
+		s.traces.lost = true
 		s.sweep()
 		return time.Time{}, err
 	}

@@ -38,7 +38,11 @@ func (s *scanner) noteClose(p string, mask uint32) {
 		return
 	}
 	if _, unsettled := s.unsettled[p]; unsettled || !s.folders.StampsMappedWrites(p) {
-		s.written[p] = true
+		if s.isBlind(p) || !s.folders.StampsMappedWrites(p) {
+			s.written[p] = true
+		} else {
+			s.doubted[p] = true // nothing has shown direct I/O, so a difference may as well be damage
+		}
 		if !s.isBlind(p) { // another descriptor may remain
 			delete(s.unsettled, p)
 		}

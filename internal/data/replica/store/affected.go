@@ -114,16 +114,6 @@ func isCompanion(p string) bool {
 	return strings.HasSuffix(p, sqlite.WALSuffix) || strings.HasSuffix(p, sqlite.JournalSuffix) || strings.HasSuffix(p, sqlite.IndexSuffix)
 }
 
-// matter reports whether the replay changes more than times and owners.
-func (all effects) matter() bool {
-	for _, e := range all {
-		if e.replaced || len(e.written) > 0 || (e.old != nil && e.new.Kind != 0 && (e.new.Size != e.old.Size || e.new.Mode != e.old.Mode)) {
-			return true
-		}
-	}
-	return false
-}
-
 // growth returns the room that the replay takes beyond the ends of the present files.
 func (all effects) growth() (need demand) {
 	for _, e := range all {

@@ -36,10 +36,9 @@ type anchorMark struct {
 
 type anchor struct {
 	*tree.Index
-	pool     *library
-	end      int64  // of the pool's file
-	missing  []Want // as of the last Wanted
-	assessed int    // their number when the gap was found
+	pool    *library
+	end     int64  // of the pool's file
+	lacking []Want // as of the last Assess
 }
 
 // AnchorID returns the lineage of the blocks that the anchor wants, or "" if there is no anchor.
@@ -87,7 +86,7 @@ func (s *Store) openAnchor(reason Reason) error {
 	}
 	s.state.Anchor = &anchorMark{
 		header: header{Commit: s.state.Commit, Reason: cmp.Or(s.state.Reason, reason), Made: time.Now()},
-		Number: s.state.Generation, HashesID: s.hashes.id, HashesEnd: s.hashes.end, Hidden: s.repeatsLastPoint(),
+		Number: s.state.Generation, HashesID: s.hashes.id, HashesEnd: s.hashes.end, Hidden: s.repeatsAnyPoint(),
 	}
 	s.state.Generation = s.state.nextNumber()
 	s.anchor = &anchor{Index: s.hashes.Clone(), pool: newLibrary(tree.KeyOf(s.hashes.id))}
@@ -235,7 +234,7 @@ func (s *Store) closeAnchor(ctx context.Context, reserved int64) error {
 		}
 	}
 	if s.anchor != nil {
-		s.anchor.assessed = 0 // this gap is for good
+		s.anchor.lacking = nil // this gap is for good
 	}
 	if err := s.Assess(ctx, present); err != nil || s.state.Anchor == nil {
 		return err

@@ -71,9 +71,15 @@ func (s *Store) Inspect(ctx context.Context) (Inspection, error) {
 }
 
 // ensureHashes reads small folders whose hashes are missing or damaged. Without hashes there is no anchor, and
-// the restore points would end.
+// the restore points would end. The sum of the version still shows damage.
 func (s *Store) ensureHashes(ctx context.Context) error {
-	if s.hashesFit() || len(s.chain) == 0 || s.state.Anchor != nil || !s.state.Whole || s.extent.Size > firstHashesBytes {
+	limit := int64(inspectBytes)
+	if len(s.chain) > 0 && s.state.Anchor == nil {
+		limit = firstHashesBytes
+	} else if s.state.Phase.unique() { // there is no sum to compare with either
+		return nil
+	}
+	if s.hashesFit() || !s.state.Whole || s.extent.Size > limit {
 		return nil
 	}
 	return s.Scan(ctx, s.state.ID)

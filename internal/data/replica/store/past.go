@@ -21,6 +21,8 @@ type Past struct {
 	Index *tree.Index
 	// Incomplete has the files that lack blocks, in order. They are not in Index.
 	Incomplete []string
+	// Missed is the last block that Read has not found.
+	Missed Want
 
 	store *Store
 	*library
@@ -65,10 +67,16 @@ func (s *Store) walkChain(ctx context.Context, past *Past) error {
 		}
 		past.Index = a.Clone()
 		past.library = newLibrary(a.pool.key)
-		if _, err := past.add(ctx, s.poolFile(), 0, func(tree.Op, uint64) {}); err != nil {
+		end, err := past.add(ctx, s.poolFile(), 0, func(tree.Op, uint64) {})
+		if err != nil {
 			return err
 		}
-		for _, want := range a.missing {
+		if end < a.end {
+			s.anchor = nil // the other devices are asked again for what follows the damage
+			s.noteDamage(s.path(anchorBlocksName))
+			return errors.Join(fmt.Errorf("the card has damaged %s, so %w; try again", s.path(anchorBlocksName), ErrMissingBlock), s.saveState())
+		}
+		for _, want := range a.lacking {
 			e := past.Index.Get(string(want.Path)).Clone()
 			e.Hashes.Set(want.Block, tree.Unknown)
 			past.Index.Set(string(want.Path), e)
@@ -180,6 +188,7 @@ func (p *Past) Read(name string, n int64, b *tree.Block) error {
 	if s := p.store; !p.ownsFolders && s.hashesFit() && s.isDamaged(name, n) {
 		return errors.Join(fmt.Errorf("the card has damaged %s, so %w; try again after the repair", s.folders.Abs(name), ErrMissingBlock), s.Spoil(name))
 	}
+	p.Missed = Want{Path: []byte(name), Block: n, Size: e.Size, Hash: hash}
 	return p.folders.Explain(name, ErrMissingBlock)
 }
 

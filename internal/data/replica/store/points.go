@@ -211,10 +211,19 @@ func (s *Store) pending() bool {
 func (s *Store) repeatsLastPoint() bool {
 	for _, p := range slices.Backward(s.chain) {
 		if p.suffix == listedSuffix {
-			return s.state.Reason == Routine && p.Gap.File == "" && s.hashesFit() && sameFiles(p.Sums, s.state.Sums)
+			return s.repeats(p)
 		}
 	}
 	return false
+}
+
+// repeatsAnyPoint is also true after a restore.
+func (s *Store) repeatsAnyPoint() bool {
+	return slices.ContainsFunc(s.chain, func(p pointFile) bool { return p.suffix == listedSuffix && s.repeats(p) })
+}
+
+func (s *Store) repeats(p pointFile) bool {
+	return s.state.Reason == Routine && p.Gap.File == "" && s.hashesFit() && sameFiles(p.Sums, s.state.Sums)
 }
 
 func (s *Store) point(number uint64) (Point, error) {

@@ -88,10 +88,12 @@ func (s *Store) setApart(ctx context.Context, reason Reason) error {
 }
 
 // KeepSuspect keeps the files that the next version changes, because the holder's card may have spoiled them.
-func (s *Store) KeepSuspect(ctx context.Context) error {
+// which names one for people.
+func (s *Store) KeepSuspect(ctx context.Context, which string) error {
 	if !s.Copy().Whole {
 		return nil
 	}
+	s.state.Suspect = fmt.Sprintf("%.200s", which)
 	if err := s.setApart(ctx, Suspect); err != nil || s.index != nil {
 		return err
 	}

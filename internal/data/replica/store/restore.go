@@ -99,6 +99,11 @@ func (s *Store) Restorable(ctx context.Context, number uint64) error {
 		return err
 	}
 	defer past.Close()
+	for p, e := range past.Index.All() {
+		if err := s.folders.CheckMeta(p, e.Meta); err != nil {
+			return err
+		}
+	}
 	return past.complete()
 }
 

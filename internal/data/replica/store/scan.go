@@ -30,6 +30,7 @@ func (s *Store) Present(id string) *tree.Index {
 // Scan reads all files, so that the Store can receive the data with this ID. It notices damaged content.
 func (s *Store) Scan(ctx context.Context, id string) error {
 	s.Unscan()
+	s.anchor = nil // its pool is read again too
 	if err := s.Checkpoint(ctx); err != nil {
 		return err
 	}

@@ -74,6 +74,8 @@ type Notes struct {
 	// DamagedFile is the last file that the card has changed.
 	DamagedFile string    `json:"damaged_file,omitempty"`
 	DamagedAt   time.Time `json:"damaged_at,omitzero"`
+	// Suspect names the last file, and its device, for which the holder has asked to keep the earlier content.
+	Suspect string `json:"suspect,omitempty"`
 	// ShortenedAt is when restore points last ended for lack of room.
 	ShortenedAt time.Time `json:"shortened_at,omitzero"`
 	// Contests is the ID of smaller data, to which the folders yield only if YieldsTo has it too.

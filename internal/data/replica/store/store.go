@@ -120,7 +120,8 @@ func (s *Store) openPrivate() (err error) {
 	if s.hashes, err = loadHashes(s.path(hashesName), noLimit); err != nil {
 		return err
 	}
-	if s.hashesDamaged() {
+	unverifiable := s.hashesDamaged()
+	if unverifiable {
 		s.noteDamage(s.path(hashesName))
 	}
 	if err := s.loadPoints(); err != nil {
@@ -130,6 +131,9 @@ func (s *Store) openPrivate() (err error) {
 	err = s.journal.load()
 	if errors.Is(err, errDamaged) || (err == nil && s.state.Replaying > s.journal.committed) {
 		return s.loseJournal()
+	}
+	if unverifiable && s.Behind() {
+		s.state.Reason = Damaged // nothing can vouch for the blocks that the replay saves
 	}
 	return err
 }

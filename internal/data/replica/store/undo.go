@@ -39,7 +39,7 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 		return err
 	}
 	p := pointFile{number: s.state.Generation, header: header{Commit: s.state.Commit, Reason: s.state.Reason, Made: time.Now()}}
-	if keptWhole || s.state.Time.IsZero() || !affected.matter() || s.repeatsLastPoint() {
+	if keptWhole || s.state.Time.IsZero() || sameFiles(s.journal.last.Sums, s.state.Sums) || s.repeatsLastPoint() {
 		p.suffix = linkSuffix
 	}
 	if len(affected) == 0 || (p.suffix == linkSuffix && len(s.chain) == 0) {

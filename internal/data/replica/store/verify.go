@@ -120,7 +120,7 @@ func (s *Store) verify(ctx context.Context) error {
 		return err
 	}
 	s.state.Sums = tree.Sums{Outline: outline}
-	s.state.Time = cmp.Or(extent.Changed, s.state.Time)
+	s.state.Time = s.state.lastChange(extent.Changed, time.Now())
 	return s.settle()
 }
 
@@ -144,6 +144,20 @@ func (s *Store) removeStaleCompanions(ctx context.Context) (removed bool, err er
 		}
 	}
 	return true, s.applier.finish()
+}
+
+// lastChange estimates when the folders got their present content. The dates of files may be any.
+func (s *state) lastChange(newestFile, now time.Time) time.Time {
+	switch {
+	case newestFile.After(now):
+		return now
+	case s.ID != "" && newestFile.Before(s.Time):
+		newestFile = s.Time
+	}
+	if s.Phase.author() && newestFile.Before(s.Started) {
+		return s.Started
+	}
+	return cmp.Or(newestFile, s.Time)
 }
 
 // phaseAfterEdit decides what becomes of the journal when somebody has changed the files. Its versions may

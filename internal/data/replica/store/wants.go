@@ -37,23 +37,25 @@ type Wants struct {
 
 // Assess marks the points that need the blocks which Wanted returns.
 func (s *Store) Assess(ctx context.Context, present *tree.Index) error {
-	if _, err := s.Wanted(ctx, present); err != nil || s.state.Anchor == nil {
+	wants, err := s.Wanted(ctx, present)
+	if err != nil || s.state.Anchor == nil {
 		return err
 	}
 	a := s.anchor
 	mark := s.state.Anchor
+	before := len(a.lacking)
 	// The search for the gap may read the whole chain. More missing blocks cannot widen one that covers it all.
 	coversAll := mark.Gap.File != "" && (len(s.chain) == 0 || mark.Gap.From <= s.chain[0].number)
-	if a.assessed > 0 && (len(a.missing) == a.assessed || (coversAll && len(a.missing) > a.assessed)) {
-		a.assessed = len(a.missing)
-		return nil
-	}
-	found, err := s.gapOf(ctx, a.missing)
-	if err == nil {
+	known := before > 0 && (len(wants.Blocks) == before || (coversAll && len(wants.Blocks) > before))
+	if !known {
+		found, err := s.gapOf(ctx, wants.Blocks)
+		if err != nil {
+			return err
+		}
 		mark.Gap = found
-		a.assessed = len(a.missing)
 	}
-	return err
+	a.lacking = wants.Blocks
+	return nil
 }
 
 // Wanted compares the anchor with the present state of the folders, which has the key of AnchorID. It returns
@@ -70,7 +72,7 @@ func (s *Store) Wanted(ctx context.Context, present *tree.Index) (Wants, error) 
 	if err != nil {
 		return Wants{}, err
 	}
-	a.missing = nil
+	var missing []Want
 	var differing []string
 	for p, e := range a.All() {
 		if now := present.Get(p); !e.Equal(now) {
@@ -90,13 +92,13 @@ func (s *Store) Wanted(ctx context.Context, present *tree.Index) (Wants, error) 
 			hash := e.Hashes.At(n)
 			// A file that was only appended to still has the beginning of its last block.
 			last := n == e.Size/tree.BlockSize
-			if a.pool.has(hash) || (last && reader.read(a.pool.key, p, n, e.Size, hash, &block)) || len(a.missing) == maxWants {
+			if a.pool.has(hash) || (last && reader.read(a.pool.key, p, n, e.Size, hash, &block)) || len(missing) == maxWants {
 				continue
 			}
-			a.missing = append(a.missing, Want{Path: name, Block: n, Size: e.Size, Hash: hash})
+			missing = append(missing, Want{Path: name, Block: n, Size: e.Size, Hash: hash})
 		}
 	}
-	return Wants{Lineage: s.AnchorID(), Since: mark.Made, Blocks: a.missing}, nil
+	return Wants{Lineage: s.AnchorID(), Since: mark.Made, Blocks: missing}, nil
 }
 
 // gapOf finds the oldest point that needs a missing block. An older one has its own content for that place.

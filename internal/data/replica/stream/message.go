@@ -59,8 +59,8 @@ type request struct {
 	Segment uint32           `json:"segment,omitempty"`
 	Commit  *store.Commit    `json:"commit,omitempty"`
 	Safe    takeover.Version `json:"safe,omitzero"`
-	// Suspect asks the receiver to keep what the next version changes.
-	Suspect bool `json:"suspect,omitempty"`
+	// Suspect asks the receiver to keep what the next version changes. It names a file for people.
+	Suspect string `json:"suspect,omitempty"`
 }
 
 type answer struct {

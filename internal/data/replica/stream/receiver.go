@@ -167,8 +167,8 @@ func (r *Receiver) receive(ctx context.Context, req request, batch []byte) error
 			return fmt.Errorf("%w: an outdated version", tree.ErrMalformed)
 		}
 	}
-	if req.Suspect {
-		err = r.Store.KeepSuspect(ctx)
+	if req.Suspect != "" {
+		err = r.Store.KeepSuspect(ctx, req.Suspect)
 	}
 	if err == nil && len(ops) > 0 {
 		err = r.Store.Receive(ctx, ops)

@@ -28,8 +28,10 @@ type Sender struct {
 	Call   func(ctx context.Context, message []byte) ([]byte, error)
 	// Progress is called after each answer, with the bytes that the receiver lacks and those of all data.
 	Progress func(missing, total int64)
-	// Suspects returns the paths that the holder's card may have spoiled. It may be nil.
+	// Suspects returns the paths that the holder's card may have spoiled, and Describe names one for people.
+	// Both may be nil.
 	Suspects func() []string
+	Describe func(path string) string
 	// Worn is true while the receiver asks for fewer versions.
 	Worn bool
 
@@ -58,10 +60,8 @@ func (s *Sender) Round(ctx context.Context, safe takeover.Version) (v capture.Ve
 			return v, false, err
 		}
 	}
-	if s.Suspects != nil && slices.ContainsFunc(s.Suspects(), s.overwrites) {
-		if err := s.flush(ctx, request{Suspect: true}); err != nil {
-			return v, false, err
-		}
+	if err := s.announceSuspect(ctx); err != nil {
+		return v, false, err
 	}
 	if err := s.sendChanges(ctx); err != nil {
 		return v, false, err
@@ -73,6 +73,17 @@ func (s *Sender) Round(ctx context.Context, safe takeover.Version) (v capture.Ve
 	}
 	err = s.flush(ctx, last)
 	return v, err == nil && len(s.todo) == 0, err
+}
+
+func (s *Sender) announceSuspect(ctx context.Context) error {
+	if s.Suspects == nil {
+		return nil
+	}
+	paths := s.Suspects()
+	if i := slices.IndexFunc(paths, s.overwrites); i >= 0 {
+		return s.flush(ctx, request{Suspect: s.Describe(paths[i])})
+	}
+	return nil
 }
 
 // overwrites reports whether the receiver is about to lose content at a path.

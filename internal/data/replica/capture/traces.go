@@ -1,0 +1,58 @@
+package capture
+
+import (
+	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+// maxTraces limits each table of traces. Beyond it they count as lost.
+const maxTraces = tree.MaxEntries
+
+// traces has what inotify has told, since the last version, of changes that are no writes. A rename or a
+// chmod gives a file a new stamp, and must not turn its damage into a version.
+type traces struct {
+	events map[string]uint32      // by path
+	moved  map[uint64]*tree.Entry // by inode: the files that have left their paths
+	lost   bool                   // some events are missing
+}
+
+func (s *scanner) noteTrace(p string, mask uint32) {
+	t := &s.traces
+	if t.events == nil {
+		t.events = map[string]uint32{}
+		t.moved = map[uint64]*tree.Entry{}
+	}
+	if len(t.events) >= maxTraces || len(t.moved) >= maxTraces {
+		t.lost = true
+		return
+	}
+	t.events[p] |= mask
+	if mask&unix.IN_MOVED_FROM == 0 {
+		return
+	}
+	note := func(p string, e *tree.Entry) {
+		if e.Is(tree.File) && t.events[p]&(unix.IN_MODIFY|unix.IN_CLOSE_WRITE) == 0 && !s.written[p] {
+			t.moved[e.Stamp.Inode] = e
+		}
+	}
+	note(p, s.get(p))
+	if s.get(p).Is(tree.Dir) {
+		for below, e := range s.all() {
+			if tree.Contains(p, below) {
+				note(below, e)
+			}
+		}
+	}
+}
+
+// touched reports whether a new date may come from touch(1), and not from a write through mmap.
+func (s *scanner) touched(p string, good *tree.Entry) bool {
+	wasDatabase := good.Stamp.Changed == 0 // whose writes have left no trace
+	return !wasDatabase && s.traces.events[p]&unix.IN_ATTRIB != 0 && s.mapped.uses[good.Stamp.Inode]&(useMapped|useDirect) == 0
+}
+
+// tracesTell reports whether each write to a file since its last read would have left an event.
+func (s *scanner) tracesTell(p string, good, found *tree.Entry) bool {
+	return !s.traces.lost && s.traces.events[p]&unix.IN_CLOSE_WRITE == 0 && !good.Stamp.Linked && !found.Stamp.Linked
+}
