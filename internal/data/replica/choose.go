@@ -109,7 +109,12 @@ func (r *Replica) carryOut(ctx context.Context, c choosing) error {
 		}
 	}
 	var refusal error
-	err = r.seize(ctx, func(s *store.Store) error {
+	err = r.seize(ctx, func(s *store.Store) (err error) {
+		if repairable := set.Holder != "" && set.Holder != set.Device; repairable && !c.Force && s.Copy().ID != c.NewID {
+			if refusal, err = refuseDamage(ctx, s); refusal != nil || err != nil {
+				return err
+			}
+		}
 		if err := prepareChoice(ctx, s, c); err != nil {
 			return err
 		}
@@ -124,6 +129,15 @@ func (r *Replica) carryOut(ctx context.Context, c choosing) error {
 		return nil
 	})
 	return cmp.Or(err, refusal)
+}
+
+// refuseDamage keeps a damaged copy from becoming the only current one while the holder can still repair it.
+func refuseDamage(ctx context.Context, s *store.Store) (refusal, err error) {
+	found, err := s.Inspect(ctx)
+	if err != nil || found.Damaged == "" || !found.Certain {
+		return nil, err
+	}
+	return fmt.Errorf("the card has damaged %s; try again after the repair", s.Folders().Abs(found.Damaged)), s.Spoil(found.Damaged)
 }
 
 func prepareChoice(ctx context.Context, s *store.Store, c choosing) error {

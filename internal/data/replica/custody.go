@@ -45,7 +45,7 @@ func (c *custody) run(ctx context.Context) {
 			c.failure = err.Error()
 			c.Log("the program and its copies go on: %v", err)
 		}
-		pause(ctx, max(custodyEvery, min(custodyShare*time.Since(began), mendFor)), nil)
+		pause(ctx, max(custodyEvery, min(custodyShare*time.Since(began), mendFor)), c.tenure.missed)
 	}
 }
 

@@ -127,6 +127,7 @@ func (r *Replica) publish() {
 	}
 	filled := own.Whole || r.store.Filled()
 	points := r.store.Points()
+	obstacle := r.store.Obstacle()
 	r.endIdleTransfers()
 	r.update(func(v *view) {
 		v.broken = nil
@@ -135,6 +136,7 @@ func (r *Replica) publish() {
 		v.extent = r.store.Extent()
 		v.notes = r.store.Notes()
 		v.points = points
+		v.obstacle = obstacle
 		v.keptSets = r.store.KeptSets()
 		v.scanned = v.set != nil && r.store.Scanned(v.set.ID)
 		v.wear = r.wear

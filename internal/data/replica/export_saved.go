@@ -136,6 +136,9 @@ func (r *Replica) readPage(ctx context.Context, _ string, request paging) (p pag
 		}
 		return err
 	})
+	if v, _ := r.look(); v.tenure != nil && errors.Is(err, store.ErrMissingBlock) {
+		signal(v.tenure.missed)
+	}
 	p.outcome = outcomeOf(err)
 	p.Later = errors.Is(err, store.ErrMissingBlock) || errors.Is(err, context.Canceled)
 	return p, nil

@@ -206,7 +206,7 @@ func (v view) notReady() error {
 	switch {
 	case v.broken != nil:
 		return v.broken
-	case v.obstacle != nil:
+	case v.obstacle != nil && v.tenure == nil:
 		return v.obstacle
 	case v.set == nil && v.setError != nil:
 		return fmt.Errorf("it waits for the cluster: %w", v.setError)

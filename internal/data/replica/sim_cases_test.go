@@ -185,6 +185,23 @@ func TestExportThatMeetsDamageLeadsToRepair(t *testing.T) {
 	})
 }
 
+func TestRestoreDoesNotSpreadDamage(t *testing.T) {
+	scene(t, setup{devices: 2}, ledger, func(w *world, _, b *device) {
+		good := w.judge.last.state
+		w.empty("notes")
+		w.settle()
+		y := w.wayTo(good, good.names()...)
+		w.flipData(b, "ledger", 10*block)
+		if w.restore(y, nil) == nil {
+			w.fail("the restore has started the program on a damaged file")
+		}
+		w.expectWarning(b, api.WarningDataDamaged)
+		w.settle()
+		w.must(w.restore(w.wayTo(good, good.names()...), nil))
+		w.expectEverywhere(good)
+	})
+}
+
 // The last commit of a file is where damage looks like a write that a power cut has torn.
 func TestDamagedHashesEndNoPointSilently(t *testing.T) {
 	for _, role := range []string{"standby", "holder"} {

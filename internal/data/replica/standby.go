@@ -114,11 +114,9 @@ func (s *standby) maintain(ctx context.Context, v view) error {
 		if err := st.Maintain(ctx); err != nil {
 			return err
 		}
-		obstacle := st.Obstacle()
 		unwatchable := capture.Probe(st.Extent().Dirs)
 		setAside := st.SetAside()
 		s.update(func(v *view) {
-			v.obstacle = obstacle
 			v.unwatchable = unwatchable
 			v.setAside = setAside
 		})

@@ -39,6 +39,7 @@ type tenure struct {
 	began   time.Time
 	source  *capture.Source
 	folders *tree.Folders
+	missed  chan struct{} // an export waits for blocks
 	revise  chan struct{} // the set may need a change
 
 	ctx         context.Context // of the tasks
@@ -69,8 +70,8 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 	now := time.Now()
 	t := &tenure{
 		Config: r.Config, maxLoss: r.MaxLoss(), began: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: make(chan struct{}, 1),
-		offer:   stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape()},
-		folders: s.Folders(), extent: s.Extent(), confirmed: map[string]uint64{},
+		offer:  stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape()},
+		missed: make(chan struct{}, 1), folders: s.Folders(), extent: s.Extent(), confirmed: map[string]uint64{},
 	}
 	for _, p := range found.Lost {
 		t.suspicions = append(t.suspicions, suspicion{p, 1})
@@ -100,7 +101,6 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 	r.update(func(v *view) {
 		v.tenure = t
 		v.stuck = nil
-		v.obstacle = nil
 	})
 	return nil
 }
@@ -111,9 +111,11 @@ func (t *tenure) locked(do func()) {
 	do()
 }
 
-func (t *tenure) wake() {
+func (t *tenure) wake() { signal(t.revise) }
+
+func signal(c chan<- struct{}) {
 	select {
-	case t.revise <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }

@@ -166,7 +166,11 @@ func (s *Store) spare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	paths, size := newestFiles(a.Index, min(spareBytes, (room+s.chainSize())/roomShare-s.chainSize()))
+	paths, size := newestFiles(a.Index, spareBytes)
+	if budget := (room+s.chainSize())/roomShare - s.chainSize(); size > budget {
+		s.state.ShortenedAt = time.Now() // the points now depend on the other devices
+		paths, size = newestFiles(a.Index, budget)
+	}
 	if len(paths) == 0 {
 		return nil
 	}

@@ -37,7 +37,7 @@ type Inspection struct {
 	Lost []string
 }
 
-// Inspect compares the folders with the stored hashes. The caller has made a Checkpoint.
+// Inspect compares the folders with the stored hashes.
 func (s *Store) Inspect(ctx context.Context) (Inspection, error) {
 	found := Inspection{Baseline: new(tree.Index), Certain: !s.state.cutOff()}
 	if err := s.ensureHashes(ctx); err != nil {
@@ -152,12 +152,15 @@ func (s *Store) Adopt(ctx context.Context, id string) error {
 		}
 	}
 	s.state.Copy = takeover.Copy{ID: id, Version: takeover.Version{}.Live(), Time: s.state.Time}
+	s.state.Ended = !s.state.cutOff() // so the stored hashes remain as certain as they were
 	return s.becomeAuthor(ctx)
 }
 
 // Own hands the folders to the program, whose run has this Live version. The caller has made a Checkpoint.
 func (s *Store) Own(ctx context.Context, live takeover.Version) error {
 	s.state.Version = live
+	s.state.Started = time.Now()
+	s.state.Ended = false
 	return s.becomeAuthor(ctx)
 }
 
@@ -173,8 +176,6 @@ func (s *Store) becomeAuthor(ctx context.Context) (err error) {
 	s.state.enter(authoring)
 	s.state.Reason = Routine
 	s.state.Sums = tree.Sums{}
-	s.state.Started = time.Now()
-	s.state.Ended = false
 	if s.state.Folders, err = s.marks(); err != nil {
 		return err
 	}

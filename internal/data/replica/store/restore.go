@@ -29,7 +29,8 @@ func (s *Store) Restore(ctx context.Context, number uint64, id string) error {
 	if err := past.complete(); err != nil {
 		return err
 	}
-	result, err := s.rehearse(ctx, past)
+	read := func(p string, n int64, b *tree.Block) error { return errors.Join(ctx.Err(), past.Read(p, n, b)) }
+	result, err := s.rehearse(past, read)
 	if err != nil {
 		return err
 	}
@@ -45,7 +46,7 @@ func (s *Store) Restore(ctx context.Context, number uint64, id string) error {
 	if err := s.emptyJournal(); err != nil {
 		return err
 	}
-	if err := s.emitRestore(ctx, past, s.journal.add); err != nil {
+	if err := s.emitRestore(past, read, s.journal.add); err != nil {
 		return err
 	}
 	restored := Commit{Copy: takeover.Copy{ID: id, Whole: true, Time: time.Now()}, Sums: result.Sums()}
@@ -99,12 +100,12 @@ func (s *Store) Restorable(ctx context.Context, number uint64) error {
 		return err
 	}
 	defer past.Close()
-	for p, e := range past.Index.All() {
-		if err := s.folders.CheckMeta(p, e.Meta); err != nil {
-			return err
-		}
+	if err := past.complete(); err != nil || !s.hashes.keyed(s.state.ID) {
+		return err
 	}
-	return past.complete()
+	// The stored hashes are some minutes old, which will do for the room.
+	_, err = s.rehearse(past, func(string, int64, *tree.Block) error { return ctx.Err() })
+	return err
 }
 
 func (p *Past) complete() error {
@@ -122,12 +123,15 @@ func (s *Store) Know(ctx context.Context, id string) error {
 	return s.Scan(ctx, id)
 }
 
+// readBlock fills b with block n of a file of a saved state.
+type readBlock func(p string, n int64, b *tree.Block) error
+
 // rehearse reads all that a restore needs, checks the room, and returns the result.
-func (s *Store) rehearse(ctx context.Context, past *Past) (*tree.Index, error) {
+func (s *Store) rehearse(past *Past, read readBlock) (*tree.Index, error) {
 	result := s.hashes.Clone()
 	var journaled int64
 	var inodes int64
-	err := s.emitRestore(ctx, past, func(op tree.Op) error {
+	err := s.emitRestore(past, read, func(op tree.Op) error {
 		journaled += int64(len(op.Data))
 		switch op.Verb {
 		case tree.Remove:
@@ -152,7 +156,7 @@ func (s *Store) rehearse(ctx context.Context, past *Past) (*tree.Index, error) {
 	return result, s.fitReplay(need, errNeeds)
 }
 
-func (s *Store) emitRestore(ctx context.Context, past *Past, emit func(tree.Op) error) error {
+func (s *Store) emitRestore(past *Past, read readBlock, emit func(tree.Op) error) error {
 	target := past.Index.Clone()
 	for p := range past.Index.All() {
 		if s.excluded(p) {
@@ -166,7 +170,7 @@ func (s *Store) emitRestore(ctx context.Context, past *Past, emit func(tree.Op) 
 	}
 	var block tree.Block
 	return differences(s.hashes.Index, target, past.Partial, emit, func(p string, e *tree.Entry, n int64) error {
-		if err := errors.Join(ctx.Err(), past.Read(p, n, &block)); err != nil {
+		if err := read(p, n, &block); err != nil {
 			return err
 		}
 		return emit(writeOf(p, e.Meta, n, &block))

@@ -35,7 +35,10 @@ func free(dir string) (all demand, forUsers int64, err error) {
 	forUsers = int64(st.Bavail) * int64(st.Bsize)
 	all = demand{bytes: forUsers, inodes: int64(min(st.Ffree, math.MaxInt32))}
 	if os.Geteuid() == 0 {
-		all.bytes = int64(st.Bfree) * int64(st.Bsize)
+		// ext4 counts blocks as free that it gives to nobody: 2 % of the device, up to 4,096. Blocks lacks the
+		// overhead of the file system, and a few more blocks stay unused, so this takes more.
+		withheld := min(st.Blocks/30, 4096+256)
+		all.bytes = max(forUsers, (int64(st.Bfree)-int64(withheld))*int64(st.Bsize))
 	}
 	if st.Files == 0 { // btrfs and others have no limit
 		all.inodes = math.MaxInt32

@@ -221,7 +221,7 @@ func (s *Store) beginReplay(ctx context.Context) error {
 	if err == nil && s.state.Phase != tainted {
 		err = s.preserve(ctx, affected)
 	}
-	if damage, ok := errors.AsType[damageError](err); ok {
+	if damage, ok := errors.AsType[damageError](err); ok && !s.state.Phase.unique() {
 		s.noteDamage(s.folders.Abs(damage.path))
 		err = s.disown(Damaged, tainted)
 	}
@@ -289,7 +289,7 @@ func (s *Store) spoilReplay(found *tree.Index) error {
 // count as current any more.
 func (s *Store) loseJournal() error {
 	s.noteDamage(s.path(journalName))
-	if s.state.Replaying > 0 {
+	if s.state.Replaying > 0 || !s.hashesFit() { // nothing can vouch for the folders either
 		if err := s.disown(Damaged, foreign); err != nil {
 			return err
 		}

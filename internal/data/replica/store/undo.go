@@ -84,7 +84,7 @@ func (s *Store) emitEntry(p string, meta tree.Meta, wanted func(block int64) boo
 	}
 	defer file.Close()
 	var known *tree.Entry
-	if s.hashesFit() && !s.state.Phase.unique() {
+	if s.hashesFit() && !s.restoring { // a person may restore because of the damage
 		known = s.hashes.Get(p)
 	}
 	key := tree.KeyOf(s.hashes.id)

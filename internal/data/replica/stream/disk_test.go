@@ -95,6 +95,9 @@ func TestFullDiskAndIdleFolder(t *testing.T) {
 	if err := writeAt(card.Dir+"/other", 0, make([]byte, 16<<20)); err == nil {
 		t.Fatal("another program could not fill the disk")
 	}
+	if err := p.store.Obstacle(); !errors.Is(err, store.ErrFull) {
+		t.Errorf("the standby counts as ready: %v", err)
+	}
 	p.close()
 	if s, err := store.Open(t.Context(), p.config); err == nil {
 		s.Close() // ext4 had a block left

@@ -298,3 +298,16 @@ func FuzzReceiver(f *testing.F) {
 		}
 	})
 }
+
+// Otherwise the first capture would take the damage of a large file for a write.
+func TestChoiceKeepsTheHashesCertain(t *testing.T) {
+	p := newPair(t, t.TempDir())
+	check(t, writeAt(p.from+"/db", 0, []byte("one")))
+	p.connect()
+	p.converge()
+	check(t, p.store.Adopt(t.Context(), dataID+".chosen"))
+	p.reopen()
+	if found, err := p.store.Inspect(t.Context()); err != nil || !found.Certain || found.Baseline.Get("0/db") == nil {
+		t.Errorf("%+v, %v", found, err)
+	}
+}
