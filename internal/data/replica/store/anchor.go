@@ -31,7 +31,9 @@ type anchorMark struct {
 	HashesID string `json:"hashes_id"`
 	// HashesEnd is the end of its commit in anchorHashesName, which is a second name of the file of hashes.
 	HashesEnd int64 `json:"hashes_end"`
-	Hidden    bool  `json:"hidden,omitempty"`
+	// PoolEnd is a size up to which the pool was flushed.
+	PoolEnd int64 `json:"pool_end,omitempty"`
+	Hidden  bool  `json:"hidden,omitempty"`
 }
 
 type anchor struct {
@@ -128,6 +130,10 @@ func (s *Store) loadAnchor(ctx context.Context) (*anchor, error) {
 	case h.end != mark.HashesEnd || !sameFiles(h.Sums(), mark.Sums):
 		s.noteDamage(s.path(anchorHashesName))
 	default:
+		if a.end < mark.PoolEnd {
+			s.noteDamage(s.path(anchorBlocksName))
+			mark.PoolEnd = a.end
+		}
 		s.anchor = a
 		return a, nil
 	}
@@ -153,6 +159,7 @@ func (s *Store) addToPool(ctx context.Context, a *anchor, size int64, fill func(
 		return fmt.Errorf("save blocks for the restore points: %w", err)
 	}
 	a.end, err = a.pool.add(context.WithoutCancel(ctx), s.poolFile(), a.end, func(tree.Op, uint64) {})
+	s.state.Anchor.PoolEnd = a.end
 	return err
 }
 
