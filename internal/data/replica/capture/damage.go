@@ -101,7 +101,8 @@ func identify(file *os.File) fileID {
 	}
 	var st unix.Stat_t
 	_ = unix.Fstat(int(file.Fd()), &st) // it does not fail for an open file
-	return fileID{major: unix.Major(st.Dev), minor: unix.Minor(st.Dev), inode: st.Ino}
+	device := uint64(st.Dev)            // it has 32 bits on MIPS
+	return fileID{major: unix.Major(device), minor: unix.Minor(device), inode: st.Ino}
 }
 
 // attach notes which file is at a path now.
