@@ -67,7 +67,14 @@ func TestUpgradeOfData(t *testing.T) {
 	})
 
 	upgrade(two)
-	old := two.savedStates("notes")
+	var old []replica.Saved
+	// The device may be missing from one answer, as its agent has just restarted.
+	lab.Eventually(t, "the kept files and the restore point are listed", time.Minute, func() error {
+		if old = two.savedStates("notes"); len(old) < 2 {
+			return fmt.Errorf("%+v", old)
+		}
+		return nil
+	})
 	write(one, "list", "milk, eggs, tea")
 	moveTo(two, "milk, eggs, tea")
 	write(two, "list", "tea, and more of it")

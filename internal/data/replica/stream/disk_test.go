@@ -95,6 +95,14 @@ func TestFullDiskAndIdleFolder(t *testing.T) {
 	if err := writeAt(card.Dir+"/other", 0, make([]byte, 16<<20)); err == nil {
 		t.Fatal("another program could not fill the disk")
 	}
+	// ext4 reserves more for a delayed write than it takes in the end, so only allocation fills the card.
+	card.Written()
+	other, err := os.OpenFile(card.Dir+"/other", os.O_WRONLY, 0)
+	check(t, err)
+	for at := int64(0); syscall.Fallocate(int(other.Fd()), 0, at, 4096) == nil; {
+		at += 4096
+	}
+	check(t, other.Close())
 	if err := p.store.Obstacle(); !errors.Is(err, store.ErrFull) {
 		t.Errorf("the standby counts as ready: %v", err)
 	}
