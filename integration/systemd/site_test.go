@@ -61,7 +61,7 @@ func newSite(t testing.TB, suite string) *site {
 	installed := slices.Concat(packages, []string{"mosquitto", "mosquitto-clients", "redis-server", "nginx", "postgresql", "curl"})
 	if s.docker {
 		installed = append(installed, "docker.io", "docker-cli", "docker-compose", "iptables", "busybox-static", "sqlite3", "nodejs", "unbound",
-			"mariadb-server", "samba", "smbclient", "acl")
+			"mariadb-server", "samba", "smbclient", "acl", "libpam-systemd")
 	}
 	script := siteScript
 	if s.docker {

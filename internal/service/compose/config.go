@@ -107,44 +107,6 @@ func Resolve(ctx context.Context, spec service.Spec) ([]byte, error) {
 	return nil, fmt.Errorf("read %s: %w", spec.Compose, err)
 }
 
-// confine puts the containers of a resolved configuration under a service.
-func confine(resolved []byte, name string) ([]byte, error) {
-	var project map[string]any
-	decoder := json.NewDecoder(bytes.NewReader(resolved))
-	decoder.UseNumber()
-	if err := decoder.Decode(&project); err != nil {
-		return nil, fmt.Errorf("read the output of docker compose config: %w", err)
-	}
-	parts := section(project, "services")
-	if len(parts) == 0 {
-		return nil, errors.New("the Compose file has no services")
-	}
-	for key := range parts {
-		part := section(parts, key)
-		policy, _ := part["restart"].(string)
-		labels := section(part, "labels")
-		labels[labelService] = name
-		labels[labelRestart] = policy
-		part["restart"] = "no"
-		part["cgroup_parent"] = service.Slice(name)
-		delete(part, "profiles") // only the enabled ones are in the output
-		if deploy, ok := part["deploy"].(map[string]any); ok {
-			delete(deploy, "restart_policy")
-		}
-	}
-	return json.MarshalIndent(project, "", "  ")
-}
-
-// section returns an object within an object, and adds it if it is absent.
-func section(parent map[string]any, key string) map[string]any {
-	child, ok := parent[key].(map[string]any)
-	if !ok {
-		child = map[string]any{}
-		parent[key] = child
-	}
-	return child
-}
-
 // config has the parts of a resolved configuration that this package reads.
 type config struct {
 	Name     string
@@ -156,13 +118,15 @@ type config struct {
 // part is a service in the sense of Compose.
 type part struct {
 	Image     string
-	StopGrace string `json:"stop_grace_period"`
+	Labels    map[string]string
+	DependsOn map[string]struct{ Condition string } `json:"depends_on"`
+	StopGrace string                                `json:"stop_grace_period"`
 	Devices   []device
 	Scale     *int
 	Deploy    struct{ Replicas *int }
 	Volumes   []struct {
-		Type, Source string
-		ReadOnly     bool `json:"read_only"`
+		Type, Source, Target string
+		ReadOnly             bool `json:"read_only"`
 	}
 }
 

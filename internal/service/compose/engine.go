@@ -9,7 +9,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/url"
 	"time"
 )
 
@@ -61,33 +60,6 @@ func get[T any](ctx context.Context, path string) (value T, err error) {
 }
 
 type engineInfo struct{ CgroupDriver, DockerRootDir string }
-
-// container is a row of the engine's list.
-type container struct {
-	ID     string
-	State  string // created, running, paused, restarting, exited, ...
-	Status string // such as "Up 5 seconds (unhealthy)" or "Exited (1) 2 seconds ago"
-	Labels map[string]string
-	Mounts []struct{ Type, Name, Source string }
-}
-
-func (c container) alive() bool {
-	return c.State == "running" || c.State == "paused" || c.State == "restarting"
-}
-
-// filter selects the containers of the project, without those of `docker compose run`.
-func (p *Project) filter(events ...string) string {
-	filters := map[string][]string{"label": {labelProject + "=" + p.config.Name, labelOneOff + "=False"}}
-	if len(events) > 0 {
-		filters["event"] = events
-	}
-	text, _ := json.Marshal(filters) // texts always encode
-	return "filters=" + url.QueryEscape(string(text))
-}
-
-func (p *Project) containers(ctx context.Context) ([]container, error) {
-	return get[[]container](ctx, "/containers/json?all=true&"+p.filter())
-}
 
 // Watch implements service.Resource.
 func (p *Project) Watch(ctx context.Context, changed func()) {

@@ -224,3 +224,12 @@ func (d *Device) showCopy(b api.Standby) bool {
 	}
 	return copying
 }
+
+func (d *draft) noteFolders(survey service.Survey) {
+	for _, folder := range survey.Folders {
+		resolved, _ := filepath.EvalSymlinks(folder) // it may not exist yet
+		if !slices.ContainsFunc(service.Folders(d.Spec), func(moves string) bool { return service.Within(folder, moves) || service.Within(resolved, moves) }) {
+			d.note("the data in %s stays behind at a failover. A folder moves along with --data.", folder)
+		}
+	}
+}

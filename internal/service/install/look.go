@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -47,7 +46,8 @@ func (d *Device) look(ctx context.Context, draft *draft) error {
 		draft.Yields = !slices.ContainsFunc(surveys, func(s service.Survey) bool { return s.Active })
 	}
 	for _, survey := range surveys {
-		draft.noteSurvey(survey)
+		draft.noteFolders(survey)
+		draft.noteDevices(survey)
 	}
 	if draft.Spec.Socket {
 		draft.note("its units may use the agent's socket, and so read the invitation. To end that: sudo edgeraft service add %s --allow-socket=false", draft.Spec.Name)
@@ -136,13 +136,7 @@ func (d *draft) survey(ctx context.Context) (surveys []service.Survey, err error
 	return append(surveys, survey), err
 }
 
-func (d *draft) noteSurvey(survey service.Survey) {
-	for _, folder := range survey.Folders {
-		resolved, _ := filepath.EvalSymlinks(folder) // it may not exist yet
-		if !slices.ContainsFunc(service.Folders(d.Spec), func(moves string) bool { return service.Within(folder, moves) || service.Within(resolved, moves) }) {
-			d.note("the data in %s stays behind at a failover. A folder moves along with --data.", folder)
-		}
-	}
+func (d *draft) noteDevices(survey service.Survey) {
 	for _, device := range survey.Devices {
 		if err := service.Missing([]string{device}); err != nil {
 			d.note("%v, so this device cannot run the service yet.", err)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
-	"github.com/edgeraft/edgeraft/internal/service/systemd"
+	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -102,7 +102,7 @@ func (r *run) watch(ctx context.Context) error {
 		if c.Phase == service.Failed {
 			return errors.New(c.Detail)
 		}
-		if over, err := halt.judge(c.Phase == service.Halted, time.Now(), systemd.PackagesChanging); over {
+		if over, err := halt.judge(c.Phase == service.Halted, time.Now(), dpkg.Changing); over {
 			return err
 		}
 		if p := (runner.Progress{Up: c.Phase == service.Up, Detail: c.Detail}); p != told {

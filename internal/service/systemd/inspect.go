@@ -3,7 +3,6 @@ package systemd
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -99,29 +98,6 @@ func (d Description) Refusal() error {
 	return nil
 }
 
-// dataFolders guesses where a unit keeps its data: where it says so, and where Debian puts it.
-func dataFolders(p *properties, name string) []string {
-	const state = "/var/lib"
-	base, _, _ := strings.Cut(strings.TrimSuffix(name, ".service"), "@")
-	folders := []string{filepath.Join(state, base)}
-	for _, dir := range property[[]string](p, "Service", "StateDirectory") {
-		folders = append(folders, filepath.Join(state, dir))
-	}
-	for _, dir := range property[[]string](p, "Service", "ReadWritePaths") {
-		if dir = strings.TrimLeft(dir, "-+"); service.Within(dir, state) || service.Within(dir, "/srv") {
-			folders = append(folders, dir)
-		}
-	}
-	if dir := strings.TrimLeft(property[string](p, "Service", "WorkingDirectory"), "-!"); filepath.IsAbs(dir) {
-		folders = append(folders, filepath.Join(dir, "data"))
-	}
-	slices.Sort(folders)
-	return slices.DeleteFunc(slices.Compact(folders), func(dir string) bool {
-		info, err := os.Stat(dir)
-		return err != nil || !info.IsDir()
-	})
-}
-
 // devices returns the device files that a unit requires, or names in its commands or variables.
 func devices(p *properties, commands []execCommand) []string {
 	words := property[[]string](p, "Service", "Environment")
@@ -156,7 +132,9 @@ func (u *Unit) Inspect(ctx context.Context) (version string, err error) {
 	if p.err != nil {
 		return "", fmt.Errorf("ask systemd for %s: %w", u.Name, p.err)
 	}
-	version = u.version.of(ctx, file)
+	if pkg := u.owner.Of(ctx, file); pkg.Name != "" {
+		version = pkg.Name + " " + pkg.Version
+	}
 	if slice != u.Slice {
 		return version, fmt.Errorf("%s is not in %s: edgeraft's drop-in is missing or overridden", u.Name, u.Slice)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
+	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
 )
 
 const (
@@ -27,7 +28,7 @@ type Unit struct {
 	// Slice is the slice in which the unit must run.
 	Slice string
 
-	version packageVersion
+	owner dpkg.Owner
 }
 
 // Start implements service.Resource. The unit's own TimeoutStartSec= applies.
