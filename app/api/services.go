@@ -14,6 +14,9 @@ type ServiceSpec struct {
 	Check      string   `json:"check,omitempty"`       // health check: a URL or a shell command
 	Socket     bool     `json:"socket,omitempty"`      // the units may use the agent's socket
 
+	// Project is absent if a plain `docker compose up` by root starts the project. ComposeSum covers it.
+	Project *ComposeProject `json:"project,omitempty"`
+
 	// All devices follow these fields by themselves.
 	Address  string `json:"address,omitempty"` // virtual IP with its network
 	TTLMS    int64  `json:"ttl_ms,omitempty"`  // 0: the agent's default
@@ -25,8 +28,23 @@ type ServiceSpec struct {
 	MaxLossMS    int64 `json:"max_loss_ms,omitempty"` // 0: one minute
 	DataOverMQTT bool  `json:"data_over_mqtt,omitempty"`
 
+	// Meant has the paths, variables and programs in which the devices differ on purpose.
+	Meant []string `json:"meant,omitempty"`
+
 	// Version is the index of the last change. PUT needs the present one, or 0 for a new service.
 	Version uint64 `json:"version,omitempty"`
+}
+
+// ComposeProject says how a project is started. An empty field stands for the default of Compose.
+type ComposeProject struct {
+	Name      string   `json:"name,omitempty"`
+	Files     []string `json:"files,omitempty"` // all of them, in order
+	Directory string   `json:"directory,omitempty"`
+	EnvFiles  []string `json:"env_files,omitempty"`
+	Profiles  []string `json:"profiles,omitempty"`
+	// User and Home are the values of $USER and of $HOME and "~" in the files.
+	User string `json:"user,omitempty"`
+	Home string `json:"home,omitempty"`
 }
 
 // ServiceOrder is the answer to GET /v1/services/NAME: all that the supervisor on this device follows.
@@ -63,6 +81,8 @@ type Standby struct {
 	Reason     string        `json:"reason,omitempty"` // why it is not ready
 	Data       *DataProgress `json:"data,omitempty"`
 	Version    string        `json:"version,omitempty"`
+	// Differs names an older program or other configuration than the holder's. Such a standby goes last.
+	Differs string `json:"differs,omitempty"`
 }
 
 // ServiceWarning is a fault of a service on one device that needs a person, but does not stop the service.
@@ -84,6 +104,7 @@ type ProgramReport struct {
 	Restart  bool             `json:"restart,omitempty"` // the program is to run all the time
 	Data     *DataReport      `json:"data,omitempty"`
 	Version  string           `json:"version,omitempty"`
+	Differs  string           `json:"differs,omitempty"` // as in Standby
 	Warnings []ServiceWarning `json:"warnings,omitempty"`
 }
 

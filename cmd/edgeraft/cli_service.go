@@ -81,6 +81,7 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 	address := fs.String("ip", "", "a virtual IP `ADDRESS`, such as 192.168.1.5, that moves with the service")
 	ttl := durationFlag(fs, "ttl", 0, ttlHelp)
 	prefer := fs.String("prefer", "", preferHelp)
+	meant := listFlag(fs, "accept", "a `PATH`, variable or program in which the devices differ on purpose; each use adds one")
 	follow := fs.Bool("follow", false, "accept later definitions on this device without a person; any member then decides what root runs here")
 	return func() install.Options {
 		return install.Options{
@@ -93,6 +94,7 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 			TTL:     ifGiven(fs, "ttl", ttl),
 			Prefer:  ifGiven(fs, "prefer", prefer),
 			Follow:  ifGiven(fs, "follow", follow),
+			Meant:   ifGiven(fs, "accept", meant),
 
 			Data:         ifGiven(fs, "data", data.folders),
 			Exclude:      ifGiven(fs, "exclude", data.exclude),

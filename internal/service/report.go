@@ -21,6 +21,7 @@ const (
 func Clip(r api.ProgramReport) api.ProgramReport {
 	r.Detail = clip(r.Detail)
 	r.Version = clip(r.Version)
+	r.Differs = clip(r.Differs)
 	r.Warnings = clipWarnings(r.Warnings)
 	if r.Data != nil {
 		data := *r.Data

@@ -11,6 +11,7 @@
 package service
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -33,6 +34,7 @@ const (
 	MaxServices = 128
 	MaxUnits    = 16 // of one service
 	MaxFolders  = 16 // of one service
+	MaxMeant    = 32 // of one service
 )
 
 // unitName matches the name of a service of systemd that is no template (systemd.unit(5)).
@@ -49,6 +51,8 @@ func Validate(s Spec) error {
 		return errors.New("it needs a unit or a Compose file")
 	case len(s.Units) > MaxUnits || len(s.Files) > MaxFolders:
 		return fmt.Errorf("it may have %d units and %d folders", MaxUnits, MaxFolders)
+	case len(s.Meant) > MaxMeant:
+		return fmt.Errorf("it may have %d accepted differences; accept a folder in place of its files", MaxMeant)
 	case s.Stopped && s.PinnedTo != "":
 		return fmt.Errorf("it cannot be pinned and stopped at once; see: edgeraft service status %s", s.Name)
 	case strings.ContainsAny(s.Check, "\r\x00"):
@@ -67,6 +71,9 @@ func Validate(s Spec) error {
 	paths := Folders(s)
 	if s.Compose != "" {
 		paths = append(paths, s.Compose)
+	}
+	if p := s.Project; p != nil {
+		paths = slices.Concat(paths, p.Files, p.EnvFiles, []string{cmp.Or(p.Directory, "/"), cmp.Or(p.Home, "/")})
 	}
 	for _, path := range paths {
 		if !filepath.IsAbs(path) || filepath.Clean(path) != path || strings.ContainsFunc(path, unicode.IsControl) {
@@ -146,7 +153,11 @@ func Flags(s Spec) (flags []string) {
 	if !slices.Equal(s.Units, []string{s.Name + ".service"}) {
 		flag("unit", s.Units...)
 	}
-	flag("compose", s.Compose)
+	if s.Project != nil && len(s.Project.Files) > 0 {
+		flag("compose", s.Project.Files...)
+	} else {
+		flag("compose", s.Compose)
+	}
 	flag("check", s.Check)
 	flag("files", s.Files...)
 	flag("data", s.Data...)
@@ -157,6 +168,7 @@ func Flags(s Spec) (flags []string) {
 	if s.DataOverMQTT {
 		flags = append(flags, "--data-over-mqtt")
 	}
+	flag("accept", s.Meant...)
 	flag("ip", s.Address)
 	flag("prefer", s.Prefer)
 	if s.TTLMS != 0 {

@@ -2,6 +2,7 @@ package install
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -25,6 +26,8 @@ type Options struct {
 	TTL     *time.Duration
 	Prefer  *string
 	Follow  *bool
+	// Meant adds to its list, like Files.
+	Meant *[]string
 
 	// Data and Exclude add to their lists, like Files.
 	Data, Exclude *[]string
@@ -63,6 +66,9 @@ func (o Options) applyTo(a *service.Accepted) (err error) {
 			return err
 		}
 	}
+	if o.Meant != nil {
+		spec.Meant = addMeant(spec.Meant, *o.Meant)
+	}
 	if err := o.applyData(spec); err != nil {
 		return err
 	}
@@ -88,6 +94,21 @@ func addFolders(present, given []string) ([]string, error) {
 		}
 	}
 	return folders, nil
+}
+
+func addMeant(present, given []string) []string {
+	meant := slices.Clone(present)
+	for _, subject := range given {
+		if filepath.IsAbs(subject) {
+			subject = filepath.Clean(subject)
+		}
+		if subject == "" {
+			meant = nil
+		} else if !slices.Contains(meant, subject) {
+			meant = append(meant, subject)
+		}
+	}
+	return meant
 }
 
 func unitName(name string) string { return strings.TrimSuffix(name, ".service") + ".service" }
