@@ -46,8 +46,8 @@ var serviceAddCommand = command{
 			switch {
 			case !*all && len(inv.args) == 0:
 				return usageError{"an argument is missing: edgeraft service add SERVICE"}
-			case *all && (len(inv.args) > 0 || o != install.Options{Follow: o.Follow}):
-				return usageError{"--all takes no name, and no other option than --follow and --if-more-data"}
+			case *all && (len(inv.args) > 0 || o != install.Options{Follow: o.Follow, DryRun: o.DryRun}):
+				return usageError{"--all takes no name, and no other option than --follow, --dry-run and --if-more-data"}
 			}
 			if o.Check != nil {
 				if err := runner.ValidateCheck(*o.Check); err != nil {
@@ -73,7 +73,8 @@ var serviceAddCommand = command{
 // defineServiceFlags returns a function that has the given options once the flags are parsed.
 func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 	units := listFlag(fs, "unit", "a systemd `UNIT` of the service; several start in this order (default: the unit SERVICE)")
-	compose := fs.String("compose", "", "a Compose `FILE`, whose project starts after the units")
+	compose := listFlag(fs, "compose", "a Compose `FILE`, whose project starts after the units; several are merged in this order")
+	dryRun := fs.Bool("dry-run", false, "print what the command would do, and change nothing")
 	files := listFlag(fs, "files", "a `FOLDER` whose small files move with the service; each use adds one")
 	data := defineDataFlags(fs, "; auto: its volumes or its StateDirectory")
 	check := fs.String("check", "", checkHelp)
@@ -85,6 +86,7 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 	follow := fs.Bool("follow", false, "accept later definitions on this device without a person; any member then decides what root runs here")
 	return func() install.Options {
 		return install.Options{
+			DryRun:  *dryRun,
 			Units:   ifGiven(fs, "unit", units),
 			Compose: ifGiven(fs, "compose", compose),
 			Files:   ifGiven(fs, "files", files),
@@ -137,7 +139,7 @@ func (inv *invocation) onDevice(ctx context.Context, act func(context.Context, *
 		return err
 	}
 	return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
-		device := &install.Device{Cluster: inv.cluster(agent)}
+		device := install.NewDevice(inv.cluster(agent))
 		device.Progress, device.Say = inv.progressBar(device.Say)
 		return act(ctx, device)
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
@@ -48,6 +49,11 @@ func printService(out io.Writer, s api.Service) {
 		switch {
 		case !b.Ready:
 			line("  %s: not ready: %s", b.DeviceName, b.Reason)
+			if s.Spec != nil && strings.HasPrefix(b.Reason, service.FailedHere) {
+				line("    It is ready again when its program or configuration changes, or after you type there: sudo edgeraft service add %s", s.Name)
+			}
+		case b.Differs != "":
+			line("  %s: %s, but goes last: %s", b.DeviceName, ready, b.Differs)
 		case b.Version != "" && s.Version != "" && b.Version != s.Version:
 			line("  %s: %s, with %s in place of %s", b.DeviceName, ready, b.Version, s.Version)
 		default:

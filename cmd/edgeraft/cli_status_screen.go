@@ -168,7 +168,7 @@ func printServices(out io.Writer, status api.Status, now time.Time, width int) {
 		if s.Detail != "" {
 			fmt.Fprintln(out, fold(s.Detail, "  ", width))
 		}
-		for _, note := range service.NotReady(s) {
+		for _, note := range append(service.Unequal(s), service.NotReady(s)...) {
 			fmt.Fprintln(out, fold(note, "  ", width))
 		}
 	}

@@ -40,9 +40,15 @@ func ComposeFile(name string) string { return filepath.Join(AcceptedDir, name, "
 // PinFile returns the path of the file that exists while a service is pinned to this device.
 func PinFile(name string) string { return filepath.Join(AcceptedDir, name, "pin.json") }
 
+// ReferenceFile returns the path of the holder's profile on a standby.
+func ReferenceFile(name string) string { return filepath.Join(AcceptedDir, name, "holder.json") }
+
 // AcceptedNames returns the names of this device's services. Every user may call it.
-func AcceptedNames() []string {
-	names, _ := filepath.Glob(AcceptedFile("*")) // the pattern is valid
+func AcceptedNames() []string { return Root("").AcceptedNames() }
+
+// AcceptedNames returns the names of the services below the root.
+func (r Root) AcceptedNames() []string {
+	names, _ := filepath.Glob(r.Path(AcceptedFile("*"))) // the pattern is valid
 	for i, path := range names {
 		names[i] = filepath.Base(strings.TrimSuffix(path, acceptedName))
 	}
@@ -50,11 +56,14 @@ func AcceptedNames() []string {
 }
 
 // LoadAccepted reads an accepted definition. Without one, the error wraps fs.ErrNotExist.
-func LoadAccepted(name string) (Accepted, error) {
+func LoadAccepted(name string) (Accepted, error) { return Root("").LoadAccepted(name) }
+
+// LoadAccepted reads an accepted definition below the root.
+func (r Root) LoadAccepted(name string) (Accepted, error) {
 	if err := lock.CheckName(name); err != nil {
 		return Accepted{}, err
 	}
-	a, err := ReadAccepted(AcceptedFile(name))
+	a, err := ReadAccepted(r.Path(AcceptedFile(name)))
 	if err != nil {
 		return Accepted{}, fmt.Errorf("read the accepted definition of %s: %w", name, err)
 	}

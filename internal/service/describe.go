@@ -29,7 +29,7 @@ func DescribeStandbys(s api.Service) string {
 	if ready := Ready(s); len(ready) > 0 {
 		parts = append(parts, "ready: "+strings.Join(ready, ", "))
 	}
-	return cmp.Or(strings.Join(append(parts, NotReady(s)...), "; "), "no standby")
+	return cmp.Or(strings.Join(slices.Concat(parts, Unequal(s), NotReady(s)), "; "), "no standby")
 }
 
 // Ready returns the names of the standbys that would take the service over.
@@ -40,6 +40,16 @@ func Ready(s api.Service) (names []string) {
 		}
 	}
 	return names
+}
+
+// Unequal returns a line for each ready standby that differs from the holder.
+func Unequal(s api.Service) (lines []string) {
+	for _, b := range s.Standbys {
+		if b.Ready && b.Differs != "" {
+			lines = append(lines, b.DeviceName+" goes last: "+b.Differs)
+		}
+	}
+	return lines
 }
 
 // NotReady returns a line for each other standby, with its reason.

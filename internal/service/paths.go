@@ -37,3 +37,9 @@ func GateDropIn(unit string) string {
 func WrapperDropIn(unit string) string {
 	return filepath.Join(UnitDir, unit+".d", "zz-edgeraft-lock.conf")
 }
+
+// Root is the folder below which the files of services lie. It is "" on a device.
+type Root string
+
+// Path returns the place of one of the paths of this package.
+func (r Root) Path(path string) string { return string(r) + path }

@@ -4,6 +4,9 @@ import (
 	"context"
 	"fmt"
 	"os"
+
+	"github.com/edgeraft/edgeraft/internal/service/conffile"
+	"github.com/edgeraft/edgeraft/internal/service/profile"
 )
 
 // Resource is a part of a service that systemd or Docker runs.
@@ -16,8 +19,9 @@ type Resource interface {
 	Condition(ctx context.Context) (Condition, error)
 	// Watch calls changed whenever the Condition may have changed, until ctx ends.
 	Watch(ctx context.Context, changed func())
-	// Inspect returns the installed version, and the reason why a Start would fail or be unsafe.
-	Inspect(ctx context.Context) (version string, err error)
+	// Inspect describes the resource as it is installed. The error is a reason why a Start would fail or
+	// be unsafe; the Inspection then has what is known.
+	Inspect(ctx context.Context, files *conffile.Reader) (Inspection, error)
 	// Logs returns the last lines of the resource's output.
 	Logs(ctx context.Context, lines int) ([]byte, error)
 }
@@ -54,4 +58,11 @@ func Missing(paths []string) error {
 		}
 	}
 	return nil
+}
+
+// Inspection is the result of a supervisor's regular look at a Resource.
+type Inspection struct {
+	Parts []profile.Part
+	// Faults has the reasons for which `service add` would refuse the resource. It runs all the same.
+	Faults profile.Differences
 }

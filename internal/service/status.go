@@ -47,6 +47,11 @@ func HasStandby(s api.Service) bool {
 	return slices.ContainsFunc(s.Standbys, func(b api.Standby) bool { return b.Ready })
 }
 
+// HasEqualStandby reports whether a device would take the service over as it runs now.
+func HasEqualStandby(s api.Service) bool {
+	return slices.ContainsFunc(s.Standbys, func(b api.Standby) bool { return b.Ready && b.Differs == "" })
+}
+
 // Assessor derives the state of all services. It is safe for concurrent use.
 type Assessor struct {
 	mu    sync.Mutex
@@ -141,7 +146,7 @@ func assess(spec *Spec, l api.Lock, devices []Device) Status {
 		}
 		s.Permanent = s.Permanent || report.Restart
 		if report.State == api.ServiceFailing {
-			failure = report.Detail
+			failure = failureOf(report)
 		}
 		if report.Data != nil {
 			report.Warnings = slices.Concat(report.Warnings, report.Data.Warnings)
@@ -180,9 +185,9 @@ func heldState(l api.Lock, holder Device, supervised bool) (state, detail string
 		return api.ServiceUnknown, "it was stopped here, because this device has no quorum"
 	case l.State != api.LockHeld || !holder.Alive:
 		return api.ServiceUnknown, "no word from its device"
-	case report.Token == l.Token:
-		return report.State, report.Detail
 	case report.State == api.ServiceFailing:
+		return report.State, failureOf(report)
+	case report.Token == l.Token:
 		return report.State, report.Detail
 	case report.State == StateWrapped || (!supervised && !report.Restart):
 		return api.ServiceRunning, "" // a program with a lock of its own, which tells nothing more
@@ -190,11 +195,19 @@ func heldState(l api.Lock, holder Device, supervised bool) (state, detail string
 	return api.ServiceStarting, ""
 }
 
+// failureOf returns the last error of a program, and the difference of its device, which may be the cause.
+func failureOf(report api.ProgramReport) string {
+	if report.Differs == "" {
+		return report.Detail
+	}
+	return report.Differs + "; " + report.Detail
+}
+
 // standby describes a device that does not hold the lock. ok is false if it does not have the service.
 func standby(d Device, name string) (b api.Standby, ok bool) {
 	report := d.Reports[name]
 	waits := slices.Contains(d.Waits, name)
-	b = api.Standby{Device: d.ID, DeviceName: d.Name, Version: report.Version}
+	b = api.Standby{Device: d.ID, DeviceName: d.Name, Version: report.Version, Differs: report.Differs}
 	switch {
 	case report.State == "" && !waits:
 		return b, false
@@ -205,7 +218,7 @@ func standby(d Device, name string) (b api.Standby, ok bool) {
 	case report.State == api.ProgramNotReady:
 		b.Reason = report.Detail
 	case report.State == api.ServiceFailing:
-		b.Reason = FailedHere + report.Detail
+		b.Reason = FailedHere + failureOf(report)
 	case report.State == api.ProgramStandby || waits:
 		b.Ready = true
 	default:

@@ -152,6 +152,32 @@ func standbyNotReady(_ *Facts, s service.Status) []found {
 	return []found{{text: "Not all standbys of " + s.Name + " are ready.", detail: why, next: showService(s)}}
 }
 
+// unequal returns a finding about the ready standbys that differ from the holder.
+func unequal(s service.Status, text string) []found {
+	lines := service.Unequal(s.Service)
+	if len(lines) == 0 || s.State != api.ServiceRunning {
+		return nil
+	}
+	return []found{{
+		text: text, detail: strings.Join(lines, ". ") + ". Upgrade the standby, or copy the configuration there.",
+		next: "sudo edgeraft service add " + s.Name + " --accept NAME   (if the file, variable or program NAME is meant to differ)",
+	}}
+}
+
+func noEqualStandby(_ *Facts, s service.Status) []found {
+	if service.HasEqualStandby(s.Service) {
+		return nil
+	}
+	return unequal(s, "No standby would run "+s.Name+" as it runs now.")
+}
+
+func standbyDiffers(_ *Facts, s service.Status) []found {
+	if !service.HasEqualStandby(s.Service) {
+		return nil
+	}
+	return unequal(s, "Not all standbys would run "+s.Name+" as it runs now.")
+}
+
 func serviceWarning(_ *Facts, s service.Status) (all []found) {
 	for _, w := range s.Warnings {
 		next := showService(s)
@@ -165,7 +191,7 @@ func serviceWarning(_ *Facts, s service.Status) (all []found) {
 
 func serviceVersions(_ *Facts, s service.Status) (all []found) {
 	for _, b := range s.Standbys {
-		if b.Version != "" && s.Version != "" && b.Version != s.Version {
+		if b.Differs == "" && b.Version != "" && s.Version != "" && b.Version != s.Version {
 			all = append(all, found{
 				device: b.DeviceName,
 				text:   fmt.Sprintf("%s has another version of %s than %s.", b.DeviceName, s.Name, s.DeviceName),

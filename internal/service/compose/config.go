@@ -6,118 +6,62 @@
 package compose
 
 import (
-	"bytes"
-	"context"
-	"crypto/sha256"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"slices"
 	"strings"
-
-	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/sys/command"
-	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
 const maxConfigBytes = 1 << 20
 
 // Labels of containers.
 const (
-	labelProject = "com.docker.compose.project"
-	labelPart    = "com.docker.compose.service"
-	labelOneOff  = "com.docker.compose.oneoff"
-	labelService = "edgeraft.service"
-	labelRestart = "edgeraft.restart" // the user's restart policy
+	labelProject   = "com.docker.compose.project"
+	labelPart      = "com.docker.compose.service"
+	labelOneOff    = "com.docker.compose.oneoff"
+	labelFiles     = "com.docker.compose.project.config_files"
+	labelDirectory = "com.docker.compose.project.working_dir"
+	labelEnvFiles  = "com.docker.compose.project.environment_file"
+	labelValue     = "edgeraft.value" // of a secret or config that comes from a variable
+	labelService   = "edgeraft.service"
+	labelRestart   = "edgeraft.restart" // the user's restart policy
 )
-
-// defaultNames are the files that Compose finds by itself, in its order.
-var defaultNames = []string{"compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"}
-
-// Find returns the absolute path of a Compose file. path may also be its folder.
-func Find(path string) (string, error) {
-	path, err := filepath.Abs(path)
-	if err != nil {
-		return "", err
-	}
-	for _, name := range append([]string{""}, defaultNames...) {
-		if file := filepath.Join(path, name); isFile(file) {
-			return file, nil
-		}
-	}
-	return "", fmt.Errorf("there is no Compose file at %s", path)
-}
-
-func isFile(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.Mode().IsRegular()
-}
-
-// sources returns a Compose file, and the override file that a plain `docker compose up` would add.
-func sources(file string) []string {
-	if !slices.Contains(defaultNames, filepath.Base(file)) {
-		return []string{file}
-	}
-	for _, name := range defaultNames {
-		if override := filepath.Join(filepath.Dir(file), strings.Replace(name, ".", ".override.", 1)); isFile(override) {
-			return []string{file, override}
-		}
-	}
-	return []string{file}
-}
-
-// Sum returns the checksum by which devices compare their Compose files. It leaves out .env, which may
-// differ on purpose, and the kind of line ends.
-func Sum(file string) (string, error) {
-	sum := sha256.New()
-	for _, source := range sources(file) {
-		text, err := smallfile.Read(source, maxConfigBytes)
-		if err != nil {
-			return "", fmt.Errorf("read the Compose file: %w", err)
-		}
-		sum.Write(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")))
-	}
-	return fmt.Sprintf("%x", sum.Sum(nil)[:16]), nil
-}
-
-// original runs Compose on the user's files.
-func original(ctx context.Context, file string, args ...string) ([]byte, error) {
-	words := []string{"compose"}
-	for _, source := range sources(file) {
-		words = append(words, "--file", source)
-	}
-	return command.Output(ctx, "docker", append(words, args...)...)
-}
-
-// Resolve returns the configuration that root accepts for a service. It may contain secrets.
-func Resolve(ctx context.Context, spec service.Spec) ([]byte, error) {
-	resolved, err := original(ctx, spec.Compose, "config", "--format", "json")
-	if err == nil {
-		return confine(resolved, spec.Name)
-	}
-	if errors.Is(err, exec.ErrNotFound) {
-		return nil, errors.New("--compose needs Docker, which is not installed")
-	}
-	if _, missing := command.Output(ctx, "docker", "compose", "version"); missing != nil {
-		return nil, errors.New("--compose needs the command `docker compose` (Compose 2 or later), which is not installed")
-	}
-	return nil, fmt.Errorf("read %s: %w", spec.Compose, err)
-}
 
 // config has the parts of a resolved configuration that this package reads.
 type config struct {
-	Name     string
-	Services map[string]part
-	Volumes  map[string]volume
-	Networks map[string]object
+	Name             string
+	Services         map[string]part
+	Volumes          map[string]volume
+	Networks         map[string]object
+	Secrets, Configs map[string]provided
 }
+
+// provided is a secret or a config of a project.
+type provided struct {
+	File        string
+	Environment string // the name of the variable with its content
+	Labels      map[string]string
+}
+
+// grant gives a part a secret or a config.
+type grant struct{ Source, Target string }
+
+// unescape undoes the doubled dollar signs of a resolved configuration.
+func unescape(text string) string { return strings.ReplaceAll(text, "$$", "$") }
 
 // part is a service in the sense of Compose.
 type part struct {
-	Image     string
+	Image               string
+	User                string
+	Command, Entrypoint []string
+	Environment         map[string]*string // nil for a variable without a value
+	Profiles            []string
+	NetworkMode         string   `json:"network_mode"`
+	VolumesFrom         []string `json:"volumes_from"`
+	Secrets, Configs    []grant
+	Ports               []struct {
+		Published any // a text, or a number before Compose 2.3
+		Target    int
+		Protocol  string
+	}
 	Labels    map[string]string
 	DependsOn map[string]struct{ Condition string } `json:"depends_on"`
 	StopGrace string                                `json:"stop_grace_period"`

@@ -4,17 +4,22 @@ import (
 	"context"
 	"encoding/json"
 	"net/url"
+	"slices"
+	"strings"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service/conffile"
 )
 
 // container is a row of the engine's list.
 type container struct {
-	ID     string
-	Names  []string
-	State  string // created, running, paused, restarting, exited, ...
-	Status string // such as "Up 5 seconds (unhealthy)" or "Exited (1) 2 seconds ago"
-	Labels map[string]string
-	Mounts []struct {
+	ID      string
+	Names   []string
+	ImageID string
+	State   string // created, running, paused, restarting, exited, ...
+	Status  string // such as "Up 5 seconds (unhealthy)" or "Exited (1) 2 seconds ago"
+	Labels  map[string]string
+	Mounts  []struct {
 		Type, Name, Source, Destination string
 		RW                              bool
 	}
@@ -34,8 +39,45 @@ func (p *Project) filter(events ...string) string {
 	return "filters=" + url.QueryEscape(string(text))
 }
 
+// containers returns the containers that the files of the project describe.
 func (p *Project) containers(ctx context.Context) ([]container, error) {
+	all, err := p.projectContainers(ctx)
+	return p.described(all), err
+}
+
+// projectContainers also returns those that other files have added to the project.
+func (p *Project) projectContainers(ctx context.Context) ([]container, error) {
 	return get[[]container](ctx, "/containers/json?all=true&"+p.filter())
+}
+
+// composeContainers returns the containers of all projects.
+func composeContainers(ctx context.Context) ([]container, error) {
+	return get[[]container](ctx, "/containers/json?all=true&filters="+url.QueryEscape(`{"label":["`+labelOneOff+`=False"]}`))
+}
+
+func (p *Project) describes(c container) bool {
+	_, ok := p.config.Services[c.Labels[labelPart]]
+	return ok && c.Labels[labelProject] == p.config.Name
+}
+
+func (p *Project) described(all []container) []container {
+	return slices.DeleteFunc(slices.Clone(all), func(c container) bool { return !p.describes(c) })
+}
+
+func (c container) name() string {
+	if len(c.Names) == 0 {
+		return c.ID
+	}
+	return strings.TrimPrefix(c.Names[len(c.Names)-1], "/")
+}
+
+// files returns the Compose files from which a container was made.
+func (c container) files() []string {
+	return absolute(c.Labels[labelDirectory], c.Labels[labelFiles], ",")
+}
+
+func (c container) madeFrom(file string) bool {
+	return slices.ContainsFunc(c.files(), func(own string) bool { return conffile.Resolve(own) == conffile.Resolve(file) })
 }
 
 // details is the engine's answer about one container.
@@ -46,13 +88,17 @@ type details struct {
 		StartedAt, FinishedAt time.Time
 		Health                struct{ Status string } // starting, healthy or unhealthy; "" without a check
 	}
-	Config struct {
-		Image, User string
-		Env         []string
-	}
+	Config     runConfig
 	HostConfig struct {
 		PortBindings map[string][]struct{ HostPort string }
 	}
+}
+
+// runConfig has the settings that a container inherits from its image, unless it has its own.
+type runConfig struct {
+	User                 string
+	Env, Cmd, Entrypoint []string
+	Labels               map[string]string
 }
 
 func (c container) details(ctx context.Context) (details, error) {

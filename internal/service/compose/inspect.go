@@ -8,37 +8,97 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/conffile"
+	"github.com/edgeraft/edgeraft/internal/service/profile"
 )
 
 type image struct {
 	ID          string
 	RepoDigests []string
-	Config      struct{ Labels map[string]string }
+	Created     string
+	Config      runConfig
 }
 
-// version prefers names that are the same for the images of all architectures.
-func (i image) version() string {
-	_, digest, _ := strings.Cut(cmp.Or(append(i.RepoDigests, i.ID)...), "sha256:")
-	return cmp.Or(i.Config.Labels["org.opencontainers.image.version"], digest[:min(len(digest), 12)])
-}
-
-// versions returns the versions of all images, or an error if one is missing.
-func (p *Project) versions(ctx context.Context) (string, error) {
-	var versions []string
-	for _, name := range p.parts() {
-		reference := cmp.Or(p.config.Services[name].Image, p.config.Name+"-"+name) // Compose's name of a built image
-		found, err := get[image](ctx, "/images/"+reference+"/json")
-		if errors.Is(err, errNotFound) {
-			return "", fmt.Errorf("the image %s is missing; type in %s: docker compose pull (or build)", reference, filepath.Dir(p.spec.Compose))
-		}
-		if err != nil {
-			return "", err
-		}
-		versions = append(versions, name+" "+found.version())
+// program describes an image by what is the same on all architectures. An image that each device has
+// built for itself has only the version of its label.
+func (i image) program(reference string) profile.Program {
+	name, _, _ := strings.Cut(reference, "@")
+	if tag := strings.LastIndexByte(name, ':'); tag > strings.LastIndexByte(name, '/') {
+		name = name[:tag]
 	}
-	return strings.Join(versions, ", "), nil
+	p := profile.Program{Name: name, Version: i.Config.Labels["org.opencontainers.image.version"]}
+	if len(i.RepoDigests) > 0 {
+		_, p.Digest, _ = strings.Cut(i.RepoDigests[0], "sha256:")
+		if built, err := time.Parse(time.RFC3339, i.Created); err == nil {
+			p.Built = built.Unix()
+		}
+	}
+	return p
+}
+
+func (p *Project) reference(part string) string {
+	return cmp.Or(p.config.Services[part].Image, p.config.Name+"-"+part) // Compose's name of a built image
+}
+
+// image returns the image with which a part would start.
+func (p *Project) image(ctx context.Context, part string) (image, error) {
+	found, err := get[image](ctx, "/images/"+p.reference(part)+"/json")
+	if errors.Is(err, errNotFound) {
+		err = fmt.Errorf("the image %s is missing; type in %s: docker compose pull (or build)", p.reference(part), Directory(p.spec))
+	}
+	return found, err
+}
+
+// Inspect implements service.Resource.
+func (p *Project) Inspect(ctx context.Context, files *conffile.Reader) (found service.Inspection, err error) {
+	if err := p.findDockerRoot(ctx); err != nil {
+		return found, err
+	}
+	for _, name := range p.parts() {
+		installed, err := p.image(ctx, name)
+		if err != nil {
+			return service.Inspection{}, err
+		}
+		part := p.describe(name)
+		part.Program = installed.program(p.reference(name))
+		if p.config.Services[name].Image == "" {
+			part.Program = profile.Program{Name: name, Version: part.Program.Version}
+		}
+		p.addFiles(&part, files)
+		found.Parts = append(found.Parts, part)
+	}
+	all, err := composeContainers(ctx)
+	found.Faults = p.outsiders(all)
+	return found, cmp.Or(err, p.missingExternal(ctx), service.Missing(p.devices()))
+}
+
+func (p *Project) findDockerRoot(ctx context.Context) error {
+	if p.dockerRoot != "" {
+		return nil
+	}
+	info, err := get[engineInfo](ctx, "/info")
+	p.dockerRoot = info.DockerRootDir
+	return err
+}
+
+// outsiders returns the running containers that seem to belong to the service, and that no fence ends.
+func (p *Project) outsiders(all []container) (found profile.Differences) {
+	for _, c := range all {
+		switch project := c.Labels[labelProject]; {
+		case !c.alive() || p.describes(c) || c.Labels[labelService] != "":
+		case project == p.config.Name:
+			found = append(found, profile.Difference{Subject: c.name(), Text: fmt.Sprintf(
+				"the container %s runs in the project %s, and its files do not describe it. Name its file %s with a further --compose, "+
+					"or give each file a project of its own with `name:`", c.name(), project, strings.Join(c.files(), ", "))})
+		case c.madeFrom(p.spec.Compose):
+			found = append(found, profile.Difference{Subject: project, Text: fmt.Sprintf(
+				"the project %s runs from the same file as the project %s, so there may be two copies. Stop it with `docker compose -p %[1]s stop`", project, p.config.Name)})
+		}
+	}
+	return found
 }
 
 func (p *Project) devices() (paths []string) {
@@ -52,14 +112,6 @@ func (p *Project) devices() (paths []string) {
 	return paths
 }
 
-// Inspect implements service.Resource.
-func (p *Project) Inspect(ctx context.Context) (version string, err error) {
-	if version, err = p.versions(ctx); err != nil {
-		return "", err
-	}
-	return version, cmp.Or(p.missingExternal(ctx), service.Missing(p.devices()))
-}
-
 // Survey looks at the project before it is accepted. An error means that it cannot run under a supervisor.
 func (p *Project) Survey(ctx context.Context) (service.Survey, error) {
 	info, err := get[engineInfo](ctx, "/info")
@@ -70,8 +122,10 @@ func (p *Project) Survey(ctx context.Context) (service.Survey, error) {
 		return service.Survey{}, fmt.Errorf(`dockerd uses the cgroup driver %s, so edgeraft could not end its containers; `+
 			`add "exec-opts": ["native.cgroupdriver=systemd"] to /etc/docker/daemon.json`, info.CgroupDriver)
 	}
-	if _, err := p.versions(ctx); err != nil {
-		return service.Survey{}, err
+	for _, name := range p.parts() {
+		if _, err := p.image(ctx, name); err != nil {
+			return service.Survey{}, err
+		}
 	}
 	if err := p.missingExternal(ctx); err != nil {
 		return service.Survey{}, err

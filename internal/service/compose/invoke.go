@@ -3,7 +3,7 @@ package compose
 import (
 	"context"
 	"errors"
-	"path/filepath"
+	"fmt"
 	"slices"
 	"time"
 
@@ -19,9 +19,9 @@ func (p *Project) compose(ctx context.Context, limit time.Duration, args ...stri
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	go func() { giveUp(awaitSilence(ctx)) }()
-	output, err := command.Combined(ctx, "docker", append([]string{
+	output, err := command.With{Env: p.config.variables()}.Combined(ctx, "docker", append([]string{
 		"--host", "unix://" + engineSocket, "compose", "--ansi", "never", "--file", service.ComposeFile(p.spec.Name),
-		"--project-name", p.config.Name, "--project-directory", filepath.Dir(p.spec.Compose), "--env-file", "/dev/null",
+		"--project-name", p.config.Name, "--project-directory", Directory(p.spec), "--env-file", "/dev/null",
 	}, args...)...)
 	if errors.Is(err, context.Canceled) {
 		err = context.Cause(ctx)
@@ -45,9 +45,10 @@ func awaitSilence(ctx context.Context) (err error) {
 	return err
 }
 
-// up never builds or pulls: a failover must not depend on a registry.
+// up never builds or pulls: a failover must not depend on a registry. It leaves alone the containers that
+// other files have added to the project.
 func (p *Project) up(ctx context.Context, mode string) error {
-	_, err := p.compose(ctx, startTimeout, "up", mode, "--no-build", "--pull", "never", "--remove-orphans")
+	_, err := p.compose(ctx, startTimeout, "up", mode, "--no-build", "--pull", "never")
 	return err
 }
 
@@ -56,8 +57,11 @@ func (p *Project) stray(c container) bool { return c.Labels[labelService] != p.s
 // Confine replaces the containers that were made without edgeraft by stopped ones in the slice, and
 // reports whether there were any. Docker would start such a container at boot, and no kill would reach it.
 func (p *Project) Confine(ctx context.Context) (found bool, err error) {
-	all, err := p.containers(ctx)
-	if err != nil || !slices.ContainsFunc(all, p.stray) {
+	all, err := p.projectContainers(ctx)
+	if err == nil {
+		err = p.removeFormerParts(ctx, all)
+	}
+	if err != nil || !slices.ContainsFunc(p.described(all), p.stray) {
 		return false, err
 	}
 	if err := p.Stop(ctx); err != nil {
@@ -66,18 +70,32 @@ func (p *Project) Confine(ctx context.Context) (found bool, err error) {
 	return true, p.up(ctx, "--no-start")
 }
 
+// removeFormerParts removes the stopped containers that this service has made from an earlier version of
+// its files. Their names may be needed.
+func (p *Project) removeFormerParts(ctx context.Context, all []container) error {
+	for _, c := range all {
+		if p.describes(c) || p.stray(c) || c.alive() {
+			continue
+		}
+		if _, err := command.Output(ctx, "docker", "--host", "unix://"+engineSocket, "rm", c.ID); err != nil {
+			return fmt.Errorf("remove the former container %s: %w", c.name(), err)
+		}
+	}
+	return nil
+}
+
 // Release makes the containers of a stopped project those of the user's file again.
-func Release(ctx context.Context, file string) error {
+func Release(ctx context.Context, spec service.Spec) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	_, err := original(ctx, file, "up", "--no-start", "--no-build", "--pull", "never")
+	_, _, err := original(ctx, spec, nil, "up", "--no-start", "--no-build", "--pull", "never")
 	return err
 }
 
-// Resume starts the containers of a project after Release.
-func Resume(ctx context.Context, file string) error {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute) // a container may wait for the health of another
+// Resume starts the containers of a project after Release: those of these parts, or all.
+func Resume(ctx context.Context, spec service.Spec, parts ...string) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	_, err := original(ctx, file, "up", "--detach", "--no-build", "--pull", "never")
+	_, _, err := original(ctx, spec, nil, append([]string{"up", "--detach", "--no-build", "--pull", "never", "--"}, parts...)...)
 	return err
 }

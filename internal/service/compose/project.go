@@ -26,6 +26,8 @@ const (
 type Project struct {
 	spec   service.Spec
 	config config
+	// dockerRoot is the folder of dockerd, or "" before the first inspection.
+	dockerRoot string
 }
 
 // New returns the project with a configuration from Resolve. Its methods that change containers need

@@ -82,7 +82,7 @@ func TestSumCoversTheOverrideButNotLineEnds(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		sum, err := Sum(filepath.Join(dir, "compose.yaml"))
+		sum, err := Sum(service.Spec{Compose: filepath.Join(dir, "compose.yaml")})
 		if err != nil {
 			t.Fatal(err)
 		}

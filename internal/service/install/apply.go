@@ -43,10 +43,6 @@ func bootLink(name string) string {
 	return filepath.Join(service.UnitDir, "multi-user.target.wants", service.SupervisorUnit(name))
 }
 
-func (d *Device) unit(name string) *systemd.Unit {
-	return &systemd.Unit{Manager: &d.manager, Name: name}
-}
-
 // files returns the files of a service in the order in which they are written. The gates come first, so
 // that a power cut leaves no supervisor with an ungated unit.
 func (d *draft) files() ([]file, error) {
@@ -94,22 +90,50 @@ func (f file) write() error {
 	return errors.Join(os.Chmod(f.path, f.mode), os.Chmod(dir, 0o755), smallfile.SyncDir(filepath.Dir(dir)))
 }
 
-// apply changes this device. It leaves a service alone that runs here with the same files.
+// changedFiles returns the files that are not as they should be, with their paths below the root.
+func (d *Device) changedFiles(draft *draft) ([]file, error) {
+	files, err := draft.files()
+	for i := range files {
+		files[i].path = d.Root.Path(files[i].path)
+	}
+	return slices.DeleteFunc(files, file.current), err
+}
+
+// restarts reports whether the supervisor must start anew. A service that runs here is left alone if it
+// only gets options that the supervisor follows while it runs.
+func (d *draft) restarts(files []file) bool {
+	if !d.holds() || d.before.State != api.ServiceRunning || d.wrapped || d.previous == nil || len(files) > 1 {
+		return true
+	}
+	if len(files) == 0 {
+		return false
+	}
+	followed := *d.previous
+	followed.Spec.Meant = d.Spec.Meant
+	followed.Spec.MaxLossMS = d.Spec.MaxLossMS
+	followed.Spec.DataOverMQTT = d.Spec.DataOverMQTT
+	text, err := followed.Encode()
+	return err != nil || !bytes.Equal(text, files[0].text)
+}
+
+// apply changes this device.
 func (d *Device) apply(ctx context.Context, draft *draft) (restarted bool, err error) {
 	name := draft.Spec.Name
-	files, err := draft.files()
+	files, err := d.changedFiles(draft)
 	if err != nil {
 		return false, err
 	}
-	files = slices.DeleteFunc(files, file.current)
-	holds := draft.before.Device == draft.device
-	if len(files) == 0 && holds && draft.before.State == api.ServiceRunning && !unit.Wrapped(name) {
-		return false, nil
+	if !draft.restarts(files) {
+		if len(files) > 0 {
+			err = files[0].write()
+		}
+		return false, err
 	}
+	draft.changesDevice = true
 	if err := d.prepareData(ctx, draft); err != nil {
 		return false, err
 	}
-	if err := d.stopBefore(ctx, draft, holds); err != nil {
+	if err := d.stopBefore(ctx, draft); err != nil {
 		return false, err
 	}
 	if err := d.write(ctx, draft, files); err != nil {
@@ -127,12 +151,12 @@ func (d *Device) apply(ctx context.Context, draft *draft) (restarted bool, err e
 	if draft.defined == nil && draft.Yields {
 		time.Sleep(noticeTime)
 	}
-	return true, d.unit(service.SupervisorUnit(name)).Restart(ctx)
+	return true, d.Systemd.Start(ctx, service.SupervisorUnit(name))
 }
 
 // stopBefore stops the service in the way in which it was started. A holder keeps the lock reserved.
-func (d *Device) stopBefore(ctx context.Context, draft *draft, holds bool) error {
-	if holds {
+func (d *Device) stopBefore(ctx context.Context, draft *draft) error {
+	if draft.holds() {
 		reserving, stop := context.WithCancel(ctx)
 		defer stop()
 		d.reserve(reserving, draft)
@@ -144,7 +168,7 @@ func (d *Device) stopBefore(ctx context.Context, draft *draft, holds bool) error
 		}()
 	}
 	for _, name := range slices.Backward(append(slices.Clone(draft.Spec.Units), service.SupervisorUnit(draft.Spec.Name))) {
-		if err := d.unit(name).Stop(ctx); err != nil {
+		if err := d.Systemd.Stop(ctx, name); err != nil {
 			return err
 		}
 	}
@@ -158,7 +182,7 @@ func (d *Device) reserve(ctx context.Context, draft *draft) {
 func (d *Device) write(ctx context.Context, draft *draft, files []file) error {
 	name := draft.Spec.Name
 	for _, f := range files {
-		if f.path == service.AcceptedFile(name) || f.path == supervisorFile(name) {
+		if f.path == d.Root.Path(service.AcceptedFile(name)) || f.path == d.Root.Path(supervisorFile(name)) {
 			// After its gate, so that the unit is never unprotected, and before its supervisor.
 			if err := d.unwrap(ctx, name); err != nil {
 				return err
@@ -168,10 +192,10 @@ func (d *Device) write(ctx context.Context, draft *draft, files []file) error {
 			return err
 		}
 	}
-	if err := os.Symlink(supervisorFile(name), bootLink(name)); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := os.Symlink(supervisorFile(name), d.Root.Path(bootLink(name))); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	if err := smallfile.SyncDir(filepath.Dir(bootLink(name))); err != nil {
+	if err := smallfile.SyncDir(filepath.Dir(d.Root.Path(bootLink(name)))); err != nil {
 		return err
 	}
 	if draft.previous != nil {
@@ -185,17 +209,17 @@ func (d *Device) write(ctx context.Context, draft *draft, files []file) error {
 		}
 		d.warnEnabled(ctx, left.Units)
 	}
-	return d.manager.Reload(ctx)
+	return d.Systemd.Reload(ctx)
 }
 
 // unwrap removes the drop-in of an earlier release from a stopped unit.
 func (d *Device) unwrap(ctx context.Context, name string) error {
 	if unit.EnabledByWrapper(name) {
-		if _, err := d.manager.Describe(ctx, unitName(name)); err == nil { // otherwise it was uninstalled
-			if err := d.manager.Disable(ctx, unitName(name)); err != nil {
+		if _, err := d.Systemd.Describe(ctx, unitName(name)); err == nil { // otherwise it was uninstalled
+			if err := d.Systemd.Disable(ctx, unitName(name)); err != nil {
 				return fmt.Errorf("disable %s: %w", name, err)
 			}
 		}
 	}
-	return removeDropIn(service.WrapperDropIn(unitName(name)))
+	return removeDropIn(d.Root.Path(service.WrapperDropIn(unitName(name))))
 }

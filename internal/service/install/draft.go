@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -25,16 +26,26 @@ type draft struct {
 	defined  *service.Spec     // the cluster's definition before, or nil
 	previous *service.Accepted // this device's before, or nil
 	before   api.Service
+	wrapped  bool // the unit has the drop-in of an earlier release
+	// namesCompose is true if the person has given --compose.
+	namesCompose bool
+	// changesDevice is true once Add has begun to change files of this device.
+	changesDevice bool
 
 	units    []systemd.Description
-	resolved []byte   // the Compose configuration
-	chosen   []string // the folders of AutoData
-	notes    []string
+	resolved []byte // the Compose configuration
+	// resolvedBefore is the Compose configuration of previous.
+	resolvedBefore []byte
+	project        compose.Changes
+	chosen         []string // the folders of AutoData
+	notes          []string
 }
 
 func (d *draft) note(format string, args ...any) {
 	d.notes = append(d.notes, fmt.Sprintf(format, args...))
 }
+
+func (d *draft) holds() bool { return d.before.Device == d.device }
 
 func (d *draft) redefines() bool { return d.defined == nil || !reflect.DeepEqual(*d.defined, d.Spec) }
 
@@ -52,9 +63,9 @@ func (d *Device) draft(ctx context.Context, name string, options Options) (*draf
 	if err != nil {
 		return nil, err
 	}
-	draft := &draft{device: order.Device, defined: order.Spec}
+	draft := &draft{device: order.Device, defined: order.Spec, wrapped: unit.Wrapped(name), namesCompose: options.Compose != nil}
 	draft.before, _ = service.Find(status.Services, name)
-	if err := draft.begin(name); err != nil {
+	if err := draft.begin(d.Root, name); err != nil {
 		return nil, err
 	}
 	if draft.Agent, err = filepath.Abs(d.Agent.Socket()); err != nil {
@@ -69,29 +80,33 @@ func (d *Device) draft(ctx context.Context, name string, options Options) (*draf
 	if err := d.resolveUnits(ctx, draft); err != nil {
 		return nil, err
 	}
-	return draft, draft.sumCompose(options.Compose != nil)
+	if err := draft.adoptProject(ctx); err != nil {
+		return nil, err
+	}
+	return draft, draft.sumCompose()
 }
 
 // withoutAlias returns the real name of a unit, so that all devices use one lock for it.
 func (d *Device) withoutAlias(ctx context.Context, name string) string {
-	found, err := d.manager.Describe(ctx, unitName(name))
-	if err != nil || slices.Contains(service.AcceptedNames(), name) {
+	found, err := d.Systemd.Describe(ctx, unitName(name))
+	if err != nil || slices.Contains(d.Root.AcceptedNames(), name) {
 		return name
 	}
 	return strings.TrimSuffix(found.Name, ".service")
 }
 
 // begin starts from the cluster's definition. A cluster without one gets what this device has.
-func (d *draft) begin(name string) error {
+func (d *draft) begin(root service.Root, name string) error {
 	d.Spec.Name = name
-	previous, err := service.LoadAccepted(name)
+	previous, err := root.LoadAccepted(name)
 	switch {
 	case err == nil:
 		d.previous = &previous
 		d.Accepted = previous
+		d.resolvedBefore, _ = os.ReadFile(root.Path(service.ComposeFile(name))) // only a Compose project has the file
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
-	case unit.Wrapped(name):
+	case d.wrapped:
 		options, err := wrapperOptions(unit.Flags(name))
 		if err == nil {
 			err = options.applyTo(&d.Accepted)
@@ -103,6 +118,7 @@ func (d *draft) begin(name string) error {
 	}
 	if d.defined != nil {
 		d.Spec = *d.defined
+		d.restoreProject()
 	}
 	return nil
 }
@@ -114,7 +130,7 @@ func (d *Device) resolveUnits(ctx context.Context, draft *draft) error {
 		if strings.HasSuffix(name, "@.service") {
 			return fmt.Errorf("%s is a template: name one of its instances, like %s1", name, strings.TrimSuffix(name, ".service"))
 		}
-		found, err := d.manager.Describe(ctx, name)
+		found, err := d.Systemd.Describe(ctx, name)
 		if err != nil {
 			return err
 		}
@@ -124,7 +140,7 @@ func (d *Device) resolveUnits(ctx context.Context, draft *draft) error {
 			draft.note("%s has no process of its own, and stands for %s.", name, strings.Join(parts, ", "))
 		}
 		for _, part := range parts {
-			if found, err = d.manager.Describe(ctx, part); err != nil {
+			if found, err = d.Systemd.Describe(ctx, part); err != nil {
 				return err
 			}
 			draft.units = append(draft.units, found)
@@ -132,24 +148,5 @@ func (d *Device) resolveUnits(ctx context.Context, draft *draft) error {
 		}
 	}
 	draft.Spec.Units = names
-	return nil
-}
-
-// sumCompose decides whether this device's Compose file becomes that of the cluster. It does if the
-// person names it, or has edited the version that the cluster has. A file that is merely behind does not.
-func (d *draft) sumCompose(named bool) error {
-	if d.Spec.Compose == "" {
-		d.Spec.ComposeSum = ""
-		return nil
-	}
-	sum, err := compose.Sum(d.Spec.Compose)
-	if err != nil {
-		return err
-	}
-	edited := d.previous != nil && d.previous.Spec.ComposeSum == d.Spec.ComposeSum
-	if sum != d.Spec.ComposeSum && !named && !edited {
-		return fmt.Errorf("%s differs from the file with which %s was defined; copy that one here, or make this one the definition with --compose", d.Spec.Compose, d.Spec.Name)
-	}
-	d.Spec.ComposeSum = sum
 	return nil
 }

@@ -5,13 +5,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/control"
-	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // keepersTimeout limits the question for the copies, which a cluster without a quorum never answers.
@@ -75,19 +73,9 @@ func startHint(spec service.Spec) string {
 		commands = append(commands, "sudo systemctl start "+strings.Join(spec.Units, " "))
 	}
 	if spec.Compose != "" {
-		// With --file, Compose would ignore an override file.
-		commands = append(commands, "cd "+format.Word(filepath.Dir(spec.Compose))+" && sudo docker compose "+fileFlag(spec.Compose)+"up -d")
+		commands = append(commands, composeCommand(spec, "up -d"))
 	}
 	return "to run it here, type: " + strings.Join(commands, " && ")
-}
-
-// fileFlag returns "" for a file that Compose finds by itself.
-func fileFlag(file string) string {
-	name := filepath.Base(file)
-	if slices.Contains([]string{"compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"}, name) {
-		return ""
-	}
-	return "--file " + format.Word(name) + " "
 }
 
 func (d *Device) sayHistoryStays(spec service.Spec) {

@@ -21,7 +21,7 @@ import (
 // starts nothing while the definition is stopped or absent, so no interruption leads to a second copy.
 func (d *Device) KeepRunning(ctx context.Context, name string) error {
 	name = d.withoutAlias(ctx, strings.TrimSuffix(name, ".service"))
-	return service.Changes.Hold(ctx, func() error {
+	return d.changes().Hold(ctx, func() error {
 		status, err := d.Agent.Status(ctx)
 		if err != nil {
 			return err
@@ -36,7 +36,7 @@ func (d *Device) KeepRunning(ctx context.Context, name string) error {
 		if err := refuseKeeping(s, set.Holder == set.Device, keepers); err != nil {
 			return fmt.Errorf("%w. Nothing was changed", err)
 		}
-		accepted, err := service.LoadAccepted(name)
+		accepted, err := d.Root.LoadAccepted(name)
 		if errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("%s has no supervisor on this device; first type: sudo edgeraft service add %[1]s", name)
 		} else if err != nil {
@@ -140,12 +140,12 @@ func cleanUp(spec service.Spec) (lines []string) {
 // startPlain starts the units and the Compose project, and enables the units as the supervisor was.
 func (d *Device) startPlain(ctx context.Context, spec service.Spec) error {
 	for _, name := range spec.Units {
-		if err := d.unit(name).Start(ctx); err != nil {
+		if err := d.Systemd.Start(ctx, name); err != nil {
 			return fmt.Errorf("failover has ended, but %w; %s", err, startHint(spec))
 		}
 	}
 	if spec.Compose != "" {
-		if err := compose.Resume(ctx, spec.Compose); err != nil {
+		if err := compose.Resume(ctx, spec); err != nil {
 			return fmt.Errorf("failover has ended, but the containers did not start: %w; %s", err, startHint(spec))
 		}
 		d.Say("After a reboot, Docker starts the containers that have a `restart:` policy.")
@@ -154,7 +154,7 @@ func (d *Device) startPlain(ctx context.Context, spec service.Spec) error {
 		if d.enabled(ctx, name) {
 			continue
 		}
-		if err := d.manager.Enable(ctx, name); err == nil && d.enabled(ctx, name) {
+		if err := d.Systemd.Enable(ctx, name); err == nil && d.enabled(ctx, name) {
 			d.Say("%s is enabled now, so that it starts at boot.", name)
 		} else {
 			d.Say("%s could not be enabled. To start it at boot, type: sudo systemctl add-wants multi-user.target %[1]s", name)
@@ -164,6 +164,6 @@ func (d *Device) startPlain(ctx context.Context, spec service.Spec) error {
 }
 
 func (d *Device) enabled(ctx context.Context, unit string) bool {
-	u, err := d.manager.Describe(ctx, unit)
+	u, err := d.Systemd.Describe(ctx, unit)
 	return err == nil && u.Enabled
 }

@@ -30,8 +30,8 @@ func (d *Device) look(ctx context.Context, draft *draft) error {
 	if err := draft.lookAtData(ctx); err != nil {
 		return err
 	}
-	for _, name := range service.AcceptedNames() {
-		if other, err := service.LoadAccepted(name); err == nil {
+	for _, name := range d.Root.AcceptedNames() {
+		if other, err := d.Root.LoadAccepted(name); err == nil {
 			other.Spec.Address = "" // the cluster knows the present one
 			if err := service.Conflict(draft.Spec, other.Spec); err != nil {
 				return err
@@ -40,6 +40,9 @@ func (d *Device) look(ctx context.Context, draft *draft) error {
 	}
 	surveys, err := draft.survey(ctx)
 	if err != nil {
+		return err
+	}
+	if err := draft.lookAtProject(ctx); err != nil {
 		return err
 	}
 	if draft.previous == nil {
@@ -86,6 +89,9 @@ func (d *Device) lookAtAddress(ctx context.Context, draft *draft) error {
 func (d *draft) lookAtUnits() error {
 	for _, u := range d.units {
 		if err := u.Refusal(); err != nil {
+			return err
+		}
+		if err := u.Escape(); err != nil && !slices.Contains(d.Spec.Meant, u.Name) {
 			return err
 		}
 		if name := strings.TrimSuffix(u.Name, ".service"); name != d.Spec.Name && unit.Wrapped(name) {

@@ -1,6 +1,7 @@
 package install
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -16,8 +17,9 @@ import (
 // Options has the options that a person has given. A nil field keeps the present value, and an empty
 // value removes it.
 type Options struct {
-	Units   *[]string
-	Compose *string
+	Units *[]string
+	// Compose has the files of one project.
+	Compose *[]string
 	// Files adds folders. An empty one removes those before it.
 	Files   *[]string
 	Check   *string
@@ -28,6 +30,8 @@ type Options struct {
 	Follow  *bool
 	// Meant adds to its list, like Files.
 	Meant *[]string
+	// DryRun prints the plan, and changes nothing.
+	DryRun bool
 
 	// Data and Exclude add to their lists, like Files.
 	Data, Exclude *[]string
@@ -72,10 +76,39 @@ func (o Options) applyTo(a *service.Accepted) (err error) {
 	if err := o.applyData(spec); err != nil {
 		return err
 	}
-	if set(&spec.Compose, o.Compose); o.Compose != nil && spec.Compose != "" {
-		spec.Compose, err = compose.Find(spec.Compose)
+	if o.Compose != nil {
+		return setCompose(spec, *o.Compose)
 	}
-	return err
+	return nil
+}
+
+// setCompose keeps the way in which a project is started for as long as its first file stays.
+func setCompose(spec *service.Spec, given []string) error {
+	var files []string
+	for _, name := range given {
+		if name == "" {
+			continue
+		}
+		file, err := compose.Find(name)
+		if err != nil {
+			return err
+		}
+		files = append(files, file)
+	}
+	first := cmp.Or(files...)
+	var project api.ComposeProject
+	if spec.Project != nil && (first == spec.Compose || slices.Contains(spec.Project.Files, first)) {
+		project = *spec.Project
+	}
+	if len(files) > 1 {
+		project.Files = files
+	}
+	spec.Compose = first
+	spec.Project = nil
+	if first != "" {
+		spec.Project = &project
+	}
+	return nil
 }
 
 func addFolders(present, given []string) ([]string, error) {

@@ -27,7 +27,7 @@ const clusterTimeout = 8 * time.Second
 // again, because another device may run it. The last device also deletes the definition.
 func (d *Device) Remove(ctx context.Context, name string) error {
 	name = d.withoutAlias(ctx, strings.TrimSuffix(name, ".service"))
-	accepted, err := service.LoadAccepted(name)
+	accepted, err := d.Root.LoadAccepted(name)
 	switch {
 	case unit.Wrapped(name):
 		accepted.Spec = service.Spec{Name: name, Units: []string{unitName(name)}}
@@ -47,7 +47,7 @@ func (d *Device) Remove(ctx context.Context, name string) error {
 			return err
 		}
 	}
-	if err := service.Changes.Hold(ctx, func() error { return d.uninstall(context.WithoutCancel(ctx), spec) }); err != nil {
+	if err := d.changes().Hold(ctx, func() error { return d.uninstall(context.WithoutCancel(ctx), spec) }); err != nil {
 		return err
 	}
 	if keepers != nil { // the stop may have changed which copies are current
@@ -65,30 +65,35 @@ func (d *Device) Remove(ctx context.Context, name string) error {
 func (d *Device) uninstall(ctx context.Context, spec service.Spec) error {
 	name := spec.Name
 	for _, u := range slices.Concat([]string{service.SupervisorUnit(name)}, spec.Units, []string{service.Slice(name)}) {
-		if err := d.unit(u).Stop(ctx); err != nil {
+		if err := d.Systemd.Stop(ctx, u); err != nil {
 			return err
 		}
 	}
-	if err := errors.Join(removeFile(bootLink(name)), removeFile(supervisorFile(name)), removeFile(service.PinFile(name)), d.unwrap(ctx, name)); err != nil {
+	for _, path := range []string{bootLink(name), supervisorFile(name), service.PinFile(name)} {
+		if err := removeFile(d.Root.Path(path)); err != nil {
+			return err
+		}
+	}
+	if err := d.unwrap(ctx, name); err != nil {
 		return err
 	}
 	if err := d.release(ctx, spec); err != nil {
 		return err
 	}
-	return errors.Join(os.RemoveAll(filepath.Dir(service.AcceptedFile(name))), os.RemoveAll(string(fence.GateOf(name))), d.manager.Reload(ctx))
+	return errors.Join(os.RemoveAll(d.Root.Path(filepath.Dir(service.AcceptedFile(name)))), os.RemoveAll(d.Root.Path(string(fence.GateOf(name)))), d.Systemd.Reload(ctx))
 }
 
 // release gives stopped units and a stopped Compose project back to their owner.
 func (d *Device) release(ctx context.Context, spec service.Spec) error {
 	for _, name := range spec.Units {
-		if err := removeDropIn(service.GateDropIn(name)); err != nil {
+		if err := removeDropIn(d.Root.Path(service.GateDropIn(name))); err != nil {
 			return err
 		}
 	}
 	if spec.Compose == "" {
 		return nil
 	}
-	if err := compose.Release(ctx, spec.Compose); err != nil {
+	if err := compose.Release(ctx, spec); err != nil {
 		d.Say("The containers keep edgeraft's settings until the next `docker compose up`: %v", err)
 	}
 	return nil

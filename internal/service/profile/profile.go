@@ -2,9 +2,13 @@
 // compare two such values. Packages systemd and compose fill it from what they observe.
 package profile
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
-// Profile describes a service on one device.
+// Profile describes a service on one device. Supervisors send it to each other and store it, so its JSON
+// names never change.
 type Profile struct {
 	Parts []Part `json:"parts"`
 }
@@ -20,32 +24,33 @@ const (
 
 // Part is a unit, or a service in the sense of Compose. The fields without a JSON name stay on their device.
 type Part struct {
-	Kind Kind   `json:"kind"`
-	Name string `json:"name"`
-	// Program is the name of the package or image, and Version its version. Either may be unknown.
-	Program  string    `json:"program,omitempty"`
-	Version  string    `json:"version,omitempty"`
+	Kind     Kind      `json:"kind"`
+	Name     string    `json:"name"`
+	Program  Program   `json:"program,omitzero"`
 	User     string    `json:"user,omitempty"`
 	Mounts   []Mount   `json:"mounts,omitempty"`
 	Settings []Setting `json:"settings,omitempty"`
 
-	Running bool     `json:"-"`
-	Devices []string `json:"-"` // below /dev
+	// Lacks has what the part names, and this device does not have.
+	Lacks     []Lack    `json:"-"`
+	Processes []Process `json:"-"`
 }
 
-// Label names a part for people.
-func (p Part) Label() string {
-	if p.Kind == Container {
-		return "the container " + p.Name
-	}
-	return p.Name
+// Program is a package or an image. Each field may be unknown.
+type Program struct {
+	Name    string `json:"name,omitempty"`
+	Version string `json:"version,omitempty"`
+	// Digest identifies an image at its registry, and is the same for all architectures. Built is the time
+	// of its build, in seconds since 1970.
+	Digest string `json:"digest,omitempty"`
+	Built  int64  `json:"built,omitempty"`
 }
 
 // Mount is a file or folder of the device that a container sees.
 type Mount struct {
 	Target string `json:"target"` // in the container
-	// Source is the path on the device. It is "" for a volume that Docker mounts from elsewhere, and for
-	// an anonymous volume that does not exist yet.
+	// Source is the path on the device, without symbolic links. It is "" for a volume that Docker mounts
+	// from elsewhere.
 	Source   string  `json:"source,omitempty"`
 	Volume   string  `json:"volume,omitempty"` // the name in Docker; "" for a bind mount
 	ReadOnly bool    `json:"read_only,omitempty"`
@@ -61,22 +66,67 @@ const (
 	File        Content = "file"
 	Folder      Content = "folder"
 	EmptyFolder Content = "empty folder"
-	Special     Content = "special file" // a socket, a pipe or a device
+	Share       Content = "network share"
+	Special     Content = "special file" // a socket, a pipe, a device, or a file of the system
 )
 
 // Setting is one piece of configuration.
 type Setting struct {
-	// Name is the path of a file, or words such as "the variable TZ".
-	Name string `json:"name"`
+	// Name is the path of a file, the name of a variable, or the key of an option.
+	Name string      `json:"name"`
+	Kind SettingKind `json:"kind,omitempty"`
 	// Sum is the hash of the content. It leaves its device only after Keyed.
 	Sum string `json:"sum"`
-	// Needed is true for a file that the command of the part names.
+	// Needed is true for a file without which the part does not start as it should.
 	Needed bool `json:"needed,omitempty"`
+	// Arch is the architecture of a compiled program, and otherwise "".
+	Arch string `json:"arch,omitempty"`
 }
 
-// Running reports whether any part has processes.
-func (p Profile) Running() bool {
-	return slices.ContainsFunc(p.Parts, func(part Part) bool { return part.Running })
+// SettingKind tells what the name of a Setting means.
+type SettingKind string
+
+// The kinds of settings.
+const (
+	Path     SettingKind = ""
+	Variable SettingKind = "variable"
+	Option   SettingKind = "option"
+)
+
+// Lack is a file, a user or a group that a part needs.
+type Lack struct {
+	Name string
+	Role string // such as "the user" or "the working directory"
+}
+
+// Process is a running process of a part, or a descendant of one.
+type Process struct {
+	PID     int
+	Command string
+	Group   string // the path of its control group
+}
+
+// Label names a part for people.
+func (p Part) Label() string {
+	if p.Kind == Container {
+		return "the container " + p.Name
+	}
+	return p.Name
+}
+
+// Versions returns the versions of all parts in one line.
+func (p Profile) Versions() string {
+	var all []string
+	for _, part := range p.Parts {
+		name := part.Program.Name
+		if part.Kind == Container {
+			name = part.Name
+		}
+		if version := part.Program.shownVersion(); version != "" {
+			all = append(all, name+" "+version)
+		}
+	}
+	return strings.Join(slices.Compact(all), ", ")
 }
 
 func (p Profile) part(like Part) (Part, bool) {
@@ -95,4 +145,38 @@ func (p Part) mount(target string) (Mount, bool) {
 		}
 	}
 	return Mount{}, false
+}
+
+func (p Part) setting(like Setting) (Setting, bool) {
+	for _, s := range p.Settings {
+		if s.Kind == like.Kind && s.Name == like.Name {
+			return s, true
+		}
+	}
+	return Setting{}, false
+}
+
+// origin names the place that a container sees.
+func (m Mount) origin() string {
+	if m.Volume != "" {
+		return "the volume " + m.Volume
+	}
+	return m.Source
+}
+
+func (s Setting) label(part Part) string {
+	if s.Kind == Path {
+		return s.Name
+	}
+	return "the " + string(s.Kind) + " " + s.Name + " of " + part.Name
+}
+
+// below reports whether a path is one of these folders, or lies in one.
+func below(path string, folders ...string) bool {
+	for _, folder := range folders {
+		if path != "" && folder != "" && strings.HasPrefix(path+"/", strings.TrimSuffix(folder, "/")+"/") {
+			return true
+		}
+	}
+	return false
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -28,11 +29,13 @@ const (
 
 // history is the state that a wrapper keeps between sessions.
 type history struct {
-	dataID string        // with which the lock was last asked for
-	pause  time.Duration // pause before the next restart on this device
-	starts int           // restarts under the present lock
-	limit  int           // limit of starts
-	claim  time.Duration // wait of the preferred device before it claims the lock
+	dataID string // with which the lock was last asked for
+	// revision is that of the program at the end of its last run.
+	revision string
+	pause    time.Duration // pause before the next restart on this device
+	starts   int           // restarts under the present lock
+	limit    int           // limit of starts
+	claim    time.Duration // wait of the preferred device before it claims the lock
 	// failed: the program crashed too often on this device, so other devices go first.
 	failed bool
 	// interrupted: Ctrl-C killed the program, so the wrapper does not restart it. As in the loops
@@ -83,10 +86,20 @@ func (h *history) lost(held time.Duration, moved bool) {
 	}
 }
 
+// noteRevision forgets the failures of a program that has changed since its last run here.
+func (o Options) noteRevision(h *history) {
+	if !h.failures.failing || o.Revision == nil || o.Revision() == h.revision {
+		return
+	}
+	o.Log("the program or its configuration has changed, so this device is ready again")
+	*h = history{dataID: h.dataID, pause: firstPause, limit: firstStarts, claim: h.claim, unreleased: h.unreleased}
+	o.Reporter.Set(api.ProgramStandby, "", 0)
+}
+
 // priority returns the priority of this device's next call for the lock. waited is the time for
 // which it has waited.
 func (o Options) priority(ctx context.Context, h *history, waited time.Duration) string {
-	if h.failed {
+	if h.failed || (o.Last != nil && o.Last()) {
 		return "last"
 	}
 	if o.Prefer == "" {

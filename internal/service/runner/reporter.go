@@ -73,6 +73,13 @@ func (r *Reporter) Holds() bool {
 	return r.report.Token != 0
 }
 
+// State returns the state of the program on this device.
+func (r *Reporter) State() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.report.State
+}
+
 func (r *Reporter) run(ctx context.Context) {
 	defer close(r.ended)
 	wrapper := rand.Uint64()

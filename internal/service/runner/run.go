@@ -56,6 +56,10 @@ type Options struct {
 	StopTimeout time.Duration
 	// Eligible, if not nil, returns the reason why this device must not take the lock now. Run then ends.
 	Eligible func() error
+	// Last, if not nil, reports whether all other devices should take the lock before this one.
+	Last func() bool
+	// Revision, if not nil, changes when the program is repaired or upgraded. Its failures then no longer count.
+	Revision func() string
 	// Pin, if not nil, allows the lock to be pinned.
 	Pin Pin
 	// Reporter tells the agent the state of the program. If it is nil, Run uses one of its own.
@@ -130,6 +134,9 @@ func Run(ctx context.Context, o Options) (code int, err error) {
 		began := time.Now()
 		code, err := o.runUnderLock(ctx, h, asked, held)
 		h.lost(time.Since(began), errors.Is(err, ErrMoved))
+		if o.Revision != nil {
+			h.revision = o.Revision()
+		}
 		if o.Every > 0 && err == nil && ctx.Err() == nil {
 			err = o.recordRun(ctx, time.Since(began))
 		}
@@ -208,6 +215,7 @@ func (o Options) acquire(ctx context.Context, h *history) (asked raft.Time, held
 			continue
 		}
 		o.noteData(h, dataID)
+		o.noteRevision(h)
 		priority := o.priority(ctx, h, time.Since(began))
 		called := time.Now()
 		asked = now()

@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/service/conffile"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
 	"github.com/edgeraft/edgeraft/internal/service/vip"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
@@ -21,6 +22,8 @@ const (
 	inspectEvery = 10 * time.Second
 	inspectSoon  = 2 * time.Second
 	inspectPause = 250 * time.Millisecond
+	// soonFor is the time after a change of the role for which a device waits for a profile at the pace of inspectSoon.
+	soonFor = time.Minute
 	// warnAfter is the time for which a holder has a problem before it warns. Docker may be restarting.
 	warnAfter = 10 * time.Second
 	// strayedFor is the time for which a warning tells of containers that were started by hand.
@@ -33,6 +36,15 @@ const (
 // systemd and dockerd may hang.
 type inspector struct {
 	*supervisor
+	files     *conffile.Reader
+	reference *reference
+	// asked is the time of the last question to the holder.
+	asked time.Time
+	// held tells whether the device had the lock at the last inspection, and changedRole since when.
+	held        bool
+	changedRole time.Time
+	// repairs counts the problems that have gone.
+	repairs  int
 	yields   bool
 	lastFine time.Time
 	followed struct {
@@ -42,26 +54,20 @@ type inspector struct {
 }
 
 func newInspector(s *supervisor) *inspector {
-	return &inspector{supervisor: s, yields: s.accepted.Yields, lastFine: time.Now()}
+	return &inspector{
+		supervisor: s, yields: s.accepted.Yields, lastFine: time.Now(), changedRole: time.Now(),
+		files:     &conffile.Reader{Follows: service.Folders(s.accepted.Spec)},
+		reference: openReference(s.agent, s.accepted.Spec, service.ReferenceFile(s.name)),
+	}
 }
 
 func (i *inspector) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		version, problem := i.inspect(ctx)
-		problem = cmp.Or(problem, i.checkAddress(), i.yield(ctx))
-		i.inspected.Store(&problem)
-		warnings := i.warnings()
-		i.reporter.Update(func(r *api.ProgramReport) {
-			r.Version = version
-			r.Warnings = warnings
-		})
-		wake(i.replan)
-		i.follow(ctx)
-
 		next := inspectEvery
-		if problem != nil {
+		if settled := i.inspect(ctx); !settled {
 			next = inspectSoon
 		}
+		i.follow(ctx)
 		pause(ctx, inspectPause)
 		select {
 		case <-i.reinspect:
@@ -69,6 +75,85 @@ func (i *inspector) run(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// inspect looks at this device once, and reports whether the next look can wait.
+func (i *inspector) inspect(ctx context.Context) (settled bool) {
+	if holds := i.reporter.Holds(); holds != i.held {
+		i.held = holds
+		i.changedRole = time.Now()
+	}
+	o := i.observe(ctx, i.files)
+	o.problem = cmp.Or(o.problem, i.checkAddress(), i.yield(ctx))
+	// A new standby is not ready before it has asked. Any other does not wait for a holder that may be dead.
+	if i.reference.theirs == nil {
+		i.askHolder(ctx)
+	}
+	v := i.publish(o)
+	if i.askHolder(ctx) {
+		v = i.publish(o)
+	}
+	// A holder is to be the model, and a standby is to have one.
+	return v.problem == nil && (i.reporter.Holds() == (i.reference.theirs == nil) || i.stopped() || time.Since(i.changedRole) > soonFor)
+}
+
+func (i *inspector) stopped() bool {
+	spec := i.spec()
+	return spec != nil && spec.Stopped
+}
+
+// askHolder reports whether the holder's profile has changed.
+func (i *inspector) askHolder(ctx context.Context) bool {
+	if i.reporter.Holds() || time.Since(i.asked) < inspectSoon {
+		return false
+	}
+	defer func() { i.asked = time.Now() }()
+	return i.reference.fetch(ctx)
+}
+
+// publish gives the result of an inspection to the supervisor and to the agent.
+func (i *inspector) publish(o observation) verdict {
+	holds := i.reporter.Holds()
+	differences := o.profile.Missing(i.files.Follows)
+	var kept error
+	if o.whole {
+		state := i.reporter.State()
+		compared := i.reference.compare(o.profile).Without(i.meant())
+		kept = cmp.Or(i.reference.prove(time.Now(), state == api.ServiceRunning, len(compared) == 0), i.reference.store(time.Now(), o.profile))
+		i.reference.offer(o.profile, holds, state == api.ServiceRunning || state == api.ProgramStandby)
+		if i.reference.theirs != nil {
+			differences = append(differences, compared...)
+		}
+	}
+	v := judge(i.name, differences.Without(i.meant()), holds)
+	v.problem = cmp.Or(o.problem, v.problem)
+	if last := i.inspected.Load(); last != nil && last.problem != nil && v.problem == nil {
+		i.repairs++
+	}
+	v.revision = fmt.Sprint(i.repairs, o.profile.Revision())
+	i.inspected.Store(&v)
+	warnings := i.warnings()
+	for _, fault := range o.faults.Without(i.meant()) {
+		warnings = append(warnings, api.ServiceWarning{Text: fault.Text})
+	}
+	if kept != nil {
+		warnings = append(warnings, api.ServiceWarning{Text: kept.Error()})
+	}
+	i.reporter.Update(func(r *api.ProgramReport) {
+		r.Version = o.profile.Versions()
+		r.Differs = v.differs
+		r.Warnings = warnings
+	})
+	wake(i.replan)
+	return v
+}
+
+// meant returns the differences that a person has accepted.
+func (i *inspector) meant() []string {
+	if spec := i.spec(); spec != nil {
+		return spec.Meant
+	}
+	return i.accepted.Spec.Meant
 }
 
 // spec returns the cluster's definition, or nil.
@@ -118,7 +203,7 @@ func (i *inspector) warnings() (all []api.ServiceWarning) {
 		all = append(all, api.ServiceWarning{Text: err.Error()})
 	}
 	if file := i.accepted.Spec.Compose; file != "" {
-		if sum, err := compose.Sum(file); err == nil && sum != i.accepted.Spec.ComposeSum {
+		if sum, err := compose.Sum(i.accepted.Spec); err == nil && sum != i.accepted.Spec.ComposeSum {
 			all = append(all, api.ServiceWarning{Text: file + " was changed, and the change is not in use", Next: accept})
 		}
 	}

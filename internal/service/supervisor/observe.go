@@ -3,30 +3,64 @@ package supervisor
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/conffile"
+	"github.com/edgeraft/edgeraft/internal/service/profile"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
-// inspect returns the versions of all resources, and the reason why this device could not run them.
-func (w *workload) inspect(ctx context.Context) (version string, problem error) {
+// observation is the result of one look at all resources.
+type observation struct {
+	profile profile.Profile
+	whole   bool // each resource has described itself
+	faults  profile.Differences
+	problem error // why this device could not run the service
+}
+
+func (w *workload) observe(ctx context.Context, files *conffile.Reader) observation {
+	o := observation{whole: true}
 	if w.busy.TryLock() {
-		problem = w.confine(ctx)
+		o.problem = w.confine(ctx)
 		w.busy.Unlock()
 	}
-	var versions []string
 	for _, r := range w.resources {
-		version, err := r.Inspect(ctx)
-		if version != "" {
-			versions = append(versions, version)
-		}
-		problem = cmp.Or(problem, err)
+		found, err := r.Inspect(ctx, files)
+		o.profile.Parts = append(o.profile.Parts, found.Parts...)
+		o.faults = append(o.faults, found.Faults...)
+		o.whole = o.whole && len(found.Parts) > 0
+		o.problem = cmp.Or(o.problem, err)
 	}
-	return strings.Join(slices.Compact(versions), ", "), cmp.Or(problem, service.Missing(w.accepted.Spec.Files))
+	o.problem = cmp.Or(o.problem, service.Missing(w.accepted.Spec.Files))
+	return o
+}
+
+// verdict is what an inspection has found.
+type verdict struct {
+	problem  error  // why this device could not run the service
+	differs  string // from the holder, although it could
+	revision string // changes with each repair or upgrade that an inspection can see
+}
+
+// judge weighs the differences of this device that are not meant. A holder has started in spite of them.
+func judge(name string, all profile.Differences, holds bool) verdict {
+	blocking, unequal := all.Split()
+	switch {
+	case holds || len(blocking) == 0:
+		return verdict{differs: slices.Concat(blocking, unequal).Summary()}
+	case blocking[0].Weight == profile.OtherData:
+		return verdict{problem: errors.New(blocking[0].Text + "; correct its .env, and type there: sudo edgeraft service add " + name)}
+	case len(blocking) > 1:
+		return verdict{problem: errors.New(blocking.Summary())}
+	}
+	accept := format.Command("sudo edgeraft service add %s --accept %s", name, blocking[0].Subject)
+	return verdict{problem: errors.New(blocking[0].Text + "; if it can run without: " + accept)}
 }
 
 // runsDocker reports whether a unit has started a client of Docker, in a way that `service add` could not see.

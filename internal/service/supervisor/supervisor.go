@@ -46,7 +46,7 @@ type supervisor struct {
 	data     runner.Data // nil without replicated folders
 
 	order     atomic.Pointer[api.ServiceOrder] // nil before the first answer of the cluster
-	inspected atomic.Pointer[error]            // the problem that the last inspection found; nil before the first
+	inspected atomic.Pointer[verdict]          // nil before the first inspection
 	reinspect chan struct{}
 	replan    chan struct{}
 }
@@ -88,7 +88,9 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	tasks.Go(func() { s.followOrders(ctx) })
-	tasks.Go(func() { newInspector(s).run(ctx) })
+	inspector := newInspector(s)
+	tasks.Go(func() { inspector.run(ctx) })
+	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, topicProfile, inspector.reference.serve) })
 	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, service.TopicLogs, s.logs) })
 	for _, r := range s.resources {
 		tasks.Go(func() {
@@ -130,12 +132,14 @@ func (s *supervisor) followOrders(ctx context.Context) {
 }
 
 func (s *supervisor) facts() facts {
-	f := facts{accepted: s.accepted.Spec, order: s.order.Load(), holds: s.reporter.Holds(), problem: errors.New(service.SupervisorStarts)}
-	if problem := s.inspected.Load(); problem != nil {
-		f.problem = *problem
+	return facts{accepted: s.accepted.Spec, order: s.order.Load(), holds: s.reporter.Holds(), problem: s.verdict().problem, pinned: s.pin.spec()}
+}
+
+func (s *supervisor) verdict() verdict {
+	if v := s.inspected.Load(); v != nil {
+		return *v
 	}
-	f.pinned = s.pin.spec()
-	return f
+	return verdict{problem: errors.New(service.SupervisorStarts)}
 }
 
 func (s *supervisor) plan() plan { return s.facts().plan() }
@@ -209,6 +213,8 @@ func (s *supervisor) runUnderLock(ctx context.Context, p plan) (err error) {
 		Agent: s.agent, Name: s.name, Workload: s.workload, Reporter: s.reporter, Pin: s.pin, Data: s.data, Log: logf,
 		TTL: p.ttl, Prefer: p.prefer, Check: s.accepted.Spec.Check, Wait: -1, Restart: true, StopTimeout: noStopTimeout,
 		Eligible: func() error { return s.facts().notReady() },
+		Last:     func() bool { return s.verdict().differs != "" },
+		Revision: func() string { return s.verdict().revision },
 	}
 	if s.project == nil {
 		o.PrepareCheck = s.units[len(s.units)-1].Impersonate

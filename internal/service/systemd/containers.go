@@ -25,8 +25,8 @@ var (
 // ErrEscapes is the refusal of a unit whose containers a kill of its slice would miss.
 var ErrEscapes = errors.New("it starts containers, which would run on after it; use: sudo edgeraft service add NAME --compose FILE")
 
-// checkContainers looks for containers in a command, and in the scripts that it names.
-func checkContainers(c execCommand) error {
+// lines returns a command, and the lines of the scripts that it names, without comments.
+func (c execCommand) lines() (all []string) {
 	text := strings.Join(c.Args, " ") + "\n"
 	for _, path := range append(strings.Fields(text), c.Path) {
 		if !filepath.IsAbs(path) || service.Within(path, "/dev") { // to open a serial port may reset its stick
@@ -38,8 +38,17 @@ func checkContainers(c execCommand) error {
 		}
 	}
 	for line := range strings.Lines(text) {
+		if !strings.HasPrefix(strings.TrimSpace(line), "#") {
+			all = append(all, line)
+		}
+	}
+	return all
+}
+
+// checkContainers looks for containers in a command, and in the scripts that it names.
+func checkContainers(c execCommand) error {
+	for _, line := range c.lines() {
 		switch {
-		case strings.HasPrefix(strings.TrimSpace(line), "#"):
 		case StartsContainers(line):
 			return ErrEscapes
 		case podman.MatchString(line) && !inCgroup.MatchString(line):

@@ -34,8 +34,9 @@ type Description struct {
 	Parts []string
 
 	remains  bool
-	triggers []string
+	triggers []string // that would start it on a standby
 	commands []execCommand
+	fenceable
 }
 
 // serialDevice matches the device files of USB sticks and of the ports of a board.
@@ -52,14 +53,13 @@ func (m *Manager) Describe(ctx context.Context, name string) (Description, error
 	}
 	p := m.properties(ctx, s.Path)
 	d := Description{
-		Name:     s.Name,
-		Oneshot:  property[string](p, "Service", "Type") == "oneshot",
-		Enabled:  strings.HasPrefix(property[string](p, "Unit", "UnitFileState"), "enabled"),
-		remains:  property[bool](p, "Service", "RemainAfterExit"),
-		triggers: property[[]string](p, "Unit", "TriggeredBy"),
-	}
-	for _, setting := range []string{"ExecStartPre", "ExecStart", "ExecStartPost"} {
-		d.commands = append(d.commands, property[[]execCommand](p, "Service", setting)...)
+		Name:      s.Name,
+		Oneshot:   property[string](p, "Service", "Type") == "oneshot",
+		Enabled:   strings.HasPrefix(property[string](p, "Unit", "UnitFileState"), "enabled"),
+		remains:   property[bool](p, "Service", "RemainAfterExit"),
+		triggers:  m.triggers(ctx, p),
+		commands:  startCommands(p),
+		fenceable: readFenceable(p, s.Name),
 	}
 	if d.Oneshot {
 		d.Parts = slices.DeleteFunc(property[[]string](p, "Unit", "ConsistsOf"), func(part string) bool { return !strings.HasSuffix(part, ".service") })
@@ -77,25 +77,13 @@ func (s state) usable() error {
 	case "loaded":
 		return nil
 	case "not-found":
+		if file := userUnit(s.Name); file != "" {
+			return fmt.Errorf("%s is a user unit, which edgeraft cannot fence. Type as its user `systemctl --user disable --now %s`, "+
+				"copy the file to /etc/systemd/system, add User=NAME below [Service], and type `sudo systemctl daemon-reload`", file, s.Name)
+		}
 		return fmt.Errorf("there is no service %s on this device; see: systemctl list-unit-files --type=service", strings.TrimSuffix(s.Name, ".service"))
 	}
 	return fmt.Errorf("%s cannot be loaded (%s); see: systemctl status %s", s.Name, s.Load, s.Name)
-}
-
-// Refusal returns the reason why a supervisor cannot keep the unit on one device, or nil.
-func (d Description) Refusal() error {
-	for _, c := range d.commands {
-		if err := checkContainers(c); err != nil {
-			return fmt.Errorf("%s: %w", d.Name, err)
-		}
-	}
-	switch {
-	case d.Oneshot && !d.remains:
-		return fmt.Errorf("%s runs and ends (Type=oneshot); for a job on one device type: edgeraft once --help", d.Name)
-	case len(d.triggers) > 0:
-		return fmt.Errorf("%s starts %s when needed, also on a standby; first type: sudo systemctl disable --now %[1]s", d.triggers[0], d.Name)
-	}
-	return nil
 }
 
 // devices returns the device files that a unit requires, or names in its commands or variables.
@@ -115,31 +103,55 @@ func devices(p *properties, commands []execCommand) []string {
 	return slices.Compact(found)
 }
 
-// Inspect implements service.Resource.
-func (u *Unit) Inspect(ctx context.Context) (version string, err error) {
-	s, err := u.Manager.state(ctx, u.Name)
-	if err == nil {
-		err = s.usable()
+func startCommands(p *properties) (all []execCommand) {
+	for _, setting := range []string{"ExecStartPre", "ExecStart", "ExecStartPost"} {
+		all = append(all, property[[]execCommand](p, "Service", setting)...)
 	}
-	if err != nil {
-		return "", err
-	}
-	p := u.Manager.properties(ctx, s.Path)
-	slice := property[string](p, "Service", "Slice")
-	commands := property[[]execCommand](p, "Service", "ExecStart")
-	needed := devices(p, commands)
-	file := property[string](p, "Unit", "FragmentPath")
-	if p.err != nil {
-		return "", fmt.Errorf("ask systemd for %s: %w", u.Name, p.err)
-	}
-	if pkg := u.owner.Of(ctx, file); pkg.Name != "" {
-		version = pkg.Name + " " + pkg.Version
-	}
-	if slice != u.Slice {
-		return version, fmt.Errorf("%s is not in %s: edgeraft's drop-in is missing or overridden", u.Name, u.Slice)
-	}
-	if len(commands) > 0 && filepath.IsAbs(commands[0].Path) && property[string](p, "Service", "RootDirectory")+property[string](p, "Service", "RootImage") == "" {
-		needed = append(needed, commands[0].Path)
-	}
-	return version, service.Missing(needed)
+	return all
 }
+
+// userUnit returns the file of a unit of a user's own systemd, or "".
+func userUnit(name string) string {
+	if prefix, _, instance := strings.Cut(name, "@"); instance {
+		name = prefix + "@.service"
+	}
+	for _, dir := range []string{"/home/*/.config", "/home/*/.local/share", "/root/.config", "/etc", "/usr/local/lib", "/usr/lib"} {
+		if found, _ := filepath.Glob(dir + "/systemd/user/" + name); len(found) > 0 {
+			return found[0]
+		}
+	}
+	return ""
+}
+
+// triggers returns the sockets and timers that start a unit by themselves. One that is disabled, and that
+// the unit pulls in, comes only with the unit.
+func (m *Manager) triggers(ctx context.Context, p *properties) (all []string) {
+	for _, name := range property[[]string](p, "Unit", "TriggeredBy") {
+		pulled := slices.Concat(property[[]string](p, "Unit", "Requires"), property[[]string](p, "Unit", "Wants"), property[[]string](p, "Unit", "BindsTo"))
+		s, err := m.state(ctx, name)
+		enabled := err != nil || strings.HasPrefix(property[string](m.properties(ctx, s.Path), "Unit", "UnitFileState"), "enabled")
+		if enabled || (!s.down() && !slices.Contains(pulled, name)) {
+			all = append(all, name)
+		}
+	}
+	return all
+}
+
+// Refusal returns the reason why a supervisor cannot keep the unit on one device, or nil.
+func (d Description) Refusal() error {
+	for _, c := range d.commands {
+		if err := checkContainers(c); err != nil {
+			return fmt.Errorf("%s: %w", d.Name, err)
+		}
+	}
+	switch {
+	case d.Oneshot && !d.remains:
+		return fmt.Errorf("%s runs and ends (Type=oneshot); for a job on one device type: edgeraft once --help", d.Name)
+	case len(d.triggers) > 0:
+		return fmt.Errorf("%s starts %s when needed, also on a standby; first type: sudo systemctl disable --now %[1]s", d.triggers[0], d.Name)
+	}
+	return nil
+}
+
+// Escape returns an error if a kill of the unit's slice would miss some of its processes.
+func (d Description) Escape() error { return d.escape("/") }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
-	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
 )
 
 const (
@@ -28,7 +27,7 @@ type Unit struct {
 	// Slice is the slice in which the unit must run.
 	Slice string
 
-	owner dpkg.Owner
+	installed installed
 }
 
 // Start implements service.Resource. The unit's own TimeoutStartSec= applies.

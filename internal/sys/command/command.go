@@ -4,6 +4,7 @@ package command
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -19,24 +20,56 @@ const maxOutput = 1 << 20
 // Output runs a program and returns its standard output. An error has the last line of its standard error.
 // When ctx ends, the program is killed with its children.
 func Output(ctx context.Context, name string, args ...string) ([]byte, error) {
-	var stdout, stderr tail
-	err := run(ctx, &stdout, &stderr, name, args)
-	return stdout.bytes(), err
+	stdout, _, err := With{}.Run(ctx, name, args...)
+	return stdout, err
 }
 
 // Combined is Output for both outputs.
 func Combined(ctx context.Context, name string, args ...string) ([]byte, error) {
+	return With{}.Combined(ctx, name, args...)
+}
+
+// With has the surroundings of a program.
+type With struct {
+	Env   []string // added to the variables of this process
+	Dir   string
+	Stdin []byte
+}
+
+// Run is Output, and also returns the standard error.
+func (w With) Run(ctx context.Context, name string, args ...string) (stdout, stderr []byte, err error) {
+	var out, errs tail
+	err = w.run(ctx, &out, &errs, name, args)
+	return out.bytes(), errs.bytes(), err
+}
+
+// Combined is Output for both outputs.
+func (w With) Combined(ctx context.Context, name string, args ...string) ([]byte, error) {
 	var both tail
-	err := run(ctx, &both, &both, name, args)
+	err := w.run(ctx, &both, &both, name, args)
 	return both.bytes(), err
 }
 
-func run(ctx context.Context, stdout, stderr *tail, name string, args []string) error {
+// ExitCode returns the exit code of a program that has failed without a message, and otherwise 0.
+func ExitCode(err error) int {
+	var exit *exec.ExitError
+	if errors.As(err, &exit) {
+		return exit.ExitCode()
+	}
+	return 0
+}
+
+func (w With) run(ctx context.Context, stdout, stderr *tail, name string, args []string) error {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Stdout = stdout
 	cmd.Stderr = stderr
 	// The tools of systemd would tell the service manager their exit code, which logs a warning.
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "NOTIFY_SOCKET=") })
+	cmd.Env = append(cmd.Env, w.Env...)
+	cmd.Dir = w.Dir
+	if w.Stdin != nil {
+		cmd.Stdin = bytes.NewReader(w.Stdin)
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = time.Second

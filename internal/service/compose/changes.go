@@ -1,0 +1,96 @@
+package compose
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/edgeraft/edgeraft/internal/service/profile"
+)
+
+// Changes says what a start from the files would change in the containers of this device.
+type Changes struct {
+	// Unknown has the differences of containers that edgeraft has not made, and so must not change.
+	Unknown profile.Differences
+	// Remounts has the changed mounts of the containers that the service has made.
+	Remounts profile.Differences
+	// Outsiders has the running containers that belong to the files or to the project, and not to both.
+	Outsiders profile.Differences
+	// Remade has the names of the containers that are made anew.
+	Remade []string
+	// Running has the parts that run without edgeraft, and Idle the others.
+	Running, Idle []string
+}
+
+// Changes compares the files of a project with its containers.
+func (p *Project) Changes(ctx context.Context) (Changes, error) {
+	all, err := composeContainers(ctx)
+	if err == nil {
+		err = p.findDockerRoot(ctx)
+	}
+	if err != nil {
+		return Changes{}, err
+	}
+	changes := Changes{Outsiders: p.outsiders(all)}
+	all = p.described(all)
+	for _, name := range p.parts() {
+		if err := p.compare(ctx, name, all, &changes); err != nil {
+			return Changes{}, fmt.Errorf("look at the container %s: %w", name, err)
+		}
+	}
+	return changes, nil
+}
+
+func (p *Project) compare(ctx context.Context, name string, all []container, changes *Changes) error {
+	file := p.config.Services[name]
+	would := p.describe(name)
+	installed, err := p.image(ctx, name)
+	if err != nil {
+		return err
+	}
+	would.Program = profile.Program{Name: p.reference(name), Digest: installed.ID}
+	running := 0
+	for _, c := range all {
+		if c.Labels[labelPart] != name {
+			continue
+		}
+		d, err := c.details(ctx)
+		if errors.Is(err, errNotFound) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		is := describeRunning(c, d, installed.Config, file)
+		switch {
+		case !p.stray(c):
+			changes.Remounts = append(changes.Remounts, profile.Remounts(would, is)...)
+			continue
+		case c.alive():
+			running++
+			changes.Unknown = append(changes.Unknown, profile.Adopt(would, is)...)
+		default: // the next `up` would make it anew, too; but its mounts show where its data is
+			lost, _ := profile.Remounts(would, is).Split()
+			changes.Unknown = append(changes.Unknown, lost...)
+		}
+		changes.Remade = append(changes.Remade, c.name())
+	}
+	if running > file.replicas() {
+		changes.Unknown = append(changes.Unknown, profile.Difference{Text: fmt.Sprintf("%s has %d containers, and would have %d", name, running, file.replicas())})
+	}
+	if running > 0 {
+		changes.Running = append(changes.Running, name)
+	} else if file.replicas() > 0 {
+		changes.Idle = append(changes.Idle, name)
+	}
+	return nil
+}
+
+func (p part) replicas() int {
+	switch {
+	case p.Scale != nil:
+		return *p.Scale
+	case p.Deploy.Replicas != nil:
+		return *p.Deploy.Replicas
+	}
+	return 1
+}

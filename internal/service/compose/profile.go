@@ -1,0 +1,170 @@
+package compose
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/conffile"
+	"github.com/edgeraft/edgeraft/internal/service/profile"
+)
+
+// madeUpName matches the names that Docker gives to anonymous volumes. Compose hands those on to a new container.
+var madeUpName = regexp.MustCompile(`^[0-9a-f]{64}$`)
+
+// describe returns a part as its files define it.
+func (p *Project) describe(name string) profile.Part {
+	own := p.config.Services[name]
+	part := profile.Part{Kind: profile.Container, Name: name, User: own.User}
+	for _, v := range own.Volumes {
+		if v.Type == "bind" {
+			part.Mounts = append(part.Mounts, bindMount(unescape(v.Source), unescape(v.Target), v.ReadOnly))
+		} else if named := p.config.Volumes[v.Source]; v.Type == "volume" && v.Source != "" {
+			part.Mounts = append(part.Mounts, volumeMount(named.Name, named.folder(p.dockerRoot), unescape(v.Target), v.ReadOnly))
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(own.Environment)) {
+		if value := own.Environment[key]; value != nil {
+			part.Settings = append(part.Settings, variable(key, unescape(*value)))
+		}
+	}
+	addProvided(&part, own.Secrets, p.config.Secrets, "/run/secrets")
+	addProvided(&part, own.Configs, p.config.Configs, "/")
+	var ports []string
+	for _, port := range own.Ports {
+		if port.Published != nil && own.NetworkMode != "host" {
+			ports = append(ports, fmt.Sprintf("%v:%d/%s", port.Published, port.Target, cmp.Or(port.Protocol, "tcp")))
+		}
+	}
+	slices.Sort(ports)
+	addOption(&part, "ports", slices.Compact(ports))
+	addOption(&part, "command", unescapeAll(own.Command))
+	addOption(&part, "entrypoint", unescapeAll(own.Entrypoint))
+	return part
+}
+
+func unescapeAll(words []string) (plain []string) {
+	for _, word := range words {
+		plain = append(plain, unescape(word))
+	}
+	return plain
+}
+
+// addProvided adds the secrets or configs that come from files, which Compose mounts.
+func addProvided(part *profile.Part, grants []grant, all map[string]provided, dir string) {
+	for _, g := range grants {
+		target := cmp.Or(g.Target, g.Source)
+		if !filepath.IsAbs(target) {
+			target = filepath.Join(dir, target)
+		}
+		if file := all[g.Source].File; file != "" {
+			m := bindMount(unescape(file), target, true)
+			part.Mounts = append(part.Mounts, m)
+			if m.Content == profile.Nothing {
+				part.Lacks = append(part.Lacks, profile.Lack{Name: m.Source, Role: "the file"})
+			}
+		}
+	}
+}
+
+// addFiles adds the configuration that a part mounts, or gets from a secret in a variable. A writable folder
+// counts only in the container's /etc, because others hold data.
+func (p *Project) addFiles(part *profile.Part, files *conffile.Reader) {
+	project := conffile.Resolve(Directory(p.spec))
+	for _, m := range part.Mounts {
+		isOwn := m.Volume == "" && (service.Within(m.Source, project) || service.Within(m.Source, "/etc"))
+		if m.Content == profile.File {
+			part.Settings = append(part.Settings, files.Text(m.Source, true)...)
+		} else if m.Content == profile.Folder && isOwn && m.Source != project && (m.ReadOnly || service.Within(m.Target, "/etc")) {
+			part.Settings = append(part.Settings, files.Folder(m.Source)...)
+		}
+	}
+	for _, g := range p.config.Services[part.Name].Secrets {
+		if secret := p.config.Secrets[g.Source]; secret.Environment != "" {
+			part.Settings = append(part.Settings, variable(secret.Environment, secret.Labels[labelValue]))
+		}
+	}
+}
+
+func bindMount(source, target string, readOnly bool) profile.Mount {
+	m := profile.Mount{Source: filepath.Clean(source), Target: filepath.Clean(target), ReadOnly: readOnly, Content: profile.Special}
+	if !conffile.OfDevice(m.Source) { // the target of /etc/localtime says nothing of the service
+		m.Source = conffile.Resolve(m.Source)
+		m.Content = conffile.Content(m.Source)
+	}
+	return m
+}
+
+func volumeMount(name, folder, target string, readOnly bool) profile.Mount {
+	m := profile.Mount{Volume: name, Target: filepath.Clean(target), ReadOnly: readOnly, Content: profile.Folder}
+	if folder != "" {
+		m.Source = conffile.Resolve(folder)
+	}
+	return m
+}
+
+func variable(name, value string) profile.Setting {
+	return profile.Setting{Kind: profile.Variable, Name: name, Sum: profile.Sum(value)}
+}
+
+func addOption(part *profile.Part, key string, words []string) {
+	if len(words) > 0 {
+		part.Settings = append(part.Settings, profile.Setting{Kind: profile.Option, Name: key, Sum: profile.Sum(strings.Join(words, "\x00"))})
+	}
+}
+
+// describeRunning returns a container in the terms of describe. What it has from its image counts only
+// if the file sets it, too.
+func describeRunning(c container, d details, base runConfig, file part) profile.Part {
+	found := profile.Part{Kind: profile.Container, Name: c.Labels[labelPart], Program: profile.Program{Digest: c.ImageID}}
+	if file.User != "" || d.Config.User != base.User {
+		found.User = d.Config.User
+	}
+	for _, m := range c.Mounts {
+		if len(file.VolumesFrom) > 0 && !file.mountsAt(m.Destination) {
+			continue
+		}
+		if m.Type == "bind" {
+			found.Mounts = append(found.Mounts, bindMount(m.Source, m.Destination, !m.RW))
+		} else if m.Type == "volume" && (!madeUpName.MatchString(m.Name) || file.mountsAt(m.Destination)) {
+			found.Mounts = append(found.Mounts, volumeMount(m.Name, m.Source, m.Destination, !m.RW))
+		}
+	}
+	for _, entry := range d.Config.Env {
+		if key, value, set := strings.Cut(entry, "="); set && (file.Environment[key] != nil || !slices.Contains(base.Env, entry)) {
+			found.Settings = append(found.Settings, variable(key, value))
+		}
+	}
+	var ports []string
+	for target, bindings := range d.HostConfig.PortBindings {
+		for _, b := range bindings {
+			if b.HostPort != "" && file.NetworkMode != "host" {
+				ports = append(ports, b.HostPort+":"+target)
+			}
+		}
+	}
+	slices.Sort(ports)
+	addOption(&found, "ports", slices.Compact(ports))
+	if len(file.Command) > 0 || !slices.Equal(d.Config.Cmd, base.Cmd) {
+		addOption(&found, "command", d.Config.Cmd)
+	}
+	if len(file.Entrypoint) > 0 || !slices.Equal(d.Config.Entrypoint, base.Entrypoint) {
+		addOption(&found, "entrypoint", d.Config.Entrypoint)
+	}
+	return found
+}
+
+// mountsAt reports whether a part has a bind mount or a named volume at a place.
+func (p part) mountsAt(target string) bool {
+	for _, v := range p.Volumes {
+		if v.Source != "" && filepath.Clean(v.Target) == filepath.Clean(target) {
+			return true
+		}
+	}
+	return false
+}

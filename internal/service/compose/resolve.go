@@ -1,0 +1,126 @@
+package compose
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/user"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/command"
+)
+
+// unsetVariable matches the warning of Compose, in both forms of its log.
+var unsetVariable = regexp.MustCompile(`The \\?"(\w+)\\?" variable is not set`)
+
+// original runs Compose on the user's files, with the variables of their owner. extra, if not nil, is a
+// further file.
+func original(ctx context.Context, spec service.Spec, extra []byte, args ...string) (output, warnings []byte, err error) {
+	l := launch(spec)
+	l.Files = sources(spec)
+	if extra != nil {
+		l.Files = append(slices.Clone(l.Files), "-")
+	}
+	rootHome := "/root"
+	if root, err := user.LookupId("0"); err == nil {
+		rootHome = root.HomeDir
+	}
+	with := command.With{Dir: Directory(spec), Stdin: extra, Env: []string{
+		"PWD=" + Directory(spec), "HOME=" + cmp.Or(l.Home, rootHome), "USER=" + cmp.Or(l.User, "root"),
+		// Root must not run the plugins in the home of the owner.
+		"DOCKER_CONFIG=" + cmp.Or(os.Getenv("DOCKER_CONFIG"), rootHome+"/.docker"),
+		"COMPOSE_REMOVE_ORPHANS=false",
+	}}
+	return with.Run(ctx, "docker", slices.Concat([]string{"compose"}, options(l), args)...)
+}
+
+// resolution is the result of `docker compose config`.
+type resolution struct {
+	*Project
+	text  []byte
+	unset []string // variables
+}
+
+func resolve(ctx context.Context, spec service.Spec, extra []byte) (r resolution, err error) {
+	var warnings []byte
+	if r.text, warnings, err = original(ctx, spec, extra, "config", "--format", "json"); err != nil {
+		return r, cmp.Or(missingDocker(ctx), fmt.Errorf("read %s: %w", spec.Compose, err))
+	}
+	for _, match := range unsetVariable.FindAllSubmatch(warnings, -1) {
+		r.unset = append(r.unset, string(match[1]))
+	}
+	slices.Sort(r.unset)
+	r.unset = slices.Compact(r.unset)
+	r.Project, err = New(spec, r.text)
+	return r, err
+}
+
+// missingDocker explains the failure of a call, if Docker or Compose is not installed.
+func missingDocker(ctx context.Context) error {
+	switch _, err := command.Output(ctx, "docker", "compose", "version"); {
+	case errors.Is(err, exec.ErrNotFound):
+		return errors.New("--compose needs Docker, which is not installed")
+	case err != nil:
+		return errors.New("--compose needs the command `docker compose` (Compose 2 or later), which is not installed")
+	}
+	return nil
+}
+
+// Resolve returns the configuration that root accepts for a service. It may contain secrets.
+func Resolve(ctx context.Context, spec service.Spec) ([]byte, error) {
+	r, err := resolve(ctx, spec, nil)
+	if err != nil {
+		return nil, err
+	}
+	if extra := r.config.askForValues(); extra != nil {
+		if r, err = resolve(ctx, spec, extra); err != nil {
+			return nil, err
+		}
+	}
+	if len(r.unset) > 0 {
+		return nil, fmt.Errorf("%s uses variables that are not set: %s. The variables of your shell do not count; write each into %s, "+
+			"as %s= if it is to be empty", spec.Compose, strings.Join(r.unset, ", "), envFile(spec), r.unset[0])
+	}
+	return confine(r.text, spec.Name)
+}
+
+func envFile(spec service.Spec) string {
+	return cmp.Or(append(slices.Clone(launch(spec).EnvFiles), Directory(spec)+"/.env")...)
+}
+
+// askForValues returns a Compose file that makes the values of secrets and configs from variables a part
+// of the configuration, or nil. Compose reads those variables only at the start, which ignores .env.
+func (c config) askForValues() []byte {
+	file := map[string]any{}
+	for kind, all := range map[string]map[string]provided{"secrets": c.Secrets, "configs": c.Configs} {
+		for key, one := range all {
+			if one.Environment != "" {
+				section(section(section(file, kind), key), "labels")[labelValue] = "${" + one.Environment + "}"
+			}
+		}
+	}
+	if len(file) == 0 {
+		return nil
+	}
+	text, _ := json.Marshal(file) // texts always encode
+	return text
+}
+
+// variables returns the variables that Compose needs at the start.
+func (c config) variables() (all []string) {
+	for _, kind := range []map[string]provided{c.Secrets, c.Configs} {
+		for _, one := range kind {
+			if value, ok := one.Labels[labelValue]; ok {
+				all = append(all, one.Environment+"="+unescape(value))
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,201 @@
+// Package conffile reads the configuration of a service from the files of this device, for its profile.
+package conffile
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+)
+
+const (
+	// A larger file, or a folder with more entries, is taken for data and not compared.
+	maxTextBytes = 1 << 20
+	maxEntries   = 400
+	// maxProgramBytes is the size of the largest program that is compared.
+	maxProgramBytes = 512 << 20
+	// maxRemembered limits the sums that a Reader keeps. It then starts anew.
+	maxRemembered = 4096
+)
+
+// ofDevice has the files that describe a device and not a service, and the folders with changing files.
+var ofDevice = strings.Fields(`/dev /proc /sys /run /tmp /var/run /var/lock /var/log /var/cache /var/tmp /lib/modules /usr/lib/modules
+	/etc/hostname /etc/hosts /etc/resolv.conf /etc/machine-id /etc/os-release /usr/lib/os-release /etc/passwd /etc/group /etc/shadow
+	/etc/localtime /etc/timezone /usr/share/zoneinfo /etc/ssl/certs /var/lib/docker /var/lib/dbus`)
+
+// leftovers are the ends of names of files that no program reads as its configuration.
+var leftovers = strings.Fields(`~ .bak .old .orig .save .swp .tmp .log .pid .pyc .lock .dpkg-dist .dpkg-new .dpkg-old .dpkg-bak .ucf-dist .ucf-new .ucf-old`)
+
+// Reader hashes files, and reads each one again only after it has changed. It belongs to one goroutine.
+type Reader struct {
+	// Follows has the folders that move with the service. Their files are not read.
+	Follows []string
+
+	sums map[string]remembered
+}
+
+type remembered struct {
+	stamp   stamp
+	setting profile.Setting // without a Sum if the file is no configuration
+}
+
+type stamp struct {
+	size    int64
+	changed syscall.Timespec
+}
+
+func within(path string, folders []string) bool {
+	return slices.ContainsFunc(folders, func(folder string) bool { return tree.Contains(folder, path) })
+}
+
+// OfDevice reports whether a path belongs to the system, so that its content differs between any two devices.
+func OfDevice(path string) bool { return path == "/" || path == "/etc" || within(path, ofDevice) }
+
+// Resolve returns a path without symbolic links. The path need not exist.
+func Resolve(path string) string {
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	if parent := filepath.Dir(path); parent != path {
+		return filepath.Join(Resolve(parent), filepath.Base(path))
+	}
+	return path
+}
+
+// Content tells what this device has at a path without symbolic links.
+func Content(path string) profile.Content {
+	if OfDevice(path) {
+		return profile.Special
+	}
+	if tree.CheckFileSystem(path) != nil {
+		return profile.Share
+	}
+	switch info, err := os.Stat(path); {
+	case err != nil:
+		return profile.Nothing
+	case info.Mode().IsRegular():
+		return profile.File
+	case !info.IsDir():
+		return profile.Special
+	}
+	if dir, err := os.Open(path); err == nil {
+		defer dir.Close()
+		if _, err := dir.Readdirnames(1); errors.Is(err, io.EOF) {
+			return profile.EmptyFolder
+		}
+	}
+	return profile.Folder
+}
+
+func (r *Reader) skips(path string) bool {
+	return !filepath.IsAbs(path) || OfDevice(path) || within(path, r.Follows) || (len(r.Follows) > 0 && within(Resolve(path), r.Follows))
+}
+
+// Text returns the setting of a text file, or none.
+func (r *Reader) Text(path string, needed bool) []profile.Setting {
+	if r.skips(path) {
+		return nil
+	}
+	return r.read(path, needed, textSum)
+}
+
+// Program returns the setting of a script or of a compiled program, or none.
+func (r *Reader) Program(path string) []profile.Setting {
+	if r.skips(path) {
+		return nil
+	}
+	return r.read(path, true, programSum)
+}
+
+// Folder returns the settings of the text files in a folder, or none if it has too many entries.
+func (r *Reader) Folder(dir string) (all []profile.Setting) {
+	if r.skips(dir) {
+		return nil
+	}
+	entries := 0
+	// The slash makes the walk follow a link at its start. A file that has vanished is no setting.
+	_ = filepath.WalkDir(dir+"/", func(path string, entry fs.DirEntry, err error) error {
+		entries++
+		switch {
+		case entries > maxEntries:
+			all = nil
+			return fs.SkipAll
+		case err != nil || entries == 1:
+		case entry.IsDir() && (strings.HasPrefix(entry.Name(), ".") || within(path, r.Follows)):
+			return fs.SkipDir
+		case !entry.IsDir() && !slices.ContainsFunc(leftovers, func(end string) bool { return strings.HasSuffix(path, end) }):
+			all = append(all, r.read(path, false, textSum)...)
+		}
+		return nil
+	})
+	return all
+}
+
+func (r *Reader) read(path string, needed bool, sum func(path string, size int64) profile.Setting) []profile.Setting {
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	now := stamp{info.Size(), info.Sys().(*syscall.Stat_t).Ctim}
+	known, ok := r.sums[path]
+	if !ok || known.stamp != now {
+		if r.sums == nil || len(r.sums) >= maxRemembered {
+			r.sums = map[string]remembered{}
+		}
+		known = remembered{now, sum(path, info.Size())}
+		r.sums[path] = known
+	}
+	if known.setting.Sum == "" {
+		return nil
+	}
+	known.setting.Name = path
+	known.setting.Needed = needed
+	return []profile.Setting{known.setting}
+}
+
+// textSum leaves out empty lines, lines of comment, and the kind of line ends.
+func textSum(path string, _ int64) profile.Setting {
+	text, err := smallfile.Read(path, maxTextBytes)
+	if err != nil || bytes.IndexByte(text, 0) >= 0 {
+		return profile.Setting{}
+	}
+	var kept strings.Builder
+	for line := range strings.Lines(string(text)) {
+		if bare := strings.TrimSpace(line); bare != "" && !isComment(bare) {
+			kept.WriteString(strings.TrimRight(line, " \t\r\n") + "\n")
+		}
+	}
+	return profile.Setting{Sum: profile.Sum(kept.String())}
+}
+
+func isComment(line string) bool {
+	return (line[0] == '#' || line[0] == ';') && !strings.HasPrefix(line, "#!") && !strings.HasPrefix(line, "#include")
+}
+
+func programSum(path string, size int64) profile.Setting {
+	if script := textSum(path, size); script.Sum != "" || size > maxProgramBytes {
+		return script
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return profile.Setting{}
+	}
+	defer f.Close()
+	sum := sha256.New()
+	if _, err := io.CopyN(sum, f, size); err != nil {
+		return profile.Setting{}
+	}
+	return profile.Setting{Sum: hex.EncodeToString(sum.Sum(nil)), Arch: runtime.GOARCH}
+}

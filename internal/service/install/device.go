@@ -1,0 +1,53 @@
+package install
+
+import (
+	"context"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/control"
+	"github.com/edgeraft/edgeraft/internal/service/systemd"
+)
+
+// Device is this device. Its methods need root's rights.
+type Device struct {
+	control.Cluster
+	Systemd Systemd
+	// Root is the folder below which the files of services lie.
+	Root service.Root
+	// Progress, if not nil, shows how far the copy of the data has got.
+	Progress func(percent int, text string)
+	// ChooseSide asks whose data the service is to use. Add needs it.
+	ChooseSide func(context.Context) (Side, error)
+	// Confirm returns an error unless the person agrees to strand this service. Remove needs it.
+	Confirm func(ctx context.Context, name string) error
+}
+
+// NewDevice returns the device on which this program runs.
+func NewDevice(cluster control.Cluster) *Device {
+	return &Device{Cluster: cluster, Systemd: manager{new(systemd.Manager)}}
+}
+
+func (d *Device) changes() service.ChangeLock {
+	return service.ChangeLock(d.Root.Path(string(service.Changes)))
+}
+
+// Systemd is the service manager of a Device.
+type Systemd interface {
+	Describe(ctx context.Context, unit string) (systemd.Description, error)
+	// Start starts a unit anew.
+	Start(ctx context.Context, unit string) error
+	Stop(ctx context.Context, unit string) error
+	Enable(ctx context.Context, unit string) error
+	Disable(ctx context.Context, unit string) error
+	Reload(ctx context.Context) error
+}
+
+type manager struct{ *systemd.Manager }
+
+func (m manager) Start(ctx context.Context, unit string) error {
+	return (&systemd.Unit{Manager: m.Manager, Name: unit}).Restart(ctx)
+}
+
+func (m manager) Stop(ctx context.Context, unit string) error {
+	return (&systemd.Unit{Manager: m.Manager, Name: unit}).Stop(ctx)
+}

@@ -1,0 +1,101 @@
+package install
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+// adoptProject takes over the way in which the Compose project was started, if this command defines it.
+func (d *draft) adoptProject(ctx context.Context) (err error) {
+	if d.Spec.Compose == "" || !d.namesCompose {
+		return nil
+	}
+	d.Spec.Project, err = compose.Adopt(ctx, d.Spec)
+	return err
+}
+
+// restoreProject mends a definition that an earlier release has written back without its Project.
+func (d *draft) restoreProject() {
+	if d.Spec.Project == nil && d.previous != nil && d.previous.Spec.Compose == d.Spec.Compose && d.previous.Spec.ComposeSum == d.Spec.ComposeSum {
+		d.Spec.Project = d.previous.Spec.Project
+	}
+}
+
+// sumCompose decides whether this device's Compose file becomes that of the cluster. It does if the
+// person names it, or has edited the version that the cluster has. A file that is merely behind does not.
+func (d *draft) sumCompose() error {
+	if d.Spec.Compose == "" {
+		d.Spec.ComposeSum = ""
+		return nil
+	}
+	sum, err := compose.Sum(d.Spec)
+	if err != nil {
+		return err
+	}
+	edited := d.previous != nil && d.previous.Spec.ComposeSum == d.Spec.ComposeSum
+	if sum != d.Spec.ComposeSum && !d.namesCompose && !edited {
+		return fmt.Errorf("%s differs from the file with which %s was defined; copy that one here, or make this one the definition with --compose", d.Spec.Compose, d.Spec.Name)
+	}
+	d.Spec.ComposeSum = sum
+	return nil
+}
+
+// lookAtProject compares the Compose files with the containers of this device.
+func (d *draft) lookAtProject(ctx context.Context) error {
+	if d.Spec.Compose == "" {
+		return nil
+	}
+	project, err := compose.New(d.Spec, d.resolved)
+	if err != nil {
+		return err
+	}
+	changes, err := project.Changes(ctx)
+	if err != nil {
+		return err
+	}
+	return d.weigh(changes)
+}
+
+// weigh refuses the changes that nobody has asked for, and notes the others.
+func (d *draft) weigh(changes compose.Changes) error {
+	if outsiders := changes.Outsiders.Without(d.Spec.Meant); len(outsiders) > 0 {
+		return fmt.Errorf("%s. If it is to stay on this device without failover, add: --accept %s", outsiders[0].Text, format.Word(outsiders[0].Subject))
+	}
+	if len(changes.Unknown) > 0 {
+		return fmt.Errorf("the containers are not what %s describes: %s. Write the variables of your shell into .env. If the files are right, first type: %s",
+			d.Spec.Compose, changes.Unknown.Summary(), composeCommand(d.Spec, "up -d"))
+	}
+	lost, _ := changes.Remounts.Split()
+	if len(lost) > 0 && d.holds() && !d.namesCompose {
+		return fmt.Errorf("the service would start on other data: %s. If that is meant, add: --compose %s", lost.Summary(), format.Word(d.Spec.Compose))
+	}
+	for _, m := range changes.Remounts {
+		d.note("%s.", m.Text)
+	}
+	if p := d.Spec.Project; p != nil && len(compose.Options(d.Spec)) > 0 {
+		d.note("the project runs as with: docker compose %s", format.Words(compose.Options(d.Spec)))
+	}
+	if p := d.Spec.Project; p != nil && p.Home != "" {
+		d.note("in its files, ~ and $HOME are %s, and $USER is %s.", p.Home, p.User)
+	}
+	if len(changes.Running) > 0 && len(changes.Idle) > 0 && d.defined == nil {
+		d.note("the service also starts %s, which does not run now.", strings.Join(changes.Idle, ", "))
+	}
+	d.project = changes
+	return nil
+}
+
+// composeCommand returns the command line with which the owner of the project runs Compose on it.
+func composeCommand(spec service.Spec, args string) string {
+	words := append([]string{"docker", "compose"}, compose.Options(spec)...)
+	line := "cd " + format.Word(compose.Directory(spec)) + " && "
+	if spec.Project == nil || spec.Project.Home == "" {
+		return line + "sudo " + format.Words(words) + " " + args
+	}
+	return line + format.Words(words) + " " + args + "   (as " + spec.Project.User + ")"
+}

@@ -1,0 +1,40 @@
+package profile
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"slices"
+)
+
+// keyedBytes is the length of a keyed hash, which only has to tell two contents apart.
+const keyedBytes = 12
+
+// Sum returns the Sum of a Setting with this content.
+func Sum(content string) string {
+	sum := sha256.Sum256([]byte(content))
+	return hex.EncodeToString(sum[:])
+}
+
+// Keyed returns the profile in the form that may leave the device. Without the key, nobody can test a guess
+// of a password against it, or see that two settings are equal.
+func (p Profile) Keyed(key []byte) Profile {
+	parts := slices.Clone(p.Parts)
+	for i := range parts {
+		settings := slices.Clone(parts[i].Settings)
+		for j, s := range settings {
+			mac := hmac.New(sha256.New, key)
+			mac.Write([]byte(parts[i].Name + "\x00" + s.Name + "\x00" + s.Sum))
+			settings[j].Sum = hex.EncodeToString(mac.Sum(nil)[:keyedBytes])
+		}
+		parts[i].Settings = settings
+	}
+	return Profile{parts}
+}
+
+// Revision changes with each program, mount and setting.
+func (p Profile) Revision() string {
+	text, _ := json.Marshal(p) // texts and numbers always encode
+	return Sum(string(text))
+}

@@ -1,0 +1,234 @@
+package supervisor
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+)
+
+const (
+	// topicProfile is the relayed call with which a standby asks for the holder's profile.
+	topicProfile    = "profile"
+	referenceFormat = 1
+	// askTimeout limits each question of a standby. Its inspections wait for the answer.
+	askTimeout = 2 * time.Second
+	// storeEvery spares the card if a program keeps changing a file that counts as its configuration.
+	storeEvery = time.Hour
+	// provenAfter is the time for which a device that differs must run the service to become the model.
+	provenAfter = 20 * time.Second
+)
+
+// profileAgent is the part of the agent through which supervisors compare their profiles.
+type profileAgent interface {
+	Data(ctx context.Context, name, after string) (api.DataSet, error)
+	Members(ctx context.Context) (api.Members, error)
+	CallProgram(ctx context.Context, name, topic, to string, request []byte) ([]byte, error)
+}
+
+type profileRequest struct {
+	Key   []byte `json:"key"`
+	Known string `json:"known,omitempty"` // the revision that the standby has
+}
+
+type profileAnswer struct {
+	Definition string           `json:"definition"`
+	Holds      bool             `json:"holds,omitempty"`
+	Profile    *profile.Profile `json:"profile,omitempty"` // absent if it is the known one
+}
+
+// storedReference is the profile of the last device on which the service has run well. It outlasts a
+// reboot, because it counts most when that device is dead.
+type storedReference struct {
+	Format     int            `json:"format"`
+	Key        []byte         `json:"key"`
+	Definition string         `json:"definition"`
+	Device     string         `json:"device"`
+	Holder     profile.Holder `json:"holder"`
+}
+
+// reference keeps the profile with which this device compares itself. A device without one is the model
+// for the others. Only serve may be called beside the inspector's goroutine.
+type reference struct {
+	agent      profileAgent
+	name, path string
+	definition string // profiles of other definitions are not comparable
+	follows    []string
+
+	key    []byte
+	theirs *storedReference // or nil
+	holder string           // ID of the holder, if it has answered the last question
+	stored struct {
+		at       time.Time
+		revision string // of the profile in the file
+		summary  string // of the differences at that time
+	}
+	runsSince time.Time
+	model     atomic.Pointer[profileAnswer] // nil while this device is no model
+}
+
+// openReference goes on without a file that it cannot read, which the holder's next answer replaces.
+func openReference(agent profileAgent, spec service.Spec, path string) *reference {
+	r := &reference{
+		agent: agent, name: spec.Name, path: path, key: []byte(rand.Text()), follows: service.Folders(spec),
+		definition: strings.Join(spec.Units, " ") + "/" + spec.ComposeSum,
+	}
+	var stored storedReference
+	text, err := smallfile.Read(path, 2*api.MaxRelayBytes)
+	if err == nil {
+		err = json.Unmarshal(text, &stored)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		logf("the holder's profile is fetched again: read %s: %v", path, err)
+	}
+	if err == nil && stored.Format == referenceFormat && stored.Definition == r.definition {
+		r.theirs = &stored
+		r.key = stored.Key
+		r.stored.revision = stored.Holder.Profile.Revision()
+	}
+	return r
+}
+
+// compare returns the differences of this device from the reference.
+func (r *reference) compare(own profile.Profile) profile.Differences {
+	if r.theirs == nil {
+		return nil
+	}
+	return r.theirs.Holder.Compare(own.Keyed(r.key), r.follows)
+}
+
+// fetch asks the holder for its profile, or the last holder if there is none. It reports whether the
+// reference has changed. Without an answer the old one stands.
+func (r *reference) fetch(ctx context.Context) (changed bool) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	if r.holder == "" {
+		set, err := r.agent.Data(ctx, r.name, "")
+		if err != nil || set.Holder == set.Device {
+			return false
+		}
+		r.holder = set.Holder
+	}
+	device := r.holder
+	request := profileRequest{Key: r.key}
+	if r.theirs != nil {
+		if device = cmp.Or(device, r.theirs.Device); device == r.theirs.Device {
+			request.Known = r.theirs.Holder.Profile.Revision()
+		}
+	}
+	answer, err := r.ask(ctx, device, request)
+	if !answer.Holds {
+		r.holder = ""
+	}
+	if err != nil || answer.Profile == nil || answer.Definition != r.definition {
+		return false
+	}
+	holder := profile.Holder{Name: r.nameOf(ctx, device), Profile: *answer.Profile}
+	r.theirs = &storedReference{Format: referenceFormat, Key: r.key, Definition: r.definition, Device: device, Holder: holder}
+	return true
+}
+
+func (r *reference) ask(ctx context.Context, device string, request profileRequest) (answer profileAnswer, err error) {
+	if device == "" {
+		return answer, errors.New("no device has run the service")
+	}
+	text, _ := json.Marshal(request) // texts always encode
+	if text, err = r.agent.CallProgram(ctx, r.name, topicProfile, device, text); err == nil {
+		err = json.Unmarshal(text, &answer)
+	}
+	return answer, err
+}
+
+func (r *reference) nameOf(ctx context.Context, device string) string {
+	members, _ := r.agent.Members(ctx) // the name is only a label
+	for _, m := range members.Members {
+		if m.ID == device {
+			return m.Name
+		}
+	}
+	return "the holder"
+}
+
+// store writes a changed reference at once if it changes the verdict on this device.
+func (r *reference) store(now time.Time, own profile.Profile) error {
+	if r.theirs == nil {
+		return nil
+	}
+	revision := r.theirs.Holder.Profile.Revision()
+	summary := fmt.Sprint(r.compare(own))
+	if revision == r.stored.revision || (summary == r.stored.summary && now.Sub(r.stored.at) < storeEvery) {
+		return nil
+	}
+	text, _ := json.Marshal(r.theirs) // texts and numbers always encode
+	if err := smallfile.Replace(r.path, text); err != nil {
+		return fmt.Errorf("store the holder's profile: %w", err)
+	}
+	r.stored.at = now
+	r.stored.revision = revision
+	r.stored.summary = summary
+	return nil
+}
+
+// prove makes this device the model once the service runs well here. Until then a failure still names the
+// difference from the device before.
+func (r *reference) prove(now time.Time, runs, equal bool) error {
+	if !runs || r.theirs == nil {
+		r.runsSince = time.Time{}
+		return nil
+	}
+	if r.runsSince.IsZero() {
+		r.runsSince = now
+	}
+	if !equal && now.Sub(r.runsSince) < provenAfter {
+		return nil
+	}
+	if err := os.Remove(r.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("forget the last holder's profile: %w", err)
+	}
+	r.theirs = nil
+	r.stored.revision = ""
+	r.stored.at = time.Time{}
+	return nil
+}
+
+// offer sets the profile that serve hands out. A change with which the service does not come up is no model.
+func (r *reference) offer(own profile.Profile, holds, sound bool) {
+	if r.theirs != nil {
+		r.model.Store(nil)
+		return
+	}
+	if last := r.model.Load(); last != nil && !sound {
+		own = *last.Profile
+	}
+	r.model.Store(&profileAnswer{Definition: r.definition, Holds: holds, Profile: &own})
+}
+
+// serve answers topicProfile.
+func (r *reference) serve(_ context.Context, _ string, text []byte) ([]byte, error) {
+	var request profileRequest
+	if err := json.Unmarshal(text, &request); err != nil || len(request.Key) == 0 {
+		return nil, errors.New("the request has no key")
+	}
+	model := r.model.Load()
+	if model == nil {
+		return nil, errors.New("the service has not run well on this device yet")
+	}
+	answer := *model
+	answer.Profile = new(model.Profile.Keyed(request.Key))
+	if answer.Profile.Revision() == request.Known {
+		answer.Profile = nil
+	}
+	return json.Marshal(answer)
+}

@@ -1,0 +1,130 @@
+package systemd
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/sys/proctree"
+)
+
+const (
+	// maxPAMDepth limits the files that include each other.
+	maxPAMDepth = 4
+	// maxProcesses limits the processes of a unit whose control group is read.
+	maxProcesses = 1000
+)
+
+// logins has the commands that open a session, with the name of their file in /etc/pam.d.
+var logins = []struct {
+	command *regexp.Regexp
+	pam     string
+}{
+	{regexp.MustCompile(`(^|[\s"';&|(]|/bin/)su\s`), "su"},
+	{regexp.MustCompile(`(^|[/\s"';&|(])runuser\s+(\S+\s+)?(-|-l|--login)\s`), "runuser-l"},
+	{regexp.MustCompile(`(^|[/\s"';&|(])sudo\s+(-\S+\s+\S+\s+)?(-iu?|--login)\s`), "sudo-i"},
+}
+
+// fenceable has the facts that tell whether the kill of a unit's control group ends all of its processes.
+type fenceable struct {
+	pam   string // PAMName=
+	start []execCommand
+	group string       // its control group; "" unless it runs
+	part  profile.Part // with its processes
+}
+
+func readFenceable(p *properties, name string) fenceable {
+	f := fenceable{
+		pam:   property[string](p, "Service", "PAMName"),
+		start: property[[]execCommand](p, "Service", "ExecStart"),
+		group: property[string](p, "Service", "ControlGroup"),
+		part:  profile.Part{Kind: profile.Unit, Name: name},
+	}
+	if main := int(property[uint32](p, "Service", "MainPID")); main != 0 && f.group != "" {
+		f.part.Processes = family(main)
+	}
+	return f
+}
+
+// family returns a process and its descendants.
+func family(main int) (all []profile.Process) {
+	pids := append([]int{main}, proctree.Descendants(main)...)
+	for _, pid := range pids[:min(len(pids), maxProcesses)] {
+		groups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
+		name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
+		// A zombie has no command line, and cgroup v1 shows it in the top group.
+		if line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)); len(line) > 0 {
+			all = append(all, profile.Process{PID: pid, Command: strings.TrimSpace(string(name)), Group: systemdGroup(string(groups))})
+		}
+	}
+	return all
+}
+
+// systemdGroup returns the control group in the hierarchy that systemd keeps (cgroups(7)).
+func systemdGroup(groups string) (group string) {
+	for line := range strings.Lines(groups) {
+		line = strings.TrimSuffix(line, "\n")
+		if _, named, ok := strings.Cut(line, ":name=systemd:"); ok {
+			return named
+		}
+		if unified, ok := strings.CutPrefix(line, "0::"); ok {
+			group = unified
+		}
+	}
+	return group
+}
+
+// escape returns an error if processes of the unit leave its control group. root is "/" except in tests.
+func (f fenceable) escape(root string) error {
+	const outside = "whose processes edgeraft cannot end, so the service could run twice"
+	name := f.part.Name
+	if f.pam != "" && opensSession(root, f.pam, maxPAMDepth) {
+		return fmt.Errorf("%s opens a login session (PAMName=%s), %s; remove that line", name, f.pam, outside)
+	}
+	for _, c := range f.start {
+		lines := c.lines()
+		for _, login := range logins {
+			if slices.ContainsFunc(lines, login.command.MatchString) && opensSession(root, login.pam, maxPAMDepth) {
+				program, _, _ := strings.Cut(login.pam, "-")
+				return fmt.Errorf("%s opens a login session with %s, %s; use User= or `setpriv --reuid` in its place. "+
+					"If that command leaves no process behind, add: --accept %[1]s", name, program, outside)
+			}
+		}
+	}
+	if escaped := f.part.Outside(f.group); len(escaped) > 0 {
+		return fmt.Errorf("%s, so the service could run twice", escaped[0].Text)
+	}
+	return nil
+}
+
+// opensSession reports whether a service of PAM runs pam_systemd, which moves its caller to user.slice.
+func opensSession(root, pam string, depth int) bool {
+	installed := false
+	for _, dir := range []string{"lib*/security", "lib/*/security", "usr/lib*/security", "usr/lib/*/security"} {
+		found, _ := filepath.Glob(filepath.Join(root, dir, "pam_systemd.so"))
+		installed = installed || len(found) > 0
+	}
+	return installed && namesModule(root, pam, depth)
+}
+
+func namesModule(root, pam string, depth int) bool {
+	var text []byte
+	for _, file := range []string{"etc/pam.d/" + pam, "usr/lib/pam.d/" + pam, "etc/pam.d/other"} {
+		if text == nil {
+			text, _ = os.ReadFile(filepath.Join(root, file))
+		}
+	}
+	for line := range strings.Lines(string(text)) {
+		line, _, _ = strings.Cut(line, "#")
+		words := strings.Fields(line)
+		includes := slices.Contains(words, "@include") || (strings.Contains(line, "session") && (slices.Contains(words, "include") || slices.Contains(words, "substack")))
+		if strings.Contains(line, "pam_systemd.so") || (includes && depth > 0 && namesModule(root, words[len(words)-1], depth-1)) {
+			return true
+		}
+	}
+	return false
+}
