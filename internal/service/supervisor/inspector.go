@@ -93,8 +93,7 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 	if i.askHolder(ctx) {
 		v = i.publish(o)
 	}
-	// A holder is to be the model, and a standby is to have one.
-	return v.problem == nil && (i.reporter.Holds() == (i.reference.theirs == nil) || i.stopped() || time.Since(i.changedRole) > soonFor)
+	return v.problem == nil && (i.reference.settled(i.held) || i.stopped() || time.Since(i.changedRole) > soonFor)
 }
 
 func (i *inspector) stopped() bool {
@@ -117,10 +116,8 @@ func (i *inspector) publish(o observation) verdict {
 	differences := o.profile.Missing(i.files.Follows)
 	var kept error
 	if o.whole {
-		state := i.reporter.State()
 		compared := i.reference.compare(o.profile).Without(i.meant())
-		kept = cmp.Or(i.reference.prove(time.Now(), state == api.ServiceRunning, len(compared) == 0), i.reference.store(time.Now(), o.profile))
-		i.reference.offer(o.profile, holds, state == api.ServiceRunning || state == api.ProgramStandby)
+		kept = i.reference.note(time.Now(), o.profile, i.reporter.State(), len(compared) == 0)
 		if i.reference.theirs != nil {
 			differences = append(differences, compared...)
 		}

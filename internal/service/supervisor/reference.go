@@ -27,7 +27,9 @@ const (
 	askTimeout = 2 * time.Second
 	// storeEvery spares the card if a program keeps changing a file that counts as its configuration.
 	storeEvery = time.Hour
-	// provenAfter is the time for which a device that differs must run the service to become the model.
+	// soundAfter is the time for which a service must run before its profile replaces an earlier one.
+	// provenAfter is that time on a device that differs from the holder before it.
+	soundAfter  = 5 * time.Second
 	provenAfter = 20 * time.Second
 )
 
@@ -44,9 +46,11 @@ type profileRequest struct {
 }
 
 type profileAnswer struct {
-	Definition string           `json:"definition"`
-	Holds      bool             `json:"holds,omitempty"`
-	Profile    *profile.Profile `json:"profile,omitempty"` // absent if it is the known one
+	Definition string `json:"definition"`
+	Holds      bool   `json:"holds,omitempty"`
+	// Untried is true while the service has not run well with this profile. It is better than none.
+	Untried bool             `json:"untried,omitempty"`
+	Profile *profile.Profile `json:"profile,omitempty"` // absent if it is the known one
 }
 
 // storedReference is the profile of the last device on which the service has run well. It outlasts a
@@ -132,7 +136,7 @@ func (r *reference) fetch(ctx context.Context) (changed bool) {
 	if !answer.Holds {
 		r.holder = ""
 	}
-	if err != nil || answer.Profile == nil || answer.Definition != r.definition {
+	if err != nil || answer.Profile == nil || answer.Definition != r.definition || (answer.Untried && r.theirs != nil) {
 		return false
 	}
 	holder := profile.Holder{Name: r.nameOf(ctx, device), Profile: *answer.Profile}
@@ -181,38 +185,53 @@ func (r *reference) store(now time.Time, own profile.Profile) error {
 	return nil
 }
 
-// prove makes this device the model once the service runs well here. Until then a failure still names the
-// difference from the device before.
-func (r *reference) prove(now time.Time, runs, equal bool) error {
-	if !runs || r.theirs == nil {
-		r.runsSince = time.Time{}
-		return nil
-	}
-	if r.runsSince.IsZero() {
+// note follows the state of the service on this device, which becomes the model once the service runs well
+// here. Until then a failure still names the difference from the device before.
+func (r *reference) note(now time.Time, own profile.Profile, state string, equal bool) error {
+	if state != api.ServiceRunning || r.runsSince.IsZero() {
 		r.runsSince = now
 	}
-	if !equal && now.Sub(r.runsSince) < provenAfter {
-		return nil
+	ran := now.Sub(r.runsSince)
+	if state != api.ServiceRunning {
+		r.runsSince = time.Time{}
 	}
-	if err := os.Remove(r.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("forget the last holder's profile: %w", err)
+	if r.theirs != nil && (ran >= provenAfter || (equal && ran >= soundAfter)) {
+		if err := os.Remove(r.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("forget the last holder's profile: %w", err)
+		}
+		r.theirs = nil
+		r.stored.revision = ""
+		r.stored.at = time.Time{}
 	}
-	r.theirs = nil
-	r.stored.revision = ""
-	r.stored.at = time.Time{}
-	return nil
+	r.offer(own, state, ran >= soundAfter)
+	return r.store(now, own)
 }
 
 // offer sets the profile that serve hands out. A change with which the service does not come up is no model.
-func (r *reference) offer(own profile.Profile, holds, sound bool) {
+func (r *reference) offer(own profile.Profile, state string, sound bool) {
 	if r.theirs != nil {
 		r.model.Store(nil)
 		return
 	}
-	if last := r.model.Load(); last != nil && !sound {
-		own = *last.Profile
+	idle := state == api.ProgramStandby || state == api.ProgramNotReady
+	next := profileAnswer{Definition: r.definition, Holds: !idle && state != api.ServiceFailing, Profile: &own}
+	// The last holder of a stopped service stays the model, so that a change on all devices is no difference.
+	if !sound && state != api.ProgramStandby {
+		next.Untried = true
+		if last := r.model.Load(); last != nil && !last.Untried {
+			next.Profile = last.Profile
+			next.Untried = false
+		}
 	}
-	r.model.Store(&profileAnswer{Definition: r.definition, Holds: holds, Profile: &own})
+	r.model.Store(&next)
+}
+
+// settled reports whether a holder is the model, or a standby has one.
+func (r *reference) settled(holds bool) bool {
+	if model := r.model.Load(); holds {
+		return model != nil && !model.Untried
+	}
+	return r.theirs != nil
 }
 
 // serve answers topicProfile.

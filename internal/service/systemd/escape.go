@@ -52,29 +52,28 @@ func readFenceable(p *properties, name string) fenceable {
 
 // family returns a process and its descendants.
 func family(main int) (all []profile.Process) {
+	_, notUnified := os.Stat("/sys/fs/cgroup/cgroup.controllers")
 	pids := append([]int{main}, proctree.Descendants(main)...)
 	for _, pid := range pids[:min(len(pids), maxProcesses)] {
 		groups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
 		name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
 		// A zombie has no command line, and cgroup v1 shows it in the top group.
 		if line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)); len(line) > 0 {
-			all = append(all, profile.Process{PID: pid, Command: strings.TrimSpace(string(name)), Group: systemdGroup(string(groups))})
+			all = append(all, profile.Process{PID: pid, Command: strings.TrimSpace(string(name)), Group: systemdGroup(string(groups), notUnified == nil)})
 		}
 	}
 	return all
 }
 
-// systemdGroup returns the control group in the hierarchy that systemd keeps (cgroups(7)).
-func systemdGroup(groups string) (group string) {
-	for line := range strings.Lines(groups) {
-		line = strings.TrimSuffix(line, "\n")
-		if _, named, ok := strings.Cut(line, ":name=systemd:"); ok {
-			return named
-		}
-		if unified, ok := strings.CutPrefix(line, "0::"); ok {
-			group = unified
-		}
+// systemdGroup returns the control group in the hierarchy that systemd keeps (cgroups(7)). In a container
+// with cgroup v2, the list may also have the v1 hierarchy of the host.
+func systemdGroup(groups string, unified bool) string {
+	hierarchy := ":name=systemd:"
+	if unified {
+		hierarchy = "\n0::"
 	}
+	_, rest, _ := strings.Cut("\n"+groups, hierarchy)
+	group, _, _ := strings.Cut(rest, "\n")
 	return group
 }
 
