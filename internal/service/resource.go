@@ -15,9 +15,9 @@ type Resource interface {
 	Start(ctx context.Context) error
 	// Stop gives the resource its own time to end. After a success no start of it is under way.
 	Stop(ctx context.Context) error
-	// Condition is called after Start.
-	Condition(ctx context.Context) (Condition, error)
-	// Watch calls changed whenever the Condition may have changed, until ctx ends.
+	// Conditions returns the state of each of its parts. It is called after Start.
+	Conditions(ctx context.Context) ([]Condition, error)
+	// Watch calls changed whenever a Condition may have changed, until ctx ends.
 	Watch(ctx context.Context, changed func())
 	// Inspect describes the resource as it is installed. The error is a reason why a Start would fail or
 	// be unsafe; the Inspection then has what is known.
@@ -25,23 +25,6 @@ type Resource interface {
 	// Logs returns the last lines of the resource's output.
 	Logs(ctx context.Context, lines int) ([]byte, error)
 }
-
-// Condition is the state of a Resource that was started.
-type Condition struct {
-	Phase  Phase
-	Detail string
-}
-
-// Phase is the kind of a Condition. Of several resources, the one with the highest Phase counts.
-type Phase int
-
-// The phases.
-const (
-	Up       Phase = iota
-	Changing       // it starts, restarts or stops
-	Halted         // a person or a package has stopped it
-	Failed
-)
 
 // Survey is the result of a close look at a Resource, for `service add`.
 type Survey struct {

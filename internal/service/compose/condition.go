@@ -2,70 +2,147 @@ package compose
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"slices"
 	"strconv"
-	"strings"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 )
 
-// Condition implements service.Resource.
-func (p *Project) Condition(ctx context.Context) (service.Condition, error) {
-	all, err := p.containers(ctx)
+// minDelay is the least pause before the restart of a container. dockerd tells only after the end of a
+// container that `docker stop` was the cause.
+const minDelay = time.Second
+
+// sighting has all that decides the phase of a container.
+type sighting struct {
+	container
+	details details
+	past    past
+}
+
+func (s sighting) exited() bool { return s.details.State.Status == "exited" }
+
+// policy reads the labels in which confine keeps the user's settings.
+func (s sighting) policy() service.RestartPolicy {
+	policy := s.Labels[labelRestart]
+	delay, _ := time.ParseDuration(s.Labels[labelRestartDelay]) // 0 if it is not set
+	return service.RestartPolicy{Restarts: policy != "" && policy != "no", Delay: max(delay, minDelay)}
+}
+
+// Conditions implements service.Resource.
+func (p *Project) Conditions(ctx context.Context) ([]service.Condition, error) {
+	all, err := p.sight(ctx)
 	if err != nil {
-		return service.Condition{}, err
+		return nil, err
 	}
-	worst, culprit := p.judge(all)
-	if worst.Phase == service.Failed && culprit.State == "exited" {
-		ctx, cancel := context.WithTimeout(ctx, engineTimeout)
-		defer cancel()
-		if log, err := command.Combined(ctx, "docker", "logs", "--tail", "1", culprit.ID); err == nil && len(log) > 0 {
-			worst.Detail += ": " + command.LastLine(log)
-		}
-	}
-	return worst, nil
+	return p.judge(all), nil
 }
 
-func (p *Project) judge(all []container) (worst service.Condition, culprit container) {
+func (p *Project) sight(ctx context.Context) ([]sighting, error) {
+	containers, err := p.containers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var all []sighting
+	for _, c := range containers {
+		d, err := c.details(ctx)
+		if errors.Is(err, errNotFound) {
+			continue // it was removed meanwhile
+		}
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, sighting{c, d, p.events.of(c.ID)})
+	}
+	return all, nil
+}
+
+func (p *Project) judge(all []sighting) (conditions []service.Condition) {
+	failed := func(why string) []service.Condition {
+		return []service.Condition{{Part: p.config.Name, Phase: service.Failed, Detail: why}}
+	}
 	for _, name := range p.parts() {
-		exists := slices.ContainsFunc(all, func(c container) bool { return c.Labels[labelPart] == name })
+		exists := slices.ContainsFunc(all, func(s sighting) bool { return s.Labels[labelPart] == name })
 		if !exists && !p.config.Services[name].idle() {
-			return service.Condition{Phase: service.Failed, Detail: "the container " + name + " is gone"}, culprit
+			return failed("the container " + name + " is gone")
 		}
 	}
-	for _, c := range all {
-		if phase, text := p.phase(c); phase > worst.Phase {
-			worst = service.Condition{Phase: phase, Detail: "the container " + c.Labels[labelPart] + " " + text}
-			culprit = c
-		}
+	onlyJobs := true
+	for _, s := range all {
+		phase, words := p.phase(s)
+		onlyJobs = onlyJobs && phase == service.Done
+		conditions = append(conditions, service.Condition{
+			Part: s.ID, Phase: phase, Detail: "the container " + s.Labels[labelPart] + " " + words,
+			Clean: s.exited() && s.details.State.ExitCode == 0, Policy: s.policy(),
+			Restart:   func(ctx context.Context) error { return p.restart(ctx, s.container) },
+			LastWords: s.container.lastWords,
+		})
 	}
-	if worst.Phase == service.Up && !slices.ContainsFunc(all, container.alive) {
-		worst = service.Condition{Phase: service.Failed, Detail: "all containers have ended"}
+	if onlyJobs {
+		return failed("all containers have ended")
 	}
-	return worst, culprit
+	return conditions
 }
 
-func (p *Project) phase(c container) (service.Phase, string) {
-	policy := c.Labels[labelRestart]
-	var code int
-	_, err := fmt.Sscanf(c.Status, "Exited (%d)", &code)
-	switch exited := err == nil; {
-	case p.stray(c):
+// phase also returns the words that follow the name of the container.
+func (p *Project) phase(s sighting) (service.Phase, string) {
+	state := s.details.State
+	switch {
+	case p.stray(s.container):
 		return service.Failed, "was made without edgeraft"
-	case exited && code == 0 && policy != "always" && policy != "unless-stopped":
-		return service.Up, "" // a job, such as a migration
-	case exited:
-		return service.Failed, "ended with exit code " + strconv.Itoa(code)
-	case c.State == "paused":
-		return service.Changing, "is paused"
-	case c.State != "running":
-		return service.Failed, "is " + c.State
-	case strings.Contains(c.Status, "(unhealthy)"):
-		return service.Failed, "is unhealthy"
-	case strings.Contains(c.Status, "(health: starting)"):
+	case s.exited() && s.past.stopped:
+		return service.Suspended, "was stopped, and waits for `docker start`"
+	case s.exited() && state.ExitCode == 0 && p.isJob(s):
+		return service.Done, ""
+	case s.exited():
+		return service.Ended, "ended with exit code " + strconv.Itoa(state.ExitCode)
+	case state.Status == "paused" || state.Status == "restarting":
+		return service.Changing, "is " + state.Status
+	case state.Status != "running":
+		return service.Failed, "is " + state.Status
+	case state.Health.Status == "unhealthy":
+		return service.Unhealthy, "is unhealthy"
+	case state.Health.Status == "starting":
 		return service.Changing, "has not passed its health check yet"
 	}
 	return service.Up, ""
+}
+
+// isJob reports whether a container that has ended with success has done its work, as a migration does.
+func (p *Project) isJob(s sighting) bool {
+	policy := s.Labels[labelRestart]
+	state := s.details.State
+	serves := len(s.details.HostConfig.PortBindings) > 0 || state.Health.Status != ""
+	switch {
+	case p.awaited(s.Labels[labelPart]):
+		return true
+	case policy == "always" || policy == "unless-stopped" || serves || s.past.signalled:
+		return false
+	case policy != "": // the user has chosen "no" or "on-failure"
+		return true
+	}
+	return !s.past.daemon && state.FinishedAt.Sub(state.StartedAt) < service.JobTime
+}
+
+// awaited reports whether another part starts only after this one has ended.
+func (p *Project) awaited(name string) bool {
+	for _, other := range p.config.Services {
+		if other.DependsOn[name].Condition == "service_completed_successfully" {
+			return true
+		}
+	}
+	return false
+}
+
+// lastWords returns "" for a logging driver that cannot be read.
+func (c container) lastWords(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
+	defer cancel()
+	log, err := command.Combined(ctx, "docker", "--host", "unix://"+engineSocket, "logs", "--tail", "1", c.ID)
+	if err != nil {
+		return ""
+	}
+	return command.LastLine(log)
 }

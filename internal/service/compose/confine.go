@@ -9,6 +9,9 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
+// labelRestartDelay has the user's deploy.restart_policy.delay.
+const labelRestartDelay = "edgeraft.restart-delay"
+
 // confine puts the containers of a resolved configuration under a service.
 func confine(resolved []byte, name string) ([]byte, error) {
 	var project map[string]any
@@ -23,10 +26,13 @@ func confine(resolved []byte, name string) ([]byte, error) {
 	}
 	for key := range parts {
 		part := section(parts, key)
-		policy, _ := part["restart"].(string)
 		labels := section(part, "labels")
 		labels[labelService] = name
+		policy, delay := restartPolicy(part)
 		labels[labelRestart] = policy
+		if delay != "" {
+			labels[labelRestartDelay] = delay
+		}
 		part["restart"] = "no"
 		part["cgroup_parent"] = service.Slice(name)
 		delete(part, "profiles") // only the enabled ones are in the output
@@ -35,6 +41,24 @@ func confine(resolved []byte, name string) ([]byte, error) {
 		}
 	}
 	return json.MarshalIndent(project, "", "  ")
+}
+
+// restartPolicy returns the policy of a part as a value of `restart:`, which deploy.restart_policy overrides.
+func restartPolicy(part map[string]any) (policy, delay string) {
+	deploy, _ := part["deploy"].(map[string]any)
+	settings, ok := deploy["restart_policy"].(map[string]any)
+	if !ok {
+		policy, _ = part["restart"].(string)
+		return policy, ""
+	}
+	delay, _ = settings["delay"].(string)
+	switch settings["condition"] {
+	case "none", "no":
+		return "no", delay
+	case "on-failure":
+		return "on-failure", delay
+	}
+	return "always", delay
 }
 
 // section returns an object within an object, and adds it if it is absent.

@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -60,23 +59,6 @@ func get[T any](ctx context.Context, path string) (value T, err error) {
 }
 
 type engineInfo struct{ CgroupDriver, DockerRootDir string }
-
-// Watch implements service.Resource.
-func (p *Project) Watch(ctx context.Context, changed func()) {
-	for ctx.Err() == nil {
-		if events, err := open(ctx, "/events?"+p.filter("start", "die", "pause", "unpause", "health_status")); err == nil {
-			changed() // events may have been missed
-			for lines := bufio.NewScanner(events); lines.Scan(); {
-				changed()
-			}
-			_ = events.Close() // it was only read
-		}
-		select {
-		case <-time.After(engineTimeout):
-		case <-ctx.Done():
-		}
-	}
-}
 
 func ping(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)

@@ -10,12 +10,16 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/command"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
 const (
 	// startTimeout includes the health checks that one container of the project awaits of another.
 	startTimeout = 10 * time.Minute
+	// A start that fails for a container that may still come up is repeated after retryPause, for retryTime.
+	retryPause = time.Second
+	retryTime  = 2 * time.Minute
 	// defaultGrace is Compose's default of stop_grace_period.
 	defaultGrace = 10 * time.Second
 	// A command is given up when dockerd has not answered maxSilent questions in a row.
@@ -28,6 +32,7 @@ type Project struct {
 	config config
 	// dockerRoot is the folder of dockerd, or "" before the first inspection.
 	dockerRoot string
+	events     events
 }
 
 // New returns the project with a configuration from Resolve. Its methods that change containers need
@@ -55,7 +60,52 @@ func (p *Project) Name() string { return p.config.Name }
 func (p *Project) parts() []string { return slices.Sorted(maps.Keys(p.config.Services)) }
 
 // Start implements service.Resource.
-func (p *Project) Start(ctx context.Context) error { return p.up(ctx, "--detach") }
+func (p *Project) Start(ctx context.Context) error {
+	p.events.forget()
+	for began := time.Now(); ; {
+		err := p.up(ctx, "--detach")
+		if err == nil || time.Since(began) >= retryTime {
+			return err
+		}
+		all, _ := p.sight(ctx) // without an answer, no container gives hope
+		if !slices.ContainsFunc(all, func(s sighting) bool { return s.mayComeUp(began) }) {
+			return err
+		}
+		select {
+		case <-time.After(retryPause):
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+// mayComeUp reports whether a container is slow, or waits for another one by ending. Compose gives up on both
+// if a third one depends on their health.
+func (s sighting) mayComeUp(began time.Time) bool {
+	state := s.details.State
+	if s.exited() {
+		return s.policy().Restarts && state.Health.Status != "" && state.StartedAt.After(began)
+	}
+	return state.Health.Status == "unhealthy"
+}
+
+// restart starts one container again, whether it runs or not.
+func (p *Project) restart(ctx context.Context, c container) error {
+	name := c.Labels[labelPart]
+	ctx, cancel := context.WithTimeout(ctx, time.Minute+p.config.Services[name].grace())
+	defer cancel()
+	defer p.events.note(c.ID, actionRestarted)
+	if _, err := command.Output(ctx, "docker", "--host", "unix://"+engineSocket, "restart", c.ID); err != nil {
+		return fmt.Errorf("restart the container %s: %w", name, err)
+	}
+	return nil
+}
+
+// grace returns the time that a part gets for its stop.
+func (p part) grace() time.Duration {
+	grace, _ := time.ParseDuration(p.StopGrace) // 0 if it is not set
+	return max(grace, defaultGrace)
+}
 
 // Stop implements service.Resource. Compose stops the containers in the order of their dependencies.
 func (p *Project) Stop(ctx context.Context) error {
@@ -65,8 +115,7 @@ func (p *Project) Stop(ctx context.Context) error {
 	}
 	limit := time.Minute
 	for _, part := range p.config.Services {
-		grace, _ := time.ParseDuration(part.StopGrace) // 0 if it is not set
-		limit += max(grace, defaultGrace)
+		limit += part.grace()
 	}
 	_, err = p.compose(ctx, limit, "stop")
 	return err

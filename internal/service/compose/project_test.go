@@ -52,30 +52,6 @@ func TestAcceptedConfiguration(t *testing.T) {
 	}
 }
 
-func TestConditionOfContainers(t *testing.T) {
-	p, _ := shop(t)
-	one := func(part, owner, policy, state, status string) container {
-		return container{State: state, Status: status, Labels: map[string]string{labelPart: part, labelService: owner, labelRestart: policy}}
-	}
-	job := one("migrate", "shop", "", "exited", "Exited (0) 1 second ago")
-	for _, c := range []struct {
-		web  container
-		want service.Phase
-	}{
-		{one("web", "shop", "always", "running", "Up 2 seconds (healthy)"), service.Up},
-		{one("web", "shop", "always", "running", "Up 2 seconds (health: starting)"), service.Changing},
-		{one("web", "shop", "always", "running", "Up 2 seconds (unhealthy)"), service.Failed},
-		{one("web", "shop", "always", "exited", "Exited (0) 1 second ago"), service.Failed},
-		{one("web", "shop", "", "exited", "Exited (0) 1 second ago"), service.Failed}, // nothing runs
-		{one("web", "", "", "running", "Up 2 seconds"), service.Failed},
-		{one("other", "shop", "", "running", "Up 2 seconds"), service.Failed},
-	} {
-		if got, _ := p.judge([]container{job, c.web}); got.Phase != c.want {
-			t.Errorf("%+v: %+v", c.web, got)
-		}
-	}
-}
-
 func TestSumCoversTheOverrideButNotLineEnds(t *testing.T) {
 	dir := t.TempDir()
 	after := func(name, text string) string {

@@ -48,6 +48,7 @@ func (f *failures) detail(otherwise string) string {
 // condition is the health of one run of the program.
 type condition struct {
 	wasUp      bool
+	partFails  bool
 	healthy    bool
 	wasHealthy bool
 	unhealthy  int    // failed checks in a row, after one that passed
@@ -63,6 +64,8 @@ func (s *session) report() {
 	switch {
 	case s.stopping:
 		s.Reporter.Set(api.ServiceStopping, s.waitsFor, token)
+	case s.partFails:
+		s.Reporter.Set(api.ServiceFailing, s.waitsFor, token)
 	case s.failures.failing:
 		s.Reporter.Set(api.ServiceFailing, s.failures.last, token)
 	case s.unhealthy > 1:
@@ -80,7 +83,7 @@ func (s *session) report() {
 // not count as a hang.
 func (s *session) handleProgress(ctx context.Context, p Progress) {
 	s.stopChecks()
-	s.condition = condition{wasUp: s.wasUp || p.Up, waitsFor: p.Detail, hung: s.hung}
+	s.condition = condition{wasUp: s.wasUp || p.Up, partFails: p.Failing, waitsFor: p.Detail, hung: s.hung}
 	if !p.Up {
 		s.manager.setStatus("starts here: %s", p.Detail)
 		return

@@ -141,12 +141,12 @@ func (s *session) handleExit(exit Exit) bool {
 	why := cmp.Or(s.hung, exit.Err, fmt.Errorf("the program ended with exit code %d", exit.Code))
 	var ran time.Duration
 	if s.wasUp {
-		ran = time.Since(s.started)
+		ran = max(time.Since(s.started)-exit.Looped, 0)
 	}
 	s.interrupted = exit.Final
 	s.condition = condition{}
 	s.program, s.ended, s.progress, s.killed, s.grace = nil, nil, nil, false, nil
-	return s.restart(ran, why.Error())
+	return s.restartAfter(exit, ran, why.Error())
 }
 
 // renew renews the lock a few times within each TTL. It tries more often while it cannot reach the
@@ -276,11 +276,22 @@ func (s *session) signal(sig syscall.Signal) {
 // restart plans a restart of the program under this lock, and reports whether there will be one.
 // ran is the time for which the program ran, or 0 if it did not start.
 func (s *session) restart(ran time.Duration, why string) bool {
+	return s.restartAfter(Exit{}, ran, why)
+}
+
+// restartAfter is restart for a program that may have restarted its parts.
+func (s *session) restartAfter(exit Exit, ran time.Duration, why string) bool {
 	if !s.Restart || s.interrupted || s.stopping || s.tenure.Phase(now()) != lock.Running {
 		return false
 	}
 	pause, here := s.restartPause(ran)
 	s.failures.note(ran, why)
+	if exit.Restarts > 0 {
+		s.failures = failures{failing: true, last: why, lastRun: exit.Looped / time.Duration(exit.Restarts)}
+	}
+	for i := 0; i < exit.Restarts && here; i++ {
+		pause, here = s.restartPause(0)
+	}
 	if (s.Eligible != nil && s.Eligible() != nil) || s.lacksData() {
 		here = false
 	}

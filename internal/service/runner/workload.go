@@ -3,6 +3,7 @@ package runner
 import (
 	"os/exec"
 	"syscall"
+	"time"
 
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -28,8 +29,9 @@ type Process interface {
 
 // Progress tells whether a run serves its clients.
 type Progress struct {
-	Up     bool
-	Detail string // what it waits for
+	Up      bool
+	Failing bool   // a part of it is in a crash loop
+	Detail  string // what it waits for
 }
 
 // Exit is the end of a run.
@@ -38,6 +40,10 @@ type Exit struct {
 	Err  error // the cause, if more is known than the code
 	// Final is true if a person has ended the run, so that it must not start again.
 	Final bool
+	// Restarts counts the restarts of a part that have not helped, in the time Looped before the end. They
+	// count as restarts of the whole.
+	Restarts int
+	Looped   time.Duration
 }
 
 func (o Options) startWorkload(token uint64, until raft.Time) (Process, error) {

@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"time"
@@ -46,15 +47,30 @@ func (s *supervisor) startData() (stop func()) {
 // Processes implements capture.Program.
 func (w *workload) Processes() []int { return w.slice.Processes() }
 
-// Pause implements capture.Program. It does nothing unless the service is up, because systemd waits for a
-// unit that starts in a frozen slice.
+// Pause implements capture.Program. It does nothing while a part starts, because systemd waits for a unit
+// that starts in a frozen slice.
 func (w *workload) Pause() (resume func()) {
-	r := w.up.Load()
-	if r == nil {
+	r := w.pausable.Load()
+	if r == nil || !r.frozen.TryLock() {
+		return func() {}
+	}
+	if w.pausable.Load() != r { // a restart came in between
+		r.frozen.Unlock()
 		return func() {}
 	}
 	r.freeze(true)
-	return func() { r.freeze(false) }
+	return func() {
+		r.freeze(false)
+		r.frozen.Unlock()
+	}
+}
+
+// thawed calls start after the end of a Pause. There is no other one until a look finds that no part starts.
+func (r *run) thawed(ctx context.Context, start func(context.Context) error) error {
+	r.pausable.Store(nil)
+	r.frozen.Lock()
+	defer r.frozen.Unlock()
+	return start(ctx)
 }
 
 func (r *run) freeze(frozen bool) {

@@ -111,7 +111,7 @@ func (i *inspector) askHolder(ctx context.Context) bool {
 }
 
 // publish gives the result of an inspection to the supervisor and to the agent.
-func (i *inspector) publish(o observation) verdict {
+func (i *inspector) publish(o observation) readiness {
 	holds := i.reporter.Holds()
 	differences := o.profile.Missing(i.files.Follows)
 	var kept error
@@ -122,7 +122,7 @@ func (i *inspector) publish(o observation) verdict {
 			differences = append(differences, compared...)
 		}
 	}
-	v := judge(i.name, differences.Without(i.meant()), holds)
+	v := weigh(i.name, differences.Without(i.meant()), holds)
 	v.problem = cmp.Or(o.problem, v.problem)
 	if last := i.inspected.Load(); last != nil && last.problem != nil && v.problem == nil {
 		i.repairs++

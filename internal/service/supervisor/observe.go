@@ -41,26 +41,26 @@ func (w *workload) observe(ctx context.Context, files *conffile.Reader) observat
 	return o
 }
 
-// verdict is what an inspection has found.
-type verdict struct {
+// readiness is what an inspection has found.
+type readiness struct {
 	problem  error  // why this device could not run the service
 	differs  string // from the holder, although it could
 	revision string // changes with each repair or upgrade that an inspection can see
 }
 
-// judge weighs the differences of this device that are not meant. A holder has started in spite of them.
-func judge(name string, all profile.Differences, holds bool) verdict {
+// weigh judges the differences of this device that are not meant. A holder has started in spite of them.
+func weigh(name string, all profile.Differences, holds bool) readiness {
 	blocking, unequal := all.Split()
 	switch {
 	case holds || len(blocking) == 0:
-		return verdict{differs: slices.Concat(blocking, unequal).Summary()}
+		return readiness{differs: slices.Concat(blocking, unequal).Summary()}
 	case blocking[0].Weight == profile.OtherData:
-		return verdict{problem: errors.New(blocking[0].Text + "; correct its .env, and type there: sudo edgeraft service add " + name)}
+		return readiness{problem: errors.New(blocking[0].Text + "; correct its .env, and type there: sudo edgeraft service add " + name)}
 	case len(blocking) > 1:
-		return verdict{problem: errors.New(blocking.Summary())}
+		return readiness{problem: errors.New(blocking.Summary())}
 	}
 	accept := format.Command("sudo edgeraft service add %s --accept %s", name, blocking[0].Subject)
-	return verdict{problem: errors.New(blocking[0].Text + "; if it can run without: " + accept)}
+	return readiness{problem: errors.New(blocking[0].Text + "; if it can run without: " + accept)}
 }
 
 // runsDocker reports whether a unit has started a client of Docker, in a way that `service add` could not see.

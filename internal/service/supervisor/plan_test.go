@@ -4,7 +4,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -37,34 +36,6 @@ func TestPlan(t *testing.T) {
 		f.holds = true
 		if p := f.plan(); p.compete != c.holder {
 			t.Errorf("%s, on the holder: %+v", what, p)
-		}
-	}
-}
-
-func TestStopByAPersonOrByAPackage(t *testing.T) {
-	start := time.Now()
-	var h halt
-	for i, step := range []struct {
-		at           time.Duration
-		halted, dpkg bool
-		want         string
-	}{
-		{0, true, true, "wait"},
-		{time.Minute, true, true, "wait"},
-		{time.Minute, true, false, "start"},
-		{time.Hour, false, false, "wait"},
-		{time.Hour, true, false, "wait"},
-		{time.Hour + haltGrace, true, false, "hand over"},
-		{time.Hour + upgradeGrace, true, true, "hand over"},
-	} {
-		got := "hand over"
-		if over, err := h.judge(step.halted, start.Add(step.at), func() bool { return step.dpkg }); !over {
-			got = "wait"
-		} else if err == nil {
-			got = "start"
-		}
-		if got != step.want {
-			t.Errorf("step %d: %s, want %s", i, got, step.want)
 		}
 	}
 }

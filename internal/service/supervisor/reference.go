@@ -165,7 +165,7 @@ func (r *reference) nameOf(ctx context.Context, device string) string {
 	return "the holder"
 }
 
-// store writes a changed reference at once if it changes the verdict on this device.
+// store writes a changed reference at once if it changes the result of the comparison.
 func (r *reference) store(now time.Time, own profile.Profile) error {
 	if r.theirs == nil {
 		return nil

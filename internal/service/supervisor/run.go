@@ -8,24 +8,12 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
-	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-const (
-	// lookEvery is the pause between two looks at a service that is up, in case an event is lost.
-	// lookSoon is that pause while it is not.
-	lookEvery = 10 * time.Second
-	lookSoon  = 250 * time.Millisecond
-	// haltGrace lets a script stop a unit and start it again without a failover. upgradeGrace does the
-	// same for a package upgrade.
-	haltGrace    = time.Second
-	upgradeGrace = 10 * time.Minute
-	// clearTimeout limits one attempt to end a service. The lock is kept until one succeeds.
-	clearTimeout = 30 * time.Second
-)
+// clearTimeout limits one attempt to end a service. The lock is kept until one succeeds.
+const clearTimeout = 30 * time.Second
 
 // run is one run of a service, from the opening of the gate until its last process has ended. It
 // implements runner.Process.
@@ -35,6 +23,9 @@ type run struct {
 	ended    chan runner.Exit
 	stop     context.CancelFunc // asks for an orderly end
 	abandon  context.CancelFunc // ends the orderly end
+
+	// frozen is held while the slice is paused, and while a part is restarted.
+	frozen sync.Mutex
 
 	mu     sync.Mutex
 	until  raft.Time
@@ -59,7 +50,12 @@ func (w *workload) Start(token uint64, until raft.Time) (runner.Process, error) 
 		}
 		w.halted.Store(errors.Is(err, errHalted))
 		r.end(alive, err)
-		r.ended <- runner.Exit{Err: err, Final: w.halted.Load()}
+		exit := runner.Exit{Err: err, Final: w.halted.Load()}
+		if loop := (loopError{}); errors.As(err, &loop) {
+			exit.Restarts = restartsAlone
+			exit.Looped = loop.lasted
+		}
+		r.ended <- exit
 	}()
 	return r, nil
 }
@@ -77,83 +73,20 @@ func (r *run) open(token uint64) error {
 	return r.gate.Open(token, r.until)
 }
 
-// serve starts the resources, and watches them until one fails or ctx ends.
+// serve starts the resources, and watches them until the whole service has to end.
 func (r *run) serve(ctx context.Context) error {
-	for {
-		for _, resource := range r.resources {
-			if err := resource.Start(ctx); err != nil {
-				return err
-			}
-		}
-		if err := r.watch(ctx); err != nil {
+	for _, resource := range r.resources {
+		if err := resource.Start(ctx); err != nil {
 			return err
 		}
 	}
-}
-
-// watch returns nil if the resources need another start: a package upgrade stops a unit that is not
-// enabled, and does not start it again.
-func (r *run) watch(ctx context.Context) error {
-	var told runner.Progress
-	var halt halt
-	defer r.up.Store(nil)
-	for {
-		c := r.condition(ctx)
-		if c.Phase == service.Failed {
-			return errors.New(c.Detail)
-		}
-		if over, err := halt.judge(c.Phase == service.Halted, time.Now(), dpkg.Changing); over {
-			return err
-		}
-		if p := (runner.Progress{Up: c.Phase == service.Up, Detail: c.Detail}); p != told {
-			told = p
-			r.progress <- p
-		}
-		pause := lookEvery
-		if told.Up {
-			r.up.Store(r)
-		} else {
-			r.up.Store(nil)
-			pause = lookSoon
-		}
-		select {
-		case <-r.changed:
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
-// halt decides what it means that a unit was stopped from outside.
-type halt struct {
-	since   time.Time
-	upgrade bool
-}
-
-// judge reports whether the wait for the unit is over. The error is nil if the unit should start again here.
-func (h *halt) judge(halted bool, now time.Time, packagesChanging func() bool) (over bool, err error) {
-	if !halted {
-		*h = halt{}
-		return false, nil
-	}
-	if h.since.IsZero() {
-		h.since = now
-	}
-	switch {
-	case packagesChanging():
-		h.upgrade = true
-		return now.Sub(h.since) >= upgradeGrace, errHalted
-	case h.upgrade:
-		return true, nil
-	}
-	return now.Sub(h.since) >= haltGrace, errHalted
+	return r.watch(ctx)
 }
 
 // end stops the resources in reverse order, each with its own time, and kills what is left.
 func (r *run) end(alive context.Context, cause error) {
 	if cause != nil {
-		r.progress <- runner.Progress{Detail: cause.Error()}
+		r.progress <- runner.Progress{Failing: errors.As(cause, new(loopError)), Detail: cause.Error()}
 	}
 	err := r.gate.Close()
 	for _, resource := range slices.Backward(r.resources) {

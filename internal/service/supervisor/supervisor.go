@@ -46,7 +46,7 @@ type supervisor struct {
 	data     runner.Data // nil without replicated folders
 
 	order     atomic.Pointer[api.ServiceOrder] // nil before the first answer of the cluster
-	inspected atomic.Pointer[verdict]          // nil before the first inspection
+	inspected atomic.Pointer[readiness]        // nil before the first inspection
 	reinspect chan struct{}
 	replan    chan struct{}
 }
@@ -132,14 +132,14 @@ func (s *supervisor) followOrders(ctx context.Context) {
 }
 
 func (s *supervisor) facts() facts {
-	return facts{accepted: s.accepted.Spec, order: s.order.Load(), holds: s.reporter.Holds(), problem: s.verdict().problem, pinned: s.pin.spec()}
+	return facts{accepted: s.accepted.Spec, order: s.order.Load(), holds: s.reporter.Holds(), problem: s.readiness().problem, pinned: s.pin.spec()}
 }
 
-func (s *supervisor) verdict() verdict {
+func (s *supervisor) readiness() readiness {
 	if v := s.inspected.Load(); v != nil {
 		return *v
 	}
-	return verdict{problem: errors.New(service.SupervisorStarts)}
+	return readiness{problem: errors.New(service.SupervisorStarts)}
 }
 
 func (s *supervisor) plan() plan { return s.facts().plan() }
@@ -213,8 +213,8 @@ func (s *supervisor) runUnderLock(ctx context.Context, p plan) (err error) {
 		Agent: s.agent, Name: s.name, Workload: s.workload, Reporter: s.reporter, Pin: s.pin, Data: s.data, Log: logf,
 		TTL: p.ttl, Prefer: p.prefer, Check: s.accepted.Spec.Check, Wait: -1, Restart: true, StopTimeout: noStopTimeout,
 		Eligible: func() error { return s.facts().notReady() },
-		Last:     func() bool { return s.verdict().differs != "" },
-		Revision: func() string { return s.verdict().revision },
+		Last:     func() bool { return s.readiness().differs != "" },
+		Revision: func() string { return s.readiness().revision },
 	}
 	if s.project == nil {
 		o.PrepareCheck = s.units[len(s.units)-1].Impersonate

@@ -29,10 +29,11 @@ type workload struct {
 
 	changed chan struct{} // a resource may have changed
 	// busy is held by a run, and while containers are replaced.
-	busy    sync.Mutex
-	up      atomic.Pointer[run]       // the run whose resources are all up, or nil
-	halted  atomic.Bool               // a person has stopped a unit
-	strayed atomic.Pointer[time.Time] // when containers were last found outside of the slice
+	busy     sync.Mutex
+	looped   bool                      // the last run was the first of a crash loop; guarded by busy
+	pausable atomic.Pointer[run]       // the run in which no part starts, or nil
+	halted   atomic.Bool               // a person has stopped a unit
+	strayed  atomic.Pointer[time.Time] // when containers were last found outside of the slice
 }
 
 func openWorkload(name string) (*workload, error) {
@@ -98,19 +99,4 @@ func (w *workload) confine(ctx context.Context) error {
 		w.strayed.Store(new(time.Now()))
 	}
 	return err
-}
-
-// condition returns the worst condition of the resources. A systemd or dockerd that does not answer is no
-// reason to end a service that still has processes.
-func (w *workload) condition(ctx context.Context) (worst service.Condition) {
-	for _, r := range w.resources {
-		c, err := r.Condition(ctx)
-		if err != nil && w.slice.Empty() {
-			c = service.Condition{Phase: service.Failed, Detail: err.Error()}
-		}
-		if c.Phase > worst.Phase {
-			worst = c
-		}
-	}
-	return worst
 }

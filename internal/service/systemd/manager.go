@@ -117,6 +117,21 @@ func (s state) down() bool { return s.Active == "inactive" || s.Active == "faile
 // crashed relies on the gate's drop-in, with which only a unit that ends by itself waits for a restart.
 func (s state) crashed() bool { return s.Sub == "auto-restart" }
 
+// exited reports whether a unit stays active after its commands have ended (RemainAfterExit=).
+func (s state) exited() bool { return s.Sub == "exited" }
+
+func (m *Manager) hasProcess(ctx context.Context, unit string) (bool, error) {
+	var processes []struct {
+		Group   string
+		PID     uint32
+		Command string
+	}
+	if err := m.call(ctx, "GetUnitProcesses", unit).Store(&processes); err != nil {
+		return false, fmt.Errorf("ask systemd for the processes of %s: %w", unit, err)
+	}
+	return len(processes) > 0, nil
+}
+
 func (m *Manager) state(ctx context.Context, unit string) (state, error) {
 	var rows []state
 	if err := m.call(ctx, "ListUnitsByNames", []string{unit}).Store(&rows); err != nil {

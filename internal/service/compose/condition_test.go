@@ -1,0 +1,108 @@
+package compose
+
+import (
+	"encoding/json"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// sightings returns the containers web and db of a project, after their start. settings are those of web.
+func sightings(t *testing.T, settings, dbSettings string) (p *Project, web, db sighting) {
+	t.Helper()
+	confined, err := confine([]byte(`{"name":"shop","services":{"web":{`+settings+`},"db":{`+dbSettings+`}}}`), "shop")
+	if err == nil {
+		p, err = New(service.Spec{Name: "shop"}, confined)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	one := func(name string) (s sighting) {
+		s.Labels = p.config.Services[name].Labels
+		s.Labels[labelPart] = name
+		s.details.State.Status = "running"
+		return s
+	}
+	return p, one("web"), one("db")
+}
+
+func TestPhaseOfAContainer(t *testing.T) {
+	const (
+		soon    = `"State":{"Status":"exited","StartedAt":"2026-01-01T00:00:00Z","FinishedAt":"2026-01-01T00:00:05Z"}`
+		late    = `"State":{"Status":"exited","StartedAt":"2026-01-01T00:00:00Z","FinishedAt":"2026-01-01T00:05:00Z"}`
+		crashed = `"State":{"Status":"exited","ExitCode":1}`
+		awaits  = `"depends_on":{"web":{"condition":"service_completed_successfully"}}`
+	)
+	for what, c := range map[string]struct {
+		web, db, details string
+		events           []string
+		want             service.Phase
+	}{
+		"healthy":                      {details: `"State":{"Health":{"Status":"healthy"}}`, want: service.Up},
+		"not checked yet":              {details: `"State":{"Health":{"Status":"starting"}}`, want: service.Changing},
+		"unhealthy":                    {details: `"State":{"Health":{"Status":"unhealthy"}}`, want: service.Unhealthy},
+		"paused":                       {details: `"State":{"Status":"paused"}`, want: service.Changing},
+		"dead":                         {details: `"State":{"Status":"dead"}`, want: service.Failed},
+		"crashed":                      {details: crashed, want: service.Ended},
+		"a short job":                  {details: soon, want: service.Done},
+		"a long job that is awaited":   {db: awaits, details: late, want: service.Done},
+		"a long job that says so":      {web: `"restart":"no"`, details: late, want: service.Done},
+		"a job that may be repeated":   {web: `"restart":"on-failure:3"`, details: late, want: service.Done},
+		"a job that failed":            {db: awaits, details: crashed, want: service.Ended},
+		"a late end":                   {details: late, want: service.Ended},
+		"an early end with a policy":   {web: `"restart":"unless-stopped"`, details: soon, want: service.Ended},
+		"the policy of deploy":         {web: `"restart":"no","deploy":{"restart_policy":{"condition":"any"}}`, details: soon, want: service.Ended},
+		"an early end of a server":     {details: soon + `,"HostConfig":{"PortBindings":{"80/tcp":[]}}`, want: service.Ended},
+		"an early end by a signal":     {details: soon, events: []string{"kill", "die"}, want: service.Ended},
+		"an early end after a restart": {details: soon, events: []string{actionRestarted, "start"}, want: service.Ended},
+		"stopped for a backup":         {web: `"restart":"always"`, details: crashed, events: []string{"kill", "die", "stop"}, want: service.Suspended},
+		"a crash after a backup":       {details: crashed, events: []string{"kill", "die", "stop", "start", "die"}, want: service.Ended},
+	} {
+		p, web, db := sightings(t, c.web, c.db)
+		if err := json.Unmarshal([]byte("{"+c.details+"}"), &web.details); err != nil {
+			t.Fatal(err)
+		}
+		for _, action := range c.events {
+			p.events.note("id", action)
+		}
+		web.past = p.events.of("id")
+		if got := p.judge([]sighting{web, db}); len(got) != 2 || got[0].Phase != c.want || got[1].Phase != service.Up {
+			t.Errorf("%s: %+v, want phase %d", what, got, c.want)
+		}
+	}
+}
+
+func TestProjectThatNeedsAWholeStart(t *testing.T) {
+	for want, change := range map[string]func(web, db sighting) []sighting{
+		"the container db is gone": func(web, _ sighting) []sighting { return []sighting{web} },
+		"the container web was made without edgeraft": func(web, db sighting) []sighting {
+			delete(web.Labels, labelService)
+			return []sighting{web, db}
+		},
+		"all containers have ended": func(web, db sighting) []sighting {
+			web.details.State.Status = "exited"
+			db.details.State.Status = "exited"
+			return []sighting{web, db}
+		},
+	} {
+		p, web, db := sightings(t, "", "")
+		if got := p.judge(change(web, db))[0]; got.Phase != service.Failed || got.Detail != want {
+			t.Errorf("%+v, want %q", got, want)
+		}
+	}
+}
+
+func TestPolicyOfAContainer(t *testing.T) {
+	for settings, want := range map[string]service.RestartPolicy{
+		``:                   {Delay: minDelay},
+		`"restart":"no"`:     {Delay: minDelay},
+		`"restart":"always"`: {Restarts: true, Delay: minDelay},
+		`"deploy":{"restart_policy":{"delay":"5s"}}`:                          {Restarts: true, Delay: 5 * time.Second},
+		`"restart":"always","deploy":{"restart_policy":{"condition":"none"}}`: {Delay: minDelay},
+	} {
+		if _, web, _ := sightings(t, settings, ""); web.policy() != want {
+			t.Errorf("%s: %+v, want %+v", settings, web.policy(), want)
+		}
+	}
+}

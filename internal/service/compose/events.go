@@ -1,0 +1,86 @@
+package compose
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"sync"
+	"time"
+)
+
+// maxRemembered limits the containers whose past is kept. When it is reached, all are forgotten.
+const maxRemembered = 1024
+
+// past is what dockerd does not tell about a container when it is asked.
+type past struct {
+	signalled bool // `docker kill` or `docker stop` has sent it a signal since its start
+	stopped   bool // by `docker stop`
+	daemon    bool // it has ended before, and was no job then
+}
+
+// events remembers the past of containers, by their ID. It is safe for concurrent use.
+type events struct {
+	mu   sync.Mutex
+	past map[string]past
+}
+
+// actionRestarted is edgeraft's own event, beside those of dockerd.
+const actionRestarted = "restarted by edgeraft"
+
+func (e *events) note(id, action string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	p := e.past[id]
+	switch action {
+	case "kill":
+		p.signalled = true
+	case "stop":
+		p.stopped = true
+	case "start":
+		p = past{daemon: p.daemon}
+	case actionRestarted:
+		p = past{daemon: true}
+	}
+	if e.past == nil || len(e.past) >= maxRemembered {
+		e.past = map[string]past{}
+	}
+	e.past[id] = p
+}
+
+func (e *events) of(id string) past {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.past[id]
+}
+
+func (e *events) forget() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.past = nil
+}
+
+// Watch implements service.Resource.
+func (p *Project) Watch(ctx context.Context, changed func()) {
+	for ctx.Err() == nil {
+		if stream, err := open(ctx, "/events?"+p.filter("start", "kill", "die", "stop", "destroy", "pause", "unpause", "health_status")); err == nil {
+			changed() // events may have been missed
+			for lines := bufio.NewScanner(stream); lines.Scan(); {
+				var event struct {
+					Action string
+					Actor  struct{ ID string }
+				}
+				if json.Unmarshal(lines.Bytes(), &event) == nil {
+					p.events.note(event.Actor.ID, event.Action)
+				}
+				changed()
+			}
+			_ = stream.Close() // it was only read
+			// A dockerd that ends stops its containers, and nobody would start them again.
+			p.events.forget()
+		}
+		select {
+		case <-time.After(engineTimeout):
+		case <-ctx.Done():
+		}
+	}
+}

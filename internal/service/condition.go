@@ -1,0 +1,45 @@
+package service
+
+import (
+	"context"
+	"time"
+)
+
+// JobTime is the time within which a part that ends with success counts as a job, unless its settings tell.
+const JobTime = 30 * time.Second
+
+// Condition is the state of one part of a Resource that was started: of a unit, or of a container.
+type Condition struct {
+	Part   string // tells the part from the others of its service
+	Phase  Phase
+	Detail string
+	// Clean is true if the part has Ended with success.
+	Clean  bool
+	Policy RestartPolicy
+	// Restart starts this part alone again. It may return before the part is Up.
+	Restart func(context.Context) error
+	// LastWords returns the last line that a part has logged before it Ended, or "".
+	LastWords func(context.Context) string
+}
+
+// RestartPolicy is what systemd or Docker would do without edgeraft when a part ends.
+type RestartPolicy struct {
+	Restarts bool
+	Delay    time.Duration
+}
+
+// Phase is the kind of a Condition.
+type Phase int
+
+// The phases.
+const (
+	Up          Phase = iota
+	Done              // it has done its work, and needs no process
+	Changing          // it starts, restarts or stops
+	Unhealthy         // it runs, and fails its own health check
+	Ended             // by itself
+	Interrupted       // systemd has stopped it together with a unit that it needs, and no person has asked for that
+	Suspended         // `docker stop` has stopped it, as backup programs do
+	Halted            // a person or a package has stopped it
+	Failed            // only a start of the whole service can help
+)

@@ -1,0 +1,233 @@
+package supervisor
+
+import (
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+const (
+	// The pause before the restart of a part is that of its policy, up to maxDelay. While the part keeps ending
+	// within steadyRun, the pause is at least a backoff that doubles from firstBackoff to maxBackoff.
+	maxDelay     = time.Minute
+	firstBackoff = 100 * time.Millisecond
+	maxBackoff   = 5 * time.Second
+	// plainDelay is the pause for a part without a policy.
+	plainDelay = time.Second
+	// steadyRun is the time after which a start has succeeded, as in Docker.
+	steadyRun = 10 * time.Second
+	// A part that has run for soundRun has no earlier failures.
+	soundRun = 10 * time.Minute
+	// The whole service restarts when a part ends after restartsAlone restarts, and minLoop after its first end.
+	restartsAlone = 3
+	minLoop       = 10 * time.Second
+	// A part that has ended again and again has recovered after twice its last run, and after minRecovery.
+	minRecovery = 3 * time.Second
+	// haltGrace lets a script stop a unit and start it again without a failover. upgradeGrace does the
+	// same for a package upgrade, and backupGrace for a container.
+	haltGrace    = time.Second
+	upgradeGrace = 10 * time.Minute
+	backupGrace  = time.Hour
+)
+
+// standing is what a part means for the state of its service, in which the highest one counts.
+type standing int
+
+const (
+	serving standing = iota
+	starting
+	failing
+)
+
+// action is what the supervisor has to do about a part.
+type action int
+
+const (
+	leave action = iota
+	restartPart
+	restartService // the part cannot be restarted alone
+	escalate       // restart the service, because restarts of the part have not helped
+	handOver
+)
+
+// verdict is the result of one look at a part.
+type verdict struct {
+	action   action
+	standing standing
+	detail   string
+}
+
+// moment has the circumstances of one look at a part.
+type moment struct {
+	now time.Time
+	// settling: the service has just started, and has several parts. One may wait for another by ending.
+	settling         bool
+	packagesChanging func() bool
+}
+
+// part is the history of one unit or container in one run of its service. It reads no clock and does no I/O.
+type part struct {
+	phase      service.Phase
+	phaseSince time.Time
+	upSince    time.Time // zero if it has not been up since its last start
+	startSince time.Time // zero if it has been up since it last changed
+	upgrade    bool      // it was halted while packages changed
+
+	due       time.Time // of its restart; zero unless it waits for one
+	proven    bool      // it has had a steady run
+	ends      int       // since loopSince
+	loopSince time.Time
+	backoff   time.Duration
+	lastRun   time.Duration
+	trouble   standing // from its last end until it has recovered
+	cause     string   // of its last end
+}
+
+func newPart(now time.Time) *part {
+	return &part{phase: service.Changing, phaseSince: now, startSince: now}
+}
+
+// judge decides about a part, and expects that the action is carried out.
+func (p *part) judge(c service.Condition, m moment) verdict {
+	if c.Phase != p.phase {
+		p.enter(c.Phase, m.now)
+	}
+	lasted := m.now.Sub(p.phaseSince)
+	switch c.Phase {
+	case service.Up, service.Done:
+		return p.judgeUp(m.now)
+	case service.Ended:
+		return p.judgeEnd(c, m)
+	case service.Unhealthy:
+		if p.startSince.IsZero() || m.now.Sub(p.startSince) >= startGrace {
+			return p.judgeEnd(c, m)
+		}
+	case service.Interrupted:
+		if lasted >= haltGrace {
+			return p.restart(c, m.now)
+		}
+	case service.Suspended:
+		if lasted >= backupGrace {
+			return p.restart(c, m.now)
+		}
+	case service.Halted:
+		return p.judgeHalt(c, m)
+	case service.Failed:
+		return verdict{restartService, failing, c.Detail}
+	}
+	return p.wait(c)
+}
+
+func (p *part) enter(phase service.Phase, now time.Time) {
+	if !p.due.IsZero() && phase == service.Suspended {
+		p.ends-- // it had not ended by itself
+	}
+	if phase == service.Changing && p.startSince.IsZero() {
+		p.startSince = now
+	}
+	p.phase = phase
+	p.phaseSince = now
+	p.due = time.Time{}
+	p.upgrade = false
+}
+
+func (p *part) wait(c service.Condition) verdict {
+	if p.trouble == failing {
+		return verdict{leave, failing, p.cause}
+	}
+	return verdict{leave, starting, c.Detail}
+}
+
+func (p *part) restart(c service.Condition, now time.Time) verdict {
+	v := p.wait(c)
+	v.action = restartPart
+	p.enter(service.Changing, now)
+	p.startSince = now
+	p.upSince = time.Time{}
+	return v
+}
+
+func (p *part) judgeUp(now time.Time) verdict {
+	p.startSince = time.Time{}
+	if p.upSince.IsZero() {
+		p.upSince = now
+	}
+	if now.Sub(p.upSince) >= max(2*min(p.lastRun, steadyRun), minRecovery) {
+		p.trouble = serving
+	}
+	if p.trouble == serving {
+		return verdict{}
+	}
+	return verdict{leave, p.trouble, p.cause}
+}
+
+// judgeHalt starts a unit again after a package upgrade, which does not do so if the unit is not enabled.
+func (p *part) judgeHalt(c service.Condition, m moment) verdict {
+	grace := haltGrace
+	if m.packagesChanging() {
+		p.upgrade = true
+		grace = upgradeGrace
+	} else if p.upgrade {
+		return p.restart(c, m.now)
+	}
+	if m.now.Sub(p.phaseSince) >= grace {
+		return verdict{handOver, starting, c.Detail}
+	}
+	return p.wait(c)
+}
+
+func (p *part) judgeEnd(c service.Condition, m moment) verdict {
+	if p.due.IsZero() {
+		p.noteEnd(c, m)
+		if !p.excused(c, m) && p.ends > restartsAlone && m.now.Sub(p.loopSince) >= minLoop {
+			return verdict{escalate, failing, p.cause}
+		}
+	}
+	c.Detail = p.cause
+	if m.now.Before(p.due) {
+		return p.wait(c)
+	}
+	return p.restart(c, m.now)
+}
+
+// excused reports whether a part may have ended because another one is not up yet. Without edgeraft, only a
+// part with a policy could work that way.
+func (p *part) excused(c service.Condition, m moment) bool {
+	return m.settling && !p.proven && c.Phase == service.Ended && c.Policy.Restarts
+}
+
+func (p *part) noteEnd(c service.Condition, m moment) {
+	p.lastRun = 0
+	if !p.upSince.IsZero() {
+		p.lastRun = m.now.Sub(p.upSince)
+	}
+	p.upSince = time.Time{}
+	steady := p.lastRun >= steadyRun
+	// A clean end after a steady run is how many programs restart themselves.
+	if p.lastRun >= soundRun || (steady && (c.Clean || !p.proven)) {
+		p.ends = 0
+	}
+	if p.ends == 0 {
+		p.loopSince = m.now
+	}
+	if steady {
+		p.proven = true
+		p.backoff = 0
+	}
+	p.ends++
+	p.cause = c.Detail
+	p.backoff = min(max(2*p.backoff, firstBackoff), maxBackoff)
+	delay := plainDelay
+	if c.Policy.Restarts {
+		delay = min(c.Policy.Delay, maxDelay)
+	}
+	p.due = m.now.Add(max(delay, p.backoff))
+	switch {
+	case p.excused(c, m):
+		p.trouble = starting
+	case c.Phase == service.Unhealthy || (p.ends > 1 && !steady):
+		p.trouble = failing
+	default:
+		p.trouble = serving
+	}
+}

@@ -1,0 +1,161 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
+)
+
+const (
+	// lookEvery is the pause between two looks at a service that is up, in case an event is lost.
+	// lookSoon is that pause while it is not, and lookLater while a container waits for a person.
+	lookEvery = 10 * time.Second
+	lookSoon  = 250 * time.Millisecond
+	lookLater = 2 * time.Second
+	// startGrace is the time that a slow start gets.
+	startGrace = runner.CheckGrace
+)
+
+// loopError ends a run in which a part has kept failing.
+type loopError struct {
+	cause  string
+	lasted time.Duration
+}
+
+func (e loopError) Error() string { return e.cause }
+
+// watcher restarts the parts of one run. It belongs to the goroutine of that run.
+type watcher struct {
+	*run
+	parts   map[string]*part
+	last    [][]service.Condition // of each resource
+	settled time.Time             // the end of moment.settling
+}
+
+// watch returns when ctx ends, or when the whole service has to.
+func (r *run) watch(ctx context.Context) error {
+	defer r.pausable.Store(nil)
+	w := &watcher{run: r, last: make([][]service.Condition, len(r.resources))}
+	// The run after a crash loop gets no grace, which would only delay the move to a standby.
+	patient := !r.looped
+	if patient {
+		w.settled = time.Now().Add(startGrace)
+	}
+	r.looped = false
+	var told runner.Progress
+	for {
+		progress, pause, err := w.look(ctx)
+		if err != nil {
+			r.looped = patient && errors.As(err, new(loopError))
+			return err
+		}
+		if progress != told {
+			told = progress
+			r.progress <- progress
+		}
+		select {
+		case <-r.changed:
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// look judges each part, and acts. It returns the state of the service, and the pause before the next look.
+func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause time.Duration, err error) {
+	all, err := w.conditions(ctx)
+	if err != nil {
+		return progress, 0, err
+	}
+	settling := len(all) > 1 && time.Now().Before(w.settled)
+	known := w.parts
+	w.parts = map[string]*part{}
+	var worst verdict
+	pause = lookEvery
+	pausable := w.run
+	for _, c := range all {
+		p := known[c.Part]
+		if p == nil {
+			p = newPart(time.Now())
+		}
+		w.parts[c.Part] = p
+		v, err := w.tend(ctx, p, c, settling)
+		if err != nil {
+			return progress, 0, err
+		}
+		if v.standing > worst.standing {
+			worst = v
+		}
+		if p.phase == service.Suspended {
+			pause = min(pause, lookLater)
+		} else if v.standing != serving {
+			pause = lookSoon
+		}
+		if p.phase == service.Changing || p.phase == service.Halted {
+			pausable = nil
+		}
+	}
+	w.pausable.Store(pausable)
+	return runner.Progress{Up: worst.standing == serving, Failing: worst.standing == failing, Detail: worst.detail}, pause, nil
+}
+
+// tend carries out the verdict on one part. An error ends the run.
+func (w *watcher) tend(ctx context.Context, p *part, c service.Condition, settling bool) (verdict, error) {
+	now := time.Now()
+	if c.Phase == service.Ended && p.phase != service.Ended {
+		if line := c.LastWords(ctx); line != "" {
+			c.Detail += ": " + line
+		}
+	}
+	v := p.judge(c, moment{now, settling, dpkg.Changing})
+	switch v.action {
+	case restartPart:
+		logf("%s; it starts again", v.detail)
+		if err := w.thawed(ctx, c.Restart); err != nil && ctx.Err() == nil {
+			logf("%v", err) // the next look finds that it has ended again
+		}
+	case restartService:
+		return v, errors.New(v.detail)
+	case escalate:
+		return v, loopError{v.detail, now.Sub(p.loopSince)}
+	case handOver:
+		return v, errHalted
+	}
+	return v, ctx.Err()
+}
+
+// conditions returns the conditions of all parts. A systemd or dockerd that does not answer is no reason to
+// end a service that still has processes, or needs none.
+func (w *watcher) conditions(ctx context.Context) (all []service.Condition, err error) {
+	needsProcess := func(c service.Condition) bool { return c.Phase != service.Done }
+	for i, r := range w.resources {
+		conditions, err := r.Conditions(ctx)
+		switch {
+		case err == nil:
+			w.last[i] = conditions
+		case w.slice.Empty() && (w.last[i] == nil || slices.ContainsFunc(w.last[i], needsProcess)):
+			return nil, err
+		default:
+			conditions = presumed(w.last[i])
+		}
+		all = append(all, conditions...)
+	}
+	return all, nil
+}
+
+// presumed returns conditions on which nobody acts, in place of these outdated ones.
+func presumed(last []service.Condition) (all []service.Condition) {
+	for _, c := range last {
+		if c.Phase > service.Changing {
+			c.Phase = service.Changing
+		}
+		all = append(all, c)
+	}
+	return all
+}

@@ -1,0 +1,96 @@
+package systemd
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+const (
+	// maxDependents limits the search for the units that stop together with one unit.
+	maxDependents = 256
+	// markLife is the time after which a unit that still runs was not stopped after all.
+	markLife = 5 * time.Second
+)
+
+// marksDir is a variable for tests.
+var marksDir = service.RuntimeDir + ".interrupted"
+
+// mark is a file that says that a unit stops because of what edgeraft does to another one. systemd does not
+// tell why it has stopped a unit, and the two may have different supervisors. Errors are ignored: without
+// its mark, a unit counts as stopped by a person, and moves to a standby.
+type mark string
+
+func markOf(unit string) mark { return mark(filepath.Join(marksDir, unit)) }
+
+func (m mark) set() {
+	_ = os.MkdirAll(marksDir, 0o755)
+	_ = os.WriteFile(string(m), []byte("\n"), 0o644)
+}
+
+func (m mark) clear() { _ = os.Remove(string(m)) }
+
+func (m mark) isSet() bool {
+	_, err := os.Stat(string(m))
+	return err == nil
+}
+
+func (m mark) expire() {
+	if info, err := os.Stat(string(m)); err == nil && time.Since(info.ModTime()).Abs() > markLife {
+		m.clear()
+	}
+}
+
+// The dependencies along which systemd passes on a stop, and a crash (systemd.unit(5)).
+var (
+	stopsWith   = []string{"RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf"}
+	crashesWith = []string{"BoundBy"}
+)
+
+// related returns the units in these dependencies of a unit, and none after an error.
+func (m *Manager) related(ctx context.Context, unit string, dependencies ...string) (units []string) {
+	s, err := m.state(ctx, unit)
+	if err != nil {
+		return nil
+	}
+	p := m.properties(ctx, s.Path)
+	for _, dependency := range dependencies {
+		units = append(units, property[[]string](p, "Unit", dependency)...)
+	}
+	return units
+}
+
+// markDependents marks the units in these dependencies of the unit, and all that stop with them.
+func (u *Unit) markDependents(ctx context.Context, dependencies []string) {
+	found := []string{u.Name}
+	for i := 0; i < min(len(found), maxDependents); i++ {
+		for _, unit := range u.Manager.related(ctx, found[i], dependencies...) {
+			if !slices.Contains(found, unit) {
+				found = append(found, unit)
+				markOf(unit).set()
+			}
+		}
+		dependencies = stopsWith
+	}
+}
+
+// interruption explains a unit that is down, for the fields of a sighting with these names.
+func (u *Unit) interruption(ctx context.Context, s state) (interrupted, blocked bool) {
+	interrupted = markOf(u.Name).isSet()
+	bound := u.Manager.related(ctx, s.Name, "BindsTo")
+	for _, name := range append(u.Manager.related(ctx, s.Name, "Requires"), bound...) {
+		if !strings.HasSuffix(name, ".service") {
+			continue
+		}
+		needed, _ := u.Manager.state(ctx, name) // after an error, the mark alone decides
+		interrupted = interrupted || (needed.crashed() && slices.Contains(bound, name))
+		blocked = blocked || needed.JobType == "stop"
+	}
+	// `service add` stops a unit before that has its gate, and a start of this one would bring it back.
+	return interrupted, interrupted && (blocked || service.Changes.Held())
+}
