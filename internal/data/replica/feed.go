@@ -142,7 +142,7 @@ func (t *tenure) send(ctx context.Context, device string, f *feed) {
 			}
 		})
 		if sender.Worn && confirmed {
-			pause(ctx, min(wornInterval, t.maxLoss/lossShare), nil)
+			pause(ctx, min(wornInterval, t.MaxLoss()/lossShare), nil)
 		}
 		pause(ctx, heartbeat, sender.Cursor.Ready())
 	}

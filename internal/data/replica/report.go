@@ -149,7 +149,7 @@ func (t *tenure) progress() (all map[string]api.DataProgress, trouble error) {
 	for id, f := range t.feeds {
 		switch lag, confirmed := t.tracker.Behind(id.device, now); {
 		case id.guest:
-		case confirmed && (t.tracker.Bound(id.device) || lag <= t.maxLoss/2):
+		case confirmed && (t.tracker.Bound(id.device) || lag <= t.MaxLoss()/2):
 			all[id.device] = f.gauge.following(lag, now)
 		case f.ended || now.Sub(f.heard) >= silentFor:
 		case confirmed || f.Copy.Whole:
@@ -160,7 +160,7 @@ func (t *tenure) progress() (all map[string]api.DataProgress, trouble error) {
 	}
 	// Without a standby the program is not paused, so a busy file is no fault.
 	matters := len(all) > 0 || !errors.Is(t.trouble, capture.ErrRestless)
-	if matters && now.Sub(t.captured) >= min(troubleFor, t.maxLoss) {
+	if matters && now.Sub(t.captured) >= min(troubleFor, t.MaxLoss()) {
 		trouble = t.trouble
 	}
 	return all, cmp.Or(t.failure, trouble)

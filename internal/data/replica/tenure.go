@@ -35,7 +35,6 @@ const (
 type tenure struct {
 	Config
 	offer   stream.Offer
-	maxLoss time.Duration
 	began   time.Time
 	source  *capture.Source
 	folders *tree.Folders
@@ -69,18 +68,18 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 	base := s.Copy().Version
 	now := time.Now()
 	t := &tenure{
-		Config: r.Config, maxLoss: r.MaxLoss(), began: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: make(chan struct{}, 1),
+		Config: r.Config, began: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: make(chan struct{}, 1),
 		offer:  stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape()},
 		missed: make(chan struct{}, 1), folders: s.Folders(), extent: s.Extent(), confirmed: map[string]uint64{},
 	}
 	for _, p := range found.Lost {
 		t.suspicions = append(t.suspicions, suspicion{p, 1})
 	}
-	t.tracker = takeover.NewTracker(set, base, t.maxLoss, now)
+	t.tracker = takeover.NewTracker(set, base, t.MaxLoss(), now)
 	if err := s.Own(ctx, t.offer.Run); err != nil {
 		return err
 	}
-	if t.source, err = capture.New(s.Folders(), tree.KeyOf(set.ID), r.Program, min(pauseAfter, t.maxLoss/lossShare)); err != nil {
+	if t.source, err = capture.New(s.Folders(), tree.KeyOf(set.ID), r.Program, min(pauseAfter, t.MaxLoss()/lossShare)); err != nil {
 		return err
 	}
 	if found.ID == tree.Lineage(set.ID) {
@@ -152,7 +151,7 @@ func (t *tenure) keepCapturing(ctx context.Context) {
 			return
 		}
 		t.noteCapture(v, err)
-		pause(ctx, max(capture.Interval-time.Since(began), t.source.Rest(t.maxLoss/lossShare)), nil)
+		pause(ctx, max(capture.Interval-time.Since(began), t.source.Rest(t.MaxLoss()/lossShare)), nil)
 	}
 }
 
@@ -194,6 +193,7 @@ func (t *tenure) proposal() (change api.DataChange, needed bool) {
 	if t.failure != nil || t.set.Revision == 0 {
 		return change, false
 	}
+	t.tracker.SetMaxLoss(t.MaxLoss())
 	return t.tracker.Propose(t.offer.Run.Token, t.set.Pinned, time.Now())
 }
 
@@ -280,5 +280,5 @@ func (t *tenure) awaits(current []string, last takeover.Version, waited time.Dur
 		return device != t.set.Device && !t.tracker.Has(device, last) && time.Since(heard) < silentFor
 	}
 	joins := slices.ContainsFunc(slices.Collect(maps.Keys(t.feeds)), func(id feedID) bool { return !id.guest && expected(id.device) })
-	return (joins && waited < joinFor) || (slices.ContainsFunc(current, expected) && waited < t.maxLoss+silentFor)
+	return (joins && waited < joinFor) || (slices.ContainsFunc(current, expected) && waited < t.MaxLoss()+silentFor)
 }

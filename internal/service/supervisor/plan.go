@@ -25,7 +25,6 @@ type plan struct {
 	notReady string // "" if it competes, or if the service is stopped
 
 	ttl      time.Duration
-	maxLoss  time.Duration
 	address  string
 	prefer   string
 	restarts uint64
@@ -45,7 +44,7 @@ func (f facts) plan() plan {
 	case spec.Stopped:
 		return plan{}
 	}
-	return plan{compete: true, ttl: service.TTL(*spec), maxLoss: time.Duration(spec.MaxLossMS) * time.Millisecond, address: spec.Address, prefer: spec.Prefer, restarts: spec.Restarts}
+	return plan{compete: true, ttl: service.TTL(*spec), address: spec.Address, prefer: spec.Prefer, restarts: spec.Restarts}
 }
 
 // notReady returns the reason why this device must not take the service over.

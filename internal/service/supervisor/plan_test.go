@@ -9,6 +9,22 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
+func TestOnlySomeOptionsRestartTheService(t *testing.T) {
+	for what, c := range map[string]struct {
+		spec     service.Spec
+		restarts bool
+	}{
+		"--max-loss": {service.Spec{MaxLossMS: 120_000}, false},
+		"--ttl":      {service.Spec{TTLMS: 20_000}, true},
+	} {
+		before := facts{order: &api.ServiceOrder{Spec: &service.Spec{}}}
+		after := facts{order: &api.ServiceOrder{Spec: &c.spec}}
+		if restarts := after.plan() != before.plan(); restarts != c.restarts {
+			t.Errorf("%s restarts the service: %t", what, restarts)
+		}
+	}
+}
+
 func TestPlan(t *testing.T) {
 	for what, c := range map[string]struct {
 		change          func(*facts)

@@ -308,3 +308,14 @@ func TestIdleProgramKeepsAnAbsentStandby(t *testing.T) {
 		t.Error("a damaged copy stays current")
 	}
 }
+
+func TestMaxLossChangesWhileTheProgramRuns(t *testing.T) {
+	now := time.Unix(1, 0)
+	tracker := NewTracker(api.DataSet{ID: "x", Device: "a", Current: []string{"a", "b"}}, Version{}, time.Minute, now)
+	now = now.Add(30 * time.Second)
+	for maxLoss, want := range map[time.Duration]bool{10 * time.Second: true, 2 * time.Minute: false} {
+		if tracker.SetMaxLoss(maxLoss); tracker.Overdue(now) != want {
+			t.Errorf("with %v, a standby that is 30 s behind is overdue: %t", maxLoss, !want)
+		}
+	}
+}

@@ -36,6 +36,9 @@ func NewTracker(set api.DataSet, base Version, maxLoss time.Duration, now time.T
 	return t
 }
 
+// SetMaxLoss changes the lag up to which a standby stays current.
+func (t *Tracker) SetMaxLoss(maxLoss time.Duration) { t.maxLoss = maxLoss }
+
 // Observe takes a committed state of the set. A new revision voids all earlier proposals.
 func (t *Tracker) Observe(set api.DataSet) {
 	if set.Revision > t.set.Revision {
