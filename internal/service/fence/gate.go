@@ -8,7 +8,8 @@
 //	0.75 TTL  systemd's watchdog kills both, and runs the supervisor's ExecStopPost=, which needs an exec
 //
 // The guard also kills every process that appears in the slice while there is no lease, such as a
-// container whose start dockerd finishes late.
+// container whose start dockerd finishes late. The one exception is for the stop commands of a unit that has
+// no process (Gate.Spare).
 package fence
 
 import (
@@ -48,7 +49,7 @@ func (g Gate) Open(token uint64, until raft.Time) error {
 	if err := replace(g.EnvironmentFile(), fmt.Sprintf("EDGERAFT_TOKEN=%d\n", token)); err != nil {
 		return err
 	}
-	if err := g.Extend(until); err != nil {
+	if err := errors.Join(g.SpareNone(), g.Extend(until)); err != nil {
 		return err
 	}
 	return replace(g.OpenFile(), "")

@@ -66,6 +66,6 @@ func enforce(gate Gate, slice Slice) raft.Time {
 	if deadline := gate.Deadline(); deadline > now {
 		return deadline
 	}
-	slice.Kill()
+	Strike(gate, slice)
 	return now + guardPoll
 }

@@ -8,7 +8,9 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/service/fence"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/service/systemd"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -90,6 +92,10 @@ func (r *run) end(alive context.Context, cause error) {
 	}
 	err := r.gate.Close()
 	for _, resource := range slices.Backward(r.resources) {
+		// The lease may end during the stop.
+		if unit, ok := resource.(*systemd.Unit); ok && err == nil && unit.Idle(alive) {
+			r.spare(alive, unit)
+		}
 		err = errors.Join(err, resource.Stop(alive))
 	}
 	if err != nil && alive.Err() == nil {
@@ -124,7 +130,7 @@ func (r *run) Allow(until raft.Time) {
 	case until == 0:
 		r.killed = true
 		err = r.gate.Revoke()
-		r.slice.Kill()
+		fence.Strike(r.gate, r.slice)
 		r.abandon()
 	case r.opened:
 		err = r.gate.Extend(until)

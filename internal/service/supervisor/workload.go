@@ -2,8 +2,6 @@ package supervisor
 
 import (
 	"context"
-	"errors"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,9 +11,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/fence"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
 )
-
-// killEvery is the pause between kills while systemd ends the units of a service without a lease.
-const killEvery = 100 * time.Millisecond
 
 // workload has the resources of a service on this device. It implements runner.Workload.
 type workload struct {
@@ -59,33 +54,6 @@ func openWorkload(name string) (*workload, error) {
 		w.resources = append(w.resources, w.project)
 	}
 	return w, nil
-}
-
-// clear kills the service. After a success it has no process, and no start is under way that could bring
-// one: systemd has no job for it, and a late container would enter a frozen slice.
-func (w *workload) clear(ctx context.Context) error {
-	if err := w.gate.Revoke(); err != nil {
-		return err
-	}
-	stopped := make(chan error, 1)
-	go func() {
-		var errs []error
-		for _, unit := range slices.Backward(w.units) {
-			errs = append(errs, unit.Stop(ctx))
-		}
-		stopped <- errors.Join(errs...)
-	}()
-	for {
-		w.slice.Kill()
-		select {
-		case <-time.After(killEvery):
-		case err := <-stopped:
-			if err == nil && w.project != nil {
-				_ = w.slice.Freeze(true) // fails before Linux 5.2, where the guard has to do
-			}
-			return errors.Join(err, w.slice.Clear(ctx))
-		}
-	}
 }
 
 // confine ends the containers that a person has started past the supervisor. The caller holds busy.

@@ -131,6 +131,17 @@ func (u *Unit) Conditions(ctx context.Context) ([]service.Condition, error) {
 	return []service.Condition{c}, nil
 }
 
+// Idle reports whether the unit is active without a process, so that only its stop commands can undo its
+// work. It is false after an error.
+func (u *Unit) Idle(ctx context.Context) bool {
+	s, err := u.Manager.state(ctx, u.Name)
+	if err != nil || !s.exited() {
+		return false
+	}
+	seen, err := u.sight(ctx, s)
+	return err == nil && !seen.hasProcess && seen.isJob()
+}
+
 // lastWords returns "" without a journal.
 func (u *Unit) lastWords(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, journalTimeout)
