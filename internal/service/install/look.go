@@ -3,7 +3,6 @@ package install
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -14,7 +13,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
-	"github.com/edgeraft/edgeraft/internal/service/systemd"
 	"github.com/edgeraft/edgeraft/internal/service/vip"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
@@ -100,10 +98,6 @@ func (d *draft) lookAtUnits() error {
 	}
 	if unit.Wrapped(d.Spec.Name) && !slices.Contains(d.Spec.Units, unitName(d.Spec.Name)) {
 		return fmt.Errorf("the unit %s is under a lock of this name; first type: sudo edgeraft service remove %[1]s", d.Spec.Name)
-	}
-	hasProcess := slices.ContainsFunc(d.units, func(u systemd.Description) bool { return !u.Oneshot })
-	if !hasProcess && d.Spec.Compose == "" {
-		return errors.New("it has no process that edgeraft could watch and end (Type=oneshot)")
 	}
 	return nil
 }
