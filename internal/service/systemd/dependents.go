@@ -18,8 +18,11 @@ const (
 	markLife = 5 * time.Second
 )
 
-// marksDir is a variable for tests.
-var marksDir = service.RuntimeDir + ".interrupted"
+// These are variables for tests.
+var (
+	marksDir = service.RuntimeDir + ".interrupted"
+	changes  = service.Changes
+)
 
 // mark is a file that says that a unit stops because of what edgeraft does to another one. systemd does not
 // tell why it has stopped a unit, and the two may have different supervisors. Errors are ignored: without
@@ -92,5 +95,5 @@ func (u *Unit) interruption(ctx context.Context, s state) (interrupted, blocked 
 		blocked = blocked || needed.JobType == "stop"
 	}
 	// `service add` stops a unit before that has its gate, and a start of this one would bring it back.
-	return interrupted, interrupted && (blocked || service.Changes.Held())
+	return interrupted, interrupted && (blocked || changes.Held())
 }

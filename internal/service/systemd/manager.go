@@ -30,6 +30,8 @@ const (
 type Manager struct {
 	mu   sync.Mutex
 	conn *dbus.Conn
+	// answer, if not nil, stands in for systemd in tests.
+	answer func(path dbus.ObjectPath, method string, args []any) *dbus.Call
 }
 
 func (m *Manager) connect() (*dbus.Conn, error) {
@@ -67,6 +69,9 @@ func dialPrivate() (*dbus.Conn, error) {
 }
 
 func (m *Manager) callOn(ctx context.Context, path dbus.ObjectPath, method string, args ...any) *dbus.Call {
+	if m.answer != nil {
+		return m.answer(path, method, args)
+	}
 	conn, err := m.connect()
 	if err != nil {
 		return &dbus.Call{Err: err}
@@ -120,12 +125,15 @@ func (s state) crashed() bool { return s.Sub == "auto-restart" }
 // exited reports whether a unit stays active after its commands have ended (RemainAfterExit=).
 func (s state) exited() bool { return s.Sub == "exited" }
 
+// process is a row of GetUnitProcesses.
+type process struct {
+	Group   string
+	PID     uint32
+	Command string
+}
+
 func (m *Manager) hasProcess(ctx context.Context, unit string) (bool, error) {
-	var processes []struct {
-		Group   string
-		PID     uint32
-		Command string
-	}
+	var processes []process
 	if err := m.call(ctx, "GetUnitProcesses", unit).Store(&processes); err != nil {
 		return false, fmt.Errorf("ask systemd for the processes of %s: %w", unit, err)
 	}

@@ -1,0 +1,88 @@
+package systemd
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/godbus/dbus/v5"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// fakeUnit is a unit of a fakeSystemd.
+type fakeUnit struct {
+	state
+	properties map[string]any
+	processes  int
+	startsAs   string // "ACTIVE/SUB" after a start
+}
+
+func (u *fakeUnit) become(activeAndSub string) {
+	u.Active, u.Sub, _ = strings.Cut(activeAndSub, "/")
+}
+
+// fakeSystemd answers the calls of a Manager, and finishes each job at once. Every unit exists.
+type fakeSystemd map[string]*fakeUnit
+
+func newFakeSystemd(t *testing.T) (fakeSystemd, *Manager) {
+	marksDir = t.TempDir()
+	changes = service.ChangeLock(filepath.Join(t.TempDir(), "lock"))
+	f := fakeSystemd{}
+	return f, &Manager{answer: f.answer}
+}
+
+func (f fakeSystemd) unit(name string) *fakeUnit {
+	if f[name] == nil {
+		none := []string{}
+		f[name] = &fakeUnit{
+			state:    state{Name: name, Load: "loaded", Active: "active", Sub: "running", Path: dbus.ObjectPath(name)},
+			startsAs: "active/running",
+			properties: map[string]any{
+				"Type": "simple", "Result": "success", "ExecMainCode": int32(0), "ExecMainStatus": int32(0), "InvocationID": []byte{0},
+				"ExecMainStartTimestampMonotonic": uint64(0), "ExecMainExitTimestampMonotonic": uint64(0), "FragmentPath": "", "DropInPaths": none,
+				"Requires": none, "BindsTo": none, "RequiredBy": none, "RequisiteOf": none, "BoundBy": none, "ConsistsOf": none,
+			},
+		}
+	}
+	return f[name]
+}
+
+func (f fakeSystemd) answer(path dbus.ObjectPath, method string, args []any) *dbus.Call {
+	reply := func(body any) *dbus.Call { return &dbus.Call{Body: []any{body}} }
+	switch method[strings.LastIndex(method, ".")+1:] {
+	case "ListUnitsByNames":
+		return reply([]state{f.unit(args[0].([]string)[0]).state})
+	case "Get":
+		if value, ok := f.unit(string(path)).properties[args[1].(string)]; ok {
+			return reply(value)
+		}
+	case "GetUnitProcesses":
+		return reply(make([]process, f.unit(args[0].(string)).processes))
+	case "StartUnit", "RestartUnit":
+		u := f.unit(args[0].(string))
+		u.become(u.startsAs)
+		return reply("job")
+	case "StopUnit":
+		f.stop(args[0].(string))
+		return reply("job")
+	}
+	return &dbus.Call{Err: errors.New("the fake does not know this call")}
+}
+
+func (f fakeSystemd) stop(name string) {
+	f.unit(name).become("inactive/dead")
+	for _, dependent := range f.unit(name).properties["RequiredBy"].([]string) {
+		f.stop(dependent)
+	}
+}
+
+func unitFile(t *testing.T, text string) string {
+	path := filepath.Join(t.TempDir(), "unit")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
