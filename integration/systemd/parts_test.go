@@ -1,0 +1,202 @@
+package systemd
+
+import (
+	"strings"
+	"testing"
+)
+
+// partsUnits has the units of TestParts. A program waits for a file in /srv/parts where a real one takes time.
+var partsUnits = map[string]string{
+	"db":  "ExecStart=/bin/sleep 100001\nRestart=always\n",
+	"app": "ExecStart=/bin/sh -c 'echo >>/srv/parts/app-tries; test -e /srv/parts/db-up && exec sleep 100002'\nRestart=always\n",
+
+	"broker": "ExecStart=/bin/sleep 100003\n",
+	"bridge": "ExecStart=/bin/sleep 100004\nRestart=always\n[Unit]\nRequires=broker.service\nAfter=broker.service\n",
+	"bound":  "ExecStart=/bin/sleep 100005\n[Unit]\nBindsTo=broker.service\nAfter=broker.service\n",
+
+	// These have the shape of wg-quick@. The stop of solo outlasts the time between SIGTERM and the kill.
+	"tun":  "Type=oneshot\nRemainAfterExit=yes\nExecStart=ip link add tun9 type bridge\nExecStop=sh -c 'sleep 0.3; ip link del tun9'\n",
+	"solo": "Type=oneshot\nRemainAfterExit=yes\nExecStart=ip link add solo9 type bridge\nExecStop=sh -c '[ ! -e /srv/parts/slow ] || sleep 3; ip link del solo9'\n",
+	"hang": "Type=oneshot\nRemainAfterExit=yes\nExecStart=true\nExecStop=sh -c '[ ! -e /srv/parts/slow ] || { touch /srv/parts/hangs; exec sleep 100006; }'\nTimeoutStopSec=1h\n",
+	"lazy": "ExecStart=/usr/local/bin/lazy 100007\nKillSignal=CONT\nTimeoutStopSec=1h\n",
+}
+
+const meterScript = `#!/bin/sh
+### BEGIN INIT INFO
+# Provides: meter
+# Default-Start: 2 3 4 5
+### END INIT INFO
+case $1 in
+start) start-stop-daemon -S -b -x /usr/local/bin/meter -- 100008 ;;
+stop) start-stop-daemon -K -o -x /usr/local/bin/meter ;;
+esac
+`
+
+const partsProject = `x-part: &part
+  image: lab/busybox
+  init: true
+  network_mode: none
+  volumes: [/srv/parts:/parts]
+services:
+  migrate:
+    <<: *part
+    command: [sh, -c, "echo >>/parts/migrations"]
+  db:
+    <<: *part
+    restart: always
+    command: [sleep, "100009"]
+    healthcheck: {test: [CMD, test, -e, /parts/healthy], interval: 1s, retries: 1}
+  app:
+    <<: *part
+    restart: always
+    depends_on: [db]
+    command: [sh, -c, "echo >>/parts/tries; test -e /parts/healthy && exec sleep 100010"]
+  web:
+    <<: *part
+    deploy: {restart_policy: {condition: any}}
+    command: [sh, -c, "trap 'exit 0' TERM; sleep 100011 & wait"]
+`
+
+// TestParts disturbs single units and containers, which must not disturb the rest of their service.
+func TestParts(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, newest)
+	for _, m := range s.machines {
+		for name, text := range partsUnits {
+			m.write("/etc/systemd/system/"+name+".service", "[Service]\n"+text)
+		}
+		m.write("/etc/init.d/meter", meterScript)
+		m.write("/srv/parts/compose.yaml", partsProject)
+	}
+	s.onAll("chmod +x /etc/init.d/meter && cp /bin/sleep /usr/local/bin/meter && cp /bin/sleep /usr/local/bin/lazy && systemctl daemon-reload")
+	s.step("a unit that waits by ending", s.waitingUnit)
+	s.step("containers", s.containersAlone)
+	s.step("a unit that needs another service", s.dependentUnits)
+	s.step("a daemon of an init script", s.deadDaemon)
+	s.step("units without a process", s.stopCommands)
+}
+
+// addMeanwhile runs `service add`, which must succeed although the service comes up only through meanwhile.
+func (m *machine) addMeanwhile(options string, meanwhile func()) {
+	m.t.Helper()
+	added := make(chan error, 1)
+	go func() {
+		_, err := m.sh("edgeraft service add " + options)
+		added <- err
+	}()
+	meanwhile()
+	if err := <-added; err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+// keeps fails the test if a command line prints something else after disturb than before.
+func (m *machine) keeps(line string, disturb func()) {
+	m.t.Helper()
+	before := m.says(line)
+	disturb()
+	if after := m.says(line); after != before {
+		m.t.Errorf("%s printed %q, and then %q", line, before, after)
+	}
+}
+
+// comesBack sends a signal to the process with this command line, and waits for its successor.
+func (m *machine) comesBack(process, signal string) {
+	m.t.Helper()
+	find := "pgrep --full --exact '" + process + "'"
+	m.soon(find, "")
+	pid := m.says(find)
+	m.says("kill -" + signal + " " + pid)
+	m.soon(find+" | grep -vx "+pid, "")
+}
+
+func (s *site) waitingUnit() {
+	m := s.machines[0]
+	m.addMeanwhile("pair --unit db --unit app", func() {
+		m.soon("test -s /srv/parts/app-tries", "")
+		m.keeps("systemctl show -p MainPID db", func() {
+			m.soon("test $(wc -l </srv/parts/app-tries) -gt 5", "")
+			m.says("touch /srv/parts/db-up")
+			m.soon("pgrep --full --exact 'sleep 100002'", "")
+			s.holder("pair", m)
+			m.comesBack("sleep 100002", "TERM")
+		})
+	})
+	m.says("edgeraft service logs pair", "app.service ended: signal 15 (terminated)")
+	m.says("edgeraft service remove pair")
+}
+
+func (s *site) containersAlone() {
+	m := s.machines[0]
+	const db = "docker inspect -f '{{.State.Status}} {{.State.StartedAt}}' parts-db-1"
+	m.addMeanwhile("parts --compose /srv/parts", func() {
+		m.soon("docker inspect -f '{{.State.Health.Status}}' parts-db-1", "unhealthy")
+		m.keeps(db, func() {
+			m.soon("test $(wc -l </srv/parts/tries) -gt 2", "")
+			m.says("touch /srv/parts/healthy")
+			m.soon("pgrep --full --exact 'sleep 100010'", "")
+			s.holder("parts", m)
+		})
+	})
+	m.keeps(db+"; wc -l /srv/parts/migrations", func() {
+		m.says("docker stop parts-app-1")
+		m.soon("edgeraft service status parts", "the container app was stopped")
+		// A restart of app would be due before that of web.
+		m.comesBack("sh -c trap.*sleep 100011.*", "TERM")
+		m.says("docker inspect -f '{{.State.Status}}' parts-app-1", "exited")
+		m.says("docker start parts-app-1")
+		s.holder("parts", m)
+	})
+	m.says("edgeraft service remove parts")
+}
+
+func (s *site) dependentUnits() {
+	m := s.machines[0]
+	const dependents = "pgrep --full --exact '/bin/sleep 10000[45]'"
+	back := func(disturb string) {
+		s.t.Helper()
+		old := strings.Fields(m.says(dependents))
+		m.says(disturb)
+		m.soon(dependents+" | grep -cvx -e "+strings.Join(old, " -e "), "2")
+		s.holder("bridge", m)
+		s.holder("bound", m)
+	}
+	m.says("for name in broker bridge bound; do edgeraft service add $name || exit; done")
+	back("systemctl kill --signal=KILL broker")
+	back("edgeraft service restart broker")
+	m.says("systemctl stop bridge")
+	m.soon("systemctl is-active edgeraft-service@bridge; true", "inactive")
+	m.says("for name in bound bridge broker; do edgeraft service remove $name || exit; done")
+}
+
+func (s *site) deadDaemon() {
+	m := s.machines[0]
+	m.says("edgeraft service add meter", "runs here")
+	m.comesBack("/usr/local/bin/meter 100008", "KILL")
+	m.says("edgeraft service logs meter", "meter.service has no process any more")
+	m.says("edgeraft service remove meter")
+}
+
+func (s *site) stopCommands() {
+	one, two := s.machines[0], s.machines[1]
+	defer s.forbidOverlaps("lazy")()
+	one.says("edgeraft service add tunnel --unit tun --unit lazy && edgeraft service add solo && edgeraft service add hang")
+	two.says("edgeraft service add --all")
+	s.holder("tunnel", one, two)
+	s.holder("solo", one, two)
+	one.says("ip link show tun9 && ip link show solo9 && touch /srv/parts/slow")
+
+	s.net.Unplug(one.i, true)
+	s.holder("tunnel", two)
+	s.holder("solo", two)
+	one.soon("! ip link | grep -e tun9 -e solo9", "")
+	one.soon("test -e /srv/parts/hangs && ! pgrep --full --exact 'sleep 100006'", "")
+	s.net.Unplug(one.i, false)
+	s.holder("tunnel", one, two)
+
+	// Only the supervisor's ExecStopPost= is left to run them.
+	two.says("ip link show tun9 && pkill -STOP --full 'edgeraft service-(guard|supervise) tunnel$'")
+	s.net.Unplug(two.i, true)
+	s.holder("tunnel", one)
+	two.soon("! ip link show tun9", "")
+}
