@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/control"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -171,7 +172,7 @@ func (inv *invocation) withMember(ctx context.Context, text string, do func(cont
 }
 
 // findMember returns all members, and the member that the argument names. The argument may be absent.
-func findMember(ctx context.Context, agent *client.Client, arg ...string) (all []api.Member, m api.Member, err error) {
+func findMember(ctx context.Context, agent control.Observer, arg ...string) (all []api.Member, m api.Member, err error) {
 	members, err := agent.Members(ctx)
 	if err == nil && len(arg) > 0 {
 		m, err = service.PickMember(members.Members, arg[0])

@@ -60,7 +60,7 @@ var serviceAddCommand = command{
 					return device.AddAll(ctx, o)
 				}
 				if o.Prefer != nil && *o.Prefer != "" {
-					if *o.Prefer, err = preferred(ctx, device.Agent, *o.Prefer); err != nil {
+					if *o.Prefer, err = preferred(ctx, inv, *o.Prefer); err != nil {
 						return err
 					}
 				}
@@ -126,7 +126,11 @@ func ifGiven[T any](fs *flag.FlagSet, name string, value *T) (given *T) {
 }
 
 // preferred returns the whole name or ID of a member. A name outlasts a new card, but may be ambiguous.
-func preferred(ctx context.Context, agent *client.Client, text string) (string, error) {
+func preferred(ctx context.Context, inv *invocation, text string) (string, error) {
+	agent, err := inv.agent()
+	if err != nil {
+		return "", err
+	}
 	_, m, err := findMember(ctx, agent, text)
 	if m.Name != text && strings.HasPrefix(m.ID, text) {
 		return m.ID, err
@@ -139,7 +143,7 @@ func (inv *invocation) onDevice(ctx context.Context, act func(context.Context, *
 		return err
 	}
 	return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
-		device := install.NewDevice(inv.cluster(agent))
+		device := install.NewDevice(agent, inv.cluster(agent).Say)
 		device.Progress, device.Say = inv.progressBar(device.Say)
 		return act(ctx, device)
 	})

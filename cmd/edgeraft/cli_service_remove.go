@@ -26,7 +26,7 @@ var serviceRemoveCommand = command{
 				return err
 			}
 			agent, _ := inv.agent() // it must work without a usable configuration, when the package is removed
-			device := install.NewDevice(inv.cluster(agent))
+			device := install.NewDevice(agent, inv.cluster(agent).Say)
 			device.Confirm = func(ctx context.Context, name string) error {
 				if *yes {
 					return nil

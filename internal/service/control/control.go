@@ -28,7 +28,7 @@ const (
 
 // Cluster controls the services of a cluster through the agent of this device.
 type Cluster struct {
-	Agent *client.Client
+	Agent Agent
 	// Say prints a line for people.
 	Say func(format string, args ...any)
 }

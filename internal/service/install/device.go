@@ -3,6 +3,7 @@ package install
 import (
 	"context"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/control"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
@@ -11,6 +12,8 @@ import (
 // Device is this device. Its methods need root's rights.
 type Device struct {
 	control.Cluster
+	// Agent is that of Cluster.
+	Agent   Agent
 	Systemd Systemd
 	// Root is the folder below which the files of services lie.
 	Root service.Root
@@ -23,12 +26,21 @@ type Device struct {
 }
 
 // NewDevice returns the device on which this program runs.
-func NewDevice(cluster control.Cluster) *Device {
-	return &Device{Cluster: cluster, Systemd: manager{new(systemd.Manager)}}
+func NewDevice(agent Agent, say func(format string, args ...any)) *Device {
+	return &Device{Cluster: control.Cluster{Agent: agent, Say: say}, Agent: agent, Systemd: manager{new(systemd.Manager)}}
 }
 
 func (d *Device) changes() service.ChangeLock {
 	return service.ChangeLock(d.Root.Path(string(service.Changes)))
+}
+
+// Agent is the agent of a Device.
+type Agent interface {
+	control.Agent
+	replica.Agent
+	DeleteService(ctx context.Context, name string) error
+	ForgetData(ctx context.Context, name string) error
+	Socket() string
 }
 
 // Systemd is the service manager of a Device.

@@ -1,0 +1,130 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+type command func(Cluster, context.Context, api.Service) error
+
+func moveTo(device string) command {
+	return func(c Cluster, ctx context.Context, s api.Service) error {
+		_, err := c.Move(ctx, s, device)
+		return err
+	}
+}
+
+func drain(force bool) command {
+	return func(c Cluster, ctx context.Context, _ api.Service) error {
+		return c.Drain(ctx, api.Member{ID: "kitchen"}, force)
+	}
+}
+
+func find(name string) command {
+	return func(c Cluster, ctx context.Context, _ api.Service) error {
+		_, err := c.Find(ctx, name)
+		return err
+	}
+}
+
+func logs(c Cluster, ctx context.Context, s api.Service) error {
+	text, err := c.Logs(ctx, s, "", 30)
+	c.Say("%s", text)
+	return err
+}
+
+func evict(c Cluster, ctx context.Context, s api.Service) error { return c.Evict(ctx, s.Name) }
+
+func restore(c Cluster, ctx context.Context, s api.Service) error {
+	return c.ChangeData(ctx, s.Name, func() error { return nil })
+}
+
+func removeKitchen(c Cluster, ctx context.Context, _ api.Service) error {
+	stranded, err := c.StrandedBy(ctx, "kitchen")
+	for _, k := range stranded {
+		c.Say("%s", k.Warning("kitchen"))
+	}
+	return err
+}
+
+func TestCommands(t *testing.T) {
+	type setUp func(*fakeAgent)
+	var (
+		usual   setUp = func(*fakeAgent) {}
+		pinned  setUp = func(a *fakeAgent) { a.wiki.Pinned = true }
+		alone   setUp = func(a *fakeAgent) { a.noStandbyIsReady("no image") }
+		failed  setUp = func(a *fakeAgent) { a.noStandbyIsReady(service.FailedHere + "exit code 7") }
+		silent  setUp = func(a *fakeAgent) { a.silent = true }
+		lost    setUp = func(a *fakeAgent) { pinned(a); silent(a) }
+		stopped setUp = func(a *fakeAgent) { a.wiki.Spec.Stopped = true; a.runOn("") }
+	)
+	breaks := func(device string) setUp { return func(a *fakeAgent) { a.broken = device } }
+	conflicts := func(n int) setUp { return func(a *fakeAgent) { a.conflicts = n } }
+	for what, c := range map[string]struct {
+		setUp
+		command
+		says   string // an error begins with "error: "
+		holder string // afterwards
+	}{
+		"a unit's name":           {usual, find("db"), "error: db is a part of the service wiki", "kitchen"},
+		"an unknown name":         {usual, find("shop"), "error: the cluster has no service shop", "kitchen"},
+		"stop":                    {usual, Cluster.Stop, "is stopped on all devices", ""},
+		"stop, pinned":            {pinned, Cluster.Stop, "error: wiki is pinned to kitchen", "kitchen"},
+		"stop, no answer":         {silent, Cluster.Stop, "error: wiki is still unknown", "kitchen"},
+		"stop, a plain lock":      {func(a *fakeAgent) { a.wiki.Spec = nil }, Cluster.Stop, "error: wiki runs under a plain lock", "kitchen"},
+		"stop, a few conflicts":   {conflicts(maxConflicts - 1), Cluster.Stop, "is stopped", ""},
+		"stop, endless conflicts": {conflicts(maxConflicts), Cluster.Stop, "error: it has changed", "kitchen"},
+		"start":                   {stopped, Cluster.Start, "wiki runs on kitchen.", "kitchen"},
+		"start, running":          {usual, Cluster.Start, "already", "kitchen"},
+		"restart, failing":        {breaks("kitchen"), Cluster.Restart, "error: wiki is failing: exit code 7", "kitchen"},
+		"move":                    {usual, moveTo("cellar"), "moved from kitchen to cellar", "cellar"},
+		"move anywhere":           {usual, moveTo(""), "moved from kitchen to attic", "attic"},
+		"move to the holder":      {usual, moveTo("kitchen"), "already", "kitchen"},
+		"move to a stranger":      {usual, moveTo("garage"), "error: that device is no standby", "kitchen"},
+		"move, not ready":         {alone, moveTo("attic"), "error: attic is not ready: no image", "kitchen"},
+		"move, pinned":            {pinned, moveTo("attic"), "error: wiki is pinned", "kitchen"},
+		"move, stopped":           {stopped, moveTo("attic"), "error: wiki runs on no device", ""},
+		"test":                    {usual, Cluster.Test, "ran on each standby, and is back on kitchen", "kitchen"},
+		"test, one fails":         {breaks("attic"), Cluster.Test, "error: wiki would not fail over to attic\n", "kitchen"},
+		"test, stopped":           {stopped, Cluster.Test, "error: wiki is stopped", ""},
+		"drain":                   {usual, drain(false), "wiki runs on attic", "attic"},
+		"drain, alone":            {alone, drain(false), "error: wiki has no ready standby", "kitchen"},
+		"drain, forced":           {alone, drain(true), "wiki stops", ""},
+		"drain, pinned":           {pinned, drain(true), "error: wiki is pinned", "kitchen"},
+		"pin":                     {usual, Cluster.Pin, "wiki stays on kitchen", "kitchen"},
+		"unpin":                   {pinned, Cluster.Unpin, "wiki is not pinned", "kitchen"},
+		"unpin, no answer":        {lost, Cluster.Unpin, "error: kitchen does not answer", "kitchen"},
+		"unpin, forced":           {lost, evict, "", "attic"},
+		"logs":                    {usual, logs, "30 logs of kitchen", "kitchen"},
+		"logs, no holder":         {func(a *fakeAgent) { stopped(a); a.wiki.Standbys[1].Ready = false }, logs, "30 logs of cellar", ""},
+		"restore, stopped":        {stopped, restore, "has that data now, and is stopped", ""},
+		"restore, failed":         {failed, restore, "runs on that data, on kitchen", "kitchen"},
+		"remove the only copy":    {func(a *fakeAgent) { a.wiki.Spec.Data = []string{"/srv"} }, removeKitchen, "does not start on attic or cellar", "kitchen"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			agent := newFakeAgent()
+			c.setUp(agent)
+			var said strings.Builder
+			cluster := Cluster{Agent: agent, Say: func(format string, args ...any) { fmt.Fprintf(&said, format+"\n", args...) }}
+			s, err := cluster.Find(ctx, "wiki")
+			if err == nil {
+				err = c.command(cluster, ctx, s)
+			}
+			if err != nil {
+				cluster.Say("error: %v", err)
+			}
+			if !strings.Contains(said.String(), c.says) || (err != nil) != strings.HasPrefix(c.says, "error: ") || agent.wiki.Device != c.holder {
+				t.Errorf("%s: the holder is %q, want %q; it should say %q:\n%s", what, agent.wiki.Device, c.holder, c.says, &said)
+			}
+		})
+	}
+}
