@@ -143,6 +143,9 @@ func (s *session) handleExit(exit Exit) bool {
 	if s.wasUp {
 		ran = max(time.Since(s.started)-exit.Looped, 0)
 	}
+	if s.partFails { // also if a move has ended the run
+		s.failures = failures{failing: true, last: s.waitsFor}
+	}
 	s.interrupted = exit.Final
 	s.condition = condition{}
 	s.program, s.ended, s.progress, s.killed, s.grace = nil, nil, nil, false, nil
