@@ -59,6 +59,11 @@ func (r *Replica) follow(_ context.Context, from string, request following) (str
 	if v.tenure == nil {
 		return struct{}{}, errors.New("the program does not run on that device")
 	}
+	if v.set != nil {
+		if err := r.Layout.Mark(v.set.Device); err != nil {
+			return struct{}{}, err
+		}
+	}
 	return struct{}{}, v.tenure.feed(feedID{from, request.Guest}, request)
 }
 

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -187,6 +188,7 @@ func (r *Replica) accept(ctx context.Context, from string, o stream.Offer) error
 	if err = r.checkRoute(ctx, from); o.Shape != r.Layout.Shape() {
 		err = errors.New(r.Layout.Difference(o.Shape))
 	}
+	err = cmp.Or(r.Layout.CheckApart(from), err)
 	r.noteStuck(err)
 	return err
 }

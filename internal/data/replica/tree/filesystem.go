@@ -3,45 +3,24 @@ package tree
 import (
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/internal/sys/mounts"
 )
-
-// sharedFileSystems has the types that other machines can write to, which causes no event here. Other FUSE
-// types are taken for local ones, as ntfs-3g, mergerfs and gocryptfs are.
-var sharedFileSystems = strings.Fields(`9p afs beegfs ceph cifs coda davfs gfs2 lustre ncpfs nfs nfs4 ocfs2 orangefs pvfs2 smb3 smbfs vboxsf
-	fuse.blobfuse fuse.blobfuse2 fuse.ceph fuse.ceph-fuse fuse.curlftpfs fuse.davfs fuse.gcsfuse fuse.geesefs fuse.glusterfs fuse.goofys
-	fuse.gvfsd-fuse fuse.juicefs fuse.mfs fuse.rclone fuse.s3fs fuse.seaweedfs fuse.smbnetfs fuse.sshfs fuse.vmhgfs-fuse`)
-
-// mountEscapes undoes the escapes of proc_pid_mountinfo(5).
-var mountEscapes = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 
 // CheckFileSystem refuses a folder whose changes cannot be followed. dir is absolute and without symbolic
 // links, and need not exist.
 func CheckFileSystem(dir string) error {
-	_ = unix.Access(dir+"/.", unix.F_OK)             // triggers an automount
-	mounts, _ := os.ReadFile("/proc/self/mountinfo") // Open fails without /proc
-	return checkMounts(string(mounts), dir)
+	_ = unix.Access(dir+"/.", unix.F_OK)            // triggers an automount
+	table, _ := os.ReadFile("/proc/self/mountinfo") // Open fails without /proc
+	return checkMounts(string(table), dir)
 }
 
 func checkMounts(mountinfo, dir string) error {
-	var top, kind string
-	for line := range strings.Lines(mountinfo) {
-		before, after, _ := strings.Cut(line, " - ")
-		fields := strings.Fields(before)
-		if len(fields) < 5 {
-			continue
-		}
-		// The root may be listed after the mounts on it. Of two at one place, the later one covers the other.
-		if point := mountEscapes.Replace(fields[4]); Contains(point, dir) && len(point) >= len(top) {
-			top = point
-			kind, _, _ = strings.Cut(after, " ")
-		}
-	}
-	if slices.Contains(sharedFileSystems, kind) {
-		return fmt.Errorf("%s is on a network file system (%s), where changes can go unnoticed; move it to a local disk, or leave it out of --data if all devices mount it", dir, kind)
+	if m := mounts.Parse(mountinfo).Of(dir); m.Network() {
+		return fmt.Errorf("%s is on a network file system (%s), where changes can go unnoticed; move it to a local disk, or leave it out of --data if all devices mount it", dir, m.Type)
 	}
 	return nil
 }
