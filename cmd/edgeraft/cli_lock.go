@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -91,6 +92,9 @@ var lockCommand = command{
 				return err
 			}
 			if err := lock.check(); err != nil {
+				return err
+			}
+			if err := inv.checkFolders(slices.Concat([]string(lock.folders), *lock.data.folders)); err != nil {
 				return err
 			}
 			lock.Agent, lock.Name, lock.Command, lock.Log = agent, inv.args[0], inv.args[1:], inv.note

@@ -56,6 +56,8 @@ var serviceAddCommand = command{
 			}
 			return inv.onDevice(ctx, func(ctx context.Context, device *install.Device) (err error) {
 				device.ChooseSide = func(ctx context.Context) (install.Side, error) { return inv.chooseSide(ctx, *side) }
+				device.Agree = inv.agree
+				device.AgentFolders = inv.agentFolders()
 				if *all {
 					return device.AddAll(ctx, o)
 				}
@@ -76,7 +78,7 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 	compose := listFlag(fs, "compose", "a Compose `FILE`, whose project starts after the units; several are merged in this order")
 	dryRun := fs.Bool("dry-run", false, "print what the command would do, and change nothing")
 	files := listFlag(fs, "files", "a `FOLDER` whose small files move with the service; each use adds one")
-	data := defineDataFlags(fs, "; auto: its volumes or its StateDirectory")
+	data := defineDataFlags(fs, "; auto: those in which the running program keeps data")
 	check := fs.String("check", "", checkHelp)
 	socket := fs.Bool("allow-socket", false, "let the units use the agent's socket, with all rights of the group edgeraft")
 	address := fs.String("ip", "", "a virtual IP `ADDRESS`, such as 192.168.1.5, that moves with the service")

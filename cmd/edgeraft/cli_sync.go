@@ -26,6 +26,9 @@ var syncCommand = command{
 		name := fs.String("name", "", "a `NAME` for the folder, if its path differs between the devices")
 		return func(ctx context.Context, inv *invocation) error {
 			dir, err := existingFolder(inv.args[0])
+			if err == nil {
+				err = inv.checkFolders([]string{dir})
+			}
 			if err != nil {
 				return err
 			}

@@ -29,7 +29,7 @@ type Resource interface {
 // Survey is the result of a close look at a Resource, for `service add`.
 type Survey struct {
 	Active  bool
-	Folders []string // that probably have its data
+	Traces  []Trace  // one for each unit or container
 	Devices []string // below /dev
 }
 

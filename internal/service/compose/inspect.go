@@ -134,14 +134,11 @@ func (p *Project) Survey(ctx context.Context) (service.Survey, error) {
 	if err != nil {
 		return service.Survey{}, err
 	}
-	survey := service.Survey{Active: slices.ContainsFunc(all, container.alive), Devices: p.devices(), Folders: p.mounts(info.DockerRootDir)}
+	survey := service.Survey{Active: slices.ContainsFunc(all, container.alive), Devices: p.devices(), Traces: p.traces(ctx, all, info.DockerRootDir)}
 	for _, c := range all {
 		if owner := c.Labels[labelService]; owner != "" && owner != p.spec.Name && slices.Contains(service.AcceptedNames(), owner) {
 			return service.Survey{}, fmt.Errorf("the Compose project %s belongs to the service %s", p.config.Name, owner)
 		}
-		survey.Folders = append(survey.Folders, p.anonymousMounts(c)...)
 	}
-	slices.Sort(survey.Folders)
-	survey.Folders = slices.Compact(survey.Folders)
 	return survey, nil
 }

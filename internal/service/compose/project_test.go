@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
@@ -39,15 +38,7 @@ func TestAcceptedConfiguration(t *testing.T) {
 			t.Errorf("%s occurs %d times, want %d", part, got, want)
 		}
 	}
-	if got := append(p.devices(), p.mounts("/d")...); !slices.Equal(got, []string{"/dev/ttyUSB0", "/dev/ttyACM0", "/d/volumes/shop_db/_data", "/mnt/stick", "/srv/a"}) {
-		t.Error(got)
-	}
-	var web container
-	if err := json.Unmarshal([]byte(`{"Mounts":[{"Type":"volume","Name":"shop_nas","Source":"/d/volumes/shop_nas/_data"},
-		{"Type":"volume","Name":"3f","Source":"/d/volumes/3f/_data"}]}`), &web); err != nil {
-		t.Fatal(err)
-	}
-	if got := p.anonymousMounts(web); !slices.Equal(got, []string{"/d/volumes/3f/_data"}) {
+	if got := p.devices(); !slices.Equal(got, []string{"/dev/ttyUSB0", "/dev/ttyACM0"}) {
 		t.Error(got)
 	}
 }

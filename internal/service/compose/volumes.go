@@ -13,12 +13,10 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
+	"github.com/edgeraft/edgeraft/internal/sys/proctree"
 )
 
 const labelVolume = "com.docker.compose.volume"
-
-// systemMounts are folders that containers mount to see their host, not to keep data.
-var systemMounts = []string{"/dev", "/proc", "/sys", "/run", "/var/run", "/tmp", "/usr", "/lib", "/etc/localtime", "/etc/timezone"}
 
 // object is a volume or a network of a project.
 type object struct {
@@ -49,35 +47,72 @@ func (v volume) folder(dockerRoot string) string {
 	return ""
 }
 
-// mounts returns the paths on the host to which the containers may write data.
-func (p *Project) mounts(dockerRoot string) (paths []string) {
-	for _, part := range p.config.Services {
-		for _, v := range part.Volumes {
-			system := v.Source == "/" || slices.ContainsFunc(systemMounts, func(dir string) bool { return service.Within(v.Source, dir) })
-			switch {
-			case v.ReadOnly || v.Source == "" || system:
-			case v.Type == "bind":
-				paths = append(paths, v.Source)
-			case v.Type == "volume":
-				if folder := p.config.Volumes[v.Source].folder(dockerRoot); folder != "" {
-					paths = append(paths, folder)
-				}
-			}
-		}
+// Traces returns what Docker knows about the data of each part.
+func (p *Project) Traces(ctx context.Context) ([]service.Trace, error) {
+	info, err := get[engineInfo](ctx, "/info")
+	if err != nil {
+		return nil, err
 	}
-	return paths
+	all, err := p.containers(ctx)
+	return p.traces(ctx, all, info.DockerRootDir), err
 }
 
-// anonymousMounts returns the folders of a container's volumes that the project does not name. Images
-// declare such volumes, too.
-func (p *Project) anonymousMounts(c container) (paths []string) {
-	named := slices.Collect(maps.Values(p.config.Volumes))
+func (p *Project) traces(ctx context.Context, all []container, dockerRoot string) (traces []service.Trace) {
+	for _, name := range p.parts() {
+		t := service.Trace{Part: "the container " + name, DockerRoot: dockerRoot, Volumes: p.declaredVolumes(name, dockerRoot)}
+		for _, c := range all {
+			if c.Labels[labelPart] != name {
+				continue
+			}
+			t.Volumes = withAnonymous(t.Volumes, c)
+			// The processes of `docker exec` are no descendants, and do not count.
+			if found, err := c.details(ctx); err == nil && found.State.Pid > 0 {
+				t.Processes = append(append(t.Processes, found.State.Pid), proctree.Descendants(found.State.Pid)...)
+			}
+		}
+		traces = append(traces, t)
+	}
+	return traces
+}
+
+// declaredVolumes returns the volumes and bind mounts that the file gives to a part.
+func (p *Project) declaredVolumes(part, dockerRoot string) (volumes []service.Volume) {
+	for _, v := range p.config.Services[part].Volumes {
+		found := service.Volume{Target: v.Target, ReadOnly: v.ReadOnly}
+		switch {
+		case v.Type == "bind":
+			found.Source = filepath.Clean(v.Source)
+		case v.Type != "volume":
+			continue
+		case v.Source == "":
+			found.Anonymous = true
+		default:
+			found.Source = p.config.Volumes[v.Source].folder(dockerRoot)
+		}
+		volumes = append(volumes, found)
+	}
+	return volumes
+}
+
+// withAnonymous adds the volumes of a container that the project does not name. Images declare such
+// volumes, too.
+func withAnonymous(volumes []service.Volume, c container) []service.Volume {
+next:
 	for _, m := range c.Mounts {
-		if m.Type == "volume" && m.Source != "" && !slices.ContainsFunc(named, func(v volume) bool { return v.Name == m.Name }) {
-			paths = append(paths, m.Source)
+		for i, v := range volumes {
+			if filepath.Clean(v.Target) != filepath.Clean(m.Destination) {
+				continue
+			}
+			if v.Anonymous {
+				volumes[i].Source = m.Source
+			}
+			continue next
+		}
+		if m.Type == "volume" {
+			volumes = append(volumes, service.Volume{Source: m.Source, Target: m.Destination, ReadOnly: !m.RW, Anonymous: true})
 		}
 	}
-	return paths
+	return volumes
 }
 
 // CreateVolumes creates the missing volumes that have any of these folders, and must come before their

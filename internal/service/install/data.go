@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"syscall"
 
@@ -19,17 +18,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/parse"
 )
-
-// AutoData, as a folder of --data, stands for the folders in which the service seems to keep its data.
-const AutoData = "auto"
-
-// anonymousVolume matches the folder of a volume that has another name on each device.
-var anonymousVolume = regexp.MustCompile(`/volumes/[0-9a-f]{64}/_data$`)
-
-// ownFolders belong to one device. Through some of them, other members could choose what root runs here.
-var ownFolders = []string{"/etc/edgeraft", "/var/lib/edgeraft", service.UnitDir, service.DataDir, "/proc", "/sys", "/dev", "/run", "/boot"}
-
-func (o Options) autoData() bool { return o.Data != nil && slices.Contains(*o.Data, AutoData) }
 
 func (o Options) applyData(spec *service.Spec) error {
 	if o.Data != nil {
@@ -80,48 +68,6 @@ func addData(spec *service.Spec, folder string) string {
 	return folder
 }
 
-func overlap(folder string, others []string) (string, bool) {
-	i := slices.IndexFunc(others, func(other string) bool { return service.Within(folder, other) || service.Within(other, folder) })
-	if i < 0 {
-		return "", false
-	}
-	return others[i], true
-}
-
-// chooseData implements AutoData.
-func (d *draft) chooseData(ctx context.Context) error {
-	surveys, err := d.survey(ctx)
-	if err != nil {
-		return err
-	}
-	var found []string
-	for _, survey := range surveys {
-		found = append(found, survey.Folders...)
-	}
-	slices.Sort(found)
-	for _, folder := range found {
-		if _, covered := overlap(folder, d.Spec.Data); covered {
-			continue
-		}
-		_, own := overlap(folder, ownFolders)
-		switch info, err := os.Stat(folder); {
-		case own:
-			d.note("--data auto leaves out %s, which belongs to this device.", folder)
-		case err == nil && !info.IsDir():
-			d.note("--data auto leaves out %s, which is not a folder.", folder)
-		case anonymousVolume.MatchString(folder):
-			d.note("--data auto leaves out %s. Give this volume a name in the Compose file.", folder)
-		default:
-			d.chosen = append(d.chosen, addData(&d.Spec, folder))
-			d.note("--data auto has chosen %s.", folder)
-		}
-	}
-	if len(d.Spec.Data) == 0 {
-		return errors.New("--data auto has found no volume and no StateDirectory=; name the folder: --data FOLDER")
-	}
-	return nil
-}
-
 func (d *draft) definedData() service.Spec {
 	if d.defined == nil {
 		return service.Spec{}
@@ -131,7 +77,7 @@ func (d *draft) definedData() service.Spec {
 
 // refuseIfNew turns the problem of a folder into a note if the cluster or this device replicates it already.
 func (d *draft) refuseIfNew(folder string, problem error) error {
-	known := slices.Contains(d.definedData().Data, folder) || (d.previous != nil && slices.Contains(d.previous.Spec.Data, folder))
+	known := slices.Contains(service.Folders(d.definedData()), folder) || (d.previous != nil && slices.Contains(service.Folders(d.previous.Spec), folder))
 	if problem != nil && known {
 		d.note("%v.", problem)
 		return nil
@@ -139,17 +85,36 @@ func (d *draft) refuseIfNew(folder string, problem error) error {
 	return problem
 }
 
+// lookAtFolder refuses a folder of --data or --files that belongs to the device.
+func (d *draft) lookAtFolder(folder string) error {
+	if resolved, err := filepath.EvalSymlinks(folder); err == nil && resolved != folder {
+		if err := service.CheckOwnFolders(resolved); err != nil {
+			return err
+		}
+	}
+	// Through edgeraft's own folders, other members could choose what root runs here.
+	if err := service.CheckOwnFolders(folder, d.agentFolders...); err != nil {
+		return err
+	}
+	return d.refuseIfNew(folder, service.CheckSystemFolders(folder))
+}
+
 func (d *draft) lookAtData(ctx context.Context) error {
 	defined := d.definedData()
 	changes := !slices.Equal(d.Spec.Data, defined.Data) || !slices.Equal(d.Spec.Exclude, defined.Exclude)
-	if changes && d.before.Device != "" && d.before.Device != d.device {
+	if changes && d.standby() {
 		return fmt.Errorf("%s has the newest data of %s, so change --data and --exclude there", d.before.DeviceName, d.Spec.Name)
 	}
 	present := service.DataLayout(d.Spec)
+	if d.standby() {
+		if err := present.CheckApart(d.before.Device); err != nil {
+			return err
+		}
+	}
 	present.Dirs = nil
 	for _, folder := range d.Spec.Data {
-		if other, ok := overlap(folder, ownFolders); ok {
-			return fmt.Errorf("the folder %s overlaps with %s", folder, other)
+		if err := d.lookAtFolder(folder); err != nil {
+			return err
 		}
 		if err := d.refuseIfNew(folder, tree.CheckFileSystem(folder)); err != nil {
 			return err
@@ -188,6 +153,11 @@ func (d *Device) prepareData(ctx context.Context, draft *draft) error {
 			return err
 		}
 	}
+	if !draft.standby() {
+		if err := service.DataLayout(spec).Mark(draft.device); err != nil {
+			return err
+		}
+	}
 	if err := os.MkdirAll(service.DataDir, 0o700); err != nil {
 		return err
 	}
@@ -223,13 +193,4 @@ func (d *Device) showCopy(b api.Standby) bool {
 		d.Progress(b.Data.Percent, service.DescribeProgress(*b.Data))
 	}
 	return copying
-}
-
-func (d *draft) noteFolders(survey service.Survey) {
-	for _, folder := range survey.Folders {
-		resolved, _ := filepath.EvalSymlinks(folder) // it may not exist yet
-		if !slices.ContainsFunc(service.Folders(d.Spec), func(moves string) bool { return service.Within(folder, moves) || service.Within(resolved, moves) }) {
-			d.note("the data in %s stays behind at a failover. A folder moves along with --data.", folder)
-		}
-	}
 }

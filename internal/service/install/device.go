@@ -21,6 +21,10 @@ type Device struct {
 	Progress func(percent int, text string)
 	// ChooseSide asks whose data the service is to use. Add needs it.
 	ChooseSide func(context.Context) (Side, error)
+	// Agree, if not nil, asks a person whether --data auto may take a folder.
+	Agree func(ctx context.Context, question string) (bool, error)
+	// AgentFolders has the folders with the agent's database and key.
+	AgentFolders []string
 	// Confirm returns an error unless the person agrees to strand this service. Remove needs it.
 	Confirm func(ctx context.Context, name string) error
 }

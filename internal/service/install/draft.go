@@ -39,6 +39,8 @@ type draft struct {
 	project        compose.Changes
 	chosen         []string // the folders of AutoData
 	notes          []string
+
+	dataChoice
 }
 
 func (d *draft) note(format string, args ...any) {
@@ -64,6 +66,7 @@ func (d *Device) draft(ctx context.Context, name string, options Options) (*draf
 		return nil, err
 	}
 	draft := &draft{device: order.Device, defined: order.Spec, wrapped: unit.Wrapped(name), namesCompose: options.Compose != nil}
+	draft.agentFolders = d.AgentFolders
 	draft.before, _ = service.Find(status.Services, name)
 	if err := draft.begin(d.Root, name); err != nil {
 		return nil, err

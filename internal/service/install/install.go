@@ -55,7 +55,7 @@ func (d *Device) Add(ctx context.Context, name string, options Options) error {
 func (d *Device) prepare(ctx context.Context, name string, options Options) (*draft, error) {
 	draft, err := d.draft(ctx, name, options)
 	if err == nil && options.autoData() {
-		err = draft.chooseData(ctx)
+		err = draft.chooseData(ctx, d.Agree)
 	}
 	if err != nil {
 		return nil, err

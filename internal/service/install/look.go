@@ -46,8 +46,8 @@ func (d *Device) look(ctx context.Context, draft *draft) error {
 	if draft.previous == nil {
 		draft.Yields = !slices.ContainsFunc(surveys, func(s service.Survey) bool { return s.Active })
 	}
+	draft.noteData(ctx, surveys)
 	for _, survey := range surveys {
-		draft.noteFolders(survey)
 		draft.noteDevices(survey)
 	}
 	if draft.Spec.Socket {
@@ -107,11 +107,8 @@ func (d *draft) lookAtFolders() error {
 		if info, err := os.Stat(folder); err != nil || !info.IsDir() {
 			return fmt.Errorf("there is no folder %s; type: sudo mkdir -p %s", folder, format.Word(folder))
 		}
-		// Other members could choose through these folders what root runs here.
-		for _, other := range []string{service.AcceptedDir, service.UnitDir} {
-			if service.Within(folder, other) || service.Within(other, folder) {
-				return fmt.Errorf("the folder %s overlaps with %s", folder, other)
-			}
+		if err := d.lookAtFolder(folder); err != nil {
+			return err
 		}
 	}
 	return filesync.CheckFolders(d.Spec.Files)

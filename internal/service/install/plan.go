@@ -12,6 +12,7 @@ import (
 
 // plan prints what Add would do.
 func (d *Device) plan(ctx context.Context, name string, options Options) error {
+	d.Agree = nil // a plan asks no question
 	draft, err := d.prepare(ctx, name, options)
 	if err != nil {
 		return err

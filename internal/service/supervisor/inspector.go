@@ -47,6 +47,7 @@ type inspector struct {
 	repairs  int
 	yields   bool
 	lastFine time.Time
+	written  dataWatch
 	followed struct {
 		version uint64
 		at      time.Time
@@ -89,9 +90,9 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 	if i.reference.theirs == nil {
 		i.askHolder(ctx)
 	}
-	v := i.publish(o)
+	v := i.publish(ctx, o)
 	if i.askHolder(ctx) {
-		v = i.publish(o)
+		v = i.publish(ctx, o)
 	}
 	return v.problem == nil && (i.reference.settled(i.held) || i.stopped() || time.Since(i.changedRole) > soonFor)
 }
@@ -111,7 +112,7 @@ func (i *inspector) askHolder(ctx context.Context) bool {
 }
 
 // publish gives the result of an inspection to the supervisor and to the agent.
-func (i *inspector) publish(o observation) readiness {
+func (i *inspector) publish(ctx context.Context, o observation) readiness {
 	holds := i.reporter.Holds()
 	differences := o.profile.Missing(i.files.Follows)
 	var kept error
@@ -129,7 +130,7 @@ func (i *inspector) publish(o observation) readiness {
 	}
 	v.revision = fmt.Sprint(i.repairs, o.profile.Revision())
 	i.inspected.Store(&v)
-	warnings := i.warnings()
+	warnings := append(i.warnings(), i.folderWarnings(ctx)...)
 	for _, fault := range o.faults.Without(i.meant()) {
 		warnings = append(warnings, api.ServiceWarning{Text: fault.Text})
 	}

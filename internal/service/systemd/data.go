@@ -1,33 +1,54 @@
 package systemd
 
 import (
-	"os"
-	"path/filepath"
-	"slices"
+	"context"
 	"strings"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
-// dataFolders guesses where a unit keeps its data: where it says so, and where Debian puts it.
-func dataFolders(p *properties, name string) []string {
-	const state = "/var/lib"
-	base, _, _ := strings.Cut(strings.TrimSuffix(name, ".service"), "@")
-	folders := []string{filepath.Join(state, base)}
-	for _, dir := range property[[]string](p, "Service", "StateDirectory") {
-		folders = append(folders, filepath.Join(state, dir))
+// traces returns what systemd knows about the data of a unit.
+func (m *Manager) traces(ctx context.Context, p *properties, s state, commands []execCommand) []service.Trace {
+	t := service.Trace{
+		Part:    s.Name,
+		Unit:    s.Name,
+		File:    property[string](p, "Unit", "FragmentPath"),
+		User:    property[string](p, "Service", "User"),
+		WorkDir: strings.TrimLeft(property[string](p, "Service", "WorkingDirectory"), "-!"),
+		Words:   property[[]string](p, "Service", "Environment"),
 	}
-	for _, dir := range property[[]string](p, "Service", "ReadWritePaths") {
-		if dir = strings.TrimLeft(dir, "-+"); service.Within(dir, state) || service.Within(dir, "/srv") {
-			folders = append(folders, dir)
+	for _, dir := range property[[]string](p, "Service", "StateDirectory") {
+		t.State = append(t.State, "/var/lib/"+dir)
+	}
+	for _, dir := range property[[]string](p, "Service", "ReadWritePaths") { // also ReadWriteDirectories=
+		t.Writable = append(t.Writable, strings.TrimLeft(dir, "-+"))
+	}
+	var files []struct {
+		Path     string
+		Optional bool
+	}
+	p.get("Service", "EnvironmentFiles", &files)
+	for _, file := range files {
+		t.Words = append(t.Words, file.Path)
+	}
+	for _, c := range commands {
+		t.Words = append(t.Words, c.Args...)
+	}
+	if start := property[[]execCommand](p, "Service", "ExecStart"); len(start) > 0 {
+		t.Program = start[0].Path
+		if start[0].Started > 0 {
+			t.Started = time.UnixMicro(int64(start[0].Started))
 		}
 	}
-	if dir := strings.TrimLeft(property[string](p, "Service", "WorkingDirectory"), "-!"); filepath.IsAbs(dir) {
-		folders = append(folders, filepath.Join(dir, "data"))
+	var processes []struct {
+		Group   string
+		PID     uint32
+		Command string
 	}
-	slices.Sort(folders)
-	return slices.DeleteFunc(slices.Compact(folders), func(dir string) bool {
-		info, err := os.Stat(dir)
-		return err != nil || !info.IsDir()
-	})
+	_ = m.call(ctx, "GetUnitProcesses", s.Name).Store(&processes) // it fails for a unit that is not in memory
+	for _, process := range processes {
+		t.Processes = append(t.Processes, int(process.PID))
+	}
+	return []service.Trace{t}
 }

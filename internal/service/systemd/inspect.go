@@ -65,7 +65,7 @@ func (m *Manager) Describe(ctx context.Context, name string) (Description, error
 		d.Parts = slices.DeleteFunc(property[[]string](p, "Unit", "ConsistsOf"), func(part string) bool { return !strings.HasSuffix(part, ".service") })
 		slices.Sort(d.Parts)
 	}
-	d.Survey = service.Survey{Active: !s.down(), Folders: dataFolders(p, s.Name), Devices: devices(p, d.commands)}
+	d.Survey = service.Survey{Active: !s.down(), Traces: m.traces(ctx, p, s, d.commands), Devices: devices(p, d.commands)}
 	if p.err != nil {
 		return Description{}, fmt.Errorf("ask systemd for %s: %w", name, p.err)
 	}

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"context"
+	"path/filepath"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// agentFolders returns the agent's data_dir and its key, which no folder option may include.
+func (inv *invocation) agentFolders() (paths []string) {
+	c, err := inv.config()
+	if err != nil {
+		return nil // the command reports that when it looks for the agent
+	}
+	for _, path := range []string{c.DataDir, c.KeyFile} {
+		path, _ = filepath.Abs(path)
+		if resolved, err := filepath.EvalSymlinks(path); err == nil {
+			paths = append(paths, resolved)
+		}
+	}
+	return paths
+}
+
+// agree asks a question on a terminal. Without one, the answer is no.
+func (inv *invocation) agree(ctx context.Context, question string) (bool, error) {
+	if !isTerminal(inv.stdin) {
+		return false, nil
+	}
+	answer, err := inv.prompt(ctx, question+` Type "yes" to copy it, anything else to leave it out: `)
+	return answer == "yes", err
+}
+
+// checkFolders refuses the folders of `lock` and `sync` that belong to the device. A folder of the system
+// that has been copied before goes on, so that an upgrade stops no program.
+func (inv *invocation) checkFolders(folders []string) error {
+	for _, name := range folders {
+		folder, _ := filepath.Abs(name)
+		if resolved, err := filepath.EvalSymlinks(folder); err == nil {
+			folder = resolved
+		}
+		err := service.CheckOwnFolders(folder, inv.agentFolders()...)
+		parent, base := filepath.Split(folder)
+		if err == nil && service.Missing([]string{folder + "/.edgeraft"}) != nil && service.Missing([]string{parent + "." + base + ".edgeraft"}) != nil {
+			err = service.CheckSystemFolders(folder)
+		}
+		if err != nil && name != "" {
+			return usageError{err.Error()}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,205 @@
+package places
+
+import (
+	"path"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+const (
+	// largeBytes is the size from which a folder may not fit on the card of a standby.
+	largeBytes = 8 << 30
+	// libraryBytes of video, audio and photos are more than the pictures of a web site.
+	libraryBytes = 100 << 20
+)
+
+// Verdict says what happens to a place at a failover.
+type Verdict int
+
+// The verdicts.
+const (
+	ignore  Verdict = iota // it is not worth a word
+	Follows                // it lies in a folder of --data or --files, or in one to Take
+	Take                   // it should follow, and --data auto takes it
+	Ask                    // --data auto takes it if a person agrees
+	Strands                // it is data, but cannot follow as it is
+	Stays                  // it belongs to the device, or lies elsewhere
+	Unknown                // no data of the part was found
+)
+
+// Decision is the Verdict on one place of a part. For Unknown, Place is empty.
+type Decision struct {
+	Part string
+	Place
+	Verdict Verdict
+	Why     string // a clause that can follow "because"
+}
+
+// Decide judges all places, given the folders that follow already. Each part gets at least one Decision,
+// and so does each mount. The folders to Take do not overlap.
+func Decide(parts []Part, spec service.Spec) (all []Decision) {
+	moving := service.Folders(spec)
+	var takeable []string
+	for _, part := range parts {
+		for _, p := range part.Places {
+			if verdict, _ := judge(p, moving); verdict == Take {
+				takeable = append(takeable, p.Path)
+			}
+		}
+	}
+	taken := map[string]bool{}
+	for _, part := range parts {
+		found := false
+		for _, p := range part.Places {
+			d := Decision{Part: part.Name, Place: p}
+			d.Verdict, d.Why = judge(p, moving)
+			if d.Verdict != ignore && (taken[p.Path] || below(p.Path, takeable)) {
+				d.Verdict = Follows
+				d.Why = "it lies in another folder"
+			}
+			if d.Verdict == Take {
+				taken[p.Path] = true
+			}
+			repeats := d.Verdict == Follows && !part.Container && (below(p.Path, takeable) || (found && below(p.Path, moving)))
+			found = found || (d.Verdict != ignore && (d.Verdict != Stays || part.Container || p.Mount.Remote()))
+			if d.Verdict != ignore && !repeats {
+				all = append(all, d)
+			}
+		}
+		if !found {
+			all = append(all, Decision{Part: part.Name, Verdict: Unknown, Why: whyUnknown(part)})
+		}
+	}
+	return all
+}
+
+func whyUnknown(part Part) string {
+	switch {
+	case part.Container:
+		return "it has no volume. What it writes stays behind in the container"
+	case part.Running:
+		return "it has no file open for writing, and no folder of its own with files"
+	}
+	return "it does not run here, and has no folder of its own with files"
+}
+
+func judge(p Place, moving []string) (Verdict, string) {
+	switch {
+	case p.Path != "" && within(p.Path, moving):
+		return Follows, ""
+	case p.Kind == Layer:
+		return Strands, "it lies in the container. Give its folder a volume in the Compose file"
+	case p.ReadOnly:
+		return Stays, "it is mounted read-only"
+	case p.Anonymous:
+		return Strands, "its volume has another name on each device. Give this volume a name in the Compose file"
+	case p.Path == "":
+		return Stays, "Docker mounts it from elsewhere"
+	case p.Mount.Network():
+		return Stays, "it is on a network file system (" + p.Mount.Type + "). Mount it on each device"
+	case p.Mount.Opaque():
+		return Stays, "other devices may share its file system (" + p.Mount.Type + "). If it is on a local disk, add: " + dataFlag(p)
+	}
+	judgeKind := judgeOfUnit
+	if p.Clues&Mounted != 0 {
+		judgeKind = judgeMount
+	}
+	if verdict, why := judgeKind(p); verdict != Take {
+		return verdict, why
+	}
+	return judgeFolder(p, moving)
+}
+
+func judgeMount(p Place) (Verdict, string) {
+	switch {
+	case path.Base(p.Path) == "docker.sock":
+		return Stays, "it is Docker's socket. Containers that are started through it are outside of the service, and may run on two devices at once"
+	case p.Device || within(p.Path, deviceTrees) || within(p.Path, scratchTrees):
+		return Stays, "it belongs to this device"
+	case p.Kind == Special:
+		return Stays, "it is a socket, a pipe or a device"
+	case p.Mount.Memory():
+		return Stays, "it is in memory"
+	}
+	return Take, ""
+}
+
+// judgeOfUnit drops what a unit merely touches.
+func judgeOfUnit(p Place) (Verdict, string) {
+	strong := p.Clues&(Open|State) != 0
+	switch {
+	case p.Kind == Missing && p.Clues&State != 0:
+		return Take, ""
+	case p.Kind == Missing || p.Kind == Special || p.Device || p.Common || p.Mount.Memory() || within(p.Path, deviceTrees):
+		return ignore, ""
+	case service.Within(p.Path, "/var/cache") && p.Files > 0:
+		return Stays, "it is a cache"
+	case within(p.Path, scratchTrees) || (transient(path.Base(p.Path)) && p.Clues&State == 0):
+		return ignore, ""
+	case p.Files == 0 && (p.Clues&(State|Owned|Named) == 0 || within(p.Path, softwareTrees)):
+		return ignore, ""
+	case p.Code:
+		return Stays, "it has the program's code. If the program also writes there, add: " + dataFlag(p)
+	case strong || !within(p.Path, softwareTrees):
+		return Take, ""
+	case p.Clues&(Owned|Writable) != 0 && p.Clues&Packaged == 0:
+		return Take, ""
+	case service.Within(p.Path, "/etc"):
+		return Stays, "it is configuration. Keep it equal on all devices"
+	}
+	return Stays, "it is installed software. If it has your own files, add: " + dataFlag(p)
+}
+
+// judgeFolder looks for the reasons against a place that has data.
+func judgeFolder(p Place, moving []string) (Verdict, string) {
+	for _, folder := range moving {
+		if !service.Within(folder, p.Path) {
+			continue
+		}
+		if p.Files == 0 && p.Clues&Mounted == 0 {
+			return ignore, ""
+		}
+		return Strands, "only " + folder + " of it follows"
+	}
+	switch {
+	case p.Kind == File:
+		return Strands, "it is a single file, and only folders follow"
+	case p.Inner != "":
+		return Strands, "another file system is mounted at " + p.Inner + ". Name the folders beside that with --data"
+	case p.Common:
+		return Ask, "it may have the files of other programs"
+	case p.Rival != "":
+		return Ask, "the program " + p.Rival + " also writes there"
+	case p.MediaBytes >= libraryBytes && p.MediaBytes > p.Bytes/2:
+		return Ask, "it is a media library of at least " + format.Size(uint64(p.Bytes))
+	case p.Bytes >= largeBytes:
+		return Ask, "it has at least " + format.Size(uint64(p.Bytes))
+	}
+	return Take, p.Clues.reason()
+}
+
+// Proven reports whether a choice of this place alone is a success. An empty folder may be the wrong
+// one, unless the service declares it.
+func (p Place) Proven() bool { return p.Files > 0 || p.Clues&(Mounted|State) != 0 }
+
+// Lost reports whether the place has data that was written after a time, and does not follow.
+func (d Decision) Lost(since time.Time) bool {
+	data := d.Verdict == Take || d.Verdict == Ask || d.Verdict == Strands
+	return data && d.Changed.After(since) && !transientTarget(d.Target)
+}
+
+func within(p string, folders []string) bool {
+	for _, folder := range folders {
+		if service.Within(p, folder) {
+			return true
+		}
+	}
+	return false
+}
+
+// below is within, without the folders themselves.
+func below(p string, folders []string) bool {
+	return p != "" && p != "/" && within(path.Dir(p), folders)
+}

@@ -1,0 +1,100 @@
+package places
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/mounts"
+)
+
+var verdictNames = map[Verdict]string{Follows: "follows", Take: "take", Ask: "ask", Strands: "strands", Stays: "stays", Unknown: "unknown"}
+
+// summary has a word for each decision, and the path unless that is the given one.
+func summary(all []Decision, without string) string {
+	var words []string
+	for _, d := range all {
+		words = append(words, strings.TrimSpace(verdictNames[d.Verdict]+" "+strings.TrimPrefix(d.Label(), without)))
+	}
+	return strings.Join(words, ", ")
+}
+
+func TestDecideOnePlace(t *testing.T) {
+	some := Content{Files: 1, Bytes: 100}
+	for _, c := range []struct {
+		want, text string
+		place      Place
+	}{
+		{"take", "--data /var/lib/mysql", Place{Path: "/var/lib/mysql", Kind: Folder, Clues: Open, Content: some}},
+		{"take", "", Place{Path: "/var/lib/new", Clues: State}},
+		{"take", "", Place{Path: "/srv/share", Kind: Folder, Clues: Named}},
+		{"take", "", Place{Path: "/etc/hub", Kind: Folder, Clues: Owned, Content: some}},
+		{"stays, unknown", "configuration", Place{Path: "/etc/redis", Kind: Folder, Clues: Owned | Writable | Packaged, Content: some}},
+		{"stays, unknown", "installed software", Place{Path: "/usr/share/nginx/html", Kind: Folder, Clues: Named, Content: some}},
+		{"stays, unknown", "code", Place{Path: "/opt/app", Kind: Folder, Clues: Works, Code: true, Content: some}},
+		{"stays, unknown", "cache", Place{Path: "/var/cache/bind", Kind: Folder, Clues: Works, Content: some}},
+		{"unknown", "cannot tell", Place{Path: "/var/lib/nginx", Kind: Folder, Clues: Packaged | Alike}},
+		{"unknown", "", Place{Path: "/var/log/app", Kind: Folder, Clues: Open, Content: some}},
+		{"unknown", "", Place{Path: "/home/pi", Kind: Folder, Clues: Writable, Common: true, Content: some}},
+		{"strands", "single file", Place{Path: "/home/pi/app.db", Kind: File, Clues: Open, Content: some}},
+		{"ask", "postgres also writes", Place{Path: "/var/lib/postgresql", Kind: Folder, Clues: Owned, Rival: "postgres", Content: some}},
+		{"follows", "follows", Place{Path: "/srv/moves/a", Kind: Folder, Clues: Open}},
+		{"strands", "only /opt/half/data", Place{Path: "/opt/half", Kind: Folder, Clues: Works, Content: some}},
+
+		{"take", "", Place{Path: "/srv/fresh", Clues: Mounted}},
+		{"take", "", Place{Path: "/usr/local/shop", Kind: Folder, Clues: Mounted}},
+		{"take", "", Place{Path: "/srv/site", Kind: Folder, Clues: Mounted, Content: Content{Bytes: 20 << 20, MediaBytes: 19 << 20}}},
+		{"ask", "media library", Place{Path: "/srv/films", Kind: Folder, Clues: Mounted, Content: Content{Bytes: 3 << 30, MediaBytes: 2 << 30}}},
+		{"ask", "--data /srv/big", Place{Path: "/srv/big", Kind: Folder, Clues: Mounted, Content: Content{Bytes: largeBytes}}},
+		{"ask", "other programs", Place{Path: "/home/pi", Kind: Folder, Clues: Mounted, Common: true}},
+		{"stays", "network file system", Place{Path: "/mnt/nas", Clues: Mounted, Mount: mounts.Mount{Type: "nfs4"}}},
+		{"stays", "may share", Place{Path: "/mnt/pool", Clues: Mounted, Mount: mounts.Mount{Type: "fuse"}}},
+		{"stays", "in memory", Place{Path: "/mnt/ram", Kind: Folder, Clues: Mounted, Mount: mounts.Mount{Type: "tmpfs"}}},
+		{"stays", "this device", Place{Path: "/var/lib/docker/volumes", Kind: Folder, Clues: Mounted, Device: true}},
+		{"stays", "this device", Place{Path: "/var/log/nginx", Kind: Folder, Clues: Mounted}},
+		{"stays", "two devices at once", Place{Path: "/run/docker.sock", Kind: Special, Clues: Mounted, Device: true}},
+		{"stays", "read-only", Place{Path: "/srv/music", Kind: Folder, Clues: Mounted, ReadOnly: true}},
+		{"stays", "from elsewhere", Place{Target: "/nas", Clues: Mounted}},
+		{"strands", "a name", Place{Path: "/d/volumes/3f/_data", Target: "/data", Kind: Folder, Clues: Mounted, Anonymous: true}},
+		{"strands", "in the container", Place{Target: "/app/db", Kind: Layer, Clues: Open}},
+		{"strands", "/mnt/a/b", Place{Path: "/mnt/a", Kind: Folder, Clues: Mounted, Inner: "/mnt/a/b"}},
+	} {
+		part := Part{Name: "app", Container: c.place.Clues&Mounted != 0, Places: []Place{c.place}}
+		all := Decide([]Part{part}, service.Spec{Data: []string{"/srv/moves", "/opt/half/data"}})
+		if got := summary(all, c.place.Label()); got != c.want || !strings.Contains(all[0].Text(false), c.text) {
+			t.Errorf("%s: got %s (%s), want %s (%s)", c.place.Label(), got, all[0].Text(false), c.want, c.text)
+		}
+	}
+}
+
+func TestDecideTakesEachFolderOnce(t *testing.T) {
+	mount := func(path string) Place { return Place{Path: path, Kind: Folder, Clues: Mounted} }
+	all := Decide([]Part{
+		{Container: true, Places: []Place{mount("/srv/a/b"), mount("/srv/c")}},
+		{Container: true, Places: []Place{mount("/srv/a"), mount("/srv/c")}},
+		{Container: true},
+	}, service.Spec{})
+	if got := summary(all, ""); got != "follows /srv/a/b, take /srv/c, take /srv/a, follows /srv/c, unknown" {
+		t.Error(got)
+	}
+}
+
+func TestLost(t *testing.T) {
+	added := time.Unix(1000, 0)
+	later := Content{Changed: added.Add(time.Second)}
+	var got []bool
+	for _, d := range []Decision{
+		{Verdict: Take, Place: Place{Content: later}},
+		{Verdict: Strands, Place: Place{Content: later, Target: "/data"}},
+		{Verdict: Take, Place: Place{Content: Content{Changed: added}}},
+		{Verdict: Stays, Place: Place{Content: later}},
+		{Verdict: Take, Place: Place{Content: later, Target: "/app/cache"}},
+	} {
+		got = append(got, d.Lost(added))
+	}
+	if fmt.Sprint(got) != "[true true false false false]" {
+		t.Error(got)
+	}
+}

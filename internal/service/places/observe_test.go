@@ -1,0 +1,141 @@
+package places
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+const hostMounts = "22 1 8:1 / / rw - ext4 /dev/sda1 rw\n23 22 0:40 / /mnt/nas rw - nfs4 nas:/x rw\n"
+
+// stage makes a device of entries in the forms FILE, FILE=TEXT, FOLDER/ and LINK>TARGET.
+func stage(t *testing.T, entries []string) (root string) {
+	root = t.TempDir()
+	for _, entry := range append([]string{"/proc/self/mountinfo=" + hostMounts, "/proc/7/mountinfo=" + hostMounts}, entries...) {
+		name, text, _ := strings.Cut(entry, "=")
+		name, target, isLink := strings.Cut(name, ">")
+		err := os.MkdirAll(filepath.Dir(root+name), 0o755)
+		if isLink {
+			err = os.Symlink(target, root+name)
+		} else if !strings.HasSuffix(name, "/") {
+			err = os.WriteFile(root+name, []byte(text+"\n"), 0o644)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return root
+}
+
+func TestObserve(t *testing.T) {
+	const inContainer = "/proc/7/mountinfo=30 1 0:50 / / rw - overlay overlay rw\n31 30 8:1 /srv/shop /data rw - ext4 /dev/sda1 rw"
+	for _, c := range []struct {
+		name  string
+		trace service.Trace
+		spec  service.Spec
+		disk  []string
+		want  string
+	}{
+		{"an open file stands for its database", service.Trace{Unit: "db.service"}, service.Spec{},
+			[]string{"/var/lib/sql/a/wal/1", "/var/log/db/x", "/srv/out", "/proc/7/fd/3>/var/lib/sql/a/wal/1", "/proc/7/fd/4>/var/log/db/x", "/proc/7/fd/1>/srv/out"},
+			"take /var/lib/sql"},
+		{"a mapped file", service.Trace{Unit: "db.service"}, service.Spec{},
+			[]string{"/srv/a/db", "/srv/b/lib", "/proc/7/maps=1-2 rw-s 0 08:01 5   /srv/a/db\n3-4 rw-p 0 08:01 6   /srv/b/lib"},
+			"take /srv/a"},
+		{"an excluded file", service.Trace{Unit: "db.service"}, service.Spec{Exclude: []string{"*.idx"}},
+			[]string{"/srv/a/x.idx", "/proc/7/fd/3>/srv/a/x.idx"},
+			"unknown"},
+		{"another program writes beside it", service.Trace{Unit: "db.service"}, service.Spec{},
+			[]string{"/var/lib/db/a/1", "/var/lib/db/b/1", "/proc/7/cwd>/var/lib/db/a", "/proc/8/fd/3>/var/lib/db/b/1", "/proc/8/comm=other", "/proc/8/mountinfo=" + hostMounts},
+			"ask /var/lib/db, take /var/lib/db/a"},
+		{"a dynamic user", service.Trace{Unit: "meter.service", State: []string{"/var/lib/readings"}}, service.Spec{},
+			[]string{"/var/lib/private/readings/", "/var/lib/readings>private/readings"},
+			"take /var/lib/private/readings"},
+		{"the configuration names folders", service.Trace{Unit: "web.service"}, service.Spec{},
+			[]string{"/var/lib/web/body/", "/srv/my site/a", "/srv/old/a", "/srv/url/a", "/mnt/nas/films/a", "/srv/films>/mnt/nas/films",
+				"/etc/web/sites/a=path = /srv/my site\n# root /srv/old;\nproxy http://srv/url;\nalias \"/srv/films\";"},
+			"stays /etc/web, stays /mnt/nas/films, take /srv/my site"},
+		{"data beside the sources", service.Trace{Unit: "paper.service", WorkDir: "/opt/docs/src"}, service.Spec{},
+			[]string{"/opt/docs/src/manage.py", "/opt/docs/data/a", "/opt/docs/media/a", "/opt/docs/manual/a"},
+			"take /opt/docs/data, take /opt/docs/media, stays /opt/docs/src"},
+		{"data within the sources", service.Trace{Unit: "zigbee.service", WorkDir: "/opt/z", Started: time.Now().Add(time.Hour)}, service.Spec{},
+			[]string{"/opt/z/package.json", "/opt/z/index.js", "/opt/z/lib/a.js", "/opt/z/data/a"},
+			"stays /opt/z, take /opt/z/data"},
+		{"a program that writes beside its sources", service.Trace{Unit: "app.service", WorkDir: "/opt/z", Started: time.Unix(1, 0)}, service.Spec{},
+			[]string{"/opt/z/package.json", "/opt/z/state.json"},
+			"take /opt/z"},
+		{"a folder in a person's home", service.Trace{Unit: "nodered.service", User: "pi", WorkDir: "/home/pi"}, service.Spec{},
+			[]string{"/etc/passwd=pi:x:1000:1000::/home/pi:/bin/bash", "/home/pi/.node-red/package.json", "/home/pi/letters/a"},
+			"take /home/pi/.node-red"},
+		{"a container", service.Trace{DockerRoot: "/d", Volumes: []service.Volume{{Source: "/srv/shop"}, {Source: "/d/volumes"}, {Source: "/mnt/nas/a"}, {Source: "/var/log"}}}, service.Spec{},
+			[]string{inContainer, "/srv/shop/db", "/proc/7/root/app/db", "/proc/7/root/tmp/x", "/proc/7/fd/3>/data/db", "/proc/7/fd/4>/app/db", "/proc/7/fd/5>/tmp/x"},
+			"take /srv/shop, stays /d/volumes, stays /mnt/nas/a, stays /var/log, strands /app/db"},
+	} {
+		c.trace.Processes = []int{7}
+		observer := Observer{Thorough: true, testRoot: stage(t, c.disk)}
+		if got := summary(Decide(observer.Observe(t.Context(), []service.Trace{c.trace}, c.spec), c.spec), ""); got != c.want {
+			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+func TestFoldersOfItsUser(t *testing.T) {
+	root := stage(t, []string{fmt.Sprintf("/etc/passwd=keeper:x:%d:1::/none:/usr/sbin/nologin", os.Getuid()), "/var/lib/other-name/a"})
+	observer := Observer{testRoot: root}
+	parts := observer.Observe(t.Context(), []service.Trace{{Unit: "hub.service", User: "keeper"}}, service.Spec{})
+	if !slices.ContainsFunc(parts[0].Places, func(p Place) bool { return p.Path == "/var/lib/other-name" && p.Clues == Owned }) {
+		t.Errorf("%+v", parts)
+	}
+}
+
+func TestContentCountsWhatLasts(t *testing.T) {
+	root := stage(t, []string{"/srv/a/film.MKV=123", "/srv/a/x.log", "/srv/a/x.log.1", "/srv/a/.cache/b", "/srv/a/index/b", "/srv/a/moves/b", "/srv/a/db=1"})
+	l := look{Observer: new(Observer), disk: openDisk(root), spec: service.Spec{Data: []string{"/srv/a/moves"}, Exclude: []string{"/index"}}}
+	if c := l.measure("/srv/a"); c.Files != 2 || c.Bytes != 6 || c.MediaBytes != 4 {
+		t.Errorf("%+v", c)
+	}
+}
+
+func TestWalkHasLimits(t *testing.T) {
+	d := openDisk(stage(t, []string{"/mnt/a", "/mnt/b", "/mnt/nas/c", "/mnt/loop>loop"}))
+	for limit, want := range map[int]string{2: "[/mnt/a]", 100: "[/mnt/a /mnt/b]"} {
+		var seen []string
+		d.walk("/mnt", limit, transient, func(p string, _ fs.FileInfo) { seen = append(seen, p) })
+		if fmt.Sprint(seen) != want {
+			t.Errorf("with the limit %d: %v", limit, seen)
+		}
+	}
+	if got := d.resolve("/mnt/loop/x"); got != "/mnt/loop/x" {
+		t.Error(got)
+	}
+}
+
+func TestOnlyFilesOpenForWritingCount(t *testing.T) {
+	dir, err := filepath.EvalSymlinks(stage(t, []string{"/read", "/written"}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, flag := range map[string]int{"/read": os.O_RDONLY, "/written": os.O_WRONLY} {
+		f, err := os.OpenFile(dir+name, flag, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+	}
+	var got []string
+	for _, file := range openDisk("").writtenBy(os.Getpid()) {
+		if name, ok := strings.CutPrefix(file.path, dir); ok {
+			got = append(got, name)
+		}
+	}
+	if !slices.Equal(got, []string{"/written"}) {
+		t.Error(got)
+	}
+}

@@ -1,0 +1,135 @@
+package supervisor
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/places"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+// The pause between two looks for data outside of the folders doubles from firstDataLook to maxDataLook.
+// Most programs open their files soon after the start.
+const (
+	firstDataLook = 5 * time.Second
+	maxDataLook   = 2 * time.Minute
+)
+
+// dataWatch is the inspector's memory of the places to which the service writes.
+type dataWatch struct {
+	observer places.Observer
+	run      *run // that was looked at
+	pause    time.Duration
+	next     time.Time
+	lost     []places.Decision
+}
+
+// folderWarnings tells of folders that must not follow, and of data that does not follow.
+func (i *inspector) folderWarnings(ctx context.Context) []api.ServiceWarning {
+	spec := i.accepted.Spec
+	if newest := i.spec(); newest != nil {
+		spec.Meant = newest.Meant
+	}
+	if len(spec.Data) > 0 {
+		i.watchData(ctx)
+	}
+	return append(refusedFolders(spec), lostData(spec, i.written.lost)...)
+}
+
+func (i *inspector) watchData(ctx context.Context) {
+	w := &i.written
+	up := i.pausable.Load()
+	switch {
+	case !i.reporter.Holds():
+		w.lost = nil
+	case up == nil:
+	case up != w.run:
+		w.run = up
+		w.pause = firstDataLook
+		w.next = time.Now().Add(w.pause)
+	case time.Now().After(w.next):
+		if lost, err := i.findLost(ctx); err == nil { // the inspection reports a silent systemd or dockerd
+			w.lost = lost
+		}
+		w.pause = min(2*w.pause, maxDataLook)
+		w.next = time.Now().Add(w.pause)
+	}
+}
+
+// findLost returns the places with data that is newer than the last `service add`, and stays behind.
+func (i *inspector) findLost(ctx context.Context) (lost []places.Decision, err error) {
+	added, err := os.Stat(service.AcceptedFile(i.name))
+	if err != nil {
+		return nil, err
+	}
+	var traces []service.Trace
+	for _, u := range i.units {
+		found, err := u.Manager.Describe(ctx, u.Name)
+		if err != nil {
+			return nil, err
+		}
+		traces = append(traces, found.Traces...)
+	}
+	if i.project != nil {
+		found, err := i.project.Traces(ctx)
+		if err != nil {
+			return nil, err
+		}
+		traces = append(traces, found...)
+	}
+	for _, d := range places.Decide(i.written.observer.Observe(ctx, traces, i.accepted.Spec), i.accepted.Spec) {
+		if d.Lost(added.ModTime()) {
+			lost = append(lost, d)
+		}
+	}
+	return lost, nil
+}
+
+func meantPath(spec service.Spec, path string) bool {
+	for _, entry := range spec.Meant {
+		if service.Within(path, entry) {
+			return true
+		}
+	}
+	return false
+}
+
+// lostData names the first place that no person has accepted. A report has room for few warnings.
+func lostData(spec service.Spec, lost []places.Decision) []api.ServiceWarning {
+	for _, d := range lost {
+		if meantPath(spec, d.Label()) || meantPath(spec, d.Newest) {
+			continue
+		}
+		text := fmt.Sprintf("data in %s stays behind at a failover, and has changed", d.Label())
+		next := format.Command("sudo edgeraft service add %s --data %s   or, if that is meant: --accept %s", spec.Name, d.Label(), d.Label())
+		if d.Verdict == places.Strands {
+			text += "; " + d.Why
+			next = format.Command("sudo edgeraft service add %s --accept %s   if that is meant", spec.Name, d.Label())
+		} else {
+			text += " (" + format.Printable(d.Newest) + ")"
+		}
+		return []api.ServiceWarning{{Text: text, Next: next}}
+	}
+	return nil
+}
+
+// refusedFolders tells of a folder that `service add` refuses where it is new. Package replica tells of
+// network file systems.
+func refusedFolders(spec service.Spec) []api.ServiceWarning {
+	for _, folder := range service.Folders(spec) {
+		if err := cmp.Or(service.CheckOwnFolders(folder), service.CheckSystemFolders(folder)); err != nil && !meantPath(spec, folder) {
+			flag := "--data= --data auto"
+			if slices.Contains(spec.Files, folder) {
+				flag = "--files= --data auto"
+			}
+			return []api.ServiceWarning{{Text: "each standby overwrites its own files: " + err.Error(), Next: "sudo edgeraft service add " + spec.Name + " " + flag}}
+		}
+	}
+	return nil
+}

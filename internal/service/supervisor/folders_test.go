@@ -1,0 +1,38 @@
+package supervisor
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/places"
+)
+
+func TestWarningOfLostData(t *testing.T) {
+	lost := []places.Decision{
+		{Verdict: places.Take, Place: places.Place{Path: "/srv/a", Content: places.Content{Newest: "/srv/a/db"}}},
+		{Verdict: places.Strands, Why: "it lies in the container", Place: places.Place{Target: "/app/db", Content: places.Content{Newest: "/app/db"}}},
+	}
+	for meant, want := range map[string]string{
+		"/srv/ab":        "--data /srv/a   or, if that is meant: --accept /srv/a",
+		"/srv":           "it lies in the container sudo edgeraft service add hub --accept /app/db",
+		"/srv/a/db /app": "[]",
+	} {
+		if got := fmt.Sprint(lostData(service.Spec{Name: "hub", Meant: strings.Fields(meant)}, lost)); !strings.Contains(got, want) {
+			t.Errorf("with --accept %s: %s", meant, got)
+		}
+	}
+}
+
+func TestWarningOfRefusedFolders(t *testing.T) {
+	for want, spec := range map[string]service.Spec{
+		"belongs to Docker":    {Data: []string{"/srv/a", "/var/lib/docker/volumes"}},
+		"--files= --data auto": {Files: []string{"/var/log"}},
+		"[]":                   {Data: []string{"/var/log", "/var/lib/docker/volumes/a/_data"}, Meant: []string{"/var/log"}},
+	} {
+		if got := fmt.Sprint(refusedFolders(spec)); !strings.Contains(got, want) {
+			t.Errorf("%v: %s", spec.Data, got)
+		}
+	}
+}
