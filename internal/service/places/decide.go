@@ -142,6 +142,8 @@ func judgeOfUnit(p Place) (Verdict, string) {
 		return ignore, ""
 	case p.Code:
 		return Stays, "it has the program's code. If the program also writes there, add: " + dataFlag(p)
+	case p.Clues == Packaged && !within(p.Path, softwareTrees):
+		return Stays, "only its package points to it. If the program uses it, add: " + dataFlag(p)
 	case strong || !within(p.Path, softwareTrees):
 		return Take, ""
 	case p.Clues&(Owned|Writable) != 0 && p.Clues&Packaged == 0:

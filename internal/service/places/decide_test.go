@@ -35,6 +35,7 @@ func TestDecideOnePlace(t *testing.T) {
 		{"stays, unknown", "installed software", Place{Path: "/usr/share/nginx/html", Kind: Folder, Clues: Named, Content: some}},
 		{"stays, unknown", "code", Place{Path: "/opt/app", Kind: Folder, Clues: Works, Code: true, Content: some}},
 		{"stays, unknown", "cache", Place{Path: "/var/cache/bind", Kind: Folder, Clues: Works, Content: some}},
+		{"stays, unknown", "only its package", Place{Path: "/var/www", Kind: Folder, Clues: Packaged, Content: some}},
 		{"unknown", "cannot tell", Place{Path: "/var/lib/nginx", Kind: Folder, Clues: Packaged | Alike}},
 		{"unknown", "", Place{Path: "/var/log/app", Kind: Folder, Clues: Open, Content: some}},
 		{"unknown", "", Place{Path: "/home/pi", Kind: Folder, Clues: Writable, Common: true, Content: some}},

@@ -123,16 +123,16 @@ func (d disk) list(folder string) []string {
 	return names
 }
 
-// walk visits the regular files at or below top, level by level. It looks at limit entries at most, and
+// walk visits all but the folders at or below top, level by level. It looks at limit entries at most, and
 // leaves out those that skip accepts.
 func (d disk) walk(top string, limit int, skip func(p string) bool, visit func(p string, info fs.FileInfo)) {
 	queue := []string{top}
 	for i := 0; i < len(queue); i++ {
 		switch info := d.stat(queue[i]); {
 		case info == nil || (i > 0 && skip(queue[i])):
-		case info.Mode().IsRegular():
+		case !info.IsDir():
 			visit(queue[i], info)
-		case info.IsDir() && len(queue) < limit:
+		case len(queue) < limit:
 			inner := d.list(queue[i])
 			queue = append(queue, inner[:min(len(inner), limit-len(queue))]...)
 		}

@@ -18,7 +18,7 @@ var absolutePath = regexp.MustCompile(`(?:^|[\s="'>,\[(]|:)(/[^\s"'<>,;:()\[\]{}
 
 // namedPaths returns the absolute paths in a text, without those in comments.
 func namedPaths(text string) (paths []string) {
-	for line := range strings.Lines(text) {
+	for _, line := range strings.Split(text, "\n") {
 		line, _, _ = strings.Cut(strings.TrimSpace(line), "#")
 		if strings.HasPrefix(line, ";") || strings.HasPrefix(line, "//") {
 			continue
@@ -89,9 +89,10 @@ func (s *search) readSettings(tops []string) {
 	}
 }
 
-// unused reports whether a file among the settings is a sample or an old version.
+// unused reports whether a file among the settings is a sample or an old version. Links in sites-enabled
+// and the like lead to the available files that count.
 func unused(p string) bool {
-	return hasSuffix(p, []string{"~", ".bak", ".orig", ".example", ".sample", ".dpkg-dist", ".dpkg-old", ".ucf-dist", "readme"})
+	return hasSuffix(p, []string{"~", ".bak", ".orig", ".example", ".sample", ".dpkg-dist", ".dpkg-old", ".ucf-dist", "readme", "-available"})
 }
 
 func (s *search) addIfFolder(p string) {

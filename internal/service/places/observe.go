@@ -157,6 +157,9 @@ func (l *look) excluded(p, top string) bool {
 }
 
 func (c *Content) add(file string, info fs.FileInfo) {
+	if !info.Mode().IsRegular() {
+		return
+	}
 	c.Files++
 	c.Bytes += info.Size()
 	if hasSuffix(file, mediaSuffixes) {

@@ -62,6 +62,9 @@ func TestObserve(t *testing.T) {
 			[]string{"/var/lib/web/body/", "/srv/my site/a", "/srv/old/a", "/srv/url/a", "/mnt/nas/films/a", "/srv/films>/mnt/nas/films",
 				"/etc/web/sites/a=path = /srv/my site\n# root /srv/old;\nproxy http://srv/url;\nalias \"/srv/films\";"},
 			"stays /etc/web, stays /mnt/nas/films, take /srv/my site"},
+		{"only enabled sites count", service.Trace{Unit: "web.service"}, service.Spec{},
+			[]string{"/srv/on/a", "/srv/off/a", "/etc/web/sites-available/a=root /srv/on;", "/etc/web/sites-available/b=root /srv/off;", "/etc/web/sites-enabled/a>../sites-available/a"},
+			"stays /etc/web, take /srv/on"},
 		{"data beside the sources", service.Trace{Unit: "paper.service", WorkDir: "/opt/docs/src"}, service.Spec{},
 			[]string{"/opt/docs/src/manage.py", "/opt/docs/data/a", "/opt/docs/media/a", "/opt/docs/manual/a"},
 			"take /opt/docs/data, take /opt/docs/media, stays /opt/docs/src"},
@@ -105,7 +108,7 @@ func TestContentCountsWhatLasts(t *testing.T) {
 
 func TestWalkHasLimits(t *testing.T) {
 	d := openDisk(stage(t, []string{"/mnt/a", "/mnt/b", "/mnt/nas/c", "/mnt/loop>loop"}))
-	for limit, want := range map[int]string{2: "[/mnt/a]", 100: "[/mnt/a /mnt/b]"} {
+	for limit, want := range map[int]string{2: "[/mnt/a]", 100: "[/mnt/a /mnt/b /mnt/loop]"} {
 		var seen []string
 		d.walk("/mnt", limit, transient, func(p string, _ fs.FileInfo) { seen = append(seen, p) })
 		if fmt.Sprint(seen) != want {

@@ -37,7 +37,7 @@ func (d disk) writtenBy(pid int) (files []written) {
 			names = append(names, d.link(fd))
 		}
 	}
-	for line := range strings.Lines(d.table(dir + "/maps")) {
+	for _, line := range strings.Split(d.table(dir + "/maps"), "\n") {
 		if i := strings.Index(line, " /"); i > 0 && strings.Contains(line[:i], " rw-s ") {
 			names = append(names, strings.TrimSpace(line[i:]))
 		}
@@ -102,7 +102,7 @@ type account struct {
 
 // account finds a user by name or ID.
 func (d disk) account(user string) (account, bool) {
-	for line := range strings.Lines(d.text("/etc/passwd")) {
+	for _, line := range strings.Split(d.text("/etc/passwd"), "\n") {
 		fields := strings.Split(strings.TrimSpace(line), ":")
 		if len(fields) == 7 && (fields[0] == user || fields[2] == user) {
 			id, err := strconv.Atoi(fields[2])

@@ -43,7 +43,7 @@ type Table []Mount
 
 // Parse reads the text of /proc/PID/mountinfo.
 func Parse(mountinfo string) (t Table) {
-	for line := range strings.Lines(mountinfo) {
+	for _, line := range strings.Split(mountinfo, "\n") {
 		before, after, _ := strings.Cut(line, " - ")
 		if fields := strings.Fields(before); len(fields) >= 5 {
 			kind, _, _ := strings.Cut(after, " ")
@@ -56,7 +56,7 @@ func Parse(mountinfo string) (t Table) {
 // WithPlanned adds the remote file systems of an fstab that are not mounted now. The folder of a NAS
 // that is switched off looks like an empty local one.
 func (t Table) WithPlanned(fstab string) Table {
-	for line := range strings.Lines(fstab) {
+	for _, line := range strings.Split(fstab, "\n") {
 		fields := strings.Fields(line)
 		if len(fields) < 3 || strings.HasPrefix(fields[0], "#") {
 			continue

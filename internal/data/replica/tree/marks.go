@@ -45,10 +45,14 @@ func mark(dir, device string) error {
 	if _, err := root.Lstat(name); err == nil {
 		return nil
 	}
-	if err := root.MkdirAll(marksDir, 0o755); err != nil {
+	// If one of these fails for another reason than that it exists, so does the file.
+	_ = root.Mkdir(path.Dir(marksDir), 0o755)
+	_ = root.Mkdir(marksDir, 0o755)
+	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o644)
+	if err != nil {
 		return err
 	}
-	return root.WriteFile(name, nil, 0o644)
+	return f.Close()
 }
 
 // CheckApart refuses the folders that this device shares with the holder. As a standby it would overwrite
