@@ -1,0 +1,105 @@
+package systemd
+
+import (
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/integration/lab"
+)
+
+// mediaFile mounts a shared folder, a library, folders of the device, and two folders with data.
+const mediaFile = `services:
+  app:
+    image: lab/busybox
+    command: [sh, -c, 'mkdir -p /app; exec 5>>/app/db; while sleep 1; do echo row >&5; done']
+    stop_signal: SIGKILL
+    volumes: [data:/data, /usr/local/shop:/config, /mnt/nas/movies:/movies, /srv/music:/music,
+      /var/lib/docker/volumes:/v, /var/log:/logs, /var/run/docker.sock:/var/run/docker.sock]
+volumes:
+  data:
+`
+
+// hubUnit writes to a log, a cache and a temporary file all the time, and to /srv/late once that exists.
+const hubUnit = `[Service]
+User=hub
+ExecStart=/bin/sh /usr/local/bin/hub
+`
+
+const hubScript = `exec 4>>/var/log/hub/out 5>>/var/cache/hub/index 6>>/tmp/hub
+while sleep 1; do
+	echo a >&4; echo a >&5; echo a >&6
+	[ ! -d /srv/late ] || { exec 7>>/srv/late/db; echo a >&7; }
+done
+`
+
+const hubFolders = `set -e; useradd -r hub
+for dir in /var/lib/hub /etc/hub /var/log/hub /var/cache/hub; do install -d -o hub $dir; done
+echo a >/var/lib/hub/state; echo a >/etc/hub/hub.toml; systemctl daemon-reload`
+
+// mountEverywhere reboots the machines with one folder of the test at the same path.
+func (s *site) mountEverywhere(folder, path string) {
+	var off sync.WaitGroup
+	for _, m := range s.machines {
+		m.command.Args = append(m.command.Args, "--bind="+folder+":"+path)
+		off.Go(m.powerOff)
+	}
+	off.Wait()
+	s.powerOn(s.machines...)
+}
+
+func TestAutoData(t *testing.T) {
+	t.Parallel()
+	needSystemd(t)
+	nas := filepath.Join(t.TempDir(), "nas")
+	lab.Disk(t, nas)
+	s := newSite(t, newest)
+	s.mountEverywhere(nas, "/mnt/nas")
+	first, standby := s.machines[0], s.machines[1]
+	for _, m := range s.machines {
+		m.write("/srv/media/compose.yaml", mediaFile)
+		m.write("/etc/systemd/system/hub.service", hubUnit)
+		m.write("/usr/local/bin/hub", hubScript)
+		m.write("/etc/systemd/system/idle.service", "[Service]\nExecStart=/bin/sleep infinity\n")
+	}
+	s.onAll(hubFolders)
+	first.soon("edgeraft status", "Everything is fine.")
+
+	s.step("units", func() {
+		first.says("systemctl start hub idle mariadb nginx")
+		out := first.says("edgeraft service add hub --unit hub --unit idle --data auto",
+			"has chosen /var/lib/hub", "has chosen /etc/hub", "idle.service: edgeraft cannot tell")
+		if strings.Count(out, "has chosen") != 2 {
+			t.Errorf("it chooses too much:\n%s", out)
+		}
+		first.says("install -d -o hub /srv/late")
+		first.says("edgeraft service add mariadb", "/var/lib/mysql stays behind")
+		first.says("edgeraft service remove mariadb && systemctl stop mariadb")
+		first.refuses("rm /var/www/html/* && edgeraft service add nginx --data auto", "has found no file in /var/www/html")
+		first.says("echo a >/var/www/html/a && edgeraft service add nginx --data auto", "nginx --data=/var/www/html\n")
+	})
+	s.step("mounts", func() {
+		first.says("mkdir /mnt/nas/movies /srv/music && truncate -s 101M /srv/music/a.flac && cd /srv/media && docker compose up -d")
+		const add = "edgeraft service add media --compose /srv/media "
+		first.refuses(add+"--data /var/lib/docker/volumes", "belongs to Docker")
+		first.refuses(add+"--data /var/log", "belongs to the system")
+		first.refuses("edgeraft lock --files /var/lib/edgeraft x -- true", "belongs to this device")
+		first.says(add+"--data auto",
+			" --data=/var/lib/docker/volumes/media_data/_data --data=/usr/local/shop\n",
+			"/mnt/nas/movies stays behind, because other devices may share",
+			"/srv/music stays behind, because it is a media library",
+			"/var/lib/docker/volumes stays behind", "/var/log stays behind", "Docker's socket")
+		first.says("echo yes | script --quiet --return --command '"+add+"--data auto' /dev/null", "Shall each standby keep a copy?", "has chosen /srv/music")
+	})
+	s.step("a folder that both devices mount", func() {
+		first.says("edgeraft service add nginx --data /mnt/nas/movies", "runs here")
+		standby.refuses("edgeraft service add nginx", "/mnt/nas/movies is the very folder that the holder writes")
+	})
+	s.step("data that is written elsewhere", func() {
+		standby.soon("edgeraft status; true", "data in /srv/late stays behind")
+		standby.soon("edgeraft service status media; true", "data in /app/db stays behind")
+		first.says("edgeraft service add hub --accept /srv/late")
+		standby.soon("! edgeraft service status hub | grep 'stays behind'", "")
+	})
+}
