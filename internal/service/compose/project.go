@@ -62,6 +62,7 @@ func (p *Project) parts() []string { return slices.Sorted(maps.Keys(p.config.Ser
 // Start implements service.Resource.
 func (p *Project) Start(ctx context.Context) error {
 	p.events.forget()
+	var wasHealthy bool
 	for began := time.Now(); ; {
 		err := p.up(ctx, "--detach")
 		if err == nil || time.Since(began) >= retryTime {
@@ -69,7 +70,11 @@ func (p *Project) Start(ctx context.Context) error {
 		}
 		all, _ := p.sight(ctx) // without an answer, no container gives hope
 		if !slices.ContainsFunc(all, func(s sighting) bool { return s.mayComeUp(began) }) {
-			return err
+			// A container may have become healthy just after Compose gave up on it.
+			if wasHealthy || !slices.ContainsFunc(all, sighting.healthy) {
+				return err
+			}
+			wasHealthy = true
 		}
 		select {
 		case <-time.After(retryPause):
@@ -86,8 +91,10 @@ func (s sighting) mayComeUp(began time.Time) bool {
 	if s.exited() {
 		return s.policy().Restarts && state.Health.Status != "" && state.StartedAt.After(began)
 	}
-	return state.Health.Status == "unhealthy"
+	return state.Status == "running" && state.Health.Status == "unhealthy"
 }
+
+func (s sighting) healthy() bool { return s.details.State.Health.Status == "healthy" }
 
 // restart starts one container again, whether it runs or not.
 func (p *Project) restart(ctx context.Context, c container) error {
