@@ -15,6 +15,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/monitor/history"
 	"github.com/edgeraft/edgeraft/internal/monitor/web"
+	"github.com/edgeraft/edgeraft/internal/service/vip"
 )
 
 // pageKey is the key with the TCP port of the web page on all devices. Without the key the page is
@@ -55,7 +56,8 @@ func (a *agent) OpenPage(ctx context.Context, port int) (api.Page, error) {
 		return page, err
 	}
 	page.Token, _ = a.Token()
-	addresses := discovery.Addresses(a.cfg.UDP.Interfaces)
+	// A link with a virtual IP would lead to another device after a failover, or nowhere.
+	addresses := slices.DeleteFunc(discovery.Addresses(a.cfg.UDP.Interfaces), vip.IsVirtual)
 	if len(addresses) == 0 {
 		addresses = []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1})}
 	}

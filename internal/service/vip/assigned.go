@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net/netip"
+	"slices"
 	"syscall"
 	"time"
 
@@ -19,6 +20,12 @@ type assignment struct {
 	prefix  netip.Prefix
 	link    int  // index of the interface
 	virtual bool // Hold has added it, in any process
+}
+
+// IsVirtual reports whether this device has an address as a virtual IP. It is false after an error.
+func IsVirtual(ip netip.Addr) bool {
+	all, _ := assignments()
+	return slices.ContainsFunc(all, func(a assignment) bool { return a.virtual && a.prefix.Addr() == ip })
 }
 
 // assignments lists the addresses of this device. Package net would leave out their flags and lifetimes.

@@ -2,6 +2,7 @@ package vip
 
 import (
 	"errors"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -41,6 +42,9 @@ func TestOwnAddressesAndLeftovers(t *testing.T) {
 	} {
 		run(t, "ip addr add "+form+" dev eth0")
 		ip, _, _ := strings.Cut(form, "/")
+		if IsVirtual(netip.MustParseAddr(ip)) == own {
+			t.Errorf("%s is virtual: %t", form, own)
+		}
 		if _, err := Find(ip); errors.Is(err, ErrInvalid) != own {
 			t.Errorf("%s: Find: %v", form, err)
 		}
