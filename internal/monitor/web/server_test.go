@@ -143,6 +143,26 @@ func TestViewWithoutLeader(t *testing.T) {
 	}
 }
 
+func TestViewNamesAnAbsentStandbyOnlyAsADevice(t *testing.T) {
+	var f Facts
+	f.Status.Members = []api.Member{{ID: "k", State: api.MemberMissing}, {ID: "a", State: api.MemberAlive}}
+	f.Status.Services = []api.Service{{Name: "wiki", Standbys: []api.Standby{
+		{Device: "k", DeviceName: "kitchen", Reason: "no word from the device"},
+		{Device: "a", DeviceName: "attic", Reason: "no image"},
+	}}}
+	if got := (&viewer{}).view(f).Locks[0].NotReady; len(got) != 1 || got[0] != "attic is not ready: no image" {
+		t.Error(got)
+	}
+}
+
+func TestViewTellsWhenItsHistoryBegins(t *testing.T) {
+	f := newTestCluster("cellar").Facts
+	f.Past.Since = since(minute)
+	if got, want := (&viewer{}).view(f).Known, testTime.Add(-minute).UnixMilli(); got != want {
+		t.Errorf("%d, want %d", got, want)
+	}
+}
+
 func TestIsLocal(t *testing.T) {
 	own := func() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix("2001:db8:1:2::1/64")} }
 	for ip, want := range map[string]bool{

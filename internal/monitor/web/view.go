@@ -26,7 +26,8 @@ type View struct {
 	Locks    []Lock     `json:"locks"`
 	Events   []Event    `json:"events"` // the newest first
 	Measured Measured   `json:"measured"`
-	Zone     int        `json:"zone"` // seconds by which the device's clock is ahead of UTC
+	Known    int64      `json:"known,omitempty"` // the history begins at this time
+	Zone     int        `json:"zone"`            // seconds by which the device's clock is ahead of UTC
 }
 
 // Finding is a finding of the status, without the text that the answer already has.
@@ -69,7 +70,7 @@ type Lock struct {
 	Detail   string   `json:"detail,omitempty"`
 	Pinned   bool     `json:"pinned,omitempty"`
 	Ready    []string `json:"ready,omitempty"`     // names of standbys
-	NotReady []string `json:"not_ready,omitempty"` // a line for each other standby
+	NotReady []string `json:"not_ready,omitempty"` // a line for each other standby that is alive
 	Trouble  bool     `json:"trouble,omitempty"`   // it needs a person
 }
 
@@ -137,7 +138,7 @@ func (v *viewer) view(f Facts) View {
 	}
 	out := View{
 		Version: s.Version, Cluster: s.Cluster.Name, Node: s.Node.Name, Answer: s.Answer, Findings: findings(s),
-		Members: []Member{}, Locks: []Lock{}, Events: []Event{},
+		Members: []Member{}, Locks: []Lock{}, Events: []Event{}, Known: wallTime(f.Past.Since),
 	}
 	if _, out.Zone = f.Now.Zone(); f.Now.Sub(v.measuredAt) >= time.Minute || len(f.Measured.Traffic) != len(v.measured.Traffic) {
 		v.measured, v.measuredAt = f.Measured, f.Now
@@ -163,7 +164,7 @@ func (v *viewer) view(f Facts) View {
 		}
 		one := Lock{Name: l.Name, State: l.State, Owner: l.OwnerName, Since: since[state], Address: l.Address, Waiting: append([]string{}, l.Waiting...), Held: spans(f.Past.Locks[l.Name])}
 		one.fixHeld()
-		one.setService(x, s.Findings)
+		one.setService(x, s)
 		out.Locks = append(out.Locks, one)
 	}
 	for _, e := range slices.Backward(f.Past.Events) {
@@ -173,13 +174,17 @@ func (v *viewer) view(f Facts) View {
 	return out
 }
 
-func (l *Lock) setService(s api.Service, findings []api.Finding) {
+func (l *Lock) setService(s api.Service, status api.Status) {
 	l.Service = s.State
 	l.Detail = s.Detail
 	l.Pinned = s.Pinned
 	l.Ready = service.ReadyWithLag(s)
+	// The row of a device says once that it is away.
+	s.Standbys = slices.DeleteFunc(slices.Clone(s.Standbys), func(b api.Standby) bool {
+		return slices.ContainsFunc(status.Members, func(m api.Member) bool { return m.ID == b.Device && m.State != api.MemberAlive })
+	})
 	l.NotReady = service.NotReady(s)
-	l.Trouble = slices.ContainsFunc(findings, func(x api.Finding) bool { return x.Service == s.Name && x.NeedsPerson() })
+	l.Trouble = slices.ContainsFunc(status.Findings, func(x api.Finding) bool { return x.Service == s.Name && x.NeedsPerson() })
 }
 
 // fixHeld makes the last span agree with the state of the lock. The history may be older.
