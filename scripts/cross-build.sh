@@ -57,8 +57,9 @@ done
 
 # These packages are on no hot path, and the binary is smaller if their calls are not inlined.
 compact=
-for packages in ./cmd ./internal/compat ./internal/config ./internal/monitor ./internal/service ./internal/data/filesync ./internal/data/replica archive/tar \
-	github.com/BurntSushi/toml github.com/godbus/dbus github.com/miekg/dns; do
+for packages in ./cmd ./internal/compat ./internal/config ./internal/monitor ./internal/service ./internal/data/filesync ./internal/data/replica \
+	./internal/agent ./internal/sys ./discovery archive/tar crypto/tls crypto/x509 encoding/asn1 encoding/pem flag log/slog mime os/exec os/user regexp text \
+	github.com/grandcat/zeroconf github.com/coreos github.com/BurntSushi/toml github.com/godbus/dbus github.com/miekg/dns; do
 	compact="$compact -gcflags=$packages/...=-l"
 done
 
