@@ -53,6 +53,10 @@ func init() {
 		{"standby_not_ready", redis(func(s *service.Status) { s.Standbys = append(s.Standbys, noImage...) }), "attic: no image."},
 		{"service_warning", warned(""), "redis on attic: x."},
 		{"service_versions", redis(func(s *service.Status) { s.Standbys[0].Version = "7" }), "It has 7, not 8."},
+		{"no_equal_standby", redis(func(s *service.Status) { s.Standbys[0].Differs = "it lacks /etc/x" }), "shed goes last: it lacks /etc/x."},
+		{"standby_differs", redis(func(s *service.Status) {
+			s.Standbys = append(s.Standbys, api.Standby{DeviceName: "attic", Ready: true, Differs: "it lacks /etc/x"})
+		}), "attic goes last: it lacks /etc/x."},
 		{"service_stopped", redis(func(s *service.Status) { s.State = api.ServiceStopped }), "redis is stopped."},
 		{"service_pinned", redis(func(s *service.Status) { s.Pinned = true }), "does not fail over"},
 		{"data_stuck", warned(api.WarningDataStuck), "redis on attic: x."},

@@ -183,7 +183,7 @@ func (l *Lock) setService(s api.Service, status api.Status) {
 	s.Standbys = slices.DeleteFunc(slices.Clone(s.Standbys), func(b api.Standby) bool {
 		return slices.ContainsFunc(status.Members, func(m api.Member) bool { return m.ID == b.Device && m.State != api.MemberAlive })
 	})
-	l.NotReady = service.NotReady(s)
+	l.NotReady = append(service.Unequal(s), service.NotReady(s)...)
 	l.Trouble = slices.ContainsFunc(status.Findings, func(x api.Finding) bool { return x.Service == s.Name && x.NeedsPerson() })
 }
 

@@ -56,6 +56,9 @@ func (c Cluster) Move(ctx context.Context, s api.Service, to string) (api.Servic
 
 func readyStandby(s api.Service, device string) (api.Standby, error) {
 	if device == "" {
+		if i := slices.IndexFunc(s.Standbys, func(b api.Standby) bool { return b.Ready && b.Differs == "" }); i >= 0 {
+			return s.Standbys[i], nil
+		}
 		if i := slices.IndexFunc(s.Standbys, func(b api.Standby) bool { return b.Ready }); i >= 0 {
 			return s.Standbys[i], nil
 		}

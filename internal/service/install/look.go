@@ -47,6 +47,9 @@ func (d *Device) look(ctx context.Context, draft *draft) error {
 		draft.Yields = !slices.ContainsFunc(surveys, func(s service.Survey) bool { return s.Active })
 	}
 	draft.noteData(ctx, surveys)
+	if err := draft.lookAtLayers(); err != nil {
+		return err
+	}
 	for _, survey := range surveys {
 		draft.noteDevices(survey)
 	}

@@ -3,10 +3,12 @@ package install
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/service/places"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -87,6 +89,21 @@ func (d *draft) weigh(changes compose.Changes) error {
 		d.note("the service also starts %s, which does not run now.", strings.Join(changes.Idle, ", "))
 	}
 	d.project = changes
+	return nil
+}
+
+// lookAtLayers refuses to make a container anew that keeps data outside of its volumes.
+func (d *draft) lookAtLayers() error {
+	if len(d.project.Running) == 0 {
+		return nil
+	}
+	for _, c := range places.Decide(d.observed, d.Spec) {
+		meant := slices.ContainsFunc(d.Spec.Meant, func(path string) bool { return service.Within(c.Target, path) })
+		if c.Kind == places.Layer && !meant {
+			return fmt.Errorf("%s writes to %s outside of its volumes. The container must be made anew, which deletes that file. "+
+				"Copy it out with `docker cp`, and give its folder a volume; if it can go, add: --accept %s", c.Part, c.Target, format.Word(c.Target))
+		}
+	}
 	return nil
 }
 
