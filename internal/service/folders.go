@@ -25,10 +25,10 @@ var (
 func overlap(a, b string) bool { return Within(a, b) || Within(b, a) }
 
 // CheckOwnFolders refuses a folder that overlaps with those of edgeraft. agent has the paths that the
-// agent's settings name.
+// agent's settings name; a program may have a folder of its own within those.
 func CheckOwnFolders(folder string, agent ...string) error {
-	for _, own := range slices.Concat(ownFolders, agent) {
-		if overlap(folder, own) {
+	for i, own := range slices.Concat(ownFolders, agent) {
+		if Within(own, folder) || (i < len(ownFolders) && Within(folder, own)) {
 			return fmt.Errorf("the folder %s overlaps with %s, which belongs to this device; name a folder that has only the program's data", folder, own)
 		}
 	}

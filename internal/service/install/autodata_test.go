@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/places"
 )
 
@@ -37,5 +38,17 @@ func TestChoiceOfAutoData(t *testing.T) {
 		if got := fmt.Sprint(d.Spec.Data, d.Spec.Exclude, err); !strings.Contains(got, c.want) {
 			t.Errorf("got %s, want %s", got, c.want)
 		}
+	}
+}
+
+func TestFolderOfTheSystemIsRefusedWhereItIsNew(t *testing.T) {
+	const folder = "/var/lib/docker/volumes"
+	spec := service.Spec{Data: []string{folder}}
+	if (&draft{defined: &spec}).lookAtFolder(folder) == nil {
+		t.Error("a new standby accepts it")
+	}
+	d := draft{previous: &service.Accepted{Spec: spec}}
+	if err := d.lookAtFolder(folder); err != nil || len(d.notes) != 1 {
+		t.Errorf("a device that has it already: %v, %q", err, d.notes)
 	}
 }

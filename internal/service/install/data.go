@@ -77,7 +77,7 @@ func (d *draft) definedData() service.Spec {
 
 // refuseIfNew turns the problem of a folder into a note if the cluster or this device replicates it already.
 func (d *draft) refuseIfNew(folder string, problem error) error {
-	known := slices.Contains(service.Folders(d.definedData()), folder) || (d.previous != nil && slices.Contains(service.Folders(d.previous.Spec), folder))
+	known := slices.Contains(d.definedData().Data, folder) || (d.previous != nil && slices.Contains(d.previous.Spec.Data, folder))
 	if problem != nil && known {
 		d.note("%v.", problem)
 		return nil
@@ -96,7 +96,13 @@ func (d *draft) lookAtFolder(folder string) error {
 	if err := service.CheckOwnFolders(folder, d.agentFolders...); err != nil {
 		return err
 	}
-	return d.refuseIfNew(folder, service.CheckSystemFolders(folder))
+	// The cluster's word does not count here: a new standby would lose its own files.
+	err := service.CheckSystemFolders(folder)
+	if err != nil && d.previous != nil && slices.Contains(service.Folders(d.previous.Spec), folder) {
+		d.note("%v.", err)
+		return nil
+	}
+	return err
 }
 
 func (d *draft) lookAtData(ctx context.Context) error {

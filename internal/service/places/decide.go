@@ -166,6 +166,8 @@ func judgeFolder(p Place, moving []string) (Verdict, string) {
 		return Strands, "only " + folder + " of it follows"
 	}
 	switch {
+	case p.Service != "":
+		return Stays, "it overlaps with a folder of the service " + p.Service + ", which may run on another device"
 	case p.Kind == File:
 		return Strands, "it is a single file, and only folders follow"
 	case p.Inner != "":

@@ -56,6 +56,7 @@ func TestDecideOnePlace(t *testing.T) {
 		{"stays", "this device", Place{Path: "/var/lib/docker/volumes", Kind: Folder, Clues: Mounted, Device: true}},
 		{"stays", "this device", Place{Path: "/var/log/nginx", Kind: Folder, Clues: Mounted}},
 		{"stays", "two devices at once", Place{Path: "/run/docker.sock", Kind: Special, Clues: Mounted, Device: true}},
+		{"stays", "the service films", Place{Path: "/srv/downloads", Kind: Folder, Clues: Mounted, Service: "films"}},
 		{"stays", "read-only", Place{Path: "/srv/music", Kind: Folder, Clues: Mounted, ReadOnly: true}},
 		{"stays", "from elsewhere", Place{Target: "/nas", Clues: Mounted}},
 		{"strands", "a name", Place{Path: "/d/volumes/3f/_data", Target: "/data", Kind: Folder, Clues: Mounted, Anonymous: true}},

@@ -35,13 +35,14 @@ type Observer struct {
 type look struct {
 	*Observer
 	disk
-	spec   service.Spec
-	others map[string]string // see disk.rivals
+	spec    service.Spec
+	others  map[string]string // see disk.rivals
+	claimed map[string]string // the folders of other services, with their names
 }
 
 // Observe returns a Part for each trace.
 func (o *Observer) Observe(ctx context.Context, traces []service.Trace, spec service.Spec) []Part {
-	l := look{Observer: o, disk: openDisk(o.testRoot), spec: spec}
+	l := look{Observer: o, disk: openDisk(o.testRoot), spec: spec, claimed: claimedFolders(spec.Name)}
 	if o.Thorough {
 		own := map[int]bool{}
 		for _, t := range traces {
@@ -67,6 +68,19 @@ func (o *Observer) Observe(ctx context.Context, traces []service.Trace, spec ser
 		parts = append(parts, part)
 	}
 	return parts
+}
+
+func claimedFolders(but string) map[string]string {
+	claimed := map[string]string{}
+	for _, name := range service.AcceptedNames() {
+		other, _ := service.LoadAccepted(name) // one that cannot be read copies nothing
+		for _, folder := range service.Folders(other.Spec) {
+			if name != but {
+				claimed[folder] = name
+			}
+		}
+	}
+	return claimed
 }
 
 func (o *Observer) packageOf(ctx context.Context, t service.Trace) dpkg.Package {
@@ -116,6 +130,11 @@ func (l *look) fill(p *Place, open []written) {
 	p.Device = p.Device || service.CheckOwnFolders(p.Path, l.AgentFolders...) != nil || service.CheckSystemFolders(p.Path) != nil
 	if p.Device || p.ReadOnly || (p.Common && p.Clues&Mounted == 0) || within(p.Path, service.Folders(l.spec)) {
 		return
+	}
+	for folder, name := range l.claimed {
+		if service.Within(p.Path, folder) || service.Within(folder, p.Path) {
+			p.Service = max(p.Service, name)
+		}
 	}
 	p.Content = l.measure(p.Path)
 	// The sample may lack the files that matter most.

@@ -69,6 +69,8 @@ type Place struct {
 	Executable string
 	// Inner is the point of another file system within the folder.
 	Inner string
+	// Service is the name of another service that copies the folder, or a part of it.
+	Service string
 	// Rival is the name of a process outside of the service that writes there.
 	Rival string
 }
