@@ -81,7 +81,7 @@ func TestGettingStarted(t *testing.T) {
 					if out := all[1].asPi(line); !strings.HasPrefix(out, "Everything is fine.") {
 						t.Errorf("%s: %s", line, out)
 					}
-				case line == "sudo edgeraft service add zigbee2mqtt --files /opt/zigbee2mqtt/data":
+				case line == "sudo edgeraft service add zigbee2mqtt --data /opt/zigbee2mqtt/data":
 					for _, m := range all {
 						m.must("install", "--directory", "--owner=pi", "/opt/zigbee2mqtt", "/opt/zigbee2mqtt/data")
 						m.write("/opt/zigbee2mqtt/data/configuration.yaml", "from: "+m.name()+"\n")

@@ -58,6 +58,13 @@ func (s *site) awaitCopies(name string) {
 	}
 }
 
+// The clients of the recipes. Each takes a command as its last word.
+const (
+	psqlShop    = "/usr/lib/postgresql/*/bin/psql postgresql://shop:secret@10.77.0.21/shop -c "
+	mariadbShop = "mariadb -h 10.77.0.22 -u shop -psecret shop -e "
+	smbShare    = "smbclient //10.77.0.24/share -U pi%secret -c "
+)
+
 func TestRecipes(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, newest)
@@ -71,7 +78,7 @@ func TestRecipes(t *testing.T) {
 	}
 	first.write("/home/pi/.node-red/flows.json", diceFlow)
 	first.says("chown -R pi:pi /home/pi && cd /srv/shop && docker compose up -d")
-	s.onAll("systemctl enable --now mosquitto redis-server") // as apt leaves them
+	s.onAll("systemctl enable --now mosquitto redis-server postgresql mariadb nginx smbd") // as apt leaves them
 	s.step("type the recipes", s.typeRecipes)
 	s.step("the examples of the README", func() {
 		s.holder("shop")
@@ -91,18 +98,27 @@ func TestRecipes(t *testing.T) {
 		{name: "unbound", client: "busybox nslookup -type=a mqtt.home.arpa 10.77.0.13 | grep 10.77.0.11"},
 		{name: "nodered", client: "curl -fsS http://10.77.0.14:1880/dice | grep 6"},
 		{name: "shop", client: "curl -fsS http://10.77.0.15:8080/"},
+		{name: "postgresql", client: psqlShop + "'select * from doors' | grep open"},
+		{name: "mariadb", client: mariadbShop + "'select * from doors' | grep open"},
+		{name: "nginx", client: "curl -fsS http://10.77.0.23/hours.txt | grep Open"},
 	}
+	const fill = `"create table if not exists doors (state text); insert into doors values ('open')"`
+	s.awaitClient(stock{name: "postgresql", client: psqlShop + fill})
+	s.awaitClient(stock{name: "mariadb", client: mariadbShop + fill})
+	standbys[0].soon(smbShare+"'put /etc/hostname letter'", "")
 	s.awaitClient(stock{name: "mosquitto", client: "mosquitto_pub -h 10.77.0.11 -q 1 --retain -t door -m open"})
 	s.awaitClient(stock{name: "redis-server", client: "redis-cli -h 10.77.0.12 -a secret set door open | grep OK"})
 	s.holder("shop").says("docker exec shop-worker-1 sh -c 'echo photo >/uploads/1; echo door >/orders/1'")
 	s.served(all)
 	s.holder("mosquitto").soon("grep door /var/lib/mosquitto/mosquitto.db", "") // by autosave_interval
-	for _, name := range []string{"mosquitto", "redis-server", "shop"} {
+	for _, name := range []string{"mosquitto", "redis-server", "shop", "postgresql", "mariadb", "nginx", "smbd"} {
 		s.awaitCopies(name)
 	}
 	s.step("power cut", func() {
 		s.cutPower(first)
 		s.served(all, standbys...)
 		s.holder("shop", standbys...).says("docker exec shop-worker-1 cat /orders/1 /uploads/1", "door\nphoto")
+		s.holder("smbd", standbys...)
+		standbys[1].soon(smbShare+"'get letter -'", standbys[0].name())
 	})
 }
