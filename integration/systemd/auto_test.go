@@ -95,6 +95,8 @@ func TestAutoData(t *testing.T) {
 	s.step("a folder that both devices mount", func() {
 		first.says("edgeraft service add nginx --data /mnt/nas/movies", "runs here")
 		standby.refuses("edgeraft service add nginx", "/mnt/nas/movies is the very folder that the holder writes")
+		first.says("edgeraft service stop nginx")
+		standby.refuses("edgeraft service add nginx", "/mnt/nas/movies is the very folder")
 	})
 	s.step("data that is written elsewhere", func() {
 		standby.soon("edgeraft status; true", "data in /srv/late stays behind")

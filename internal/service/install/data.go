@@ -112,8 +112,15 @@ func (d *draft) lookAtData(ctx context.Context) error {
 		return fmt.Errorf("%s has the newest data of %s, so change --data and --exclude there", d.before.DeviceName, d.Spec.Name)
 	}
 	present := service.DataLayout(d.Spec)
-	if d.standby() {
-		if err := present.CheckApart(d.before.Device); err != nil {
+	others := []string{d.before.Device}
+	for _, b := range d.before.Standbys { // a stopped service has no holder
+		others = append(others, b.Device)
+	}
+	for _, other := range others {
+		if other == "" || other == d.device {
+			continue
+		}
+		if err := present.CheckApart(other); err != nil {
 			return err
 		}
 	}
@@ -175,6 +182,9 @@ func (d *Device) prepareData(ctx context.Context, draft *draft) error {
 		return nil
 	}
 	beside := filepath.Join(disk, ".edgeraft-data", spec.Name)
+	if len(service.DataLayout(spec).RemoteDirs()) > 0 { // another device may have mounted this disk, too
+		beside += "." + format.ShortID(draft.device)
+	}
 	if err := os.MkdirAll(beside, 0o700); err != nil {
 		return err
 	}

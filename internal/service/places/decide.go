@@ -1,6 +1,7 @@
 package places
 
 import (
+	"cmp"
 	"path"
 	"time"
 
@@ -52,6 +53,7 @@ func Decide(parts []Part, spec service.Spec) (all []Decision) {
 	taken := map[string]bool{}
 	for _, part := range parts {
 		found := false
+		told := map[string]bool{}
 		for _, p := range part.Places {
 			d := Decision{Part: part.Name, Place: p}
 			d.Verdict, d.Why = judge(p, moving)
@@ -62,7 +64,13 @@ func Decide(parts []Part, spec service.Spec) (all []Decision) {
 			if d.Verdict == Take {
 				taken[p.Path] = true
 			}
-			repeats := d.Verdict == Follows && !part.Container && (below(p.Path, takeable) || (found && below(p.Path, moving)))
+			// Of a unit, a person needs to know the folder, not each place in it.
+			repeats := false
+			if d.Verdict == Follows && !part.Container {
+				d.Path = cmp.Or(folderWith(p.Path, moving), p.Path)
+				repeats = told[d.Path] || below(p.Path, takeable)
+				told[d.Path] = true
+			}
 			found = found || (d.Verdict != ignore && (d.Verdict != Stays || part.Container || p.Mount.Remote()))
 			if d.Verdict != ignore && !repeats {
 				all = append(all, d)
@@ -194,14 +202,17 @@ func (d Decision) Lost(since time.Time) bool {
 	return data && d.Changed.After(since) && !transientTarget(d.Target)
 }
 
-func within(p string, folders []string) bool {
+// folderWith returns the one of folders that has p, or "".
+func folderWith(p string, folders []string) string {
 	for _, folder := range folders {
 		if service.Within(p, folder) {
-			return true
+			return folder
 		}
 	}
-	return false
+	return ""
 }
+
+func within(p string, folders []string) bool { return folderWith(p, folders) != "" }
 
 // below is within, without the folders themselves.
 func below(p string, folders []string) bool {

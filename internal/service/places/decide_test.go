@@ -41,7 +41,7 @@ func TestDecideOnePlace(t *testing.T) {
 		{"unknown", "", Place{Path: "/home/pi", Kind: Folder, Clues: Writable, Common: true, Content: some}},
 		{"strands", "single file", Place{Path: "/home/pi/app.db", Kind: File, Clues: Open, Content: some}},
 		{"ask", "postgres also writes", Place{Path: "/var/lib/postgresql", Kind: Folder, Clues: Owned, Rival: "postgres", Content: some}},
-		{"follows", "follows", Place{Path: "/srv/moves/a", Kind: Folder, Clues: Open}},
+		{"follows /srv/moves", "/srv/moves follows", Place{Path: "/srv/moves/a", Kind: Folder, Clues: Open}},
 		{"strands", "only /opt/half/data", Place{Path: "/opt/half", Kind: Folder, Clues: Works, Content: some}},
 
 		{"take", "", Place{Path: "/srv/fresh", Clues: Mounted}},

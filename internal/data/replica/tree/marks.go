@@ -13,8 +13,8 @@ import (
 // standby that finds the holder's mark has the holder's own folder.
 const marksDir = ".edgeraft/holders"
 
-// remoteDirs returns the folders that another device may have mounted, too.
-func (l Layout) remoteDirs() (dirs []string) {
+// RemoteDirs returns the folders that another device may have mounted, too.
+func (l Layout) RemoteDirs() (dirs []string) {
 	text, _ := os.ReadFile("/proc/self/mountinfo") // Open fails without /proc
 	table := mounts.Parse(string(text))
 	for _, dir := range l.Dirs {
@@ -27,7 +27,7 @@ func (l Layout) remoteDirs() (dirs []string) {
 
 // Mark puts the mark of this device into the folders whose file system may be shared.
 func (l Layout) Mark(device string) error {
-	for _, dir := range l.remoteDirs() {
+	for _, dir := range l.RemoteDirs() {
 		if err := mark(dir, device); err != nil {
 			return fmt.Errorf("mark %s as this device's own: %w", dir, err)
 		}
@@ -57,7 +57,7 @@ func mark(dir, device string) error {
 
 // CheckApart refuses the folders that this device shares with the holder. As a standby it would overwrite
 // what the program has just written.
-func (l Layout) CheckApart(holder string) error { return checkMarks(l.remoteDirs(), holder) }
+func (l Layout) CheckApart(holder string) error { return checkMarks(l.RemoteDirs(), holder) }
 
 func checkMarks(dirs []string, holder string) error {
 	for _, dir := range dirs {
