@@ -1,0 +1,144 @@
+package install
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/service/places"
+	"github.com/edgeraft/edgeraft/internal/service/profile"
+)
+
+func units(names ...string) Options { return Options{Units: &names} }
+
+func TestAddAndRemove(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.expect(w.add(units("db", "wiki")), "")
+	w.expect(w.said, "Defined for the cluster: wiki --unit=db.service --unit=wiki.service", "wiki runs here.")
+	w.expect(w.files(), "db.service.d/zz-edgeraft-service.conf", "multi-user.target.wants/edgeraft-service@wiki.service", "services/wiki/service.json")
+	w.expect(strings.Join(w.calls, ", "), "stop wiki.service, stop db.service, reload, start edgeraft-service@wiki.service")
+	if err := w.device.Remove(t.Context(), "wiki"); err != nil || w.files() != "" || w.spec != nil {
+		t.Errorf("%v; left are %+v and %s", err, w.spec, w.files())
+	}
+}
+
+func TestRefusalAndDryRunChangeNothing(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "wiki.service")
+	w.expect(w.add(units("wiki", "missing")), "there is no such unit. Nothing was changed")
+	w.expect(w.add(Options{DryRun: true}), "")
+	w.expect(w.said, "Would define for the cluster: wiki", "Step: stop wiki.service", "zz-edgeraft-service.conf", "Step: start wiki under its lock")
+	if w.files() != "" || w.spec != nil || len(w.calls) > 0 || !w.active["wiki.service"] {
+		t.Errorf("%+v, %v, %s", w.spec, w.calls, w.files())
+	}
+}
+
+func TestFailedFirstAddStartsWhatRan(t *testing.T) {
+	t.Parallel()
+	for says, o := range map[string]Options{"wiki is failing: exit code 7": units("db", "broken"), "systemd refuses": units("db", "wiki")} {
+		w := newWorld(t, "db.service")
+		w.refuses = func(call string) bool { return says == "systemd refuses" && strings.HasPrefix(call, "start edgeraft") }
+		w.expect(w.add(o), says, "The change is undone")
+		if last := w.calls[len(w.calls)-1]; w.files() != "" || w.spec != nil || last != "start db.service" {
+			t.Errorf("%+v, %v, %s", w.spec, w.calls, w.files())
+		}
+	}
+}
+
+func TestFailedChangeReturnsToTheDefinitionBefore(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.expect(w.add(units("db", "wiki")), "")
+	before := w.files()
+	w.expect(w.add(units("db", "broken")), "exit code 7. The change is undone")
+	if w.files() != before || !slices.Equal(w.spec.Units, []string{"db.service", "wiki.service"}) || w.holder != "here" {
+		t.Errorf("%+v on %q, with %s", w.spec, w.holder, w.files())
+	}
+}
+
+// Its unprotected copy would run beside the holder.
+func TestFailedAddOnAStandbyStartsNothing(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "wiki.service")
+	w.spec = &service.Spec{Name: "wiki", Units: []string{"wiki.service"}}
+	w.holder = "attic"
+	w.refuses = func(call string) bool { return call == "reload" }
+	if w.expect(w.add(Options{}), "type the command again"); w.active["wiki.service"] || w.spec == nil {
+		t.Errorf("%v, %+v", w.calls, w.spec)
+	}
+	w.refuses = func(string) bool { return false }
+	w.expect(w.add(Options{}), "")
+	w.expect(w.said, "wiki runs on attic. This device is a ready standby.", "it goes last, because it lacks /etc/x")
+}
+
+func TestAcceptedDifferenceRestartsNothing(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.expect(w.add(Options{Check: new("true")}), "")
+	if w.expect(w.add(Options{Meant: &[]string{"/etc/wiki/", "TZ"}}), ""); len(w.calls) > 0 || !slices.Equal(w.spec.Meant, []string{"/etc/wiki", "TZ"}) {
+		t.Errorf("%v, %v", w.calls, w.spec.Meant)
+	}
+	w.expect(w.add(Options{Check: new("date")}), "")
+	w.expect(w.said+strings.Join(w.calls, ", "), "for all devices, this ends --check=true", "start edgeraft-service@wiki")
+}
+
+func TestChangesOfAProject(t *testing.T) {
+	other := profile.Differences{{Weight: profile.OtherData, Subject: "x", Text: "other data"}}
+	for what, c := range map[string]struct {
+		changes      compose.Changes
+		holds, named bool
+		meant        []string
+		refusal      string
+	}{
+		"an outsider":                {changes: compose.Changes{Outsiders: other[:1]}, refusal: "add: --accept x"},
+		"an accepted outsider":       {changes: compose.Changes{Outsiders: profile.Differences{{Subject: "x"}}}, meant: []string{"x"}},
+		"an unknown container":       {changes: compose.Changes{Unknown: other}, named: true, refusal: "cd /srv/a && sudo docker compose --file a.yml up -d"},
+		"other data on the holder":   {changes: compose.Changes{Remounts: other}, holds: true, refusal: "add: --compose /srv/a/a.yml"},
+		"other data, confirmed":      {changes: compose.Changes{Remounts: other}, holds: true, named: true},
+		"a repair on a standby":      {changes: compose.Changes{Remounts: other}},
+		"another file on the holder": {changes: compose.Changes{Remounts: profile.Differences{{Text: "conf"}}}, holds: true},
+	} {
+		d := &draft{device: "here", namesCompose: c.named}
+		d.Spec = service.Spec{Compose: "/srv/a/a.yml", Meant: c.meant}
+		if c.holds {
+			d.before.Device = "here"
+		}
+		if err := d.weigh(c.changes); (err == nil) != (c.refusal == "") || (err != nil && !strings.Contains(err.Error(), c.refusal)) {
+			t.Errorf("%s: %v", what, err)
+		}
+	}
+}
+
+func TestContainerWithDataInItselfIsNotRemade(t *testing.T) {
+	d := &draft{project: compose.Changes{Running: []string{"app"}}}
+	d.observed = []places.Part{{Name: "app", Container: true, Places: []places.Place{{Kind: places.Layer, Target: "/app/db.sqlite"}}}}
+	if err := d.lookAtLayers(); err == nil || !strings.Contains(err.Error(), "--accept /app/db.sqlite") {
+		t.Error(err)
+	}
+	if d.Spec.Meant = []string{"/app"}; d.lookAtLayers() != nil {
+		t.Error(d.lookAtLayers())
+	}
+}
+
+func TestSecondComposeFileIsKept(t *testing.T) {
+	dir := t.TempDir()
+	a, b := dir+"/compose.yaml", dir+"/db.yaml"
+	for _, file := range []string{a, b} {
+		if err := os.WriteFile(file, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var spec service.Spec
+	for _, given := range [][]string{{dir, b}, {a}} {
+		if err := setCompose(&spec, given); err != nil || spec.Compose != a || !slices.Equal(spec.Project.Files, []string{a, b}) {
+			t.Errorf("%v: %+v, %v", given, spec.Project, err)
+		}
+	}
+	if err := setCompose(&spec, []string{""}); err != nil || spec.Compose != "" || spec.Project != nil {
+		t.Errorf("%+v, %v", spec, err)
+	}
+}

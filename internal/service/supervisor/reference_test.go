@@ -1,0 +1,185 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/profile"
+)
+
+// relay is a cluster whose devices have a reference each. The ID of a device is its name.
+type relay struct {
+	t       *testing.T
+	dir     string
+	now     time.Time
+	holder  string
+	devices map[string]*reference // those that are on
+}
+
+func newRelay(t *testing.T) *relay {
+	c := &relay{t: t, dir: t.TempDir(), now: time.Unix(1, 0), holder: "kitchen", devices: map[string]*reference{}}
+	for _, name := range []string{"kitchen", "attic", "cellar"} {
+		c.boot(name, "redis.service")
+	}
+	return c
+}
+
+func (c *relay) boot(device, unit string) {
+	c.devices[device] = openReference(c, service.Spec{Name: "redis", Units: []string{unit}}, filepath.Join(c.dir, device))
+}
+
+func (c *relay) Data(context.Context, string, string) (api.DataSet, error) {
+	return api.DataSet{Device: "asker", Holder: c.holder}, nil
+}
+
+func (c *relay) Members(context.Context) (api.Members, error) {
+	return api.Members{Members: []api.Member{{ID: "kitchen", Name: "kitchen"}, {ID: "attic", Name: "attic"}}}, nil
+}
+
+func (c *relay) CallProgram(ctx context.Context, _, _, to string, request []byte) ([]byte, error) {
+	if c.devices[to] == nil {
+		return nil, errors.New("it is off")
+	}
+	return c.devices[to].serve(ctx, "", request)
+}
+
+func redis(version string) profile.Profile {
+	return profile.Profile{Parts: []profile.Part{{Name: "redis.service", Program: profile.Program{Name: "redis", Version: version},
+		Settings: []profile.Setting{{Name: "/etc/redis.conf", Sum: profile.Sum("password")}}}}}
+}
+
+// inspect does what an inspector does after a time, and returns the differences of the device.
+func (c *relay) inspect(after time.Duration, device, version, state string) string {
+	c.now = c.now.Add(after)
+	r := c.devices[device]
+	if device != c.holder {
+		r.fetch(c.t.Context())
+	}
+	if err := r.note(c.now, redis(version), state, len(r.compare(redis(version))) == 0); err != nil {
+		c.t.Fatal(err)
+	}
+	return r.compare(redis(version)).Summary()
+}
+
+func (c *relay) runWell(device, version string) {
+	c.holder = device
+	c.inspect(0, device, version, api.ServiceRunning)
+	c.inspect(provenAfter, device, version, api.ServiceRunning)
+}
+
+func (c *relay) expect(got, want string) {
+	c.t.Helper()
+	if !strings.Contains(got, want) || (want == "" && got != "") {
+		c.t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestDifferenceOutlastsTheHolderAndAReboot(t *testing.T) {
+	c := newRelay(t)
+	const older = "an older redis (7) than kitchen (8)"
+	c.runWell("kitchen", "8")
+	c.expect(c.inspect(0, "attic", "7", api.ProgramStandby), older)
+	c.expect(c.inspect(0, "cellar", "7", api.ProgramStandby), older)
+
+	delete(c.devices, "kitchen")
+	c.boot("attic", "redis.service")
+	c.holder = "attic"
+	c.inspect(0, "attic", "7", api.ServiceRunning)
+	c.expect(c.inspect(time.Hour, "attic", "7", api.ServiceFailing), older)
+	for range 2 { // the first question goes to the dead holder
+		c.expect(c.inspect(0, "cellar", "7", api.ProgramStandby), older)
+	}
+
+	c.runWell("attic", "7")
+	c.expect(c.inspect(0, "cellar", "7", api.ProgramStandby), "")
+	c.boot("attic", "redis.service")
+	c.expect(c.inspect(0, "attic", "6", api.ServiceStarting), "")
+}
+
+func TestChangeThatDoesNotRunIsNoModel(t *testing.T) {
+	c := newRelay(t)
+	c.runWell("kitchen", "8")
+	c.expect(c.inspect(0, "attic", "8", api.ProgramStandby), "")
+	c.boot("kitchen", "redis.service")
+	c.inspect(0, "kitchen", "9", api.ServiceRunning)
+	c.expect(c.inspect(0, "attic", "8", api.ProgramStandby), "")
+	c.expect(c.inspect(0, "cellar", "8", api.ProgramStandby), "than kitchen (9)") // it has no better one
+	c.inspect(soundAfter, "kitchen", "9", api.ServiceRunning)
+	c.expect(c.inspect(0, "attic", "8", api.ProgramStandby), "than kitchen (9)")
+}
+
+func TestLastHolderOfAStoppedServiceStaysTheModel(t *testing.T) {
+	c := newRelay(t)
+	c.runWell("kitchen", "8")
+	c.inspect(0, "attic", "8", api.ProgramStandby)
+	c.holder = ""
+	c.inspect(0, "kitchen", "7", api.ProgramStandby)
+	c.expect(c.inspect(0, "attic", "7", api.ProgramStandby), "")
+}
+
+func TestProfileOfAnotherDefinitionDoesNotCount(t *testing.T) {
+	c := newRelay(t)
+	c.runWell("kitchen", "8")
+	c.expect(c.inspect(0, "attic", "7", api.ProgramStandby), "older")
+	c.boot("attic", "other.service")
+	c.expect(c.inspect(0, "attic", "7", api.ProgramStandby), "")
+}
+
+func TestReferenceSparesTheCardAndHasNoPlainHash(t *testing.T) {
+	c := newRelay(t)
+	stored := func(version string) string {
+		c.runWell("kitchen", version)
+		c.inspect(0, "attic", "9", api.ProgramStandby)
+		text, err := os.ReadFile(filepath.Join(c.dir, "attic"))
+		if err != nil || strings.Contains(string(text), profile.Sum("password")[:16]) {
+			t.Fatalf("%s, %v", text, err)
+		}
+		return string(text)
+	}
+	first := stored("7")
+	if stored("8") != first {
+		t.Error("a change without an effect was stored at once")
+	}
+	if stored("10") == first {
+		t.Error("a change with an effect was not stored")
+	}
+}
+
+func TestStoredReferenceOpens(t *testing.T) {
+	c := newRelay(t)
+	for text, want := range map[string]string{
+		`{"format":1,"key":"a2V5","definition":"redis.service/","device":"d","holder":{"name":"shed","profile":{"parts":[{"kind":"unit","name":"x"}]}}}`: "its files lack x, which shed runs",
+		`{"format":1,"key":`: "",
+	} {
+		if err := os.WriteFile(filepath.Join(c.dir, "attic"), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c.boot("attic", "redis.service")
+		c.expect(c.devices["attic"].compare(profile.Profile{}).Summary(), want)
+	}
+}
+
+func TestWeighingOfDifferences(t *testing.T) {
+	conf := profile.Difference{Weight: profile.Unequal, Text: "conf"}
+	file := profile.Difference{Weight: profile.CannotStart, Subject: "/a b", Text: "file"}
+	data := profile.Difference{Weight: profile.OtherData, Text: "data"}
+	if r := weigh("x", profile.Differences{conf}, false); r.problem != nil || r.differs != "conf" {
+		t.Errorf("%+v", r)
+	}
+	if r := weigh("x", profile.Differences{conf, file}, false); r.problem == nil || !strings.HasSuffix(r.problem.Error(), "add x --accept '/a b'") {
+		t.Errorf("%+v", r)
+	}
+	if r := weigh("x", profile.Differences{file, data}, false); r.problem == nil || !strings.HasPrefix(r.problem.Error(), "data; correct") {
+		t.Errorf("%+v", r)
+	}
+	if r := weigh("x", profile.Differences{conf, file}, true); r.problem != nil || r.differs != "file; conf" {
+		t.Errorf("on the holder: %+v", r)
+	}
+}

@@ -1,0 +1,123 @@
+package systemd
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
+)
+
+func commandOf(line string) []execCommand {
+	words := strings.Fields(line)
+	return []execCommand{{Path: words[0], Args: words}}
+}
+
+// debianPAM returns a root folder with Debian's files of PAM.
+func debianPAM(t *testing.T, files ...string) string {
+	root := t.TempDir()
+	texts := map[string]string{
+		"etc/pam.d/common-session": "session optional pam_systemd.so\n", "etc/pam.d/login": "@include common-session\n",
+		"etc/pam.d/su": "@include common-session\n", "etc/pam.d/runuser-l": "-session optional pam_systemd.so\n",
+		"etc/pam.d/cron": "# session optional pam_systemd.so\n@include cron\n", "etc/pam.d/sudo-i": "session include login\n",
+	}
+	for _, name := range files {
+		texts[name] = ""
+	}
+	for name, text := range texts {
+		path := filepath.Join(root, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return root
+}
+
+func TestLoginSessionsEscape(t *testing.T) {
+	with := debianPAM(t, "usr/lib/arm-linux-gnueabihf/security/pam_systemd.so")
+	without := debianPAM(t)
+	script := unitFile(t, "#!/bin/sh\nexec su pi -c worker\n")
+	for _, c := range []struct {
+		pam, command string
+		escapes      bool
+	}{
+		{"login", "/bin/worker", true}, {"cron", "/bin/worker", false},
+		{"", "/usr/bin/su - pi -c worker", true}, {"", script, true},
+		{"", "/sbin/runuser -l pi -c worker", true}, {"", "/sbin/runuser -u pi -- ls -l /", false},
+		{"", "/usr/bin/sudo -u pi -i worker", true}, {"", "/usr/bin/sudo -u pi worker", false},
+		{"", "/opt/su --language=su", false},
+	} {
+		f := fenceable{pam: c.pam, start: commandOf(c.command)}
+		if err := f.escape(with); (err != nil) != c.escapes {
+			t.Errorf("%+v: %v", c, err)
+		}
+		if err := f.escape(without); err != nil {
+			t.Errorf("%+v, without pam_systemd: %v", c, err)
+		}
+	}
+}
+
+func TestProcessOutsideOfTheUnitEscapes(t *testing.T) {
+	f := fenceable{part: profile.Part{Name: "a.service", Processes: family(os.Getpid())}}
+	if len(f.part.Processes) == 0 || f.part.Processes[0].PID != os.Getpid() {
+		t.Fatal(f.part.Processes)
+	}
+	const groups = "1:name=systemd:/host\n0::/user.slice/session-1.scope\n"
+	f.part.Processes[0].Group = systemdGroup(groups, true)
+	if f.group = "/system.slice/a.service"; !strings.Contains(f.escape("/").Error(), "runs in /user.slice/session-1.scope") {
+		t.Error(f.escape("/"))
+	}
+	if got := systemdGroup(groups, false); got != "/host" {
+		t.Errorf("with cgroup v1: %q", got)
+	}
+}
+
+func TestLacksOfAUnit(t *testing.T) {
+	d := definition{
+		user: "no-such-user", group: "0", workDir: "/no/dir", program: "/no/program", commands: commandOf("/no/program"),
+		envFiles: []optionalFile{{"/no/env", false}, {"/no/optional", true}, {"/run/no/env", false}},
+		conditions: []condition{
+			{Type: "AssertPathExists", Parameter: "/no/conf"}, {Type: "ConditionPathExists", Negate: true, Parameter: "/no/stop"},
+			{Type: "ConditionPathExists", Parameter: "/run/edgeraft-services/a/open"},
+		},
+	}
+	var got []string
+	for _, lack := range d.lacks(t.Context()) {
+		got = append(got, lack.Name)
+	}
+	if !slices.Equal(got, []string{"no-such-user", "/no/env", "/no/dir", "/no/program", "/no/conf"}) {
+		t.Error(got)
+	}
+	if got := (definition{user: "root", workDir: "!/no/dir", program: "/bin/sh"}).lacks(t.Context()); len(got) > 0 {
+		t.Error(got)
+	}
+}
+
+func TestPlacesOfConfiguration(t *testing.T) {
+	d := definition{name: "smbd.service", baseDir: "/opt/app", environment: []string{"CONF=/etc/a.toml", "LOG=/home/pi/alive"},
+		commands: commandOf("/usr/bin/node index.js --config=/etc/b -d /var/lib/app/state.json --pid /run/x.pid /usr/share/app/x.py")}
+	if got := d.named(); !slices.Equal(got, []string{"/etc/a.toml", "/opt/app/index.js", "/etc/b"}) {
+		t.Error(got)
+	}
+	pkg := dpkg.Package{Paths: strings.Fields("/etc/default /etc/default/samba /etc/init.d /etc/init.d/smbd /etc/samba /etc/samba/x /etc/systemd /etc/ufw /var/lib/samba")}
+	if got := d.inEtc(pkg); !slices.Equal(got, strings.Fields("/etc/smbd /etc/smbd.conf /etc/smbd.d /etc/default/smbd /etc/default/samba /etc/samba")) {
+		t.Error(got)
+	}
+}
+
+func TestAnInstanceHasOnlyItsOwnFiles(t *testing.T) {
+	all := []profile.Setting{{Name: "/etc/x/wg0.conf"}, {Name: "/etc/x/wg1.conf"}, {Name: "/etc/x/17/main/a.conf"}}
+	for unit, want := range map[string][]profile.Setting{
+		"wg-quick@wg0.service": {{Name: "/etc/x/wg0.conf", Needed: true}}, "postgresql@17-main.service": all[2:], "x@y.service": all, "x.service": all,
+	} {
+		if got := ofInstance(all, unit); !slices.Equal(got, want) {
+			t.Errorf("%s: %v", unit, got)
+		}
+	}
+}
