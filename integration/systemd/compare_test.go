@@ -1,0 +1,207 @@
+package systemd
+
+import (
+	"testing"
+
+	"github.com/edgeraft/edgeraft/integration/lab"
+)
+
+// notesFile depends on who starts it, and how.
+const notesFile = `x-part: &part
+  image: lab/busybox
+  command: sleep 100000
+  stop_signal: SIGKILL
+  network_mode: none
+services:
+  app:
+    <<: *part
+    volumes: ["~/notes-data:/notes", "$PWD/site:/site", "${PHOTOS}:/photos", "./app.conf:/etc/app.conf:ro", "store:/store"]
+    environment: {PRICE: "5$$", MODE: "${MODE:-calm}"}
+    secrets: [word]
+  tool: {<<: *part, profiles: [tools]}
+  unused: {<<: *part, profiles: [never]}
+volumes: {store: }
+secrets: {word: {environment: WORD}}
+`
+
+const loneContainer = ": {image: lab/busybox, command: sleep 100000, stop_signal: SIGKILL, network_mode: none}\n"
+
+// diaryPackage installs a version of a program that refuses the data of a newer one.
+const diaryPackage = `set -e; cd "$(mktemp -d)"; chmod 755 .; mkdir -p DEBIAN usr/bin usr/lib/systemd/system
+printf 'Package: diary\nVersion: %s\nArchitecture: all\nMaintainer: edgeraft\nDescription: a test\n' $1 >DEBIAN/control
+printf '[Service]\nStateDirectory=diary\nExecStart=/usr/bin/diary\n' >usr/lib/systemd/system/diary.service
+printf '#!/bin/sh\ncd /var/lib/diary\n[ "$(cat format || echo 0)" -le %s ] || exit 1\necho %s >format\nexec sleep 100000\n' $1 $1 >usr/bin/diary
+chmod +x usr/bin/diary; dpkg-deb --build . /tmp/diary.deb; dpkg --install /tmp/diary.deb; systemctl daemon-reload`
+
+func TestProjectsAreAdopted(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, newest)
+	s.onAll("useradd -m -G docker pi && echo 'pi ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/pi")
+	s.step("two files in one folder", s.twoFiles)
+	s.step("a project as its owner started it", s.adoptNotes)
+	s.step("standbys of that project", s.standbysOfNotes)
+	s.step("a change that fails", s.undoNotes)
+}
+
+func (s *site) twoFiles() {
+	m := s.machines[0]
+	m.write("/srv/docker/dns.yml", "services:\n  dns"+loneContainer)
+	m.write("/srv/docker/wiki.yml", "services:\n  wiki"+loneContainer)
+	const wiki = "docker inspect -f '{{.Id}} {{.State.StartedAt}} {{.State.Status}}' docker-wiki-1"
+	m.says("cd /srv/docker && docker compose -f dns.yml up -d && docker compose -f wiki.yml up -d")
+	before := m.says(wiki)
+	m.refuses("edgeraft service add dns --compose /srv/docker/dns.yml", "the container docker-wiki-1 runs in the project")
+	m.says("edgeraft service add dns --compose /srv/docker/dns.yml --compose /srv/docker/wiki.yml --dry-run", "stop dns, wiki", "Nothing was changed")
+	m.says("edgeraft service add dns --compose /srv/docker/dns.yml --accept docker-wiki-1 && edgeraft service restart dns")
+	m.says("cd /srv/docker && sed s/wiki/late/ wiki.yml >late.yml && docker compose -f late.yml up -d")
+	m.soon("edgeraft service status dns", "the container docker-late-1 runs in the project")
+	m.says("edgeraft service remove dns")
+	m.says(wiki, before)
+	m.says("docker rm --force docker-wiki-1 docker-late-1")
+}
+
+func (s *site) adoptNotes() {
+	for _, m := range s.machines {
+		m.write("/home/pi/notes/compose.yaml", notesFile)
+		m.write("/home/pi/notes/.env", "WORD='se$cret'\nPHOTOS=/mnt/"+m.name()+"\n")
+	}
+	s.onAll("chown -R pi /home/pi")
+	m := s.machines[0]
+	const asPi, add = "cd /home/pi/notes && runuser -u pi -- ", "sudo edgeraft service add notes --compose . --data auto"
+	m.says("echo 1 >/home/pi/notes/app.conf && " + asPi + "env MODE=wild docker compose -p shop --profile tools up -d")
+	m.says("docker exec shop-app-1 sh -c 'for d in notes site photos store; do echo $d >/$d/file; done'")
+	m.refuses(asPi+add, "the variable MODE of app would change")
+	m.refuses("echo 'MODE=${UNSET}wild' >>/home/pi/notes/.env && "+asPi+add, "variables that are not set: UNSET")
+	s.onAll("echo MODE=wild >>/home/pi/notes/.env && sed -i /UNSET/d /home/pi/notes/.env")
+	m.says(asPi+add, "--project-name shop --profile tools", "are /home/pi", "runs here")
+	m.says("docker exec shop-app-1 cat /notes/file /site/file /photos/file /store/file /run/secrets/word", "notes\nsite\nphotos\nstore\nse$cret")
+	if got := m.says("docker ps --format '{{.Names}}' | sort | xargs"); got != "shop-app-1 shop-tool-1" {
+		s.t.Errorf("these containers run: %s", got)
+	}
+}
+
+func (s *site) standbysOfNotes() {
+	one, two := s.machines[0], s.machines[1]
+	const status = "edgeraft service status notes"
+	two.says("edgeraft service add notes")
+	one.soon(status, "device-2: not ready: the container app would mount /mnt/device-2 at /photos, and the copy is in /mnt/device-1")
+	two.says("sed -i s/device-2/device-1/ /home/pi/notes/.env && edgeraft service add notes")
+	one.soon(status, "device-2: not ready: the container app needs /home/pi/notes/app.conf")
+	two.says("echo 2 >/home/pi/notes/app.conf")
+	one.soon("edgeraft why; true", "No standby would run notes as it runs now")
+	one.says(status, "/home/pi/notes/app.conf differs from that on device-1")
+	token := s.tokens([]stock{{name: "notes"}})
+	one.says("edgeraft service add notes --accept /home/pi/notes/app.conf")
+	one.soon("edgeraft status", "Everything is fine.")
+	if now := s.tokens([]stock{{name: "notes"}}); now != token {
+		s.t.Errorf("--accept has restarted the service: %s, %s", token, now)
+	}
+	two.says("! grep -r 'se$cret' /etc/edgeraft/services/notes/holder.json && edgeraft service move notes device-2")
+	two.says("docker exec shop-app-1 cat /notes/file /site/file /photos/file /store/file", "notes\nsite\nphotos\nstore")
+}
+
+func (s *site) undoNotes() {
+	m := s.holder("notes", s.machines[:2]...)
+	m.refuses("sed -i 's|/mnt/device-1|/mnt/new|' /home/pi/notes/.env && edgeraft service add notes", "would start on other data")
+	m.says("cd /home/pi/notes && sed -i 's|/mnt/new|/mnt/device-1|' .env && sed -i 's/sleep 100000/missing/' compose.yaml")
+	m.refuses("edgeraft service add notes", "The change is undone, and notes runs as before")
+	s.holder("notes", s.machines[:2]...).says("docker exec shop-app-1 cat /photos/file", "photos")
+}
+
+func TestUnitsAreCompared(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, newest)
+	s.onAll("useradd -m pi")
+	s.step("units that leave the fence", s.escapes)
+	s.step("a first add that fails", s.undoUnit)
+	s.step("a standby that cannot start", s.incompleteStandby)
+	s.step("other configuration", s.otherConfiguration)
+	s.step("an older program", s.olderProgram)
+}
+
+func (s *site) escapes() {
+	m := s.machines[0]
+	for name, text := range map[string]string{
+		"kiosk.service": "[Service]\nUser=pi\nPAMName=login\nExecStart=/bin/sh -c 'sleep 100000 & wait'\n",
+		"old.service":   "[Service]\nType=forking\nExecStart=/usr/bin/su - pi -c 'setsid -f sleep 100000'\n",
+		"scope.service": "[Service]\nExecStart=/bin/sh -c 'systemd-run --scope --unit=away sleep 100000 & wait'\n",
+		"web.service":   "[Unit]\nRequires=web.socket\n[Service]\nExecStart=/bin/sleep 100000\n",
+		"web.socket":    "[Socket]\nListenStream=8099\n[Install]\nWantedBy=sockets.target\n",
+	} {
+		m.write("/etc/systemd/system/"+name, text)
+	}
+	m.write("/home/pi/.config/systemd/user/mine.service", "[Service]\nExecStart=/bin/sleep 100000\n")
+	m.says("systemctl enable --now web.socket && systemctl start scope web")
+	m.soon("systemctl is-active away.scope", "active")
+	for name, text := range map[string]string{
+		"kiosk": "PAMName=login", "old": "login session with su", "scope": "runs in /system.slice/away.scope",
+		"mine": "is a user unit", "web": "disable --now web.socket",
+	} {
+		m.refuses("edgeraft service add "+name, text)
+	}
+	m.says("systemctl disable --now web.socket && systemctl start web && edgeraft service add web && edgeraft service remove web", "web runs here")
+
+	// The files of the earlier release start the installed program.
+	m.put(lab.ReleaseBinary(s.t, lab.ThirdRelease), "/root/third")
+	m.says("chmod +x /root/third && unshare --mount sh -c 'mount --bind /root/third /usr/bin/edgeraft && edgeraft service add kiosk'", "kiosk runs here")
+	m.soon("edgeraft service status kiosk", "running on device-1\n  no standby\n  warning on device-1: kiosk.service opens a login session")
+	m.says("edgeraft service remove kiosk")
+}
+
+func (s *site) undoUnit() {
+	m := s.machines[0]
+	m.write("/etc/systemd/system/picky.service", "[Service]\nExecStart=/bin/sh -c 'test -z \"$$EDGERAFT_LOCK\" && exec sleep 100000'\n")
+	m.refuses("systemctl start picky && edgeraft service add picky", "The change is undone")
+	m.says("systemctl is-active picky && ! systemctl cat picky | grep edgeraft")
+	m.soon("edgeraft service status", "no services")
+}
+
+func (s *site) incompleteStandby() {
+	pair := s.machines[:2]
+	const complete = "useradd hub && mkdir -p /opt/hub && echo A=1 >/etc/hub.env"
+	for _, m := range pair {
+		m.write("/etc/systemd/system/hub.service", "[Service]\nUser=hub\nEnvironmentFile=/etc/hub.env\nWorkingDirectory=/opt/hub\nExecStart=/bin/sleep 100000\n")
+	}
+	pair[0].says(complete + " && edgeraft service add hub")
+	pair[1].says("edgeraft service add hub", "not ready", "the user hub", "/etc/hub.env", "/opt/hub")
+	pair[1].says(complete)
+	s.holder("hub", pair...)
+	s.on(pair, "edgeraft service remove hub")
+}
+
+// otherConfiguration also shows that stock packages make no difference, and that an equal standby goes first.
+func (s *site) otherConfiguration() {
+	one, two, three := s.machines[0], s.machines[1], s.machines[2]
+	const more = "echo 'listener 1885' >/etc/mosquitto/conf.d/more.conf"
+	one.says("edgeraft service add mosquitto --prefer device-1")
+	s.on(s.machines[1:], "edgeraft service add mosquitto")
+	two.soon("edgeraft status", "Everything is fine.")
+	one.says(more + " && systemctl restart mosquitto")
+	two.soon("edgeraft why; true", "No standby would run mosquitto as it runs now")
+	two.says("edgeraft service status mosquitto", "device-2: ready, but goes last: it lacks /etc/mosquitto/conf.d/more.conf, which device-1 has")
+	three.says(more)
+	two.soon("edgeraft status", "Everything is fine.")
+	one.says("edgeraft service move mosquitto", "to device-3")
+	one.says("edgeraft service stop mosquitto")
+	s.onAll("edgeraft service remove mosquitto")
+}
+
+func (s *site) olderProgram() {
+	one, two, three := s.machines[0], s.machines[1], s.machines[2]
+	for _, m := range s.machines {
+		m.write("/root/diary", diaryPackage)
+	}
+	s.onAll("sh /root/diary 7")
+	one.says("systemctl start diary && edgeraft service add diary --data /var/lib/diary --ttl 6s")
+	s.on(s.machines[1:], "edgeraft service add diary")
+	one.says("sh /root/diary 10 && systemctl restart diary")
+	for _, m := range s.machines[1:] {
+		two.soon("edgeraft service status diary | grep "+m.name(), "it has an older diary (7) than device-1 (10)")
+	}
+	two.soon("edgeraft why; true", "No standby would run diary as it runs now")
+	s.awaitCopies("diary")
+	s.cutPower(one)
+	two.soon("edgeraft service status diary | grep 'it failed here'", "it has an older diary (7) than device-1 (10)")
+	s.on([]*machine{two, three}, "sh /root/diary 10")
+	s.holder("diary", two, three)
+}
