@@ -132,11 +132,11 @@ func TestPolicyOfAUnit(t *testing.T) {
 		restarts bool
 		delay    time.Duration
 	}{
-		{[]string{"[Service]\nExecStart=a"}, false, defaultRestartSec},
+		{[]string{"[Service]\nExecStart=a"}, false, defaultDelay},
 		{[]string{"[Service]\r\n Restart = on-failure\r\nRestartSec=2.5\r\n"}, true, 2500 * time.Millisecond},
 		{[]string{"[Service]\nRestart=always\nRestartSec=1min 5sec", "[Service]\nRestart=no"}, false, 65 * time.Second},
 		{[]string{"[Service]\nRestartSec=500ms", "[Service]\nRestartSec=soon"}, false, 500 * time.Millisecond},
-		{[]string{"[Service]\n#Restart=always\n[X-Other]\nRestart=always"}, false, defaultRestartSec},
+		{[]string{"[Service]\n#Restart=always\n[X-Other]\nRestart=always"}, false, defaultDelay},
 	} {
 		if got := parsePolicy(c.files); got != (service.RestartPolicy{Restarts: c.restarts, Delay: c.delay}) {
 			t.Errorf("%q: %+v", c.files, got)

@@ -12,8 +12,8 @@ import (
 
 const (
 	maxUnitFileBytes = 1 << 20
-	// defaultRestartSec is systemd's default of RestartSec=.
-	defaultRestartSec = 100 * time.Millisecond
+	// defaultDelay is systemd's default of RestartSec=.
+	defaultDelay = 100 * time.Millisecond
 )
 
 // policy returns the unit's own Restart= and RestartSec=. systemd tells only the values of the gate's
@@ -32,7 +32,7 @@ func (u *Unit) policy(ctx context.Context, s state) service.RestartPolicy {
 
 // parsePolicy reads unit files, of which a later one overrides an earlier one.
 func parsePolicy(texts []string) service.RestartPolicy {
-	policy := service.RestartPolicy{Delay: defaultRestartSec}
+	policy := service.RestartPolicy{Delay: defaultDelay}
 	for _, text := range texts {
 		var section string
 		for line := range strings.Lines(text) {
