@@ -82,9 +82,9 @@ func TestStopByEdgeraftIsNoWishOfAPerson(t *testing.T) {
 	if err := (&Unit{Manager: m, Name: "broker.service"}).Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	f.unit("broker.service").JobType = "stop"
+	f.unit("broker.service").Job = 7
 	expect("while the broker stops", service.Changing)
-	f.unit("broker.service").JobType = ""
+	f.unit("broker.service").Job = 0
 	if err := changes.Hold(t.Context(), func() error {
 		expect("during service add", service.Changing)
 		return nil
@@ -100,7 +100,9 @@ func TestStopByEdgeraftIsNoWishOfAPerson(t *testing.T) {
 	expect("after a stop by a person", service.Halted)
 	f.unit("bridge.service").properties["BindsTo"] = []string{"broker.service"}
 	f.unit("broker.service").become("activating/auto-restart")
-	expect("after a crash of a unit to which it is bound", service.Interrupted)
+	expect("after a crash of a unit to which it is bound", service.Changing)
+	f.unit("broker.service").become("active/running")
+	expect("after the restart of that unit", service.Interrupted)
 }
 
 func TestRestartThatSystemdSkipsIsAFailure(t *testing.T) {

@@ -91,8 +91,11 @@ func (u *Unit) interruption(ctx context.Context, s state) (interrupted, blocked 
 			continue
 		}
 		needed, _ := u.Manager.state(ctx, name) // after an error, the mark alone decides
-		interrupted = interrupted || (needed.crashed() && slices.Contains(bound, name))
-		blocked = blocked || needed.JobType == "stop"
+		if !interrupted && needed.crashed() && slices.Contains(bound, name) {
+			interrupted = true
+			markOf(u.Name).set() // the reason outlasts the restart of that unit
+		}
+		blocked = blocked || needed.crashed() || needed.Job != 0
 	}
 	// `service add` stops a unit before that has its gate, and a start of this one would bring it back.
 	return interrupted, interrupted && (blocked || changes.Held())

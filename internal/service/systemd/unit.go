@@ -57,11 +57,17 @@ func (u *Unit) start(ctx context.Context, method string) error {
 
 func (u *Unit) enqueue(ctx context.Context, method string) error {
 	u.resetFailed(ctx)
+	// A mark that is set after this moment is for the next stop.
+	mark := markOf(u.Name)
+	marked := mark.isSet()
+	mark.clear()
 	// The mode "fail" cancels no stop that a person or a shutdown has queued.
 	if err := u.Manager.call(ctx, method, u.Name, "fail").Err; err != nil {
+		if marked {
+			mark.set()
+		}
 		return fmt.Errorf("start %s: %w", u.Name, err)
 	}
-	markOf(u.Name).clear()
 	return nil
 }
 
