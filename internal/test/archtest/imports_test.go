@@ -80,6 +80,7 @@ var mayImport = map[string]row{
 	"internal/service/catalog":    {ours: []string{"app", "app/api", "app/lock", "internal/service", "raft"}},
 	"internal/service/compose":    {ours: []string{"app/api", "internal/service", "internal/service/conffile", "internal/service/profile", "internal/sys/command", "internal/sys/proctree", "internal/sys/smallfile"}},
 	"internal/service/conffile":   {ours: []string{"internal/data/replica/tree", "internal/service/profile", "internal/sys/smallfile"}},
+	"internal/sys/mounts":         {},
 	"internal/service/places":     {ours: []string{"internal/service", "internal/sys/dpkg", "internal/sys/format", "internal/sys/mounts", "internal/sys/smallfile"}},
 	"internal/service/control":    {ours: []string{"app/api", "app/client", "internal/service"}},
 	"internal/service/fence":      {ours: []string{"app/client/held", "internal/service", "raft"}, modules: []string{"golang.org/x/sys"}},
@@ -130,7 +131,7 @@ var mayImport = map[string]row{
 	"internal/data/replica/store":    {ours: []string{"internal/data/replica/takeover", "internal/data/replica/tree", "internal/data/sqlite", "internal/sys/filelock", "internal/sys/format", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},
 	"internal/data/replica/stream":   {ours: []string{"internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/takeover", "internal/data/replica/tree"}},
 	"internal/data/replica/takeover": {ours: []string{"app/api"}},
-	"internal/data/replica/tree":     {ours: []string{"internal/data/sqlite", "internal/sys/format"}, modules: []string{"github.com/dchest/siphash", "golang.org/x/sys"}},
+	"internal/data/replica/tree":     {ours: []string{"internal/data/sqlite", "internal/sys/format", "internal/sys/mounts"}, modules: []string{"github.com/dchest/siphash", "golang.org/x/sys"}},
 	"internal/data/sqlite":           {modules: []string{"golang.org/x/sys"}},
 }
 
