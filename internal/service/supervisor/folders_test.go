@@ -12,11 +12,11 @@ import (
 func TestWarningOfLostData(t *testing.T) {
 	lost := []places.Decision{
 		{Verdict: places.Take, Place: places.Place{Path: "/srv/a", Content: places.Content{Newest: "/srv/a/db"}}},
-		{Verdict: places.Strands, Why: "it lies in the container", Place: places.Place{Target: "/app/db", Content: places.Content{Newest: "/app/db"}}},
+		{Verdict: places.Strands, Why: "its volume has no name", Place: places.Place{Target: "/app/db", Content: places.Content{Newest: "/d/volumes/3f/_data/x"}}},
 	}
 	for meant, want := range map[string]string{
 		"/srv/ab":        "--data /srv/a   or, if that is meant: --accept /srv/a",
-		"/srv":           "it lies in the container sudo edgeraft service add hub --accept /app/db",
+		"/srv":           "its volume has no name sudo edgeraft service add hub --accept /app/db",
 		"/srv/a/db /app": "[]",
 	} {
 		if got := fmt.Sprint(lostData(service.Spec{Name: "hub", Meant: strings.Fields(meant)}, lost)); !strings.Contains(got, want) {
