@@ -72,7 +72,7 @@ func launchOf(spec service.Spec, all []container) (api.ComposeProject, error) {
 		model := made[0]
 		for _, c := range made {
 			if a, b := c.Labels[labelProject], model.Labels[labelProject]; a != b {
-				return l, fmt.Errorf("the projects %s and %s both come from %s; to name the one that is to fail over, type: sudo %s=%[1]s edgeraft service add ...",
+				return l, fmt.Errorf("the projects %s and %s both come from %s; to name the one that is to fail over, type: sudo %s=%[1]s edgeraft service add NAME --compose FILE",
 					a, b, spec.Compose, nameVariable)
 			}
 			if len(c.files()) > len(model.files()) { // a further file may have changed only some containers
