@@ -43,7 +43,8 @@ func TestWrongFirstDevice(t *testing.T) {
 	kitchen.says(`seq 2000 | sed 's/.*/set key& value&/' | redis-cli >/dev/null`)
 
 	s.step("the question", func() {
-		attic.says(add+" --ip 10.77.0.12 --data auto --max-loss 10s", "runs here")
+		attic.refuses(add+" --data auto", "has found no file in /var/lib/redis")
+		attic.says(add+" --ip 10.77.0.12 --data /var/lib/redis --max-loss 10s", "runs here")
 		cellar.says(add, "ready standby")
 		out, err := kitchen.sh(add)
 		if t.Log(out); err == nil || strings.Count(out, "last changed") != 2 || !strings.Contains(out, add+" --if-more-data own") {
