@@ -41,7 +41,9 @@ func (inv *invocation) checkFolders(folders []string) error {
 		}
 		err := service.CheckOwnFolders(folder, inv.agentFolders()...)
 		parent, base := filepath.Split(folder)
-		if err == nil && service.Missing([]string{folder + "/.edgeraft"}) != nil && service.Missing([]string{parent + "." + base + ".edgeraft"}) != nil {
+		copied := service.Missing([]string{folder + "/.edgeraft"}) == nil || service.Missing([]string{parent + "." + base + ".edgeraft"}) == nil
+		// A reboot wipes the signs of a copy in /run.
+		if err == nil && !copied && !service.Within(parent, "/run") {
 			err = service.CheckSystemFolders(folder)
 		}
 		if err != nil && name != "" {

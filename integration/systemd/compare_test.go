@@ -18,7 +18,7 @@ services:
     volumes: ["~/notes-data:/notes", "$PWD/site:/site", "${PHOTOS}:/photos", "./app.conf:/etc/app.conf:ro", "store:/store"]
     environment: {PRICE: "5$$", MODE: "${MODE:-calm}"}
     secrets: [word]
-  tool: {<<: *part, profiles: [tools]}
+  tool: {<<: *part, profiles: [tools], hostname: "${HOST:-tool}"}
   unused: {<<: *part, profiles: [never]}
 volumes: {store: }
 secrets: {word: {environment: WORD}}
@@ -41,6 +41,20 @@ func TestProjectsAreAdopted(t *testing.T) {
 	s.step("a project as its owner started it", s.adoptNotes)
 	s.step("standbys of that project", s.standbysOfNotes)
 	s.step("a change that fails", s.undoNotes)
+	s.step("a container in the network of another", s.sharedNetwork)
+}
+
+func (s *site) sharedNetwork() {
+	m := s.machines[2]
+	m.write("/srv/vpn/compose.yaml", `services:
+  vpn: {image: lab/busybox, command: sleep 100000, stop_signal: SIGKILL, ports: ["8081:80"]}
+  web: {image: lab/busybox, command: httpd -f -h /www, stop_signal: SIGKILL, network_mode: "service:vpn"}
+`)
+	m.refuses("cd /srv/vpn && docker compose up -d vpn && edgeraft service add vpn --compose .", "would start web")
+	m.says("cd /srv/vpn && docker compose up -d && edgeraft service add vpn --compose .")
+	m.says("kill -KILL $(docker inspect -f '{{.State.Pid}}' vpn-vpn-1)")
+	m.soon("journalctl --unit edgeraft-service@vpn", "it starts again")
+	m.soon("curl -fsS http://localhost:8081/", "hello")
 }
 
 func (s *site) twoFiles() {
@@ -67,12 +81,16 @@ func (s *site) adoptNotes() {
 	}
 	s.onAll("chown -R pi /home/pi")
 	m := s.machines[0]
+	const up = "docker compose -p shop --profile tools up -d"
 	const asPi, add = "cd /home/pi/notes && runuser -u pi -- ", "sudo edgeraft service add notes --compose . --data auto"
-	m.says("echo 1 >/home/pi/notes/app.conf && " + asPi + "env MODE=wild docker compose -p shop --profile tools up -d")
+	m.says("echo 1 >/home/pi/notes/app.conf && " + asPi + "env MODE=wild " + up)
 	m.says("docker exec shop-app-1 sh -c 'for d in notes site photos store; do echo $d >/$d/file; done'")
 	m.refuses(asPi+add, "the variable MODE of app would change")
 	m.refuses("echo 'MODE=${UNSET}wild' >>/home/pi/notes/.env && "+asPi+add, "variables that are not set: UNSET")
 	s.onAll("echo MODE=wild >>/home/pi/notes/.env && sed -i /UNSET/d /home/pi/notes/.env")
+	m.refuses("docker exec shop-tool-1 sh -c 'mkdir /config; echo 1 >/config/settings' && "+asPi+add, "/config/settings in the container tool")
+	m.refuses("docker exec shop-tool-1 rm -r /config && "+asPi+"env HOST=other "+up+" && "+asPi+add, "the container shop-tool-1 has other options")
+	m.says(asPi + up)
 	m.says(asPi+add, "--project-name shop --profile tools", "are /home/pi", "runs here")
 	m.says("docker exec shop-app-1 cat /notes/file /site/file /photos/file /store/file /run/secrets/word", "notes\nsite\nphotos\nstore\nse$cret")
 	if got := m.says("docker ps --format '{{.Names}}' | sort | xargs"); got != "shop-app-1 shop-tool-1" {

@@ -22,6 +22,8 @@ type Trace struct {
 	// Of a container.
 	DockerRoot string
 	Volumes    []Volume
+	// Added has the paths that a container made without edgeraft has added to its image.
+	Added []string
 }
 
 // Volume is a volume or a bind mount of a container.

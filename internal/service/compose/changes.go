@@ -4,7 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
+	"time"
 
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
 )
 
@@ -16,10 +20,13 @@ type Changes struct {
 	Remounts profile.Differences
 	// Outsiders has the running containers that belong to the files or to the project, and not to both.
 	Outsiders profile.Differences
+	// Outdated is for the result of the function Outdated.
+	Outdated []string
 	// Remade has the names of the containers that are made anew.
 	Remade []string
-	// Running has the parts that run without edgeraft, and Idle the others.
-	Running, Idle []string
+	// Running has the parts that run without edgeraft, Idle those whose containers do not run, and Absent
+	// those without a container.
+	Running, Idle, Absent []string
 }
 
 // Changes compares the files of a project with its containers.
@@ -50,6 +57,7 @@ func (p *Project) compare(ctx context.Context, name string, all []container, cha
 	}
 	would.Program = profile.Program{Name: p.reference(name), Digest: installed.ID}
 	running := 0
+	exists := false
 	for _, c := range all {
 		if c.Labels[labelPart] != name {
 			continue
@@ -60,6 +68,7 @@ func (p *Project) compare(ctx context.Context, name string, all []container, cha
 		} else if err != nil {
 			return err
 		}
+		exists = true
 		is := describeRunning(c, d, installed.Config, file)
 		switch {
 		case !p.stray(c):
@@ -77,12 +86,32 @@ func (p *Project) compare(ctx context.Context, name string, all []container, cha
 	if running > file.replicas() {
 		changes.Unknown = append(changes.Unknown, profile.Difference{Text: fmt.Sprintf("%s has %d containers, and would have %d", name, running, file.replicas())})
 	}
-	if running > 0 {
+	switch {
+	case running > 0:
 		changes.Running = append(changes.Running, name)
-	} else if file.replicas() > 0 {
+	case exists:
 		changes.Idle = append(changes.Idle, name)
+	case file.replicas() > 0:
+		changes.Absent = append(changes.Absent, name)
 	}
 	return nil
+}
+
+// recreated matches a line of the progress of Compose.
+var recreated = regexp.MustCompile(`Container "?([\w.-]+)"?\s+Recreate\b`)
+
+// Outdated returns the containers of these parts that Compose itself would make anew from the files. It knows
+// every option, but does not tell which one differs. Before version 2.18 it cannot be asked.
+func Outdated(ctx context.Context, spec service.Spec, parts []string) (names []string) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	args := append([]string{"--ansi", "never", "--dry-run", "up", "--no-start", "--no-deps", "--no-build", "--pull", "never", "--"}, parts...)
+	output, progress, _ := original(ctx, spec, nil, args...)
+	for _, match := range recreated.FindAllSubmatch(append(output, progress...), -1) {
+		names = append(names, string(match[1]))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 func (p part) replicas() int {

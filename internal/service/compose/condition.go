@@ -76,7 +76,7 @@ func (p *Project) judge(all []sighting) (conditions []service.Condition) {
 		conditions = append(conditions, service.Condition{
 			Part: s.ID, Phase: phase, Detail: "the container " + s.Labels[labelPart] + " " + words,
 			Clean: s.exited() && s.details.State.ExitCode == 0, Policy: s.policy(),
-			Restart:   func(ctx context.Context) error { return p.restart(ctx, s.container) },
+			Restart:   func(ctx context.Context) error { return p.restartWithGuests(ctx, s.container, all) },
 			LastWords: s.container.lastWords,
 		})
 	}

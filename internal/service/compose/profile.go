@@ -92,18 +92,15 @@ func (p *Project) addFiles(part *profile.Part, files *conffile.Reader) {
 }
 
 func bindMount(source, target string, readOnly bool) profile.Mount {
-	m := profile.Mount{Source: filepath.Clean(source), Target: filepath.Clean(target), ReadOnly: readOnly, Content: profile.Special}
-	if !conffile.OfDevice(m.Source) { // the target of /etc/localtime says nothing of the service
-		m.Source = conffile.Resolve(m.Source)
-		m.Content = conffile.Content(m.Source)
-	}
+	m := profile.Mount{Target: filepath.Clean(target), ReadOnly: readOnly}
+	m.Source, m.Content = conffile.Look(filepath.Clean(source))
 	return m
 }
 
 func volumeMount(name, folder, target string, readOnly bool) profile.Mount {
 	m := profile.Mount{Volume: name, Target: filepath.Clean(target), ReadOnly: readOnly, Content: profile.Folder}
 	if folder != "" {
-		m.Source = conffile.Resolve(folder)
+		m.Source, _ = conffile.Look(folder)
 	}
 	return m
 }

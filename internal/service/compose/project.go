@@ -3,6 +3,7 @@ package compose
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -95,6 +96,17 @@ func (s sighting) mayComeUp(began time.Time) bool {
 }
 
 func (s sighting) healthy() bool { return s.details.State.Health.Status == "healthy" }
+
+// restartWithGuests also restarts the containers that use the network of this one, which ends with it.
+func (p *Project) restartWithGuests(ctx context.Context, c container, all []sighting) error {
+	errs := []error{p.restart(ctx, c)}
+	for _, s := range all {
+		if s.alive() && p.config.Services[s.Labels[labelPart]].NetworkMode == "service:"+c.Labels[labelPart] {
+			errs = append(errs, p.restart(ctx, s.container))
+		}
+	}
+	return errors.Join(errs...)
+}
 
 // restart starts one container again, whether it runs or not.
 func (p *Project) restart(ctx context.Context, c container) error {

@@ -68,11 +68,29 @@ func (p *Project) traces(ctx context.Context, all []container, dockerRoot string
 			// The processes of `docker exec` are no descendants, and do not count.
 			if found, err := c.details(ctx); err == nil && found.State.Pid > 0 {
 				t.Processes = append(append(t.Processes, found.State.Pid), proctree.Descendants(found.State.Pid)...)
+				if p.stray(c) && t.Added == nil {
+					t.Added = c.added(ctx)
+				}
 			}
 		}
 		traces = append(traces, t)
 	}
 	return traces
+}
+
+// added returns the paths that `docker diff` marks with A, and none if dockerd needs too long.
+func (c container) added(ctx context.Context) (paths []string) {
+	const kindAdded = 1
+	changes, _ := get[[]struct {
+		Path string
+		Kind int
+	}](ctx, "/containers/"+c.ID+"/changes")
+	for _, change := range changes {
+		if change.Kind == kindAdded {
+			paths = append(paths, change.Path)
+		}
+	}
+	return paths
 }
 
 // declaredVolumes returns the volumes and bind mounts that the file gives to a part.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/sys/mounts"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -74,13 +75,35 @@ func Resolve(path string) string {
 	return path
 }
 
-// Content tells what this device has at a path without symbolic links.
-func Content(path string) profile.Content {
+// Look returns a path without symbolic links, and what this device has there. It does not touch a network
+// share, whose server may be gone.
+func Look(path string) (string, profile.Content) {
+	// The target of /etc/localtime says nothing of a service. Docker's folder may lead to another disk.
+	if OfDevice(path) && !tree.Contains("/var/lib/docker", path) {
+		return path, profile.Special
+	}
+	text, _ := os.ReadFile("/proc/self/mountinfo") // without it, all is local
+	fstab, _ := os.ReadFile("/etc/fstab")
+	return look(path, mounts.Parse(string(text)), string(fstab))
+}
+
+func look(path string, table mounts.Table, fstab string) (string, profile.Content) {
+	shared := func() bool {
+		m := table.Of(path)
+		return m.Network() || (m.Type == "autofs" && table.WithPlanned(fstab).Of(path).Network())
+	}
+	if !shared() {
+		path = Resolve(path)
+	}
+	if shared() {
+		return path, profile.Share
+	}
+	return path, content(path)
+}
+
+func content(path string) profile.Content {
 	if OfDevice(path) {
 		return profile.Special
-	}
-	if tree.CheckFileSystem(path) != nil {
-		return profile.Share
 	}
 	switch info, err := os.Stat(path); {
 	case err != nil:

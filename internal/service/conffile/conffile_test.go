@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/sys/mounts"
 )
 
 // folder returns a folder with these files, which does not count as one of the system.
@@ -89,11 +90,20 @@ func TestContent(t *testing.T) {
 		dir + "/link": profile.Folder, dir + "/link/file": profile.File, dir + "/link/none": profile.Nothing,
 		t.TempDir(): profile.EmptyFolder, "/dev/null": profile.Special,
 	} {
-		if got := Content(Resolve(path)); got != want {
+		if _, got := Look(path); got != want {
 			t.Errorf("%s is %q, want %q", path, got, want)
 		}
 	}
 	if got := Resolve(dir + "/link/none/deep"); got != dir+"/full/none/deep" {
 		t.Error(got)
+	}
+}
+
+func TestShareCountsOnlyWhereItCanBeMounted(t *testing.T) {
+	const root, fstab = "1 0 8:1 / / rw - ext4 /dev/sda rw\n", "nas:/a /mnt/no/nas nfs defaults\n"
+	for kind, want := range map[string]profile.Content{"nfs4": profile.Share, "autofs": profile.Share, "ext4": profile.Nothing} {
+		if _, got := look("/mnt/no/nas/movies", mounts.Parse(root+"2 1 0:9 / /mnt/no/nas rw - "+kind+" x rw\n"), fstab); got != want {
+			t.Errorf("%s: %q", kind, got)
+		}
 	}
 }

@@ -99,6 +99,9 @@ func TestChangesOfAProject(t *testing.T) {
 		"an unknown container":       {changes: compose.Changes{Unknown: other}, named: true, refusal: "cd /srv/a && sudo docker compose --file a.yml up -d"},
 		"other data on the holder":   {changes: compose.Changes{Remounts: other}, holds: true, refusal: "add: --compose /srv/a/a.yml"},
 		"other data, confirmed":      {changes: compose.Changes{Remounts: other}, holds: true, named: true},
+		"other options":              {changes: compose.Changes{Outdated: []string{"a-web-1"}}, refusal: "add --accept a-web-1"},
+		"a part that never ran":      {changes: compose.Changes{Running: []string{"web"}, Absent: []string{"reset"}}, named: true, refusal: "would start reset"},
+		"a new project":              {changes: compose.Changes{Absent: []string{"web"}}, named: true},
 		"a repair on a standby":      {changes: compose.Changes{Remounts: other}},
 		"another file on the holder": {changes: compose.Changes{Remounts: profile.Differences{{Text: "conf"}}}, holds: true},
 	} {
@@ -116,7 +119,7 @@ func TestChangesOfAProject(t *testing.T) {
 func TestContainerWithDataInItselfIsNotRemade(t *testing.T) {
 	d := &draft{project: compose.Changes{Running: []string{"app"}}}
 	d.observed = []places.Part{{Name: "app", Container: true, Places: []places.Place{{Kind: places.Layer, Target: "/app/db.sqlite"}}}}
-	if err := d.lookAtLayers(); err == nil || !strings.Contains(err.Error(), "--accept /app/db.sqlite") {
+	if err := d.lookAtLayers(); err == nil || !strings.Contains(err.Error(), "--accept /app") {
 		t.Error(err)
 	}
 	if d.Spec.Meant = []string{"/app"}; d.lookAtLayers() != nil {

@@ -3,6 +3,7 @@ package install
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -60,6 +61,9 @@ func (d *draft) lookAtProject(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if len(changes.Running) > 0 && len(changes.Unknown) == 0 {
+		changes.Outdated = compose.Outdated(ctx, d.Spec, changes.Running)
+	}
 	return d.weigh(changes)
 }
 
@@ -71,6 +75,14 @@ func (d *draft) weigh(changes compose.Changes) error {
 	if len(changes.Unknown) > 0 {
 		return fmt.Errorf("the containers are not what %s describes: %s. Write the variables of your shell into .env. If the files are right, first type: %s",
 			d.Spec.Compose, changes.Unknown.Summary(), composeCommand(d.Spec, "up -d"))
+	}
+	if name, ok := d.unmeant(changes.Outdated); ok {
+		return fmt.Errorf("the container %s has other options than %s gives it now. Write the variables of your shell into .env. If the files are right, add --accept %[1]s, or first type: %[3]s",
+			name, d.Spec.Compose, composeCommand(d.Spec, "up -d"))
+	}
+	if name, ok := d.unmeant(changes.Absent); ok && len(changes.Running) > 0 && d.namesCompose {
+		return fmt.Errorf("the service would start %s, which %s describes and which has never run here. To leave it out, give it `profiles: [manual]`; to start it, add: --accept %[1]s",
+			name, d.Spec.Compose)
 	}
 	lost, _ := changes.Remounts.Split()
 	if len(lost) > 0 && d.holds() && !d.namesCompose {
@@ -92,19 +104,35 @@ func (d *draft) weigh(changes compose.Changes) error {
 	return nil
 }
 
-// lookAtLayers refuses to make a container anew that keeps data outside of its volumes.
-func (d *draft) lookAtLayers() error {
-	if len(d.project.Running) == 0 {
-		return nil
-	}
-	for _, c := range places.Decide(d.observed, d.Spec) {
-		meant := slices.ContainsFunc(d.Spec.Meant, func(path string) bool { return service.Within(c.Target, path) })
-		if c.Kind == places.Layer && !meant {
-			return fmt.Errorf("%s writes to %s outside of its volumes. The container must be made anew, which deletes that file. "+
-				"Copy it out with `docker cp`, and give its folder a volume; if it can go, add: --accept %s", c.Part, c.Target, format.Word(c.Target))
+// unmeant returns the first of these names that no person has accepted.
+func (d *draft) unmeant(names []string) (string, bool) {
+	for _, name := range names {
+		if !slices.Contains(d.Spec.Meant, name) {
+			return name, true
 		}
 	}
-	return nil
+	return "", false
+}
+
+// lookAtLayers refuses to make a container anew that keeps data outside of its volumes.
+func (d *draft) lookAtLayers() error {
+	var files, accept []string
+	for _, c := range places.Decide(d.observed, d.Spec) {
+		meant := slices.ContainsFunc(d.Spec.Meant, func(path string) bool { return service.Within(c.Target, path) })
+		if c.Kind != places.Layer || meant || len(d.project.Running) == 0 {
+			continue
+		}
+		files = append(files, c.Target+" in "+c.Part)
+		accept = append(accept, "--accept", c.Target)
+		if dir := filepath.Dir(c.Target); dir != "/" {
+			accept[len(accept)-1] = dir
+		}
+	}
+	if len(files) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the containers must be made anew, which deletes files outside of their volumes, such as %s. "+
+		"Copy them out with `docker cp`, and give their folder a volume; if they can go, add: %s", strings.Join(files, ", "), format.Words(accept))
 }
 
 // composeCommand returns the command line with which the owner of the project runs Compose on it.

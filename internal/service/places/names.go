@@ -14,6 +14,8 @@ var (
 	scratchTrees = strings.Fields("/tmp /var/tmp /var/log /var/cache /var/lock /var/backups /dev/shm /run")
 	// softwareTrees have what a package or a person installs on each device.
 	softwareTrees = strings.Fields("/etc /usr")
+	// imageTrees are where the start scripts of containers put settings, links and software.
+	imageTrees = strings.Fields("/etc /bin /sbin /lib /lib64 /usr/bin /usr/sbin /usr/lib /usr/local/bin /usr/local/lib /usr/local/etc /var/run /var/lib/apt /var/lib/dpkg /var/lib/nginx /root/.npm /dev")
 	// shelves have one folder for each program.
 	shelves = strings.Fields("/var/lib/private /var/lib /var/opt /var/spool /var/cache /var /etc /opt /srv /usr/local/etc /usr/local/var /usr/local/share /usr/local /usr/share")
 	// homeShelves are the shelves within a home.

@@ -17,6 +17,8 @@ const (
 	quickEntries    = 1_000
 	// maxPlaces is the number of places of one unit.
 	maxPlaces = 128
+	// maxLayerPlaces is the number of folders in one container that are named.
+	maxLayerPlaces = 8
 )
 
 // Observer looks at a device. It needs root's rights, and belongs to one goroutine.
@@ -106,20 +108,38 @@ func (l *look) ofContainer(t service.Trace, open []written) (all []Place) {
 		p.ReadOnly = p.ReadOnly && path.Base(p.Path) != "docker.sock"
 		all = append(all, p)
 	}
-	seen := map[string]bool{}
-	for _, file := range open {
+	var seen []string
+	for _, file := range slices.Concat(open, addedFiles(t)) {
 		folder := path.Dir(file.inner)
-		if !file.layer || seen[folder] || transientTarget(file.inner) || l.excluded(file.inner, "/") {
+		if folder == "/" {
+			folder = file.inner
+		}
+		if !file.layer || len(seen) == maxLayerPlaces || within(file.inner, seen) || transientTarget(file.inner) || l.excluded(file.inner, "/") {
 			continue
 		}
 		if info := l.stat(file.path); info != nil && info.Mode().IsRegular() && info.Size() > 0 {
-			seen[folder] = true
+			seen = append(seen, folder)
 			p := Place{Target: file.inner, Clues: Open, Kind: Layer}
 			p.add(file.inner, info)
 			all = append(all, p)
 		}
 	}
 	return all
+}
+
+// addedFiles returns what a container has written into itself, without that which its start scripts make
+// again, and without the points of its mounts.
+func addedFiles(t service.Trace) (files []written) {
+	var mounted []string
+	for _, v := range t.Volumes {
+		mounted = append(mounted, v.Target)
+	}
+	for _, inner := range t.Added {
+		if len(t.Processes) > 0 && !within(inner, mounted) && !within(inner, imageTrees) {
+			files = append(files, written{path: procDir(t.Processes[0]) + "/root" + inner, inner: inner, layer: true})
+		}
+	}
+	return files
 }
 
 // fill adds what the disk tells about a place.
