@@ -10,10 +10,11 @@ import (
 )
 
 // mediaFile mounts a shared folder, a library, folders of the device, and two folders with data.
+// Once /config/late exists, it also writes into the container.
 const mediaFile = `services:
   app:
     image: lab/busybox
-    command: [sh, -c, 'mkdir -p /app; exec 5>>/app/db; while sleep 1; do echo row >&5; done']
+    command: [sh, -c, 'until [ -e /config/late ]; do sleep 1; done; mkdir -p /app; exec 5>>/app/db; while sleep 1; do echo row >&5; done']
     stop_signal: SIGKILL
     volumes: [data:/data, /usr/local/shop:/config, /mnt/nas/movies:/movies, /srv/music:/music,
       /var/lib/docker/volumes:/v, /var/log:/logs, /var/run/docker.sock:/var/run/docker.sock]
@@ -91,6 +92,7 @@ func TestAutoData(t *testing.T) {
 			"/srv/music stays behind, because it is a media library",
 			"/var/lib/docker/volumes stays behind", "/var/log stays behind", "Docker's socket")
 		first.says("echo yes | script --quiet --return --command '"+add+"--data auto' /dev/null", "Shall each standby keep a copy?", "has chosen /srv/music")
+		first.says("touch /usr/local/shop/late")
 	})
 	s.step("a folder that both devices mount", func() {
 		first.says("edgeraft service add nginx --data /mnt/nas/movies", "runs here")
