@@ -62,6 +62,7 @@ type Comms struct {
 	addressed *link
 	received  chan raft.Message
 	stats     counters
+	began     time.Time
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -101,7 +102,7 @@ func New(cfg Config) (*Comms, error) {
 		return nil, fmt.Errorf("set up the network: %w", err)
 	}
 	c := &Comms{
-		cfg: cfg, self: trust.Self(), trust: trust, logger: cfg.Logger, seeds: known,
+		cfg: cfg, self: trust.Self(), trust: trust, logger: cfg.Logger, seeds: known, began: time.Now(),
 		received:    make(chan raft.Message, maxReceived),
 		reassembler: reassembler{begun: make(chan struct{}, 1)},
 		peers:       map[raft.NodeID]*peer{},

@@ -23,7 +23,7 @@ func (c *Comms) receivePacket(l *link, packet []byte, src netip.AddrPort, now ti
 		}
 	}
 	if in.Err != nil {
-		c.countRefused(l, in.Err, src, now)
+		c.countRefused(l, in, src, now)
 		return false
 	}
 	if in.From == "" {
@@ -41,8 +41,12 @@ func (c *Comms) receivePacket(l *link, packet []byte, src netip.AddrPort, now ti
 	return true
 }
 
+// learnMembersFor is the time after the start in which a device may take a member for a stranger.
+const learnMembersFor = 30 * time.Second
+
 // countRefused counts a refused packet, and logs a warning if a stranger sent it.
-func (c *Comms) countRefused(l *link, err error, src netip.AddrPort, now time.Time) {
+func (c *Comms) countRefused(l *link, in seal.Received, src netip.AddrPort, now time.Time) {
+	err := in.Err
 	var refusal *seal.Refusal
 	if !errors.As(err, &refusal) {
 		refusal = seal.ErrAuth
@@ -54,6 +58,10 @@ func (c *Comms) countRefused(l *link, err error, src netip.AddrPort, now time.Ti
 	from := l.Name()
 	if src.IsValid() {
 		from = src.String()
+	}
+	// A device that has just started may not know its members yet. Its reply asks for their proof.
+	if len(in.Replies) > 0 && now.Sub(c.began) < learnMembersFor {
+		return
 	}
 	c.stats.recordStranger(from, err, now)
 	if c.stats.mayLog(logStranger, now) {
