@@ -140,11 +140,14 @@ func TestUnitsAreCompared(t *testing.T) {
 func (s *site) escapes() {
 	m := s.machines[0]
 	for name, text := range map[string]string{
-		"kiosk.service": "[Service]\nUser=pi\nPAMName=login\nExecStart=/bin/sh -c 'sleep 100000 & wait'\n",
-		"old.service":   "[Service]\nType=forking\nExecStart=/usr/bin/su - pi -c 'setsid -f sleep 100000'\n",
-		"scope.service": "[Service]\nExecStart=/bin/sh -c 'systemd-run --scope --unit=away sleep 100000 & wait'\n",
-		"web.service":   "[Unit]\nRequires=web.socket\n[Service]\nExecStart=/bin/sleep 100000\n",
-		"web.socket":    "[Socket]\nListenStream=8099\n[Install]\nWantedBy=sockets.target\n",
+		"kiosk.service":  "[Service]\nUser=pi\nPAMName=login\nExecStart=/bin/sh -c 'sleep 100000 & wait'\n",
+		"old.service":    "[Service]\nType=forking\nExecStart=/usr/bin/su - pi -c 'setsid -f sleep 100000'\n",
+		"scope.service":  "[Service]\nExecStart=/bin/sh -c 'systemd-run --scope --unit=away sleep 100000 & wait'\n",
+		"web.service":    "[Unit]\nRequires=web.socket\n[Service]\nExecStart=/bin/sleep 100000\n",
+		"boss.service":   "[Unit]\nWants=worker.service\n[Service]\nExecStart=/bin/sleep 100000\n",
+		"worker.service": "[Unit]\nPartOf=boss.service\n[Service]\nExecStart=/bin/sleep 100000\n",
+		"client.service": "[Unit]\nRequires=web.service\n[Service]\nExecStart=/bin/sleep 100000\n",
+		"web.socket":     "[Socket]\nListenStream=8099\n[Install]\nWantedBy=sockets.target\n",
 	} {
 		m.write("/etc/systemd/system/"+name, text)
 	}
@@ -153,11 +156,15 @@ func (s *site) escapes() {
 	m.soon("systemctl is-active away.scope", "active")
 	for name, text := range map[string]string{
 		"kiosk": "PAMName=login", "old": "login session with su", "scope": "runs in /system.slice/away.scope",
-		"mine": "is a user unit", "web": "disable --now web.socket",
+		"mine": "is a user unit", "boss": "starts worker.service", "web": "disable --now web.socket",
 	} {
 		m.refuses("edgeraft service add "+name, text)
 	}
-	m.says("systemctl disable --now web.socket && systemctl start web && edgeraft service add web && edgeraft service remove web", "web runs here")
+	m.says("systemctl disable --now web.socket && systemctl start client && edgeraft service add web", "client.service depends on web.service", "web runs here")
+	m.soon("systemctl is-active client", "active")
+	m.says("edgeraft service restart web")
+	m.soon("systemctl is-active client", "active")
+	m.says("edgeraft service remove web && edgeraft service add boss --unit boss --unit worker && edgeraft service remove boss")
 
 	// The files of the earlier release start the installed program.
 	m.put(lab.ReleaseBinary(s.t, lab.ThirdRelease), "/root/third")

@@ -159,7 +159,7 @@ func unequal(s service.Status, text string) []found {
 		return nil
 	}
 	return []found{{
-		text: text, detail: strings.Join(lines, ". ") + ". Upgrade the standby, or copy the configuration there.",
+		text: text, detail: strings.Join(lines, ". ") + ". Upgrade an older program. Of two files, copy the right one over the other; after a failover that may be the standby's.",
 		next: "sudo edgeraft service add " + s.Name + " --accept NAME   (if the file, variable or program NAME is meant to differ)",
 	}}
 }

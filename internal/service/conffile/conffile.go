@@ -185,6 +185,7 @@ func (r *Reader) read(path string, needed bool, sum func(path string, size int64
 	}
 	known.setting.Name = path
 	known.setting.Needed = needed
+	known.setting.Modified = info.ModTime().Unix()
 	return []profile.Setting{known.setting}
 }
 

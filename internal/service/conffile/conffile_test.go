@@ -38,7 +38,7 @@ func TestOnlyTheMeaningOfATextCounts(t *testing.T) {
 	var r Reader
 	sum := func(text string) string {
 		put(t, path, text)
-		return fmt.Sprint(r.Text(path, false))
+		return r.Text(path, false)[0].Sum
 	}
 	first := sum("port 1\n  nested\n")
 	if got := sum("# why\r\nport 1 \r\n\r\n; so\r\n  nested"); got != first {

@@ -75,6 +75,9 @@ func (c Cluster) Await(ctx context.Context, name string, reached func(api.Servic
 		select {
 		case <-time.After(poll):
 		case <-ctx.Done():
+			if s.State == api.ServiceUnknown {
+				return s, fmt.Errorf("the command has ended without word from %s, and the cluster goes on with it; see: edgeraft service status %[1]s", name)
+			}
 			return s, fmt.Errorf("%s is still %s, and the cluster goes on with it; see: edgeraft service status %[1]s", name, s.State)
 		}
 	}

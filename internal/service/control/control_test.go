@@ -77,7 +77,7 @@ func TestCommands(t *testing.T) {
 		"an unknown name":         {usual, find("shop"), "error: the cluster has no service shop", "kitchen"},
 		"stop":                    {usual, Cluster.Stop, "is stopped on all devices", ""},
 		"stop, pinned":            {pinned, Cluster.Stop, "error: wiki is pinned to kitchen", "kitchen"},
-		"stop, no answer":         {silent, Cluster.Stop, "error: wiki is still unknown", "kitchen"},
+		"stop, no answer":         {silent, Cluster.Stop, "error: the command has ended without word from wiki", "kitchen"},
 		"stop, a plain lock":      {func(a *fakeAgent) { a.wiki.Spec = nil }, Cluster.Stop, "error: wiki runs under a plain lock", "kitchen"},
 		"stop, a few conflicts":   {conflicts(maxConflicts - 1), Cluster.Stop, "is stopped", ""},
 		"stop, endless conflicts": {conflicts(maxConflicts), Cluster.Stop, "error: it has changed", "kitchen"},

@@ -3,6 +3,7 @@ package install
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/service/systemd"
 	"github.com/edgeraft/edgeraft/internal/service/vip"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
@@ -40,7 +42,7 @@ func (d *Device) look(ctx context.Context, draft *draft) error {
 	if err != nil {
 		return err
 	}
-	if err := draft.lookAtProject(ctx); err != nil {
+	if err := draft.lookAtProject(ctx, d.Root); err != nil {
 		return err
 	}
 	if draft.previous == nil {
@@ -94,6 +96,16 @@ func (d *draft) lookAtUnits() error {
 		}
 		if err := u.Escape(); err != nil && !slices.Contains(d.Spec.Meant, u.Name) {
 			return err
+		}
+		for _, helper := range u.Helpers {
+			if !slices.Contains(d.Spec.Units, helper) && !slices.Contains(d.Spec.Meant, helper) {
+				return errors.New(systemd.StrayHelper(u.Name, helper))
+			}
+		}
+		for _, other := range u.Bystanders {
+			if !slices.Contains(d.Spec.Units, other) {
+				d.note("%s depends on %s, so it restarts with it, and stops when the service leaves this device. To move it along, name both with --unit.", other, u.Name)
+			}
 		}
 		if name := strings.TrimSuffix(u.Name, ".service"); name != d.Spec.Name && unit.Wrapped(name) {
 			return fmt.Errorf("%s is under a lock of its own; first type on each device: sudo edgeraft service remove %[1]s", name)

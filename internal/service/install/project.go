@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/service/places"
+	"github.com/edgeraft/edgeraft/internal/service/systemd"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -49,9 +50,12 @@ func (d *draft) sumCompose() error {
 }
 
 // lookAtProject compares the Compose files with the containers of this device.
-func (d *draft) lookAtProject(ctx context.Context) error {
+func (d *draft) lookAtProject(ctx context.Context, root service.Root) error {
 	if d.Spec.Compose == "" {
 		return nil
+	}
+	if unit := systemd.ComposeStarter(root, compose.Directory(d.Spec)); unit != "" && !slices.Contains(d.Spec.Meant, unit) {
+		return fmt.Errorf("%s starts containers from this folder at each boot, also on a standby; first type `sudo systemctl disable %[1]s`, or if they are others, add: --accept %[1]s", unit)
 	}
 	project, err := compose.New(d.Spec, d.resolved)
 	if err != nil {

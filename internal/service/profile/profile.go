@@ -81,6 +81,8 @@ type Setting struct {
 	Needed bool `json:"needed,omitempty"`
 	// Arch is the architecture of a compiled program, and otherwise "".
 	Arch string `json:"arch,omitempty"`
+	// Modified is the time of a file, in seconds since 1970. It is only shown to people.
+	Modified int64 `json:"modified,omitempty"`
 }
 
 // SettingKind tells what the name of a Setting means.

@@ -50,6 +50,7 @@ func TestStandbyAgainstHolder(t *testing.T) {
 		"an older image":    {func(_, w *Part) { w.Program = Program{Name: "nginx", Digest: "bb", Built: 60} }, Unequal, "(built 1970-01-01 00:01) than", "nginx"},
 		"another program":   {func(u, _ *Part) { u.Settings[2].Sum = "x" }, Unequal, "/opt/tool differs", "/opt/tool"},
 		"another file":      {func(u, _ *Part) { u.Settings[0].Sum = "x" }, Unequal, "/etc/redis/redis.conf differs from that on kitchen", "/etc/redis"},
+		"a newer file":      {func(u, _ *Part) { u.Settings[1].Sum = "x"; u.Settings[1].Modified = 1 }, Unequal, "on kitchen, and is newer", "/etc/redis"},
 		"a file less":       {func(u, _ *Part) { u.Settings[1] = u.Settings[0] }, Unequal, "it lacks /etc/redis/more.conf", "/etc/redis/more.conf"},
 		"a file more":       {func(u, _ *Part) { u.Settings = append(u.Settings, Setting{Name: "/etc/x"}) }, Unequal, "it has /etc/x", "/etc/x"},
 		"another variable":  {func(_, w *Part) { w.Settings[0].Sum = "x" }, Unequal, "the variable PASSWORD of web differs", "PASSWORD"},
@@ -176,10 +177,10 @@ func TestSentForm(t *testing.T) {
 	p := Profile{[]Part{{
 		Kind: Container, Name: "web", Program: Program{"nginx", "1", "aa", 2}, User: "3",
 		Mounts:   []Mount{{"/t", "/s", "v", true, Folder}},
-		Settings: []Setting{{"A", Variable, Sum("x"), true, "arm"}},
+		Settings: []Setting{{"A", Variable, Sum("x"), true, "arm", 4}},
 		Lacks:    []Lack{{}}, Processes: []Process{{}},
 	}}}
-	const want = `{"parts":[{"kind":"container","name":"web","program":{"name":"nginx","version":"1","digest":"aa","built":2},"user":"3","mounts":[{"target":"/t","source":"/s","volume":"v","read_only":true,"content":"folder"}],"settings":[{"name":"A","kind":"variable","sum":"2244a71051f2f654c326ac3f","needed":true,"arch":"arm"}]}]}`
+	const want = `{"parts":[{"kind":"container","name":"web","program":{"name":"nginx","version":"1","digest":"aa","built":2},"user":"3","mounts":[{"target":"/t","source":"/s","volume":"v","read_only":true,"content":"folder"}],"settings":[{"name":"A","kind":"variable","sum":"2244a71051f2f654c326ac3f","needed":true,"arch":"arm","modified":4}]}]}`
 	if got, err := json.Marshal(p.Keyed([]byte("key"))); err != nil || string(got) != want {
 		t.Errorf("%s, %v", got, err)
 	}

@@ -138,7 +138,10 @@ func (c *comparison) settings(ours, theirs Part, settled []string) {
 			settled = append(settled, want.Name)
 		case !ok:
 			c.found.add(Unequal, want.Name, "it lacks %s, which %s has", want.label(ours), c.holder)
-		case got.Sum != want.Sum && got.Arch == want.Arch:
+		case got.Sum == want.Sum || got.Arch != want.Arch:
+		case got.Modified > want.Modified: // as on a former holder, whose file may be the right one
+			c.found.add(Unequal, want.Name, "%s differs from that on %s, and is newer", want.label(ours), c.holder)
+		default:
 			c.found.add(Unequal, want.Name, "%s differs from that on %s", want.label(ours), c.holder)
 		}
 	}

@@ -16,14 +16,16 @@ const maxScriptBytes = 256 << 10
 
 var (
 	// docker matches commands that make a daemon start containers outside of the unit.
-	docker = regexp.MustCompile(`(^|[/\s"';&|(])(docker|docker-compose|nerdctl|podman-compose)"?\s(.*\s)?(run|up|start|restart)\b`)
-	podman = regexp.MustCompile(`(^|[/\s"';&|(])podman\s(.*\s)?(run|start|play)\s`)
+	docker = regexp.MustCompile(`(^|[/\s"';&|(])(docker|docker-compose|nerdctl|podman-compose)"?\s(.*\s)?(run|up|start|restart)\b|\bdocker[ -]compose\s(.*\s)?"?\$\{?[@*1]`)
+	// mentionsDocker also matches a command that a script puts together from variables.
+	mentionsDocker = regexp.MustCompile(`(^|[/\s"';&|(=])(docker|docker-compose|nerdctl|podman-compose)["'\s]`)
+	podman         = regexp.MustCompile(`(^|[/\s"';&|(])podman\s(.*\s)?(run|start|play)\s`)
 	// inCgroup matches the flags with which Podman keeps a container in the control group of the unit.
 	inCgroup = regexp.MustCompile(`\s--cgroups[= ](split|disabled)\s`)
 )
 
 // ErrEscapes is the refusal of a unit whose containers a kill of its slice would miss.
-var ErrEscapes = errors.New("it starts containers, which would run on after it; use: sudo edgeraft service add NAME --compose FILE")
+var ErrEscapes = errors.New("it starts containers, which would run on after it; disable it, and type: sudo edgeraft service add NAME --compose FILE")
 
 // lines returns a command, and the lines of the scripts that it names, without comments.
 func (c execCommand) lines() (all []string) {
@@ -60,3 +62,21 @@ func checkContainers(c execCommand) error {
 
 // StartsContainers reports whether a command line makes a daemon start containers.
 func StartsContainers(line string) bool { return docker.MatchString(line) }
+
+// ComposeStarter returns an enabled unit below a root folder that starts the Compose project in a folder, or "".
+func ComposeStarter(root service.Root, dir string) string {
+	links, _ := filepath.Glob(root.Path(service.UnitDir + "/*.target.wants/*.service")) // the pattern is valid
+	names := regexp.MustCompile(`[=\s"']` + regexp.QuoteMeta(dir) + `([/\s"']|$)`)
+	for _, link := range links {
+		text, _ := smallfile.Read(link, maxScriptBytes) // a link may lead nowhere
+		if !names.Match(text) {
+			continue
+		}
+		for line := range strings.Lines(string(text)) {
+			if command, ok := strings.CutPrefix(strings.TrimSpace(line), "ExecStart="); ok && checkContainers(execCommand{Args: []string{command}}) != nil {
+				return filepath.Base(link)
+			}
+		}
+	}
+	return ""
+}

@@ -68,8 +68,9 @@ func (m *Manager) related(ctx context.Context, unit string, dependencies ...stri
 	return units
 }
 
-// markDependents marks the units in these dependencies of the unit, and all that stop with them.
-func (u *Unit) markDependents(ctx context.Context, dependencies []string) {
+// markDependents marks the units in these dependencies of the unit, and all that stop with them. It
+// returns them.
+func (u *Unit) markDependents(ctx context.Context, dependencies []string) []string {
 	found := []string{u.Name}
 	for i := 0; i < min(len(found), maxDependents); i++ {
 		for _, unit := range u.Manager.related(ctx, found[i], dependencies...) {
@@ -80,6 +81,49 @@ func (u *Unit) markDependents(ctx context.Context, dependencies []string) {
 		}
 		dependencies = stopsWith
 	}
+	return found[1:]
+}
+
+func gated(unit string) bool {
+	_, err := os.Stat(service.GateDropIn(unit))
+	return err == nil
+}
+
+// bystanders returns the services among these units that run, and that no supervisor would start again.
+func (m *Manager) bystanders(ctx context.Context, units []string) (running []string) {
+	for _, name := range units {
+		if !strings.HasSuffix(name, ".service") || gated(name) || slices.Contains(running, name) {
+			continue
+		}
+		if s, err := m.state(ctx, name); err == nil && !s.down() {
+			running = append(running, name)
+		}
+	}
+	return running
+}
+
+// bystandersDir has a file for each bystander that has stopped with the unit. `service add` and the
+// supervisor share it.
+func (u *Unit) bystandersDir() string { return filepath.Join(marksDir, u.Name+".stopped") }
+
+func (u *Unit) noteBystanders(ctx context.Context, dependents []string) {
+	for _, name := range u.Manager.bystanders(ctx, dependents) {
+		_ = os.MkdirAll(u.bystandersDir(), 0o755)
+		mark(filepath.Join(u.bystandersDir(), name)).set()
+	}
+}
+
+// resumeBystanders starts them again, as `systemctl restart` of the unit would have. Their failure is not
+// that of the service.
+func (u *Unit) resumeBystanders(ctx context.Context) {
+	stopped, _ := os.ReadDir(u.bystandersDir())
+	for _, entry := range stopped {
+		if !gated(entry.Name()) {
+			markOf(entry.Name()).clear()
+			u.Manager.call(ctx, "StartUnit", entry.Name(), "fail")
+		}
+	}
+	_ = os.RemoveAll(u.bystandersDir())
 }
 
 // interruption explains a unit that is down, for the fields of a sighting with these names.

@@ -33,8 +33,10 @@ var logins = []struct {
 type fenceable struct {
 	pam   string // PAMName=
 	start []execCommand
-	group string       // its control group; "" unless it runs
-	part  profile.Part // with its processes
+	// oneshot is its type, and afterDocker is true if it waits for dockerd.
+	oneshot, afterDocker bool
+	group                string       // its control group; "" unless it runs
+	part                 profile.Part // with its processes
 }
 
 func readFenceable(p *properties, name string) fenceable {
@@ -44,6 +46,8 @@ func readFenceable(p *properties, name string) fenceable {
 		group: property[string](p, "Service", "ControlGroup"),
 		part:  profile.Part{Kind: profile.Unit, Name: name},
 	}
+	f.oneshot = property[string](p, "Service", "Type") == "oneshot"
+	f.afterDocker = f.oneshot && (pulls(p, "docker.service") || slices.Contains(property[[]string](p, "Unit", "After"), "docker.service"))
 	if main := int(property[uint32](p, "Service", "MainPID")); main != 0 && f.group != "" {
 		f.part.Processes = family(main)
 	}
@@ -86,6 +90,10 @@ func (f fenceable) escape(root string) error {
 	}
 	for _, c := range f.start {
 		lines := c.lines()
+		// No client of Docker stays behind that would give such a unit away.
+		if f.oneshot && (f.afterDocker || slices.ContainsFunc(lines, mentionsDocker.MatchString)) {
+			return fmt.Errorf("%s uses Docker, and its containers would run on after it; disable it, and use --compose. If it starts none, add: --accept %[1]s", name)
+		}
 		for _, login := range logins {
 			if slices.ContainsFunc(lines, login.command.MatchString) && opensSession(root, login.pam, maxPAMDepth) {
 				program, _, _ := strings.Cut(login.pam, "-")

@@ -32,6 +32,10 @@ type Description struct {
 	// Parts has the services for which a unit without a process stands, as postgresql.service does for
 	// its clusters.
 	Parts []string
+	// Helpers has the services that the unit starts and takes down with it. A gate does not hold them back.
+	Helpers []string
+	// Bystanders has the other running services that stop with the unit.
+	Bystanders []string
 
 	remains  bool
 	triggers []string // that would start it on a standby
@@ -61,6 +65,8 @@ func (m *Manager) Describe(ctx context.Context, name string) (Description, error
 		commands:  startCommands(p),
 		fenceable: readFenceable(p, s.Name),
 	}
+	d.Helpers = m.helpers(ctx, p)
+	d.Bystanders = m.bystanders(ctx, m.related(ctx, s.Name, stopsWith...))
 	if d.Oneshot {
 		d.Parts = slices.DeleteFunc(property[[]string](p, "Unit", "ConsistsOf"), func(part string) bool { return !strings.HasSuffix(part, ".service") })
 		slices.Sort(d.Parts)
@@ -110,6 +116,29 @@ func startCommands(p *properties) (all []execCommand) {
 	return all
 }
 
+func (m *Manager) helpers(ctx context.Context, p *properties) (all []string) {
+	for _, name := range slices.Concat(property[[]string](p, "Unit", "ConsistsOf"), property[[]string](p, "Unit", "BoundBy")) {
+		if !strings.HasSuffix(name, ".service") || !pulls(p, name) || gated(name) || slices.Contains(all, name) {
+			continue
+		}
+		// One without a process only prepares its device.
+		if s, err := m.state(ctx, name); err == nil && s.usable() == nil && property[string](m.properties(ctx, s.Path), "Service", "Type") != "oneshot" {
+			all = append(all, name)
+		}
+	}
+	return all
+}
+
+// pulls reports whether the start of a unit starts another one.
+func pulls(p *properties, other string) bool {
+	return slices.Contains(slices.Concat(property[[]string](p, "Unit", "Requires"), property[[]string](p, "Unit", "Wants"), property[[]string](p, "Unit", "BindsTo")), other)
+}
+
+// StrayHelper describes the fault that a unit of a service has a helper outside of the service.
+func StrayHelper(unit, helper string) string {
+	return fmt.Sprintf("%s starts %s, which belongs to it and would also run on standbys. Add both with --unit, or if that is meant: --accept %[2]s", unit, helper)
+}
+
 // userUnit returns the file of a unit of a user's own systemd, or "".
 func userUnit(name string) string {
 	if prefix, _, instance := strings.Cut(name, "@"); instance {
@@ -127,10 +156,9 @@ func userUnit(name string) string {
 // the unit pulls in, comes only with the unit.
 func (m *Manager) triggers(ctx context.Context, p *properties) (all []string) {
 	for _, name := range property[[]string](p, "Unit", "TriggeredBy") {
-		pulled := slices.Concat(property[[]string](p, "Unit", "Requires"), property[[]string](p, "Unit", "Wants"), property[[]string](p, "Unit", "BindsTo"))
 		s, err := m.state(ctx, name)
 		enabled := err != nil || strings.HasPrefix(property[string](m.properties(ctx, s.Path), "Unit", "UnitFileState"), "enabled")
-		if enabled || (!s.down() && !slices.Contains(pulled, name)) {
+		if enabled || (!s.down() && !pulls(p, name)) {
 			all = append(all, name)
 		}
 	}

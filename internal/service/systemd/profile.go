@@ -28,7 +28,7 @@ type installed struct {
 
 	searched time.Time
 	pid      uint32 // the main process at that time
-	escape   error
+	faults   profile.Differences
 }
 
 // definition has the settings of a unit that decide what it needs of its device.
@@ -72,7 +72,7 @@ func (u *Unit) Inspect(ctx context.Context, files *conffile.Reader) (service.Ins
 	d := readDefinition(p, u.Name)
 	slice := property[string](p, "Service", "Slice")
 	needed := devices(p, d.commands)
-	escape := u.installed.findEscape(p, u.Name)
+	faults := u.findFaults(ctx, p)
 	if p.err != nil {
 		return service.Inspection{}, fmt.Errorf("ask systemd for %s: %w", u.Name, p.err)
 	}
@@ -85,24 +85,30 @@ func (u *Unit) Inspect(ctx context.Context, files *conffile.Reader) (service.Ins
 		}
 	}
 	part.Program = profile.Program{Name: pkg.Name, Version: pkg.Version}
-	found := service.Inspection{Parts: []profile.Part{part}}
-	if escape != nil {
-		found.Faults = profile.Differences{{Subject: u.Name, Text: escape.Error()}}
-	}
+	found := service.Inspection{Parts: []profile.Part{part}, Faults: faults}
 	if slice != u.Slice {
 		return found, fmt.Errorf("%s is not in %s: edgeraft's drop-in is missing or overridden", u.Name, u.Slice)
 	}
 	return found, service.Missing(needed)
 }
 
-func (i *installed) findEscape(p *properties, name string) error {
+// findFaults returns what would run on after a fence.
+func (u *Unit) findFaults(ctx context.Context, p *properties) profile.Differences {
+	i := &u.installed
 	pid := property[uint32](p, "Service", "MainPID")
-	if pid != i.pid || time.Since(i.searched) >= fenceEvery {
-		i.pid = pid
-		i.searched = time.Now()
-		i.escape = readFenceable(p, name).escape("/")
+	if pid == i.pid && time.Since(i.searched) < fenceEvery {
+		return i.faults
 	}
-	return i.escape
+	i.pid = pid
+	i.searched = time.Now()
+	i.faults = nil
+	if err := readFenceable(p, u.Name).escape("/"); err != nil {
+		i.faults = append(i.faults, profile.Difference{Subject: u.Name, Text: err.Error()})
+	}
+	for _, helper := range u.Manager.helpers(ctx, p) {
+		i.faults = append(i.faults, profile.Difference{Subject: helper, Text: StrayHelper(u.Name, helper)})
+	}
+	return i.faults
 }
 
 func isShell(program string) bool {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
 	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
 )
@@ -119,5 +120,36 @@ func TestAnInstanceHasOnlyItsOwnFiles(t *testing.T) {
 		if got := ofInstance(all, unit); !slices.Equal(got, want) {
 			t.Errorf("%s: %v", unit, got)
 		}
+	}
+}
+
+func TestUnitsThatHideTheirContainers(t *testing.T) {
+	indirect := commandOf(unitFile(t, "#!/bin/sh\nDC='docker compose'\n$DC up -d\n"))
+	for _, f := range []fenceable{{oneshot: true, start: indirect}, {oneshot: true, afterDocker: true, start: commandOf("/usr/bin/make up")}} {
+		if f.escape("/") == nil {
+			t.Errorf("%+v is accepted", f)
+		}
+	}
+	if err := (fenceable{oneshot: true, start: commandOf("/sbin/ip link set docker0 up")}).escape("/"); err != nil {
+		t.Error(err)
+	}
+	if checkContainers(commandOf(unitFile(t, "#!/bin/sh\ndocker compose \"$@\"\n"))[0]) == nil {
+		t.Error("a script that passes its arguments to Compose is accepted")
+	}
+}
+
+func TestUnitThatStartsAProjectIsFound(t *testing.T) {
+	root := service.Root(t.TempDir())
+	wants := root.Path(service.UnitDir + "/multi-user.target.wants")
+	if err := os.MkdirAll(wants, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for name, start := range map[string]string{"backup.service": "/bin/tar c .", "shop.service": "/usr/bin/docker compose up -d"} {
+		if err := os.Symlink(unitFile(t, "[Service]\nWorkingDirectory=/srv/shop\nExecStart="+start+"\n"), filepath.Join(wants, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := ComposeStarter(root, "/srv/shop") + "," + ComposeStarter(root, "/srv/sho"); got != "shop.service," {
+		t.Error(got)
 	}
 }

@@ -38,8 +38,12 @@ func (u *Unit) start(ctx context.Context, method string) error {
 		return err
 	}
 	s, err := u.Manager.await(ctx, u.Name, func(s state) bool { return s.Job == 0 })
-	if err != nil || !(s.down() || s.crashed()) {
+	if err != nil {
 		return err
+	}
+	if !s.down() && !s.crashed() {
+		u.resumeBystanders(ctx)
+		return nil
 	}
 	if supervised := u.Slice != ""; supervised && s.crashed() && u.policy(ctx, s).Restarts {
 		return nil // systemd would try again, and so does the supervisor
@@ -88,7 +92,7 @@ func (u *Unit) Stop(ctx context.Context) error {
 	defer u.resetFailed(ctx) // a killed unit would leave a standby "degraded"
 	s, err := u.Manager.state(ctx, u.Name)
 	for err == nil && (!s.down() || s.Job != 0) { // a start by a person may replace the job
-		u.markDependents(ctx, stopsWith)
+		u.noteBystanders(ctx, u.markDependents(ctx, stopsWith))
 		if err := u.Manager.call(ctx, "StopUnit", u.Name, "replace").Err; err != nil {
 			return fmt.Errorf("stop %s: %w", u.Name, err)
 		}
