@@ -25,6 +25,7 @@ type Condition struct {
 // RestartPolicy is what systemd or Docker would do without edgeraft when a part ends.
 type RestartPolicy struct {
 	Restarts bool
+	Always   bool // also after a success
 	Delay    time.Duration
 }
 

@@ -28,7 +28,7 @@ func (s sighting) exited() bool { return s.details.State.Status == "exited" }
 func (s sighting) policy() service.RestartPolicy {
 	policy := s.Labels[labelRestart]
 	delay, _ := time.ParseDuration(s.Labels[labelRestartDelay]) // 0 if it is not set
-	return service.RestartPolicy{Restarts: policy != "" && policy != "no", Delay: max(delay, minDelay)}
+	return service.RestartPolicy{Restarts: policy != "" && policy != "no", Always: policy == "always" || policy == "unless-stopped", Delay: max(delay, minDelay)}
 }
 
 // Conditions implements service.Resource.

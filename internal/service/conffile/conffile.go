@@ -37,7 +37,7 @@ var ofDevice = strings.Fields(`/dev /proc /sys /run /tmp /var/run /var/lock /var
 	/etc/localtime /etc/timezone /usr/share/zoneinfo /etc/ssl/certs /var/lib/docker /var/lib/dbus`)
 
 // leftovers are the ends of names of files that no program reads as its configuration.
-var leftovers = strings.Fields(`~ .bak .old .orig .save .swp .tmp .log .pid .pyc .lock .dpkg-dist .dpkg-new .dpkg-old .dpkg-bak .ucf-dist .ucf-new .ucf-old`)
+var leftovers = strings.Fields(`~ .O .bak .old .orig .save .swp .tmp .log .pid .pyc .lock .dpkg-dist .dpkg-new .dpkg-old .dpkg-bak .ucf-dist .ucf-new .ucf-old`)
 
 // Reader hashes files, and reads each one again only after it has changed. It belongs to one goroutine.
 type Reader struct {

@@ -92,6 +92,9 @@ func (w *world) Status(context.Context) (api.Status, error) {
 		s.State = api.ServiceFailing
 		s.Detail = "exit code 7"
 	}
+	if slices.Contains(w.spec.Units, "slow.service") {
+		s.State = api.ServiceStarting
+	}
 	return api.Status{Services: []api.Service{s}}, nil
 }
 

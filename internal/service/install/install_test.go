@@ -1,6 +1,7 @@
 package install
 
 import (
+	"context"
 	"os"
 	"slices"
 	"strings"
@@ -143,5 +144,21 @@ func TestSecondComposeFileIsKept(t *testing.T) {
 	}
 	if err := setCompose(&spec, []string{""}); err != nil || spec.Compose != "" || spec.Project != nil {
 		t.Errorf("%+v, %v", spec, err)
+	}
+}
+
+func TestInterruptedAddIsUndone(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "slow.service")
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	w.refuses = func(call string) bool {
+		if strings.HasPrefix(call, "start edgeraft") {
+			interrupt()
+		}
+		return false
+	}
+	if err := w.device.Add(ctx, "wiki", units("slow")); err == nil || w.files() != "" || w.spec != nil || !w.active["slow.service"] {
+		t.Errorf("%v; %+v, %v", err, w.spec, w.calls)
 	}
 }

@@ -1,6 +1,7 @@
 package install
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,9 @@ import (
 // that rejects its new surroundings mostly does so at once.
 const proofTime = 2 * time.Second
 
+// patience is the time after which Add says what the service waits for.
+const patience = 10 * time.Second
+
 var errNotReady = errors.New("not ready")
 
 // awaitRun waits until the service runs here, or this device is its standby.
@@ -23,12 +27,18 @@ func (d *Device) awaitRun(ctx context.Context, draft *draft, restarted bool) (ap
 	if restarted && draft.wayBack() != stay {
 		proof = proofTime
 	}
-	down := time.Now() // when it was last seen not to run
+	began := time.Now()
+	down := began // when it was last seen not to run
+	told := false
 	return d.Await(ctx, draft.Spec.Name, func(s api.Service) (bool, error) {
 		if s.Device == draft.device {
 			fresh := !restarted || s.Token != draft.before.Token || s.Pinned
 			if !fresh || s.State != api.ServiceRunning {
 				down = time.Now()
+				if !told && s.Detail != "" && time.Since(began) >= patience {
+					told = true
+					d.Say("%s is %s: %s", s.Name, s.State, s.Detail)
+				}
 				return false, control.Failure(s)
 			}
 			return time.Since(down) >= proof, nil
@@ -43,8 +53,9 @@ func (d *Device) awaitRun(ctx context.Context, draft *draft, restarted bool) (ap
 	})
 }
 
-// failureOf returns the reason why a service that ran here does not run now, or nil if it may still come up.
-func failureOf(s api.Service, device string, err error) error {
+// failureOf returns the reason why a service that ran here does not run now, or nil. An interrupt or the
+// timeout counts, because nobody would undo the change later.
+func failureOf(ctx context.Context, name string, s api.Service, device string, err error) error {
 	here, _ := service.StandbyOn(s, device)
 	switch {
 	case err == nil || s.State == api.ServiceRunning:
@@ -53,6 +64,8 @@ func failureOf(s api.Service, device string, err error) error {
 		return fmt.Errorf("%s is failing: %s", s.Name, s.Detail)
 	case errors.Is(err, errNotReady) && s.Device == "":
 		return fmt.Errorf("this device cannot run %s: %s", s.Name, here.Reason)
+	case ctx.Err() != nil && (s.Device == device || s.Device == ""):
+		return fmt.Errorf("the command has ended before %s ran (%s)", name, cmp.Or(s.Detail, s.State))
 	}
 	return nil
 }
@@ -61,7 +74,7 @@ func failureOf(s api.Service, device string, err error) error {
 func (d *Device) tellOutcome(ctx context.Context, draft *draft, restarted bool) error {
 	name := draft.Spec.Name
 	s, err := d.awaitRun(ctx, draft, restarted)
-	if failure := failureOf(s, draft.device, err); failure != nil && draft.wayBack() != stay {
+	if failure := failureOf(ctx, name, s, draft.device, err); failure != nil && draft.wayBack() != stay {
 		return d.undo(ctx, draft, failure)
 	}
 	here, _ := service.StandbyOn(s, draft.device)

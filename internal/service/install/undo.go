@@ -47,7 +47,7 @@ func (d *Device) undo(ctx context.Context, draft *draft, failure error) error {
 	if draft.wayBack() == toPrevious {
 		back = d.backToPrevious
 	}
-	d.Say("%s does not run this way, so the change is undone.", name)
+	d.Say("%s does not run, so the change is undone.", name)
 	if err := d.changes().Hold(ctx, func() error { return back(ctx, draft) }); err != nil {
 		return fmt.Errorf("%w. The change could not be undone: %w; see: edgeraft service status %s", failure, err, name)
 	}

@@ -124,6 +124,8 @@ func judgeMount(p Place) (Verdict, string) {
 	switch {
 	case path.Base(p.Path) == "docker.sock":
 		return Stays, "it is Docker's socket. Containers that are started through it are outside of the service, and may run on two devices at once"
+	case !p.Device && below(p.Path, []string{"/var/cache"}):
+		return Stays, "it seems to be a cache. If it has data, add: " + dataFlag(p)
 	case p.Device || within(p.Path, deviceTrees) || within(p.Path, scratchTrees):
 		return Stays, "it belongs to this device"
 	case p.Kind == Special:

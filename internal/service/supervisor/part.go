@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -74,6 +75,7 @@ type part struct {
 	upgrade    bool      // it was halted while packages changed
 
 	due       time.Time // of its restart; zero unless it waits for one
+	resting   bool      // between two rounds of a program that works in rounds
 	proven    bool      // it has had a steady run
 	ends      int       // since loopSince
 	loopSince time.Time
@@ -119,7 +121,7 @@ func (p *part) judge(c service.Condition, m moment) verdict {
 }
 
 func (p *part) enter(phase service.Phase, now time.Time) {
-	if !p.due.IsZero() && phase == service.Suspended {
+	if !p.due.IsZero() && !p.resting && phase == service.Suspended {
 		p.ends-- // it had not ended by itself
 	}
 	if phase == service.Changing && p.startSince.IsZero() {
@@ -128,10 +130,14 @@ func (p *part) enter(phase service.Phase, now time.Time) {
 	p.phase = phase
 	p.phaseSince = now
 	p.due = time.Time{}
+	p.resting = false
 	p.upgrade = false
 }
 
 func (p *part) wait(c service.Condition) verdict {
+	if p.resting {
+		return verdict{}
+	}
 	if p.trouble == failing {
 		return verdict{leave, failing, p.cause}
 	}
@@ -141,6 +147,7 @@ func (p *part) wait(c service.Condition) verdict {
 func (p *part) restart(c service.Condition, now time.Time) verdict {
 	v := p.wait(c)
 	v.action = restartPart
+	v.detail = cmp.Or(v.detail, c.Detail)
 	p.enter(service.Changing, now)
 	p.startSince = now
 	p.upSince = time.Time{}
@@ -202,6 +209,14 @@ func (p *part) noteEnd(c service.Condition, m moment) {
 		p.lastRun = m.now.Sub(p.upSince)
 	}
 	p.upSince = time.Time{}
+	// Some programs do one round of work, end, and leave the next one to their policy.
+	if p.resting = c.Clean && c.Policy.Always && (p.lastRun >= minRecovery || c.Policy.Delay >= steadyRun); p.resting {
+		p.ends = 0
+		p.trouble = serving
+		p.cause = c.Detail
+		p.due = m.now.Add(c.Policy.Delay)
+		return
+	}
 	steady := p.lastRun >= steadyRun
 	// A clean end after a steady run is how many programs restart themselves.
 	if p.lastRun >= soundRun || (steady && (c.Clean || !p.proven)) {

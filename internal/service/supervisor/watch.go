@@ -96,6 +96,8 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 			pause = min(pause, lookLater)
 		} else if v.standing != serving {
 			pause = lookSoon
+		} else if p.resting {
+			pause = min(pause, max(time.Until(p.due), lookSoon))
 		}
 		if p.phase == service.Changing || p.phase == service.Halted {
 			pausable = nil

@@ -45,6 +45,7 @@ func parsePolicy(texts []string) service.RestartPolicy {
 			case section != "[Service]":
 			case key == "Restart":
 				policy.Restarts = value == "always" || strings.HasPrefix(value, "on-")
+				policy.Always = value == "always" || value == "on-success"
 			case key == "RestartSec":
 				if delay, ok := parseSpan(value); ok {
 					policy.Delay = delay
