@@ -15,6 +15,8 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/service/conffile"
+	"github.com/edgeraft/edgeraft/internal/service/profile"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/parse"
 )
@@ -138,6 +140,7 @@ func (d *draft) lookAtData(ctx context.Context) error {
 			return fmt.Errorf("there is no folder %s; type: sudo mkdir -p %s", folder, format.Word(folder))
 		}
 	}
+	d.noteAddedFolders(present.Dirs)
 	own, err := replica.Measure(ctx, present)
 	switch {
 	case own.Size == 0:
@@ -147,6 +150,31 @@ func (d *draft) lookAtData(ctx context.Context) error {
 		d.note("the data of %s replaces the files of this device, unless this device has more. They stay as a saved state; see: sudo edgeraft data list %s", d.before.DeviceName, d.Spec.Name)
 	}
 	return err
+}
+
+// noteAddedFolders tells a standby of its own files in a folder that the definition has got since it was accepted.
+func (d *draft) noteAddedFolders(folders []string) {
+	if d.previous == nil || len(d.previous.Spec.Data) == 0 || !d.standby() {
+		return
+	}
+	for _, folder := range folders {
+		if _, content := conffile.Look(folder); content == profile.Folder && !slices.Contains(d.previous.Spec.Data, folder) {
+			d.note("the files of %s replace those in %s. These stay as a saved state, which expires; see: sudo edgeraft data list %s", d.before.DeviceName, folder, d.Spec.Name)
+		}
+	}
+}
+
+// reviveLink makes the folder again to which a link leads, after a person has deleted its saved states. If
+// the folder above that is missing, too, its disk may not be mounted.
+func reviveLink(link string) error {
+	target, err := os.Readlink(link)
+	if err != nil || service.Missing([]string{link}) == nil {
+		return nil
+	}
+	if err := os.Mkdir(target, 0o700); err != nil {
+		return fmt.Errorf("%s leads to a folder that cannot be made: %w; mount its disk, or remove the link", link, err)
+	}
+	return nil
 }
 
 // prepareData creates missing folders, and the private directory on the disk of the first one.
@@ -175,6 +203,9 @@ func (d *Device) prepareData(ctx context.Context, draft *draft) error {
 		return err
 	}
 	private := service.DataStateDir(spec.Name)
+	if err := reviveLink(private); err != nil {
+		return err
+	}
 	disk := tree.MountOf(spec.Data[0])
 	var top syscall.Stat_t
 	onlyRootWrites := syscall.Stat(disk, &top) == nil && top.Uid == 0 && top.Mode&0o022 == 0

@@ -162,3 +162,16 @@ func TestInterruptedAddIsUndone(t *testing.T) {
 		t.Errorf("%v; %+v, %v", err, w.spec, w.calls)
 	}
 }
+
+func TestDeletedSavedStatesLeaveNoDeadLink(t *testing.T) {
+	dir := t.TempDir()
+	for name, revived := range map[string]bool{"/wiki": true, "/unmounted/wiki": false} {
+		link := t.TempDir() + "/link"
+		if err := os.Symlink(dir+name, link); err != nil {
+			t.Fatal(err)
+		}
+		if err := reviveLink(link); (err == nil) != revived || (service.Missing([]string{link}) == nil) != revived {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
