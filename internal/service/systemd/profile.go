@@ -18,17 +18,19 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
 )
 
-// fenceEvery is the pause between two searches for processes outside of the slice, each of which reads
-// all of /proc.
-const fenceEvery = time.Minute
+// askEvery is the time for which the settings of a unit are kept while it has the same main process. systemd
+// loads an inactive unit anew for each property, and the search for its processes reads all of /proc.
+const askEvery = time.Minute
 
 // installed has what Inspect keeps between its calls.
 type installed struct {
 	unitOwner, programOwner dpkg.Owner
 
-	searched time.Time
-	pid      uint32 // the main process at that time
-	faults   profile.Differences
+	asked      time.Time
+	pid        uint32 // the main process at that time
+	definition definition
+	devices    []string
+	faults     profile.Differences // what would run on after a fence
 }
 
 // definition has the settings of a unit that decide what it needs of its device.
@@ -69,13 +71,12 @@ func (u *Unit) Inspect(ctx context.Context, files *conffile.Reader) (service.Ins
 		return service.Inspection{}, err
 	}
 	p := u.Manager.properties(ctx, s.Path)
-	d := readDefinition(p, u.Name)
 	slice := property[string](p, "Service", "Slice")
-	needed := devices(p, d.commands)
-	faults := u.findFaults(ctx, p)
+	u.refresh(ctx, p, s)
 	if p.err != nil {
 		return service.Inspection{}, fmt.Errorf("ask systemd for %s: %w", u.Name, p.err)
 	}
+	d := u.installed.definition
 	pkg := u.installed.unitOwner.Of(ctx, d.files[0])
 	part := profile.Part{Kind: profile.Unit, Name: u.Name, User: d.user, Lacks: d.lacks(ctx)}
 	part.Settings = d.settings(files, pkg)
@@ -85,22 +86,25 @@ func (u *Unit) Inspect(ctx context.Context, files *conffile.Reader) (service.Ins
 		}
 	}
 	part.Program = profile.Program{Name: pkg.Name, Version: pkg.Version}
-	found := service.Inspection{Parts: []profile.Part{part}, Faults: faults}
+	found := service.Inspection{Parts: []profile.Part{part}, Faults: u.installed.faults}
 	if slice != u.Slice {
 		return found, fmt.Errorf("%s is not in %s: edgeraft's drop-in is missing or overridden", u.Name, u.Slice)
 	}
-	return found, service.Missing(needed)
+	return found, service.Missing(u.installed.devices)
 }
 
-// findFaults returns what would run on after a fence.
-func (u *Unit) findFaults(ctx context.Context, p *properties) profile.Differences {
+// refresh asks systemd for the settings of the unit, unless they are fresh. An error is left in p.
+func (u *Unit) refresh(ctx context.Context, p *properties, s state) {
 	i := &u.installed
-	pid := property[uint32](p, "Service", "MainPID")
-	if pid == i.pid && time.Since(i.searched) < fenceEvery {
-		return i.faults
+	var pid uint32
+	if !s.down() {
+		pid = property[uint32](p, "Service", "MainPID")
 	}
-	i.pid = pid
-	i.searched = time.Now()
+	if p.err != nil || (pid == i.pid && time.Since(i.asked) < askEvery) {
+		return
+	}
+	i.definition = readDefinition(p, u.Name)
+	i.devices = devices(p, i.definition.commands)
 	i.faults = nil
 	if err := readFenceable(p, u.Name).escape("/"); err != nil {
 		i.faults = append(i.faults, profile.Difference{Subject: u.Name, Text: err.Error()})
@@ -108,7 +112,11 @@ func (u *Unit) findFaults(ctx context.Context, p *properties) profile.Difference
 	for _, helper := range u.Manager.helpers(ctx, p) {
 		i.faults = append(i.faults, profile.Difference{Subject: helper, Text: StrayHelper(u.Name, helper)})
 	}
-	return i.faults
+	i.pid = pid
+	i.asked = time.Now()
+	if p.err != nil {
+		i.asked = time.Time{}
+	}
 }
 
 func isShell(program string) bool {
