@@ -201,6 +201,15 @@ func (s *site) otherConfiguration() {
 	one.says("edgeraft service add mosquitto --prefer device-1")
 	s.on(s.machines[1:], "edgeraft service add mosquitto")
 	two.soon("edgeraft status", "Everything is fine.")
+	// An upgrade of edgeraft renews the supervisor of a standby, and leaves that of the holder alone.
+	const supervisor = "systemctl show --value --property=InvocationID edgeraft-service@mosquitto"
+	two.soon("edgeraft service", "waits; mosquitto runs on")
+	holder, standby := one.says(supervisor), two.says(supervisor)
+	two.says("dpkg --install /root/edgeraft.deb")
+	two.soon(supervisor+" | grep -v "+standby, "")
+	two.soon("edgeraft status", "Everything is fine.")
+	one.says("dpkg --install /root/edgeraft.deb && "+supervisor, holder)
+	s.holder("mosquitto")
 	one.says(more + " && systemctl restart mosquitto")
 	two.soon("edgeraft why; true", "No standby would run mosquitto as it runs now")
 	two.says("edgeraft service status mosquitto", "device-2: ready, but goes last: it lacks /etc/mosquitto/conf.d/more.conf, which device-1 has")

@@ -37,7 +37,7 @@ func (d disk) writtenBy(pid int) (files []written) {
 			names = append(names, d.link(fd))
 		}
 	}
-	for _, line := range strings.Split(d.table(dir + "/maps"), "\n") {
+	for _, line := range strings.Split(d.table(dir+"/maps"), "\n") {
 		if i := strings.Index(line, " /"); i > 0 && strings.Contains(line[:i], " rw-s ") {
 			names = append(names, strings.TrimSpace(line[i:]))
 		}
