@@ -24,9 +24,9 @@ type Changes struct {
 	Outdated []string
 	// Remade has the names of the containers that are made anew.
 	Remade []string
-	// Running has the parts that run without edgeraft, Idle those whose containers do not run, and Absent
-	// those without a container.
-	Running, Idle, Absent []string
+	// Running has the parts that run without edgeraft. Idle has those that do not, and that no other part
+	// awaits as a job.
+	Running, Idle []string
 }
 
 // Changes compares the files of a project with its containers.
@@ -57,7 +57,6 @@ func (p *Project) compare(ctx context.Context, name string, all []container, cha
 	}
 	would.Program = profile.Program{Name: p.reference(name), Digest: installed.ID}
 	running := 0
-	exists := false
 	for _, c := range all {
 		if c.Labels[labelPart] != name {
 			continue
@@ -68,7 +67,6 @@ func (p *Project) compare(ctx context.Context, name string, all []container, cha
 		} else if err != nil {
 			return err
 		}
-		exists = true
 		is := describeRunning(c, d, installed.Config, file)
 		switch {
 		case !p.stray(c):
@@ -86,13 +84,10 @@ func (p *Project) compare(ctx context.Context, name string, all []container, cha
 	if running > file.replicas() {
 		changes.Unknown = append(changes.Unknown, profile.Difference{Text: fmt.Sprintf("%s has %d containers, and would have %d", name, running, file.replicas())})
 	}
-	switch {
-	case running > 0:
+	if running > 0 {
 		changes.Running = append(changes.Running, name)
-	case exists:
+	} else if file.replicas() > 0 && !p.awaited(name) {
 		changes.Idle = append(changes.Idle, name)
-	case file.replicas() > 0:
-		changes.Absent = append(changes.Absent, name)
 	}
 	return nil
 }

@@ -101,8 +101,8 @@ func TestChangesOfAProject(t *testing.T) {
 		"other data on the holder":   {changes: compose.Changes{Remounts: other}, holds: true, refusal: "add: --compose /srv/a/a.yml"},
 		"other data, confirmed":      {changes: compose.Changes{Remounts: other}, holds: true, named: true},
 		"other options":              {changes: compose.Changes{Outdated: []string{"a-web-1"}}, refusal: "add --accept a-web-1"},
-		"a part that never ran":      {changes: compose.Changes{Running: []string{"web"}, Absent: []string{"reset"}}, named: true, refusal: "would start reset"},
-		"a new project":              {changes: compose.Changes{Absent: []string{"web"}}, named: true},
+		"a part that never ran":      {changes: compose.Changes{Running: []string{"web"}, Idle: []string{"reset"}}, named: true, refusal: "would start reset"},
+		"a new project":              {changes: compose.Changes{Idle: []string{"web"}}, named: true},
 		"a repair on a standby":      {changes: compose.Changes{Remounts: other}},
 		"another file on the holder": {changes: compose.Changes{Remounts: profile.Differences{{Text: "conf"}}}, holds: true},
 	} {
@@ -173,5 +173,13 @@ func TestDeletedSavedStatesLeaveNoDeadLink(t *testing.T) {
 		if err := reviveLink(link); (err == nil) != revived || (service.Missing([]string{link}) == nil) != revived {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestStandbyIsNotToldToStartItsContainers(t *testing.T) {
+	d := &draft{defined: &service.Spec{}}
+	d.Spec.Compose = "/srv/a/compose.yaml"
+	if err := d.weigh(compose.Changes{Unknown: profile.Differences{{}}}); err == nil || !strings.HasSuffix(err.Error(), "docker compose down") {
+		t.Error(err)
 	}
 }

@@ -73,19 +73,23 @@ func (d *draft) lookAtProject(ctx context.Context, root service.Root) error {
 
 // weigh refuses the changes that nobody has asked for, and notes the others.
 func (d *draft) weigh(changes compose.Changes) error {
+	cure := composeCommand(d.Spec, "up -d")
+	if d.defined != nil { // that would be a second copy
+		cure = composeCommand(d.Spec, "down")
+	}
 	if outsiders := changes.Outsiders.Without(d.Spec.Meant); len(outsiders) > 0 {
 		return fmt.Errorf("%s. If it is to stay on this device without failover, add: --accept %s", outsiders[0].Text, format.Word(outsiders[0].Subject))
 	}
 	if len(changes.Unknown) > 0 {
 		return fmt.Errorf("the containers are not what %s describes: %s. Write the variables of your shell into .env. If the files are right, first type: %s",
-			d.Spec.Compose, changes.Unknown.Summary(), composeCommand(d.Spec, "up -d"))
+			d.Spec.Compose, changes.Unknown.Summary(), cure)
 	}
 	if name, ok := d.unmeant(changes.Outdated); ok {
 		return fmt.Errorf("the container %s has other options than %s gives it now. Write the variables of your shell into .env. If the files are right, add --accept %[1]s, or first type: %[3]s",
-			name, d.Spec.Compose, composeCommand(d.Spec, "up -d"))
+			name, d.Spec.Compose, cure)
 	}
-	if name, ok := d.unmeant(changes.Absent); ok && len(changes.Running) > 0 && d.namesCompose {
-		return fmt.Errorf("the service would start %s, which %s describes and which has never run here. To leave it out, give it `profiles: [manual]`; to start it, add: --accept %[1]s",
+	if name, ok := d.unmeant(changes.Idle); ok && len(changes.Running) > 0 && d.namesCompose {
+		return fmt.Errorf("the service would start %s, which %s describes and which does not run now. To leave it out, give it `profiles: [manual]`; to start it, add: --accept %[1]s",
 			name, d.Spec.Compose)
 	}
 	lost, _ := changes.Remounts.Split()
@@ -100,9 +104,6 @@ func (d *draft) weigh(changes compose.Changes) error {
 	}
 	if p := d.Spec.Project; p != nil && p.Home != "" {
 		d.note("in its files, ~ and $HOME are %s, and $USER is %s.", p.Home, p.User)
-	}
-	if len(changes.Running) > 0 && len(changes.Idle) > 0 && d.defined == nil {
-		d.note("the service also starts %s, which does not run now.", strings.Join(changes.Idle, ", "))
 	}
 	d.project = changes
 	return nil
