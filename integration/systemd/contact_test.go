@@ -109,7 +109,7 @@ func TestGettingStarted(t *testing.T) {
 					})
 					for _, m := range all { // services expects no other service under a lock
 						under := m.must("systemctl", "is-enabled", "edgeraft-service@zigbee2mqtt")
-						m.must("edgeraft", "service", "remove", "zigbee2mqtt")
+						m.must("edgeraft", "service", "remove", "--yes", "zigbee2mqtt") // the last one may still hear of the one before
 						if after, _ := m.try("systemctl", "is-enabled", "zigbee2mqtt"); under != "enabled" || (after == "enabled") != (m == all[0]) {
 							t.Errorf("on %s the service is %s under the lock, and then %s", m.name(), under, after)
 						}

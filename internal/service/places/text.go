@@ -50,7 +50,7 @@ func (d Decision) Text(chosen bool) string {
 	case d.Verdict == Follows:
 		return fmt.Sprintf("%s: %s stays behind, as part of a folder that is named here, too.", d.Part, d.Label())
 	case d.Verdict == Take && !d.Proven():
-		return fmt.Sprintf("%s: %s has no file yet, and stays behind at a failover. If it gets data, add: %s", d.Part, d.Label(), dataFlag(d.Place))
+		return fmt.Sprintf("%s: %s stays behind at a failover, and has no file yet. If it gets data, add: %s", d.Part, d.Label(), dataFlag(d.Place))
 	case d.Verdict == Unknown:
 		return fmt.Sprintf("%s: edgeraft cannot tell where it keeps data, because %s.", d.Part, d.Why)
 	case d.Verdict == Take:
