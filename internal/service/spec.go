@@ -116,6 +116,11 @@ func Within(path, folder string) bool {
 	return path == folder || strings.HasPrefix(path, strings.TrimSuffix(folder, "/")+"/")
 }
 
+// Meant reports whether a person has accepted a name, a path, or a folder above it.
+func Meant(s Spec, subject string) bool {
+	return slices.ContainsFunc(s.Meant, func(entry string) bool { return Within(subject, entry) })
+}
+
 // IP returns the virtual IP without its network, or "".
 func IP(s Spec) string {
 	ip, _, _ := strings.Cut(s.Address, "/")

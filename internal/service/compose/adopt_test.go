@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"context"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -143,5 +144,19 @@ func TestOnlyPulledImagesHaveAnAge(t *testing.T) {
 	i.RepoDigests = []string{"app@sha256:22"}
 	if got := i.program("app:2@sha256:22"); got != (profile.Program{Name: "app", Digest: "22", Built: 60}) {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestSilentDockerdIsNoSignOfAnEmptyContainer(t *testing.T) {
+	p := notes(t)
+	all := []container{made("a", "web", "/srv/a/compose.yaml")}
+	silent, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := p.addedFiles(silent, "web", all); err == nil || !strings.Contains(err.Error(), "--accept a-web") {
+		t.Errorf("without an answer: %v", err)
+	}
+	p.spec.Meant = []string{"a-web"}
+	if _, err := p.addedFiles(silent, "web", all); err != nil {
+		t.Errorf("accepted: %v", err)
 	}
 }

@@ -97,16 +97,19 @@ var recreated = regexp.MustCompile(`Container "?([\w.-]+)"?\s+Recreate\b`)
 
 // Outdated returns the containers of these parts that Compose itself would make anew from the files. It knows
 // every option, but does not tell which one differs. Before version 2.18 it cannot be asked.
-func Outdated(ctx context.Context, spec service.Spec, parts []string) (names []string) {
+func Outdated(ctx context.Context, spec service.Spec, parts []string) (names []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	args := append([]string{"--ansi", "never", "--dry-run", "up", "--no-start", "--no-deps", "--no-build", "--pull", "never", "--"}, parts...)
 	output, progress, _ := original(ctx, spec, nil, args...)
+	if ctx.Err() != nil {
+		return nil, fmt.Errorf("ask Compose which containers differ from their files: %w", ctx.Err())
+	}
 	for _, match := range recreated.FindAllSubmatch(append(output, progress...), -1) {
 		names = append(names, string(match[1]))
 	}
 	slices.Sort(names)
-	return slices.Compact(names)
+	return slices.Compact(names), nil
 }
 
 func (p part) replicas() int {

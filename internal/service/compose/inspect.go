@@ -135,6 +135,11 @@ func (p *Project) Survey(ctx context.Context) (service.Survey, error) {
 		return service.Survey{}, err
 	}
 	survey := service.Survey{Active: slices.ContainsFunc(all, container.alive), Devices: p.devices(), Traces: p.traces(ctx, all, info.DockerRootDir)}
+	for i, name := range p.parts() {
+		if survey.Traces[i].Added, err = p.addedFiles(ctx, name, all); err != nil {
+			return service.Survey{}, err
+		}
+	}
 	for _, c := range all {
 		if owner := c.Labels[labelService]; owner != "" && owner != p.spec.Name && slices.Contains(service.AcceptedNames(), owner) {
 			return service.Survey{}, fmt.Errorf("the Compose project %s belongs to the service %s", p.config.Name, owner)

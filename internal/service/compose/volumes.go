@@ -68,9 +68,6 @@ func (p *Project) traces(ctx context.Context, all []container, dockerRoot string
 			// The processes of `docker exec` are no descendants, and do not count.
 			if found, err := c.details(ctx); err == nil && found.State.Pid > 0 {
 				t.Processes = append(append(t.Processes, found.State.Pid), proctree.Descendants(found.State.Pid)...)
-				if p.stray(c) && t.Added == nil {
-					t.Added = c.added(ctx)
-				}
 			}
 		}
 		traces = append(traces, t)
@@ -78,19 +75,28 @@ func (p *Project) traces(ctx context.Context, all []container, dockerRoot string
 	return traces
 }
 
-// added returns the paths that `docker diff` marks with A, and none if dockerd needs too long.
-func (c container) added(ctx context.Context) (paths []string) {
+// addedFiles returns the paths that the running containers of a part, unless edgeraft has made them, have
+// added to their image. These go when the container is made anew, so a missing answer is an error.
+func (p *Project) addedFiles(ctx context.Context, part string, all []container) (paths []string, err error) {
 	const kindAdded = 1
-	changes, _ := get[[]struct {
-		Path string
-		Kind int
-	}](ctx, "/containers/"+c.ID+"/changes")
-	for _, change := range changes {
-		if change.Kind == kindAdded {
-			paths = append(paths, change.Path)
+	for _, c := range all {
+		if c.Labels[labelPart] != part || !c.alive() || !p.stray(c) || service.Meant(p.spec, c.name()) {
+			continue
+		}
+		changes, err := get[[]struct {
+			Path string
+			Kind int
+		}](ctx, "/containers/"+c.ID+"/changes")
+		if err != nil {
+			return nil, fmt.Errorf("list the files that %s has outside of its volumes, and would lose: %w. See `docker diff %[1]s`; if they can go, add: --accept %[1]s", c.name(), err)
+		}
+		for _, change := range changes {
+			if change.Kind == kindAdded {
+				paths = append(paths, change.Path)
+			}
 		}
 	}
-	return paths
+	return paths, nil
 }
 
 // declaredVolumes returns the volumes and bind mounts that the file gives to a part.

@@ -94,11 +94,11 @@ func (d *draft) lookAtUnits() error {
 		if err := u.Refusal(); err != nil {
 			return err
 		}
-		if err := u.Escape(); err != nil && !slices.Contains(d.Spec.Meant, u.Name) {
+		if err := u.Escape(); err != nil && !service.Meant(d.Spec, u.Name) {
 			return err
 		}
 		for _, helper := range u.Helpers {
-			if !slices.Contains(d.Spec.Units, helper) && !slices.Contains(d.Spec.Meant, helper) {
+			if !slices.Contains(d.Spec.Units, helper) && !service.Meant(d.Spec, helper) {
 				return errors.New(systemd.StrayHelper(u.Name, helper))
 			}
 		}

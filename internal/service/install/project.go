@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -54,7 +53,7 @@ func (d *draft) lookAtProject(ctx context.Context, root service.Root) error {
 	if d.Spec.Compose == "" {
 		return nil
 	}
-	if unit := systemd.ComposeStarter(root, compose.Directory(d.Spec)); unit != "" && !slices.Contains(d.Spec.Meant, unit) {
+	if unit := systemd.ComposeStarter(root, compose.Directory(d.Spec)); unit != "" && !service.Meant(d.Spec, unit) {
 		return fmt.Errorf("%s starts containers from this folder at each boot, also on a standby; first type `sudo systemctl disable %[1]s`, or if they are others, add: --accept %[1]s", unit)
 	}
 	project, err := compose.New(d.Spec, d.resolved)
@@ -66,7 +65,9 @@ func (d *draft) lookAtProject(ctx context.Context, root service.Root) error {
 		return err
 	}
 	if len(changes.Running) > 0 && len(changes.Unknown) == 0 {
-		changes.Outdated = compose.Outdated(ctx, d.Spec, changes.Running)
+		if changes.Outdated, err = compose.Outdated(ctx, d.Spec, changes.Running); err != nil {
+			return err
+		}
 	}
 	return d.weigh(changes)
 }
@@ -112,7 +113,7 @@ func (d *draft) weigh(changes compose.Changes) error {
 // unmeant returns the first of these names that no person has accepted.
 func (d *draft) unmeant(names []string) (string, bool) {
 	for _, name := range names {
-		if !slices.Contains(d.Spec.Meant, name) {
+		if !service.Meant(d.Spec, name) {
 			return name, true
 		}
 	}
@@ -123,8 +124,7 @@ func (d *draft) unmeant(names []string) (string, bool) {
 func (d *draft) lookAtLayers() error {
 	var files, accept []string
 	for _, c := range places.Decide(d.observed, d.Spec) {
-		meant := slices.ContainsFunc(d.Spec.Meant, func(path string) bool { return service.Within(c.Target, path) })
-		if c.Kind != places.Layer || meant || len(d.project.Running) == 0 {
+		if c.Kind != places.Layer || service.Meant(d.Spec, c.Target) || len(d.project.Running) == 0 {
 			continue
 		}
 		files = append(files, c.Target+" in "+c.Part)

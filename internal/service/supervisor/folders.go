@@ -91,19 +91,10 @@ func (i *inspector) findLost(ctx context.Context) (lost []places.Decision, err e
 	return lost, nil
 }
 
-func meantPath(spec service.Spec, path string) bool {
-	for _, entry := range spec.Meant {
-		if service.Within(path, entry) {
-			return true
-		}
-	}
-	return false
-}
-
 // lostData names the first place that no person has accepted. A report has room for few warnings.
 func lostData(spec service.Spec, lost []places.Decision) []api.ServiceWarning {
 	for _, d := range lost {
-		if meantPath(spec, d.Label()) || meantPath(spec, d.Newest) {
+		if service.Meant(spec, d.Label()) || service.Meant(spec, d.Newest) {
 			continue
 		}
 		text := fmt.Sprintf("data in %s stays behind at a failover, and has changed", d.Label())
@@ -123,7 +114,7 @@ func lostData(spec service.Spec, lost []places.Decision) []api.ServiceWarning {
 // network file systems.
 func refusedFolders(spec service.Spec) []api.ServiceWarning {
 	for _, folder := range service.Folders(spec) {
-		if err := cmp.Or(service.CheckOwnFolders(folder), service.CheckSystemFolders(folder)); err != nil && !meantPath(spec, folder) {
+		if err := cmp.Or(service.CheckOwnFolders(folder), service.CheckSystemFolders(folder)); err != nil && !service.Meant(spec, folder) {
 			flag := "--data= --data auto"
 			if slices.Contains(spec.Files, folder) {
 				flag = "--files= --data auto"

@@ -33,6 +33,8 @@ const (
 	provenAfter = 20 * time.Second
 )
 
+var errTooLarge = errors.New("it has too many configuration files, so its standbys cannot compare them")
+
 // profileAgent is the part of the agent through which supervisors compare their profiles.
 type profileAgent interface {
 	Data(ctx context.Context, name, after string) (api.DataSet, error)
@@ -81,6 +83,7 @@ type reference struct {
 	}
 	runsSince time.Time
 	model     atomic.Pointer[profileAnswer] // nil while this device is no model
+	tooLarge  atomic.Bool                   // the last profile that was asked for did not fit into an answer
 }
 
 // openReference goes on without a file that it cannot read, which the holder's next answer replaces.
@@ -204,6 +207,9 @@ func (r *reference) note(now time.Time, own profile.Profile, state string, equal
 		r.stored.at = time.Time{}
 	}
 	r.offer(own, state, ran >= soundAfter)
+	if r.theirs == nil && r.tooLarge.Load() {
+		return errTooLarge
+	}
 	return r.store(now, own)
 }
 
@@ -249,5 +255,11 @@ func (r *reference) serve(_ context.Context, _ string, text []byte) ([]byte, err
 	if answer.Profile.Revision() == request.Known {
 		answer.Profile = nil
 	}
-	return json.Marshal(answer)
+	text, err := json.Marshal(answer)
+	tooLarge := len(text) > api.MaxRelayBytes
+	r.tooLarge.Store(tooLarge)
+	if tooLarge {
+		return nil, errTooLarge
+	}
+	return text, err
 }

@@ -183,3 +183,16 @@ func TestWeighingOfDifferences(t *testing.T) {
 		t.Errorf("on the holder: %+v", r)
 	}
 }
+
+func TestProfileThatCannotTravelIsAWarning(t *testing.T) {
+	c := newRelay(t)
+	huge := redis("8")
+	huge.Parts[0].Settings[0].Name = strings.Repeat("x", api.MaxRelayBytes)
+	note := func() error { return c.devices["kitchen"].note(c.now, huge, api.ServiceRunning, true) }
+	if err := note(); err != nil {
+		t.Fatal(err)
+	}
+	if c.devices["attic"].fetch(t.Context()) || !errors.Is(note(), errTooLarge) {
+		t.Error("the holder does not warn")
+	}
+}

@@ -24,12 +24,7 @@ func (m *Manager) traces(ctx context.Context, p *properties, s state, commands [
 	for _, dir := range property[[]string](p, "Service", "ReadWritePaths") { // also ReadWriteDirectories=
 		t.Writable = append(t.Writable, strings.TrimLeft(dir, "-+"))
 	}
-	var files []struct {
-		Path     string
-		Optional bool
-	}
-	p.get("Service", "EnvironmentFiles", &files)
-	for _, file := range files {
+	for _, file := range property[[]optionalFile](p, "Service", "EnvironmentFiles") {
 		t.Words = append(t.Words, file.Path)
 	}
 	for _, c := range commands {
@@ -41,11 +36,7 @@ func (m *Manager) traces(ctx context.Context, p *properties, s state, commands [
 			t.Started = time.UnixMicro(int64(start[0].Started))
 		}
 	}
-	var processes []struct {
-		Group   string
-		PID     uint32
-		Command string
-	}
+	var processes []process
 	_ = m.call(ctx, "GetUnitProcesses", s.Name).Store(&processes) // it fails for a unit that is not in memory
 	for _, process := range processes {
 		t.Processes = append(t.Processes, int(process.PID))
