@@ -74,15 +74,23 @@ func newMachine(t testing.TB, net *lab.Network, root string, i int) *machine {
 		"unshare", "--mount", "--propagation", "private", "sh", "-c", script, root, m.dir,
 		net.Namespace(i), "/run/netns/" + net.Namespace(i),
 	}}
-	t.Cleanup(m.kill)
 	t.Cleanup(m.tell)
 	return m
 }
 
 func (m *machine) powerOn() {
 	m.t.Helper()
-	m.proc = lab.Start(m.t, m.command)
+	m.start()
 	m.awaitUp()
+}
+
+// start begins to boot the machine.
+func (m *machine) start() {
+	m.t.Helper()
+	m.proc = lab.Start(m.t, m.command)
+	// This cleanup must run before that of lab.Start. A container whose systemd-nspawn is killed shuts
+	// down in its own time.
+	m.t.Cleanup(m.kill)
 }
 
 // powerOff shuts the machine down cleanly.

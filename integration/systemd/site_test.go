@@ -112,7 +112,7 @@ func (s *site) powerOn(machines ...*machine) {
 		lab.Eventually(s.t, m.name()+" is off", siteTime, func() error { return s.removeGroups(m.i) })
 		s.net.Renumber(m.i, s.net.Addr(m.i)+"/24")
 		s.net.Unplug(m.i, false)
-		m.proc = lab.Start(s.t, m.command)
+		m.start()
 	}
 	for _, m := range machines {
 		m.awaitUp()
