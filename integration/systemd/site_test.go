@@ -219,22 +219,43 @@ func (s *site) awaitState(seenBy *machine, name, what string, reached func(api.S
 }
 
 // holder waits until a service runs on one of these machines, by default on any, and all others of them are ready.
+// Each of them must know that: reports travel through the leader, so one device hears them before another.
 func (s *site) holder(name string, among ...*machine) (runs *machine) {
 	s.t.Helper()
 	if len(among) == 0 {
 		among = s.machines
 	}
-	s.awaitState(among[0], name, "runs, with ready standbys", func(found api.Service) bool {
+	lab.Eventually(s.t, name+" runs, with ready standbys", siteTime, func() error {
 		runs = nil
 		for _, m := range among {
-			if m.name() == found.DeviceName {
-				runs = m
-			} else if !slices.ContainsFunc(found.Standbys, func(b api.Standby) bool { return b.DeviceName == m.name() && b.Ready }) {
-				return false
+			status, err := m.status()
+			if err != nil {
+				return paced(err)
 			}
+			found, _ := service.Find(status.Services, name)
+			holder := steadyHolder(found, among)
+			if holder == nil || (runs != nil && holder != runs) {
+				return paced(fmt.Errorf("%s sees %+v", m.name(), found))
+			}
+			runs = holder
 		}
-		return runs != nil && found.State == api.ServiceRunning
+		return nil
 	})
+	return runs
+}
+
+// steadyHolder returns the machine that runs a service if all others are ready, or else nil.
+func steadyHolder(found api.Service, among []*machine) (runs *machine) {
+	if found.State != api.ServiceRunning {
+		return nil
+	}
+	for _, m := range among {
+		if m.name() == found.DeviceName {
+			runs = m
+		} else if !slices.ContainsFunc(found.Standbys, func(b api.Standby) bool { return b.DeviceName == m.name() && b.Ready }) {
+			return nil
+		}
+	}
 	return runs
 }
 
