@@ -159,7 +159,7 @@ func (d *draft) noteAddedFolders(folders []string) {
 	}
 	for _, folder := range folders {
 		if _, content := conffile.Look(folder); content == profile.Folder && !slices.Contains(d.previous.Spec.Data, folder) {
-			d.note("the files of %s replace those in %s. These stay as a saved state, which expires; see: sudo edgeraft data list %s", d.before.DeviceName, folder, d.Spec.Name)
+			d.note("the files of %s replace those in %s. These stay as a saved state until you drop it; see: sudo edgeraft data list %s", d.before.DeviceName, folder, d.Spec.Name)
 		}
 	}
 }

@@ -258,6 +258,8 @@ func (s *Store) verifyMarks() error {
 	reason := s.state.Reason
 	if lost > 0 {
 		reason = Edited
+	} else if s.state.gainsFiles(marks) {
+		reason = OwnData // unless the program starts on them
 	}
 	if err := s.leave(reason, next); err != nil {
 		return err
@@ -272,6 +274,13 @@ func (s *Store) verifyMarks() error {
 	s.state.Exclude = s.Layout.Exclude
 	s.state.Version = s.state.Version.Live()
 	return s.settle()
+}
+
+// gainsFiles reports whether a folder that is added to a copy has files.
+func (s *state) gainsFiles(marks []folderMark) bool {
+	return len(s.Folders) > 0 && slices.ContainsFunc(marks, func(m folderMark) bool {
+		return m.Filled && !slices.ContainsFunc(s.Folders, func(old folderMark) bool { return old.Path == m.Path })
+	})
 }
 
 func sameBase(a, b folderMark) bool { return path.Base(a.Path) == path.Base(b.Path) }

@@ -4,21 +4,13 @@ import (
 	"errors"
 	"os"
 	"testing"
-
-	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
-	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
 // newPairExcluding is newPair with other patterns.
 func newPairExcluding(t *testing.T, patterns ...string) *pair {
 	p := newPair(t, t.TempDir())
 	p.config.Layout.Exclude = patterns
-	folders, err := tree.Open(tree.Layout{Dirs: []string{p.from}, Exclude: patterns, Owners: tree.ByName})
-	check(t, err)
-	t.Cleanup(folders.Close)
-	p.source.Close()
-	p.source, err = capture.New(folders, tree.KeyOf(dataID), p, 0)
-	check(t, err)
+	p.capture([]string{p.from})
 	return p
 }
 

@@ -61,6 +61,17 @@ func newPair(t testing.TB, standby string) *pair {
 	return p
 }
 
+// capture restarts the holder with these folders, and with the patterns of the standby.
+func (p *pair) capture(dirs []string) {
+	p.Helper()
+	folders, err := tree.Open(tree.Layout{Dirs: dirs, Exclude: p.config.Layout.Exclude, Owners: tree.ByName})
+	check(p, err)
+	p.Cleanup(folders.Close)
+	p.source.Close()
+	p.source, err = capture.New(folders, tree.KeyOf(dataID), p, 0)
+	check(p, err)
+}
+
 func (p *pair) Processes() []int {
 	if p.program == 0 {
 		return nil

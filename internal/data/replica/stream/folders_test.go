@@ -1,0 +1,44 @@
+package stream
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+)
+
+func TestOwnFilesInAnAddedFolderAreKept(t *testing.T) {
+	for what, c := range map[string]struct {
+		ranHere bool
+		files   []string
+	}{
+		"a standby":       {files: []string{"letter"}},
+		"a former holder": {files: []string{"letter"}, ranHere: true},
+		"an empty folder": {},
+	} {
+		p := newPair(t, t.TempDir())
+		// The first folder has most of the data, so this is a repair and no first copy.
+		check(t, writeAt(p.from+"/db", 0, noise(1, 50_000)))
+		p.connect()
+		p.converge()
+		if c.ranHere {
+			check(t, p.store.Own(t.Context(), p.store.Copy().Version.Live()))
+		}
+
+		theirs, ours := t.TempDir(), t.TempDir()
+		writeFiles(t, theirs, "holder", "photo")
+		writeFiles(t, ours, "standby", c.files...)
+		p.capture([]string{p.from, theirs})
+		p.config.Layout.Dirs = []string{p.to, ours}
+		p.reopen()
+		p.connect()
+		p.sender.Offer.Run = takeover.Version{}.Next(8)
+		p.converge()
+
+		kept := slices.ContainsFunc(p.store.Points(), func(point store.Point) bool { return point.Kept && point.Reason == store.OwnData })
+		if describe(t, ours) != describe(t, theirs) || kept != (c.files != nil) {
+			t.Errorf("%s has\n%sand the saved states %+v", what, describe(t, ours), p.store.Points())
+		}
+	}
+}
