@@ -9,7 +9,8 @@ import (
 
 const (
 	// The pause before the restart of a part is that of its policy, up to maxDelay. While the part keeps ending
-	// within steadyRun, the pause is at least a backoff that doubles from firstBackoff to maxBackoff.
+	// within steadyRun, the pause is at least a backoff that doubles from firstBackoff to maxBackoff. In a crash
+	// loop that is endured, it goes on to maxDelay.
 	maxDelay     = time.Minute
 	firstBackoff = 100 * time.Millisecond
 	maxBackoff   = 5 * time.Second
@@ -64,6 +65,8 @@ type moment struct {
 	// settling: the service has just started, and has several parts. One may wait for another by ending.
 	settling         bool
 	packagesChanging func() bool
+	// futile reports whether a restart of the whole service would only interrupt the parts that work.
+	futile func() bool
 }
 
 // part is the history of one unit or container in one run of its service. It reads no clock and does no I/O.
@@ -80,6 +83,7 @@ type part struct {
 	ends      int       // since loopSince
 	loopSince time.Time
 	backoff   time.Duration
+	endured   bool // its crash loop does not restart the service
 	lastRun   time.Duration
 	trouble   standing // from its last end until it has recovered
 	cause     string   // of its last end
@@ -187,7 +191,10 @@ func (p *part) judgeEnd(c service.Condition, m moment) verdict {
 	if p.due.IsZero() {
 		p.noteEnd(c, m)
 		if !p.excused(c, m) && p.ends > restartsAlone && m.now.Sub(p.loopSince) >= minLoop {
-			return verdict{escalate, failing, p.cause}
+			if p.endured = m.futile(); !p.endured {
+				return verdict{escalate, failing, p.cause}
+			}
+			p.trouble = failing
 		}
 	}
 	c.Detail = p.cause
@@ -224,6 +231,7 @@ func (p *part) noteEnd(c service.Condition, m moment) {
 	}
 	if p.ends == 0 {
 		p.loopSince = m.now
+		p.endured = false
 	}
 	if steady {
 		p.proven = true
@@ -231,7 +239,10 @@ func (p *part) noteEnd(c service.Condition, m moment) {
 	}
 	p.ends++
 	p.cause = c.Detail
-	p.backoff = min(max(2*p.backoff, firstBackoff), maxBackoff)
+	p.backoff = min(max(2*p.backoff, firstBackoff), maxDelay)
+	if !p.endured {
+		p.backoff = min(p.backoff, maxBackoff)
+	}
 	delay := plainDelay
 	if c.Policy.Restarts {
 		delay = min(c.Policy.Delay, maxDelay)

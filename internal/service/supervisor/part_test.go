@@ -50,6 +50,7 @@ type story struct {
 	clean    bool
 	settles  bool          // the service has other parts
 	upgrades time.Duration // packages change until then
+	alone    time.Duration // until then, a restart of the service is futile
 	lasts    time.Duration
 }
 
@@ -62,7 +63,7 @@ func (s story) play() (actions, standings string) {
 	var did, stood []string
 	for at := time.Duration(0); at <= s.lasts; at += tick {
 		c := service.Condition{Phase: s.program(n, at-began), Policy: s.policy, Clean: s.clean}
-		v := p.judge(c, moment{zero.Add(at), s.settles && at < startGrace, func() bool { return at < s.upgrades }})
+		v := p.judge(c, moment{zero.Add(at), s.settles && at < startGrace, func() bool { return at < s.upgrades }, func() bool { return at < s.alone }})
 		if name := standingNames[v.standing]; len(stood) == 0 || stood[len(stood)-1] != name {
 			stood = append(stood, name)
 		}
@@ -103,6 +104,12 @@ func TestVerdictsOnAPart(t *testing.T) {
 			"escalate 14.15s", "starting failing"},
 		"a crash loop of the only part": {story{program: endsAfter(0), policy: always, lasts: 5 * m},
 			"escalate 11.65s", "starting failing"},
+		"a crash loop beside parts that work": {story{program: endsAfter(0), policy: always, alone: forever, lasts: 5 * m},
+			"restart 46.75s, restart 1m26.8s, restart 2m26.85s, restart 3m26.9s, restart 4m26.95s", "starting failing"},
+		"such a loop until a standby comes": {story{program: endsAfter(0), policy: always, alone: 3 * m, lasts: 5 * m},
+			"restart 3m26.9s, escalate 3m26.95s", "starting failing"},
+		"such a loop until a repair": {story{program: endsAfter(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 11*m, forever), policy: always, alone: forever, lasts: 20 * m},
+			"restart 46.75s, restart 11m46.85s", "starting failing serving starting serving"},
 		"a crash each minute": {story{program: endsAfter(m), policy: always, lasts: 10 * m},
 			"restart 3m0.3s, escalate 4m0.3s", "serving failing"},
 		"a crash each quarter of an hour": {story{program: endsAfter(15 * m), policy: always, lasts: 80 * m},

@@ -29,6 +29,7 @@ type rig struct {
 	mu    sync.Mutex // also guards the fields of the resources
 	calls []string
 	told  runner.Progress
+	alone bool // no standby is ready
 }
 
 type fakeResource struct {
@@ -69,6 +70,11 @@ func newRig(t *testing.T) *rig {
 	r.db = &fakeResource{rig: r, name: "db"}
 	r.app = &fakeResource{rig: r, name: "app"}
 	r.resources = []service.Resource{r.db, r.app}
+	r.canMove = func(context.Context) bool {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		return !r.alone
+	}
 	r.writeGroup("cgroup.freeze", "0")
 	return r
 }
@@ -159,6 +165,48 @@ func TestCrashLoopGetsItsGraceOnce(t *testing.T) {
 			r.expect("start db, start app, restart app, stop app, stop db", runner.Progress{Failing: true, Detail: "app ended: no room"})
 		}
 	})
+}
+
+func TestCrashLoopWithoutStandbySparesTheOtherParts(t *testing.T) {
+	for _, db := range []service.Phase{service.Up, service.Changing} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			r.alone = true
+			r.db.startsAs = db
+			r.app.startsAs = service.Ended
+			fails := runner.Progress{Failing: true, Detail: "app ended: no room"}
+			_, wait := r.start()
+			wait()
+			r.expect("start db, start app, restart app, stop app, stop db", fails)
+
+			_, wait = r.start()
+			r.after(10*time.Minute, func() {})
+			r.expect("start db, start app, restart app", fails)
+			r.after(2*maxDelay, func() { r.alone = false })
+			r.expect("restart app, stop app, stop db", fails)
+			if exit := wait(); exit.Restarts != restartsAlone {
+				t.Errorf("%+v", exit)
+			}
+		})
+	}
+}
+
+func TestCrashLoopWithNoPartToSpareRestartsTheService(t *testing.T) {
+	for _, db := range []service.Phase{service.Done, service.Ended} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			r.alone = true
+			r.db.startsAs = db
+			r.app.startsAs = service.Ended
+			for i := range 2 {
+				p, wait := r.start()
+				late := time.AfterFunc(2*startGrace, func() { p.Signal(syscall.SIGTERM) })
+				if exit := wait(); !late.Stop() || exit.Restarts != restartsAlone {
+					t.Errorf("run %d beside a part in phase %d: %+v", i, db, exit)
+				}
+			}
+		})
+	}
 }
 
 func TestEndOfARun(t *testing.T) {

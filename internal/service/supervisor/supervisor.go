@@ -52,10 +52,21 @@ type supervisor struct {
 }
 
 func newSupervisor(w *workload) *supervisor {
-	return &supervisor{
+	s := &supervisor{
 		workload: w, name: w.accepted.Spec.Name, agent: client.New(w.accepted.Agent),
 		reinspect: make(chan struct{}, 1), replan: make(chan struct{}, 1),
 	}
+	w.canMove = s.hasStandby
+	return s
+}
+
+// hasStandby is false without an answer, so that nothing is stopped on a guess.
+func (s *supervisor) hasStandby(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	status, err := s.agent.Status(ctx)
+	found, _ := service.Find(status.Services, s.name)
+	return err == nil && !found.Pinned && service.HasStandby(found)
 }
 
 func wake(c chan struct{}) {

@@ -35,15 +35,15 @@ type watcher struct {
 	parts   map[string]*part
 	last    [][]service.Condition // of each resource
 	settled time.Time             // the end of moment.settling
+	retried bool                  // this run is the restart of the whole service after a crash loop
 }
 
 // watch returns when ctx ends, or when the whole service has to.
 func (r *run) watch(ctx context.Context) error {
 	defer r.pausable.Store(nil)
-	w := &watcher{run: r, last: make([][]service.Condition, len(r.resources))}
+	w := &watcher{run: r, last: make([][]service.Condition, len(r.resources)), retried: r.looped}
 	// The run after a crash loop gets no grace, which would only delay the move to a standby.
-	patient := !r.looped
-	if patient {
+	if !w.retried {
 		w.settled = time.Now().Add(startGrace)
 	}
 	r.looped = false
@@ -51,7 +51,7 @@ func (r *run) watch(ctx context.Context) error {
 	for {
 		progress, pause, err := w.look(ctx)
 		if err != nil {
-			r.looped = patient && errors.As(err, new(loopError))
+			r.looped = !w.retried && errors.As(err, new(loopError))
 			return err
 		}
 		if progress != told {
@@ -73,7 +73,7 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 	if err != nil {
 		return progress, 0, err
 	}
-	settling := len(all) > 1 && time.Now().Before(w.settled)
+	m := moment{settling: len(all) > 1 && time.Now().Before(w.settled), packagesChanging: dpkg.Changing}
 	known := w.parts
 	w.parts = map[string]*part{}
 	var worst verdict
@@ -85,7 +85,8 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 			p = newPart(time.Now())
 		}
 		w.parts[c.Part] = p
-		v, err := w.tend(ctx, p, c, settling)
+		m.futile = func() bool { return w.retried && worksBeside(p, known) && !w.canMove(ctx) }
+		v, err := w.tend(ctx, p, c, m)
 		if err != nil {
 			return progress, 0, err
 		}
@@ -94,10 +95,10 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 		}
 		if p.phase == service.Suspended {
 			pause = min(pause, lookLater)
+		} else if p.resting || (p.endured && !p.due.IsZero()) {
+			pause = min(pause, max(time.Until(p.due), lookSoon))
 		} else if v.standing != serving {
 			pause = lookSoon
-		} else if p.resting {
-			pause = min(pause, max(time.Until(p.due), lookSoon))
 		}
 		if p.phase == service.Changing || p.phase == service.Halted {
 			pausable = nil
@@ -107,15 +108,25 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 	return runner.Progress{Up: worst.standing == serving, Failing: worst.standing == failing, Detail: worst.detail}, pause, nil
 }
 
+// worksBeside reports whether a part other than p runs or starts, and is in no crash loop itself.
+func worksBeside(p *part, all map[string]*part) bool {
+	for _, other := range all {
+		if other != p && other.phase != service.Done && other.trouble != failing {
+			return true
+		}
+	}
+	return false
+}
+
 // tend carries out the verdict on one part. An error ends the run.
-func (w *watcher) tend(ctx context.Context, p *part, c service.Condition, settling bool) (verdict, error) {
-	now := time.Now()
+func (w *watcher) tend(ctx context.Context, p *part, c service.Condition, m moment) (verdict, error) {
+	m.now = time.Now()
 	if c.Phase == service.Ended && p.phase != service.Ended {
 		if line := c.LastWords(ctx); line != "" {
 			c.Detail += ": " + line
 		}
 	}
-	v := p.judge(c, moment{now, settling, dpkg.Changing})
+	v := p.judge(c, m)
 	switch v.action {
 	case restartPart:
 		logf("%s; it starts again", v.detail)
@@ -125,7 +136,7 @@ func (w *watcher) tend(ctx context.Context, p *part, c service.Condition, settli
 	case restartService:
 		return v, errors.New(v.detail)
 	case escalate:
-		return v, loopError{v.detail, now.Sub(p.loopSince)}
+		return v, loopError{v.detail, m.now.Sub(p.loopSince)}
 	case handOver:
 		return v, errHalted
 	}

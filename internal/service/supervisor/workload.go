@@ -23,6 +23,8 @@ type workload struct {
 	project   *compose.Project // nil without a Compose file
 
 	changed chan struct{} // a resource may have changed
+	// canMove reports whether a standby would take the service over.
+	canMove func(context.Context) bool
 	// busy is held by a run, and while containers are replaced.
 	busy     sync.Mutex
 	looped   bool                      // the last run was the first of a crash loop; guarded by busy
