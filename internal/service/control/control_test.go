@@ -61,6 +61,7 @@ func TestCommands(t *testing.T) {
 		pinned  setUp = func(a *fakeAgent) { a.wiki.Pinned = true }
 		alone   setUp = func(a *fakeAgent) { a.noStandbyIsReady("no image") }
 		failed  setUp = func(a *fakeAgent) { a.noStandbyIsReady(service.FailedHere + "exit code 7") }
+		differs setUp = func(a *fakeAgent) { a.wiki.Standbys[0].Differs = "/etc/wiki.conf differs" }
 		silent  setUp = func(a *fakeAgent) { a.silent = true }
 		lost    setUp = func(a *fakeAgent) { pinned(a); silent(a) }
 		stopped setUp = func(a *fakeAgent) { a.wiki.Spec.Stopped = true; a.runOn("") }
@@ -86,6 +87,8 @@ func TestCommands(t *testing.T) {
 		"restart, failing":        {breaks("kitchen"), Cluster.Restart, "error: wiki is failing: exit code 7", "kitchen"},
 		"move":                    {usual, moveTo("cellar"), "moved from kitchen to cellar", "cellar"},
 		"move anywhere":           {usual, moveTo(""), "moved from kitchen to attic", "attic"},
+		"move past a difference":  {differs, moveTo(""), "moved from kitchen to cellar", "cellar"},
+		"move to a difference":    {differs, moveTo("attic"), "Note: it may not run as before, because on attic /etc/wiki.conf differs.", "attic"},
 		"move to the holder":      {usual, moveTo("kitchen"), "already", "kitchen"},
 		"move to a stranger":      {usual, moveTo("garage"), "error: that device is no standby", "kitchen"},
 		"move, not ready":         {alone, moveTo("attic"), "error: attic is not ready: no image", "kitchen"},

@@ -51,6 +51,9 @@ func (c Cluster) Move(ctx context.Context, s api.Service, to string) (api.Servic
 		return s, fmt.Errorf("%s did not take %s over, which runs on %s; see: edgeraft service status %[2]s", target.DeviceName, s.Name, s.DeviceName)
 	}
 	c.Say("%s moved from %s to %s in %.1f s.", s.Name, from.DeviceName, s.DeviceName, time.Since(began).Seconds())
+	if target.Differs != "" {
+		c.Say("  Note: it may not run as before, because on %s %s.", target.DeviceName, target.Differs)
+	}
 	return s, nil
 }
 
