@@ -42,6 +42,21 @@ func TestProjectsAreAdopted(t *testing.T) {
 	s.step("standbys of that project", s.standbysOfNotes)
 	s.step("a change that fails", s.undoNotes)
 	s.step("a container in the network of another", s.sharedNetwork)
+	s.step("files in stopped containers", s.stoppedContainers)
+}
+
+func (s *site) stoppedContainers() {
+	pair := s.machines[1:]
+	for _, m := range pair {
+		m.write("/srv/album/compose.yaml", "services:\n  app"+loneContainer)
+	}
+	s.on(pair, `cd /srv/album && docker compose up -d &&
+		docker compose exec -T app sh -c 'mkdir /app /pics; : >/app/empty; ln -s /www /app/link; echo 1 >"/pics/a & b"' && docker compose stop`)
+	const add = "edgeraft service add album --compose /srv/album"
+	pair[0].refuses(add, "such as /pics/a & b in the container app. Copy")
+	pair[0].says("docker start album-app-1 && docker exec album-app-1 rm -r /pics && docker stop album-app-1 && "+add, "runs here")
+	pair[1].refuses("edgeraft service add album", "docker compose down")
+	pair[1].says(`docker cp "album-app-1:/pics/a & b" /root/kept && cd /srv/album && docker compose down && edgeraft service add album`, "ready standby")
 }
 
 func (s *site) sharedNetwork() {

@@ -22,8 +22,15 @@ type Trace struct {
 	// Of a container.
 	DockerRoot string
 	Volumes    []Volume
-	// Added has the paths that a container made without edgeraft has added to its image.
-	Added []string
+	// Added has what the containers made without edgeraft have added to their image.
+	Added []AddedPath
+}
+
+// AddedPath is a file or folder in a container.
+type AddedPath struct {
+	Path string
+	// HasContent reports whether it is a file that is not empty. Each call is a question to dockerd.
+	HasContent func() bool
 }
 
 // Volume is a volume or a bind mount of a container.

@@ -28,7 +28,15 @@ var engine = &http.Client{Transport: &http.Transport{
 }}
 
 func open(ctx context.Context, path string) (io.ReadCloser, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://docker"+path, nil)
+	answer, err := ask(ctx, http.MethodGet, path)
+	if err != nil {
+		return nil, err
+	}
+	return answer.Body, nil
+}
+
+func ask(ctx context.Context, method, path string) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, method, "http://docker"+path, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -37,7 +45,7 @@ func open(ctx context.Context, path string) (io.ReadCloser, error) {
 		return nil, errors.New("dockerd does not answer; see: systemctl status docker")
 	}
 	if answer.StatusCode == http.StatusOK {
-		return answer.Body, nil
+		return answer, nil
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode == http.StatusNotFound {

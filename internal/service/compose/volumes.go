@@ -75,30 +75,6 @@ func (p *Project) traces(ctx context.Context, all []container, dockerRoot string
 	return traces
 }
 
-// addedFiles returns the paths that the running containers of a part, unless edgeraft has made them, have
-// added to their image. These go when the container is made anew, so a missing answer is an error.
-func (p *Project) addedFiles(ctx context.Context, part string, all []container) (paths []string, err error) {
-	const kindAdded = 1
-	for _, c := range all {
-		if c.Labels[labelPart] != part || !c.alive() || !p.stray(c) || service.Meant(p.spec, c.name()) {
-			continue
-		}
-		changes, err := get[[]struct {
-			Path string
-			Kind int
-		}](ctx, "/containers/"+c.ID+"/changes")
-		if err != nil {
-			return nil, fmt.Errorf("list the files that %s has outside of its volumes, and would lose: %w. See `docker diff %[1]s`; if they can go, add: --accept %[1]s", c.name(), err)
-		}
-		for _, change := range changes {
-			if change.Kind == kindAdded {
-				paths = append(paths, change.Path)
-			}
-		}
-	}
-	return paths, nil
-}
-
 // declaredVolumes returns the volumes and bind mounts that the file gives to a part.
 func (p *Project) declaredVolumes(part, dockerRoot string) (volumes []service.Volume) {
 	for _, v := range p.config.Services[part].Volumes {

@@ -117,17 +117,6 @@ func TestChangesOfAProject(t *testing.T) {
 	}
 }
 
-func TestContainerWithDataInItselfIsNotRemade(t *testing.T) {
-	d := &draft{project: compose.Changes{Running: []string{"app"}}}
-	d.observed = []places.Part{{Name: "app", Container: true, Places: []places.Place{{Kind: places.Layer, Target: "/app/db.sqlite"}}}}
-	if err := d.lookAtLayers(); err == nil || !strings.Contains(err.Error(), "--accept /app") {
-		t.Error(err)
-	}
-	if d.Spec.Meant = []string{"/app"}; d.lookAtLayers() != nil {
-		t.Error(d.lookAtLayers())
-	}
-}
-
 func TestSecondComposeFileIsKept(t *testing.T) {
 	dir := t.TempDir()
 	a, b := dir+"/compose.yaml", dir+"/db.yaml"
@@ -181,5 +170,31 @@ func TestStandbyIsNotToldToStartItsContainers(t *testing.T) {
 	d.Spec.Compose = "/srv/a/compose.yaml"
 	if err := d.weigh(compose.Changes{Unknown: profile.Differences{{}}}); err == nil || !strings.HasSuffix(err.Error(), "docker compose down") {
 		t.Error(err)
+	}
+}
+
+func TestContainerWithDataInItselfIsNotRemade(t *testing.T) {
+	remade := []string{"a-app-1"}
+	for what, c := range map[string]struct {
+		changes compose.Changes
+		standby bool
+		meant   []string
+		refusal string
+	}{
+		"it runs":             {changes: compose.Changes{Remade: remade, Running: []string{"app"}}, refusal: "add: --accept /app"},
+		"it is stopped":       {changes: compose.Changes{Remade: remade}, refusal: "add: --accept /app"},
+		"it is on a standby":  {changes: compose.Changes{Remade: remade}, standby: true, refusal: "docker compose down"},
+		"the files can go":    {changes: compose.Changes{Remade: remade}, meant: []string{"/app"}},
+		"it is not made anew": {},
+	} {
+		d := &draft{project: c.changes}
+		d.Spec = service.Spec{Compose: "/srv/a/compose.yaml", Meant: c.meant}
+		if c.standby {
+			d.defined = &d.Spec
+		}
+		d.observed = []places.Part{{Name: "app", Container: true, Places: []places.Place{{Kind: places.Layer, Target: "/app/db.sqlite"}}}}
+		if err := d.lookAtLayers(t.Context(), nil); (err == nil) != (c.refusal == "") || (err != nil && !strings.Contains(err.Error(), c.refusal)) {
+			t.Errorf("%s: %v", what, err)
+		}
 	}
 }

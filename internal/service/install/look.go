@@ -49,7 +49,7 @@ func (d *Device) look(ctx context.Context, draft *draft) error {
 		draft.Yields = !slices.ContainsFunc(surveys, func(s service.Survey) bool { return s.Active })
 	}
 	draft.noteData(ctx, surveys)
-	if err := draft.lookAtLayers(); err != nil {
+	if err := draft.lookAtLayers(ctx, surveys); err != nil {
 		return err
 	}
 	for _, survey := range surveys {

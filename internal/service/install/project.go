@@ -121,10 +121,14 @@ func (d *draft) unmeant(names []string) (string, bool) {
 }
 
 // lookAtLayers refuses to make a container anew that keeps data outside of its volumes.
-func (d *draft) lookAtLayers() error {
+func (d *draft) lookAtLayers(ctx context.Context, surveys []service.Survey) error {
+	if len(d.project.Remade) == 0 {
+		return nil
+	}
+	d.observe(ctx, surveys)
 	var files, accept []string
 	for _, c := range places.Decide(d.observed, d.Spec) {
-		if c.Kind != places.Layer || service.Meant(d.Spec, c.Target) || len(d.project.Running) == 0 {
+		if c.Kind != places.Layer || service.Meant(d.Spec, c.Target) {
 			continue
 		}
 		files = append(files, c.Target+" in "+c.Part)
@@ -136,8 +140,11 @@ func (d *draft) lookAtLayers() error {
 	if len(files) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the containers must be made anew, which deletes files outside of their volumes, such as %s. "+
-		"Copy them out with `docker cp`, and give their folder a volume; if they can go, add: %s", strings.Join(files, ", "), format.Words(accept))
+	cure := "Copy them out with `docker cp`, and give their folder a volume; if they can go, add: " + format.Words(accept)
+	if d.defined != nil { // --accept would also end the holder's warning about this folder
+		cure = "Copy out what you need with `docker cp`, then type: " + composeCommand(d.Spec, "down")
+	}
+	return fmt.Errorf("the containers must be made anew, which deletes files outside of their volumes, such as %s. %s", strings.Join(files, ", "), cure)
 }
 
 // composeCommand returns the command line with which the owner of the project runs Compose on it.

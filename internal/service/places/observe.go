@@ -108,38 +108,44 @@ func (l *look) ofContainer(t service.Trace, open []written) (all []Place) {
 		p.ReadOnly = p.ReadOnly && path.Base(p.Path) != "docker.sock"
 		all = append(all, p)
 	}
+	return append(all, l.ofLayer(t, open)...)
+}
+
+// ofLayer returns one file for each folder in which a container keeps data outside of its volumes.
+func (l *look) ofLayer(t service.Trace, open []written) (all []Place) {
 	var seen []string
-	for _, file := range slices.Concat(open, addedFiles(t)) {
-		folder := path.Dir(file.inner)
+	counts := func(file string) bool {
+		return len(seen) < maxLayerPlaces && !within(file, seen) && !transientTarget(file) && !l.excluded(file, "/")
+	}
+	add := func(file string, content Content) {
+		folder := path.Dir(file)
 		if folder == "/" {
-			folder = file.inner
+			folder = file
 		}
-		if !file.layer || len(seen) == maxLayerPlaces || within(file.inner, seen) || transientTarget(file.inner) || l.excluded(file.inner, "/") {
+		seen = append(seen, folder)
+		all = append(all, Place{Target: file, Clues: Open, Kind: Layer, Content: content})
+	}
+	for _, file := range open {
+		if !file.layer || !counts(file.inner) {
 			continue
 		}
 		if info := l.stat(file.path); info != nil && info.Mode().IsRegular() && info.Size() > 0 {
-			seen = append(seen, folder)
-			p := Place{Target: file.inner, Clues: Open, Kind: Layer}
-			p.add(file.inner, info)
-			all = append(all, p)
+			var content Content
+			content.add(file.inner, info)
+			add(file.inner, content)
+		}
+	}
+	// The points of its mounts are no files of its own, and its start scripts make those in imageTrees again.
+	others := slices.Clone(imageTrees)
+	for _, v := range t.Volumes {
+		others = append(others, v.Target)
+	}
+	for _, file := range t.Added {
+		if !within(file.Path, others) && counts(file.Path) && file.HasContent() {
+			add(file.Path, Content{Files: 1})
 		}
 	}
 	return all
-}
-
-// addedFiles returns what a container has written into itself, without that which its start scripts make
-// again, and without the points of its mounts.
-func addedFiles(t service.Trace) (files []written) {
-	var mounted []string
-	for _, v := range t.Volumes {
-		mounted = append(mounted, v.Target)
-	}
-	for _, inner := range t.Added {
-		if len(t.Processes) > 0 && !within(inner, mounted) && !within(inner, imageTrees) {
-			files = append(files, written{path: procDir(t.Processes[0]) + "/root" + inner, inner: inner, layer: true})
-		}
-	}
-	return files
 }
 
 // fill adds what the disk tells about a place.

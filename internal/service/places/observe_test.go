@@ -89,6 +89,18 @@ func TestObserve(t *testing.T) {
 	}
 }
 
+func TestFilesOfAStoppedContainer(t *testing.T) {
+	trace := service.Trace{Volumes: []service.Volume{{Target: "/data"}}}
+	for _, name := range strings.Fields("/app /app/db /app/more /data/a /etc/app.conf /tmp/x /app.log /srv /settings") {
+		trace.Added = append(trace.Added, service.AddedPath{Path: name, HasContent: func() bool { return name != "/app" && name != "/srv" }})
+	}
+	observer := Observer{testRoot: stage(t, nil)}
+	got := summary(Decide(observer.Observe(t.Context(), []service.Trace{trace}, service.Spec{}), service.Spec{}), "")
+	if want := "stays /data, strands /app/db, strands /settings"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestFoldersOfItsUser(t *testing.T) {
 	root := stage(t, []string{fmt.Sprintf("/etc/passwd=keeper:x:%d:1::/none:/usr/sbin/nologin", os.Getuid()), "/var/lib/other-name/a"})
 	observer := Observer{testRoot: root}
