@@ -76,6 +76,18 @@ func TestFailedAddOnAStandbyStartsNothing(t *testing.T) {
 	w.expect(w.said, "wiki runs on attic. This device is a ready standby.", "it goes last, because it lacks /etc/x")
 }
 
+func TestChangeOnAStandbyIsCalledUntried(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.spec = &service.Spec{Name: "wiki", Units: []string{"wiki.service"}}
+	w.holder = "attic"
+	if w.expect(w.add(Options{Prefer: new("attic")}), ""); strings.Contains(w.said, "untried") {
+		t.Error(w.said)
+	}
+	w.expect(w.add(Options{Check: new("date")}), "")
+	w.expect(w.said, "this change is untried")
+}
+
 func TestAcceptedDifferenceRestartsNothing(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

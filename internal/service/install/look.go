@@ -55,6 +55,7 @@ func (d *Device) look(ctx context.Context, draft *draft) error {
 	for _, survey := range surveys {
 		draft.noteDevices(survey)
 	}
+	draft.noteUntried()
 	if draft.Spec.Socket {
 		draft.note("its units may use the agent's socket, and so read the invitation. To end that: sudo edgeraft service add %s --allow-socket=false", draft.Spec.Name)
 	}
@@ -155,5 +156,12 @@ func (d *draft) noteDevices(survey service.Survey) {
 		} else {
 			d.note("%s stays in this device at a failover. Each standby needs its own.", device)
 		}
+	}
+}
+
+// noteUntried tells of a change that is typed on a standby, where no start can show that it works.
+func (d *draft) noteUntried() {
+	if d.defined != nil && d.standby() && len(service.Unaccepted(d.Spec, *d.defined)) > 0 {
+		d.note("this change is untried, and a failover would use it. To try it now, make it on %s, too: sudo edgeraft service add %s", d.before.DeviceName, d.Spec.Name)
 	}
 }
