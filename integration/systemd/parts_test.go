@@ -10,6 +10,9 @@ var partsUnits = map[string]string{
 	"db":  "ExecStart=/bin/sleep 100001\nRestart=always\n",
 	"app": "ExecStart=/bin/sh -c 'echo >>/srv/parts/app-tries; test -e /srv/parts/db-up && exec sleep 100002'\nRestart=always\n",
 
+	"shop":  "ExecStart=/bin/sleep 100012\n",
+	"stats": "ExecStart=/bin/sh -c 'test ! -e /srv/parts/broken && exec sleep 100013; echo >>/srv/parts/crashes; exit 1'\n",
+
 	"broker": "ExecStart=/bin/sleep 100003\n",
 	"bridge": "ExecStart=/bin/sleep 100004\nRestart=always\n[Unit]\nRequires=broker.service\nAfter=broker.service\n",
 	"bound":  "ExecStart=/bin/sleep 100005\n[Unit]\nBindsTo=broker.service\nAfter=broker.service\n",
@@ -70,6 +73,7 @@ func TestParts(t *testing.T) {
 	}
 	s.onAll("chmod +x /etc/init.d/meter && cp /bin/sleep /usr/local/bin/meter && cp /bin/sleep /usr/local/bin/lazy && systemctl daemon-reload")
 	s.step("a unit that waits by ending", s.waitingUnit)
+	s.step("a crash loop without a standby", s.enduredLoop)
 	s.step("containers", s.containersAlone)
 	s.step("a unit that needs another service", s.dependentUnits)
 	s.step("a daemon of an init script", s.deadDaemon)
@@ -124,6 +128,24 @@ func (s *site) waitingUnit() {
 	})
 	m.says("edgeraft service logs pair", "app.service ended: signal 15 (terminated)")
 	m.says("edgeraft service remove pair")
+}
+
+func (s *site) enduredLoop() {
+	one, two := s.machines[0], s.machines[1]
+	const shop = "pgrep --full --exact '/bin/sleep 100012'"
+	one.says("edgeraft service add store --unit shop --unit stats")
+	first := one.says(shop)
+	one.says("touch /srv/parts/broken && systemctl kill stats")
+	one.soon(shop+" | grep -vx "+first, "") // the one restart of the whole service
+	one.keeps(shop, func() {
+		one.says(": >/srv/parts/crashes")
+		one.soon("test $(wc -l </srv/parts/crashes) -gt 7", "") // the first run has ended after 7 at most
+	})
+	one.says("edgeraft service status store", "failing on device-1")
+	two.says("edgeraft service add store")
+	s.holder("store", two)
+	one.says("edgeraft service remove store")
+	two.says("edgeraft service remove store")
 }
 
 func (s *site) containersAlone() {
