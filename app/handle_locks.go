@@ -39,18 +39,18 @@ func ShowLock(l lock.Lock, now raft.Time) api.Lock {
 
 func (s *Server) showLock(l lock.Lock) api.Lock { return ShowLock(l, s.Node.ClusterTime()) }
 
-var priorities = map[string]lock.Priority{"": lock.Normal, "low": lock.Low, "last": lock.Low, "high": lock.High, "claim": lock.Claim}
+var priorities = map[string]lock.Priority{"": lock.Normal, "low": lock.Low, "last": lock.Low, "failed": lock.Low, "high": lock.High, "claim": lock.Claim}
 
 // acquireLock acquires a lock for a program on this device.
 func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 	priority, known := priorities[req.query["priority"]]
 	if !known {
-		return nil, badRequest("priority=%s: give last, low, high or claim", req.query["priority"])
+		return nil, badRequest("priority=%s: give failed, last, low, high or claim", req.query["priority"])
 	}
 	wanted := lock.Request{
 		Name: req.name, TTL: req.milliseconds("ttl", "0s"), Address: req.text("address"), Priority: priority, DataID: req.text("data"),
 		Wait: time.Duration(req.milliseconds("wait", req.timeout.String())) * time.Millisecond,
-		Last: req.query["priority"] == "last",
+		Last: req.query["priority"] == "last", Failed: req.query["priority"] == "failed",
 	}
 	every := req.milliseconds("every", "0s")
 	wanted.Refuse = func() error {

@@ -27,8 +27,8 @@ type AcquireOptions struct {
 	Wait time.Duration // how long to wait for a lock of another program; at most half of the TTL
 	// Address is the floating address that moves with the lock. The status displays it.
 	Address string
-	// Priority is "low" (other devices usually get a free lock first), "last" (they always do), "high",
-	// "claim" (the owner has to hand over the lock) or "".
+	// Priority is "low" (other devices usually get a free lock first), "last" (they always do), "failed"
+	// (even those with "last" do), "high", "claim" (the owner has to hand over the lock) or "".
 	Priority string
 	// Every, if not 0, refuses the lock for this time after the last StartOnce of the same name.
 	// The error has the code api.CodeRanLately.

@@ -16,7 +16,7 @@ const (
 	spreadShare = 10
 	maxSpread   = raft.Time(1000)
 	// Devices of low priority wait for at least a quarter of the longest random wait. Those that go
-	// last wait for up to a quarter longer than that.
+	// last, and after them those that have failed, wait for up to a quarter longer than that.
 	headStart = 4
 	// waitUntil, delayUntil and takeUntil are times of a call of Acquire, in hundredths of the TTL:
 	// the end of the wait for a free lock, of the random wait, and of the wait for the outcome. The
@@ -45,7 +45,9 @@ type Request struct {
 	Wait     time.Duration
 	Priority Priority
 	// Last, with the priority Low, goes after all other devices, also those of low priority.
-	Last   bool
+	Last bool
+	// Failed, with the priority Low, goes even after the devices with Last.
+	Failed bool
 	DataID string // of this device's copy, if the lock has Data
 	// Refuse, if not nil, is called before and after the device takes the lock, and after each change
 	// of a lock. Its error ends the call.
@@ -199,9 +201,12 @@ func (a *Agent) awaitFree(ctx context.Context, r Request, timeout <-chan time.Ti
 func (r *Request) delay() time.Duration {
 	spread := time.Duration(min(r.TTL/spreadShare, maxSpread)) * time.Millisecond
 	head := spread / headStart
-	switch {
+	// The gap between the last two is for a device that hears later than the other that the lock is free.
+	switch fifth := head / 5; {
+	case r.Failed:
+		return spread + 4*fifth + rand.N(fifth)
 	case r.Last:
-		return spread + rand.N(head)
+		return spread + rand.N(2*fifth)
 	case r.Priority == Low:
 		return head + rand.N(spread-head)
 	}

@@ -90,8 +90,8 @@ func TestLastLosesEveryRace(t *testing.T) {
 			c := newCluster()
 			var waiters sync.WaitGroup
 			for device, r := range map[raft.NodeID]Request{
-				attic:  {Name: "boiler", Priority: Low, Last: true},
-				cellar: {Name: "boiler", Priority: []Priority{Normal, Low}[round%2]},
+				attic:  {Name: "boiler", Priority: Low, Last: true, Failed: round%3 == 2},
+				cellar: {Name: "boiler", Priority: []Priority{Normal, Low, Low}[round%3], Last: round%3 == 2},
 			} {
 				a := c.agent(device)
 				waiters.Go(func() { _, _ = a.Acquire(t.Context(), r) })

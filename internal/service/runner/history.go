@@ -99,7 +99,10 @@ func (o Options) noteRevision(h *history) {
 // priority returns the priority of this device's next call for the lock. waited is the time for
 // which it has waited.
 func (o Options) priority(ctx context.Context, h *history, waited time.Duration) string {
-	if h.failed || (o.Last != nil && o.Last()) {
+	if h.failed {
+		return "failed"
+	}
+	if o.Last != nil && o.Last() {
 		return "last"
 	}
 	if o.Prefer == "" {

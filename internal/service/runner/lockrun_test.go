@@ -354,7 +354,7 @@ func TestPriority(t *testing.T) {
 		{"", history{}, time.Hour, ""},
 		{"attic", history{claim: time.Minute}, time.Second, "high"},
 		{"attic", history{claim: time.Minute}, time.Minute, "claim"},
-		{"attic", history{claim: time.Minute, failed: true}, time.Hour, "last"},
+		{"attic", history{claim: time.Minute, failed: true}, time.Hour, "failed"},
 		{"cellar", history{claim: time.Minute}, time.Hour, "low"},
 		{"atic", history{claim: time.Minute}, time.Hour, "low"},
 	} {

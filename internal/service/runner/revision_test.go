@@ -13,7 +13,7 @@ func TestRepairEndsAFailure(t *testing.T) {
 	h.revision = revision
 	h.failed = true
 	h.failures.note(0, "exit code 1")
-	if o.noteRevision(h); !h.failures.failing || o.priority(t.Context(), h, 0) != "last" {
+	if o.noteRevision(h); !h.failures.failing || o.priority(t.Context(), h, 0) != "failed" {
 		t.Error("an unchanged device has forgotten its failure")
 	}
 	revision = "8"

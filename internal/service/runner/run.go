@@ -56,7 +56,8 @@ type Options struct {
 	StopTimeout time.Duration
 	// Eligible, if not nil, returns the reason why this device must not take the lock now. Run then ends.
 	Eligible func() error
-	// Last, if not nil, reports whether all other devices should take the lock before this one.
+	// Last, if not nil, reports whether all other devices should take the lock before this one, unless their
+	// program has failed.
 	Last func() bool
 	// Revision, if not nil, changes when the program is repaired or upgraded. Its failures then no longer count.
 	Revision func() string
