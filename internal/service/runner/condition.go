@@ -47,7 +47,7 @@ func (f *failures) detail(otherwise string) string {
 
 // condition is the health of one run of the program.
 type condition struct {
-	wasUp      bool
+	wasUp      bool // and has passed its check
 	partFails  bool
 	healthy    bool
 	wasHealthy bool
@@ -83,7 +83,7 @@ func (s *session) report() {
 // not count as a hang.
 func (s *session) handleProgress(ctx context.Context, p Progress) {
 	s.stopChecks()
-	s.condition = condition{wasUp: s.wasUp || p.Up, partFails: p.Failing, waitsFor: p.Detail, hung: s.hung}
+	s.condition = condition{wasUp: s.wasUp, partFails: p.Failing, waitsFor: p.Detail, hung: s.hung}
 	if !p.Up {
 		s.manager.setStatus("starts here: %s", p.Detail)
 		return
@@ -111,6 +111,7 @@ func (s *session) handleCheck(err error) {
 	}
 	s.healthy = true
 	s.waitsFor = ""
+	s.wasUp = true
 	s.wasHealthy = true
 	s.unhealthy = 0
 }

@@ -43,3 +43,17 @@ func TestDeviceWithAFailingPartIsNoReadyStandbyAfterAMove(t *testing.T) {
 		}
 	}
 }
+
+func TestRunThatNeverPassesItsCheckHasFailed(t *testing.T) {
+	refused := errors.New("connection refused")
+	for _, first := range []error{nil, refused} {
+		s := sessionWithLongLease(t)
+		s.started = time.Now().Add(-2 * CheckGrace)
+		s.handleCheck(first)
+		s.handleCheck(refused)
+		s.hung = refused
+		if s.handleExit(Exit{}); s.failures.failing != (first != nil) {
+			t.Errorf("after a first check with the error %v: %+v", first, s.failures)
+		}
+	}
+}
