@@ -146,6 +146,20 @@ func Unaccepted(s, accepted Spec) (parts []string) {
 	return parts
 }
 
+// WithAccepted returns s with the parts that need root's consent as they are in an accepted definition.
+func WithAccepted(s, accepted Spec) Spec {
+	s.Units = accepted.Units
+	s.Compose = accepted.Compose
+	s.ComposeSum = accepted.ComposeSum
+	s.Project = accepted.Project
+	s.Files = accepted.Files
+	s.Data = accepted.Data
+	s.Exclude = accepted.Exclude
+	s.Check = accepted.Check
+	s.Socket = accepted.Socket
+	return s
+}
+
 // Flags returns the options of `service add` that make this definition.
 func Flags(s Spec) (flags []string) {
 	flag := func(name string, values ...string) {

@@ -26,6 +26,7 @@ type world struct {
 
 	spec    *service.Spec
 	holder  string
+	runs    []string // the units that the supervisor has started here
 	token   uint64
 	active  map[string]bool
 	refuses func(call string) bool
@@ -88,7 +89,7 @@ func (w *world) Status(context.Context) (api.Status, error) {
 	if w.holder != "here" && w.active[service.SupervisorUnit("wiki")] {
 		s.Standbys = []api.Standby{{Device: "here", Ready: true, Differs: "it lacks /etc/x"}}
 	}
-	if w.holder == "here" && slices.Contains(w.spec.Units, "broken.service") {
+	if w.holder == "here" && slices.Contains(w.runs, "broken.service") {
 		s.State = api.ServiceFailing
 		s.Detail = "exit code 7"
 	}
@@ -137,6 +138,7 @@ func (w *world) Start(_ context.Context, unit string) error {
 	}
 	if w.active[unit] = true; unit == service.SupervisorUnit("wiki") && w.holder != "attic" {
 		w.holder = "here"
+		w.runs = w.spec.Units
 		w.token++
 	}
 	return nil

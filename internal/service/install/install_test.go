@@ -61,6 +61,18 @@ func TestFailedChangeReturnsToTheDefinitionBefore(t *testing.T) {
 	}
 }
 
+func TestFailedChangeFromAStandbyIsUndoneForTheCluster(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.expect(w.add(units("db", "wiki")), "")
+	w.spec.Units = []string{"db.service", "broken.service"}
+	w.spec.Prefer = "attic"
+	w.expect(w.add(Options{}), "exit code 7. The change is undone")
+	if !slices.Equal(w.spec.Units, []string{"db.service", "wiki.service"}) || w.spec.Prefer != "attic" {
+		t.Errorf("%+v", w.spec)
+	}
+}
+
 // Its unprotected copy would run beside the holder.
 func TestFailedAddOnAStandbyStartsNothing(t *testing.T) {
 	t.Parallel()

@@ -79,9 +79,8 @@ func (d *Device) backToPlain(ctx context.Context, draft *draft) error {
 // which have the change.
 func (d *Device) backToPrevious(ctx context.Context, failed *draft) error {
 	back := &draft{Accepted: *failed.previous, device: failed.device, defined: &failed.Spec, previous: &failed.Accepted, resolved: failed.resolvedBefore}
-	if len(service.Unaccepted(*failed.defined, back.Spec)) == 0 {
-		back.Spec = *failed.defined
-	}
+	// The cluster has had the change before this command if it was typed on a standby.
+	back.Spec = service.WithAccepted(*failed.defined, failed.previous.Spec)
 	for _, name := range back.Spec.Units {
 		found, err := d.Systemd.Describe(ctx, name)
 		if err != nil {
@@ -91,7 +90,7 @@ func (d *Device) backToPrevious(ctx context.Context, failed *draft) error {
 	}
 	err := d.Update(ctx, back.Spec.Name, func(spec *service.Spec) {
 		now := *spec
-		*spec = *failed.defined
+		*spec = back.Spec
 		spec.Version = now.Version
 		spec.Restarts = now.Restarts
 	})
