@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -66,17 +67,36 @@ func StartsContainers(line string) bool { return docker.MatchString(line) }
 // ComposeStarter returns an enabled unit below a root folder that starts the Compose project in a folder, or "".
 func ComposeStarter(root service.Root, dir string) string {
 	links, _ := filepath.Glob(root.Path(service.UnitDir + "/*.target.wants/*.service")) // the pattern is valid
-	names := regexp.MustCompile(`[=\s"']` + regexp.QuoteMeta(dir) + `([/\s"']|$)`)
+	names := regexp.MustCompile(`[=\s"']-?` + regexp.QuoteMeta(dir) + `([/\s"';]|$)`)
 	for _, link := range links {
-		text, _ := smallfile.Read(link, maxScriptBytes) // a link may lead nowhere
-		if !names.Match(text) {
-			continue
-		}
-		for line := range strings.Lines(string(text)) {
-			if command, ok := strings.CutPrefix(strings.TrimSpace(line), "ExecStart="); ok && checkContainers(execCommand{Args: []string{command}}) != nil {
-				return filepath.Base(link)
+		var namesDir, starts bool
+		for line := range strings.Lines(enabledText(root, link)) {
+			key, value, _ := strings.Cut(strings.TrimSpace(line), "=")
+			if strings.HasPrefix(key, "ExecStart") {
+				command := execCommand{Args: []string{strings.TrimLeft(value, " -@+!:")}}
+				starts = starts || checkContainers(command) != nil
+				namesDir = namesDir || slices.ContainsFunc(command.lines(), names.MatchString)
+			} else if !strings.HasPrefix(key, "#") {
+				namesDir = namesDir || names.MatchString(line)
 			}
+		}
+		if namesDir && starts {
+			return filepath.Base(link)
 		}
 	}
 	return ""
+}
+
+// enabledText returns the file and the drop-ins of an enabled unit, with its instance in place of the specifiers.
+func enabledText(root service.Root, link string) string {
+	name := filepath.Base(link)
+	dropIns, _ := filepath.Glob(root.Path(service.UnitDir + "/" + name + ".d/*.conf")) // an odd name has none
+	var all string
+	for _, path := range append([]string{link}, dropIns...) {
+		text, _ := smallfile.Read(path, maxScriptBytes) // a link may lead nowhere
+		all += string(text) + "\n"
+	}
+	_, instance, _ := strings.Cut(strings.TrimSuffix(name, ".service"), "@")
+	unescaped := strings.NewReplacer("-", "/", `\x2d`, "-").Replace(instance)
+	return strings.NewReplacer("\\\n", " ", "%i", instance, "%I", unescaped, "%f", "/"+unescaped).Replace(all)
 }

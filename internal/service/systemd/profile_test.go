@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -139,17 +140,32 @@ func TestUnitsThatHideTheirContainers(t *testing.T) {
 }
 
 func TestUnitThatStartsAProjectIsFound(t *testing.T) {
-	root := service.Root(t.TempDir())
-	wants := root.Path(service.UnitDir + "/multi-user.target.wants")
-	if err := os.MkdirAll(wants, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	for name, start := range map[string]string{"backup.service": "/bin/tar c .", "shop.service": "/usr/bin/docker compose up -d"} {
-		if err := os.Symlink(unitFile(t, "[Service]\nWorkingDirectory=/srv/shop\nExecStart="+start+"\n"), filepath.Join(wants, name)); err != nil {
-			t.Fatal(err)
+	const up = "\nExecStart=/usr/bin/docker compose up -d"
+	script := unitFile(t, "#!/bin/sh\ncd /srv/shop; exec docker compose \"$@\"\n")
+	for _, c := range []struct {
+		name, text, dropIn string
+		starts             bool
+	}{
+		{name: "shop", text: "WorkingDirectory=/srv/shop" + up, starts: true},
+		{name: "shop", text: "WorkingDirectory=-/srv/shop\nExecStartPre=-docker compose up -d", starts: true},
+		{name: "shop", text: "ExecStart=" + script + " up -d", starts: true},
+		{name: "shop", text: up, dropIn: "WorkingDirectory=/srv/shop", starts: true},
+		{name: "dc@shop", text: "WorkingDirectory=/srv/%i" + up, starts: true},
+		{name: "dc@srv-shop", text: "WorkingDirectory=/%I" + up, starts: true},
+		{name: "dc@srv-shop", text: "WorkingDirectory=%f" + up, starts: true},
+		{name: "dc@shop2", text: "WorkingDirectory=/srv/%i" + up},
+		{name: "blog", text: "# as /srv/shop\nWorkingDirectory=/srv/blog" + up},
+		{name: "backup", text: "WorkingDirectory=/srv/shop\nExecStart=/bin/tar c ."},
+	} {
+		root := service.Root(t.TempDir())
+		name := c.name + ".service"
+		wants := root.Path(service.UnitDir + "/multi-user.target.wants")
+		dropIns := root.Path(service.UnitDir + "/" + name + ".d")
+		err := errors.Join(os.MkdirAll(wants, 0o700), os.MkdirAll(dropIns, 0o700),
+			os.Symlink(unitFile(t, "[Service]\n"+c.text), filepath.Join(wants, name)),
+			os.WriteFile(dropIns+"/override.conf", []byte("[Service]\n"+c.dropIn), 0o600))
+		if got := ComposeStarter(root, "/srv/shop"); err != nil || (got == name) != c.starts {
+			t.Errorf("%+v: got %q, %v", c, got, err)
 		}
-	}
-	if got := ComposeStarter(root, "/srv/shop") + "," + ComposeStarter(root, "/srv/sho"); got != "shop.service," {
-		t.Error(got)
 	}
 }
