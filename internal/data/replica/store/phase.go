@@ -72,7 +72,7 @@ const (
 	Replaced Reason = "replaced" // a person chose other data; it stays if the program made it here
 
 	Initial Reason = "initial" // the device had it before it became a standby; usually a package's stock files
-	OwnData Reason = "own"     // the same, but it was more than the service had, belonged to an earlier service, or lay in an added folder
+	OwnData Reason = "own"     // the same, but it was more than the service had, belonged to an earlier service, or was not replicated until now
 	Edited  Reason = "edited"  // somebody changed the files of a standby
 	Suspect Reason = "suspect" // the holder lost or changed these files, perhaps without a write
 )

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"path"
 	"slices"
@@ -84,7 +85,7 @@ func (s *Store) Extent() Extent {
 
 // verify compares the folders with the state, without reading a file.
 func (s *Store) verify(ctx context.Context) error {
-	if err := s.verifyMarks(); err != nil {
+	if err := s.verifyMarks(ctx); err != nil {
 		return err
 	}
 	if s.state.Phase == filling || s.state.Replaying > 0 {
@@ -227,7 +228,7 @@ func (s *Store) disown(reason Reason, next phase) error {
 }
 
 // verifyMarks notices other folders than those of the state. Only an author may add or drop one.
-func (s *Store) verifyMarks() error {
+func (s *Store) verifyMarks(ctx context.Context) error {
 	marks, err := s.marks()
 	if err != nil {
 		return err
@@ -258,7 +259,7 @@ func (s *Store) verifyMarks() error {
 	reason := s.state.Reason
 	if lost > 0 {
 		reason = Edited
-	} else if s.state.gainsFiles(marks) {
+	} else if s.state.gainsFiles(marks) || (!sameExclude && s.hasFormerlyExcluded(ctx)) {
 		reason = OwnData // unless the program starts on them
 	}
 	if err := s.leave(reason, next); err != nil {
@@ -281,6 +282,18 @@ func (s *state) gainsFiles(marks []folderMark) bool {
 	return len(s.Folders) > 0 && slices.ContainsFunc(marks, func(m folderMark) bool {
 		return m.Filled && !slices.ContainsFunc(s.Folders, func(old folderMark) bool { return old.Path == m.Path })
 	})
+}
+
+// hasFormerlyExcluded reports whether a copy has files that only the patterns of the state exclude. What
+// cannot be listed may have some.
+func (s *Store) hasFormerlyExcluded(ctx context.Context) bool {
+	former := tree.Layout{Exclude: s.state.Exclude}
+	return len(former.Exclude) > 0 && s.folders.WalkAll(ctx, func(p string, _ *tree.Entry) error {
+		if former.Excludes(p) {
+			return fs.ErrExist
+		}
+		return nil
+	}) != nil
 }
 
 func sameBase(a, b folderMark) bool { return path.Base(a.Path) == path.Base(b.Path) }

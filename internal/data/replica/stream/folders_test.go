@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"os"
 	"slices"
 	"testing"
 
@@ -36,9 +37,37 @@ func TestOwnFilesInAnAddedFolderAreKept(t *testing.T) {
 		p.sender.Offer.Run = takeover.Version{}.Next(8)
 		p.converge()
 
-		kept := slices.ContainsFunc(p.store.Points(), func(point store.Point) bool { return point.Kept && point.Reason == store.OwnData })
-		if describe(t, ours) != describe(t, theirs) || kept != (c.files != nil) {
+		if describe(t, ours) != describe(t, theirs) || p.keepsOwnData() != (c.files != nil) {
 			t.Errorf("%s has\n%sand the saved states %+v", what, describe(t, ours), p.store.Points())
 		}
 	}
+}
+
+func TestOwnFilesAreKeptWhenTheirExclusionEnds(t *testing.T) {
+	for _, files := range [][]string{nil, {"a.local"}, {"cache/a"}} {
+		p := newPairExcluding(t, "*.local", "/cache")
+		check(t, writeAt(p.from+"/db", 0, noise(1, 50_000)))
+		p.connect()
+		p.converge()
+		writeFiles(t, p.from, "holder", "b.local")
+		if slices.Contains(files, "cache/a") {
+			check(t, os.Mkdir(p.to+"/cache", 0o755))
+		}
+		writeFiles(t, p.to, "standby", files...)
+
+		p.config.Layout.Exclude = nil
+		p.capture([]string{p.from})
+		p.reopen()
+		p.connect()
+		p.sender.Offer.Run = takeover.Version{}.Next(8)
+		p.converge()
+
+		if describe(t, p.to) != describe(t, p.from) || p.keepsOwnData() != (files != nil) {
+			t.Errorf("with %q, the standby has\n%sand the saved states %+v", files, describe(t, p.to), p.store.Points())
+		}
+	}
+}
+
+func (p *pair) keepsOwnData() bool {
+	return slices.ContainsFunc(p.store.Points(), func(point store.Point) bool { return point.Kept && point.Reason == store.OwnData })
 }
