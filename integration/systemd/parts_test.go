@@ -75,6 +75,7 @@ func TestParts(t *testing.T) {
 	s.step("a unit that waits by ending", s.waitingUnit)
 	s.step("a crash loop without a standby", s.enduredLoop)
 	s.step("containers", s.containersAlone)
+	s.step("a container that cannot start", s.enduredStart)
 	s.step("a unit that needs another service", s.dependentUnits)
 	s.step("a daemon of an init script", s.deadDaemon)
 	s.step("units without a process", s.stopCommands)
@@ -170,6 +171,24 @@ func (s *site) containersAlone() {
 		s.holder("parts", m)
 	})
 	m.says("edgeraft service remove parts")
+}
+
+func (s *site) enduredStart() {
+	m := s.machines[0]
+	m.write("/srv/kiosk/compose.yaml", "services:\n  web"+loneContainer+
+		"  side: {image: lab/busybox, command: /side/run, depends_on: [web], volumes: [./side:/side], stop_signal: SIGKILL, network_mode: none}\n")
+	m.write("/srv/kiosk/side/run", "#!/bin/sh\nexec sleep 100014\n")
+	m.says("chmod +x /srv/kiosk/side/run && edgeraft service add kiosk --compose /srv/kiosk")
+	m.says("chmod -x /srv/kiosk/side/run && systemctl restart edgeraft-service@kiosk")
+	const tries = "journalctl --unit edgeraft-service@kiosk | grep 'the other parts keep running'"
+	m.soon(tries, "in 1s")
+	m.keeps("docker inspect -f '{{.State.Status}} {{.State.StartedAt}}' kiosk-web-1", func() {
+		m.soon(tries, "in 2s")
+		m.says("edgeraft service status kiosk", "failing on device-1", "permission denied")
+		m.says("chmod +x /srv/kiosk/side/run")
+		s.holder("kiosk", m)
+	})
+	m.says("edgeraft service remove kiosk")
 }
 
 func (s *site) dependentUnits() {

@@ -77,12 +77,40 @@ func (r *run) open(token uint64) error {
 
 // serve starts the resources, and watches them until the whole service has to end.
 func (r *run) serve(ctx context.Context) error {
+	defer r.pausable.Store(nil)
+	err := r.start(ctx)
+	r.misstarted = err != nil && ctx.Err() == nil
+	if err != nil {
+		return err
+	}
+	return r.watch(ctx)
+}
+
+// start repeats a start that fails, beside the parts that run, if a restart of the whole service has not
+// helped and no standby would take over.
+func (r *run) start(ctx context.Context) error {
+	retried := r.misstarted || r.looped
+	for delay := plainDelay; ; delay = min(2*delay, maxDelay) {
+		err := r.thawed(ctx, r.startInOrder)
+		if err == nil || ctx.Err() != nil || !retried || r.slice.Empty() || r.canMove(ctx) {
+			return err
+		}
+		logf("%v; the other parts keep running, and the next start is in %v", err, delay)
+		r.progress <- runner.Progress{Failing: true, Detail: err.Error()}
+		r.pausable.Store(r)
+		if pause(ctx, delay); ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+}
+
+func (r *run) startInOrder(ctx context.Context) error {
 	for _, resource := range r.resources {
 		if err := resource.Start(ctx); err != nil {
 			return err
 		}
 	}
-	return r.watch(ctx)
+	return nil
 }
 
 // end stops the resources in reverse order, each with its own time, and kills what is left.

@@ -209,6 +209,42 @@ func TestCrashLoopWithNoPartToSpareRestartsTheService(t *testing.T) {
 	}
 }
 
+func TestPartThatCannotStartSparesTheOthersWithoutStandby(t *testing.T) {
+	broken := errors.New("app did not start")
+	for what, c := range map[string]struct {
+		change func(*rig)
+		calls  string
+		told   runner.Progress
+	}{
+		"it is repaired":    {func(r *rig) { r.app.err = nil }, "start db, start app", isUp},
+		"a standby comes":   {func(r *rig) { r.alone = false }, "start db, start app, stop app, stop db", runner.Progress{Detail: broken.Error()}},
+		"nothing else runs": {func(r *rig) { r.writeGroup("cgroup.events", "populated 0") }, "start db, start app, stop app, stop db", runner.Progress{Detail: broken.Error()}},
+	} {
+		t.Run(what, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newRig(t)
+				r.alone = true
+				r.app.err = broken
+				_, wait := r.start()
+				wait()
+				r.expect("start db, start app, stop app, stop db", runner.Progress{Detail: broken.Error()})
+
+				r.writeGroup("cgroup.events", "populated 1")
+				p, wait := r.start()
+				r.after(10*time.Minute+maxDelay/2, func() {})
+				if slices.Contains(r.calls, "stop db") || len(r.calls) > 40 || !r.told.Failing || r.pausable.Load() == nil {
+					t.Errorf("%+v after %q", r.told, r.calls)
+				}
+				r.after(maxDelay, func() { r.calls = nil; c.change(r) })
+				r.expect(c.calls, c.told)
+				r.writeGroup("cgroup.events", "populated 0")
+				p.Allow(0)
+				wait()
+			})
+		})
+	}
+}
+
 func TestEndOfARun(t *testing.T) {
 	silence := errors.New("no answer")
 	for what, c := range map[string]struct {

@@ -40,7 +40,6 @@ type watcher struct {
 
 // watch returns when ctx ends, or when the whole service has to.
 func (r *run) watch(ctx context.Context) error {
-	defer r.pausable.Store(nil)
 	w := &watcher{run: r, last: make([][]service.Condition, len(r.resources)), retried: r.looped}
 	// The run after a crash loop gets no grace, which would only delay the move to a standby.
 	if !w.retried {

@@ -26,11 +26,12 @@ type workload struct {
 	// canMove reports whether a standby would take the service over.
 	canMove func(context.Context) bool
 	// busy is held by a run, and while containers are replaced.
-	busy     sync.Mutex
-	looped   bool                      // the last run was the first of a crash loop; guarded by busy
-	pausable atomic.Pointer[run]       // the run in which no part starts, or nil
-	halted   atomic.Bool               // a person has stopped a unit
-	strayed  atomic.Pointer[time.Time] // when containers were last found outside of the slice
+	busy       sync.Mutex
+	looped     bool                      // the last run was the first of a crash loop; guarded by busy
+	misstarted bool                      // the start of the last run has failed; guarded by busy
+	pausable   atomic.Pointer[run]       // the run in which no part starts, or nil
+	halted     atomic.Bool               // a person has stopped a unit
+	strayed    atomic.Pointer[time.Time] // when containers were last found outside of the slice
 }
 
 func openWorkload(name string) (*workload, error) {
