@@ -89,6 +89,9 @@ type Entry struct {
 	Meta
 	Stamp  Stamp
 	Hashes Hashes
+	// Unread says that the hashes are stored ones, with a Stamp from before the start of the program. A
+	// Clone does not have it.
+	Unread bool
 }
 
 // Is reports whether the entry exists and has this kind.
@@ -123,6 +126,12 @@ func (e *Entry) Put(m Meta) {
 
 // IsRoot reports whether a path names one of the folders.
 func IsRoot(p string) bool { return !strings.Contains(p, "/") }
+
+// RootOf returns the path of the folder that has p.
+func RootOf(p string) string {
+	root, _, _ := strings.Cut(p, "/")
+	return root
+}
 
 // Below reports whether one of the directories above p is in dirs.
 func Below(p string, dirs map[string]bool) bool {

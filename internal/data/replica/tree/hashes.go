@@ -8,11 +8,13 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"os"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/dchest/siphash"
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -85,7 +87,14 @@ func (k Key) Rehash(ctx context.Context, e *Entry, r io.ReaderAt, first, end int
 	buffer := readBuffers.Get().(*[readBlocks * BlockSize]byte)
 	defer readBuffers.Put(buffer)
 	end = min(end, Blocks(e.Size))
+	file, _ := r.(*os.File)
+	mayBeHole := end-first > readBlocks
 	for n := first; n < end && ctx.Err() == nil; {
+		if mayBeHole && file != nil {
+			data := min(nextData(file, n), end)
+			e.Hashes.clear(n, data)
+			n = data
+		}
 		part := buffer[:min(readBlocks, end-n)*BlockSize]
 		if err := readPadded(r, part, n*BlockSize, e.Size); err != nil {
 			return err
@@ -97,8 +106,33 @@ func (k Key) Rehash(ctx context.Context, e *Entry, r io.ReaderAt, first, end int
 			}
 			n++
 		}
+		mayBeHole = n > 0 && e.Hashes.At(n-1) == Zero
 	}
 	return ctx.Err()
+}
+
+// SkipHole returns the first block from n on that has content in the entry, or may have some in its file.
+func (e *Entry) SkipHole(file *os.File, n int64) int64 {
+	if e.Hashes.At(n) != Zero {
+		return n
+	}
+	data := nextData(file, n)
+	for filled := range e.Hashes.Filled(n, data) {
+		return filled
+	}
+	return data
+}
+
+// nextData returns the first block from n on that is no hole. Beyond the end of a file all are holes.
+func nextData(file *os.File, n int64) int64 {
+	at, err := file.Seek(n*BlockSize, unix.SEEK_DATA)
+	switch {
+	case errors.Is(err, unix.ENXIO):
+		return Blocks(MaxBytes)
+	case err != nil: // the read will tell
+		return n
+	}
+	return at / BlockSize
 }
 
 // Hashes has the hash of each block of a file. Clones share the segments that neither has changed, so
@@ -188,10 +222,28 @@ func (h *Hashes) Differing(other *Hashes, end int64) iter.Seq[int64] {
 	}
 }
 
-func (h *Hashes) truncate(blocks int64) {
-	for n := blocks; n < int64(len(h.segments))*SegmentBlocks; n++ {
+// Filled yields the numbers of the blocks from first up to end that are not Zero.
+func (h *Hashes) Filled(first, end int64) iter.Seq[int64] {
+	return func(yield func(int64) bool) {
+		for i := first / SegmentBlocks; i < int64(len(h.segments)) && i*SegmentBlocks < end; i++ {
+			stored := i*SegmentBlocks + int64(len(h.segments[i].hashes))
+			for n := max(first, i*SegmentBlocks); n < min(stored, end); n++ {
+				if h.At(n) != Zero && !yield(n) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (h *Hashes) clear(first, end int64) {
+	for n := range h.Filled(first, end) {
 		h.Set(n, Zero)
 	}
+}
+
+func (h *Hashes) truncate(blocks int64) {
+	h.clear(blocks, Blocks(MaxBytes))
 	keep := min(len(h.segments), int(blocks/SegmentBlocks)+1)
 	h.segments = slices.Delete(h.segments, keep, len(h.segments))
 }

@@ -1,14 +1,10 @@
 package tree
 
 import (
-	"bytes"
-	"compress/flate"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
-	"sync"
 )
 
 // MaxBatch is the most bytes in a batch, which is a sequence of encoded operations.
@@ -24,19 +20,21 @@ var ErrMalformed = errors.New("malformed data stream")
 // Verb is the type of an Op. The numbers are stored.
 type Verb uint8
 
-// The verbs. None depends on what a file contains, so a sequence of operations may be repeated from its
+// The verbs. Only Move depends on what a file contains. So a sequence of the others may be repeated from its
 // start after any part of it has reached the disk.
 const (
 	Put    Verb = 1 // creates the entry if necessary, and gives it its Meta
 	Write  Verb = 2 // writes to the file of the preceding Put, within one block
 	Remove Verb = 3
+	Move   Verb = 4 // gives the file at From this path, which is in the same folder
 )
 
 // Op is one operation. Streams, journals and restore points all consist of them.
 type Op struct {
 	Verb   Verb
 	Path   string
-	Meta   Meta // of a Put, and of the writes after it
+	From   string // of a Move
+	Meta   Meta   // of a Put, and of the writes after it
 	Offset int64
 	Data   []byte
 }
@@ -44,7 +42,7 @@ type Op struct {
 // Batch encodes operations.
 type Batch struct {
 	Bytes []byte
-	file  string // of the last operation, unless that was a Remove
+	file  string // of the last operation, unless that was a Remove or a Move
 }
 
 // Add appends an operation. It repeats the Put of a file whose writes began in another batch.
@@ -61,6 +59,9 @@ func (b *Batch) Add(op Op) {
 		b.Bytes = appendText(binary.AppendVarint(b.Bytes, op.Offset), op.Data)
 	case Remove:
 		b.Bytes = appendText(b.Bytes, op.Path)
+		b.file = ""
+	case Move:
+		b.Bytes = appendText(appendText(b.Bytes, op.Path), op.From)
 		b.file = ""
 	}
 }
@@ -105,6 +106,9 @@ func Decode(batch []byte) (ops []Op, err error) {
 		if op.Verb == Put {
 			op.Meta = d.meta()
 		}
+		if op.Verb == Move {
+			op.From = string(d.text(MaxPathBytes))
+		}
 		if d.failed || !op.valid() {
 			return nil, fmt.Errorf("%w: operation %d", ErrMalformed, len(ops))
 		}
@@ -122,6 +126,8 @@ func (op Op) valid() bool {
 		return length > 0 && op.Offset+length <= m.Size && op.Offset%BlockSize+length <= BlockSize
 	case CheckPath(op.Path) != nil || (IsRoot(op.Path) && m.Kind != Dir):
 		return false
+	case op.Verb == Move:
+		return CheckPath(op.From) == nil && !IsRoot(op.From) && RootOf(op.From) == RootOf(op.Path) && op.From != op.Path
 	case op.Verb != Put:
 		return op.Verb == Remove
 	case m.Mode&^modeBitsOf(m.Kind) != 0 || !m.Attributes.valid(m.Kind):
@@ -182,39 +188,4 @@ func (d *decoder) meta() Meta {
 		m.Attributes = internAttributes(d.text(MaxAttributeBytes))
 	}
 	return m
-}
-
-// compressor is shared, because it takes a megabyte.
-var compressor struct {
-	sync.Mutex
-	*flate.Writer
-}
-
-// Compress appends the compressed form of a batch to head.
-func Compress(head, batch []byte) []byte {
-	if len(batch) == 0 {
-		return head
-	}
-	compressor.Lock()
-	defer compressor.Unlock()
-	if compressor.Writer == nil {
-		compressor.Writer, _ = flate.NewWriter(nil, flate.BestSpeed) // the level is valid
-	}
-	out := bytes.NewBuffer(head)
-	compressor.Reset(out)
-	_, _ = compressor.Write(batch) // a bytes.Buffer returns no error
-	_ = compressor.Close()
-	return out.Bytes()
-}
-
-// Expand undoes Compress.
-func Expand(compressed []byte) ([]byte, error) {
-	if len(compressed) == 0 {
-		return nil, nil
-	}
-	batch, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(compressed)), MaxBatch+1))
-	if err != nil || len(batch) > MaxBatch {
-		return nil, fmt.Errorf("%w: invalid compression", ErrMalformed)
-	}
-	return batch, nil
 }
