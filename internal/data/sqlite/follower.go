@@ -134,6 +134,7 @@ func (f *Follower) header() (header, bool) {
 func (f *Follower) fail(err error) error {
 	if f.err == nil {
 		f.err = err
+		f.lastLook()
 		for lock := range readMarks {
 			release(f.shm, lock)
 		}

@@ -24,9 +24,14 @@ func setLock(shm *os.File, lock int, kind int16) bool {
 }
 
 // sharedByOthers reports whether another process has a shared lock on a byte.
-func sharedByOthers(f *os.File, at int64) bool {
+func sharedByOthers(f *os.File, at int64) bool { return lockOfOthers(f, at) == unix.F_RDLCK }
+
+func lockOfOthers(f *os.File, at int64) (kind int16) {
 	l := unix.Flock_t{Type: unix.F_WRLCK, Start: at, Len: 1}
-	return unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, &l) == nil && l.Type == unix.F_RDLCK
+	if unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, &l) != nil {
+		return unix.F_UNLCK
+	}
+	return l.Type
 }
 
 type stamp struct {
