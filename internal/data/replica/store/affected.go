@@ -18,6 +18,8 @@ type effect struct {
 	cut      int64            // the smallest size on the way
 	new      tree.Meta        // without a Kind if it is removed, or only belongs to a database that changes
 	written  map[int64]uint64 // a bit for each block
+
+	movedTo, movedFrom string // the other path of a Move
 }
 
 // effects has the paths that a replay will change, and the other files of their databases.
@@ -39,6 +41,8 @@ func (s *Store) affected() (effects, error) {
 			return err
 		}
 		switch block := op.Offset / tree.BlockSize; {
+		case op.Verb == tree.Move:
+			return s.noteMove(all, op)
 		case op.Verb != tree.Write:
 			e.replaced = e.replaced || !e.old.Is(op.Meta.Kind) || e.old.Target != op.Meta.Target
 			e.cut = min(e.cut, op.Meta.Size)

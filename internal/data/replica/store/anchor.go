@@ -41,6 +41,8 @@ type anchor struct {
 	pool    *library
 	end     int64  // of the pool's file
 	lacking []Want // as of the last Assess
+	// renamed has the present paths of the files that have got other ones, as of the last Wanted.
+	renamed map[string]string
 }
 
 // AnchorID returns the lineage of the blocks that the anchor wants, or "" if there is no anchor.
@@ -220,12 +222,21 @@ func (s *Store) copyToPool(ctx context.Context, a *anchor, paths []string, size 
 
 // newestFiles returns the files that have changed last, without those that do not fit into the budget.
 func newestFiles(index *tree.Index, budget int64) (paths []string, size int64) {
-	all := slices.DeleteFunc(sortedPaths(index), func(p string) bool { return index.Get(p).Size == 0 || index.Get(p).Size > budget })
-	slices.SortStableFunc(all, func(a, b string) int { return cmp.Compare(index.Get(b).ModTime, index.Get(a).ModTime) })
-	for _, p := range all {
-		if blocks := tree.Blocks(index.Get(p).Size) * tree.BlockSize; size+blocks <= budget {
-			size += blocks
-			paths = append(paths, p)
+	type file struct {
+		path          string
+		modTime, size int64
+	}
+	var all []file
+	for p, e := range index.All() {
+		if e.Size > 0 && e.Size <= budget {
+			all = append(all, file{p, e.ModTime, tree.Blocks(e.Size) * tree.BlockSize})
+		}
+	}
+	slices.SortFunc(all, func(a, b file) int { return cmp.Or(cmp.Compare(b.modTime, a.modTime), cmp.Compare(a.path, b.path)) })
+	for _, f := range all {
+		if size+f.size <= budget {
+			size += f.size
+			paths = append(paths, f.path)
 		}
 	}
 	return paths, size
@@ -240,7 +251,7 @@ func (s *Store) closeAnchor(ctx context.Context, reserved int64) error {
 	present := s.hashes.Index
 	var err error
 	if !s.hashes.keyed(mark.HashesID) {
-		if present, _, err = s.readAll(ctx, tree.KeyOf(mark.HashesID)); err != nil {
+		if present, _, err = s.readAll(ctx, tree.KeyOf(mark.HashesID), new(tree.Index)); err != nil {
 			return err
 		}
 	}
@@ -259,9 +270,14 @@ func (s *Store) closeAnchor(ctx context.Context, reserved int64) error {
 	defer reader.close()
 	err = s.extendChain(p, reserved, func(w *opWriter) error {
 		var block tree.Block
-		return differences(present, a.Index, false, w.add, func(name string, e *tree.Entry, n int64) error {
+		unmoved, err := moveBack(present, a, w.add)
+		if err != nil {
+			return err
+		}
+		return differences(unmoved, a.Index, false, w.add, func(name string, e *tree.Entry, n int64) error {
 			hash := e.Hashes.At(n)
-			if a.pool.get(hash, &block) || reader.read(a.pool.key, name, n, e.Size, hash, &block) {
+			inFolders := func(name string) bool { return reader.read(a.pool.key, name, n, e.Size, hash, &block) }
+			if a.pool.get(hash, &block) || inFolders(a.renamed[name]) || inFolders(name) {
 				return w.add(writeOf(name, e.Meta, n, &block))
 			}
 			return w.addLack(name, e.Meta, n)

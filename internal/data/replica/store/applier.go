@@ -25,10 +25,16 @@ type applier struct {
 	dir       string // a path that is known to consist of directories
 	file      *os.File
 	put       tree.Op // of file
+	// behind lets the next operations go on during a flush. flushing then gets its result.
+	behind   bool
+	flushing chan error
 }
 
 func (a *applier) apply(op tree.Op) error {
 	var err error
+	if op.Verb == tree.Move { // see Store.replayMoves
+		return nil
+	}
 	if op.Verb == tree.Write {
 		_, err = a.file.WriteAt(op.Data, op.Offset)
 		a.unflushed.Add(op.Path)
@@ -42,7 +48,23 @@ func (a *applier) apply(op tree.Op) error {
 		return a.folders.Explain(op.Path, err)
 	}
 	a.pending = 0
-	return a.folders.Flush(a.unflushed)
+	if err := a.awaitFlush(); err != nil || !a.behind {
+		return errors.Join(err, a.folders.Flush(a.unflushed))
+	}
+	unflushed := a.unflushed
+	flushing := make(chan error, 1)
+	a.unflushed = tree.Unflushed{}
+	a.flushing = flushing
+	go func() { flushing <- a.folders.Flush(unflushed) }()
+	return nil
+}
+
+func (a *applier) awaitFlush() error {
+	flushing := a.flushing
+	if a.flushing = nil; flushing == nil {
+		return nil
+	}
+	return <-flushing
 }
 
 func (a *applier) applyToName(op tree.Op) error {
@@ -216,5 +238,6 @@ func (a *applier) closeFile() error {
 // finish makes all operations durable.
 func (a *applier) finish() error {
 	a.dir = ""
-	return errors.Join(a.closeFile(), a.folders.Flush(a.unflushed))
+	a.behind = false
+	return errors.Join(a.closeFile(), a.awaitFlush(), a.folders.Flush(a.unflushed))
 }

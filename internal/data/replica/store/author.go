@@ -12,7 +12,7 @@ import (
 
 const (
 	// Before a program starts, the files that have changed last are compared with their hashes: up to
-	// inspectBytes, for up to inspectFor. The first capture compares the others.
+	// inspectBytes, for up to inspectFor. The holder compares the others while the program runs.
 	inspectBytes = 32 << 20
 	inspectFor   = time.Second
 	// firstHashesBytes is the size up to which a takeover reads a copy without hashes.
@@ -47,21 +47,24 @@ func (s *Store) Inspect(ctx context.Context) (Inspection, error) {
 		return found, nil
 	}
 	found.ID = tree.Lineage(s.state.ID)
-	filled := map[string]bool{}
+	unseen := s.hashes.Clone()
 	// After an error the baseline is smaller. A file that cannot be replicated must not stop the program.
 	walkErr := s.folders.WalkAll(ctx, func(p string, e *tree.Entry) error {
-		filled[p] = e.Size > 0
+		if e.Size > 0 {
+			unseen.Set(p, nil)
+		}
 		if known := s.expected(p, e); known != nil {
 			expected := known.Clone()
 			expected.Meta = e.Meta
 			expected.Stamp = e.Stamp
 			found.Baseline.Set(p, expected)
+			return s.budget.Take(e)
 		}
 		return nil
 	})
 	chosen := s.state.Version.Token == 0
-	for p, e := range s.hashes.All() {
-		if walkErr == nil && !chosen && e.Size > 0 && !filled[p] && !isCompanion(p) && len(found.Lost) < maxLost {
+	for p, e := range unseen.All() {
+		if walkErr == nil && !chosen && e.Size > 0 && !isCompanion(p) && len(found.Lost) < maxLost {
 			found.Lost = append(found.Lost, p)
 		}
 	}
@@ -105,12 +108,9 @@ func (s *Store) HasMoreFiles(index *tree.Index) bool {
 	if s.hashes.Index == nil {
 		return false
 	}
-	for p, e := range s.hashes.All() {
-		if now := index.Get(p); e.Size > 0 && (now == nil || now.Size == 0) && !isCompanion(p) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.hashes.Changed(index), func(p string) bool {
+		return s.hashes.Get(p).Clone().Size > 0 && index.Get(p).Clone().Size == 0 && !isCompanion(p)
+	})
 }
 
 func sameOutline(p string, a, b *tree.Entry) bool {

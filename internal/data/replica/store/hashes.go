@@ -48,23 +48,18 @@ func loadHashes(name string, limit int64) (h hashes, err error) {
 	}
 	defer file.Close()
 	index := new(tree.Index)
-	staged := map[string]*tree.Entry{}
 	_, err = readFrames(file, hashesSalt, 0, limit, func(f frame) error {
 		if f.kind == frameHashes {
-			return stageRecords(index, staged, f.body)
+			return applyRecords(index, f.body)
 		}
 		var c Commit
 		if err := json.Unmarshal(f.body, &c); err != nil {
 			return errDamaged
 		}
-		for p, e := range staged {
-			index.Set(p, e)
-		}
-		staged = map[string]*tree.Entry{}
 		if h.Index == nil {
 			h.first = f.end
 		}
-		h = hashes{Index: index, id: c.ID, at: c.Time, first: h.first, end: f.end}
+		h = hashes{Index: index.Clone(), id: c.ID, at: c.Time, first: h.first, end: f.end}
 		return nil
 	})
 	if errors.Is(err, errDamaged) {
@@ -73,8 +68,10 @@ func loadHashes(name string, limit int64) (h hashes, err error) {
 	return h, err
 }
 
-func stageRecords(index *tree.Index, staged map[string]*tree.Entry, records []byte) error {
+func applyRecords(index *tree.Index, records []byte) error {
 	const lengthBytes, placeBytes, hashBytes = 4, 8, 8
+	edit := editor{index: index}
+	defer edit.end()
 	for len(records) >= lengthBytes {
 		length := uint64(binary.BigEndian.Uint32(records))
 		records = records[lengthBytes:]
@@ -88,17 +85,7 @@ func stageRecords(index *tree.Index, staged map[string]*tree.Entry, records []by
 		if err != nil || len(ops) != 1 || count*hashBytes > int64(len(records)) || first+count > tree.Blocks(ops[0].Meta.Size) {
 			return errDamaged
 		}
-		op := ops[0]
-		if op.Verb == tree.Remove {
-			staged[op.Path] = nil
-			continue
-		}
-		e := staged[op.Path]
-		if e == nil {
-			e = index.Get(op.Path).Clone()
-			staged[op.Path] = e
-		}
-		e.Put(op.Meta)
+		e := edit.apply(ops[0])
 		for n := range count {
 			e.Hashes.Set(first+n, binary.BigEndian.Uint64(records))
 			records = records[hashBytes:]
@@ -165,20 +152,10 @@ func (w *hashWriter) change(p string, old, e *tree.Entry) error {
 // append writes the differences between two states, if there are any.
 func (w *hashWriter) append(old, index *tree.Index, id string) error {
 	changed := w.end == 0
-	for p := range old.All() {
-		if index.Get(p) == nil {
-			changed = true
-			if err := w.change(p, nil, nil); err != nil {
-				return err
-			}
-		}
-	}
-	for p, e := range index.All() {
-		if !e.Equal(old.Get(p)) {
-			changed = true
-			if err := w.change(p, old.Get(p), e); err != nil {
-				return err
-			}
+	for _, p := range old.Differing(index) {
+		changed = true
+		if err := w.change(p, old.Get(p), index.Get(p)); err != nil {
+			return err
 		}
 	}
 	if !changed {
@@ -244,21 +221,12 @@ func sameFiles(a, b tree.Sums) bool { return a.Outline == b.Outline && a.Content
 // replayedIndex returns the stored hashes with the changes of the journal. It reads those blocks from the
 // folders, so a patch that has met a damaged block shows in the sums.
 func (s *Store) replayedIndex(ctx context.Context) (*tree.Index, error) {
-	changed := map[string]*tree.Entry{}
+	edit := editor{index: s.hashes.Clone()}
 	err := s.journal.replay(func(op tree.Op) error {
-		e, known := changed[op.Path]
-		if !known {
-			e = s.hashes.Get(op.Path).Clone()
-		} else if e == nil {
-			e = new(tree.Entry)
+		if op.Verb == tree.Move && s.hashes.Get(op.Path) != nil {
+			return nil // an interrupted replay has stored its hashes already
 		}
-		changed[op.Path] = e
-		switch op.Verb {
-		case tree.Remove:
-			changed[op.Path] = nil
-		case tree.Put:
-			e.Put(op.Meta)
-		case tree.Write:
+		if e := edit.apply(op); op.Verb == tree.Write {
 			e.Hashes.Set(op.Offset/tree.BlockSize, tree.Unknown)
 		}
 		return nil
@@ -266,29 +234,31 @@ func (s *Store) replayedIndex(ctx context.Context) (*tree.Index, error) {
 	if err != nil {
 		return nil, err
 	}
-	index := s.hashes.Clone()
-	for p, e := range changed {
-		if err := s.hashUnknown(ctx, p, e); err != nil {
-			return nil, err
+	edit.end()
+	for _, p := range edit.index.Changed(s.hashes.Index) {
+		if e := edit.index.Get(p); e != nil {
+			e = e.Clone()
+			if err := s.hashUnknown(ctx, p, e); err != nil {
+				return nil, err
+			}
+			edit.index.Set(p, e)
 		}
-		index.Set(p, e)
 	}
-	return index, nil
+	return edit.index, nil
 }
 
-func (s *Store) hashUnknown(ctx context.Context, p string, e *tree.Entry) error {
-	if !e.Is(tree.File) || e.Size == 0 {
-		return nil
-	}
-	file, err := s.folders.Read(p)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
+func (s *Store) hashUnknown(ctx context.Context, p string, e *tree.Entry) (err error) {
+	var file *os.File
 	key := tree.KeyOf(s.hashes.id)
-	for n := range tree.Blocks(e.Size) {
+	for n := range e.Hashes.Filled(0, tree.Blocks(e.Size)) {
 		if e.Hashes.At(n) != tree.Unknown {
 			continue
+		}
+		if file == nil {
+			if file, err = s.folders.Read(p); err != nil {
+				return err
+			}
+			defer file.Close()
 		}
 		if err := key.Rehash(ctx, e, file, n, n+1, nil); err != nil {
 			return s.folders.Explain(p, err)

@@ -107,6 +107,7 @@ type journal struct {
 	size      int64 // of the file
 	last      Commit
 	committed int64 // the end of last, or 0
+	moves     bool  // a Move was added
 }
 
 // load finds the last commit. It returns errDamaged if confirmed versions are lost. The caller must reset

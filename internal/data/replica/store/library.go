@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
@@ -17,6 +18,8 @@ type library struct {
 	files  []opFile
 	places map[uint64]place
 	frames map[place]map[uint64][]byte
+	// renamed has the later names of files, under which the folders may still have their blocks.
+	renamed map[string][]string
 }
 
 // opFile is a file whose writes are whole blocks.
@@ -32,7 +35,7 @@ type place struct {
 }
 
 func newLibrary(key tree.Key) *library {
-	return &library{key: key, places: map[uint64]place{}, frames: map[place]map[uint64][]byte{}}
+	return &library{key: key, places: map[uint64]place{}, frames: map[place]map[uint64][]byte{}, renamed: map[string][]string{}}
 }
 
 func (l *library) hash(data []byte) uint64 {
@@ -60,10 +63,32 @@ func (l *library) add(ctx context.Context, f opFile, from int64, visit func(op t
 				hash = l.hash(op.Data)
 				l.places[hash] = place{len(l.files) - 1, fr.at}
 			}
+			if op.Verb == tree.Move { // which leads back
+				l.noteRename(op.Path, op.From)
+			}
 			visit(op, hash)
 		}
 		return errors.Join(err, ctx.Err())
 	})
+}
+
+func (l *library) noteRename(name, later string) {
+	if !slices.Contains(l.renamed[name], later) {
+		l.renamed[name] = append(l.renamed[name], later)
+	}
+}
+
+// namesOf returns a path, and all that the file there may have got later.
+func (l *library) namesOf(p string) []string {
+	names := []string{p}
+	for i := 0; i < len(names); i++ {
+		for _, later := range l.renamed[names[i]] {
+			if !slices.Contains(names, later) {
+				names = append(names, later)
+			}
+		}
+	}
+	return names
 }
 
 func (l *library) has(hash uint64) bool {
@@ -129,6 +154,11 @@ func (r *blockReader) read(key tree.Key, p string, n, size int64, hash uint64, b
 		r.file, _ = r.folders.Read(p) // a nil file fails each read
 	}
 	return b.Read(r.file, n, size) == nil && key.Hash(b) == hash
+}
+
+// readRenamed is read under all names that a library knows for the file.
+func (r *blockReader) readRenamed(l *library, p string, n, size int64, hash uint64, b *tree.Block) bool {
+	return slices.ContainsFunc(l.namesOf(p), func(name string) bool { return r.read(l.key, name, n, size, hash, b) })
 }
 
 func (r *blockReader) close() {

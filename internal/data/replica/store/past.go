@@ -76,6 +76,9 @@ func (s *Store) walkChain(ctx context.Context, past *Past) error {
 			s.noteDamage(s.path(anchorBlocksName))
 			return errors.Join(fmt.Errorf("the card has damaged %s, so %w; try again", s.path(anchorBlocksName), ErrMissingBlock), s.saveState())
 		}
+		for name, present := range a.renamed {
+			past.noteRename(name, present)
+		}
 		for _, want := range a.lacking {
 			e := past.Index.Get(string(want.Path)).Clone()
 			e.Hashes.Set(want.Block, tree.Unknown)
@@ -101,33 +104,21 @@ func (s *Store) walkChain(ctx context.Context, past *Past) error {
 }
 
 func (s *Store) applyPoint(ctx context.Context, past *Past, p pointFile) error {
-	changed := map[string]*tree.Entry{}
+	edit := editor{index: past.Index}
+	defer edit.end()
 	end, err := past.add(ctx, opFile{s.pathOf(p), p.number}, 0, func(op tree.Op, hash uint64) {
-		e, known := changed[op.Path]
-		if !known {
-			e = past.Index.Get(op.Path).Clone()
-		} else if e == nil {
-			e = new(tree.Entry)
-		}
-		changed[op.Path] = e
-		switch last := op.Meta.Size / tree.BlockSize; op.Verb {
-		case tree.Remove:
-			changed[op.Path] = nil
-		case tree.Write:
+		// Unless a Write follows a Put, the file has only grown by zeros, which leave the hash of a block as it is.
+		last := op.Meta.Size / tree.BlockSize
+		tail := edit.open(op.Path).Hashes.At(last)
+		switch e := edit.apply(op); {
+		case op.Verb == tree.Write:
 			e.Hashes.Set(op.Offset/tree.BlockSize, hash)
-		case tree.Put:
-			// Unless a Write follows, the file has only grown by zeros, which leave the hash of a block as it is.
-			tail := e.Hashes.At(last)
-			if e.Put(op.Meta); op.Meta.Size%tree.BlockSize != 0 {
-				e.Hashes.Set(last, tail)
-			}
+		case op.Verb == tree.Put && op.Meta.Size%tree.BlockSize != 0:
+			e.Hashes.Set(last, tail)
 		}
 	})
 	if err == nil && end != p.size {
 		err = errors.Join(fmt.Errorf("%s: %w", s.pathOf(p), errDamaged), s.losePoint(p))
-	}
-	for name, e := range changed {
-		past.Index.Set(name, e)
 	}
 	return err
 }
@@ -135,7 +126,7 @@ func (s *Store) applyPoint(ctx context.Context, past *Past, p pointFile) error {
 // addMissingDirs completes an archive that names only its files.
 func (s *Store) addMissingDirs(index *tree.Index) error {
 	missing := map[string]bool{}
-	for p := range index.All() {
+	for p := range index.Paths() {
 		if root, _ := s.folders.Locate(p); root == nil {
 			return tree.ErrMalformed
 		}
@@ -182,11 +173,13 @@ func (p *Past) Paths() []string { return sortedPaths(p.Index) }
 func (p *Past) Read(name string, n int64, b *tree.Block) error {
 	e := p.Index.Get(name)
 	hash := e.Hashes.At(n)
-	if p.get(hash, b) || p.read(p.key, name, n, e.Size, hash, b) {
+	if p.get(hash, b) || p.readRenamed(p.library, name, n, e.Size, hash, b) {
 		return nil
 	}
-	if s := p.store; !p.ownsFolders && s.hashesFit() && s.isDamaged(name, n) {
-		return errors.Join(fmt.Errorf("the card has damaged %s, so %w; try again after the repair", s.folders.Abs(name), ErrMissingBlock), s.Spoil(name))
+	for _, present := range p.namesOf(name) {
+		if s := p.store; !p.ownsFolders && s.hashesFit() && s.isDamaged(present, n) {
+			return errors.Join(fmt.Errorf("the card has damaged %s, so %w; try again after the repair", s.folders.Abs(present), ErrMissingBlock), s.Spoil(present))
+		}
 	}
 	p.Missed = Want{Path: []byte(name), Block: n, Size: e.Size, Hash: hash}
 	return p.folders.Explain(name, ErrMissingBlock)

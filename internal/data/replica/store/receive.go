@@ -178,6 +178,7 @@ func (s *Store) reserveFor(ops []tree.Op) error {
 
 func (s *Store) record(op tree.Op) error {
 	if s.state.Phase == filling {
+		s.applier.behind = true
 		return s.applier.apply(op)
 	}
 	return s.journal.add(op)
@@ -213,15 +214,21 @@ func (s *Store) receiveEntry(op tree.Op, writes []tree.Op) error {
 	if err := s.check(op); err != nil {
 		return err
 	}
-	e := s.index.Get(op.Path)
-	s.index.Set(op.Path, nil)
+	if op.Verb == tree.Move {
+		return s.receiveMove(op)
+	}
 	if err := s.record(op); err != nil || op.Verb == tree.Remove {
+		s.index.Set(op.Path, nil)
 		return err
 	}
 	var file *os.File
+	e := s.index.Get(op.Path)
 	if e == nil {
 		s.grow(1)
-	} else if len(writes) > 0 {
+		if err := s.budget.Take(&tree.Entry{Meta: op.Meta}); err != nil {
+			return err
+		}
+	} else if len(writes) > 0 && s.state.Phase != filling {
 		file, _ = s.folders.Read(op.Path) // it may exist only in the journal; a nil file fails each read
 		defer file.Close()
 	}
@@ -318,7 +325,7 @@ func (s *Store) commitJournal(ctx context.Context, c Commit) error {
 	}
 	s.written += s.journal.committed - before
 	// Unique content may turn out to have no room to be kept, and then the version must not be confirmed.
-	if s.state.Phase.unique() || max(s.journal.end, s.journal.plain/2) >= s.JournalBytes || time.Since(s.oldest) >= pointEvery {
+	if s.state.Phase.unique() || s.journal.moves || max(s.journal.end, s.journal.plain/2) >= s.JournalBytes || time.Since(s.oldest) >= pointEvery {
 		return s.Checkpoint(ctx)
 	}
 	return nil

@@ -27,15 +27,27 @@ func (s *Store) Present(id string) *tree.Index {
 	return s.hashes.Index
 }
 
-// Scan reads all files, so that the Store can receive the data with this ID. It notices damaged content.
+// Scan looks at all files, so that the Store can receive the data with this ID. It reads them unless they are
+// a version whose hashes are stored. Scrub then has to go on with the search for damage.
 func (s *Store) Scan(ctx context.Context, id string) error {
 	s.Unscan()
 	s.anchor = nil // its pool is read again too
 	if err := s.Checkpoint(ctx); err != nil {
 		return err
 	}
+	s.scrub = scrub{}
+	if s.hasVersion(id) {
+		s.scrub.paths = sortedPaths(s.hashes.Index)
+		if err := s.Scrub(ctx); err != nil {
+			return err
+		}
+	}
+	known := new(tree.Index)
+	if s.hasVersion(id) { // unless that has found damage
+		known = s.hashes.Index
+	}
 	s.key = tree.KeyOf(id)
-	index, changed, err := s.readAll(ctx, s.key)
+	index, changed, err := s.readAll(ctx, s.key, known)
 	if err != nil {
 		return err
 	}
@@ -57,12 +69,31 @@ func (s *Store) Scan(ctx context.Context, id string) error {
 	return nil
 }
 
-// readAll hashes and flushes all files. changed is the time of the last change to any.
-func (s *Store) readAll(ctx context.Context, key tree.Key) (index *tree.Index, changed time.Time, err error) {
+// hasVersion reports whether the folders are a version that another device has too, with its stored hashes.
+func (s *Store) hasVersion(id string) bool {
+	return (s.state.Phase == following || s.state.Phase == handedOver) && s.state.Replaying == 0 && s.Present(id) != nil
+}
+
+// readAll hashes and flushes the files, except for those that look as they do in known. changed is the time of
+// the last change to any.
+func (s *Store) readAll(ctx context.Context, key tree.Key, known *tree.Index) (index *tree.Index, changed time.Time, err error) {
 	index = new(tree.Index)
 	var newest int64
 	err = s.folders.WalkAll(ctx, func(p string, e *tree.Entry) error {
 		newest = max(newest, e.Stamp.Changed)
+		if err := s.budget.Take(e); err != nil {
+			return err
+		}
+		switch stored := known.Get(p); {
+		case stored == nil || !sameOutline(p, stored, e):
+		case stored.Meta == e.Meta:
+			index.Share(p, known)
+			return nil
+		default:
+			e.Hashes = stored.Clone().Hashes
+			index.Set(p, e)
+			return nil
+		}
 		if e.Kind != tree.Link {
 			s.applier.unflushed.Add(p) // a killed process may have left it in the page cache
 		}
@@ -89,8 +120,8 @@ func (s *Store) judge(id string, found *tree.Index, lastChange time.Time) error 
 	case found.Sums().Outline != s.state.Sums.Outline:
 		return errChangedOutside // during the Scan
 	case s.Present(id) != nil:
-		for p, e := range found.All() {
-			if e.Hashes.Sum() != s.hashes.Get(p).Clone().Hashes.Sum() {
+		for _, p := range found.Differing(s.hashes.Index) {
+			if found.Get(p).Clone().Hashes.Sum() != s.hashes.Get(p).Clone().Hashes.Sum() {
 				return s.Spoil(p)
 			}
 		}
@@ -113,10 +144,14 @@ func hashFile(ctx context.Context, folders *tree.Folders, key tree.Key, p string
 	if e.Size == 0 {
 		return nil
 	}
+	return hashBlocks(ctx, folders, key, p, e, 0, tree.Blocks(e.Size))
+}
+
+func hashBlocks(ctx context.Context, folders *tree.Folders, key tree.Key, p string, e *tree.Entry, first, end int64) error {
 	file, err := folders.Read(p)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	return folders.Explain(p, key.Rehash(ctx, e, file, 0, tree.Blocks(e.Size), nil))
+	return folders.Explain(p, key.Rehash(ctx, e, file, first, end, nil))
 }

@@ -62,6 +62,8 @@ type state struct {
 	Salt       uint64 `json:"salt"` // of the journal
 	// Replaying is the end of the journal of which the folders may have any part, or 0.
 	Replaying int64 `json:"replaying,omitempty"`
+	// Moves is true until that replay has carried out the Move operations of the journal.
+	Moves bool `json:"moves,omitempty"`
 
 	Anchor *anchorMark `json:"anchor,omitempty"`
 	// KeptSets has a number for each directory in keptName.
@@ -170,6 +172,7 @@ func (s *Store) saveState() error {
 func (s *Store) emptyJournal() error {
 	s.state.Salt = rand.Uint64()
 	s.state.Replaying = 0
+	s.state.Moves = false
 	if s.state.Phase == tainted {
 		s.state.enter(foreign)
 	}

@@ -6,7 +6,8 @@
 // Recovery is the same replay. So after a power cut at any write, the device has its last confirmed version
 // or the next one. Only a first copy bypasses the journal, because it has no version to lose.
 //
-// The hashes of all blocks are stored with the version (hashes.go). They tell damage from a write.
+// The hashes of all blocks are stored with the version (hashes.go). They tell damage from a write, and spare
+// a standby the read of its files before it follows; it checks those afterwards (scrub.go).
 //
 // Before a replay, the checkpoint writes the operations that would undo it: a restore point (undo.go). The
 // points form a chain that leads back from the folders (points.go), or from an anchor while a program
@@ -66,6 +67,8 @@ type Store struct {
 	found     *finder
 	deleted   deletions
 	audit     audit
+	scrub     scrub
+	budget    tree.Budget
 	restoring bool // the next point may take the reserve, and ends no other
 
 	index   *tree.Index // the folders with the whole journal; nil until Scan
@@ -140,7 +143,7 @@ func (s *Store) openPrivate() (err error) {
 
 // Close closes the files. It loses no confirmed version.
 func (s *Store) Close() {
-	_ = s.applier.closeFile()
+	_ = errors.Join(s.applier.closeFile(), s.applier.awaitFlush())
 	_ = filelock.Close(s.journal.file)
 	s.folders.Close()
 }
@@ -197,6 +200,9 @@ func (s *Store) replay(ctx context.Context) error {
 		return s.emptyJournal()
 	}
 	err := s.beginReplay(ctx)
+	if err == nil && s.state.Moves {
+		err = s.replayMoves()
+	}
 	if err == nil {
 		err = errors.Join(s.journal.replay(s.applier.apply), s.applier.finish())
 	}
@@ -237,6 +243,7 @@ func (s *Store) beginReplay(ctx context.Context) error {
 		return err
 	}
 	s.state.Replaying = s.journal.committed
+	s.state.Moves = affected.hasMoves()
 	return s.saveState()
 }
 

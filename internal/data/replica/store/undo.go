@@ -57,17 +57,23 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 func (s *Store) undo(affected effects, emit func(tree.Op) error) error {
 	paths := slices.Sorted(maps.Keys(affected))
 	for _, p := range slices.Backward(paths) {
-		if affected[p].replaced {
+		if affected[p].replaced && !affected.isRenamed(p) {
 			if err := emit(tree.Op{Verb: tree.Remove, Path: p}); err != nil {
 				return err
 			}
 		}
 	}
 	for _, p := range paths {
-		if e := affected[p]; e.old != nil {
-			if err := s.emitEntry(p, e.old.Meta, e.overwrites, emit); err != nil {
-				return err
-			}
+		var err error
+		switch e := affected[p]; {
+		case e.old == nil:
+		case affected.isRenamed(p):
+			err = errors.Join(emit(tree.Op{Verb: tree.Move, Path: p, From: e.movedTo}), emit(tree.Op{Verb: tree.Put, Path: p, Meta: e.old.Meta}))
+		default:
+			err = s.emitEntry(p, e.old.Meta, e.overwrites, emit)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
@@ -114,32 +120,31 @@ func writeOf(p string, meta tree.Meta, n int64, block *tree.Block) tree.Op {
 // With overlay, what only the first state has remains.
 func differences(from, to *tree.Index, overlay bool, emit func(tree.Op) error, fill func(p string, e *tree.Entry, n int64) error) error {
 	removed := map[string]bool{}
-	var paths []string
-	for p, old := range from.All() {
-		e := to.Get(p)
-		if !e.Is(old.Kind) && (!overlay || e != nil) {
+	differing := from.Differing(to)
+	for _, p := range differing {
+		if old, e := from.Get(p), to.Get(p); old != nil && !e.Is(old.Kind) && (!overlay || e != nil) {
 			removed[p] = true
 		}
 	}
-	for p := range from.All() {
-		if removed[p] || tree.Below(p, removed) || (overlay && to.Get(p) == nil && hasRelative(to, p)) {
+	var paths []string
+	for _, p := range differing {
+		if from.Get(p) != nil && (removed[p] || tree.Below(p, removed) || (overlay && to.Get(p) == nil && hasRelative(to, p))) {
 			paths = append(paths, p)
 		}
 	}
-	slices.Sort(paths)
 	for _, p := range slices.Backward(paths) {
 		removed[p] = true
 		if err := emit(tree.Op{Verb: tree.Remove, Path: p}); err != nil {
 			return err
 		}
 	}
-	for _, p := range sortedPaths(to) {
+	for _, p := range differing {
 		e := to.Get(p)
 		old := from.Get(p)
 		if removed[p] {
 			old = nil
 		}
-		if e.Equal(old) || (overlay && old.Is(tree.Dir)) {
+		if e == nil || (overlay && old.Is(tree.Dir)) {
 			continue
 		}
 		if err := emit(tree.Op{Verb: tree.Put, Path: p, Meta: e.Meta}); err != nil {
@@ -161,11 +166,4 @@ func hasRelative(index *tree.Index, p string) bool {
 	return isCompanion(p) && slices.ContainsFunc(family(p), func(relative string) bool { return index.Get(relative).Is(tree.File) })
 }
 
-func sortedPaths(index *tree.Index) []string {
-	paths := make([]string, 0, index.Len())
-	for p := range index.All() {
-		paths = append(paths, p)
-	}
-	slices.Sort(paths)
-	return paths
-}
+func sortedPaths(index *tree.Index) []string { return slices.Sorted(index.Paths()) }

@@ -36,6 +36,13 @@ func (s *Store) marks() (marks []folderMark, err error) {
 
 // Filled reports whether any folder has a file.
 func (s *Store) Filled() bool {
+	if s.index != nil && s.state.Phase == filling { // a listing for each batch would cost more than the batch
+		for _, e := range s.index.All() {
+			if e.Kind != tree.Dir {
+				return true
+			}
+		}
+	}
 	marks, err := s.marks()
 	return err != nil || slices.ContainsFunc(marks, func(m folderMark) bool { return m.Filled })
 }

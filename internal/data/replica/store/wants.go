@@ -74,25 +74,27 @@ func (s *Store) Wanted(ctx context.Context, present *tree.Index) (Wants, error) 
 	}
 	var missing []Want
 	var differing []string
-	for p, e := range a.All() {
-		if now := present.Get(p); !e.Equal(now) {
+	for _, p := range a.Changed(present) {
+		if e := a.Get(p); e.Equal(present.Get(p)) {
+			a.Share(p, present)
+		} else if e != nil {
 			differing = append(differing, p)
-		} else if e != now {
-			a.Set(p, now) // one entry in memory serves both
 		}
 	}
 	slices.Sort(differing)
+	a.renamed = findRenamed(a.Index, present, differing)
 	reader := blockReader{folders: s.folders}
 	defer reader.close()
 	var block tree.Block
 	for _, p := range differing {
 		e := a.Get(p)
 		name := []byte(p)
+		renamed := present.Get(a.renamed[p]).Clone()
 		for n := range e.Hashes.Differing(&present.Get(p).Clone().Hashes, tree.Blocks(e.Size)) {
 			hash := e.Hashes.At(n)
 			// A file that was only appended to still has the beginning of its last block.
 			last := n == e.Size/tree.BlockSize
-			if a.pool.has(hash) || (last && reader.read(a.pool.key, p, n, e.Size, hash, &block)) || len(missing) == maxWants {
+			if a.pool.has(hash) || renamed.Hashes.At(n) == hash || (last && reader.read(a.pool.key, p, n, e.Size, hash, &block)) || len(missing) == maxWants {
 				continue
 			}
 			missing = append(missing, Want{Path: name, Block: n, Size: e.Size, Hash: hash})
@@ -118,7 +120,11 @@ func (s *Store) gapOf(ctx context.Context, missing []Want) (gap, error) {
 	for _, p := range slices.Backward(s.chain) {
 		_, err := newLibrary(tree.Key{}).add(ctx, opFile{s.pathOf(p), p.number}, 0, func(op tree.Op, hash uint64) {
 			blocks := open[op.Path]
-			if op.Verb != tree.Write {
+			if op.Verb == tree.Move {
+				blocks = open[op.From]
+				open[op.Path] = blocks
+				delete(open, op.From)
+			} else if op.Verb != tree.Write {
 				for n := range blocks {
 					if n >= tree.Blocks(op.Meta.Size) {
 						delete(blocks, n)
@@ -198,13 +204,16 @@ func (s *Store) Find(ctx context.Context, wants Wants) ([][]byte, error) {
 			return nil, tree.ErrMalformed
 		}
 		block := new(tree.Block)
-		found := reader.read(key, string(want.Path), want.Block, want.Size, want.Hash, block) || s.found.get(want.Hash, block)
+		look := func() bool {
+			return s.found.get(want.Hash, block) || reader.readRenamed(s.found.library, string(want.Path), want.Block, want.Size, want.Hash, block)
+		}
+		found := look()
 		for ; !found && len(unread) > 0; unread = unread[1:] {
 			if _, err := s.found.add(ctx, unread[0], 0, func(tree.Op, uint64) {}); err != nil {
 				return nil, err
 			}
 			s.found.read[unread[0]] = true
-			found = s.found.get(want.Hash, block)
+			found = look()
 		}
 		if found {
 			blocks[i] = block.Within(want.Block, want.Size)

@@ -1,0 +1,169 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+// A Move renames a file of the folders, so its content is neither sent nor written nor saved. It could not be
+// repeated after later operations. So it only comes in the first version of a journal, from a file that the
+// journal has not touched, to a path that the folders do not have. A replay carries all of them out first.
+
+// A version with a Move costs two checkpoints. It must spare one part in moveShare of a full journal, and
+// moveEntryBytes for each entry at which they look.
+const (
+	moveShare      = 8
+	moveEntryBytes = 256
+)
+
+// MovesFrom returns the size from which renamed files are worth a Move, or 0 if the Store takes none now.
+func (s *Store) MovesFrom() int64 {
+	if !s.takesMoves() || s.journal.midVersion() {
+		return 0
+	}
+	return s.JournalBytes/moveShare + int64(s.index.Len())*moveEntryBytes
+}
+
+func (s *Store) takesMoves() bool {
+	return s.index != nil && s.hasVersion(s.scanned) && !s.state.stays()
+}
+
+// Settle is a Checkpoint that does not end the stream.
+func (s *Store) Settle(ctx context.Context) error {
+	if !s.Behind() || s.journal.midVersion() {
+		return nil
+	}
+	if err := s.Checkpoint(ctx); err != nil || s.index != nil {
+		return err
+	}
+	return errChangedOutside
+}
+
+func (s *Store) receiveMove(op tree.Op) error {
+	e := s.index.Get(op.From)
+	if !s.takesMoves() || s.Behind() || !e.Is(tree.File) || !e.Equal(s.hashes.Get(op.From)) || s.index.Get(op.Path) != nil || s.hashes.Get(op.Path) != nil {
+		return fmt.Errorf("%w: %.80q cannot be renamed", tree.ErrMalformed, op.From)
+	}
+	s.index.Set(op.Path, e)
+	s.index.Set(op.From, nil)
+	s.journal.moves = true
+	return s.journal.add(op)
+}
+
+func (s *Store) noteMove(all effects, op tree.Op) error {
+	from, err := s.effectAt(all, op.From)
+	if err != nil {
+		return err
+	}
+	from.replaced = true
+	from.movedTo = op.Path
+	to := all[op.Path]
+	to.replaced = true
+	to.movedFrom = op.From
+	return nil
+}
+
+func (all effects) hasMoves() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(all)), func(e *effect) bool { return e.movedTo != "" })
+}
+
+// isRenamed reports whether p is one of the two paths of a file that only gets another name.
+func (all effects) isRenamed(p string) bool {
+	from := all[p]
+	if from.movedFrom != "" {
+		from = all[from.movedFrom]
+	}
+	to := all[from.movedTo]
+	return to != nil && to.old == nil && from.old.Is(tree.File) && len(to.written) == 0 && to.cut >= from.old.Size
+}
+
+// replayMoves may be repeated until the state says that it has ended.
+func (s *Store) replayMoves() error {
+	err := s.journal.replay(func(op tree.Op) error {
+		if op.Verb != tree.Move {
+			return nil
+		}
+		return s.folders.Explain(op.From, s.applier.rename(op.From, op.Path))
+	})
+	if err = errors.Join(err, s.applier.finish()); err != nil {
+		return err
+	}
+	s.state.Moves = false
+	return s.saveState()
+}
+
+func (a *applier) rename(from, to string) error {
+	a.unflushed.Add(path.Dir(from)) // a killed process may have left the rename in the page cache
+	for dir := to; !tree.IsRoot(dir); {
+		dir = path.Dir(dir)
+		a.unflushed.Add(dir)
+	}
+	root, old := a.folders.Locate(from)
+	_, name := a.folders.Locate(to)
+	if _, err := root.Lstat(old); tree.IsGone(err) {
+		return nil
+	}
+	if err := a.makeDirs(path.Dir(to)); err != nil {
+		return err
+	}
+	return a.within(path.Dir(from), func() error {
+		return a.within(path.Dir(to), func() error { return root.Rename(old, name) })
+	})
+}
+
+// findRenamed returns the present paths of files of an anchor that have got other ones. differing has the
+// paths of the anchor whose entries have changed. A file is recognized also after some writes.
+func findRenamed(anchor, present *tree.Index, differing []string) map[string]string {
+	renamed := map[string]string{}
+	if len(differing) == 0 {
+		return renamed
+	}
+	added := map[uint64]string{}
+	for _, p := range present.Differing(anchor) {
+		if anchor.Get(p) == nil {
+			for _, mark := range fingerprints(present.Get(p)) {
+				added[mark] = p
+			}
+		}
+	}
+	for _, p := range differing {
+		for _, mark := range fingerprints(anchor.Get(p)) {
+			if to, ok := added[mark]; ok {
+				renamed[p] = to
+				break
+			}
+		}
+	}
+	return renamed
+}
+
+// fingerprints returns the sum of a file, and the hashes of a few of its blocks.
+func fingerprints(e *tree.Entry) []uint64 {
+	marks := []uint64{e.Hashes.Sum()}
+	for n := int64(1); n < tree.Blocks(e.Size); n *= 4 {
+		marks = append(marks, e.Hashes.At(n-1))
+	}
+	return slices.DeleteFunc(marks, func(mark uint64) bool { return mark == tree.Zero })
+}
+
+// moveBack emits a Move for each renamed file of an anchor, and returns the state after them.
+func moveBack(present *tree.Index, a *anchor, emit func(tree.Op) error) (*tree.Index, error) {
+	edit := editor{index: present.Clone()}
+	for _, p := range slices.Sorted(maps.Keys(a.renamed)) {
+		op := tree.Op{Verb: tree.Move, Path: p, From: a.renamed[p]}
+		if edit.index.Get(op.From) == nil || present.Get(p) != nil || tree.RootOf(p) != tree.RootOf(op.From) || present.BelowFile(p) {
+			continue
+		}
+		edit.apply(op)
+		if err := emit(op); err != nil {
+			return nil, err
+		}
+	}
+	return edit.index, nil
+}
