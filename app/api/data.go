@@ -34,7 +34,7 @@ type DataChange struct {
 type DataReport struct {
 	NotReady string           `json:"not_ready,omitempty"` // why the program cannot start on this device's copy
 	Warnings []ServiceWarning `json:"warnings,omitempty"`
-	// WrittenPerDay is the rate at which a standby has written in the last full hour, in bytes.
+	// WrittenPerDay is the rate at which the copying has written to this device in the last full hour, in bytes.
 	WrittenPerDay int64 `json:"written_per_day,omitempty"`
 	// Standbys is the holder's view, by the ID of the device.
 	Standbys map[string]DataProgress `json:"standbys,omitempty"`

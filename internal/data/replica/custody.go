@@ -125,9 +125,19 @@ func (c *custody) maintain(s *store.Store, v capture.Version, shared bool) error
 
 // keepScrubbing finds damage in the files that nothing else reads.
 func (t *tenure) keepScrubbing() {
+	for t.ctx.Err() == nil && !t.hasVersion() {
+		pause(t.ctx, capture.Interval, nil)
+	}
+	t.source.Verify(t.ctx)
 	for pause(t.ctx, rereadEvery, nil); t.ctx.Err() == nil; pause(t.ctx, rereadEvery, nil) {
 		t.source.Scrub(t.ctx)
 	}
+}
+
+func (t *tenure) hasVersion() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.newest.Number > 0
 }
 
 // suspicion is a file that the holder's card may have spoiled. The version with this number is the first to show it.

@@ -139,6 +139,7 @@ func (r *Replica) publish() {
 		v.obstacle = obstacle
 		v.keptSets = r.store.KeptSets()
 		v.scanned = v.set != nil && r.store.Scanned(v.set.ID)
+		v.scrubbing = r.store.Scrubbing()
 		v.wear = r.wear
 		if r.wear.Busiest != "" {
 			v.busiest = r.store.Folders().Abs(r.wear.Busiest)

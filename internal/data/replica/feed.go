@@ -14,7 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 )
 
-// wornInterval is the time between two versions for a standby that writes too much. A longer one saves
+// wornInterval is the time between two versions for a device that writes too much. A longer one saves
 // little.
 const wornInterval = 5 * time.Second
 
@@ -46,6 +46,9 @@ type feed struct {
 	ended bool
 	heard time.Time
 	gauge gauge
+	// settle asks the sender for a checkpoint on the standby. settled says that a version has followed it.
+	settle, settled bool
+	hurry           chan struct{}
 }
 
 func (r *Replica) follow(_ context.Context, from string, request following) (struct{}, error) {
@@ -88,7 +91,7 @@ func (t *tenure) feed(id feedID, request following) error {
 		t.wake()
 	}
 	ctx, stop := context.WithCancel(t.ctx)
-	f := &feed{following: request, stop: stop, heard: time.Now()}
+	f := &feed{following: request, stop: stop, heard: time.Now(), hurry: make(chan struct{}, 1)}
 	t.feeds[id] = f
 	t.tasks.Go(func() {
 		defer stop()
@@ -112,7 +115,7 @@ func (t *tenure) relay(ctx context.Context, topic, device string, message []byte
 // send ends at the first error. The standby reports its own failures, and asks for a new stream.
 func (t *tenure) send(ctx context.Context, device string, f *feed) {
 	sender := stream.Sender{
-		Offer: t.offer, Cursor: t.source.Subscribe(),
+		Offer: t.offer, Cursor: t.source.Subscribe(), Window: stream.MaxWindow,
 		Call: func(ctx context.Context, message []byte) ([]byte, error) {
 			return t.relay(ctx, f.topic(), device, message)
 		},
@@ -128,13 +131,18 @@ func (t *tenure) send(ctx context.Context, device string, f *feed) {
 		sender.Suspects = func() []string { return t.suspectsFor(device) }
 		sender.Describe = func(p string) string { return t.describeFile(ctx, p) }
 	}
+	signal(t.hurry) // the last version may not be durable
 	select {
 	case <-sender.Cursor.Ready():
 	case <-ctx.Done():
 	}
 	for ctx.Err() == nil {
 		var safe takeover.Version
-		t.locked(func() { safe = t.tracker.Safe() })
+		t.locked(func() {
+			safe = t.tracker.Safe()
+			sender.Settle = sender.Settle || f.settle
+			f.settle = false
+		})
 		v, confirmed, err := sender.Round(ctx, safe)
 		if err != nil || (confirmed && f.Guest) {
 			return
@@ -143,12 +151,18 @@ func (t *tenure) send(ctx context.Context, device string, f *feed) {
 			if confirmed && ctx.Err() == nil {
 				t.tracker.Confirmed(device, t.offer.Name(v), v.At, time.Now())
 				t.confirmed[device] = v.Number
+				f.settled = !f.settle && !sender.Settle
 				t.wake()
 			}
 		})
 		if sender.Worn && confirmed {
-			pause(ctx, min(wornInterval, t.MaxLoss()/lossShare), nil)
+			pause(ctx, min(wornInterval, t.MaxLoss()/lossShare), f.hurry)
 		}
-		pause(ctx, heartbeat, sender.Cursor.Ready())
+		select {
+		case <-sender.Cursor.Ready():
+		case <-f.hurry:
+		case <-time.After(heartbeat):
+		case <-ctx.Done():
+		}
 	}
 }

@@ -99,6 +99,7 @@ type view struct {
 	copy        takeover.Copy
 	filled      bool  // the folders have a file; only known while the copy is not whole
 	scanned     bool  // for the ID of set
+	scrubbing   bool  // some files have not been compared with their hashes yet
 	broken      error // why the store is not open
 	stuck       error // why the standby does not follow
 	stuckAt     time.Time

@@ -52,9 +52,9 @@ func (r *Replica) report(v view) (report api.DataReport) {
 	stuck := v.broken
 	if v.tenure != nil {
 		report.Standbys, stuck = v.tenure.progress()
+		v.tenure.locked(func() { v.wear = v.tenure.wear })
 	} else {
 		report.NotReady = v.explain()
-		report.WrittenPerDay = v.wear.PerDay
 		stuck = cmp.Or(stuck, v.obstacle)
 	}
 	if v.hasOtherHolder() {
@@ -79,7 +79,10 @@ func (r *Replica) report(v view) (report api.DataReport) {
 	if time.Since(v.notes.ShortenedAt) < shortenedFor {
 		warn(api.WarningDataHistory, "restore points have ended early, because the disk has too little room", list)
 	}
-	if v.tenure == nil && v.wear.Excessive() {
+	report.WrittenPerDay = v.wear.PerDay
+	if v.tenure != nil && v.wear.Excessive() {
+		warn(api.WarningDataWear, fmt.Sprintf("the flush of each version writes about %s a day", format.Size(uint64(v.wear.PerDay))), "")
+	} else if v.wear.Excessive() {
 		warn(api.WarningDataWear, fmt.Sprintf("the copy writes %s a day, much of it for %s", format.Size(uint64(v.wear.PerDay)), v.busiest), "")
 	}
 	if slices.ContainsFunc(v.points, needsReminder) {

@@ -68,13 +68,16 @@ func (a *agent) hold(r *replica.Replica, token uint64, before takeover) (planned
 	for healthy := time.Now(); why == ""; {
 		pause(leased, renewEvery)
 		failure := r.Failed()
+		var successor *device
+		w.locked(func() { successor = w.cluster.successor })
+		near := successor != nil && r.Approach(successor.id)
 		w.locked(func() {
 			switch {
 			case leased.Err() != nil:
 				why = "the end of the lease"
 			case failure != nil:
 				why = failure.Error()
-			case w.cluster.successor != nil || w.cluster.stopped:
+			case near || w.cluster.stopped:
 				why = "a person"
 				planned = true
 			case !w.crashes():

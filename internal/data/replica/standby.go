@@ -43,6 +43,7 @@ type standby struct {
 	scannedAt    time.Time
 	scanTook     time.Duration
 	nextMaintain time.Time
+	nextScrub    time.Time
 	settled      takeover.Version
 	askedToken   uint64
 	askedAt      time.Time
@@ -54,8 +55,21 @@ func (s *standby) run(ctx context.Context) {
 		if v.tenure == nil {
 			s.noteStuck(s.step(ctx, v))
 		}
-		pause(ctx, retryPause, changed)
+		pause(ctx, s.restAfter(v), changed)
 	}
+}
+
+// restAfter returns the time for which nothing is due, unless the view changes.
+func (s *standby) restAfter(v view) time.Duration {
+	switch {
+	case v.tenure != nil:
+		return time.Hour
+	case v.scrubbing && time.Now().Before(s.nextScrub):
+		return min(time.Until(s.nextScrub), retryPause)
+	case !v.scrubbing && v.stuck == nil && time.Since(v.heard) < heartbeat:
+		return 2*heartbeat - time.Since(v.heard)
+	}
+	return retryPause
 }
 
 func (r *Replica) noteStuck(err error) {
@@ -88,7 +102,7 @@ func (s *standby) step(ctx context.Context, v view) error {
 	case !v.scanned || s.scannedID != v.set.ID || time.Since(s.scannedAt) >= rereadEvery:
 		return s.scan(ctx, v.set.ID)
 	case s.askedToken == v.set.Token && (time.Since(v.heard) < 2*heartbeat || time.Since(s.askedAt) < retryPause):
-		return nil
+		return s.scrub(ctx, v)
 	}
 	s.askedToken = v.set.Token
 	s.askedAt = time.Now()
@@ -155,6 +169,18 @@ func (s *standby) scan(ctx context.Context, id string) error {
 	// The first replay ends the chance to fetch what the restore points lack.
 	s.mender = mender{Replica: s.Replica}
 	return s.mend(ctx, (*store.Store).Present)
+}
+
+// scrub goes on with the search for damage, in half of the time at most.
+func (s *standby) scrub(ctx context.Context, v view) error {
+	if !v.scrubbing || time.Now().Before(s.nextScrub) || s.serving.Load() {
+		return nil
+	}
+	return s.share(ctx, func(ctx context.Context, st *store.Store) error {
+		began := time.Now()
+		defer func() { s.nextScrub = time.Now().Add(time.Since(began)) }()
+		return st.Scrub(ctx)
+	})
 }
 
 // checkRoute keeps gigabytes away from a broker that may charge for them.

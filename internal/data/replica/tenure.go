@@ -27,6 +27,8 @@ const (
 	// need for one flush. It waits joinFor for any other.
 	silentFor = 10 * time.Second
 	joinFor   = 3 * time.Second
+	// memoryPause is the time between two attempts for data that has outgrown the memory.
+	memoryPause = 30 * time.Second
 	// handPoll is the pause between two looks of a handover.
 	handPoll = 10 * time.Millisecond
 )
@@ -40,6 +42,7 @@ type tenure struct {
 	folders *tree.Folders
 	missed  chan struct{} // an export waits for blocks
 	revise  chan struct{} // the set may need a change
+	hurry   chan struct{} // somebody waits for the next version
 
 	ctx         context.Context // of the tasks
 	stop        context.CancelFunc
@@ -56,6 +59,8 @@ type tenure struct {
 	leaving  error           // the reason for a planned stop
 	restored <-chan struct{} // closed at the end of the restore for which the program stops, or nil
 
+	approach   approach
+	wear       stream.Wear // of this device's card
 	newest     capture.Version
 	extent     store.Extent
 	suspicions []suspicion
@@ -70,7 +75,7 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 	t := &tenure{
 		Config: r.Config, began: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: make(chan struct{}, 1),
 		offer:  stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape()},
-		missed: make(chan struct{}, 1), folders: s.Folders(), extent: s.Extent(), confirmed: map[string]uint64{},
+		missed: make(chan struct{}, 1), hurry: make(chan struct{}, 1), folders: s.Folders(), extent: s.Extent(), confirmed: map[string]uint64{},
 	}
 	for _, p := range found.Lost {
 		t.suspicions = append(t.suspicions, suspicion{p, 1})
@@ -151,7 +156,16 @@ func (t *tenure) keepCapturing(ctx context.Context) {
 			return
 		}
 		t.noteCapture(v, err)
-		pause(ctx, max(capture.Interval-time.Since(began), t.source.Rest(t.MaxLoss()/lossShare)), nil)
+		interval := capture.Interval
+		t.locked(func() {
+			if t.wear.High() {
+				interval = min(wornInterval, t.MaxLoss()/lossShare)
+			}
+		})
+		if errors.Is(err, tree.ErrMemory) { // each attempt walks as far as the memory goes
+			interval = memoryPause
+		}
+		pause(ctx, max(interval-time.Since(began), t.source.Rest(t.MaxLoss()/lossShare)), t.hurry)
 	}
 }
 
@@ -167,6 +181,7 @@ func (t *tenure) noteCapture(v capture.Version, err error) {
 		}
 		t.extent.Size = v.Size
 		t.newest = v
+		t.wear.Note(nil, v.Flushed)
 		t.noteSuspects(v.Number)
 		t.tracker.Captured(t.offer.Name(v), v.At)
 	} else if isDiskFailure(err) && len(t.set.Current) > 1 { // without a standby, the program is best left running
@@ -248,6 +263,11 @@ func (t *tenure) finish(ctx context.Context) (last store.Commit, shared bool) {
 	if t.noteCapture(v, err); ctx.Err() != nil || t.failed() != nil {
 		return last, false
 	}
+	t.locked(func() {
+		for _, f := range t.feeds {
+			signal(f.hurry)
+		}
+	})
 	name := t.offer.Name(v)
 	if err != nil {
 		t.Log("only this device has the last changes: %v", err)

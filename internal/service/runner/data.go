@@ -17,6 +17,9 @@ import (
 // admitWait limits one wait for the data, so that the other conditions of an acquire are checked in between.
 const admitWait = 5 * time.Second
 
+// approachEvery is the pause between two looks at a successor that catches up.
+const approachEvery = 50 * time.Millisecond
+
 // Data are the replicated folders of the program (internal/data/replica).
 type Data interface {
 	// Admit waits until this device may take the lock, and returns the ID of its copy.
@@ -27,6 +30,9 @@ type Data interface {
 	Overdue() error
 	// Failed returns the reason why the program must leave this device. It does not block.
 	Failed() error
+	// Approach reports whether the program may stop for a move to a device. Until then it has that device catch
+	// up. It does not block.
+	Approach(device string) (near bool)
 	// Hand sends the last version after the program has ended. ctx ends with the lease.
 	Hand(ctx context.Context)
 }
@@ -65,6 +71,20 @@ func (s *session) checkData() {
 	}
 	if s.dataFailure = s.Data.Failed(); s.dataFailure != nil {
 		s.stop()
+	}
+}
+
+// moveTo stops the program as soon as its successor lacks little. A successor of "" ends the wait.
+func (s *session) moveTo(successor string) {
+	s.successor = successor
+	s.approaching = nil
+	switch {
+	case successor == "":
+	case s.Data == nil || s.program == nil || s.stopping || s.Data.Approach(successor):
+		s.moved = true
+		s.stop()
+	default:
+		s.approaching = time.After(approachEvery)
 	}
 }
 

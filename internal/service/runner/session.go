@@ -52,6 +52,9 @@ type session struct {
 	fetched  bool
 	// dataFailure is the reason why the program cannot go on with the data of this device.
 	dataFailure error
+	// successor is to get the lock. approaching expires while its data catches up.
+	successor   string
+	approaching <-chan time.Time
 	// resume ends the pause before a restart of the program.
 	resume <-chan time.Time
 }
@@ -116,6 +119,8 @@ func (s *session) run(ctx context.Context) (code int, err error) {
 				}
 				s.fetched = false
 			}
+		case <-s.approaching:
+			s.moveTo(s.successor)
 		case <-s.timer.C:
 		case <-s.resume:
 			s.resume = nil
@@ -193,10 +198,7 @@ func (s *session) handleAnswer(a answer) {
 			s.program.Allow(s.tenure.GuardAt())
 			s.keepAddress()
 		}
-		if a.lock.Successor != "" {
-			s.moved = true
-			s.stop()
-		}
+		s.moveTo(a.lock.Successor)
 	case client.Code(a.err) == api.CodeLockLost:
 		s.tenure.Lost()
 	}

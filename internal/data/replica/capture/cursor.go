@@ -10,16 +10,12 @@ import (
 // maxDoubts limits the blocks that wait for a second look. A sender reports further ones again.
 const maxDoubts = 4096
 
-// Change is the difference at one path. Its entries are immutable.
-type Change struct{ Old, New *tree.Entry }
-
 // Cursor follows the versions for one receiver, and may skip some. It belongs to one goroutine.
 type Cursor struct {
-	source  *Source
-	changes map[string]Change // guarded by source.mu
-	ready   chan struct{}
-	path    string
-	file    *os.File // of path, or nil
+	source *Source
+	ready  chan struct{}
+	path   string
+	file   *os.File // of path, or nil
 }
 
 // doubt is a block that did not have the hash of its version.
@@ -29,15 +25,12 @@ type doubt struct {
 	hash  uint64
 }
 
-// Subscribe returns a Cursor that begins with empty folders.
+// Subscribe returns a Cursor. Its first version is there when it is Ready.
 func (s *Source) Subscribe() *Cursor {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := &Cursor{source: s, changes: make(map[string]Change, s.index.Len()), ready: make(chan struct{}, 1)}
-	for p, e := range s.index.All() {
-		c.changes[p] = Change{New: e}
-	}
-	if s.version.Number > 0 {
+	c := &Cursor{source: s, ready: make(chan struct{}, 1)}
+	if s.version.Number > 0 && s.durable {
 		c.wake()
 	}
 	s.cursors[c] = true
@@ -52,16 +45,6 @@ func (c *Cursor) Close() {
 	delete(c.source.cursors, c)
 }
 
-func (c *Cursor) note(p string, old, e *tree.Entry) {
-	if earlier, ok := c.changes[p]; ok {
-		old = earlier.Old
-	}
-	c.changes[p] = Change{old, e}
-	if old == nil && e == nil {
-		delete(c.changes, p)
-	}
-}
-
 func (c *Cursor) wake() {
 	select {
 	case c.ready <- struct{}{}:
@@ -72,14 +55,12 @@ func (c *Cursor) wake() {
 // Ready gets a value after each new version.
 func (c *Cursor) Ready() <-chan struct{} { return c.ready }
 
-// Next returns the newest version, and its differences from that of the last call.
-func (c *Cursor) Next() (Version, map[string]Change) {
+// Next returns the newest version, and its entries.
+func (c *Cursor) Next() (Version, *tree.Index) {
 	c.closeFile()
 	c.source.mu.Lock()
 	defer c.source.mu.Unlock()
-	changes := c.changes
-	c.changes = map[string]Change{}
-	return c.source.version, changes
+	return c.source.version, c.source.published.Clone()
 }
 
 // Read fills b with block n of an entry. It reports false if that content no longer exists.

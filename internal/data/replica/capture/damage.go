@@ -58,7 +58,8 @@ type heldBlock struct {
 
 // Expect names the content that the files should have. It is called before the first Capture. The entries
 // have the stored Meta and Hashes, and the Stamp from just before the start of the program. certain is
-// false if a stamp may lag behind a write, as after a power cut. A difference then only makes a suspect.
+// false if a stamp may lag behind a write, as after a power cut. All files are then read before the first
+// version, and a difference only makes a suspect. The Source takes the baseline over.
 func (s *Source) Expect(baseline *tree.Index, certain bool) {
 	s.damage.baseline = baseline
 	s.damage.certain = certain
@@ -170,7 +171,8 @@ func (d *damage) conceal(p string, e *tree.Entry) {
 }
 
 // expected returns the entry whose content a file must have unless it was written, or nil. Its stamp
-// may differ: many programs begin with chown -R. first says that it is from the baseline.
+// may differ: many programs begin with chown -R. first says that it is from the baseline, or
+// has the same hashes and stamp as there.
 func (s *scanner) expected(p string, found *tree.Entry) (good *tree.Entry, first bool) {
 	good = s.get(p)
 	if found != nil && s.traces.moved[found.Stamp.Inode] != nil && (good == nil || good.Stamp.Inode != found.Stamp.Inode) {
@@ -186,7 +188,7 @@ func (s *scanner) expected(p string, found *tree.Entry) (good *tree.Entry, first
 	if good.Stamp.Inode != found.Stamp.Inode || good.Size != found.Size || (good.ModTime != found.ModTime && !s.touched(p, good)) {
 		return nil, false
 	}
-	return good, first
+	return good, first || (good.Unread && good.Stamp == found.Stamp)
 }
 
 // examine finds the damage in e, which was read from a file that showed no trace of a write before.

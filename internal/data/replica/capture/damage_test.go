@@ -101,6 +101,7 @@ func (h *holder) misremember(name string) {
 	e := h.index.Get("0/" + name).Clone()
 	e.Hashes.Set(1, hashOf('g'))
 	h.index.Set("0/"+name, e)
+	h.published = h.index.Clone()
 }
 
 func damagedHolder(t *testing.T, certain bool) *holder {
@@ -156,7 +157,9 @@ func TestWriteBeforeTheFirstReadIsNoDamage(t *testing.T) {
 
 func TestChmodDoesNotHideDamage(t *testing.T) {
 	h := damagedHolder(t, true)
-	h.damage.baseline.Get("0/f").Stamp.Changed-- // the clock may not tick before the chmod
+	earlier := h.damage.baseline.Get("0/f").Clone()
+	earlier.Stamp.Changed-- // the clock may not tick before the chmod
+	h.damage.baseline.Set("0/f", earlier)
 	check(t, os.Chmod(h.path("f"), 0o600))
 	h.expect("f", 1, hashOf('b'))
 	h.expectSuspects("0/f")

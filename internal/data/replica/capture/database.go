@@ -20,6 +20,8 @@ const (
 	maxPinnedBlocks = 2048
 	// yieldTime is the time that a program gets to reset an overgrown WAL.
 	yieldTime = time.Second
+	// closeTime is the time that the last connection gets for its checkpoint.
+	closeTime = 10 * time.Second
 	// unreadStamp marks an entry that has its date before its hashes, so that a difference proves nothing.
 	unreadStamp = -1
 )
@@ -35,6 +37,9 @@ type database struct {
 	unchecked bool // its hashes are from before it was followed, and need a check
 	uncertain bool // a difference from those hashes may be a write
 	doubted   []span
+
+	untraced bool      // events were lost since the last snapshot
+	closing  time.Time // since when the Follower has ended
 }
 
 // span has the blocks from first up to end.
@@ -101,15 +106,20 @@ func (s *scanner) updateDatabase(p string, found *tree.Entry) (followed bool, er
 	s.damage.attach(p, id)
 	db.reopened = old != nil
 	now, _ := s.folders.Stat(p) // without it, the whole file is read
-	if good, first := s.expected(p, now); good == nil {
+	if remains, ok := s.takeRemains(p, found); ok {
+		db.unread = remains
+	} else if good, first := s.expected(p, now); good == nil {
 		db.unread = []span{{0, tree.Blocks(tree.MaxBytes)}}
 	} else {
 		old = good
 		db.uncertain = good.Stamp != now.Stamp || (first && !s.damage.certain)
-		db.unchecked = first || db.uncertain || s.doubted[p]
+		db.unchecked = db.uncertain || s.doubted[p] || (first && !s.skips(found))
 		db.reopened = db.reopened && db.unchecked
 	}
+	delete(s.written, p)
 	delete(s.doubted, p)
+	delete(s.unsettled, p)
+	delete(s.appends.files, p)
 	e := old.Clone()
 	e.Put(found.Meta)
 	e.Stamp = tree.Stamp{Inode: found.Stamp.Inode} // matches no file, so the database is read again after its close
@@ -151,6 +161,10 @@ func (s *scanner) unfollow(p string) {
 	if db == nil {
 		return
 	}
+	if pages, pageSize, ok := db.Remainder(); ok && !db.untraced && !db.unchecked {
+		db.notePages(pages, pageSize)
+		s.remains[p] = db.unread
+	}
 	db.Close()
 	delete(s.databases, p)
 	s.followers.Delete(p)
@@ -159,6 +173,21 @@ func (s *scanner) unfollow(p string) {
 		s.mark(p+suffix, false)
 	}
 }
+
+// takeRemains returns the only blocks in which a database may differ from its entry, if it is known which
+// those are. A write after the end of its Follower may have been anywhere.
+func (s *scanner) takeRemains(p string, found *tree.Entry) (spans []span, ok bool) {
+	spans, ok = s.remains[p]
+	delete(s.remains, p)
+	old := s.get(p)
+	if !ok || s.written[p] || s.doubted[p] || old.Stamp.Inode != found.Stamp.Inode || found.Stamp.Linked || s.readsAnyway(found) {
+		return nil, false
+	}
+	return append(spans, resized(old.Size, found.Size)), true
+}
+
+// resized returns the blocks between two ends of a file.
+func resized(from, to int64) span { return span{min(from, to) / tree.BlockSize, tree.Blocks(to)} }
 
 // cutDatabases reads all databases as of one instant.
 func (s *scanner) cutDatabases(ctx context.Context) error {
@@ -207,6 +236,7 @@ func (s *scanner) readSnapshot(ctx context.Context, p string, snapshot sqlite.Sn
 		doubted, err = s.readDoubted(ctx, p, snapshot)
 	}
 	if err = cmp.Or(snapshot.Release(), err); err == nil {
+		s.databases[p].untraced = false
 		s.examineDatabase(p, doubted)
 	}
 	return err
@@ -215,19 +245,22 @@ func (s *scanner) readSnapshot(ctx context.Context, p string, snapshot sqlite.Sn
 // note adds the changes of a snapshot to the unread blocks, and returns their number. known is the size
 // of the database when it was last read.
 func (db *database) note(snapshot sqlite.Snapshot, known int64) (blocks int64) {
-	pages, pageSize := snapshot.TakeChanges()
-	for _, page := range pages {
-		at := int64(page) * pageSize
-		db.unread = extend(db.unread, span{at / tree.BlockSize, tree.Blocks(at + pageSize)})
-	}
+	db.notePages(snapshot.TakeChanges())
 	size := snapshot.Size()
 	if size != known {
-		db.unread = extend(db.unread, span{min(size, known) / tree.BlockSize, tree.Blocks(size)})
+		db.unread = extend(db.unread, resized(known, size))
 	}
 	for _, s := range db.unread {
 		blocks += max(0, min(s.end, tree.Blocks(size))-s.first)
 	}
 	return blocks
+}
+
+func (db *database) notePages(pages []uint32, pageSize int64) {
+	for _, page := range pages {
+		at := int64(page) * pageSize
+		db.unread = extend(db.unread, span{at / tree.BlockSize, tree.Blocks(at + pageSize)})
+	}
 }
 
 func extend(spans []span, next span) []span {
@@ -278,7 +311,7 @@ func (s *scanner) judge(failures map[string]error) (worst error) {
 			s.yieldTill = time.Now().Add(yieldTime)
 			s.unfollow(p)
 		case errors.Is(err, sqlite.ErrClosed):
-			s.unfollow(p)
+			s.noteClosed(p)
 		case !errors.Is(err, sqlite.ErrBusy):
 			worst = s.folders.Explain(p, err)
 		}
@@ -286,4 +319,19 @@ func (s *scanner) judge(failures map[string]error) (worst error) {
 		worst = cmp.Or(worst, ErrRestless)
 	}
 	return worst
+}
+
+// noteClosed gives up a database whose Follower has ended. The writes of its last checkpoint must still count
+// as those of a followed database, or all of it would be read again.
+func (s *scanner) noteClosed(p string) {
+	db := s.databases[p]
+	if db == nil {
+		return
+	}
+	db.closing = cmp.Or(db.closing, time.Now())
+	if db.Closing() && s.get(p).Size > s.allowance && time.Since(db.closing) < closeTime {
+		return
+	}
+	s.drainEvents()
+	s.unfollow(p)
 }

@@ -25,7 +25,7 @@ type mapped struct {
 func (s *scanner) checkMapped() {
 	m := &s.mapped
 	paths := m.paths
-	if len(s.staged) > 0 || !s.stampsTell() || time.Since(m.listed) >= listMappedEvery {
+	if s.staged || !s.stampsTell() || time.Since(m.listed) >= listMappedEvery {
 		m.listed = time.Now()
 		if uses := s.listUses(); m.outdated || !maps.Equal(uses, m.uses) {
 			m.uses = uses

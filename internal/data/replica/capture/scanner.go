@@ -4,20 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
+	"hash/maphash"
 	"maps"
 	"path"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
-
-// clockTick is the longest step of the clock from which Linux takes the times of files.
-const clockTick = 10 * time.Millisecond
 
 // ErrRestless means that the folders changed during an attempt. The next one reads only those changes.
 var ErrRestless = errors.New("it changes faster than it can be read")
@@ -30,16 +28,19 @@ type scanner struct {
 	watcher *watcher
 	cache   tree.Cache
 
-	index          tree.Index             // the last version
-	staged         map[string]*tree.Entry // what was read since
-	entries        int                    // with staged
-	size           int64                  // with staged
-	attributeBytes int                    // with staged
+	index          tree.Index // as it was read so far
+	staged         bool       // index has changed since the last version
+	attributeBytes int
+	budget         tree.Budget
+	allowance      int64 // the bytes that this Capture may still read without a need
+	alone          bool  // no standby follows
 
 	dirty     map[string]bool      // paths to look at; true: with all below them
 	written   map[string]bool      // files to read even if their stamps are unchanged
 	doubted   map[string]bool      // the same, but without a sign of a write
 	unsettled map[string]time.Time // when a file was read after a change, up to settleTime ago
+	remains   map[string][]span    // of the databases that are no longer followed: the blocks that may have changed
+	appends   appends
 	links     links
 	unflushed tree.Unflushed
 	mapped    mapped
@@ -49,38 +50,19 @@ type scanner struct {
 	followers sync.Map  // the Follower of each database, for other goroutines
 	yieldTill time.Time // no database is followed before, so that its program can reset the WAL
 
+	skipped   atomic.Bool   // a file has kept its stored hashes without a read
 	rereading time.Duration // spent on files that were read before
 	restless  string        // the file that spoiled the last attempt
 }
 
-func (s *scanner) get(p string) *tree.Entry {
-	if e, ok := s.staged[p]; ok {
-		return e
-	}
-	return s.index.Get(p)
-}
-
-func (s *scanner) all() iter.Seq2[string, *tree.Entry] {
-	return func(yield func(string, *tree.Entry) bool) {
-		for p, e := range s.staged {
-			if e != nil && !yield(p, e) {
-				return
-			}
-		}
-		for p, e := range s.index.All() {
-			if _, replaced := s.staged[p]; !replaced && !yield(p, e) {
-				return
-			}
-		}
-	}
-}
+func (s *scanner) get(p string) *tree.Entry { return s.index.Get(p) }
 
 func (s *scanner) pathsOf(inodes map[uint64]use) (paths []string) {
 	if len(inodes) == 0 {
 		return nil
 	}
-	for p, e := range s.all() {
-		if inodes[e.Stamp.Inode] != 0 {
+	for p, inode := range s.index.Inodes() {
+		if inodes[inode] != 0 {
 			paths = append(paths, p)
 		}
 	}
@@ -93,7 +75,9 @@ func (s *scanner) stage(p string, e *tree.Entry) {
 		delete(s.written, p)
 		delete(s.doubted, p)
 		delete(s.unsettled, p)
+		delete(s.appends.files, p)
 		s.unfollow(p)
+		delete(s.remains, p)
 	}
 	if !e.Is(tree.Dir) {
 		s.watcher.remove(p)
@@ -101,12 +85,12 @@ func (s *scanner) stage(p string, e *tree.Entry) {
 	if old == nil && e == nil {
 		return
 	}
-	s.count(old, -1)
-	s.count(e, 1)
+	s.attributeBytes += attributeBytes(e) - attributeBytes(old)
 	s.links.note(p, e)
-	s.staged[p] = e
-	if e == nil && s.index.Get(p) == nil {
-		delete(s.staged, p)
+	s.index.Set(p, e)
+	s.staged = true
+	if s.damage.baseline != nil {
+		s.damage.baseline.Set(p, nil) // frees its memory
 	}
 	if e != nil && e.Kind != tree.Link {
 		s.unflushed.Add(p)
@@ -117,13 +101,11 @@ func (s *scanner) stage(p string, e *tree.Entry) {
 	}
 }
 
-func (s *scanner) count(e *tree.Entry, sign int) {
+func attributeBytes(e *tree.Entry) int {
 	if e == nil {
-		return
+		return 0
 	}
-	s.entries += sign
-	s.size += int64(sign) * e.Size
-	s.attributeBytes += sign * len(e.Attributes)
+	return len(e.Attributes)
 }
 
 func (s *scanner) mark(p string, deep bool) { s.dirty[p] = deep || s.dirty[p] }
@@ -146,12 +128,13 @@ func (s *scanner) drainEvents() {
 		}
 		s.noteTrace(p, mask)
 		s.noteClose(p, mask)
+		s.endAppends(p, mask)
 		s.mark(p, mask&nameEvents != 0)
 		if mask&unix.IN_MODIFY != 0 {
 			s.written[p] = true
 		}
 	})
-	if len(s.dirty) > tree.MaxEntries {
+	if len(s.dirty) > maxTraces {
 		clear(s.dirty)
 		clear(s.written)
 		complete = false
@@ -193,8 +176,8 @@ func (s *scanner) checkStamps(paths []string) {
 	}
 }
 
-// attempt reads all changes. After a success, index and staged show the folders as they were at one
-// instant, which is not before the returned time.
+// attempt reads all changes. After a success, index shows the folders as they were at one instant,
+// which is not before the returned time.
 func (s *scanner) attempt(ctx context.Context) (time.Time, error) {
 	if err := s.folders.InPlace(); err != nil {
 		return time.Time{}, err
@@ -204,6 +187,7 @@ func (s *scanner) attempt(ctx context.Context) (time.Time, error) {
 		s.sweep()
 		return time.Time{}, err
 	}
+	s.appends.writers = nil
 	s.drainEvents()
 	if err := s.refresh(ctx); err != nil {
 		return time.Time{}, err
@@ -223,7 +207,7 @@ func (s *scanner) attempt(ctx context.Context) (time.Time, error) {
 		}
 	}
 	if len(s.dirty) == 0 {
-		return at, tree.CheckSize(s.entries, s.size)
+		return at, tree.CheckSize(s.index.Len(), s.index.Size())
 	}
 	largest := int64(-1)
 	for p := range s.dirty {
@@ -240,7 +224,7 @@ func (s *scanner) refresh(ctx context.Context) error {
 	dirty := s.dirty
 	s.dirty = map[string]bool{}
 	walked := map[string]bool{}
-	seen := map[string]bool{}
+	seen := pathSet{}
 	var failure error
 	for _, p := range slices.Sorted(maps.Keys(dirty)) {
 		if tree.Below(p, walked) {
@@ -255,8 +239,8 @@ func (s *scanner) refresh(ctx context.Context) error {
 		}
 	}
 	if len(walked) > 0 {
-		for p := range s.all() {
-			if !seen[p] && tree.Below(p, walked) {
+		for p := range s.index.Clone().Paths() {
+			if !seen.has(p) && tree.Below(p, walked) {
 				s.stage(p, nil)
 			}
 		}
@@ -267,8 +251,20 @@ func (s *scanner) refresh(ctx context.Context) error {
 	return failure
 }
 
+// pathSet has the hashes of paths, which take a fraction of their memory.
+type pathSet map[uint64]struct{}
+
+var pathSeed = maphash.MakeSeed()
+
+func (s pathSet) add(p string) { s[maphash.String(pathSeed, p)] = struct{}{} }
+
+func (s pathSet) has(p string) bool {
+	_, ok := s[maphash.String(pathSeed, p)]
+	return ok
+}
+
 // refreshPath adds p to walked if only those entries below it remain that it adds to seen.
-func (s *scanner) refreshPath(ctx context.Context, p string, deep bool, walked, seen map[string]bool) (err error) {
+func (s *scanner) refreshPath(ctx context.Context, p string, deep bool, walked map[string]bool, seen pathSet) (err error) {
 	var found *tree.Entry
 	if tree.IsRoot(p) || s.get(path.Dir(p)).Is(tree.Dir) {
 		if found, err = s.folders.Stat(p); err != nil {
@@ -289,7 +285,7 @@ func (s *scanner) refreshPath(ctx context.Context, p string, deep bool, walked, 
 	var entries int
 	var size int64
 	return s.folders.Walk(ctx, p, func(p string, found *tree.Entry) error {
-		seen[p] = true
+		seen.add(p)
 		entries++
 		size += found.Size
 		if err := tree.CheckSize(entries, size); err != nil {
@@ -303,13 +299,19 @@ func (s *scanner) update(ctx context.Context, p string, found *tree.Entry) error
 	if err := s.checkAttributes(p, found); err != nil {
 		return err
 	}
+	old := s.get(p)
+	if found != nil && (old == nil || found.Size > old.Size) {
+		if err := s.budget.Take(found); err != nil {
+			return err
+		}
+	}
 	if found.Is(tree.Dir) {
 		if err := s.watcher.add(p, s.folders.Abs(p)); err != nil {
 			return err
 		}
 	}
 	if !found.Is(tree.File) {
-		if !unchanged(s.get(p), found) {
+		if !unchanged(old, found) {
 			s.stage(p, found)
 		}
 		return nil
@@ -317,7 +319,7 @@ func (s *scanner) update(ctx context.Context, p string, found *tree.Entry) error
 	if followed, err := s.updateDatabase(p, found); followed || err != nil {
 		return err
 	}
-	if unchanged(s.get(p), found) && !s.written[p] && !s.doubted[p] {
+	if (unchanged(old, found) && !s.written[p] && !s.doubted[p]) || s.reuseHashes(p, found) {
 		return nil
 	}
 	err := s.read(ctx, p, found)
@@ -339,49 +341,5 @@ func (s *scanner) checkAttributes(p string, found *tree.Entry) error {
 	if total > tree.MaxAllAttributeBytes {
 		return fmt.Errorf("the extended attributes of the data exceed the limit of %d MiB; leave files out with --exclude", tree.MaxAllAttributeBytes>>20)
 	}
-	return nil
-}
-
-// read hashes a file. Each write that it may have missed leaves another stamp than that of found.
-func (s *scanner) read(ctx context.Context, p string, found *tree.Entry) error {
-	file, err := s.folders.Read(p)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	if age := time.Since(time.Unix(0, found.Stamp.Changed)); age.Abs() < clockTick {
-		time.Sleep(clockTick - age)
-	}
-	// The writeback protects mapped pages, and the seek waits for the lock of a write that is under way.
-	if err := unix.SyncFileRange(int(file.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT); errors.Is(err, unix.EIO) {
-		return s.folders.Explain(p, err)
-	}
-	_, _ = file.Seek(0, unix.SEEK_DATA)
-
-	good, first := s.expected(p, found)
-	old := s.get(p)
-	e := old.Clone()
-	e.Put(found.Meta)
-	e.Stamp = found.Stamp
-	began := time.Now()
-	if err := s.key.Rehash(ctx, e, file, 0, tree.Blocks(e.Size), &s.cache); err != nil {
-		return s.folders.Explain(p, err)
-	}
-	if old != nil {
-		s.rereading += time.Since(began)
-	}
-	delete(s.written, p)
-	delete(s.doubted, p)
-	id := identify(file)
-	s.damage.attach(p, id)
-	if good != nil {
-		s.examine(p, id, good, e, first)
-	}
-	s.damage.conceal(p, e)
-	s.noteRead(p, old, e)
-	if !unchanged(old, e) || !old.Equal(e) { // a needless version would cost an fsync
-		s.stage(p, e)
-	}
-	s.checkStamps([]string{p})
 	return nil
 }

@@ -17,6 +17,8 @@ const (
 	scrubBytes = 256 << 10
 	// scrubBurst is the work after which a scrub rests.
 	scrubBurst = 10 * time.Millisecond
+	// verifyShare leaves the program half of the card's time.
+	verifyShare = 2
 	// maxFolioBytes is the largest unit in which the page cache drops a file's content.
 	maxFolioBytes = 2 << 20
 )
@@ -25,41 +27,42 @@ type scrubber struct {
 	*Source
 	buffer []byte // aligned, as direct I/O demands
 	rested time.Time
+	share  time.Duration // it works for one part in so many of the time
 }
 
 // Scrub slowly reads all files of the last version from the disk. A later Capture judges the blocks that
 // differ. Any goroutine may call it.
-func (s *Source) Scrub(ctx context.Context) {
+func (s *Source) Scrub(ctx context.Context) { s.scrub(ctx, timeShare) }
+
+// Verify is a quick Scrub, if the first version has files that were not read for it.
+func (s *Source) Verify(ctx context.Context) {
+	if s.skipped.Load() {
+		s.scrub(ctx, verifyShare)
+	}
+}
+
+func (s *Source) scrub(ctx context.Context, share time.Duration) {
 	buffer, err := unix.Mmap(-1, 0, scrubBytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
 	if err == nil {
 		defer unix.Munmap(buffer)
 	} else {
 		buffer = make([]byte, scrubBytes)
 	}
-	r := scrubber{Source: s, buffer: buffer, rested: time.Now()}
-	for _, p := range s.files() {
+	r := scrubber{Source: s, buffer: buffer, rested: time.Now(), share: share}
+	for p, e := range s.Index().All() {
 		if !r.rest(ctx) {
 			return
 		}
-		r.scrub(ctx, p)
-	}
-}
-
-func (s *Source) files() (paths []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for p, e := range s.index.All() {
 		if e.Size > 0 {
-			paths = append(paths, p)
+			r.scrubFile(ctx, p)
 		}
 	}
-	return paths
 }
 
-func (s *Source) published(p string) *tree.Entry {
+func (s *Source) publishedEntry(p string) *tree.Entry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.index.Get(p)
+	return s.published.Get(p)
 }
 
 // rest keeps the work within its share of the time. It reports whether the scrub goes on.
@@ -67,14 +70,14 @@ func (r *scrubber) rest(ctx context.Context) bool {
 	if worked := time.Since(r.rested); worked >= scrubBurst {
 		select {
 		case <-ctx.Done():
-		case <-time.After((timeShare - 1) * worked):
+		case <-time.After((r.share - 1) * worked):
 		}
 		r.rested = time.Now()
 	}
 	return ctx.Err() == nil
 }
 
-func (r *scrubber) scrub(ctx context.Context, p string) {
+func (r *scrubber) scrubFile(ctx context.Context, p string) {
 	file, err := r.folders.Read(p)
 	if err != nil {
 		return // Capture deals with a file that has gone
@@ -82,8 +85,11 @@ func (r *scrubber) scrub(ctx context.Context, p string) {
 	defer file.Close()
 	_, _ = unix.FcntlInt(file.Fd(), unix.F_SETFL, unix.O_DIRECT|unix.O_NOATIME) // without it, the page cache answers
 	for at := int64(0); r.rest(ctx); at += scrubBytes {
-		e := r.published(p)
-		if e == nil || at >= e.Size {
+		e := r.publishedEntry(p)
+		if e == nil {
+			return
+		}
+		if at = e.SkipHole(file, at/tree.BlockSize) * tree.BlockSize; at >= e.Size {
 			return
 		}
 		part := r.buffer[:min(scrubBytes, tree.Blocks(e.Size-at)*tree.BlockSize)]

@@ -34,6 +34,11 @@ const (
 	// The time between two is sweepEvery, and sweepPerEntry for each entry.
 	sweepEvery    = 30 * time.Second
 	sweepPerEntry = 5 * time.Millisecond
+	// defaultAllowance is read from a card within half a second.
+	defaultAllowance = 8 << 20
+	// flushBytes is what ext4 writes to its journal for one flush, and flushFileBytes the least for each file.
+	flushBytes     = 3 * tree.BlockSize
+	flushFileBytes = tree.BlockSize
 )
 
 // Program is the program that writes to the folders.
@@ -50,30 +55,41 @@ type Version struct {
 	Sums   tree.Sums
 	Size   int64 // as tree.Index.Size
 	Used   int64 // as tree.Index.Used
+	// Flushed is about the bytes that the card has taken only because this version had to be durable.
+	Flushed int64
 }
 
 // Source makes the versions of one run of a program. One goroutine calls Capture, Rest, Last and Close.
 // Any goroutine may call the other methods, except for Expect.
 type Source struct {
 	scanner
-	pauseAfter time.Duration
-	succeeded  time.Time
-	nextPause  time.Time
-	swept      time.Time
-	paidUntil  time.Time // when the rereads so far are within their share
+	// Allowance is the amount that each Capture reads although its hashes are known. That finds damage early.
+	Allowance int64
 
-	mu        sync.Mutex // also guards changes of the index
+	pauseAfter  time.Duration
+	succeeded   time.Time
+	nextPause   time.Time
+	pauseFailed bool          // the last pause was too short
+	lastAttempt time.Duration // its duration
+	swept       time.Time
+	paidUntil   time.Time // when the rereads so far are within their share
+
+	mu        sync.Mutex
 	version   Version
+	published *tree.Index // of version
+	durable   bool        // version is on the card
 	cursors   map[*Cursor]bool
 	doubts    []doubt
-	omissions map[string]tree.Omission // of the index
+	omissions map[string]tree.Omission // of published
 }
 
 // New returns a Source that pauses the program when it has had no version for the time pauseAfter.
 // It does not fail for a lack of inotify: Capture reports that, so the program can run meanwhile.
 func New(folders *tree.Folders, key tree.Key, program Program, pauseAfter time.Duration) (*Source, error) {
 	return &Source{
+		Allowance:  defaultAllowance,
 		pauseAfter: pauseAfter,
+		published:  new(tree.Index),
 		succeeded:  time.Now(),
 		cursors:    map[*Cursor]bool{},
 		omissions:  map[string]tree.Omission{},
@@ -82,7 +98,8 @@ func New(folders *tree.Folders, key tree.Key, program Program, pauseAfter time.D
 			key:       key,
 			program:   program,
 			watcher:   newWatcher(),
-			staged:    map[string]*tree.Entry{},
+			remains:   map[string][]span{},
+			appends:   appends{files: map[string]bool{}},
 			dirty:     map[string]bool{},
 			written:   map[string]bool{},
 			doubted:   map[string]bool{},
@@ -107,13 +124,15 @@ func (s *Source) unfollowAll() {
 	}
 }
 
-// Capture returns the present version, after it is durable on this device. Its number is that of the
-// last one if nothing has changed.
+// Capture returns the present version. Its number is that of the last one if nothing has changed. While
+// there is a Cursor, the version is durable on this device first.
 func (s *Source) Capture(ctx context.Context) (Version, error) {
-	if time.Since(s.swept) >= sweepEvery+time.Duration(s.entries)*sweepPerEntry {
+	if time.Since(s.swept) >= sweepEvery+time.Duration(s.index.Len())*sweepPerEntry {
 		s.swept = time.Now()
 		s.sweep()
 	}
+	s.allowance = s.Allowance
+	s.alone = !s.followed()
 	s.acceptDamage()
 	s.resolveDoubts()
 	s.patrol()
@@ -129,30 +148,47 @@ func (s *Source) Capture(ctx context.Context) (Version, error) {
 	if errors.Is(err, ErrRestless) {
 		err = fmt.Errorf("%s: %w; use WAL mode if it is a SQLite database, or leave it out with --exclude", s.folders.Abs(s.restless), err)
 	}
-	if err == nil {
-		err = s.folders.Flush(s.unflushed)
-	}
 	if err != nil {
 		return Version{}, err
 	}
 	s.succeeded = at
-	return s.publish(at), nil
+	var flushed int64
+	for {
+		if v, ok := s.publish(at, flushed); ok {
+			return v, nil
+		}
+		flushed = flushBytes + int64(len(s.unflushed))*flushFileBytes
+		if err := s.folders.Flush(s.unflushed); err != nil {
+			return Version{}, err
+		}
+	}
+}
+
+func (s *Source) followed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.cursors) > 0
 }
 
 // Last is Capture after the end of the program. The version has the files exactly as they are on the disk.
 func (s *Source) Last(ctx context.Context) (Version, error) {
+	s.drainEvents() // the writes with which the databases were closed
 	s.markBlind(true)
 	s.unfollowAll()
 	s.yieldTill = time.Time{}
 	s.sweep()
-	return s.Capture(ctx)
+	v, err := s.Capture(ctx)
+	if err == nil {
+		err = s.folders.Flush(s.unflushed) // a standby may be current without a Cursor
+	}
+	return v, err
 }
 
 // Index returns the entries of the last version.
 func (s *Source) Index() *tree.Index {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.index.Clone()
+	return s.published.Clone()
 }
 
 // Rest returns the time that should pass before the next Capture to limit the load, up to a limit.
@@ -167,18 +203,20 @@ func (s *Source) Rest(limit time.Duration) time.Duration {
 func (s *Source) attempts(ctx context.Context) (time.Time, error) {
 	began := time.Now()
 	for n := 1; ; n++ {
+		attempted := time.Now()
 		at, err := s.attempt(ctx)
+		s.lastAttempt = time.Since(attempted)
 		if !errors.Is(err, ErrRestless) || time.Now().Before(s.yieldTill) || (n >= minAttempts && time.Since(began) >= retryFor) {
 			return at, err
 		}
 	}
 }
 
+// mayPause does not repeat a pause that has failed, until an attempt would fit into one.
 func (s *Source) mayPause() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	now := time.Now()
-	return len(s.cursors) > 0 && now.Sub(s.succeeded) >= s.pauseAfter && now.After(s.nextPause) && now.After(s.yieldTill)
+	hopeless := s.pauseFailed && s.lastAttempt >= MaxPause
+	return s.followed() && !hopeless && now.Sub(s.succeeded) >= s.pauseAfter && now.After(s.nextPause) && now.After(s.yieldTill)
 }
 
 // attemptPaused does not rely on the pause: the attempt has the usual checks.
@@ -189,31 +227,39 @@ func (s *Source) attemptPaused(ctx context.Context) (time.Time, error) {
 	at, err := s.attempts(ctx)
 	limit.Stop()
 	resume()
+	s.pauseFailed = err != nil
 	s.nextPause = began.Add(timeShare * min(time.Since(began), MaxPause))
 	return at, err
 }
 
-func (s *Source) publish(at time.Time) Version {
+// publish makes the index the newest version. It refuses if that must be flushed first: no standby may get
+// what a power cut could still take from this device.
+func (s *Source) publish(at time.Time, flushed int64) (_ Version, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	changed := false
-	for p, e := range s.staged {
-		if old := s.index.Get(p); !old.Equal(e) {
-			changed = true
-			for c := range s.cursors {
-				c.note(p, old, e)
-			}
-		}
-		s.index.Set(p, e)
-		s.noteOmissions(p, e)
+	durable := len(s.unflushed) == 0
+	if !durable && len(s.cursors) > 0 {
+		return Version{}, false
 	}
-	s.staged = map[string]*tree.Entry{}
-	s.version = Version{Number: s.version.Number, At: at, Sums: s.index.Sums(), Size: s.index.Size(), Used: s.index.Used()}
+	changed := false
+	if s.staged {
+		for _, p := range s.index.Changed(s.published) {
+			e := s.get(p)
+			changed = changed || !e.Equal(s.published.Get(p))
+			s.noteOmissions(p, e)
+		}
+		s.published = s.index.Clone()
+		s.staged = false
+	}
+	s.version = Version{Number: s.version.Number, At: at, Sums: s.index.Sums(), Size: s.index.Size(), Used: s.index.Used(), Flushed: flushed}
 	if changed {
 		s.version.Number++
+	}
+	if changed || !s.durable {
 		for c := range s.cursors {
 			c.wake()
 		}
 	}
-	return s.version
+	s.durable = durable
+	return s.version, true
 }

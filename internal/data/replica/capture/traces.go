@@ -7,7 +7,7 @@ import (
 )
 
 // maxTraces limits each table of traces. Beyond it they count as lost.
-const maxTraces = tree.MaxEntries
+const maxTraces = 1 << 17
 
 // traces has what inotify has told, since the last version, of changes that are no writes. A rename or a
 // chmod gives a file a new stamp, and must not turn its damage into a version.
@@ -38,9 +38,9 @@ func (s *scanner) noteTrace(p string, mask uint32) {
 	}
 	note(p, s.get(p))
 	if s.get(p).Is(tree.Dir) {
-		for below, e := range s.all() {
+		for below := range s.index.Paths() {
 			if tree.Contains(p, below) {
-				note(below, e)
+				note(below, s.get(below))
 			}
 		}
 	}

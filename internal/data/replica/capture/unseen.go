@@ -86,7 +86,14 @@ func (s *scanner) markBlind(all bool) {
 
 // markUntraced makes up for lost events.
 func (s *scanner) markUntraced() {
-	for p, e := range s.all() {
+	clear(s.remains)
+	for _, db := range s.databases {
+		db.untraced = true
+	}
+	for p := range s.appends.files {
+		s.endAppends(p, unix.IN_CLOSE_WRITE)
+	}
+	for p, e := range s.index.All() {
 		if _, unsettled := s.unsettled[p]; e.Kind == tree.File && s.databases[p] == nil && (unsettled || !s.folders.StampsMappedWrites(p)) {
 			s.written[p] = true
 		}

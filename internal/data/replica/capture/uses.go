@@ -17,6 +17,7 @@ const (
 	useMappable                 // it could write through a mapping at any time
 	useMapped                   // shared and writable
 	useDirect                   // O_DIRECT
+	useInPlace                  // without O_APPEND, or mapped for sharing
 )
 
 // usesOf returns the inodes that processes can write to. One of another file system only costs a needless
@@ -36,6 +37,9 @@ func usesOf(pids []int) map[uint64]use {
 				if flags&unix.O_ACCMODE == unix.O_RDWR {
 					uses[st.Ino] |= useMappable
 				}
+				if flags&unix.O_APPEND == 0 {
+					uses[st.Ino] |= useInPlace
+				}
 				if flags&unix.O_DIRECT != 0 {
 					uses[st.Ino] |= useDirect
 				}
@@ -46,7 +50,7 @@ func usesOf(pids []int) map[uint64]use {
 			// The fields are address, permissions, offset, device, inode and path: proc_pid_maps(5).
 			if fields := strings.Fields(line); len(fields) > 5 && strings.HasSuffix(fields[1], "s") {
 				inode, _ := strconv.ParseUint(fields[4], 10, 64)
-				uses[inode] |= useOpen
+				uses[inode] |= useOpen | useInPlace
 				if strings.Contains(fields[1], "w") {
 					uses[inode] |= useMapped | useMappable
 				}
@@ -63,4 +67,15 @@ func openFlags(fdinfo string) uint64 {
 	octal, _, _ := strings.Cut(rest, "\n")
 	flags, _ := strconv.ParseUint(octal, 8, 64)
 	return flags
+}
+
+// allProcesses returns those of the whole device.
+func allProcesses() (pids []int) {
+	entries, _ := os.ReadDir("/proc") // tree.Open fails without it
+	for _, entry := range entries {
+		if pid, err := strconv.Atoi(entry.Name()); err == nil {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
 }

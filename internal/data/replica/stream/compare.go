@@ -4,30 +4,25 @@ import (
 	"context"
 	"slices"
 
-	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
 // smallBlocks is the size up to which sending a file is cheaper than asking for its hashes.
 const smallBlocks = 4
 
-// compare finds out what the receiver has. Before, todo has all entries as if it had none.
+// compare finds out what the receiver has.
 func (s *Sender) compare(ctx context.Context) error {
-	sums := groupSums(func(yield func(string, *tree.Entry) bool) {
-		for p, c := range s.todo {
-			if !yield(p, c.New) {
-				return
-			}
-		}
-	})
+	sums := groupSums(s.want.All())
 	_, body, err := s.call(ctx, request{Kind: kindGroups}, appendWords(nil, sums...))
 	if err != nil {
 		return err
 	}
 	differing := wordsOf(body)
-	for p := range s.todo {
+	s.theirs = new(tree.Index)
+	s.surplus = map[string]uint64{}
+	for p := range s.want.Paths() {
 		if _, differs := slices.BinarySearch(differing, groupOf(p)); !differs {
-			delete(s.todo, p)
+			s.theirs.Share(p, s.want)
 		}
 	}
 	for listed := 0; listed <= 2*tree.MaxEntries; {
@@ -51,9 +46,14 @@ func (s *Sender) compare(ctx context.Context) error {
 }
 
 func (s *Sender) compareEntry(ctx context.Context, p string, meta tree.Meta, content uint64) error {
-	want := s.todo[p].New
-	if !want.Is(meta.Kind) {
-		s.todo[p] = capture.Change{Old: &tree.Entry{Meta: meta}, New: want}
+	want := s.want.Get(p)
+	switch {
+	case !want.Is(meta.Kind):
+		s.theirs.Set(p, &tree.Entry{Meta: meta})
+		s.surplus[p] = content
+		return nil
+	case meta == want.Listed() && content == want.Hashes.Sum():
+		s.theirs.Share(p, s.want)
 		return nil
 	}
 	// The hashes beyond the wanted size do not matter, because the first round cuts the file there.
@@ -61,7 +61,7 @@ func (s *Sender) compareEntry(ctx context.Context, p string, meta tree.Meta, con
 	if meta != want.Listed() {
 		theirs.Meta = meta
 	}
-	s.todo[p] = capture.Change{Old: theirs, New: want}
+	defer s.theirs.Set(p, theirs)
 	blocks := tree.Blocks(want.Size)
 	if content == want.Hashes.Sum() {
 		return nil

@@ -1,11 +1,15 @@
 // Package stream brings the versions of a capture.Source into a store.Store on another device.
 //
-// The sender makes numbered calls, one at a time. It first compares both sides: the sums of all entries,
+// The sender makes numbered calls. It first compares both sides: the sums of all entries,
 // then of groups of paths, then single entries, then the hashes of blocks. After that it sends operations,
 // and a commit whenever they add up to a version. So a first copy, a return and a repair are one procedure.
 // The receiver checks each commit against its own sums.
 //
-// A message is one line of JSON, followed by a compressed body. A changed format needs a new Topic.
+// Several calls with nothing but operations may be under way, and the receiver puts them in order. Any other
+// call waits for the answers to all earlier ones.
+//
+// A message is one line of JSON, followed by a compressed body. A side uses an addition to the format only if
+// the other one has announced it. Any other change needs a new Topic.
 package stream
 
 import (
@@ -30,6 +34,8 @@ const (
 	// listBytes and hashSegments limit one answer of the comparison.
 	listBytes    = 32 << 10
 	hashSegments = 8
+	// MaxWindow is the most calls that may be under way.
+	MaxWindow = 8
 )
 
 // The kinds of requests, with their bodies.
@@ -61,12 +67,25 @@ type request struct {
 	Safe    takeover.Version `json:"safe,omitzero"`
 	// Suspect asks the receiver to keep what the next version changes. It names a file for people.
 	Suspect string `json:"suspect,omitempty"`
+	// Window, in an offer, is the number of calls that the sender would like to have under way. It also
+	// announces that the sender knows MovesFrom.
+	Window int `json:"window,omitempty"`
+	// Settle asks the receiver to give its folders the last version. It comes between two versions.
+	Settle bool `json:"settle,omitempty"`
+}
+
+// onlyOps reports whether a request may arrive before earlier ones.
+func (r request) onlyOps() bool {
+	return r.Kind == kindOps && r.Commit == nil && r.Suspect == "" && !r.Settle
 }
 
 type answer struct {
 	Sums     tree.Sums `json:"sums,omitzero"`
 	Contents []byte    `json:"contents,omitempty"` // the sum of the hashes of each listed entry
 	Worn     bool      `json:"worn,omitempty"`     // the receiver asks for fewer versions
+	Window   int       `json:"window,omitempty"`   // that the receiver grants
+	// MovesFrom is the size from which renamed files are worth a tree.Move. It is 0 while the receiver takes none.
+	MovesFrom int64 `json:"moves_from,omitempty"`
 }
 
 func encode(head any, body []byte) ([]byte, error) {
@@ -75,11 +94,19 @@ func encode(head any, body []byte) ([]byte, error) {
 }
 
 func decode(message []byte, head any) (body []byte, err error) {
+	compressed, err := decodeHead(message, head)
+	if err != nil {
+		return nil, err
+	}
+	return tree.Expand(compressed)
+}
+
+func decodeHead(message []byte, head any) (compressed []byte, err error) {
 	line, compressed, _ := bytes.Cut(message, []byte{'\n'})
 	if err := json.Unmarshal(line, head); err != nil {
 		return nil, fmt.Errorf("%w: %w", tree.ErrMalformed, err)
 	}
-	return tree.Expand(compressed)
+	return compressed, nil
 }
 
 func appendWords(b []byte, words ...uint64) []byte {

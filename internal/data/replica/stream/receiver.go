@@ -31,34 +31,66 @@ type Receiver struct {
 	stream, seq uint64
 	answered    []byte   // to seq
 	unlisted    []string // paths
+	window      int
+	early       map[uint64][]byte // compressed batches that wait for earlier ones, by Seq; fewer than window
+	buffer      []byte            // for the body of a request
 }
 
 // Serve answers one call.
 func (r *Receiver) Serve(ctx context.Context, from string, message []byte) ([]byte, error) {
 	var req request
-	body, err := decode(message, &req)
+	compressed, err := decodeHead(message, &req)
 	if err != nil {
 		return nil, err
 	}
 	known := from == r.from && req.Stream == r.stream
-	var a answer
 	switch {
 	case known && (r.index == nil || r.index != r.Store.Index()):
 		return nil, errNoStream
 	case known && req.Seq == r.seq:
 		return r.answered, nil
 	case known && req.Seq == r.seq+1:
-		if a, body, err = r.handle(ctx, req, body); err != nil {
-			r.index = nil
+		return r.serveInOrder(ctx, req, compressed)
+	case known && req.onlyOps() && req.Seq <= r.seq+uint64(r.window):
+		if req.Seq > r.seq {
+			r.early[req.Seq] = compressed
 		}
-	case !known && req.Kind == kindOffer:
-		a, err = r.begin(ctx, from, req)
-		body = nil
-	default:
+		return encode(answer{}, nil)
+	case known || req.Kind != kindOffer:
 		return nil, errNoStream
 	}
+	a, err := r.begin(ctx, from, req)
 	if err != nil {
 		return nil, err
+	}
+	return r.answer(req, a, nil)
+}
+
+// serveInOrder handles the next request, and then the batches that have waited for it.
+func (r *Receiver) serveInOrder(ctx context.Context, req request, compressed []byte) (answered []byte, err error) {
+	for waiting := true; waiting; {
+		var a answer
+		var body []byte
+		if r.buffer, err = tree.ExpandInto(r.buffer, compressed); err == nil {
+			a, body, err = r.handle(ctx, req, r.buffer)
+		}
+		if err == nil {
+			answered, err = r.answer(req, a, body)
+		}
+		if err != nil {
+			r.End()
+			return nil, err
+		}
+		req = request{Kind: kindOps, Seq: req.Seq + 1}
+		compressed, waiting = r.early[req.Seq]
+		delete(r.early, req.Seq)
+	}
+	return answered, nil
+}
+
+func (r *Receiver) answer(req request, a answer, body []byte) (_ []byte, err error) {
+	if r.window > 0 {
+		a.MovesFrom = r.Store.MovesFrom()
 	}
 	r.seq = req.Seq
 	r.answered, err = encode(a, body)
@@ -86,7 +118,9 @@ func (r *Receiver) begin(ctx context.Context, from string, req request) (answer,
 	if r.index == nil {
 		return answer{}, errNoStream
 	}
-	return answer{Sums: r.index.Sums()}, nil
+	r.window = min(max(req.Window, 0), MaxWindow)
+	r.early = map[uint64][]byte{}
+	return answer{Sums: r.index.Sums(), Window: r.window}, nil
 }
 
 func (r *Receiver) handle(ctx context.Context, req request, body []byte) (a answer, _ []byte, err error) {
@@ -102,7 +136,7 @@ func (r *Receiver) handle(ctx context.Context, req request, body []byte) (a answ
 		return a, body, err
 	case kindOps:
 		err = r.receive(ctx, req, body)
-		return answer{Worn: r.Wear.high()}, nil, err
+		return answer{Worn: r.Wear.High()}, nil, err
 	}
 	return a, nil, fmt.Errorf("%w: request %.20q", tree.ErrMalformed, req.Kind)
 }
@@ -118,7 +152,7 @@ func (r *Receiver) compareGroups(theirs []uint64) (differing []byte, err error) 
 		}
 	}
 	r.unlisted = nil
-	for p := range r.index.All() {
+	for p := range r.index.Paths() {
 		if group := groupOf(p); own[group] != theirs[group] {
 			r.unlisted = append(r.unlisted, p)
 		}
@@ -170,6 +204,9 @@ func (r *Receiver) receive(ctx context.Context, req request, batch []byte) error
 	if req.Suspect != "" {
 		err = r.Store.KeepSuspect(ctx, req.Suspect)
 	}
+	if err == nil && req.Settle {
+		err = r.Store.Settle(ctx)
+	}
 	if err == nil && len(ops) > 0 {
 		err = r.Store.Receive(ctx, ops)
 	}
@@ -179,7 +216,10 @@ func (r *Receiver) receive(ctx context.Context, req request, batch []byte) error
 	if err != nil {
 		return StoreError{err}
 	}
-	r.Wear.note(ops, r.Store.TakeWritten())
+	if req.Commit != nil {
+		r.buffer = nil // an idle stream keeps none
+	}
+	r.Wear.Note(ops, r.Store.TakeWritten())
 	if r.safe.Before(req.Safe) {
 		r.safe = req.Safe
 	}
@@ -195,4 +235,7 @@ func (r *Receiver) Safe(id string) takeover.Version {
 }
 
 // End ends the present stream.
-func (r *Receiver) End() { r.index = nil }
+func (r *Receiver) End() {
+	r.index = nil
+	r.early = nil
+}

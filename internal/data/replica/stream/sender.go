@@ -2,23 +2,13 @@ package stream
 
 import (
 	"context"
-	"maps"
 	"math/rand/v2"
 	"slices"
-	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
-)
-
-// One lost packet costs a whole batch. So the size of batches halves after a call that took as long as a
-// repeated one, and otherwise grows.
-const (
-	minBatch = 8 << 10
-	maxBatch = 128 << 10
-	slowCall = 450 * time.Millisecond
 )
 
 // Sender is one stream. After an error it is over. It belongs to one goroutine.
@@ -34,27 +24,27 @@ type Sender struct {
 	Describe func(path string) string
 	// Worn is true while the receiver asks for fewer versions.
 	Worn bool
+	// Window is the number of calls that Call may get at the same time, up to MaxWindow.
+	Window int
+	// Settle makes the next Round begin with a checkpoint on the receiver, so that a takeover has little to do.
+	Settle bool
 
-	stream, seq uint64
-	todo        map[string]capture.Change // from the receiver's entry to that of the version
-	confirmed   uint64                    // number of a version
-	missing     int64
-	batch       tree.Batch
-	batchLimit  int
+	pipe
+	want, theirs *tree.Index       // the version, and the receiver's state after all operations so far
+	surplus      map[string]uint64 // the sums of the files that only the receiver had at the comparison
+	confirmed    uint64            // number of a version
+	midVersion   bool              // the receiver has operations without their commit
+	missing      int64
 }
 
 // Round sends what the receiver lacks of the newest version, which must exist. It makes at least one call.
 // confirmed is false if the program has overwritten some of it meanwhile. The next Round then has less to do.
 func (s *Sender) Round(ctx context.Context, safe takeover.Version) (v capture.Version, confirmed bool, err error) {
-	v, changes := s.Cursor.Next()
+	ctx, cancel := context.WithCancel(ctx)
+	defer s.abandon()
+	defer cancel()
+	v, s.want = s.Cursor.Next()
 	s.Offer.Used = v.Used
-	for p, c := range s.todo {
-		if later, ok := changes[p]; ok {
-			c.New = later.New
-		}
-		changes[p] = c
-	}
-	s.todo = changes
 	if s.seq == 0 {
 		if err := s.begin(ctx, v); err != nil {
 			return v, false, err
@@ -63,16 +53,28 @@ func (s *Sender) Round(ctx context.Context, safe takeover.Version) (v capture.Ve
 	if err := s.announceSuspect(ctx); err != nil {
 		return v, false, err
 	}
-	if err := s.sendChanges(ctx); err != nil {
+	if s.Settle && !s.midVersion {
+		s.Settle = false
+		if err := s.flush(ctx, request{Settle: true}); err != nil {
+			return v, false, err
+		}
+	}
+	whole, err := s.sendChanges(ctx)
+	if err != nil {
 		return v, false, err
 	}
 	last := request{Safe: safe}
-	if len(s.todo) == 0 && v.Number != s.confirmed {
+	s.midVersion = !whole
+	if whole {
+		s.theirs = s.want.Clone()
+		s.surplus = nil
+	}
+	if whole && v.Number != s.confirmed {
 		last.Commit = new(s.Offer.Commit(v, safe))
 		s.confirmed = v.Number
 	}
 	err = s.flush(ctx, last)
-	return v, err == nil && len(s.todo) == 0, err
+	return v, err == nil && whole, err
 }
 
 func (s *Sender) announceSuspect(ctx context.Context) error {
@@ -88,8 +90,8 @@ func (s *Sender) announceSuspect(ctx context.Context) error {
 
 // overwrites reports whether the receiver is about to lose content at a path.
 func (s *Sender) overwrites(p string) bool {
-	c := s.todo[p]
-	return c.Old.Is(tree.File) && c.Old.Size > 0 && !c.Old.Equal(c.New)
+	old := s.theirs.Get(p)
+	return old.Is(tree.File) && old.Size > 0 && !old.Equal(s.want.Get(p))
 }
 
 // Name returns the name of a version of this run.
@@ -104,106 +106,82 @@ func (o Offer) Commit(v capture.Version, safe takeover.Version) store.Commit {
 }
 
 func (s *Sender) begin(ctx context.Context, v capture.Version) error {
-	s.stream = rand.Uint64()
-	s.batchLimit = 4 * minBatch
+	s.pipe = pipe{stream: rand.Uint64(), batchLimit: firstBatch}
 	s.missing = v.Used
-	a, _, err := s.call(ctx, request{Kind: kindOffer, Offer: s.Offer}, nil)
+	a, _, err := s.call(ctx, request{Kind: kindOffer, Offer: s.Offer, Window: max(s.Window, 1)}, nil)
+	s.granted = min(a.Window, s.Window)
 	if err != nil || a.Sums == v.Sums {
-		s.todo = nil
+		s.theirs = s.want.Clone()
 		return err
 	}
 	return s.compare(ctx)
 }
 
-func (s *Sender) sendChanges(ctx context.Context) error {
-	maps.DeleteFunc(s.todo, func(_ string, c capture.Change) bool { return c.Old.Equal(c.New) })
+// sendChanges reports whether its operations lead to the version.
+func (s *Sender) sendChanges(ctx context.Context) (whole bool, err error) {
+	paths := s.theirs.Differing(s.want)
+	if err := s.sendMoves(ctx, paths); err != nil {
+		return false, err
+	}
 	s.missing = 0
-	for _, c := range s.todo {
-		if c.New != nil {
-			for range c.New.Hashes.Differing(&c.Old.Clone().Hashes, tree.Blocks(c.New.Size)) {
+	for _, p := range paths {
+		if want := s.want.Get(p); want != nil {
+			for range want.Hashes.Differing(&s.theirs.Get(p).Clone().Hashes, tree.Blocks(want.Size)) {
 				s.missing += tree.BlockSize
 			}
 		}
 	}
-	paths := slices.Sorted(maps.Keys(s.todo))
 	for _, p := range slices.Backward(paths) {
-		if c := s.todo[p]; c.Old != nil && !c.New.Is(c.Old.Kind) {
-			s.todo[p] = capture.Change{New: c.New}
+		if old := s.theirs.Get(p); old != nil && !s.want.Get(p).Is(old.Kind) {
+			s.theirs.Set(p, nil)
 			if err := s.add(ctx, tree.Op{Verb: tree.Remove, Path: p}); err != nil {
-				return err
+				return false, err
 			}
 		}
 	}
+	whole = true
 	for _, p := range paths {
-		if err := s.sendEntry(ctx, p); err != nil {
-			return err
+		sent, err := s.sendEntry(ctx, p)
+		if err != nil {
+			return false, err
 		}
+		whole = whole && sent
 	}
-	return nil
+	return whole, nil
 }
 
-func (s *Sender) sendEntry(ctx context.Context, p string) error {
-	want := s.todo[p].New
-	theirs := s.todo[p].Old.Clone()
-	delete(s.todo, p)
-	if want == nil {
-		return nil
+// sendEntry reports whether all blocks of the entry still existed.
+func (s *Sender) sendEntry(ctx context.Context, p string) (whole bool, err error) {
+	want := s.want.Get(p)
+	old := s.theirs.Get(p)
+	if want.Equal(old) {
+		return true, nil
 	}
+	theirs := old.Clone()
 	theirs.Put(want.Meta)
 	if err := s.add(ctx, tree.Op{Verb: tree.Put, Path: p, Meta: want.Meta}); err != nil {
-		return err
+		return false, err
 	}
 	// The result shares its hashes with want, so a first copy does not double them.
 	result := want.Clone()
 	var block tree.Block
+	whole = true
 	for n := range want.Hashes.Differing(&theirs.Hashes, tree.Blocks(want.Size)) {
 		if !s.Cursor.Read(p, want, n, &block) {
 			result.Hashes.Set(n, theirs.Hashes.At(n))
-			s.todo[p] = capture.Change{Old: result, New: want}
+			whole = false
 			continue
 		}
 		s.missing = max(0, s.missing-tree.BlockSize)
 		write := tree.Op{Verb: tree.Write, Path: p, Meta: want.Meta, Offset: n * tree.BlockSize, Data: block.Within(n, want.Size)}
 		if err := s.add(ctx, write); err != nil {
-			return err
+			return false, err
 		}
 	}
-	return nil
-}
-
-func (s *Sender) add(ctx context.Context, op tree.Op) error {
-	if s.batch.Add(op); len(s.batch.Bytes) < s.batchLimit {
-		return nil
+	if whole {
+		s.theirs.Share(p, s.want)
+	} else {
+		s.theirs.Set(p, result)
 	}
-	return s.flush(ctx, request{})
-}
-
-func (s *Sender) flush(ctx context.Context, req request) error {
-	req.Kind = kindOps
-	began := time.Now()
-	a, _, err := s.call(ctx, req, s.batch.Bytes)
-	if time.Since(began) >= slowCall {
-		s.batchLimit = max(s.batchLimit/2, minBatch)
-	} else if len(s.batch.Bytes) >= s.batchLimit {
-		s.batchLimit = min(s.batchLimit+tree.BlockSize, maxBatch)
-	}
-	s.batch.Reset()
-	s.Worn = a.Worn
-	return err
-}
-
-func (s *Sender) call(ctx context.Context, req request, body []byte) (a answer, _ []byte, err error) {
-	s.seq++
-	req.Stream = s.stream
-	req.Seq = s.seq
-	message, err := encode(req, body)
-	if err == nil {
-		message, err = s.Call(ctx, message)
-	}
-	if err != nil {
-		return a, nil, err
-	}
-	s.Progress(s.missing, s.Offer.Used)
-	body, err = decode(message, &a)
-	return a, body, err
+	return whole, nil
 }

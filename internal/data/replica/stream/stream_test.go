@@ -261,12 +261,12 @@ func TestWear(t *testing.T) {
 		var w Wear
 		ops := []tree.Op{{Verb: tree.Write, Path: "0/db"}, {Verb: tree.Write, Path: "0/db"}, {Verb: tree.Write, Path: "0/log"}}
 		for hour := range 4 {
-			if w.note(ops, 100<<20); w.high() != (hour > 0) || w.Excessive() != (hour == 3) || w.Busiest != "0/db" {
+			if w.Note(ops, 100<<20); w.High() != (hour > 0) || w.Excessive() != (hour == 3) || w.Busiest != "0/db" {
 				t.Errorf("after %d hours: %+v", hour, w)
 			}
 			time.Sleep(time.Hour)
 		}
-		if w.note(nil, 1<<20); w.high() || w.PerDay != 24<<20 {
+		if w.Note(nil, 1<<20); w.High() || w.PerDay != 24<<20 {
 			t.Errorf("after a quiet hour: %+v", w)
 		}
 	})

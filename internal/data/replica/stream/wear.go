@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// dailyBytes is the rate of writes above which a standby asks for fewer versions.
+	// dailyBytes is the rate of writes above which a device asks for fewer versions.
 	dailyBytes = int64(2) << 30
 	// wearPeriod is the time over which the rate is measured. It is excessive if it stays high for
 	// excessivePeriods.
@@ -15,7 +15,7 @@ const (
 	excessivePeriods = 3
 )
 
-// Wear measures how much a standby writes, without its first copy. The zero value is ready.
+// Wear measures how much a device writes, without a first copy. The zero value is ready.
 type Wear struct {
 	// PerDay is the rate of the last period, in bytes.
 	PerDay int64
@@ -28,7 +28,8 @@ type Wear struct {
 	highPeriods int
 }
 
-func (w *Wear) note(ops []tree.Op, written int64) {
+// Note counts the bytes that some operations have written.
+func (w *Wear) Note(ops []tree.Op, written int64) {
 	for _, op := range ops {
 		switch {
 		case op.Verb != tree.Write:
@@ -51,7 +52,8 @@ func (w *Wear) note(ops []tree.Op, written int64) {
 	}
 }
 
-func (w *Wear) high() bool { return w.highPeriods > 0 }
+// High reports whether there should be fewer versions.
+func (w *Wear) High() bool { return w.highPeriods > 0 }
 
 // Excessive reports whether fewer versions have not been enough.
 func (w *Wear) Excessive() bool { return w.highPeriods >= excessivePeriods }

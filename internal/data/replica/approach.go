@@ -1,0 +1,62 @@
+package replica
+
+import "time"
+
+const (
+	// nearLag is the lag up to which a successor has caught up. What it lacks then passes in about that time.
+	nearLag = 2 * time.Second
+	// askedAgain is the time within which a repeated question belongs to the same move.
+	askedAgain = 2 * time.Second
+)
+
+// approach is the preparation of a planned move.
+type approach struct {
+	device       string
+	began, asked time.Time
+}
+
+// standing is what the holder knows of a successor.
+type standing struct {
+	waited    time.Duration // since the move was asked for
+	lag       time.Duration
+	settled   bool // it has replayed its journal meanwhile
+	reachable bool // its stream goes on
+	captured  bool // the holder has versions
+}
+
+// near reports whether waiting would not shorten the downtime. A successor that falls too far behind leaves the
+// current set, which ends the move. maxLoss bounds the wait for one that neither does that nor catches up.
+func (s standing) near(maxLoss time.Duration) bool {
+	caughtUp := s.settled && s.lag <= min(s.waited, nearLag)
+	return caughtUp || !s.reachable || !s.captured || s.waited >= 2*maxLoss
+}
+
+// Approach reports whether the program may stop for a move to a device. Until then it has that device catch up.
+func (r *Replica) Approach(device string) (near bool) {
+	v, _ := r.look()
+	return v.tenure == nil || v.tenure.standingOf(device).near(r.MaxLoss())
+}
+
+func (t *tenure) standingOf(device string) standing {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := time.Now()
+	f := t.feeds[feedID{device: device}]
+	if f == nil {
+		return standing{}
+	}
+	if a := t.approach; a.device != device || now.Sub(a.asked) > askedAgain {
+		t.approach = approach{device: device, began: now}
+		f.settle = true
+		f.settled = false
+		signal(f.hurry)
+		signal(t.hurry)
+	}
+	t.approach.asked = now
+	lag, confirmed := t.tracker.Behind(device, now)
+	return standing{
+		waited: now.Sub(t.approach.began), lag: lag, settled: f.settled && confirmed,
+		reachable: !f.ended && now.Sub(f.heard) < silentFor,
+		captured:  t.trouble == nil || now.Sub(t.captured) < silentFor,
+	}
+}
