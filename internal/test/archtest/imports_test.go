@@ -129,7 +129,7 @@ var mayImport = map[string]row{
 	"internal/data/replica/archive":  {ours: []string{"internal/data/replica/tree"}},
 	"internal/data/replica/capture":  {ours: []string{"internal/data/replica/tree", "internal/data/sqlite"}, modules: []string{"golang.org/x/sys"}},
 	"internal/data/replica/store":    {ours: []string{"internal/data/replica/takeover", "internal/data/replica/tree", "internal/data/sqlite", "internal/sys/filelock", "internal/sys/format", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},
-	"internal/data/replica/stream":   {ours: []string{"internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/takeover", "internal/data/replica/tree"}},
+	"internal/data/replica/stream":   {ours: []string{"internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/takeover", "internal/data/replica/tree"}, tests: []string{"golang.org/x/sys"}},
 	"internal/data/replica/takeover": {ours: []string{"app/api"}},
 	"internal/data/replica/tree":     {ours: []string{"internal/data/sqlite", "internal/sys/format", "internal/sys/memory", "internal/sys/mounts"}, modules: []string{"github.com/dchest/siphash", "golang.org/x/sys"}},
 	"internal/sys/memory":            {modules: []string{"golang.org/x/sys"}},

@@ -51,6 +51,7 @@ func newPair(t testing.TB, standby string) *pair {
 	check(t, err)
 	p.source, err = capture.New(folders, tree.KeyOf(dataID), p, 0)
 	check(t, err)
+	p.source.Allowance = 0 // so that small files take the shortcuts of large ones
 	layout.Dirs = []string{p.to}
 	p.config = store.Config{Layout: layout, Dir: filepath.Join(standby, "private"), JournalBytes: 64 << 10, Reserve: 1 << 20}
 	t.Cleanup(func() {
