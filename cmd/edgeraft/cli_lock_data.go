@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"time"
 
@@ -78,6 +79,9 @@ func (f *lockFlags) dataStore(spec service.Spec) (c store.Config, err error) {
 	return c, nil
 }
 
+// dataGCPercent keeps the garbage small beside the lists of files.
+const dataGCPercent = 25
+
 // startData makes this device a standby for the folders of --data, if there are any.
 func (f *lockFlags) startData(ctx context.Context, device string) (stop func(), err error) {
 	spec, err := f.dataSpec()
@@ -96,6 +100,7 @@ func (f *lockFlags) startData(ctx context.Context, device string) (stop func(), 
 	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("%w; name another place for the journal with --data-state", err)
 	}
+	debug.SetGCPercent(dataGCPercent)
 	f.Reporter = runner.NewReporter(f.Agent, f.Name, f.Restart)
 	f.Running = new(runner.Command)
 	data := replica.New(replica.Config{

@@ -45,7 +45,11 @@ func (c *custody) run(ctx context.Context) {
 			c.failure = err.Error()
 			c.Log("the program and its copies go on: %v", err)
 		}
-		pause(ctx, max(custodyEvery, min(custodyShare*time.Since(began), mendFor)), c.tenure.missed)
+		if rest := min(custodyShare*time.Since(began), mendFor); rest > custodyEvery {
+			pause(ctx, rest, c.tenure.missed)
+		} else {
+			idle(ctx, custodyEvery, c.tenure.missed)
+		}
 	}
 }
 

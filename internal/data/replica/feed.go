@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+	"github.com/edgeraft/edgeraft/internal/sys/tick"
 )
 
 // wornInterval is the time between two versions for a device that writes too much. A longer one saves
@@ -136,12 +137,13 @@ func (t *tenure) send(ctx context.Context, device string, f *feed) {
 	case <-sender.Cursor.Ready():
 	case <-ctx.Done():
 	}
-	for ctx.Err() == nil {
+	for number := uint64(0); ctx.Err() == nil; {
 		var safe takeover.Version
 		t.locked(func() {
 			safe = t.tracker.Safe()
 			sender.Settle = sender.Settle || f.settle
 			f.settle = false
+			f.heard = time.Now() // it owes no answer so far
 		})
 		v, confirmed, err := sender.Round(ctx, safe)
 		if err != nil || (confirmed && f.Guest) {
@@ -158,10 +160,16 @@ func (t *tenure) send(ctx context.Context, device string, f *feed) {
 		if sender.Worn && confirmed {
 			pause(ctx, min(wornInterval, t.MaxLoss()/lossShare), f.hurry)
 		}
+		// The call after a version tells what is safe. A standby of an earlier release expects one soon after each.
+		beat := time.After(heartbeat)
+		if v.Number == number && sender.Patient() {
+			beat = tick.After(t.idleBeat())
+		}
+		number = v.Number
 		select {
 		case <-sender.Cursor.Ready():
 		case <-f.hurry:
-		case <-time.After(heartbeat):
+		case <-beat:
 		case <-ctx.Done():
 		}
 	}

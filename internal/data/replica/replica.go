@@ -28,6 +28,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+	"github.com/edgeraft/edgeraft/internal/sys/tick"
 )
 
 const (
@@ -53,9 +54,11 @@ type Config struct {
 	// MaxLoss and OverMQTT are asked when they are needed, because a definition may change.
 	MaxLoss  func() time.Duration
 	OverMQTT func() bool
-	Former   Former
-	Report   func(api.DataReport)
-	Log      func(format string, args ...any)
+	// Allowance replaces that of capture.Source, unless it is 0.
+	Allowance int64
+	Former    Former
+	Report    func(api.DataReport)
+	Log       func(format string, args ...any)
 }
 
 // Former is the copy that the cluster may have of the folders from their time under --files.
@@ -169,8 +172,17 @@ func (r *Replica) Close() {
 }
 
 func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) {
+	await(ctx, time.After(d), wake)
+}
+
+// idle is pause for periodic work that has found nothing to do. It ends together with all others, or sooner.
+func idle(ctx context.Context, period time.Duration, wake <-chan struct{}) {
+	await(ctx, tick.After(period), wake)
+}
+
+func await(ctx context.Context, timer <-chan time.Time, wake <-chan struct{}) {
 	select {
-	case <-time.After(d):
+	case <-timer:
 	case <-wake:
 	case <-ctx.Done():
 	}

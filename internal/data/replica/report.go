@@ -16,9 +16,11 @@ import (
 )
 
 const (
-	// reportEvery is the longest pause between two reports, and reportPause the shortest.
-	reportEvery = time.Second
-	reportPause = 100 * time.Millisecond
+	// reportEvery is the longest pause between two reports of the holder, and reportPause the shortest. Only
+	// the age of a warning changes that of a standby by itself.
+	reportEvery        = time.Second
+	standbyReportEvery = 10 * time.Second
+	reportPause        = 100 * time.Millisecond
 	// troubleFor is the time without a version after which the holder warns.
 	troubleFor = 20 * time.Second
 	// A warning about damage lasts for damagedFor, and one about ended restore points for shortenedFor.
@@ -40,8 +42,13 @@ func (r *Replica) keepReporting(ctx context.Context) {
 			}
 		}
 		logged = report.Warnings
-		pause(ctx, reportPause, nil)
-		pause(ctx, reportEvery-reportPause, changed)
+		reported := time.Now()
+		if v.tenure != nil {
+			idle(ctx, reportEvery, changed)
+		} else {
+			idle(ctx, standbyReportEvery, changed)
+		}
+		pause(ctx, reportPause-time.Since(reported), nil)
 	}
 }
 

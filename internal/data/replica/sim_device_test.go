@@ -98,10 +98,11 @@ func (d *device) boot() {
 	r := replica.New(replica.Config{
 		Config: store.Config{Layout: tree.Layout{Dirs: []string{d.folder}}, Dir: d.private, JournalBytes: w.journalBytes, Reserve: reserve},
 		Agent:  a, Name: lockName, Program: noProcesses{}, Former: noFormer{},
-		MaxLoss:  func() time.Duration { return maxLoss },
-		OverMQTT: func() bool { return false },
-		Report:   func(report api.DataReport) { a.powered(func() { d.takeReport(report) }) },
-		Log:      func(format string, args ...any) { a.powered(func() { w.note(d.name+": log: "+format, args...) }) },
+		Allowance: int64(w.seed % 2), // one byte makes small files take the shortcuts of large ones
+		MaxLoss:   func() time.Duration { return maxLoss },
+		OverMQTT:  func() bool { return false },
+		Report:    func(report api.DataReport) { a.powered(func() { d.takeReport(report) }) },
+		Log:       func(format string, args ...any) { a.powered(func() { w.note(d.name+": log: "+format, args...) }) },
 	})
 	go func() {
 		defer close(ended)

@@ -16,8 +16,11 @@ import (
 )
 
 const (
-	// heartbeat is the longest pause between two calls of an idle stream. After two, the standby asks again.
-	heartbeat = 2 * time.Second
+	// heartbeat is the pause after a call with a version. The further calls of an idle stream take one part in
+	// beatShare of the allowed loss, up to slowHeartbeat. After two of those, the standby asks again.
+	heartbeat     = 2 * time.Second
+	slowHeartbeat = 6 * time.Second
+	beatShare     = 10
 	// maintainEvery is the least pause between two looks for changes from outside. They take one part in
 	// maintainShare of the time at most.
 	maintainEvery = 10 * time.Second
@@ -59,6 +62,11 @@ func (s *standby) run(ctx context.Context) {
 	}
 }
 
+// idleBeat returns the longest pause between two calls of a stream.
+func (c Config) idleBeat() time.Duration {
+	return min(max(c.MaxLoss()/beatShare, heartbeat), slowHeartbeat).Truncate(time.Second)
+}
+
 // restAfter returns the time for which nothing is due, unless the view changes.
 func (s *standby) restAfter(v view) time.Duration {
 	switch {
@@ -66,8 +74,8 @@ func (s *standby) restAfter(v view) time.Duration {
 		return time.Hour
 	case v.scrubbing && time.Now().Before(s.nextScrub):
 		return min(time.Until(s.nextScrub), retryPause)
-	case !v.scrubbing && v.stuck == nil && time.Since(v.heard) < heartbeat:
-		return 2*heartbeat - time.Since(v.heard)
+	case !v.scrubbing && v.stuck == nil && time.Since(v.heard) < s.idleBeat():
+		return min(2*s.idleBeat()-time.Since(v.heard), max(time.Until(s.nextMaintain), retryPause))
 	}
 	return retryPause
 }
@@ -101,7 +109,7 @@ func (s *standby) step(ctx context.Context, v view) error {
 		return s.weigh(ctx, v)
 	case !v.scanned || s.scannedID != v.set.ID || time.Since(s.scannedAt) >= rereadEvery:
 		return s.scan(ctx, v.set.ID)
-	case s.askedToken == v.set.Token && (time.Since(v.heard) < 2*heartbeat || time.Since(s.askedAt) < retryPause):
+	case s.askedToken == v.set.Token && (time.Since(v.heard) < 2*s.idleBeat() || time.Since(s.askedAt) < retryPause):
 		return s.scrub(ctx, v)
 	}
 	s.askedToken = v.set.Token

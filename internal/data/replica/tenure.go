@@ -87,6 +87,7 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 	if t.source, err = capture.New(s.Folders(), tree.KeyOf(set.ID), r.Program, min(pauseAfter, t.MaxLoss()/lossShare)); err != nil {
 		return err
 	}
+	t.source.Allowance = cmp.Or(r.Allowance, t.source.Allowance)
 	if found.ID == tree.Lineage(set.ID) {
 		t.source.Expect(found.Baseline, found.Certain)
 	}
@@ -149,6 +150,7 @@ func isDiskFailure(err error) bool {
 }
 
 func (t *tenure) keepCapturing(ctx context.Context) {
+	var number uint64
 	for ctx.Err() == nil && t.failed() == nil {
 		began := time.Now()
 		v, err := t.source.Capture(ctx)
@@ -156,17 +158,27 @@ func (t *tenure) keepCapturing(ctx context.Context) {
 			return
 		}
 		t.noteCapture(v, err)
-		interval := capture.Interval
-		t.locked(func() {
-			if t.wear.High() {
-				interval = min(wornInterval, t.MaxLoss()/lossShare)
-			}
-		})
-		if errors.Is(err, tree.ErrMemory) { // each attempt walks as far as the memory goes
-			interval = memoryPause
+		rest := t.source.Rest(t.MaxLoss() / lossShare)
+		if err == nil && v.Number == number && rest == 0 {
+			idle(ctx, capture.Interval, t.hurry)
+		} else {
+			pause(ctx, max(t.intervalAfter(err)-time.Since(began), rest), t.hurry)
 		}
-		pause(ctx, max(interval-time.Since(began), t.source.Rest(t.MaxLoss()/lossShare)), t.hurry)
+		number = v.Number
 	}
+}
+
+// intervalAfter returns the time from one capture to the next.
+func (t *tenure) intervalAfter(err error) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case errors.Is(err, tree.ErrMemory): // each attempt walks as far as the memory goes
+		return memoryPause
+	case t.wear.High():
+		return min(wornInterval, t.MaxLoss()/lossShare)
+	}
+	return capture.Interval
 }
 
 func (t *tenure) noteCapture(v capture.Version, err error) {
@@ -239,7 +251,9 @@ func (t *tenure) keepSet() {
 		if len(change.Current) > 1 {
 			dropFormer()
 		}
-		pause(t.ctx, retryPause, t.revise)
+		var slack time.Duration
+		t.locked(func() { slack = t.tracker.Slack(time.Now()) })
+		pause(t.ctx, max(slack, retryPause), t.revise)
 	}
 }
 

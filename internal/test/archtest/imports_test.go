@@ -125,7 +125,7 @@ var mayImport = map[string]row{
 	"raft/wire":            {ours: []string{"raft"}, modules: []string{"github.com/fxamacker/cbor/v2"}},
 	"udpcomms":             {ours: []string{"raft"}, modules: []string{"golang.org/x/sys"}},
 
-	"internal/data/replica":          {ours: []string{"app/api", "app/client", "app/lock", "internal/data/replica/archive", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/stream", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/sys/format"}, tests: []string{"golang.org/x/sys"}},
+	"internal/data/replica":          {ours: []string{"app/api", "app/client", "app/lock", "internal/data/replica/archive", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/stream", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/sys/format", "internal/sys/tick"}, tests: []string{"golang.org/x/sys"}},
 	"internal/data/replica/archive":  {ours: []string{"internal/data/replica/tree"}},
 	"internal/data/replica/capture":  {ours: []string{"internal/data/replica/tree", "internal/data/sqlite"}, modules: []string{"golang.org/x/sys"}},
 	"internal/data/replica/store":    {ours: []string{"internal/data/replica/takeover", "internal/data/replica/tree", "internal/data/sqlite", "internal/sys/filelock", "internal/sys/format", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},

@@ -135,6 +135,16 @@ func (t *Tracker) within(device string, limit time.Duration, now time.Time) bool
 	return ok && lag <= limit
 }
 
+// Slack returns the time after which a standby would become overdue, if nothing happened until then.
+func (t *Tracker) Slack(now time.Time) time.Duration {
+	slack := t.maxLoss
+	for device := range t.bound {
+		lag, _ := t.Behind(device, now) // without a version it is endless
+		slack = min(slack, t.maxLoss-lag)
+	}
+	return slack
+}
+
 // Overdue reports whether a device could take over that lacks too much. The holder must then neither
 // extend its lease nor, after Finish, release the lock.
 func (t *Tracker) Overdue(now time.Time) bool {
