@@ -13,6 +13,10 @@ type linkSet uint8
 
 func (s linkSet) has(i int) bool { return s&(1<<i) != 0 }
 
+func (s linkSet) without(i int) linkSet { return s &^ (1 << i) }
+
+func (s linkSet) single() bool { return s&(s-1) == 0 }
+
 func (c *Comms) allLinks() linkSet { return 1<<len(c.cfg.Links) - 1 }
 
 // recordPacket records an authentic packet from the device.

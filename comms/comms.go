@@ -44,8 +44,8 @@ type Config struct {
 	// Told, if not nil, is called with the data that another device sent with Tell. It must
 	// neither block nor keep the data.
 	Told func(from raft.NodeID, data []byte)
-	// Posted, if not nil, is called with the data that a member sent with Post. It must neither
-	// block nor keep the data.
+	// Posted, if not nil, is called with the data that a member sent with Post. It must not
+	// block, and may keep the data.
 	Posted func(from raft.NodeID, data []byte)
 	// Logger, if not nil, gets warnings about strangers and about names without an address.
 	Logger *slog.Logger
@@ -72,6 +72,7 @@ type Comms struct {
 	reassembler reassembler
 	outbox      outbox
 	secret      [32]byte // the key of challenges
+	ackScratch  scratch  // belongs to the receiver of the link with addresses
 
 	mu          sync.Mutex
 	closed      bool
@@ -79,6 +80,7 @@ type Comms struct {
 	broadcasts  *peer                      // the queue of messages to all devices
 	pings       map[uint64]chan<- struct{} // calls of Ping by probe number, at most maxPings
 	nextMessage uint64                     // the ID of the next fragmented message
+	backlog     backlog                    // of received
 	// soughtUnknown is the last search for a device that is no member and was never heard.
 	soughtUnknown time.Time
 }

@@ -3,9 +3,25 @@
 // chooses a link for every message, cuts large messages into fragments, encrypts packets,
 // and measures round trips.
 //
-// Messages may be lost, repeated, reordered and delayed. Raft tolerates this, so lost
-// packets are not sent again. Messages of many fragments are the exception: the receiver
-// requests missing fragments, because one lost fragment would make the others worthless.
+// Messages may be lost, repeated, reordered and delayed. Raft tolerates this, so a lost message
+// of one packet is not sent again. Long messages and posts travel in a flow.
+//
+// # Flows
+//
+// On the link with addresses, a device sends long Raft messages and all posts to another device
+// as pieces, which that device acknowledges. The sender repeats a piece as soon as later ones
+// have arrived without it. A window limits the pieces in flight to what the path delivers in
+// one and a half round trips plus 15 ms. Pieces leave in bursts, with one system call on a
+// BatchLink. After 3 s without an acknowledgement the sender drops the messages of the flow.
+//
+// A flow has three lanes, in the order of their priority: Raft messages, posts up to 16 KiB, and
+// longer posts. Each lane delivers in order. Short entries and heartbeats stay behind the Raft
+// messages in the flow, because the follower would reject them otherwise. Votes and answers
+// never wait for a flow.
+//
+// A device offers flows at the start of each session. A device that makes no offer runs an
+// earlier release. It gets long messages as fragments, in bursts with fixed pauses, and requests
+// the missing ones. Links without addresses carry fragments too, and lose no single ones.
 //
 // # Choice of a link
 //
@@ -38,5 +54,6 @@
 // # Cost
 //
 // An idle Comms has one blocked goroutine for each link, and one timer that fires every few
-// seconds. A goroutine for a device runs only while packets to the device wait.
+// seconds. A goroutine for a device runs only while packets to the device wait, and a timer
+// only while pieces wait for their acknowledgement.
 package comms

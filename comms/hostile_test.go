@@ -200,19 +200,21 @@ func TestUnusableHintsAreIgnored(t *testing.T) {
 func TestLargeMessagesAreTakenOnlyWhileFewWait(t *testing.T) {
 	b := listen(t, bob)
 	d := newDevice(t, alice)
-	whole, err := wire.AppendMessage(nil, large(alice, bob, 2*largeMessage, 1))
+	whole, err := wire.AppendMessage(nil, large(alice, bob, 1<<20, 1))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i := range uint64(maxReceivedLarge + 3) {
-		for f := range fragmentCount(len(whole), fragmentData) {
-			d.send(b, appendFragment(nil, i, f, fragmentData, whole))
-		}
+	d.settle(b)
+	fit := maxReceivedBytes / len(whole)
+	for range fit + 3 {
+		b.deliver(b.addressed, alice, whole, false, time.Now())
 	}
-	d.send(b, appendWhereIs(nil, bob))
-	d.receiveKind(kindAddress) // a slow computer also asks for fragments
-	if n := b.Stats().Dropped["receive_full"]; n != 3 || len(b.received) != maxReceivedLarge {
-		t.Errorf("%d dropped, %d wait", n, len(b.received))
+	if len(b.received) != fit {
+		t.Errorf("%d messages wait", len(b.received))
+	}
+	receive(t, b)
+	if reason := b.deliver(b.addressed, alice, whole, false, time.Now()); reason != noDrop {
+		t.Errorf("after a message was read: %s", reason)
 	}
 }
 
@@ -222,9 +224,7 @@ func TestUnfinishedMessagesEnd(t *testing.T) {
 	d := newDevice(t, alice)
 	d.send(b, appendFragment(nil, 1, 0, fragmentData, make([]byte, 5000)))
 	for range maxRequests {
-		if _, plain := d.receive(); plain[0] != kindMissing {
-			t.Fatalf("kind %d", plain[0])
-		}
+		d.receiveKind(kindMissing)
 	}
 	end := time.After(testTimeout)
 	again := time.NewTicker(10 * time.Millisecond)

@@ -54,7 +54,7 @@ const (
 	// maxRepeats is the average number of repeats for each fragment of a message. Then the
 	// message is removed.
 	maxRepeats = 3
-	// burst is the number of fragments without a pause between them. A default receive buffer
+	// burst is the number of fragments without a pause between them, outside of flows. A default receive buffer
 	// (212,992 bytes) holds about 90 packets of this size. A slow device decrypts at most 9
 	// MB/s.
 	burst      = 64
@@ -65,14 +65,39 @@ const (
 	maxRoomWaits = 400
 )
 
+// Limits of flows. window.go has those of the pieces in flight.
+const (
+	// maxLaneMessages and maxLaneBytes limit the messages in one lane to one device. Beyond them the
+	// new message is dropped.
+	maxLaneMessages = 256
+	// maxOpen and maxOpenBytes limit the messages of a lane from the oldest unacknowledged one to the
+	// newest one in flight, which the receiver has to store. Later messages wait.
+	maxOpen      = 64
+	maxOpenBytes = wire.MaxMessage
+	// maxInflowBytes limits the stored messages from all senders. Beyond it the pieces of a new message
+	// are not acknowledged.
+	maxInflowBytes = 4 * wire.MaxMessage
+	// maxBurst is the most pieces that leave together. They fit one system call.
+	maxBurst = 54
+	// A piece counts as lost when one that left maxReordering packets later has arrived (RFC 9002, section 6.1.1).
+	maxReordering = 3
+	// flowTimeout is the time without an acknowledgement after which all messages of a flow are
+	// dropped. It is well below assemblyTimeout, so the receiver keeps what it has acknowledged.
+	flowTimeout = 3 * time.Second
+	// maxOffers is the number of offers in one session. A release without flows counts each as malformed.
+	maxOffers = 4
+)
+
+var maxLaneBytes = [laneCount]int{laneRaft: maxQueueBytes, laneSmallPosts: 1 << 20, laneLargePosts: 8 << 20}
+
 // Limits for received packets.
 const (
 	// maxReceived is the number of messages in the channel of Received. Beyond it the new
-	// message is dropped. A large message is dropped if maxReceivedLarge messages wait, which
-	// limits the memory.
+	// message is dropped. A large message is also dropped beyond maxReceivedBytes, which holds
+	// all that a lane releases at once.
 	maxReceived      = 128
 	largeMessage     = 8 << 10
-	maxReceivedLarge = 8
+	maxReceivedBytes = 4 * wire.MaxMessage
 	// maxAssemblies limits the incomplete messages of one sender, and maxAssemblyBytes those of
 	// all senders. See reassembler.makeRoom for the messages that are
 	// dropped beyond them.

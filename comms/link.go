@@ -34,6 +34,14 @@ type Link interface {
 	Close() error
 }
 
+// BatchLink is a Link that sends many packets at less cost than one by one.
+type BatchLink interface {
+	Link
+	// SendBatch is Send for packets that lie one after the other. Each has size bytes, but the last
+	// may be shorter. It returns the bytes of the packets that have left, and an error unless all have.
+	SendBatch(packets []byte, size int, to raft.NodeID, at netip.AddrPort) (sent int, err error)
+}
+
 // link is a Link with its state.
 type link struct {
 	Link

@@ -198,6 +198,7 @@ func BenchmarkSmall(b *testing.B) {
 func BenchmarkLarge1MiB(b *testing.B) {
 	from, to := listen(b, alice), listen(b, bob)
 	introduce(b, from, to)
+	awaitFlow(b, from, to)
 	m := large(alice, bob, 1<<20, 1)
 	b.SetBytes(1 << 20)
 	b.ReportAllocs()

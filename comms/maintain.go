@@ -31,6 +31,7 @@ func (c *Comms) maintainFragments(now time.Time) time.Time {
 		}
 	}
 	c.outbox.removeExpired(now)
+	c.expireInflows(now)
 	return next
 }
 

@@ -19,6 +19,10 @@ import (
 //	told       data of the program
 //	probe      a number (8), then zeros up to any length
 //	echo       the number of the probe (8), then as many zeros
+//	offer      nothing; the sender takes pieces. Further bytes are ignored.
+//	piece      number of the packet (4), lane (1; plus 128: asks for an ack), number of the message (4), earlier
+//	           messages in the lane (1), index (2), data length of the other pieces (2), total length (4), data
+//	ack        number of the newest packet (4), bits for the 256 packets up to it (32): packet n has bit n%8 of byte n%256/8
 //
 // A change of a layout needs a new kind, and old kinds are never used again. A packet of an
 // unknown kind is dropped and counted as malformed.
@@ -31,6 +35,9 @@ const (
 	kindTold     = 6
 	kindProbe    = 8
 	kindEcho     = 9
+	kindOffer    = 10
+	kindPiece    = 11
+	kindAck      = 12
 )
 
 // fragmentHeader is the length of a fragment without its data.

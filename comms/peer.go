@@ -14,6 +14,7 @@ import (
 type peer struct {
 	id      raft.NodeID // "" stands for all devices
 	address             // on the link with addresses
+	flows               // on the same link
 	links   []peerLink  // in the order of Config.Links
 	active  time.Time   // the last message to or from the device; zero: none
 	used    time.Time   // the last call of lookUp for the device
@@ -43,7 +44,7 @@ type peerLink struct {
 }
 
 func newPeer(id raft.NodeID, links int, now time.Time) *peer {
-	p := &peer{id: id, links: make([]peerLink, links)}
+	p := &peer{id: id, flows: newFlows(), links: make([]peerLink, links)}
 	for i := range p.links {
 		p.links[i].nextProbe = now // measures the round trip
 	}
@@ -97,7 +98,7 @@ const (
 
 func (c *Comms) rank(p *peer) int {
 	switch {
-	case p.sending:
+	case p.sending || p.out.busy():
 		return rankSending
 	case c.trust.IsMember(p.id):
 		return rankMember

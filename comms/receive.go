@@ -83,6 +83,7 @@ func (c *Comms) recordSource(l *link, in seal.Received, src netip.AddrPort, now 
 	if !l.Addressed() {
 		return
 	}
+	c.recordSession(p, in)
 	moved, challenge := p.locate(in, src, now)
 	if moved {
 		c.logger.Debug("a device has another address", "device", p.id, "address", src)
@@ -104,7 +105,9 @@ func (c *Comms) dispatch(l *link, in seal.Received, src netip.AddrPort, now time
 	}
 	switch plain[0] {
 	case kindMessage:
-		return c.deliver(l, from, plain[1:], now)
+		return c.deliver(l, from, plain[1:], false, now)
+	case kindOffer, kindPiece, kindAck:
+		return c.receiveFlow(l, from, plain, src, now)
 	case kindFragment:
 		return c.assemble(l, from, plain, now)
 	case kindMissing:
@@ -148,6 +151,9 @@ func (c *Comms) assemble(l *link, from raft.NodeID, plain []byte, now time.Time)
 	if !ok {
 		return dropMalformed
 	}
+	if f.index == 0 && l == c.addressed {
+		c.repeatOffer(from)
+	}
 	f.ordered, f.member = !l.Addressed(), c.trust.IsMember(from)
 	whole, reason := c.reassembler.add(from, f, now)
 	if whole == nil {
@@ -156,17 +162,17 @@ func (c *Comms) assemble(l *link, from raft.NodeID, plain []byte, now time.Time)
 	if reason != noDrop {
 		c.stats.drop(reason)
 	}
-	return c.deliver(l, from, whole, now)
+	return c.deliver(l, from, whole, true, now)
 }
 
 // deliver decodes a message and puts it into the channel of Received. If it drops the message,
-// it returns the reason. The message shares no memory with encoded.
-func (c *Comms) deliver(l *link, from raft.NodeID, encoded []byte, now time.Time) drop {
+// it returns the reason. The message shares no memory with encoded. owned means that the caller
+// has no further use for encoded.
+func (c *Comms) deliver(l *link, from raft.NodeID, encoded []byte, owned bool, now time.Time) drop {
 	if len(encoded) > 0 && encoded[0] == postMarker {
-		return c.deliverPost(from, encoded[1:])
+		return c.deliverPost(from, encoded[1:], owned)
 	}
-	waiting := len(c.received)
-	if waiting == maxReceived || len(encoded) > largeMessage && waiting >= maxReceivedLarge {
+	if !c.hasReceiveRoom(len(encoded)) {
 		return dropReceiveFull
 	}
 	m, err := wire.DecodeMessage(encoded)
@@ -180,6 +186,7 @@ func (c *Comms) deliver(l *link, from raft.NodeID, encoded []byte, now time.Time
 		return dropNotForUs
 	}
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	if p := c.peers[from]; p != nil {
 		pl := &p.links[l.index]
 		pl.lastMessage, p.active = now, now
@@ -187,9 +194,9 @@ func (c *Comms) deliver(l *link, from raft.NodeID, encoded []byte, now time.Time
 			pl.owedSince = time.Time{}
 		}
 	}
-	c.mu.Unlock()
 	select {
 	case c.received <- m:
+		c.backlog.add(len(encoded))
 		return noDrop
 	default: // another link filled the channel meanwhile
 		return dropReceiveFull

@@ -85,7 +85,7 @@ func (c *Comms) sendInline(p *peer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p.sending = false
-	if len(p.queue)+len(p.controls)+len(p.posts) > 0 {
+	if len(p.queue)+len(p.controls)+len(p.posts) > 0 || p.ready {
 		c.startSending(p)
 	}
 }
@@ -199,7 +199,11 @@ func (c *Comms) sendNext(p *peer, s *scratch) bool {
 		next := p.posts[0]
 		p.posts = slices.Delete(p.posts, 0, 1)
 		c.mu.Unlock()
+		s.single = next.single
 		c.sendEncoded(p, s, next.plain, next.use, now)
+		report(next.receipt, false)
+	case p.ready:
+		c.sendBurst(p, s, now)
 	default:
 		p.sending = false
 		c.mu.Unlock()
@@ -253,12 +257,17 @@ func (c *Comms) sendMessage(p *peer, s *scratch, m outgoing, now time.Time) {
 		c.dropInvalid(err, now)
 		return
 	}
-	c.sendEncoded(p, s, plain, m.use, now)
+	s.single = m.use.single()
+	if c.sendInFlow(p, s, m, plain, now) {
+		m.use = m.use.without(c.addressed.index)
+	}
+	if m.use != 0 {
+		c.sendEncoded(p, s, plain, m.use, now)
+	}
 }
 
 // sendEncoded sends a packet of kindMessage over some links, as fragments where it is too long.
 func (c *Comms) sendEncoded(p *peer, s *scratch, plain []byte, use linkSet, now time.Time) {
-	s.single = use&(use-1) == 0
 	found := false
 	for i, l := range c.links {
 		if !use.has(i) {
@@ -353,9 +362,16 @@ func (c *Comms) writeAll(s *scratch, l *link, to raft.NodeID, packet []byte) {
 // write sends an encrypted packet, and reports whether the link has no room for it.
 func (c *Comms) write(l *link, packet []byte, to raft.NodeID, target netip.AddrPort) (full bool) {
 	err := l.Send(packet, to, target)
+	if err == nil {
+		c.stats.sent(1, len(packet))
+	}
+	return c.isFull(l, err)
+}
+
+// isFull reports whether the result of a send means that the link has no room. It counts other errors.
+func (c *Comms) isFull(l *link, err error) bool {
 	switch {
 	case err == nil:
-		c.stats.sent(len(packet))
 	case errors.Is(err, syscall.EAGAIN):
 		return true
 	case errors.Is(err, net.ErrClosed):

@@ -16,19 +16,24 @@ import (
 // buffer of the socket fills up first, and with a short one the queue.
 func TestSlowInterface(t *testing.T) {
 	for _, queue := range []string{"10mb", "6000"} {
-		t.Run(queue, func(t *testing.T) {
-			ownNetwork(t, "tc qdisc add dev lo root tbf rate 4mbit burst 3000 limit "+queue)
-			sendThroughASlowInterface(t)
-		})
+		for name, inFlow := range map[string]bool{"fragments": false, "flow": true} {
+			t.Run(queue+" "+name, func(t *testing.T) {
+				ownNetwork(t, "tc qdisc add dev lo root tbf rate 4mbit burst 3000 limit "+queue)
+				sendThroughASlowInterface(t, inFlow)
+			})
+		}
 	}
 }
 
-func sendThroughASlowInterface(t *testing.T) {
+func sendThroughASlowInterface(t *testing.T, inFlow bool) {
 	a, b, c := listen(t, alice), listen(t, bob), listen(t, carol)
 	introduce(t, a, b)
 	introduce(t, a, c)
 	c.Send(note(carol, alice, 0)) // gives alice the address of carol
 	receive(t, a)
+	if inFlow {
+		awaitFlow(t, a, b)
+	}
 	bulk := large(alice, bob, 240_000, 1)
 	a.Send(bulk)
 	const notes = 50
@@ -49,7 +54,7 @@ func sendThroughASlowInterface(t *testing.T) {
 
 // ownNetwork gives the thread of the test its own network with a loopback interface, and runs
 // the commands there.
-func ownNetwork(t *testing.T, commands ...string) {
+func ownNetwork(t testing.TB, commands ...string) {
 	t.Helper()
 	testenv.Root(t)
 	runtime.LockOSThread() // never unlocked: the thread ends with the goroutine of the test

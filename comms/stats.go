@@ -21,12 +21,13 @@ const (
 	dropAssemblyFull      drop = "assembly_full"      // received: too many large messages at once
 	dropLateEcho          drop = "late_echo"          // received: an answer to an earlier probe
 	dropTooManyPeers      drop = "too_many_peers"     // either way: the table of devices is full
-	dropQueueFull         drop = "queue_full"         // to send: the queue was full, and the oldest message was dropped
+	dropQueueFull         drop = "queue_full"         // to send: the queue was full
 	dropControlFull       drop = "control_full"       // to send: too many control packets waited
 	dropNoAddress         drop = "no_address"         // to send: the address of the device is unknown
 	dropUnsendable        drop = "unsendable"         // to send: the caller passed an invalid message
 	dropSendFailed        drop = "send_failed"        // to send: the network refused the packet
 	dropSendFull          drop = "send_full"          // to send: the link had no room
+	dropUnacknowledged    drop = "unacknowledged"     // to send: the device fell silent or restarted during the message
 	dropReadFailed        drop = "read_failed"        // a link reported an error
 )
 
@@ -68,10 +69,10 @@ type counters struct {
 	logAfter   [logTopics]time.Time
 }
 
-func (c *counters) sent(bytes int) {
+func (c *counters) sent(packets, bytes int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.stats.SentPackets++
+	c.stats.SentPackets += uint64(packets)
 	c.stats.SentBytes += uint64(bytes)
 }
 

@@ -10,7 +10,7 @@ import (
 func TestCounters(t *testing.T) {
 	var c counters
 	now := time.Now()
-	c.sent(100)
+	c.sent(1, 100)
 	c.received(50)
 	c.drop(dropForged)
 	c.drop(dropReadFailed)

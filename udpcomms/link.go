@@ -5,6 +5,7 @@ package udpcomms
 import (
 	"errors"
 	"net/netip"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -14,9 +15,9 @@ import (
 // depends on IP fragmentation.
 const MaxDatagram = 1200
 
-// receiveBuffer is the requested size of the kernel's receive buffer in bytes. The kernel may
-// choose a smaller one.
-const receiveBuffer = 1 << 20
+// socketBuffer is the requested size of the kernel's buffer for each direction, in bytes. The kernel
+// may choose a smaller one.
+const socketBuffer = 1 << 20
 
 // Port returns the UDP port of the socket.
 func (l *Link) Port() int { return l.port }
@@ -33,7 +34,7 @@ func (l *Link) Addressed() bool { return true }
 // Receive implements comms.Link. It calls lost with the address of a device that answers "port
 // unreachable".
 func (l *Link) Receive(take func([]byte, netip.AddrPort) bool, lost func(raft.NodeID, netip.AddrPort)) error {
-	buf := make([]byte, MaxDatagram+1) // the kernel truncates a longer datagram, so it is not authentic
+	buf := make([]byte, maxJoined)
 	for {
 		n, src, err := l.read(buf)
 		switch {
@@ -41,8 +42,12 @@ func (l *Link) Receive(take func([]byte, netip.AddrPort) bool, lost func(raft.No
 			lost("", src)
 		case err != nil:
 			return err
+		case n == 0:
+			take(nil, src)
 		default:
-			take(buf[:n], src)
+			for datagram := range slices.Chunk(buf[:n], l.segment) {
+				take(datagram[:min(len(datagram), MaxDatagram+1)], src) // a longer one is cut, so it is not authentic
+			}
 		}
 	}
 }

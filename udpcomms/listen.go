@@ -42,7 +42,8 @@ func Listen(listen string) (*Link, error) {
 	case err != nil:
 		return nil, fmt.Errorf("listen on UDP %q: %w", listen, err)
 	}
-	// The link also works with a small buffer, because Raft repeats lost messages.
-	_ = conn.SetReadBuffer(receiveBuffer)
+	// The link also works with small buffers, because lost packets are repeated.
+	_ = conn.SetReadBuffer(socketBuffer)
+	_ = conn.SetWriteBuffer(socketBuffer)
 	return newLink(conn)
 }

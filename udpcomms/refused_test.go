@@ -17,7 +17,7 @@ func TestRefusalWithFullBuffer(t *testing.T) {
 	defer s.Close()
 	own := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(s.port))
 	packet := make([]byte, MaxDatagram)
-	for range 8 * receiveBuffer / MaxDatagram {
+	for range 8 * socketBuffer / MaxDatagram {
 		if err := s.Send(packet, "", own); err != nil {
 			t.Fatal(err)
 		}

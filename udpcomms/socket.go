@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"unsafe"
 
@@ -34,7 +35,11 @@ type Link struct {
 	readable *os.File // the epoll instance
 	wait     syscall.RawConn
 
-	from unix.RawSockaddrInet6 // the sender of the last datagram; only the reader uses it
+	segments atomic.Bool // the kernel cuts a buffer into datagrams
+
+	// Only the reader uses these:
+	from    unix.RawSockaddrInet6 // the sender of the last datagrams
+	segment int                   // the length of each of them except the last
 
 	mu     sync.RWMutex // writers hold a read lock, Close holds the write lock
 	fd     int
@@ -69,6 +74,7 @@ func (l *Link) setUp(fd int) (err error) {
 	if err := receiveErrors(l.fd, l.ipv6); err != nil {
 		return err
 	}
+	l.enableBatches()
 	epoll, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
 		return err
@@ -89,7 +95,7 @@ func (l *Link) setUp(fd int) (err error) {
 // call's work. Further failures are errors of this socket.
 const maxPending = 2
 
-// read waits for a datagram. It returns errRefused with the address of a device
+// read waits for datagrams of one sender. It returns errRefused with the address of a device
 // that refused one, and net.ErrClosed once the socket is closed.
 func (l *Link) read(buf []byte) (n int, src netip.AddrPort, err error) {
 	var errno syscall.Errno
@@ -128,16 +134,9 @@ func (l *Link) read(buf []byte) (n int, src netip.AddrPort, err error) {
 	case refused:
 		return 0, src, errRefused
 	case errno != 0:
-		return 0, netip.AddrPort{}, os.NewSyscallError("recvfrom", errno)
+		return 0, netip.AddrPort{}, os.NewSyscallError("recvmsg", errno)
 	}
 	return n, src, nil
-}
-
-func (l *Link) receive(buf []byte) (int, syscall.Errno) {
-	size := uint32(unsafe.Sizeof(l.from))
-	n, _, errno := syscall.RawSyscall6(unix.SYS_RECVFROM, uintptr(l.fd), uintptr(unsafe.Pointer(&buf[0])), uintptr(len(buf)),
-		0, uintptr(unsafe.Pointer(&l.from)), uintptr(unsafe.Pointer(&size)))
-	return int(n), errno
 }
 
 // source returns the sender of the last datagram.
@@ -155,6 +154,11 @@ func (l *Link) source() netip.AddrPort {
 
 // Send implements comms.Link. It returns EAGAIN while earlier datagrams fill the send buffer.
 func (l *Link) Send(packet []byte, _ raft.NodeID, to netip.AddrPort) error {
+	return l.sendTo(packet, len(packet), to)
+}
+
+// sendTo sends one datagram, or several of size bytes.
+func (l *Link) sendTo(packet []byte, size int, to netip.AddrPort) error {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	if l.closed {
@@ -169,10 +173,10 @@ func (l *Link) Send(packet []byte, _ raft.NodeID, to netip.AddrPort) error {
 		if zone := to.Addr().Zone(); zone != "" {
 			addr.Scope_id = l.zoneIndex(zone)
 		}
-		errno = l.send(packet, unsafe.Pointer(&addr), unsafe.Sizeof(addr))
+		errno = l.send(packet, size, unsafe.Pointer(&addr), unsafe.Sizeof(addr))
 	case to.Addr().Unmap().Is4():
 		addr := unix.RawSockaddrInet4{Family: unix.AF_INET, Port: networkOrder(to.Port()), Addr: to.Addr().Unmap().As4()}
-		errno = l.send(packet, unsafe.Pointer(&addr), unsafe.Sizeof(addr))
+		errno = l.send(packet, size, unsafe.Pointer(&addr), unsafe.Sizeof(addr))
 	default:
 		errno = unix.EAFNOSUPPORT
 	}
@@ -185,10 +189,14 @@ func (l *Link) Send(packet []byte, _ raft.NodeID, to netip.AddrPort) error {
 	return fmt.Errorf("to %v: %w", to, os.NewSyscallError("sendto", errno))
 }
 
-func (l *Link) send(packet []byte, addr unsafe.Pointer, size uintptr) (errno syscall.Errno) {
+func (l *Link) send(packet []byte, size int, addr unsafe.Pointer, addrLen uintptr) (errno syscall.Errno) {
 	for range 1 + maxPending {
-		_, _, errno = syscall.RawSyscall6(unix.SYS_SENDTO, uintptr(l.fd), uintptr(unsafe.Pointer(&packet[0])), uintptr(len(packet)),
-			0, uintptr(addr), size)
+		if len(packet) > size {
+			errno = l.sendSegments(packet, size, addr, addrLen)
+		} else {
+			_, _, errno = syscall.RawSyscall6(unix.SYS_SENDTO, uintptr(l.fd), uintptr(unsafe.Pointer(&packet[0])), uintptr(len(packet)),
+				0, uintptr(addr), addrLen)
+		}
 		if errno == 0 || errno == unix.EAGAIN || errno == unix.ENOBUFS {
 			break
 		}

@@ -155,7 +155,8 @@ func (a *agent) newDevice(invitation seal.Key) (*device, error) {
 	d.addresses = &addressTask{device: d, moved: newWakeup()}
 	d.discovery = &discoveryTask{device: d}
 	d.long = newLongNotices(d)
-	d.calls = peercall.New(func(to raft.NodeID, data []byte) { d.comms.Post(to, data) }, map[string]peercall.Handler{
+	post := func(to raft.NodeID, head, body []byte) <-chan bool { return d.comms.PostWithReceipt(to, head, body) }
+	d.calls = peercall.New(post, map[string]peercall.Handler{
 		topicProgram: a.services.relay.Receive,
 		topicHistory: a.history.serve,
 		topicReport:  d.long.handler(topicReport),

@@ -3,6 +3,7 @@ package peercall
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -13,21 +14,32 @@ import (
 )
 
 // connect returns a caller "a" and its peer "b". The network between them drops the posts for which
-// lose returns true.
+// lose returns true, and acknowledges none.
 func connect(t *testing.T, handler Handler, lose func() bool) *Endpoint {
-	var a, b *Endpoint
-	a = New(func(_ raft.NodeID, data []byte) {
+	a, _ := connectBy(t, handler, func(_ frame, deliver func()) bool {
 		if !lose() {
-			b.Receive("a", data)
+			deliver()
 		}
-	}, nil)
-	b = New(func(_ raft.NodeID, data []byte) {
-		if !lose() {
-			a.Receive("b", data)
-		}
-	}, map[string]Handler{"echo": handler})
-	go b.Run(t.Context())
+		return false
+	})
 	return a
+}
+
+// connectBy leaves each post to carry, which returns its receipt.
+func connectBy(t *testing.T, handler Handler, carry func(f frame, deliver func()) bool) (a, b *Endpoint) {
+	post := func(from raft.NodeID, to **Endpoint) Post {
+		return func(_ raft.NodeID, head, body []byte) <-chan bool {
+			data := slices.Concat(head, body)
+			f, _ := decode(data)
+			receipt := make(chan bool, 1)
+			go func() { receipt <- carry(f, func() { (*to).Receive(from, data) }) }()
+			return receipt
+		}
+	}
+	a = New(post("a", &b), nil)
+	b = New(post("b", &a), map[string]Handler{"echo": handler})
+	go b.Run(t.Context())
+	return a, b
 }
 
 func echo(_ context.Context, from raft.NodeID, request []byte) ([]byte, error) {
@@ -60,6 +72,69 @@ func TestSlowHandlerRunsOnce(t *testing.T) {
 	})
 }
 
+func TestRequestIsSentOnceOverASlowLinkToASlowHandler(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var requests atomic.Int32
+		a, _ := connectBy(t, func(context.Context, raft.NodeID, []byte) ([]byte, error) {
+			time.Sleep(20 * time.Second)
+			return nil, nil
+		}, func(f frame, deliver func()) bool {
+			if f.kind == kindRequest {
+				requests.Add(1)
+			}
+			if f.kind == kindRequest || f.kind == kindAnswer {
+				time.Sleep(10 * time.Second)
+			}
+			deliver()
+			return true
+		})
+		if _, err := a.Call(t.Context(), "b", "echo", nil); err != nil || requests.Load() != 1 {
+			t.Errorf("%v after %d requests", err, requests.Load())
+		}
+	})
+}
+
+// The other device acknowledges a request and then restarts.
+func TestForgottenRequestIsRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var requests atomic.Int32
+		a, _ := connectBy(t, echo, func(f frame, deliver func()) bool {
+			if f.kind != kindRequest || requests.Add(1) > 1 {
+				deliver()
+			}
+			return true
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if _, err := a.Call(ctx, "b", "echo", nil); err != nil || requests.Load() != 2 {
+			t.Errorf("%v after %d requests", err, requests.Load())
+		}
+	})
+}
+
+func TestLargeRequestsLeaveRoomForSmallOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 128 << 10
+		var large atomic.Int32
+		a := connect(t, func(ctx context.Context, _ raft.NodeID, request []byte) ([]byte, error) {
+			if len(request) == size {
+				large.Add(1)
+				<-ctx.Done()
+			}
+			return nil, nil
+		}, never)
+		ctx, cancel := context.WithTimeout(t.Context(), firstPause/2)
+		defer cancel()
+		for range 100 {
+			go a.Call(ctx, "b", "echo", make([]byte, size))
+		}
+		synctest.Wait()
+		if _, err := a.Call(ctx, "b", "echo", nil); err != nil || large.Load() != maxServedBytes/size {
+			t.Errorf("%v beside %d large requests", err, large.Load())
+		}
+	})
+}
+
 func TestFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := connect(t, echo, never)
@@ -79,7 +154,7 @@ func TestFailures(t *testing.T) {
 
 func TestFrameFormat(t *testing.T) {
 	const golden = "\x01\x00\x00\x00\x00\x00\x00\x01\x02\x04echo"
-	if got := (frame{kindRequest, 0x102, "echo", []byte("!")}).encode(); string(got) != golden+"!" {
+	if got := (frame{kindRequest, 0x102, "echo", []byte("!")}).head(); string(got) != golden {
 		t.Errorf("%q", got)
 	}
 	for n := range len(golden) {

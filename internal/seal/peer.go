@@ -53,6 +53,7 @@ const (
 // peer is another device. Sealer.mu guards it.
 type peer struct {
 	id       deviceID
+	name     raft.NodeID // id as text, which every received packet needs
 	used     time.Time
 	sessions []*session
 	pending  []pendingPacket // wait for a session; at most maxPending
@@ -180,7 +181,7 @@ func (s *Sealer) peerOf(id deviceID, now time.Time) *peer {
 		if len(s.peers) >= maxPeers {
 			s.evictPeer()
 		}
-		p = &peer{id: id}
+		p = &peer{id: id, name: raft.NodeIDFrom(id)}
 		s.peers[id] = p
 	}
 	p.used = now

@@ -16,6 +16,8 @@ type Received struct {
 	From raft.NodeID
 	// Session identifies the session of the packet.
 	Session uint32
+	// Boot is the boot number of the sender.
+	Boot uint64
 	// Plain is the plaintext. It shares its memory with the packet. It is nil for packets that
 	// only the Sealer uses.
 	Plain []byte
@@ -73,7 +75,7 @@ func (s *Sealer) receiveData(packet []byte, now time.Time) Received {
 	if x == nil || now.Sub(x.began) >= maxAge {
 		return Received{Err: ErrNoSession, Replies: sessionLost(packet)}
 	}
-	in := Received{ReplyTo: raft.NodeIDFrom(x.peer.id)}
+	in := Received{ReplyTo: x.peer.name}
 	if in.Err = s.trust.check(x.peer.id); in.Err == ErrInvitation {
 		in.Replies = sessionLost(packet) // the sender may have the newest invitation by now
 	}
@@ -98,7 +100,9 @@ func (s *Sealer) receiveData(packet []byte, now time.Time) Received {
 		in.Replies = s.sealPending(x, now)
 	}
 	x.heard, x.peer.used = now, now
-	in.From, in.Session = in.ReplyTo, x.local
+	in.From = in.ReplyTo
+	in.Session = x.local
+	in.Boot = x.boot
 	if len(plain) > 0 {
 		in.Plain = plain
 	}
@@ -228,7 +232,7 @@ func (s *Sealer) receiveAnswer(packet []byte, now time.Time) Received {
 	}
 	s.addSession(x, now)
 	id := raft.NodeIDFrom(p.id)
-	in := Received{From: id, Session: index, Met: true, ReplyTo: id, Replies: s.sealPending(x, now)}
+	in := Received{From: id, Session: index, Boot: x.boot, Met: true, ReplyTo: id, Replies: s.sealPending(x, now)}
 	if len(in.Replies) == 0 {
 		x.counter++
 		in.Replies = [][]byte{x.seal(nil, x.counter, nil)}

@@ -1,0 +1,118 @@
+package comms
+
+import (
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// batch has the packets of one burst.
+type batch struct {
+	pieces []outPiece
+	plain  []byte
+	sealed []byte // the packets, one after the other
+	size   int    // the length of each packet except the last
+	sent   int    // bytes of sealed
+	to     netip.AddrPort
+}
+
+var batches = sync.Pool{New: func() any { return new(batch) }}
+
+func (b *batch) release() {
+	clear(b.pieces) // they would keep their messages in memory
+	batches.Put(b)
+}
+
+// sendBurst sends the next burst of the flow to a device, or sets the timer. It never waits, so other
+// packets to the device wait for one burst at most. The caller holds mu, and sendBurst unlocks it.
+func (c *Comms) sendBurst(p *peer, s *scratch, now time.Time) {
+	c.countAbandoned(p.out.expire(now))
+	b := p.stalled
+	p.stalled = nil
+	fresh := b == nil || !p.out.busy()
+	if fresh {
+		b = batches.Get().(*batch)
+		b.pieces = p.out.next(b.pieces[:0], now)
+	}
+	if len(b.pieces) == 0 {
+		p.ready = false
+		c.wakeAt(p, p.out.deadline(), now)
+		c.mu.Unlock()
+		b.release()
+		return
+	}
+	c.mu.Unlock()
+	if fresh {
+		c.target(p, c.addressed, s, now)
+		c.sealBurst(b, p.id, s.targets)
+	}
+	if full := c.writeBatch(b, p.id); !full {
+		b.release()
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p.stalled = b
+	p.ready = false
+	c.wakeAt(p, now.Add(roomWait), now)
+}
+
+// sealBurst encrypts the pieces for the first of the targets. The others are candidates, and get only
+// the last piece: its ack shows where the device is.
+func (c *Comms) sealBurst(b *batch, to raft.NodeID, targets []netip.AddrPort) {
+	l := c.addressed
+	b.sealed = b.sealed[:0]
+	b.sent = 0
+	if len(targets) == 0 {
+		c.stats.drop(dropNoAddress)
+		return
+	}
+	b.to = targets[0]
+	b.size = seal.Overhead + pieceHeader + b.pieces[0].size
+	for _, x := range b.pieces {
+		start := len(b.sealed)
+		b.plain = x.appendTo(b.plain[:0])
+		var err error
+		if b.sealed, err = l.sealer.Seal(b.sealed, to, b.plain); err != nil {
+			c.dropInvalid(err, time.Now())
+			return
+		}
+		packet := b.sealed[start:]
+		var singly []netip.AddrPort
+		if len(packet) != seal.Overhead+len(b.plain) { // the piece waits for a session, to which this packet leads
+			b.sealed = b.sealed[:start]
+			singly = targets
+		} else if x.wantsAck {
+			singly = targets[1:]
+		}
+		for _, at := range singly {
+			if len(packet) > 0 && c.write(l, packet, to, at) {
+				c.stats.drop(dropSendFull)
+			}
+		}
+	}
+}
+
+// writeBatch sends the packets that have not left yet, and reports whether the link has no room for them.
+func (c *Comms) writeBatch(b *batch, to raft.NodeID) (full bool) {
+	l := c.addressed
+	many, ok := l.Link.(BatchLink)
+	for b.sent < len(b.sealed) {
+		rest := b.sealed[b.sent:]
+		if ok && len(rest) > b.size {
+			n, err := many.SendBatch(rest, b.size, to, b.to)
+			c.stats.sent(fragmentCount(n, b.size), n)
+			b.sent += n
+			return c.isFull(l, err)
+		}
+		packet := rest[:min(len(rest), b.size)]
+		if c.write(l, packet, to, b.to) {
+			return true
+		}
+		b.sent += len(packet)
+	}
+	return false
+}

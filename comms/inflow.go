@@ -1,0 +1,118 @@
+package comms
+
+import (
+	"slices"
+	"time"
+)
+
+// maxLateness is the number of messages by which a late piece may lag behind its lane. A piece that
+// lags more belongs to a new flow of the sender.
+const maxLateness = 1 << 12
+
+// inflow assembles the pieces from one device, and releases the messages of each lane in order. The
+// zero value is ready for use. The caller passes the time.
+type inflow struct {
+	ack    ack
+	lanes  [laneCount]inLane
+	bytes  int       // of all messages in the lanes
+	stored time.Time // the last new piece
+}
+
+type inLane struct {
+	begun bool
+	first uint32     // the number of the next message to release
+	open  []*partial // the messages from first on, at most maxOpen; nil: no piece has arrived
+}
+
+// partial is a message that lacks pieces, or waits for an earlier one.
+type partial struct {
+	data    []byte
+	size    int
+	have    []bool // for each piece
+	missing int
+}
+
+// add stores a piece and returns the messages that are due now, which the caller owns. hasRoom
+// decides on a new message; urgent means that its lane waits for it. reason tells why this piece or
+// an earlier message was dropped.
+func (f *inflow) add(p piece, data []byte, hasRoom func(urgent bool) bool, now time.Time) (due [][]byte, reason drop) {
+	l := &f.lanes[p.lane]
+	if f.skipTo(l, p.message-uint32(p.earlier)) {
+		reason = dropIncomplete
+	}
+	if refused := f.store(l, p, data, hasRoom, now); refused != noDrop {
+		reason = refused
+	}
+	for len(l.open) > 0 && l.open[0] != nil && l.open[0].missing == 0 {
+		due = append(due, l.open[0].data)
+		f.pop(l)
+	}
+	return due, reason
+}
+
+// skipTo drops the messages before the oldest one that the sender still has, and reports whether there
+// were any.
+func (f *inflow) skipTo(l *inLane, oldest uint32) (dropped bool) {
+	if l.begun && l.first-oldest < maxLateness {
+		return false
+	}
+	for len(l.open) > 0 && l.first != oldest {
+		f.pop(l)
+		dropped = true
+	}
+	l.begun = true
+	l.first = oldest
+	return dropped
+}
+
+// store copies a piece into its message. It acknowledges the piece unless the sender has to repeat it.
+func (f *inflow) store(l *inLane, p piece, data []byte, hasRoom func(urgent bool) bool, now time.Time) drop {
+	place := int(int32(p.message - l.first))
+	if place < 0 {
+		f.ack.add(p.number)
+		return dropDuplicateFragment
+	}
+	if place >= len(l.open) || l.open[place] == nil {
+		if !hasRoom(place == 0) {
+			return dropAssemblyFull
+		}
+		for place >= len(l.open) {
+			l.open = append(l.open, nil)
+		}
+		count := fragmentCount(p.total, p.size)
+		l.open[place] = &partial{data: make([]byte, p.total), size: p.size, have: make([]bool, count), missing: count}
+		f.bytes += p.total
+	}
+	m := l.open[place]
+	if len(m.data) != p.total || m.size != p.size {
+		return dropMalformed
+	}
+	f.ack.add(p.number)
+	if m.have[p.index] {
+		return dropDuplicateFragment
+	}
+	m.have[p.index] = true
+	m.missing--
+	copy(m.data[p.index*p.size:], data)
+	f.stored = now
+	return noDrop
+}
+
+func (f *inflow) pop(l *inLane) {
+	if m := l.open[0]; m != nil {
+		f.bytes -= len(m.data)
+	}
+	l.open = slices.Delete(l.open, 0, 1)
+	l.first++
+}
+
+// expire forgets a flow without a new piece for assemblyTimeout, by when its sender has given up. It
+// reports whether this dropped a message.
+func (f *inflow) expire(now time.Time) (dropped bool) {
+	if now.Sub(f.stored) < assemblyTimeout {
+		return false
+	}
+	dropped = f.bytes > 0
+	*f = inflow{}
+	return dropped
+}

@@ -1,0 +1,121 @@
+package comms
+
+import (
+	"encoding/binary"
+
+	"github.com/edgeraft/edgeraft/raft/wire"
+)
+
+// lane is one of the queues of a flow. The messages of a lane arrive in order, and a lane sends only
+// while the lanes before it have nothing to send.
+type lane uint8
+
+const (
+	laneRaft lane = iota
+	laneSmallPosts
+	laneLargePosts
+	laneCount
+)
+
+const (
+	// pieceHeader is the length of a piece without its data.
+	pieceHeader = 1 + 4 + 1 + 4 + 1 + 2 + 2 + 4
+	// flagWantsAck shares a byte with the lane.
+	flagWantsAck = 0x80
+)
+
+// piece is a part of a message in a flow. Each piece except the last has size bytes of data. All
+// counters have a random start and wrap around.
+type piece struct {
+	number   uint32 // counts the packets of the flow; a repeated piece has a new number
+	lane     lane
+	wantsAck bool
+	message  uint32 // counts the messages of the lane
+	earlier  int    // the number of messages before this one that the sender still has in the lane
+	index    int
+	size     int
+	total    int // bytes of the whole message
+}
+
+// appendPieceHeader appends a packet of kindPiece without its data.
+func appendPieceHeader(dst []byte, p piece) []byte {
+	flags := byte(p.lane)
+	if p.wantsAck {
+		flags |= flagWantsAck
+	}
+	dst = binary.BigEndian.AppendUint32(append(dst, kindPiece), p.number)
+	dst = binary.BigEndian.AppendUint32(append(dst, flags), p.message)
+	dst = binary.BigEndian.AppendUint16(append(dst, byte(p.earlier)), uint16(p.index))
+	dst = binary.BigEndian.AppendUint16(dst, uint16(p.size))
+	return binary.BigEndian.AppendUint32(dst, uint32(p.total))
+}
+
+// parsePiece parses a packet of kindPiece. The data shares its memory with b.
+func parsePiece(b []byte) (p piece, data []byte, ok bool) {
+	if len(b) <= pieceHeader {
+		return piece{}, nil, false
+	}
+	total := binary.BigEndian.Uint32(b[15:])
+	p = piece{
+		number:   binary.BigEndian.Uint32(b[1:]),
+		lane:     lane(b[5] &^ flagWantsAck),
+		wantsAck: b[5]&flagWantsAck != 0,
+		message:  binary.BigEndian.Uint32(b[6:]),
+		earlier:  int(b[10]),
+		index:    int(binary.BigEndian.Uint16(b[11:])),
+		size:     int(binary.BigEndian.Uint16(b[13:])),
+		total:    int(total),
+	}
+	if p.lane >= laneCount || p.earlier >= maxOpen || p.size < minFragment || total > wire.MaxMessage {
+		return piece{}, nil, false
+	}
+	data = b[pieceHeader:]
+	return p, data, p.index < fragmentCount(p.total, p.size) && len(data) == min(p.size, p.total-p.index*p.size)
+}
+
+// ackSpan is the number of packets that an ack covers. It is more than four bursts, so the next ack
+// makes up for a lost one.
+const ackSpan = 256
+
+// ack tells which of the last packets of a flow the receiver has stored.
+type ack struct {
+	newest uint32
+	stored [ackSpan / 8]byte // a ring of bits, indexed by the number of the packet
+}
+
+// has reports whether a packet is acknowledged.
+func (a *ack) has(number uint32) bool {
+	return a.newest-number < ackSpan && a.stored[number%ackSpan/8]&(1<<(number%8)) != 0
+}
+
+// add acknowledges a packet. A number that is far from the others starts the ack anew, because the
+// sender has a new flow.
+func (a *ack) add(number uint32) {
+	switch begun := a.has(a.newest); {
+	case begun && a.newest-number < ackSpan:
+	case begun && number-a.newest < ackSpan:
+		for a.newest != number {
+			a.newest++
+			a.stored[a.newest%ackSpan/8] &^= 1 << (a.newest % 8)
+		}
+	default:
+		*a = ack{newest: number}
+	}
+	a.stored[number%ackSpan/8] |= 1 << (number % 8)
+}
+
+// appendAck appends a packet of kindAck.
+func appendAck(dst []byte, a ack) []byte {
+	dst = binary.BigEndian.AppendUint32(append(dst, kindAck), a.newest)
+	return append(dst, a.stored[:]...)
+}
+
+// parseAck parses a packet of kindAck.
+func parseAck(b []byte) (a ack, ok bool) {
+	if len(b) != 1+4+len(a.stored) {
+		return ack{}, false
+	}
+	a.newest = binary.BigEndian.Uint32(b[1:])
+	copy(a.stored[:], b[5:])
+	return a, true
+}

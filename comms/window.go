@@ -1,0 +1,115 @@
+package comms
+
+import "time"
+
+const (
+	// The window counts pieces. The initial one holds a Raft message of the default size. The largest
+	// one fills 100 Mbit/s at a round trip of 100 ms.
+	minWindow     = 4
+	initialWindow = 16
+	maxWindow     = 1024
+	// queueDelay is the time for which pieces may wait at the slowest hop, beyond half a round trip.
+	// The queue keeps the link busy while a process waits for the processor. Heartbeats wait in it too.
+	queueDelay = 15 * time.Millisecond
+	// baseLife is the time after which the round trip without a queue is measured again.
+	baseLife = 10 * time.Second
+	// A loss of more than overflowLoss, averaged over about lossMemory pieces, is taken for a queue
+	// that overflows before it causes delay. From then on the window grows by slowGrowth for each
+	// acknowledged piece, and by one piece in each round trip.
+	overflowLoss = 0.1
+	lossMemory   = 64
+	slowGrowth   = 1.0 / 32
+	// The time without an ack after which a piece is repeated: firstTimeout before the first round
+	// trip, and later at least minTimeout more than the round trip.
+	firstTimeout = 100 * time.Millisecond
+	minTimeout   = 10 * time.Millisecond
+)
+
+// window decides how many pieces may be in flight. It aims at the measured delivery rate times a
+// round trip with a short queue, as FAST TCP does. A lost piece costs only its own place, because a
+// radio loses packets without any congestion. The caller passes the time.
+type window struct {
+	pieces     float64
+	base       time.Duration // the shortest round trip; 0: unknown
+	baseAt     time.Time
+	smooth     time.Duration // the mean round trip (RFC 6298)
+	deviation  time.Duration
+	loss       float64 // the share of lost pieces
+	overflowed bool
+}
+
+// sample is what an ack tells about the newest piece that it covers.
+type sample struct {
+	roundTrip time.Duration
+	inFlight  int // when the piece had left, with itself
+	delivered int // the pieces that were acknowledged during its round trip, with itself
+}
+
+func newWindow() window { return window{pieces: initialWindow} }
+
+// limit returns the most pieces in flight. While the base is outdated, it lets the queue run empty.
+func (w *window) limit(now time.Time) int {
+	if w.baseOutdated(now) {
+		return minWindow
+	}
+	return int(w.pieces)
+}
+
+func (w *window) baseOutdated(now time.Time) bool {
+	return w.base != 0 && now.Sub(w.baseAt) > baseLife
+}
+
+// timeout returns the time after which an ack is overdue.
+func (w *window) timeout() time.Duration {
+	if w.smooth == 0 {
+		return firstTimeout
+	}
+	return w.smooth + max(4*w.deviation, minTimeout)
+}
+
+// acknowledged adapts the window to an ack for count more pieces.
+func (w *window) acknowledged(count int, s sample, now time.Time) {
+	s.roundTrip = max(s.roundTrip, time.Microsecond)
+	w.measure(s, now)
+	for range count {
+		w.loss -= w.loss / lossMemory
+	}
+	allowed := w.base + w.base/2 + queueDelay
+	target := float64(s.delivered) * float64(allowed) / float64(s.roundTrip)
+	switch {
+	case s.roundTrip > allowed && target < w.pieces:
+		w.resize(max(target, w.pieces-float64(count)/2))
+	case target > w.pieces && float64(2*s.inFlight) >= w.pieces: // an unused window proves nothing
+		growth := 1.0
+		if w.overflowed {
+			growth = slowGrowth + 1/w.pieces
+		}
+		w.resize(min(target, w.pieces+growth*float64(count)))
+	}
+}
+
+// measure records a round trip.
+func (w *window) measure(s sample, now time.Time) {
+	if w.base == 0 || s.roundTrip <= w.base || (w.baseOutdated(now) && s.inFlight <= minWindow) {
+		w.base = s.roundTrip
+		w.baseAt = now
+	}
+	if w.smooth == 0 {
+		w.smooth = s.roundTrip
+		w.deviation = s.roundTrip / 2
+		return
+	}
+	w.deviation += ((w.smooth - s.roundTrip).Abs() - w.deviation) / 4
+	w.smooth += (s.roundTrip - w.smooth) / 8
+}
+
+// lost adapts the window to an ack that shows count more pieces as lost.
+func (w *window) lost(count int) {
+	for range count {
+		w.loss += (1 - w.loss) / lossMemory
+	}
+	w.overflowed = w.overflowed || w.loss > overflowLoss
+	w.resize(max(w.pieces-float64(count), w.pieces/2))
+}
+
+func (w *window) resize(pieces float64) { w.pieces = min(max(pieces, minWindow), maxWindow) }
