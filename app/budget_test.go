@@ -33,6 +33,26 @@ func TestBodiesWaitForRoom(t *testing.T) {
 	}
 }
 
+func TestLargeRelayedCallsTakeNoRoomFromChanges(t *testing.T) {
+	s := serve(t, limits{}, historyBytes)
+	release, err := s.server.relayed.take(context.Background(), maxRelayedBytes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release()
+	const path = "/v1/locks/a/call?timeout=1ms"
+	large := strings.Repeat("x", maxSmallBody+1)
+	if got := s.call("POST", path, large); got.status != 429 {
+		t.Errorf("a large call: %+v", got)
+	}
+	if got := s.call("POST", path, "x"); got.status == 429 {
+		t.Errorf("a small call: %+v", got)
+	}
+	if got := s.call("PUT", "/v1/kv/a", large); got.status != 200 {
+		t.Errorf("a change: %+v", got)
+	}
+}
+
 // Lists and events share one limit and wait until enough bytes are free.
 func TestAnswersWaitForRoom(t *testing.T) {
 	s := serve(t, limits{}, historyBytes)

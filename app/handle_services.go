@@ -212,5 +212,6 @@ func (s *Server) answerProgram(_ context.Context, req *request) (any, error) {
 
 func (req *request) writeBytes(body []byte) {
 	req.w.Header().Set("Content-Type", "application/octet-stream")
+	req.w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	_ = req.write(body) // fails only if the caller has disconnected
 }

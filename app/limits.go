@@ -20,6 +20,9 @@ const (
 	maxBodyBytes = 3 << 20
 	// maxUploadBytes is the same for checkpoints of objects.
 	maxUploadBytes = 8 << 20
+	// maxRelayedBytes is the same for relayed calls with more than maxSmallBody bytes. It holds what
+	// four copies of a service's data have in flight.
+	maxRelayedBytes = 5 << 20
 	// maxAnswerBytes is the total memory of lists and events that are being sent. Further answers
 	// wait. A list gets 429 when its timeout ends first.
 	maxAnswerBytes = 8 << 20

@@ -17,6 +17,7 @@ type endpoint struct {
 	body       func(*Server) int // the size limit of the body; nil: no body
 	stream     bool              // the endpoint reads its body itself, piece by piece
 	upload     bool              // the body is a checkpoint
+	relayed    bool              // the body waits for the answer of another device
 	keyed      bool              // a repetition with the same Idempotency-Key has no effect
 	repeatable bool              // it asks for a state, so it accepts an Idempotency-Key without storing it
 	exempt     bool              // not counted in maxRequests
@@ -123,7 +124,7 @@ var lockCalls = map[string][]endpoint{
 		{method: http.MethodGet, params: []string{"after", "timeout"}, serve: withServices(guarded((*Server).getData))},
 		{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, serve: withServices(guarded(withJSON((*Server).changeData)))},
 	},
-	"call":   {{method: http.MethodPost, params: []string{"topic", "to", "timeout"}, body: relayBody, serve: withServices(guarded((*Server).callProgram))}},
+	"call":   {{method: http.MethodPost, params: []string{"topic", "to", "timeout"}, body: relayBody, relayed: true, serve: withServices(guarded((*Server).callProgram))}},
 	"serve":  {{method: http.MethodPost, params: []string{"topic", "timeout"}, serve: withServices(guarded((*Server).serveProgram))}},
 	"answer": {{method: http.MethodPost, params: []string{"call", "failed"}, body: relayBody, serve: withServices(guarded((*Server).answerProgram))}},
 }

@@ -41,6 +41,7 @@ type Server struct {
 	requests chan struct{} // a slot for each request in flight
 	bodies   budget
 	answers  budget
+	relayed  budget        // for the large bodies of relayed calls, which must not hold up changes or answers
 	uploads  budget        // for the bodies of checkpoints, which must not hold up other changes
 	watchers chan struct{} // a slot for each watcher
 	backups  chan struct{} // one slot
@@ -68,6 +69,7 @@ func New(c Config) *Server {
 		requests:    make(chan struct{}, maxRequests),
 		bodies:      newBudget(maxBodyBytes),
 		uploads:     newBudget(maxUploadBytes),
+		relayed:     newBudget(maxRelayedBytes),
 		answers:     newBudget(maxAnswerBytes),
 		watchers:    make(chan struct{}, maxWatchers),
 		backups:     make(chan struct{}, 1),
@@ -148,11 +150,7 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request) error {
 		return req.refuse(err)
 	}
 	if !e.stream {
-		room := s.bodies
-		if e.upload {
-			room = s.uploads
-		}
-		release, err := req.readBody(e.maxBody(s), room)
+		release, err := req.readBody(e.maxBody(s), s.roomFor(e, r))
 		if err != nil {
 			return req.refuse(err)
 		}
@@ -171,6 +169,17 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request) error {
 		writeJSON(w, http.StatusOK, answer)
 	}
 	return req.keyedFailure(err)
+}
+
+// roomFor returns the budget for the body of a request.
+func (s *Server) roomFor(e endpoint, r *http.Request) budget {
+	switch {
+	case e.upload:
+		return s.uploads
+	case e.relayed && (r.ContentLength < 0 || r.ContentLength > maxSmallBody):
+		return s.relayed
+	}
+	return s.bodies
 }
 
 // acquire takes a slot if one is free.

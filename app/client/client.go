@@ -131,7 +131,7 @@ func (c *Client) read(ctx context.Context, r call) ([]byte, http.Header, error) 
 		return nil, nil, err
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes+1))
+	body, err := readAnswer(resp)
 	if err != nil {
 		return nil, nil, c.failure(r, err)
 	}
@@ -139,6 +139,17 @@ func (c *Client) read(ctx context.Context, r call) ([]byte, http.Header, error) 
 		return nil, nil, fmt.Errorf("%v: the answer is larger than %d bytes", r, maxAnswerBytes)
 	}
 	return body, resp.Header, nil
+}
+
+// readAnswer reads a body, or more than maxAnswerBytes of it. A known length saves the copies of a
+// buffer that grows.
+func readAnswer(resp *http.Response) ([]byte, error) {
+	if resp.ContentLength < 0 || resp.ContentLength > maxAnswerBytes {
+		return io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes+1))
+	}
+	body := make([]byte, resp.ContentLength)
+	_, err := io.ReadFull(resp.Body, body)
+	return body, err
 }
 
 // ask sends a call and decodes its answer, which is JSON.
