@@ -14,12 +14,14 @@ import (
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
-// Card is a real ext4 file system in an image file. It can fill up, lose power, and count its writes.
+// Card is a real ext4 file system in an image file. It can fill up, lose power, be slow, and count its
+// reads and writes.
 type Card struct {
 	Dir   string
 	t     testing.TB
 	image string
 	loop  string // "" while it is not mounted
+	rate  int    // bytes a second; 0: unlimited
 }
 
 // NewCard formats an image of this size in the directory dir, and mounts it.
@@ -54,6 +56,7 @@ func (c *Card) Mount(dir string) {
 	if err := syscall.Mount(c.loop, c.Dir, "ext4", 0, "noinit_itable"); err != nil {
 		c.t.Fatalf("mount %s: %v", c.image, err)
 	}
+	c.setRate(c.rate) // also ends a limit that a killed test has left on this loop device
 }
 
 // Unmount drops all that is not flushed.
@@ -63,6 +66,7 @@ func (c *Card) Unmount() {
 		return
 	}
 	c.Fail()
+	c.setRate(0)
 	c.loop = ""
 	if err := syscall.Unmount(c.Dir, syscall.MNT_DETACH); err != nil {
 		c.t.Error(err)
@@ -99,14 +103,31 @@ func (c *Card) CutPower() {
 	c.Mount(filepath.Dir(c.image))
 }
 
+// Remount flushes the card and mounts it again with an empty page cache, as a clean reboot does. No program may
+// use it.
+func (c *Card) Remount() {
+	c.t.Helper()
+	c.run("sync", "--file-system", c.Dir)
+	c.Unmount()
+	c.Mount(filepath.Dir(c.image))
+}
+
 // Written flushes the file system, and returns a counter of the bytes that have reached the image.
 func (c *Card) Written() int64 {
 	c.t.Helper()
 	c.run("sync", "--file-system", c.Dir)
-	var skipped, sectors int64
+	_, written := c.Counters()
+	return written
+}
+
+// Counters returns the bytes that were read from the image and written to it. They jump at a power cut.
+func (c *Card) Counters() (read, written int64) {
+	c.t.Helper()
+	const sector = 512
+	var skipped int64
 	stat := c.run("cat", filepath.Join("/sys/block", filepath.Base(c.loop), "stat"))
-	if _, err := fmt.Sscan(stat, &skipped, &skipped, &skipped, &skipped, &skipped, &skipped, &sectors); err != nil {
+	if _, err := fmt.Sscan(stat, &skipped, &skipped, &read, &skipped, &skipped, &skipped, &written); err != nil {
 		c.t.Fatal(err)
 	}
-	return sectors * 512
+	return read * sector, written * sector
 }

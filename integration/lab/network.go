@@ -95,11 +95,13 @@ func ip(t testing.TB, args ...string) {
 	run(t, append([]string{"ip"}, strings.Fields(strings.Join(args, " "))...), "")
 }
 
-func run(t testing.TB, argv []string, stdin string) {
+func run(t testing.TB, argv []string, stdin string) string {
 	t.Helper()
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Stdin = strings.NewReader(stdin)
-	if out, err := cmd.CombinedOutput(); err != nil {
+	out, err := cmd.CombinedOutput()
+	if err != nil {
 		t.Fatalf("%s: %v\n%s", strings.Join(argv, " "), err, out)
 	}
+	return string(out)
 }

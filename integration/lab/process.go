@@ -27,6 +27,8 @@ type Command struct {
 	Env []string
 	// Stdout receives a copy of the standard output. It may be nil.
 	Stdout io.Writer
+	// Memory is the group in which the process runs. It may be nil.
+	Memory *Memory
 }
 
 // Process is a running program. Its methods may be called from any goroutine that may use t.
@@ -51,6 +53,9 @@ func (n *Network) Start(i int, c Command) *Process {
 // Start runs a command on the test machine. Otherwise it equals Network.Start.
 func Start(t testing.TB, c Command) *Process {
 	t.Helper()
+	if c.Memory != nil {
+		c.Args = c.Memory.command(c.Args)
+	}
 	p := &Process{t: t, name: c.Name, log: &tail{}, done: make(chan struct{})}
 	p.cmd = exec.Command(c.Args[0], c.Args[1:]...)
 	p.cmd.Env = append(withoutSettings(os.Environ()), c.Env...)
