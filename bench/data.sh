@@ -2,6 +2,8 @@
 # Measures and tortures --data. Needs root.
 #
 #   bench/data.sh figures [MB [FILES]]    lag, writes, traffic and memory; needs rsync, and litestream from conda-forge
+#   bench/data.sh costs [SCALE [PATTERN [FLAG...]]]
+#                                         BenchmarkCostPATTERN beside c403432, such as 1 'Move/closes/present'; SCALE is 0.1
 #   bench/data.sh slow-card               a first copy to a card of 2 MB/s
 #   bench/data.sh limits                  500,000 files and a sparse one of 32 GiB; needs 5 GB
 #   bench/data.sh faults N [CLUSTERS]     N faults on each of several clusters with a SQLite program
@@ -36,6 +38,9 @@ case "${1:-}" in
 figures)
 	bench 'Data$/(edgeraft|litestream|rsync)' -data-mb "${2:-200}" -data-files "${3:-0}"
 	;;
+costs)
+	go test -p 1 ./integration ./integration/systemd -run '^$' -benchtime 1x -timeout 0 -bench "^BenchmarkCost${3:-}" -cost-scale "${2:-0.1}" "${@:4}"
+	;;
 slow-card)
 	bench 'Data$/slow-card' -data-mb 100 -data-lasts 10s
 	;;
@@ -66,7 +71,7 @@ planted)
 	plant "no folder ID" app/lock/data.go 's/return d.ID == id && /return /' takeover Simulation
 	;;
 *)
-	echo "usage: bench/data.sh figures [MB [FILES]] | slow-card | limits | faults N [CLUSTERS] | storage N | simulation [N [FIRST]] | arm | planted" >&2
+	echo "usage: bench/data.sh figures [MB [FILES]] | costs [SCALE [PATTERN]] | slow-card | limits | faults N [CLUSTERS] | storage N | simulation [N [FIRST]] | arm | planted" >&2
 	exit 2
 	;;
 esac

@@ -56,6 +56,13 @@ type site struct {
 
 func newSite(t testing.TB, suite string) *site {
 	t.Helper()
+	return newCustomSite(t, suite, "", func(*machine) {})
+}
+
+// newCustomSite installs the package of a release, or with "" that of the working tree. prepare gets each
+// machine before its first boot.
+func newCustomSite(t testing.TB, suite, release string, prepare func(*machine)) *site {
+	t.Helper()
 	needSystemd(t)
 	s := &site{t: t, net: lab.New(t, 4), docker: suite == newest}
 	installed := slices.Concat(packages, []string{"mosquitto", "mosquitto-clients", "redis-server", "nginx", "postgresql", "curl"})
@@ -68,9 +75,15 @@ func newSite(t testing.TB, suite string) *site {
 		script += "\nchroot . systemctl disable unbound unbound-resolvconf mariadb smbd nmbd\nrm -f etc/unbound/unbound.conf.d/root-auto-trust-anchor-file.conf"
 	}
 	s.root = lab.CustomDebianRoot(t, suite, "minbase", script, installed...)
-	deb := buildPackage(t, "0.0.1")
+	var deb string
+	if release == "" {
+		deb = buildPackage(t, "0.0.1")
+	} else {
+		deb = lab.ReleasePackage(t, release)
+	}
 	for i := range 3 {
 		s.machines = append(s.machines, s.newMachine(i+1))
+		prepare(s.machines[i])
 	}
 	s.powerOn(s.machines...)
 	for _, m := range s.machines {
