@@ -246,14 +246,15 @@ func (s *Store) receiveEntry(op tree.Op, writes []tree.Op) error {
 
 // receiveBlock records only the bytes that differ, if it can find the block's previous content.
 func (s *Store) receiveBlock(e *tree.Entry, file *os.File, op tree.Op) error {
-	var block, old tree.Block
+	block := &s.blocks[0]
+	old := &s.blocks[1]
 	n := op.Offset / tree.BlockSize
 	if op.Offset%tree.BlockSize != 0 || len(op.Data) != len(block.Within(n, e.Size)) {
 		return fmt.Errorf("%w: a part of a block", tree.ErrMalformed)
 	}
-	copy(block[:], op.Data)
+	clear(block[copy(block[:], op.Data):])
 	oldHash := e.Hashes.At(n)
-	hash := s.key.Hash(&block)
+	hash := s.key.Hash(block)
 	e.Hashes.Set(n, hash)
 	if s.state.Phase == filling {
 		return s.record(op)
@@ -261,8 +262,8 @@ func (s *Store) receiveBlock(e *tree.Entry, file *os.File, op tree.Op) error {
 	if oldHash == tree.Zero {
 		s.grow(0)
 	}
-	known := s.cache.Get(oldHash, &old) || (old.Read(file, n, e.Size) == nil && s.key.Hash(&old) == oldHash)
-	s.cache.Replace(oldHash, hash, &block)
+	known := s.cache.Get(oldHash, old) || (old.Read(file, n, e.Size) == nil && s.key.Hash(old) == oldHash)
+	s.cache.Replace(oldHash, hash, block)
 	if !known {
 		return s.record(op)
 	}

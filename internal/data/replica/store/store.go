@@ -75,8 +75,9 @@ type Store struct {
 	scanned string      // the ID whose key the index uses
 	key     tree.Key
 	cache   *tree.Cache
-	growth  demand    // room that the replay will take
-	oldest  time.Time // of the first commit in the journal
+	blocks  [2]tree.Block // of receiveBlock, which would otherwise allocate them each time
+	growth  demand        // room that the replay will take
+	oldest  time.Time     // of the first commit in the journal
 	written int64
 }
 

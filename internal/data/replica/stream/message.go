@@ -35,7 +35,7 @@ const (
 	listBytes    = 32 << 10
 	hashSegments = 8
 	// MaxWindow is the most calls that may be under way.
-	MaxWindow = 8
+	MaxWindow = 6
 )
 
 // The kinds of requests, with their bodies.

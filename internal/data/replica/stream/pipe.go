@@ -13,7 +13,7 @@ import (
 const (
 	minBatch   = 8 << 10
 	firstBatch = 32 << 10
-	maxBatch   = 128 << 10
+	maxBatch   = 176 << 10 // with the largest Put it stays below api.MaxRelayBytes
 	slowCall   = 450 * time.Millisecond
 )
 
@@ -31,6 +31,7 @@ type pipe struct {
 	underWay    []<-chan result
 	batch       tree.Batch
 	batchLimit  int
+	spare       []byte    // the message of an answered call
 	halvedAt    uint64    // the calls up to this one had the size from before
 	paidUntil   time.Time // when the compression so far is within its share
 	movesFrom   int64     // of the last answer
@@ -38,7 +39,7 @@ type pipe struct {
 
 type result struct {
 	seq     uint64
-	message []byte
+	message []byte // that was sent
 	took    time.Duration
 	err     error
 }
@@ -60,7 +61,8 @@ func (s *Sender) add(ctx context.Context, op tree.Op) error {
 	s.underWay = append(s.underWay, done)
 	send := func(r result) {
 		began := time.Now()
-		r.message, r.err = s.Call(ctx, message)
+		r.message = message
+		_, r.err = s.Call(ctx, message)
 		r.took = time.Since(began)
 		done <- r
 	}
@@ -80,6 +82,7 @@ func (s *Sender) await(left int) error {
 		if r.err != nil {
 			return r.err
 		}
+		s.spare = r.message
 		s.Progress(s.missing, s.Offer.Used)
 		switch {
 		case r.took < slowCall:
@@ -92,13 +95,14 @@ func (s *Sender) await(left int) error {
 	return nil
 }
 
-// abandon waits for the end of the calls that an error has left under way, and frees the batch.
+// abandon waits for the end of the calls that an error has left under way, and frees the buffers.
 func (s *Sender) abandon() {
 	for _, done := range s.underWay {
 		<-done
 	}
 	s.underWay = nil
 	s.batch = tree.Batch{}
+	s.spare = nil
 }
 
 // flush sends the rest of the operations with a request, and waits for all answers.
@@ -131,12 +135,14 @@ func (s *Sender) encode(req request, body []byte) ([]byte, error) {
 	s.seq++
 	req.Stream = s.stream
 	req.Seq = s.seq
+	line, err := json.Marshal(req)
+	head := append(append(s.spare[:0], line...), '\n')
+	s.spare = nil
 	began := time.Now()
 	if s.paidUntil.Sub(began) > compressBurst {
-		line, err := json.Marshal(req)
-		return tree.Wrap(append(line, '\n'), body), err
+		return tree.Wrap(head, body), err
 	}
-	message, err := encode(req, body)
+	message := tree.Compress(head, body)
 	s.paidUntil = began.Add(max(s.paidUntil.Sub(began), 0) + compressShare*time.Since(began))
 	return message, err
 }

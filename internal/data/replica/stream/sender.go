@@ -35,6 +35,7 @@ type Sender struct {
 	confirmed    uint64            // number of a version
 	midVersion   bool              // the receiver has operations without their commit
 	missing      int64
+	block        tree.Block
 }
 
 // Round sends what the receiver lacks of the newest version, which must exist. It makes at least one call.
@@ -164,16 +165,15 @@ func (s *Sender) sendEntry(ctx context.Context, p string) (whole bool, err error
 	}
 	// The result shares its hashes with want, so a first copy does not double them.
 	result := want.Clone()
-	var block tree.Block
 	whole = true
 	for n := range want.Hashes.Differing(&theirs.Hashes, tree.Blocks(want.Size)) {
-		if !s.Cursor.Read(p, want, n, &block) {
+		if !s.Cursor.Read(p, want, n, &s.block) {
 			result.Hashes.Set(n, theirs.Hashes.At(n))
 			whole = false
 			continue
 		}
 		s.missing = max(0, s.missing-tree.BlockSize)
-		write := tree.Op{Verb: tree.Write, Path: p, Meta: want.Meta, Offset: n * tree.BlockSize, Data: block.Within(n, want.Size)}
+		write := tree.Op{Verb: tree.Write, Path: p, Meta: want.Meta, Offset: n * tree.BlockSize, Data: s.block.Within(n, want.Size)}
 		if err := s.add(ctx, write); err != nil {
 			return false, err
 		}
