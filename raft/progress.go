@@ -147,6 +147,12 @@ func (c *Core) receiveAppendResponse(m Message, b AppendResponse) error {
 		c.repeatPiece(p)
 		return nil
 	}
+	if p.probing {
+		if arrived < p.next-1 {
+			return nil // the answer to a heartbeat that has overtaken the probe, which may still arrive
+		}
+		p.next = arrived + 1 // the entries of the probe may still wait for the member's disk
+	}
 	p.probing, p.waiting = false, false
 	return nil
 }

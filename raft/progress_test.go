@@ -107,3 +107,36 @@ func TestInflightBytes(t *testing.T) {
 		t.Errorf("%d bytes are under way, one request is allowed", n)
 	}
 }
+
+// TestProbeIsSentOnce: on a slow link a second copy of the probe costs as much as the first.
+func TestProbeIsSentOnce(t *testing.T) {
+	s := newSingle(t, voters(idA, idB, idC))
+	s.leadAndCommit()
+	common := s.log.last()
+	for range 3 {
+		if _, err := s.Propose(make([]byte, 60_000)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.settle()
+	s.takeSent()
+	for _, answer := range []AppendResponse{
+		{Rejected: true, Prev: common + 3, ConflictIndex: common + 1},
+		{}, // to a heartbeat that has overtaken the probe
+		{Match: common, Received: common + 1},
+	} {
+		s.must(idB, 0, answer)
+	}
+	next := common + 1
+	for _, request := range bodies[AppendRequest](s.takeSent()) {
+		for _, e := range request.Entries {
+			if e.Index != next {
+				t.Fatalf("entry %d was sent in place of %d", e.Index, next)
+			}
+			next++
+		}
+	}
+	if next != common+4 {
+		t.Errorf("entry %d was not sent", next)
+	}
+}

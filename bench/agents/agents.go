@@ -77,6 +77,13 @@ func New(t testing.TB, on *lab.Network, n int, settings ...string) *Cluster {
 	return c
 }
 
+// Use makes all devices run another program from their next start.
+func (c *Cluster) Use(program string) {
+	for _, a := range c.Agents {
+		a.Command.Args[0] = program
+	}
+}
+
 // Build builds a program and returns its file. module is the directory of its module.
 func Build(t testing.TB, module, program string) string {
 	t.Helper()
