@@ -136,6 +136,8 @@ func (s *Server) readyz(_ context.Context, req *request) (any, error) {
 		return nil, fail(http.StatusServiceUnavailable, api.CodeNoLeader, "this device's state is %s; see edgeraft status", status.Node.State)
 	case status.Cluster.Leader == "":
 		return nil, fail(http.StatusServiceUnavailable, api.CodeNoLeader, "%v; see edgeraft status", raft.ErrNoLeader).retryAfter(retryNoLeaderMS)
+	case status.Node.Behind:
+		return nil, fail(http.StatusServiceUnavailable, api.CodeNoLeader, "this device is behind its leader, and catches up; see edgeraft status").retryAfter(retryNoLeaderMS)
 	}
 	return api.Health{Status: "ok"}, nil
 }

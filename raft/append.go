@@ -48,6 +48,7 @@ func (c *Core) receiveCommitNotice(m Message, b CommitNotice) {
 func (c *Core) hearCommit(i Index) {
 	c.leaderCommit = max(c.leaderCommit, i)
 	c.commitTo(min(c.leaderCommit, c.verified))
+	c.measureLag()
 }
 
 // checkAppend refuses a request that no correct leader of this term would send

@@ -141,6 +141,7 @@ type Core struct {
 	verified Index
 	// leaderCommit is the last commit index from this term's leader.
 	leaderCommit Index
+	lag          lag
 
 	elapsed int // ticks since the last message of the leader, a granted vote, or the start of the campaign
 	lostAt  int // ticks after which a silent leader counts as lost
@@ -324,6 +325,7 @@ func (c *Core) Tick() {
 	c.store.tick()
 	c.proposals.tick()
 	c.tickReads()
+	c.tickLag()
 	c.tickFounding()
 	c.behaviour().tick(c)
 }

@@ -32,6 +32,7 @@ func (leader) enter(c *Core) {
 		peers: map[NodeID]*progress{}, seen: map[NodeID]*seqWindow{}, announce: true, pending: sizeOf(c.log.from(c.commit)),
 		sinceEvaded: c.cfg.StallTicks, lately: maxIndex, earlier: maxIndex, snapshotBytes: c.cfg.MaxSnapshotRate,
 	}
+	c.lag = lag{current: true}
 	c.syncPeers()
 	c.clock.set(c.ClusterTime(), c.hard.Term)
 	// With an entry of its own term, a leader can commit entries of earlier terms

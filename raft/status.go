@@ -34,6 +34,11 @@ type Status struct {
 	// Fenced says that this device takes no part, because its cluster was recovered
 	// without it (Core.HearOf).
 	Fenced bool
+	// Behind says that this device has not caught up with a leader since its start, or
+	// lags by several election timeouts. Its reads wait as long. BehindTicks is the
+	// time for which it has tried to catch up.
+	Behind      bool
+	BehindTicks int
 	// Peers has the leader's knowledge of each other member. It is nil on other
 	// devices.
 	Peers map[NodeID]PeerStatus
@@ -54,6 +59,7 @@ func (c *Core) Status() Status {
 		Commit: c.commit, Applied: c.applied, Last: c.log.last(), LastTerm: c.log.lastTerm(), Stable: c.log.stable,
 		LogBytes: c.log.bytes, Short: c.store.short, Snapshot: c.snapshotIndex(), First: c.log.base + 1, Config: c.conf(), ConfigIndex: c.confs.index(), Removed: c.Removed(), Fenced: c.fence.up,
 		Founding: c.foundingStatus(), RefusedSnapshot: c.refused.Index,
+		Behind: !c.lag.current, BehindTicks: c.lag.behind,
 	}
 	if c.role == Leader {
 		s.CanChange = c.confs.index() <= c.commit && c.ownTermCommitted() && !c.Transferring()

@@ -220,6 +220,8 @@ type Node struct {
 	LastTerm uint64 `json:"last_term"`
 	Stable   uint64 `json:"stable"` // the last index on stable storage
 	PID      int    `json:"pid"`
+	// Behind means that the device has a leader, and has yet to catch up before it can answer reads.
+	Behind bool `json:"behind,omitempty"`
 }
 
 // Cluster describes the cluster as this device knows it.

@@ -141,6 +141,7 @@ func (a *agent) keysRefusedFor() time.Duration {
 func (d *device) fillFacts(f *health.Device, st server.Status) {
 	f.TooLarge, f.Refused = st.TooLarge, st.JoinReason
 	f.SnapshotRefused = st.RefusedSnapshot > st.Commit
+	f.BehindFor = time.Duration(st.BehindTicks) * d.tick()
 	f.Looking, f.LookingBy = time.Since(d.started), d.discovery.text()
 	f.Foreign, f.Copies = foreignOf(st), copiesOf(st)
 	if len(st.Config.Members) > 0 {

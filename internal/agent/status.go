@@ -104,6 +104,7 @@ func fillNode(s *api.Status, st server.Status) {
 	n.Role, n.Term = st.Role.String(), uint64(st.Term)
 	n.Commit, n.Applied, n.Last, n.Stable = uint64(st.Commit), uint64(st.Applied), uint64(st.Last), uint64(st.Stable)
 	n.LastTerm = uint64(st.LastTerm)
+	n.Behind = st.Behind && st.Leader != ""
 	_, member := st.Config.Member(st.ID)
 	switch {
 	case st.Removed:

@@ -72,12 +72,14 @@ var online = []entry{
 	{"home_assistant_failed", api.LevelLook, ofDevice, homeAssistantFailed},
 	{"old_data_kept", api.LevelLook, ofDevice, oldDataKept},
 	{"link_lossy", api.LevelLook, ofDevice, linkLossy},
+	{"member_behind", api.LevelLook, ofDevice, memberBehind},
 	{"card_worn", api.LevelLook, ofDevice, cardWorn},
 	{"disk_low", api.LevelLook, ofDevice, diskLow},
 	{"clock_wrong", api.LevelLook, ofDevice, clockWrong},
 
 	// These findings end without help, or are only information.
 	{"member_silent", api.LevelWait, ofCluster, memberSilent},
+	{"catching_up", api.LevelWait, ofDevice, catchingUp},
 	{"service_starting", api.LevelWait, ofCluster, perService(serviceStarting)},
 	{"awaiting_standby", api.LevelWait, ofCluster, perService(awaitingStandby)},
 	{"data_behind", api.LevelWait, ofCluster, perService(dataBehind)},
