@@ -3,7 +3,6 @@ package comms
 import (
 	"math"
 	"math/rand/v2"
-	"net/netip"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/seal"
@@ -136,12 +135,12 @@ func (c *Comms) wakeAt(p *peer, at, now time.Time) {
 }
 
 // receiveFlow handles an offer, a piece or an ack.
-func (c *Comms) receiveFlow(l *link, from raft.NodeID, plain []byte, src netip.AddrPort, now time.Time) drop {
+func (c *Comms) receiveFlow(l *link, from raft.NodeID, plain []byte, now time.Time) drop {
 	if l != c.addressed {
 		return dropMalformed
 	}
 	if plain[0] == kindPiece {
-		return c.receivePiece(from, plain, src, now)
+		return c.receivePiece(from, plain, now)
 	}
 	a, isAck := parseAck(plain)
 	if plain[0] == kindAck && !isAck {
@@ -168,7 +167,7 @@ func (c *Comms) receiveFlow(l *link, from raft.NodeID, plain []byte, src netip.A
 }
 
 // receivePiece stores a piece, acknowledges it on request, and delivers the messages that are due.
-func (c *Comms) receivePiece(from raft.NodeID, plain []byte, src netip.AddrPort, now time.Time) drop {
+func (c *Comms) receivePiece(from raft.NodeID, plain []byte, now time.Time) drop {
 	x, data, ok := parsePiece(plain)
 	if !ok {
 		return dropMalformed
@@ -182,11 +181,12 @@ func (c *Comms) receivePiece(from raft.NodeID, plain []byte, src netip.AddrPort,
 	p.accepted = true
 	due, reason := p.in.add(x, data, func(urgent bool) bool { return c.hasInflowRoom(from, x.total, urgent) }, now)
 	stored := p.in.ack
+	at := p.addr // not the source of the piece, which a stranger may have sent on
 	c.mu.Unlock()
 	if x.wantsAck {
 		s := &c.ackScratch
 		s.inline = true
-		s.targets = append(s.targets[:0], src)
+		s.targets = append(s.targets[:0], at)
 		s.piece = appendAck(s.piece[:0], stored)
 		c.sendPacket(s, c.addressed, from, s.piece)
 	}

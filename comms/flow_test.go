@@ -122,6 +122,18 @@ func TestOffersAreLimited(t *testing.T) {
 	}
 }
 
+// An ack can be longer than its piece, so a copy from another address must not draw it there.
+func TestAckGoesToTheConfirmedAddress(t *testing.T) {
+	b := listen(t, bob)
+	d, other := newDevice(t, alice), newDevice(t, carol)
+	d.settle(b)
+	p := piece{number: 5, wantsAck: true, size: fragmentData, total: 1}
+	other.write(b, d.sealed(bob, append(appendPieceHeader(nil, p), postMarker)))
+	if a, _ := parseAck(d.receiveKind(kindAck)); !a.has(5) {
+		t.Errorf("%+v", a)
+	}
+}
+
 func TestInvitedDeviceLeavesRoomForTheFlowsOfMembers(t *testing.T) {
 	b := listen(t, bob)
 	b.SetMembers([]raft.NodeID{alice, bob})

@@ -107,7 +107,7 @@ func (c *Comms) dispatch(l *link, in seal.Received, src netip.AddrPort, now time
 	case kindMessage:
 		return c.deliver(l, from, plain[1:], false, now)
 	case kindOffer, kindPiece, kindAck:
-		return c.receiveFlow(l, from, plain, src, now)
+		return c.receiveFlow(l, from, plain, now)
 	case kindFragment:
 		return c.assemble(l, from, plain, now)
 	case kindMissing:

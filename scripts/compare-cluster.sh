@@ -3,6 +3,7 @@
 # in one run: writes a second with 1, 16 and 64 clients, and how long a killed
 # leader is missed. What is alike: bench/cluster. Needs Go, etcd, and about five
 # minutes. Arguments go to the measurement, such as -kills 50 or -lasts 10s.
+# -release c403432 adds that revision, and -etcd etcd,/opt/etcd a second etcd.
 set -eu
 cd "$(dirname "$0")/../bench/cluster"
 go test -count=1 -timeout 30m -v . -args -measure "$@" | grep -E '^ *[0-9]+ clients|^a killed|FAIL|Error'

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,10 +15,12 @@ import (
 )
 
 var (
-	measure = flag.Bool("measure", false, "measure and print; otherwise it is only seen that both work")
+	measure = flag.Bool("measure", false, "measure and print; otherwise it is only seen that all work")
 	rounds  = flag.Int("rounds", 5, "how often each rate is measured")
 	lasts   = flag.Duration("lasts", 5*time.Second, "for how long, each time")
-	kills   = flag.Int("kills", 20, "how often each leader is killed")
+	kills   = flag.Int("kills", 20, "how often each leader is killed; 0: never")
+	etcds   = flag.String("etcd", "etcd", "the programs of etcd to compare with, separated by commas")
+	release = flag.String("release", "", "a revision of edgeraft to compare with too, such as "+lab.ThirdRelease)
 )
 
 // settle waits until every device has written.
@@ -33,7 +36,13 @@ func settle(t *testing.T, s *system) {
 }
 
 func TestCluster(t *testing.T) {
-	systems := []*system{startEdgeraft(t), startEtcd(t)}
+	systems := []*system{startEdgeraft(t, "")}
+	if *release != "" {
+		systems = append(systems, startEdgeraft(t, *release))
+	}
+	for program := range strings.SplitSeq(*etcds, ",") {
+		systems = append(systems, startEtcd(t, program))
+	}
 	for _, s := range systems {
 		settle(t, s)
 	}
@@ -41,23 +50,40 @@ func TestCluster(t *testing.T) {
 		return
 	}
 	for _, clients := range []int{1, 16, 64} {
-		rates, costs := map[string][]float64{}, map[string][]float64{}
-		for range *rounds {
-			for _, s := range systems {
-				r, cost := rate(t, s, clients)
-				rates[s.name], costs[s.name] = append(rates[s.name], r), append(costs[s.name], cost)
-			}
-		}
-		ours, theirs := median(rates["edgeraft"]), median(rates["etcd"])
-		fmt.Printf("%2d clients: edgeraft %6.0f writes/s, etcd %6.0f, ratio %.2f; processor time of all three for a write %.0f and %.0f µs\n",
-			clients, ours, theirs, ours/theirs, median(costs["edgeraft"]), median(costs["etcd"]))
+		compareRates(t, systems, clients)
 	}
 	for _, s := range systems {
+		if *kills == 0 {
+			break
+		}
 		var gaps []float64
 		for range *kills {
 			gaps = append(gaps, gap(t, s))
 		}
-		fmt.Printf("a killed leader, %-8s: first write elsewhere after %.2f s median, %.2f s worst of %d\n", s.name, median(gaps), slices.Max(gaps), len(gaps))
+		fmt.Printf("a killed leader, %-11s: first write elsewhere after %.2f s median, %.2f s worst of %d\n", s.name, median(gaps), slices.Max(gaps), len(gaps))
+	}
+}
+
+// compareRates prints the rate of each system, and how many times as fast the first one is. That ratio
+// is the median of the rounds, because other load on the machine changes less within a round.
+func compareRates(t *testing.T, systems []*system, clients int) {
+	t.Helper()
+	all := make([]struct{ rates, costs, ratios []float64 }, len(systems))
+	for round := range *rounds {
+		for i, s := range systems {
+			r, cost := rate(t, s, clients)
+			x := &all[i]
+			x.rates = append(x.rates, r)
+			x.costs = append(x.costs, cost)
+			x.ratios = append(x.ratios, all[0].rates[round]/r)
+		}
+	}
+	for i, x := range all {
+		fmt.Printf("%2d clients: %-11s %6.0f writes/s, processor time of all three for a write %4.0f µs", clients, systems[i].name, median(x.rates), median(x.costs))
+		if i > 0 {
+			fmt.Printf(", ratio %.2f", median(x.ratios))
+		}
+		fmt.Println()
 	}
 }
 

@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -38,12 +40,16 @@ func (s *system) used(t *testing.T) (sum time.Duration) {
 	return sum
 }
 
-func startEdgeraft(t *testing.T) *system {
+// startEdgeraft starts a revision. "" stands for the working tree.
+func startEdgeraft(t *testing.T, revision string) *system {
 	t.Helper()
 	c := agents.New(t, nil, devices)
+	if revision != "" {
+		c.Use(lab.ReleaseBinary(t, revision))
+	}
 	c.Found()
 	s := &system{
-		name: "edgeraft",
+		name: cmp.Or(revision, "edgeraft"),
 		write: func(ctx context.Context, i int, key string, value []byte) error {
 			_, err := c.Agents[i].Put(ctx, key, value, client.PutOptions{})
 			return err
@@ -59,9 +65,17 @@ func startEdgeraft(t *testing.T) *system {
 	return s
 }
 
-func startEtcd(t *testing.T) *system {
+func startEtcd(t *testing.T, program string) *system {
 	t.Helper()
-	lab.NeedCommand(t, "etcd", "etcd-server")
+	lab.NeedCommand(t, program, "etcd-server")
+	out, err := exec.Command(program, "--version").Output()
+	var version string
+	if err == nil {
+		_, err = fmt.Sscanf(string(out), "etcd Version: %s", &version)
+	}
+	if err != nil {
+		t.Fatalf("ask %s for its version: %v", program, err)
+	}
 	dir := t.TempDir()
 	var peers, users, all [devices]string
 	for i, port := range agents.Ports(t, 2*devices) {
@@ -74,7 +88,7 @@ func startEtcd(t *testing.T) *system {
 	}
 	var clients [devices]*clientv3.Client
 	s := &system{
-		name: "etcd",
+		name: "etcd " + version,
 		write: func(ctx context.Context, i int, key string, value []byte) error {
 			_, err := clients[i].Put(ctx, key, string(value))
 			return err
@@ -86,7 +100,7 @@ func startEtcd(t *testing.T) *system {
 	}
 	for i := range devices {
 		s.commands[i] = lab.Command{Name: fmt.Sprint("etcd ", i), Args: []string{
-			"etcd", "--name", fmt.Sprint("m", i), "--data-dir", filepath.Join(dir, fmt.Sprint(i)),
+			program, "--name", fmt.Sprint("m", i), "--data-dir", filepath.Join(dir, fmt.Sprint(i)),
 			"--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i],
 			"--listen-client-urls", users[i], "--advertise-client-urls", users[i],
 			"--initial-cluster", strings.Join(all[:], ","), "--log-level", "error",
