@@ -36,9 +36,10 @@ func TestNewSessionStartsFlows(t *testing.T) {
 	b := listen(t, bob, withSeeds(local(a).String()), func(s *setup) { s.Posted = func(raft.NodeID, []byte) {} })
 	b.SetMembers([]raft.NodeID{alice, bob})
 	b.AddAddresses(alice, addrs(local(a).String()))
-	for n := range uint64(2) { // the offer leaves before the second note
-		b.Send(note(bob, alice, n))
-		receiveNote(t, a, n)
+	b.Send(note(bob, alice, 1))
+	receiveNote(t, a, 1)
+	if _, err := a.Ping(t.Context(), bob, false); err != nil { // the offer leaves before the echo
+		t.Fatal(err)
 	}
 	if !<-a.PostWithReceipt(bob, nil, make([]byte, 50_000)) {
 		t.Errorf("the post was not acknowledged: %+v", a.Stats())
