@@ -97,6 +97,7 @@ var mayImport = map[string]row{
 	"internal/sys/parse":          {},
 	"internal/sys/executable":     {},
 	"internal/sys/filelock":       {},
+	"internal/sys/tick":           {},
 	"internal/sys/format":         {},
 	// Doctor uses the adapters for its checks, but does not connect them.
 	"internal/monitor/doctor":  {ours: []string{"internal/sys/executable", "app/api", "discovery", "internal/sys/format", "mqttcomms", "raft", "udpcomms"}, modules: []string{"golang.org/x/sys"}},
