@@ -14,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
 	"github.com/edgeraft/edgeraft/internal/service/vip"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
+	"github.com/edgeraft/edgeraft/internal/sys/tick"
 )
 
 const (
@@ -69,10 +70,12 @@ func (i *inspector) run(ctx context.Context) {
 			next = inspectSoon
 		}
 		i.follow(ctx)
-		pause(ctx, inspectPause)
+		rested := time.Now().Add(inspectPause)
 		select {
 		case <-i.reinspect:
-		case <-time.After(next):
+			pause(ctx, time.Until(rested))
+			drain(i.reinspect) // the next inspection also covers the events of that pause
+		case <-tick.Within(next):
 		case <-ctx.Done():
 		}
 	}

@@ -21,8 +21,6 @@ const (
 	commandGuard = "service-guard"
 	// fenceTimeout is below TimeoutStopSec= of the supervisor's unit.
 	fenceTimeout = 4 * time.Second
-	// gcPercent keeps the heap small. A device may have a hundred supervisors, and each is mostly idle.
-	gcPercent = 25
 )
 
 // commands has the processes that belong to a service. People do not type them.
@@ -56,7 +54,7 @@ func logf(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args
 
 func supervise(name string) error {
 	debug.SetGCPercent(gcPercent)
-	runtime.GOMAXPROCS(min(runtime.NumCPU(), 2))
+	runtime.GOMAXPROCS(min(runtime.NumCPU(), maxProcessors))
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	w, err := openWorkload(name)

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	tick    = 50 * time.Millisecond
+	step    = 50 * time.Millisecond
 	forever = 24 * time.Hour
 )
 
@@ -61,7 +61,7 @@ func (s story) play() (actions, standings string) {
 	var n int
 	var began time.Duration
 	var did, stood []string
-	for at := time.Duration(0); at <= s.lasts; at += tick {
+	for at := time.Duration(0); at <= s.lasts; at += step {
 		c := service.Condition{Phase: s.program(n, at-began), Policy: s.policy, Clean: s.clean}
 		v := p.judge(c, moment{zero.Add(at), s.settles && at < startGrace, func() bool { return at < s.upgrades }, func() bool { return at < s.alone }})
 		if name := standingNames[v.standing]; len(stood) == 0 || stood[len(stood)-1] != name {

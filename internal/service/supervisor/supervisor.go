@@ -76,6 +76,13 @@ func wake(c chan struct{}) {
 	}
 }
 
+func drain(c chan struct{}) {
+	select {
+	case <-c:
+	default:
+	}
+}
+
 func pause(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):
@@ -99,6 +106,7 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	tasks.Go(func() { s.followOrders(ctx) })
+	tasks.Go(func() { s.adaptProcessors(ctx) })
 	inspector := newInspector(s)
 	tasks.Go(func() { inspector.run(ctx) })
 	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, topicProfile, inspector.reference.serve) })

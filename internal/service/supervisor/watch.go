@@ -9,6 +9,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
+	"github.com/edgeraft/edgeraft/internal/sys/tick"
 )
 
 const (
@@ -57,9 +58,13 @@ func (r *run) watch(ctx context.Context) error {
 			told = progress
 			r.progress <- progress
 		}
+		after := time.After
+		if pause == lookEvery { // any other pause may be the delay of a restart
+			after = tick.Within
+		}
 		select {
 		case <-r.changed:
-		case <-time.After(pause):
+		case <-after(pause):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
