@@ -55,3 +55,24 @@ func TestRelay(t *testing.T) {
 		}
 	})
 }
+
+func TestRelayWakesEachServerOfATopic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &Relay{Self: "a"}
+		for range 2 {
+			go func() {
+				call, _, _, _ := r.Next(t.Context(), "wiki", "logs")
+				r.Answer("wiki", call, nil, false)
+			}()
+		}
+		synctest.Wait()
+		for range 2 {
+			if _, err := r.Call(t.Context(), "a", "wiki", "logs", nil); err != nil {
+				t.Error(err)
+			}
+		}
+		if synctest.Wait(); len(r.servers) > 0 {
+			t.Errorf("%d servers are left", len(r.servers))
+		}
+	})
+}

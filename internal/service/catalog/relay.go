@@ -26,8 +26,14 @@ type Relay struct {
 	Send func(ctx context.Context, to raft.NodeID, call []byte) ([]byte, error)
 
 	mu      sync.Mutex
-	calls   []*call       // oldest first
-	arrived chan struct{} // closed with the next call
+	calls   []*call // oldest first
+	servers map[*server]bool
+}
+
+// server is a call of Next. Each service has several, so a call wakes only those for its topic.
+type server struct {
+	name, topic string
+	arrived     chan struct{}
 }
 
 type call struct {
@@ -85,9 +91,13 @@ func (r *Relay) add(c *call) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.calls = append(r.calls, c)
-	if r.arrived != nil {
-		close(r.arrived)
-		r.arrived = nil
+	for s := range r.servers {
+		if s.name == c.name && s.topic == c.topic {
+			select {
+			case s.arrived <- struct{}{}:
+			default:
+			}
+		}
 	}
 }
 
@@ -99,33 +109,45 @@ func (r *Relay) remove(c *call) {
 
 // Next implements app.Relay.
 func (r *Relay) Next(ctx context.Context, name, topic string) (number uint64, from raft.NodeID, request []byte, err error) {
+	s := &server{name: name, topic: topic, arrived: make(chan struct{}, 1)}
+	defer r.register(s)()
 	for ctx.Err() == nil {
-		c, arrived := r.fetch(name, topic)
-		if c != nil {
+		if c := r.fetch(name, topic); c != nil {
 			return c.number, c.from, c.request, nil
 		}
 		select {
-		case <-arrived:
+		case <-s.arrived:
 		case <-ctx.Done():
 		}
 	}
 	return 0, "", nil, ctx.Err()
 }
 
-// fetch returns the oldest call that waits, or a channel that tells of the next one.
-func (r *Relay) fetch(name, topic string) (*call, <-chan struct{}) {
+func (r *Relay) register(s *server) (unregister func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.servers == nil {
+		r.servers = map[*server]bool{}
+	}
+	r.servers[s] = true
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.servers, s)
+	}
+}
+
+// fetch returns the oldest call that waits, or nil.
+func (r *Relay) fetch(name, topic string) *call {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range r.calls {
 		if !c.fetched && c.name == name && c.topic == topic {
 			c.fetched = true
-			return c, nil
+			return c
 		}
 	}
-	if r.arrived == nil {
-		r.arrived = make(chan struct{})
-	}
-	return nil, r.arrived
+	return nil
 }
 
 // Answer implements app.Relay. It drops the answer to a call that has ended.
