@@ -50,20 +50,29 @@ func (s Slice) write(name, value string) error {
 }
 
 // Processes returns the IDs of all processes in the slice.
-func (s Slice) Processes() (pids []int) {
-	// Groups come and go during the walk, so errors are expected.
-	_ = filepath.WalkDir(string(s), func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.IsDir() {
-			return nil
+func (s Slice) Processes() []int { return appendProcesses(nil, string(s)) }
+
+// appendProcesses adds the processes of a group and of the groups below it. Groups come and go meanwhile, so
+// errors are expected.
+func appendProcesses(pids []int, group string) []int {
+	text, _ := os.ReadFile(filepath.Join(group, "cgroup.procs"))
+	for word := range strings.FieldsSeq(string(text)) {
+		if pid, err := strconv.Atoi(word); err == nil && pid > 0 { // 0: of another PID namespace
+			pids = append(pids, pid)
 		}
-		text, _ := os.ReadFile(filepath.Join(path, "cgroup.procs"))
-		for word := range strings.FieldsSeq(string(text)) {
-			if pid, err := strconv.Atoi(word); err == nil && pid > 0 { // 0: of another PID namespace
-				pids = append(pids, pid)
-			}
+	}
+	// A group has up to a hundred files, and the capture of --data asks often. A directory with two links
+	// has no directory in it.
+	var info syscall.Stat_t
+	if syscall.Stat(group, &info) == nil && info.Nlink == 2 {
+		return pids
+	}
+	entries, _ := os.ReadDir(group)
+	for _, entry := range entries {
+		if entry.IsDir() {
+			pids = appendProcesses(pids, filepath.Join(group, entry.Name()))
 		}
-		return nil
-	})
+	}
 	return pids
 }
 
