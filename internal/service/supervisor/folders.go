@@ -70,11 +70,11 @@ func (i *inspector) findLost(ctx context.Context) (lost []places.Decision, err e
 	}
 	var traces []service.Trace
 	for _, u := range i.units {
-		found, err := u.Manager.Describe(ctx, u.Name)
+		found, err := u.Traces(ctx)
 		if err != nil {
 			return nil, err
 		}
-		traces = append(traces, found.Traces...)
+		traces = append(traces, found...)
 	}
 	if i.project != nil {
 		found, err := i.project.Traces(ctx)

@@ -2,6 +2,7 @@ package systemd
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"time"
 
@@ -42,4 +43,21 @@ func (m *Manager) traces(ctx context.Context, p *properties, s state, commands [
 		t.Processes = append(t.Processes, int(process.PID))
 	}
 	return []service.Trace{t}
+}
+
+// Traces returns the traces of Describe, without its search through all processes and related units.
+func (u *Unit) Traces(ctx context.Context) ([]service.Trace, error) {
+	s, err := u.Manager.state(ctx, u.Name)
+	if err == nil {
+		err = s.usable()
+	}
+	if err != nil {
+		return nil, err
+	}
+	p := u.Manager.properties(ctx, s.Path)
+	traces := u.Manager.traces(ctx, p, s, startCommands(p))
+	if p.err != nil {
+		return nil, fmt.Errorf("ask systemd for %s: %w", u.Name, p.err)
+	}
+	return traces, nil
 }
