@@ -82,9 +82,8 @@ func Look(path string) (string, profile.Content) {
 	if OfDevice(path) && !tree.Contains("/var/lib/docker", path) {
 		return path, profile.Special
 	}
-	text, _ := os.ReadFile("/proc/self/mountinfo") // without it, all is local
 	fstab, _ := os.ReadFile("/etc/fstab")
-	return look(path, mounts.Parse(string(text)), string(fstab))
+	return look(path, mountTable(), string(fstab)) // without a table, all is local
 }
 
 func look(path string, table mounts.Table, fstab string) (string, profile.Content) {
