@@ -180,7 +180,12 @@ type directory struct {
 	file *os.File // the same directory, if it is open and the names have no slash
 }
 
-func (f *Folders) statAttributes(dir directory, name string, e *Entry) (err error) {
+func (f *Folders) statAttributes(dir directory, name, p string, e *Entry) (err error) {
+	// Most entries have none, and the plain path tells that in a third of the time. It reads no attribute.
+	root, within := f.Locate(p)
+	if size, err := unix.Llistxattr(root.Name()+"/"+within, nil); size == 0 && err == nil {
+		return nil
+	}
 	if dir.file == nil {
 		if dir.file, err = dir.OpenFile(filepath.Dir(name), unix.O_PATH|unix.O_DIRECTORY, 0); err != nil {
 			return err
@@ -240,7 +245,7 @@ func (f *Folders) stat(dir directory, name, p string) (*Entry, error) {
 		return nil, nil
 	}
 	if err == nil && e.Kind != Link {
-		if err = f.statAttributes(dir, name, e); IsGone(err) {
+		if err = f.statAttributes(dir, name, p, e); IsGone(err) {
 			return nil, nil
 		}
 	}
