@@ -53,9 +53,10 @@ func (s *scanner) wasAppendedTo(p string, file *os.File, found *tree.Entry) bool
 		return false
 	}
 	if s.appends.writers == nil {
-		s.appends.writers = usesOf(allProcesses())
+		s.appends.writers = writersOfLargeFiles(minAppendBytes)
 	}
-	if u := s.appends.writers[found.Stamp.Inode]; u == 0 || u&(useInPlace|useDirect) != 0 {
+	u := s.appends.writers[found.Stamp.Inode]
+	if u == 0 || (u|s.mapped.uses[found.Stamp.Inode])&(useInPlace|useDirect) != 0 {
 		return false
 	}
 	var block tree.Block

@@ -118,7 +118,7 @@ func (s *scanner) updateDatabase(p string, found *tree.Entry) (followed bool, er
 	}
 	delete(s.written, p)
 	delete(s.doubted, p)
-	delete(s.unsettled, p)
+	s.unsettled.remove(p)
 	delete(s.appends.files, p)
 	e := old.Clone()
 	e.Put(found.Meta)

@@ -35,11 +35,11 @@ type scanner struct {
 	allowance      int64 // the bytes that this Capture may still read without a need
 	alone          bool  // no standby follows
 
-	dirty     map[string]bool      // paths to look at; true: with all below them
-	written   map[string]bool      // files to read even if their stamps are unchanged
-	doubted   map[string]bool      // the same, but without a sign of a write
-	unsettled map[string]time.Time // when a file was read after a change, up to settleTime ago
-	remains   map[string][]span    // of the databases that are no longer followed: the blocks that may have changed
+	dirty     map[string]bool // paths to look at; true: with all below them
+	written   map[string]bool // files to read even if their stamps are unchanged
+	doubted   map[string]bool // the same, but without a sign of a write
+	unsettled unsettled
+	remains   map[string][]span // of the databases that are no longer followed: the blocks that may have changed
 	appends   appends
 	links     links
 	unflushed tree.Unflushed
@@ -74,7 +74,7 @@ func (s *scanner) stage(p string, e *tree.Entry) {
 	if !e.Is(tree.File) {
 		delete(s.written, p)
 		delete(s.doubted, p)
-		delete(s.unsettled, p)
+		s.unsettled.remove(p)
 		delete(s.appends.files, p)
 		s.unfollow(p)
 		delete(s.remains, p)
@@ -256,10 +256,12 @@ type pathSet map[uint64]struct{}
 
 var pathSeed = maphash.MakeSeed()
 
-func (s pathSet) add(p string) { s[maphash.String(pathSeed, p)] = struct{}{} }
+func hashOfPath(p string) uint64 { return maphash.String(pathSeed, p) }
+
+func (s pathSet) add(p string) { s[hashOfPath(p)] = struct{}{} }
 
 func (s pathSet) has(p string) bool {
-	_, ok := s[maphash.String(pathSeed, p)]
+	_, ok := s[hashOfPath(p)]
 	return ok
 }
 

@@ -37,7 +37,7 @@ const (
 	// defaultAllowance is read from a card within half a second.
 	defaultAllowance = 8 << 20
 	// flushBytes is what ext4 writes to its journal for one flush, and flushFileBytes the least for each file.
-	flushBytes     = 3 * tree.BlockSize
+	flushBytes     = 4 * tree.BlockSize
 	flushFileBytes = tree.BlockSize
 )
 
@@ -103,7 +103,6 @@ func New(folders *tree.Folders, key tree.Key, program Program, pauseAfter time.D
 			dirty:     map[string]bool{},
 			written:   map[string]bool{},
 			doubted:   map[string]bool{},
-			unsettled: map[string]time.Time{},
 			links:     links{paths: map[string]bool{}, inodes: map[uint64]use{}},
 			unflushed: tree.Unflushed{},
 			damage:    damage{holds: map[fileID]*hold{}, byPath: map[string]*hold{}},

@@ -23,11 +23,42 @@ const (
 	maxConfirmedBytes = 32 << 20
 )
 
+// unsettled has the times at which files were read after a change, up to settleTime ago. After an unpacked
+// archive that is all files, so it has only the hashes of their paths.
+type unsettled struct {
+	began time.Time
+	read  map[uint64]time.Duration // since began
+}
+
+func (u *unsettled) add(p string) {
+	if len(u.read) == 0 {
+		*u = unsettled{began: time.Now(), read: map[uint64]time.Duration{}}
+	}
+	u.read[hashOfPath(p)] = time.Since(u.began)
+}
+
+func (u *unsettled) remove(p string) { delete(u.read, hashOfPath(p)) }
+
+func (u *unsettled) has(p string) bool {
+	_, ok := u.read[hashOfPath(p)]
+	return ok
+}
+
+// expire forgets the files that have settled. It returns those of some paths that are among them.
+func (u *unsettled) expire(paths []string) (settled []string) {
+	settled = slices.DeleteFunc(slices.Clone(paths), func(p string) bool { return !u.has(p) })
+	limit := time.Since(u.began) - settleTime
+	if maps.DeleteFunc(u.read, func(_ uint64, read time.Duration) bool { return read <= limit }); len(u.read) == 0 {
+		u.read = nil // a map never shrinks
+	}
+	return slices.DeleteFunc(settled, u.has)
+}
+
 // noteRead remembers a file that may have a write under way.
 func (s *scanner) noteRead(p string, old, e *tree.Entry) {
 	recent := time.Since(time.Unix(0, e.Stamp.Changed)).Abs() < settleTime
 	if (old == nil && recent) || (old != nil && old.Stamp != e.Stamp) {
-		s.unsettled[p] = time.Now()
+		s.unsettled.add(p)
 	}
 }
 
@@ -37,14 +68,14 @@ func (s *scanner) noteClose(p string, mask uint32) {
 	if mask&unix.IN_CLOSE_WRITE == 0 {
 		return
 	}
-	if _, unsettled := s.unsettled[p]; unsettled || !s.folders.StampsMappedWrites(p) {
+	if s.unsettled.has(p) || !s.folders.StampsMappedWrites(p) {
 		if s.isBlind(p) || !s.folders.StampsMappedWrites(p) {
 			s.written[p] = true
 		} else {
 			s.doubted[p] = true // nothing has shown direct I/O, so a difference may as well be damage
 		}
 		if !s.isBlind(p) { // another descriptor may remain
-			delete(s.unsettled, p)
+			s.unsettled.remove(p)
 		}
 	}
 }
@@ -56,8 +87,7 @@ func (s *scanner) isBlind(p string) bool {
 		return false
 	}
 	u := s.mapped.uses[e.Stamp.Inode]
-	_, unsettled := s.unsettled[p]
-	return (u&useDirect != 0 && unsettled) || (u&useMappable != 0 && !s.folders.StampsMappedWrites(p))
+	return (u&useDirect != 0 && s.unsettled.has(p)) || (u&useMappable != 0 && !s.folders.StampsMappedWrites(p))
 }
 
 func (s *scanner) blindFiles() []string {
@@ -75,13 +105,13 @@ func (s *scanner) reread(p string) {
 
 // markBlind has the blind files read that confirmBlind will not read, or all of them.
 func (s *scanner) markBlind(all bool) {
-	expired := func(_ string, read time.Time) bool { return time.Since(read) >= settleTime }
-	for _, p := range s.blindFiles() {
-		if read, unsettled := s.unsettled[p]; all || !s.isConfirmed(p) || (unsettled && expired(p, read)) {
+	blind := s.blindFiles()
+	settled := s.unsettled.expire(blind)
+	for _, p := range blind {
+		if all || !s.isConfirmed(p) || slices.Contains(settled, p) {
 			s.reread(p)
 		}
 	}
-	maps.DeleteFunc(s.unsettled, expired)
 }
 
 // markUntraced makes up for lost events.
@@ -94,7 +124,7 @@ func (s *scanner) markUntraced() {
 		s.endAppends(p, unix.IN_CLOSE_WRITE)
 	}
 	for p, e := range s.index.All() {
-		if _, unsettled := s.unsettled[p]; e.Kind == tree.File && s.databases[p] == nil && (unsettled || !s.folders.StampsMappedWrites(p)) {
+		if e.Kind == tree.File && s.databases[p] == nil && (s.unsettled.has(p) || !s.folders.StampsMappedWrites(p)) {
 			s.written[p] = true
 		}
 	}

@@ -52,7 +52,7 @@ func TestMappedFileOnTmpfs(t *testing.T) {
 	copy(memory, filled('c'))
 	h.expect("f", 1, hashOf('c'))
 
-	clear(h.unsettled) // as after settleTime
+	clear(h.unsettled.read) // as after settleTime
 	copy(memory, filled('d'))
 	check(t, unix.Munmap(memory))
 	h.expect("f", 1, hashOf('d'))

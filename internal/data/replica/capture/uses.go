@@ -26,25 +26,7 @@ func usesOf(pids []int) map[uint64]use {
 	uses := map[uint64]use{}
 	for _, pid := range pids {
 		dir := fmt.Sprint("/proc/", pid)
-		files, _ := os.ReadDir(dir + "/fd")
-		for _, file := range files {
-			var st unix.Stat_t
-			link := dir + "/fd/" + file.Name()
-			writable := unix.Lstat(link, &st) == nil && st.Mode&unix.S_IWUSR != 0
-			if writable && unix.Stat(link, &st) == nil && st.Mode&unix.S_IFMT == unix.S_IFREG {
-				uses[st.Ino] |= useOpen
-				flags := openFlags(dir + "/fdinfo/" + file.Name())
-				if flags&unix.O_ACCMODE == unix.O_RDWR {
-					uses[st.Ino] |= useMappable
-				}
-				if flags&unix.O_APPEND == 0 {
-					uses[st.Ino] |= useInPlace
-				}
-				if flags&unix.O_DIRECT != 0 {
-					uses[st.Ino] |= useDirect
-				}
-			}
-		}
+		addOpenFiles(uses, dir, func(*unix.Stat_t) bool { return true })
 		text, _ := os.ReadFile(dir + "/maps")
 		for line := range strings.Lines(string(text)) {
 			// The fields are address, permissions, offset, device, inode and path: proc_pid_maps(5).
@@ -60,6 +42,34 @@ func usesOf(pids []int) map[uint64]use {
 	return uses
 }
 
+// addOpenFiles adds the wanted files that a process has open for writing. dir is its directory in /proc.
+func addOpenFiles(uses map[uint64]use, dir string, wanted func(*unix.Stat_t) bool) {
+	descriptors, err := os.Open(dir + "/fd")
+	if err != nil {
+		return
+	}
+	defer descriptors.Close()
+	numbers, _ := descriptors.Readdirnames(0)
+	for _, number := range numbers {
+		var link, st unix.Stat_t
+		writable := unix.Fstatat(int(descriptors.Fd()), number, &link, unix.AT_SYMLINK_NOFOLLOW) == nil && link.Mode&unix.S_IWUSR != 0
+		if !writable || unix.Fstatat(int(descriptors.Fd()), number, &st, 0) != nil || st.Mode&unix.S_IFMT != unix.S_IFREG || !wanted(&st) {
+			continue
+		}
+		uses[st.Ino] |= useOpen
+		flags := openFlags(dir + "/fdinfo/" + number)
+		if flags&unix.O_ACCMODE == unix.O_RDWR {
+			uses[st.Ino] |= useMappable
+		}
+		if flags&unix.O_APPEND == 0 {
+			uses[st.Ino] |= useInPlace
+		}
+		if flags&unix.O_DIRECT != 0 {
+			uses[st.Ino] |= useDirect
+		}
+	}
+}
+
 // openFlags reads the flags of an open file: proc_pid_fdinfo(5).
 func openFlags(fdinfo string) uint64 {
 	text, _ := os.ReadFile(fdinfo)
@@ -69,13 +79,14 @@ func openFlags(fdinfo string) uint64 {
 	return flags
 }
 
-// allProcesses returns those of the whole device.
-func allProcesses() (pids []int) {
+// writersOfLargeFiles returns how any process of the device has files of this size or more open.
+func writersOfLargeFiles(size int64) map[uint64]use {
+	uses := map[uint64]use{}
 	entries, _ := os.ReadDir("/proc") // tree.Open fails without it
 	for _, entry := range entries {
-		if pid, err := strconv.Atoi(entry.Name()); err == nil {
-			pids = append(pids, pid)
+		if _, err := strconv.Atoi(entry.Name()); err == nil {
+			addOpenFiles(uses, "/proc/"+entry.Name(), func(st *unix.Stat_t) bool { return st.Size >= size })
 		}
 	}
-	return pids
+	return uses
 }
