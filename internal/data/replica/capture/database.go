@@ -283,7 +283,7 @@ func (s *scanner) readDatabase(ctx context.Context, p string, from io.ReaderAt, 
 	s.damage.reveal(p, e)
 	began := time.Now()
 	for _, unread := range db.unread {
-		if err := s.key.Rehash(ctx, e, from, unread.first, unread.end, &s.cache); err != nil {
+		if err := s.key.Rehash(ctx, e, from, unread.first, unread.end, s.cacheForSenders()); err != nil {
 			return err
 		}
 	}

@@ -39,6 +39,7 @@ func (s *scanner) checkLinked() {
 func (s *scanner) patrol() {
 	l := &s.links
 	if len(l.patrol) == 0 {
+		l.patrol = make([]string, 0, s.index.Len())
 		for p, e := range s.index.All() {
 			if e.Kind == tree.File && !e.Stamp.Linked {
 				l.patrol = append(l.patrol, p)

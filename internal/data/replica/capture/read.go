@@ -101,7 +101,7 @@ func (s *scanner) read(ctx context.Context, p string, found *tree.Entry) error {
 	}
 	s.damage.reveal(p, e)
 	for _, part := range spans {
-		if err := s.key.Rehash(ctx, e, file, part.first, part.end, &s.cache); err != nil {
+		if err := s.key.Rehash(ctx, e, file, part.first, part.end, s.cacheForSenders()); err != nil {
 			delete(s.appends.files, p)
 			return s.folders.Explain(p, err)
 		}
@@ -124,6 +124,14 @@ func (s *scanner) read(ctx context.Context, p string, found *tree.Entry) error {
 	}
 	s.checkStamps([]string{p})
 	return nil
+}
+
+// cacheForSenders returns nil while no standby would get the blocks.
+func (s *scanner) cacheForSenders() *tree.Cache {
+	if s.alone {
+		return nil
+	}
+	return &s.cache
 }
 
 // awaitWrites makes sure that each write from now on changes the stamp, and that the earlier ones have ended.

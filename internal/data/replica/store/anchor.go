@@ -226,7 +226,7 @@ func newestFiles(index *tree.Index, budget int64) (paths []string, size int64) {
 		path          string
 		modTime, size int64
 	}
-	var all []file
+	all := make([]file, 0, index.Len())
 	for p, e := range index.All() {
 		if e.Size > 0 && e.Size <= budget {
 			all = append(all, file{p, e.ModTime, tree.Blocks(e.Size) * tree.BlockSize})

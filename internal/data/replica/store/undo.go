@@ -166,4 +166,8 @@ func hasRelative(index *tree.Index, p string) bool {
 	return isCompanion(p) && slices.ContainsFunc(family(p), func(relative string) bool { return index.Get(relative).Is(tree.File) })
 }
 
-func sortedPaths(index *tree.Index) []string { return slices.Sorted(index.Paths()) }
+func sortedPaths(index *tree.Index) []string {
+	paths := slices.AppendSeq(make([]string, 0, index.Len()), index.Paths())
+	slices.Sort(paths)
+	return paths
+}

@@ -176,7 +176,8 @@ func (x *Index) Inodes() iter.Seq2[string, uint64] {
 }
 
 // Changed returns the paths whose entries may differ between two indexes, if only by their stamps, in no order.
-func (x *Index) Changed(other *Index) (paths []string) {
+func (x *Index) Changed(other *Index) []string {
+	paths := make([]string, 0, max(x.length-other.length, other.length-x.length))
 	for i := range shardCount {
 		a := x.shard(i)
 		b := other.shard(i)
