@@ -39,7 +39,7 @@ func (c *Comms) sendBurst(p *peer, s *scratch, now time.Time) {
 	}
 	if len(b.pieces) == 0 {
 		p.ready = false
-		c.wakeAt(p, p.out.deadline(), now)
+		c.wakeAt(p, p.out.deadline(now), now)
 		c.mu.Unlock()
 		b.release()
 		return

@@ -135,7 +135,6 @@ func (f *outflow) add(in lane, t *transfer, now time.Time) bool {
 // last have the same length, and the last asks for an ack. If there are none, nothing is to be sent
 // before the next message, ack or deadline.
 func (f *outflow) next(dst []outPiece, now time.Time) []outPiece {
-	limit := f.window.limit(now)
 	for i := range f.lanes {
 		l := &f.lanes[i]
 		l.lost = slices.DeleteFunc(l.lost, func(p part) bool { return p.of.arrived[p.index] })
@@ -145,7 +144,7 @@ func (f *outflow) next(dst []outPiece, now time.Time) []outPiece {
 			wanted += len(t.arrived) - t.unsent
 		}
 		if wanted > 0 {
-			dst = f.burst(dst, l, t, burstLength(wanted, limit-f.inFlight, limit), now)
+			dst = f.burst(dst, l, t, f.window.burstLength(wanted, f.inFlight, now), now)
 			break
 		}
 	}
@@ -156,22 +155,9 @@ func (f *outflow) next(dst []outPiece, now time.Time) []outPiece {
 		dst[len(dst)-1].wantsAck = true
 		f.flight[len(f.flight)-1].inFlight = f.inFlight
 		f.active = now
+		f.window.sent(len(dst), now)
 	}
 	return dst
-}
-
-// burstLength returns how many of the wanted pieces may leave now. A window holds about four bursts, so
-// that the link stays busy while an ack is under way. A burst waits for room, because the cost in
-// system calls and acks is the same for a short one.
-func burstLength(wanted, room, limit int) int {
-	if wanted <= min(room, initialWindow) {
-		return wanted
-	}
-	length := min(wanted, max(limit/4, minWindow/2), maxBurst)
-	if length > room {
-		return 0
-	}
-	return length
 }
 
 // unfinished returns the oldest message with pieces that were never sent, if the receiver has room for it.
@@ -240,11 +226,18 @@ func (f *outflow) repeatAt() time.Time {
 }
 
 // deadline returns when to call expire and next at the latest. The zero time means never.
-func (f *outflow) deadline() time.Time {
+func (f *outflow) deadline(now time.Time) time.Time {
 	if !f.busy() {
 		return time.Time{}
 	}
-	return earlier(f.repeatAt(), f.progress.Add(flowTimeout))
+	at := f.progress.Add(flowTimeout)
+	if f.inFlight > 0 {
+		at = earlier(at, f.repeatAt())
+	}
+	if resume := f.window.resumeAt(); resume.After(now) {
+		at = earlier(at, resume)
+	}
+	return at
 }
 
 // acknowledge handles an ack.

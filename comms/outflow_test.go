@@ -85,7 +85,7 @@ func (n *simPath) step(t *testing.T) {
 			n.carry(packet, n.freeAt)
 		}
 	}
-	if due := n.out.deadline(); len(n.events) == 0 || (!due.IsZero() && due.Before(n.events[0].at)) {
+	if due := n.out.deadline(n.now); len(n.events) == 0 || (!due.IsZero() && due.Before(n.events[0].at)) {
 		if !due.After(n.now) {
 			t.Fatalf("the deadline %v is not after %v", due, n.now)
 		}
@@ -145,12 +145,13 @@ func TestFlowFillsALinkWithFewRepeats(t *testing.T) {
 		posts       int
 		share, cost float64
 	}{
-		"100 Mbit/s":          {simPath{rate: 100e6, queue: 1 << 20, roundTrip: ms / 4}, 100, 0.92, 1.08},
-		"20 ms, 1 % loss":     {simPath{rate: 100e6, queue: 1 << 20, roundTrip: 20 * ms, loss: 0.01}, 200, 0.75, 1.10},
-		"2 Mbit/s, a minute":  {simPath{rate: 2e6, queue: 50_000, roundTrip: ms / 4}, 100, 0.92, 1.09},
-		"a queue of 2 ms":     {simPath{rate: 100e6, queue: 25_000, roundTrip: ms / 4}, 100, 0.8, 1.2},
-		"a radio, 10 % loss":  {simPath{rate: 10e6, queue: 1 << 20, roundTrip: 4 * ms, loss: 0.1}, 20, 0.4, 1.25},
-		"100 kbit/s, far off": {simPath{rate: 100e3, queue: 50_000, roundTrip: 300 * ms}, 4, 0.85, 1.15},
+		"100 Mbit/s":           {simPath{rate: 100e6, queue: 1 << 20, roundTrip: ms / 4}, 100, 0.92, 1.08},
+		"20 ms, 1 % loss":      {simPath{rate: 100e6, queue: 1 << 20, roundTrip: 20 * ms, loss: 0.01}, 200, 0.75, 1.10},
+		"20 ms, a short queue": {simPath{rate: 100e6, queue: 64_000, roundTrip: 20 * ms, loss: 0.01}, 200, 0.6, 1.15},
+		"2 Mbit/s, a minute":   {simPath{rate: 2e6, queue: 50_000, roundTrip: ms / 4}, 100, 0.92, 1.09},
+		"a queue of 2 ms":      {simPath{rate: 100e6, queue: 25_000, roundTrip: ms / 4}, 100, 0.8, 1.2},
+		"a radio, 10 % loss":   {simPath{rate: 10e6, queue: 1 << 20, roundTrip: 4 * ms, loss: 0.1}, 20, 0.4, 1.25},
+		"100 kbit/s, far off":  {simPath{rate: 100e3, queue: 50_000, roundTrip: 300 * ms}, 4, 0.85, 1.15},
 	} {
 		for seed := range uint64(3) {
 			n := c.path.seeded(seed)
@@ -159,7 +160,7 @@ func TestFlowFillsALinkWithFewRepeats(t *testing.T) {
 			if share < c.share || cost > c.cost {
 				t.Errorf("%s, seed %d: %.3f of the link, %.3f times the bytes", name, seed, share, cost)
 			}
-			if c.path.queue >= 50_000 && n.overflows > 0 {
+			if float64(8*c.path.queue)/c.path.rate > 0.05 && n.overflows > 0 {
 				t.Errorf("%s, seed %d: the queue overflowed %d times", name, seed, n.overflows)
 			}
 		}

@@ -14,11 +14,14 @@ const (
 	// baseLife is the time after which the round trip without a queue is measured again.
 	baseLife = 10 * time.Second
 	// A loss of more than overflowLoss, averaged over about lossMemory pieces, is taken for a queue
-	// that overflows before it causes delay. From then on the window grows by slowGrowth for each
-	// acknowledged piece, and by one piece in each round trip.
+	// that overflows before it causes delay. From then on the window has a ceiling, which rises by
+	// slowGrowth for each acknowledged piece, and by one piece in each round trip.
 	overflowLoss = 0.1
 	lossMemory   = 64
 	slowGrowth   = 1.0 / 32
+	// A window is spread over its base round trip, in bursts for paceStep each. On a long path a whole
+	// window at once would overflow a short queue.
+	paceStep = 2 * time.Millisecond
 	// The time without an ack after which a piece is repeated: firstTimeout before the first round
 	// trip, and later at least minTimeout more than the round trip.
 	firstTimeout = 100 * time.Millisecond
@@ -34,8 +37,9 @@ type window struct {
 	baseAt     time.Time
 	smooth     time.Duration // the mean round trip (RFC 6298)
 	deviation  time.Duration
-	loss       float64 // the share of lost pieces
-	overflowed bool
+	loss       float64   // the share of lost pieces
+	ceiling    float64   // 0: no queue has overflowed
+	pacedUntil time.Time // when the sent pieces have used up their time
 }
 
 // sample is what an ack tells about the newest piece that it covers.
@@ -59,6 +63,30 @@ func (w *window) baseOutdated(now time.Time) bool {
 	return w.base != 0 && now.Sub(w.baseAt) > baseLife
 }
 
+// burstLength returns how many of the wanted pieces may leave now. A window holds at least four bursts,
+// so that the link stays busy while an ack is under way. A burst waits for room, because a short one
+// costs as many system calls and acks.
+func (w *window) burstLength(wanted, inFlight int, now time.Time) int {
+	limit := w.limit(now)
+	length := wanted
+	if wanted > min(limit-inFlight, initialWindow) {
+		bursts := max(4, int(w.base/paceStep))
+		length = min(wanted, max(limit/bursts, minWindow/2), maxBurst)
+	}
+	if inFlight+length > limit || now.Before(w.resumeAt()) {
+		return 0
+	}
+	return length
+}
+
+// sent records that pieces leave now.
+func (w *window) sent(count int, now time.Time) {
+	w.pacedUntil = later(w.pacedUntil, now).Add(w.base * time.Duration(count) / time.Duration(w.pieces))
+}
+
+// resumeAt returns when the pace allows the next burst. It may be one step early, because timers are late.
+func (w *window) resumeAt() time.Time { return w.pacedUntil.Add(-paceStep) }
+
 // timeout returns the time after which an ack is overdue.
 func (w *window) timeout() time.Duration {
 	if w.smooth == 0 {
@@ -80,11 +108,12 @@ func (w *window) acknowledged(count int, s sample, now time.Time) {
 	case s.roundTrip > allowed && target < w.pieces:
 		w.resize(max(target, w.pieces-float64(count)/2))
 	case target > w.pieces && float64(2*s.inFlight) >= w.pieces: // an unused window proves nothing
-		growth := 1.0
-		if w.overflowed {
-			growth = slowGrowth + 1/w.pieces
+		target = min(target, w.pieces+float64(count))
+		if w.ceiling > 0 && target > w.ceiling {
+			w.ceiling += (slowGrowth + 1/w.ceiling) * float64(count)
+			target = min(target, w.ceiling)
 		}
-		w.resize(min(target, w.pieces+growth*float64(count)))
+		w.resize(target)
 	}
 }
 
@@ -93,6 +122,9 @@ func (w *window) measure(s sample, now time.Time) {
 	if w.base == 0 || s.roundTrip <= w.base || (w.baseOutdated(now) && s.inFlight <= minWindow) {
 		w.base = s.roundTrip
 		w.baseAt = now
+		if latest := now.Add(w.base); w.pacedUntil.After(latest) { // the earlier base was far too long
+			w.pacedUntil = latest
+		}
 	}
 	if w.smooth == 0 {
 		w.smooth = s.roundTrip
@@ -108,8 +140,13 @@ func (w *window) lost(count int) {
 	for range count {
 		w.loss += (1 - w.loss) / lossMemory
 	}
-	w.overflowed = w.overflowed || w.loss > overflowLoss
+	before := w.pieces
 	w.resize(max(w.pieces-float64(count), w.pieces/2))
+	if count > 0 && w.loss > overflowLoss {
+		w.ceiling = w.pieces
+	} else if w.ceiling > 0 {
+		w.ceiling -= before - w.pieces
+	}
 }
 
 func (w *window) resize(pieces float64) { w.pieces = min(max(pieces, minWindow), maxWindow) }
