@@ -69,6 +69,9 @@ func (c *costBench) moveDatabase(ending string) {
 	c.standby.start()
 	c.wrap(c.standby, program(c.standby)...)
 	c.awaitReady(c.standby)
+	c.report(time.Since(booted).Seconds(), "s-rebooted-shown-ready") // it may still read, and fall behind meanwhile
+	c.awaitVersion(booted)
+	c.awaitReady(c.standby)
 	c.report(time.Since(booted).Seconds(), "s-rebooted-ready")
 	reads("after-reboot")
 	c.checkCalm()

@@ -155,7 +155,7 @@ func (p *postgresBench) cutPower() {
 	p.net.Unplug(cut.i, false)
 	cut.start()
 	p.wrap(cut, p.server(cut)...)
-	p.report(p.awaitReady(cut), "s-ready-after-cut")
+	p.report(p.awaitVersion(time.Now())+p.awaitReady(cut), "s-ready-after-cut")
 	p.checkCalm()
 
 	for _, d := range p.devices() {

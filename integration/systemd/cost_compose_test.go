@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/data/replica"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -155,7 +155,7 @@ func (c *composeBench) await(unit string, began time.Time, holder, standby *mach
 		status, err := c.machines[2].status()
 		found, _ := service.Find(status.Services, "archive")
 		switch took := time.Since(began); {
-		case steadyHolder(found, among) == holder && (standby == nil || follows(found, standby)):
+		case steadyHolder(found, among) == holder && (standby == nil || c.hasVersion(found, began)):
 			c.report(took.Seconds(), unit)
 			for _, m := range among {
 				c.run("dd", "if="+c.folder(m)+"/db", "iflag=nocache", "count=0")
@@ -170,12 +170,13 @@ func (c *composeBench) await(unit string, began time.Time, holder, standby *mach
 	}
 }
 
-// follows reports whether the holder sends its versions to m. Until then, an old holder is ready only for the data
-// of its own run.
-func follows(found api.Service, m *machine) bool {
-	return slices.ContainsFunc(found.Standbys, func(b api.Standby) bool {
-		return b.DeviceName == m.name() && b.Data != nil && b.Data.State == api.DataFollowing
-	})
+// hasVersion reports whether the only standby has a version from after this time. Until then it may be shown as
+// ready for the data that it had before.
+func (c *composeBench) hasVersion(found api.Service, after time.Time) bool {
+	agent := c.machines[2].client()
+	defer agent.Close()
+	has, err := replica.Describe(c.b.Context(), agent, found.Name, found.Standbys[0].Device)
+	return err == nil && has.Whole && has.Time.After(after)
 }
 
 // checkMove compares the program's end on the first holder with its start on m. All machines share one clock.
