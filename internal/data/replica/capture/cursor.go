@@ -3,6 +3,7 @@ package capture
 import (
 	"io"
 	"os"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
@@ -108,6 +109,9 @@ func (s *Source) resolveDoubts() {
 	for _, d := range s.doubts {
 		if e := s.get(d.path); e == nil || e.Hashes.At(d.block) != d.hash || s.damage.isHeld(d.path, d.block) {
 			continue
+		}
+		if slices.ContainsFunc(s.remains[d.path], func(r span) bool { return r.first <= d.block && d.block < r.end }) {
+			continue // it is read anyway
 		}
 		if db := s.databases[d.path]; db != nil {
 			db.doubted = extend(db.doubted, span{d.block, d.block + 1})

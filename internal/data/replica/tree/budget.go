@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// The lists of files may take one part in memoryShare of the memory. The garbage collector needs half as
-	// much again, and the rest is for the program.
+	// The lists of files may take one part in memoryShare of the memory beyond baseMemory, which edgeraft takes
+	// without any. The rest is for garbage and for the program.
 	memoryShare = 3
+	baseMemory  = 24 << 20
 	// checkEvery is the number of blocks or entries between two looks at the memory.
 	checkEvery = 4096
 )
@@ -36,11 +37,12 @@ func (b *Budget) Take(e *Entry) error {
 	if limit == 0 {
 		limit = memory.Limit()
 	}
-	if memory.Live() > limit/memoryShare {
+	share := (max(limit, baseMemory) - baseMemory) / memoryShare
+	if memory.Live() > share {
 		runtime.GC() // the figure may be old
 	}
-	if memory.Live() > limit/memoryShare {
-		return fmt.Errorf("%w, of which it may take a third of %s; leave files out with --exclude", ErrMemory, format.Size(limit))
+	if memory.Live() > share {
+		return fmt.Errorf("%w: it may take %s of %s; leave files out with --exclude", ErrMemory, format.Size(share), format.Size(limit))
 	}
 	b.unchecked = 0
 	return nil

@@ -99,7 +99,7 @@ func TestSmallFileTakesLittleMemory(t *testing.T) {
 }
 
 func TestBudgetEndsBeforeTheMemory(t *testing.T) {
-	b := Budget{Limit: uint64(liveBytes()+4<<20) * memoryShare}
+	b := Budget{Limit: uint64(liveBytes()+4<<20)*memoryShare + baseMemory}
 	var held [][]byte
 	var err error
 	for err == nil && len(held) < 100_000 {
