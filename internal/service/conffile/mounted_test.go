@@ -17,8 +17,10 @@ func TestMountTableFollowsChanges(t *testing.T) {
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, ""); err != nil {
 		testenv.Skip(t, "mount a tmpfs: %v", err)
 	}
-	if !isMounted() || !isMounted() {
-		t.Error("the new mount is missing")
+	for look := range 2 { // the second one gets the kept table
+		if !isMounted() {
+			t.Errorf("look %d misses the new mount", look+1)
+		}
 	}
 	if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
 		t.Fatal(err)
