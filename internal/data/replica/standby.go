@@ -27,6 +27,8 @@ const (
 	maintainShare = 200
 	// rereadEvery is the time after which a standby reads all files again, to find those that its card has damaged.
 	rereadEvery = 7 * 24 * time.Hour
+	// idleBytes is more than the call of an idle stream has.
+	idleBytes = 256
 	// After a failure, a standby waits for stuckPause, and for stuckShare times the duration of its last scan.
 	stuckPause = 3 * time.Second
 	stuckShare = 10
@@ -48,6 +50,7 @@ type standby struct {
 	nextMaintain time.Time
 	nextScrub    time.Time
 	settled      takeover.Version
+	routed       int64 // view.received at the last check of the route
 	askedToken   uint64
 	askedAt      time.Time
 }
@@ -124,7 +127,8 @@ func (s *standby) step(ctx context.Context, v view) error {
 
 func (s *standby) maintain(ctx context.Context, v view) error {
 	var route error
-	if v.hasOtherHolder() {
+	if v.hasOtherHolder() && v.received != s.routed { // an idle stream costs a broker little
+		s.routed = v.received
 		route = s.checkRoute(ctx, v.set.Holder)
 	}
 	var took time.Duration
@@ -246,6 +250,7 @@ func (r *Replica) serveStream(ctx context.Context, from string, message []byte) 
 	if err == nil {
 		r.update(func(v *view) {
 			v.heard = time.Now()
+			v.received += int64(len(message) / idleBytes)
 			if advanced {
 				v.stuck = nil
 			}

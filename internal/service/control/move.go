@@ -40,7 +40,7 @@ func (c Cluster) Move(ctx context.Context, s api.Service, to string) (api.Servic
 	}
 	s, err = c.Await(ctx, s.Name, func(s api.Service) (bool, error) {
 		if s.Token == from.Token {
-			return false, nil // it may be moved because it fails there
+			return false, calledOff(s, target) // and no Failure: it may be moved because it fails there
 		}
 		return s.State == api.ServiceRunning, Failure(s)
 	})
@@ -55,6 +55,14 @@ func (c Cluster) Move(ctx context.Context, s api.Service, to string) (api.Servic
 		c.Say("  Note: it may not run as before, because on %s %s.", target.DeviceName, target.Differs)
 	}
 	return s, nil
+}
+
+// calledOff returns an error if the holder goes on, because its successor has fallen behind.
+func calledOff(s api.Service, target api.Standby) error {
+	if b, ok := service.StandbyOn(s, target.Device); ok && !b.Ready && s.State == api.ServiceRunning {
+		return fmt.Errorf("%s stays on %s, because %s is no longer ready: %s", s.Name, s.DeviceName, b.DeviceName, b.Reason)
+	}
+	return nil
 }
 
 func readyStandby(s api.Service, device string) (api.Standby, error) {

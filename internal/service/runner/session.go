@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/sys/tick"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -162,7 +163,7 @@ func (s *session) handleExit(exit Exit) bool {
 func (s *session) renew(ctx context.Context, answers chan<- answer) {
 	ttl := time.Duration(s.held.TTLMS) * time.Millisecond
 	for {
-		next := time.After(ttl / lock.SteadyRenewalsPerTTL)
+		next := tick.After(ttl / lock.SteadyRenewalsPerTTL)
 		attempt, cancel := context.WithTimeout(ctx, ttl/lock.RenewalsPerTTL)
 		a := answer{asked: now()}
 		a.lock, a.err = s.Agent.RenewLock(attempt, s.Name, s.held.Token)

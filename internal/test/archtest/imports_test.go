@@ -72,7 +72,7 @@ var mayImport = map[string]row{
 	"integration/systemd":        {},                                      // tests only
 	"internal/monitor/card":      {ours: []string{"app/api"}, modules: []string{"golang.org/x/sys"}},
 	"internal/agent":             {ours: []string{"*"}, modules: []string{"github.com/coreos/go-systemd/v22", "golang.org/x/sync", "golang.org/x/sys"}},
-	"internal/service/runner":    {ours: []string{"app/api", "app/client", "app/client/held", "app/lock", "internal/service", "internal/service/vip", "internal/sys/executable", "internal/sys/proctree", "raft"}, modules: []string{"github.com/coreos/go-systemd/v22", "golang.org/x/sys"}},
+	"internal/service/runner":    {ours: []string{"app/api", "app/client", "app/client/held", "app/lock", "internal/service", "internal/service/vip", "internal/sys/executable", "internal/sys/proctree", "internal/sys/tick", "raft"}, modules: []string{"github.com/coreos/go-systemd/v22", "golang.org/x/sys"}},
 	"internal/compat/firstrelease": {ours: []string{
 		"app/backup", "app/envelope", "app/kv", "app/lock", "boltlog", "raft", "raft/wire",
 	}},
