@@ -16,6 +16,7 @@ type fakeAgent struct {
 	set       api.DataSet
 	conflicts int    // the next changes of the definition fail so often
 	broken    string // the device on which wiki fails
+	lags      bool   // the standbys fall behind during a move
 	silent    bool   // the holder does not answer
 }
 
@@ -112,7 +113,11 @@ func (a *fakeAgent) DefineService(_ context.Context, spec api.ServiceSpec) error
 }
 
 func (a *fakeAgent) MoveLock(_ context.Context, _, to string) (api.Lock, error) {
-	a.runOn(to)
+	if a.lags {
+		a.noStandbyIsReady("catching up")
+	} else {
+		a.runOn(to)
+	}
 	return api.Lock{}, nil
 }
 

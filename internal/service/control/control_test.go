@@ -92,6 +92,7 @@ func TestCommands(t *testing.T) {
 		"move to the holder":      {usual, moveTo("kitchen"), "already", "kitchen"},
 		"move to a stranger":      {usual, moveTo("garage"), "error: that device is no standby", "kitchen"},
 		"move, not ready":         {alone, moveTo("attic"), "error: attic is not ready: no image", "kitchen"},
+		"move, called off":        {func(a *fakeAgent) { a.lags = true }, moveTo("attic"), "error: wiki stays on kitchen, because attic is no longer ready", "kitchen"},
 		"move, pinned":            {pinned, moveTo("attic"), "error: wiki is pinned", "kitchen"},
 		"move, stopped":           {stopped, moveTo("attic"), "error: wiki runs on no device", ""},
 		"test":                    {usual, Cluster.Test, "ran on each standby, and is back on kitchen", "kitchen"},

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"context"
+	"syscall"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -41,5 +42,35 @@ func TestLastVersionIsSentWhileTheLeaseLasts(t *testing.T) {
 		if sent != c.sent {
 			t.Errorf("%s: sent is %t", name, sent)
 		}
+	}
+}
+
+type approachingData struct {
+	Data
+	near *bool
+}
+
+func (d approachingData) Approach(string) bool { return *d.near }
+
+type stoppable struct {
+	Process
+	signals int
+}
+
+func (p *stoppable) Signal(syscall.Signal) { p.signals++ }
+
+func TestProgramRunsUntilItsSuccessorIsNear(t *testing.T) {
+	var near bool
+	program := &stoppable{}
+	s := &session{Options: Options{Data: approachingData{near: &near}}, program: program}
+	if s.moveTo("cellar"); program.signals > 0 || s.approaching == nil {
+		t.Fatal("the program is stopped before its successor has caught up")
+	}
+	if s.moveTo(""); s.approaching != nil || s.moved {
+		t.Fatal("a move that is off goes on")
+	}
+	near = true
+	if s.moveTo("cellar"); program.signals != 1 || !s.moved {
+		t.Error("the program is not stopped")
 	}
 }

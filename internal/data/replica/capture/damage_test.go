@@ -10,6 +10,8 @@ import (
 	"slices"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
@@ -309,4 +311,21 @@ func TestSenderFindsDamage(t *testing.T) {
 		t.Fatal("the damaged block would be sent")
 	}
 	h.expect("f", 1, hashOf('g'), "0/f")
+}
+
+// A file that keeps its stored hashes is checked later, and its damage is held all the same.
+func TestDamageOfASkippedFile(t *testing.T) {
+	h := damagedHolder(t, true)
+	h.Allowance = 0
+	h.expect("f", 1, hashOf('g'))
+	defer unix.Munmap(h.mapFile(h.open("f", os.O_RDWR))) // without a write
+	h.Verify(t.Context())
+	h.expect("f", 1, hashOf('g'), "0/f")
+	h.expectSuspects()
+}
+
+func TestUncertainBaselineIsNotSkipped(t *testing.T) {
+	h := damagedHolder(t, false)
+	h.Allowance = 0
+	h.expect("f", 1, hashOf('b'))
 }

@@ -112,7 +112,7 @@ func (s *scanner) updateDatabase(p string, found *tree.Entry) (followed bool, er
 		db.unread = []span{{0, tree.Blocks(tree.MaxBytes)}}
 	} else {
 		old = good
-		db.uncertain = good.Stamp != now.Stamp || (first && !s.damage.certain)
+		db.uncertain = (good.Stamp != now.Stamp && !s.isUnwritten(p, good, now, first)) || (first && !s.damage.certain)
 		db.unchecked = db.uncertain || s.doubted[p] || (first && !s.skips(found))
 		db.reopened = db.reopened && db.unchecked
 	}

@@ -139,3 +139,18 @@ func TestNotes(t *testing.T) {
 		t.Errorf("%q remain", h.Notes())
 	}
 }
+
+func TestHopelessPauseIsNotRepeated(t *testing.T) {
+	h := newHolder(t, t.TempDir())
+	h.Subscribe()
+	h.lastAttempt = 2 * MaxPause
+	if !h.mayPause() {
+		t.Error("the first pause is not tried")
+	}
+	if h.pauseFailed = true; h.mayPause() {
+		t.Error("a pause that is too short is repeated")
+	}
+	if h.lastAttempt = MaxPause / 2; !h.mayPause() {
+		t.Error("a pause that would do is not tried")
+	}
+}

@@ -192,8 +192,9 @@ exec(sys.argv[3])
 				p := newLargePair(t, "other")
 				p.sh(`sqlite3 db 'pragma journal_mode=wal; create table t(v); insert into t select randomblob(3000) from generate_series(1, 6000)'`)
 				p.converge()
+				p.sh("chown 7 db") // as the entry point of a container does
 				stop := p.run("-c", program, p.from+"/db", start, end)
-				p.send()
+				p.cheap("the first version", p.send)
 				stop()
 				p.cheap("the last version", func() {
 					_, err := p.source.Last(t.Context())

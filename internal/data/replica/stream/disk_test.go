@@ -3,6 +3,7 @@ package stream
 import (
 	"errors"
 	"flag"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -35,6 +36,12 @@ func TestPowerCuts(t *testing.T) {
 	for n := range 12 {
 		scramble(r, p.from, 15)
 		check(t, writeAt(p.from+"/db", int64(n)*1000, noise(uint64(n), 9000)))
+		if n%3 == 1 { // a Move, and a new file at its old path
+			check(t, errors.Join(os.Mkdir(fmt.Sprint(p.from, "/old", n), 0o755), os.Rename(p.from+"/log", fmt.Sprint(p.from, "/old", n, "/log"))))
+		}
+		if n%3 < 2 {
+			check(t, writeAt(p.from+"/log", 0, noise(uint64(100+n), 20_000)))
+		}
 		p.send()
 		confirmedAt = append(confirmedAt, disk.Len())
 		versions = append(versions, describe(t, p.from))

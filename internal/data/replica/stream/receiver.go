@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -53,7 +54,7 @@ func (r *Receiver) Serve(ctx context.Context, from string, message []byte) ([]by
 		return r.serveInOrder(ctx, req, compressed)
 	case known && req.onlyOps() && req.Seq <= r.seq+uint64(r.window):
 		if req.Seq > r.seq {
-			r.early[req.Seq] = compressed
+			r.early[req.Seq] = bytes.Clone(compressed)
 		}
 		return encode(answer{}, nil)
 	case known || req.Kind != kindOffer:
