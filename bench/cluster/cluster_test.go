@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -70,12 +71,14 @@ func compareRates(t *testing.T, systems []*system, clients int) {
 	t.Helper()
 	all := make([]struct{ rates, costs, ratios []float64 }, len(systems))
 	for round := range *rounds {
-		for i, s := range systems {
-			r, cost := rate(t, s, clients)
-			x := &all[i]
-			x.rates = append(x.rates, r)
-			x.costs = append(x.costs, cost)
-			x.ratios = append(x.ratios, all[0].rates[round]/r)
+		// The order changes, because a system may still write when the next one begins.
+		for _, i := range rand.Perm(len(systems)) {
+			r, cost := rate(t, systems[i], clients)
+			all[i].rates = append(all[i].rates, r)
+			all[i].costs = append(all[i].costs, cost)
+		}
+		for i := range all {
+			all[i].ratios = append(all[i].ratios, all[0].rates[round]/all[i].rates[round])
 		}
 	}
 	for i, x := range all {
