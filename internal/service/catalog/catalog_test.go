@@ -1,7 +1,9 @@
 package catalog
 
 import (
+	"context"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -73,6 +75,35 @@ func TestRelayWakesEachServerOfATopic(t *testing.T) {
 		}
 		if synctest.Wait(); len(r.servers) > 0 {
 			t.Errorf("%d servers are left", len(r.servers))
+		}
+	})
+}
+
+// A standby may flush one batch for longer than pickUpTimeout, while the next ones wait.
+func TestCallsWaitBehindASlowOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &Relay{Self: "a"}
+		var calls sync.WaitGroup
+		defer calls.Wait()
+		send := func() {
+			calls.Go(func() {
+				if _, err := r.Call(t.Context(), "a", "wiki", "data", nil); err != nil {
+					t.Error(err)
+				}
+			})
+			synctest.Wait()
+		}
+		send()
+		send()
+		for n := range 3 {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			number, _, _, _ := r.Next(ctx, "wiki", "data")
+			cancel()
+			if n == 0 {
+				send()
+			}
+			time.Sleep(2 * pickUpTimeout)
+			r.Answer("wiki", number, nil, false)
 		}
 	})
 }

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +15,8 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// pickUpTimeout is the time after which a call fails if no wrapper has fetched it.
+// pickUpTimeout is the time after which a call fails if no wrapper has fetched it, or one before it with
+// its topic. A wrapper serves those one at a time, and may need long for one.
 const pickUpTimeout = 5 * time.Second
 
 // Relay implements app.Relay. Between agents a call is the name of the lock, a slash, the topic, a
@@ -42,6 +44,7 @@ type call struct {
 	from        raft.NodeID
 	request     []byte
 	fetched     bool
+	attended    bool // a wrapper has fetched this call, or one that it waits behind
 	results     chan result
 }
 
@@ -78,9 +81,9 @@ func (r *Relay) Receive(ctx context.Context, from raft.NodeID, encoded []byte) (
 			return nil, fmt.Errorf("%.64s does not answer on that device: %w", name, ctx.Err())
 		case <-pickUp:
 			r.mu.Lock()
-			fetched := c.fetched
+			attended := c.attended
 			r.mu.Unlock()
-			if !fetched {
+			if !attended {
 				return nil, fmt.Errorf("no supervisor of %.64s answers on that device", name)
 			}
 		}
@@ -90,6 +93,7 @@ func (r *Relay) Receive(ctx context.Context, from raft.NodeID, encoded []byte) (
 func (r *Relay) add(c *call) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	c.attended = slices.ContainsFunc(r.calls, func(other *call) bool { return other.fetched && other.name == c.name && other.topic == c.topic })
 	r.calls = append(r.calls, c)
 	for s := range r.servers {
 		if s.name == c.name && s.topic == c.topic {
@@ -141,13 +145,17 @@ func (r *Relay) register(s *server) (unregister func()) {
 func (r *Relay) fetch(name, topic string) *call {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	var oldest *call
 	for _, c := range r.calls {
 		if !c.fetched && c.name == name && c.topic == topic {
-			c.fetched = true
-			return c
+			c.attended = true
+			oldest = cmp.Or(oldest, c)
 		}
 	}
-	return nil
+	if oldest != nil {
+		oldest.fetched = true
+	}
+	return oldest
 }
 
 // Answer implements app.Relay. It drops the answer to a call that has ended.
