@@ -95,7 +95,7 @@ func (r *Replica) openStore(ctx context.Context) (err error) {
 		r.closeStore(err)
 		return err
 	}
-	r.receiver = &stream.Receiver{Store: r.store, Accept: r.accept, Wear: &r.wear}
+	r.receiver = &stream.Receiver{Store: r.store, Accept: r.accept, Unpaced: r.overBroker, Wear: &r.wear}
 	return nil
 }
 

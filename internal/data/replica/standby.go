@@ -197,16 +197,17 @@ func (s *standby) scrub(ctx context.Context, v view) error {
 
 // checkRoute keeps gigabytes away from a broker that may charge for them.
 func (r *Replica) checkRoute(ctx context.Context, holder string) error {
-	if r.OverMQTT() {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	members, _ := r.Agent.Members(ctx) // without the agent no stream arrives
-	if slices.ContainsFunc(members.Members, func(m api.Member) bool { return m.ID == holder && m.Transport == "mqtt" }) {
+	if !r.OverMQTT() && r.overBroker(ctx, holder) {
 		return errMQTT
 	}
 	return nil
+}
+
+func (r *Replica) overBroker(ctx context.Context, holder string) bool {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	members, _ := r.Agent.Members(ctx) // without the agent no stream arrives
+	return slices.ContainsFunc(members.Members, func(m api.Member) bool { return m.ID == holder && m.Transport == "mqtt" })
 }
 
 // accept admits only the stream of the present holder.

@@ -23,7 +23,9 @@ type Receiver struct {
 	Store *store.Store
 	// Accept returns an error unless the device may send this stream.
 	Accept func(ctx context.Context, from string, o Offer) error
-	Wear   *Wear
+	// Unpaced, if not nil, reports whether nothing paces the link to a device. It then gets a window of one call.
+	Unpaced func(ctx context.Context, from string) bool
+	Wear    *Wear
 
 	safe        takeover.Version
 	from        string
@@ -115,11 +117,14 @@ func (r *Receiver) begin(ctx context.Context, from string, req request) (answer,
 	if err := r.Store.Begin(ctx, o.Used, takeover.Diverged(r.Store.Copy(), o.ID, o.Run.Token, o.Base)); err != nil {
 		return answer{}, StoreError{err}
 	}
-	*r = Receiver{Store: r.Store, Accept: r.Accept, Wear: r.Wear, from: from, offer: o, stream: req.Stream, index: r.Store.Index()}
+	*r = Receiver{Store: r.Store, Accept: r.Accept, Unpaced: r.Unpaced, Wear: r.Wear, from: from, offer: o, stream: req.Stream, index: r.Store.Index()}
 	if r.index == nil {
 		return answer{}, errNoStream
 	}
 	r.window = min(max(req.Window, 0), MaxWindow)
+	if r.Unpaced != nil && r.Unpaced(ctx, from) {
+		r.window = min(r.window, 1)
+	}
 	r.early = map[uint64][]byte{}
 	return answer{Sums: r.index.Sums(), Window: r.window}, nil
 }
