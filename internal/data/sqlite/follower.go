@@ -59,6 +59,7 @@ type Follower struct {
 	frozen     stamp // of the database, since then
 	noReset    int   // the other read lock that is held, or 0
 	head       header
+	headStamp  stamp             // of the database, at head
 	pageSize   int64             // 0 before the first frame
 	inherited  uint32            // frames that the WAL had before the Follower came
 	frames     map[uint32]uint32 // the newest frame of each page that the database file may lack
@@ -200,6 +201,9 @@ func (f *Follower) lockBoth() (header, bool) {
 }
 
 func (f *Follower) advance(h header, mayBeReset bool) error {
+	if f.isOverwritten(h) {
+		return f.fail(ErrClosed)
+	}
 	first := f.head.frames
 	if h.salt != f.head.salt || h.frames < first {
 		if !mayBeReset {
@@ -222,7 +226,13 @@ func (f *Follower) advance(h header, mayBeReset bool) error {
 		return f.fail(ErrClosed)
 	}
 	f.head = h
+	f.headStamp = f.frozen
 	return nil
+}
+
+// isOverwritten reports whether the database file has changed without a checkpoint, as by cp.
+func (f *Follower) isOverwritten(h header) bool {
+	return f.headStamp.exists && stampOf(f.db) != f.headStamp && h.salt == f.head.salt && h.backfilled == f.head.backfilled
 }
 
 // unpin releases the lock that hinders the program's next step.

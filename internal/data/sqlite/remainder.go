@@ -19,13 +19,13 @@ const checkpointsOffset = 12
 func (f *Follower) Closing() bool { return lockOfOthers(f.db, sharedLock) == unix.F_WRLCK }
 
 // Remainder ends the Follower. It returns the pages in which the database file may now differ from the last
-// Snapshot, in order. ok is false if the Follower may have missed a frame.
+// Snapshot, in order. ok is false if the Follower may have missed a frame, or another write.
 func (f *Follower) Remainder() (pages []uint32, pageSize int64, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	_ = f.fail(ErrClosed)
 	h, ok := f.header()
-	if !ok || h.salt != f.head.salt || h.frames < f.head.frames {
+	if !ok || h.salt != f.head.salt || h.frames < f.head.frames || f.isOverwritten(h) {
 		return nil, 0, false
 	}
 	if h.frames == 0 {
@@ -55,5 +55,6 @@ func (f *Follower) lastLook() {
 	if first := f.head.frames == 0 && h.frames > 0 && err == nil && resets == [4]byte{}; next || first {
 		f.head.salt = h.salt
 		f.head.frames = 0
+		f.head.backfilled = 0
 	}
 }

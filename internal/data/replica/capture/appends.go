@@ -10,7 +10,7 @@ import (
 
 // Linux does not tell which part of a file was written. But each writer either still has the file open, and
 // then /proc shows how, or has closed it, and then inotify says so. So a file has only grown if nobody has
-// closed it, and all who have it open use O_APPEND.
+// closed it, and all who have it open can only append.
 
 const (
 	// minAppendBytes is the size from which a look at all processes is cheaper than a read.
@@ -56,7 +56,7 @@ func (s *scanner) wasAppendedTo(p string, file *os.File, found *tree.Entry) bool
 		s.appends.writers = writersOfLargeFiles(minAppendBytes)
 	}
 	u := s.appends.writers[found.Stamp.Inode]
-	if u == 0 || (u|s.mapped.uses[found.Stamp.Inode])&(useInPlace|useDirect) != 0 {
+	if u == 0 || (u|s.mapped.uses[found.Stamp.Inode])&(useInPlace|useMappable|useDirect) != 0 {
 		return false
 	}
 	var block tree.Block

@@ -38,7 +38,8 @@ type database struct {
 	uncertain bool // a difference from those hashes may be a write
 	doubted   []span
 
-	untraced bool      // events were lost since the last snapshot
+	events   uint32    // of the database file since the last snapshot; IN_CLOSE_WRITE only after IN_MODIFY
+	untraced bool      // it may have been written without SQLite since then
 	closing  time.Time // since when the Follower has ended
 }
 
@@ -67,8 +68,12 @@ func (s *scanner) databaseEvent(p string, mask uint32) bool {
 		}
 		return false
 	case mask&nameEvents != 0:
+		// The last checkpoint would hide the write of one who has closed the file just before.
+		s.databases[db].untraced = s.databases[db].untraced || s.databases[db].events&unix.IN_CLOSE_WRITE != 0
 		s.unfollow(db)
 		return false
+	case db == p && (mask&unix.IN_MODIFY != 0 || s.databases[db].events != 0):
+		s.databases[db].events |= mask & (unix.IN_MODIFY | unix.IN_CLOSE_WRITE)
 	}
 	return db != p || mask&unix.IN_ATTRIB == 0
 }
@@ -236,6 +241,7 @@ func (s *scanner) readSnapshot(ctx context.Context, p string, snapshot sqlite.Sn
 		doubted, err = s.readDoubted(ctx, p, snapshot)
 	}
 	if err = cmp.Or(snapshot.Release(), err); err == nil {
+		s.databases[p].events = 0
 		s.databases[p].untraced = false
 		s.examineDatabase(p, doubted)
 	}

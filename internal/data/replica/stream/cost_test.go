@@ -120,6 +120,15 @@ func TestOnlyTheTailOfALogIsRead(t *testing.T) {
 			_, err := open(p, 0).WriteAt([]byte("edit"), 9)
 			return err
 		},
+		"mapping": func(p *pair, _ *os.File) error {
+			file, err := os.OpenFile(p.from+"/log", os.O_RDWR|os.O_APPEND, 0)
+			check(p, err)
+			p.Cleanup(func() { _ = file.Close() })
+			memory, err := unix.Mmap(int(file.Fd()), 0, tree.BlockSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+			check(p, err)
+			memory[0]++
+			return unix.Munmap(memory)
+		},
 		"truncation": func(_ *pair, log *os.File) error {
 			err := log.Truncate(largeFile / 2)
 			_, written := log.Write(noise(2, largeFile/2+100))
@@ -217,6 +226,41 @@ func TestWriteAfterTheCloseOfADatabaseIsFound(t *testing.T) {
 	stop()
 	p.sh(`sqlite3 db 'insert into u values(2)'`)
 	p.converge()
+}
+
+// A person copies a backup over the open database, and then moves the service.
+func TestOverwrittenDatabaseFollows(t *testing.T) {
+	const program = `
+import os, sqlite3, sys
+db = sqlite3.connect(sys.argv[1], isolation_level=None)
+db.executescript(sys.argv[2])
+print("ready", flush=True)
+sys.stdin.read()
+exec(sys.argv[3])
+`
+	for _, start := range []string{"select * from t", "update t set v = 'first'"} {
+		for _, end := range []string{"db.close()", "os._exit(0)"} {
+			for versions := range 2 {
+				t.Run(fmt.Sprint(start[:6], "/", end, "/", versions), func(t *testing.T) {
+					p := newPair(t, t.TempDir())
+					p.sh(`sqlite3 db 'pragma journal_mode=wal; create table t(v); create table u(v); insert into t values(1)'`)
+					p.sh(`cp db backup && sqlite3 backup 'insert into u values(2)'`)
+					p.connect()
+					stop := p.run("-c", program, p.from+"/db", start, end)
+					p.send()
+					p.sh("cp backup db")
+					for range versions {
+						_, err := p.round()
+						check(t, err)
+					}
+					stop()
+					_, err := p.source.Last(t.Context())
+					check(t, err)
+					p.converge()
+				})
+			}
+		}
+	}
 }
 
 func TestNewHolderReadsNothingForItsFirstVersion(t *testing.T) {

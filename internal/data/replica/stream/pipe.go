@@ -9,12 +9,14 @@ import (
 )
 
 // The size of batches halves after a call that took slowCall, and otherwise grows. So a whole window passes
-// within about that time, whether the link or the receiver's card sets the pace.
+// within about that time, whether the link or the receiver's card sets the pace. Without a window nothing
+// paces the link, and a call is sent again after little more than slowLoneCall.
 const (
-	minBatch   = 8 << 10
-	firstBatch = 32 << 10
-	maxBatch   = 176 << 10 // with the largest Put it stays below api.MaxRelayBytes
-	slowCall   = 450 * time.Millisecond
+	minBatch     = 8 << 10
+	firstBatch   = 32 << 10
+	maxBatch     = 176 << 10 // with the largest Put it stays below api.MaxRelayBytes
+	slowCall     = 3 * time.Second
+	slowLoneCall = 450 * time.Millisecond
 )
 
 // Compression takes one part in compressShare of the time at most, beyond a first compressBurst. So all is
@@ -85,7 +87,7 @@ func (s *Sender) await(left int) error {
 		s.spare = r.message
 		s.Progress(s.missing, s.Offer.Used)
 		switch {
-		case r.took < slowCall:
+		case r.took < slowLoneCall || (r.took < slowCall && s.granted > 1):
 			s.batchLimit = min(s.batchLimit+tree.BlockSize, maxBatch)
 		case r.seq > s.halvedAt:
 			s.batchLimit = max(s.batchLimit/2, minBatch)
