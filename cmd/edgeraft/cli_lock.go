@@ -185,6 +185,9 @@ var locksMoveCommand = command{
 					return
 				}
 				inv.say("%s goes to %s as soon as its program has ended.", l.Name, format.Printable(to.Name))
+				if set, err := agent.Data(ctx, l.Name, ""); err == nil && set.ID != "" {
+					inv.say("It runs on until %s has caught up with its data, and stays if that fails; see: edgeraft service status %s", format.Printable(to.Name), l.Name)
+				}
 			})
 		})
 	}),

@@ -27,8 +27,8 @@ type standing struct {
 // near reports whether waiting would not shorten the downtime. A successor that falls too far behind leaves the
 // current set, which ends the move. maxLoss bounds the wait for one that neither does that nor catches up.
 func (s standing) near(maxLoss time.Duration) bool {
-	caughtUp := s.settled && s.lag <= min(s.waited, nearLag)
-	return caughtUp || !s.reachable || !s.captured || s.waited >= 2*maxLoss
+	caughtUp := s.lag <= min(s.waited, nearLag) && (s.settled || !s.reachable)
+	return caughtUp || !s.captured || s.waited >= 2*maxLoss
 }
 
 // Approach reports whether the program may stop for a move to a device. Until then it has that device catch up.
@@ -43,7 +43,7 @@ func (t *tenure) standingOf(device string) standing {
 	now := time.Now()
 	f := t.feeds[feedID{device: device}]
 	if f == nil {
-		return standing{}
+		f = &feed{ended: true}
 	}
 	if a := t.approach; a.device != device || now.Sub(a.asked) > askedAgain {
 		t.approach = approach{device: device, began: now}
@@ -53,9 +53,9 @@ func (t *tenure) standingOf(device string) standing {
 		signal(t.hurry)
 	}
 	t.approach.asked = now
-	lag, confirmed := t.tracker.Behind(device, now)
+	lag, _ := t.tracker.Behind(device, now) // without a version it is endless
 	return standing{
-		waited: now.Sub(t.approach.began), lag: lag, settled: f.settled && confirmed,
+		waited: now.Sub(t.approach.began), lag: lag, settled: f.settled,
 		reachable: !f.ended && now.Sub(f.heard) < silentFor,
 		captured:  t.trouble == nil || now.Sub(t.captured) < silentFor,
 	}

@@ -232,7 +232,7 @@ func (f *Follower) advance(h header, mayBeReset bool) error {
 
 // isOverwritten reports whether the database file has changed without a checkpoint, as by cp.
 func (f *Follower) isOverwritten(h header) bool {
-	return f.headStamp.exists && stampOf(f.db) != f.headStamp && h.salt == f.head.salt && h.backfilled == f.head.backfilled
+	return f.headStamp.exists && stampOf(f.db) != f.headStamp && h.salt == f.head.salt && h.backfilled <= f.head.backfilled
 }
 
 // unpin releases the lock that hinders the program's next step.

@@ -76,6 +76,9 @@ func (s *session) checkData() {
 
 // moveTo stops the program as soon as its successor lacks little. A successor of "" ends the wait.
 func (s *session) moveTo(successor string) {
+	if s.successor != "" && successor == "" && !s.stopping {
+		s.Log("the move is off, and the program runs on: the other device has not caught up with its data")
+	}
 	s.successor = successor
 	s.approaching = nil
 	switch {

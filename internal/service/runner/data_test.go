@@ -62,12 +62,13 @@ func (p *stoppable) Signal(syscall.Signal) { p.signals++ }
 func TestProgramRunsUntilItsSuccessorIsNear(t *testing.T) {
 	var near bool
 	program := &stoppable{}
-	s := &session{Options: Options{Data: approachingData{near: &near}}, program: program}
+	var logged bool
+	s := &session{Options: Options{Data: approachingData{near: &near}, Log: func(string, ...any) { logged = true }}, program: program}
 	if s.moveTo("cellar"); program.signals > 0 || s.approaching == nil {
 		t.Fatal("the program is stopped before its successor has caught up")
 	}
-	if s.moveTo(""); s.approaching != nil || s.moved {
-		t.Fatal("a move that is off goes on")
+	if s.moveTo(""); s.approaching != nil || s.moved || !logged {
+		t.Fatal("a move that is off goes on, or ends without a word")
 	}
 	near = true
 	if s.moveTo("cellar"); program.signals != 1 || !s.moved {
