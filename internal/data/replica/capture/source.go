@@ -37,7 +37,7 @@ const (
 	// defaultAllowance is read from a card within half a second.
 	defaultAllowance = 8 << 20
 	// flushBytes is what ext4 writes to its journal for one flush, and flushFileBytes the least for each file.
-	flushBytes     = 4 * tree.BlockSize
+	flushBytes     = 3 * tree.BlockSize
 	flushFileBytes = tree.BlockSize
 )
 
