@@ -72,6 +72,8 @@ func BenchmarkCostOutgrow(b *testing.B) {
 		if survives {
 			c.report(float64(c.holder.wrapper.PeakMemory())/(1<<20), "peak-MiB")
 			c.checkCalm()
+		} else if c.release == "" {
+			c.Error("the wrapper was killed")
 		}
 	})
 }

@@ -46,7 +46,11 @@ type Process struct {
 func (n *Network) Start(i int, c Command) *Process {
 	n.t.Helper()
 	// The command ip replaces itself by the program, so the program receives the signals.
-	c.Args = append([]string{"ip", "netns", "exec", n.Namespace(i)}, c.Args...)
+	enter := []string{"ip", "netns", "exec", n.Namespace(i)}
+	if c.Memory != nil { // ip mounts another /sys, which would hide the limit from the program
+		enter = []string{"nsenter", "--net=/run/netns/" + n.Namespace(i)}
+	}
+	c.Args = append(enter, c.Args...)
 	return Start(n.t, c)
 }
 
