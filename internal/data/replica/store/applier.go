@@ -174,7 +174,7 @@ func (a *applier) openFile(op tree.Op) error {
 	if err != nil {
 		return err
 	}
-	if a.file, err = root.OpenFile(name, os.O_WRONLY|os.O_CREATE|syscall.O_NONBLOCK, 0o600); err != nil {
+	if a.file, err = root.OpenFile(name, os.O_WRONLY|os.O_CREATE|syscall.O_NONBLOCK|syscall.O_LARGEFILE, 0o600); err != nil {
 		return err
 	}
 	a.put = op
@@ -208,7 +208,7 @@ func copyFile(folders *tree.Folders, p string, root *os.Root, name string) error
 		return err
 	}
 	defer from.Close()
-	to, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	to, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL|syscall.O_LARGEFILE, 0o600)
 	if err != nil {
 		return err
 	}

@@ -133,9 +133,10 @@ func IsGone(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is
 // Read opens a file for reading. It does not wait if a pipe has taken its place.
 func (f *Folders) Read(p string) (*os.File, error) {
 	root, name := f.Locate(p)
-	file, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOATIME, 0)
+	// os.Root does not add O_LARGEFILE, without which a 32-bit system refuses a file of 2 GiB.
+	file, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_LARGEFILE|syscall.O_NOATIME, 0)
 	if errors.Is(err, syscall.EPERM) { // only the owner may spare the card the access time
-		file, err = root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+		file, err = root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_LARGEFILE, 0)
 	}
 	return file, f.Explain(p, err)
 }
