@@ -357,15 +357,16 @@ func TestCallsUnderWayMayArriveInAnyOrder(t *testing.T) {
 		_, _ = decodeHead(message, &req)
 		mu.Lock()
 		defer mu.Unlock()
-		if req.onlyOps() && held == nil && req.Seq%5 == 0 && req.Seq < 30 {
+		// A call that has been overtaken already must not wait: the window may be full.
+		if req.onlyOps() && held == nil && len(p.receiver.early) == 0 && req.Seq%5 == 0 && req.Seq < 30 {
 			wait := make(chan struct{})
 			held = wait
 			mu.Unlock()
 			<-wait
 			mu.Lock()
-			overtaken++
 		}
 		answer, err := call(ctx, message)
+		overtaken += len(p.receiver.early)
 		if held != nil && len(p.receiver.early) > 0 {
 			close(held)
 			held = nil
