@@ -107,6 +107,7 @@ type view struct {
 	stuck       error // why the standby does not follow
 	stuckAt     time.Time
 	heard       time.Time // when the last call of a stream was answered
+	session     uint64    // of the last request for a stream
 	received    int64     // grows with each call of a stream that carries data
 	wear        stream.Wear
 	busiest     string

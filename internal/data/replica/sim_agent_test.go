@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/data/replica"
 )
 
 const (
@@ -22,9 +23,10 @@ const (
 // agent implements replica.Agent from one boot of a device to its power cut.
 type agent struct {
 	*device
-	power  context.Context
-	cut    context.CancelFunc
-	topics map[string]chan relayed
+	power   context.Context
+	cut     context.CancelFunc
+	topics  map[string]chan relayed
+	replica *replica.Replica
 	// fuse is the number of events until blown is closed. An event is a request or an answer that arrives.
 	fuse  int
 	blown chan struct{}

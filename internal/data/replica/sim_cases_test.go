@@ -364,3 +364,25 @@ func TestChosenFilesStayAsTheyAre(t *testing.T) {
 		w.expectEverywhere(chosen)
 	})
 }
+
+// With the default --max-loss, the calls of an idle stream are far apart.
+func TestStopWaitsForSlowCard(t *testing.T) {
+	for stalledBefore := time.Duration(0); stalledBefore < 20*time.Second; stalledBefore += 3 * time.Second {
+		t.Run(stalledBefore.String(), func(t *testing.T) {
+			scene(t, setup{devices: 2, allowedLoss: time.Minute}, ledger, func(w *world, a, b *device) {
+				var resume func()
+				w.yield(func() { resume = b.agent.replica.StallCard() })
+				time.AfterFunc(stalledBefore+25*time.Second, resume)
+				w.sleep(stalledBefore)
+				w.write("ledger", 0, 100)
+				w.stopService()
+				a.cutPower()
+				if !b.current() {
+					w.fail("the holder has dropped a standby that was alive")
+				}
+				w.startService()
+				w.awaitRun(b)
+			})
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package replica_test
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
@@ -99,11 +100,12 @@ func (d *device) boot() {
 		Config: store.Config{Layout: tree.Layout{Dirs: []string{d.folder}}, Dir: d.private, JournalBytes: w.journalBytes, Reserve: reserve},
 		Agent:  a, Name: lockName, Program: noProcesses{}, Former: noFormer{},
 		Allowance: int64(w.seed % 2), // one byte makes small files take the shortcuts of large ones
-		MaxLoss:   func() time.Duration { return maxLoss },
+		MaxLoss:   func() time.Duration { return cmp.Or(w.allowedLoss, maxLoss) },
 		OverMQTT:  func() bool { return false },
 		Report:    func(report api.DataReport) { a.powered(func() { d.takeReport(report) }) },
 		Log:       func(format string, args ...any) { a.powered(func() { w.note(d.name+": log: "+format, args...) }) },
 	})
+	a.replica = r
 	go func() {
 		defer close(ended)
 		r.Start()

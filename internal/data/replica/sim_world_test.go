@@ -32,6 +32,7 @@ const (
 
 // setup is what differs between worlds before the first step.
 type setup struct {
+	allowedLoss  time.Duration // in place of maxLoss
 	seed         uint64
 	devices      int
 	journalBytes int64  // 0 stands for the product's default

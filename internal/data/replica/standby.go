@@ -17,7 +17,8 @@ import (
 
 const (
 	// heartbeat is the pause after a call with a version. The further calls of an idle stream take one part in
-	// beatShare of the allowed loss, up to slowHeartbeat. After two of those, the standby asks again.
+	// beatShare of the allowed loss, up to slowHeartbeat. If one is a heartbeat late, the standby asks again.
+	// Both together must be shorter than silentFor.
 	heartbeat     = 2 * time.Second
 	slowHeartbeat = 6 * time.Second
 	beatShare     = 10
@@ -70,6 +71,9 @@ func (c Config) idleBeat() time.Duration {
 	return min(max(c.MaxLoss()/beatShare, heartbeat), slowHeartbeat).Truncate(time.Second)
 }
 
+// askAfter returns the time without a call after which a standby asks for a stream again.
+func (c Config) askAfter() time.Duration { return c.idleBeat() + heartbeat }
+
 // restAfter returns the time for which nothing is due, unless the view changes.
 func (s *standby) restAfter(v view) time.Duration {
 	switch {
@@ -78,7 +82,7 @@ func (s *standby) restAfter(v view) time.Duration {
 	case v.scrubbing && time.Now().Before(s.nextScrub):
 		return min(time.Until(s.nextScrub), retryPause)
 	case !v.scrubbing && v.stuck == nil && time.Since(v.heard) < s.idleBeat():
-		return min(2*s.idleBeat()-time.Since(v.heard), max(time.Until(s.nextMaintain), retryPause))
+		return min(s.askAfter()-time.Since(v.heard), max(time.Until(s.nextMaintain), retryPause))
 	}
 	return retryPause
 }
@@ -101,7 +105,6 @@ func (s *standby) step(ctx context.Context, v view) error {
 	switch {
 	case time.Since(v.stuckAt) < stuckPause+stuckShare*s.scanTook:
 		return nil
-		// During a long checkpoint, only the requests for a stream tell the holder that this device lives.
 	case v.broken != nil || (time.Now().After(s.nextMaintain) && !s.serving.Load()):
 		return s.maintain(ctx, v)
 	case v.set != nil && v.set.Holder == "" && s.settled != v.copy.Version:
@@ -112,17 +115,41 @@ func (s *standby) step(ctx context.Context, v view) error {
 		return s.weigh(ctx, v)
 	case !v.scanned || s.scannedID != v.set.ID || time.Since(s.scannedAt) >= rereadEvery:
 		return s.scan(ctx, v.set.ID)
-	case s.askedToken == v.set.Token && (time.Since(v.heard) < 2*s.idleBeat() || time.Since(s.askedAt) < retryPause):
+	case s.askedToken == v.set.Token && (time.Since(v.heard) < s.askAfter() || time.Since(s.askedAt) < retryPause):
 		return s.scrub(ctx, v)
 	}
 	s.askedToken = v.set.Token
 	s.askedAt = time.Now()
-	s.update(func(v *view) { v.heard = time.Time{} })
+	s.update(func(v *view) {
+		v.heard = time.Time{}
+		v.session = s.session
+	})
+	s.askForStream(ctx, v.set.Holder)
+	return nil
+}
+
+// askForStream has no effect on a stream that goes on, but it tells the holder that this device lives.
+func (r *Replica) askForStream(ctx context.Context, holder string) {
 	ctx, cancel := context.WithTimeout(ctx, heartbeat)
 	defer cancel()
+	v, _ := r.look()
 	// After an error the standby asks again. The status shows a holder that does not answer.
-	_, _ = call[struct{}](ctx, s.Agent, s.Name, topicFollow, v.set.Holder, following{Session: s.session, Copy: v.copy})
-	return nil
+	_, _ = call[struct{}](ctx, r.Agent, r.Name, topicFollow, holder, following{Session: v.session, Copy: v.copy})
+}
+
+// showLife keeps the holder waiting for a call that waits for the card. A holder that stops would otherwise
+// leave this device without the last version, and the service would run nowhere.
+func (r *Replica) showLife(ctx context.Context, holder string) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	slow := time.AfterFunc(heartbeat, func() {
+		for ; ctx.Err() == nil; pause(ctx, heartbeat, nil) {
+			r.askForStream(ctx, holder)
+		}
+	})
+	return func() {
+		slow.Stop()
+		cancel()
+	}
 }
 
 func (s *standby) maintain(ctx context.Context, v view) error {
@@ -235,6 +262,7 @@ func (r *Replica) accept(ctx context.Context, from string, o stream.Offer) error
 func (r *Replica) serveStream(ctx context.Context, from string, message []byte) (answer []byte, err error) {
 	r.serving.Store(true)
 	defer r.serving.Store(false)
+	defer r.showLife(ctx, from)()
 	var advanced bool
 	failure := r.share(ctx, func(ctx context.Context, s *store.Store) error {
 		before := s.Copy()
