@@ -386,3 +386,21 @@ func TestStopWaitsForSlowCard(t *testing.T) {
 		})
 	}
 }
+
+// Without its journal and its hashes, a standby cannot vouch for the state that the repair saves.
+func TestDamageEverywhereIsNoRestorePoint(t *testing.T) {
+	scene(t, setup{devices: 2}, ledger, func(w *world, _, b *device) {
+		w.edit("remove", "notes", os.Remove)
+		w.sleep(3 * time.Second)
+		w.flipData(b, "notes", 100)
+		w.flip(b, filepath.Join(b.private, "hashes"), 50, 1)
+		w.flip(b, filepath.Join(b.private, "journal"), 20, 1)
+		w.move(b)
+		w.expectWarning(b, api.WarningDataDamaged)
+		w.sleep(time.Minute)
+		w.settle()
+		if len(w.look()) == 0 {
+			w.fail("no state was saved")
+		}
+	})
+}

@@ -208,7 +208,8 @@ func (s *Store) hashesFit() bool {
 
 // hashesDamaged reports whether the file of hashes lacks a version that it has had.
 func (s *Store) hashesDamaged() bool {
-	if (s.state.Phase != following && s.state.Phase != handedOver) || s.state.Replaying > 0 || s.hashesFit() {
+	hashed := s.state.Phase == following || s.state.Phase == handedOver || s.awaitsRepair()
+	if !hashed || s.state.Replaying > 0 || s.hashesFit() {
 		return false
 	}
 	info, err := os.Stat(s.path(hashesName))

@@ -136,7 +136,7 @@ func (s *Store) openPrivate() (err error) {
 	if errors.Is(err, errDamaged) || (err == nil && s.state.Replaying > s.journal.committed) {
 		return s.loseJournal()
 	}
-	if unverifiable && s.Behind() {
+	if unverifiable && (s.Behind() || s.awaitsRepair()) {
 		s.state.Reason = Damaged // nothing can vouch for the blocks that the replay saves
 	}
 	return err
@@ -305,4 +305,9 @@ func (s *Store) loseJournal() error {
 	s.Unscan()
 	s.state.enter(foreign)
 	return s.emptyJournal()
+}
+
+// awaitsRepair reports whether foreign folders have stored hashes, as after loseJournal.
+func (s *Store) awaitsRepair() bool {
+	return s.state.Phase == foreign && s.state.ID != "" && s.state.Sums.Content != tree.Unknown && !s.state.stays()
 }
