@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
 )
 
@@ -83,6 +84,9 @@ func (w *world) choose(what string, d *device, want wish, run func(context.Conte
 // use types `data use`.
 func (w *world) use(d *device, force bool, want wish, meanwhile func()) error {
 	w.t.Helper()
+	if d.runs() && d.warns(api.WarningDataDamaged) && len(w.set("").Current) == 1 {
+		w.judge.excuse(w.judge.last.state) // the warning says that this accepts the files as they are
+	}
 	return w.choose(fmt.Sprintf("use %s, force %v", d, force), d, want, func(ctx context.Context, a *agent) error {
 		return replica.Choose(ctx, a, lockName, d.id, replica.Choice{Force: force})
 	}, meanwhile)

@@ -22,6 +22,7 @@ const stepsPerSeed = 20
 //
 //  1. Damage never spreads, and a warning names the card.
 //  2. A saved state has existed, can be restored, and ends only for a reason. A failed restore changes nothing.
+//     An export names each file that it lacks.
 //  3. A standby that is shown as ready can take over.
 //  4. A failover loses no more than the bound, and a planned move nothing.
 //

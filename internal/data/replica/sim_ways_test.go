@@ -46,6 +46,16 @@ func (y *way) String() string {
 // whole reports whether the way leads to a state of all files.
 func (y *way) whole() bool { return y.state != nil && !y.Partial && y.Lacks == "" }
 
+// without returns the state of the way without the files that an export has named as left out.
+func (y *way) without(lacking []string) *state {
+	rest := newState()
+	rest.entries = maps.Clone(y.state.entries)
+	for _, abs := range lacking {
+		delete(rest.entries, strings.TrimPrefix(abs, y.device.folder+"/"))
+	}
+	return rest.seal()
+}
+
 // look types `data list`, exports what is new in it, and checks what is gone.
 func (w *world) look() []*way {
 	w.ways.listed = nil
@@ -99,11 +109,15 @@ func (w *world) examine(y *way) {
 	}, nil)
 	if err == nil && len(lacking) > 0 && y.Lacks == "" {
 		err = fmt.Errorf("the archive lacks %q", lacking)
+		if !y.device.tightSince.IsZero() && w.warnsSince(y.device, api.WarningDataHistory, y.device.tightSince) {
+			w.note("%v has lost blocks since its listing: %v", y, err)
+			return
+		}
 	}
 	if err != nil {
 		w.note("%v cannot be exported: %v", y, err)
 		y.missed = strings.Contains(err.Error(), store.ErrNoPoint.Error())
-		if !y.missed && !w.admitsDamage(y.device) {
+		if !y.missed && !w.admitsDamage(y.device) && !w.admitsFullCard(y.device) {
 			w.fail("rule 2: %v is listed, but cannot be exported: %v", y, err)
 		}
 		return
@@ -112,7 +126,7 @@ func (w *world) examine(y *way) {
 	w.must(err)
 	if y.state == nil {
 		w.note("%v has %s", y, s.key)
-	} else if wrong := exactly(y.state)(s); wrong != "" {
+	} else if wrong := exactly(y.without(lacking))(s); wrong != "" {
 		w.fail("rule 2: %v has changed: %s", y, wrong)
 	}
 	y.state = s
@@ -131,6 +145,11 @@ func (w *world) hindered(d *device) bool { return d.tight || w.admitsDamage(d) }
 
 func (w *world) admitsDamage(d *device) bool {
 	return d.flipped && w.warnsSince(d, api.WarningDataDamaged, w.began)
+}
+
+// admitsFullCard reports whether a device says that it cannot work for lack of room.
+func (w *world) admitsFullCard(d *device) bool {
+	return d.tight && w.within(noticeWithin, func() bool { return d.warns(api.WarningDataStuck) })
 }
 
 // judgeEnd checks the reason why a saved state is no longer listed.
