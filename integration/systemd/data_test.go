@@ -147,8 +147,9 @@ func TestDataOfRealServices(t *testing.T) {
 		two.says("redis-cli set beat moved && " + psql + "'insert into beats values(-7)'")
 		for _, name := range names {
 			s.holder(name, two, one)
-			t.Log(voter.says("edgeraft service move " + name + " device-1"))
 		}
+		t.Log(voter.says("edgeraft service move postgresql device-1 && edgeraft service move ha device-1"))
+		voter.says("edgeraft drain device-2 && edgeraft undrain device-2", "redis-server runs on device-1", "nodered runs on device-1")
 		serves(one)
 		one.says("redis-cli get beat; "+psql+"'select min(at) from beats'", "moved\n-7")
 	})
@@ -159,6 +160,7 @@ func TestDataOfRealServices(t *testing.T) {
 		one.says("edgeraft service unpin redis-server")
 		s.holder("redis-server", one, two)
 		one.says("redis-cli set beat stopped && systemctl stop edgeraft-service@redis-server")
+		s.holder("redis-server", two)
 		two.soon("redis-cli get beat", "stopped")
 		two.says("edgeraft service add redis-server --data=", "runs here")
 	})

@@ -32,9 +32,34 @@ func (s standing) near(maxLoss time.Duration) bool {
 }
 
 // Approach reports whether the program may stop for a move to a device. Until then it has that device catch up.
+// "" stands for any current standby.
 func (r *Replica) Approach(device string) (near bool) {
 	v, _ := r.look()
-	return v.tenure == nil || v.tenure.standingOf(device).near(r.MaxLoss())
+	if v.tenure != nil && device == "" {
+		device = v.tenure.likelySuccessor()
+	}
+	return v.tenure == nil || device == "" || v.tenure.standingOf(device).near(r.MaxLoss())
+}
+
+// likelySuccessor returns the current standby that catches up already, or else the one that lacks least. It
+// returns "" if none is current.
+func (t *tenure) likelySuccessor() (successor string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := time.Now()
+	var least time.Duration
+	for _, device := range t.set.Current {
+		lag, confirmed := t.tracker.Behind(device, now)
+		switch {
+		case !confirmed: // such as this device
+		case device == t.approach.device && now.Sub(t.approach.asked) <= askedAgain:
+			return device
+		case successor == "" || lag < least:
+			successor = device
+			least = lag
+		}
+	}
+	return successor
 }
 
 func (t *tenure) standingOf(device string) standing {

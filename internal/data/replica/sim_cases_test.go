@@ -404,3 +404,22 @@ func TestDamageEverywhereIsNoRestorePoint(t *testing.T) {
 		}
 	})
 }
+
+func TestDrainWaitsForAnyStandby(t *testing.T) {
+	scene(t, setup{devices: 2, allowedLoss: time.Minute}, ledger, func(w *world, a, b *device) {
+		near := func() bool { return a.agent.replica.Approach("") }
+		var resume func()
+		w.yield(func() { resume = b.agent.replica.StallCard() })
+		w.write("ledger", 0, 100)
+		early := w.within(20*time.Second, near)
+		resume()
+		if early || !w.within(5*time.Second, near) {
+			w.fail("the program may stop before the standby has its data: %t; or not after that", early)
+		}
+		b.cutPower()
+		w.write("ledger", 0, 200)
+		if w.sleep(2 * time.Minute); !near() {
+			w.fail("the program waits, although no standby is current")
+		}
+	})
+}

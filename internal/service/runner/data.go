@@ -31,7 +31,7 @@ type Data interface {
 	// Failed returns the reason why the program must leave this device. It does not block.
 	Failed() error
 	// Approach reports whether the program may stop for a move to a device. Until then it has that device catch
-	// up. It does not block.
+	// up. "" stands for any standby. It does not block.
 	Approach(device string) (near bool)
 	// Hand sends the last version after the program has ended. ctx ends with the lease.
 	Hand(ctx context.Context)

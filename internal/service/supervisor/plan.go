@@ -47,6 +47,11 @@ func (f facts) plan() plan {
 	return plan{compete: true, ttl: service.TTL(*spec), address: spec.Address, prefer: spec.Prefer, restarts: spec.Restarts}
 }
 
+// handsOver reports whether the service only leaves this device because that is drained.
+func (f facts) handsOver() bool {
+	return f.holds && f.order != nil && f.order.Drained && f.order.Spec != nil && !f.order.Spec.Stopped
+}
+
 // notReady returns the reason why this device must not take the service over.
 func (f facts) notReady() error {
 	switch {

@@ -55,3 +55,19 @@ func TestPlan(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyADrainWaitsForAStandby(t *testing.T) {
+	for what, c := range map[string]struct {
+		order api.ServiceOrder
+		waits bool
+	}{
+		"drained":             {api.ServiceOrder{Spec: &service.Spec{}, Drained: true}, true},
+		"stopped":             {api.ServiceOrder{Spec: &service.Spec{Stopped: true}}, false},
+		"drained and stopped": {api.ServiceOrder{Spec: &service.Spec{Stopped: true}, Drained: true}, false},
+		"drained and deleted": {api.ServiceOrder{Drained: true}, false},
+	} {
+		if waits := (facts{order: &c.order, holds: true}).handsOver(); waits != c.waits {
+			t.Errorf("%s: %t", what, waits)
+		}
+	}
+}

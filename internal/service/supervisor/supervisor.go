@@ -31,6 +31,8 @@ const (
 	retryPause = 500 * time.Millisecond
 	// callTimeout limits a call of the agent that does not wait for a change.
 	callTimeout = 5 * time.Second
+	// approachEvery is the pause between two looks at a standby that catches up for a drain.
+	approachEvery = 50 * time.Millisecond
 	// noStopTimeout leaves the time for a stop to systemd and Docker.
 	noStopTimeout = 365 * 24 * time.Hour
 )
@@ -211,9 +213,13 @@ func (s *supervisor) compete(ctx context.Context, p plan) {
 	for {
 		select {
 		case <-s.replan:
-			if next := s.plan(); !next.compete {
+			f := s.facts()
+			switch next := f.plan(); {
+			case !next.compete && f.handsOver() && s.data != nil && running.Err() == nil && !s.data.Approach(""):
+				time.AfterFunc(approachEvery, func() { wake(s.replan) })
+			case !next.compete:
 				stop(nil)
-			} else if next != p {
+			case next != p:
 				stop(runner.ErrRestart)
 			}
 		case err := <-ended:
