@@ -62,6 +62,8 @@ for packages in ./cmd ./internal/compat ./internal/config ./internal/monitor ./i
 	./mqttcomms ./app/backup ./app/client ./app/restore math/big compress/gzip container crypto/ecdsa crypto/ed25519 crypto/elliptic crypto/hpke \
 	crypto/internal/fips140/bigmod crypto/internal/fips140/ecdsa crypto/internal/fips140/mlkem crypto/internal/fips140/rsa crypto/rsa \
 	vendor/golang.org/x/crypto/cryptobyte vendor/golang.org/x/net/dns vendor/golang.org/x/net/idna vendor/golang.org/x/text \
+	crypto/internal/fips140/nistec crypto/internal/fips140/tls12 crypto/internal/fips140/tls13 crypto/des crypto/rc4 crypto/md5 crypto/sha1 \
+	./internal/identity ./internal/data/filestatus encoding/base32 encoding/hex net/url os/signal \
 	golang.org/x/net golang.org/x/term rsc.io/qr github.com/eclipse github.com/gorilla go.etcd.io/bbolt \
 	github.com/grandcat/zeroconf github.com/coreos github.com/BurntSushi/toml github.com/godbus/dbus github.com/miekg/dns; do
 	compact="$compact -gcflags=$packages/...=-l"
