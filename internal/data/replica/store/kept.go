@@ -97,7 +97,7 @@ func (s *Store) writeKept(entries map[string]*tree.Entry, reason Reason, partial
 			if entries[name] == nil {
 				return errChangedOutside
 			}
-			if err := s.emitEntry(name, entries[name].Meta, func(int64) bool { return true }, w.addUnlessZeros); err != nil {
+			if err := s.emitEntry(name, entries[name].Meta, func(int64) bool { return true }, func(int64) bool { return false }, w.addUnlessZeros); err != nil {
 				return err
 			}
 		}

@@ -70,7 +70,7 @@ func (s *Store) undo(affected effects, emit func(tree.Op) error) error {
 		case affected.isRenamed(p):
 			err = errors.Join(emit(tree.Op{Verb: tree.Move, Path: p, From: e.movedTo}), emit(tree.Op{Verb: tree.Put, Path: p, Meta: e.old.Meta}))
 		default:
-			err = s.emitEntry(p, e.old.Meta, e.overwrites, emit)
+			err = s.emitEntry(p, e.old.Meta, e.overwrites, e.fills, emit)
 		}
 		if err != nil {
 			return err
@@ -80,7 +80,8 @@ func (s *Store) undo(affected effects, emit func(tree.Op) error) error {
 }
 
 // emitEntry emits an entry of the folders, with some of its blocks. It checks those against their hashes.
-func (s *Store) emitEntry(p string, meta tree.Meta, wanted func(block int64) bool, emit func(tree.Op) error) error {
+// A wanted block that is a hole must also be among wantedHoles.
+func (s *Store) emitEntry(p string, meta tree.Meta, wanted, wantedHoles func(block int64) bool, emit func(tree.Op) error) error {
 	if err := emit(tree.Op{Verb: tree.Put, Path: p, Meta: meta}); err != nil || meta.Size == 0 {
 		return err
 	}
@@ -95,8 +96,16 @@ func (s *Store) emitEntry(p string, meta tree.Meta, wanted func(block int64) boo
 	}
 	key := tree.KeyOf(s.hashes.id)
 	var block tree.Block
+	stored := known.Clone()
+	var holeEnd int64
 	for n := range tree.Blocks(meta.Size) {
 		if !wanted(n) {
+			continue
+		}
+		if n >= holeEnd {
+			holeEnd = stored.SkipHole(file, n)
+		}
+		if n < holeEnd && !wantedHoles(n) {
 			continue
 		}
 		if err := block.Read(file, n, meta.Size); err != nil {

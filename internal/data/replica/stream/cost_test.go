@@ -183,6 +183,16 @@ func TestHolesAreNotRead(t *testing.T) {
 		check(t, p.store.Checkpoint(t.Context()))
 		p.source.Scrub(t.Context())
 	})
+	check(t, os.Truncate(p.from+"/sparse", 3<<29))
+	p.cheap("a truncation", func() {
+		p.send()
+		check(t, p.store.Checkpoint(t.Context()))
+	})
+	check(t, os.Remove(p.from+"/sparse"))
+	p.cheap("the removal", func() {
+		p.send()
+		check(t, p.store.Checkpoint(t.Context()))
+	})
 }
 
 func TestEndOfADatabaseCostsItsLastPages(t *testing.T) {
