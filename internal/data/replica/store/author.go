@@ -97,10 +97,22 @@ func (s *Store) expected(p string, found *tree.Entry) *tree.Entry {
 	// fdatasync(2) does not store the time of a write. So after a power cut, a file that was in use may have
 	// new content under its old time.
 	written := known.Date()
-	if s.state.cutOff() && written.After(s.state.Started) && s.hashes.at.Sub(written) < inUseFor {
+	writtenLately := written.After(s.state.Started) && s.hashes.at.Sub(written) < inUseFor
+	if s.state.cutOff() && (writtenLately || s.isOpenDatabase(p)) {
 		return nil
 	}
 	return known
+}
+
+// isOpenDatabase reports whether SQLite has left a log beside a file, from which it may have written to it.
+func (s *Store) isOpenDatabase(p string) bool {
+	return slices.ContainsFunc(family(p), func(relative string) bool {
+		if relative == p || !isCompanion(relative) {
+			return false
+		}
+		e, _ := s.folders.Stat(relative) // an error is like no log
+		return e != nil
+	})
 }
 
 // HasMoreFiles reports whether the stored hashes have a file that is missing or empty in an index.
