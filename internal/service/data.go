@@ -117,6 +117,9 @@ func (s *Status) assessData(holder Device, devices []Device) {
 		if current {
 			s.CurrentOn = append(s.CurrentOn, d.Name)
 		}
+		if current && d.Alive && d.Drained {
+			s.DrainedCopy = d.ID
+		}
 		i := slices.IndexFunc(s.Standbys, func(b api.Standby) bool { return b.Device == d.ID })
 		if i < 0 || (own == nil && !hasData) {
 			continue
@@ -156,3 +159,6 @@ func (s *Status) UseCommand() string {
 	}
 	return "sudo edgeraft data use " + s.Name + " DEVICE"
 }
+
+// UndrainCommand returns the command that lets the service start on DrainedCopy, which loses nothing.
+func (s *Status) UndrainCommand() string { return "sudo edgeraft undrain " + s.DrainedCopy }

@@ -35,6 +35,17 @@ func TestStandbyNeedsCurrentData(t *testing.T) {
 	}
 }
 
+func TestDrainedCopyGoesBeforeAnOlderOne(t *testing.T) {
+	device := func(id string, drained bool, own api.DataReport) Device {
+		report := api.ProgramReport{State: api.ProgramStandby, Restart: true, Data: &own}
+		return Device{ID: id, Name: id, Alive: true, Told: true, Drained: drained, Current: map[string]bool{"ha": drained}, Reports: map[string]api.ProgramReport{"ha": report}}
+	}
+	all := new(Assessor).Assess(time.Now(), nil, nil, []Device{device("a", true, api.DataReport{}), device("b", false, api.DataReport{NotReady: "not current"})})
+	if want := "no device is ready; a drained device has the current data, so type: sudo edgeraft undrain a"; all[0].Detail != want {
+		t.Error(all[0].Detail)
+	}
+}
+
 func TestInvalidData(t *testing.T) {
 	for _, s := range []Spec{
 		{Data: []string{"relative"}},

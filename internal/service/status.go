@@ -40,6 +40,8 @@ type Status struct {
 	// CurrentOn has the names of the devices with the current data. Outdated has those of the standbys that
 	// lack nothing else.
 	CurrentOn, Outdated []string
+	// DrainedCopy is the ID of a live device that has the current data and is drained, or "".
+	DrainedCopy string
 }
 
 // HasStandby reports whether another device would take the service over.
@@ -170,7 +172,9 @@ func assess(spec *Spec, l api.Lock, devices []Device) Status {
 	default:
 		s.State = api.ServiceStarting
 		s.Detail = "no device is ready"
-		if use := s.UseCommand(); use != "" {
+		if use := s.UseCommand(); use != "" && s.DrainedCopy != "" {
+			s.Detail += "; a drained device has the current data, so type: " + s.UndrainCommand()
+		} else if use != "" {
 			s.Detail += "; to accept an older copy of the data, type: " + use
 		}
 	}

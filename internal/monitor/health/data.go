@@ -55,11 +55,11 @@ func dataOutdated(_ *Facts, s service.Status) []found {
 	if s.Device != "" || !inTransit(s) || service.HasStandby(s.Service) || len(s.Outdated) == 0 || s.Down < settlesFor {
 		return nil
 	}
-	return []found{{
-		text:   s.Name + " waits for its current data.",
-		detail: onlyOn(s) + whyNotReady(s),
-		next:   s.UseCommand() + "   (accepts an older copy)",
-	}}
+	next := s.UseCommand() + "   (accepts an older copy)"
+	if s.DrainedCopy != "" {
+		next = s.UndrainCommand()
+	}
+	return []found{{text: s.Name + " waits for its current data.", detail: onlyOn(s) + whyNotReady(s), next: next}}
 }
 
 func onlyOn(s service.Status) string {

@@ -224,7 +224,12 @@ func memberDrained(f *Facts) (all []found) {
 	for _, m := range f.Status.Members {
 		if m.Drained {
 			name := f.nameOf(m.ID)
-			all = append(all, found{device: name, text: name + " is drained, and runs no service.", next: "sudo edgeraft undrain " + m.ID})
+			x := found{device: name, text: name + " is drained, and runs no service.", next: "sudo edgeraft undrain " + m.ID}
+			if i := slices.IndexFunc(f.Status.Services, func(s api.Service) bool { return s.Device == m.ID }); i >= 0 {
+				x.text = name + " is drained, but still runs " + f.Status.Services[i].Name + "."
+				x.next = "sudo edgeraft drain " + m.ID
+			}
+			all = append(all, x)
 		}
 	}
 	return all

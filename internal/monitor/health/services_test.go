@@ -75,6 +75,10 @@ func init() {
 			f.Reports = []Report{{Device: "bbbbbbbbbbbbbbbb", Code: "disk_stuck"}, {Device: "cccccccccccccccc", Code: "disk_stuck"}}
 		}), "Nothing can be changed: the disks of cellar and shed are stuck."},
 		{"member_drained", facts(status(func(s *api.Status) { s.Members[2].Drained = true })), "shed is drained"},
+		{"member_drained", facts(status(func(s *api.Status) {
+			s.Members[2].Drained = true
+			s.Services = []api.Service{{Name: "redis", Device: s.Members[2].ID}}
+		})), "shed is drained, but still runs redis."},
 		{"member_outdated", facts(levels(2, 2, 0), func(f *Facts) { f.Level = 2 }), "shed runs a version"},
 		{"fine", facts(levels(2, 2, 0), func(f *Facts) { f.Level = 1 }), "Everything is fine."},
 	}...)
@@ -106,5 +110,13 @@ func TestBelowNamesTheDevicesToUpgrade(t *testing.T) {
 		if got := strings.Join(older, ",") + "/" + strings.Join(unknown, ","); got != want {
 			t.Errorf("older/unknown: %s, want %s", got, want)
 		}
+	}
+}
+
+func TestNoOlderCopyIsAdvisedBesideADrainedOne(t *testing.T) {
+	s := service.Status{Service: api.Service{Name: "redis", State: api.ServiceStarting}, Down: downFor, Outdated: []string{"attic"}, DrainedCopy: "bbbb"}
+	s.Permanent = true
+	if all := dataOutdated(nil, s); len(all) != 1 || all[0].next != "sudo edgeraft undrain bbbb" {
+		t.Errorf("%+v", all)
 	}
 }

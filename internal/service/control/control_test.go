@@ -99,6 +99,7 @@ func TestCommands(t *testing.T) {
 		"test, one fails":         {breaks("attic"), Cluster.Test, "error: wiki would not fail over to attic\n", "kitchen"},
 		"test, stopped":           {stopped, Cluster.Test, "error: wiki is stopped", ""},
 		"drain":                   {usual, drain(false), "wiki runs on attic", "attic"},
+		"drain, called off":       {func(a *fakeAgent) { a.lags = true; a.wiki.Spec = nil }, drain(false), "error: wiki stays on kitchen, because attic is no longer ready", "kitchen"},
 		"drain, alone":            {alone, drain(false), "error: wiki has no ready standby", "kitchen"},
 		"drain, forced":           {alone, drain(true), "wiki stops", ""},
 		"drain, pinned":           {pinned, drain(true), "error: wiki is pinned", "kitchen"},

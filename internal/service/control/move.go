@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -175,7 +176,12 @@ func (c Cluster) leave(ctx context.Context, s api.Service) error {
 			return err
 		}
 	}
-	moved, err := c.awaitRun(ctx, s.Name, s.Token)
+	moved, err := c.Await(ctx, s.Name, func(now api.Service) (bool, error) {
+		if now.Token == s.Token && s.Spec == nil { // a plain wrapper is not asked again
+			return false, cmp.Or(calledOff(now, target), Failure(now))
+		}
+		return now.State == api.ServiceRunning && now.Token > s.Token, Failure(now)
+	})
 	if err == nil {
 		c.Say("%s runs on %s.", s.Name, moved.DeviceName)
 	}
