@@ -119,5 +119,6 @@ func (f *lockFlags) startData(ctx context.Context, device string) (stop func(), 
 	}
 	data.Start()
 	f.Data = data
+	f.Last = data.Lags
 	return stop, nil
 }

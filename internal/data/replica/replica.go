@@ -76,7 +76,8 @@ type Replica struct {
 	created time.Time
 	// unfollowable is the reason why changes to a folder may go unseen. It does not stop a service that has run so far.
 	unfollowable error
-	serving      atomic.Bool // a call of a stream is under way
+	serving      atomic.Bool               // a call of a stream is under way
+	unfinished   atomic.Pointer[time.Time] // since when a version arrives, or nil
 
 	// disk guards the fields below it. It may be held for minutes, so seize interrupts its holder.
 	disk      diskLock

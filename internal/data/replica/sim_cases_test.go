@@ -423,3 +423,61 @@ func TestDrainWaitsForAnyStandby(t *testing.T) {
 		}
 	})
 }
+
+// fdatasync(2) does not store the time of a write, so a checkpoint may reach the card under an old date.
+func TestCheckpointAtPowerCutIsNoDamage(t *testing.T) {
+	scene(t, setup{devices: 2}, map[string]int{"db": 20 * block, "db-wal": 100}, func(w *world, a, b *device) {
+		a.cutPower()
+		w.awaitRun(b)
+		db := filepath.Join(a.folder, "db")
+		before, err := os.Stat(db)
+		w.must(err)
+		w.must(os.WriteFile(db, make([]byte, before.Size()), 0o600))
+		w.must(os.Chtimes(db, before.ModTime(), before.ModTime()))
+		a.boot()
+		w.settle() // the judge refuses a warning about a sound card
+		w.expectEverywhere(w.judge.last.state)
+	})
+}
+
+func TestStandbyKnowsThatItLags(t *testing.T) {
+	scene(t, setup{allowedLoss: time.Minute}, ledger, func(w *world, a, b *device) {
+		var resume func()
+		w.yield(func() { resume = b.agent.replica.StallCard() })
+		w.write("ledger", 0, 100)
+		w.sleep(5 * time.Second)
+		stalled := b.agent.replica.Lags()
+		sound := w.devices[2].agent.replica.Lags()
+		resume()
+		w.settle()
+		a.cutPower()
+		w.sleep(ttl - time.Second)
+		if later := b.agent.replica.Lags(); !stalled || sound || later {
+			w.fail("lags: the stalled standby %t, the other one %t, the first one after its catch-up %t", stalled, sound, later)
+		}
+	})
+}
+
+func TestSavedStateKeepsItsHoles(t *testing.T) {
+	names := []string{"filled", "shortened", "removed"}
+	scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
+		for _, name := range names {
+			w.write(name, 0, 100)
+			w.write(name, 40*block, 100)
+		}
+		w.settle()
+		b.cutPower() // its next start replays the journal
+		b.boot()
+		w.settle()
+		good := w.judge.last.state
+		w.edit("remove", "removed", os.Remove)
+		w.write("filled", 10*block+7, 100)
+		w.edit("truncate", "shortened", func(abs string) error { return os.Truncate(abs, 20*block+7) })
+		w.write("shortened", 30*block, 100)
+		w.settle()
+		w.stopService()
+		a.cutPower()
+		w.sleep(noticeWithin)
+		w.wayTo(good, names...)
+	})
+}

@@ -103,6 +103,7 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 	t.tasks.Go(t.keepScrubbing)
 	t.tasks.Go(func() { r.watchSet(t.ctx, t.observe) })
 	t.tasks.Go(t.keepSet)
+	r.unfinished.Store(nil)
 	r.update(func(v *view) {
 		v.tenure = t
 		v.stuck = nil
@@ -295,6 +296,9 @@ func (t *tenure) finish(ctx context.Context) (last store.Commit, shared bool) {
 	for ctx.Err() == nil {
 		if change, needed := t.proposal(); !needed {
 			t.locked(func() { last = t.offer.Commit(v, t.tracker.Safe()) })
+			if err == nil && len(current) > 1 && len(change.Current) < 2 {
+				t.Log("no standby has got the last changes, so the program can only start again on this device")
+			}
 			return last, len(change.Current) > 1
 		}
 		pause(ctx, handPoll, nil)

@@ -37,6 +37,7 @@ func (s *supervisor) startData() (stop func()) {
 	})
 	data.Start()
 	s.data = data
+	s.lags = data.Lags
 	return func() {
 		// The journal may take longer to replay than systemd allows for a stop.
 		_, _ = daemon.SdNotify(false, fmt.Sprint("EXTEND_TIMEOUT_USEC=", time.Minute.Microseconds()))

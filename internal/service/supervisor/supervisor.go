@@ -46,6 +46,7 @@ type supervisor struct {
 	reporter *runner.Reporter
 	pin      *pinFile
 	data     runner.Data // nil without replicated folders
+	lags     func() bool // another standby may have newer data
 
 	order     atomic.Pointer[api.ServiceOrder] // nil before the first answer of the cluster
 	inspected atomic.Pointer[readiness]        // nil before the first inspection
@@ -56,7 +57,7 @@ type supervisor struct {
 func newSupervisor(w *workload) *supervisor {
 	s := &supervisor{
 		workload: w, name: w.accepted.Spec.Name, agent: client.New(w.accepted.Agent),
-		reinspect: make(chan struct{}, 1), replan: make(chan struct{}, 1),
+		reinspect: make(chan struct{}, 1), replan: make(chan struct{}, 1), lags: func() bool { return false },
 	}
 	w.canMove = s.hasStandby
 	return s
@@ -238,7 +239,7 @@ func (s *supervisor) runUnderLock(ctx context.Context, p plan) (err error) {
 		Agent: s.agent, Name: s.name, Workload: s.workload, Reporter: s.reporter, Pin: s.pin, Data: s.data, Log: logf,
 		TTL: p.ttl, Prefer: p.prefer, Check: s.accepted.Spec.Check, Wait: -1, Restart: true, StopTimeout: noStopTimeout,
 		Eligible: func() error { return s.facts().notReady() },
-		Last:     func() bool { return s.readiness().differs != "" },
+		Last:     func() bool { return s.readiness().differs != "" || s.lags() },
 		Revision: func() string { return s.readiness().revision },
 	}
 	if s.project == nil {
