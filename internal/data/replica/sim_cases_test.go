@@ -481,3 +481,25 @@ func TestSavedStateKeepsItsHoles(t *testing.T) {
 		w.wayTo(good, names...)
 	})
 }
+
+// The restore saves what it overwrites, and the earlier states build on that.
+func TestRestoreOverDamageSpoilsNoOtherState(t *testing.T) {
+	scene(t, setup{devices: 2, seed: 1}, map[string]int{"notes": 500}, func(w *world, _, b *device) {
+		first := w.judge.last.state
+		w.edit("remove", "notes", os.Remove)
+		w.settle()
+		w.write("ledger", 0, 20*block)
+		w.settle()
+		w.move(b)
+		w.awaitRun(b)
+		w.settle()
+		w.write("notes", 0, 100)
+		w.settle()
+		w.flipData(b, "ledger", 10*block)
+		w.must(w.restore(w.wayTo(first, "notes"), nil))
+		w.settle()
+		for _, y := range w.look() {
+			w.examine(y)
+		}
+	})
+}

@@ -97,7 +97,8 @@ func (s *Store) writeKept(entries map[string]*tree.Entry, reason Reason, partial
 			if entries[name] == nil {
 				return errChangedOutside
 			}
-			if err := s.emitEntry(name, entries[name].Meta, func(int64) bool { return true }, func(int64) bool { return false }, w.addUnlessZeros); err != nil {
+			all := saving{wanted: func(int64) bool { return true }, wantedHole: func(int64) bool { return false }, emit: w.addUnlessZeros}
+			if err := s.emitEntry(name, entries[name].Meta, all); err != nil {
 				return err
 			}
 		}

@@ -45,7 +45,7 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 	if len(affected) == 0 || (p.suffix == linkSuffix && len(s.chain) == 0) {
 		return nil
 	}
-	err := s.extendChain(p, reserved, func(w *opWriter) error { return s.undo(affected, w.add) })
+	err := s.extendChain(p, reserved, func(w *opWriter) error { return s.undo(affected, w) })
 	if !isFull(err) || (s.state.Phase.unique() && !keptWhole) {
 		return err
 	}
@@ -54,7 +54,8 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 }
 
 // undo emits the operations that reverse a replay. Like a sender, it removes each entry by itself.
-func (s *Store) undo(affected effects, emit func(tree.Op) error) error {
+func (s *Store) undo(affected effects, w *opWriter) error {
+	emit := w.add
 	paths := slices.Sorted(maps.Keys(affected))
 	for _, p := range slices.Backward(paths) {
 		if affected[p].replaced && !affected.isRenamed(p) {
@@ -70,7 +71,7 @@ func (s *Store) undo(affected effects, emit func(tree.Op) error) error {
 		case affected.isRenamed(p):
 			err = errors.Join(emit(tree.Op{Verb: tree.Move, Path: p, From: e.movedTo}), emit(tree.Op{Verb: tree.Put, Path: p, Meta: e.old.Meta}))
 		default:
-			err = s.emitEntry(p, e.old.Meta, e.overwrites, e.fills, emit)
+			err = s.emitEntry(p, e.old.Meta, saving{wanted: e.overwrites, wantedHole: e.fills, emit: emit, lose: w.addLack})
 		}
 		if err != nil {
 			return err
@@ -79,10 +80,19 @@ func (s *Store) undo(affected effects, emit func(tree.Op) error) error {
 	return nil
 }
 
+// saving says what emitEntry does with the blocks of a file.
+type saving struct {
+	wanted     func(block int64) bool
+	wantedHole func(block int64) bool // is asked too if the block is a hole
+	emit       func(tree.Op) error
+	// lose gets a damaged block during a restore, which a person may have asked for because of that damage. If
+	// it is nil, the block is emitted as it is.
+	lose func(p string, meta tree.Meta, block int64) error
+}
+
 // emitEntry emits an entry of the folders, with some of its blocks. It checks those against their hashes.
-// A wanted block that is a hole must also be among wantedHoles.
-func (s *Store) emitEntry(p string, meta tree.Meta, wanted, wantedHoles func(block int64) bool, emit func(tree.Op) error) error {
-	if err := emit(tree.Op{Verb: tree.Put, Path: p, Meta: meta}); err != nil || meta.Size == 0 {
+func (s *Store) emitEntry(p string, meta tree.Meta, save saving) error {
+	if err := save.emit(tree.Op{Verb: tree.Put, Path: p, Meta: meta}); err != nil || meta.Size == 0 {
 		return err
 	}
 	file, err := s.folders.Read(p)
@@ -91,7 +101,7 @@ func (s *Store) emitEntry(p string, meta tree.Meta, wanted, wantedHoles func(blo
 	}
 	defer file.Close()
 	var known *tree.Entry
-	if s.hashesFit() && !s.restoring { // a person may restore because of the damage
+	if s.hashesFit() && (!s.restoring || save.lose != nil) {
 		known = s.hashes.Get(p)
 	}
 	key := tree.KeyOf(s.hashes.id)
@@ -99,22 +109,28 @@ func (s *Store) emitEntry(p string, meta tree.Meta, wanted, wantedHoles func(blo
 	stored := known.Clone()
 	var holeEnd int64
 	for n := range tree.Blocks(meta.Size) {
-		if !wanted(n) {
+		if !save.wanted(n) {
 			continue
 		}
 		if n >= holeEnd {
 			holeEnd = stored.SkipHole(file, n)
 		}
-		if n < holeEnd && !wantedHoles(n) {
+		if n < holeEnd && !save.wantedHole(n) {
 			continue
 		}
 		if err := block.Read(file, n, meta.Size); err != nil {
 			return s.folders.Explain(p, err)
 		}
-		if known != nil && key.Hash(&block) != known.Hashes.At(n) {
-			return damageError{p}
+		switch {
+		case known == nil || key.Hash(&block) == known.Hashes.At(n):
+			err = save.emit(writeOf(p, meta, n, &block))
+		case s.restoring:
+			s.noteDamage(s.folders.Abs(p))
+			err = save.lose(p, meta, n) // the earlier points would get the damage too
+		default:
+			err = damageError{p}
 		}
-		if err := emit(writeOf(p, meta, n, &block)); err != nil {
+		if err != nil {
 			return err
 		}
 	}
