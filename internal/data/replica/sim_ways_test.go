@@ -109,15 +109,11 @@ func (w *world) examine(y *way) {
 	}, nil)
 	if err == nil && len(lacking) > 0 && y.Lacks == "" {
 		err = fmt.Errorf("the archive lacks %q", lacking)
-		if !y.device.tightSince.IsZero() && w.warnsSince(y.device, api.WarningDataHistory, y.device.tightSince) {
-			w.note("%v has lost blocks since its listing: %v", y, err)
-			return
-		}
 	}
 	if err != nil {
 		w.note("%v cannot be exported: %v", y, err)
 		y.missed = strings.Contains(err.Error(), store.ErrNoPoint.Error())
-		if !y.missed && !w.admitsDamage(y.device) && !w.admitsFullCard(y.device) {
+		if !y.missed && !w.admitsDamage(y.device) {
 			w.fail("rule 2: %v is listed, but cannot be exported: %v", y, err)
 		}
 		return
@@ -145,11 +141,6 @@ func (w *world) hindered(d *device) bool { return d.tight || w.admitsDamage(d) }
 
 func (w *world) admitsDamage(d *device) bool {
 	return d.flipped && w.warnsSince(d, api.WarningDataDamaged, w.began)
-}
-
-// admitsFullCard reports whether a device says that it cannot work for lack of room.
-func (w *world) admitsFullCard(d *device) bool {
-	return d.tight && w.within(noticeWithin, func() bool { return d.warns(api.WarningDataStuck) })
 }
 
 // judgeEnd checks the reason why a saved state is no longer listed.
