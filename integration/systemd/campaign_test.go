@@ -48,13 +48,17 @@ func powerCut(s *site, m *machine, _ string) func() {
 
 const signalMain = "systemctl kill --kill-whom=main --signal="
 
+// continueStandby is for a fault that came just after its device had lost the service. The watchdog of a
+// standby takes a quarter of an hour.
+const continueStandby = `pkill -CONT --full "edgeraft service-(guard|supervise) " || true`
+
 var faults = map[string]fault{
 	"power cut":                     powerCut,
 	"pulled cable":                  cutOff(byCommands("true", "true")),
 	"stopped agent":                 byCommands(signalMain+"STOP edgeraft", signalMain+"CONT edgeraft"),
-	"stopped supervisor":            byCommands(signalMain+"STOP edgeraft-service@$name", "true"),
+	"stopped supervisor":            byCommands(signalMain+"STOP edgeraft-service@$name", continueStandby),
 	"killed supervisor":             byCommands(signalMain+"KILL edgeraft-service@$name", "true"),
-	"stopped supervisor and guard":  byCommands(`pkill -STOP --full "edgeraft service-(guard|supervise) $name$"`, "true"),
+	"stopped supervisor and guard":  byCommands(`pkill -STOP --full "edgeraft service-(guard|supervise) $name$"`, continueStandby),
 	"killed supervisor and guard":   byCommands(`pkill -KILL --full "edgeraft service-(guard|supervise) $name$"`, "true"),
 	"stopped dockerd, pulled cable": cutOff(byCommands(signalMain+"STOP docker", signalMain+"CONT docker")),
 	"killed dockerd, pulled cable":  cutOff(byCommands(signalMain+"KILL docker", "systemctl reset-failed; systemctl start docker")),
