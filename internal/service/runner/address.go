@@ -9,7 +9,9 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/lease"
 	"github.com/edgeraft/edgeraft/internal/service/vip"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 // The first announceOften renewals announce the address. After them, one of announceEvery renewals
@@ -22,10 +24,10 @@ const (
 // conflictTimeout limits the question whether another service has the address.
 const conflictTimeout = time.Second
 
-// address is the state of a session's floating address.
+// address is the state of the floating address under one token.
 type address struct {
 	held     bool
-	renewals int // since the session got the address
+	renewals int // since the device got the address
 }
 
 func (o Options) addressText() string {
@@ -67,81 +69,77 @@ func (o Options) addressConflict(token uint64) error {
 }
 
 // takeAddress gives this device the address before the program starts.
-func (s *session) takeAddress() error {
-	if s.Address == nil || s.address.held {
+func (d *driver) takeAddress(start lease.Start) error {
+	if d.Address == nil || d.address.held {
 		return nil
 	}
-	if err := s.addressConflict(s.held.Token); err != nil {
+	if err := d.addressConflict(d.held.Token); err != nil {
 		return err
 	}
-	_, err := s.Address.Locate()
+	_, err := d.Address.Locate()
 	if err == nil {
-		err = s.Address.InUseQuick()
+		err = d.Address.InUseQuick()
 	}
 	// A pinned service also starts without a network.
-	if errors.Is(err, vip.ErrInvalid) || errors.Is(err, vip.ErrInUse) || (err != nil && !s.pin.relied.Load()) {
+	if errors.Is(err, vip.ErrInvalid) || errors.Is(err, vip.ErrInUse) || (err != nil && !start.Pinned) {
 		return err
 	}
-	if err := s.holdAddress(); err != nil {
+	if err := d.holdAddress(start.Deadline); err != nil {
 		return err
 	}
-	s.address.held = true
-	s.announceAddress()
+	d.address.held = true
+	d.announceAddress()
 	return nil
 }
 
 // announceAddress fails while the interface is down. That is no reason to stop the
 // program: the next renewals announce the address again.
-func (s *session) announceAddress() {
-	if s.Address.Announce() != nil {
-		s.address.renewals = 0
+func (d *driver) announceAddress() {
+	if d.Address.Announce() != nil {
+		d.address.renewals = 0
 	}
 }
 
 // holdAddress sets the lifetime of the address in the kernel to the deadline of the tenure.
-func (s *session) holdAddress() error {
-	return s.Address.Hold(max(until(s.tenure.Deadline()), 0))
+func (d *driver) holdAddress(deadline raft.Time) error {
+	return d.Address.Hold(max(until(deadline), 0))
 }
 
-// keepAddress renews the address. After an error it stops the program, because clients cannot reach
-// the program without the address. Another device may then start it, unless the lock is pinned.
-func (s *session) keepAddress() {
-	if !s.address.held {
-		return
+// keepAddress renews the address.
+func (d *driver) keepAddress(deadline raft.Time) error {
+	if !d.address.held {
+		return nil
 	}
-	err := s.followNetwork()
+	err := d.followNetwork()
 	if err == nil {
-		err = s.holdAddress()
+		err = d.holdAddress(deadline)
 	}
-	if s.address.renewals++; err == nil && (s.address.renewals <= announceOften || s.address.renewals%announceEvery == 0) {
-		s.announceAddress()
+	if d.address.renewals++; err == nil && (d.address.renewals <= announceOften || d.address.renewals%announceEvery == 0) {
+		d.announceAddress()
 	}
-	if err != nil && !s.pin.relied.Load() {
-		s.Log("%v; stops the program", err)
-		s.stop()
-	}
+	return err
 }
 
 // followNetwork takes the address off its interface when a better one leads to the network. While none
 // does, the address stays.
-func (s *session) followNetwork() error {
-	switch changed, err := s.Address.Locate(); {
+func (d *driver) followNetwork() error {
+	switch changed, err := d.Address.Locate(); {
 	case errors.Is(err, vip.ErrInvalid):
 		return err
 	case !changed:
 		return nil
 	}
-	s.Log("the virtual IP changes its interface: %s", s.Address)
-	s.address.renewals = 0
-	return s.Address.Drop()
+	d.Log("the virtual IP changes its interface: %s", d.Address)
+	d.address.renewals = 0
+	return d.Address.Drop()
 }
 
-func (s *session) dropAddress() {
-	if !s.address.held {
+func (d *driver) dropAddress() {
+	if !d.address.held {
 		return
 	}
-	s.address = address{}
-	if err := s.Address.Drop(); err != nil {
-		s.Log("%v; the kernel removes it within the TTL of the lock", err)
+	d.address = address{}
+	if err := d.Address.Drop(); err != nil {
+		d.Log("%v; the kernel removes it within the TTL of the lock", err)
 	}
 }

@@ -19,6 +19,10 @@ func until(at raft.Time) time.Duration {
 	return time.Duration(int64(at)-int64(now())) * time.Millisecond
 }
 
+// milliseconds and duration convert between the two units of time.
+func milliseconds(d time.Duration) raft.Time { return raft.Time(d.Milliseconds()) }
+func duration(t raft.Time) time.Duration     { return time.Duration(t) * time.Millisecond }
+
 // bootTimer is a timer on CLOCK_BOOTTIME. Timers of Go do not count the time of a suspend, so they
 // would expire too late.
 type bootTimer struct {

@@ -5,16 +5,52 @@ import (
 	"os/exec"
 	"syscall"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service/lease"
 )
 
 // Parameters of health checks (Options.Check).
 const (
 	CheckEvery    = 10 * time.Second
 	CheckTimeout  = 10 * time.Second
-	CheckFailures = 3 // failures in a row after which the program is killed
+	CheckFailures = lease.CheckFailures // failures in a row after which the program is killed
 	// CheckGrace is the time after the start of a program in which failures do not count.
 	CheckGrace = 2 * time.Minute
 )
+
+// firstCheck is the first pause between the checks of a program that starts. It doubles up to CheckEvery.
+const firstCheck = 100 * time.Millisecond
+
+// checks are the health checks of a program that is up. The zero value stands for none.
+type checks struct {
+	results <-chan error
+	hangs   <-chan error
+	stop    context.CancelFunc
+}
+
+// setChecks ends the present checks, so that none of their results arrives, and may begin new ones.
+func (d *driver) setChecks(on bool) {
+	if d.checks.stop != nil {
+		d.checks.stop()
+	}
+	d.checks = checks{}
+	if !on {
+		return
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	results := make(chan error)
+	hangs := make(chan error, 1) // nobody may receive it
+	d.checks = checks{results: results, hangs: hangs, stop: stop}
+	token := d.held.Token
+	go watch(ctx, func(ctx context.Context) error {
+		err := d.check(ctx, token)
+		select {
+		case results <- err:
+		case <-ctx.Done():
+		}
+		return err
+	}, hangs)
+}
 
 // watch calls check regularly until ctx ends. When the program hangs, it sends the last error once.
 func watch(ctx context.Context, check func(context.Context) error, hangs chan<- error) {

@@ -54,28 +54,3 @@ func TestCheckLeavesNothing(t *testing.T) {
 		t.Error(err)
 	}
 }
-
-// A program that crashes on every device gives the lock away less and less often.
-func TestCrashLoop(t *testing.T) {
-	m := newHistory()
-	var passed time.Duration
-	moves := 0
-	for passed < 24*time.Hour {
-		pause, here := m.restartPause(0)
-		if !here {
-			if moves++; moves == 1 && passed != 31*time.Second {
-				t.Errorf("another device may try after %v", passed)
-			}
-		}
-		passed += pause
-	}
-	if moves > 10 {
-		t.Errorf("the lock is given away %d times a day", moves)
-	}
-	if pause, _ := m.restartPause(steadyRun * maxPause); pause != firstPause {
-		t.Errorf("after a program ran for a while the pause is %v", pause)
-	}
-	if pause, here := m.restartPause(soundAfter); pause != firstPause || !here {
-		t.Errorf("after a sound run the pause is %v", pause)
-	}
-}

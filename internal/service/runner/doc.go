@@ -1,5 +1,6 @@
 // Package runner runs a program while its device holds a lock, and stops it before
-// another device may start it (package app/lock).
+// another device may start it (package app/lock). Package lease decides, and the driver here
+// carries out its actions.
 //
 // Three processes are at work:
 //

@@ -7,72 +7,64 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service/lease"
 )
 
-// saveTimeout is the limit of the last save. The session does not renew the lock meanwhile. The
+// saveTimeout is the limit of the last save. The lock is not renewed meanwhile. The
 // default TTL is longer, and a save after the loss of the lock has no effect.
 const saveTimeout = 5 * time.Second
 
-// fetchFiles starts to put the files in place, if necessary. The session renews the lock meanwhile.
-// The result tells whether the program may start.
-func (s *session) fetchFiles(ctx context.Context) (ready bool) {
-	if (s.Files == nil && s.Data == nil) || (s.fetched && !s.filesOutdated(ctx)) {
-		return true
+// prepare puts the files and the data in place, if necessary. The lock is renewed meanwhile.
+func (d *driver) prepare(p lease.Prepare) {
+	if (d.Files == nil && d.Data == nil) || (p.Again && !d.filesOutdated(d.calls)) {
+		d.answer(lease.Prepared{})
+		return
 	}
-	s.fetched = false
-	if s.fetching == nil {
-		fetching := make(chan error, 1)
-		s.fetching = fetching
-		go func() {
-			err := s.fetch(ctx)
-			s.followFiles(ctx, err)
-			fetching <- err
-		}()
-	}
-	return false
+	token := d.held.Token
+	d.beside(func(ctx context.Context) lease.Event {
+		err := d.fetch(ctx, token, p.Pinned)
+		d.followFiles(ctx, err)
+		return lease.Prepared{Err: err}
+	})
 }
 
-func (s *session) fetch(ctx context.Context) (err error) {
-	if s.Files != nil {
-		err = s.Files.Fetch(ctx, s.held.Token)
+func (o Options) fetch(ctx context.Context, token uint64, pinned bool) (err error) {
+	if o.Files != nil {
+		err = o.Files.Fetch(ctx, token)
 	}
-	if s.Data != nil && err == nil {
-		err = s.Data.Take(ctx, s.held.Token, s.pin.relied.Load())
+	if o.Data != nil && err == nil {
+		err = o.Data.Take(ctx, token, pinned)
 	}
 	return err
 }
 
 // filesOutdated reports whether the files must be fetched again before the program restarts.
-func (s *session) filesOutdated(ctx context.Context) bool {
+func (o Options) filesOutdated(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, retryAfter)
 	defer cancel()
-	files, ok := s.Files.(interface{ Outdated(context.Context) bool })
+	files, ok := o.Files.(interface{ Outdated(context.Context) bool })
 	return ok && files.Outdated(ctx)
 }
 
 // followFiles hands the lock over if the error of Fetch names another device that has the files.
-func (s *session) followFiles(ctx context.Context, err error) {
+func (o Options) followFiles(ctx context.Context, err error) {
 	var refused interface{ Holder() string }
-	if !s.Restart || !errors.As(err, &refused) {
+	if !o.Restart || !errors.As(err, &refused) {
 		return
 	}
-	members, err := s.Agent.Members(ctx)
+	members, err := o.Agent.Members(ctx)
 	canRun := func(m api.Member) bool { return m.ID == refused.Holder() && !m.Self && m.State == api.MemberAlive }
 	if err == nil && slices.ContainsFunc(members.Members, canRun) {
-		_, _ = s.Agent.MoveLock(ctx, s.Name, refused.Holder()) // the next attempt to start asks again
+		_, _ = o.Agent.MoveLock(ctx, o.Name, refused.Holder()) // the next attempt to start asks again
 	}
 }
 
-// saveFiles saves the files after the end of the program. cancel ends a Fetch that is under way.
-func (s *session) saveFiles(ctx context.Context, cancel func()) {
-	if s.fetching != nil {
-		cancel()
-		<-s.fetching
-	}
-	if s.Files == nil {
+// saveFiles saves the files after the end of the program.
+func (o Options) saveFiles() {
+	if o.Files == nil {
 		return
 	}
-	ctx, stop := context.WithTimeout(ctx, saveTimeout)
+	ctx, stop := context.WithTimeout(context.Background(), saveTimeout)
 	defer stop()
-	s.Files.Save(ctx)
+	o.Files.Save(ctx)
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/service/lease"
 )
 
 // envWrapper makes the test binary a wrapper that asks the agent at this socket.
@@ -342,27 +343,12 @@ func TestFilesMoveWithTheLock(t *testing.T) {
 	}
 }
 
-// The preferred device takes the lock first. After some time it claims the lock from the owner.
-func TestPriority(t *testing.T) {
+func TestPreference(t *testing.T) {
 	a := newAgent(t)
-	for _, c := range []struct {
-		prefer  string
-		history history
-		waited  time.Duration
-		want    string
-	}{
-		{"", history{}, time.Hour, ""},
-		{"attic", history{claim: time.Minute}, time.Second, "high"},
-		{"attic", history{claim: time.Minute}, time.Minute, "claim"},
-		{"attic", history{claim: time.Minute, failed: true}, time.Hour, "failed"},
-		{"cellar", history{claim: time.Minute}, time.Hour, "low"},
-		{"atic", history{claim: time.Minute}, time.Hour, "low"},
-	} {
-		told := 0
-		o := Options{Agent: a.client, Prefer: c.prefer, Log: func(string, ...any) { told++ }}
-		got := o.priority(t.Context(), &c.history, c.waited)
-		if again := o.priority(t.Context(), &c.history, c.waited); got != c.want || again != got || (told == 1) != (c.prefer == "atic") {
-			t.Errorf("%+v: priority %q, told %d times", c, got, told)
+	for prefer, want := range map[string]lease.Preference{"": lease.Anywhere, "attic": lease.Here, "cellar": lease.Elsewhere, "atic": lease.Elsewhere} {
+		got, err := Options{Agent: a.client, Prefer: prefer}.preference(t.Context())
+		if got != want || (err != nil) != (prefer == "atic") {
+			t.Errorf("%q: preference %d, %v", prefer, got, err)
 		}
 	}
 }

@@ -13,23 +13,20 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/service/lease"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 const (
 	// idleDeadline is the deadline of the watchdog while no program runs. The wrapper waits at most
-	// acquireTimeout for one answer of the agent.
-	idleDeadline = 2 * time.Duration(acquireTimeout)
+	// lease.MaxWait for one answer of the agent.
+	idleDeadline = 2 * time.Duration(lease.MaxWait) * time.Millisecond
 	// endTimeout is the time between the end of the program and the end of the wrapper while
 	// systemd stops the service.
 	endTimeout = 30 * time.Second
 	// jobTimeout is the limit of each call that keeps the lock across a restart of the service.
 	jobTimeout = 2 * time.Second
 )
-
-// NoAgent is the start of a wrapper's status while it does not reach its agent.
-const NoAgent = "waits for the agent"
 
 // manager sends messages to the service manager, if the wrapper is a service (sd_notify(3)). The
 // watchdog of the service manager kills all processes of the service when the wrapper hangs. The
@@ -82,18 +79,6 @@ func (m *manager) setStatus(format string, args ...any) {
 	_, _ = daemon.SdNotify(false, status)
 }
 
-// setWatchdog makes the watchdog end the program in time if this wrapper and the guard hang.
-func (s *session) setWatchdog(ctx context.Context) {
-	if s.program == nil || (s.killed && s.Workload != nil) { // the kill of a control group cannot fail
-		s.manager.idle(ctx)
-		return
-	}
-	if s.killed {
-		return // the watchdog ends the processes that the wrapper may not signal
-	}
-	s.manager.killAt(ctx, s.tenure.FeedUntil()+raft.Time(s.held.TTLMS)/lock.WatchdogShare)
-}
-
 // isRestarting reports whether systemd stops this service in order to start it again.
 func isRestarting(ctx context.Context) bool {
 	const suffix = ".service"
@@ -117,18 +102,18 @@ func (o Options) reserve(ctx context.Context, held api.Lock) {
 }
 
 // tellOwner shows the device that runs the program while this device waits.
-func (o Options) tellOwner(ctx context.Context) (told bool) {
-	locks, err := o.Agent.LocksHere(ctx)
+func (d *driver) tellOwner(ctx context.Context) (told bool) {
+	locks, err := d.Agent.LocksHere(ctx)
 	if err != nil {
 		return false
 	}
 	for _, l := range locks.Locks {
-		if l.Name == o.Name && l.Owner != "" {
-			o.manager.setStatus("waits; %s runs on %s", o.Name, l.OwnerName)
+		if l.Name == d.Name && l.Owner != "" {
+			d.manager.setStatus("waits; %s runs on %s", d.Name, l.OwnerName)
 			return true
 		}
 	}
-	o.manager.setStatus("waits for the lock %s", o.Name)
+	d.manager.setStatus("waits for the lock %s", d.Name)
 	return true
 }
 

@@ -20,7 +20,7 @@ const reportPause = 250 * time.Millisecond
 type Reporter struct {
 	agent *client.Client
 	name  string
-	moves chan struct{} // the lock is to move, so the session should not wait for its next renewal
+	moves chan struct{} // the lock is to move, so the driver should not wait for its next renewal
 	stop  context.CancelFunc
 	ended chan struct{}
 

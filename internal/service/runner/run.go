@@ -1,9 +1,9 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"os"
 	"os/exec"
@@ -11,20 +11,16 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/service/lease"
 	"github.com/edgeraft/edgeraft/internal/service/vip"
 	"github.com/edgeraft/edgeraft/internal/sys/proctree"
-	"github.com/edgeraft/edgeraft/raft"
 )
 
 const (
-	// retryAfter is the shortest time between the starts of two calls if the first one failed.
-	retryAfter = 500 * time.Millisecond
-	// acquireTimeout is the limit of one call for the lock. The agent waits for half of the TTL at
-	// most.
-	acquireTimeout = lock.MaxTTL / 2 * raft.Time(time.Millisecond)
+	retryAfter = time.Duration(lease.RetryAfter) * time.Millisecond
+	// DefaultStopTimeout is the default of Options.StopTimeout.
+	DefaultStopTimeout = 10 * time.Second
 	// releaseTimeout is the limit of the release. After an error the lock is free at the end of its
 	// TTL.
 	releaseTimeout = 5 * time.Second
@@ -34,10 +30,10 @@ const (
 
 // Errors of Run.
 var (
-	ErrNotAcquired = errors.New("the lock was not acquired")
-	ErrRanLately   = errors.New("it ran already")
-	ErrLost        = errors.New("the lock was lost, and the program was stopped")
-	ErrMoved       = errors.New("the lock goes to another device")
+	ErrNotAcquired = lease.ErrNotAcquired
+	ErrRanLately   = lease.ErrRanLately
+	ErrLost        = lease.ErrLost
+	ErrMoved       = lease.ErrMoved
 )
 
 // ErrRestart, as the cause of the end of Run's context, keeps the lock reserved for the next Run.
@@ -90,16 +86,15 @@ type Options struct {
 	// Log writes a line for people.
 	Log func(format string, args ...any)
 
-	manager *manager
-	turn    bool // the lock is a turn to reboot
+	turn bool // the lock is a turn to reboot
 }
 
 // Files are the files of the program (internal/data/filesync).
 type Files interface {
 	// Fetch puts the files in place before the program starts. After that it saves their changes
-	// until Save. The session may repeat a failed call. Fetch returns when ctx ends.
+	// until Save. Run may repeat a failed call. Fetch returns when ctx ends.
 	Fetch(ctx context.Context, token uint64) error
-	// Save saves the last changes after the program has ended. The session also calls it after a
+	// Save saves the last changes after the program has ended. Run also calls it after a
 	// failed Fetch.
 	Save(ctx context.Context)
 }
@@ -120,157 +115,28 @@ func Run(ctx context.Context, o Options) (code int, err error) {
 		o.Reporter = NewReporter(o.Agent, o.Name, o.Restart)
 		defer o.Reporter.Close()
 	}
-	o.manager = &manager{}
 	if os.Getenv("NOTIFY_SOCKET") != "" {
 		// `systemctl reload` sends signals for the program, which may run elsewhere.
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)
 	}
-	h := newHistory()
-	for {
-		o.Reporter.Set(h.failures.state(api.ProgramStandby), h.failures.detail(""), 0)
-		asked, held, err := o.resumeOrAcquire(ctx, h)
-		if err != nil {
-			return 0, err
-		}
-		began := time.Now()
-		code, err := o.runUnderLock(ctx, h, asked, held)
-		h.lost(time.Since(began), errors.Is(err, ErrMoved))
-		if o.Revision != nil {
-			h.revision = o.Revision()
-		}
-		if o.Every > 0 && err == nil && ctx.Err() == nil {
-			err = o.recordRun(ctx, time.Since(began))
-		}
-		if err == nil && (errors.Is(context.Cause(ctx), ErrRestart) || isRestarting(ctx)) {
-			o.reserve(ctx, held)
-		}
-		if _, pinned := o.storedPin(); pinned {
-			o.Log("the lock %s stays pinned to this device", o.Name)
-		} else if err := o.release(ctx, held); err != nil {
-			o.Log("the lock %s will be free after its TTL: %v", o.Name, err)
-			h.unreleased = held.Token
-		}
-		if !(o.Restart || o.Every > 0 && errors.Is(err, ErrLost)) || ctx.Err() != nil || h.interrupted {
-			return code, err
-		}
-		if err != nil {
-			o.Log("%v; waits for the lock again", err)
-			o.manager.setStatus("%v; waits for the lock again", err)
-		}
-	}
-}
-
-// recordRun tells all devices that the run has ended, before the lock is free. Otherwise another
-// device would start the run again. The time until the next run counts from the begin of this one.
-func (o Options) recordRun(ctx context.Context, took time.Duration) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
-	defer cancel()
-	return o.Agent.StartOnce(ctx, o.Name, max(o.Every-took, time.Second))
-}
-
-// releaseAgain repeats a release that failed. An agent that was away does not know that the program
-// has ended, and would keep the lock for another TTL.
-func (o Options) releaseAgain(ctx context.Context, h *history) {
-	if h.unreleased == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
-	defer cancel()
-	if o.Agent.ReleaseLock(ctx, o.Name, h.unreleased) == nil {
-		h.unreleased = 0
-	}
-}
-
-// acquire waits for the lock. asked is the time just before the successful call.
-func (o Options) acquire(ctx context.Context, h *history) (asked raft.Time, held api.Lock, err error) {
-	began := time.Now()
-	shown := "" // the answer for which the service manager has the owner
-	for told := false; ; {
-		if o.Eligible != nil {
-			if err := o.Eligible(); err != nil {
-				return 0, held, fmt.Errorf("%w: %w", ErrNotAcquired, err)
-			}
-		}
-		o.manager.idle(ctx)
-		o.releaseAgain(ctx, h)
-		wait := time.Duration(acquireTimeout)
-		if o.Wait >= 0 {
-			wait = min(wait, max(o.Wait-time.Since(began), 0))
-		}
-		if h.unreleased != 0 {
-			wait = min(wait, retryAfter)
-		}
-		if !o.manager.ready {
-			wait = 0 // the service manager waits for the first answer
-		}
-		dataID, err := o.admitData(ctx, wait)
-		if err != nil {
-			if ctx.Err() != nil || (o.Wait >= 0 && time.Since(began) >= o.Wait) {
-				return 0, held, fmt.Errorf("%w: %w", ErrNotAcquired, err)
-			}
-			if wait > 0 && !told {
-				told = true
-				o.Log("this device cannot take over yet: %v", err)
-			}
-			o.manager.setStatus("waits: %v", err)
-			continue
-		}
-		o.noteData(h, dataID)
-		o.noteRevision(h)
-		priority := o.priority(ctx, h, time.Since(began))
-		called := time.Now()
-		asked = now()
-		held, err = o.Agent.AcquireLock(ctx, o.Name, client.AcquireOptions{TTL: o.TTL, Wait: wait, Address: o.addressText(), Priority: priority, Every: o.Every, DataID: dataID})
-		if err == nil {
-			h.failed = false
-			h.unreleased = 0
-			return asked, held, nil
-		}
-		switch code := client.Code(err); {
-		case ctx.Err() != nil:
-			return 0, held, fmt.Errorf("%w: %w", ErrNotAcquired, context.Cause(ctx))
-		case code == api.CodeBadRequest && h.failed:
-			h.failed = false // an agent of an earlier release does not know the priority
-			continue
-		case code == api.CodeBadRequest || code == api.CodeForbidden:
-			return 0, held, err
-		case o.Wait >= 0 && time.Since(began) >= o.Wait:
-			return 0, held, fmt.Errorf("%w: %w", ErrNotAcquired, err)
-		case code == api.CodeRanLately:
-			return 0, held, ErrRanLately
-		case code == api.CodeLockHeld:
-			// The answer has the ID of the owner. Its name costs the agent a whole status.
-			if err.Error() != shown && o.tellOwner(ctx) {
-				shown = err.Error()
-			}
-			continue // the agent waited
-		case !told:
-			told = true
-			shown = ""
-			state := "waits for the cluster"
-			if client.IsUnreachable(err) {
-				state = NoAgent
-			}
-			o.Log("%s: %v", state, err)
-			o.manager.setStatus("%s: %v", state, err)
-		}
-		select {
-		case <-time.After(retryAfter - time.Since(called)):
-		case <-ctx.Done():
-		}
-	}
-}
-
-// runUnderLock runs the program while the device owns the lock. It returns when all processes of the
-// program have ended.
-func (o Options) runUnderLock(ctx context.Context, h *history, asked raft.Time, held api.Lock) (code int, err error) {
-	timer, err := newBootTimer()
+	d, err := newDriver(ctx, o)
 	if err != nil {
 		return 0, err
 	}
-	defer timer.close()
-	s := &session{
-		Options: o, history: h, held: held, timer: timer, tenure: lock.NewTenure(asked, raft.Time(held.TTLMS)).Killable(),
+	defer d.close()
+	end := d.drive(lease.Done)
+	return end.Code, end.Err
+}
+
+// config returns what the lease loop has to know.
+func (o Options) config() lease.Config {
+	cfg := lease.Config{
+		Name: o.Name, Wait: lease.Forever, StopTimeout: milliseconds(cmp.Or(o.StopTimeout, DefaultStopTimeout)),
+		Restart: o.Restart, Job: o.Every > 0, Checked: o.Check != "", Data: o.Data != nil, Pins: o.Pin != nil,
+		SureKill: o.Workload != nil, // the kill of a control group cannot fail
 	}
-	return s.run(ctx)
+	if o.Wait >= 0 {
+		cfg.Wait = milliseconds(o.Wait)
+	}
+	return cfg
 }

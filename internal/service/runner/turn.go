@@ -14,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/service/lease"
 )
 
 const (
@@ -31,20 +32,20 @@ const (
 // device takes part in the cluster again. If the device does not return, the leader frees it after
 // turnTTL. Turn uses the Options Agent, Name, Command, Wait and Log.
 func Turn(ctx context.Context, o Options) (code int, err error) {
-	o.TTL, o.manager = turnTTL, &manager{}
+	o.TTL = turnTTL
 	o.turn = true
 	var held api.Lock
 	for {
 		if err := o.awaitMembers(ctx); err != nil {
 			return 0, err
 		}
-		if _, held, err = o.acquire(ctx, newHistory()); err != nil {
+		if held, err = o.awaitLock(ctx); err != nil {
 			return 0, err
 		}
 		if away, err := o.absentMember(ctx); err == nil && away == "" {
 			break
 		}
-		if err := o.release(ctx, held); err != nil {
+		if err := o.release(ctx, held.Token); err != nil {
 			return 0, err
 		}
 	}
@@ -69,7 +70,18 @@ func Turn(ctx context.Context, o Options) (code int, err error) {
 	if errors.As(err, &failed) {
 		code, err = exitCode(unix.WaitStatus(failed.Sys().(syscall.WaitStatus))), nil
 	}
-	return code, errors.Join(err, o.release(ctx, held))
+	return code, errors.Join(err, o.release(ctx, held.Token))
+}
+
+// awaitLock runs the lease loop only until it has the lock.
+func (o Options) awaitLock(ctx context.Context) (api.Lock, error) {
+	d, err := newDriver(ctx, o)
+	if err != nil {
+		return api.Lock{}, err
+	}
+	defer d.close()
+	end := d.drive(lease.Confirming)
+	return d.held, end.Err
 }
 
 // keepTurn renews the turn, because an upgrade may take longer than turnTTL. After an error the
@@ -124,11 +136,11 @@ func (o Options) absentMember(ctx context.Context) (string, error) {
 }
 
 // release frees a lock, even after the end of ctx. It waits for an agent that restarts.
-func (o Options) release(ctx context.Context, held api.Lock) error {
+func (o Options) release(ctx context.Context, token uint64) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
 	defer cancel()
 	for {
-		err := o.Agent.ReleaseLock(ctx, o.Name, held.Token)
+		err := o.Agent.ReleaseLock(ctx, o.Name, token)
 		if !client.IsUnreachable(err) {
 			return err
 		}

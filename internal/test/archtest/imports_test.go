@@ -72,7 +72,7 @@ var mayImport = map[string]row{
 	"integration/systemd":        {},                                      // tests only
 	"internal/monitor/card":      {ours: []string{"app/api"}, modules: []string{"golang.org/x/sys"}},
 	"internal/agent":             {ours: []string{"*"}, modules: []string{"github.com/coreos/go-systemd/v22", "golang.org/x/sync", "golang.org/x/sys"}},
-	"internal/service/runner":    {ours: []string{"app/api", "app/client", "app/client/held", "app/lock", "internal/service", "internal/service/vip", "internal/sys/executable", "internal/sys/proctree", "internal/sys/tick", "raft"}, modules: []string{"github.com/coreos/go-systemd/v22", "golang.org/x/sys"}},
+	"internal/service/runner":    {ours: []string{"app/api", "app/client", "app/client/held", "app/lock", "internal/service", "internal/service/lease", "internal/service/vip", "internal/sys/executable", "internal/sys/proctree", "internal/sys/tick", "raft"}, modules: []string{"github.com/coreos/go-systemd/v22", "golang.org/x/sys"}},
 	"internal/compat/firstrelease": {ours: []string{
 		"app/backup", "app/envelope", "app/kv", "app/lock", "boltlog", "raft", "raft/wire",
 	}},
@@ -117,10 +117,13 @@ var mayImport = map[string]row{
 	"internal/monitor/history": {ours: []string{"internal/service", "app/api", "internal/sys/format", "raft"}},
 	"internal/monitor/web":     {ours: []string{"internal/service", "app", "app/api", "internal/monitor/history", "raft"}, modules: []string{"golang.org/x/net"}},
 	"internal/monitor/health":  {ours: []string{"app/api", "internal/data/filestatus", "internal/monitor/card", "internal/service", "internal/sys/format"}},
+	"internal/service/lease": {ours: []string{"app/api", "app/lock", "raft"}, notStd: []string{
+		"context", "crypto/rand", "io", "log", "math/rand", "net", "os", "sync", "syscall", "time",
+	}},
 	"raft": {notStd: []string{
 		"context", "crypto/rand", "io", "log", "math/rand", "net", "os", "sync", "syscall", "time",
 	}},
-	"raft/rafttest":        {ours: []string{"app/envelope", "app/kv", "app/kv/kvtest", "app/lock", "app/object", "raft"}}, // for tests only
+	"raft/rafttest":        {ours: []string{"app/envelope", "app/kv", "app/kv/kvtest", "app/lock", "app/object", "app/api", "internal/service/lease", "raft"}}, // for tests only
 	"raft/server":          {ours: []string{"raft"}},
 	"raft/rafttest/memory": {ours: []string{"raft"}}, // for tests only
 	"raft/wire":            {ours: []string{"raft"}, modules: []string{"github.com/fxamacker/cbor/v2"}},

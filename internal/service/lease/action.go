@@ -1,0 +1,147 @@
+package lease
+
+import (
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// Action is an output of a Machine.
+type Action interface{ action() }
+
+// Term has the times until which the device may act for its lock.
+type Term struct {
+	KillAt   raft.Time // the guard kills the program
+	Deadline raft.Time // the virtual IP expires
+}
+
+// Commands, which need no answer.
+type (
+	// Hold says that the device has a lock. The driver sends a Beat at the given period, until Cancel.
+	Hold struct {
+		Lock      api.Lock
+		BeatEvery raft.Time
+	}
+	// Cancel ends the beats, and makes the open requests Renew, Prepare, Pin and Unpin fail soon.
+	Cancel struct{}
+	// Extend lets the program run longer, and keeps the virtual IP.
+	Extend struct{ Term }
+	// Terminate sends SIGTERM to the program.
+	Terminate struct{}
+	// Kill makes the guard kill all processes of the program.
+	Kill struct{}
+	// KillUnguarded kills them without the guard, which has not answered.
+	KillUnguarded struct{}
+	// DropAddress removes the virtual IP, if the device has it.
+	DropAddress struct{}
+	// Check starts or ends the health checks.
+	Check struct{ On bool }
+	// StopSending makes an open Send give up.
+	StopSending struct{}
+	// Reserve keeps the lock for this device if the driver is about to be started again.
+	Reserve struct{}
+	// Watchdog makes the service manager kill the driver and the program at a time. 0 only shows that the
+	// driver is alive.
+	Watchdog struct{ At raft.Time }
+	// Report tells the agent the state of the program. Token is 0 without the lock.
+	Report struct {
+		State, Detail string
+		Token         uint64
+	}
+	// Log writes a line for people.
+	Log struct{ Text string }
+	// Status sets the status line of the service manager.
+	Status struct{ Text string }
+	// Restarting tells people why the program has ended, and when it starts again.
+	Restarting struct {
+		Why string
+		In  raft.Time
+	}
+	// ShowOwner puts the device that has the lock into the status line.
+	ShowOwner struct{}
+	// Finish is the last action. Code is the exit code of the program.
+	Finish struct {
+		Code int
+		Err  error
+	}
+)
+
+// Requests. Each gets one event as its answer.
+type (
+	// Survey asks whether this device may take the lock. It may wait for the data for a time.
+	Survey struct{ Wait raft.Time }
+	// Acquire calls for the lock.
+	Acquire struct {
+		Wait     raft.Time
+		Priority string
+		DataID   string
+	}
+	// Renew asks whether the device still has the lock. It is concurrent.
+	Renew struct{ Timeout raft.Time }
+	// Prepare puts the files and the data in place. Again says that they were so before. It is concurrent.
+	Prepare struct{ Again, Pinned bool }
+	// Start gives the device the virtual IP, and starts the program.
+	Start struct {
+		Term
+		Pinned bool // it must also start without a network
+	}
+	// Assess asks whether another start on this device could succeed.
+	Assess struct{}
+	// Approach asks whether a device lacks so little of the data that the program may stop for a move to it.
+	Approach struct{ Device string }
+	// Save saves the files.
+	Save struct{}
+	// Send sends the last version of the data to the standbys. It is concurrent. Without Leased it must not
+	// wait for them.
+	Send struct{ Leased bool }
+	// Pin asks the cluster to pin the lock. A Timeout of 0 is none. It is concurrent.
+	Pin struct {
+		Token   uint64
+		Timeout raft.Time
+	}
+	// StorePin writes the pin to the card. It is concurrent.
+	StorePin struct{}
+	// ForgetPin removes the pin from the card. It is concurrent.
+	ForgetPin struct{}
+	// Unpin asks the cluster to remove the pin with a number. It is concurrent.
+	Unpin struct{ Number uint64 }
+	// Record tells all devices that a job has run for a time.
+	Record struct{ Took raft.Time }
+	// Release frees the lock. Once says not to wait for an agent that is away.
+	Release struct {
+		Token uint64
+		Once  bool
+	}
+)
+
+func (Hold) action()          {}
+func (Cancel) action()        {}
+func (Extend) action()        {}
+func (Terminate) action()     {}
+func (Kill) action()          {}
+func (KillUnguarded) action() {}
+func (DropAddress) action()   {}
+func (Check) action()         {}
+func (StopSending) action()   {}
+func (Reserve) action()       {}
+func (Watchdog) action()      {}
+func (Report) action()        {}
+func (Log) action()           {}
+func (Status) action()        {}
+func (Restarting) action()    {}
+func (ShowOwner) action()     {}
+func (Finish) action()        {}
+func (Survey) action()        {}
+func (Acquire) action()       {}
+func (Renew) action()         {}
+func (Prepare) action()       {}
+func (Start) action()         {}
+func (Assess) action()        {}
+func (Approach) action()      {}
+func (Save) action()          {}
+func (Send) action()          {}
+func (Pin) action()           {}
+func (StorePin) action()      {}
+func (ForgetPin) action()     {}
+func (Unpin) action()         {}
+func (Record) action()        {}
+func (Release) action()       {}

@@ -1,0 +1,105 @@
+package lease
+
+import (
+	"fmt"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+const (
+	// CheckFailures is the number of failed health checks in a row after which the driver sends Hung.
+	CheckFailures = 3
+	// A program that fails has recovered when it has been healthy for twice as long as its last run, and for
+	// minRecovery.
+	minRecovery = 3 * second
+)
+
+// run is the health of one run of the program.
+type run struct {
+	began      raft.Time
+	wasUp      bool // and has passed its check
+	partFails  bool
+	healthy    bool
+	wasHealthy bool      // since it last came up
+	unhealthy  int       // failed checks in a row, after one that passed
+	waitsFor   string    // why it is not healthy
+	hung       error     // why the machine has killed it
+	recoverAt  raft.Time // when its earlier failures cease to count
+}
+
+// progressed runs the health check while the program is up. A restart by the package manager must not count
+// as a hang.
+func (m *Machine) progressed(p Progressed) {
+	m.run = run{began: m.run.began, wasUp: m.run.wasUp, hung: m.run.hung, partFails: p.Failing, waitsFor: p.Detail}
+	m.do(Check{On: p.Up && m.cfg.Checked})
+	if !p.Up {
+		m.status("starts here: %s", p.Detail)
+		return
+	}
+	m.status("runs here")
+	if !m.cfg.Checked {
+		m.checked(nil)
+	}
+}
+
+func (m *Machine) checked(err error) {
+	r := &m.run
+	if err != nil {
+		r.healthy = false
+		r.recoverAt = 0
+		r.waitsFor = "the health check fails: " + err.Error()
+		if r.wasHealthy {
+			r.unhealthy++
+		}
+		return
+	}
+	if f := m.history.failures; f.failing && !r.healthy {
+		r.recoverAt = m.now + max(2*f.lastRun, minRecovery)
+	}
+	r.healthy = true
+	r.waitsFor = ""
+	r.wasUp = true
+	r.wasHealthy = true
+	r.unhealthy = 0
+}
+
+func (m *Machine) hung(err error) {
+	m.log("the program is killed, as the check failed %d times: %v", CheckFailures, err)
+	m.run.hung = fmt.Errorf("the health check failed: %w", err)
+	m.kill()
+}
+
+// report tells the agent of a change in the state of the program.
+func (m *Machine) report() {
+	if r := m.condition(); r != m.reported {
+		m.reported = r
+		m.do(r)
+	}
+}
+
+func (m *Machine) condition() Report {
+	f := m.history.failures
+	token := m.hold.lock.Token
+	switch {
+	case m.state == Waiting:
+		return f.orElse(Report{State: api.ProgramStandby})
+	case m.state == HandingOver && m.hold.handover.step == sending:
+		return f.orElse(Report{api.ServiceStopping, "it sends the last changes of its data", token})
+	case m.state >= HandingOver:
+		return m.reported
+	case m.hold.leaving:
+		return Report{api.ServiceStopping, m.run.waitsFor, token}
+	case m.run.partFails:
+		return Report{api.ServiceFailing, m.run.waitsFor, token}
+	case f.failing:
+		return Report{api.ServiceFailing, f.last, token}
+	case m.run.unhealthy > 1:
+		return Report{api.ServiceFailing, m.run.waitsFor, token}
+	case m.run.healthy:
+		return Report{api.ServiceRunning, "", token}
+	case m.state == Backoff:
+		return Report{api.ServiceStarting, f.last, token}
+	}
+	return Report{api.ServiceStarting, m.run.waitsFor, token}
+}

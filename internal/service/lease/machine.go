@@ -1,0 +1,252 @@
+package lease
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+const (
+	second = raft.Time(1000)
+	minute = 60 * second
+	// Forever is a time that never passes.
+	Forever = raft.Time(1 << 62)
+	// RetryAfter is the shortest time between the starts of two calls if the first one failed.
+	RetryAfter = second / 2
+)
+
+// Errors of Finish.
+var (
+	ErrNotAcquired = errors.New("the lock was not acquired")
+	ErrRanLately   = errors.New("it ran already")
+	ErrLost        = errors.New("the lock was lost, and the program was stopped")
+	ErrMoved       = errors.New("the lock goes to another device")
+)
+
+// Config describes the program.
+type Config struct {
+	Name string
+	// Wait is the limit of the wait for the lock, or Forever.
+	Wait raft.Time
+	// StopTimeout is the time between SIGTERM and SIGKILL while the device keeps the lock.
+	StopTimeout raft.Time
+	// Restart starts the program again after its end, and after a loss of the lock.
+	Restart bool
+	// Job says that the end of a run is recorded, and that a run is repeated if it lost the lock.
+	Job     bool
+	Checked bool // it has a health check
+	Data    bool // it has replicated folders
+	Pins    bool // the lock may be pinned
+	// SureKill says that Kill cannot fail, so the watchdog need not back it up.
+	SureKill bool
+}
+
+// State is the state of a Machine.
+type State uint8
+
+// The states. From Confirming to Releasing, the device has a token.
+const (
+	Waiting     State = iota // for the lock
+	Confirming               // waits for the first renewal
+	Preparing                // files and data are put in place
+	Starting                 // the virtual IP is added, and the program is started
+	Running                  // the program has been started
+	Backoff                  // the pause before a restart
+	Stopping                 // the program has got SIGTERM
+	Killing                  // the program has got SIGKILL
+	HandingOver              // files and data leave the device
+	Releasing                // the lock is freed
+	Done                     // Finish was returned
+)
+
+var stateNames = [...]string{
+	"waiting", "confirming", "preparing", "starting", "running", "backoff", "stopping", "killing", "handing over", "releasing", "done",
+}
+
+func (s State) String() string { return stateNames[s] }
+
+// hasProcess reports whether a process of the program may exist, and can be signalled.
+func (s State) hasProcess() bool { return s == Running || s == Stopping || s == Killing }
+
+// Machine decides for one program under one lock. It is not safe for concurrent use.
+type Machine struct {
+	cfg   Config
+	state State
+	due   raft.Time // when the present state times out, or 0
+	// stopped is the cause of the event Stop, or nil.
+	stopped error
+
+	history history
+	pin     pin
+	wait    wait // in the state Waiting
+	hold    hold // from Confirming to Releasing
+	run     run  // from Running to the event Exited
+
+	shown    bool // the service manager has got a status line
+	reported Report
+
+	// The step under way.
+	now                raft.Time
+	commands, requests []Action
+}
+
+// New returns a Machine in the state Waiting.
+func New(cfg Config) *Machine { return &Machine{cfg: cfg, history: newHistory()} }
+
+// State returns the present state.
+func (m *Machine) State() State { return m.state }
+
+// Step takes an event, and returns what the driver has to do.
+func (m *Machine) Step(now raft.Time, e Event) []Action {
+	if m.state == Done {
+		return nil
+	}
+	m.now = now
+	m.commands = nil
+	m.requests = nil
+	m.handle(e)
+	if m.holds() {
+		m.followTenure()
+		m.expireHold()
+	}
+	if m.passed(&m.due) {
+		m.timeOut()
+	}
+	if m.state == HandingOver {
+		m.continueHandover()
+	}
+	m.setWatchdog()
+	m.report()
+	return slices.Concat(m.commands, m.requests)
+}
+
+// Next returns the time of the next Tick, or 0 if none is needed.
+func (m *Machine) Next() raft.Time {
+	next := m.due
+	if m.holds() {
+		next = earliest(next, m.nextOfHold())
+	}
+	return next
+}
+
+func (m *Machine) handle(e Event) {
+	switch e := e.(type) {
+	case Begin:
+		m.pin.stored = e.Pinned
+		m.startWaiting()
+	case Stop:
+		m.stop(e.Cause)
+	case Surveyed:
+		m.surveyed(e)
+	case Acquired:
+		m.acquired(e)
+	case OwnerShown:
+		m.ownerShown()
+	case Beat:
+		m.beat()
+	case Renewed:
+		m.renewed(e)
+	case Pinned:
+		m.pinned(e.Reply)
+	case PinChanged:
+		m.pinChanged(e.Err)
+	case Prepared:
+		m.prepared(e.Err)
+	case Started:
+		m.started(e.Err)
+	case Progressed:
+		m.progressed(e)
+	case Checked:
+		m.checked(e.Err)
+	case Hung:
+		m.hung(e.Err)
+	case AddressFailed:
+		m.addressFailed(e.Err)
+	case Approached:
+		m.approached(e.Near)
+	case Exited:
+		m.exited(e)
+	case Assessed:
+		m.assessed(e.Fit)
+	case Saved:
+		m.saved(e.Revision)
+	case Sent:
+		m.sent()
+	case Recorded:
+		m.release(e.Err)
+	case Released:
+		m.released(e.Err)
+	}
+}
+
+// timeOut handles the end of the time that the present state was given.
+func (m *Machine) timeOut() {
+	switch m.state {
+	case Waiting:
+		m.attempt()
+	case Backoff:
+		m.prepare()
+	case Stopping:
+		m.log("the program has not ended in time, and is killed; --stop-timeout gives it longer")
+		m.kill()
+	case Killing:
+		m.do(KillUnguarded{})
+	case HandingOver:
+		m.due = m.now + RetryAfter // each step resets the watchdog
+	}
+}
+
+func (m *Machine) stop(cause error) {
+	m.stopped = cause
+	if m.state == Waiting {
+		m.stopWaiting()
+		return
+	}
+	m.hold.leaving = true
+}
+
+func (m *Machine) holds() bool { return m.state >= Confirming && m.state <= HandingOver }
+
+func (m *Machine) enter(s State) {
+	m.state = s
+	m.due = 0
+}
+
+func (m *Machine) finish(code int, err error) {
+	m.enter(Done)
+	m.ask(Finish{Code: code, Err: err})
+}
+
+// do adds a command to the step.
+func (m *Machine) do(a Action) { m.commands = append(m.commands, a) }
+
+// ask adds an action that may block, and thus follows all commands of the step.
+func (m *Machine) ask(a Action) { m.requests = append(m.requests, a) }
+
+func (m *Machine) log(format string, args ...any) { m.do(Log{fmt.Sprintf(format, args...)}) }
+
+func (m *Machine) status(format string, args ...any) {
+	m.shown = true
+	m.do(Status{fmt.Sprintf(format, args...)})
+}
+
+// passed reports whether a timer has expired, and then clears it. A timer of 0 is off.
+func (m *Machine) passed(timer *raft.Time) bool {
+	if *timer == 0 || m.now < *timer {
+		return false
+	}
+	*timer = 0
+	return true
+}
+
+// earliest returns the first of some timers, or 0 if all are off.
+func earliest(timers ...raft.Time) (first raft.Time) {
+	for _, t := range timers {
+		if t != 0 && (first == 0 || t < first) {
+			first = t
+		}
+	}
+	return first
+}

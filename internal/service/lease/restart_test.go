@@ -1,0 +1,108 @@
+package lease
+
+import (
+	"testing"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+var fit = Assessed{Fit: true}
+
+func TestProgramRestartsUnderItsLock(t *testing.T) {
+	s := running(t, Config{Restart: true})
+	s.send(Exited{Code: 1}, fit).is(Backoff).does(Restarting{"the program ended with exit code 1", second})
+	s.passRenewed(second).does(Prepare{Again: true})
+	s.send(Prepared{}, Started{}, Progressed{Up: true}, Exited{Code: 1}, fit).does(Report{api.ServiceFailing, "the program ended with exit code 1", 7})
+	s.passRenewed(2*second).send(Prepared{}, Started{}, Progressed{Up: true})
+	s.passRenewed(minRecovery).does(Report{State: api.ServiceRunning, Token: 7})
+	s.send(Exited{}, Assessed{Fit: false}).is(HandingOver)
+}
+
+func TestCtrlCEndsTheRestarts(t *testing.T) {
+	running(t, Config{Restart: true}).send(Exited{Code: 130, Final: true}, Saved{}, Released{}).finishes(130, nil)
+}
+
+func TestHungProgramIsKilledAndRestarted(t *testing.T) {
+	s := running(t, Config{Restart: true, Checked: true}).does(Check{On: true})
+	s.send(Checked{}, Hung{errTest}).is(Killing)
+	s.send(Beat{}, Renewed{}).doesNo(Extend{})
+	s.send(Exited{}, fit).does(Check{On: false}, Restarting{"the health check failed: it failed", second})
+}
+
+// A program that crashes on every device gives the lock away less and less often.
+func TestCrashLoop(t *testing.T) {
+	h := newHistory()
+	var passed raft.Time
+	moves := 0
+	for passed < 24*60*minute {
+		pause, here := h.restartPause(0)
+		if !here {
+			if moves++; moves == 1 && passed != 31*second {
+				t.Errorf("another device may try after %d ms", passed)
+			}
+		}
+		passed += pause
+	}
+	if moves > 10 {
+		t.Errorf("the lock is given away %d times a day", moves)
+	}
+	if pause, _ := h.restartPause(steadyRun * maxPause); pause != firstPause {
+		t.Errorf("after a program ran for a while the pause is %d ms", pause)
+	}
+	if pause, here := h.restartPause(soundAfter); pause != firstPause || !here {
+		t.Errorf("after a sound run the pause is %d ms", pause)
+	}
+}
+
+func TestRestartsOfAPartCountTowardsTheMove(t *testing.T) {
+	for _, looped := range []raft.Time{12 * second, 2 * soundAfter} {
+		end := Exited{Err: errTest, Restarts: 3, Looped: looped}
+		s := running(t, Config{Restart: true})
+		s.passRenewed(looped+second).send(end, fit).is(Backoff).does(Report{api.ServiceFailing, "it failed", 7})
+		s.passRenewed(8*second).send(Prepared{}, Started{}, Progressed{Up: true})
+		s.passRenewed(looped + second).send(end).is(HandingOver)
+	}
+}
+
+func TestDeviceWithAFailingPartIsNoReadyStandbyAfterAMove(t *testing.T) {
+	failing := Progressed{Failing: true, Detail: "app ended"}
+	for last, want := range map[Progressed]Report{
+		failing:    {State: api.ServiceFailing, Detail: "app ended"},
+		{Up: true}: {State: api.ProgramStandby},
+	} {
+		s := running(t, Config{Restart: true})
+		s.send(failing, last, Beat{}, Renewed{Lock: api.Lock{Successor: "cellar"}}, Exited{}, Saved{}, Released{}).is(Waiting).does(want)
+	}
+}
+
+func TestRunThatNeverPassesItsCheckHasFailed(t *testing.T) {
+	for first, want := range map[error]string{nil: api.ServiceStarting, errTest: api.ServiceFailing} {
+		s := running(t, Config{Restart: true, Checked: true})
+		s.send(Checked{first}).passRenewed(4*minute).send(Checked{errTest}, Hung{errTest}, Exited{})
+		s.does(Report{want, "the health check failed: it failed", 7})
+	}
+}
+
+func TestRepairOrOtherDataEndsAFailure(t *testing.T) {
+	same := Surveyed{Revision: "7", DataID: "a"}
+	for _, changed := range []Surveyed{{Revision: "8", DataID: "a"}, {Revision: "7", DataID: "b"}} {
+		s := newScene(t, Config{Restart: true})
+		s.send(Begin{}, same, Acquired{Lock: boiler}, Renewed{}, Prepared{errTest}, Assessed{Fit: false}, Saved{Revision: "7"}, Released{})
+		s.does(Report{State: api.ServiceFailing, Detail: "it failed"})
+		s.send(same, held).doesNo(Report{})
+		s.send(changed).does(Report{State: api.ProgramStandby})
+	}
+}
+
+func TestFailedDeviceGoesLastUntilItIsRepaired(t *testing.T) {
+	h := newHistory()
+	h.revision = "7"
+	h.crashed(Exited{Restarts: firstStarts}, 0, "app ended")
+	if h.noteRevision("7") || h.priority(Surveyed{}, 0) != "failed" {
+		t.Error("an unchanged device has forgotten its failure")
+	}
+	if !h.noteRevision("8") || h.priority(Surveyed{}, 0) != "" {
+		t.Errorf("after an upgrade: %+v", h)
+	}
+}

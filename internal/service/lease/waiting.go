@@ -1,0 +1,148 @@
+package lease
+
+import (
+	"fmt"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// MaxWait is the limit of one call for the lock. The agent waits for half of the TTL at most.
+const MaxWait = lock.MaxTTL / 2
+
+// noAgent is the start of the status line while the agent is not reached.
+const noAgent = "waits for the agent"
+
+// wait is one wait for the lock. It consists of attempts: a Survey, and then an Acquire.
+type wait struct {
+	began raft.Time
+	limit raft.Time // of the present attempt
+	asked raft.Time // just before the last Acquire or Pin
+	told  bool      // a delay has been logged
+	// refusal is the last answer that another device has the lock, and shown the one for which the status
+	// line has the owner.
+	refusal, shown string
+}
+
+func (m *Machine) startWaiting() {
+	m.enter(Waiting)
+	m.wait = wait{began: m.now}
+	m.attempt()
+}
+
+func (m *Machine) attempt() {
+	if m.pin.isStored() {
+		m.resumePin()
+		return
+	}
+	m.wait.limit = min(MaxWait, m.cfg.Wait-min(m.waited(), m.cfg.Wait))
+	// An agent that was away does not know that the program has ended, and would keep the lock for another TTL.
+	if token := m.history.unreleased; token != 0 {
+		m.ask(Release{Token: token, Once: true})
+		m.wait.limit = min(m.wait.limit, RetryAfter)
+	}
+	if !m.shown {
+		m.wait.limit = 0 // the service manager waits for the first answer
+	}
+	m.ask(Survey{Wait: m.wait.limit})
+}
+
+func (m *Machine) waited() raft.Time { return m.now - m.wait.began }
+
+func (m *Machine) giveUp(cause error) { m.finish(0, fmt.Errorf("%w: %w", ErrNotAcquired, cause)) }
+
+// stopWaiting ends a pause between two attempts. An open request ends the wait with its answer.
+func (m *Machine) stopWaiting() {
+	if m.due != 0 {
+		m.giveUp(m.stopped)
+		return
+	}
+	m.do(Cancel{})
+}
+
+func (m *Machine) surveyed(s Surveyed) {
+	switch {
+	case s.Ineligible != nil:
+		m.giveUp(s.Ineligible)
+	case s.NoData != nil && (m.stopped != nil || m.waited() >= m.cfg.Wait):
+		m.giveUp(s.NoData)
+	case s.NoData != nil:
+		if m.wait.limit > 0 && !m.wait.told {
+			m.wait.told = true
+			m.log("this device cannot take over yet: %v", s.NoData)
+		}
+		m.status("waits: %v", s.NoData)
+		m.attempt()
+	case m.stopped != nil:
+		m.giveUp(m.stopped)
+	default:
+		m.acquire(s)
+	}
+}
+
+func (m *Machine) acquire(s Surveyed) {
+	m.history.noteData(s.DataID)
+	if m.history.noteRevision(s.Revision) {
+		m.log("the program or its configuration has changed, so this device is ready again")
+	}
+	if s.PreferErr != nil && !m.history.unknownPreferred {
+		m.history.unknownPreferred = true
+		m.log("no device is preferred: %v", s.PreferErr)
+	}
+	m.wait.asked = m.now
+	m.ask(Acquire{Wait: m.wait.limit, Priority: m.history.priority(s, m.waited()), DataID: s.DataID})
+}
+
+func (m *Machine) acquired(a Acquired) {
+	switch {
+	case a.Err == nil:
+		m.history.failed = false
+		m.history.unreleased = 0
+		m.startHolding(a.Lock, m.wait.asked)
+	case m.stopped != nil:
+		m.giveUp(m.stopped)
+	case a.Code == api.CodeBadRequest && m.history.failed:
+		m.history.failed = false // an agent of an earlier release does not know the priority
+		m.attempt()
+	case a.Code == api.CodeBadRequest || a.Code == api.CodeForbidden:
+		m.finish(0, a.Err)
+	case m.waited() >= m.cfg.Wait:
+		m.giveUp(a.Err)
+	case a.Code == api.CodeRanLately:
+		m.finish(0, ErrRanLately)
+	case a.Code == api.CodeLockHeld:
+		m.refused(a.Err.Error())
+	default:
+		m.tellDelay(a)
+		m.due = m.wait.asked + RetryAfter
+	}
+}
+
+// refused begins the next attempt at once, because the agent has waited.
+func (m *Machine) refused(refusal string) {
+	// The answer has the ID of the owner. Its name costs the agent a whole status.
+	if m.wait.refusal = refusal; refusal != m.wait.shown {
+		m.do(ShowOwner{})
+	}
+	m.attempt()
+}
+
+func (m *Machine) ownerShown() {
+	m.shown = true
+	m.wait.shown = m.wait.refusal
+}
+
+func (m *Machine) tellDelay(a Acquired) {
+	if m.wait.told {
+		return
+	}
+	m.wait.told = true
+	m.wait.shown = ""
+	state := "waits for the cluster"
+	if a.Unreachable {
+		state = noAgent
+	}
+	m.log("%s: %v", state, a.Err)
+	m.status("%s: %v", state, a.Err)
+}
