@@ -26,6 +26,7 @@ type lockWorld struct {
 	calm     bool     // no program may be stopped now
 	backups  [][]byte // of the replicated state
 	programs int      // number of started programs
+	oldShare int      // of the wrappers of release 9c539d0, in thousandths
 	lostAt   map[string]Time
 	boots    map[*Node]uint64 // boot counters of the operating systems
 }
@@ -191,23 +192,28 @@ func (w *lockWorld) expire(n *Node, step lock.Expiry) *Op {
 	return op
 }
 
-// acquire takes a lock for a wrapper, as the agent does. It calls taken with the
-// token. If the outcome of the command comes too late, the next call gets the
-// lock.
-func (w *lockWorld) acquire(n *Node, name string, taken func(token raft.Index)) {
+// acquire takes a lock for a wrapper, as the agent does. It calls answer with the
+// token, or with 0 after a while, unless the agent ends first. If the outcome of the
+// command comes too late, the next call gets the lock.
+func (w *lockWorld) acquire(n *Node, name string, answer func(token raft.Index)) {
 	d := locksOf(n)
 	free := func() bool {
 		l := d.locks.Lock(name)
 		return l.FreeFor(n.ID, n.core.ClusterTime())
 	}
+	refuse := func() { w.clock.after(n.real(w.ttl/8), func() { answer(0) }) }
 	deliver := func() bool {
 		l, ok := d.holder.Deliver(name, n.now())
 		if ok {
-			taken(l.Token)
+			answer(l.Token)
 		}
 		return ok
 	}
-	if d.acquiring[name] || deliver() || !free() {
+	if !d.acquiring[name] && deliver() {
+		return
+	}
+	if d.acquiring[name] || !free() {
+		refuse()
 		return
 	}
 	d.acquiring[name] = true
@@ -218,6 +224,7 @@ func (w *lockWorld) acquire(n *Node, name string, taken func(token raft.Index)) 
 		}
 		if !free() || n.paused > w.clock.now {
 			d.acquiring[name] = false
+			refuse()
 			return
 		}
 		w.stats.Acquired++
@@ -228,13 +235,15 @@ func (w *lockWorld) acquire(n *Node, name string, taken func(token raft.Index)) 
 			d.acquiring[name] = false
 			switch {
 			case n.boot != boot:
+				return
 			case op.done() && w.clock.now-began > Time(w.ttl)/5:
 				w.stats.Late++
-			case op.done():
-				deliver()
-			default:
+			case !op.done():
 				w.stats.Failed++
+			case deliver():
+				return
 			}
+			refuse()
 		}
 		if op.Outcome != Open {
 			then()
@@ -242,6 +251,36 @@ func (w *lockWorld) acquire(n *Node, name string, taken func(token raft.Index)) 
 		}
 		op.Then = func() { w.clock.after(0, then) }
 	})
+}
+
+// renew asks the agent of a wrapper whether a lock is still held. The answer may never come.
+func (w *lockWorld) renew(p *wrapper, held lock.Held, answer func(holds bool)) {
+	d := locksOf(p.n)
+	if !d.holder.Claim(held, p.n.now()) {
+		answer(false)
+		return
+	}
+	boot, r := p.n.boot, w.Read(p.n.Index)
+	if r == nil {
+		return
+	}
+	r.Then = func() {
+		if p.n.boot == boot {
+			answer(d.holder.Holds(held))
+		}
+	}
+	if r.Done { // with a single voter, the answer is immediate
+		r.Then()
+	}
+	w.stall(p, 20)
+}
+
+// release is lock.Agent.Release.
+func (w *lockWorld) release(n *Node, held lock.Held) {
+	if d := locksOf(n); d.locks.Lock(held.Name).Pin == 0 && d.holder.Release(held, n.now()) {
+		command, err := lock.Release(0, held)
+		w.proposeLock(n, command, err)
+	}
 }
 
 // holders describes the locks and the running programs, for reports.
@@ -252,7 +291,7 @@ func (w *lockWorld) holders() string {
 	}
 	text := fmt.Sprintf("%v leads, locks %+v;", lead, locksOf(lead).locks.Locks())
 	for _, p := range w.wrappers {
-		text += fmt.Sprintf(" %v: token %d, program %d;", p, p.held.Token, p.program)
+		text += fmt.Sprintf(" %v: %v, token %d, program %d;", p, p.loop, p.held.Token, p.program)
 	}
 	return text
 }

@@ -1,6 +1,10 @@
 package rafttest
 
-import "github.com/edgeraft/edgeraft/raft"
+import (
+	"slices"
+
+	"github.com/edgeraft/edgeraft/raft"
+)
 
 // RunLocks runs one seed of a cluster with locks (package app/lock). In the
 // first phase there are random faults, and two programs under the same lock must
@@ -63,7 +67,7 @@ func newTimedLockWorld(seed uint64, trace int, p profile, config func(*raft.Conf
 	rng := NewRand(seed ^ locksSeed + 1)
 	c := &campaign{rng: rng.Fork(), profile: p, res: Result{Seed: seed}}
 	w := &lockWorld{
-		campaign: c, rng: rng.Fork(), lostAt: map[string]Time{}, boots: map[*Node]uint64{},
+		campaign: c, rng: rng.Fork(), oldShare: 300, lostAt: map[string]Time{}, boots: map[*Node]uint64{},
 		ttl: raft.Time(Tick) * raft.Time(10+rng.Intn(50)), spread: []Time{Tick / 10, Tick}[rng.Intn(2)],
 	}
 	c.Cluster = New(Options{
@@ -80,7 +84,7 @@ func newTimedLockWorld(seed uint64, trace int, p profile, config func(*raft.Conf
 
 // addWrapper starts a wrapper after a short random time.
 func (w *lockWorld) addWrapper(n *Node, name string) *wrapper {
-	p := &wrapper{w: w, id: len(w.wrappers) + 1, n: n, watchdog: w.rng.Chance(500), old: w.rng.Chance(500)}
+	p := &wrapper{w: w, id: len(w.wrappers) + 1, n: n, watchdog: w.rng.Chance(500), old: w.rng.Chance(w.oldShare)}
 	p.held.Name = name
 	w.wrappers = append(w.wrappers, p)
 	w.clock.after(w.rng.Between(1, 20*Tick), p.start)
@@ -106,13 +110,13 @@ func (w *lockWorld) allHeld() bool {
 // settles checks that all locks are taken, and then stay with their owners.
 func (w *lockWorld) settles() {
 	ttl := w.ttlTicks() + 1
-	bound := lateTicks + 20*ElectionTicks + 4*ttl + 100
+	bound := lateTicks + 20*ElectionTicks + 4*ttl + 100 + longestBackoff
 	if !w.RunUntil(bound, w.allHeld) {
 		w.violate("a free lock is taken", "not within %d ticks after the last fault: %s", bound, w.holders())
 	}
 	w.RunFor(lateTicks + 4*ElectionTicks + 2*ttl)
 	w.calm = true
-	w.RunUntil(4*ttl+100, w.allHeld)
+	w.RunUntil(4*ttl+100+longestBackoff, func() bool { return w.allHeld() && !slices.ContainsFunc(w.wrappers, (*wrapper).isLeaving) })
 	starts := w.stats.Starts
 	w.RunFor(10 * ttl)
 	if w.stats.Starts != starts || w.stats.Lost > 0 || !w.allHeld() {
@@ -139,7 +143,7 @@ func (w *lockWorld) endWrappers(n *Node) {
 	w.powerOff(n)
 	for _, p := range w.wrappers {
 		if p.n == n {
-			p.run++
+			p.forget()
 		}
 	}
 }

@@ -55,11 +55,15 @@ func directed(t *testing.T, voters, ttlTicks int, prepare func(*lockWorld), harm
 
 func asIs(*lockWorld) {}
 
+func allOld(w *lockWorld) { w.oldShare = 1000 }
+
+func noneOld(w *lockWorld) { w.oldShare = 0 }
+
 // A leader that is cut off from all other nodes proposes to revoke a lock. The
 // owner renews the lock with the next leader. When the old leader returns, it
 // forwards its proposal to the new one.
 func TestLocksReplacedLeader(t *testing.T) {
-	directed(t, 5, 40, asIs, func(w *lockWorld, owner *wrapper, lead *Node) {
+	directed(t, 5, 40, allOld, func(w *lockWorld, owner *wrapper, lead *Node) {
 		owner.patient = true
 		w.Net.Cut(owner.n.Index, lead.Index)
 		w.RunFor(w.ttlTicks() * 3 / 4)
@@ -167,7 +171,7 @@ func TestLocksDuringUpgrade(t *testing.T) {
 // The owner is silent for a TTL, and is heard again before the release is
 // committed.
 func TestLocksReadDuringRelease(t *testing.T) {
-	directed(t, 5, 40, asIs, func(w *lockWorld, owner *wrapper, lead *Node) {
+	directed(t, 5, 40, allOld, func(w *lockWorld, owner *wrapper, lead *Node) {
 		owner.patient = true
 		w.silence(owner, lead)
 		w.Net.Repair()
@@ -181,12 +185,11 @@ func TestLocksReadDuringRelease(t *testing.T) {
 // cut off.
 func TestLocksLateAnswer(t *testing.T) {
 	directed(t, 3, 40, asIs, func(w *lockWorld, owner *wrapper, lead *Node) {
-		owner.ended("its own end")
-		owner.release()
+		owner.loop.stop()
 		var next *wrapper
 		w.RunUntil(100, func() bool {
 			for _, p := range w.wrappers {
-				if p.tenure != nil && p != owner && len(w.OpenReads(p.n.Index)) > 0 {
+				if p.held.Token != 0 && p != owner && len(w.OpenReads(p.n.Index)) > 0 {
 					next = p
 				}
 			}

@@ -79,6 +79,11 @@ func (w *lockWorld) planPlainRead() {
 func (w *lockWorld) harmDevice(p *wrapper, kind int) {
 	switch kind {
 	case 0:
+		if p.loop != nil && w.rng.Chance(500) {
+			w.tracef("%v gets SIGTERM", p)
+			p.after(0, p.loop.stop)
+			return
+		}
 		p.kill()
 	case 1, 2:
 		d := w.rng.Between(1, Time(2*w.ttl))
@@ -108,7 +113,7 @@ func (w *lockWorld) clone(n *Node) {
 	w.tracef("a clone replaces %v", n)
 	w.boots[n] += uint64(w.rng.Intn(2))
 	for _, p := range w.wrappers {
-		if p.n == n && p.tenure != nil {
+		if p.n == n && p.held.Token != 0 {
 			p.stranded = true
 		}
 	}

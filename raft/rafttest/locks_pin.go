@@ -1,21 +1,24 @@
 package rafttest
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/edgeraft/edgeraft/app/lock"
+	shipped "github.com/edgeraft/edgeraft/internal/service/lease"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// pinState is a wrapper's part in the protocol of pins, as in
-// internal/service/runner/pin.go.
+// pinState is what outlasts the process of a wrapper.
 type pinState struct {
 	wanted bool       // by a person
 	stored raft.Index // the token on the card, which survives a reboot; 0: none
+}
 
-	relied  bool // the pin stands in for renewals
-	busy    bool // a step is under way
-	givenUp raft.Time
+// reliesOnPin reports whether the wrapper runs without the cluster.
+func (p *wrapper) reliesOnPin() bool {
+	l, ok := p.loop.(*leaseLoop)
+	return ok && l.machine.ReliesOnPin()
 }
 
 // planPin lets a person pin and unpin running programs.
@@ -68,96 +71,48 @@ func (w *lockWorld) evictOrphans() {
 	}
 }
 
-// resumePin starts with a stored pin, and reports whether there is one. It takes the
-// worst case, in which the cluster does not answer before the program starts.
-func (p *wrapper) resumePin() bool {
-	p.pin = pinState{wanted: p.pin.wanted, stored: p.pin.stored, relied: p.pin.stored != 0}
-	if !p.pin.relied {
-		return false
+// writePin writes to the card. The process may end before or after the write is durable, and a write
+// that reports an error may have reached the card.
+func (l *leaseLoop) writePin(token raft.Index) {
+	w := l.w
+	flush := w.rng.Between(1, Time(w.ttl)/4)
+	var err error
+	if !w.ending && w.rng.Chance(100) {
+		err = errSimulated
 	}
-	p.w.stats.Resumed++
-	p.held.Token = p.pin.stored
-	p.tenure = p.newTenure(p.clock())
-	p.confirmPin()
-	p.renew()
-	return true
-}
-
-// confirmPin tells the cluster of this boot, and gives up a pin that is lost.
-func (p *wrapper) confirmPin() {
-	p.askForPin(func(pinned bool) {
-		if !pinned {
-			p.pin.relied = false
-			p.pin.stored = 0
+	l.after(flush, func() {
+		if err == nil || w.rng.Chance(500) {
+			w.tracef("%v stores the pin of token %d", l.wrapper, token)
+			l.pin.stored = token
 		}
-	})
-}
-
-// tendPin takes the next step after a confirmed renewal, whose answer had this pin.
-func (p *wrapper) tendPin(asked raft.Time, pin raft.Index) {
-	switch s := &p.pin; {
-	case s.busy || p.tenure == nil:
-	case s.wanted && !s.relied:
-		p.takePin()
-	case !s.wanted && s.relied:
-		p.storePin(0)
-	case !s.wanted && pin != 0 && asked > s.givenUp:
-		p.unpin(pin)
-	}
-}
-
-func (p *wrapper) takePin() {
-	p.pin.busy = true
-	waiting := true
-	end := func(pinned bool) {
-		if !waiting {
-			return
-		}
-		waiting = false
-		p.pin.busy = false
-		if pinned {
-			p.w.stats.Pins++
-			p.storePin(p.held.Token)
-		}
-	}
-	p.askForPin(end)
-	p.after(Time(p.w.ttl), func() { end(false) })
-}
-
-// storePin writes to the card. The process may end before or after the write is durable.
-func (p *wrapper) storePin(token raft.Index) {
-	p.pin.busy = true
-	flush := p.w.rng.Between(1, Time(p.w.ttl)/4)
-	p.after(flush, func() {
-		p.w.tracef("%v stores the pin of token %d", p, token)
-		p.pin.stored = token
-		p.after(flush, func() {
-			p.pin.busy = false
-			p.pin.relied = token != 0
-			p.pin.givenUp = p.clock()
+		l.after(flush, func() {
+			if l.pinned {
+				l.confirmed = l.clock() // the pin may have stood in until now
+			}
+			if err == nil {
+				l.pinned = token != 0
+			}
+			l.step(shipped.PinChanged{Err: err})
 		})
 	})
 }
 
-// askForPin is lock.Agent.Pin. It calls then only with a certain outcome.
-func (p *wrapper) askForPin(then func(pinned bool)) {
-	held := p.held
-	run := p.run
-	p.call(func(d *lockDevice, reply func(func())) {
-		answer := func(pinned bool) {
-			if p.run == run {
-				reply(func() { then(pinned) })
-			}
-		}
-		if !d.holder.Claim(held, p.n.now()) {
-			answer(false)
+// askForPin is lock.Agent.Pin.
+func (l *leaseLoop) askForPin(a shipped.Pin) {
+	held := lock.Held{Name: l.held.Name, Token: raft.Index(a.Token)}
+	l.ask(cmp.Or(a.Timeout, l.w.ttl), shipped.Pinned{Reply: noReply}, func(d *lockDevice, answer func(shipped.Event)) {
+		if !d.holder.Claim(held, l.n.now()) {
+			answer(shipped.Pinned{Reply: lostReply})
 			return
 		}
-		command, err := lock.Pin(held, p.n.ID, d.start)
-		op := p.w.proposeLock(p.n, command, err)
+		command, err := lock.Pin(held, l.n.ID, d.start)
+		op := l.w.proposeLock(l.n, command, err)
 		op.Then = func() {
-			if op.Outcome == Committed {
-				answer(op.done())
+			if op.done() {
+				l.w.stats.Pins++
+				answer(shipped.Pinned{})
+			} else if op.Outcome == Committed {
+				answer(shipped.Pinned{Reply: lostReply})
 			}
 		}
 		op.Then() // with a single voter, the outcome is immediate
@@ -165,18 +120,19 @@ func (p *wrapper) askForPin(then func(pinned bool)) {
 }
 
 // unpin proposes an unpin, which may be under way for long after its caller gave up.
-func (p *wrapper) unpin(pin raft.Index) {
-	w := p.w
+func (l *leaseLoop) unpin(pin raft.Index) {
+	w := l.w
 	w.stats.Unpins++
 	delay := Time(1)
 	if !w.ending && w.rng.Chance(500) {
 		delay = w.rng.Between(1, 3*Time(w.ttl))
 	}
-	command, err := lock.Unpin(p.held.Name, pin, p.n.ID)
+	command, err := lock.Unpin(l.held.Name, pin, l.n.ID)
 	w.clock.after(delay, func() {
-		w.tracef("%v removes pin %d", p, pin)
-		w.proposeLock(p.n, command, err)
+		w.tracef("%v removes pin %d", l.wrapper, pin)
+		w.proposeLock(l.n, command, err)
 	})
+	l.answerIn(Tick, shipped.PinChanged{Err: errSimulated})
 }
 
 // checkPins checks what allows a start without the cluster: a stored pin is in force.

@@ -10,9 +10,9 @@ import (
 
 // A revocation that was proposed for an unpinned lock is applied after the pin.
 func TestLocksPinBeforeRevocation(t *testing.T) {
-	directed(t, 3, 40, asIs, func(w *lockWorld, owner *wrapper, lead *Node) {
+	directed(t, 3, 40, noneOld, func(w *lockWorld, owner *wrapper, lead *Node) {
 		owner.pin.wanted = true
-		w.RunUntil(100, func() bool { return owner.pin.relied })
+		w.RunUntil(100, owner.reliesOnPin)
 		command, err := lock.Release(lead.Status().Term, owner.held)
 		w.proposeLock(lead, command, err)
 		w.Net.Isolate(len(w.Nodes), owner.n.Index)
@@ -21,15 +21,15 @@ func TestLocksPinBeforeRevocation(t *testing.T) {
 }
 
 func TestLocksPinOutlastsAReboot(t *testing.T) {
-	directed(t, 3, 40, asIs, func(w *lockWorld, owner *wrapper, _ *Node) {
+	directed(t, 3, 40, noneOld, func(w *lockWorld, owner *wrapper, _ *Node) {
 		w.calm = true // no program ends by itself
 		owner.pin.wanted = true
-		w.RunUntil(100, func() bool { return owner.pin.relied })
+		w.RunUntil(100, owner.reliesOnPin)
 		w.Net.Isolate(len(w.Nodes), owner.n.Index)
 		w.powerOff(owner.n)
 		owner.n.Crash()
 		owner.n.Start()
-		w.RunFor(100)
+		w.RunFor(140) // it asks the cluster for two TTLs
 		program := owner.program
 		w.Net.Repair()
 		owner.pin.wanted = false
@@ -42,10 +42,10 @@ func TestLocksPinOutlastsAReboot(t *testing.T) {
 
 // The removed device may not know of its removal, and still run the program.
 func TestLocksPinOutlastsARemoval(t *testing.T) {
-	directed(t, 3, 40, asIs, func(w *lockWorld, owner *wrapper, lead *Node) {
+	directed(t, 3, 40, noneOld, func(w *lockWorld, owner *wrapper, lead *Node) {
 		w.calm = true // no program ends by itself
 		owner.pin.wanted = true
-		w.RunUntil(100, func() bool { return owner.pin.relied })
+		w.RunUntil(100, owner.reliesOnPin)
 		w.Net.Isolate(len(w.Nodes), owner.n.Index)
 		w.RequestChange(lead.Index, raft.Change{Kind: raft.Remove, ID: owner.n.ID})
 		w.RunFor(100)

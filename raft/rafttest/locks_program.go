@@ -1,26 +1,17 @@
 package rafttest
 
-import "github.com/edgeraft/edgeraft/app/lock"
+import "github.com/edgeraft/edgeraft/raft"
 
-// launch starts the program. With a guard process, the program does not start if
-// too much time has passed.
-func (p *wrapper) launch() {
-	w, d := p.w, Time(1)
-	if w.rng.Chance(100) && !w.calm { // a stall between the check of the clock and the start
-		d = w.rng.Between(1, Time(w.ttl)/5)
-		p.paused = max(p.paused, w.clock.now+d)
+// startDelay returns the time that the start of a program takes. The wrapper may stall between
+// its check of the clock and the start.
+func (p *wrapper) startDelay() Time {
+	w := p.w
+	if !w.rng.Chance(100) || w.calm {
+		return 1
 	}
-	p.starting, p.fed = true, p.clock()
-	token := p.held.Token
-	w.clock.after(d, func() {
-		if p.held.Token != token || !p.starting {
-			return
-		}
-		p.starting = false
-		if p.watchdog || p.clock() < p.tenure.GuardAt() {
-			p.started()
-		}
-	})
+	d := w.rng.Between(1, Time(w.ttl)/5)
+	p.paused = max(p.paused, w.clock.now+d)
+	return d
 }
 
 // started handles the start of the program.
@@ -40,23 +31,40 @@ func (p *wrapper) started() {
 		delete(w.lostAt, p.held.Name)
 	}
 	p.stubborn = w.rng.Chance(300)
-	p.feed()
-	p.arm()
 	if w.rng.Chance(300) && !w.calm {
-		program := p.program
-		p.after(w.rng.Between(1, 200*Tick), func() {
-			if p.program == program && !w.calm {
-				p.ended("its own end")
-				p.release()
-			}
-		})
+		p.endIn(w.rng.Between(1, 200*Tick), ownEnd)
+	}
+}
+
+// ownEnd is the cause of the end of a program that nobody has ended.
+const ownEnd = "its own end"
+
+// endIn ends the present program after a time, unless it ends before, and tells the wrapper.
+func (p *wrapper) endIn(d Time, cause string) {
+	program := p.program
+	p.w.clock.after(d, func() {
+		if program == 0 || p.program != program || (cause == ownEnd && p.w.calm) {
+			return
+		}
+		p.ended(cause)
+		if p.loop == nil {
+			p.restart() // it was killed
+			return
+		}
+		p.after(0, p.loop.exited)
+	})
+}
+
+// terminate sends SIGTERM.
+func (p *wrapper) terminate() {
+	if !p.stubborn {
+		p.endIn(p.w.rng.Between(1, Time(p.w.ttl)/5), "SIGTERM")
 	}
 }
 
 // ended handles the end of the program.
 func (p *wrapper) ended(cause string) {
 	w := p.w
-	p.starting = false
 	if p.program == 0 {
 		return
 	}
@@ -64,45 +72,35 @@ func (p *wrapper) ended(cause string) {
 	if w.clock.now > p.owns+2 {
 		w.violate("a program ends before the deadline", "%v: program %d ended by %s at %d, and owned its lock until %d", p, p.program, cause, w.clock.now, p.owns)
 	}
-	if w.calm && cause != "its own end" {
+	if w.calm && cause != ownEnd {
 		w.stats.Lost++
 	}
 	p.program = 0
 }
 
-// feed resets the watchdog.
-func (p *wrapper) feed() {
-	if p.program == 0 || p.tenure == nil || !p.watchdog {
-		return
-	}
-	if p.clock() < p.tenure.FeedUntil() {
-		p.fed = p.clock()
-	}
-	p.after(p.n.real(p.w.ttl/20), p.feed)
-}
-
 // arm sets the time at which the program is killed even if the wrapper hangs.
 // Either the watchdog of the service manager kills it, or the guard process.
-func (p *wrapper) arm() {
-	if p.program == 0 || p.tenure == nil {
+func (p *wrapper) arm(at raft.Time) {
+	if p.program == 0 {
 		return
 	}
 	p.killer++
-	killer, program, tenure := p.killer, p.program, p.tenure
-	at, late := tenure.GuardAt(), Time(0)
+	killer, program := p.killer, p.program
+	var late Time
 	if p.watchdog {
-		at, late = p.fed+p.w.ttl/lock.WatchdogShare, p.w.rng.Between(0, Time(p.w.ttl)/55)
+		late = p.w.rng.Between(0, Time(p.w.ttl)/55)
 	}
 	p.w.clock.after(p.until(at)+late, func() {
-		switch {
-		case p.program != program || p.killer != killer:
-		case p.watchdog && p.clock() < p.fed+p.w.ttl/lock.WatchdogShare:
-			p.arm()
-		default:
-			p.w.stats.Guarded++
-			p.ended("the guard")
-			p.restart() // the watchdog also kills the wrapper
+		if p.program != program || p.killer != killer {
+			return
 		}
+		p.w.stats.Guarded++
+		p.ended("the guard")
+		if p.watchdog || p.old || p.loop == nil {
+			p.restart() // the watchdog also kills the wrapper
+			return
+		}
+		p.after(0, p.loop.exited)
 	})
 }
 
@@ -111,7 +109,7 @@ func (w *lockWorld) powerOff(n *Node) {
 	w.boots[n]++
 	for _, p := range w.wrappers {
 		if p.n == n {
-			p.program, p.starting, p.paused = 0, false, 0
+			p.program, p.paused = 0, 0
 			p.restart()
 		}
 	}

@@ -24,8 +24,8 @@ func steady(t *testing.T, seeds uint64, harm func(w *lockWorld, owner *wrapper))
 		w.ending = true
 		w.calm = true
 		w.ttl = raft.Time(10 * second * Tick)
+		w.oldShare = 0
 		owner := w.addWrapper(w.Nodes[seed%3], lockNames[0])
-		owner.old = false
 		w.RunFor(10*second + w.rng.Intn(3*second))
 		if owner.program == 0 {
 			t.Fatalf("seed %d: no program runs", seed)
