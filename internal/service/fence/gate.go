@@ -7,6 +7,8 @@
 //	0.75 TTL  the guard, a process that needs no exec, disk, D-Bus or dockerd for it
 //	0.75 TTL  systemd's watchdog kills both, and runs the supervisor's ExecStopPost=, which needs an exec
 //
+// At 0.75 TTL the kernel also begins to drop the packets of the slice (package silence).
+//
 // The guard also kills every process that appears in the slice while there is no lease, such as a
 // container whose start dockerd finishes late. The one exception is for the stop commands of a unit that has
 // no process (Gate.Spare).

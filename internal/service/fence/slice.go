@@ -13,10 +13,13 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/silence"
 )
 
 // hierarchies has the places of systemd's control groups: cgroup v2, the hybrid layout, and cgroup v1.
-var hierarchies = []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd"}
+var hierarchies = []string{"/sys/fs/cgroup", hybridHierarchy, "/sys/fs/cgroup/systemd"}
+
+const hybridHierarchy = "/sys/fs/cgroup/unified"
 
 // The pause between two attempts to empty a slice doubles from firstKillPause to maxKillPause.
 const (
@@ -36,6 +39,14 @@ func SliceOf(name string) (Slice, error) {
 		}
 	}
 	return "", fmt.Errorf("find the control group of %s: %w", service.Slice(name), fs.ErrNotExist)
+}
+
+// CheckPacketGate returns the reason why slices cannot have a silence.Gate on this device.
+func CheckPacketGate() error {
+	if _, err := os.Stat(hybridHierarchy); err == nil {
+		return silence.CheckGate(hybridHierarchy)
+	}
+	return silence.CheckGate(hierarchies[0])
 }
 
 func (s Slice) file(name string) string { return filepath.Join(string(s), name) }
@@ -84,10 +95,14 @@ func (s Slice) Empty() bool {
 	return len(s.Processes()) == 0
 }
 
-// Kill sends SIGKILL to all processes. Without cgroup.kill (Linux 5.14, cgroup v2) it may miss one that
-// is being forked.
+// Kill sends SIGKILL to all processes, and resets their connections. Without cgroup.kill (Linux 5.14, cgroup
+// v2) it may miss a process that is being forked.
 func (s Slice) Kill() {
-	if s.Empty() || s.write("cgroup.kill", "1") == nil {
+	if s.Empty() {
+		return
+	}
+	_ = silence.ResetAtClose(s.Processes) // doctor tells where this cannot work
+	if s.write("cgroup.kill", "1") == nil {
 		return
 	}
 	for _, pid := range s.Processes() {

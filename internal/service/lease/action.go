@@ -25,6 +25,9 @@ type (
 	Cancel struct{}
 	// Extend lets the program run longer, and keeps the virtual IP.
 	Extend struct{ Term }
+	// Silence comes before Terminate or Kill if the lease ends. What the program has not delivered at its end
+	// must never arrive.
+	Silence struct{}
 	// Terminate sends SIGTERM to the program.
 	Terminate struct{}
 	// Kill makes the guard kill all processes of the program.
@@ -116,6 +119,7 @@ type (
 func (Hold) action()          {}
 func (Cancel) action()        {}
 func (Extend) action()        {}
+func (Silence) action()       {}
 func (Terminate) action()     {}
 func (Kill) action()          {}
 func (KillUnguarded) action() {}

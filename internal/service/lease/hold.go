@@ -24,7 +24,8 @@ type hold struct {
 	files   files
 	move    move
 	// leaving: the program does not start again under this token.
-	leaving bool
+	leaving  bool
+	silenced bool // the action Silence was returned
 	// dataFailure is the reason why the program cannot go on with the data of this device.
 	dataFailure error
 	startTerm   Term     // in the state Starting
@@ -72,6 +73,10 @@ func (m *Machine) followTenure() {
 			m.prepare()
 		}
 	case Running, Stopping, Killing:
+		if phase >= lock.Stopping && !m.hold.silenced && m.state != Killing {
+			m.hold.silenced = true
+			m.do(Silence{})
+		}
 		if phase == lock.Over {
 			m.kill()
 			return

@@ -21,7 +21,7 @@ func TestOneRun(t *testing.T) {
 func TestProgramEndsWithoutRenewals(t *testing.T) {
 	s := running(t, Config{})
 	s.pass(5999).is(Running)
-	s.pass(1).is(Stopping).does(DropAddress{}, Terminate{})
+	s.pass(1).is(Stopping).does(Silence{}, DropAddress{}, Terminate{})
 	s.send(Beat{}, Renewed{}).doesNo(Extend{})
 	s.pass(999).is(Stopping)
 	s.pass(1).is(Killing).does(Kill{}).doesNo(Watchdog{})
@@ -31,12 +31,12 @@ func TestProgramEndsWithoutRenewals(t *testing.T) {
 }
 
 func TestSureKillNeedsNoWatchdog(t *testing.T) {
-	running(t, Config{SureKill: true}).send(Beat{}, Renewed{Reply: lost}).is(Killing).does(Kill{}, Watchdog{})
+	running(t, Config{SureKill: true}).send(Beat{}, Renewed{Reply: lost}).is(Killing).does(Silence{}, Kill{}, Watchdog{})
 }
 
 func TestLockIsRenewedDuringAStop(t *testing.T) {
 	s := running(t, Config{Restart: true})
-	s.send(Stop{errTest}).is(Stopping).does(Terminate{})
+	s.send(Stop{errTest}).is(Stopping).does(Terminate{}).doesNo(Silence{})
 	s.passRenewed(2 * second).does(Extend{Term{KillAt: s.clock + 7500, Deadline: s.clock + 8000}})
 	s.pass(second).is(Killing)
 	s.send(Exited{Code: 137}, Saved{}).does(Reserve{}, Release{Token: 7})

@@ -213,6 +213,10 @@ func (d *driver) carryOut(action lease.Action) {
 		if err := d.keepAddress(a.Deadline); err != nil {
 			d.answer(lease.AddressFailed{Err: err})
 		}
+	case lease.Silence:
+		if err := d.program.Silence(); err != nil {
+			d.Log("what the program has sent last may arrive after another device has taken over: %v", err)
+		}
 	case lease.Terminate:
 		d.program.Signal(syscall.SIGTERM)
 	case lease.Kill:

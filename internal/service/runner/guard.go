@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/service/silence"
 	"github.com/edgeraft/edgeraft/internal/service/vip"
 	"github.com/edgeraft/edgeraft/internal/sys/executable"
 	"github.com/edgeraft/edgeraft/internal/sys/proctree"
@@ -80,6 +81,7 @@ func Guard(args []string) {
 		result = append(result, err.Error()...)
 	}
 	go keepLock(args[argSocket])
+	_ = silence.ResetAtClose(func() []int { return proctree.Descendants(os.Getpid()) }) // the wrapper reports such errors
 	killAll()
 	if _, err := os.NewFile(resultFD, "result").Write(result[:min(len(result), maxResult)]); err != nil || alone {
 		release(args[argSocket], args[argAddress]) // the wrapper is dead or hangs

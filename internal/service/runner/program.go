@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/edgeraft/edgeraft/internal/service/silence"
 	"github.com/edgeraft/edgeraft/internal/sys/proctree"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -165,6 +166,11 @@ func reapGroup(leader int) {
 func (p *program) Allow(until raft.Time) {
 	// After an error the guard has ended.
 	_, _ = p.deadlines.Write(binary.NativeEndian.AppendUint64(nil, uint64(until)))
+}
+
+// Silence implements Process.
+func (p *program) Silence() error {
+	return silence.ResetAtClose(func() []int { return proctree.DescendantsOfChild(os.Getpid(), p.guard.Process.Pid) })
 }
 
 // Signal sends a signal to all processes of the group.

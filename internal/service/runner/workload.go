@@ -15,10 +15,12 @@ type Workload interface {
 	Start(token uint64, until raft.Time) (Process, error)
 }
 
-// Process is one run of a command or of a Workload. No method blocks.
+// Process is one run of a command or of a Workload. No method blocks for long.
 type Process interface {
 	// Allow moves the time at which the run is killed. 0 kills it at once.
 	Allow(until raft.Time)
+	// Silence makes the present connections of the run end with a reset, and without their unsent data.
+	Silence() error
 	// Signal passes a signal on. SIGTERM asks for an orderly end.
 	Signal(syscall.Signal)
 	// Progress is called once.

@@ -52,7 +52,7 @@ func (w *workload) clear(ctx context.Context) error {
 			if err == nil && w.project != nil {
 				_ = w.slice.Freeze(true) // fails before Linux 5.2, where the guard has to do
 			}
-			return errors.Join(err, w.gate.SpareNone(), w.slice.Clear(ctx))
+			return errors.Join(err, w.gate.SpareNone(), w.packets.spare(0), w.slice.Clear(ctx))
 		}
 	}
 }
@@ -71,7 +71,8 @@ func (w *workload) spare(ctx context.Context, unit *systemd.Unit) {
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = max(min(limit, time.Until(deadline)-undoMargin), 0)
 	}
-	if err := w.gate.Spare(unit.Name, held.Now()+raft.Time(limit.Milliseconds())); err != nil {
+	until := held.Now() + raft.Time(limit.Milliseconds())
+	if err := errors.Join(w.gate.Spare(unit.Name, until), w.packets.spare(until)); err != nil {
 		logf("the stop commands of %s may be killed: %v", unit.Name, err)
 	}
 }

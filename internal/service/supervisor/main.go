@@ -61,6 +61,10 @@ func supervise(name string) error {
 	if err != nil {
 		return err
 	}
+	if w.ungated != nil {
+		logf("after the loss of its lease, the packets of the service cannot be dropped: %v", w.ungated)
+	}
+	defer w.packets.leave()
 	go keepGuard(name)
 	return newSupervisor(w).run(ctx)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/service/fence"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/service/silence"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -72,7 +73,7 @@ func (r *run) open(token uint64) error {
 		return err
 	}
 	r.opened = true
-	return r.gate.Open(token, r.until)
+	return errors.Join(r.packets.lease(r.until), r.gate.Open(token, r.until))
 }
 
 // serve starts the resources, and watches them until the whole service has to end.
@@ -161,7 +162,7 @@ func (r *run) Allow(until raft.Time) {
 		fence.Strike(r.gate, r.slice)
 		r.abandon()
 	case r.opened:
-		err = r.gate.Extend(until)
+		err = errors.Join(r.gate.Extend(until), r.packets.lease(until))
 	default:
 		r.until = until
 	}
@@ -169,6 +170,9 @@ func (r *run) Allow(until raft.Time) {
 		logf("the guard ends the service, because its lease cannot be written: %v", err)
 	}
 }
+
+// Silence implements runner.Process.
+func (r *run) Silence() error { return silence.ResetAtClose(r.slice.Processes) }
 
 // Signal implements runner.Process. A reload goes to the unit itself, through systemd.
 func (r *run) Signal(sig syscall.Signal) {

@@ -9,6 +9,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/service/fence"
+	"github.com/edgeraft/edgeraft/internal/service/silence"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
 )
 
@@ -17,6 +18,8 @@ type workload struct {
 	accepted service.Accepted
 	gate     fence.Gate
 	slice    fence.Slice
+	packets  packets
+	ungated  error // why the slice has no packet gate
 
 	resources []service.Resource // in the order of their start
 	units     []*systemd.Unit
@@ -44,6 +47,7 @@ func openWorkload(name string) (*workload, error) {
 		return nil, err
 	}
 	w := &workload{accepted: accepted, gate: fence.GateOf(name), slice: slice, changed: make(chan struct{}, 1)}
+	w.packets.gate, w.ungated = silence.OpenGate(string(slice))
 	manager := new(systemd.Manager)
 	for _, unitName := range accepted.Spec.Units {
 		unit := &systemd.Unit{Manager: manager, Name: unitName, Slice: service.Slice(name)}

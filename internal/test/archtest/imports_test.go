@@ -72,7 +72,7 @@ var mayImport = map[string]row{
 	"integration/systemd":        {},                                      // tests only
 	"internal/monitor/card":      {ours: []string{"app/api"}, modules: []string{"golang.org/x/sys"}},
 	"internal/agent":             {ours: []string{"*"}, modules: []string{"github.com/coreos/go-systemd/v22", "golang.org/x/sync", "golang.org/x/sys"}},
-	"internal/service/runner":    {ours: []string{"app/api", "app/client", "app/client/held", "app/lock", "internal/service", "internal/service/lease", "internal/service/vip", "internal/sys/executable", "internal/sys/proctree", "internal/sys/tick", "raft"}, modules: []string{"github.com/coreos/go-systemd/v22", "golang.org/x/sys"}},
+	"internal/service/runner":    {ours: []string{"app/api", "app/client", "app/client/held", "app/lock", "internal/service", "internal/service/lease", "internal/service/silence", "internal/service/vip", "internal/sys/executable", "internal/sys/proctree", "internal/sys/tick", "raft"}, modules: []string{"github.com/coreos/go-systemd/v22", "golang.org/x/sys"}},
 	"internal/compat/firstrelease": {ours: []string{
 		"app/backup", "app/envelope", "app/kv", "app/lock", "boltlog", "raft", "raft/wire",
 	}},
@@ -83,12 +83,13 @@ var mayImport = map[string]row{
 	"internal/sys/mounts":         {},
 	"internal/service/places":     {ours: []string{"internal/service", "internal/sys/dpkg", "internal/sys/format", "internal/sys/mounts", "internal/sys/smallfile"}},
 	"internal/service/control":    {ours: []string{"app/api", "app/client", "internal/service"}},
-	"internal/service/fence":      {ours: []string{"app/client/held", "internal/service", "raft"}, modules: []string{"golang.org/x/sys"}},
+	"internal/service/fence":      {ours: []string{"app/client/held", "internal/service", "internal/service/silence", "raft"}, modules: []string{"golang.org/x/sys"}},
 	"internal/service/install":    {ours: []string{"app/api", "internal/compat/unit", "internal/data/filesync", "internal/data/replica", "internal/data/replica/store", "internal/data/replica/tree", "internal/service", "internal/service/compose", "internal/service/conffile", "internal/service/control", "internal/service/fence", "internal/service/places", "internal/service/profile", "internal/service/runner", "internal/service/systemd", "internal/service/vip", "internal/sys/format", "internal/sys/parse", "internal/sys/smallfile"}},
-	"internal/service/supervisor": {ours: []string{"app/api", "app/client", "app/client/held", "app/lock", "internal/data/filesync", "internal/data/replica", "internal/data/replica/store", "internal/service", "internal/service/compose", "internal/service/conffile", "internal/service/fence", "internal/service/places", "internal/service/profile", "internal/service/runner", "internal/service/systemd", "internal/service/vip", "internal/sys/command", "internal/sys/dpkg", "internal/sys/format", "internal/sys/smallfile", "internal/sys/tick", "raft"}, modules: []string{"github.com/coreos/go-systemd/v22"}},
+	"internal/service/supervisor": {ours: []string{"app/api", "app/client", "app/client/held", "app/lock", "internal/data/filesync", "internal/data/replica", "internal/data/replica/store", "internal/service", "internal/service/compose", "internal/service/conffile", "internal/service/fence", "internal/service/places", "internal/service/profile", "internal/service/runner", "internal/service/silence", "internal/service/systemd", "internal/service/vip", "internal/sys/command", "internal/sys/dpkg", "internal/sys/format", "internal/sys/smallfile", "internal/sys/tick", "raft"}, modules: []string{"github.com/coreos/go-systemd/v22"}},
 	"internal/service/systemd":    {ours: []string{"internal/service", "internal/service/conffile", "internal/service/fence", "internal/service/profile", "internal/sys/command", "internal/sys/dpkg", "internal/sys/proctree", "internal/sys/smallfile"}, modules: []string{"github.com/godbus/dbus/v5"}},
 	"internal/sys/command":        {},
 	"internal/sys/dpkg":           {ours: []string{"internal/sys/command"}, modules: []string{"golang.org/x/sys"}},
+	"internal/service/silence":    {ours: []string{"raft"}, modules: []string{"golang.org/x/sys"}},
 	"internal/service/profile":    {},
 	"internal/peercall":           {ours: []string{"raft"}},
 	"internal/compat/unit":        {ours: []string{"internal/service", "internal/sys/proctree"}, modules: []string{"golang.org/x/sys"}},
@@ -100,7 +101,7 @@ var mayImport = map[string]row{
 	"internal/sys/tick":           {},
 	"internal/sys/format":         {},
 	// Doctor uses the adapters for its checks, but does not connect them.
-	"internal/monitor/doctor":  {ours: []string{"internal/sys/executable", "app/api", "discovery", "internal/sys/format", "mqttcomms", "raft", "udpcomms"}, modules: []string{"golang.org/x/sys"}},
+	"internal/monitor/doctor":  {ours: []string{"internal/sys/executable", "app/api", "discovery", "internal/service/fence", "internal/service/silence", "internal/sys/format", "mqttcomms", "raft", "udpcomms"}, modules: []string{"golang.org/x/sys"}},
 	"internal/data/filestatus": {},
 	"internal/data/filesync":   {ours: []string{"app/api", "app/client", "internal/data/filestatus"}, modules: []string{"golang.org/x/sys"}},
 	"internal/service/vip":     {modules: []string{"golang.org/x/sys"}},

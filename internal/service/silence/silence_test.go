@@ -1,0 +1,163 @@
+package silence
+
+import (
+	"errors"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/app/client/held"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
+)
+
+const hour = 3600_000
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// newGroup makes a control group that ends with the test.
+func newGroup(t *testing.T) string {
+	testenv.Root(t)
+	for _, root := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified"} {
+		if _, err := os.Stat(filepath.Join(root, "cgroup.controllers")); err != nil {
+			continue
+		}
+		must(t, CheckGate(root))
+		dir, err := os.MkdirTemp(root, "edgeraft-test")
+		must(t, err)
+		t.Cleanup(func() { _ = os.Remove(dir) })
+		return dir
+	}
+	testenv.Skip(t, "this machine has no cgroup v2")
+	return ""
+}
+
+// shell prepares a script that runs in a control group, with the host and the port of an address as $0 and $1.
+func shell(t *testing.T, group string, to net.Addr, script string) *exec.Cmd {
+	host, port, err := net.SplitHostPort(to.String())
+	must(t, err)
+	if group != "" {
+		script = "echo $$ >" + group + "/cgroup.procs; " + script
+	}
+	return exec.CommandContext(t.Context(), "bash", "-c", script, host, port)
+}
+
+// connected starts a program that has one TCP connection, and returns the other end.
+func connected(t *testing.T, group, host string) (*exec.Cmd, net.Conn) {
+	listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
+	must(t, err)
+	defer listener.Close()
+	program := shell(t, group, listener.Addr(), "exec 3<>/dev/tcp/$0/$1; echo >&3; read line <&3")
+	must(t, program.Start())
+	peer, err := listener.Accept()
+	must(t, err)
+	t.Cleanup(func() { _ = peer.Close() })
+	_, err = peer.Read(make([]byte, 1))
+	must(t, err)
+	return program, peer
+}
+
+// mark is ResetAtClose without its limit of time, which a busy machine would exceed.
+func mark(t *testing.T, program *exec.Cmd) {
+	must(t, eachSocket([]int{program.Process.Pid}, resetAtClose))
+}
+
+func killed(t *testing.T, program *exec.Cmd, peer net.Conn) error {
+	must(t, program.Process.Kill())
+	_ = program.Wait()
+	_, err := peer.Read(make([]byte, 1))
+	return err
+}
+
+func TestKilledProgramResetsItsConnections(t *testing.T) {
+	must(t, CheckResets())
+	program, peer := connected(t, "", "127.0.0.1")
+	if err := killed(t, program, peer); !errors.Is(err, io.EOF) {
+		t.Errorf("without the mark, the peer reads %v", err)
+	}
+	program, peer = connected(t, "", "127.0.0.1")
+	mark(t, program)
+	if err := killed(t, program, peer); !errors.Is(err, syscall.ECONNRESET) {
+		t.Errorf("with the mark, the peer reads %v", err)
+	}
+}
+
+// Whoever has started the wrapper may have given it a connection.
+func TestInheritedConnectionIsLeftAlone(t *testing.T) {
+	first, peer := connected(t, "", "127.0.0.1")
+	file, err := peer.(*net.TCPConn).File()
+	must(t, err)
+	defer file.Close()
+	program := exec.CommandContext(t.Context(), "sleep", "1000")
+	program.Stdout = file
+	must(t, program.Start())
+	mark(t, program)
+	if linger, err := unix.GetsockoptLinger(int(file.Fd()), unix.SOL_SOCKET, unix.SO_LINGER); err != nil || linger.Onoff != 0 {
+		t.Errorf("%+v, %v", linger, err)
+	}
+	must(t, errors.Join(program.Process.Kill(), first.Process.Kill()))
+	_ = errors.Join(program.Wait(), first.Wait())
+}
+
+func TestGatePassesPacketsUntilItsDeadline(t *testing.T) {
+	for _, host := range []string{"127.0.0.1", "::1"} {
+		group := newGroup(t)
+		peer, err := net.ListenPacket("udp", net.JoinHostPort(host, "0"))
+		must(t, err)
+		defer peer.Close()
+		gate, err := OpenGate(group)
+		must(t, err)
+		sends := func(want bool, when string) {
+			t.Helper()
+			if err := shell(t, group, peer.LocalAddr(), "echo hello >/dev/udp/$0/$1").Run(); (err == nil) != want {
+				t.Errorf("%s, %s: the result of a send is %v", host, when, err)
+			}
+		}
+		sends(false, "at first")
+		must(t, gate.PassUntil(held.Now()+hour))
+		sends(true, "before the deadline")
+		must(t, gate.PassUntil(held.Now()))
+		gate.Close()
+		sends(false, "after the deadline and the end of the supervisor")
+
+		gate, err = OpenGate(group)
+		must(t, err)
+		must(t, gate.PassUntil(held.Now()+hour))
+		sends(true, "with the next supervisor")
+		must(t, errors.Join(gate.PassUntil(0), gate.Detach()))
+		gate.Close()
+		sends(true, "without the gate")
+	}
+}
+
+func TestShutGatePassesResets(t *testing.T) {
+	for _, host := range []string{"127.0.0.1", "::1"} {
+		group := newGroup(t)
+		gate, err := OpenGate(group)
+		must(t, err)
+		defer gate.Close()
+		must(t, gate.PassUntil(held.Now()+hour))
+		program, peer := connected(t, group, host)
+		must(t, gate.PassUntil(0))
+		mark(t, program)
+		if err := killed(t, program, peer); !errors.Is(err, syscall.ECONNRESET) {
+			t.Errorf("%s: the peer reads %v", host, err)
+		}
+	}
+}
+
+func TestGateNeedsCgroupV2(t *testing.T) {
+	if gate, err := OpenGate(t.TempDir()); err == nil || gate.PassUntil(hour) != nil {
+		t.Errorf("%v, %v", gate, err)
+	}
+}
