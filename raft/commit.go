@@ -29,6 +29,7 @@ func (c *Core) advanceCommit() {
 	}
 	c.lead.pending -= sizeOf(c.log.from(c.commit)[:i-c.commit])
 	c.lead.sinceCommit = 0
+	c.lead.recess = min(c.lead.recess, 1) // ends with the next tick
 	c.commitTo(i)
 	if c.lead.departed != "" && c.confs.index() <= i {
 		c.TellRemoved(c.lead.departed) // if this message is lost, the removed device gets the same answer to its next campaign

@@ -21,8 +21,8 @@ type Config struct {
 	// StallTicks is the time after which a leader with uncommitted entries steps
 	// down if it commits nothing, or if its disk has no room for entries. Otherwise
 	// its heartbeats would keep a useless leader in office for ever. Progress of a
-	// snapshot transfer to a voter counts like a commit. A leader stays while the
-	// disks of a majority stall.
+	// snapshot transfer to a voter counts like a commit. A leader stays while every
+	// quorum of the voters that it hears has a stalled disk (stall.go).
 	StallTicks int
 	// Random returns a number in [0, n). It is the only source of randomness.
 	Random func(n int) int
@@ -338,6 +338,9 @@ func (c *Core) TicksUntilWork() int {
 		n = min(c.cfg.HeartbeatTicks-max(c.lead.sinceHeartbeat, c.lead.sinceCheck), c.ticksUntilRepeatedBeat())
 		if c.lead.snapshotBytes <= 0 {
 			n = 1 // a snapshot is being sent, and each tick allows further pieces
+		}
+		if c.lead.recess > 0 {
+			n = min(n, c.lead.recess)
 		}
 		if c.Transferring() {
 			n = min(n, c.cfg.ElectionTicks-c.lead.sinceTransfer)

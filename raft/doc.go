@@ -24,7 +24,9 @@
 // leader with uncommitted entries that commits nothing steps down (StallTicks),
 // and so does a leader that hears no majority. Otherwise its heartbeats would
 // keep a useless leader in office. If a voter has stored the whole log, the
-// leader asks that voter to campaign at once.
+// leader asks that voter to campaign at once. But a leader stays, and serves
+// reads, while stalled disks and dead voters leave no quorum that could elect
+// another one (stall.go).
 //
 // # Full disks
 //

@@ -9,6 +9,7 @@ type leaderState struct {
 	sinceHeartbeat int                   // ticks
 	sinceCheck     int                   // ticks since the last check for a quorum and for progress
 	sinceCommit    int                   // ticks without a commit while entries wait, or while the disk is behind
+	recess         int                   // ticks until the end of the recess (stall.go), 0 for none
 	announce       bool                  // send a message to every member at the next Ready
 	lately         Index                 // commit index at the last check
 	earlier        Index                 // commit index at the check before
@@ -43,7 +44,9 @@ func (leader) enter(c *Core) {
 func (leader) tick(c *Core) {
 	l := &c.lead
 	for _, p := range l.peers {
-		p.silent++
+		if l.recess == 0 { // a member that is not asked does not answer
+			p.silent++
+		}
 		p.sinceSent++
 	}
 	if c.log.last() > c.commit || c.diskBehind() {
@@ -52,6 +55,7 @@ func (leader) tick(c *Core) {
 		l.sinceCommit = 0
 	}
 	l.snapshotBytes = c.cfg.MaxSnapshotRate
+	c.tickRecess()
 	c.tickTransfer()
 	l.sinceHeartbeat++
 	l.sinceCheck++
@@ -71,29 +75,18 @@ func (leader) tick(c *Core) {
 		c.become(Follower, c.hard.Term, "")
 		return
 	}
-	if c.majorityFull() || c.majorityStalled() {
+	if c.majorityFull() || (c.majorityStalled() && !c.othersMayCommit()) {
 		l.sinceCommit = 0 // no other leader could commit either
 	}
 	if l.sinceCommit > c.cfg.StallTicks && !c.loneVoter() {
-		c.abdicate()
-		return
+		if !c.majorityStalled() {
+			c.abdicate()
+			return
+		}
+		l.recess = c.recessTicks()
 	}
 	c.evadeFullDisk()
 	l.announce = l.announce || l.sinceHeartbeat >= beat
-}
-
-// majorityStalled reports whether every quorum has a voter that waits for its disk
-// to store the next entry. An election would need the same disks, and would end the
-// reads that this leader still serves.
-func (c *Core) majorityStalled() bool {
-	if c.log.last() == c.commit || c.store.short {
-		return false
-	}
-	able := c.count(c.conf(), func(p *progress) bool { return !c.alive(p) || !p.writing || p.match > c.commit })
-	if c.log.stable <= c.commit && c.conf().IsVoter(c.cfg.ID) {
-		able--
-	}
-	return able < c.conf().Quorum()
 }
 
 // abdicate ends the term of a leader that hears a quorum but commits nothing. If

@@ -119,6 +119,8 @@ func TestAZombieHandsOver(t *testing.T) {
 			s.must(testID("d"), 0, AppendResponse{Match: behind})
 			if fit {
 				s.must(idC, 0, AppendResponse{Match: s.log.last()})
+			} else {
+				s.must(idC, 0, AppendResponse{Match: behind})
 			}
 		}
 		var told []NodeID

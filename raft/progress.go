@@ -71,6 +71,9 @@ func (c *Core) replicateAll() {
 }
 
 func (c *Core) replicate(to NodeID, p *progress, announce bool) {
+	if c.lead.recess > 0 && c.mayStore(p) {
+		return
+	}
 	if p.next <= c.log.base {
 		c.sendSnapshot(to, p, announce)
 		return

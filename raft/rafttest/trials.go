@@ -114,7 +114,7 @@ func (c *campaign) tryLeaderDisk(lead, other *Node) {
 }
 
 // tryZombie: a leader that cannot commit stays while the disks of a majority hang.
-// It must step down when a voter that it cannot reach might help another leader.
+// It also stays when one of these voters is lost, because the rest is no quorum.
 func (c *campaign) tryZombie(lead, _ *Node) {
 	conf := lead.Status().Config
 	stuck := 0
@@ -126,11 +126,10 @@ func (c *campaign) tryZombie(lead, _ *Node) {
 			last = n
 		}
 	}
-	term := lead.Status().Term
 	c.Propose(lead.Index, nil)
 	c.undisturbed(lead, c.real(StallTicks+2*HeartbeatTicks))
 	c.cut(last, true, true)
-	c.within(c.real(StallTicks+ElectionTicks+4*HeartbeatTicks), "the leader gives up", func() bool { return !lead.leads(term) })
+	c.undisturbed(lead, c.real(StallTicks+ElectionTicks+4*HeartbeatTicks))
 }
 
 // tryAway: a device that was away disturbs no other one when it returns
