@@ -58,6 +58,7 @@ func TestLeaderOutlastsAStallWithDeadVoters(t *testing.T) {
 		"the follower's disk":                 {voters: 3, dead: 1, stuck: 1},
 		"the leader's disk":                   {voters: 3, dead: 1, leaderStuck: true},
 		"the leader's disk, far behind":       {voters: 3, dead: 1, leaderStuck: true, backlog: true},
+		"two disks, and no dead voter":        {voters: 3, stuck: 1, leaderStuck: true},
 		"five voters, two are dead":           {voters: 5, dead: 2, stuck: 1},
 		"five voters, a quorum could prevote": {voters: 5, dead: 1, stuck: 1, leaderStuck: true},
 	} {
@@ -83,7 +84,7 @@ func TestLeaderOutlastsAStallWithDeadVoters(t *testing.T) {
 				}
 				s.Propose(lead.Index, []byte("x"))
 				limit := 3 * ElectionTicks
-				if c.voters == 3 && !c.leaderStuck {
+				if c.voters-1-c.stuck <= c.voters/2 {
 					limit = 2 * HeartbeatTicks // the others cannot be a quorum, so there is no recess
 				}
 				for range 4 * StallTicks / HeartbeatTicks {
@@ -116,7 +117,13 @@ func TestStuckLeaderGivesWayToVotersThatItCannotReach(t *testing.T) {
 					s.Net.Cut(others[1], lead.Index)
 				}
 				s.start(others[1])
-				s.within(StallTicks+5*ElectionTicks, "the others commit", func() bool { return op.Outcome == Committed })
+				for range StallTicks + 5*ElectionTicks {
+					s.Read(lead.Index) // its round is a heartbeat just before the recess
+					s.pass(1)
+				}
+				if op.Outcome != Committed {
+					s.failf("the others commit nothing")
+				}
 			})
 		})
 	}
