@@ -80,11 +80,15 @@ func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 }
 
 func (s *Server) renewLock(ctx context.Context, req *request) (any, error) {
+	renew := s.Locks.Renew
+	if req.flag("late") {
+		renew = s.Locks.RenewLate
+	}
 	held, err := req.held()
 	if err != nil {
 		return nil, err
 	}
-	l, err := s.Locks.Renew(ctx, held)
+	l, err := renew(ctx, held)
 	if err != nil {
 		return nil, readFailure(err)
 	}

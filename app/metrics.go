@@ -176,7 +176,7 @@ func (x *exposed) data(services []api.Service) {
 }
 
 var serviceStates = []string{
-	api.ServiceStarting, api.ServiceRunning, api.ServiceFailing, api.ServiceStopping, api.ServiceStopped, api.ServiceUnknown,
+	api.ServiceStarting, api.ServiceRunning, api.ServiceFailing, api.ServiceStopping, api.ServiceStopped, api.ServiceUnknown, api.ServicePaused,
 }
 
 // services adds the services. Their states and findings have no label for the device, so that an alert

@@ -21,6 +21,7 @@ type ServiceSpec struct {
 	Address  string `json:"address,omitempty"` // virtual IP with its network
 	TTLMS    int64  `json:"ttl_ms,omitempty"`  // 0: the agent's default
 	Prefer   string `json:"prefer,omitempty"`  // name or ID of the preferred device
+	Freeze   bool   `json:"freeze,omitempty"`  // a holder that cannot renew pauses the service
 	Stopped  bool   `json:"stopped,omitempty"`
 	PinnedTo string `json:"pinned_to,omitempty"` // ID of the device that is to keep the service
 	Restarts uint64 `json:"restarts,omitempty"`  // each change restarts the service
@@ -60,7 +61,7 @@ type ServiceOrder struct {
 // Service is the state of a supervised service, or of a program under a plain lock.
 type Service struct {
 	Name   string `json:"name"`
-	State  string `json:"state"`            // starting, running, failing, stopping, stopped or unknown
+	State  string `json:"state"`            // starting, running, failing, paused, stopping, stopped or unknown
 	Detail string `json:"detail,omitempty"` // the last error, or what the service waits for
 	// Device is the ID of the device that has the lock, and DeviceName its label.
 	Device     string           `json:"device,omitempty"`
@@ -98,7 +99,7 @@ const WarningUnprotected = "unprotected"
 
 // ProgramReport is the state of a lock's program on one device, as its wrapper or supervisor tells it.
 type ProgramReport struct {
-	State    string           `json:"state"` // standby, not_ready, starting, running, failing or stopping
+	State    string           `json:"state"` // standby, not_ready, starting, running, failing, paused or stopping
 	Detail   string           `json:"detail,omitempty"`
 	Token    uint64           `json:"token,omitempty"`   // of the lock, while the wrapper has it
 	Restart  bool             `json:"restart,omitempty"` // the program is to run all the time
@@ -113,6 +114,7 @@ const (
 	ServiceStarting = "starting"
 	ServiceRunning  = "running"
 	ServiceFailing  = "failing"
+	ServicePaused   = "paused" // frozen until its device can renew the lease
 	ServiceStopping = "stopping"
 	ServiceStopped  = "stopped"
 	ServiceUnknown  = "unknown" // this device hears no leader, or the leader does not hear the holder

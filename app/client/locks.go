@@ -66,6 +66,12 @@ func (c *Client) RenewLock(ctx context.Context, name string, token uint64) (api.
 	return c.lock(ctx, name, "renew", url.Values{"token": {strconv.FormatUint(token, 10)}})
 }
 
+// RenewLockLate is RenewLock for a caller that may get the answer after 80 % of the TTL since its last renewal,
+// and has frozen its program by then. An agent of an earlier release answers with api.CodeBadRequest.
+func (c *Client) RenewLockLate(ctx context.Context, name string, token uint64) (api.Lock, error) {
+	return c.lock(ctx, name, "renew", url.Values{"token": {strconv.FormatUint(token, 10)}, "late": {"true"}})
+}
+
 // ReleaseLock frees the lock. The caller's program must have ended before.
 func (c *Client) ReleaseLock(ctx context.Context, name string, token uint64) error {
 	_, err := c.lock(ctx, name, "release", url.Values{"token": {strconv.FormatUint(token, 10)}})

@@ -72,6 +72,14 @@
 //  2. A TTL after f the agent proposes a release that names term t. Only L can give it effect, and L
 //     drops it if it has heard a newer incarnation. Under a later leader the agent starts over.
 //
+// # Late renewals
+//
+// A wrapper that freezes its program may go on asking after its deadline, and thaw the program after a yes.
+// Points 1 to 4 cover that answer like any other. But the agent may have proposed a release meanwhile, and may
+// have forgotten that in a restart. So the wrapper marks each renewal whose answer may come after the deadline
+// (Agent.RenewLate). An agent that has not taken the lock itself first commits a fence, once. A release of an
+// earlier incarnation is then before the fence in the log, or never takes effect.
+//
 // # Pins
 //
 // The state machine refuses every release of a pinned lock, so its owner needs no renewals, and may

@@ -9,6 +9,7 @@ type Holder struct {
 	self   raft.NodeID
 	start  Start
 	claims map[raft.Index]claim // by token; only of locks in the state
+	fenced bool                 // a Fence of this agent was applied
 }
 
 // claim is the agent's knowledge about one token.

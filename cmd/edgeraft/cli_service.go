@@ -84,6 +84,8 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 	address := fs.String("ip", "", "a virtual IP `ADDRESS`, such as 192.168.1.5, that moves with the service")
 	ttl := durationFlag(fs, "ttl", 0, ttlHelp)
 	prefer := fs.String("prefer", "", preferHelp)
+	freeze := fs.Bool("freeze", false, "pause the service while its device cannot renew the lease, so that an outage restarts nothing; "+
+		"it gets no SIGTERM, so hardware stays as it is, and a write that is under way may end after a standby has started")
 	meant := listFlag(fs, "accept", "a `PATH`, variable or program in which the devices differ on purpose; each use adds one")
 	follow := fs.Bool("follow", false, "accept later definitions on this device without a person; any member then decides what root runs here")
 	return func() install.Options {
@@ -97,6 +99,7 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 			Address: ifGiven(fs, "ip", address),
 			TTL:     ifGiven(fs, "ttl", ttl),
 			Prefer:  ifGiven(fs, "prefer", prefer),
+			Freeze:  ifGiven(fs, "freeze", freeze),
 			Follow:  ifGiven(fs, "follow", follow),
 			Meant:   ifGiven(fs, "accept", meant),
 

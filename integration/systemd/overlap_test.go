@@ -1,8 +1,11 @@
 package systemd
 
 import (
+	"bytes"
 	"fmt"
+	"maps"
 	"os"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,7 +23,7 @@ type process struct {
 	seen   int // the number of looks at it; a young process may still exec
 }
 
-// forbidOverlaps fails the test if processes with one of these names live on two devices at once.
+// forbidOverlaps fails the test if processes with one of these names can run on two devices at once.
 func (s *site) forbidOverlaps(names ...string) (stop func()) {
 	var once sync.Once
 	return s.watchOverlaps(names, func(name string, devices []int) {
@@ -40,6 +43,9 @@ func (s *site) watchOverlaps(names []string, overlap func(name string, devices [
 			known = s.processes(known)
 			for _, name := range names {
 				devices := devicesWith(known, name)
+				if len(devices) > 1 {
+					devices = devicesWith(withoutFenced(known, name), name)
+				}
 				if len(devices) > 1 {
 					overlap(name, devices)
 				}
@@ -102,4 +108,37 @@ func devicesWith(all map[int]process, name string) (devices []int) {
 		}
 	}
 	return devices
+}
+
+// withoutFenced returns those processes of a name that can still run an instruction.
+func withoutFenced(all map[int]process, name string) map[int]process {
+	unfenced := maps.Clone(all)
+	maps.DeleteFunc(unfenced, func(pid int, p process) bool { return p.name != name || isFrozen(pid) || isDying(pid) })
+	return unfenced
+}
+
+func isFrozen(pid int) bool {
+	groups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
+	_, group, _ := strings.Cut(string(groups), "0::")
+	for group = strings.TrimSpace(group); len(group) > 1; group = path.Dir(group) {
+		for _, root := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified"} {
+			if text, _ := os.ReadFile(root + group + "/cgroup.freeze"); string(text) == "1\n" {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isDying reports whether a process has got SIGKILL (proc_pid_stat(5)).
+func isDying(pid int) bool {
+	const flagsField, pendingField, exiting, signalled, sigkill = 6, 28, 0x4, 0x400, 1 << 8
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	if err != nil {
+		return true
+	}
+	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+	flags, _ := strconv.Atoi(fields[flagsField])
+	pending, _ := strconv.Atoi(fields[pendingField])
+	return flags&(exiting|signalled) != 0 || pending&sigkill != 0
 }

@@ -48,4 +48,6 @@ type Inspection struct {
 	Parts []profile.Part
 	// Faults has the reasons for which `service add` would refuse the resource. It runs all the same.
 	Faults profile.Differences
+	// Unfreezable is the reason why a freeze would not fence the resource, or nil.
+	Unfreezable error
 }

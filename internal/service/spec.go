@@ -193,6 +193,9 @@ func Flags(s Spec) (flags []string) {
 	if s.TTLMS != 0 {
 		flag("ttl", TTL(s).String())
 	}
+	if s.Freeze {
+		flags = append(flags, "--freeze")
+	}
 	if s.Socket {
 		flags = append(flags, "--allow-socket")
 	}

@@ -185,6 +185,8 @@ func assess(spec *Spec, l api.Lock, devices []Device) Status {
 func heldState(l api.Lock, holder Device, supervised bool) (state, detail string) {
 	report := holder.Reports[l.Name]
 	switch {
+	case report.State == api.ServicePaused && report.Token == l.Token && holder.Alive && l.State != api.LockUnknown:
+		return report.State, report.Detail
 	case l.State == api.LockStopped:
 		return api.ServiceUnknown, "it was stopped here, because this device has no quorum"
 	case l.State != api.LockHeld || !holder.Alive:

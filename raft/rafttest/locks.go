@@ -18,17 +18,19 @@ var lockNames = []string{"boiler", "zigbee"}
 // at different rates.
 type lockWorld struct {
 	*campaign
-	rng      *Rand // for wrappers and agents
-	ttl      raft.Time
-	spread   Time // longest random wait before a device takes a free lock
-	wrappers []*wrapper
-	stats    LockStats
-	calm     bool     // no program may be stopped now
-	backups  [][]byte // of the replicated state
-	programs int      // number of started programs
-	oldShare int      // of the wrappers of release 9c539d0, in thousandths
-	lostAt   map[string]Time
-	boots    map[*Node]uint64 // boot counters of the operating systems
+	rng         *Rand // for wrappers and agents
+	ttl         raft.Time
+	spread      Time // longest random wait before a device takes a free lock
+	wrappers    []*wrapper
+	stats       LockStats
+	calm        bool                  // no program may be stopped now
+	backups     [][]byte              // of the replicated state
+	programs    int                   // number of started programs
+	oldShare    int                   // of the wrappers of release 9c539d0, in thousandths
+	freezeShare int                   // of the others that freeze their programs
+	newest      map[string]raft.Index // the highest token with which a program has run
+	lostAt      map[string]Time
+	boots       map[*Node]uint64 // boot counters of the operating systems
 }
 
 // LockStats has the statistics of a run with locks.
@@ -43,6 +45,7 @@ type LockStats struct {
 	Lost             int // programs that stopped in a cluster without faults
 	Pins, Unpins     int // stored pins; unpin commands
 	Resumed          int // starts with a stored pin
+	Thawed, Adopted  int // frozen programs that ran again; programs that outlasted their wrapper
 	TakenAfter       int // most ticks until a lost owner was replaced
 }
 
@@ -61,6 +64,8 @@ func (s *LockStats) add(o LockStats) {
 	s.Pins += o.Pins
 	s.Unpins += o.Unpins
 	s.Resumed += o.Resumed
+	s.Thawed += o.Thawed
+	s.Adopted += o.Adopted
 	s.TakenAfter = max(s.TakenAfter, o.TakenAfter)
 }
 
@@ -273,6 +278,30 @@ func (w *lockWorld) renew(p *wrapper, held lock.Held, answer func(holds bool)) {
 		r.Then()
 	}
 	w.stall(p, 20)
+}
+
+// renewLate is lock.Agent.RenewLate.
+func (w *lockWorld) renewLate(p *wrapper, held lock.Held, answer func(holds bool)) {
+	d := locksOf(p.n)
+	if !d.holder.Claim(held, p.n.now()) || !d.holder.NeedsFence(held) {
+		w.renew(p, held, answer)
+		return
+	}
+	boot := p.n.boot
+	command, err := lock.Fence(held)
+	op := w.proposeLock(p.n, command, err)
+	op.Then = func() {
+		if op.Outcome != Committed {
+			return
+		}
+		d.holder.Fenced()
+		w.clock.after(0, func() {
+			if p.n.boot == boot && p.n.core != nil {
+				w.renew(p, held, answer)
+			}
+		})
+	}
+	op.Then() // with a single voter, the outcome is immediate
 }
 
 // release is lock.Agent.Release.

@@ -67,7 +67,7 @@ func newTimedLockWorld(seed uint64, trace int, p profile, config func(*raft.Conf
 	rng := NewRand(seed ^ locksSeed + 1)
 	c := &campaign{rng: rng.Fork(), profile: p, res: Result{Seed: seed}}
 	w := &lockWorld{
-		campaign: c, rng: rng.Fork(), oldShare: 300, lostAt: map[string]Time{}, boots: map[*Node]uint64{},
+		campaign: c, rng: rng.Fork(), oldShare: 300, freezeShare: 500, newest: map[string]raft.Index{}, lostAt: map[string]Time{}, boots: map[*Node]uint64{},
 		ttl: raft.Time(Tick) * raft.Time(10+rng.Intn(50)), spread: []Time{Tick / 10, Tick}[rng.Intn(2)],
 	}
 	c.Cluster = New(Options{
@@ -86,6 +86,7 @@ func newTimedLockWorld(seed uint64, trace int, p profile, config func(*raft.Conf
 func (w *lockWorld) addWrapper(n *Node, name string) *wrapper {
 	p := &wrapper{w: w, id: len(w.wrappers) + 1, n: n, watchdog: w.rng.Chance(500), old: w.rng.Chance(w.oldShare)}
 	p.held.Name = name
+	p.freezes = !p.old && w.rng.Chance(w.freezeShare)
 	w.wrappers = append(w.wrappers, p)
 	w.clock.after(w.rng.Between(1, 20*Tick), p.start)
 	return p
@@ -95,7 +96,7 @@ func (w *lockWorld) addWrapper(n *Node, name string) *wrapper {
 func (w *lockWorld) allHeld() bool {
 	running := map[string]int{}
 	for _, p := range w.wrappers {
-		if p.program != 0 {
+		if p.runs() {
 			running[p.held.Name]++
 		}
 	}
@@ -156,7 +157,7 @@ func (w *lockWorld) replacesOwner() {
 	}
 	var owner *Node
 	for _, p := range w.wrappers {
-		if p.program != 0 {
+		if p.runs() {
 			owner = p.n
 		}
 	}
@@ -165,7 +166,7 @@ func (w *lockWorld) replacesOwner() {
 	}
 	w.tracef("--- %v is gone for good ---", owner)
 	for _, p := range w.wrappers {
-		if p.n == owner && p.program != 0 {
+		if p.n == owner && p.runs() {
 			w.lostAt[p.held.Name] = w.clock.now
 		}
 	}

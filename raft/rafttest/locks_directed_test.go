@@ -26,7 +26,7 @@ func directed(t *testing.T, voters, ttlTicks int, prepare func(*lockWorld), harm
 		w.RunFor(300 + w.rng.Intn(100))
 		lead, owner := w.Leader(), (*wrapper)(nil)
 		for _, p := range w.wrappers {
-			if p.program != 0 {
+			if p.runs() {
 				owner = p
 			}
 		}

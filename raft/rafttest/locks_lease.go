@@ -58,7 +58,12 @@ func (l *leaseLoop) begin() {
 	if l.pinned {
 		l.w.stats.Resumed++
 	}
-	l.step(shipped.Begin{Pinned: l.lock(l.pin.stored)})
+	begin := shipped.Begin{Pinned: l.lock(l.pin.stored), Survivor: l.lock(l.survivor), KillAt: l.term.KillAt}
+	if l.survivor != 0 {
+		l.w.stats.Adopted++
+	}
+	l.survivor = 0
+	l.step(begin)
 }
 
 func (l *leaseLoop) stop() { l.step(shipped.Stop{Cause: errSimulated}) }
@@ -105,7 +110,7 @@ func (l *leaseLoop) carryOut(action shipped.Action) {
 		l.confirmed = 0
 		l.beat(a.BeatEvery)
 	case shipped.Renew:
-		l.renew(a.Timeout)
+		l.renew(a)
 	case shipped.Cancel:
 		l.beats++
 		l.failCalls(func(*openCall) bool { return true })
@@ -137,6 +142,10 @@ func (l *leaseLoop) carryOut(action shipped.Action) {
 	case shipped.Start:
 		l.start(a.Term)
 	case shipped.Extend:
+		l.extend(a.Term)
+	case shipped.Pause:
+		l.freeze("a pause")
+	case shipped.Resume:
 		l.extend(a.Term)
 	case shipped.Watchdog:
 		l.setWatchdog(a.At)
@@ -232,17 +241,21 @@ func (l *leaseLoop) acquire() {
 	})
 }
 
-func (l *leaseLoop) renew(timeout raft.Time) {
+func (l *leaseLoop) renew(a shipped.Renew) {
+	renew := l.w.renew
+	if a.Late {
+		renew = l.w.renewLate
+	}
 	held := l.held
 	asked := l.clock()
-	l.ask(timeout, shipped.Renewed{Reply: noReply}, func(d *lockDevice, answer func(shipped.Event)) {
-		l.w.renew(l.wrapper, held, func(holds bool) {
+	l.ask(a.Timeout, shipped.Renewed{Reply: noReply}, func(d *lockDevice, answer func(shipped.Event)) {
+		renew(l.wrapper, held, func(holds bool) {
 			if !holds {
 				answer(shipped.Renewed{Reply: lostReply})
 				return
 			}
 			l.confirmed = max(l.confirmed, asked)
-			renewed := shipped.Renewed{PinWanted: l.pin.wanted}
+			renewed := shipped.Renewed{PinWanted: l.pin.wanted, Freeze: l.freezes}
 			renewed.Lock.Pin = uint64(d.locks.Lock(held.Name).Pin)
 			if l.mishap(5) != nil {
 				renewed.Lock.Successor = "another device"
@@ -295,6 +308,7 @@ func (l *leaseLoop) start(term shipped.Term) {
 func (l *leaseLoop) extend(term shipped.Term) {
 	l.w.stats.Renewals++
 	l.own(term)
+	l.thaw()
 	if !l.watchdog {
 		l.arm(term.KillAt)
 	}
@@ -315,6 +329,7 @@ func (l *leaseLoop) own(term shipped.Term) {
 	if !l.pinned && (l.confirmed == 0 || term.Deadline >= l.confirmed+l.w.ttl) {
 		l.w.violate("a term needs a renewal or a stored pin", "%v takes %+v, and was last confirmed at %d", l.wrapper, term, l.confirmed)
 	}
+	l.term = term
 	l.ownUntil(term.Deadline)
 }
 

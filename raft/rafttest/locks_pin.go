@@ -58,7 +58,7 @@ func (w *lockWorld) evictOrphans() {
 		return
 	}
 	for _, l := range locksOf(lead).locks.Locks() {
-		knows := func(p *wrapper) bool { return p.held.Token == l.Token || p.pin.stored == l.Token }
+		knows := func(p *wrapper) bool { return (p.held.Token == l.Token && !p.stranded) || p.pin.stored == l.Token }
 		if l.Pin != 0 && !slices.ContainsFunc(w.wrappers, knows) {
 			command, err := lock.Unpin(l.Name, l.Pin, l.Owner)
 			w.proposeLock(lead, command, err)

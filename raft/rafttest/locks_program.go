@@ -21,11 +21,8 @@ func (p *wrapper) started() {
 	w.programs++
 	p.program = w.programs
 	w.tracef("%v starts program %d with token %d", p, p.program, p.held.Token)
-	for _, o := range w.wrappers {
-		if o != p && o.held.Name == p.held.Name && o.program != 0 {
-			w.violate("one program", "%v starts program %d, and program %d of %v runs", p, p.program, o.program, o)
-		}
-	}
+	p.frozen = false
+	p.mustBeAlone()
 	if at := w.lostAt[p.held.Name]; at != 0 {
 		w.stats.TakenAfter = max(w.stats.TakenAfter, int((w.clock.now-at)/Tick))
 		delete(w.lostAt, p.held.Name)
@@ -36,6 +33,41 @@ func (p *wrapper) started() {
 	}
 }
 
+// runs reports whether the wrapper has a program that is not frozen.
+func (p *wrapper) runs() bool { return p.program != 0 && !p.frozen }
+
+// mustBeAlone checks a program that starts or thaws.
+func (p *wrapper) mustBeAlone() {
+	w := p.w
+	for _, o := range w.wrappers {
+		if o != p && o.held.Name == p.held.Name && o.runs() {
+			w.violate("one program", "%v runs program %d, and program %d of %v runs", p, p.program, o.program, o)
+		}
+	}
+	if newest := w.newest[p.held.Name]; p.held.Token < newest {
+		w.violate("no program runs after its successor", "%v runs with token %d, after token %d", p, p.held.Token, newest)
+	}
+	w.newest[p.held.Name] = p.held.Token
+}
+
+// freeze stops the program, which keeps its processes.
+func (p *wrapper) freeze(cause string) {
+	if p.runs() {
+		p.mustBeInTime(cause)
+		p.frozen = true
+	}
+}
+
+// thaw continues a frozen program, unless its term has passed.
+func (p *wrapper) thaw() {
+	if p.program != 0 && p.frozen && p.clock() < p.term.KillAt {
+		p.w.tracef("program %d of %v thaws", p.program, p)
+		p.w.stats.Thawed++
+		p.frozen = false
+		p.mustBeAlone()
+	}
+}
+
 // ownEnd is the cause of the end of a program that nobody has ended.
 const ownEnd = "its own end"
 
@@ -43,7 +75,7 @@ const ownEnd = "its own end"
 func (p *wrapper) endIn(d Time, cause string) {
 	program := p.program
 	p.w.clock.after(d, func() {
-		if program == 0 || p.program != program || (cause == ownEnd && p.w.calm) {
+		if program == 0 || p.program != program || (cause == ownEnd && p.w.calm) || (p.frozen && cause != "SIGKILL") {
 			return
 		}
 		p.ended(cause)
@@ -64,18 +96,23 @@ func (p *wrapper) terminate() {
 
 // ended handles the end of the program.
 func (p *wrapper) ended(cause string) {
-	w := p.w
-	if p.program == 0 {
-		return
+	if p.runs() {
+		p.mustBeInTime(cause)
 	}
-	w.tracef("program %d of %v ends by %s", p.program, p, cause)
+	p.program = 0
+	p.survivor = 0
+}
+
+// mustBeInTime checks a program that ends or freezes.
+func (p *wrapper) mustBeInTime(cause string) {
+	w := p.w
+	w.tracef("program %d of %v is stopped by %s", p.program, p, cause)
 	if w.clock.now > p.owns+2 {
 		w.violate("a program ends before the deadline", "%v: program %d ended by %s at %d, and owned its lock until %d", p, p.program, cause, w.clock.now, p.owns)
 	}
 	if w.calm && cause != ownEnd {
 		w.stats.Lost++
 	}
-	p.program = 0
 }
 
 // arm sets the time at which the program is killed even if the wrapper hangs.
@@ -95,6 +132,10 @@ func (p *wrapper) arm(at raft.Time) {
 			return
 		}
 		p.w.stats.Guarded++
+		if p.term.Freeze && !p.watchdog {
+			p.freeze("the freeze of the guard")
+			return
+		}
 		p.ended("the guard")
 		if p.watchdog || p.old || p.loop == nil {
 			p.restart() // the watchdog also kills the wrapper
@@ -110,6 +151,7 @@ func (w *lockWorld) powerOff(n *Node) {
 	for _, p := range w.wrappers {
 		if p.n == n {
 			p.program, p.paused = 0, 0
+			p.survivor = 0
 			p.restart()
 		}
 	}

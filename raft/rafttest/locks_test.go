@@ -35,7 +35,7 @@ func TestLocks(t *testing.T) {
 		t.Error(res.Violation)
 	}
 	t.Logf("%d seeds: %+v", seeds, total)
-	if seeds >= 100 && (total.Starts < 10*int(seeds) || total.Revoked+total.Unclaimed < int(seeds)/10) {
+	if seeds >= 100 && (total.Starts < 10*int(seeds) || total.Revoked+total.Unclaimed < int(seeds)/10 || total.Thawed < int(seeds)/10) {
 		t.Error("the runs did too little to prove anything")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/edgeraft/edgeraft/app/lock"
+	shipped "github.com/edgeraft/edgeraft/internal/service/lease"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -29,8 +30,14 @@ type wrapper struct {
 	patient bool
 	pin     pinState
 
-	program  int  // number of the running program, 0 for none
-	stubborn bool // the program ignores SIGTERM
+	// freezes: a person has given --freeze. term is the last one that the guard has got.
+	freezes bool
+	term    shipped.Term
+
+	frozen   bool
+	survivor raft.Index // the token of a program that has outlasted its wrapper, or 0
+	program  int        // number of the running program, 0 for none
+	stubborn bool       // the program ignores SIGTERM
 	// watchdog: the guard process hangs whenever the wrapper does, so only the service
 	// manager's watchdog kills the program.
 	watchdog bool
@@ -95,8 +102,10 @@ func (p *wrapper) call(request func(d *lockDevice, reply func(func()))) {
 // start starts the process.
 func (p *wrapper) start() {
 	p.forget()
-	p.program = 0
-	p.stranded = false
+	if p.survivor == 0 {
+		p.program = 0
+		p.stranded = false
+	}
 	p.loop = &leaseLoop{wrapper: p}
 	if p.old {
 		p.loop = &oldLoop{wrapper: p}
@@ -107,8 +116,10 @@ func (p *wrapper) start() {
 // forget ends the process.
 func (p *wrapper) forget() {
 	p.run++
-	p.held.Token = 0
-	p.owns = 0
+	if p.survivor == 0 {
+		p.held.Token = 0
+		p.owns = 0
+	}
 	p.loop = nil
 }
 
@@ -147,6 +158,9 @@ func (p *wrapper) kill() {
 	p.loop = nil
 	switch {
 	case p.program == 0:
+		p.restart()
+	case !p.watchdog && p.term.Freeze && !p.w.ending:
+		p.survivor = p.held.Token
 		p.restart()
 	case !p.watchdog:
 		p.w.stats.Guarded++

@@ -21,17 +21,36 @@ const peerTimeout = 700 * time.Millisecond
 
 var (
 	errNotChosen   = errors.New("a person has chosen another copy of the data")
+	errReplaced    = errors.New("the folders are no longer those of the paused program")
 	errDamagedCopy = errors.New("the card of this device has damaged a file, and another device has a good copy")
 )
 
 // Take makes the folders ready for the program, and from then on replicates them until Hand. pinned says
 // that the lock is pinned to this device, so that the cluster need not be asked.
 func (r *Replica) Take(ctx context.Context, token uint64, pinned bool) error {
+	return r.take(ctx, token, pinned, func(takeover.Copy) error { return nil })
+}
+
+// Resume is Take for a frozen program that has run on these folders under the same token, with an earlier
+// Replica. It fails if anything has replaced the folders since.
+func (r *Replica) Resume(ctx context.Context, token uint64, pinned bool) error {
+	return r.take(ctx, token, pinned, func(own takeover.Copy) error {
+		if own.Version.Token != token || own.Version != own.Version.Live() {
+			return errReplaced
+		}
+		return nil
+	})
+}
+
+func (r *Replica) take(ctx context.Context, token uint64, pinned bool, admit func(takeover.Copy) error) error {
 	if v, _ := r.look(); v.tenure != nil {
 		return nil
 	}
 	var refusal error
 	err := r.seize(ctx, func(s *store.Store) error {
+		if refusal = admit(s.Copy()); refusal != nil {
+			return nil
+		}
 		r.receiver.End()
 		if err := s.Checkpoint(ctx); err != nil {
 			return err

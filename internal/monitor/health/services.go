@@ -76,7 +76,7 @@ func serviceFailing(_ *Facts, s service.Status) []found {
 
 // inTransit reports whether a service is expected to run, and neither runs nor fails.
 func inTransit(s service.Status) bool {
-	return s.Permanent && slices.Contains([]string{api.ServiceStarting, api.ServiceStopping, api.ServiceUnknown}, s.State)
+	return s.Permanent && slices.Contains([]string{api.ServiceStarting, api.ServicePaused, api.ServiceStopping, api.ServiceUnknown}, s.State)
 }
 
 func overdue(s service.Status) bool {

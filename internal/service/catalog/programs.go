@@ -23,7 +23,7 @@ const (
 
 // states has the valid states. Of several wrappers of one lock, the later state counts.
 var states = []string{
-	api.ProgramNotReady, api.ProgramStandby, api.ServiceStopping, api.ServiceStarting, api.ServiceRunning, api.ServiceFailing,
+	api.ProgramNotReady, api.ProgramStandby, api.ServiceStopping, api.ServicePaused, api.ServiceStarting, api.ServiceRunning, api.ServiceFailing,
 }
 
 // Programs implements app.Programs.

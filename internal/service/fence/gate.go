@@ -9,6 +9,8 @@
 //
 // At 0.75 TTL the kernel also begins to drop the packets of the slice (package silence).
 //
+// With --freeze, supervisor and guard freeze the slice in place of the kill. Only the supervisor thaws it.
+//
 // The guard also kills every process that appears in the slice while there is no lease, such as a
 // container whose start dockerd finishes late. The one exception is for the stop commands of a unit that has
 // no process (Gate.Spare).
@@ -62,23 +64,28 @@ func (g Gate) Extend(until raft.Time) error {
 	return replace(g.leaseFile(), strconv.FormatUint(uint64(until), 10))
 }
 
-// Close prevents further starts. The units that run keep their lease.
-func (g Gate) Close() error { return remove(g.OpenFile()) }
+// Close prevents further starts. The units that run keep their lease, but end with their supervisor.
+func (g Gate) Close() error { return errors.Join(remove(g.OpenFile()), g.DropSurvivor()) }
 
 // Revoke closes the gate and ends the lease.
-func (g Gate) Revoke() error { return errors.Join(g.Close(), remove(g.leaseFile())) }
+func (g Gate) Revoke() error {
+	return errors.Join(g.Close(), remove(g.leaseFile()), remove(g.freezesFile()))
+}
 
 // Deadline returns the end of the lease, or 0.
-func (g Gate) Deadline() raft.Time {
-	text, err := os.ReadFile(g.leaseFile())
+func (g Gate) Deadline() raft.Time { return raft.Time(readNumber(g.leaseFile())) }
+
+// readNumber returns 0 after any error.
+func readNumber(path string) uint64 {
+	text, err := os.ReadFile(path)
 	if err != nil {
 		return 0
 	}
-	until, err := strconv.ParseUint(string(text), 10, 64)
+	number, err := strconv.ParseUint(string(text), 10, 64)
 	if err != nil {
 		return 0
 	}
-	return raft.Time(until)
+	return number
 }
 
 // Passable reports whether a unit may start now.

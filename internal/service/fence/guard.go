@@ -16,10 +16,11 @@ import (
 // processes are dying.
 const guardPoll = raft.Time(100)
 
-// Guard kills the processes of a slice whenever the gate has no lease. It has no state of its own, so a
+// Guard kills or freezes a slice whenever the gate has no lease. It has no state of its own, so a
 // new guard can replace a dead one at any time. When the other end of the pipe supervisor is closed, it
-// ends the lease and the service, and returns.
+// ends the lease and the service, and returns. It leaves a survivor to the next guard.
 func Guard(gate Gate, slice Slice, supervisor int) error {
+	_ = gate.reportForDuty() // after an error the supervisor cannot write a lease either
 	// Unlike the timers of Go, this one counts the time of a suspend.
 	timer, err := unix.TimerfdCreate(unix.CLOCK_BOOTTIME, unix.TFD_CLOEXEC)
 	if err != nil {
@@ -53,6 +54,9 @@ func Guard(gate Gate, slice Slice, supervisor int) error {
 			return fmt.Errorf("watch the slice: %w", err)
 		}
 	}
+	if outlast(gate, slice) {
+		return nil
+	}
 	return errors.Join(gate.Revoke(), slice.Clear(context.Background()))
 }
 
@@ -66,6 +70,10 @@ func enforce(gate Gate, slice Slice) raft.Time {
 	if deadline := gate.Deadline(); deadline > now {
 		return deadline
 	}
-	Strike(gate, slice)
+	if gate.freezesAt(now) && slice.Freeze(true) == nil {
+		slice.Unblock()
+	} else {
+		Strike(gate, slice)
+	}
 	return now + guardPoll
 }

@@ -27,6 +27,7 @@ type Options struct {
 	Address *string
 	TTL     *time.Duration
 	Prefer  *string
+	Freeze  *bool
 	Follow  *bool
 	// Meant adds to its list, like Files.
 	Meant *[]string
@@ -50,6 +51,7 @@ func (o Options) applyTo(a *service.Accepted) (err error) {
 	set(&spec.Check, o.Check)
 	set(&spec.Socket, o.Socket)
 	set(&spec.Prefer, o.Prefer)
+	set(&spec.Freeze, o.Freeze)
 	set(&a.Follow, o.Follow)
 	if o.TTL != nil {
 		spec.TTLMS = o.TTL.Milliseconds()

@@ -12,6 +12,7 @@ type Action interface{ action() }
 type Term struct {
 	KillAt   raft.Time // the guard kills the program
 	Deadline raft.Time // the virtual IP expires
+	Freeze   bool      // the guard freezes the program in place of the kill
 }
 
 // Commands, which need no answer.
@@ -34,6 +35,12 @@ type (
 	Kill struct{}
 	// KillUnguarded kills them without the guard, which has not answered.
 	KillUnguarded struct{}
+	// Pause freezes the program.
+	Pause struct{}
+	// Resume gives the program its term and the virtual IP, and then thaws it. It comes after Watchdog.
+	Resume struct{ Term }
+	// Disconnect frees the peers of a paused program, because another device may start it soon.
+	Disconnect struct{}
 	// DropAddress removes the virtual IP, if the device has it.
 	DropAddress struct{}
 	// Check starts or ends the health checks.
@@ -79,9 +86,13 @@ type (
 		DataID   string
 	}
 	// Renew asks whether the device still has the lock. It is concurrent.
-	Renew struct{ Timeout raft.Time }
-	// Prepare puts the files and the data in place. Again says that they were so before. It is concurrent.
-	Prepare struct{ Again, Pinned bool }
+	Renew struct {
+		Timeout raft.Time
+		Late    bool // as in lock.Agent.RenewLate
+	}
+	// Prepare puts the files and the data in place. Again says that they were so before, and Survivor that a
+	// paused program has them open. It is concurrent.
+	Prepare struct{ Again, Survivor, Pinned bool }
 	// Start gives the device the virtual IP, and starts the program.
 	Start struct {
 		Term
@@ -123,6 +134,9 @@ func (Silence) action()       {}
 func (Terminate) action()     {}
 func (Kill) action()          {}
 func (KillUnguarded) action() {}
+func (Pause) action()         {}
+func (Resume) action()        {}
+func (Disconnect) action()    {}
 func (DropAddress) action()   {}
 func (Check) action()         {}
 func (StopSending) action()   {}

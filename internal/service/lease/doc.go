@@ -14,7 +14,8 @@
 //	                     ▼
 //	                    Done
 //
-// Each state without a process may also go straight to HandingOver.
+// Each state without a process may also go straight to HandingOver. A program that may be frozen goes from
+// Running to Paused in place of Stopping, and from there back to Running, or to Killing.
 //
 // # What the driver must do
 //
@@ -23,11 +24,11 @@
 //   - Carry out all actions of a step, in their order, before the next step.
 //   - Answer each request with exactly one event. A step lists its requests last, so the driver may block in
 //     them, except in those that are marked as concurrent.
-//   - End the program at the time that Start or the last Extend gave, even if the driver itself hangs.
+//   - End or freeze the program at the time that the last Term gave, even if the driver itself hangs.
 //
 // # What the machine promises
 //
-//   - It starts a program only after a renewal, and never extends its time beyond 75 % of the TTL after the
+//   - It starts or thaws a program only after a renewal, and never extends its time beyond 75 % of the TTL after the
 //     request for the last renewal. Only a stored pin stands in for a renewal.
 //   - It releases the lock only after the event Exited.
 package lease

@@ -26,8 +26,13 @@ const (
 
 // Events that answer no request.
 type (
-	// Begin is the first event. Pinned is the lock whose pin is stored on this device, or has the token 0.
-	Begin struct{ Pinned api.Lock }
+	// Begin is the first event. A lock with the token 0 stands for none.
+	Begin struct {
+		Pinned api.Lock // its pin is stored on this device
+		// Survivor is the lock of a program that has outlasted an earlier driver, and KillAt that of its last Term.
+		Survivor api.Lock
+		KillAt   raft.Time
+	}
 	// Tick only tells the time.
 	Tick struct{}
 	// Beat is the moment for a renewal.
@@ -38,6 +43,8 @@ type (
 	OwnerShown struct{}
 	// AddressFailed follows an Extend that could not keep the virtual IP.
 	AddressFailed struct{ Err error }
+	// FreezeFailed follows a Pause or a Resume that has failed.
+	FreezeFailed struct{ Err error }
 	// Progressed tells whether the program serves its clients.
 	Progressed struct {
 		Up      bool
@@ -82,6 +89,7 @@ type (
 		Reply
 		Lock        api.Lock
 		PinWanted   bool  // a person wants the lock pinned to this device
+		Freeze      bool  // the program may be frozen
 		DataFailure error // why the program cannot go on with the data of this device
 	}
 	// Prepared answers Prepare.
@@ -112,6 +120,7 @@ func (Beat) event()          {}
 func (Stop) event()          {}
 func (OwnerShown) event()    {}
 func (AddressFailed) event() {}
+func (FreezeFailed) event()  {}
 func (Progressed) event()    {}
 func (Checked) event()       {}
 func (Hung) event()          {}

@@ -18,20 +18,25 @@ const (
 // run is the health of one run of the program.
 type run struct {
 	began      raft.Time
+	up         bool
 	wasUp      bool // and has passed its check
 	partFails  bool
 	healthy    bool
 	wasHealthy bool      // since it last came up
 	unhealthy  int       // failed checks in a row, after one that passed
 	waitsFor   string    // why it is not healthy
-	hung       error     // why the machine has killed it
+	killedFor  error     // why the machine has killed it
 	recoverAt  raft.Time // when its earlier failures cease to count
 }
 
 // progressed runs the health check while the program is up. A restart by the package manager must not count
 // as a hang.
 func (m *Machine) progressed(p Progressed) {
-	m.run = run{began: m.run.began, wasUp: m.run.wasUp, hung: m.run.hung, partFails: p.Failing, waitsFor: p.Detail}
+	m.run = run{began: m.run.began, wasUp: m.run.wasUp, killedFor: m.run.killedFor, up: p.Up, partFails: p.Failing, waitsFor: p.Detail}
+	if m.state == Paused {
+		m.run.healthy = p.Up && !m.cfg.Checked
+		return
+	}
 	m.do(Check{On: p.Up && m.cfg.Checked})
 	if !p.Up {
 		m.status("starts here: %s", p.Detail)
@@ -66,7 +71,7 @@ func (m *Machine) checked(err error) {
 
 func (m *Machine) hung(err error) {
 	m.log("the program is killed, as the check failed %d times: %v", CheckFailures, err)
-	m.run.hung = fmt.Errorf("the health check failed: %w", err)
+	m.run.killedFor = fmt.Errorf("the health check failed: %w", err)
 	m.kill()
 }
 
@@ -88,6 +93,8 @@ func (m *Machine) condition() Report {
 		return f.orElse(Report{api.ServiceStopping, "it sends the last changes of its data", token})
 	case m.state >= HandingOver:
 		return m.reported
+	case m.state == Paused:
+		return Report{api.ServicePaused, "it waits for the renewal of its lease", token}
 	case m.hold.leaving:
 		return Report{api.ServiceStopping, m.run.waitsFor, token}
 	case m.run.partFails:

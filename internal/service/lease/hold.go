@@ -17,18 +17,21 @@ const (
 
 // hold is the time for which the device has one token.
 type hold struct {
-	lock    api.Lock
-	began   raft.Time
-	tenure  *lock.Tenure
-	renewal renewal
-	files   files
-	move    move
+	lock   api.Lock
+	began  raft.Time
+	tenure *lock.Tenure
+	// renewedAt is the time just before the last renewal that has counted, or 0.
+	renewedAt raft.Time
+	renewal   renewal
+	files     files
+	move      move
 	// leaving: the program does not start again under this token.
 	leaving  bool
 	silenced bool // the action Silence was returned
 	// dataFailure is the reason why the program cannot go on with the data of this device.
 	dataFailure error
-	startTerm   Term     // in the state Starting
+	term        Term // the last one that the driver got
+	freeze      freeze
 	restart     restart  // in the state Backoff
 	handover    handover // from the state HandingOver on
 	code        int      // of the last run
@@ -44,46 +47,95 @@ type move struct {
 // startHolding begins a hold. asked is the time just before the call that gave the token.
 func (m *Machine) startHolding(l api.Lock, asked raft.Time) {
 	m.enter(Confirming)
+	m.takeToken(l, asked)
+	m.renew()
+}
+
+func (m *Machine) takeToken(l api.Lock, asked raft.Time) {
 	m.hold = hold{lock: l, began: m.now, leaving: m.stopped != nil, code: neverStarted}
 	m.hold.tenure = lock.NewTenure(asked, m.ttl()).Killable()
 	m.pin.relied = m.pin.isStored()
-	m.do(Hold{Lock: l, BeatEvery: m.ttl() / lock.SteadyRenewalsPerTTL})
-	m.renew()
+	m.do(Hold{Lock: l, BeatEvery: m.leaseTime() / lock.SteadyRenewalsPerTTL})
 }
 
 func (m *Machine) ttl() raft.Time { return raft.Time(m.hold.lock.TTLMS) }
 
 func (m *Machine) phase() lock.Phase { return m.hold.tenure.Phase(m.now) }
 
-func (m *Machine) term() Term {
-	return Term{KillAt: m.hold.tenure.GuardAt(), Deadline: m.hold.tenure.Deadline()}
+// leaseTime returns the time after a renewal before which no other device gets the lock.
+func (m *Machine) leaseTime() raft.Time { return m.ttl() }
+
+// lease returns the times for which the last renewal lets the program run. The tenure may be over while a
+// paused program waits for a new lease.
+func (m *Machine) lease() *lock.Tenure {
+	lease := lock.NewTenure(m.hold.renewedAt, m.leaseTime()).Killable()
+	if lease.Renewed(m.hold.renewedAt, m.hold.renewedAt); m.hold.renewedAt == 0 {
+		lease.Lost()
+	}
+	return lease
 }
 
-// mayStart reports whether a program may be started now.
-func (m *Machine) mayStart() bool { return !m.hold.leaving && m.phase() == lock.Running }
+// fresh reports whether the last renewal is young enough for a start or a thaw.
+func (m *Machine) fresh() bool {
+	return m.phase() == lock.Running && m.lease().Phase(m.now) == lock.Running
+}
 
-// followTenure does what the phase of the tenure, and the wish to leave, demand in the present state.
+func (m *Machine) term() Term {
+	return Term{KillAt: m.lease().GuardAt(), Deadline: m.hold.tenure.Deadline(), Freeze: m.hold.freeze.allowed}
+}
+
+// grant returns the present term, which the driver is about to get.
+func (m *Machine) grant() Term {
+	m.hold.term = m.term()
+	return m.hold.term
+}
+
+// followTenure does what the time since the last renewal, and the wish to leave, demand in the present state.
 func (m *Machine) followTenure() {
-	phase := m.phase()
 	switch m.state {
 	case Confirming, Preparing, Backoff:
-		if m.hold.leaving || phase >= lock.Stopping {
-			m.handOver(m.endReason())
-		} else if m.state == Confirming && m.mayStart() {
-			m.prepare()
-		}
-	case Running, Stopping, Killing:
-		if phase >= lock.Stopping && !m.hold.silenced && m.state != Killing {
-			m.hold.silenced = true
-			m.do(Silence{})
-		}
-		if phase == lock.Over {
-			m.kill()
-			return
-		}
-		if phase == lock.Stopping {
-			m.hold.leaving = true
-			m.do(DropAddress{})
+		m.followWithoutProgram()
+	case Running, Paused, Stopping, Killing:
+		m.followWithProgram()
+	}
+}
+
+func (m *Machine) followWithoutProgram() {
+	switch {
+	case m.hold.leaving || m.phase() >= lock.Stopping:
+		m.handOver(m.endReason())
+	case !m.fresh():
+	case m.state == Confirming:
+		m.prepare()
+	case m.state == Preparing && m.hold.files == inPlace:
+		m.enter(Starting)
+		m.ask(Start{Term: m.grant(), Pinned: m.pin.relied})
+	}
+}
+
+func (m *Machine) followWithProgram() {
+	phase := m.phase()
+	if m.patient() {
+		phase = lock.Running
+	}
+	if phase >= lock.Stopping && !m.hold.silenced && m.state != Killing {
+		m.hold.silenced = true
+		m.do(Silence{})
+	}
+	if phase == lock.Stopping {
+		m.hold.leaving = true
+		m.do(DropAddress{})
+	}
+	switch {
+	case phase == lock.Over || m.state == Killing:
+		m.kill()
+	case m.state == Paused:
+		m.followPause()
+	case m.lease().Phase(m.now) == lock.Over:
+		m.pause()
+	default:
+		if m.term() != m.hold.term {
+			m.do(Extend{m.grant()})
 		}
 		if m.hold.leaving {
 			m.terminate()
@@ -106,10 +158,18 @@ func (m *Machine) expireHold() {
 
 func (m *Machine) nextOfHold() raft.Time {
 	next := earliest(m.hold.renewal.retryAt, m.hold.move.lookAt, m.run.recoverAt)
-	if m.state == Starting || m.state == HandingOver || m.phase() == lock.Over {
+	if m.state == Starting || m.state == HandingOver {
 		return next // only an event ends these
 	}
-	return earliest(next, m.hold.tenure.Next())
+	for _, t := range []*lock.Tenure{m.hold.tenure, m.lease()} {
+		if t.Phase(m.now) != lock.Over {
+			next = earliest(next, t.Next())
+		}
+	}
+	if m.patient() {
+		next = earliest(next, m.pauseEnd())
+	}
+	return next
 }
 
 // moveTo stops the program as soon as its successor lacks little. A successor of "" ends the wait.
@@ -126,7 +186,6 @@ func (m *Machine) moveTo(successor string) {
 		m.ask(Approach{Device: successor})
 	default:
 		m.approached(true)
-		m.followTenure()
 	}
 }
 
@@ -167,7 +226,9 @@ func (m *Machine) setWatchdog() {
 	case m.state == Done:
 	case !m.state.hasProcess() || (m.state == Killing && m.cfg.SureKill):
 		m.do(Watchdog{})
+	case m.state == Paused: // the driver has work to do for a frozen program
+		m.do(Watchdog{At: m.now + m.attemptTime() + m.ttl()/lock.SteadyRenewalsPerTTL})
 	case m.state != Killing: // there the last time stands, for processes that the driver may not signal
-		m.do(Watchdog{At: m.hold.tenure.FeedUntil() + m.ttl()/lock.WatchdogShare})
+		m.do(Watchdog{At: m.lease().FeedUntil() + m.leaseTime()/lock.WatchdogShare})
 	}
 }

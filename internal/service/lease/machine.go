@@ -53,6 +53,7 @@ const (
 	Preparing                // files and data are put in place
 	Starting                 // the virtual IP is added, and the program is started
 	Running                  // the program has been started
+	Paused                   // the program is frozen until a renewal succeeds
 	Backoff                  // the pause before a restart
 	Stopping                 // the program has got SIGTERM
 	Killing                  // the program has got SIGKILL
@@ -62,13 +63,13 @@ const (
 )
 
 var stateNames = [...]string{
-	"waiting", "confirming", "preparing", "starting", "running", "backoff", "stopping", "killing", "handing over", "releasing", "done",
+	"waiting", "confirming", "preparing", "starting", "running", "paused", "backoff", "stopping", "killing", "handing over", "releasing", "done",
 }
 
 func (s State) String() string { return stateNames[s] }
 
 // hasProcess reports whether a process of the program may exist, and can be signalled.
-func (s State) hasProcess() bool { return s == Running || s == Stopping || s == Killing }
+func (s State) hasProcess() bool { return s == Running || s == Paused || s == Stopping || s == Killing }
 
 // Machine decides for one program under one lock. It is not safe for concurrent use.
 type Machine struct {
@@ -134,8 +135,7 @@ func (m *Machine) Next() raft.Time {
 func (m *Machine) handle(e Event) {
 	switch e := e.(type) {
 	case Begin:
-		m.pin.stored = e.Pinned
-		m.startWaiting()
+		m.begin(e)
 	case Stop:
 		m.stop(e.Cause)
 	case Surveyed:
@@ -164,6 +164,8 @@ func (m *Machine) handle(e Event) {
 		m.hung(e.Err)
 	case AddressFailed:
 		m.addressFailed(e.Err)
+	case FreezeFailed:
+		m.freezeFailed(e.Err)
 	case Approached:
 		m.approached(e.Near)
 	case Exited:
@@ -179,6 +181,15 @@ func (m *Machine) handle(e Event) {
 	case Released:
 		m.released(e.Err)
 	}
+}
+
+func (m *Machine) begin(e Begin) {
+	m.pin.stored = e.Pinned
+	if e.Survivor.Token != 0 {
+		m.adopt(e.Survivor, e.KillAt)
+		return
+	}
+	m.startWaiting()
 }
 
 // timeOut handles the end of the time that the present state was given.

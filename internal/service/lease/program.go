@@ -40,13 +40,11 @@ func (m *Machine) prepared(err error) {
 		m.hold.files = absent
 	}
 	switch {
-	case m.state != Preparing:
-	case err != nil:
+	case err == nil:
+	case m.state == Preparing:
 		m.fail(Exited{}, 0, restart{why: err.Error(), result: err})
-	case m.mayStart():
-		m.enter(Starting)
-		m.hold.startTerm = m.term()
-		m.ask(Start{Term: m.term(), Pinned: m.pin.relied})
+	case m.state == Paused:
+		m.freezeFailed(err)
 	}
 }
 
@@ -57,9 +55,6 @@ func (m *Machine) started(err error) {
 	}
 	m.enter(Running)
 	m.run = run{began: m.now}
-	if m.term() != m.hold.startTerm && m.phase() == lock.Running { // a renewal came in between
-		m.do(Extend{m.term()})
-	}
 }
 
 func (m *Machine) terminate() {
@@ -71,7 +66,7 @@ func (m *Machine) terminate() {
 }
 
 func (m *Machine) kill() {
-	if m.state == Running || m.state == Stopping {
+	if m.state.hasProcess() && m.state != Killing {
 		m.enter(Killing)
 		m.due = m.now + m.ttl()/guardShare
 		m.do(Kill{})
@@ -95,13 +90,13 @@ func (m *Machine) exited(e Exited) {
 		m.history.failures = failures{failing: true, last: ended.waitsFor}
 	}
 	m.history.interrupted = e.Final
-	why := cmp.Or(ended.hung, e.Err, fmt.Errorf("the program ended with exit code %d", e.Code))
+	why := cmp.Or(ended.killedFor, e.Err, fmt.Errorf("the program ended with exit code %d", e.Code))
 	m.fail(e, ran, restart{why: why.Error()})
 }
 
 // fail decides whether the program starts again under this token. ran is 0 if it did not start.
 func (m *Machine) fail(e Exited, ran raft.Time, r restart) {
-	if !m.cfg.Restart || m.history.interrupted || m.hold.leaving || m.phase() != lock.Running {
+	if !m.cfg.Restart || m.history.interrupted || m.hold.leaving || m.phase() != lock.Running || m.hold.files == fetching {
 		m.handOver(cmp.Or(r.result, m.endReason()))
 		return
 	}

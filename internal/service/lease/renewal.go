@@ -20,6 +20,7 @@ type renewal struct {
 	step    renewalStep
 	asked   raft.Time // just before the present attempt
 	failure Reply     // of Renew, in the step askingPin
+	late    bool      // the present attempt is marked as late
 	overdue bool      // a beat came during the attempt
 	retryAt raft.Time
 	ended   bool // no attempt follows
@@ -43,7 +44,8 @@ func (m *Machine) renew() {
 	r.step = askingLock
 	r.asked = m.now
 	r.retryAt = 0
-	m.ask(Renew{Timeout: m.attemptTime()})
+	r.late = m.hold.freeze.allowed && m.state.hasProcess() && m.isLate(m.now+m.attemptTime())
+	m.ask(Renew{Timeout: m.attemptTime(), Late: r.late})
 }
 
 func (m *Machine) renewed(e Renewed) {
@@ -56,7 +58,10 @@ func (m *Machine) renewed(e Renewed) {
 	switch end := r.asked + m.attemptTime(); {
 	case e.Err == nil:
 		m.tendPin(e, r.asked)
-		m.confirm(r.asked, e.Lock.Successor)
+		m.confirm(r.asked, r.late, e)
+	case r.late && e.Code == api.CodeBadRequest: // an agent of an earlier release
+		m.hold.freeze.allowed = false
+		m.renewalFailed(e.Reply)
 	case m.pin.relied && pinLost(e.Reply) && m.now < end && !r.ended:
 		// The answer may only mean that the cluster has not heard of this boot yet.
 		r.step = askingPin
@@ -71,7 +76,7 @@ func (m *Machine) renewed(e Renewed) {
 // of pins.
 func (m *Machine) renewalFailed(failure Reply) {
 	if m.pin.relied {
-		m.confirm(m.now, "")
+		m.confirm(m.now, true, Renewed{Freeze: m.hold.freeze.allowed})
 		return
 	}
 	r := &m.hold.renewal
@@ -80,22 +85,44 @@ func (m *Machine) renewalFailed(failure Reply) {
 	if failure.Code == api.CodeLockLost {
 		r.leasedUntil = 0
 		m.hold.tenure.Lost()
+		m.hold.freeze.allowed = false
 	}
 }
 
-// confirm notes that the device had the lock at a moment after the time asked.
-func (m *Machine) confirm(asked raft.Time, successor string) {
+// confirm notes that the device had the lock at a moment after the time asked. mayBeLate says that this also
+// holds after the deadline of the tenure.
+func (m *Machine) confirm(asked raft.Time, mayBeLate bool, e Renewed) {
 	r := &m.hold.renewal
 	r.step = noRenewal
 	r.leasedUntil = asked + m.ttl()
+	if m.state != HandingOver {
+		m.count(asked, mayBeLate, e.Freeze)
+		m.moveTo(e.Lock.Successor)
+	}
 	if r.overdue {
 		m.renew()
 	}
-	if m.state == HandingOver {
+}
+
+// count extends the tenure by a renewal, unless that has come too late.
+func (m *Machine) count(asked raft.Time, mayBeLate, freeze bool) {
+	tenure := m.hold.tenure
+	if m.state.hasProcess() && m.isLate(m.now) && !mayBeLate {
 		return
 	}
-	if m.hold.tenure.Renewed(asked, m.now) == lock.Running && (m.state == Running || m.state == Stopping) {
-		m.do(Extend{m.term()})
+	if m.patient() {
+		tenure = lock.NewTenure(asked, m.ttl()).Killable()
 	}
-	m.moveTo(successor)
+	if tenure.Renewed(asked, m.now) != lock.Running || asked < m.hold.renewedAt {
+		return
+	}
+	m.hold.tenure = tenure
+	m.hold.renewedAt = asked
+	m.hold.freeze.allowed = freeze
+	m.hold.freeze.disconnected = false
+}
+
+// isLate reports whether the agent may have proposed a release by a time. A survivor's last renewal is unknown.
+func (m *Machine) isLate(at raft.Time) bool {
+	return m.hold.renewedAt == 0 || at >= m.hold.tenure.Deadline()
 }

@@ -79,8 +79,13 @@ func (o Options) acquire(ctx context.Context, a lease.Acquire) lease.Acquired {
 func (o Options) renew(ctx context.Context, token uint64, r lease.Renew) lease.Renewed {
 	ctx, cancel := context.WithTimeout(ctx, duration(r.Timeout))
 	defer cancel()
-	held, err := o.Agent.RenewLock(ctx, o.Name, token)
+	call := o.Agent.RenewLock
+	if r.Late {
+		call = o.Agent.RenewLockLate
+	}
+	held, err := call(ctx, o.Name, token)
 	renewed := lease.Renewed{Reply: reply(err), Lock: held, PinWanted: o.Pin != nil && o.Pin.Wanted()}
+	renewed.Freeze = o.Freezes != nil && o.Freezes()
 	if o.Data != nil {
 		if err == nil {
 			renewed.Reply = reply(o.Data.Overdue())

@@ -33,6 +33,12 @@ type Data interface {
 	Hand(ctx context.Context)
 }
 
+// resumer is Data that a Survivor can have.
+type resumer interface {
+	// Resume is Take for folders that a paused program has open.
+	Resume(ctx context.Context, token uint64, pinned bool) error
+}
+
 // ReportData sets the part of the report about replicated folders.
 func (r *Reporter) ReportData(data api.DataReport) {
 	r.Update(func(report *api.ProgramReport) { report.Data = &data })

@@ -69,6 +69,12 @@ func (d *driver) drive(until lease.State) lease.Finish {
 	if d.Pin != nil {
 		begin.Pinned, _ = d.Pin.Stored()
 	}
+	if s := d.Survivor; s != nil {
+		begin.Survivor = s.Lock
+		begin.KillAt = s.KillAt
+		d.follow(s.Process)
+		d.address.held = d.Address != nil
+	}
 	for event := lease.Event(begin); ; event = d.nextEvent() {
 		actions := d.machine.Step(now(), event)
 		if until != lease.Done && d.machine.State() == until {
@@ -209,10 +215,18 @@ func (d *driver) carryOut(action lease.Action) {
 	case lease.Start:
 		d.answer(lease.Started{Err: d.start(a)})
 	case lease.Extend:
-		d.program.Allow(a.KillAt)
+		d.allow(a.Term)
 		if err := d.keepAddress(a.Deadline); err != nil {
 			d.answer(lease.AddressFailed{Err: err})
 		}
+	case lease.Pause:
+		if err := d.program.(Freezer).Pause(); err != nil {
+			d.answer(lease.FreezeFailed{Err: err})
+		}
+	case lease.Resume:
+		d.resume(a.Term)
+	case lease.Disconnect:
+		d.program.(Freezer).Disconnect()
 	case lease.Silence:
 		if err := d.program.Silence(); err != nil {
 			d.Log("what the program has sent last may arrive after another device has taken over: %v", err)
@@ -285,8 +299,36 @@ func (d *driver) start(start lease.Start) error {
 	if err != nil {
 		return err
 	}
+	d.follow(program)
+	d.setFreezing(start.Term)
+	return nil
+}
+
+func (d *driver) follow(program Process) {
 	d.program = program
 	d.ended = program.Ended()
 	d.progress = program.Progress()
-	return nil
+}
+
+func (d *driver) allow(term lease.Term) {
+	d.program.Allow(term.KillAt)
+	d.setFreezing(term)
+}
+
+func (d *driver) setFreezing(term lease.Term) {
+	if f, ok := d.program.(Freezer); ok {
+		f.SetFreezing(term.Freeze, d.held)
+	}
+}
+
+// resume does not ask who has the address: the lock has had no other owner.
+func (d *driver) resume(term lease.Term) {
+	d.allow(term)
+	d.address.held = d.Address != nil
+	if err := d.keepAddress(term.Deadline); err != nil {
+		d.answer(lease.AddressFailed{Err: err})
+	}
+	if err := d.program.(Freezer).Resume(); err != nil {
+		d.answer(lease.FreezeFailed{Err: err})
+	}
 }

@@ -22,18 +22,21 @@ func (d *driver) prepare(p lease.Prepare) {
 	}
 	token := d.held.Token
 	d.beside(func(ctx context.Context) lease.Event {
-		err := d.fetch(ctx, token, p.Pinned)
+		err := d.fetch(ctx, token, p)
 		d.followFiles(ctx, err)
 		return lease.Prepared{Err: err}
 	})
 }
 
-func (o Options) fetch(ctx context.Context, token uint64, pinned bool) (err error) {
+func (o Options) fetch(ctx context.Context, token uint64, p lease.Prepare) (err error) {
+	if data, ok := o.Data.(resumer); ok && p.Survivor {
+		return data.Resume(ctx, token, p.Pinned)
+	}
 	if o.Files != nil {
 		err = o.Files.Fetch(ctx, token)
 	}
 	if o.Data != nil && err == nil {
-		err = o.Data.Take(ctx, token, pinned)
+		err = o.Data.Take(ctx, token, p.Pinned)
 	}
 	return err
 }

@@ -57,6 +57,11 @@ type Options struct {
 	Last func() bool
 	// Revision, if not nil, changes when the program is repaired or upgraded. Its failures then no longer count.
 	Revision func() string
+	// Freezes, if not nil, reports whether the runs of Workload are to be frozen when the lease ends. They must
+	// implement Freezer.
+	Freezes func() bool
+	// Survivor, if not nil, is continued before the lock is acquired again.
+	Survivor *Survivor
 	// Pin, if not nil, allows the lock to be pinned.
 	Pin Pin
 	// Reporter tells the agent the state of the program. If it is nil, Run uses one of its own.

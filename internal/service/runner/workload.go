@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -27,6 +28,37 @@ type Process interface {
 	Progress() <-chan Progress
 	// Ended delivers one value, when no process of the run is left and none can start.
 	Ended() <-chan Exit
+}
+
+// Freezer is a Process that can be fenced without its end.
+type Freezer interface {
+	// SetFreezing says whether the guard freezes the run in place of the kill, and lets it outlast this process.
+	SetFreezing(on bool, held api.Lock)
+	Pause() error
+	// Resume thaws the run, unless the time of the last Allow has passed.
+	Resume() error
+	// Disconnect ends the connections of a paused run that its successor may need.
+	Disconnect()
+}
+
+// Survivor is a run that has outlasted an earlier supervisor.
+type Survivor struct {
+	Process
+	Lock api.Lock
+	// KillAt is the time of its last Allow.
+	KillAt raft.Time
+}
+
+// Kill ends a run that will not be given to Run.
+func (s *Survivor) Kill() {
+	s.Allow(0)
+	for progress := s.Progress(); ; {
+		select {
+		case <-progress:
+		case <-s.Ended():
+			return
+		}
+	}
 }
 
 // Progress tells whether a run serves its clients.

@@ -31,6 +31,9 @@ func (w *workload) clear(ctx context.Context) error {
 		return err
 	}
 	fence.Strike(w.gate, w.slice)
+	if w.project == nil && w.slice.Frozen() {
+		_ = w.slice.Freeze(false) // a process with SIGKILL runs no further instruction; the next run tries again
+	}
 	stopped := make(chan error, 1)
 	go func() {
 		w.awaitDeath()

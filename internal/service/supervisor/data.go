@@ -59,29 +59,29 @@ func (w *workload) Pause() (resume func()) {
 		r.frozen.Unlock()
 		return func() {}
 	}
-	r.freeze(true)
+	r.setCapturing(true)
 	return func() {
-		r.freeze(false)
+		r.setCapturing(false)
 		r.frozen.Unlock()
 	}
 }
 
-// thawed calls start after the end of a Pause. There is no other one until a look finds that no part starts.
+// thawed calls start when the slice is not frozen. The data causes no freeze until a look finds that no part starts.
 func (r *run) thawed(ctx context.Context, start func(context.Context) error) error {
 	r.pausable.Store(nil)
 	r.frozen.Lock()
 	defer r.frozen.Unlock()
+	if r.awaitResume(ctx); ctx.Err() != nil {
+		return ctx.Err()
+	}
 	return start(ctx)
 }
 
-func (r *run) freeze(frozen bool) {
+func (r *run) setCapturing(capturing bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	// After the kill, the slice of a Compose project must stay frozen.
-	if r.killed && (frozen || r.project != nil) {
-		return
-	}
-	if err := r.slice.Freeze(frozen); err != nil && !frozen {
+	r.freezing.capturing = capturing
+	if err := r.applyFreeze(); err != nil && !capturing {
 		logf("the service is killed, because it cannot be continued: %v", err)
 		r.slice.Kill()
 	}

@@ -128,8 +128,14 @@ func (i *inspector) publish(ctx context.Context, o observation) readiness {
 	}
 	v := weigh(i.name, differences.Without(i.meant()), holds)
 	v.problem = cmp.Or(o.problem, v.problem)
-	if last := i.inspected.Load(); last != nil && last.problem != nil && v.problem == nil {
-		i.repairs++
+	v.unfreezable = o.unfreezable
+	if last := i.inspected.Load(); last != nil {
+		if last.problem != nil && v.problem == nil {
+			i.repairs++
+		}
+		if !o.whole {
+			v.unfreezable = cmp.Or(v.unfreezable, last.unfreezable)
+		}
 	}
 	v.revision = fmt.Sprint(i.repairs, o.profile.Revision())
 	i.inspected.Store(&v)
@@ -210,6 +216,9 @@ func (i *inspector) warnings() (all []api.ServiceWarning) {
 	}
 	if at := i.strayed.Load(); at != nil && time.Since(*at) < strayedFor && !f.holds {
 		all = append(all, api.ServiceWarning{Text: "its containers were started by hand on a standby, and edgeraft has stopped them", Next: accept})
+	}
+	if spec, why := i.spec(), i.readiness().unfreezable; spec != nil && spec.Freeze && why != nil {
+		all = append(all, api.ServiceWarning{Text: "--freeze has no effect: " + why.Error(), Next: accept + " --freeze=false"})
 	}
 	if i.runsDocker() {
 		all = append(all, api.ServiceWarning{Text: systemd.ErrEscapes.Error()})

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
 	"runtime"
 	"runtime/debug"
@@ -65,7 +64,7 @@ func supervise(name string) error {
 		logf("after the loss of its lease, the packets of the service cannot be dropped: %v", w.ungated)
 	}
 	defer w.packets.leave()
-	go keepGuard(name)
+	go w.guard.keep()
 	return newSupervisor(w).run(ctx)
 }
 
@@ -77,13 +76,18 @@ func passGate(name string) error {
 	return nil
 }
 
-// fenceOff is the ExecStopPost= of the supervisor. It kills before it reads anything from the card.
+// fenceOff is the ExecStopPost= of the supervisor. It kills before it reads anything from the card. After a
+// timeout of the supervisor's stop, no other one follows.
 func fenceOff(name string) error {
-	revoked := fence.GateOf(name).Revoke()
+	gate := fence.GateOf(name)
 	slice, err := fence.SliceOf(name)
 	if err != nil {
-		return revoked // without a slice there is no process
+		return gate.Revoke() // without a slice there is no process
 	}
+	if os.Getenv("SERVICE_RESULT") != "timeout" && fence.Entrust(gate, slice) {
+		return nil
+	}
+	_ = gate.Revoke() // clear repeats it
 	slice.Kill()
 	ctx, cancel := context.WithTimeout(context.Background(), fenceTimeout)
 	defer cancel()
@@ -101,17 +105,4 @@ func guard(name string) error {
 		return err
 	}
 	return fence.Guard(fence.GateOf(name), slice, syscall.Stdin)
-}
-
-// keepGuard runs a guard for as long as this process lives.
-func keepGuard(name string) {
-	for {
-		cmd := &exec.Cmd{Path: "/proc/self/exe", Args: []string{"edgeraft", commandGuard, name}, Env: []string{"GOMAXPROCS=1"}, Stderr: os.Stderr}
-		_, err := cmd.StdinPipe() // its end tells the guard of this process's end
-		if err == nil {
-			err = cmd.Run()
-		}
-		logf("the guard has ended, and is started again: %v", err)
-		time.Sleep(time.Second)
-	}
 }

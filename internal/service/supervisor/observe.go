@@ -18,14 +18,15 @@ import (
 
 // observation is the result of one look at all resources.
 type observation struct {
-	profile profile.Profile
-	whole   bool // each resource has described itself
-	faults  profile.Differences
-	problem error // why this device could not run the service
+	profile     profile.Profile
+	whole       bool // each resource has described itself
+	faults      profile.Differences
+	problem     error // why this device could not run the service
+	unfreezable error
 }
 
 func (w *workload) observe(ctx context.Context, files *conffile.Reader) observation {
-	o := observation{whole: true}
+	o := observation{whole: true, unfreezable: w.slice.CheckFreeze()}
 	if w.busy.TryLock() {
 		o.problem = w.confine(ctx)
 		w.busy.Unlock()
@@ -36,6 +37,7 @@ func (w *workload) observe(ctx context.Context, files *conffile.Reader) observat
 		o.faults = append(o.faults, found.Faults...)
 		o.whole = o.whole && len(found.Parts) > 0
 		o.problem = cmp.Or(o.problem, err)
+		o.unfreezable = cmp.Or(o.unfreezable, found.Unfreezable)
 	}
 	o.problem = cmp.Or(o.problem, service.Missing(w.accepted.Spec.Files))
 	return o
@@ -46,6 +48,8 @@ type readiness struct {
 	problem  error  // why this device could not run the service
 	differs  string // from the holder, although it could
 	revision string // changes with each repair or upgrade that an inspection can see
+	// unfreezable is the reason why --freeze has no effect on this device.
+	unfreezable error
 }
 
 // weigh judges the differences of this device that are not meant. A holder has started in spite of them.

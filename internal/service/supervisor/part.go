@@ -67,6 +67,8 @@ type moment struct {
 	packagesChanging func() bool
 	// futile reports whether a restart of the whole service would only interrupt the parts that work.
 	futile func() bool
+	// resumed is the end of the last pause of the service, in which the health checks of containers have failed.
+	resumed time.Time
 }
 
 // part is the history of one unit or container in one run of its service. It reads no clock and does no I/O.
@@ -105,7 +107,7 @@ func (p *part) judge(c service.Condition, m moment) verdict {
 	case service.Ended:
 		return p.judgeEnd(c, m)
 	case service.Unhealthy:
-		if p.startSince.IsZero() || m.now.Sub(p.startSince) >= startGrace {
+		if m.now.Sub(p.startSince) >= startGrace && m.now.Sub(m.resumed) >= startGrace {
 			return p.judgeEnd(c, m)
 		}
 	case service.Interrupted:

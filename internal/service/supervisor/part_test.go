@@ -63,7 +63,7 @@ func (s story) play() (actions, standings string) {
 	var did, stood []string
 	for at := time.Duration(0); at <= s.lasts; at += step {
 		c := service.Condition{Phase: s.program(n, at-began), Policy: s.policy, Clean: s.clean}
-		v := p.judge(c, moment{zero.Add(at), s.settles && at < startGrace, func() bool { return at < s.upgrades }, func() bool { return at < s.alone }})
+		v := p.judge(c, moment{now: zero.Add(at), settling: s.settles && at < startGrace, packagesChanging: func() bool { return at < s.upgrades }, futile: func() bool { return at < s.alone }})
 		if name := standingNames[v.standing]; len(stood) == 0 || stood[len(stood)-1] != name {
 			stood = append(stood, name)
 		}

@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -15,6 +16,7 @@ type facts struct {
 	accepted service.Spec
 	order    *api.ServiceOrder // nil before the first answer of the cluster
 	pinned   *service.Spec     // the definition that was stored with a pin, or nil
+	survivor *service.Spec     // the definition of a run of an earlier supervisor, or nil
 	problem  error             // of the last inspection
 	holds    bool
 }
@@ -30,13 +32,19 @@ type plan struct {
 	restarts uint64
 }
 
-func (f facts) plan() plan {
-	spec := f.pinned
+// spec returns the newest definition that this device knows, or nil.
+func (f facts) spec() *service.Spec {
 	if f.order != nil {
-		spec = f.order.Spec
+		return f.order.Spec
 	}
+	return cmp.Or(f.pinned, f.survivor)
+}
+
+func (f facts) plan() plan {
+	spec := f.spec()
 	// A service that runs is better than none, so a holder goes on although it could not take over.
-	keeps := f.pinned != nil || (f.holds && f.order != nil && !f.order.Drained)
+	runs := f.survivor != nil || (f.holds && f.order != nil)
+	keeps := f.pinned != nil || (runs && (f.order == nil || !f.order.Drained))
 	err := f.notReady()
 	switch {
 	case err != nil && (spec == nil || spec.Stopped || !keeps):
@@ -44,7 +52,11 @@ func (f facts) plan() plan {
 	case spec.Stopped:
 		return plan{}
 	}
-	return plan{compete: true, ttl: service.TTL(*spec), address: spec.Address, prefer: spec.Prefer, restarts: spec.Restarts}
+	return competing(*spec)
+}
+
+func competing(spec service.Spec) plan {
+	return plan{compete: true, ttl: service.TTL(spec), address: spec.Address, prefer: spec.Prefer, restarts: spec.Restarts}
 }
 
 // handsOver reports whether the service only leaves this device because that is drained.

@@ -19,7 +19,7 @@ import (
 const clearTimeout = 30 * time.Second
 
 // run is one run of a service, from the opening of the gate until its last process has ended. It
-// implements runner.Process.
+// implements runner.Process and runner.Freezer.
 type run struct {
 	*workload
 	progress chan runner.Progress
@@ -27,40 +27,51 @@ type run struct {
 	stop     context.CancelFunc // asks for an orderly end
 	abandon  context.CancelFunc // ends the orderly end
 
-	// frozen is held while the slice is paused, and while a part is restarted.
+	// frozen is held while the slice is frozen for a version of the data, and while a part is restarted.
 	frozen sync.Mutex
 
-	mu     sync.Mutex
-	until  raft.Time
-	opened bool
-	killed bool
+	mu       sync.Mutex
+	until    raft.Time
+	opened   bool
+	steady   bool
+	killed   bool
+	freezing freezing
 }
 
 // Start implements runner.Workload.
 func (w *workload) Start(token uint64, until raft.Time) (runner.Process, error) {
-	alive, abandon := context.WithCancel(context.Background())
-	wanted, stop := context.WithCancel(alive)
-	r := &run{workload: w, progress: make(chan runner.Progress), ended: make(chan runner.Exit, 1), stop: stop, abandon: abandon, until: until}
+	r, alive, wanted := w.newRun(until)
 	go func() {
 		w.busy.Lock()
 		defer w.busy.Unlock()
-		err := r.open(token)
-		if err == nil {
-			err = r.serve(wanted)
-		}
-		if wanted.Err() != nil {
-			err = nil
-		}
-		w.halted.Store(errors.Is(err, errHalted))
-		r.end(alive, err)
-		exit := runner.Exit{Err: err, Final: w.halted.Load()}
-		if loop := (loopError{}); errors.As(err, &loop) {
-			exit.Restarts = restartsAlone
-			exit.Looped = loop.lasted
-		}
-		r.ended <- exit
+		r.live(alive, wanted, func(ctx context.Context) error { return r.serve(ctx, token) })
 	}()
 	return r, nil
+}
+
+// newRun also returns contexts that end with the kill, and with the request for an orderly end.
+func (w *workload) newRun(until raft.Time) (r *run, alive, wanted context.Context) {
+	r = &run{workload: w, progress: make(chan runner.Progress), ended: make(chan runner.Exit, 1), until: until}
+	alive, r.abandon = context.WithCancel(context.Background())
+	wanted, r.stop = context.WithCancel(alive)
+	return r, alive, wanted
+}
+
+// live ends the run when serve returns. The caller holds busy.
+func (r *run) live(alive, wanted context.Context, serve func(context.Context) error) {
+	err := serve(wanted)
+	r.pausable.Store(nil)
+	if wanted.Err() != nil {
+		err = nil
+	}
+	r.halted.Store(errors.Is(err, errHalted))
+	r.end(alive, err)
+	exit := runner.Exit{Err: err, Final: r.halted.Load()}
+	if loop := (loopError{}); errors.As(err, &loop) {
+		exit.Restarts = restartsAlone
+		exit.Looped = loop.lasted
+	}
+	r.ended <- exit
 }
 
 func (r *run) open(token uint64) error {
@@ -69,16 +80,18 @@ func (r *run) open(token uint64) error {
 	if r.killed {
 		return runner.ErrLost
 	}
-	if err := r.slice.Freeze(false); err != nil {
+	if err := r.applyFreeze(); err != nil {
 		return err
 	}
 	r.opened = true
-	return errors.Join(r.packets.lease(r.until), r.gate.Open(token, r.until))
+	return errors.Join(r.packets.lease(r.until), r.gate.Open(token, r.until), r.tellGuard())
 }
 
 // serve starts the resources, and watches them until the whole service has to end.
-func (r *run) serve(ctx context.Context) error {
-	defer r.pausable.Store(nil)
+func (r *run) serve(ctx context.Context, token uint64) error {
+	if err := r.open(token); err != nil {
+		return err
+	}
 	err := r.start(ctx)
 	r.misstarted = err != nil && ctx.Err() == nil
 	if err != nil {
@@ -119,7 +132,9 @@ func (r *run) end(alive context.Context, cause error) {
 	if cause != nil {
 		r.progress <- runner.Progress{Failing: errors.As(cause, new(loopError)), Detail: cause.Error()}
 	}
+	r.setSteady(false)
 	err := r.gate.Close()
+	r.awaitResume(alive) // no stop command can run in a frozen slice
 	for _, resource := range slices.Backward(r.resources) {
 		// The lease may end during the stop.
 		if unit, ok := resource.(*systemd.Unit); ok && err == nil && unit.Idle(alive) {
@@ -161,8 +176,13 @@ func (r *run) Allow(until raft.Time) {
 		err = r.gate.Revoke()
 		fence.Strike(r.gate, r.slice)
 		r.abandon()
+		r.endPause()
 	case r.opened:
+		r.until = until
 		err = errors.Join(r.gate.Extend(until), r.packets.lease(until))
+		if r.freezing.allowed && r.slice.Frozen() { // the guard may have been a moment early
+			err = errors.Join(err, r.applyFreeze())
+		}
 	default:
 		r.until = until
 	}

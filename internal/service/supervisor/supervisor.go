@@ -48,6 +48,9 @@ type supervisor struct {
 	data     runner.Data // nil without replicated folders
 	lags     func() bool // another standby may have newer data
 
+	// survivor is the run of an earlier supervisor, until the runner has ended it.
+	survivor atomic.Pointer[survivorRecord]
+
 	order     atomic.Pointer[api.ServiceOrder] // nil before the first answer of the cluster
 	inspected atomic.Pointer[readiness]        // nil before the first inspection
 	reinspect chan struct{}
@@ -94,7 +97,8 @@ func pause(ctx context.Context, d time.Duration) {
 }
 
 func (s *supervisor) run(ctx context.Context) (err error) {
-	if err := s.clear(ctx); err != nil {
+	survivor, err := s.adoptOrClear(ctx)
+	if err != nil {
 		return err
 	}
 	if s.pin, err = loadPin(service.PinFile(s.name), s.order.Load); err != nil {
@@ -123,17 +127,38 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 		})
 	}
 
+	if survivor != nil {
+		wake(s.replan)
+		s.compete(ctx, s.survivor.Load().Spec, survivor)
+		s.survivor.Store(nil)
+	}
 	for ctx.Err() == nil {
 		if s.halted.Load() {
 			return errHalted
 		}
-		if p := s.plan(); p.compete {
-			s.compete(ctx, p)
+		f := s.facts()
+		if p := f.plan(); p.compete {
+			s.compete(ctx, *f.spec(), nil)
 		} else {
 			s.idle(ctx, p)
 		}
 	}
 	return nil
+}
+
+// adoptOrClear ends what an earlier supervisor has left, unless that is a run that can go on.
+func (s *supervisor) adoptOrClear(ctx context.Context) (*runner.Survivor, error) {
+	record := s.findSurvivor()
+	if record == nil {
+		return nil, s.clear(ctx)
+	}
+	survivor, err := s.adopt(record)
+	if err != nil {
+		logf("%v", err)
+		return nil, s.clear(ctx)
+	}
+	s.survivor.Store(record)
+	return survivor, nil
 }
 
 func (s *supervisor) followOrders(ctx context.Context) {
@@ -154,7 +179,17 @@ func (s *supervisor) followOrders(ctx context.Context) {
 }
 
 func (s *supervisor) facts() facts {
-	return facts{accepted: s.accepted.Spec, order: s.order.Load(), holds: s.reporter.Holds(), problem: s.readiness().problem, pinned: s.pin.spec()}
+	f := facts{accepted: s.accepted.Spec, order: s.order.Load(), holds: s.reporter.Holds(), problem: s.readiness().problem, pinned: s.pin.spec()}
+	if record := s.survivor.Load(); record != nil {
+		f.survivor = &record.Spec
+	}
+	return f
+}
+
+// freezes reports whether the end of the lease is to pause the service.
+func (s *supervisor) freezes() bool {
+	spec := s.facts().spec()
+	return spec != nil && spec.Freeze && s.readiness().unfreezable == nil
 }
 
 func (s *supervisor) readiness() readiness {
@@ -163,8 +198,6 @@ func (s *supervisor) readiness() readiness {
 	}
 	return readiness{problem: errors.New(service.SupervisorStarts)}
 }
-
-func (s *supervisor) plan() plan { return s.facts().plan() }
 
 // idle waits for a change while this device does not compete for the lock.
 func (s *supervisor) idle(ctx context.Context, p plan) {
@@ -204,13 +237,16 @@ func (s *supervisor) dropPin(ctx context.Context) {
 	}
 }
 
-// compete waits for the lock and runs the service under it, for as long as the plan stands.
-func (s *supervisor) compete(ctx context.Context, p plan) {
+// compete waits for the lock and runs the service under it, for as long as the plan stands. It
+// begins with survivor, unless that is nil.
+func (s *supervisor) compete(ctx context.Context, spec service.Spec, survivor *runner.Survivor) {
+	p := competing(spec)
+	s.competesAs.Store(&spec)
 	_, _ = daemon.SdNotify(false, daemon.SdNotifyReady)
 	running, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	ended := make(chan error, 1)
-	go func() { ended <- s.runUnderLock(running, p) }()
+	go func() { ended <- s.runUnderLock(running, p, survivor) }()
 	for {
 		select {
 		case <-s.replan:
@@ -234,10 +270,11 @@ func (s *supervisor) compete(ctx context.Context, p plan) {
 	}
 }
 
-func (s *supervisor) runUnderLock(ctx context.Context, p plan) (err error) {
+func (s *supervisor) runUnderLock(ctx context.Context, p plan, survivor *runner.Survivor) (err error) {
 	o := runner.Options{
 		Agent: s.agent, Name: s.name, Workload: s.workload, Reporter: s.reporter, Pin: s.pin, Data: s.data, Log: logf,
 		TTL: p.ttl, Prefer: p.prefer, Check: s.accepted.Spec.Check, Wait: -1, Restart: true, StopTimeout: noStopTimeout,
+		Survivor: survivor, Freezes: s.freezes,
 		Eligible: func() error { return s.facts().notReady() },
 		Last:     func() bool { return s.readiness().differs != "" || s.lags() },
 		Revision: func() string { return s.readiness().revision },
@@ -247,6 +284,9 @@ func (s *supervisor) runUnderLock(ctx context.Context, p plan) (err error) {
 	}
 	if p.address != "" {
 		if o.Address, err = vip.Find(s.accepted.Address(p.address)); err != nil {
+			if survivor != nil {
+				survivor.Kill()
+			}
 			return err
 		}
 	}

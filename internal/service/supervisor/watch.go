@@ -36,6 +36,7 @@ type watcher struct {
 	parts   map[string]*part
 	last    [][]service.Condition // of each resource
 	settled time.Time             // the end of moment.settling
+	resumed time.Time             // the end of the last pause
 	retried bool                  // this run is the restart of the whole service after a crash loop
 }
 
@@ -47,8 +48,12 @@ func (r *run) watch(ctx context.Context) error {
 		w.settled = time.Now().Add(startGrace)
 	}
 	r.looped = false
+	r.setSteady(true)
 	var told runner.Progress
 	for {
+		if w.resumed = r.awaitResume(ctx); ctx.Err() != nil {
+			return ctx.Err()
+		}
 		progress, pause, err := w.look(ctx)
 		if err != nil {
 			r.looped = !w.retried && errors.As(err, new(loopError))
@@ -77,7 +82,7 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 	if err != nil {
 		return progress, 0, err
 	}
-	m := moment{settling: len(all) > 1 && time.Now().Before(w.settled), packagesChanging: dpkg.Changing}
+	m := moment{settling: len(all) > 1 && time.Now().Before(w.settled), resumed: w.resumed, packagesChanging: dpkg.Changing}
 	known := w.parts
 	w.parts = map[string]*part{}
 	var worst verdict

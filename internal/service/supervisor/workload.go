@@ -21,6 +21,10 @@ type workload struct {
 	packets  packets
 	ungated  error // why the slice has no packet gate
 
+	guard guardKeeper
+	// competesAs is the definition with which this device competes for the lock.
+	competesAs atomic.Pointer[service.Spec]
+
 	resources []service.Resource // in the order of their start
 	units     []*systemd.Unit
 	project   *compose.Project // nil without a Compose file
@@ -49,6 +53,8 @@ func openWorkload(name string) (*workload, error) {
 	w := &workload{accepted: accepted, gate: fence.GateOf(name), slice: slice, changed: make(chan struct{}, 1)}
 	w.packets.gate, w.ungated = silence.OpenGate(string(slice))
 	manager := new(systemd.Manager)
+	w.guard.name = name
+	w.guard.manager = manager
 	for _, unitName := range accepted.Spec.Units {
 		unit := &systemd.Unit{Manager: manager, Name: unitName, Slice: service.Slice(name)}
 		w.units = append(w.units, unit)

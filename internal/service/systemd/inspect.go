@@ -41,6 +41,7 @@ type Description struct {
 	triggers []string // that would start it on a standby
 	commands []execCommand
 	fenceable
+	freezable
 }
 
 // serialDevice matches the device files of USB sticks and of the ports of a board.
@@ -64,6 +65,7 @@ func (m *Manager) Describe(ctx context.Context, name string) (Description, error
 		triggers:  m.triggers(ctx, p),
 		commands:  startCommands(p),
 		fenceable: readFenceable(p, s.Name),
+		freezable: readFreezable(p, s.Name),
 	}
 	d.Helpers = m.helpers(ctx, p)
 	d.Bystanders = m.bystanders(ctx, m.related(ctx, s.Name, stopsWith...))

@@ -31,6 +31,7 @@ type installed struct {
 	definition definition
 	devices    []string
 	faults     profile.Differences // what would run on after a fence
+	freezable  freezable
 }
 
 // definition has the settings of a unit that decide what it needs of its device.
@@ -86,7 +87,7 @@ func (u *Unit) Inspect(ctx context.Context, files *conffile.Reader) (service.Ins
 		}
 	}
 	part.Program = profile.Program{Name: pkg.Name, Version: pkg.Version}
-	found := service.Inspection{Parts: []profile.Part{part}, Faults: u.installed.faults}
+	found := service.Inspection{Parts: []profile.Part{part}, Faults: u.installed.faults, Unfreezable: u.installed.freezable.Unfreezable()}
 	if slice != u.Slice {
 		return found, fmt.Errorf("%s is not in %s: edgeraft's drop-in is missing or overridden", u.Name, u.Slice)
 	}
@@ -105,6 +106,7 @@ func (u *Unit) refresh(ctx context.Context, p *properties, s state) {
 	}
 	i.definition = readDefinition(p, u.Name)
 	i.devices = devices(p, i.definition.commands)
+	i.freezable = readFreezable(p, u.Name)
 	i.faults = nil
 	if err := readFenceable(p, u.Name).escape("/"); err != nil {
 		i.faults = append(i.faults, profile.Difference{Subject: u.Name, Text: err.Error()})

@@ -1,0 +1,100 @@
+package fence
+
+import (
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/client/held"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// A run that may be frozen can outlast its supervisor. The guard then stays, until the guard of the next
+// supervisor relieves it. It keeps showing that it is alive, because otherwise ExecStopPost= kills the run.
+
+const (
+	// orphanPoll is the pause between two signs of life of a guard without a supervisor, in milliseconds.
+	orphanPoll = raft.Time(25)
+	// signTime is the time for which Entrust waits for such a sign.
+	signTime = raft.Time(300)
+	// orphanTime is the time after the end of lease and supervisor for which the guard waits for the next one.
+	orphanTime = raft.Time(10_000)
+)
+
+// survivorFile has what the next supervisor needs to continue the run.
+func (g Gate) survivorFile() string { return filepath.Join(string(g), "survivor") }
+
+// guardFile has the process ID of the newest guard.
+func (g Gate) guardFile() string { return filepath.Join(string(g), "guard") }
+
+// orphanFile has the last sign of life of a guard without a supervisor, in the form of leaseFile.
+func (g Gate) orphanFile() string { return filepath.Join(string(g), "orphan") }
+
+// KeepSurvivor lets the present run outlast its supervisor.
+func (g Gate) KeepSurvivor(record []byte) error { return replace(g.survivorFile(), string(record)) }
+
+// DropSurvivor undoes KeepSurvivor.
+func (g Gate) DropSurvivor() error { return remove(g.survivorFile()) }
+
+// Survivor returns the record of a run that may go on, or nil.
+func (g Gate) Survivor() []byte {
+	record, err := os.ReadFile(g.survivorFile())
+	if err != nil || !g.freezesAt(held.Now()) {
+		return nil
+	}
+	return record
+}
+
+// Entrust reports whether a guard looks after the run of a supervisor that has ended.
+func Entrust(gate Gate, slice Slice) bool {
+	began := held.Now()
+	if gate.Survivor() == nil {
+		return false
+	}
+	if gate.Deadline() <= began+signTime && slice.Freeze(true) != nil {
+		return false
+	}
+	for readNumber(gate.orphanFile()) < uint64(began) {
+		if held.Now() >= began+signTime {
+			return false
+		}
+		sleep(orphanPoll)
+	}
+	return true
+}
+
+// reportForDuty relieves any earlier guard.
+func (g Gate) reportForDuty() error {
+	if err := os.MkdirAll(string(g), 0o755); err != nil {
+		return err
+	}
+	return replace(g.guardFile(), strconv.Itoa(os.Getpid()))
+}
+
+func (g Gate) relieved() bool {
+	newest := readNumber(g.guardFile())
+	return newest != 0 && newest != uint64(os.Getpid())
+}
+
+// outlast guards a run without a supervisor for a while, and reports whether another guard has taken over.
+func outlast(gate Gate, slice Slice) (relieved bool) {
+	end := max(gate.Deadline(), held.Now()) + orphanTime
+	for !gate.relieved() {
+		now := held.Now()
+		if gate.Survivor() == nil || now >= end || replace(gate.orphanFile(), strconv.FormatUint(uint64(now), 10)) != nil {
+			return false
+		}
+		if slice.Frozen() { // perhaps by the supervisor, and with a lease
+			slice.Unblock()
+		}
+		wait := orphanPoll
+		if next := enforce(gate, slice); next > now {
+			wait = min(wait, next-now)
+		}
+		sleep(wait)
+	}
+	return true
+}
+
+func sleep(d raft.Time) { time.Sleep(time.Duration(d) * time.Millisecond) }

@@ -1,0 +1,80 @@
+package lease
+
+import (
+	"testing"
+
+	"github.com/edgeraft/edgeraft/app/api"
+)
+
+var (
+	freezing = Renewed{Freeze: true}
+	late     = Renew{Timeout: ttl / 4, Late: true}
+)
+
+func paused(t *testing.T) *scene {
+	s := running(t, Config{Restart: true, Checked: true}).send(Beat{}, freezing)
+	s.pass(6999).is(Running).doesNo(Terminate{}, Silence{}, DropAddress{})
+	return s.pass(1).is(Paused).does(Pause{}, DropAddress{}, Check{On: false}, Disconnect{})
+}
+
+func (s *scene) freezingTerm() Term {
+	return Term{KillAt: s.clock + 7500, Deadline: s.clock + 8000, Freeze: true}
+}
+
+func TestPausedProgramThawsAfterAFreshRenewal(t *testing.T) {
+	s := paused(t).does(Report{api.ServicePaused, "it waits for the renewal of its lease", 7})
+	s.pass(minute).send(Beat{}).does(late)
+	s.pass(6 * second).send(freezing).is(Paused)
+	s.send(Beat{}, freezing).is(Running).does(Check{On: true}, Watchdog{At: s.clock + 7500}, Resume{s.freezingTerm()})
+}
+
+func TestAnswerAfterTheDeadlineNeedsTheMark(t *testing.T) {
+	s := running(t, Config{}).send(Beat{}, freezing)
+	s.pass(5 * second).send(Beat{}).does(Renew{Timeout: ttl / 4})
+	s.pass(3 * second).send(freezing).is(Paused)
+}
+
+func TestRenewalBeforeThePauseCounts(t *testing.T) {
+	s := running(t, Config{}).send(Beat{}, freezing)
+	s.pass(6500).send(Beat{}, freezing).is(Running).does(late, Extend{s.freezingTerm()})
+}
+
+func TestPausedProgramIsKilledWithoutAThaw(t *testing.T) {
+	for name, end := range map[string]func(*scene){
+		"the lock is lost":  func(s *scene) { s.send(Beat{}, Renewed{Reply: lost}) },
+		"a stop":            func(s *scene) { s.send(Stop{errTest}) },
+		"too long":          func(s *scene) { s.pass(MaxPause + 500) },
+		"an earlier agent":  func(s *scene) { s.send(Beat{}, Renewed{Reply: Reply{errTest, api.CodeBadRequest}}) },
+		"the freeze failed": func(s *scene) { s.send(FreezeFailed{errTest}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := paused(t)
+			end(s)
+			s.is(Killing).does(Kill{}).doesNo(Resume{}, Extend{}, Terminate{})
+			s.send(Beat{}, freezing).doesNo(Resume{}, Extend{})
+		})
+	}
+}
+
+func TestPausedProgramStopsInOrderForAMove(t *testing.T) {
+	s := paused(t)
+	s.send(Beat{}, Renewed{Freeze: true, Lock: api.Lock{Successor: "cellar"}}).does(Resume{s.freezingTerm()})
+	s.pass(1).is(Stopping).does(Terminate{})
+}
+
+func survivor(t *testing.T) *scene {
+	s := newScene(t, Config{Restart: true, Data: true})
+	s.send(Begin{Survivor: boiler, KillAt: s.clock + 6*second}).is(Paused).does(Pause{}, late).doesNo(Survey{}, Disconnect{})
+	return s.send(freezing).is(Paused).does(Prepare{Survivor: true})
+}
+
+func TestSurvivorThawsWhenItsDataIsReplicated(t *testing.T) {
+	s := survivor(t)
+	s.send(Prepared{}).is(Running).does(Resume{s.freezingTerm()}).doesNo(Start{})
+}
+
+func TestSurvivorWithoutItsDataStartsAnew(t *testing.T) {
+	s := survivor(t)
+	s.send(Prepared{errTest}).is(Killing).doesNo(Resume{})
+	s.send(Exited{}, fit).passRenewed(second).does(Prepare{})
+}

@@ -1,0 +1,85 @@
+package supervisor
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client/held"
+)
+
+const anHour = 3600_000
+
+func freezingRun(t *testing.T) *run {
+	r, _, _ := newRig(t).newRun(held.Now() + anHour)
+	r.SetFreezing(true, api.Lock{Token: 7})
+	if err := r.open(7); err != nil {
+		t.Fatal(err)
+	}
+	r.pausable.Store(r)
+	t.Cleanup(func() { r.Allow(0) })
+	return r
+}
+
+func TestOnlyALeaseThawsAPausedRun(t *testing.T) {
+	r := freezingRun(t)
+	endCapture := func() {}
+	for _, step := range []struct {
+		what   string
+		do     func()
+		frozen bool
+	}{
+		{"a capture begins", func() { endCapture = r.workload.Pause() }, true},
+		{"the pause begins", func() { _ = r.Pause() }, true},
+		{"the capture ends", func() { endCapture() }, true},
+		{"a resume comes too late", func() { r.Allow(held.Now()); _ = r.Resume() }, true},
+		{"another capture ends", func() { r.workload.Pause()() }, true},
+		{"the lease is renewed", func() { r.Allow(held.Now() + anHour) }, false},
+	} {
+		if step.do(); r.slice.Frozen() != step.frozen {
+			t.Errorf("after %s, frozen is not %t", step.what, step.frozen)
+		}
+	}
+}
+
+func TestNoPartStartsDuringAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := freezingRun(t)
+		_ = r.Pause()
+		started := make(chan bool, 1)
+		go func() {
+			_ = r.thawed(t.Context(), func(context.Context) error {
+				started <- true
+				return nil
+			})
+		}()
+		if synctest.Wait(); len(started) > 0 {
+			t.Error("a part starts in the frozen slice")
+		}
+		_ = r.Resume()
+		<-started
+	})
+}
+
+func TestPeerIsOnlyFreedIfTheResetReachesIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		away, paused time.Duration
+		freed        bool
+	}{
+		"it is there":                  {0, time.Second, true},
+		"it is away":                   {time.Hour, time.Minute, false},
+		"it returns with the cluster":  {time.Minute, time.Minute + 5*time.Second, false},
+		"it returns without a renewal": {time.Minute, 2 * time.Minute, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), c.paused)
+			defer cancel()
+			began := time.Now()
+			if freed := awaitPeer(ctx, func() bool { return time.Since(began) >= c.away }); freed != c.freed {
+				t.Errorf("%s: freed is %t", name, freed)
+			}
+		})
+	}
+}
