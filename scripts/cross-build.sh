@@ -56,18 +56,32 @@ for target in "$@"; do
 done
 
 # These packages are on no hot path, and the binary is smaller if their calls are not inlined.
-compact=
-for packages in ./cmd ./internal/compat ./internal/config ./internal/monitor ./internal/service ./internal/data/filesync ./internal/data/replica \
-	./internal/agent ./internal/sys ./discovery archive/tar crypto/tls crypto/x509 encoding/asn1 encoding/pem flag log/slog mime os/exec os/user regexp text \
-	./mqttcomms ./app/backup ./app/client ./app/restore math/big compress/gzip container crypto/ecdsa crypto/ed25519 crypto/elliptic crypto/hpke \
-	crypto/internal/fips140/bigmod crypto/internal/fips140/ecdsa crypto/internal/fips140/mlkem crypto/internal/fips140/rsa crypto/rsa \
-	vendor/golang.org/x/crypto/cryptobyte vendor/golang.org/x/net/dns vendor/golang.org/x/net/idna vendor/golang.org/x/text \
-	crypto/internal/fips140/nistec crypto/internal/fips140/tls12 crypto/internal/fips140/tls13 crypto/des crypto/rc4 crypto/md5 crypto/sha1 \
-	./internal/identity ./internal/data/filestatus encoding/base32 encoding/hex net/url os/signal \
-	golang.org/x/net golang.org/x/term rsc.io/qr github.com/eclipse github.com/gorilla go.etcd.io/bbolt \
-	github.com/grandcat/zeroconf github.com/coreos github.com/BurntSushi/toml github.com/godbus/dbus github.com/miekg/dns; do
-	compact="$compact -gcflags=$packages/...=-l"
-done
+cold="./cmd ./internal/compat ./internal/config ./internal/monitor ./internal/service ./internal/data/filesync ./internal/data/replica
+	./internal/agent ./internal/sys ./discovery archive/tar crypto/tls crypto/x509 encoding/asn1 encoding/pem flag log/slog mime os/exec os/user regexp text
+	./mqttcomms ./app/backup ./app/client ./app/restore math/big compress/gzip container crypto/ecdsa crypto/ed25519 crypto/elliptic crypto/hpke
+	crypto/internal/fips140/bigmod crypto/internal/fips140/ecdsa crypto/internal/fips140/mlkem crypto/internal/fips140/rsa crypto/rsa
+	vendor/golang.org/x/crypto/cryptobyte vendor/golang.org/x/net/dns vendor/golang.org/x/net/idna vendor/golang.org/x/text
+	crypto/internal/fips140/nistec crypto/internal/fips140/tls12 crypto/internal/fips140/tls13 crypto/des crypto/rc4 crypto/md5 crypto/sha1
+	./internal/identity ./internal/data/filestatus encoding/base32 encoding/hex net/url os/signal
+	golang.org/x/net golang.org/x/term rsc.io/qr github.com/eclipse github.com/gorilla go.etcd.io/bbolt
+	github.com/grandcat/zeroconf github.com/coreos github.com/BurntSushi/toml github.com/godbus/dbus github.com/miekg/dns"
+
+# The name of a generic function spells out its type arguments, each struct field by field, and stays in a
+# stripped binary. The compiler puts a hash of 64 digits in place of a longer type. Stack traces show neither.
+short_names=-d=maxshapelen=64
+
+# build TARGET FILE. Of the -gcflags that match a package, only the last one counts.
+build() {
+	env_of_target=$(settings "$1")
+	set -- -o "$2" "-gcflags=all=$short_names"
+	for packages in $cold; do
+		set -- "$@" "-gcflags=$packages/...=$short_names -l"
+	done
+	# The settings are words on purpose: NAME=value each.
+	# shellcheck disable=SC2086
+	env CGO_ENABLED=0 GOOS=linux $env_of_target \
+		go build "$@" -tags nethttpomithttp2 -trimpath -ldflags "-s -w -X github.com/edgeraft/edgeraft/internal/sys/release.version=$version" ./cmd/edgeraft
+}
 
 dist=${DIST:-dist}
 mkdir -p "$dist"
@@ -75,11 +89,7 @@ echo "edgeraft $version"
 printf '%-10s %12s %8s\n' target bytes MiB
 for target in "$@"; do
 	out=$dist/edgeraft-linux-$target
-	env_of_target=$(settings "$target")
-	# The settings are words on purpose: NAME=value each.
-	# shellcheck disable=SC2086
-	env CGO_ENABLED=0 GOOS=linux $env_of_target \
-		go build $compact -tags nethttpomithttp2 -trimpath -ldflags "-s -w -X github.com/edgeraft/edgeraft/internal/sys/release.version=$version" -o "$out" ./cmd/edgeraft
+	build "$target" "$out"
 	if ! is_static "$out"; then
 		echo "cross-build: $out is not a static ELF binary" >&2
 		exit 1
