@@ -57,12 +57,14 @@ done
 
 # These packages are on no hot path, and the binary is smaller if their calls are not inlined.
 cold="./cmd ./internal/compat ./internal/config ./internal/monitor ./internal/service ./internal/data/filesync ./internal/data/replica
-	./internal/agent ./internal/sys ./discovery archive/tar crypto/tls crypto/x509 encoding/asn1 encoding/pem flag log/slog mime os/exec os/user regexp text
+	./internal/agent ./internal/sys ./discovery archive/tar crypto/tls crypto/x509 encoding/asn1 encoding/pem flag mime os/exec os/user regexp text
 	./mqttcomms ./app/backup ./app/client ./app/restore math/big compress/gzip container crypto/ecdsa crypto/ed25519 crypto/elliptic crypto/hpke
 	crypto/internal/fips140/bigmod crypto/internal/fips140/ecdsa crypto/internal/fips140/mlkem crypto/internal/fips140/rsa crypto/rsa
 	vendor/golang.org/x/crypto/cryptobyte vendor/golang.org/x/net/dns vendor/golang.org/x/net/idna vendor/golang.org/x/text
 	crypto/internal/fips140/nistec crypto/internal/fips140/tls12 crypto/internal/fips140/tls13 crypto/des crypto/rc4 crypto/md5 crypto/sha1
 	./internal/identity ./internal/data/filestatus encoding/base32 encoding/hex net/url os/signal
+	fmt internal/fmtsort log runtime/debug crypto/sha3 crypto/ecdh crypto/internal/fips140/ecdh crypto/internal/fips140/ed25519
+	vendor/golang.org/x/net/http/httpproxy github.com/cenkalti
 	golang.org/x/net golang.org/x/term rsc.io/qr github.com/eclipse github.com/gorilla go.etcd.io/bbolt
 	github.com/grandcat/zeroconf github.com/coreos github.com/BurntSushi/toml github.com/godbus/dbus github.com/miekg/dns"
 
