@@ -1,11 +1,11 @@
 package comms
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/netip"
 	"slices"
+	"sort"
 
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -104,6 +104,6 @@ func (b Book) With(peers []Peer, keep func(raft.NodeID) bool) (next Book, change
 			changed = true
 		}
 	}
-	slices.SortFunc(next, func(a, b Entry) int { return cmp.Compare(a.ID, b.ID) })
+	sort.Slice(next, func(i, j int) bool { return next[i].ID < next[j].ID })
 	return next, changed
 }

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"sort"
 	"strings"
 )
 
@@ -45,7 +46,7 @@ func Addresses(interfaces []string) []netip.Addr {
 			}
 		}
 	}
-	slices.SortFunc(all, netip.Addr.Compare)
+	sort.Slice(all, func(i, j int) bool { return all[i].Less(all[j]) })
 	return all
 }
 
@@ -131,6 +132,6 @@ func prefixesOf(addrs []net.Addr) []netip.Prefix {
 			prefixes = append(prefixes, p)
 		}
 	}
-	slices.SortFunc(prefixes, netip.Prefix.Compare)
+	sort.Slice(prefixes, func(i, j int) bool { return prefixes[i].Compare(prefixes[j]) < 0 })
 	return prefixes
 }

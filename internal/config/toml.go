@@ -1,13 +1,12 @@
 package config
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
-	"slices"
+	"sort"
 	"strings"
 
 	"github.com/BurntSushi/toml"
@@ -71,7 +70,7 @@ func (l *loader) readTOML(path, text string) {
 	r := tomlReader{loader: l, md: md, path: path}
 	r.table("", top)
 	// Maps have no order, so the problems are sorted by line.
-	slices.SortStableFunc(r.problems, func(a, b tomlProblem) int { return cmp.Compare(a.line, b.line) })
+	sort.SliceStable(r.problems, func(i, j int) bool { return r.problems[i].line < r.problems[j].line })
 	for _, p := range r.problems[:min(len(r.problems), maxFileProblems)] {
 		l.fail(p.err)
 	}

@@ -1,9 +1,9 @@
 package service
 
 import (
-	"cmp"
 	"maps"
 	"slices"
+	"sort"
 	"sync"
 	"time"
 
@@ -124,7 +124,7 @@ func (a *Assessor) remember(devices []Device) []Device {
 		told[d.ID] = *d
 	}
 	a.told = told
-	slices.SortFunc(devices, func(x, y Device) int { return cmp.Compare(x.Name, y.Name) })
+	sort.Slice(devices, func(i, j int) bool { return devices[i].Name < devices[j].Name })
 	return devices
 }
 

@@ -1,9 +1,8 @@
 package server
 
 import (
-	"cmp"
 	"maps"
-	"slices"
+	"sort"
 	"time"
 
 	"github.com/edgeraft/edgeraft/raft"
@@ -96,7 +95,7 @@ func (s *Server) applicants() (waiting []Applicant) {
 			waiting = append(waiting, Applicant{id, p.name})
 		}
 	}
-	slices.SortFunc(waiting, func(a, b Applicant) int { return cmp.Compare(a.ID, b.ID) })
+	sort.Slice(waiting, func(i, j int) bool { return waiting[i].ID < waiting[j].ID })
 	return waiting
 }
 

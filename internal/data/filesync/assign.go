@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/client"
@@ -54,7 +55,7 @@ func (f *Folders) assignCopies(ctx context.Context) error {
 			pairs = append(pairs, pair{l, c, kin})
 		}
 	}
-	slices.SortStableFunc(pairs, func(a, b pair) int { return cmp.Compare(b.kin, a.kin) })
+	sort.SliceStable(pairs, func(i, j int) bool { return pairs[i].kin > pairs[j].kin })
 	open := slices.Clone(f.all)
 	for len(pairs) > 0 && pairs[0].kin != unrelated {
 		best := pairs[0]

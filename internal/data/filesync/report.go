@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -39,7 +40,7 @@ func (all *scan) problems() []filestatus.Problem {
 		}
 		problems = append(problems, filestatus.Problem{Kind: kind, File: name, Why: s.why})
 	}
-	slices.SortStableFunc(problems, func(a, b filestatus.Problem) int { return cmp.Compare(a.Kind, b.Kind) })
+	sort.SliceStable(problems, func(i, j int) bool { return problems[i].Kind < problems[j].Kind })
 	return problems[:min(len(problems), maxProblems)]
 }
 

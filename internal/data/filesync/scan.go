@@ -13,6 +13,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"sort"
 	"syscall"
 	"time"
 	"unicode/utf8"
@@ -113,7 +114,7 @@ func (s *scanner) scan(ctx context.Context, root *os.Root, final bool) (*scan, e
 	if !atOnce && now.Sub(s.since) < s.quiet {
 		return nil, errUnchanged
 	}
-	slices.SortFunc(all.files, s.byPriority)
+	sort.Slice(all.files, func(i, j int) bool { return s.byPriority(all.files[i], all.files[j]) < 0 })
 	room := int64(MaxBytes)
 	tooLarge := skip{why: fmt.Sprintf("the folder may have %d MiB in all", MaxBytes>>20), replaceable: final, behind: true, outgrown: true}
 	for _, f := range all.files {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
+	"sort"
 	"sync"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -125,6 +125,6 @@ func devicesOf(ctx context.Context, agent Agent, name string) (all []DeviceCopy,
 	if len(all) == 0 || (set.ID == "" && set.Holder != "") {
 		return nil, fmt.Errorf("no device has %s with --data; see: edgeraft service status", name)
 	}
-	slices.SortFunc(all, func(a, b DeviceCopy) int { return strings.Compare(a.DeviceName, b.DeviceName) })
+	sort.Slice(all, func(i, j int) bool { return all[i].DeviceName < all[j].DeviceName })
 	return all, nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
@@ -30,7 +31,9 @@ func History(copies []DeviceCopy) (all []Saved) {
 			all = append(all, Saved{ID: p.Number*deviceTags + c.tag, Device: c.Device, DeviceName: c.DeviceName, Point: p})
 		}
 	}
-	slices.SortFunc(all, func(a, b Saved) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.ID, b.ID)) })
+	sort.Slice(all, func(i, j int) bool {
+		return cmp.Or(all[i].Time.Compare(all[j].Time), cmp.Compare(all[i].ID, all[j].ID)) < 0
+	})
 	return all
 }
 

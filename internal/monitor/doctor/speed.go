@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
-	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -149,7 +149,7 @@ func judgeSpeed(dir string, s sample) Finding {
 		return say(Error, "no synced write came back within %v: the disk is stuck", s.pending.Round(time.Second)).
 			do("if it stays so, start the device anew, and replace the card").typing("dmesg | tail")
 	}
-	slices.Sort(s.took)
+	sort.Slice(s.took, func(i, j int) bool { return s.took[i] < s.took[j] })
 	n := len(s.took)
 	median, most, worst := s.took[(n-1)/2], s.took[max(n-2, 0)], s.took[n-1]
 	worst = max(worst, s.pending)

@@ -1,11 +1,11 @@
 package store
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
@@ -31,7 +31,7 @@ func (s *Store) auditSome() error {
 		*a = audit{began: time.Now()}
 	}
 	files := slices.Concat(s.chain, s.kept)
-	slices.SortFunc(files, func(a, b pointFile) int { return cmp.Compare(a.number, b.number) })
+	sort.Slice(files, func(i, j int) bool { return files[i].number < files[j].number })
 	budget := int64(auditBytes)
 	for _, p := range files {
 		if p.number < a.number {

@@ -1,13 +1,13 @@
 package store
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"time"
@@ -198,7 +198,7 @@ func (s *Store) Points() (points []Point) {
 		}
 	}
 	points = append(points, s.keptSets...)
-	slices.SortFunc(points, func(a, b Point) int { return cmp.Compare(a.Number, b.Number) })
+	sort.Slice(points, func(i, j int) bool { return points[i].Number < points[j].Number })
 	return points
 }
 

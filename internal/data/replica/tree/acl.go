@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 )
 
@@ -50,7 +51,9 @@ func (o *owners) aclText(stored string) string {
 		}
 		entries = append(entries, e)
 	}
-	slices.SortStableFunc(entries, func(a, b aclEntry) int { return cmp.Or(cmp.Compare(a.tag, b.tag), cmp.Compare(a.name, b.name)) })
+	sort.SliceStable(entries, func(i, j int) bool {
+		return cmp.Or(cmp.Compare(entries[i].tag, entries[j].tag), cmp.Compare(entries[i].name, entries[j].name)) < 0
+	})
 	var text strings.Builder
 	for _, e := range entries {
 		fmt.Fprintf(&text, "%s:%s:%s\n", tagWords[e.tag], e.name, permissionWords[e.permissions])
@@ -105,7 +108,9 @@ func (o *owners) storedACL(text string) (string, error) {
 			return "", fmt.Errorf("its ACL cannot follow: %w", err)
 		}
 	}
-	slices.SortStableFunc(entries, func(a, b aclEntry) int { return cmp.Or(cmp.Compare(a.tag, b.tag), cmp.Compare(a.id, b.id)) })
+	sort.SliceStable(entries, func(i, j int) bool {
+		return cmp.Or(cmp.Compare(entries[i].tag, entries[j].tag), cmp.Compare(entries[i].id, entries[j].id)) < 0
+	})
 	b := binary.LittleEndian.AppendUint32(nil, aclVersion)
 	for _, e := range entries {
 		b = binary.LittleEndian.AppendUint16(b, e.tag)
