@@ -29,11 +29,15 @@ func (s *Server) getData(ctx context.Context, req *request) (any, error) {
 }
 
 func (s *Server) showData(name, cluster string) api.DataSet {
-	l := s.showLock(s.Locks.State().Lock(name))
+	stored := s.Locks.State().Lock(name)
+	l := s.showLock(stored)
 	d := s.Locks.State().Data(name)
 	set := api.DataSet{
 		ID: d.ID, BeganEmpty: d.BeganEmpty, Recovered: d.ID != "" && d.Cluster != cluster, Revision: uint64(d.Revision),
 		Device: string(s.Locks.Self()), Holder: l.Owner, Token: l.Token, Pinned: l.Pin != 0,
+	}
+	if l.LeaseMS != 0 {
+		set.Gone = string(stored.Lost)
 	}
 	for _, device := range d.Current {
 		set.Current = append(set.Current, string(device))

@@ -32,6 +32,7 @@ func ShowLock(l lock.Lock, now raft.Time) api.Lock {
 		shown.Successor = string(l.Successor)
 	}
 	if l.Owner != "" {
+		shown.LeaseMS = int64(l.Lease)
 		shown.State, shown.Token = api.LockHeld, uint64(l.Token)
 	}
 	return shown
@@ -51,6 +52,7 @@ func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 		Name: req.name, TTL: req.milliseconds("ttl", "0s"), Address: req.text("address"), Priority: priority, DataID: req.text("data"),
 		Wait: time.Duration(req.milliseconds("wait", req.timeout.String())) * time.Millisecond,
 		Last: req.query["priority"] == "last", Failed: req.query["priority"] == "failed",
+		Lease: req.milliseconds("lease", "0s"),
 	}
 	every := req.milliseconds("every", "0s")
 	wanted.Refuse = func() error {
@@ -71,12 +73,32 @@ func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 	if err := s.awaitData(ctx, wanted); err != nil {
 		return nil, err
 	}
+	var obstacle string
+	if judge, ok := s.Node.(LeaseJudge); ok && wanted.Lease != 0 {
+		if obstacle = judge.LeaseObstacle(ctx); obstacle != "" {
+			wanted.Lease = 0
+		}
+	}
 	l, err := s.Locks.Acquire(ctx, wanted)
 	if err != nil {
 		return nil, err
 	}
+	// An earlier call may have taken the lock, and this caller would overrun a lease that it knows nothing of.
+	if l.Lease != 0 && req.query["lease"] == "" {
+		return nil, errors.Join(s.Locks.Release(ctx, lock.Held{Name: l.Name, Token: l.Token}), lock.ErrNotFree)
+	}
 	l.Since = s.Node.ClusterTime()
-	return s.showLock(l), nil
+	shown := s.showLock(l)
+	if l.Lease == 0 {
+		shown.NoLease = obstacle
+	}
+	return shown, nil
+}
+
+// LeaseJudge is an optional interface of a Node.
+type LeaseJudge interface {
+	// LeaseObstacle returns the reason why this device should take no short lease, or "".
+	LeaseObstacle(ctx context.Context) string
 }
 
 func (s *Server) renewLock(ctx context.Context, req *request) (any, error) {

@@ -110,7 +110,7 @@ var memberCalls = map[string][]endpoint{
 
 // lockCalls has the calls on one lock, by the part of the path after the name.
 var lockCalls = map[string][]endpoint{
-	"acquire": {{method: http.MethodPost, params: []string{"ttl", "wait", "address", "priority", "every", "data", "timeout"}, serve: guarded((*Server).acquireLock)}},
+	"acquire": {{method: http.MethodPost, params: []string{"ttl", "lease", "wait", "address", "priority", "every", "data", "timeout"}, serve: guarded((*Server).acquireLock)}},
 	"renew":   {{method: http.MethodPost, params: []string{"token", "late", "timeout"}, serve: guarded((*Server).renewLock)}},
 	"release": {{method: http.MethodPost, params: []string{"token", "timeout"}, serve: guarded((*Server).releaseLock)}},
 	"move":    {{method: http.MethodPost, params: []string{"to", "timeout"}, serve: (*Server).moveLock}},

@@ -4,6 +4,12 @@
 #   bench/services.sh figures             failover and move times, memory, idle writes, false "fine"
 #   bench/services.sh faults N [SITES]    N random faults on each of several clusters; fails at an overlap
 #   bench/services.sh rivals [N]          N faults each for edgeraft, Pacemaker, keepalived and etcd
+#   bench/services.sh outages [N]         N outages of the switch with --freeze; fails at a restart
+#   bench/services.sh fast [N]            --fast under packet loss, restarts of agents, and N power cuts
+#   bench/services.sh race [N]            N power cuts each for --fast, Pacemaker and keepalived
+#
+# MODE has further options for the services of "faults", such as --freeze. With OLDER=true, one device there
+# has the release c403432.
 set -euo pipefail
 cd "$(dirname "$0")/../integration/systemd"
 ../../scripts/test-deps.sh
@@ -20,7 +26,7 @@ figures)
 	;;
 faults)
 	for seed in $(seq "${3:-1}"); do
-		bench '^BenchmarkFaults$' -faults "${2:?the number of faults}" -seed "$seed" &
+		bench '^BenchmarkFaults$' -faults "${2:?the number of faults}" -seed "$seed" -mode "${MODE:-}" -beside-older="${OLDER:-false}" &
 		runs+=($!)
 	done
 	;;
@@ -30,8 +36,20 @@ rivals)
 		runs+=($!)
 	done
 	;;
+outages)
+	bench '^BenchmarkOutages$' -faults "${2:-20}"
+	;;
+fast)
+	bench '^BenchmarkFast$' -faults "${2:-10}"
+	;;
+race)
+	for rival in edgeraft pacemaker keepalived; do
+		bench "^BenchmarkRivals$/$rival" -faults "${2:-5}" -kind "power cut" -mode "--fast --data /var/www/html" &
+		runs+=($!)
+	done
+	;;
 *)
-	echo "usage: bench/services.sh figures | faults N [SITES] | rivals [N]" >&2
+	echo "usage: bench/services.sh figures | faults N [SITES] | rivals [N] | outages [N] | fast [N] | race [N]" >&2
 	exit 2
 	;;
 esac

@@ -16,6 +16,8 @@ type DataSet struct {
 	Holder string `json:"holder,omitempty"` // ID of the device that has the lock
 	Token  uint64 `json:"token,omitempty"`
 	Pinned bool   `json:"pinned,omitempty"`
+	// Gone is the ID of the device that has lost the lock by its silence, if Holder has a short lease.
+	Gone string `json:"gone,omitempty"`
 	// Tag changes with the other fields. A call with ?after=TAG waits for that.
 	Tag string `json:"tag"`
 }

@@ -8,8 +8,11 @@ type Lock struct {
 	Owner     string `json:"owner,omitempty"`
 	OwnerName string `json:"owner_name,omitempty"`
 	// Token grows with each new owner. A storage system can refuse writes with an older token.
-	Token   uint64 `json:"token,omitempty"`
-	TTLMS   int64  `json:"ttl_ms,omitempty"`
+	Token uint64 `json:"token,omitempty"`
+	TTLMS int64  `json:"ttl_ms,omitempty"`
+	// LeaseMS is the short lease that the owner has asked for. NoLease, in the answer to that call, says why it has none.
+	LeaseMS int64  `json:"lease_ms,omitempty"`
+	NoLease string `json:"no_lease,omitempty"`
 	Address string `json:"address,omitempty"` // the floating address of the lock
 	// State is one of the constants below. SinceMS is the time in this state.
 	State   string `json:"state"`

@@ -22,6 +22,7 @@ type ServiceSpec struct {
 	TTLMS    int64  `json:"ttl_ms,omitempty"`  // 0: the agent's default
 	Prefer   string `json:"prefer,omitempty"`  // name or ID of the preferred device
 	Freeze   bool   `json:"freeze,omitempty"`  // a holder that cannot renew pauses the service
+	Fast     bool   `json:"fast,omitempty"`    // Freeze, and a short lease
 	Stopped  bool   `json:"stopped,omitempty"`
 	PinnedTo string `json:"pinned_to,omitempty"` // ID of the device that is to keep the service
 	Restarts uint64 `json:"restarts,omitempty"`  // each change restarts the service
@@ -69,6 +70,7 @@ type Service struct {
 	Token      uint64           `json:"token,omitempty"`
 	Version    string           `json:"version,omitempty"` // of the packages or images on Device
 	Pinned     bool             `json:"pinned,omitempty"`
+	NoLease    string           `json:"no_lease,omitempty"` // why Fast has no effect on Device
 	Standbys   []Standby        `json:"standbys"`
 	Warnings   []ServiceWarning `json:"warnings,omitempty"`
 	Spec       *ServiceSpec     `json:"spec,omitempty"` // absent for a plain lock
@@ -105,7 +107,8 @@ type ProgramReport struct {
 	Restart  bool             `json:"restart,omitempty"` // the program is to run all the time
 	Data     *DataReport      `json:"data,omitempty"`
 	Version  string           `json:"version,omitempty"`
-	Differs  string           `json:"differs,omitempty"` // as in Standby
+	Differs  string           `json:"differs,omitempty"`  // as in Standby
+	NoLease  string           `json:"no_lease,omitempty"` // as in Service
 	Warnings []ServiceWarning `json:"warnings,omitempty"`
 }
 

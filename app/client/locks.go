@@ -25,6 +25,8 @@ func (c *Client) LocksHere(ctx context.Context) (api.Locks, error) {
 type AcquireOptions struct {
 	TTL  time.Duration // 0: the agent's default
 	Wait time.Duration // how long to wait for a lock of another program; at most half of the TTL
+	// Lease asks for a short lease. If the answer has one, the caller owns the lock for only 80 % of it after a renewal.
+	Lease time.Duration
 	// Address is the floating address that moves with the lock. The status displays it.
 	Address string
 	// Priority is "low" (other devices usually get a free lock first), "last" (they always do), "failed"
@@ -43,6 +45,9 @@ func (c *Client) AcquireLock(ctx context.Context, name string, opts AcquireOptio
 	query := url.Values{"wait": {opts.Wait.String()}}
 	if opts.TTL != 0 {
 		query.Set("ttl", opts.TTL.String())
+	}
+	if opts.Lease != 0 {
+		query.Set("lease", opts.Lease.String())
 	}
 	if opts.Address != "" {
 		query.Set("address", opts.Address)

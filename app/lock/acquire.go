@@ -39,9 +39,11 @@ const (
 
 // Request describes a call of Acquire.
 type Request struct {
-	Name     string
-	TTL      raft.Time // 0: the default
-	Address  string    // floating address that moves with the lock; only displayed
+	Name string
+	TTL  raft.Time // 0: the default
+	// Lease asks for a Lock.Lease. The lock gets none below LevelLeases, or if its TTL is no longer.
+	Lease    raft.Time
+	Address  string // floating address that moves with the lock; only displayed
 	Wait     time.Duration
 	Priority Priority
 	// Last, with the priority Low, goes after all other devices, also those of low priority.
@@ -68,9 +70,12 @@ func (a *Agent) Acquire(ctx context.Context, r Request) (l Lock, err error) {
 	if r.Refuse == nil {
 		r.Refuse = func() error { return nil }
 	}
+	if a.state.Level() < LevelLeases || r.Lease >= r.TTL {
+		r.Lease = 0
+	}
 	command := record{
 		Kind: kindAcquire, Name: r.Name, Device: a.self, TTL: r.TTL, Address: r.Address, Boot: a.start.Boot, Agent: a.start.Agent,
-		DataID: r.DataID,
+		DataID: r.DataID, Lease: r.Lease,
 	}
 	if err := command.check(); err != nil {
 		return Lock{}, err
@@ -200,6 +205,9 @@ func (a *Agent) awaitFree(ctx context.Context, r Request, timeout <-chan time.Ti
 // delay returns the random time to wait before taking a free lock.
 func (r *Request) delay() time.Duration {
 	spread := time.Duration(min(r.TTL/spreadShare, maxSpread)) * time.Millisecond
+	if r.Lease != 0 && !r.Failed && !r.Last { // those still go after a device without a lease
+		spread = min(spread, time.Duration(r.Lease/spreadShare)*time.Millisecond)
+	}
 	head := spread / headStart
 	// The gap between the last two is for a device that hears later than the other that the lock is free.
 	switch fifth := head / 5; {

@@ -25,6 +25,8 @@ const (
 	// MinTTL and MaxTTL are in milliseconds.
 	MinTTL = raft.Time(1000)
 	MaxTTL = raft.Time(15 * 60 * 1000)
+	// MinLease is the shortest Lock.Lease.
+	MinLease = MinTTL
 )
 
 // ErrBadCommand: the caller's input breaks the format.
@@ -86,6 +88,7 @@ type record struct {
 	Data    *Data       `cbor:"12,keyasint,omitempty"` // kindData
 	DataID  string      `cbor:"13,keyasint,omitempty"` // kindAcquire, of a lock with Data
 	Level   int         `cbor:"14,keyasint,omitempty"` // kindLevel
+	Lease   raft.Time   `cbor:"15,keyasint,omitempty"` // kindAcquire, from LevelLeases on
 }
 
 // Start identifies the present run of a device. Both numbers change with each start.
@@ -98,6 +101,11 @@ type Start struct {
 // address that moves with the lock, or "". It is only displayed.
 func Acquire(name string, device raft.NodeID, ttl raft.Time, address string, start Start) ([]byte, error) {
 	return encode(record{Kind: kindAcquire, Name: name, Device: device, TTL: ttl, Address: address, Boot: start.Boot, Agent: start.Agent})
+}
+
+// AcquireWithLease is Acquire with a Lock.Lease. It needs LevelLeases.
+func AcquireWithLease(name string, device raft.NodeID, ttl, lease raft.Time, start Start) ([]byte, error) {
+	return encode(record{Kind: kindAcquire, Name: name, Device: device, TTL: ttl, Lease: lease, Boot: start.Boot, Agent: start.Agent})
 }
 
 // Release encodes the command that frees locks if their tokens match. term is 0 if the owner
@@ -152,6 +160,8 @@ func (r *record) check() error {
 		return fmt.Errorf("%w: %.40q is not the ID of a device", ErrBadCommand, r.Device)
 	case r.Kind == kindAcquire && (r.TTL < MinTTL || r.TTL > MaxTTL):
 		return fmt.Errorf("%w: a TTL must be 1 s to 15 min, not %d ms", ErrBadCommand, r.TTL)
+	case r.Lease != 0 && (r.Lease < MinLease || r.Lease >= r.TTL):
+		return fmt.Errorf("%w: a lease must be at least 1 s, and shorter than the TTL, not %d ms", ErrBadCommand, r.Lease)
 	case len(r.Address) > MaxAddressBytes:
 		return fmt.Errorf("%w: the address has %d bytes", ErrBadCommand, len(r.Address))
 	case r.Kind == kindData:

@@ -15,6 +15,9 @@ import (
 type Lessor struct {
 	state *State
 	self  raft.NodeID
+	// Gone, if not nil, reports whether a device seems to be off. Its short leases then end before their TTL.
+	// Safety does not depend on the answer.
+	Gone func(raft.NodeID) bool
 
 	term raft.Term // term of the times in since; 0 if this device does not lead
 	last raft.Time // time of the last call of Revoke
@@ -73,7 +76,7 @@ func (l *Lessor) Revoke(lead raft.Term, ledBefore, now raft.Time) []byte {
 		if k.Pin != 0 {
 			continue
 		}
-		if now > max(l.since[k.Token], l.heard[k.Owner])+k.TTL && (from == "" || from == k.Owner) && len(silent) < MaxRelease {
+		if now > max(l.since[k.Token], l.heard[k.Owner])+l.patience(k) && (from == "" || from == k.Owner) && len(silent) < MaxRelease {
 			from, silent = k.Owner, append(silent, Held{k.Name, k.Token})
 		}
 	}
@@ -90,6 +93,14 @@ func (l *Lessor) Revoke(lead raft.Term, ledBefore, now raft.Time) []byte {
 	}
 	l.revoking = from
 	return command
+}
+
+// patience returns the silence after which a lock is revoked.
+func (l *Lessor) patience(k *Lock) raft.Time {
+	if k.Lease != 0 && l.Gone != nil && l.Gone(k.Owner) {
+		return k.Lease
+	}
+	return k.TTL
 }
 
 // count updates since. The silence of an owner starts when this leader first sees the lock. For a

@@ -16,12 +16,13 @@ const (
 	LevelLocks    = 1 // acquire, release and move
 	LevelServices = 2 // settings, pins and data
 	LevelObjects  = 3 // replicated objects, versions of a program, and idempotency keys that expire out of order
+	LevelLeases   = 4 // short leases
 	// Level is the level that release c403432 has.
 	//
 	// Deprecated: Use NewestLevel.
 	Level = LevelServices
 	// NewestLevel is the level of this version.
-	NewestLevel = LevelObjects
+	NewestLevel = LevelLeases
 )
 
 // Limits of settings. All of them together fit into one record of package wire.

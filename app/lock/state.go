@@ -46,6 +46,8 @@ type Lock struct {
 	Agent uint64 `cbor:"12,keyasint,omitempty"`
 	// Pin is the index of the entry that pinned the lock, or 0. No release frees a pinned lock.
 	Pin raft.Index `cbor:"14,keyasint,omitempty"`
+	// Lease, if not 0, takes the place of the TTL in the times of the owner's program, and when the owner seems to be off.
+	Lease raft.Time `cbor:"15,keyasint,omitempty"`
 }
 
 // FreeFor reports whether a device may take the lock at this cluster time.
@@ -193,6 +195,7 @@ func (s *State) acquire(r record, e raft.Entry) Outcome {
 	delete(s.precedence, r.Name)
 	locks[i] = Lock{
 		Name: r.Name, Owner: r.Device, Token: e.Index, TTL: r.TTL, Address: r.Address, Since: e.Time, Boot: r.Boot, Agent: r.Agent, Lost: locks[i].Lost,
+		Lease: r.Lease,
 	}
 	s.set(locks)
 	return Done

@@ -86,6 +86,8 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 	prefer := fs.String("prefer", "", preferHelp)
 	freeze := fs.Bool("freeze", false, "pause the service while its device cannot renew the lease, so that an outage restarts nothing; "+
 		"it gets no SIGTERM, so hardware stays as it is, and a write that is under way may end after a standby has started")
+	fast := fs.Bool("fast", false, "--freeze, and a failover within 2 s after a power cut, for wired devices; a cable that is out for 2 s then moves the service. "+
+		"If supervisor and guard both hang on a device that is cut off, a second copy may run for a moment, without network")
 	meant := listFlag(fs, "accept", "a `PATH`, variable or program in which the devices differ on purpose; each use adds one")
 	follow := fs.Bool("follow", false, "accept later definitions on this device without a person; any member then decides what root runs here")
 	return func() install.Options {
@@ -100,6 +102,7 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 			TTL:     ifGiven(fs, "ttl", ttl),
 			Prefer:  ifGiven(fs, "prefer", prefer),
 			Freeze:  ifGiven(fs, "freeze", freeze),
+			Fast:    ifGiven(fs, "fast", fast),
 			Follow:  ifGiven(fs, "follow", follow),
 			Meant:   ifGiven(fs, "accept", meant),
 

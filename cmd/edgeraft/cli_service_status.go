@@ -63,6 +63,9 @@ func printService(out io.Writer, s api.Service) {
 	if len(s.Standbys) == 0 {
 		line("  no standby")
 	}
+	if s.NoLease != "" {
+		line("  --fast has no effect on %s, so a failover takes the TTL: %s", s.DeviceName, s.NoLease)
+	}
 	for _, w := range s.Warnings {
 		line("  warning on %s: %s", w.DeviceName, w.Text)
 	}

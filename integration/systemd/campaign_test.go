@@ -11,11 +11,15 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 var (
-	faultCount = flag.Int("faults", 10, "the number of faults of a benchmark")
-	faultSeed  = flag.Uint64("seed", 1, "the seed of their order")
+	faultCount  = flag.Int("faults", 10, "the number of faults of a benchmark")
+	faultSeed   = flag.Uint64("seed", 1, "the seed of their order")
+	faultMode   = flag.String("mode", "", "further options of the services that they strike, such as --freeze")
+	faultKind   = flag.String("kind", "", "the only kind of fault for the rivals")
+	besideOlder = flag.Bool("beside-older", false, "the third device has the release "+lab.ThirdRelease)
 )
 
 // fault strikes the holder of a service. It returns the repair, which is made when the service has left
@@ -66,11 +70,26 @@ var faults = map[string]fault{
 		"edgeraft service restart --timeout $(shuf -n 1 -i 100-2000)ms $name; "+signalMain+"STOP docker", signalMain+"CONT docker")),
 }
 
+// survivable has the signals of the faults that end no service with --freeze.
+var survivable = map[string]string{"stopped supervisor": "STOP", "killed supervisor": "KILL"}
+
+func newCampaignSite(b *testing.B) *site {
+	if !*besideOlder {
+		return newSite(b, newest)
+	}
+	s := newCustomSite(b, newest, lab.ThirdRelease, func(*machine) {})
+	for _, m := range s.machines[:2] {
+		m.installPackage(buildPackage(b, "0.0.2"))
+	}
+	awaitMembers(b, len(s.machines), s.machines)
+	return s
+}
+
 // BenchmarkFaults strikes Redis and a Compose project with random faults. It fails at the first overlap.
 func BenchmarkFaults(b *testing.B) {
-	s := newSite(b, newest)
+	s := newCampaignSite(b)
 	all := []stock{stockUnits[1], stockProject}
-	s.addStock(all, "--ttl 6s")
+	s.addStock(all, "--ttl 6s "+*faultMode)
 	defer s.forbidOverlaps(processNames(all)...)()
 	random := rand.New(rand.NewPCG(*faultSeed, 0))
 	names := slices.Sorted(maps.Keys(faults))
@@ -80,10 +99,16 @@ func BenchmarkFaults(b *testing.B) {
 		m := s.machines[slices.IndexFunc(s.machines, func(m *machine) bool { return m.name() == before.DeviceName })]
 		witness := without(s.machines, m)[0]
 		began := time.Now()
-		repair := faults[kind](s, m, p.name)
-		s.awaitState(witness, p.name, "runs again after a "+kind, func(found api.Service) bool {
-			return found.Token > before.Token && found.State == api.ServiceRunning
-		})
+		var repair func()
+		if signal, survives := survivable[kind]; survives && *faultMode != "" {
+			repair = func() {}
+			m.replaceSupervisor(p.name, signalMain+signal+" edgeraft-service@"+p.name)
+		} else {
+			repair = faults[kind](s, m, p.name)
+			s.awaitState(witness, p.name, "runs again after a "+kind, func(found api.Service) bool {
+				return found.Token > before.Token && found.State == api.ServiceRunning
+			})
+		}
 		s.awaitClient(p)
 		fmt.Printf("fault %d\t%s\t%s\tserved after %.1f s\n", i, kind, p.name, time.Since(began).Seconds())
 		repair()
@@ -93,7 +118,7 @@ func BenchmarkFaults(b *testing.B) {
 // forgetFailures does what a person does for a standby on which the service could not start. It returns
 // when the service runs, and has ready standbys.
 func (s *site) forgetFailures(p stock) api.Service {
-	return s.awaitState(s.machines[0], p.name, "runs, with ready standbys", func(found api.Service) bool {
+	s.awaitState(s.machines[0], p.name, "runs, with ready standbys", func(found api.Service) bool {
 		for _, m := range s.machines {
 			i := slices.IndexFunc(found.Standbys, func(b api.Standby) bool { return b.DeviceName == m.name() })
 			if i < 0 || !strings.HasPrefix(found.Standbys[i].Reason, "it failed") {
@@ -106,4 +131,6 @@ func (s *site) forgetFailures(p stock) api.Service {
 		}
 		return found.State == api.ServiceRunning && len(found.Standbys) == 2 && found.Standbys[0].Ready && found.Standbys[1].Ready
 	})
+	// A device that was just cut off may still show the holder of before.
+	return s.awaitState(s.holder(p.name), p.name, "runs", func(found api.Service) bool { return found.State == api.ServiceRunning })
 }

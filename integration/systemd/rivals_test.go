@@ -37,7 +37,7 @@ func setUpEdgeraft(s *site) {
 		m.installPackage(deb)
 	}
 	(&life{t: s.t, machines: s.machines}).form()
-	s.machines[0].says("edgeraft service add nginx --ip " + rivalIP)
+	s.machines[0].says("edgeraft service add nginx --ip " + rivalIP + " " + *faultMode)
 	s.on(s.machines[1:], "edgeraft service add nginx")
 }
 
@@ -218,6 +218,11 @@ func BenchmarkRivals(b *testing.B) {
 			}
 			for i := range *faultCount {
 				kind := kinds[i%len(kinds)]
+				for _, only := range kinds {
+					if only.name == *faultKind {
+						kind = only
+					}
+				}
 				overlapped.Store(false)
 				began := time.Now()
 				kind.strike()

@@ -62,6 +62,7 @@ type agent struct {
 	alarms        *alarmTask
 	homeAssistant *homeAssistantTask
 	paths         *pathTask
+	absence       *absenceTask
 	manager       *managerTask
 	reopen        wakeup // ends the agent with errReopen
 }
@@ -81,6 +82,8 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.store = kv.New(kv.Options{Restored: a.watchers.Restored, Observe: a.keysChanged})
 	a.app = newMachine(a.store, o.program)
 	a.lessor = lock.NewLessor(&a.app.locks.State, opened.Identity.ID)
+	a.absence = &absenceTask{agent: a}
+	a.lessor.Gone = a.absence.gone
 	a.locks = lock.NewAgent(&a.app.locks.State, lockNode{a}, opened.Identity.ID, osBoot(), cfg.Timing.Election)
 	a.services = newServices(a)
 	a.socket = app.New(app.Config{
@@ -128,6 +131,7 @@ func (a *agent) run(ctx context.Context, socket net.Listener) error {
 		a.alarms.run,
 		a.homeAssistant.run,
 		a.paths.run,
+		a.absence.run,
 		a.manager.run,
 		a.serveMetrics,
 		a.awaitMigration,

@@ -27,7 +27,7 @@ type services struct {
 
 func newServices(a *agent) *services {
 	return &services{
-		catalog:  catalog.Catalog{Locks: a.locks, Require: a.requireLevel},
+		catalog:  catalog.Catalog{Locks: a.locks, Require: a.requireLevel, Use: a.useLevel},
 		programs: catalog.Programs{Changed: func() { a.health.changed.wake() }},
 		relay:    catalog.Relay{Self: a.opened.Identity.ID, Send: a.relayTo},
 	}

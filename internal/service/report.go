@@ -22,6 +22,7 @@ func Clip(r api.ProgramReport) api.ProgramReport {
 	r.Detail = clip(r.Detail)
 	r.Version = clip(r.Version)
 	r.Differs = clip(r.Differs)
+	r.NoLease = clip(r.NoLease)
 	r.Warnings = clipWarnings(r.Warnings)
 	if r.Data != nil {
 		data := *r.Data

@@ -130,6 +130,12 @@ func IP(s Spec) string {
 // TTL returns the TTL of the service's lock, or 0 for the default.
 func TTL(s Spec) time.Duration { return time.Duration(s.TTLMS) * time.Millisecond }
 
+// FastLease is the short lease of --fast.
+const FastLease = 1500 * time.Millisecond
+
+// Freezes reports whether the service is paused when its lease ends.
+func Freezes(s Spec) bool { return s.Freeze || s.Fast }
+
 // Unaccepted names the parts of s that differ from an accepted definition, and that need root's consent.
 func Unaccepted(s, accepted Spec) (parts []string) {
 	differs := func(part string, equal bool) {
@@ -195,6 +201,9 @@ func Flags(s Spec) (flags []string) {
 	}
 	if s.Freeze {
 		flags = append(flags, "--freeze")
+	}
+	if s.Fast {
+		flags = append(flags, "--fast")
 	}
 	if s.Socket {
 		flags = append(flags, "--allow-socket")

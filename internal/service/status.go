@@ -140,6 +140,9 @@ func assess(spec *Spec, l api.Lock, devices []Device) Status {
 			holder = d
 			s.DeviceName = d.Name
 			s.Version = report.Version
+			if report.Token == l.Token {
+				s.NoLease = report.NoLease
+			}
 		} else if b, ok := standby(d, l.Name); ok {
 			s.Standbys = append(s.Standbys, b)
 		}

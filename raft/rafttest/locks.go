@@ -2,6 +2,7 @@ package rafttest
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
@@ -28,6 +29,8 @@ type lockWorld struct {
 	programs    int                   // number of started programs
 	oldShare    int                   // of the wrappers of release 9c539d0, in thousandths
 	freezeShare int                   // of the others that freeze their programs
+	fastShare   int                   // of those that also ask for a short lease
+	misjudges   bool                  // each device seems to be off
 	newest      map[string]raft.Index // the highest token with which a program has run
 	lostAt      map[string]Time
 	boots       map[*Node]uint64 // boot counters of the operating systems
@@ -84,10 +87,28 @@ type lockDevice struct {
 
 func (w *lockWorld) open(n *Node) App {
 	locks, start := lock.New(kv.New(kv.Options{})), lock.Start{Boot: w.boots[n], Agent: n.boot}
-	return &lockDevice{
+	d := &lockDevice{
 		App: envelope.New(locks), locks: locks, start: start, acquiring: map[string]bool{}, stats: &w.stats,
 		lessor: lock.NewLessor(&locks.State, n.ID), holder: lock.NewHolder(&locks.State, n.ID, start),
 	}
+	d.lessor.Gone = w.seemsGone
+	return d
+}
+
+// seemsGone is arbitrary while there are faults, because safety must not depend on it.
+func (w *lockWorld) seemsGone(id raft.NodeID) bool {
+	if !w.ending || w.misjudges {
+		return w.misjudges || w.rng.Chance(700)
+	}
+	return slices.ContainsFunc(w.Nodes, func(n *Node) bool { return n.ID == id && n.core == nil })
+}
+
+// shortLease returns the lease of the wrappers that ask for one, or 0 if the TTL is too short for that.
+func (w *lockWorld) shortLease() raft.Time {
+	if lease := max(w.ttl*15/100, lock.MinLease); lease < w.ttl {
+		return lease
+	}
+	return 0
 }
 
 func locksOf(n *Node) *lockDevice { return n.app.(*lockDevice) }
@@ -198,19 +219,23 @@ func (w *lockWorld) expire(n *Node, step lock.Expiry) *Op {
 }
 
 // acquire takes a lock for a wrapper, as the agent does. It calls answer with the
-// token, or with 0 after a while, unless the agent ends first. If the outcome of the
+// lock, or with none after a while, unless the agent ends first. If the outcome of the
 // command comes too late, the next call gets the lock.
-func (w *lockWorld) acquire(n *Node, name string, answer func(token raft.Index)) {
+func (w *lockWorld) acquire(n *Node, name string, lease raft.Time, answer func(lock.Lock)) {
 	d := locksOf(n)
 	free := func() bool {
 		l := d.locks.Lock(name)
 		return l.FreeFor(n.ID, n.core.ClusterTime())
 	}
-	refuse := func() { w.clock.after(n.real(w.ttl/8), func() { answer(0) }) }
+	refuse := func() { w.clock.after(n.real(w.ttl/8), func() { answer(lock.Lock{}) }) }
 	deliver := func() bool {
 		l, ok := d.holder.Deliver(name, n.now())
+		if ok && l.Lease != 0 && lease == 0 { // as the socket does
+			w.release(n, lock.Held{Name: name, Token: l.Token})
+			return false
+		}
 		if ok {
-			answer(l.Token)
+			answer(l)
 		}
 		return ok
 	}
@@ -234,7 +259,7 @@ func (w *lockWorld) acquire(n *Node, name string, answer func(token raft.Index))
 		}
 		w.stats.Acquired++
 		began := w.clock.now
-		command, err := lock.Acquire(name, n.ID, w.ttl, "", d.start)
+		command, err := lock.AcquireWithLease(name, n.ID, w.ttl, lease, d.start)
 		op := w.proposeLock(n, command, err)
 		then := func() {
 			d.acquiring[name] = false

@@ -5,6 +5,33 @@ import "testing"
 func allFreeze(w *lockWorld) {
 	w.oldShare = 0
 	w.freezeShare = 1000
+	w.fastShare = 0
+}
+
+func allFast(w *lockWorld) {
+	allFreeze(w)
+	w.fastShare = 1000
+}
+
+// An owner with a short lease and a slow clock is cut off from a leader with a fast clock.
+func TestLocksShortLease(t *testing.T) {
+	prepare := func(w *lockWorld) {
+		allFast(w)
+		for _, n := range w.Nodes {
+			n.SetClock(900 + 200*w.rng.Intn(2))
+		}
+	}
+	directed(t, 3, 100, prepare, func(w *lockWorld, owner *wrapper, _ *Node) {
+		program := w.programs
+		w.calm = true // no program ends by itself
+		w.misjudges = true
+		w.Net.Isolate(len(w.Nodes), owner.n.Index)
+		if !w.RunUntil(w.ttlTicks()/2, func() bool { return w.programs > program }) {
+			w.violate("a short lease ends early", "%s", w.holders())
+		}
+		w.Net.Repair()
+		w.RunFor(100)
+	})
 }
 
 // The wrapper hangs for longer than a TTL, and its agent proposes a release, which waits for the disks. The

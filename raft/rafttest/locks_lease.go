@@ -71,7 +71,7 @@ func (l *leaseLoop) stop() { l.step(shipped.Stop{Cause: errSimulated}) }
 func (l *leaseLoop) exited() { l.step(shipped.Exited{Code: 1}) }
 
 func (l *leaseLoop) lock(token raft.Index) api.Lock {
-	return api.Lock{Name: l.held.Name, Token: uint64(token), TTLMS: int64(l.w.ttl)}
+	return api.Lock{Name: l.held.Name, Token: uint64(token), TTLMS: int64(l.w.ttl), LeaseMS: int64(l.lease)}
 }
 
 func (l *leaseLoop) step(e shipped.Event) {
@@ -107,6 +107,7 @@ func (l *leaseLoop) carryOut(action shipped.Action) {
 		l.acquire()
 	case shipped.Hold:
 		l.held.Token = raft.Index(a.Lock.Token)
+		l.lease = raft.Time(a.Lock.LeaseMS)
 		l.confirmed = 0
 		l.beat(a.BeatEvery)
 	case shipped.Renew:
@@ -153,7 +154,7 @@ func (l *leaseLoop) carryOut(action shipped.Action) {
 		l.terminate()
 	case shipped.Kill:
 		w.stats.Killed++
-		l.endIn(w.rng.Between(1, Time(w.ttl)/50), "SIGKILL")
+		l.endIn(w.rng.Between(1, Time(l.leaseTime())/50), "SIGKILL")
 	case shipped.Assess:
 		l.answerIn(1, shipped.Assessed{Fit: w.rng.Chance(800)})
 	}
@@ -231,12 +232,14 @@ func (l *leaseLoop) survey() {
 
 func (l *leaseLoop) acquire() {
 	l.ask(l.w.ttl, shipped.Acquired{Reply: noReply}, func(_ *lockDevice, answer func(shipped.Event)) {
-		l.w.acquire(l.n, l.held.Name, func(token raft.Index) {
-			if token == 0 {
+		l.w.acquire(l.n, l.held.Name, l.asksFor, func(taken lock.Lock) {
+			if taken.Token == 0 {
 				answer(shipped.Acquired{Reply: heldReply})
 				return
 			}
-			answer(shipped.Acquired{Lock: l.lock(token)})
+			acquired := shipped.Acquired{Lock: l.lock(taken.Token)}
+			acquired.Lock.LeaseMS = int64(taken.Lease)
+			answer(acquired)
 		})
 	})
 }
@@ -326,11 +329,11 @@ func (l *leaseLoop) extend(term shipped.Term) {
 
 // own checks that the machine has a reason for a term.
 func (l *leaseLoop) own(term shipped.Term) {
-	if !l.pinned && (l.confirmed == 0 || term.Deadline >= l.confirmed+l.w.ttl) {
+	if !l.pinned && (l.confirmed == 0 || term.KillAt >= l.confirmed+l.leaseTime()) {
 		l.w.violate("a term needs a renewal or a stored pin", "%v takes %+v, and was last confirmed at %d", l.wrapper, term, l.confirmed)
 	}
 	l.term = term
-	l.ownUntil(term.Deadline)
+	l.ownUntil(min(term.Deadline, term.KillAt+l.leaseTime()/20))
 }
 
 func (l *leaseLoop) setWatchdog(at raft.Time) {

@@ -22,10 +22,10 @@ func (l *oldLoop) begin() {
 	}
 	asked := l.clock()
 	l.call(func(_ *lockDevice, reply func(func())) {
-		l.w.acquire(l.n, l.held.Name, func(token raft.Index) {
+		l.w.acquire(l.n, l.held.Name, 0, func(taken lock.Lock) {
 			reply(func() {
-				if token != 0 && l.tenure == nil && l.loop == l {
-					l.held.Token = token
+				if taken.Token != 0 && l.tenure == nil && l.loop == l {
+					l.held.Token = taken.Token
 					l.tenure = lock.NewTenure(asked, l.w.ttl)
 					l.renew()
 				}

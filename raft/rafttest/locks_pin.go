@@ -65,7 +65,7 @@ func (w *lockWorld) evictOrphans() {
 		}
 	}
 	for _, p := range w.wrappers {
-		if p.stranded && p.pin.stored != 0 { // the person switches the original of a clone off
+		if p.stranded && (p.pin.stored != 0 || (p.frozen && w.ending)) { // the person switches the original of a clone off
 			p.kill()
 		}
 	}

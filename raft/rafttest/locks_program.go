@@ -125,7 +125,7 @@ func (p *wrapper) arm(at raft.Time) {
 	killer, program := p.killer, p.program
 	var late Time
 	if p.watchdog {
-		late = p.w.rng.Between(0, Time(p.w.ttl)/55)
+		late = p.w.rng.Between(0, Time(p.leaseTime())/55)
 	}
 	p.w.clock.after(p.until(at)+late, func() {
 		if p.program != program || p.killer != killer {

@@ -1,6 +1,7 @@
 package rafttest
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/edgeraft/edgeraft/app/lock"
@@ -33,6 +34,9 @@ type wrapper struct {
 	// freezes: a person has given --freeze. term is the last one that the guard has got.
 	freezes bool
 	term    shipped.Term
+
+	// asksFor is the short lease that the wrapper asks for, and lease that of its last lock. 0 is none.
+	asksFor, lease raft.Time
 
 	frozen   bool
 	survivor raft.Index // the token of a program that has outlasted its wrapper, or 0
@@ -134,6 +138,9 @@ func (p *wrapper) restart() {
 		}
 	})
 }
+
+// leaseTime returns the time after a renewal before which no other device may get the lock.
+func (p *wrapper) leaseTime() raft.Time { return cmp.Or(p.lease, p.w.ttl) }
 
 // ownUntil notes that the wrapper acts as the owner until a time of its clock.
 func (p *wrapper) ownUntil(deadline raft.Time) {

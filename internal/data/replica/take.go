@@ -19,6 +19,9 @@ import (
 // late leaves the set, and joins again.
 const peerTimeout = 700 * time.Millisecond
 
+// goneTimeout is peerTimeout for the device that has lost a short lease, and may still count as alive.
+const goneTimeout = 50 * time.Millisecond
+
 var (
 	errNotChosen   = errors.New("a person has chosen another copy of the data")
 	errReplaced    = errors.New("the folders are no longer those of the paused program")
@@ -139,6 +142,12 @@ func (r *Replica) askPeers(ctx context.Context, set api.DataSet) map[string]take
 			continue
 		}
 		calls.Go(func() {
+			ctx := ctx
+			if m.ID == set.Gone {
+				var cancel context.CancelFunc
+				ctx, cancel = context.WithTimeout(ctx, goneTimeout)
+				defer cancel()
+			}
 			if d, err := call[Description](ctx, r.Agent, r.Name, topicDescribe, m.ID, question{}); err == nil {
 				mu.Lock()
 				defer mu.Unlock()

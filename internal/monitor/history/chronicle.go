@@ -207,6 +207,9 @@ func (c *Chronicle) moved(l api.Lock, from string) string {
 	case from == "":
 		return fmt.Sprintf("%s was assigned to %s.", l.Name, l.OwnerName)
 	case l.LostBy == from || strings.HasPrefix(from, l.LostBy+" ("): // from may have a short ID
+		if l.LeaseMS != 0 { // the silence was as long as the lease or the TTL
+			return fmt.Sprintf("%s: %s was silent.", text, from)
+		}
 		return fmt.Sprintf("%s: %s was silent for %d s.", text, from, l.TTLMS/1000)
 	case slices.ContainsFunc(c.before.Locks, asked):
 		return text + ", as asked."

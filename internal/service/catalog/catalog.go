@@ -26,6 +26,8 @@ type Catalog struct {
 	Locks *lock.Agent
 	// Require returns an error unless all members have this level of the replicated format.
 	Require func(ctx context.Context, level int) error
+	// Use is Require, and also makes the level the lowest one of the cluster.
+	Use func(ctx context.Context, level int) error
 }
 
 // decode returns nil for a setting without a valid definition.
@@ -78,6 +80,11 @@ func (c *Catalog) Supervised(name string) bool {
 func (c *Catalog) Define(ctx context.Context, spec service.Spec) error {
 	if err := c.check(spec); err != nil {
 		return fmt.Errorf("%w %s: %w", app.ErrBadService, spec.Name, err)
+	}
+	if spec.Fast {
+		if err := c.Use(ctx, lock.LevelLeases); err != nil {
+			return fmt.Errorf("--fast: %w", err)
+		}
 	}
 	next := lock.Setting{Key: servicePrefix + spec.Name, Version: raft.Index(spec.Version)}
 	spec.Version = 0

@@ -95,8 +95,8 @@ func (d *draft) lookAtUnits() error {
 		if err := u.Refusal(); err != nil {
 			return err
 		}
-		if err := u.Unfreezable(); err != nil && d.Spec.Freeze {
-			return fmt.Errorf("%w; add it with --freeze=false", err)
+		if err := u.Unfreezable(); err != nil && service.Freezes(d.Spec) {
+			return fmt.Errorf("%w; add it with --freeze=false --fast=false", err)
 		}
 		if err := u.Escape(); err != nil && !service.Meant(d.Spec, u.Name) {
 			return err

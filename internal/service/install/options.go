@@ -28,6 +28,7 @@ type Options struct {
 	TTL     *time.Duration
 	Prefer  *string
 	Freeze  *bool
+	Fast    *bool
 	Follow  *bool
 	// Meant adds to its list, like Files.
 	Meant *[]string
@@ -52,6 +53,7 @@ func (o Options) applyTo(a *service.Accepted) (err error) {
 	set(&spec.Socket, o.Socket)
 	set(&spec.Prefer, o.Prefer)
 	set(&spec.Freeze, o.Freeze)
+	set(&spec.Fast, o.Fast)
 	set(&a.Follow, o.Follow)
 	if o.TTL != nil {
 		spec.TTLMS = o.TTL.Milliseconds()

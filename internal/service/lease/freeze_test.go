@@ -78,3 +78,37 @@ func TestSurvivorWithoutItsDataStartsAnew(t *testing.T) {
 	s.send(Prepared{errTest}).is(Killing).doesNo(Resume{})
 	s.send(Exited{}, fit).passRenewed(second).does(Prepare{})
 }
+
+func fast(t *testing.T) *scene {
+	short := boiler
+	short.LeaseMS = 1500
+	s := newScene(t, Config{Restart: true, Pins: true})
+	s.send(Begin{}, Surveyed{}, Acquired{Lock: short}).does(Hold{Lock: short, BeatEvery: 150})
+	s.send(freezing).pass(second).send(Prepared{}).is(Preparing)
+	s.send(Beat{}, freezing).does(Start{Term: s.fastTerm()})
+	return s.send(Started{}).does(Watchdog{At: s.clock + 1125})
+}
+
+func (s *scene) fastTerm() Term {
+	return Term{KillAt: s.clock + 1125, Deadline: s.clock + 8000, Freeze: true}
+}
+
+func TestShortLeasePausesEarly(t *testing.T) {
+	s := fast(t)
+	s.pass(1049).is(Running)
+	s.pass(1).is(Paused).doesNo(Disconnect{})
+	s.pass(second).send(Beat{}, freezing).is(Running).does(Resume{s.fastTerm()})
+}
+
+func TestStopUnderAShortLeaseOutlastsAnElection(t *testing.T) {
+	s := fast(t).send(Stop{errTest}).is(Stopping)
+	s.pass(2 * second).is(Paused)
+	s.send(Beat{}, freezing).pass(1).is(Stopping)
+	s.pass(7 * second).is(Killing)
+}
+
+func TestShortLeaseReturnsWithTheEndOfAPin(t *testing.T) {
+	s := fast(t)
+	s.send(Beat{}, Renewed{Freeze: true, PinWanted: true}, Pinned{}, PinChanged{}).does(Extend{s.freezingTerm()})
+	s.send(Beat{}, freezing, PinChanged{}).does(Extend{s.fastTerm()})
+}

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -55,7 +56,7 @@ func (m *Machine) takeToken(l api.Lock, asked raft.Time) {
 	m.hold = hold{lock: l, began: m.now, leaving: m.stopped != nil, code: neverStarted}
 	m.hold.tenure = lock.NewTenure(asked, m.ttl()).Killable()
 	m.pin.relied = m.pin.isStored()
-	m.do(Hold{Lock: l, BeatEvery: m.leaseTime() / lock.SteadyRenewalsPerTTL})
+	m.do(Hold{Lock: l, BeatEvery: raft.Time(cmp.Or(l.LeaseMS, l.TTLMS)) / lock.SteadyRenewalsPerTTL})
 }
 
 func (m *Machine) ttl() raft.Time { return raft.Time(m.hold.lock.TTLMS) }
@@ -63,7 +64,12 @@ func (m *Machine) ttl() raft.Time { return raft.Time(m.hold.lock.TTLMS) }
 func (m *Machine) phase() lock.Phase { return m.hold.tenure.Phase(m.now) }
 
 // leaseTime returns the time after a renewal before which no other device gets the lock.
-func (m *Machine) leaseTime() raft.Time { return m.ttl() }
+func (m *Machine) leaseTime() raft.Time {
+	if short := raft.Time(m.hold.lock.LeaseMS); short != 0 && !m.pin.relied {
+		return short
+	}
+	return m.ttl()
+}
 
 // lease returns the times for which the last renewal lets the program run. The tenure may be over while a
 // paused program waits for a new lease.

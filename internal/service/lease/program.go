@@ -8,7 +8,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// The guard must kill the program within a twentieth of the TTL.
+// The guard must kill the program within a twentieth of the lease.
 const guardShare = 20
 
 // files is the state of the files and the data under one token.
@@ -68,7 +68,7 @@ func (m *Machine) terminate() {
 func (m *Machine) kill() {
 	if m.state.hasProcess() && m.state != Killing {
 		m.enter(Killing)
-		m.due = m.now + m.ttl()/guardShare
+		m.due = m.now + m.leaseTime()/guardShare
 		m.do(Kill{})
 	}
 }

@@ -3,6 +3,7 @@ package lease
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -92,7 +93,7 @@ func (s *scene) does(want ...Action) *scene {
 	s.t.Helper()
 	rest := s.actions
 	for _, a := range want {
-		i := slices.Index(rest, a)
+		i := slices.IndexFunc(rest, func(got Action) bool { return reflect.DeepEqual(got, a) })
 		if i < 0 {
 			s.t.Fatalf("no %T%+[1]v in its place among %s", a, s)
 		}

@@ -27,7 +27,8 @@ const conflictTimeout = time.Second
 // address is the state of the floating address under one token.
 type address struct {
 	held     bool
-	renewals int // since the device got the address
+	renewals int       // since the device got the address
+	deadline raft.Time // of its lifetime
 }
 
 func (o Options) addressText() string {
@@ -102,12 +103,13 @@ func (d *driver) announceAddress() {
 
 // holdAddress sets the lifetime of the address in the kernel to the deadline of the tenure.
 func (d *driver) holdAddress(deadline raft.Time) error {
+	d.address.deadline = deadline
 	return d.Address.Hold(max(until(deadline), 0))
 }
 
-// keepAddress renews the address.
+// keepAddress renews the address. The renewals of a short lease come more often than its lifetime needs.
 func (d *driver) keepAddress(deadline raft.Time) error {
-	if !d.address.held {
+	if !d.address.held || deadline < d.address.deadline+raft.Time(d.held.TTLMS)/(2*lock.SteadyRenewalsPerTTL) {
 		return nil
 	}
 	err := d.followNetwork()

@@ -70,9 +70,15 @@ func (o Options) preference(ctx context.Context) (lease.Preference, error) {
 }
 
 func (o Options) acquire(ctx context.Context, a lease.Acquire) lease.Acquired {
-	held, err := o.Agent.AcquireLock(ctx, o.Name, client.AcquireOptions{
-		TTL: o.TTL, Wait: duration(a.Wait), Address: o.addressText(), Priority: a.Priority, Every: o.Every, DataID: a.DataID,
-	})
+	wanted := client.AcquireOptions{TTL: o.TTL, Wait: duration(a.Wait), Address: o.addressText(), Priority: a.Priority, Every: o.Every, DataID: a.DataID}
+	var obstacle error
+	if o.Lease != nil {
+		wanted.Lease, obstacle = o.Lease()
+	}
+	held, err := o.Agent.AcquireLock(ctx, o.Name, wanted)
+	if obstacle != nil {
+		held.NoLease = obstacle.Error()
+	}
 	return lease.Acquired{Reply: reply(err), Lock: held, Unreachable: client.IsUnreachable(err)}
 }
 

@@ -60,6 +60,8 @@ type Options struct {
 	// Freezes, if not nil, reports whether the runs of Workload are to be frozen when the lease ends. They must
 	// implement Freezer.
 	Freezes func() bool
+	// Lease, if not nil, returns the short lease to ask for, or the reason why this device can have none.
+	Lease func() (time.Duration, error)
 	// Survivor, if not nil, is continued before the lock is acquired again.
 	Survivor *Survivor
 	// Pin, if not nil, allows the lock to be pinned.

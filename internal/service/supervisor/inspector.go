@@ -217,8 +217,8 @@ func (i *inspector) warnings() (all []api.ServiceWarning) {
 	if at := i.strayed.Load(); at != nil && time.Since(*at) < strayedFor && !f.holds {
 		all = append(all, api.ServiceWarning{Text: "its containers were started by hand on a standby, and edgeraft has stopped them", Next: accept})
 	}
-	if spec, why := i.spec(), i.readiness().unfreezable; spec != nil && spec.Freeze && why != nil {
-		all = append(all, api.ServiceWarning{Text: "--freeze has no effect: " + why.Error(), Next: accept + " --freeze=false"})
+	if spec, why := i.spec(), i.readiness().unfreezable; spec != nil && service.Freezes(*spec) && why != nil {
+		all = append(all, api.ServiceWarning{Text: "--freeze has no effect: " + why.Error(), Next: accept + " --freeze=false --fast=false"})
 	}
 	if i.runsDocker() {
 		all = append(all, api.ServiceWarning{Text: systemd.ErrEscapes.Error()})

@@ -27,6 +27,7 @@ type plan struct {
 	notReady string // "" if it competes, or if the service is stopped
 
 	ttl      time.Duration
+	fast     bool
 	address  string
 	prefer   string
 	restarts uint64
@@ -56,7 +57,7 @@ func (f facts) plan() plan {
 }
 
 func competing(spec service.Spec) plan {
-	return plan{compete: true, ttl: service.TTL(spec), address: spec.Address, prefer: spec.Prefer, restarts: spec.Restarts}
+	return plan{compete: true, ttl: service.TTL(spec), fast: spec.Fast, address: spec.Address, prefer: spec.Prefer, restarts: spec.Restarts}
 }
 
 // handsOver reports whether the service only leaves this device because that is drained.

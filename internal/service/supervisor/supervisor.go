@@ -189,7 +189,18 @@ func (s *supervisor) facts() facts {
 // freezes reports whether the end of the lease is to pause the service.
 func (s *supervisor) freezes() bool {
 	spec := s.facts().spec()
-	return spec != nil && spec.Freeze && s.readiness().unfreezable == nil
+	return spec != nil && service.Freezes(*spec) && s.readiness().unfreezable == nil
+}
+
+// shortLease needs the packet gate, because systemd's watchdog may be too slow for a lease of that length.
+func (s *supervisor) shortLease() (time.Duration, error) {
+	if err := s.readiness().unfreezable; err != nil {
+		return 0, err
+	}
+	if s.ungated != nil {
+		return 0, fmt.Errorf("its packets cannot be dropped: %w", s.ungated)
+	}
+	return service.FastLease, nil
 }
 
 func (s *supervisor) readiness() readiness {
@@ -278,6 +289,9 @@ func (s *supervisor) runUnderLock(ctx context.Context, p plan, survivor *runner.
 		Eligible: func() error { return s.facts().notReady() },
 		Last:     func() bool { return s.readiness().differs != "" || s.lags() },
 		Revision: func() string { return s.readiness().revision },
+	}
+	if p.fast {
+		o.Lease = s.shortLease
 	}
 	if s.project == nil {
 		o.PrepareCheck = s.units[len(s.units)-1].Impersonate

@@ -80,6 +80,7 @@ var mayImport = map[string]row{
 	"internal/service/catalog":    {ours: []string{"app", "app/api", "app/lock", "internal/service", "raft"}},
 	"internal/service/compose":    {ours: []string{"app/api", "internal/service", "internal/service/conffile", "internal/service/profile", "internal/sys/command", "internal/sys/proctree", "internal/sys/smallfile"}},
 	"internal/service/conffile":   {ours: []string{"internal/data/replica/tree", "internal/service/profile", "internal/sys/mounts", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},
+	"internal/absence":            {ours: []string{"raft"}},
 	"internal/sys/knock":          {},
 	"internal/sys/mounts":         {},
 	"internal/service/places":     {ours: []string{"internal/service", "internal/sys/dpkg", "internal/sys/format", "internal/sys/mounts", "internal/sys/smallfile"}},
