@@ -71,7 +71,13 @@ func (o Options) addressConflict(token uint64) error {
 
 // takeAddress gives this device the address before the program starts.
 func (d *driver) takeAddress(start lease.Start) error {
-	if d.Address == nil || d.address.held {
+	if d.Address == nil {
+		return nil
+	}
+	if d.address.held { // it may have expired in the pause before a restart
+		if err := d.keepAddress(start.Deadline); !start.Pinned {
+			return err
+		}
 		return nil
 	}
 	if err := d.addressConflict(d.held.Token); err != nil {
