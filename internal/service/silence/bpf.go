@@ -12,8 +12,8 @@ import (
 type (
 	mapCreate struct{ kind, keySize, valueSize, entries uint32 }
 	mapUpdate struct {
-		fd, _             uint32
-		key, value, flags uint64
+		fd, _         uint32
+		key, value, _ uint64
 	}
 	programLoad struct {
 		kind, length      uint32
