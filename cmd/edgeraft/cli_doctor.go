@@ -50,6 +50,7 @@ var doctorCommand = command{
 
 // subject collects the facts that doctor needs.
 func (inv *invocation) subject(ctx context.Context, c config.Config) (doctor.Subject, error) {
+	silence := doctor.ProbeSilence()
 	look, cancel := context.WithTimeout(ctx, diagnoseTimeout)
 	defer cancel()
 	known, stuck := await(look, func() (diagnosis, error) { return inv.diagnose(ctx), nil })
@@ -63,7 +64,7 @@ func (inv *invocation) subject(ctx context.Context, c config.Config) (doctor.Sub
 		c.DataDir = abs
 	}
 	s := doctor.Subject{
-		DataDir: c.DataDir, KeyFile: c.KeyFile, Cluster: c.Cluster,
+		DataDir: c.DataDir, KeyFile: c.KeyFile, Cluster: c.Cluster, Silence: silence,
 		MQTT: c.Uses(config.TransportMQTT), Brokers: c.MQTT.Access, OnAlarm: c.OnAlarm,
 	}
 	if access, err := c.HomeAssistantAccess(); err == nil { // it is an error if none is set

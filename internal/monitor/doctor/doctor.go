@@ -60,6 +60,7 @@ type Subject struct {
 	MQTT             bool             // MQTT is a transport
 	HomeAssistant    mqttcomms.Access // without brokers if home_assistant is not set
 	OnAlarm          string
+	Silence          Silence
 
 	// Agent is the finding about the agent as a whole.
 	Agent Finding

@@ -87,7 +87,7 @@ func sections(h host, s Subject) []section {
 		{groupBroker, "broker", func(ctx context.Context) []Finding { return brokers(ctx, s) }, Error, "the brokers did not answer in time"},
 		{groupBroker, "home_assistant", func(ctx context.Context) []Finding { return homeAssistant(ctx, s) }, Error, "the broker did not answer in time"},
 		{groupMachine, "power", func(context.Context) []Finding { return append(h.power(), h.watchdog(s.Status)...) }, Note, "looking at the power supply did not end in time"},
-		{groupMachine, checkSilence, func(context.Context) []Finding { return fencedPrograms(s.Status) }, Note, "asking the kernel did not end in time"},
+		{groupMachine, checkSilence, func(context.Context) []Finding { return fencedPrograms(s) }, Note, "asking the kernel did not end in time"},
 	}
 }
 

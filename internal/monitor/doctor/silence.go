@@ -11,25 +11,28 @@ import (
 
 const checkSilence = "fenced programs"
 
-// silenceFacts tell what this device can do against the late packets of a fenced program.
-type silenceFacts struct {
+// Silence tells what this device can do against the late packets of a fenced program.
+type Silence struct {
 	supervised   bool // there are services, and not only plain locks
 	root         bool
 	resets, gate error
 }
 
-func fencedPrograms(status *api.Status) []Finding {
-	if status == nil || len(status.Services) == 0 {
+// ProbeSilence must be called before this process gives up the rights of root.
+func ProbeSilence() Silence {
+	return Silence{root: os.Geteuid() == 0, resets: silence.CheckResets(), gate: fence.CheckPacketGate()}
+}
+
+func fencedPrograms(s Subject) []Finding {
+	if s.Status == nil || len(s.Status.Services) == 0 {
 		return nil
 	}
-	return []Finding{judgeSilence(silenceFacts{
-		supervised: slices.ContainsFunc(status.Services, func(s api.Service) bool { return s.Spec != nil }),
-		root:       os.Geteuid() == 0, resets: silence.CheckResets(), gate: fence.CheckPacketGate(),
-	})}
+	s.Silence.supervised = slices.ContainsFunc(s.Status.Services, func(s api.Service) bool { return s.Spec != nil })
+	return []Finding{judgeSilence(s.Silence)}
 }
 
 // judgeSilence returns at most a note, because a person can seldom change the kernel.
-func judgeSilence(f silenceFacts) Finding {
+func judgeSilence(f Silence) Finding {
 	const late = "their old TCP data may arrive after a failover"
 	note := func(format string, args ...any) Finding {
 		return found(groupMachine, checkSilence, Note, format, args...)
