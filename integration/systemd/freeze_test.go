@@ -33,11 +33,19 @@ done
 `
 )
 
+// idlerUnit has an idle connection that ends after 17 s without answers, as Zigbee2MQTT has after 25 s.
+const idlerUnit = `[Service]
+ExecStart=/usr/bin/node -e "require('net').connect(%d, '%s').setKeepAlive(true, 7000)" --title=idler
+`
+
+var stockIdler = stock{"idler", "systemctl daemon-reload", "", "runs here", "idler", "true"}
+
 var stockDog = stock{"dog", "chmod +x /usr/local/bin/dog", "--data /var/lib/dog", "runs here", "dog", "true"}
 
 func (s *site) installDog() *lab.Tokens {
 	for _, m := range s.machines {
 		m.write("/etc/systemd/system/dog.service", dogUnit)
+		m.write("/etc/systemd/system/idler.service", fmt.Sprintf(idlerUnit, lab.TokenPort, s.net.Addr(clientDevice)))
 		m.write("/usr/local/bin/dog", fmt.Sprintf(dogProgram, s.net.Addr(clientDevice), lab.TokenPort))
 	}
 	s.onAll(stockDog.start + " && mkdir /var/lib/dog && systemctl daemon-reload")
@@ -82,12 +90,13 @@ func TestFrozenServices(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, newest)
 	tokens := s.installDog()
-	all := []stock{stockDog, stockUnits[3], stockProject}
+	all := []stock{stockDog, stockIdler, stockUnits[3], stockProject}
 	one := s.machines[0]
 	one.write("/etc/systemd/system/tunnel.service", "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\nExecStop=/bin/true\n")
 	one.refuses("systemctl daemon-reload; edgeraft service add tunnel --freeze", "tunnel.service cannot be paused")
 	s.addStock(all, "--freeze --ttl 12s")
-	defer s.forbidOverlaps(processNames(all)...)()
+	allowOverlaps := s.forbidOverlaps(processNames(all)...)
+	defer func() { allowOverlaps() }()
 
 	s.step("the switch is away", func() {
 		s.keepsProcesses(one, all, func() {
@@ -111,6 +120,17 @@ func TestFrozenServices(t *testing.T) {
 		s.machines[1].says("cat /var/lib/dog/note", "later")
 	})
 	s.step("the holder is cut off", func() { s.neverThaws(s.holder(stockDog.name), tokens) })
+	s.step("containers by hand during a pause", func() {
+		m := s.holder(stockProject.name)
+		allowOverlaps()
+		s.net.Isolate(m.i)
+		s.awaitPaused(m, stockProject)
+		m.says("cd /srv/shop && docker rm --force shop-web-1 shop-worker-1 && docker compose up -d; true")
+		m.soon("journalctl --unit edgeraft-service@my-shop", "were started without edgeraft, and are stopped")
+		s.net.Heal()
+		s.served(all)
+		allowOverlaps = s.forbidOverlaps(processNames(all)...)
+	})
 	s.step("its agent hangs", func() {
 		m := s.holder(stockDog.name)
 		old := tokens.Newest()

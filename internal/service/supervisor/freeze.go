@@ -8,10 +8,15 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client/held"
+	"github.com/edgeraft/edgeraft/internal/service/silence"
 )
 
-// unblockEvery is the longest time for which systemd waits for a process that it starts in a paused slice.
-const unblockEvery = 100 * time.Millisecond
+const (
+	// unblockEvery is the longest time for which systemd waits for a process that it starts in a paused slice.
+	unblockEvery = 100 * time.Millisecond
+	// tendEvery is the pause between two rounds of the other work for a paused service.
+	tendEvery = 2 * time.Second
+)
 
 // freezing has the reasons for which the slice of a run is frozen. run.mu guards it.
 type freezing struct {
@@ -113,8 +118,11 @@ func (r *run) endPause() {
 	}
 }
 
-// tendPause keeps systemd from ending the units, and from hanging in their slice.
+// tendPause keeps systemd from ending the units and from hanging in their slice, and the kernel from ending
+// their connections. It also ends containers that a person starts, because no watcher looks meanwhile.
 func (r *run) tendPause(ctx context.Context) {
+	go repeat(ctx, tendEvery, func() { _ = silence.PostponeKeepAlives(r.slice.Processes()) }) // Disconnect reports such errors
+	go repeat(ctx, tendEvery, func() { _ = r.confine(ctx) })                                  // the next round tries again
 	for _, unit := range r.units {
 		go func() {
 			if err := unit.FeedWatchdog(ctx); err != nil && ctx.Err() == nil {
@@ -122,8 +130,13 @@ func (r *run) tendPause(ctx context.Context) {
 			}
 		}()
 	}
-	for pause(ctx, unblockEvery); ctx.Err() == nil; pause(ctx, unblockEvery) {
-		r.slice.Unblock()
+	repeat(ctx, unblockEvery, r.slice.Unblock)
+}
+
+// repeat calls do after each pause, until ctx ends.
+func repeat(ctx context.Context, every time.Duration, do func()) {
+	for pause(ctx, every); ctx.Err() == nil; pause(ctx, every) {
+		do()
 	}
 }
 
