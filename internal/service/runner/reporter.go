@@ -66,6 +66,14 @@ func (r *Reporter) Update(change func(*api.ProgramReport)) {
 	}
 }
 
+// RenewNow makes the holder of the lock renew it at once, and so learn of a move or of a change of its options.
+func (r *Reporter) RenewNow() {
+	select {
+	case r.moves <- struct{}{}:
+	default:
+	}
+}
+
 // Holds reports whether this device has the lock.
 func (r *Reporter) Holds() bool {
 	r.mu.Lock()
@@ -104,10 +112,7 @@ func (r *Reporter) send(ctx context.Context, wrapper, seq uint64) {
 	if err != nil {
 		next = time.After(retryAfter)
 	} else if l.Successor != "" && report.Token != 0 && l.Token == report.Token {
-		select {
-		case r.moves <- struct{}{}:
-		default:
-		}
+		r.RenewNow()
 	}
 	select {
 	case <-next:

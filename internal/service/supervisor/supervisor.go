@@ -172,6 +172,7 @@ func (s *supervisor) followOrders(ctx context.Context) {
 		if order.Tag != tag {
 			tag = order.Tag
 			s.order.Store(&order)
+			s.reporter.RenewNow()
 			wake(s.reinspect)
 			wake(s.replan)
 		}
