@@ -54,6 +54,7 @@ type standby struct {
 	routed       int64 // view.received at the last check of the route
 	askedToken   uint64
 	askedAt      time.Time
+	wasCurrent   bool // at the last look at the set
 }
 
 func (s *standby) run(ctx context.Context) {
@@ -101,7 +102,18 @@ func (v view) hasOtherHolder() bool {
 	return v.set != nil && v.set.ID != "" && v.set.Holder != "" && v.set.Holder != v.set.Device
 }
 
+// noteSet has a standby that has left the set ask for a stream at once. The holder may have a new supervisor,
+// which knows nothing of the streams of its predecessor.
+func (s *standby) noteSet(set *api.DataSet) {
+	current := set != nil && slices.Contains(set.Current, set.Device)
+	if s.wasCurrent && !current {
+		s.askedToken = 0
+	}
+	s.wasCurrent = current
+}
+
 func (s *standby) step(ctx context.Context, v view) error {
+	s.noteSet(v.set)
 	switch {
 	case time.Since(v.stuckAt) < stuckPause+stuckShare*s.scanTook:
 		return nil

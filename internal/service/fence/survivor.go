@@ -82,7 +82,10 @@ func outlast(gate Gate, slice Slice) (relieved bool) {
 	end := max(gate.Deadline(), held.Now()) + orphanTime
 	for !gate.relieved() {
 		now := held.Now()
-		if gate.Survivor() == nil || now >= end || replace(gate.orphanFile(), strconv.FormatUint(uint64(now), 10)) != nil {
+		if gate.Survivor() == nil || now >= end || slice.Empty() {
+			return false
+		}
+		if replace(gate.orphanFile(), strconv.FormatUint(uint64(now), 10)) != nil {
 			return false
 		}
 		if slice.Frozen() { // perhaps by the supervisor, and with a lease
