@@ -12,7 +12,7 @@ func TestFencedProgramIsSilent(t *testing.T) {
 	t.Parallel()
 	const peer = 4
 	net := lab.New(t, peer)
-	tokens := net.ReceiveTokens(peer)
+	tokens := net.ReceiveTokens(peer, lab.DropGone)
 	c := &cluster{t: t, net: net}
 	for i := range 3 {
 		c.agents = append(c.agents, newAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521",

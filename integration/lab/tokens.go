@@ -16,9 +16,12 @@ import (
 // TokenPort is the port of a Tokens.
 const TokenPort = 6638
 
-// keepAlive ends the connection to a program that is gone. It outlasts the retransmissions after an outage of
+// DropGone ends the connection to a program that is gone. It outlasts the retransmissions after an outage of
 // some 15 s. Data in place of the probes would make the other kernel discard what it still has to send.
-var keepAlive = net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: time.Second, Count: 40}
+var DropGone = net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: time.Second, Count: 40}
+
+// KeepAll keeps a connection through any outage of a test.
+var KeepAll = net.KeepAliveConfig{Enable: true, Idle: time.Hour}
 
 // Tokens is a TCP server, such as a Zigbee coordinator, to which the copies of a program send their fencing
 // token, one on each line.
@@ -35,9 +38,9 @@ func (n *Network) SendToken(i int) string {
 }
 
 // ReceiveTokens runs a Tokens on device i until the test ends.
-func (n *Network) ReceiveTokens(i int) *Tokens {
+func (n *Network) ReceiveTokens(i int, keepAlive net.KeepAliveConfig) *Tokens {
 	n.t.Helper()
-	listener, err := n.listen(i, fmt.Sprint(":", TokenPort))
+	listener, err := n.listen(i, fmt.Sprint(":", TokenPort), keepAlive)
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -56,7 +59,7 @@ func (n *Network) ReceiveTokens(i int) *Tokens {
 }
 
 // listen opens a socket in the namespace of device i.
-func (n *Network) listen(i int, address string) (listener net.Listener, err error) {
+func (n *Network) listen(i int, address string, keepAlive net.KeepAliveConfig) (listener net.Listener, err error) {
 	space, err := os.Open("/run/netns/" + n.Namespace(i))
 	if err != nil {
 		return nil, err

@@ -49,7 +49,7 @@ func (s *site) installDog() *lab.Tokens {
 		m.write("/usr/local/bin/dog", fmt.Sprintf(dogProgram, s.net.Addr(clientDevice), lab.TokenPort))
 	}
 	s.onAll(stockDog.start + " && mkdir /var/lib/dog && systemctl daemon-reload")
-	return s.net.ReceiveTokens(clientDevice)
+	return s.net.ReceiveTokens(clientDevice, lab.KeepAll)
 }
 
 // identities changes when a program of a machine starts anew.

@@ -16,7 +16,7 @@ const clientDevice = 4
 // process has any more.
 func (s *site) addSender(options string) *lab.Tokens {
 	s.t.Helper()
-	tokens := s.net.ReceiveTokens(clientDevice)
+	tokens := s.net.ReceiveTokens(clientDevice, lab.DropGone)
 	for _, m := range s.machines {
 		m.write("/usr/local/bin/sender", s.net.SendToken(clientDevice))
 		m.write("/etc/systemd/system/sender.service", "[Service]\nExecStart=/bin/sh -c 'while :; do timeout 2 bash /usr/local/bin/sender; sleep 0.1; done'\n")
