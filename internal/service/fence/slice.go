@@ -101,7 +101,7 @@ func (s Slice) Kill() {
 	if s.Empty() {
 		return
 	}
-	_ = silence.ResetAtClose(s.Processes) // doctor tells where this cannot work
+	_ = silence.ResetAtClose(s.Processes, silence.BeforeKill) // doctor tells where this cannot work
 	if s.write("cgroup.kill", "1") == nil {
 		return
 	}

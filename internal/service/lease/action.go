@@ -27,8 +27,8 @@ type (
 	// Extend lets the program run longer, and keeps the virtual IP.
 	Extend struct{ Term }
 	// Silence comes before Terminate or Kill if the lease ends. What the program has not delivered at its end
-	// must never arrive.
-	Silence struct{}
+	// must never arrive. The driver may block in it for Patience.
+	Silence struct{ Patience raft.Time }
 	// Terminate sends SIGTERM to the program.
 	Terminate struct{}
 	// Kill makes the guard kill all processes of the program.

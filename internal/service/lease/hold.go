@@ -125,8 +125,7 @@ func (m *Machine) followWithProgram() {
 		phase = lock.Running
 	}
 	if phase >= lock.Stopping && !m.hold.silenced && m.state != Killing {
-		m.hold.silenced = true
-		m.do(Silence{})
+		m.silence(phase)
 	}
 	if phase == lock.Stopping {
 		m.hold.leaving = true
@@ -147,6 +146,17 @@ func (m *Machine) followWithProgram() {
 			m.terminate()
 		}
 	}
+}
+
+// silence may use half of the time between SIGTERM and the kill. A program that ends at once would otherwise
+// close its connections before a slow device has reached them.
+func (m *Machine) silence(phase lock.Phase) {
+	m.hold.silenced = true
+	var s Silence
+	if killAt := min(m.hold.tenure.Next(), m.lease().GuardAt()); phase == lock.Stopping && killAt > m.now {
+		s.Patience = (killAt - m.now) / 2
+	}
+	m.do(s)
 }
 
 // expireHold handles the timers that outlast a state.

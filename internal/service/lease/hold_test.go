@@ -21,7 +21,7 @@ func TestOneRun(t *testing.T) {
 func TestProgramEndsWithoutRenewals(t *testing.T) {
 	s := running(t, Config{})
 	s.pass(5999).is(Running)
-	s.pass(1).is(Stopping).does(Silence{}, DropAddress{}, Terminate{})
+	s.pass(1).is(Stopping).does(Silence{Patience: 500}, DropAddress{}, Terminate{})
 	s.send(Beat{}, Renewed{}).doesNo(Extend{})
 	s.pass(999).is(Stopping)
 	s.pass(1).is(Killing).does(Kill{}).doesNo(Watchdog{})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service/lease"
+	"github.com/edgeraft/edgeraft/internal/service/silence"
 	"github.com/edgeraft/edgeraft/internal/sys/tick"
 )
 
@@ -228,7 +229,7 @@ func (d *driver) carryOut(action lease.Action) {
 	case lease.Disconnect:
 		d.program.(Freezer).Disconnect()
 	case lease.Silence:
-		if err := d.program.Silence(); err != nil {
+		if err := d.program.Silence(max(duration(a.Patience), silence.BeforeKill)); err != nil {
 			d.Log("what the program has sent last may arrive after another device has taken over: %v", err)
 		}
 	case lease.Terminate:

@@ -81,7 +81,7 @@ func Guard(args []string) {
 		result = append(result, err.Error()...)
 	}
 	go keepLock(args[argSocket])
-	_ = silence.ResetAtClose(func() []int { return proctree.Descendants(os.Getpid()) }) // the wrapper reports such errors
+	_ = silence.ResetAtClose(func() []int { return proctree.QuickDescendants(os.Getpid()) }, silence.BeforeKill) // the wrapper reports such errors
 	killAll()
 	if _, err := os.NewFile(resultFD, "result").Write(result[:min(len(result), maxResult)]); err != nil || alone {
 		release(args[argSocket], args[argAddress]) // the wrapper is dead or hangs

@@ -169,8 +169,8 @@ func (p *program) Allow(until raft.Time) {
 }
 
 // Silence implements Process.
-func (p *program) Silence() error {
-	return silence.ResetAtClose(func() []int { return proctree.DescendantsOfChild(os.Getpid(), p.guard.Process.Pid) })
+func (p *program) Silence(patience time.Duration) error {
+	return silence.ResetAtClose(func() []int { return proctree.DescendantsOfChild(os.Getpid(), p.guard.Process.Pid) }, patience)
 }
 
 // Signal sends a signal to all processes of the group.

@@ -21,7 +21,7 @@ type Process interface {
 	// Allow moves the time at which the run is killed. 0 kills it at once.
 	Allow(until raft.Time)
 	// Silence makes the present connections of the run end with a reset, and without their unsent data.
-	Silence() error
+	Silence(patience time.Duration) error
 	// Signal passes a signal on. SIGTERM asks for an orderly end.
 	Signal(syscall.Signal)
 	// Progress is called once.

@@ -12,21 +12,24 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// patience is the longest delay of a kill for the sake of the connections. It is a twentieth of the shortest
-// TTL. A process that hangs in exec also blocks the access to its descriptors.
-const patience = 50 * time.Millisecond
+// BeforeKill is the longest delay of a kill for the sake of the connections. It is a twentieth of the shortest
+// TTL.
+const BeforeKill = 50 * time.Millisecond
+
+// ErrSlow means that ResetAtClose has not reached all connections in time.
+var ErrSlow = errors.New("there was no time to reach all of its connections")
 
 // ResetAtClose makes each TCP connection of some processes end with a reset, and without its unsent data, when
-// it is closed or its process is killed. Until then it works as before. The call returns after patience at
-// the latest, and the work goes on.
-func ResetAtClose(processes func() []int) error {
+// it is closed or its process is killed. Until then it works as before. The call returns ErrSlow after patience,
+// and the work goes on: a process that hangs in exec also blocks the access to its descriptors.
+func ResetAtClose(processes func() []int, patience time.Duration) error {
 	done := make(chan error, 1)
 	go func() { done <- eachSocket(processes(), resetAtClose) }()
 	select {
 	case err := <-done:
 		return err
 	case <-time.After(patience):
-		return nil
+		return ErrSlow
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -67,9 +68,8 @@ func connected(t *testing.T, group, host string) (*exec.Cmd, net.Conn) {
 	return program, peer
 }
 
-// mark is ResetAtClose without its limit of time, which a busy machine would exceed.
 func mark(t *testing.T, program *exec.Cmd) {
-	must(t, eachSocket([]int{program.Process.Pid}, resetAtClose))
+	must(t, ResetAtClose(func() []int { return []int{program.Process.Pid} }, time.Hour))
 }
 
 func killed(t *testing.T, program *exec.Cmd, peer net.Conn) error {

@@ -192,7 +192,9 @@ func (r *run) Allow(until raft.Time) {
 }
 
 // Silence implements runner.Process.
-func (r *run) Silence() error { return silence.ResetAtClose(r.slice.Processes) }
+func (r *run) Silence(patience time.Duration) error {
+	return silence.ResetAtClose(r.slice.Processes, patience)
+}
 
 // Signal implements runner.Process. A reload goes to the unit itself, through systemd.
 func (r *run) Signal(sig syscall.Signal) {

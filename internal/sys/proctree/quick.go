@@ -1,0 +1,44 @@
+package proctree
+
+import (
+	"bytes"
+	"os"
+	"strconv"
+)
+
+// QuickDescendants is Descendants for callers in a hurry. Where the kernel has lists of children, its time does
+// not grow with the number of other processes. These lists may miss a child while another one ends (proc(5)),
+// so it is not fit for a kill.
+func QuickDescendants(of int) []int {
+	if _, err := os.Stat("/proc/thread-self/children"); err != nil {
+		return Descendants(of)
+	}
+	found := listedChildren(of)
+	for i := 0; i < len(found); i++ {
+		found = append(found, listedChildren(found[i])...)
+	}
+	return found
+}
+
+// DescendantsOfChild is QuickDescendants for a process that may have ended, and whose number may be reused.
+func DescendantsOfChild(parent, child int) []int {
+	if found, ok := parentOf(child); !ok || found != parent {
+		return nil
+	}
+	return QuickDescendants(child)
+}
+
+// listedChildren returns the children of all threads of a process, or none if it has ended.
+func listedChildren(of int) (children []int) {
+	dir := "/proc/" + strconv.Itoa(of) + "/task/"
+	threads, _ := os.ReadDir(dir)
+	for _, thread := range threads {
+		list, _ := os.ReadFile(dir + thread.Name() + "/children")
+		for _, word := range bytes.Fields(list) {
+			if pid, err := strconv.Atoi(string(word)); err == nil {
+				children = append(children, pid)
+			}
+		}
+	}
+	return children
+}
