@@ -58,7 +58,7 @@ func TestFencedServiceIsSilent(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, newest)
 	tokens := s.addSender("")
-	s.machines[0].says("edgeraft doctor; true", "their packets are dropped, and their connections are reset")
+	s.machines[0].says("edgeraft doctor --json; true", "their packets are dropped, and their connections are reset")
 	s.failOver(tokens)
 	if late := tokens.Late(); late > 0 {
 		t.Errorf("%d messages of the fenced service arrived after those of its successor", late)
