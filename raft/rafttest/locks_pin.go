@@ -38,7 +38,7 @@ func (w *lockWorld) endPins() {
 	lead := w.Leader()
 	for _, p := range w.wrappers {
 		p.pin.wanted = false
-		if lead == nil || p.pin.stored == 0 {
+		if lead == nil || (p.pin.stored == 0 && !p.frozen) {
 			continue
 		}
 		if _, member := lead.Status().Config.Member(p.n.ID); !member {
@@ -58,14 +58,16 @@ func (w *lockWorld) evictOrphans() {
 		return
 	}
 	for _, l := range locksOf(lead).locks.Locks() {
-		knows := func(p *wrapper) bool { return (p.held.Token == l.Token && !p.stranded) || p.pin.stored == l.Token }
+		knows := func(p *wrapper) bool {
+			return (p.held.Token == l.Token && (!p.stranded || p.reliesOnPin())) || p.pin.stored == l.Token
+		}
 		if l.Pin != 0 && !slices.ContainsFunc(w.wrappers, knows) {
 			command, err := lock.Unpin(l.Name, l.Pin, l.Owner)
 			w.proposeLock(lead, command, err)
 		}
 	}
 	for _, p := range w.wrappers {
-		if p.stranded && (p.pin.stored != 0 || (p.frozen && w.ending)) { // the person switches the original of a clone off
+		if p.stranded && (p.pin.stored != 0 || p.reliesOnPin() || (p.frozen && w.ending)) { // the person switches the original of a clone off
 			p.kill()
 		}
 	}
