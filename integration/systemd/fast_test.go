@@ -44,6 +44,7 @@ func TestFastFailover(t *testing.T) {
 	defer s.forbidOverlaps(nginx.process)()
 	one := s.holder(nginx.name)
 	one.says("edgeraft locks --json", `"lease_ms":1500`)
+	one.says("! edgeraft service add nginx --freeze=false", "needs --fast=false")
 
 	s.step("the agent hangs and restarts", func() {
 		s.keepsProcesses(one, all, func() {
@@ -58,6 +59,13 @@ func TestFastFailover(t *testing.T) {
 			s.awaitPaused(one, nginx)
 			s.net.Loss(0)
 		})
+	})
+	s.step("a firewall drops the knocks", func() {
+		const rule = "INPUT --protocol tcp --dport 7521 --jump DROP"
+		one.says("iptables --insert " + rule)
+		one.soon("edgeraft service status nginx", "a firewall drops")
+		one.says("iptables --delete " + rule)
+		s.awaitState(one, nginx.name, "is fast again", func(found api.Service) bool { return found.NoLease == "" })
 	})
 	s.step("a pulled cable", func() {
 		// A busy machine may make a leader doubt its own sight, and wait for the TTL.

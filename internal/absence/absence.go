@@ -22,7 +22,8 @@ const (
 	KnockTime = 500 * time.Millisecond
 	// aloneAfter is the time without the answers of a majority after which the fault may be here, or everywhere.
 	aloneAfter = 400 * time.Millisecond
-	// A device that is back within hiccupTime was not off, since a boot takes longer. It gets no verdict for waryTime.
+	// A device that is back within hiccupTime was not off, since a boot takes longer. If that has cost it a lease,
+	// it gets no verdict for waryTime.
 	hiccupTime = 10 * time.Second
 	waryTime   = 24 * time.Hour
 	// A watched device is knocked at after each proveEvery. It gets a verdict only within provenFor after an
@@ -36,9 +37,22 @@ type Peer struct {
 	ID    raft.NodeID
 	Heard time.Time // its last packet
 	Voter bool
-	// Watched: it has a short lease, and this device hears it all the time.
-	Watched bool
+	// Leased: it has a short lease.
+	Leased bool
+	// Talks: this device hears it all the time.
+	Talks bool
 }
+
+func (p Peer) watched() bool { return p.Leased && p.Talks }
+
+// Doubt is the reason why a watched device would get no verdict.
+type Doubt uint8
+
+// The doubts.
+const (
+	Wary   Doubt = iota + 1 // after a hiccup
+	Walled                  // it talks, but does not answer knocks
+)
 
 // Cluster is what a Detector looks at.
 type Cluster struct {
@@ -50,8 +64,9 @@ type Cluster struct {
 // Findings is the result of one look.
 type Findings struct {
 	Knock, Gone []raft.NodeID
-	// Hiccups has the devices that were gone, and have come back too soon.
+	// Hiccups has the devices that were gone, have lost a lease, and have come back too soon.
 	Hiccups []raft.NodeID
+	Doubts  map[raft.NodeID]Doubt
 	// Next is the pause before the next look.
 	Next time.Duration
 }
@@ -64,7 +79,9 @@ type door struct {
 	knocked, answered time.Time
 	silence           time.Time // the last packet before the silence that was looked at last
 	suspected         time.Time // zero unless the device is under suspicion for that silence
+	watchedSince      time.Time
 	gone              bool
+	revoked           bool // it has lost its leases while it was gone
 	waryUntil         time.Time
 }
 
@@ -78,7 +95,7 @@ func (d *Detector) Answered(id raft.NodeID, now time.Time) {
 // Look judges the watched peers.
 func (d *Detector) Look(now time.Time, c Cluster) Findings {
 	d.keepOnly(c.Peers)
-	f := Findings{Next: suspectAfter / 2}
+	f := Findings{Next: suspectAfter / 2, Doubts: map[raft.NodeID]Doubt{}}
 	suspects := false
 	for _, p := range c.Peers {
 		door := d.doors[p.ID]
@@ -88,17 +105,20 @@ func (d *Detector) Look(now time.Time, c Cluster) Findings {
 		if door.gone {
 			f.Gone = append(f.Gone, p.ID)
 		}
+		if doubt := door.doubt(now, p); doubt != 0 {
+			f.Doubts[p.ID] = doubt
+		}
 		if !door.suspected.IsZero() {
 			suspects = true
 			f.Next = min(f.Next, knockEvery)
-		} else if left := suspectAfter - now.Sub(p.Heard); p.Watched && left > 0 {
+		} else if left := suspectAfter - now.Sub(p.Heard); p.watched() && left > 0 {
 			f.Next = min(f.Next, left)
 		}
 	}
 	for _, p := range c.Peers {
 		door := d.doors[p.ID]
 		urgent := suspects && (p.Voter || !door.suspected.IsZero())
-		if urgent || (p.Watched && now.Sub(door.knocked) >= proveEvery) {
+		if urgent || (p.watched() && now.Sub(door.knocked) >= proveEvery) {
 			door.knocked = now
 			f.Knock = append(f.Knock, p.ID)
 		}
@@ -131,7 +151,7 @@ func (d *Detector) witnesses(now time.Time, peers []Peer, suspect raft.NodeID) (
 func (o *door) judge(now time.Time, p Peer, witnessed bool) (hiccup bool) {
 	silent := now.Sub(p.Heard)
 	if o.suspected.IsZero() {
-		if p.Watched && silent >= suspectAfter && !p.Heard.Equal(o.silence) {
+		if p.watched() && silent >= suspectAfter && !p.Heard.Equal(o.silence) {
 			o.silence = p.Heard
 			if silent < suspectUntil && now.Sub(o.answered) < provenFor && now.After(o.waryUntil) {
 				o.suspected = now
@@ -139,9 +159,10 @@ func (o *door) judge(now time.Time, p Peer, witnessed bool) (hiccup bool) {
 		}
 		return false
 	}
+	o.revoked = o.revoked || (o.gone && !p.Leased)
 	switch knocked := now.Sub(o.suspected); {
 	case !p.Heard.Equal(o.silence) || o.answered.After(o.suspected):
-		if hiccup = o.gone; hiccup {
+		if hiccup = o.revoked; hiccup {
 			o.waryUntil = now.Add(waryTime)
 		}
 		o.acquit()
@@ -156,4 +177,23 @@ func (o *door) judge(now time.Time, p Peer, witnessed bool) (hiccup bool) {
 func (o *door) acquit() {
 	o.suspected = time.Time{}
 	o.gone = false
+	o.revoked = false
+}
+
+// doubt gives a newly watched device the time for two knocks.
+func (o *door) doubt(now time.Time, p Peer) Doubt {
+	if !p.watched() {
+		o.watchedSince = time.Time{}
+		return 0
+	}
+	if o.watchedSince.IsZero() {
+		o.watchedSince = now
+	}
+	switch {
+	case now.Before(o.waryUntil):
+		return Wary
+	case now.Sub(o.answered) >= provenFor && now.Sub(o.watchedSince) > 2*proveEvery:
+		return Walled
+	}
+	return 0
 }

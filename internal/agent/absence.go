@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/comms"
 	"github.com/edgeraft/edgeraft/internal/absence"
@@ -30,6 +32,25 @@ type absenceTask struct {
 	mu       sync.Mutex
 	detector absence.Detector
 	absent   []raft.NodeID
+	doubts   map[raft.NodeID]absence.Doubt
+}
+
+// doubtTexts are in the words of api.Service.NoLease.
+var doubtTexts = [...]string{
+	absence.Wary:   "within the last day it seemed to be off, and was back within seconds; check its cable",
+	absence.Walled: "a firewall drops calls to its TCP port with the number of its UDP port; allow or reject them",
+}
+
+// addDoubts tells the cluster which short leases of other devices this one would not end early.
+func (t *absenceTask) addDoubts(reports map[string]api.ProgramReport) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, l := range t.agent.locks.State().Locks() {
+		if report, doubt := reports[l.Name], doubtTexts[t.doubts[l.Owner]]; l.Lease != 0 && report.NoLease != doubt {
+			report.NoLease = doubt
+			reports[l.Name] = report
+		}
+	}
 }
 
 // gone implements lock.Lessor.Gone.
@@ -47,12 +68,12 @@ func (t *absenceTask) run(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
-	for suspects := false; ctx.Err() == nil; {
+	for again := false; ctx.Err() == nil; {
 		changed := t.agent.locks.State().Changed()
 		var next <-chan time.Time
-		if owners := t.owners(); suspects || len(owners) > 0 {
+		if owners := t.owners(); again || len(owners) > 0 {
 			f := t.look(ctx, owners, &knocks)
-			suspects = len(f.Knock) > 0
+			again = len(f.Knock) > 0 || len(owners) > 0 // the detector has to see the end of a lease too
 			next = time.After(f.Next)
 		}
 		select {
@@ -80,7 +101,12 @@ func (t *absenceTask) look(ctx context.Context, owners []raft.NodeID, knocks *sy
 	t.mu.Lock()
 	f := t.detector.Look(time.Now(), cluster)
 	t.absent = f.Gone
+	news := !maps.Equal(t.doubts, f.Doubts)
+	t.doubts = f.Doubts
 	t.mu.Unlock()
+	if news {
+		t.agent.health.changed.wake()
+	}
 	for _, id := range f.Hiccups {
 		d.log.Warn("a device seemed to be off, and is back; for a day its failover takes the whole TTL", "device", id)
 	}
@@ -112,7 +138,9 @@ func (t *absenceTask) describe(ctx context.Context, d *device, owners []raft.Nod
 	for _, p := range d.comms.Peers() {
 		if _, member := st.Config.Member(p.ID); member {
 			talks := t.leader == d.self || t.leader == p.ID // followers do not talk to each other
-			c.Peers = append(c.Peers, absence.Peer{ID: p.ID, Heard: heardAt(p), Voter: st.Config.IsVoter(p.ID), Watched: talks && slices.Contains(owners, p.ID)})
+			c.Peers = append(c.Peers, absence.Peer{
+				ID: p.ID, Heard: heardAt(p), Voter: st.Config.IsVoter(p.ID), Leased: slices.Contains(owners, p.ID), Talks: talks,
+			})
 			doors[p.ID] = p.Addr
 		}
 	}

@@ -140,7 +140,7 @@ func assess(spec *Spec, l api.Lock, devices []Device) Status {
 			holder = d
 			s.DeviceName = d.Name
 			s.Version = report.Version
-			if report.Token == l.Token {
+			if report.Token == l.Token && l.LeaseMS == 0 {
 				s.NoLease = report.NoLease
 			}
 		} else if b, ok := standby(d, l.Name); ok {
@@ -150,6 +150,9 @@ func assess(spec *Spec, l api.Lock, devices []Device) Status {
 			continue
 		}
 		s.Permanent = s.Permanent || report.Restart
+		if l.LeaseMS != 0 && report.NoLease != "" { // the doubt of a device that watches the holder
+			s.NoLease = report.NoLease
+		}
 		if report.State == api.ServiceFailing {
 			failure = failureOf(report)
 		}

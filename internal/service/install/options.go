@@ -2,6 +2,7 @@ package install
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -54,6 +55,9 @@ func (o Options) applyTo(a *service.Accepted) (err error) {
 	set(&spec.Prefer, o.Prefer)
 	set(&spec.Freeze, o.Freeze)
 	set(&spec.Fast, o.Fast)
+	if o.Freeze != nil && !*o.Freeze && spec.Fast {
+		return errors.New("--fast includes --freeze, so --freeze=false needs --fast=false")
+	}
 	set(&a.Follow, o.Follow)
 	if o.TTL != nil {
 		spec.TTLMS = o.TTL.Milliseconds()
