@@ -170,7 +170,7 @@ func (p *program) Allow(until raft.Time) {
 
 // Silence implements Process.
 func (p *program) Silence(patience time.Duration) error {
-	return silence.ResetAtClose(func() []int { return proctree.DescendantsOfChild(os.Getpid(), p.guard.Process.Pid) }, patience)
+	return silence.ResetAtClose(func() []int { return proctree.QuickDescendantsOfChild(os.Getpid(), p.guard.Process.Pid) }, patience)
 }
 
 // Signal sends a signal to all processes of the group.

@@ -96,3 +96,11 @@ func parentOf(pid int) (parent int, ok bool) {
 	parent, err = strconv.Atoi(string(fields[1]))
 	return parent, err == nil
 }
+
+// DescendantsOfChild is Descendants for a process that may have ended, and whose number may be reused.
+func DescendantsOfChild(parent, child int) []int {
+	if found, ok := parentOf(child); !ok || found != parent {
+		return nil
+	}
+	return Descendants(child)
+}

@@ -8,7 +8,7 @@ import (
 
 // QuickDescendants is Descendants for callers in a hurry. Where the kernel has lists of children, its time does
 // not grow with the number of other processes. These lists may miss a child while another one ends (proc(5)),
-// so it is not fit for a kill.
+// so it is not fit for a kill or a pause.
 func QuickDescendants(of int) []int {
 	if _, err := os.Stat("/proc/thread-self/children"); err != nil {
 		return Descendants(of)
@@ -20,8 +20,8 @@ func QuickDescendants(of int) []int {
 	return found
 }
 
-// DescendantsOfChild is QuickDescendants for a process that may have ended, and whose number may be reused.
-func DescendantsOfChild(parent, child int) []int {
+// QuickDescendantsOfChild is QuickDescendants for a process that may have ended, and whose number may be reused.
+func QuickDescendantsOfChild(parent, child int) []int {
 	if found, ok := parentOf(child); !ok || found != parent {
 		return nil
 	}

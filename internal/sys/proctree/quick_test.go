@@ -27,13 +27,13 @@ func TestQuickSearchFindsGrandchildren(t *testing.T) {
 	if _, err := bufio.NewReader(output).ReadString('\n'); err != nil {
 		t.Fatal(err)
 	}
-	quick, all := DescendantsOfChild(os.Getpid(), pid), Descendants(pid)
+	quick, all := QuickDescendantsOfChild(os.Getpid(), pid), Descendants(pid)
 	slices.Sort(quick)
 	slices.Sort(all)
 	if len(quick) != 3 || !slices.Equal(quick, all) {
 		t.Errorf("found %v, and the full search %v", quick, all)
 	}
-	if found := DescendantsOfChild(os.Getppid(), pid); found != nil {
+	if found := QuickDescendantsOfChild(os.Getppid(), pid); found != nil {
 		t.Errorf("found %v below a process that is the child of another", found)
 	}
 }
