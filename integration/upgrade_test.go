@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/integration/runs"
 )
@@ -189,4 +190,25 @@ func TestNewCommandsWaitForAllMembers(t *testing.T) {
 	old.release = released
 	old.start()
 	old.awaitFinding("not_admitted", "newer version")
+}
+
+// The earlier release cannot read an acquire with a short lease. It would take the lock for free, and run a second copy.
+func TestNoDowngradeAfterFast(t *testing.T) {
+	t.Parallel()
+	c := releasedCluster(t, "")
+	one, back := c.agents[0], c.agents[2]
+	if err := one.client.DefineService(t.Context(), api.ServiceSpec{Name: "web", Units: []string{"web.service"}, Fast: true}); err != nil {
+		t.Fatal(err)
+	}
+	one.awaitCLI("put", "after", "the level")
+	back.awaitCLI("get", "after")
+	back.proc.Terminate(30 * time.Second * slowness)
+
+	back.release = lab.ReleaseBinary(t, lab.ThirdRelease)
+	back.proc = c.net.Start(back.i, lab.Command{Name: "the earlier release", Args: back.commandLine("run"), Env: back.env})
+	if err := back.proc.Wait(30 * time.Second * slowness); err == nil || !strings.Contains(back.proc.Log(), "another version of edgeraft") {
+		t.Fatalf("the earlier release ended with: %v", err)
+	}
+	back.upgrade()
+	back.awaitCLI("get", "after")
 }

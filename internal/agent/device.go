@@ -195,6 +195,7 @@ func (a *agent) serverConfig(d *device) server.Config {
 		Version:       release.Version(),
 		Level:         lock.NewestLevel,
 		UsedLevel:     a.locks.State().Level,
+		SnapshotLevel: lock.LevelLeases,
 		AppVersion:    a.program.appVersion(),
 		Refuse:        a.program.refusal,
 		AppFailed:     a.program.failure,

@@ -21,6 +21,7 @@ func (s *Server) restore(snap *raft.Snapshot) {
 		return
 	}
 	s.applied, s.sinceSnapshot = snap.Index, 0
+	s.snapshotHasLevel = s.usesSnapshotLevel()
 	s.releaseReaders()
 }
 
@@ -57,12 +58,18 @@ func (s *Server) snapshotAfter() int {
 		return min(usual/shortShare, s.cfg.Core.MaxUnsavedBytes/2)
 	case s.disk.compaction.Load() != nil:
 		return math.MaxInt // a newer snapshot would start the work again
+	case !s.snapshotHasLevel && s.usesSnapshotLevel():
+		return 0
 	case s.snapshotDelayed && !was:
 		return usual / shortShare // makes room for the entries of the delay
 	case s.snapshotDelayed:
 		return maxDelay * usual
 	}
 	return usual - s.snapshotEarly
+}
+
+func (s *Server) usesSnapshotLevel() bool {
+	return s.cfg.SnapshotLevel != 0 && s.cfg.UsedLevel != nil && s.cfg.UsedLevel() >= s.cfg.SnapshotLevel
 }
 
 // staggerSnapshot moves the next snapshot forward by up to a quarter of its interval.
@@ -75,6 +82,7 @@ func (s *Server) takeSnapshot() error {
 	s.sinceSnapshot = 0
 	if !errors.Is(err, raft.ErrBusy) {
 		s.tooLarge = errors.Is(err, raft.ErrTooLarge)
+		s.snapshotHasLevel = s.usesSnapshotLevel()
 	}
 	return err
 }
