@@ -58,16 +58,16 @@ func (w *lockWorld) evictOrphans() {
 		return
 	}
 	for _, l := range locksOf(lead).locks.Locks() {
-		knows := func(p *wrapper) bool {
-			return (p.held.Token == l.Token && (!p.stranded || p.reliesOnPin())) || p.pin.stored == l.Token
-		}
+		knows := func(p *wrapper) bool { return p.held.Token == l.Token || p.pin.stored == l.Token }
 		if l.Pin != 0 && !slices.ContainsFunc(w.wrappers, knows) {
 			command, err := lock.Unpin(l.Name, l.Pin, l.Owner)
 			w.proposeLock(lead, command, err)
 		}
 	}
 	for _, p := range w.wrappers {
-		if p.stranded && (p.pin.stored != 0 || p.reliesOnPin() || (p.frozen && w.ending)) { // the person switches the original of a clone off
+		l := locksOf(lead).locks.Lock(p.held.Name)
+		pinned := p.pin.stored != 0 || (l.Pin != 0 && l.Token == p.held.Token)
+		if p.stranded && (pinned || (p.frozen && w.ending)) { // the person first switches the original of a clone off
 			p.kill()
 		}
 	}
