@@ -58,21 +58,28 @@ func (n *Network) ReceiveTokens(i int, keepAlive net.KeepAliveConfig) *Tokens {
 	return tokens
 }
 
-// listen opens a socket in the namespace of device i.
-func (n *Network) listen(i int, address string, keepAlive net.KeepAliveConfig) (listener net.Listener, err error) {
+// listen opens a socket in the namespace of device i. The thread returns to its own namespace and lives on,
+// because the kernel would kill each Process that it has started.
+func (n *Network) listen(i int, address string, keepAlive net.KeepAliveConfig) (net.Listener, error) {
 	space, err := os.Open("/run/netns/" + n.Namespace(i))
 	if err != nil {
 		return nil, err
 	}
 	defer space.Close()
-	var thread sync.WaitGroup
-	thread.Go(func() {
-		runtime.LockOSThread() // the thread ends with the goroutine
-		if err = unix.Setns(int(space.Fd()), unix.CLONE_NEWNET); err == nil {
-			listener, err = (&net.ListenConfig{KeepAliveConfig: keepAlive}).Listen(n.t.Context(), "tcp4", address)
-		}
-	})
-	thread.Wait()
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	home, err := os.Open("/proc/thread-self/ns/net")
+	if err != nil {
+		return nil, err
+	}
+	defer home.Close()
+	if err := unix.Setns(int(space.Fd()), unix.CLONE_NEWNET); err != nil {
+		return nil, fmt.Errorf("enter the network of device %d: %w", i, err)
+	}
+	listener, err := (&net.ListenConfig{KeepAliveConfig: keepAlive}).Listen(n.t.Context(), "tcp4", address)
+	if err := unix.Setns(int(home.Fd()), unix.CLONE_NEWNET); err != nil {
+		panic(fmt.Errorf("leave the network of device %d: %w", i, err)) // any goroutine could get this thread
+	}
 	return listener, err
 }
 
