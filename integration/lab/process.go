@@ -67,8 +67,8 @@ func Start(t testing.TB, c Command) *Process {
 	if c.Stdout != nil {
 		p.cmd.Stdout = io.MultiWriter(p.log, c.Stdout)
 	}
-	// The kernel kills the process when the test process dies, or this thread of it. So no goroutine of a test
-	// may end while it is locked to its thread.
+	// The kernel kills the process when the thread that started it ends, as it does when the test dies.
+	// So no goroutine of a test may end while it is locked to its thread.
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	// A child process may hold the output open. It must not block the test.
 	p.cmd.WaitDelay = outputDelay

@@ -59,7 +59,7 @@ func (n *Network) ReceiveTokens(i int, keepAlive net.KeepAliveConfig) *Tokens {
 }
 
 // listen opens a socket in the namespace of device i. The thread returns to its own namespace and lives on,
-// because the kernel would kill each Process that it has started.
+// because its end would kill each Process that was started on it.
 func (n *Network) listen(i int, address string, keepAlive net.KeepAliveConfig) (net.Listener, error) {
 	space, err := os.Open("/run/netns/" + n.Namespace(i))
 	if err != nil {
