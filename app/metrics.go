@@ -84,6 +84,7 @@ func exposition(s api.Status) []byte {
 	x.services(s)
 	x.data(s.Services)
 	x.traffic(s.Traffic)
+	x.bridge(s.Bridge)
 	x.storage(s.Storage)
 	x.one("edgeraft_state_keys", gauge, "Keys of the key/value state.", float64(s.State.Keys))
 	x.one("edgeraft_state_bytes", gauge, "Memory of the key/value state.", float64(s.State.Bytes))
@@ -221,6 +222,19 @@ func (x *exposed) traffic(t api.Traffic) {
 	for _, reason := range slices.Sorted(maps.Keys(t.Dropped)) {
 		x.sample("edgeraft_dropped_total", float64(t.Dropped[reason]), "reason", reason)
 	}
+}
+
+func (x *exposed) bridge(b *api.Bridge) {
+	if b == nil {
+		return
+	}
+	x.one("edgeraft_bridge_online", gauge, "1 on the device that bridges, while the topics equal the keys.", boolGauge(b.State == api.BridgeOnline))
+	x.one("edgeraft_bridge_requests_total", counter, "Requests of MQTT clients.", float64(b.Requests))
+	x.family("edgeraft_bridge_refused_total", counter, "Requests of MQTT clients that got an error, by its code.")
+	for _, code := range slices.Sorted(maps.Keys(b.Refused)) {
+		x.sample("edgeraft_bridge_refused_total", float64(b.Refused[code]), "code", code)
+	}
+	x.one("edgeraft_bridge_unpublished_total", counter, "Values, commands and responses that the broker did not take.", float64(b.Unpublished))
 }
 
 func (x *exposed) storage(s api.Storage) {

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/sys/parse"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
@@ -19,7 +20,8 @@ import (
 // again for every connection, so their contents may change at any time.
 type Access struct {
 	// Brokers are URLs, tried in this order: mqtt://HOST:1883, or
-	// mqtts://HOST:8883 for TLS. The ports are the defaults.
+	// mqtts://HOST:8883 for TLS; ws://HOST:80/mqtt or wss://HOST:443/mqtt for
+	// WebSocket. The ports and the path are the defaults.
 	Brokers []string
 	User    string
 	// Password replaces PasswordFile unless it is "".
@@ -40,6 +42,7 @@ type broker struct {
 	address string // host:port
 	host    string
 	tls     bool
+	web     *url.URL // of the WebSocket; nil for plain MQTT
 }
 
 // ParseBroker checks the URL of a broker. Its error never contains a password.
@@ -70,11 +73,20 @@ func parseBroker(text string) (broker, error) {
 		port = cmp.Or(port, "1883")
 	case "mqtts":
 		b.tls, port = true, cmp.Or(port, "8883")
+	case "ws":
+		port = cmp.Or(port, "80")
+	case "wss":
+		b.tls = true
+		port = cmp.Or(port, "443")
 	default:
-		return broker{}, errors.New("a broker's URL has no scheme, or an unsupported one; write it like mqtt://broker.local:1883, or mqtts:// for TLS")
+		return broker{}, errors.New("a broker's URL has no scheme, or an unsupported one; write it like mqtt://broker.local:1883, or mqtts:// for TLS, or ws:// or wss://")
+	}
+	if strings.HasPrefix(u.Scheme, "ws") {
+		b.web = &url.URL{Scheme: u.Scheme, Host: u.Host, Path: cmp.Or(u.Path, usualPath), RawPath: u.RawPath}
+		u.Path = ""
 	}
 	if b.host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
-		return broker{}, errors.New("a broker's URL is malformed; write it like mqtt://broker.local:1883, with nothing behind the port")
+		return broker{}, errors.New("a broker's URL is malformed; write it like mqtt://broker.local:1883, with nothing behind the port, or like wss://broker.local/mqtt")
 	}
 	b.address = net.JoinHostPort(b.host, port)
 	return b, nil
@@ -127,13 +139,24 @@ func (a Access) read() (password []byte, secure *tls.Config, err error) {
 	return password, secure, nil
 }
 
-// dial connects to the broker within dialTimeout.
-func (b broker) dial(ctx context.Context, secure *tls.Config) (net.Conn, error) {
+// dial connects to the broker within dialTimeout. expires is the end of the broker's certificate.
+func (b broker) dial(ctx context.Context, secure *tls.Config) (c net.Conn, expires time.Time, err error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	if !b.tls {
-		return new(net.Dialer).DialContext(ctx, "tcp", b.address)
+	if b.tls {
+		secure.ServerName = b.host
+		c, err = (&tls.Dialer{Config: secure}).DialContext(ctx, "tcp", b.address)
+	} else {
+		c, err = new(net.Dialer).DialContext(ctx, "tcp", b.address)
 	}
-	secure.ServerName = b.host
-	return (&tls.Dialer{Config: secure}).DialContext(ctx, "tcp", b.address)
+	if err != nil {
+		return nil, expires, err
+	}
+	if x, ok := c.(*tls.Conn); ok {
+		expires = x.ConnectionState().PeerCertificates[0].NotAfter
+	}
+	if b.web != nil {
+		c, err = upgrade(ctx, c, b.web)
+	}
+	return c, expires, err
 }

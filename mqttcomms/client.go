@@ -2,7 +2,6 @@ package mqttcomms
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 	"github.com/eclipse/paho.golang/paho"
+	"github.com/eclipse/paho.golang/paho/session/state"
 
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -30,6 +30,11 @@ type client struct {
 // to the packet. The client calls received for each publication, between two reads. The error is a
 // faultError.
 func (a Access) connect(ctx context.Context, url string, packet *paho.Connect, received func(*client, *paho.Publish)) (*client, error) {
+	return a.connectFor(ctx, url, packet, 0, received)
+}
+
+// connectFor is connect with SharedClient.MaxPayload.
+func (a Access) connectFor(ctx context.Context, url string, packet *paho.Connect, maxPayload int, received func(*client, *paho.Publish)) (*client, error) {
 	b, err := parseBroker(url)
 	if err != nil {
 		return nil, faultError{Fault: FaultFiles, error: err}
@@ -38,19 +43,16 @@ func (a Access) connect(ctx context.Context, url string, packet *paho.Connect, r
 	if err != nil {
 		return nil, faultError{Fault: fileFault(err), error: err}
 	}
-	raw, err := b.dial(ctx, secure)
+	raw, expires, err := b.dial(ctx, secure)
 	if err != nil {
 		return nil, faultError{Fault: dialFault(err, time.Now()), error: fmt.Errorf("connect: %w", err)}
 	}
-	c := &client{conn: newConn(raw), ended: make(chan error, 1), echoes: make(chan string, maxEchoes)}
-	if x, ok := raw.(*tls.Conn); ok {
-		c.expires = x.ConnectionState().PeerCertificates[0].NotAfter
-	}
+	c := &client{conn: newConn(raw), ended: make(chan error, 1), echoes: make(chan string, maxEchoes), expires: expires}
 	c.pinger = pinger{paho.NewDefaultPinger(), c.end}
 	// On a slow link, the answer to a ping may wait behind a large message. So all bytes count as an answer.
 	c.conn.received = c.pinger.PingResp
 	c.Client = paho.NewClient(paho.ClientConfig{
-		Conn: c.conn, PingHandler: c.pinger, AuthHandler: noAuth{}, PacketTimeout: packetTimeout,
+		Conn: c.conn, Session: lateAcks{state.NewInMemory()}, PingHandler: c.pinger, AuthHandler: noAuth{}, PacketTimeout: packetTimeout,
 		OnServerDisconnect: func(d *paho.Disconnect) { c.end(disconnectRefusal(d)) },
 		OnClientError:      c.end,
 		OnPublishReceived: []func(paho.PublishReceived) (bool, error){func(p paho.PublishReceived) (bool, error) {
@@ -62,6 +64,12 @@ func (a Access) connect(ctx context.Context, url string, packet *paho.Connect, r
 	packet.Username, packet.UsernameFlag = a.User, a.User != ""
 	packet.Password, packet.PasswordFlag = password, password != nil
 	packet.Properties.MaximumPacketSize, packet.Properties.ReceiveMaximum, packet.Properties.RequestProblemInfo = &limit, &window, true
+	if maxPayload > 0 {
+		// A broker would silently drop what exceeds an announced limit, and nobody could count it.
+		packet.Properties.MaximumPacketSize = nil
+		window = MaxUnacknowledged
+		c.conn.cutAt = maxPayload + maxPacket
+	}
 	c.ack, err = c.Connect(ctx, packet)
 	if c.ack != nil && c.ack.ReasonCode >= codeFirstError {
 		return nil, faultError{loginFault(c.ack.ReasonCode), connectRefusal(c.ack), c.expires}
@@ -72,6 +80,14 @@ func (a Access) connect(ctx context.Context, url string, packet *paho.Connect, r
 	}
 	return c, nil
 }
+
+// lateAcks leaves acknowledgements to Connection.Ack. For the same effect the library would run a ticker.
+type lateAcks struct{ *state.State }
+
+func (lateAcks) Ack(*packets.Publish) error { return nil }
+
+// ConnectionLost releases the calls that wait for an answer. The library does that only for a session of its own.
+func (l lateAcks) ConnectionLost(*packets.Disconnect) error { return l.Close() }
 
 // end reports why the connection ends. Only the first reason counts.
 func (c *client) end(err error) {

@@ -24,6 +24,11 @@ type conn struct {
 	in   *bufio.Reader // the library reads single bytes
 	left int           // the rest of the present packet, in bytes
 
+	// cutAt, if not 0, allows publications at QoS 1 and of any size. It is the size to which they are cut.
+	cutAt  int
+	header []byte // the unread part of a header that replaces the real one
+	excess int    // the bytes to drop after the present packet
+
 	received func() // is called after each read; may be nil
 }
 
@@ -32,9 +37,17 @@ func newConn(c net.Conn) *conn { return &conn{Conn: c, in: bufio.NewReader(c)} }
 // Read implements net.Conn. Only one goroutine may read at a time.
 func (c *conn) Read(p []byte) (int, error) {
 	if c.left == 0 {
+		if err := c.dropExcess(); err != nil {
+			return 0, err
+		}
 		if err := c.checkHeader(); err != nil {
 			return 0, err
 		}
+	}
+	if len(c.header) > 0 {
+		n := copy(p, c.header)
+		c.header = c.header[n:]
+		return n, nil
 	}
 	n, err := c.in.Read(p[:min(len(p), c.left)])
 	c.left -= n
@@ -42,6 +55,19 @@ func (c *conn) Read(p []byte) (int, error) {
 		c.received()
 	}
 	return n, err
+}
+
+// dropExcess reads the rest of a publication that was cut.
+func (c *conn) dropExcess() error {
+	for c.excess > 0 {
+		n, err := c.in.Discard(min(c.excess, c.in.Size()))
+		if err != nil {
+			return err
+		}
+		c.excess -= n
+		c.received()
+	}
+	return nil
 }
 
 // Write implements net.Conn. Its callers hold the lock.
@@ -52,11 +78,17 @@ func (c *conn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
+// Flags in the first byte of a publication.
+const (
+	qos2Bit = 0x04
+	dupBit  = 0x08
+)
+
 var errBadPacket = errors.New("the broker breaks the protocol")
 
 // checkHeader checks the header of the next packet: its type, and its length in 1 to 4 bytes (MQTT 5
 // §2.1). It refuses packets that a broker must not send, publications above QoS 0, and packets of
-// more than maxReceived bytes.
+// more than maxReceived bytes. See cutAt for the exception.
 func (c *conn) checkHeader() error {
 	for n := 2; n <= 5; n++ {
 		header, err := c.in.Peek(n)
@@ -67,6 +99,9 @@ func (c *conn) checkHeader() error {
 			continue // the length has more bytes
 		}
 		size, _ := binary.Uvarint(header[1:])
+		if c.cutAt > 0 && header[0]>>4 == packets.PUBLISH && header[0]&qos2Bit == 0 {
+			return c.replaceHeader(header, int(size))
+		}
 		if size > maxReceived {
 			break
 		}
@@ -77,6 +112,20 @@ func (c *conn) checkHeader() error {
 		return checkType(header[0])
 	}
 	return fmt.Errorf("%w: a packet of more than %d bytes", errBadPacket, maxReceived)
+}
+
+// replaceHeader shortens a publication to cutAt. The library has no place for the mark of a cut, so the
+// flag DUP carries it, which nobody here needs.
+func (c *conn) replaceHeader(header []byte, size int) error {
+	c.left = min(size, c.cutAt)
+	c.excess = size - c.left
+	first := header[0] &^ dupBit
+	if c.excess > 0 {
+		first |= dupBit
+	}
+	c.header = binary.AppendUvarint([]byte{first}, uint64(c.left))
+	_, err := c.in.Discard(len(header))
+	return err
 }
 
 // checkType checks the first byte of a packet.

@@ -32,10 +32,11 @@
 // silently drops a forbidden publication at QoS 0. So after it has connected, a device publishes once
 // to each kind of topic at QoS 1.
 //
-// # Retained messages for other programs
+// # Messages for other programs
 //
-// RetainedSet publishes the state of the cluster for programs such as Home Assistant. It has
-// a connection of its own, and also works where devices do not communicate by MQTT.
+// A SharedClient is a connection that the devices of a cluster hand over to each other. It also
+// works where devices do not communicate by MQTT. RetainedSet uses one to publish the state of the
+// cluster for programs such as Home Assistant.
 //
 // # Cost
 //

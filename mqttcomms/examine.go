@@ -35,6 +35,7 @@ const (
 	FaultHost        Fault = "host"      // the certificate is for another name
 	FaultNoTLS       Fault = "no_tls"    // the port does not use TLS
 	FaultTLS         Fault = "tls"       // TLS fails for another reason
+	FaultWebSocket   Fault = "websocket" // the server refuses the WebSocket handshake
 	FaultEnded       Fault = "ended"     // the broker closes the connection without an answer
 	FaultLogin       Fault = "login"     // wrong user or password
 	FaultClientID    Fault = "client_id" // the broker does not accept the client ID
@@ -68,7 +69,7 @@ func Examine(ctx context.Context, access Access, cluster string) []Examination {
 	return out
 }
 
-// ExamineLogin is Examine for the broker of a RetainedSet. It publishes nothing.
+// ExamineLogin is Examine for the broker of a SharedClient. It publishes nothing.
 func ExamineLogin(ctx context.Context, access Access, url string) Examination {
 	c, x := tryLogin(ctx, access, url, testClientID())
 	if c != nil {
@@ -183,6 +184,8 @@ func dialFault(err error, now time.Time) Fault {
 		return FaultNoTLS
 	case has[tls.AlertError](err), has[*tls.CertificateVerificationError](err):
 		return FaultTLS
+	case errors.Is(err, errNoWebSocket):
+		return FaultWebSocket
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return FaultRefused
 	}

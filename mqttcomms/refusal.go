@@ -16,7 +16,11 @@ const (
 	codeBadClientID   = 0x85
 	codeBadPassword   = 0x86
 	codeNotAuthorized = 0x87
+	codeBanned        = 0x8A
 	codeTakenOver     = 0x8E
+	codeBadFilter     = 0x8F
+	codeBadTopic      = 0x90
+	codeTooLarge      = 0x95
 	codeNoRetain      = 0x9A
 )
 
@@ -33,13 +37,13 @@ var reasons = map[byte]string{
 	codeNotAuthorized: "not authorized (access control of the broker, mqtt.user, mqtt.password_file)",
 	0x88:              "it is not available",
 	0x89:              "it is busy",
-	0x8A:              "this device is banned there",
+	codeBanned:        "this device is banned there",
 	0x8B:              "it shuts down",
 	0x8D:              "it received nothing from this device for too long",
 	codeTakenOver:     "another client took over this device's identity: do two devices run from copies of one card, or two agents from one data directory?",
-	0x8F:              "it does not accept the topic filter",
-	0x90:              "it does not accept the topic",
-	0x95:              "a packet was too large for it",
+	codeBadFilter:     "it does not accept the topic filter",
+	codeBadTopic:      "it does not accept the topic",
+	codeTooLarge:      "a packet was too large for it",
 	0x96:              "this device sends too much",
 	0x97:              "a quota is exceeded",
 	0x98:              "an administrator closed the connection",

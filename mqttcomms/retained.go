@@ -2,14 +2,10 @@ package mqttcomms
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/eclipse/paho.golang/packets"
-	"github.com/eclipse/paho.golang/paho"
 )
 
 const (
@@ -47,61 +43,51 @@ type RetainedSet struct {
 	Report func(err error, refused bool)
 }
 
-func (r *RetainedSet) report(err error) {
-	if r.Report != nil && !isTakenOver(err) {
-		cause, _ := errors.AsType[refusal](err)
-		r.Report(err, slices.Contains([]byte{codeOldProtocol, codeBadClientID, codeBadPassword, codeNotAuthorized, codeNoRetain}, cause.code))
-	}
-}
-
 // Run publishes each set that arrives. It sends only the differences to the set before. A set
 // maps topics to messages. A nil set ends the connection.
 func (r *RetainedSet) Run(ctx context.Context, sets <-chan map[string]string) {
+	shared := &SharedClient{
+		Access: r.Access, ClientID: r.ClientID, KeepAlive: retainedKeepAlive, Logger: r.Logger, Report: r.Report,
+		Will: r.Available, WillDelay: handoverTime, Handover: handoverTime,
+	}
 	var want map[string]string
-	var pause time.Duration
-	var out outage
-	for ctx.Err() == nil {
-		if want == nil {
-			select {
-			case want = <-sets:
-			case <-ctx.Done():
-			}
-			continue
-		}
-		began := time.Now()
-		var err error
-		if want, err = r.connectAndServe(ctx, want, sets); err == nil || ctx.Err() != nil {
-			continue
-		}
-		r.report(err)
-		if time.Since(began) > takenOverBackoff {
-			pause, out = 0, outage{}
-		}
-		pause = nextBackoff(pause)
-		if isTakenOver(err) {
-			pause = takenOverBackoff // another device publishes now, so a nil set should follow
-		} else if out.mayLog(err.Error()) {
-			r.Logger.Warn("could not publish to the MQTT broker; will retry", "broker", r.Access.Brokers[0], "error", err)
-		}
-		waitFor(ctx, jitter(pause))
+	attempt := func() (err error) {
 		select {
 		case want = <-sets:
 		default:
+		}
+		if want != nil {
+			want, err = r.connectAndServe(ctx, shared, want, sets)
+		}
+		if isTakenOver(err) { // another device publishes now, so a nil set should follow
+			waitFor(ctx, jitter(takenOverBackoff))
+			return nil
+		}
+		return err
+	}
+	for ctx.Err() == nil {
+		if want != nil {
+			shared.Retry(ctx, attempt)
+			continue
+		}
+		select {
+		case want = <-sets:
+		case <-ctx.Done():
 		}
 	}
 }
 
 // connectAndServe publishes over one connection. It returns the newest set and why the
 // connection failed, or nil for both after a nil set or the end of ctx.
-func (r *RetainedSet) connectAndServe(ctx context.Context, want map[string]string, sets <-chan map[string]string) (map[string]string, error) {
+func (r *RetainedSet) connectAndServe(ctx context.Context, shared *SharedClient, want map[string]string, sets <-chan map[string]string) (map[string]string, error) {
 	found := make(chan string, maxFound)
-	c, err := r.connect(ctx, found)
+	c, err := r.connect(ctx, shared, found)
 	if err != nil {
 		return want, err
 	}
 	// The broker still publishes the will if no other device takes over, because the messages are
 	// then out of date.
-	defer c.close(packets.DisconnectDisconnectWithWillMessage)
+	defer c.Close(true)
 	have := map[string]string{}
 	refreshed := time.Now()
 	for {
@@ -113,19 +99,21 @@ func (r *RetainedSet) connectAndServe(ctx context.Context, want map[string]strin
 		}
 		if err := r.update(ctx, c, have, want); err != nil {
 			select {
-			case err = <-c.ended: // the first reason is more exact
+			case err = <-c.Ended(): // the first reason is more exact
 			default:
 			}
 			return want, err
 		}
-		r.report(nil)
+		if r.Report != nil {
+			r.Report(nil, false)
+		}
 		select {
 		case topic := <-found:
 			if _, known := have[topic]; !known {
 				have[topic] = "" // no message of a set is empty, so update replaces or clears it
 			}
 		case want = <-sets:
-		case err := <-c.ended:
+		case err := <-c.Ended():
 			return want, err
 		case <-ctx.Done():
 			want = nil
@@ -137,11 +125,11 @@ func (r *RetainedSet) connectAndServe(ctx context.Context, want map[string]strin
 }
 
 // connect connects and subscribes to Filter. It sends the topics of retained messages to found.
-func (r *RetainedSet) connect(ctx context.Context, found chan<- string) (*client, error) {
-	c, err := r.Access.connect(ctx, r.Access.Brokers[0], r.connectPacket(), func(_ *client, p *paho.Publish) {
-		if p.Retain {
+func (r *RetainedSet) connect(ctx context.Context, shared *SharedClient, found chan<- string) (*Connection, error) {
+	c, err := shared.Connect(ctx, true, func(m *Message) {
+		if m.Retain && len(m.Payload) > 0 {
 			select {
-			case found <- p.Topic:
+			case found <- m.Topic:
 			default:
 			}
 		}
@@ -150,25 +138,13 @@ func (r *RetainedSet) connect(ctx context.Context, found chan<- string) (*client
 		return nil, err
 	}
 	// If the broker refuses the subscription, messages of earlier connections are not cleared.
-	_, _ = c.Subscribe(ctx, &paho.Subscribe{Subscriptions: []paho.SubscribeOptions{{Topic: r.Filter}}})
+	_ = c.Subscribe(ctx, Subscription{Filter: r.Filter, NoLocal: true})
 	return c, nil
-}
-
-// connectPacket asks for a session that outlives the connection by handoverTime. The broker
-// publishes the will only if no device takes over the session before.
-func (r *RetainedSet) connectPacket() *paho.Connect {
-	seconds := uint32(handoverTime / time.Second)
-	return &paho.Connect{
-		ClientID: r.ClientID, KeepAlive: uint16(retainedKeepAlive / time.Second),
-		Properties:     &paho.ConnectProperties{SessionExpiryInterval: &seconds},
-		WillMessage:    &paho.WillMessage{Topic: r.Available, Payload: []byte("offline"), Retain: true},
-		WillProperties: &paho.WillProperties{WillDelayInterval: &seconds},
-	}
 }
 
 // update publishes the difference between the messages that the broker has and the set, in the
 // order of the topics.
-func (r *RetainedSet) update(ctx context.Context, c *client, have, want map[string]string) error {
+func (r *RetainedSet) update(ctx context.Context, c *Connection, have, want map[string]string) error {
 	topics := slices.Sorted(maps.Keys(want))
 	for topic := range have {
 		if _, stays := want[topic]; !stays {
@@ -181,11 +157,11 @@ func (r *RetainedSet) update(ctx context.Context, c *client, have, want map[stri
 			continue
 		}
 		// A retained message without a payload clears the topic.
-		message := &paho.Publish{Topic: topic, Payload: []byte(text), Retain: true}
+		message := Message{Topic: topic, Payload: []byte(text), Retain: true}
 		if slices.Contains(r.Live, topic) {
-			message.Properties = &paho.PublishProperties{MessageExpiry: new(uint32(liveExpiry / time.Second))}
+			message.Expiry = liveExpiry
 		}
-		if err := c.publish(ctx, message); err != nil {
+		if err := c.Publish(ctx, message); err != nil {
 			return err
 		}
 		if have[topic] = text; !stays {

@@ -164,7 +164,8 @@ type Status struct {
 	Services []Service `json:"services"`          // sorted by name; includes the programs under plain locks
 	Objects  []Object  `json:"objects,omitempty"` // sorted by name
 	Traffic  Traffic   `json:"traffic"`
-	MQTT     *MQTT     `json:"mqtt,omitempty"` // nil if the agent does not use MQTT
+	MQTT     *MQTT     `json:"mqtt,omitempty"`   // nil if the agent does not use MQTT
+	Bridge   *Bridge   `json:"bridge,omitempty"` // nil if the agent has no bridge
 	Storage  Storage   `json:"storage"`
 	State    State     `json:"state"`
 	Clock    *Clock    `json:"clock,omitempty"`

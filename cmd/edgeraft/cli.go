@@ -140,7 +140,9 @@ func (inv *invocation) defineFlags(fs *flag.FlagSet) action {
 		fs.StringVar(&inv.from.File, "config", "", "the configuration `FILE`")
 	}
 	for _, s := range config.Settings {
-		if c.scope.settings() || c.scope.agent() && s.Key == "socket" {
+		if c.scope.settings() && s.Kind() == "" {
+			fs.BoolFunc(s.FlagName(), s.Help, inv.settingFlag(s))
+		} else if c.scope.settings() || c.scope.agent() && s.Key == "socket" {
 			fs.Func(s.FlagName(), s.Help, inv.settingFlag(s))
 		}
 	}

@@ -70,6 +70,9 @@ func (inv *invocation) subject(ctx context.Context, c config.Config) (doctor.Sub
 	if access, err := c.HomeAssistantAccess(); err == nil { // it is an error if none is set
 		s.HomeAssistant = access
 	}
+	if access, err := c.BridgeAccess(); err == nil && c.Bridge.Broker != "" && c.Bridge.Any() {
+		s.Bridge = access
+	}
 	if c.Uses(config.TransportUDP) {
 		s.UDP, s.Interfaces, s.Multicast = c.UDP.Listen, c.UDP.Interfaces, c.Discovery != config.DiscoveryOff
 	}

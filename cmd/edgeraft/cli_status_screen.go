@@ -81,7 +81,22 @@ func printStatus(out io.Writer, s api.Status, now time.Time, width int) {
 		fmt.Fprintln(out)
 		printObjects(out, s.Objects)
 	}
+	if s.Bridge != nil {
+		fmt.Fprintf(out, "\n%s\n", fold(bridgeSummary(*s.Bridge), "", width))
+	}
 	fmt.Fprintf(out, "\n%s\n", fold(storageSummary(s), "", width))
+}
+
+// bridgeSummary describes the bridge to MQTT clients. Only the leader knows how it works.
+func bridgeSummary(b api.Bridge) string {
+	if b.State == api.BridgeStandby {
+		return "Bridge: standby; the leader bridges to " + b.Broker + "."
+	}
+	var refused uint64
+	for _, n := range b.Refused {
+		refused += n
+	}
+	return fmt.Sprintf("Bridge: %s at %s; keys: %d, requests: %d, refused: %d.", b.State, b.Broker, b.Keys, b.Requests, refused)
 }
 
 // printDevices prints the name and the state of each device, and the start of an absence.

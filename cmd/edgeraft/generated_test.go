@@ -47,6 +47,8 @@ var settingNotes = map[string]string{
 	"limits.watch_history_bytes": "A watcher that asks for older changes gets the error `compacted`.",
 	"on_alarm":                   "Set it on every device. docs/alarms.md has examples.",
 	"home_assistant":             "For example mqtt://USER:PASSWORD@192.168.1.10. Without a user, mqtt.user and mqtt.password_file are used. Set it on every device. See docs/home-assistant.md.",
+	"bridge.broker":              "The user and the password are as for home_assistant. See docs/bridge.md.",
+	"bridge.read":                "For example house/. The bridge is off until read, write or propose is set. They must be the same on all devices.",
 }
 
 // generated has the files, below the root of the repository, and the functions that make them.
@@ -114,6 +116,8 @@ func TestDefaultFile(t *testing.T) {
 func tomlValue(s config.Setting, c *config.Config) string {
 	switch p := s.Field(c).(type) {
 	case *int:
+		return fmt.Sprint(*p)
+	case *bool:
 		return fmt.Sprint(*p)
 	case *[]string:
 		items := make([]string, len(*p))

@@ -55,16 +55,16 @@ type agent struct {
 	setup    sync.Mutex // held while a request founds, joins, leaves or recovers a cluster
 
 	// The tasks.
-	device        *deviceTask
-	locks         *lock.Agent
-	health        *healthTask
-	history       *historyTask
-	alarms        *alarmTask
-	homeAssistant *homeAssistantTask
-	paths         *pathTask
-	absence       *absenceTask
-	manager       *managerTask
-	reopen        wakeup // ends the agent with errReopen
+	device  *deviceTask
+	locks   *lock.Agent
+	health  *healthTask
+	history *historyTask
+	alarms  *alarmTask
+	brokers brokerTasks
+	paths   *pathTask
+	absence *absenceTask
+	manager *managerTask
+	reopen  wakeup // ends the agent with errReopen
 }
 
 func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Opened) *agent {
@@ -100,7 +100,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.health = &healthTask{agent: a, changed: newWakeup()}
 	a.history = &historyTask{agent: a, members: make(chan []api.Member)}
 	a.alarms = &alarmTask{program: cfg.OnAlarm, log: logger, queue: make(chan alarm, maxAlarms)}
-	a.homeAssistant = &homeAssistantTask{cfg: cfg, log: logger, newest: make(chan map[string]string, 1)}
+	a.brokers = newBrokerTasks(a)
 	a.paths = newPathTask(a)
 	a.manager = newManagerTask(a.progress, logger)
 	a.reopen = newWakeup()
@@ -129,7 +129,7 @@ func (a *agent) run(ctx context.Context, socket net.Listener) error {
 		a.health.run,
 		a.history.run,
 		a.alarms.run,
-		a.homeAssistant.run,
+		a.brokers.run,
 		a.paths.run,
 		a.absence.run,
 		a.manager.run,

@@ -77,7 +77,7 @@ func (t *healthTask) update(ctx context.Context) time.Duration {
 	t.publish(f.Status)
 	a.history.update(ctx, f)
 	a.alarms.update(f.Status)
-	a.homeAssistant.update(f.Status, a.history.LockNames)
+	a.brokers.update(f.Status, a.history.LockNames)
 	a.paths.update(f.Status)
 	a.program.observe(f)
 	t.showStatus(f.Status)

@@ -1,8 +1,6 @@
 package agent
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -67,18 +65,6 @@ func TestServiceEvents(t *testing.T) {
 		}
 		if got != want {
 			t.Errorf("%q, want %q", got, want)
-		}
-	}
-}
-
-func TestHomeAssistantCallsNoHeldLockRunning(t *testing.T) {
-	got := fmt.Sprint(homeAssistantMessages(withServices("failing", "running")))
-	for _, want := range []string{
-		`"service-78-device":"no device"`, `"service-78-state":"failing"`, `"service-78-problem":"ON"`,
-		`"service-79-device":"attic"`, `"service-79-problem":"OFF"`,
-	} {
-		if !strings.Contains(got, want) {
-			t.Errorf("no %s in %s", want, got)
 		}
 	}
 }

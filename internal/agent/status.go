@@ -74,8 +74,8 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	f.FailedJobs = health.ReadFailedJobs(a.nextKey)
 	f.KeysRefusedFor = a.keysRefusedFor()
 	f.Device.AlarmError = a.alarms.problem()
+	a.brokers.fill(&f, st.Role == raft.Leader)
 	if st.Role == raft.Leader {
-		f.Device.HomeAssistantError = a.homeAssistant.problem()
 		f.Device.NarrowPaths = a.paths.narrow()
 	}
 	d.fillFacts(&f.Device, st)

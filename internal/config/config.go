@@ -35,6 +35,7 @@ type Config struct {
 	OnAlarm   string // program to run when a finding needs a person; "": none
 	// HomeAssistant is the URL of the MQTT broker that Home Assistant uses; "": none.
 	HomeAssistant string
+	Bridge        BridgeConfig
 	LogLevel      string // debug, info, warn or error
 	MetricsListen string // loopback address:port for scrapers; "": none
 

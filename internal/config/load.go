@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/sys/format"
@@ -94,7 +95,13 @@ func (l *loader) fail(err error) {
 
 // set sets one setting from a text or a value of the TOML decoder, and records its origin.
 func (l *loader) set(s Setting, value any, origin string) error {
+	if on, isBool := value.(bool); isBool && s.Kind() == "" {
+		value = strconv.FormatBool(on)
+	}
 	text, err := textOf(value)
+	if err == nil {
+		err = checkWholePrefixes(s.Key, value)
+	}
 	if err == nil {
 		text, err = plainForm(s.Key, text, l.homeFor(origin))
 	}

@@ -46,9 +46,11 @@ func (c *Config) settle(origins map[string]string) {
 
 // HomeAssistantAccess returns the address and the credentials of Home Assistant's broker. A user
 // in the URL replaces mqtt.user. Errors do not contain the password.
-func (c *Config) HomeAssistantAccess() (mqttcomms.Access, error) {
+func (c *Config) HomeAssistantAccess() (mqttcomms.Access, error) { return c.accessAt(c.HomeAssistant) }
+
+func (c *Config) accessAt(url string) (mqttcomms.Access, error) {
 	a := c.MQTT.Access
-	broker, login := parse.Login(c.HomeAssistant)
+	broker, login := parse.Login(url)
 	a.Brokers = []string{broker}
 	if login != nil {
 		a.User = login.Username()

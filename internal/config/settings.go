@@ -11,7 +11,7 @@ type Setting struct {
 	check func(*Config) error
 }
 
-// Settings has every setting of this version. The Field functions return *string, *int,
+// Settings has every setting of this version. The Field functions return *string, *int, *bool,
 // *time.Duration or *[]string.
 var Settings = []Setting{
 	{"name", "name of this device, for people", func(c *Config) any { return &c.Name }, checkName},
@@ -22,7 +22,7 @@ var Settings = []Setting{
 	{"transports", "how the devices send packets to each other: udp, mqtt, or both", func(c *Config) any { return &c.Transports }, checkTransports},
 	{"udp.listen", "address:port for UDP", func(c *Config) any { return &c.UDP.Listen }, checkListen},
 	{"udp.interfaces", "network interfaces on which devices are searched (none: all)", func(c *Config) any { return &c.UDP.Interfaces }, checkInterfaces},
-	{"mqtt.brokers", "URLs of MQTT 5 brokers, tried in this order: mqtt://HOST:1883, mqtts://HOST:8883", func(c *Config) any { return &c.MQTT.Brokers }, checkBrokers},
+	{"mqtt.brokers", "URLs of MQTT 5 brokers, tried in this order: mqtt://HOST:1883, mqtts://HOST:8883, ws://HOST/PATH, wss://HOST/PATH", func(c *Config) any { return &c.MQTT.Brokers }, checkBrokers},
 	{"mqtt.user", "user name at the broker", func(c *Config) any { return &c.MQTT.User }, checkMQTTUser},
 	{"mqtt.password_file", "file with the password for the broker, mode 0600", func(c *Config) any { return &c.MQTT.PasswordFile }, checkPasswordFile},
 	{"mqtt.ca_file", "file with the certificates (PEM) that the broker's certificate is checked with (none: those of the system)", func(c *Config) any { return &c.MQTT.CAFile }, checkCAFile},
@@ -43,6 +43,10 @@ var Settings = []Setting{
 	{"limits.watch_history_bytes", "bytes of past changes that are kept for watchers", func(c *Config) any { return &c.Limits.WatchHistoryBytes }, checkHistoryBytes},
 	{"on_alarm", "program that runs when a person is needed, and again when the problem is over", func(c *Config) any { return &c.OnAlarm }, checkOnAlarm},
 	{"home_assistant", "URL of the MQTT broker through which Home Assistant shows devices and services", func(c *Config) any { return &c.HomeAssistant }, checkHomeAssistant},
+	{"bridge.broker", "URL of the MQTT broker at which clients read and change keys (none: that of home_assistant)", func(c *Config) any { return &c.Bridge.Broker }, checkBridgeBroker},
+	{"bridge.read", "prefixes of the keys that appear at the broker", func(c *Config) any { return &c.Bridge.Read }, checkBridgeRead},
+	{"bridge.write", "prefixes of the keys that clients of the broker may change", func(c *Config) any { return &c.Bridge.Write }, checkBridgeWrite},
+	{"bridge.propose", "let clients of the broker send and receive commands", func(c *Config) any { return &c.Bridge.Propose }, checkNothing},
 	{"metrics.listen", "loopback address:port that serves /metrics, /healthz and /readyz without a token", func(c *Config) any { return &c.MetricsListen }, checkMetricsListen},
 	{"log.level", "debug, info, warn or error", func(c *Config) any { return &c.LogLevel }, oneOf(func(c *Config) string { return c.LogLevel }, "debug", "info", "warn", "error")},
 }

@@ -27,6 +27,12 @@ func (s Setting) setText(c *Config, text string) error {
 			return fmt.Errorf("%q is not a whole number", text)
 		}
 		*p = n
+	case *bool:
+		on, err := strconv.ParseBool(strings.TrimSpace(text))
+		if err != nil {
+			return fmt.Errorf("%q is neither true nor false", text)
+		}
+		*p = on
 	case *time.Duration:
 		d, err := parse.Duration(text)
 		if err != nil {
@@ -74,11 +80,13 @@ func textOf(value any) (string, error) {
 	return "", errors.New(wrongType + `: it must be a text in quotes, a whole number, or a list as ["one", "two"]`)
 }
 
-// Kind returns the placeholder for a value of the setting in the help.
+// Kind returns the placeholder for a value of the setting in the help, and "" for a switch.
 func (s Setting) Kind() string {
 	switch s.Field(new(Config)).(type) {
 	case *int:
 		return "number"
+	case *bool:
+		return ""
 	case *time.Duration:
 		return "duration"
 	case *[]string:
@@ -94,6 +102,8 @@ func (s Setting) Text(c *Config) string {
 		return *p
 	case *int:
 		return strconv.Itoa(*p)
+	case *bool:
+		return strconv.FormatBool(*p)
 	case *time.Duration:
 		return p.String()
 	case *[]string:

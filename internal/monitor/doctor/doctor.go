@@ -59,6 +59,7 @@ type Subject struct {
 	Brokers          mqttcomms.Access
 	MQTT             bool             // MQTT is a transport
 	HomeAssistant    mqttcomms.Access // without brokers if home_assistant is not set
+	Bridge           mqttcomms.Access // without brokers unless the bridge has one of its own
 	OnAlarm          string
 	Silence          Silence
 

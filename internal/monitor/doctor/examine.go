@@ -85,7 +85,8 @@ func sections(h host, s Subject) []section {
 		{groupNetwork, checkMulticast, func(ctx context.Context) []Finding { return multicast(ctx, s) }, Note, "asking by multicast did not end in time"},
 		{groupNetwork, "members", func(ctx context.Context) []Finding { return reach(ctx, s) }, Note, "asking the other devices did not end in time"},
 		{groupBroker, "broker", func(ctx context.Context) []Finding { return brokers(ctx, s) }, Error, "the brokers did not answer in time"},
-		{groupBroker, "home_assistant", func(ctx context.Context) []Finding { return homeAssistant(ctx, s) }, Error, "the broker did not answer in time"},
+		{groupBroker, "home_assistant", func(ctx context.Context) []Finding { return logIn(ctx, s, "home_assistant", s.HomeAssistant) }, Error, "the broker did not answer in time"},
+		{groupBroker, "bridge.broker", func(ctx context.Context) []Finding { return logIn(ctx, s, "bridge.broker", s.Bridge) }, Error, "the broker did not answer in time"},
 		{groupMachine, "power", func(context.Context) []Finding { return append(h.power(), h.watchdog(s.Status)...) }, Note, "looking at the power supply did not end in time"},
 		{groupMachine, checkSilence, func(context.Context) []Finding { return fencedPrograms(s) }, Note, "asking the kernel did not end in time"},
 	}

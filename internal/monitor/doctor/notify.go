@@ -25,13 +25,12 @@ func alarmProgram(s Subject) []Finding {
 	return []Finding{found(groupFiles, check, OK, "%s is a program", s.OnAlarm)}
 }
 
-// homeAssistant logs in at the broker of Home Assistant.
-func homeAssistant(ctx context.Context, s Subject) []Finding {
-	const check = "home_assistant"
-	if len(s.HomeAssistant.Brokers) == 0 {
+// logIn logs in at the broker of a setting, which also names the check.
+func logIn(ctx context.Context, s Subject, check string, access mqttcomms.Access) []Finding {
+	if len(access.Brokers) == 0 {
 		return nil
 	}
-	x := mqttcomms.ExamineLogin(ctx, s.HomeAssistant, s.HomeAssistant.Brokers[0])
+	x := mqttcomms.ExamineLogin(ctx, access, access.Brokers[0])
 	if x.Fault == mqttcomms.NoFault {
 		return []Finding{found(groupBroker, check, OK, "%s: logged in within %v", x.Broker, short(x.Took))}
 	}
@@ -39,8 +38,8 @@ func homeAssistant(ctx context.Context, s Subject) []Finding {
 	f := brokerFinding(x, Subject{asOwner: lookAt(s.DataDir).uid == os.Geteuid()}, x.Err.Error())
 	f.Check = check
 	f.Remedy = strings.ReplaceAll(f.Remedy, "mqtt.brokers", check)
-	if x.Fault == mqttcomms.FaultLogin && s.HomeAssistant.PasswordFile == "" {
-		f = f.do("correct the user and the password in home_assistant; on the broker's host a password is set with:")
+	if x.Fault == mqttcomms.FaultLogin && access.PasswordFile == "" {
+		f = f.do("correct the user and the password in %s; on the broker's host a password is set with:", check)
 	}
 	return []Finding{f}
 }

@@ -96,7 +96,7 @@ var mayImport = map[string]row{
 	"internal/peercall":           {ours: []string{"raft"}},
 	"internal/compat/unit":        {ours: []string{"internal/service", "internal/sys/proctree"}, modules: []string{"golang.org/x/sys"}},
 	"internal/sys/release":        {},
-	"internal/config":             {ours: []string{"internal/sys/parse", "internal/sys/format", "mqttcomms", "raft"}, modules: []string{"github.com/BurntSushi/toml"}},
+	"internal/config":             {ours: []string{"internal/sys/parse", "internal/sys/format", "internal/bridge", "mqttcomms", "raft"}, modules: []string{"github.com/BurntSushi/toml"}},
 	"internal/sys/parse":          {},
 	"internal/sys/executable":     {},
 	"internal/sys/filelock":       {},
@@ -115,8 +115,9 @@ var mayImport = map[string]row{
 	"internal/test/powercut":   {modules: []string{"github.com/hanwen/go-fuse/v2"}}, // for tests only
 	"internal/sys/smallfile":   {},
 	"internal/seal":            {ours: []string{"internal/sys/parse", "internal/identity", "internal/sys/smallfile", "raft"}, modules: []string{"github.com/flynn/noise"}},
-	"mqttcomms": {ours: []string{"internal/sys/parse", "internal/sys/smallfile", "raft"}, modules: []string{"github.com/eclipse/paho.golang"},
+	"mqttcomms": {ours: []string{"internal/sys/parse", "internal/sys/smallfile", "raft"}, modules: []string{"github.com/eclipse/paho.golang", "golang.org/x/net"},
 		tests: []string{"github.com/mochi-mqtt/server/v2"}},
+	"internal/bridge":          {ours: []string{"app/api", "app/client", "app/kv", "internal/monitor/health", "internal/service", "internal/sys/release", "mqttcomms"}, modules: []string{"golang.org/x/sync"}},
 	"internal/monitor/history": {ours: []string{"internal/service", "app/api", "internal/sys/format", "raft"}},
 	"internal/monitor/web":     {ours: []string{"internal/service", "app", "app/api", "internal/monitor/history", "raft"}, modules: []string{"golang.org/x/net"}},
 	"internal/monitor/health":  {ours: []string{"app/api", "internal/data/filestatus", "internal/monitor/card", "internal/service", "internal/sys/format"}},
@@ -158,7 +159,7 @@ var soleImporters = map[string][]string{
 	"boltlog":                         {"cmd/edgeraft", "internal/agent", "internal/compat/firstrelease", "examples/bankteller"},
 	"comms":                           {"comms/linktest", "internal/agent", "examples/bankteller"},
 	"udpcomms":                        {"internal/agent", "internal/monitor/doctor", "examples/bankteller"},
-	"mqttcomms":                       {"internal/agent", "internal/config", "internal/monitor/doctor", "examples/bankteller"},
+	"mqttcomms":                       {"internal/agent", "internal/bridge", "internal/config", "internal/monitor/doctor", "examples/bankteller"},
 	"github.com/eclipse/paho.golang":  {"mqttcomms"},
 	"github.com/mochi-mqtt/server/v2": {}, // only for tests
 	"discovery":                       {"cmd/edgeraft", "internal/agent", "internal/monitor/doctor", "examples/bankteller"},

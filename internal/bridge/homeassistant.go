@@ -1,4 +1,4 @@
-package agent
+package bridge
 
 import (
 	"context"
@@ -6,11 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync/atomic"
-	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/release"
@@ -21,74 +18,46 @@ import (
 const maxState = 255
 
 // expireAfter is the number of seconds without a state after which Home Assistant shows an entity as
-// unavailable. The state is repeated every judgeEvery.
+// unavailable. The state is repeated with each Update, every 5 s.
 const expireAfter = "25"
 
-// homeAssistantTask publishes the state of the cluster to the broker of Home Assistant, while this
+// HomeAssistant publishes the state of the cluster to the broker of Home Assistant, while this
 // device leads.
-type homeAssistantTask struct {
-	cfg    config.Config
-	log    *slog.Logger
-	newest chan map[string]string // capacity 1: the messages by topic; nil while another device leads
-	// failure has the last error, and the time from which it needs a person. It is nil while all is well.
-	failure atomic.Pointer[attempt]
+type HomeAssistant struct {
+	set     mqttcomms.RetainedSet
+	newest  chan map[string]string // capacity 1: the messages by topic; nil while another device leads
+	trouble trouble
 }
 
-// report gives a broker that does not answer the time for a restart.
-func (t *homeAssistantTask) report(err error, refused bool) {
-	switch last := t.failure.Load(); {
-	case err == nil:
-		t.failure.Store(nil)
-	case refused:
-		t.failure.Store(&attempt{err, time.Now()})
-	case last != nil:
-		t.failure.Store(&attempt{err, last.at})
-	default:
-		t.failure.Store(&attempt{err, time.Now().Add(health.MissingAfter)})
+// NewHomeAssistant returns a publisher that waits for Update. access has one broker.
+func NewHomeAssistant(access mqttcomms.Access, cluster string, log *slog.Logger) *HomeAssistant {
+	h := &HomeAssistant{newest: make(chan map[string]string, 1)}
+	topics := homeTopics{cluster}
+	h.set = mqttcomms.RetainedSet{
+		Access: access, ClientID: topics.node(), Available: topics.available(), Filter: topics.config("+"), Logger: log,
+		Live: []string{topics.available(), topics.state()}, Report: h.trouble.report,
 	}
+	return h
 }
 
-// problem returns why Home Assistant gets no state, or "".
-func (t *homeAssistantTask) problem() string {
-	if last := t.failure.Load(); last != nil && time.Since(last.at) >= 0 {
-		return last.err.Error()
-	}
-	return ""
-}
+// Problem returns why Home Assistant gets no state, or "".
+func (h *HomeAssistant) Problem() string { return h.trouble.text() }
 
-func (t *homeAssistantTask) run(ctx context.Context) error {
-	if t.cfg.HomeAssistant == "" {
-		return nil
-	}
-	access, err := t.cfg.HomeAssistantAccess()
-	if err != nil {
-		return fmt.Errorf("home_assistant: %w", err)
-	}
-	topics := homeTopics{t.cfg.Cluster}
-	set := mqttcomms.RetainedSet{
-		Access: access, ClientID: topics.node(), Available: topics.available(), Filter: topics.config("+"), Logger: t.log,
-		Live: []string{topics.available(), topics.state()}, Report: t.report,
-	}
-	set.Run(ctx, t.newest)
+// Run publishes until ctx ends.
+func (h *HomeAssistant) Run(ctx context.Context) error {
+	h.set.Run(ctx, h.newest)
 	return nil
 }
 
-// update replaces the published state. It never blocks. recent returns the locks of the last days.
-func (t *homeAssistantTask) update(s api.Status, recent func() []string) {
-	if t.cfg.HomeAssistant == "" {
-		return
-	}
+// Update replaces the published state. It never blocks. recent returns the locks of the last days.
+func (h *HomeAssistant) Update(s api.Status, recent func() []string) {
 	var set map[string]string
-	if s.Cluster.Leader != "" && s.Cluster.Leader == s.Node.ID {
+	if leads(s) {
 		set = homeAssistantMessages(withStopped(health.Labelled(s), recent()))
 	} else {
-		t.failure.Store(nil)
+		h.trouble.report(nil, false)
 	}
-	select {
-	case <-t.newest: // an older state
-	default:
-	}
-	t.newest <- set
+	replace(h.newest, set)
 }
 
 // withStopped adds the programs that have ended. The cluster forgets a plain lock at once, and Home
@@ -137,10 +106,10 @@ func homeAssistantMessages(s api.Status) map[string]string {
 			e["expire_after"] = expireAfter
 			components[key] = e
 		}
-		set[t.config(id)] = toJSON(map[string]any{
+		set[t.config(id)] = string(toJSON(map[string]any{
 			"device": device, "origin": map[string]string{"name": "edgeraft"},
 			"availability_topic": t.available(), "state_topic": t.state(), "components": components,
-		})
+		}))
 	}
 	add("cluster", "edgeraft "+s.Cluster.Name, release.Version(),
 		entity{"platform": "binary_sensor", "unique_id": "problem", "name": "Problem", "device_class": "problem"},
@@ -179,16 +148,16 @@ func homeAssistantMessages(s api.Status) map[string]string {
 		state[id+"-pinned"] = onOff(x.Pinned)
 		state[id+"-problem"] = onOff(slices.ContainsFunc(s.Findings, func(f api.Finding) bool { return f.Service == x.Name && f.NeedsPerson() }))
 	}
-	set[t.state()] = toJSON(state)
+	set[t.state()] = string(toJSON(state))
 	return set
 }
 
-func toJSON(v any) string {
+func toJSON(v any) []byte {
 	text, err := json.Marshal(v)
 	if err != nil {
 		panic(err) // all messages consist of strings and numbers
 	}
-	return string(text)
+	return text
 }
 
 // onOff is the state of a binary sensor.

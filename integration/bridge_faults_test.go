@@ -1,0 +1,192 @@
+package integration
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
+)
+
+// redJS is where scripts/test-deps.sh installs Node-RED.
+const redJS = "/opt/edgeraft-tests/node-red/node_modules/node-red/red.js"
+
+// startNodeRED runs the flow of docs/bridge.md, and returns its output.
+func (b *bridged) startNodeRED() *collector {
+	b.t.Helper()
+	if _, err := os.Stat(redJS); err != nil {
+		testenv.Skip(b.t, "Node-RED is not installed; run scripts/test-deps.sh")
+	}
+	b.broker.write("flows.json", b.fromPage("json", 0))
+	var out collector
+	b.net.Start(b.broker.i, lab.Command{Name: "Node-RED", Args: []string{"node", redJS, "--userDir", b.broker.dir, "flows.json"}, Stdout: &out})
+	b.awaitLine(&out, "Connected to broker")
+	return &out
+}
+
+// Node-RED sets and follows a key through a power cut of the bridging device. A request to the dead
+// bridge takes effect, and no command is missing.
+func TestBridgeOutlivesItsDevice(t *testing.T) {
+	t.Parallel()
+	b := newBridged(t, 3)
+	first := b.start()
+	nodeRED := b.startNodeRED()
+	commands := b.subscribe("commands")
+	b.run("", "curl", "-fsS", "-d", "pump=before", "localhost:1880/pump")
+	b.awaitLine(nodeRED, "[debug:pump] before")
+	b.ask("propose", "before", "")
+
+	// The first command is committed, and cannot reach the broker.
+	rest := b.others(first)
+	b.broker.proc.Pause()
+	rest[0].must("propose", "unpublished 1")
+	rest[0].must("propose", "unpublished 2")
+	b.net.Unplug(first.i, true)
+	first.proc.Kill()
+	b.broker.proc.Resume()
+	b.run("", "curl", "-fsS", "-d", "pump=in the gap", "localhost:1880/pump")
+	b.awaitLine(nodeRED, "[debug:pump] in the gap")
+	second := b.awaitOnline(rest)
+	second.must("put", "house/pump", "after")
+	b.awaitLine(nodeRED, "[debug:pump] after")
+	b.ask("propose", "after", "")
+	b.awaitLine(commands, `"after"`)
+	if got, want := commandsOf(t, commands), []string{"before", "unpublished 1", "unpublished 2", "after"}; !slices.Equal(got, want) {
+		t.Errorf("the commands are %q, want %q", got, want)
+	}
+
+	for _, a := range rest {
+		if a != second {
+			a.proc.Kill()
+		}
+	}
+	b.awaitTopics("offline", map[string]string{"house/pump": "after"})
+}
+
+// commandsOf reads the messages at the topic commands as docs/bridge.md tells a client to.
+func commandsOf(t *testing.T, messages *collector) (values []string) {
+	t.Helper()
+	var last uint64
+	for _, line := range messages.lines()[1:] {
+		var c api.BridgeCommand
+		if err := json.Unmarshal([]byte(line), &c); err != nil {
+			t.Fatalf("%s: %v", line, err)
+		}
+		if c.Index <= last {
+			continue
+		}
+		if c.Previous != last {
+			t.Errorf("%s follows index %d", line, last)
+		}
+		last = c.Index
+		values = append(values, *c.Value)
+	}
+	return values
+}
+
+// The broker comes back empty, and then from an old file, as after a failover with its data. There are
+// more keys than Mosquitto queues for a client.
+func TestBridgeRepairsTheTopics(t *testing.T) {
+	t.Parallel()
+	b := newBridged(t, 1)
+	appendTo(t, b.broker.path("conf"), "persistence true\npersistence_location "+b.broker.dir+"/\n")
+	a := b.start()
+	keys := map[string]string{}
+	for i := range 3000 {
+		keys[fmt.Sprint("house/", i)] = "old"
+	}
+	a.changeAll(keys)
+	b.awaitTopics("online", keys)
+	b.broker.proc.Kill()
+	b.broker.start()
+	b.awaitTopics("online", keys)
+
+	b.broker.proc.Terminate(30 * time.Second) // it saves its file
+	b.broker.start()
+	for i := range 1500 {
+		keys[fmt.Sprint("house/", 2*i)] = ""
+	}
+	keys["house/1"] = "new"
+	keys["house/added"] = "new"
+	a.changeAll(keys)
+	maps.DeleteFunc(keys, func(_, value string) bool { return value == "" })
+	b.awaitTopics("online", keys)
+	b.broker.proc.Kill()
+	b.broker.start()
+	b.awaitTopics("online", keys)
+
+	b.publish("kv/house/1", "false", "-r")
+	b.publish("kv/house/3", "", "-r")
+	b.publish("kv/no/key", "false", "-r")
+	b.awaitTopics("online", keys)
+}
+
+func TestBridgeReportsRefusals(t *testing.T) {
+	t.Parallel()
+	const others = "topic readwrite edgeraft/default/bridge/#\ntopic readwrite edgeraft/default/delete/#\ntopic readwrite edgeraft/default/propose\n"
+	for name, c := range map[string]struct{ acl, conf, want string }{
+		"publishing keys":  {acl: "topic read edgeraft/default/kv/#\ntopic readwrite edgeraft/default/set/#\n", want: "to publish to edgeraft/default/kv/house/pump: not authorized"},
+		"reading keys":     {acl: "topic write edgeraft/default/kv/#\ntopic readwrite edgeraft/default/set/#\n", want: "read edgeraft/default/kv/house/pump: the broker delivers nothing"},
+		"reading requests": {acl: "topic readwrite edgeraft/default/kv/#\ntopic write edgeraft/default/set/#\n", want: "read edgeraft/default/set/house/: the broker delivers nothing"},
+		"logins":           {conf: "allow_anonymous false\n", want: "refuses the connection"},
+		"retained":         {conf: "retain_available false\n", want: "does not retain"},
+		"large packets":    {conf: "max_packet_size 1000\n", want: "too large"},
+		"large messages":   {conf: "message_size_limit 1000\n", want: "too large"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := newBridged(t, 1)
+			a := b.agents[0]
+			formOf(t, a)
+			value := strings.Repeat("x", 2000)
+			a.must("put", "house/pump", value)
+			if c.acl != "" {
+				b.broker.write("acl", others+c.acl)
+				c.conf = "acl_file " + b.broker.path("acl") + "\n"
+			}
+			appendTo(t, b.broker.path("conf"), c.conf)
+			b.broker.start()
+			a.awaitFinding("bridge_failed", c.want)
+
+			b.restartWithACL("topic readwrite #\n")
+			b.awaitTopics("online", map[string]string{"house/pump": value})
+			if st, err := a.status(); err != nil || st.Answer.NeedsPerson() {
+				t.Errorf("after the repair: %+v, %v", st.Findings, err)
+			}
+		})
+	}
+}
+
+func TestBridgeSettingsDiffer(t *testing.T) {
+	t.Parallel()
+	b := newBridged(t, 3)
+	b.agents[2].env = append(b.agents[2].env, "EDGERAFT_BRIDGE_WRITE=sensors/")
+	b.start()
+	b.agents[1].awaitFinding("bridge_differs", b.agents[2].name())
+}
+
+// A second cluster with the default name must not clear the topics of the first one, or take its requests.
+func TestBridgeYieldsToAnotherCluster(t *testing.T) {
+	t.Parallel()
+	b := newBridged(t, 2)
+	first, second := b.agents[0], b.agents[1]
+	b.broker.start()
+	formOf(t, first)
+	first.must("put", "house/pump", "ON")
+	b.awaitTopics("online", map[string]string{"house/pump": "ON"})
+	state := b.subscribe("bridge")
+	formOf(t, second)
+	second.awaitFinding("bridge_failed", "another cluster")
+	b.ask("set/house/lamp", "ON", "")
+	b.awaitTopics("online", map[string]string{"house/pump": "ON", "house/lamp": "ON"})
+	if got := second.bridgeStatus().Requests; got != 0 || strings.Contains(state.String(), "offline") {
+		t.Errorf("the second cluster got %d requests, and the bridge was %q", got, state.String())
+	}
+}

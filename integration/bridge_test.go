@@ -1,0 +1,151 @@
+package integration
+
+import (
+	"fmt"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/lab"
+)
+
+func TestBridgeSharesOnlyItsPrefixes(t *testing.T) {
+	t.Parallel()
+	b := newBridged(t, 1, "EDGERAFT_BRIDGE_READ=house/,sensors/,e,.", "EDGERAFT_BRIDGE_WRITE=house/,e,.")
+	a := b.start()
+	deep := "house" + strings.Repeat("/", 250)
+	a.changeAll(map[string]string{
+		"sensors/door": "open", "secret": "1", "edgeraft/demoted/x": "1", ".edgeraft/x": "1",
+		"house/a+b #1 50%\n\uFFFE": "odd", deep: "deep",
+	})
+	b.publish("set/house/%23", "hash")
+	a.must("put", "--ttl", "1ms", "house/brief", "1")
+	b.awaitTopics("online", map[string]string{
+		"sensors/door": "open", "house/%23": "hash",
+		"house" + strings.Repeat("/", 100) + strings.Repeat("%2F", 150): "deep",
+		"house/a%2Bb": "%231 50%25%0A%EF%BF%BE odd", // retained splits at the first space
+	})
+	if got := a.must("get", "house/#"); got != "hash" {
+		t.Errorf("house/# is %q", got)
+	}
+	for topic, code := range map[string]string{
+		"set/sensors/door": api.CodeForbidden, "delete/secret": api.CodeForbidden, "set/edgeraft/open": api.CodeForbidden,
+		"set/edgeraft%2Fopen": api.CodeForbidden, "delete/.edgeraft/x": api.CodeForbidden, "set/house/50%": api.CodeBadRequest,
+		"set/house/%00": api.CodeBadRequest, "set": api.CodeBadRequest, "delete/house/absent": api.CodeNotFound,
+	} {
+		if got := b.ask(topic, "x", ""); !strings.Contains(got, `"code":"`+code+`"`) {
+			t.Errorf("%s: %s, want %s", topic, got, code)
+		}
+	}
+	a.awaitFinding("bridge_refused")
+	if got := a.must("status"); !strings.Contains(got, "Bridge: online") {
+		t.Errorf("the status is %s", got)
+	}
+}
+
+func TestBridgeRequestsTakeEffectOnce(t *testing.T) {
+	t.Parallel()
+	b := newBridged(t, 1)
+	a := b.start()
+	first := b.ask("set/house/pump", "ON", "one")
+	a.must("put", "house/pump", "later")
+	if again := b.ask("set/house/pump", "ON", "one"); again != first || !strings.HasPrefix(first, `{"index":`) {
+		t.Errorf("the responses are %s and %s", first, again)
+	}
+	if got := b.ask("set/house/pump", "OFF", "one"); !strings.Contains(got, api.CodeKeyReused) {
+		t.Errorf("another value with the same correlation data: %s", got)
+	}
+
+	b.publish("set/house/valve", "retained", "-r")
+	b.publish("delete/house/lamp", "retained", "-r")
+	b.awaitTopics("online", map[string]string{"house/pump": "later", "house/valve": "retained"})
+	want := map[string]string{"house/pump": "later", "house/valve": "later", "house/lamp": "later"}
+	a.changeAll(want)
+	a.proc.Kill()
+	a.start()
+	b.awaitOnline(b.agents)
+	b.publish("set/house/valve", "", "-r") // clears the retained requests
+	b.publish("delete/house/lamp", "", "-r")
+	b.ask("propose", "after all of them", "")
+	b.awaitTopics("online", want)
+	if got := a.bridgeStatus().Requests; got != 1 {
+		t.Errorf("%d requests since the restart", got)
+	}
+}
+
+func TestBridgeCountsFloodsAndLargeMessages(t *testing.T) {
+	t.Parallel()
+	b := newBridged(t, 1)
+	a := b.start()
+	const limit = 64 << 10
+	for _, size := range []int{limit, limit + 1, 5 << 20} {
+		b.run(strings.Repeat("x", size), "mosquitto_pub", "-q", "1", "-t", below+"set/house/large", "-s")
+	}
+	// Long properties leave less than the limit of the payload in a packet that was cut.
+	padding := []string{"-D", "publish", "user-property", "pad", strings.Repeat("p", 50_000)}
+	b.run(strings.Repeat("y", limit), append(append([]string{"mosquitto_pub", "-V", "5", "-q", "1", "-t", below + "set/house/large", "-s"}, padding...), padding...)...)
+	b.ask("propose", "after the large ones", "")
+	if got := a.must("get", "house/large"); got != strings.Repeat("x", limit) {
+		t.Errorf("the value has %d bytes: %.10s", len(got), got)
+	}
+	before := a.bridgeStatus()
+	if before.Refused[api.CodeTooLarge] != 3 {
+		t.Errorf("the bridge has refused %v", before.Refused)
+	}
+
+	const flood = 20_000
+	b.run(strings.Repeat("x\n", flood), "mosquitto_pub", "-t", below+"set/house/flood", "-l")
+	lab.Eventually(t, "the flood is counted", 60*time.Second*slowness, func() error {
+		if now := a.bridgeStatus(); now.Refused[api.CodeTooMany] < 500 { // the broker drops some, too
+			return fmt.Errorf("%+v", now)
+		}
+		return nil
+	})
+	lab.Eventually(t, "the bridge takes requests again", 60*time.Second*slowness, func() error {
+		if got := b.ask("set/house/flood", "over", ""); !strings.HasPrefix(got, `{"index":`) {
+			return fmt.Errorf("%s", got)
+		}
+		return nil
+	})
+}
+
+// The commands of docs/bridge.md, and its access control list.
+func TestBridgePage(t *testing.T) {
+	t.Parallel()
+	b := newBridged(t, 1, "EDGERAFT_MQTT_USER=edgeraft")
+	a := b.start()
+	var shown collector
+	b.net.Start(b.broker.i, lab.Command{Name: "the first example", Args: []string{"sh", "-c", b.fromPage("sh", 0) + "wait"}, Stdout: &shown})
+	b.awaitLine(&shown, below+"kv/house/pump ON")
+	if got := b.run("", "sh", "-c", b.fromPage("sh", 1)); !strings.HasPrefix(got, `{"index":`) {
+		t.Errorf("the response is %s", got)
+	}
+	b.awaitLine(&shown, below+"kv/house/pump OFF")
+
+	b.restartWithACL(b.fromPage("", 0))
+	got := b.run("", "mosquitto_sub", "-u", "pump", "-t", below+"kv/house/pump", "-C", "1")
+	b.awaitOnline(b.agents)
+	b.run("", "mosquitto_rr", "-u", "pump", "-t", below+"set/house/pump", "-m", "allowed", "-e", below+"reply/pump")
+	if now := a.must("get", "house/pump"); got != "OFF" || now != "allowed" {
+		t.Errorf("the user pump has read %q and set %q", got, now)
+	}
+}
+
+// restartWithACL restarts the broker, and waits until it answers. It takes the user names without a password.
+func (b *bridged) restartWithACL(acl string) {
+	b.t.Helper()
+	b.broker.proc.Kill()
+	b.broker.write("acl", acl)
+	b.broker.write("conf", "user root\nlistener 1883\nallow_anonymous true\nacl_file "+b.broker.path("acl")+"\n")
+	b.broker.start()
+	b.awaitBroker()
+}
+
+func (b *bridged) awaitBroker() {
+	b.t.Helper()
+	lab.Eventually(b.t, "the broker answers", 30*time.Second*slowness, func() error {
+		return exec.Command("ip", "netns", "exec", b.net.Namespace(b.broker.i), "mosquitto_pub", "-t", "anything", "-n").Run()
+	})
+}

@@ -1,0 +1,109 @@
+package bridge
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/mqttcomms"
+)
+
+// response is the message at a response topic.
+type response struct {
+	Index uint64           `json:"index,omitempty"`
+	Error *api.ErrorDetail `json:"error,omitempty"`
+}
+
+// admit queues a message from a topic for requests. It never blocks.
+func (s *session) admit(m *mqttcomms.Message) {
+	r := readRequest(&s.cfg, m)
+	if r.level == "" {
+		s.inbox.add(r) // for its acknowledgement
+		return
+	}
+	s.tally.addRequest()
+	if r.refusal == nil && !s.inbox.rate.take(time.Now()) {
+		r.refusal = refuse(api.CodeTooMany, "the bridge takes %d requests a second; send more slowly", requestsPerSecond)
+	}
+	if r.refusal != nil {
+		m.Payload = nil
+	}
+	if !s.inbox.add(r) {
+		s.countRefusal(r, refuse(api.CodeTooMany, "too many requests wait for the cluster; send more slowly, or with QoS 1"))
+	}
+}
+
+func (s *session) countRefusal(r *request, why *api.ErrorDetail) {
+	s.tally.addRefused(why.Code, fmt.Sprintf("%.200q: %s", r.message.Topic, why.Message))
+}
+
+// answerRequests carries out the requests one after the other, so that the last one for a key wins.
+func (s *session) answerRequests(ctx context.Context) error {
+	for {
+		select {
+		case r := <-s.inbox.waiting:
+			if err := s.answer(ctx, r); err != nil {
+				return err
+			}
+			s.inbox.done(r)
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// answer acknowledges a request only when it has an answer. So the broker gives the next leader what
+// this one could not finish.
+func (s *session) answer(ctx context.Context, r *request) error {
+	result := response{Error: r.refusal}
+	if r.level != "" && r.refusal == nil {
+		var err error
+		result.Index, err = s.commit(ctx, r)
+		if refused, ok := errors.AsType[*client.Error](err); ok && !endsTerm(refused.Code) {
+			result.Error = &refused.ErrorDetail
+		} else if err != nil {
+			return fmt.Errorf("carry out a request: %w", err)
+		}
+	}
+	// A plain client that deletes an absent key has what it wants.
+	if result.Error != nil && result.Error.Code != api.CodeNotFound {
+		s.countRefusal(r, result.Error)
+	}
+	if r.respond {
+		s.respond(ctx, r, result)
+	}
+	if ctx.Err() != nil && r.respond {
+		return ctx.Err() // the response may be missing
+	}
+	return s.broker.Ack(r.message)
+}
+
+// endsTerm reports whether an error means that another device should get the request.
+func endsTerm(code string) bool {
+	return code == api.CodeNoLeader || code == api.CodeStopping || code == api.CodeRemoved
+}
+
+// commit returns the index of the change. Only correlation data gets an idempotency key: the table of
+// those takes up to 12 MiB on every device.
+func (s *session) commit(ctx context.Context, r *request) (uint64, error) {
+	agent := s.agent.WithKey(client.Key{Text: r.idempotencyKey()})
+	switch r.level {
+	case levelSet:
+		return agent.Put(ctx, r.key, r.message.Payload, client.PutOptions{})
+	case levelDelete:
+		return agent.Delete(ctx, r.key, client.DeleteOptions{})
+	}
+	applied, err := agent.Propose(ctx, r.message.Payload)
+	return applied.Index, err
+}
+
+// respond does not fail, because the client has chosen the topic, which the broker may forbid.
+func (s *session) respond(ctx context.Context, r *request, result response) {
+	err := s.broker.Publish(ctx, mqttcomms.Message{Topic: r.message.ResponseTopic, Payload: toJSON(result), Correlation: r.message.Correlation})
+	if err != nil && ctx.Err() == nil {
+		s.tally.addUnanswered(fmt.Sprintf("%.200q got no response: %.300v", r.message.Topic, err))
+	}
+}

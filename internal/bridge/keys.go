@@ -1,0 +1,191 @@
+package bridge
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/mqttcomms"
+)
+
+const (
+	// roundPause is the least time between two comparisons of all topics with the keys.
+	roundPause = time.Second
+	// maxTooLarge is the number of keys that the finding remembers as too large for the broker.
+	maxTooLarge = 64
+)
+
+var errDisturbed = errors.New("another client has published to the topic of a key")
+
+// keyPublisher makes the topics below kv/ equal to the keys.
+type keyPublisher struct {
+	*session
+	tooLarge map[string]error // by topic
+	sample   string           // a topic with a value
+}
+
+// publishKeys compares all topics with the keys, and then publishes each change. It begins again when it
+// has lost track of the keys or of the topics.
+func (s *session) publishKeys(ctx context.Context) error {
+	p := &keyPublisher{session: s}
+	for {
+		pause := time.After(roundPause)
+		watchErr, err := p.round(ctx)
+		if err != nil {
+			return err
+		}
+		if !errors.Is(watchErr, errDisturbed) {
+			s.cfg.Log.Debug("the bridge reads all keys again", "reason", watchErr)
+			p.tell(ctx, false)
+		}
+		select {
+		case <-pause:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// round follows one watch. err is a failure of the broker.
+func (p *keyPublisher) round(ctx context.Context) (watchErr, err error) {
+	watchCtx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	p.mirror.beginRound()
+	p.tooLarge = map[string]error{}
+	options := client.WatchOptions{Current: true}
+	switch len(p.cfg.Read) {
+	case 0:
+		options.Prefix = "\x00" // no key has a NUL
+	case 1:
+		options.Prefix = p.cfg.Read[0]
+	}
+	watchErr = p.agent.Watch(watchCtx, options, func(e api.Event) error {
+		switch {
+		case e.Kind == api.KindCurrent:
+			err = p.finishComparison(ctx)
+			go p.stopWhenDisturbed(watchCtx, stop)
+		case p.cfg.reads(e.Key):
+			err = p.publishEvent(ctx, e)
+		}
+		return err
+	})
+	if cause := context.Cause(watchCtx); cause != nil {
+		watchErr = cause
+	}
+	return watchErr, err
+}
+
+// stopWhenDisturbed lets changes flow for roundPause, even if a client publishes to kv/ all the time.
+func (p *keyPublisher) stopWhenDisturbed(ctx context.Context, stop context.CancelCauseFunc) {
+	select {
+	case <-time.After(roundPause):
+	case <-ctx.Done():
+		return
+	}
+	select {
+	case <-p.mirror.disturbed:
+		stop(errDisturbed)
+	case <-ctx.Done():
+	}
+}
+
+func (p *keyPublisher) publishEvent(ctx context.Context, e api.Event) error {
+	var value []byte
+	if e.Value != nil || e.ValueBase64 != nil {
+		var err error
+		if value, err = e.Data(); err != nil {
+			return fmt.Errorf("read the key %q: %w", e.Key, err)
+		}
+	}
+	topic := p.topics.key(e.Key)
+	differs := p.mirror.set(topic, value)
+	if e.Kind == api.KindPresent && !differs {
+		return nil
+	}
+	err := p.publish(ctx, topic, value)
+	if e.Kind != api.KindPresent {
+		p.report()
+	}
+	return err
+}
+
+// publish clears the topic for an empty value, and for one that the broker does not take: the value
+// before must not stay there.
+func (p *keyPublisher) publish(ctx context.Context, topic string, value []byte) error {
+	delete(p.tooLarge, topic)
+	err := p.broker.Publish(ctx, mqttcomms.Message{Topic: topic, Payload: value, Retain: true})
+	if !errors.Is(err, mqttcomms.ErrTooLarge) || len(value) == 0 {
+		if len(value) > 0 {
+			p.sample = topic
+		}
+		return err
+	}
+	p.tally.addUnpublished()
+	if len(p.tooLarge) < maxTooLarge {
+		p.tooLarge[topic] = err
+	}
+	p.mirror.set(topic, nil)
+	return p.broker.Publish(ctx, mqttcomms.Message{Topic: topic, Retain: true})
+}
+
+// finishComparison clears the topics without a key.
+func (p *keyPublisher) finishComparison(ctx context.Context) error {
+	for _, topic := range p.mirror.strays() {
+		p.mirror.set(topic, nil)
+		if err := p.broker.Publish(ctx, mqttcomms.Message{Topic: topic, Retain: true}); err != nil {
+			return err
+		}
+	}
+	if err := p.checkReadable(ctx); err != nil {
+		return err
+	}
+	p.report()
+	p.tell(ctx, true)
+	return nil
+}
+
+// checkReadable reads one value back. A bridge that may not read kv/ would never find the topics of keys
+// that were deleted in a gap.
+func (p *keyPublisher) checkReadable(ctx context.Context) error {
+	select {
+	case <-p.heard[levelKeys].done:
+		return nil
+	default:
+	}
+	if p.sample == "" {
+		return nil
+	}
+	if err := p.broker.Subscribe(ctx, mqttcomms.Subscription{Filter: p.sample, NoLocal: true}); err != nil {
+		return err
+	}
+	select {
+	case <-p.heard[levelKeys].done:
+		return nil
+	case <-time.After(maxProbes * probeEvery):
+		return fmt.Errorf("read %s: %w", p.sample, errDeaf)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// report updates the status.
+func (p *keyPublisher) report() {
+	p.tally.setKeys(p.mirror.size())
+	var first string
+	for topic := range p.tooLarge {
+		if first == "" || topic < first {
+			first = topic
+		}
+	}
+	p.trouble.report(p.tooLarge[first], true)
+}
+
+func (p *keyPublisher) tell(ctx context.Context, inSync bool) {
+	select {
+	case p.inSync <- inSync:
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,124 @@
+package bridge
+
+import (
+	"hash/maphash"
+	"sync"
+
+	"github.com/edgeraft/edgeraft/mqttcomms"
+)
+
+const (
+	// maxStrayBytes is the memory for topics that arrive from the broker, each with topicOverhead. Further
+	// topics count as empty: keys are published again, and other topics wait for the next connection.
+	maxStrayBytes = 8 << 20
+	topicOverhead = 48
+)
+
+// unknownSum stands for a message that equals no value.
+const unknownSum = 0
+
+// mirror knows what the broker has retained below kv/.
+type mirror struct {
+	disturbed chan struct{} // capacity 1: another client has published there
+	seed      maphash.Seed
+
+	mu      sync.Mutex
+	topics  map[string]retained
+	bytes   int  // of the names in topics, with topicOverhead
+	round   int  // of the comparison with the keys
+	listing bool // the broker still sends its retained messages
+}
+
+type retained struct {
+	sum   uint64
+	round int // the last one in which the topic had a key
+}
+
+func newMirror() *mirror {
+	return &mirror{disturbed: make(chan struct{}, 1), seed: maphash.MakeSeed(), topics: map[string]retained{}, listing: true}
+}
+
+func (m *mirror) sum(value []byte) uint64 { return max(maphash.Bytes(m.seed, value), 1) }
+
+// found records a message that did not come from this connection.
+func (m *mirror) found(message *mqttcomms.Message) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	old, known := m.topics[message.Topic]
+	if !known && (len(message.Payload) == 0 || m.bytes > maxStrayBytes) {
+		return
+	}
+	if m.listing && message.Retain && !message.Cut {
+		m.store(message.Topic, retained{sum: m.sum(message.Payload)})
+		return
+	}
+	// The message may have reached the broker before or after the last one of the bridge.
+	m.store(message.Topic, retained{unknownSum, old.round})
+	if !m.listing {
+		wake(m.disturbed)
+	}
+}
+
+// wake never blocks. The channel has the capacity 1.
+func wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+func (m *mirror) endListing() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.listing = false
+}
+
+// store needs the lock.
+func (m *mirror) store(topic string, r retained) {
+	if _, known := m.topics[topic]; !known {
+		m.bytes += len(topic) + topicOverhead
+	}
+	m.topics[topic] = r
+}
+
+// set records the value that the caller is about to publish, and reports whether the broker has another one.
+func (m *mirror) set(topic string, value []byte) (differs bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	old, known := m.topics[topic]
+	if len(value) > 0 {
+		sum := m.sum(value)
+		m.store(topic, retained{sum, m.round})
+		return old.sum != sum
+	}
+	if known {
+		m.bytes -= len(topic) + topicOverhead
+		delete(m.topics, topic)
+	}
+	return known
+}
+
+// beginRound makes every topic a stray, until set is called for it.
+func (m *mirror) beginRound() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.round++
+}
+
+// strays returns the topics without a key in this round.
+func (m *mirror) strays() (topics []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for topic, r := range m.topics {
+		if r.round != m.round {
+			topics = append(topics, topic)
+		}
+	}
+	return topics
+}
+
+func (m *mirror) size() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.topics)
+}

@@ -1,0 +1,246 @@
+package bridge
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/edgeraft/edgeraft/mqttcomms"
+)
+
+const (
+	// "online" and the position expire at the broker, which sends no will after its own power cut.
+	liveExpiry  = 25 * time.Second
+	liveRefresh = 10 * time.Second
+	// A probe is repeated after probeEvery, because a busy broker drops messages at QoS 0.
+	probeEvery = time.Second
+	maxProbes  = 8
+)
+
+var (
+	errDeaf         = errors.New("the broker delivers nothing from this topic to the bridge (access control of the broker?)")
+	errOtherCluster = errors.New("another cluster of the same name bridges at this broker; give one of them another name (setting cluster)")
+)
+
+// session is one connection to the broker.
+type session struct {
+	*Bridge
+	term     *term
+	broker   *mqttcomms.Connection
+	mirror   *mirror
+	inbox    *inbox
+	heard    map[string]*signal // by level or echo: the broker has delivered a message from there
+	foreign  *signal            // the position at the broker belongs to another cluster
+	inSync   chan bool          // whether the topics equal the keys
+	advanced chan struct{}      // capacity 1: a command was published
+
+	mu    sync.Mutex // guards found, and term.commands while serve runs
+	found *position  // at the broker
+}
+
+// signal is an event that happens once.
+type signal struct {
+	done chan struct{}
+	set  func()
+}
+
+func newSignal() *signal {
+	done := make(chan struct{})
+	return &signal{done, sync.OnceFunc(func() { close(done) })}
+}
+
+func newSession(b *Bridge, t *term) *session {
+	s := &session{
+		Bridge: b, term: t, mirror: newMirror(), inbox: newInbox(), heard: map[string]*signal{}, foreign: newSignal(),
+		inSync: make(chan bool), advanced: make(chan struct{}, 1),
+	}
+	for _, level := range []string{echoPosition, echoKeys, levelKeys, levelSet, levelDelete, levelPropose} {
+		s.heard[level] = newSignal()
+	}
+	return s
+}
+
+// receive gets each message from the broker.
+func (s *session) receive(m *mqttcomms.Message) {
+	switch level, _ := s.topics.split(m.Topic); level {
+	case levelKeys:
+		s.heard[level].set()
+		s.mirror.found(m)
+	case levelSet, levelDelete, levelPropose:
+		s.heard[level].set()
+		s.admit(m)
+	case levelBridge:
+		s.receiveOwn(m)
+	}
+}
+
+func (s *session) receiveOwn(m *mqttcomms.Message) {
+	var at position
+	switch {
+	case m.Topic == s.topics.of(echoPosition):
+		s.heard[echoPosition].set()
+	case m.Topic == s.topics.of(echoKeys):
+		s.heard[echoKeys].set()
+	case m.Topic != s.topics.position() || json.Unmarshal(m.Payload, &at) != nil || at.Cluster == "":
+	case at.Cluster != s.term.cluster:
+		s.foreign.set()
+	default:
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.found = &at
+	}
+}
+
+// serve runs the connection until it fails or ctx ends, and returns the reason.
+func (s *session) serve(ctx context.Context) error {
+	defer s.tally.setOnline(false)
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error {
+		select {
+		case err := <-s.broker.Ended():
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	})
+	group.Go(func() error { return s.answerRequests(ctx) })
+	group.Go(func() error {
+		if err := s.begin(ctx); err != nil {
+			return err
+		}
+		group.Go(func() error { return s.publishKeys(ctx) })
+		if s.cfg.Propose {
+			group.Go(func() error { return s.publishCommands(ctx) })
+		}
+		return s.announce(ctx)
+	})
+	err := group.Wait()
+	select {
+	case err = <-s.broker.Ended(): // the broker's own reason is more exact than a failed call
+	default:
+	}
+	return err
+}
+
+// begin reads what the broker has retained, and subscribes to the requests.
+func (s *session) begin(ctx context.Context) error {
+	// The position comes first and alone. A connection that closes with unread messages is reset, and the
+	// broker would publish the will over the state of the other cluster.
+	if err := s.readRetained(ctx, mqttcomms.Subscription{Filter: s.topics.state() + "/+"}, echoPosition); err != nil {
+		return err
+	}
+	select {
+	case <-s.foreign.done:
+		return errOtherCluster
+	default:
+	}
+	s.adoptPosition()
+	if err := s.publishState(ctx, false); err != nil {
+		return err
+	}
+	if err := s.readRetained(ctx, mqttcomms.Subscription{Filter: s.topics.of(levelKeys) + "/#", NoLocal: true}, echoKeys); err != nil {
+		return err
+	}
+	s.mirror.endListing()
+	return s.subscribeToRequests(ctx)
+}
+
+// readRetained subscribes, and waits for the retained messages. MQTT does not mark the last one, but a
+// probe arrives after it.
+func (s *session) readRetained(ctx context.Context, to mqttcomms.Subscription, echo string) error {
+	if err := s.broker.Subscribe(ctx, to); err != nil {
+		return err
+	}
+	return s.probe(ctx, s.topics.of(echo), s.heard[echo])
+}
+
+// subscribeToRequests also subscribes to what the rules forbid, so that its senders get an error.
+func (s *session) subscribeToRequests(ctx context.Context) error {
+	for _, level := range []string{levelSet, levelDelete, levelPropose} {
+		filter := s.topics.of(level)
+		var needed []string // topics
+		if level != levelPropose {
+			filter += "/#"
+			for _, prefix := range s.cfg.Write {
+				needed = append(needed, s.topics.of(level)+"/"+escape(prefix))
+			}
+		} else if s.cfg.Propose {
+			needed = []string{filter}
+		}
+		err := s.broker.Subscribe(ctx, mqttcomms.Subscription{Filter: filter, Reliable: true, OnlyNew: true})
+		if len(needed) == 0 {
+			continue
+		}
+		if err == nil {
+			err = s.probe(ctx, needed[0], s.heard[level])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// probe publishes to a topic until it is heard. Mosquitto accepts a forbidden subscription, so nothing
+// else tells. An empty retained message is no request, and leaves nothing behind.
+func (s *session) probe(ctx context.Context, topic string, heard *signal) error {
+	for range maxProbes {
+		if err := s.broker.Publish(ctx, mqttcomms.Message{Topic: topic, Retain: true}); err != nil {
+			return err
+		}
+		select {
+		case <-heard.done:
+			return nil
+		case <-time.After(probeEvery):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return fmt.Errorf("read %s: %w", topic, errDeaf)
+}
+
+// announce keeps the state of the bridge and the position of the commands at the broker.
+func (s *session) announce(ctx context.Context) error {
+	refresh := time.NewTicker(liveRefresh)
+	defer refresh.Stop()
+	online := false
+	for {
+		var err error
+		select {
+		case now := <-s.inSync:
+			if now != online {
+				online = now
+				err = s.publishState(ctx, online)
+			}
+		case <-refresh.C:
+			err = s.publishState(ctx, online)
+		case <-s.advanced:
+			err = s.publishPosition(ctx)
+		case <-s.foreign.done: // both clusters have begun at the same time
+			err = errOtherCluster
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (s *session) publishState(ctx context.Context, online bool) error {
+	if err := s.publishPosition(ctx); err != nil {
+		return err
+	}
+	state := mqttcomms.Message{Topic: s.topics.state(), Payload: []byte("offline"), Retain: true}
+	if online {
+		state.Payload = []byte("online")
+		state.Expiry = liveExpiry
+	}
+	s.tally.setOnline(online)
+	return s.broker.Publish(ctx, state)
+}

@@ -1,0 +1,69 @@
+package bridge
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+)
+
+// refusalShown is how long the status shows a refused request. Plain clients learn of it in no other way.
+const refusalShown = 5 * time.Minute
+
+// tally counts for the status.
+type tally struct {
+	mu          sync.Mutex
+	online      bool
+	keys        int
+	requests    uint64
+	refused     map[string]uint64 // by the codes of package api
+	unpublished uint64
+	refusal     string // the last one
+	refusedAt   time.Time
+}
+
+func (t *tally) change(f func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f()
+}
+
+func (t *tally) setOnline(online bool) { t.change(func() { t.online = online }) }
+func (t *tally) setKeys(n int)         { t.change(func() { t.keys = n }) }
+func (t *tally) addRequest()           { t.change(func() { t.requests++ }) }
+func (t *tally) addUnpublished()       { t.change(func() { t.unpublished++ }) }
+
+func (t *tally) addRefused(code, text string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.refused == nil {
+		t.refused = map[string]uint64{}
+	}
+	t.refused[code]++
+	t.refusal = text
+	t.refusedAt = time.Now()
+}
+
+func (t *tally) addUnanswered(text string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.unpublished++
+	t.refusal = text
+	t.refusedAt = time.Now()
+}
+
+func (t *tally) facts() Facts {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f := Facts{Status: api.Bridge{State: api.BridgeOffline, Requests: t.requests, Refused: map[string]uint64{}, Unpublished: t.unpublished}}
+	maps.Copy(f.Status.Refused, t.refused)
+	if t.online {
+		f.Status.State = api.BridgeOnline
+		f.Status.Keys = uint64(t.keys)
+	}
+	if time.Since(t.refusedAt) < refusalShown {
+		f.Refusal = t.refusal
+	}
+	return f
+}

@@ -1,0 +1,32 @@
+package health
+
+import "github.com/edgeraft/edgeraft/app/api"
+
+func bridgeFailed(f *Facts) []found {
+	return f.when(f.Device.BridgeError != "", f.self()+" cannot keep the keys at the MQTT broker up to date.",
+		"bridge: "+f.Device.BridgeError+".", "sudo edgeraft doctor   (it tries the broker; docs/bridge.md has the lines for its access control)")
+}
+
+func bridgeRefused(f *Facts) []found {
+	return f.when(f.Device.BridgeRefusal != "", "The bridge on "+f.self()+" could not serve a request of an MQTT client.",
+		f.Device.BridgeRefusal+".", "edgeraft status --verbose   (on that device; it counts them)")
+}
+
+// bridgeDiffers finds the voters that would share other keys as leader, or none.
+func bridgeDiffers(f *Facts) []found {
+	leader, known := f.traitsOf(f.Status.Cluster.Leader)
+	var others []string
+	for _, m := range f.Status.Members {
+		if t, told := f.traitsOf(m.ID); told && m.State == api.MemberAlive && m.Role == "voter" && t.Bridge != leader.Bridge {
+			others = append(others, f.nameOf(m.ID))
+		}
+	}
+	if !known || len(others) == 0 {
+		return nil
+	}
+	return []found{{
+		text:   "The settings of the bridge differ between " + f.nameOf(f.Status.Cluster.Leader) + " and " + list(others) + ".",
+		detail: "Only the leader bridges, so MQTT clients get other keys, or none, when the leader changes. Make the table [bridge] the same on all devices.",
+		next:   "sudo systemctl restart edgeraft   (after the change)",
+	}}
+}
