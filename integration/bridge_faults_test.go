@@ -91,12 +91,11 @@ func commandsOf(t *testing.T, messages *collector) (values []string) {
 	return values
 }
 
-// The broker comes back empty, and then from an old file, as after a failover with its data. There are
-// more keys than Mosquitto queues for a client.
+// The broker comes back empty, and then from an old file, as after a failover with its data.
 func TestBridgeRepairsTheTopics(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1)
-	appendTo(t, b.broker.path("conf"), "persistence true\npersistence_location "+b.broker.dir+"/\n")
+	appendTo(t, b.broker.path("conf"), "max_queued_messages 5000\npersistence true\npersistence_location "+b.broker.dir+"/\n")
 	a := b.start()
 	keys := map[string]string{}
 	for i := range 3000 {
@@ -133,7 +132,7 @@ func TestBridgeReportsRefusals(t *testing.T) {
 	const others = "topic readwrite edgeraft/default/bridge/#\ntopic readwrite edgeraft/default/delete/#\ntopic readwrite edgeraft/default/propose\n"
 	for name, c := range map[string]struct{ acl, conf, want string }{
 		"publishing keys":  {acl: "topic read edgeraft/default/kv/#\ntopic readwrite edgeraft/default/set/#\n", want: "to publish to edgeraft/default/kv/house/pump: not authorized"},
-		"reading keys":     {acl: "topic write edgeraft/default/kv/#\ntopic readwrite edgeraft/default/set/#\n", want: "read edgeraft/default/kv/house/pump: the broker delivers nothing"},
+		"reading keys":     {acl: "topic write edgeraft/default/kv/#\ntopic readwrite edgeraft/default/set/#\n", want: "read edgeraft/default/kv/#: the broker delivers nothing"},
 		"reading requests": {acl: "topic readwrite edgeraft/default/kv/#\ntopic write edgeraft/default/set/#\n", want: "read edgeraft/default/set/house/: the broker delivers nothing"},
 		"logins":           {conf: "allow_anonymous false\n", want: "refuses the connection"},
 		"retained":         {conf: "retain_available false\n", want: "does not retain"},
@@ -162,6 +161,21 @@ func TestBridgeReportsRefusals(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Mosquitto drops retained messages that do not fit into the socket and its queue.
+func TestBridgeReportsAPartialListing(t *testing.T) {
+	t.Parallel()
+	b := newBridged(t, 1)
+	appendTo(t, b.broker.path("conf"), "max_queued_messages 10\n")
+	a := b.agents[0]
+	formOf(t, a)
+	for i := range 100 {
+		a.changeAll(map[string]string{fmt.Sprint("house/", i): strings.Repeat("x", 60_000)})
+	}
+	b.net.Limit(a.i, 40)
+	b.broker.start()
+	a.awaitFinding("bridge_failed", "max_queued_messages")
 }
 
 func TestBridgeSettingsDiffer(t *testing.T) {

@@ -104,8 +104,9 @@ func TestBridgeCountsFloodsAndLargeMessages(t *testing.T) {
 		return nil
 	})
 	lab.Eventually(t, "the bridge takes requests again", 60*time.Second*slowness, func() error {
-		if got := b.ask("set/house/flood", "over", ""); !strings.HasPrefix(got, `{"index":`) {
-			return fmt.Errorf("%s", got)
+		b.publish("set/house/flood", "over")
+		if got := a.must("get", "house/flood"); got != "over" {
+			return fmt.Errorf("the key is %q", got)
 		}
 		return nil
 	})

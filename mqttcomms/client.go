@@ -51,8 +51,12 @@ func (a Access) connectFor(ctx context.Context, url string, packet *paho.Connect
 	c.pinger = pinger{paho.NewDefaultPinger(), c.end}
 	// On a slow link, the answer to a ping may wait behind a large message. So all bytes count as an answer.
 	c.conn.received = c.pinger.PingResp
+	patience := packetTimeout
+	if maxPayload > 0 {
+		patience = backlogTimeout
+	}
 	c.Client = paho.NewClient(paho.ClientConfig{
-		Conn: c.conn, Session: lateAcks{state.NewInMemory()}, PingHandler: c.pinger, AuthHandler: noAuth{}, PacketTimeout: packetTimeout,
+		Conn: c.conn, Session: lateAcks{state.NewInMemory()}, PingHandler: c.pinger, AuthHandler: noAuth{}, PacketTimeout: patience,
 		OnServerDisconnect: func(d *paho.Disconnect) { c.end(disconnectRefusal(d)) },
 		OnClientError:      c.end,
 		OnPublishReceived: []func(paho.PublishReceived) (bool, error){func(p paho.PublishReceived) (bool, error) {
@@ -70,6 +74,8 @@ func (a Access) connectFor(ctx context.Context, url string, packet *paho.Connect
 		window = MaxUnacknowledged
 		c.conn.cutAt = maxPayload + maxPacket
 	}
+	ctx, cancel := context.WithTimeout(ctx, packetTimeout)
+	defer cancel()
 	c.ack, err = c.Connect(ctx, packet)
 	if c.ack != nil && c.ack.ReasonCode >= codeFirstError {
 		return nil, faultError{loginFault(c.ack.ReasonCode), connectRefusal(c.ack), c.expires}

@@ -47,6 +47,8 @@ const (
 	dialTimeout = 4 * time.Second
 	// packetTimeout limits the wait for an answer from the broker.
 	packetTimeout = 4 * time.Second
+	// backlogTimeout replaces it where the answer may wait behind the messages of other clients.
+	backlogTimeout = 20 * time.Second
 	// writeTimeout limits a write. After that the connection ends.
 	writeTimeout = 15 * time.Second
 	// echoTimeout limits the wait for publications of this device to come back to it.

@@ -148,6 +148,14 @@ func (c *Connection) Publish(ctx context.Context, m Message) error {
 	return err
 }
 
+// Ping publishes an empty message at QoS 0, and waits for nothing.
+func (c *Connection) Ping(ctx context.Context, topic string) error {
+	if _, err := c.client.Publish(ctx, &paho.Publish{Topic: topic}); err != nil {
+		return fmt.Errorf("publish to %s: %w", topic, err)
+	}
+	return nil
+}
+
 // Subscribe subscribes. Some brokers accept a forbidden subscription, and then deliver nothing.
 func (c *Connection) Subscribe(ctx context.Context, s Subscription) error {
 	options := paho.SubscribeOptions{Topic: s.Filter, NoLocal: s.NoLocal, RetainAsPublished: true}

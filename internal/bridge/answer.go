@@ -31,7 +31,10 @@ func (s *session) admit(m *mqttcomms.Message) {
 	if r.refusal != nil {
 		m.Payload = nil
 	}
-	if !s.inbox.add(r) {
+	switch {
+	case r.refusal != nil && !r.respond && !m.NeedsAck():
+		s.countRefusal(r, r.refusal)
+	case !s.inbox.add(r):
 		s.countRefusal(r, refuse(api.CodeTooMany, "too many requests wait for the cluster; send more slowly, or with QoS 1"))
 	}
 }

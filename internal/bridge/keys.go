@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +25,9 @@ var errDisturbed = errors.New("another client has published to the topic of a ke
 type keyPublisher struct {
 	*session
 	tooLarge map[string]error // by topic
-	sample   string           // a topic with a value
+	lacked   bool             // a comparison has published a value
+	checked  bool             // checkListing has run
+	partial  error            // what it has found
 }
 
 // publishKeys compares all topics with the keys, and then publishes each change. It begins again when it
@@ -102,14 +105,15 @@ func (p *keyPublisher) publishEvent(ctx context.Context, e api.Event) error {
 	}
 	topic := p.topics.key(e.Key)
 	differs := p.mirror.set(topic, value)
-	if e.Kind == api.KindPresent && !differs {
+	switch {
+	case e.Kind != api.KindPresent:
+		defer p.report()
+	case differs:
+		p.lacked = true
+	default:
 		return nil
 	}
-	err := p.publish(ctx, topic, value)
-	if e.Kind != api.KindPresent {
-		p.report()
-	}
-	return err
+	return p.publish(ctx, topic, value)
 }
 
 // publish clears the topic for an empty value, and for one that the broker does not take: the value
@@ -118,9 +122,6 @@ func (p *keyPublisher) publish(ctx context.Context, topic string, value []byte) 
 	delete(p.tooLarge, topic)
 	err := p.broker.Publish(ctx, mqttcomms.Message{Topic: topic, Payload: value, Retain: true})
 	if !errors.Is(err, mqttcomms.ErrTooLarge) || len(value) == 0 {
-		if len(value) > 0 {
-			p.sample = topic
-		}
 		return err
 	}
 	p.tally.addUnpublished()
@@ -139,7 +140,7 @@ func (p *keyPublisher) finishComparison(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := p.checkReadable(ctx); err != nil {
+	if err := p.checkListing(ctx); err != nil {
 		return err
 	}
 	p.report()
@@ -147,28 +148,24 @@ func (p *keyPublisher) finishComparison(ctx context.Context) error {
 	return nil
 }
 
-// checkReadable reads one value back. A bridge that may not read kv/ would never find the topics of keys
-// that were deleted in a gap.
-func (p *keyPublisher) checkReadable(ctx context.Context) error {
-	select {
-	case <-p.heard[levelKeys].done:
-		return nil
-	default:
-	}
-	if p.sample == "" {
+// checkListing reads the topics back, once, if the broker lacked a value. A broker that lists only
+// some of its topics, or none, would keep those of keys that were deleted in a gap.
+func (p *keyPublisher) checkListing(ctx context.Context) error {
+	topics := p.mirror.size()
+	if p.checked || !p.lacked || topics == 0 {
 		return nil
 	}
-	if err := p.broker.Subscribe(ctx, mqttcomms.Subscription{Filter: p.sample, NoLocal: true}); err != nil {
+	p.checked = true
+	listed, err := p.listKeys(ctx, echoCheck)
+	switch {
+	case err != nil:
 		return err
+	case listed == 0:
+		return fmt.Errorf("read %s: %w", p.topics.allKeys(), errDeaf)
+	case listed < topics:
+		p.partial = fmt.Errorf("the broker lists only %d of %d keys, so deleted ones may stay there; let it queue more messages (Mosquitto: max_queued_messages)", listed, topics)
 	}
-	select {
-	case <-p.heard[levelKeys].done:
-		return nil
-	case <-time.After(maxProbes * probeEvery):
-		return fmt.Errorf("read %s: %w", p.sample, errDeaf)
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return nil
 }
 
 // report updates the status.
@@ -180,7 +177,7 @@ func (p *keyPublisher) report() {
 			first = topic
 		}
 	}
-	p.trouble.report(p.tooLarge[first], true)
+	p.trouble.report(cmp.Or(p.tooLarge[first], p.partial), true)
 }
 
 func (p *keyPublisher) tell(ctx context.Context, inSync bool) {

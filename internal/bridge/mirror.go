@@ -8,10 +8,10 @@ import (
 )
 
 const (
-	// maxStrayBytes is the memory for topics that arrive from the broker, each with topicOverhead. Further
+	// maxListedBytes is the memory for topics that arrive from the broker, each with topicOverhead. Further
 	// topics count as empty: keys are published again, and other topics wait for the next connection.
-	maxStrayBytes = 8 << 20
-	topicOverhead = 48
+	maxListedBytes = 16 << 20
+	topicOverhead  = 48
 )
 
 // unknownSum stands for a message that equals no value.
@@ -27,6 +27,7 @@ type mirror struct {
 	bytes   int  // of the names in topics, with topicOverhead
 	round   int  // of the comparison with the keys
 	listing bool // the broker still sends its retained messages
+	listed  int
 }
 
 type retained struct {
@@ -35,7 +36,7 @@ type retained struct {
 }
 
 func newMirror() *mirror {
-	return &mirror{disturbed: make(chan struct{}, 1), seed: maphash.MakeSeed(), topics: map[string]retained{}, listing: true}
+	return &mirror{disturbed: make(chan struct{}, 1), seed: maphash.MakeSeed(), topics: map[string]retained{}}
 }
 
 func (m *mirror) sum(value []byte) uint64 { return max(maphash.Bytes(m.seed, value), 1) }
@@ -44,17 +45,19 @@ func (m *mirror) sum(value []byte) uint64 { return max(maphash.Bytes(m.seed, val
 func (m *mirror) found(message *mqttcomms.Message) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	// Outside of a listing, the message may have reached the broker before or after the last one of the bridge.
+	sum := uint64(unknownSum)
+	if m.listing && message.Retain {
+		m.listed++
+		if !message.Cut {
+			sum = m.sum(message.Payload)
+		}
+	}
 	old, known := m.topics[message.Topic]
-	if !known && (len(message.Payload) == 0 || m.bytes > maxStrayBytes) {
-		return
-	}
-	if m.listing && message.Retain && !message.Cut {
-		m.store(message.Topic, retained{sum: m.sum(message.Payload)})
-		return
-	}
-	// The message may have reached the broker before or after the last one of the bridge.
-	m.store(message.Topic, retained{unknownSum, old.round})
-	if !m.listing {
+	switch {
+	case known && sum == old.sum && sum != unknownSum:
+	case known || (len(message.Payload) > 0 && m.bytes < maxListedBytes):
+		m.store(message.Topic, retained{sum, old.round})
 		wake(m.disturbed)
 	}
 }
@@ -67,10 +70,18 @@ func wake(c chan<- struct{}) {
 	}
 }
 
-func (m *mirror) endListing() {
+func (m *mirror) setListing(listing bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.listing = false
+	m.listing = listing
+	m.listed = 0
+}
+
+// listedCount returns the number of messages in the present listing.
+func (m *mirror) listedCount() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.listed
 }
 
 // store needs the lock.
@@ -103,6 +114,10 @@ func (m *mirror) beginRound() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.round++
+	select {
+	case <-m.disturbed: // this round repairs it
+	default:
+	}
 }
 
 // strays returns the topics without a key in this round.

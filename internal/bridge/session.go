@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,9 +17,6 @@ const (
 	// "online" and the position expire at the broker, which sends no will after its own power cut.
 	liveExpiry  = 25 * time.Second
 	liveRefresh = 10 * time.Second
-	// A probe is repeated after probeEvery, because a busy broker drops messages at QoS 0.
-	probeEvery = time.Second
-	maxProbes  = 8
 )
 
 var (
@@ -54,12 +51,24 @@ func newSignal() *signal {
 	return &signal{done, sync.OnceFunc(func() { close(done) })}
 }
 
+// await reports whether the event happens within a time.
+func (s *signal) await(ctx context.Context, within time.Duration) (bool, error) {
+	select {
+	case <-s.done:
+		return true, nil
+	case <-time.After(within):
+		return false, nil
+	case <-ctx.Done():
+		return false, ctx.Err()
+	}
+}
+
 func newSession(b *Bridge, t *term) *session {
 	s := &session{
 		Bridge: b, term: t, mirror: newMirror(), inbox: newInbox(), heard: map[string]*signal{}, foreign: newSignal(),
 		inSync: make(chan bool), advanced: make(chan struct{}, 1),
 	}
-	for _, level := range []string{echoPosition, echoKeys, levelKeys, levelSet, levelDelete, levelPropose} {
+	for _, level := range []string{echoPosition, echoKeys, echoCheck, levelSet, levelDelete, levelPropose} {
 		s.heard[level] = newSignal()
 	}
 	return s
@@ -69,7 +78,6 @@ func newSession(b *Bridge, t *term) *session {
 func (s *session) receive(m *mqttcomms.Message) {
 	switch level, _ := s.topics.split(m.Topic); level {
 	case levelKeys:
-		s.heard[level].set()
 		s.mirror.found(m)
 	case levelSet, levelDelete, levelPropose:
 		s.heard[level].set()
@@ -81,11 +89,9 @@ func (s *session) receive(m *mqttcomms.Message) {
 
 func (s *session) receiveOwn(m *mqttcomms.Message) {
 	var at position
-	switch {
-	case m.Topic == s.topics.of(echoPosition):
-		s.heard[echoPosition].set()
-	case m.Topic == s.topics.of(echoKeys):
-		s.heard[echoKeys].set()
+	switch echo := s.heard[strings.TrimPrefix(m.Topic, s.topics.of(""))]; {
+	case echo != nil:
+		echo.set()
 	case m.Topic != s.topics.position() || json.Unmarshal(m.Payload, &at) != nil || at.Cluster == "":
 	case at.Cluster != s.term.cluster:
 		s.foreign.set()
@@ -125,83 +131,6 @@ func (s *session) serve(ctx context.Context) error {
 	default:
 	}
 	return err
-}
-
-// begin reads what the broker has retained, and subscribes to the requests.
-func (s *session) begin(ctx context.Context) error {
-	// The position comes first and alone. A connection that closes with unread messages is reset, and the
-	// broker would publish the will over the state of the other cluster.
-	if err := s.readRetained(ctx, mqttcomms.Subscription{Filter: s.topics.state() + "/+"}, echoPosition); err != nil {
-		return err
-	}
-	select {
-	case <-s.foreign.done:
-		return errOtherCluster
-	default:
-	}
-	s.adoptPosition()
-	if err := s.publishState(ctx, false); err != nil {
-		return err
-	}
-	if err := s.readRetained(ctx, mqttcomms.Subscription{Filter: s.topics.of(levelKeys) + "/#", NoLocal: true}, echoKeys); err != nil {
-		return err
-	}
-	s.mirror.endListing()
-	return s.subscribeToRequests(ctx)
-}
-
-// readRetained subscribes, and waits for the retained messages. MQTT does not mark the last one, but a
-// probe arrives after it.
-func (s *session) readRetained(ctx context.Context, to mqttcomms.Subscription, echo string) error {
-	if err := s.broker.Subscribe(ctx, to); err != nil {
-		return err
-	}
-	return s.probe(ctx, s.topics.of(echo), s.heard[echo])
-}
-
-// subscribeToRequests also subscribes to what the rules forbid, so that its senders get an error.
-func (s *session) subscribeToRequests(ctx context.Context) error {
-	for _, level := range []string{levelSet, levelDelete, levelPropose} {
-		filter := s.topics.of(level)
-		var needed []string // topics
-		if level != levelPropose {
-			filter += "/#"
-			for _, prefix := range s.cfg.Write {
-				needed = append(needed, s.topics.of(level)+"/"+escape(prefix))
-			}
-		} else if s.cfg.Propose {
-			needed = []string{filter}
-		}
-		err := s.broker.Subscribe(ctx, mqttcomms.Subscription{Filter: filter, Reliable: true, OnlyNew: true})
-		if len(needed) == 0 {
-			continue
-		}
-		if err == nil {
-			err = s.probe(ctx, needed[0], s.heard[level])
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// probe publishes to a topic until it is heard. Mosquitto accepts a forbidden subscription, so nothing
-// else tells. An empty retained message is no request, and leaves nothing behind.
-func (s *session) probe(ctx context.Context, topic string, heard *signal) error {
-	for range maxProbes {
-		if err := s.broker.Publish(ctx, mqttcomms.Message{Topic: topic, Retain: true}); err != nil {
-			return err
-		}
-		select {
-		case <-heard.done:
-			return nil
-		case <-time.After(probeEvery):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return fmt.Errorf("read %s: %w", topic, errDeaf)
 }
 
 // announce keeps the state of the bridge and the position of the commands at the broker.

@@ -26,6 +26,7 @@ const (
 const (
 	echoPosition = levelBridge + "/echo-1"
 	echoKeys     = levelBridge + "/echo-2"
+	echoCheck    = levelBridge + "/echo-3"
 )
 
 // takenLevels adds those of HomeAssistant and of package mqttcomms.
@@ -36,6 +37,7 @@ type topics struct{ cluster string }
 
 func (t topics) of(level string) string { return "edgeraft/" + t.cluster + "/" + level }
 func (t topics) key(key string) string  { return t.of(levelKeys) + "/" + escape(key) }
+func (t topics) allKeys() string        { return t.of(levelKeys) + "/#" }
 func (t topics) state() string          { return t.of(levelBridge) }
 func (t topics) position() string       { return t.state() + "/position" }
 

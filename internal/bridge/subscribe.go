@@ -1,0 +1,104 @@
+package bridge
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/edgeraft/edgeraft/mqttcomms"
+)
+
+// A probe is repeated after probeEvery, because a busy broker drops messages at QoS 0.
+const (
+	probeEvery = time.Second
+	maxProbes  = 8
+)
+
+// begin reads what the broker has retained, and subscribes to the requests.
+func (s *session) begin(ctx context.Context) error {
+	// The position comes first and alone. A connection that closes with unread messages is reset, and the
+	// broker would publish the will over the state of the other cluster.
+	if err := s.broker.Subscribe(ctx, mqttcomms.Subscription{Filter: s.topics.state() + "/+"}); err != nil {
+		return err
+	}
+	if err := s.probe(ctx, s.topics.of(echoPosition), s.heard[echoPosition]); err != nil {
+		return err
+	}
+	select {
+	case <-s.foreign.done:
+		return errOtherCluster
+	default:
+	}
+	s.adoptPosition()
+	if err := s.publishState(ctx, false); err != nil {
+		return err
+	}
+	if _, err := s.listKeys(ctx, echoKeys); err != nil {
+		return err
+	}
+	return s.subscribeToRequests(ctx)
+}
+
+// listKeys reads the topics below kv/ into the mirror, and returns their number. MQTT does not mark the
+// last retained message, but an echo arrives after it. A slow link may take any time, as long as topics arrive.
+func (s *session) listKeys(ctx context.Context, echo string) (int, error) {
+	s.mirror.setListing(true)
+	defer s.mirror.setListing(false)
+	if err := s.broker.Subscribe(ctx, mqttcomms.Subscription{Filter: s.topics.allKeys(), NoLocal: true}); err != nil {
+		return 0, err
+	}
+	for silent := 0; silent < maxProbes; silent++ {
+		before := s.mirror.listedCount()
+		if err := s.broker.Ping(ctx, s.topics.of(echo)); err != nil {
+			return 0, err
+		}
+		if heard, err := s.heard[echo].await(ctx, probeEvery); heard || err != nil {
+			return s.mirror.listedCount(), err
+		}
+		if s.mirror.listedCount() > before {
+			silent = 0
+		}
+	}
+	return 0, fmt.Errorf("read %s: %w", s.topics.of(echo), errDeaf)
+}
+
+// subscribeToRequests also subscribes to what the rules forbid, so that its senders get an error.
+func (s *session) subscribeToRequests(ctx context.Context) error {
+	for _, level := range []string{levelSet, levelDelete, levelPropose} {
+		filter := s.topics.of(level)
+		var needed []string // topics
+		if level != levelPropose {
+			filter += "/#"
+			for _, prefix := range s.cfg.Write {
+				needed = append(needed, s.topics.of(level)+"/"+escape(prefix))
+			}
+		} else if s.cfg.Propose {
+			needed = []string{filter}
+		}
+		err := s.broker.Subscribe(ctx, mqttcomms.Subscription{Filter: filter, Reliable: true, OnlyNew: true})
+		if len(needed) == 0 {
+			continue
+		}
+		if err == nil {
+			err = s.probe(ctx, needed[0], s.heard[level])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// probe publishes to a topic until it is heard. Mosquitto accepts a forbidden subscription, so nothing
+// else tells. An empty retained message is no request, and leaves nothing behind.
+func (s *session) probe(ctx context.Context, topic string, heard *signal) error {
+	for range maxProbes {
+		if err := s.broker.Publish(ctx, mqttcomms.Message{Topic: topic, Retain: true}); err != nil {
+			return err
+		}
+		if done, err := heard.await(ctx, probeEvery); done || err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("read %s: %w", topic, errDeaf)
+}
