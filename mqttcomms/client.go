@@ -73,6 +73,7 @@ func (a Access) connectFor(ctx context.Context, url string, packet *paho.Connect
 		packet.Properties.MaximumPacketSize = nil
 		window = MaxUnacknowledged
 		c.conn.cutAt = maxPayload + maxPacket
+		c.conn.in.Reset(quickAcks(raw))
 	}
 	ctx, cancel := context.WithTimeout(ctx, packetTimeout)
 	defer cancel()
