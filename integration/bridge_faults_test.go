@@ -127,6 +127,32 @@ func TestBridgeRepairsTheTopics(t *testing.T) {
 	b.awaitTopics("online", keys)
 }
 
+// The broker runs under a lock with a virtual IP, and loses its power together with the bridge.
+func TestBridgeFollowsItsBroker(t *testing.T) {
+	t.Parallel()
+	const address = "10.77.0.50"
+	b := newBridged(t, 3, "EDGERAFT_BRIDGE_BROKER=mqtt://"+address)
+	b.broker.host = address
+	formOf(t, b.agents...)
+	leader := b.awaitLeader(b.agents)
+	runBroker := func(a *agent) *lab.Process {
+		args := a.commandLine("lock", "--ip", address+"/24", "mosquitto", "--", "mosquitto", "-c", b.broker.path("conf"))
+		return b.net.Start(a.i, lab.Command{Name: "the broker on " + a.name(), Args: args, Env: a.env})
+	}
+	first := runBroker(leader)
+	leader.changeAll(map[string]string{"house/pump": "ON", "house/lamp": "ON"})
+	b.awaitTopics("online", map[string]string{"house/pump": "ON", "house/lamp": "ON"})
+	rest := b.others(leader)
+	runBroker(rest[0])
+	b.net.Unplug(leader.i, true)
+	first.Kill()
+	leader.proc.Kill()
+	rest[1].changeAll(map[string]string{"house/pump": "OFF", "house/lamp": ""})
+	b.awaitTopics("online", map[string]string{"house/pump": "OFF"})
+	b.publish("set/house/lamp", "again", "-h", address)
+	b.awaitTopics("online", map[string]string{"house/pump": "OFF", "house/lamp": "again"})
+}
+
 func TestBridgeReportsRefusals(t *testing.T) {
 	t.Parallel()
 	const others = "topic readwrite edgeraft/default/bridge/#\ntopic readwrite edgeraft/default/delete/#\ntopic readwrite edgeraft/default/propose\n"

@@ -33,7 +33,7 @@ func newBridged(t *testing.T, devices int, settings ...string) *bridged {
 	b := &bridged{&cluster{t: t, net: net}, newBroker(t, net, devices+1, false)}
 	for i := range devices {
 		a := newAgent(t, net, i+1, append([]string{"EDGERAFT_BRIDGE_PROPOSE=true"}, settings...)...)
-		appendTo(t, a.dir+"/edgeraft.toml", "[bridge]\n"+b.fromPage("toml", 0))
+		appendTo(t, a.dir+"/edgeraft.toml", b.fromPage("toml", 0))
 		b.agents = append(b.agents, a)
 	}
 	detectRaces(b.agents...)

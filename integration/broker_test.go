@@ -27,6 +27,7 @@ type broker struct {
 	i      int
 	dir    string
 	secure bool
+	host   string // at which clients on device i reach it; "": that device
 	proc   *lab.Process
 
 	caKey     *ecdsa.PrivateKey // for a secure broker

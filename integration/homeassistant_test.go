@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ const homeState = "edgeraft/default/home/state"
 // retained returns the retained messages of the broker by topic.
 func (b *broker) retained() map[string]string {
 	b.t.Helper()
-	out, _ := exec.Command("ip", "netns", "exec", b.net.Namespace(b.i), "mosquitto_sub", "-h", "127.0.0.1", "-t", "#",
+	out, _ := exec.Command("ip", "netns", "exec", b.net.Namespace(b.i), "mosquitto_sub", "-h", cmp.Or(b.host, "127.0.0.1"), "-t", "#",
 		"--retained-only", "-F", "%t %p", "-W", "1").Output() // it ends with an error after the second
 	all := map[string]string{}
 	for line := range strings.Lines(string(out)) {

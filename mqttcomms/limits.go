@@ -68,6 +68,8 @@ const (
 	// absentBackoff is the limit while no broker takes TCP connections. Such an attempt costs a
 	// broker nothing, and the cluster stands still until one succeeds.
 	absentBackoff = 600 * time.Millisecond
+	// sharedAbsentBackoff is that limit for a SharedClient, on which the cluster does not depend.
+	sharedAbsentBackoff = 2 * time.Second
 	// takenOverBackoff follows when another client has connected with this device's client ID.
 	// It keeps the two clients from disconnecting each other all the time.
 	takenOverBackoff = 30 * time.Second

@@ -85,7 +85,7 @@ func (s *SharedClient) Retry(ctx context.Context, attempt func() error) {
 		}
 		pause = nextBackoff(pause)
 		if isAbsent(err) {
-			pause = min(pause, absentBackoff)
+			pause = min(pause, sharedAbsentBackoff)
 		}
 		if !waitFor(ctx, jitter(pause)) {
 			return

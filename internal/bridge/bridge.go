@@ -110,13 +110,13 @@ func clientID(clusterID string) string {
 }
 
 func (b *Bridge) connectAndServe(ctx context.Context, shared *mqttcomms.SharedClient, t *term) error {
-	// A broker that was away may come back from a file, with requests that are long done. So only the
-	// first attempt after a handover takes the requests that wait there.
-	resume := time.Since(t.followedUntil) < handover
-	t.followedUntil = time.Time{}
 	if err := b.confirmLead(ctx); err != nil {
 		return err
 	}
+	// A broker that was away may come back from a file, with requests that are long done. So only the
+	// first attempt after a handover takes the requests that wait there.
+	resume := time.Since(t.ledUntil) < handover
+	t.ledUntil = time.Time{}
 	s := newSession(b, t)
 	var err error
 	if s.broker, err = shared.Connect(ctx, resume, s.receive); err != nil {

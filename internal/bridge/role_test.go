@@ -14,31 +14,31 @@ func TestTermsBeginAndEnd(t *testing.T) {
 	var r role
 	start := time.Now()
 	for second, step := range []struct {
-		leader        string
-		term, last    uint64
-		changed       bool
-		next          uint64 // of the commands in a new term
-		followedUntil int    // the second
+		leader     string
+		term, last uint64
+		changed    bool
+		next       uint64 // of the commands in a new term
+		ledUntil   int    // the second
 	}{
 		{leader: "", term: 1, last: 50},
-		{leader: "me", term: 2, last: 55, changed: true, next: 51, followedUntil: none}, // the log before a boot is not new
+		{leader: "me", term: 2, last: 55, changed: true, next: 51, ledUntil: none}, // the log before a boot is not new
 		{leader: "me", term: 2, last: 60},
 		{leader: "other", term: 3, last: 70, changed: true},
 		{leader: "", term: 3, last: 80},
 		{leader: "", term: 4, last: 80},
-		{leader: "me", term: 4, last: 82, changed: true, next: 81, followedUntil: 4},
-		{leader: "me", term: 6, last: 90, changed: true, next: 91, followedUntil: 4},
+		{leader: "me", term: 4, last: 82, changed: true, next: 81, ledUntil: 4},
+		{leader: "me", term: 6, last: 90, changed: true, next: 91, ledUntil: 7},
 	} {
 		s := api.Status{Node: api.Node{ID: "me", Term: step.term, Last: step.last}, Cluster: api.Cluster{Leader: step.leader}}
 		next, changed := r.observe(s, start.Add(time.Duration(second)*time.Second))
 		if changed != step.changed || (next != nil) != (step.next != 0) {
 			t.Fatalf("second %d: %+v, %t", second, next, changed)
 		}
-		want := start.Add(time.Duration(step.followedUntil) * time.Second)
-		if step.followedUntil == none {
+		want := start.Add(time.Duration(step.ledUntil) * time.Second)
+		if step.ledUntil == none {
 			want = time.Time{}
 		}
-		if next != nil && (next.commands.Next != step.next || !next.followedUntil.Equal(want)) {
+		if next != nil && (next.commands.Next != step.next || !next.ledUntil.Equal(want)) {
 			t.Errorf("second %d: %+v", second, next)
 		}
 	}
