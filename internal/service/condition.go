@@ -13,7 +13,7 @@ type Condition struct {
 	Part   string // tells the part from the others of its service
 	Phase  Phase
 	Detail string
-	// Clean is true if the part has Ended with success.
+	// Clean is true if the part has Ended with success, or in order to be restarted.
 	Clean  bool
 	Policy RestartPolicy
 	// Restart starts this part alone again. It may return before the part is Up.

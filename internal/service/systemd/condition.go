@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"syscall"
 	"time"
 
@@ -67,6 +68,12 @@ func (s sighting) isJob() bool {
 	return s.kind == "oneshot" || (s.kind != "forking" && s.code == codeExited && s.ran < service.JobTime)
 }
 
+// asksForRestart reports whether the program has ended with one of these codes, as Home Assistant does
+// after its button "Restart". The code 1 is that of any failure.
+func (s sighting) asksForRestart(codes []int32) bool {
+	return s.result == "exit-code" && s.code == codeExited && s.status != 1 && slices.Contains(codes, s.status)
+}
+
 // phase also returns the words that follow the name of the unit.
 func (s sighting) phase() (service.Phase, string) {
 	switch {
@@ -123,7 +130,7 @@ func (u *Unit) Conditions(ctx context.Context) ([]service.Condition, error) {
 	c := service.Condition{Part: u.Name, Phase: phase, Detail: u.Name + " " + words, Restart: u.restartAlone, LastWords: u.lastWords}
 	switch phase {
 	case service.Ended:
-		c.Clean = s.crashed() && seen.result == "success"
+		c.Clean = s.crashed() && (seen.result == "success" || seen.asksForRestart(u.restartCodes(ctx, s)))
 		c.Policy = u.policy(ctx, s)
 	case service.Up, service.Done:
 		markOf(u.Name).expire()

@@ -67,6 +67,20 @@ func TestConditionOfAUnit(t *testing.T) {
 	}
 }
 
+func TestWishForARestartIsNoCrash(t *testing.T) {
+	for status, clean := range map[int32]bool{100: true, 1: false, 2: false} {
+		f, m := newFakeSystemd(t)
+		f.unit("a.service").become("activating/auto-restart")
+		maps.Copy(f.unit("a.service").properties, map[string]any{
+			"Result": "exit-code", "ExecMainCode": int32(codeExited), "ExecMainStatus": status,
+			"RestartForceExitStatus": []any{[]int32{1, 100}, []int32{2}},
+		})
+		if got := conditionOf(t, &Unit{Manager: m, Name: "a.service"}); got.Clean != clean {
+			t.Errorf("exit code %d: clean is %t", status, got.Clean)
+		}
+	}
+}
+
 func TestStopByEdgeraftIsNoWishOfAPerson(t *testing.T) {
 	f, m := newFakeSystemd(t)
 	f.unit("broker.service").properties["RequiredBy"] = []string{"between.target"}

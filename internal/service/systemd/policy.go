@@ -30,6 +30,13 @@ func (u *Unit) policy(ctx context.Context, s state) service.RestartPolicy {
 	return parsePolicy(texts)
 }
 
+// restartCodes returns the exit codes of RestartForceExitStatus=, or none after an error.
+func (u *Unit) restartCodes(ctx context.Context, s state) []int32 {
+	var forced struct{ Codes, Signals []int32 }
+	u.Manager.properties(ctx, s.Path).get("Service", "RestartForceExitStatus", &forced)
+	return forced.Codes
+}
+
 // parsePolicy reads unit files, of which a later one overrides an earlier one.
 func parsePolicy(texts []string) service.RestartPolicy {
 	policy := service.RestartPolicy{Delay: defaultDelay}
