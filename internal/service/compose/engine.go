@@ -54,8 +54,12 @@ func ask(ctx context.Context, method, path string) (*http.Response, error) {
 	return nil, fmt.Errorf("dockerd answers %s", answer.Status)
 }
 
-func get[T any](ctx context.Context, path string) (value T, err error) {
-	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
+func get[T any](ctx context.Context, path string) (T, error) {
+	return getWithin[T](ctx, engineTimeout, path)
+}
+
+func getWithin[T any](ctx context.Context, limit time.Duration, path string) (value T, err error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	body, err := open(ctx, path)
 	if err != nil {

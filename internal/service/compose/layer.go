@@ -9,9 +9,13 @@ import (
 	"io/fs"
 	"net/http"
 	"net/url"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 )
+
+// changesTimeout lets dockerd walk through a large image, such as that of Home Assistant, on an SD card.
+const changesTimeout = 10 * time.Minute
 
 // addedFiles returns what the containers of a part, unless edgeraft has made them, have added to their
 // image. That goes when a container is made anew, so a missing answer is an error.
@@ -21,10 +25,10 @@ func (p *Project) addedFiles(ctx context.Context, part string, all []container) 
 		if c.Labels[labelPart] != part || !p.stray(c) || service.Meant(p.spec, c.name()) {
 			continue
 		}
-		changes, err := get[[]struct {
+		changes, err := getWithin[[]struct {
 			Path string
 			Kind int
-		}](ctx, "/containers/"+c.ID+"/changes")
+		}](ctx, changesTimeout, "/containers/"+c.ID+"/changes")
 		if err != nil {
 			return nil, fmt.Errorf("list the files that %s has outside of its volumes, and would lose: %w. See `docker diff %[1]s`; if they can go, add: --accept %[1]s", c.name(), err)
 		}

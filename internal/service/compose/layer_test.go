@@ -2,8 +2,37 @@ package compose
 
 import (
 	"encoding/base64"
+	"io"
+	"net/http"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
+
+// slowEngine takes two minutes to list one added file.
+type slowEngine struct{}
+
+func (slowEngine) RoundTrip(r *http.Request) (*http.Response, error) {
+	select {
+	case <-time.After(2 * time.Minute):
+		return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(`[{"Path": "/db", "Kind": 1}]`))}, nil
+	case <-r.Context().Done():
+		return nil, r.Context().Err()
+	}
+}
+
+func TestLargeImageGetsItsTime(t *testing.T) {
+	usual := engine.Transport
+	t.Cleanup(func() { engine.Transport = usual })
+	engine.Transport = slowEngine{}
+	synctest.Test(t, func(t *testing.T) {
+		added, err := notes(t).addedFiles(t.Context(), "web", []container{made("a", "web", "/srv/a/compose.yaml")})
+		if err != nil || len(added) != 1 {
+			t.Errorf("%v, %v", added, err)
+		}
+	})
+}
 
 func TestOnlyFilesWithContentCount(t *testing.T) {
 	for stat, want := range map[string]bool{
