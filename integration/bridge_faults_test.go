@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -151,6 +152,39 @@ func TestBridgeFollowsItsBroker(t *testing.T) {
 	b.awaitTopics("online", map[string]string{"house/pump": "OFF"})
 	b.publish("set/house/lamp", "again", "-h", address)
 	b.awaitTopics("online", map[string]string{"house/pump": "OFF", "house/lamp": "again"})
+}
+
+// The leader and one follower lose the way to the broker, and keep that to the other devices.
+func TestBridgeMovesToADeviceThatReachesTheBroker(t *testing.T) {
+	t.Parallel()
+	b := newBridged(t, 3)
+	first := b.start()
+	rest := b.others(first)
+	for _, a := range []*agent{rest[0], first} {
+		b.run("", "ip", "route", "add", "blackhole", b.net.Addr(a.i))
+	}
+	first.must("put", "house/pump", "ON")
+	b.awaitOnline(rest[1:])
+	b.awaitTopics("online", map[string]string{"house/pump": "ON"})
+}
+
+// Mosquitto reloads its access control list, and silently ends the delivery for the second prefix.
+func TestBridgeReportsALaterRefusal(t *testing.T) {
+	t.Parallel()
+	b := newBridged(t, 1, "EDGERAFT_BRIDGE_WRITE=house/,garden/")
+	b.broker.write("acl", "topic readwrite #\n")
+	appendTo(t, b.broker.path("conf"), "acl_file "+b.broker.path("acl")+"\n")
+	a := b.start()
+	acl := "topic write #\n"
+	for _, readable := range []string{"bridge/#", "kv/#", "set/house/#", "delete/#", "propose"} {
+		acl += "topic read " + below + readable + "\n"
+	}
+	b.broker.write("acl", acl)
+	if err := syscall.Kill(b.broker.proc.PID(), syscall.SIGHUP); err != nil {
+		t.Fatal(err)
+	}
+	b.awaitTopics("offline", nil)
+	a.awaitFinding("bridge_failed", "read edgeraft/default/set/garden/")
 }
 
 func TestBridgeReportsRefusals(t *testing.T) {

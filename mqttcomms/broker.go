@@ -85,6 +85,9 @@ func parseBroker(text string) (broker, error) {
 		b.web = &url.URL{Scheme: u.Scheme, Host: u.Host, Path: cmp.Or(u.Path, usualPath), RawPath: u.RawPath}
 		u.Path = ""
 	}
+	if b.web != nil && u.RawQuery != "" {
+		return broker{}, errors.New("a broker's URL has a query (?), which is not supported; log in with a user and a password")
+	}
 	if b.host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
 		return broker{}, errors.New("a broker's URL is malformed; write it like mqtt://broker.local:1883, with nothing behind the port, or like wss://broker.local/mqtt")
 	}

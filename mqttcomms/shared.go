@@ -142,8 +142,11 @@ func (c *Connection) Publish(ctx context.Context, m Message) error {
 		return fmt.Errorf("publish to %s: %w, which takes %d bytes", m.Topic, ErrTooLarge, *limits.MaximumPacketSize)
 	}
 	err := c.client.publish(ctx, p)
-	if cause, _ := errors.AsType[refusal](err); cause.code == codeTooLarge {
+	switch cause, refused := errors.AsType[refusal](err); {
+	case cause.code == codeTooLarge:
 		return fmt.Errorf("publish to %s: %w", m.Topic, ErrTooLarge)
+	case refused:
+		return fmt.Errorf("the broker refuses %w", err)
 	}
 	return err
 }
@@ -167,7 +170,7 @@ func (c *Connection) Subscribe(ctx context.Context, s Subscription) error {
 	}
 	ack, err := c.client.Subscribe(ctx, &paho.Subscribe{Subscriptions: []paho.SubscribeOptions{options}})
 	if ack != nil && len(ack.Reasons) > 0 && ack.Reasons[0] >= codeFirstError {
-		return refusal{"to subscribe to " + s.Filter, ack.Reasons[0], ""}
+		return refusal{"the broker refuses to subscribe to " + s.Filter, ack.Reasons[0], ""}
 	}
 	if err != nil {
 		return fmt.Errorf("subscribe to %s: %w", s.Filter, err)

@@ -2,11 +2,16 @@ package agent
 
 import (
 	"context"
+	"errors"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/bridge"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
+	"github.com/edgeraft/edgeraft/raft"
 )
+
+// topicBridge is the call with which a leader asks whether a member could bridge in its place.
+const topicBridge = "bridge"
 
 // brokerTasks serve other programs at MQTT brokers. Each one is nil unless the settings ask for it.
 type brokerTasks struct {
@@ -24,6 +29,10 @@ func newBrokerTasks(a *agent) brokerTasks {
 	if access, err := cfg.BridgeAccess(); err == nil && cfg.Bridge.Any() {
 		t.bridge = bridge.New(bridge.Config{
 			Rules: cfg.Bridge.Rules, Access: access, Cluster: cfg.Cluster, Socket: cfg.Socket, MaxValue: cfg.Limits.CommandBytes, Log: a.log,
+			AskMember: func(ctx context.Context, id, question string) error {
+				_, err := a.callMember(ctx, raft.NodeID(id), topicBridge, []byte(question))
+				return err
+			},
 		})
 	}
 	return t
@@ -38,6 +47,14 @@ func (t brokerTasks) run(ctx context.Context) error {
 		tasks = append(tasks, t.bridge.Run)
 	}
 	return runTasks(ctx, tasks...)
+}
+
+// answerLeader is the handler of topicBridge.
+func (t brokerTasks) answerLeader(ctx context.Context, _ raft.NodeID, question []byte) ([]byte, error) {
+	if t.bridge == nil {
+		return nil, errors.New("this device has no bridge")
+	}
+	return nil, t.bridge.CanSucceed(ctx, string(question))
 }
 
 // update passes on a new status. recent returns the locks of the last days.

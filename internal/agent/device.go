@@ -157,6 +157,7 @@ func (a *agent) newDevice(invitation seal.Key) (*device, error) {
 	d.long = newLongNotices(d)
 	post := func(to raft.NodeID, head, body []byte) <-chan bool { return d.comms.PostWithReceipt(to, head, body) }
 	d.calls = peercall.New(post, map[string]peercall.Handler{
+		topicBridge:  a.brokers.answerLeader,
 		topicProgram: a.services.relay.Receive,
 		topicHistory: a.history.serve,
 		topicReport:  d.long.handler(topicReport),

@@ -58,11 +58,15 @@ func (s *services) fill(f *health.Facts) {
 }
 
 func (a *agent) relayTo(ctx context.Context, to raft.NodeID, call []byte) ([]byte, error) {
+	return a.callMember(ctx, to, topicProgram, call)
+}
+
+func (a *agent) callMember(ctx context.Context, to raft.NodeID, topic string, call []byte) ([]byte, error) {
 	d := a.current()
 	if d == nil {
 		return nil, a.errNotUp("call another device")
 	}
-	return d.calls.Call(ctx, to, topicProgram, call)
+	return d.calls.Call(ctx, to, topic, call)
 }
 
 // requireLevel returns an error unless every member can apply commands of this level. Once the cluster

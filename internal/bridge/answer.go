@@ -66,7 +66,7 @@ func (s *session) answer(ctx context.Context, r *request) error {
 		var err error
 		result.Index, err = s.commit(ctx, r)
 		if refused, ok := errors.AsType[*client.Error](err); ok && !endsTerm(refused.Code) {
-			result.Error = &refused.ErrorDetail
+			result.Error = inTermsOfMQTT(refused.ErrorDetail)
 		} else if err != nil {
 			return fmt.Errorf("carry out a request: %w", err)
 		}
@@ -82,6 +82,14 @@ func (s *session) answer(ctx context.Context, r *request) error {
 		return ctx.Err() // the response may be missing
 	}
 	return s.broker.Ack(r.message)
+}
+
+// inTermsOfMQTT replaces the name of the socket's header in an error.
+func inTermsOfMQTT(e api.ErrorDetail) *api.ErrorDetail {
+	if e.Code == api.CodeKeyReused {
+		e.Message = "this correlation data was used for another value; give each request new data"
+	}
+	return &e
 }
 
 // endsTerm reports whether an error means that another device should get the request.

@@ -29,6 +29,8 @@ type Config struct {
 	Socket   string           // of the agent
 	MaxValue int              // bytes of a value or a command
 	Log      *slog.Logger
+	// AskMember calls CanSucceed on the member with this ID.
+	AskMember func(ctx context.Context, id, question string) error
 }
 
 // Bridge shares keys and commands at a broker while this device leads.
@@ -38,13 +40,14 @@ type Bridge struct {
 	agent   *client.Client
 	terms   chan *term // capacity 1: the newest; nil while this device does not lead
 	role    role       // used by Update alone
+	cutOff  signal     // a login at the broker has failed
 	trouble trouble
 	tally   tally
 }
 
 // New returns a Bridge that waits for Update.
 func New(cfg Config) *Bridge {
-	return &Bridge{cfg: cfg, topics: topics{cfg.Cluster}, agent: client.New(cfg.Socket), terms: make(chan *term, 1)}
+	return &Bridge{cfg: cfg, topics: topics{cfg.Cluster}, agent: client.New(cfg.Socket), terms: make(chan *term, 1), cutOff: newSignal()}
 }
 
 // Update tells the bridge the status of this device. It never blocks. Only one goroutine may call it.
@@ -67,6 +70,9 @@ func replace[T any](newest chan T, value T) {
 // Run bridges in each term that this device leads, until ctx ends.
 func (b *Bridge) Run(ctx context.Context) error {
 	defer b.agent.Close()
+	var passing sync.WaitGroup
+	defer passing.Wait()
+	passing.Go(func() { b.passOnWhenCutOff(ctx) })
 	stop := func() {}
 	for {
 		select {
@@ -120,6 +126,7 @@ func (b *Bridge) connectAndServe(ctx context.Context, shared *mqttcomms.SharedCl
 	s := newSession(b, t)
 	var err error
 	if s.broker, err = shared.Connect(ctx, resume, s.receive); err != nil {
+		b.cutOff.set()
 		return err
 	}
 	err = s.serve(ctx)

@@ -44,6 +44,9 @@ func (in *inbox) add(r *request) bool {
 	}
 }
 
+// busy reports whether a request waits, or is being carried out.
+func (in *inbox) busy() bool { return in.bytes.Load() > 0 }
+
 // done frees the room of a request from waiting.
 func (in *inbox) done(r *request) { in.bytes.Add(-r.size()) }
 

@@ -19,7 +19,7 @@ const unknownSum = 0
 
 // mirror knows what the broker has retained below kv/.
 type mirror struct {
-	disturbed chan struct{} // capacity 1: another client has published there
+	disturbed signal // another client has published there
 	seed      maphash.Seed
 
 	mu      sync.Mutex
@@ -36,7 +36,7 @@ type retained struct {
 }
 
 func newMirror() *mirror {
-	return &mirror{disturbed: make(chan struct{}, 1), seed: maphash.MakeSeed(), topics: map[string]retained{}}
+	return &mirror{disturbed: newSignal(), seed: maphash.MakeSeed(), topics: map[string]retained{}}
 }
 
 func (m *mirror) sum(value []byte) uint64 { return max(maphash.Bytes(m.seed, value), 1) }
@@ -58,15 +58,7 @@ func (m *mirror) found(message *mqttcomms.Message) {
 	case known && sum == old.sum && sum != unknownSum:
 	case known || (len(message.Payload) > 0 && m.bytes < maxListedBytes):
 		m.store(message.Topic, retained{sum, old.round})
-		wake(m.disturbed)
-	}
-}
-
-// wake never blocks. The channel has the capacity 1.
-func wake(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
+		m.disturbed.set()
 	}
 }
 
@@ -114,10 +106,7 @@ func (m *mirror) beginRound() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.round++
-	select {
-	case <-m.disturbed: // this round repairs it
-	default:
-	}
+	m.disturbed.take() // this round repairs it
 }
 
 // strays returns the topics without a key in this round.

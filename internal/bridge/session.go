@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"strings"
 	"sync"
 	"time"
 
@@ -31,56 +30,35 @@ type session struct {
 	broker   *mqttcomms.Connection
 	mirror   *mirror
 	inbox    *inbox
-	heard    map[string]*signal // by level or echo: the broker has delivered a message from there
-	foreign  *signal            // the position at the broker belongs to another cluster
-	inSync   chan bool          // whether the topics equal the keys
-	advanced chan struct{}      // capacity 1: a command was published
+	heard    map[string]signal // by the topic of a probe: the broker has delivered a message from there
+	foreign  signal            // the position at the broker belongs to another cluster
+	inSync   chan bool         // whether the topics equal the keys
+	advanced signal            // a command was published
 
 	mu    sync.Mutex // guards found, and term.commands while serve runs
 	found *position  // at the broker
 }
 
-// signal is an event that happens once.
-type signal struct {
-	done chan struct{}
-	set  func()
-}
-
-func newSignal() *signal {
-	done := make(chan struct{})
-	return &signal{done, sync.OnceFunc(func() { close(done) })}
-}
-
-// await reports whether the event happens within a time.
-func (s *signal) await(ctx context.Context, within time.Duration) (bool, error) {
-	select {
-	case <-s.done:
-		return true, nil
-	case <-time.After(within):
-		return false, nil
-	case <-ctx.Done():
-		return false, ctx.Err()
-	}
-}
-
 func newSession(b *Bridge, t *term) *session {
 	s := &session{
-		Bridge: b, term: t, mirror: newMirror(), inbox: newInbox(), heard: map[string]*signal{}, foreign: newSignal(),
-		inSync: make(chan bool), advanced: make(chan struct{}, 1),
+		Bridge: b, term: t, mirror: newMirror(), inbox: newInbox(), heard: map[string]signal{}, foreign: newSignal(),
+		inSync: make(chan bool), advanced: newSignal(),
 	}
-	for _, level := range []string{echoPosition, echoKeys, echoCheck, levelSet, levelDelete, levelPropose} {
-		s.heard[level] = newSignal()
+	for _, topic := range append(s.requestProbes(requestLevels...), s.topics.of(echoPosition), s.topics.of(echoKeys), s.topics.of(echoCheck)) {
+		s.heard[topic] = newSignal()
 	}
 	return s
 }
 
 // receive gets each message from the broker.
 func (s *session) receive(m *mqttcomms.Message) {
+	if heard, isProbed := s.heard[m.Topic]; isProbed {
+		heard.set()
+	}
 	switch level, _ := s.topics.split(m.Topic); level {
 	case levelKeys:
 		s.mirror.found(m)
 	case levelSet, levelDelete, levelPropose:
-		s.heard[level].set()
 		s.admit(m)
 	case levelBridge:
 		s.receiveOwn(m)
@@ -89,9 +67,7 @@ func (s *session) receive(m *mqttcomms.Message) {
 
 func (s *session) receiveOwn(m *mqttcomms.Message) {
 	var at position
-	switch echo := s.heard[strings.TrimPrefix(m.Topic, s.topics.of(""))]; {
-	case echo != nil:
-		echo.set()
+	switch {
 	case m.Topic != s.topics.position() || json.Unmarshal(m.Payload, &at) != nil || at.Cluster == "":
 	case at.Cluster != s.term.cluster:
 		s.foreign.set()
@@ -120,6 +96,7 @@ func (s *session) serve(ctx context.Context) error {
 			return err
 		}
 		group.Go(func() error { return s.publishKeys(ctx) })
+		group.Go(func() error { return s.keepProbing(ctx) })
 		if s.cfg.Propose {
 			group.Go(func() error { return s.publishCommands(ctx) })
 		}
@@ -150,7 +127,7 @@ func (s *session) announce(ctx context.Context) error {
 			err = s.publishState(ctx, online)
 		case <-s.advanced:
 			err = s.publishPosition(ctx)
-		case <-s.foreign.done: // both clusters have begun at the same time
+		case <-s.foreign: // both clusters have begun at the same time
 			err = errOtherCluster
 		case <-ctx.Done():
 			err = ctx.Err()

@@ -14,6 +14,12 @@ const (
 	maxProbes  = 8
 )
 
+// probePause is the time after which the bridge checks again that it hears requests. A broker applies a new
+// access control list to its open connections, and does not tell them.
+const probePause = 20 * time.Second
+
+var requestLevels = []string{levelSet, levelDelete, levelPropose}
+
 // begin reads what the broker has retained, and subscribes to the requests.
 func (s *session) begin(ctx context.Context) error {
 	// The position comes first and alone. A connection that closes with unread messages is reset, and the
@@ -21,13 +27,11 @@ func (s *session) begin(ctx context.Context) error {
 	if err := s.broker.Subscribe(ctx, mqttcomms.Subscription{Filter: s.topics.state() + "/+"}); err != nil {
 		return err
 	}
-	if err := s.probe(ctx, s.topics.of(echoPosition), s.heard[echoPosition]); err != nil {
+	if err := s.probe(ctx, s.topics.of(echoPosition)); err != nil {
 		return err
 	}
-	select {
-	case <-s.foreign.done:
+	if s.foreign.take() {
 		return errOtherCluster
-	default:
 	}
 	s.adoptPosition()
 	if err := s.publishState(ctx, false); err != nil {
@@ -52,7 +56,7 @@ func (s *session) listKeys(ctx context.Context, echo string) (int, error) {
 		if err := s.broker.Ping(ctx, s.topics.of(echo)); err != nil {
 			return 0, err
 		}
-		if heard, err := s.heard[echo].await(ctx, probeEvery); heard || err != nil {
+		if heard, err := s.heard[s.topics.of(echo)].await(ctx, probeEvery); heard || err != nil {
 			return s.mirror.listedCount(), err
 		}
 		if s.mirror.listedCount() > before {
@@ -64,40 +68,68 @@ func (s *session) listKeys(ctx context.Context, echo string) (int, error) {
 
 // subscribeToRequests also subscribes to what the rules forbid, so that its senders get an error.
 func (s *session) subscribeToRequests(ctx context.Context) error {
-	for _, level := range []string{levelSet, levelDelete, levelPropose} {
+	for _, level := range requestLevels {
 		filter := s.topics.of(level)
-		var needed []string // topics
 		if level != levelPropose {
 			filter += "/#"
-			for _, prefix := range s.cfg.Write {
-				needed = append(needed, s.topics.of(level)+"/"+escape(prefix))
-			}
-		} else if s.cfg.Propose {
-			needed = []string{filter}
 		}
 		err := s.broker.Subscribe(ctx, mqttcomms.Subscription{Filter: filter, Reliable: true, OnlyNew: true})
-		if len(needed) == 0 {
-			continue
+		if err != nil && len(s.requestProbes(level)) > 0 {
+			return err
 		}
-		if err == nil {
-			err = s.probe(ctx, needed[0], s.heard[level])
+	}
+	return s.probeRequests(ctx)
+}
+
+// requestProbes returns a topic for each kind of request that the rules allow at these levels.
+func (s *session) requestProbes(levels ...string) (topics []string) {
+	for _, level := range levels {
+		if level != levelPropose {
+			for _, prefix := range s.cfg.Write {
+				topics = append(topics, s.topics.of(level)+"/"+escape(prefix))
+			}
+		} else if s.cfg.Propose {
+			topics = append(topics, s.topics.of(level))
 		}
-		if err != nil {
+	}
+	return topics
+}
+
+func (s *session) probeRequests(ctx context.Context) error {
+	for _, topic := range s.requestProbes(requestLevels...) {
+		if err := s.probe(ctx, topic); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+func (s *session) keepProbing(ctx context.Context) error {
+	for {
+		select {
+		case <-time.After(probePause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		if err := s.probeRequests(ctx); err != nil {
+			return err
+		}
+	}
+}
+
 // probe publishes to a topic until it is heard. Mosquitto accepts a forbidden subscription, so nothing
 // else tells. An empty retained message is no request, and leaves nothing behind.
-func (s *session) probe(ctx context.Context, topic string, heard *signal) error {
+func (s *session) probe(ctx context.Context, topic string) error {
+	s.heard[topic].take()
 	for range maxProbes {
 		if err := s.broker.Publish(ctx, mqttcomms.Message{Topic: topic, Retain: true}); err != nil {
 			return err
 		}
-		if done, err := heard.await(ctx, probeEvery); done || err != nil {
+		if done, err := s.heard[topic].await(ctx, probeEvery); done || err != nil {
 			return err
+		}
+		if level, _ := s.topics.split(topic); level != levelBridge && s.inbox.busy() {
+			return nil // the probe may wait behind the requests, so a later one has to tell
 		}
 	}
 	return fmt.Errorf("read %s: %w", topic, errDeaf)
