@@ -3,6 +3,7 @@ package systemd
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,14 +14,45 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
-// typeRecipes runs the commands of docs/recipes.md as the user pi. It changes only the network of the addresses.
-func (s *site) typeRecipes() {
-	text, err := os.ReadFile("../../docs/recipes.md")
+// The titles of the recipes that bench/programs.sh types. TestRecipes types all others.
+const (
+	recipeHomeProject = "Home Assistant"
+	recipeHomeUnit    = "Home Assistant as a unit"
+	recipeZigbee      = "Zigbee2MQTT"
+)
+
+// page returns a page of the manual. It changes only the network of the addresses.
+func (s *site) page(name string) string {
+	text, err := os.ReadFile("../../docs/" + name)
 	if err != nil {
 		s.t.Fatal(err)
 	}
+	return strings.ReplaceAll(string(text), "192.168.1.", "10.77.0.")
+}
+
+// between returns the text of a page between two marks.
+func (s *site) between(page, from, to string) string {
+	_, text, found := strings.Cut(s.page(page), from)
+	if !found {
+		s.t.Fatalf("%s has no %q", page, from)
+	}
+	text, _, _ = strings.Cut(text, to)
+	return text
+}
+
+func (s *site) typeRecipes() {
+	for line := range strings.Lines(s.page("recipes.md")) {
+		title, isTitle := strings.CutPrefix(strings.TrimSpace(line), "## ")
+		if isTitle && !slices.Contains([]string{recipeHomeProject, recipeHomeUnit, recipeZigbee}, title) {
+			s.typeRecipe(title)
+		}
+	}
+}
+
+// typeRecipe runs the commands of a section of docs/recipes.md as the user pi.
+func (s *site) typeRecipe(title string) {
 	places := map[string][]*machine{"# on each device": s.machines, "# on the first device": s.machines[:1], "# on each standby": s.machines[1:]}
-	for i, block := range strings.Split(strings.ReplaceAll(string(text), "192.168.1.", "10.77.0."), "```\n") {
+	for i, block := range strings.Split(s.between("recipes.md", "\n## "+title+"\n", "\n## "), "```\n") {
 		if i%2 == 0 {
 			continue
 		}
@@ -34,7 +66,8 @@ func (s *site) typeRecipes() {
 			if len(where) == 0 {
 				s.t.Fatalf("the page does not say where to type: %s", line)
 			}
-			s.on(where, "runuser --login pi --command "+format.Quoted(line))
+			said := s.on(where, "runuser --login pi --command "+format.Quoted(line))
+			s.t.Logf("$ %s\n%s", line, said[0])
 		}
 	}
 }

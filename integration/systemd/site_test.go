@@ -194,18 +194,20 @@ func paced(err error) error {
 
 func (s *site) onAll(line string) { s.t.Helper(); s.on(s.machines, line) }
 
-// on runs a command line on several machines at once.
-func (s *site) on(machines []*machine, line string) {
+// on runs a command line on several machines at once, and returns their outputs.
+func (s *site) on(machines []*machine, line string) []string {
 	s.t.Helper()
+	said := make([]string, len(machines))
 	errs := make([]error, len(machines))
 	var all sync.WaitGroup
 	for i, m := range machines {
-		all.Go(func() { _, errs[i] = m.sh(line) })
+		all.Go(func() { said[i], errs[i] = m.sh(line) })
 	}
 	all.Wait()
 	if err := errors.Join(errs...); err != nil {
 		s.t.Fatal(err)
 	}
+	return said
 }
 
 // client runs a command line on the fourth device, with the programs of the site.
