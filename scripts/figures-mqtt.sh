@@ -1,8 +1,8 @@
 #!/bin/sh
 # Measures what Raft through an MQTT broker (Mosquitto) costs, beside UDP: latency,
 # proposals a second, bytes through the broker for each commit with 3, 5 and 9
-# devices, bytes while idle, and how long a dead leader is missed. Takes about ten
-# minutes; needs what scripts/test.sh needs.
+# devices, bytes while idle, and how long a dead leader is missed; and the bridge.
+# Takes about 15 minutes; needs what scripts/test.sh needs.
 set -eu
 cd "$(dirname "$0")/.."
 scripts/test-deps.sh

@@ -113,7 +113,10 @@ func (s *programSite) startHome(setup homeSetup, config string) *homeClient {
 // shareHomeImage gives all devices the same image, as a registry would.
 func (s *programSite) shareHomeImage() {
 	first, others := s.machines[0], s.machines[1:]
-	first.says(homeImage)
+	// Docker compresses the image, which may take longer than siteTime.
+	if out, err := first.inside(s.t.Context(), "sh", "-c", homeImage).CombinedOutput(); err != nil {
+		s.t.Fatalf("make the image: %v: %s", err, out)
+	}
 	first.says("docker save --output /var/lib/docker/image.tar lab/homeassistant")
 	for _, m := range others {
 		if err := os.Link(first.dir+"/docker/image.tar", m.dir+"/docker/image.tar"); err != nil {

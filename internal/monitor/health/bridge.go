@@ -25,7 +25,7 @@ func bridgeDiffers(f *Facts) []found {
 		return nil
 	}
 	return []found{{
-		text:   "The settings of the bridge differ between " + f.nameOf(f.Status.Cluster.Leader) + " and " + list(others) + ".",
+		text:   "The settings of the bridge on " + list(others) + " differ from those on " + f.nameOf(f.Status.Cluster.Leader) + ".",
 		detail: "Only the leader bridges, so MQTT clients get other keys, or none, when the leader changes. Make the table [bridge] the same on all devices.",
 		next:   "sudo systemctl restart edgeraft   (after the change)",
 	}}
