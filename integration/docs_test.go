@@ -85,7 +85,7 @@ func TestExamples(t *testing.T) {
 			t.Fatal(err)
 		}
 		examples := slices.DeleteFunc(examplesIn(string(text)), func(e example) bool { return interpreters[e.language] == nil })
-		if len(examples) == 0 {
+		if len(examples) == 0 || filepath.Base(name) == "bridge.md" { // TestBridgePage runs those, with a broker
 			continue
 		}
 		t.Run(filepath.Base(name), func(t *testing.T) {
@@ -109,7 +109,7 @@ sudo() { "$@"; }
 edgeraft() { setpriv --pdeathsig KILL %s "$@"; }
 `
 
-// runExample runs an example as a reader would.
+// runExample runs an example as a reader would, in the network of the lab, which has no route out.
 func (a *agent) runExample(where, prelude string, e example) {
 	a.t.Helper()
 	if e.language == "sh" {
@@ -123,7 +123,7 @@ func (a *agent) runExample(where, prelude string, e example) {
 		code = a.compile(where, code)
 	}
 	var out collector
-	p := lab.Start(a.t, lab.Command{Name: where, Args: append(slices.Clone(interpreters[e.language]), code), Stdout: &out,
+	p := a.net.Start(a.i, lab.Command{Name: where, Args: append(slices.Clone(interpreters[e.language]), code), Stdout: &out,
 		Env: append([]string{"PYTHONPATH=../python", "PYTHONDONTWRITEBYTECODE=1"}, a.env...)})
 	defer p.Kill()
 	says := func() error {
