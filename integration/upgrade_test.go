@@ -212,3 +212,20 @@ func TestNoDowngradeAfterFast(t *testing.T) {
 	back.upgrade()
 	back.awaitCLI("get", "after")
 }
+
+// The package replaces the configuration file. A person who then puts the earlier program back keeps that file.
+func TestLastReleaseReadsThePackagedConfiguration(t *testing.T) {
+	t.Parallel()
+	packaged, err := os.ReadFile("../packaging/edgeraft.toml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := newAgent(t, lab.New(t, 1), 1)
+	a.release = lab.ReleaseBinary(t, lab.ThirdRelease)
+	if err := os.WriteFile(a.path("edgeraft.toml"), packaged, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	a.env = append(a.env, "EDGERAFT_DATA_DIR="+a.path("data"))
+	a.start()
+	a.must("init")
+}

@@ -129,11 +129,18 @@ func tomlValue(s config.Setting, c *config.Config) string {
 	return fmt.Sprintf("%q", s.Text(c))
 }
 
+// releasedTables are the tables that may have a header in the packaged file. The last release refuses any
+// other one, even if it is empty. So other settings stand above the first header, with their whole key.
+var releasedTables = []string{"udp", "mqtt", "timing", "limits", "metrics", "log"}
+
 // tables lists the settings of each table of the file, those of none first.
 func tables() (names []string, byTable map[string][]config.Setting) {
 	byTable = map[string][]config.Setting{}
 	for _, s := range config.Settings {
 		table := s.Key[:max(strings.LastIndex(s.Key, "."), 0)]
+		if !slices.Contains(releasedTables, table) {
+			table = ""
+		}
 		if !slices.Contains(names, table) {
 			names = append(names, table)
 		}
@@ -159,7 +166,7 @@ func defaultFile() []byte {
 			for _, line := range wrapped(sentence(s.Help)+" "+settingNotes[s.Key], 76) {
 				fmt.Fprintf(&out, "# %s\n", line)
 			}
-			fmt.Fprintf(&out, "#%s = %s\n", s.Key[strings.LastIndex(s.Key, ".")+1:], tomlValue(s, &defaults))
+			fmt.Fprintf(&out, "#%s = %s\n", strings.TrimPrefix(s.Key, table+"."), tomlValue(s, &defaults))
 		}
 	}
 	return out.Bytes()
