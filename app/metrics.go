@@ -230,6 +230,7 @@ func (x *exposed) bridge(b *api.Bridge) {
 	}
 	x.one("edgeraft_bridge_online", gauge, "1 on the device that bridges, while the topics equal the keys.", boolGauge(b.State == api.BridgeOnline))
 	x.one("edgeraft_bridge_requests_total", counter, "Requests of MQTT clients.", float64(b.Requests))
+	x.one("edgeraft_bridge_delayed_total", counter, "Requests of MQTT clients that had to wait because of the rate.", float64(b.Delayed))
 	x.family("edgeraft_bridge_refused_total", counter, "Requests of MQTT clients that got an error, by its code.")
 	for _, code := range slices.Sorted(maps.Keys(b.Refused)) {
 		x.sample("edgeraft_bridge_refused_total", float64(b.Refused[code]), "code", code)

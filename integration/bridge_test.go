@@ -1,8 +1,11 @@
 package integration
 
 import (
+	"bytes"
 	"fmt"
+	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -111,6 +114,38 @@ func TestBridgeCountsFloodsAndLargeMessages(t *testing.T) {
 		return nil
 	})
 }
+
+// Requests at QoS 1 are not refused for their rate. Each one gets its acknowledgement, also if Mosquitto
+// 2.0.11 sends more than the bridge has room for.
+func TestBridgeDelaysABurst(t *testing.T) {
+	t.Parallel()
+	b := newBridged(t, 1)
+	appendTo(t, b.broker.path("conf"), "max_queued_messages 10000\nlog_type debug\nlog_dest file "+b.broker.path("log")+"\n")
+	a := b.start()
+	var sent uint64
+	burst := func(requests int) {
+		b.run(strings.Repeat("x\n", requests), "mosquitto_pub", "-q", "1", "-t", below+"set/house/burst", "-l")
+		sent += uint64(requests)
+		lab.Eventually(t, "all requests are acknowledged", 3*time.Minute*slowness, func() error {
+			log, err := os.ReadFile(b.broker.path("log"))
+			delivered := len(toBridge.FindAll(log, -1))
+			acknowledged := bytes.Count(log, []byte("Received PUBACK from edgeraft-bridge"))
+			if now := a.bridgeStatus(); now.Requests != sent || acknowledged != delivered {
+				return fmt.Errorf("%d of %d; %+v", acknowledged, delivered, now)
+			}
+			return err
+		})
+	}
+	burst(900)
+	burst(900)
+	if got := a.bridgeStatus(); len(got.Refused) > 0 {
+		t.Errorf("after %d requests: %+v", sent, got)
+	}
+	burst(1500)
+}
+
+// toBridge matches a request at QoS 1 in the log of Mosquitto.
+var toBridge = regexp.MustCompile(`Sending PUBLISH to edgeraft-bridge\S+ \(d0, q1`)
 
 // The commands of docs/bridge.md, and its access control list.
 func TestBridgePage(t *testing.T) {

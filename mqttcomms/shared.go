@@ -48,12 +48,11 @@ type Message struct {
 	ResponseTopic string
 	Correlation   []byte
 	Cut           bool // the end of the received payload is missing
-
-	id uint16 // of a received message at QoS 1
+	Receipt       Receipt
 }
 
-// NeedsAck reports whether the broker keeps this received message until Connection.Ack.
-func (m *Message) NeedsAck() bool { return m.id != 0 }
+// Receipt names a received message at QoS 1, which the broker keeps until Connection.Ack. It is 0 for any other message.
+type Receipt uint16
 
 // Subscription selects messages. They arrive with the retain flag of their publisher.
 type Subscription struct {
@@ -114,7 +113,7 @@ func (s *SharedClient) Connect(ctx context.Context, resume bool, receive func(*M
 	}
 	c, err := s.Access.connectFor(ctx, s.Access.Brokers[0], packet, s.MaxPayload, func(_ *client, p *paho.Publish) {
 		receive(&Message{
-			Topic: p.Topic, Payload: p.Payload, Retain: p.Retain, Cut: s.MaxPayload > 0 && p.Duplicate(), id: p.PacketID,
+			Topic: p.Topic, Payload: p.Payload, Retain: p.Retain, Cut: s.MaxPayload > 0 && p.Duplicate(), Receipt: Receipt(p.PacketID),
 			ResponseTopic: p.Properties.ResponseTopic, Correlation: p.Properties.CorrelationData,
 		})
 	})
@@ -180,11 +179,11 @@ func (c *Connection) Subscribe(ctx context.Context, s Subscription) error {
 
 // Ack tells the broker that a message is dealt with. Otherwise the device that resumes the session
 // gets it again. Call Ack in the order of arrival (MQTT 5 §4.6).
-func (c *Connection) Ack(m *Message) error {
-	if !m.NeedsAck() {
+func (c *Connection) Ack(r Receipt) error {
+	if r == 0 {
 		return nil
 	}
-	ack := packets.Puback{PacketID: m.id, Properties: &packets.Properties{}}
+	ack := packets.Puback{PacketID: uint16(r), Properties: &packets.Properties{}}
 	if _, err := ack.WriteTo(c.client.conn); err != nil {
 		return fmt.Errorf("acknowledge a message: %w", err)
 	}

@@ -7,6 +7,7 @@ type Bridge struct {
 	Broker   string `json:"broker"`
 	Keys     uint64 `json:"keys"`     // the keys at the broker, while online
 	Requests uint64 `json:"requests"` // received, with the refused ones
+	Delayed  uint64 `json:"delayed"`  // the requests that had to wait because of the rate
 	// Refused counts the requests that got an error, by the code of their error.
 	Refused map[string]uint64 `json:"refused"`
 	// Unpublished counts the values, commands and responses that the broker did not take.

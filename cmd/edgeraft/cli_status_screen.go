@@ -96,7 +96,7 @@ func bridgeSummary(b api.Bridge) string {
 	for _, n := range b.Refused {
 		refused += n
 	}
-	return fmt.Sprintf("Bridge: %s at %s; keys: %d, requests: %d, refused: %d.", b.State, b.Broker, b.Keys, b.Requests, refused)
+	return fmt.Sprintf("Bridge: %s at %s; keys: %d, requests: %d, delayed: %d, refused: %d.", b.State, b.Broker, b.Keys, b.Requests, b.Delayed, refused)
 }
 
 // printDevices prints the name and the state of each device, and the start of an absence.

@@ -25,17 +25,30 @@ func (s *session) admit(m *mqttcomms.Message) {
 		return
 	}
 	s.tally.addRequest()
-	if r.refusal == nil && !s.inbox.rate.take(time.Now()) {
-		r.refusal = refuse(api.CodeTooMany, "the bridge takes %d requests a second; send more slowly", requestsPerSecond)
+	if r.refusal == nil && s.inbox.hasRoom(r) {
+		s.pace(r, time.Now())
 	}
 	if r.refusal != nil {
 		m.Payload = nil
 	}
 	switch {
-	case r.refusal != nil && !r.respond && !m.NeedsAck():
+	case r.refusal != nil && !r.respond && !r.reliable():
 		s.countRefusal(r, r.refusal)
 	case !s.inbox.add(r):
-		s.countRefusal(r, refuse(api.CodeTooMany, "too many requests wait for the cluster; send more slowly, or with QoS 1"))
+		s.countRefusal(r, refuse(api.CodeTooMany, "too many requests wait for the cluster; send more slowly"))
+	}
+}
+
+// pace applies the rate. A request at QoS 1 waits for its turn, and so makes the broker keep the next ones.
+func (s *session) pace(r *request, now time.Time) {
+	due := s.inbox.rate.take(now, r.reliable())
+	switch {
+	case !due.After(now):
+	case r.reliable():
+		r.due = due
+		s.tally.addDelayed()
+	default:
+		r.refusal = refuse(api.CodeTooMany, "the bridge takes %d requests a second; send more slowly, or with QoS 1", requestsPerSecond)
 	}
 }
 
@@ -58,9 +71,29 @@ func (s *session) answerRequests(ctx context.Context) error {
 	}
 }
 
+// acknowledgeOverflow ends the requests that found no room. The broker would otherwise count them against
+// its limit for ever, and give them to the next leader.
+func (s *session) acknowledgeOverflow(ctx context.Context) error {
+	for {
+		select {
+		case receipt := <-s.inbox.overflow:
+			if err := s.broker.Ack(receipt); err != nil {
+				return err
+			}
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
 // answer acknowledges a request only when it has an answer. So the broker gives the next leader what
 // this one could not finish.
 func (s *session) answer(ctx context.Context, r *request) error {
+	if wait := time.Until(r.due); wait > 0 {
+		if err := sleep(ctx, wait); err != nil {
+			return err
+		}
+	}
 	result := response{Error: r.refusal}
 	if r.level != "" && r.refusal == nil {
 		var err error
@@ -81,7 +114,7 @@ func (s *session) answer(ctx context.Context, r *request) error {
 	if ctx.Err() != nil && r.respond {
 		return ctx.Err() // the response may be missing
 	}
-	return s.broker.Ack(r.message)
+	return s.broker.Ack(r.message.Receipt)
 }
 
 // inTermsOfMQTT replaces the name of the socket's header in an error.

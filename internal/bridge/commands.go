@@ -3,7 +3,6 @@ package bridge
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
@@ -85,10 +84,8 @@ func (s *session) publishCommands(ctx context.Context) error {
 		if s.position() != at {
 			continue
 		}
-		select {
-		case <-time.After(roundPause):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := sleep(ctx, roundPause); err != nil {
+			return err
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/kv"
@@ -17,6 +18,7 @@ type request struct {
 	key     string           // for levelSet and levelDelete
 	respond bool             // at the response topic
 	refusal *api.ErrorDetail // nil if the cluster is to get the request
+	due     time.Time        // from when it is within the rate
 }
 
 func refuse(code, format string, args ...any) *api.ErrorDetail {
@@ -69,6 +71,9 @@ func (r *request) idempotencyKey() string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s\x00%s\x00%s", r.level, r.key, r.message.Correlation))
 	return "mqtt-" + base64.RawURLEncoding.EncodeToString(sum[:16])
 }
+
+// reliable reports whether the broker keeps the request until it is acknowledged.
+func (r *request) reliable() bool { return r.message.Receipt != 0 }
 
 // size is the memory of the message, in bytes.
 func (r *request) size() int64 {

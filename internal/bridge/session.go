@@ -91,6 +91,7 @@ func (s *session) serve(ctx context.Context) error {
 		}
 	})
 	group.Go(func() error { return s.answerRequests(ctx) })
+	group.Go(func() error { return s.acknowledgeOverflow(ctx) })
 	group.Go(func() error {
 		if err := s.begin(ctx); err != nil {
 			return err

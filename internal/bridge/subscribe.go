@@ -106,10 +106,8 @@ func (s *session) probeRequests(ctx context.Context) error {
 
 func (s *session) keepProbing(ctx context.Context) error {
 	for {
-		select {
-		case <-time.After(probePause):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := sleep(ctx, probePause); err != nil {
+			return err
 		}
 		if err := s.probeRequests(ctx); err != nil {
 			return err

@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"fmt"
 	"maps"
 	"sync"
 	"time"
@@ -11,12 +12,15 @@ import (
 // refusalShown is how long the status shows a refused request. Plain clients learn of it in no other way.
 const refusalShown = 5 * time.Minute
 
+var delayNotice = fmt.Sprintf("clients send more than %d requests a second; these wait at the broker, which drops what exceeds its queue", requestsPerSecond)
+
 // tally counts for the status.
 type tally struct {
 	mu          sync.Mutex
 	online      bool
 	keys        int
 	requests    uint64
+	delayed     uint64
 	refused     map[string]uint64 // by the codes of package api
 	unpublished uint64
 	refusal     string // the last one
@@ -45,6 +49,15 @@ func (t *tally) addRefused(code, text string) {
 	t.refusedAt = time.Now()
 }
 
+// addDelayed tells the person, because nobody sees what the broker drops from its queue.
+func (t *tally) addDelayed() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.delayed++
+	t.refusal = delayNotice
+	t.refusedAt = time.Now()
+}
+
 func (t *tally) addUnanswered(text string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -56,7 +69,7 @@ func (t *tally) addUnanswered(text string) {
 func (t *tally) facts() Facts {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	f := Facts{Status: api.Bridge{State: api.BridgeOffline, Requests: t.requests, Refused: map[string]uint64{}, Unpublished: t.unpublished}}
+	f := Facts{Status: api.Bridge{State: api.BridgeOffline, Requests: t.requests, Delayed: t.delayed, Refused: map[string]uint64{}, Unpublished: t.unpublished}}
 	maps.Copy(f.Status.Refused, t.refused)
 	if t.online {
 		f.Status.State = api.BridgeOnline

@@ -8,7 +8,7 @@ func bridgeFailed(f *Facts) []found {
 }
 
 func bridgeRefused(f *Facts) []found {
-	return f.when(f.Device.BridgeRefusal != "", "The bridge on "+f.self()+" could not serve a request of an MQTT client.",
+	return f.when(f.Device.BridgeRefusal != "", "The bridge on "+f.self()+" could not serve every request of the MQTT clients.",
 		f.Device.BridgeRefusal+".", "edgeraft status --verbose   (on that device; it counts them)")
 }
 
