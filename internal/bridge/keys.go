@@ -25,8 +25,8 @@ var errDisturbed = errors.New("another client has published to the topic of a ke
 type keyPublisher struct {
 	*session
 	tooLarge map[string]error // by topic
-	lacked   bool             // a comparison has published a value
-	checked  bool             // checkListing has run
+	repaired bool             // a comparison has published a value, or cleared a topic
+	checked  bool             // checkListing has found all topics, and no further one
 	partial  error            // what it has found
 }
 
@@ -109,7 +109,7 @@ func (p *keyPublisher) publishEvent(ctx context.Context, e api.Event) error {
 	case e.Kind != api.KindPresent:
 		defer p.report()
 	case differs:
-		p.lacked = true
+		p.repaired = true
 	default:
 		return nil
 	}
@@ -136,6 +136,7 @@ func (p *keyPublisher) publish(ctx context.Context, topic string, value []byte) 
 func (p *keyPublisher) finishComparison(ctx context.Context) error {
 	for _, topic := range p.mirror.strays() {
 		p.mirror.set(topic, nil)
+		p.repaired = true
 		if err := p.broker.Publish(ctx, mqttcomms.Message{Topic: topic, Retain: true}); err != nil {
 			return err
 		}
@@ -148,15 +149,17 @@ func (p *keyPublisher) finishComparison(ctx context.Context) error {
 	return nil
 }
 
-// checkListing reads the topics back, once, if the broker lacked a value. A broker that lists only
-// some of its topics, or none, would keep those of keys that were deleted in a gap.
+// checkListing reads the topics back after a repair. A broker that lists only some of its topics, or none,
+// would keep those of keys that were deleted in a gap. If it lists further ones now, the next round
+// clears them, and checks again.
 func (p *keyPublisher) checkListing(ctx context.Context) error {
 	topics := p.mirror.size()
-	if p.checked || !p.lacked || topics == 0 {
+	if p.checked || !p.repaired || topics == 0 {
 		return nil
 	}
-	p.checked = true
 	listed, err := p.listKeys(ctx, echoCheck)
+	p.checked = p.mirror.size() == topics && listed >= topics
+	p.partial = nil
 	switch {
 	case err != nil:
 		return err
