@@ -223,6 +223,15 @@ func TestBridgeReportsRefusals(t *testing.T) {
 	}
 }
 
+func TestBridgeReportsALostCommand(t *testing.T) {
+	t.Parallel()
+	b := newBridged(t, 1)
+	appendTo(t, b.broker.path("conf"), "max_packet_size 1000\n")
+	a := b.start()
+	a.must("propose", strings.Repeat("x", 2000))
+	a.awaitFinding("bridge_failed", "did not get the command", "too large")
+}
+
 // Mosquitto drops retained messages that do not fit into the socket and its queue.
 func TestBridgeReportsAPartialListing(t *testing.T) {
 	t.Parallel()
@@ -241,9 +250,10 @@ func TestBridgeReportsAPartialListing(t *testing.T) {
 func TestBridgeSettingsDiffer(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 3)
+	b.agents[1].env = append(b.agents[1].env, "EDGERAFT_BRIDGE_BROKER=mqtt://"+b.net.Addr(b.broker.i)+":1884")
 	b.agents[2].env = append(b.agents[2].env, "EDGERAFT_BRIDGE_WRITE=sensors/")
 	b.start()
-	b.agents[1].awaitFinding("bridge_differs", b.agents[2].name())
+	b.agents[1].awaitFinding("bridge_differs", b.agents[0].name(), b.agents[1].name(), b.agents[2].name())
 }
 
 // A second cluster with the default name must not clear the topics of the first one, or take its requests.

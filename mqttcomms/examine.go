@@ -137,7 +137,7 @@ var nextSteps = map[Fault]string{
 	FaultAuthority: "; name the file of the authority in mqtt.ca_file",
 	FaultExpired:   "; is the clock of this device right?",
 	FaultNotYet:    "; is the clock of this device right?",
-	FaultHost:      "; use that name in mqtt.brokers",
+	FaultHost:      "; use that name in the broker's URL",
 }
 
 // Error implements error. With TLS 1.3 a broker checks this device's certificate after the handshake,

@@ -90,13 +90,17 @@ func printStatus(out io.Writer, s api.Status, now time.Time, width int) {
 // bridgeSummary describes the bridge to MQTT clients. Only the leader knows how it works.
 func bridgeSummary(b api.Bridge) string {
 	if b.State == api.BridgeStandby {
-		return "Bridge: standby; the leader bridges to " + b.Broker + "."
+		return "Bridge: standby for " + b.Broker + "; only the leader bridges."
 	}
 	var refused uint64
 	for _, n := range b.Refused {
 		refused += n
 	}
-	return fmt.Sprintf("Bridge: %s at %s; keys: %d, requests: %d, delayed: %d, refused: %d.", b.State, b.Broker, b.Keys, b.Requests, b.Delayed, refused)
+	text := fmt.Sprintf("Bridge: %s at %s; keys: %d, requests: %d, refused: %d", b.State, b.Broker, b.Keys, b.Requests, refused)
+	if b.Delayed > 0 {
+		text += fmt.Sprintf(", delayed: %d", b.Delayed)
+	}
+	return text + "."
 }
 
 // printDevices prints the name and the state of each device, and the start of an absence.

@@ -57,6 +57,14 @@ func (t brokerTasks) answerLeader(ctx context.Context, _ raft.NodeID, question [
 	return nil, t.bridge.CanSucceed(ctx, string(question))
 }
 
+// bridgeSum is health.Traits.Bridge.
+func (t brokerTasks) bridgeSum() uint32 {
+	if t.bridge == nil {
+		return 0
+	}
+	return t.bridge.Sum()
+}
+
 // update passes on a new status. recent returns the locks of the last days.
 func (t brokerTasks) update(s api.Status, recent func() []string) {
 	if t.homeAssistant != nil {

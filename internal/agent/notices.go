@@ -39,7 +39,7 @@ func (a *agent) traits(s api.Status) health.Traits {
 	t := health.Traits{Device: s.Node.ID, Waits: a.locks.Waiting(), Level: lock.NewestLevel, Programs: a.services.reports()}
 	a.absence.addDoubts(t.Programs)
 	t.App = a.program.traits()
-	t.Bridge = a.cfg.Bridge.Sum()
+	t.Bridge = a.brokers.bridgeSum()
 	if s.Storage.Forecast != nil {
 		t.CardYears = health.RoundYears(s.Storage.Forecast.Years)
 	}

@@ -1,11 +1,13 @@
 package bridge
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -42,6 +44,7 @@ type Bridge struct {
 	role    role       // used by Update alone
 	cutOff  signal     // a login at the broker has failed
 	trouble trouble
+	losses  losses
 	tally   tally
 }
 
@@ -130,6 +133,9 @@ func (b *Bridge) connectAndServe(ctx context.Context, shared *mqttcomms.SharedCl
 		return err
 	}
 	err = s.serve(ctx)
+	if s.wasOnline && ctx.Err() == nil {
+		b.losses.addConnection(err, time.Now())
+	}
 	s.broker.Close(!errors.Is(err, errOtherCluster)) // the will would mark the other bridge as offline
 	return err
 }
@@ -149,6 +155,12 @@ func (b *Bridge) confirmLead(ctx context.Context) error {
 	return nil
 }
 
+// Sum is equal on devices with equal rules and the same address of the broker. It is never 0.
+func (b *Bridge) Sum() uint32 {
+	address := strings.ToLower(mqttcomms.BrokerAddress(b.cfg.Access.Brokers[0]))
+	return max(crc32.Update(b.cfg.Sum(), crc32.IEEETable, []byte(address)), 1)
+}
+
 // Facts is what the status shows of a Bridge.
 type Facts struct {
 	Status  api.Bridge
@@ -161,7 +173,7 @@ func (b *Bridge) Facts(leading bool) Facts {
 	f := b.tally.facts()
 	f.Status.Broker = b.cfg.Access.Brokers[0]
 	if leading {
-		f.Problem = b.trouble.text()
+		f.Problem = cmp.Or(b.trouble.text(), b.losses.text(time.Now()))
 	} else {
 		f.Status.State = api.BridgeStandby
 	}

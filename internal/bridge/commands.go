@@ -3,6 +3,7 @@ package bridge
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
@@ -105,6 +106,7 @@ func (s *session) publishCommand(ctx context.Context, e api.Event) error {
 	err := s.broker.Publish(ctx, mqttcomms.Message{Topic: s.topics.of(levelCommands), Payload: toJSON(command)})
 	if errors.Is(err, mqttcomms.ErrTooLarge) {
 		s.tally.addUnpublished()
+		s.losses.addCommand(e.Index, err, time.Now())
 		s.cfg.Log.Warn("the bridge leaves out a command", "index", e.Index, "error", err)
 	} else if err != nil {
 		return err

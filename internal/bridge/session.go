@@ -35,6 +35,8 @@ type session struct {
 	inSync   chan bool         // whether the topics equal the keys
 	advanced signal            // a command was published
 
+	wasOnline bool // set by announce
+
 	mu    sync.Mutex // guards found, and term.commands while serve runs
 	found *position  // at the broker
 }
@@ -147,6 +149,7 @@ func (s *session) publishState(ctx context.Context, online bool) error {
 	if online {
 		state.Payload = []byte("online")
 		state.Expiry = liveExpiry
+		s.wasOnline = true
 	}
 	s.tally.setOnline(online)
 	return s.broker.Publish(ctx, state)

@@ -16,15 +16,20 @@ const (
 	// A device looks for a successor at most once in searchPause, and causes at most one election in transferPause.
 	searchPause   = 10 * time.Second
 	transferPause = time.Minute
+	// minLead lets the device that has just handed over the leadership see that it has succeeded.
+	minLead = time.Second
 )
 
 // passOnWhenCutOff hands the leadership, and so the bridge, to a voter that can log in at the broker while this
 // device cannot. A broker that is away for all devices causes no election.
 func (b *Bridge) passOnWhenCutOff(ctx context.Context) {
-	for ctx.Err() == nil {
+	for {
 		select {
 		case <-b.cutOff:
 		case <-ctx.Done():
+			return
+		}
+		if sleep(ctx, minLead) != nil {
 			return
 		}
 		pause := searchPause
@@ -36,9 +41,8 @@ func (b *Bridge) passOnWhenCutOff(ctx context.Context) {
 				b.cfg.Log.Warn("could not hand over the leadership", "error", err)
 			}
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if sleep(ctx, pause) != nil {
+			return
 		}
 	}
 }

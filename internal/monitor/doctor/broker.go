@@ -32,7 +32,7 @@ var brokerRemedies = map[mqttcomms.Fault]brokerRemedy{
 	mqttcomms.FaultNoTLS:       {Error, "the broker does not speak TLS at this port: use its port for TLS (8883), or mqtt:// where it has none", ""},
 	mqttcomms.FaultTLS:         {Error, "the two do not agree on TLS: does the broker ask for a certificate (mqtt.cert_file), or is it older than TLS 1.2?", "openssl s_client -connect HOST:PORT </dev/null"},
 	mqttcomms.FaultWebSocket:   {Error, "correct the port or the path in mqtt.brokers; Mosquitto needs a listener with `protocol websockets`", ""},
-	mqttcomms.FaultEnded:       {Error, "is this the port for MQTT, without TLS for mqtt:// and with it for mqtts://? The broker's log tells more", ""},
+	mqttcomms.FaultEnded:       {Error, "is this the port for MQTT, without TLS for mqtt:// and with it for mqtts://, or is it one for ws:// or wss://? The broker's log tells more", ""},
 	mqttcomms.FaultLogin:       {Error, "correct mqtt.user and the file of mqtt.password_file; on the broker's host a password is set with:", "mosquitto_passwd /etc/mosquitto/passwd USER"},
 	mqttcomms.FaultClientID:    {Note, "the broker lets only client IDs in that it knows, so what a device may do could not be tried; allow them, or look at edgeraft status", ""},
 	mqttcomms.FaultProtocol:    {Error, "use a broker that speaks MQTT 5, such as Mosquitto 2", ""},

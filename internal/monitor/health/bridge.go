@@ -3,7 +3,7 @@ package health
 import "github.com/edgeraft/edgeraft/app/api"
 
 func bridgeFailed(f *Facts) []found {
-	return f.when(f.Device.BridgeError != "", f.self()+" cannot keep the keys at the MQTT broker up to date.",
+	return f.when(f.Device.BridgeError != "", f.self()+" cannot keep the topics at the MQTT broker up to date.",
 		"bridge: "+f.Device.BridgeError+".", "sudo edgeraft doctor   (it tries the login; if that works, compare the broker's settings with docs/bridge.md)")
 }
 
@@ -12,7 +12,7 @@ func bridgeRefused(f *Facts) []found {
 		f.Device.BridgeRefusal+".", "edgeraft status --verbose   (on that device; it counts them)")
 }
 
-// bridgeDiffers finds the voters that would share other keys as leader, or none.
+// bridgeDiffers finds the voters that would share other keys as leader, or none, or use another broker.
 func bridgeDiffers(f *Facts) []found {
 	leader, known := f.traitsOf(f.Status.Cluster.Leader)
 	var others []string
@@ -26,7 +26,7 @@ func bridgeDiffers(f *Facts) []found {
 	}
 	return []found{{
 		text:   "The settings of the bridge on " + list(others) + " differ from those on " + f.nameOf(f.Status.Cluster.Leader) + ".",
-		detail: "Only the leader bridges, so MQTT clients get other keys, or none, when the leader changes. Make the table [bridge] the same on all devices.",
+		detail: "Only the leader bridges, so MQTT clients get other keys, or none, when the leader changes. Make the table [bridge] the same on all devices, with the same address of the broker.",
 		next:   "sudo systemctl restart edgeraft   (after the change)",
 	}}
 }

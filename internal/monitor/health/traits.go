@@ -19,7 +19,7 @@ type Traits struct {
 	// Programs has the state of the device's programs, by the name of their lock.
 	Programs map[string]api.ProgramReport `json:"p,omitempty"`
 	App      *App                         `json:"a,omitempty"`
-	Bridge   uint32                       `json:"b,omitempty"` // the sum of the rules of its bridge; 0: it has none
+	Bridge   uint32                       `json:"b,omitempty"` // the sum of the settings of its bridge; 0: it has none
 }
 
 const (
