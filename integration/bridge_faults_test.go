@@ -247,6 +247,21 @@ func TestBridgeReportsAPartialListing(t *testing.T) {
 	a.awaitFinding("bridge_failed", "max_queued_messages")
 }
 
+// The broker has the topics of keys that were deleted in a gap, and lists only a few at a time.
+func TestBridgeClearsMoreThanOneListing(t *testing.T) {
+	t.Parallel()
+	b := newBridged(t, 1)
+	appendTo(t, b.broker.path("conf"), "max_queued_messages 10\n")
+	b.broker.start()
+	b.awaitBroker()
+	for i := range 50 {
+		b.publish(fmt.Sprint("kv/house/", i), strings.Repeat("x", 60_000), "-r")
+	}
+	b.net.Limit(b.agents[0].i, 40)
+	formOf(t, b.agents[0])
+	b.awaitTopics("online", map[string]string{})
+}
+
 func TestBridgeSettingsDiffer(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 3)

@@ -154,7 +154,7 @@ func (p *keyPublisher) finishComparison(ctx context.Context) error {
 // clears them, and checks again.
 func (p *keyPublisher) checkListing(ctx context.Context) error {
 	topics := p.mirror.size()
-	if p.checked || !p.repaired || topics == 0 {
+	if p.checked || !p.repaired {
 		return nil
 	}
 	listed, err := p.listKeys(ctx, echoCheck)
@@ -163,7 +163,7 @@ func (p *keyPublisher) checkListing(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case listed == 0:
+	case listed == 0 && topics > 0:
 		return fmt.Errorf("read %s: %w", p.topics.allKeys(), errDeaf)
 	case listed < topics:
 		p.partial = fmt.Errorf("the broker lists only %d of %d keys, so deleted ones may stay there; let it queue more messages (Mosquitto: max_queued_messages)", listed, topics)
