@@ -96,7 +96,11 @@ func bridgeSummary(b api.Bridge) string {
 	for _, n := range b.Refused {
 		refused += n
 	}
-	text := fmt.Sprintf("Bridge: %s at %s; keys: %d, requests: %d, refused: %d", b.State, b.Broker, b.Keys, b.Requests, refused)
+	text := fmt.Sprintf("Bridge: %s at %s; ", b.State, b.Broker)
+	if b.State == api.BridgeOnline {
+		text += fmt.Sprintf("keys: %d, ", b.Keys)
+	}
+	text += fmt.Sprintf("requests: %d, refused: %d", b.Requests, refused)
 	if b.Delayed > 0 {
 		text += fmt.Sprintf(", delayed: %d", b.Delayed)
 	}

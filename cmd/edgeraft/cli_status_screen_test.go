@@ -40,3 +40,12 @@ wiki     stopped          -          -      -            pi (aaaa)
 		t.Errorf("got\n%s\nwant in it%s", &screen, want)
 	}
 }
+
+// An offline bridge does not know the keys at the broker, and "keys: 0" would read like a loss.
+func TestBridgeSummaryCountsKeysOnlyWhileOnline(t *testing.T) {
+	for state, want := range map[string]bool{api.BridgeOnline: true, api.BridgeOffline: false} {
+		if got := bridgeSummary(api.Bridge{State: state}); strings.Contains(got, "keys:") != want {
+			t.Errorf("%s: %s", state, got)
+		}
+	}
+}

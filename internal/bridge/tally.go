@@ -12,7 +12,7 @@ import (
 // refusalShown is how long the status shows a refused request. Plain clients learn of it in no other way.
 const refusalShown = 5 * time.Minute
 
-var delayNotice = fmt.Sprintf("clients send more than %d requests a second; these wait at the broker, which drops what exceeds its queue", requestsPerSecond)
+var delayNotice = fmt.Sprintf("clients send more than %d requests a second; these wait, and only the broker's log tells whether it has dropped any", requestsPerSecond)
 
 // tally counts for the status.
 type tally struct {

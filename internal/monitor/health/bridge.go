@@ -8,7 +8,7 @@ func bridgeFailed(f *Facts) []found {
 }
 
 func bridgeRefused(f *Facts) []found {
-	return f.when(f.Device.BridgeRefusal != "", "The bridge on "+f.self()+" could not serve every request of the MQTT clients.",
+	return f.when(f.Device.BridgeRefusal != "", "The bridge on "+f.self()+" has refused or delayed requests of MQTT clients, or could not answer them.",
 		f.Device.BridgeRefusal+".", "edgeraft status --verbose   (on that device; it counts them)")
 }
 
