@@ -1,11 +1,9 @@
 package silence
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
-	"strconv"
 	"strings"
 	"time"
 
@@ -61,80 +59,4 @@ func CheckResets() error {
 		return fmt.Errorf("pidfd_getfd: %w", err)
 	}
 	return unix.Close(second)
-}
-
-// eachSocket calls visit with a copy of each TCP socket of some processes. It leaves out the sockets that this
-// process has too, because those belong to whoever has started it. It goes on after an error, and returns the
-// first one.
-func eachSocket(pids []int, visit func(socket int) error) (first error) {
-	seen := map[string]bool{}
-	own, _ := sockets(os.Getpid())
-	for _, name := range own {
-		seen[name] = true
-	}
-	for _, pid := range pids {
-		if err := visitProcess(pid, seen, visit); err != nil && !hasEnded(err) {
-			first = cmp.Or(first, fmt.Errorf("reach the connections of process %d: %w", pid, err))
-		}
-	}
-	return first
-}
-
-// hasEnded reports whether an error only means that a process or its descriptor is gone.
-func hasEnded(err error) bool {
-	return errors.Is(err, unix.ESRCH) || errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EBADF)
-}
-
-func visitProcess(pid int, seen map[string]bool, visit func(socket int) error) (first error) {
-	found, err := sockets(pid)
-	if len(found) == 0 {
-		return err
-	}
-	process, err := unix.PidfdOpen(pid, 0)
-	if err != nil {
-		return fmt.Errorf("pidfd_open: %w", err)
-	}
-	defer unix.Close(process)
-	for number, name := range found {
-		if seen[name] {
-			continue
-		}
-		socket, err := unix.PidfdGetfd(process, number, 0)
-		if errors.Is(err, unix.EBADF) {
-			continue
-		}
-		if err != nil {
-			return fmt.Errorf("pidfd_getfd: %w", err)
-		}
-		seen[name] = true
-		if isTCP(socket) {
-			first = cmp.Or(first, visit(socket))
-		}
-		_ = unix.Close(socket)
-	}
-	return first
-}
-
-// sockets returns the names of the sockets of a process, such as "socket:[1234]", by their descriptors.
-func sockets(pid int) (map[int]string, error) {
-	dir := "/proc/" + strconv.Itoa(pid) + "/fd/"
-	entries, err := os.ReadDir(dir)
-	found := map[int]string{}
-	for _, entry := range entries {
-		name, _ := os.Readlink(dir + entry.Name()) // it may have been closed
-		if number, err := strconv.Atoi(entry.Name()); err == nil && strings.HasPrefix(name, "socket:") {
-			found[number] = name
-		}
-	}
-	return found, err
-}
-
-// isTCP includes Multipath TCP, which the listeners of Go use by default.
-func isTCP(socket int) bool {
-	option := func(name int) int {
-		value, _ := unix.GetsockoptInt(socket, unix.SOL_SOCKET, name) // 0 after an error
-		return value
-	}
-	domain := option(unix.SO_DOMAIN)
-	return (domain == unix.AF_INET || domain == unix.AF_INET6) && option(unix.SO_TYPE) == unix.SOCK_STREAM
 }

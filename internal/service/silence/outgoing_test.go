@@ -33,7 +33,7 @@ func TestAbortResetsTheConnectionOfALivingProgram(t *testing.T) {
 	program, peer := connected(t, "", "127.0.0.1")
 	must(t, Abort([]int{program.Process.Pid}, func(own netip.AddrPort) bool { return own.String() == peer.RemoteAddr().String() }))
 	if _, err := peer.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
-		t.Errorf("the peer reads %v", err)
+		t.Fatalf("the peer reads %v", err)
 	}
 	_ = program.Wait() // its read has failed
 }

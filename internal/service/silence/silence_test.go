@@ -17,7 +17,11 @@ import (
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
-const hour = 3600_000
+const (
+	hour = 3600_000
+	// neverComes ends the wait for a packet, so that a fault fails its test instead of blocking all of them.
+	neverComes = time.Minute
+)
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -53,18 +57,35 @@ func shell(t *testing.T, group string, to net.Addr, script string) *exec.Cmd {
 	return exec.CommandContext(t.Context(), "bash", "-c", script, host, port)
 }
 
-// connected starts a program that has one TCP connection, and returns the other end.
-func connected(t *testing.T, group, host string) (*exec.Cmd, net.Conn) {
+func listen(t *testing.T, host string) net.Listener {
 	listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 	must(t, err)
-	defer listener.Close()
-	program := shell(t, group, listener.Addr(), "exec 3<>/dev/tcp/$0/$1; echo >&3; read line <&3")
-	must(t, program.Start())
+	t.Cleanup(func() { _ = listener.Close() })
+	must(t, listener.(*net.TCPListener).SetDeadline(time.Now().Add(neverComes)))
+	return listener
+}
+
+func accept(t *testing.T, listener net.Listener) net.Conn {
 	peer, err := listener.Accept()
 	must(t, err)
 	t.Cleanup(func() { _ = peer.Close() })
-	_, err = peer.Read(make([]byte, 1))
+	must(t, peer.SetDeadline(time.Now().Add(neverComes)))
+	return peer
+}
+
+func awaitByte(t *testing.T, peer net.Conn) {
+	t.Helper()
+	_, err := peer.Read(make([]byte, 1))
 	must(t, err)
+}
+
+// connected starts a program that has one TCP connection, and returns the other end.
+func connected(t *testing.T, group, host string) (*exec.Cmd, net.Conn) {
+	listener := listen(t, host)
+	program := shell(t, group, listener.Addr(), "exec 3<>/dev/tcp/$0/$1; echo >&3; read line <&3")
+	must(t, program.Start())
+	peer := accept(t, listener)
+	awaitByte(t, peer)
 	return program, peer
 }
 
