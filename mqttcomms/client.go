@@ -83,9 +83,18 @@ func (a Access) connectFor(ctx context.Context, url string, packet *paho.Connect
 	} else if errors.Is(err, errOldBroker) {
 		return nil, faultError{FaultProtocol, errOldBroker, c.expires}
 	} else if err != nil {
-		return nil, faultError{FaultEnded, fmt.Errorf("connect: %w", err), c.expires}
+		return nil, faultError{FaultEnded, unanswered(b, err), c.expires}
 	}
 	return c, nil
+}
+
+// unanswered is the error of a login without an answer. With mqtt://, no handshake before the login shows
+// that the port is for another protocol.
+func unanswered(b broker, err error) error {
+	if b.tls || b.web != nil {
+		return fmt.Errorf("connect: %w", err)
+	}
+	return fmt.Errorf("connect: no answer to the login (%w); a port for WebSocket needs ws:// in the URL, and one for TLS mqtts://", err)
 }
 
 // lateAcks leaves acknowledgements to Connection.Ack. For the same effect the library would run a ticker.

@@ -42,3 +42,11 @@ func TestWebSocketAtTheWrongPlace(t *testing.T) {
 		}
 	}
 }
+
+// Mosquitto closes the connection without an answer.
+func TestPlainURLAtAPortForWebSocket(t *testing.T) {
+	x := ExamineLogin(t.Context(), Access{}, "mqtt://"+listen(t, answerOnce()))
+	if x.Fault != FaultEnded || !strings.Contains(x.Err.Error(), "ws://") {
+		t.Errorf("%s: %v", x.Fault, x.Err)
+	}
+}
