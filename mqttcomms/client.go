@@ -88,11 +88,14 @@ func (a Access) connectFor(ctx context.Context, url string, packet *paho.Connect
 	return c, nil
 }
 
-// unanswered is the error of a login without an answer. With mqtt://, no handshake before the login shows
-// that the port is for another protocol.
+// unanswered is the error of a login without an answer. That is the first sign of a port for another
+// protocol, unless a WebSocket handshake has come before.
 func unanswered(b broker, err error) error {
-	if b.tls || b.web != nil {
+	switch {
+	case b.web != nil:
 		return fmt.Errorf("connect: %w", err)
+	case b.tls:
+		return fmt.Errorf("connect: no answer to the login (%w); a port for WebSocket needs wss:// in the URL", err)
 	}
 	return fmt.Errorf("connect: no answer to the login (%w); a port for WebSocket needs ws:// in the URL, and one for TLS mqtts://", err)
 }
