@@ -12,6 +12,8 @@ type Bridge struct {
 	Refused map[string]uint64 `json:"refused"`
 	// Unpublished counts the values, commands and responses that the broker did not take.
 	Unpublished uint64 `json:"unpublished"`
+	// Error is the last failure at the broker, while offline.
+	Error string `json:"error,omitempty"`
 }
 
 // The states of a bridge.

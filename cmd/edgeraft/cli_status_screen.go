@@ -104,6 +104,9 @@ func bridgeSummary(b api.Bridge) string {
 	if b.Delayed > 0 {
 		text += fmt.Sprintf(", delayed: %d", b.Delayed)
 	}
+	if b.Error != "" {
+		text += ". Last failure: " + format.Printable(b.Error)
+	}
 	return text + "."
 }
 

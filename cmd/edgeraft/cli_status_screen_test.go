@@ -49,3 +49,9 @@ func TestBridgeSummaryCountsKeysOnlyWhileOnline(t *testing.T) {
 		}
 	}
 }
+
+func TestBridgeSummaryGivesTheLastFailure(t *testing.T) {
+	if got := bridgeSummary(api.Bridge{State: api.BridgeOffline, Error: "connection refused"}); !strings.Contains(got, "connection refused") {
+		t.Error(got)
+	}
+}

@@ -177,5 +177,8 @@ func (b *Bridge) Facts(leading bool) Facts {
 	} else {
 		f.Status.State = api.BridgeStandby
 	}
+	if f.Status.State == api.BridgeOffline {
+		f.Status.Error = b.trouble.last()
+	}
 	return f
 }

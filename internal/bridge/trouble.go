@@ -36,3 +36,13 @@ func (t *trouble) text() string {
 	}
 	return t.err.Error()
 }
+
+// last returns the failure also before it needs a person, or "".
+func (t *trouble) last() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.err == nil {
+		return ""
+	}
+	return t.err.Error()
+}
