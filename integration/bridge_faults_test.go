@@ -42,7 +42,7 @@ func TestBridgeOutlivesItsDevice(t *testing.T) {
 	commands := b.subscribe("commands")
 	b.run("", "curl", "-fsS", "-d", "pump=before", "localhost:1880/pump")
 	b.awaitLine(nodeRED, "[debug:pump] before")
-	for _, bad := range [][]string{{"-d", "pmup=ON"}, {"-H", "Content-Type: application/json", "-d", `{"pump":true}`}} {
+	for _, bad := range [][]string{{"-d", "pmup=ON"}, {"-d", "pump="}, {"-H", "Content-Type: application/json", "-d", `{"pump":true}`}} {
 		curl := []string{"curl", "-sS", "-o", os.DevNull, "-w", "%{http_code}", "localhost:1880/pump"}
 		if code := b.run("", append(curl, bad...)...); code != "400" {
 			t.Fatalf("the flow answers %q with %s, want 400", bad, code)
