@@ -229,6 +229,74 @@ func TestBridgeReportsRefusals(t *testing.T) {
 	}
 }
 
+// The broker has the topic of a deleted key, and hides it. No key is left below that prefix to show that.
+func TestBridgeReportsAHiddenPrefixWithoutKeys(t *testing.T) {
+	t.Parallel()
+	for name, keys := range map[string]map[string]string{"no key": {}, "a key elsewhere": {"house/pump": "ON"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := newBridged(t, 1)
+			acl := "topic write #\n"
+			for _, readable := range []string{"bridge/#", "kv/house/#", "set/#", "delete/#", "propose"} {
+				acl += "topic read " + below + readable + "\n"
+			}
+			b.broker.write("acl", acl)
+			appendTo(t, b.broker.path("conf"), "acl_file "+b.broker.path("acl")+"\n")
+			a := b.agents[0]
+			formOf(t, a)
+			for key, value := range keys {
+				a.must("put", key, value)
+			}
+			b.broker.start()
+			b.awaitBroker()
+			b.publish("kv/sensors/t", "1", "-r")
+			a.awaitFinding("bridge_failed", "read edgeraft/default/kv/sensors/")
+
+			b.broker.write("acl", "topic readwrite #\n")
+			if err := syscall.Kill(b.broker.proc.PID(), syscall.SIGHUP); err != nil {
+				t.Fatal(err)
+			}
+			b.awaitTopics("online", keys)
+		})
+	}
+}
+
+// The probe of a prefix without keys must not leave the bridge hearing its own values, and correcting them.
+func TestBridgePublishesAProbedKeyOnce(t *testing.T) {
+	t.Parallel()
+	b := newBridged(t, 1, "EDGERAFT_BRIDGE_READ=house/pump,house/lamp")
+	a := b.start()
+	got := b.subscribe("kv/house/#")
+	a.must("put", "house/pump", "ON")
+	b.awaitLine(got, "ON")
+	b.publish("kv/house/lamp", "false", "-r") // its repair comes after a comparison of all keys
+	b.awaitTopics("online", map[string]string{"house/pump": "ON"})
+	a.must("put", "house/lamp", "last")
+	b.awaitLine(got, "last")
+	if strings.Count(got.String(), "ON") != 1 {
+		t.Errorf("a client has got %q", got.String())
+	}
+}
+
+// A broker that is away for a moment is no finding, but a mistyped URL must not look like a slow start.
+func TestOfflineBridgeSaysWhy(t *testing.T) {
+	t.Parallel()
+	b := newBridged(t, 1)
+	a := b.agents[0]
+	formOf(t, a)
+	lab.Eventually(t, "status gives the reason", 60*time.Second*slowness, func() error {
+		if reason := a.bridgeStatus().Error; !strings.Contains(reason, "connection refused") {
+			return fmt.Errorf("it gives %q", reason)
+		}
+		return nil
+	})
+	b.broker.start()
+	b.awaitOnline(b.agents)
+	if reason := a.bridgeStatus().Error; reason != "" {
+		t.Errorf("the online bridge says %q", reason)
+	}
+}
+
 func TestBridgeReportsALostCommand(t *testing.T) {
 	t.Parallel()
 	b := newBridged(t, 1)

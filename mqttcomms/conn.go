@@ -132,7 +132,7 @@ func (c *conn) replaceHeader(header []byte, size int) error {
 func checkType(first byte) error {
 	const qosBits = 0x06
 	switch kind := first >> 4; kind {
-	case packets.CONNACK, packets.PUBACK, packets.SUBACK, packets.PINGRESP, packets.DISCONNECT:
+	case packets.CONNACK, packets.PUBACK, packets.SUBACK, packets.UNSUBACK, packets.PINGRESP, packets.DISCONNECT:
 		return nil
 	case packets.PUBLISH:
 		if first&qosBits == 0 {

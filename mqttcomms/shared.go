@@ -177,6 +177,14 @@ func (c *Connection) Subscribe(ctx context.Context, s Subscription) error {
 	return nil
 }
 
+// Unsubscribe ends the subscription with this filter.
+func (c *Connection) Unsubscribe(ctx context.Context, filter string) error {
+	if _, err := c.client.Unsubscribe(ctx, &paho.Unsubscribe{Topics: []string{filter}}); err != nil {
+		return fmt.Errorf("unsubscribe from %s: %w", filter, err)
+	}
+	return nil
+}
+
 // Ack tells the broker that a message is dealt with. Otherwise the device that resumes the session
 // gets it again. Call Ack in the order of arrival (MQTT 5 §4.6).
 func (c *Connection) Ack(r Receipt) error {

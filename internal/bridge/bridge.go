@@ -98,7 +98,7 @@ func (b *Bridge) start(ctx context.Context, t *term) (stop func()) {
 		Access: b.cfg.Access, ClientID: clientID(t.cluster), KeepAlive: keepAlive, Will: b.topics.state(), Handover: handover,
 		MaxPayload: b.cfg.MaxValue, Logger: b.cfg.Log,
 		Report: func(err error, refused bool) {
-			b.trouble.report(err, refused || errors.Is(err, errDeaf) || errors.Is(err, errOtherCluster))
+			b.trouble.report(err, refused || errors.Is(err, errDeaf) || errors.Is(err, errNoListing) || errors.Is(err, errOtherCluster))
 		},
 	}
 	ctx, cancel := context.WithCancel(ctx)

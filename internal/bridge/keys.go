@@ -28,6 +28,7 @@ type keyPublisher struct {
 	repaired bool             // a comparison has published a value, or cleared a topic
 	checked  bool             // checkListing has found all topics, and no further one
 	partial  error            // what it has found
+	probed   bool             // checkEmptyPrefixes has passed
 }
 
 // publishKeys compares all topics with the keys, and then publishes each change. It begins again when it
@@ -144,30 +145,11 @@ func (p *keyPublisher) finishComparison(ctx context.Context) error {
 	if err := p.checkListing(ctx); err != nil {
 		return err
 	}
+	if err := p.checkEmptyPrefixes(ctx); err != nil {
+		return err
+	}
 	p.report()
 	p.tell(ctx, true)
-	return nil
-}
-
-// checkListing reads the topics back after a repair. A broker that lists only some of its topics, or none,
-// would keep those of keys that were deleted in a gap. If it lists further ones now, the next round
-// clears them, and checks again.
-func (p *keyPublisher) checkListing(ctx context.Context) error {
-	topics := p.mirror.size()
-	if p.checked || !p.repaired {
-		return nil
-	}
-	listed, err := p.listKeys(ctx, echoCheck)
-	p.checked = p.mirror.size() == topics && listed >= topics
-	p.partial = nil
-	switch {
-	case err != nil:
-		return err
-	case listed == 0 && topics > 0:
-		return fmt.Errorf("read %s: %w", p.topics.allKeys(), errDeaf)
-	case listed < topics:
-		p.partial = fmt.Errorf("the broker lists only %d of %d keys, so deleted ones may stay there; let it queue more messages (Mosquitto: max_queued_messages)", listed, topics)
-	}
 	return nil
 }
 

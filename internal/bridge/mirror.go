@@ -2,6 +2,7 @@ package bridge
 
 import (
 	"hash/maphash"
+	"strings"
 	"sync"
 
 	"github.com/edgeraft/edgeraft/mqttcomms"
@@ -119,6 +120,18 @@ func (m *mirror) strays() (topics []string) {
 		}
 	}
 	return topics
+}
+
+// hasPrefix reports whether some topic begins with a text.
+func (m *mirror) hasPrefix(text string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for topic := range m.topics {
+		if strings.HasPrefix(topic, text) {
+			return true
+		}
+	}
+	return false
 }
 
 func (m *mirror) size() int {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,6 +21,7 @@ const (
 
 var (
 	errDeaf         = errors.New("the broker delivers nothing from this topic to the bridge (access control of the broker?)")
+	errNoListing    = errors.New("the broker sends no retained messages to a subscription with a wildcard, so deleted keys would stay there; use another one, such as Mosquitto 2")
 	errOtherCluster = errors.New("another cluster of the same name bridges at this broker; give one of them another name (setting cluster)")
 )
 
@@ -46,7 +48,8 @@ func newSession(b *Bridge, t *term) *session {
 		Bridge: b, term: t, mirror: newMirror(), inbox: newInbox(), heard: map[string]signal{}, foreign: newSignal(),
 		inSync: make(chan bool), advanced: newSignal(),
 	}
-	for _, topic := range append(s.requestProbes(requestLevels...), s.topics.of(echoPosition), s.topics.of(echoKeys), s.topics.of(echoCheck)) {
+	own := []string{s.topics.position(), s.topics.of(echoPosition), s.topics.of(echoKeys), s.topics.of(echoCheck)}
+	for _, topic := range slices.Concat(own, s.requestProbes(requestLevels...), s.prefixProbes()) {
 		s.heard[topic] = newSignal()
 	}
 	return s

@@ -24,7 +24,7 @@ var requestLevels = []string{levelSet, levelDelete, levelPropose}
 func (s *session) begin(ctx context.Context) error {
 	// The position comes first and alone. A connection that closes with unread messages is reset, and the
 	// broker would publish the will over the state of the other cluster.
-	if err := s.broker.Subscribe(ctx, mqttcomms.Subscription{Filter: s.topics.state() + "/+"}); err != nil {
+	if err := s.subscribeToOwn(ctx); err != nil {
 		return err
 	}
 	if err := s.probe(ctx, s.topics.of(echoPosition)); err != nil {
@@ -37,10 +37,19 @@ func (s *session) begin(ctx context.Context) error {
 	if err := s.publishState(ctx, false); err != nil {
 		return err
 	}
-	if _, err := s.listKeys(ctx, echoKeys); err != nil {
+	listed, err := s.listKeys(ctx, echoKeys)
+	if err == nil && listed == 0 {
+		err = s.checkWildcards(ctx)
+	}
+	if err != nil {
 		return err
 	}
 	return s.subscribeToRequests(ctx)
+}
+
+// subscribeToOwn subscribes to the position and the echoes. Each call has the broker send the position again.
+func (s *session) subscribeToOwn(ctx context.Context) error {
+	return s.broker.Subscribe(ctx, mqttcomms.Subscription{Filter: s.topics.state() + "/+"})
 }
 
 // listKeys reads the topics below kv/ into the mirror, and returns their number. MQTT does not mark the
