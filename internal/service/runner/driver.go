@@ -279,7 +279,9 @@ func (d *driver) tell(action lease.Action) {
 
 func (d *driver) hold(h lease.Hold) {
 	d.held = h.Lock
-	d.Reporter.Update(func(r *api.ProgramReport) { r.NoLease = h.Lock.NoLease })
+	if d.Reporter != nil {
+		d.Reporter.Update(func(r *api.ProgramReport) { r.NoLease = h.Lock.NoLease })
+	}
 	d.beatEvery = duration(h.BeatEvery)
 	d.beats = tick.After(d.beatEvery)
 	signal.Notify(d.signals, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)

@@ -56,8 +56,8 @@ type agent struct {
 	away     atomic.Int64 // number of releases that get no answer, as while the agent restarts
 	acquired atomic.Int64
 	released atomic.Int64
-	shortTTL atomic.Bool
 	briskTTL atomic.Bool // a TTL that a busy machine can still keep
+	late     atomic.Bool // a lock has lapsed when its answer arrives
 	renewals chan bool   // buffer of 1
 	releases chan bool   // buffer of 100
 }
@@ -82,8 +82,9 @@ func (a *agent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if a.briskTTL.Load() {
 		l.TTLMS = 8000
 	}
-	if a.shortTTL.Load() {
+	if a.late.Load() {
 		l.TTLMS = 20
+		time.Sleep(2 * time.Duration(l.TTLMS) * time.Millisecond)
 	}
 	if strings.HasSuffix(r.URL.Path, "/renew") {
 		select {

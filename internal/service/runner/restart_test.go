@@ -39,7 +39,7 @@ func TestStartIsRepeatedUnderOneLock(t *testing.T) {
 // A command may take longer than the TTL. No other device gets the turn meanwhile.
 func TestTurnIsRenewed(t *testing.T) {
 	a := newAgent(t)
-	a.shortTTL.Store(true)
+	a.briskTTL.Store(true)
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
 		<-a.renewals
@@ -47,6 +47,15 @@ func TestTurnIsRenewed(t *testing.T) {
 	}()
 	if _, err := Turn(ctx, Options{Agent: a.client, Name: "restart", Wait: -1, Log: t.Logf, Command: []string{"sleep", "1000"}}); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestTurnThatComesTooLateRunsNothing(t *testing.T) {
+	a := newAgent(t)
+	a.late.Store(true)
+	code, err := Turn(t.Context(), Options{Agent: a.client, Name: "restart", Wait: -1, Log: t.Logf, Command: []string{"false"}})
+	if code != 0 || !errors.Is(err, ErrLost) {
+		t.Errorf("%d, %v", code, err)
 	}
 }
 
