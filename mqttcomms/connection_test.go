@@ -307,8 +307,14 @@ func TestPresence(t *testing.T) {
 	b := newBroker(t, "127.0.0.1:0", nil)
 	p := newProxy(t, b.address())
 	var events peerEvents
+	// The broker stores a message before it looks for subscribers, so one that comes in between gets it twice.
+	delivered := make(chan bool)
+	tell := sync.OnceFunc(func() { close(delivered) })
+	if err := b.Subscribe(topicsOf("test").presence(bob), 1, func(*mochi.Client, packets.Subscription, packets.Packet) { tell() }); err != nil {
+		t.Fatal(err)
+	}
 	awaitConnected(t, startDevice(t, p.url(), bob))
-	awaitStored(t, b, bob, presenceOnline)
+	<-delivered
 	observer := events.startDevice(t, b.url, alice)
 	events.await(t, bob, 1, 0)
 	late := startDevice(t, b.url, carol)
