@@ -117,7 +117,7 @@ var mayImport = map[string]row{
 	"internal/seal":            {ours: []string{"internal/sys/parse", "internal/identity", "internal/sys/smallfile", "raft"}, modules: []string{"github.com/flynn/noise"}},
 	"mqttcomms": {ours: []string{"internal/sys/parse", "internal/sys/smallfile", "raft"}, modules: []string{"github.com/eclipse/paho.golang", "golang.org/x/net"},
 		tests: []string{"github.com/mochi-mqtt/server/v2"}},
-	"internal/bridge":          {ours: []string{"app/api", "app/client", "app/kv", "internal/monitor/health", "internal/service", "internal/sys/release", "mqttcomms"}, modules: []string{"golang.org/x/sync"}},
+	"internal/bridge":          {ours: []string{"app/api", "app/client", "app/kv", "internal/monitor/health", "internal/service", "internal/sys/release", "mqttcomms"}, modules: []string{"golang.org/x/sync"}, tests: []string{"github.com/mochi-mqtt/server/v2"}},
 	"internal/monitor/history": {ours: []string{"internal/service", "app/api", "internal/sys/format", "raft"}},
 	"internal/monitor/web":     {ours: []string{"internal/service", "app", "app/api", "internal/monitor/history", "raft"}, modules: []string{"golang.org/x/net"}},
 	"internal/monitor/health":  {ours: []string{"app/api", "internal/data/filestatus", "internal/monitor/card", "internal/service", "internal/sys/format"}},
