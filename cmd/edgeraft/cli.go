@@ -29,7 +29,7 @@ type command struct {
 	name    string // as typed: "get", "members list"
 	args    string // its positional arguments, for help: "KEY VALUE|-"
 	summary string // one line, for the list of commands
-	details string // more, for its own help; may be empty
+	details string // more, for its own help; may be empty. Empty lines separate paragraphs
 	example string // lines that can be typed as they are
 	min     int    // least number of positional arguments
 	max     int    // largest number of them
@@ -66,6 +66,10 @@ func (s scope) settings() bool { return s == scopeLocal || s == scopeSetup }
 // answer of the agent explains a timeout.
 const defaultTimeout = 30 * time.Second
 
+func (c *command) agentTimeout() time.Duration { return cmp.Or(c.timeout, defaultTimeout) }
+
+const jsonHelp = "print JSON"
+
 // invocation is one run of a command, with the parsed command line, the input and the output.
 type invocation struct {
 	command *command
@@ -86,12 +90,12 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	if err != nil {
 		return fail(stderr, nil, err)
 	}
+	host := config.ThisHost(env)
 	if c == nil {
 		out := &checkedWriter{w: stdout}
-		listCommands(out, rest)
+		listCommands(out, rest, host)
 		return fail(stderr, nil, out.err)
 	}
-	host := config.ThisHost(env)
 	if c.scope.agent() && host.Env["HOME"] == "" { // many services have no HOME
 		host.Env["HOME"] = "/"
 	}
@@ -108,7 +112,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	act := inv.addDeprecatedFlags(fs, inv.defineFlags(fs))
 	inv.args, err = parseFlags(fs, rest)
 	if errors.Is(err, flag.ErrHelp) {
-		commandHelp(inv.stdout, c, fs, inv.from.Host)
+		commandHelp(inv.stdout, c, inv.from.Host)
 		return fail(stderr, c, inv.stdout.err)
 	}
 	if err == nil && strings.HasSuffix(c.args, "-- COMMAND...") {
@@ -130,10 +134,10 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 func (inv *invocation) defineFlags(fs *flag.FlagSet) action {
 	c := inv.command
 	if c.json {
-		fs.BoolVar(&inv.json, "json", false, "print JSON")
+		fs.BoolVar(&inv.json, "json", false, jsonHelp)
 	}
 	if c.scope.agent() {
-		inv.timeout = cmp.Or(c.timeout, inv.timeout)
+		inv.timeout = c.agentTimeout()
 		fs.Var((*duration)(&inv.timeout), "timeout", "the `TIME` to wait for the agent")
 	}
 	if c.scope != scopeNone {

@@ -1,67 +1,67 @@
 package main
 
-// commands has all commands in the order of the help.
-var commands = []command{
-	demoCommand,
-	runCommand,
-	initCommand,
-	inviteCommand,
-	joinCommand,
-	statusCommand,
-	whyCommand,
-	doctorCommand,
-	webCommand,
-	lockCommand,
-	locksCommand,
-	locksMoveCommand,
-	onceCommand,
-	serviceCommand,
-	serviceAddCommand,
-	serviceStatusCommand,
-	serviceLogsCommand,
-	serviceStopCommand,
-	serviceStartCommand,
-	serviceRestartCommand,
-	serviceMoveCommand,
-	serviceTestCommand,
-	servicePinCommand,
-	serviceUnpinCommand,
-	serviceRemoveCommand,
-	drainCommand,
-	undrainCommand,
-	dataListCommand,
-	dataUseCommand,
-	dataRestoreCommand,
-	dataExportCommand,
-	dataImportCommand,
-	dataDropCommand,
-	dataForgetCommand,
-	syncCommand,
-	filesCommand,
-	filesAcceptCommand,
-	filesRemoveCommand,
-	membersListCommand,
-	membersAddCommand,
-	membersPromoteCommand,
-	membersDemoteCommand,
-	membersRemoveCommand,
-	membersTransferCommand,
-	proposeCommand,
-	getCommand,
-	putCommand,
-	deleteCommand,
-	listCommand,
-	watchCommand,
-	eventsCommand,
-	objectsListCommand,
-	objectsDeleteCommand,
-	backupCommand,
-	restoreCommand,
-	recoverCommand,
-	migrateCommand,
-	logVerifyCommand,
-	logDumpCommand,
-	keygenCommand,
-	versionCommand,
-	completionCommand,
+import (
+	"slices"
+	"strings"
+)
+
+// task is a heading of the help, with its commands.
+type task struct {
+	title    string
+	commands []command
+}
+
+// tasks has all commands in the order of the help. Subcommands of one parent stand together.
+var tasks = []task{
+	{"Create a cluster", []command{demoCommand, initCommand, inviteCommand, joinCommand}},
+	{"Check it", []command{statusCommand, whyCommand, doctorCommand, eventsCommand, webCommand}},
+	{"Fail services over", []command{
+		serviceAddCommand, serviceStatusCommand, serviceTestCommand, serviceMoveCommand, serviceLogsCommand,
+		serviceStartCommand, serviceStopCommand, serviceRestartCommand, servicePinCommand, serviceUnpinCommand,
+		serviceRemoveCommand,
+		dataListCommand, dataUseCommand, dataRestoreCommand, dataExportCommand, dataImportCommand, dataDropCommand,
+		dataForgetCommand,
+	}},
+	{"Run on one device", []command{lockCommand, onceCommand, locksCommand, locksMoveCommand}},
+	{"Share state", []command{
+		getCommand, putCommand, deleteCommand, listCommand, watchCommand, proposeCommand, syncCommand,
+		objectsListCommand, objectsDeleteCommand,
+	}},
+	{"Maintain devices", []command{
+		drainCommand, undrainCommand,
+		membersListCommand, membersAddCommand, membersRemoveCommand, membersPromoteCommand, membersDemoteCommand,
+		membersTransferCommand,
+	}},
+	{"Back up, repair", []command{backupCommand, restoreCommand, recoverCommand, logVerifyCommand, logDumpCommand}},
+	{"Other", []command{runCommand, keygenCommand, completionCommand, versionCommand}},
+	{"Older ways", []command{serviceCommand, migrateCommand, filesCommand, filesAcceptCommand, filesRemoveCommand}},
+}
+
+// commands has the commands of all tasks.
+var commands = func() []command {
+	var all []command
+	for _, t := range tasks {
+		all = slices.Concat(all, t.commands)
+	}
+	return all
+}()
+
+func commandNamed(name string) *command {
+	for i := range commands {
+		if c := &commands[i]; c.name == name {
+			return c
+		}
+	}
+	return nil
+}
+
+// subcommandsOf returns the second words of the commands that begin with parent.
+func subcommandsOf(parent string) []string {
+	var words []string
+	for _, c := range commands {
+		if word, ok := strings.CutPrefix(c.name, parent+" "); ok {
+			words = append(words, word)
+		}
+	}
+	return words
 }

@@ -17,7 +17,7 @@ import (
 
 var doctorCommand = command{
 	name: "doctor", scope: scopeSetup, json: true,
-	summary: "check everything that this device needs: files, disk, multicast, the other devices, broker, power",
+	summary: "check this device: files, disk, multicast, other devices, broker and power",
 	details: fmt.Sprintf("It works with and without a running agent, and takes at most %v. To measure the disk, it writes %d KiB and deletes\n"+
 		"them again. Each result is ok, note, warning or error, with the remedy. Exit code 1 means that there is an error.", doctor.Limit, doctor.SpeedBytes>>10),
 	example: "edgeraft doctor",

@@ -13,12 +13,9 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
-
-// dashHelp is part of the help of commands with arguments.
-const dashHelp = "An argument may start with one dash, such as -5, unless a flag has that name. Put -- before any other\n" +
-	"argument that looks like a flag: all words after -- are arguments."
 
 // parseFlags parses flags before, between and after the positional arguments, and returns these
 // arguments. After "--" all words are positional.
@@ -37,7 +34,7 @@ func parseFlags(fs *flag.FlagSet, args []string) ([]string, error) {
 		if err := fs.Parse(args[:n]); errors.Is(err, flag.ErrHelp) {
 			return nil, err
 		} else if err != nil {
-			return nil, usageError{flagProblem(err.Error())}
+			return nil, usageError{flagProblem(fs, err.Error())}
 		}
 		args = args[n:]
 	}
@@ -100,17 +97,40 @@ func isBoolFlag(f *flag.Flag) bool {
 }
 
 // flagProblem returns a message of package flag with the next step.
-func flagProblem(message string) string {
-	if name, ok := strings.CutPrefix(message, "flag provided but not defined: -"); ok {
-		return "there is no flag --" + name + " (put -- before an argument that looks like a flag)"
+func flagProblem(fs *flag.FlagSet, message string) string {
+	name, ok := strings.CutPrefix(message, "flag provided but not defined: -")
+	if !ok {
+		return message
 	}
-	return message
+	var listed []string
+	fs.VisitAll(func(f *flag.Flag) {
+		if f.Usage != unlisted {
+			listed = append(listed, f.Name)
+		}
+	})
+	if near := config.Nearest(name, listed); near != "" {
+		return "there is no flag --" + name + "; did you mean --" + near + "?"
+	}
+	return "there is no flag --" + name + " (put -- before an argument that looks like a flag)"
 }
 
 // duration is the value of a flag. Unlike that of package flag, it also takes 60 (seconds) and 1d.
 type duration time.Duration
 
-func (d *duration) String() string { return time.Duration(*d).String() }
+// String returns the shortest form that Set reads.
+func (d *duration) String() string {
+	const day = 24 * time.Hour
+	switch t := time.Duration(*d); {
+	case t <= 0 || t%time.Minute != 0:
+		return t.String()
+	case t%day == 0:
+		return fmt.Sprintf("%dd", t/day)
+	case t%time.Hour == 0:
+		return fmt.Sprintf("%dh", t/time.Hour)
+	default:
+		return fmt.Sprintf("%dm", t/time.Minute)
+	}
+}
 
 func (d *duration) Set(text string) error {
 	parsed, err := api.ParseDuration(text)
@@ -135,8 +155,6 @@ func indexFlag(fs *flag.FlagSet, name string, least uint64, usage string, set fu
 		return nil
 	})
 }
-
-const keyDetails = "\nWith --idempotency-key the command retries until it knows the outcome or --timeout ends. You can also type\nthe same line again later: the change takes effect once. For much later repeats, also give --key-since,\nfor example with the index that an earlier change printed."
 
 // keyed has the flags for an idempotency key.
 type keyed struct{ key client.Key }

@@ -17,7 +17,7 @@ import (
 var proposeCommand = command{
 	name: "propose", args: "[COMMAND|-]", max: 1, scope: scopeAgent, json: true,
 	summary: "commit an opaque command (argument or standard input) and print its index",
-	details: "It prints the index when the command is committed and applied. If the application has a result, the next line has it." + keyDetails,
+	details: "It prints the index when the command is committed and applied. If the application has a result, the next line has it.",
 	example: "edgeraft propose 'valve 3 open'\nedgeraft propose < command.bin\nedgeraft propose --idempotency-key order-4711 'pay 5'     # can be repeated safely",
 	define: func(fs *flag.FlagSet) action {
 		key := keyFlags(fs)
@@ -93,7 +93,7 @@ func staleness(s client.Staleness) string {
 var putCommand = command{
 	name: "put", args: "KEY VALUE|-", min: 2, max: 2, scope: scopeAgent, json: true,
 	summary: "set a key and print the index of the change",
-	details: "With - the value comes from standard input, byte for byte." + keyDetails,
+	details: "With - the value comes from standard input, byte for byte.",
 	example: "edgeraft put door/front open\nedgeraft put temp/outside -5\nedgeraft put photo - < photo.jpg\nedgeraft put --if-index 0 lock mine      # only if there is no such key\nedgeraft put --ttl 30 alive/attic yes    # gone in 30 s unless put again",
 	define: func(fs *flag.FlagSet) action {
 		ifIndex, key := ifIndexFlag(fs), keyFlags(fs)
@@ -116,7 +116,7 @@ var putCommand = command{
 var deleteCommand = command{
 	name: "delete", args: "[KEY]", max: 1, scope: scopeAgent, json: true,
 	summary: "remove a key and print the index of the change, or all keys with a prefix",
-	details: "If the key does not exist, the exit code is 1. With --prefix, the command asks at a terminal, and prints the number of\nremoved keys." + keyDetails,
+	details: "If the key does not exist, the exit code is 1. With --prefix, the command asks at a terminal, and prints the number of\nremoved keys.",
 	example: "edgeraft delete door/front\nedgeraft delete --prefix door/\nedgeraft delete --if-index 17 lock     # only if it has not changed since",
 	define: func(fs *flag.FlagSet) action {
 		ifIndex, key := ifIndexFlag(fs), keyFlags(fs)

@@ -26,8 +26,9 @@ const (
 
 // The help of the flags that `lock` and `service add` share.
 var (
-	ttlHelp    = "another device may take over after this `TIME` of silence (0s: the agent's default, 10s or more)"
-	preferHelp = "the `MEMBER` that runs it whenever it can; it takes over when it has waited for a minute"
+	ttlHelp    = "the `TIME` after which the lease of a silent device expires (default 10s, or more with slow timing)"
+	preferHelp = "the `MEMBER` that runs it whenever it can; it takes over after waiting for a minute"
+	filesHelp  = "the older way to copy a `FOLDER` of small files; use --data instead"
 	checkHelp  = fmt.Sprintf("a health `CHECK`: http://HOST:PORT/PATH, tcp://HOST:PORT or a shell command; run every %v, for %v at most; %d failures in a row end the program",
 		runner.CheckEvery, runner.CheckTimeout, runner.CheckFailures)
 )
@@ -46,9 +47,9 @@ func defineLockFlags(fs *flag.FlagSet) *lockFlags {
 	f := new(lockFlags)
 	fs.Var((*duration)(&f.TTL), "ttl", ttlHelp)
 	fs.StringVar(&f.ip, "ip", "", "a virtual IP: an `ADDRESS` such as 192.168.1.5 that moves with the lock (needs root)")
-	fs.Var(&f.folders, "files", "a `FOLDER` whose small files move with the lock; may be repeated")
+	fs.Var(&f.folders, "files", filesHelp)
 	f.data = defineDataFlags(fs, "")
-	fs.StringVar(&f.dataState, "data-state", "", "the `FOLDER` for the journal and the restore points of --data (default: .FOLDER.edgeraft beside the first folder)")
+	fs.StringVar(&f.dataState, "data-state", "", "the `FOLDER` for the journal and the restore points of --data (default: .NAME.edgeraft beside the first folder, where NAME is that folder's name)")
 	fs.StringVar(&f.Prefer, "prefer", "", preferHelp)
 	fs.StringVar(&f.Check, "check", "", checkHelp)
 	f.StopTimeout = runner.DefaultStopTimeout
@@ -75,15 +76,15 @@ var lockCommand = command{
 	name: "lock", args: "NAME -- COMMAND...", min: 2, max: maxWords, scope: scopeAgent,
 	summary: "run a command on one device at a time",
 	details: "Type the same on every device. One runs the command, the others wait. If that device dies, another one takes\n" +
-		"over after the TTL. The command gets the variables EDGERAFT_LOCK (the name) and EDGERAFT_TOKEN (a number that\n" +
-		"grows with each owner). The exit code is that of the command. 75 means that the lock was not acquired, 76 that\n" +
+		"over after the TTL. The command gets the variables EDGERAFT_LOCK (the name) and EDGERAFT_TOKEN (the fencing\n" +
+		"token). The exit code is that of the command. 75 means that the lock was not acquired, 76 that\n" +
 		"it was lost or moved and the command was stopped.",
 	example: "edgeraft lock --restart boiler -- python3 control.py\n" +
-		"sudo edgeraft lock --ip 192.168.1.5/24 --files /opt/zigbee2mqtt/data zigbee -- node index.js",
+		"sudo edgeraft lock --ip 192.168.1.5 --data /opt/zigbee2mqtt/data zigbee -- node index.js",
 	define: func(fs *flag.FlagSet) action {
 		lock := defineLockFlags(fs)
 		lock.Wait = -1
-		fs.Var((*duration)(&lock.Wait), "wait", "give up after this `TIME` without the lock (negative: never)")
+		fs.Var((*duration)(&lock.Wait), "wait", "give up after this `TIME` without the lock (default: never)")
 		try := fs.Bool("try", false, "give up at once if another program has the lock")
 		fs.BoolVar(&lock.Restart, "restart", false, "start the command again whenever it ends, and wait again when the lock is lost")
 		return func(ctx context.Context, inv *invocation) error {
@@ -136,7 +137,7 @@ const maxWords = 1 << 20
 
 var locksCommand = command{
 	name: "locks", scope: scopeAgent, json: true,
-	summary: "list the locks: which device runs which service, since when, and which devices wait",
+	summary: "list the locks: which device has each, since when, and which devices wait",
 	example: "edgeraft locks",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		locks, err := call(ctx, inv, (*client.Client).Locks)
@@ -157,7 +158,7 @@ var locksCommand = command{
 var locksMoveCommand = command{
 	name: "locks move", args: "NAME MEMBER", min: 2, max: 2, scope: scopeAgent, json: true,
 	summary: "hand a lock and its program to another device",
-	details: "The program ends on its device first, if one waits on the other. " + memberDetails,
+	details: "The program ends on its device first, if one waits on the other.",
 	example: "edgeraft locks move zigbee cellar",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		return inv.withMember(ctx, inv.args[1], func(ctx context.Context, agent *client.Client, to api.Member) error {

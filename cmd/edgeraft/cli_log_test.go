@@ -169,7 +169,7 @@ func TestLogOfDamagedFiles(t *testing.T) {
 
 func TestLogUsage(t *testing.T) {
 	for line, want := range map[string]string{
-		"log":                          "edgeraft help log",
+		"log":                          "log has: verify, dump",
 		"log verify extra":             "takes no arguments",
 		"log dump --from 0":            "1 or more",
 		"log dump --from 5 --to 4":     "--from 5 is behind --to 4",

@@ -15,8 +15,6 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-const memberDetails = "MEMBER is a name, an ID, or the first characters of an ID, as `edgeraft members list` shows them. If two members\nhave the same name, give the ID."
-
 var membersListCommand = command{
 	name: "members list", scope: scopeAgent, json: true,
 	summary: "list the members of the cluster",
@@ -50,7 +48,7 @@ var membersAddCommand = command{
 var membersRemoveCommand = command{
 	name: "members remove", args: "MEMBER", min: 1, max: 1, scope: scopeAgent, json: true,
 	summary: "take a device out of the cluster",
-	details: memberDetails + "\n\nIt asks first if the device has the only current copy of a service's data.\n\n--stolen is for a device that somebody else may have. All members refuse it at once, even if it leads or if there is\n" +
+	details: "It asks first if the device has the only current copy of a service's data.\n\n--stolen is for a device that somebody else may have. All members refuse it at once, even if it leads or if there is\n" +
 		"no majority, and the old invitation no longer works. `edgeraft members add` lets the device in again.\n" +
 		"Then the command lists the devices that joined lately, because a thief can let others in.",
 	example: "edgeraft members remove attic\nedgeraft members remove k3jd72mq\nsudo edgeraft members remove --stolen attic",
@@ -137,7 +135,7 @@ func (inv *invocation) listNew(members []api.Member, stolen string, since time.D
 var membersTransferCommand = command{
 	name: "members transfer", args: "[MEMBER]", max: 1, scope: scopeAgent, json: true,
 	summary: "hand leadership to another voter",
-	details: "Without MEMBER the leader chooses. " + memberDetails,
+	details: "Without MEMBER the leader chooses.",
 	example: "edgeraft members transfer\nedgeraft members transfer attic",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {

@@ -10,7 +10,7 @@ import (
 var membersPromoteCommand = command{
 	name: "members promote", args: "MEMBER", min: 1, max: 1, scope: scopeAgent, json: true,
 	summary: "give a learner a vote",
-	details: "The leader does this by itself, except for a member that was demoted.\n" + memberDetails,
+	details: "The leader does this by itself, except for a member that was demoted.",
 	example: "edgeraft members promote attic",
 	define:  withoutFlags(changeVote((*client.Client).PromoteMember, "is a voter now")),
 }
@@ -18,7 +18,7 @@ var membersPromoteCommand = command{
 var membersDemoteCommand = command{
 	name: "members demote", args: "MEMBER", min: 1, max: 1, scope: scopeAgent, json: true,
 	summary: "take the vote from a member until it is promoted",
-	details: "The member still gets all data.\n" + memberDetails,
+	details: "The member still gets all data.",
 	example: "edgeraft members demote attic",
 	define:  withoutFlags(changeVote((*client.Client).DemoteMember, "is a learner now")),
 }

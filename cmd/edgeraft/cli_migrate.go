@@ -16,7 +16,7 @@ var migrateCommand = command{
 	details: "Install the new version on all devices first. Each keeps its old log as log.db.623af0f in its data directory. Then run\n" +
 		"this command on ONE device, with copies of that file from enough others to make a majority of the voters. The\n" +
 		"cluster continues with the newest log, and the other devices join it. A single device needs no command.",
-	example: "sudo edgeraft migrate attic.db      # after: ssh attic sudo cat /var/lib/edgeraft/log.db.623af0f > attic.db",
+	example: "sudo edgeraft migrate attic.db      # a copy of /var/lib/edgeraft/log.db.623af0f on attic",
 	define: func(fs *flag.FlagSet) action {
 		withoutMajority := fs.Bool("without-majority", false, "go on although most voters are lost, and their last writes with them")
 		return func(ctx context.Context, inv *invocation) error {

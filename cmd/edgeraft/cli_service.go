@@ -15,7 +15,7 @@ import (
 
 var serviceCommand = command{
 	name: "service", scope: scopeNone,
-	summary: "list the services of this device, with their options",
+	summary: "list the services of this device; `service status` shows those of the cluster",
 	example: "edgeraft service",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		all, err := install.List(ctx)
@@ -33,9 +33,10 @@ var serviceAddCommand = command{
 	name: "service add", args: "SERVICE", max: 1, scope: scopeAgent, timeout: serviceTimeout,
 	summary: "make systemd units or a Compose project fail over, or become their standby",
 	details: "On the first device, give the options: they define the service for the cluster. On each standby, give only the name.\n" +
-		"Units and Compose files stay as they are. To change an option later, type the command with this option. The others\n" +
-		"stay. An empty value removes one: --ip= (for the TTL: --ttl=0s)",
-	example: "sudo edgeraft service add redis-server --ip 192.168.1.5\nsudo edgeraft service add wiki --unit redis-server --unit wiki\n" +
+		"Units and Compose files stay as they are. To change an option later, type the command with this option. Other\n" +
+		"options keep their values. An empty value removes one, as in --ip= or --ttl=0s.",
+	example: "sudo edgeraft service add redis-server --data /var/lib/redis --ip 192.168.1.5\n" +
+		"sudo edgeraft service add wiki --unit redis-server --unit wiki --data auto\n" +
 		"sudo edgeraft service add ha --compose /srv/ha/compose.yaml --data auto\nsudo edgeraft service add --all",
 	define: func(fs *flag.FlagSet) action {
 		options := defineServiceFlags(fs)
@@ -77,7 +78,7 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 	units := listFlag(fs, "unit", "a systemd `UNIT` of the service; several start in this order (default: the unit SERVICE)")
 	compose := listFlag(fs, "compose", "a Compose `FILE`, whose project starts after the units; several are merged in this order")
 	dryRun := fs.Bool("dry-run", false, "print what the command would do, and change nothing")
-	files := listFlag(fs, "files", "a `FOLDER` whose small files move with the service; each use adds one")
+	files := listFlag(fs, "files", filesHelp)
 	data := defineDataFlags(fs, "; auto: those in which the running program keeps data")
 	check := fs.String("check", "", checkHelp)
 	socket := fs.Bool("allow-socket", false, "let the units use the agent's socket, with all rights of the group edgeraft")
@@ -89,7 +90,7 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 	fast := fs.Bool("fast", false, "--freeze, and a failover within 2 s after a power cut, for wired devices; a cable that is out for 2 s then moves the service. "+
 		"If supervisor and guard both hang on a device that is cut off, a second copy may run for a moment, without network")
 	meant := listFlag(fs, "accept", "a `PATH`, variable or program in which the devices differ on purpose; each use adds one")
-	follow := fs.Bool("follow", false, "accept later definitions on this device without a person; any member then decides what root runs here")
+	follow := fs.Bool("follow", false, "accept later definitions on this device automatically; any member then decides what root runs here")
 	return func() install.Options {
 		return install.Options{
 			DryRun:  *dryRun,

@@ -86,7 +86,7 @@ var serviceUnpinCommand = command{
 var serviceMoveCommand = command{
 	name: "service move", args: "SERVICE [MEMBER]", min: 1, max: 2, scope: scopeAgent, timeout: serviceTimeout,
 	summary: "move a service to a standby, and wait until it runs there",
-	details: "Without MEMBER, any ready standby takes it. " + memberDetails,
+	details: "Without MEMBER, any ready standby takes it.",
 	example: "sudo edgeraft service move redis-server cellar",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		return inv.withService(ctx, func(cluster control.Cluster, ctx context.Context, s api.Service) error {
@@ -102,7 +102,7 @@ var serviceMoveCommand = command{
 var serviceLogsCommand = command{
 	name: "service logs", args: "SERVICE [MEMBER]", min: 1, max: 2, scope: scopeAgent,
 	summary: "print the last log lines of a service, from the device that runs it",
-	details: "With MEMBER, they come from that device. " + memberDetails,
+	details: "With MEMBER, they come from that device.",
 	example: "sudo edgeraft service logs redis-server --lines 200",
 	define: func(fs *flag.FlagSet) action {
 		lines := fs.Int("lines", 30, "the `NUMBER` of lines of each unit and container")
@@ -123,7 +123,7 @@ var serviceLogsCommand = command{
 var drainCommand = command{
 	name: "drain", args: "MEMBER", min: 1, max: 1, scope: scopeAgent, timeout: serviceTimeout,
 	summary: "move all services off a device, for maintenance",
-	details: "The device takes no lock until undrain, also after a reboot. It keeps its vote. " + memberDetails,
+	details: "The device takes no lock until undrain, also after a reboot. It keeps its vote.",
 	example: "sudo edgeraft drain attic",
 	define: func(fs *flag.FlagSet) action {
 		force := fs.Bool("force", false, "also stop the services that have no ready standby")
@@ -141,7 +141,6 @@ var drainCommand = command{
 var undrainCommand = command{
 	name: "undrain", args: "MEMBER", min: 1, max: 1, scope: scopeAgent,
 	summary: "make a drained device a standby again",
-	details: memberDetails,
 	example: "sudo edgeraft undrain attic",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		return inv.withMember(ctx, inv.args[0], func(ctx context.Context, agent *client.Client, m api.Member) error {

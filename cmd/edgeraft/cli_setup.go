@@ -18,7 +18,7 @@ import (
 
 var initCommand = command{
 	name: "init", scope: scopeSetup, json: true,
-	summary: "found a new cluster on this device",
+	summary: "create a cluster on this device",
 	details: "Prints the invitation for the other devices. Works with and without a running agent.",
 	example: "sudo edgeraft init",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {

@@ -372,7 +372,7 @@ func TestFailedOutputIsNoSuccess(t *testing.T) {
 }
 
 func TestHelp(t *testing.T) {
-	all := runLine(t, "", "help")
+	all := runLine(t, "", "help", "all")
 	if all.code != 0 {
 		t.Errorf("help: %+v", all)
 	}
@@ -381,6 +381,9 @@ func TestHelp(t *testing.T) {
 			t.Errorf("help does not list %s", c.name)
 		}
 		for _, line := range []string{c.name + " --help", "help " + c.name, c.name + " -h"} {
+			if c.name == "service" {
+				continue // its help lists the subcommands
+			}
 			got := runLine(t, "", strings.Fields(line)...)
 			_, example, found := strings.Cut(got.stdout, "\nExample:\n  ")
 			if got.code != 0 || !found || !strings.HasPrefix(strings.TrimPrefix(example, "sudo "), "edgeraft "+c.name) {
@@ -391,10 +394,10 @@ func TestHelp(t *testing.T) {
 			}
 		}
 	}
-	if got := runLine(t, "", "help", "members"); got.code != 0 || !strings.Contains(got.stdout, "members transfer") || strings.Contains(got.stdout, "propose") {
+	if got := runLine(t, "", "help", "members"); got.code != 0 || !strings.Contains(got.stdout, "  transfer [MEMBER] ") || strings.Contains(got.stdout, "propose") {
 		t.Errorf("help members: %+v", got)
 	}
-	if got := runLine(t, "", "run", "--help"); !strings.Contains(got.stdout, "--udp-listen TEXT") || !strings.Contains(got.stdout, "(default :7521)") {
+	if got := runLine(t, "", "run", "--help"); !strings.Contains(got.stdout, "--udp-listen TEXT") || !strings.Contains(unwrapped(got.stdout), "(default :7521)") {
 		t.Errorf("run --help lacks settings: %s", got.stdout)
 	}
 	for _, line := range []string{"", "gett", "help gett", "members ls"} {

@@ -20,7 +20,7 @@ var watchCommand = command{
 		"first. Use it also when older changes are no longer available. Without a leader, the command says so and waits.",
 	example: "edgeraft watch --current door/\nedgeraft watch --from 1 --json",
 	define: func(fs *flag.FlagSet) action {
-		from := fs.Uint64("from", 0, "first `INDEX` wanted (0: only new ones)")
+		from := fs.Uint64("from", 0, "the first `INDEX` to print (default: only new changes)")
 		cluster := fs.String("cluster-id", "", "refuse --from unless the cluster still has this `UUID`, which a recover changes")
 		prefix := prefixFlag(fs)
 		current := fs.Bool("current", false, "first the present keys, then every change")

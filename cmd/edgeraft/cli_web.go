@@ -20,7 +20,7 @@ var webCommand = command{
 		"device is shut out.",
 	example: "edgeraft web\nedgeraft web --off",
 	define: func(fs *flag.FlagSet) action {
-		port := fs.Int("port", web.DefaultPort, "TCP port of the page on all devices")
+		port := fs.Int("port", web.DefaultPort, "the TCP `PORT` of the page on all devices")
 		off := fs.Bool("off", false, "close the page on all devices")
 		return func(ctx context.Context, inv *invocation) error {
 			if *port < 1 || *port > 65535 {

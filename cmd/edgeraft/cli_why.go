@@ -26,7 +26,7 @@ import (
 
 var whyCommand = command{
 	name: "why", scope: scopeSetup, json: true,
-	summary: "name the most urgent problem in one sentence, and the command to type next",
+	summary: "name the most urgent problem, and the command to type next",
 	details: "It prints the first finding of `edgeraft status`. If the agent does not answer, it examines the files and the service.\n" +
 		"Exit code 1 means that a person is needed.",
 	example: "edgeraft why",

@@ -30,8 +30,8 @@ var settingNotes = map[string]string{
 	"data_dir":                   "The file system must support mmap and fsync. For a directory outside of /var/lib/edgeraft, the service also needs ReadWritePaths= (see docs/operations.md).",
 	"socket":                     "The socket has the group edgeraft and the mode 0660. Users and programs in this group can use it.",
 	"key_file":                   "Mode 0600. `edgeraft init` and `edgeraft join` write this file. If only data_dir is set, the file is cluster.key in that directory.",
-	"udp.listen":                 "Without an address, the agent listens on all addresses, IPv4 and IPv6. With port 0 the system chooses a port, and other devices can only find it by the search.",
-	"udp.interfaces":             "This limits only the search. Packets to known devices take any interface.",
+	"udp.listen":                 "Without an address, the agent listens on all addresses, IPv4 and IPv6. With port 0 the system chooses a port, and other devices can only find it by mDNS.",
+	"udp.interfaces":             "This limits only mDNS discovery. Packets to known devices take any interface.",
 	"mqtt.keepalive":             "2s if MQTT is the only transport, 20s beside UDP.",
 	"peers":                      "For networks without multicast. One device that belongs to the cluster is enough: it knows the others.",
 	"discovery":                  "With off, only the devices in peers are tried.",
@@ -181,19 +181,6 @@ func sentence(text string) string {
 	return capitalised(text)
 }
 
-// wrapped breaks text into lines of about so many characters.
-func wrapped(text string, width int) []string {
-	var lines []string
-	line := ""
-	for _, word := range strings.Fields(text) {
-		if line != "" && len(line)+1+len(word) > width {
-			lines, line = append(lines, line), ""
-		}
-		line = strings.TrimSpace(line + " " + word)
-	}
-	return append(lines, line)
-}
-
 func configurationPage() []byte {
 	var out bytes.Buffer
 	out.WriteString("# Configuration\n\n" +
@@ -205,23 +192,20 @@ func configurationPage() []byte {
 		"Lists are `[\"a\", \"b\"]` in the file, and `a,b` elsewhere. `--config` or `EDGERAFT_CONFIG` names another file.\n\n" +
 		"The defaults below are those of the package. If an ordinary user runs the agent, it uses the user's own directories:\n" +
 		"`$XDG_STATE_HOME/edgeraft` for data, `$XDG_RUNTIME_DIR/edgeraft` for the socket, `$XDG_CONFIG_HOME/edgeraft` for the rest.\n\n" +
-		"| setting | default | environment | flag |\n| --- | --- | --- | --- |\n")
+		"The names follow one rule: `mqtt.password_file` is `EDGERAFT_MQTT_PASSWORD_FILE` and `--mqtt-password-file`.\n")
 	defaults := config.Default(packaged)
-	for _, s := range config.Settings {
-		fmt.Fprintf(&out, "| [`%s`](#%s) | `%s` | `%s` | `--%s` |\n", s.Key, anchor(s.Key), tomlValue(s, &defaults), s.EnvName(), s.FlagName())
-	}
 	for _, s := range config.Settings {
 		fmt.Fprintf(&out, "\n### %s\n\n%s", s.Key, sentence(s.Help))
 		if note := settingNotes[s.Key]; note != "" {
 			out.WriteString(" " + note)
 		}
+		if value := tomlValue(s, &defaults); value != `""` && value != "[]" {
+			fmt.Fprintf(&out, " Default: `%s`.", value)
+		}
 		out.WriteString("\n")
 	}
 	return out.Bytes()
 }
-
-// anchor returns the link to a heading.
-func anchor(key string) string { return strings.ReplaceAll(key, ".", "") }
 
 // roff escapes text for a man page.
 func roff(text string) string {
@@ -243,7 +227,9 @@ func manPage(t *testing.T) []byte {
 		"The agent runs as the service edgeraft on each device. On the first one,\n.B edgeraft init\n" +
 		"starts the cluster and prints the invitation. The others join with\n.BR \"edgeraft join\" .")
 	p(".SH COMMANDS\nFlags may stand before, between and after the arguments.")
-	p("%s", roff(dashHelp))
+	p("%s", roff(dashNote))
+	p("%s", roff(memberNote))
+	p("%s", roff(keyNote))
 	for i := range commands {
 		c := &commands[i]
 		p(".SS %s", roff(strings.TrimSpace("edgeraft "+c.name+" "+c.args)))
@@ -253,13 +239,12 @@ func manPage(t *testing.T) []byte {
 				p("%s", roff(line))
 			}
 		}
-		flagsOf(c).VisitAll(func(f *flag.Flag) {
-			if _, ok := settingOfFlag(f.Name); ok && c.scope.settings() {
-				return // all settings are below
-			}
-			value, usage := flag.UnquoteUsage(f)
-			p(".TP\n.B %s\n%s", roff(strings.TrimSpace("--"+f.Name+" "+strings.ToUpper(value))), roff(sentence(usage)))
-		})
+		for _, row := range c.flagRows() {
+			p(".TP\n.B %s\n%s", roff(row.name), roff(sentence(row.text)))
+		}
+		if common := c.commonFlags(); common != "" && c.name != "run" {
+			p(".PP\n%s", roff(common))
+		}
 		p(".PP\nExample:\n.PP\n.nf\n.RS")
 		for line := range strings.SplitSeq(c.example, "\n") {
 			p("%s", roff(line))
@@ -277,14 +262,6 @@ func manPage(t *testing.T) []byte {
 	p(".TP\n.I /var/lib/edgeraft\nThe database.\n.TP\n.I /run/edgeraft/edgeraft.sock\nThe socket, for members of the group edgeraft.")
 	p(".SH SEE ALSO\n.BR systemctl (1),\n.I /usr/share/doc/edgeraft")
 	return out.Bytes()
-}
-
-func settingOfFlag(name string) (config.Setting, bool) {
-	i := slices.IndexFunc(config.Settings, func(s config.Setting) bool { return s.FlagName() == name })
-	if i < 0 {
-		return config.Setting{}, false
-	}
-	return config.Settings[i], true
 }
 
 // TestEveryCommandInManPage guards against a page that is generated, but empty.

@@ -86,27 +86,29 @@ func Nearest(name string, candidates []string) string {
 // maxCompared bounds the work of editDistance. Every known name is shorter.
 const maxCompared = 64
 
-// editDistance returns the Levenshtein distance in bytes. Names longer than maxCompared count as
-// completely different.
+// editDistance counts the bytes to add, remove, replace or swap with a neighbour. Names longer than
+// maxCompared count as completely different.
 func editDistance(a, b string) int {
 	if len(a) > maxCompared || len(b) > maxCompared {
 		return max(len(a), len(b))
 	}
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := 1
-			if a[i] == b[j] {
-				cost = 0
+	var older, last []int // the rows for a[:i-2] and a[:i-1]
+	for i := range len(a) + 1 {
+		row := make([]int, len(b)+1)
+		for j := range row {
+			if i == 0 || j == 0 {
+				row[j] = i + j
+				continue
 			}
-			next := min(row[j]+1, row[j+1]+1, diagonal+cost)
-			diagonal, row[j+1] = row[j+1], next
+			row[j] = min(row[j-1], last[j], last[j-1]) + 1
+			if a[i-1] == b[j-1] {
+				row[j] = last[j-1]
+			} else if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
+				row[j] = min(row[j], older[j-2]+1)
+			}
 		}
+		older = last
+		last = row
 	}
-	return row[len(b)]
+	return last[len(b)]
 }
