@@ -155,6 +155,15 @@ func TestViewNamesAnAbsentStandbyOnlyAsADevice(t *testing.T) {
 	}
 }
 
+func TestViewNamesAnAbsentHolderOnlyAsADevice(t *testing.T) {
+	var f Facts
+	f.Status.Members = []api.Member{{ID: "k", State: api.MemberSilent}}
+	f.Status.Services = []api.Service{{Name: "wiki", State: api.ServiceUnknown, Device: "k", Detail: "no word from its device"}}
+	if got := (&viewer{}).view(f).Locks[0].Detail; got != "" {
+		t.Error(got)
+	}
+}
+
 func TestViewTellsWhenItsHistoryBegins(t *testing.T) {
 	f := newTestCluster("cellar").Facts
 	f.Past.Since = since(minute)

@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -19,149 +18,17 @@ import (
 	"github.com/edgeraft/edgeraft/integration/browser"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/monitor/history"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 var pictures = flag.String("pictures", "", "directory for a picture of each state of the page")
 
-// testTime is the present time in all tests.
-var testTime = time.Date(2026, 12, 17, 2, 27, 14, 0, time.Local)
-
-const (
-	// testTimeout limits the wait for the browser. Only a failing test reaches it.
-	testTimeout = time.Minute
-
-	minute = time.Minute
-	hour   = time.Hour
-	day    = 24 * hour
-	// clusterAge is the cluster time at testTime.
-	clusterAge = 40 * day
-)
-
-// since returns the cluster time at testTime minus ago.
-func since(ago time.Duration) raft.Time { return raft.Time((clusterAge - ago).Milliseconds()) }
-
-// testCluster has the facts of one device about its cluster.
-type testCluster struct {
-	Facts
-	health  health.Facts
-	specs   []service.Spec
-	reports map[[2]string]api.ProgramReport // by device and service; the others run or are ready
-}
-
-// newTestCluster returns a healthy cluster. The first device leads, and the last one is the source of
-// the facts.
-func newTestCluster(names ...string) *testCluster {
-	h := &testCluster{Facts: Facts{Now: testTime, Cluster: since(0), Past: history.Past{Locks: map[string][]history.Span{}, Away: map[string][]history.Span{}}}}
-	contact := int64(100)
-	h.Status = api.Status{
-		Version: "1.4.0", UptimeMS: day.Milliseconds(), Node: api.Node{Name: names[len(names)-1], ID: names[len(names)-1], State: "member"},
-		Cluster: api.Cluster{Name: "home", ID: "c", Leader: names[0], LeaderName: names[0], LeaderContactMS: &contact},
-	}
-	for i, name := range names {
-		h.Status.Members = append(h.Status.Members, api.Member{ID: name, Name: name, Role: "voter", Leader: i == 0, Self: i == len(names)-1,
-			State: api.MemberAlive, Address: fmt.Sprintf("192.168.1.%d:7521", 21+i), CardYears: float64(9 + i*5%11)})
-	}
-	for i := range history.Minutes {
-		noise := float64(i*7919%13) / 10
-		h.Measured.WriteMS, h.Measured.Traffic = append(h.Measured.WriteMS, 3.5+noise), append(h.Measured.Traffic, 820+100*noise)
-	}
-	h.Measured.WriteMS[22], h.Measured.WriteMS[40], h.Measured.WriteMS[44] = 13.4, 0, 0
-	for i := range 14 {
-		h.Measured.Card = append(h.Measured.Card, uint64(29+i*31%7)*1e6)
-	}
-	h.Measured.CardYears = 9
-	return h
-}
-
-// lock adds a lock that a device has held for duration. before has the earlier spans.
-func (h *testCluster) lock(name, on string, duration time.Duration, before ...history.Span) *testCluster {
-	l := api.Lock{Name: name, State: api.LockHeld, Token: 1, Owner: on, OwnerName: on, SinceMS: duration.Milliseconds(), TTLMS: 10_000, Address: fmt.Sprintf("192.168.1.%d", 5+len(h.Status.Locks))}
-	for _, m := range h.Status.Members {
-		if m.Name != on && m.State == api.MemberAlive {
-			l.Waiting = append(l.Waiting, m.Name)
-		}
-	}
-	h.Status.Locks = append(h.Status.Locks, l)
-	h.Past.Locks[name] = append(before, history.Span{Device: on, From: since(duration)})
-	return h
-}
-
-// away sets the state of a device that has been silent for ago.
-func (h *testCluster) away(name, state string, ago time.Duration) *testCluster {
-	for i := range h.Status.Members {
-		if m := &h.Status.Members[i]; m.Name == name {
-			m.State, m.Since = state, testTime.Add(-ago).UTC().Format(time.RFC3339)
-			h.Past.Away[m.ID] = append(h.Past.Away[m.ID], history.Span{From: since(ago)})
-		}
-	}
-	return h
-}
-
-// event adds an event to the history.
-func (h *testCluster) event(ago time.Duration, text string) *testCluster {
-	h.Past.Events = append(h.Past.Events, history.Event{Time: since(ago), Text: text})
-	return h
-}
-
-// three returns a healthy cluster of three devices. The lock zigbee2mqtt is still missing.
-func three() *testCluster {
-	h := newTestCluster("cellar", "attic", "kitchen").lock("home-assistant", "kitchen", 27*day).lock("mosquitto", "cellar", 15*day)
-	h.Past.Away["cellar"] = []history.Span{{From: since(80 * hour), Until: since(79 * hour)}}
-	return h.event(15*day, "mosquitto was assigned to cellar.").event(13*day, "kitchen joined.").event(79*hour, "cellar is back after 48s.").event(41*hour, "zigbee2mqtt moved from cellar to attic, as asked.")
-}
-
-// moved adds the lock zigbee2mqtt, which moved to cellar because attic was silent.
-func moved(h *testCluster) *testCluster {
-	return h.lock("zigbee2mqtt", "cellar", 14*minute, history.Span{Device: "cellar", From: since(10 * day), Until: since(41 * hour)}, history.Span{Device: "attic", From: since(41 * hour), Until: since(14 * minute)}).
-		event(14*minute, "zigbee2mqtt moved from attic to cellar: attic was silent for 10 s.")
-}
-
-// crowded returns a cluster with n services, of which some are in each state.
-func crowded(n int) *testCluster {
-	h := three()
-	names := []string{"frigate", "grafana", "nginx", "node-red", "pihole", "postgresql", "prometheus-alertmanager", "redis-server"}
-	for i := len(names) + 3; i < n; i++ {
-		names = append(names, fmt.Sprintf("sensor-%02d", i))
-	}
-	for i, name := range names {
-		h.lock(name, []string{"cellar", "kitchen"}[i%2], time.Duration(1+i*i)*hour)
-	}
-	h.Status.Locks[1].Pin = 1
-	h.Status.Members[1].Drained = n > 50
-	h.specs = []service.Spec{{Name: "wiki", Stopped: true}}
-	h.reports = map[[2]string]api.ProgramReport{
-		{"cellar", "frigate"}:  {State: api.ServiceFailing, Token: 1, Detail: "the container <frigate> ended with exit code 1"},
-		{"kitchen", "grafana"}: {State: api.ServiceStarting, Token: 1},
-		{"attic", "pihole"}:    {State: api.ProgramNotReady, Detail: "the image pihole/pihole is missing"},
-	}
-	return h
-}
-
-// assess derives the services as an agent does.
-func (h *testCluster) assess() {
-	var devices []service.Device
-	for _, m := range h.Status.Members {
-		d := service.Device{ID: m.ID, Name: m.Name, Alive: m.State == api.MemberAlive, Drained: m.Drained, Told: true, Reports: map[string]api.ProgramReport{}}
-		for _, l := range h.Status.Locks {
-			if slices.Contains(l.Waiting, m.Name) {
-				d.Waits = append(d.Waits, l.Name)
-			}
-			d.Reports[l.Name] = h.reports[[2]string{m.Name, l.Name}]
-		}
-		devices = append(devices, d)
-	}
-	h.health.Services = new(service.Assessor).Assess(testTime, h.specs, h.Status.Locks, devices)
-	h.Status.Services = nil
-	for _, s := range h.health.Services {
-		h.Status.Services = append(h.Status.Services, s.Service)
-	}
-}
-
 // overlaps counts the labels of the axes that touch the label before them.
 const overlaps = `[...document.querySelectorAll('.head .s span+span')].filter(e =>
 	e.getBoundingClientRect().left < e.previousSibling.getBoundingClientRect().right).length`
+
+// squeezed counts the names that have been pressed into more than two lines.
+const squeezed = `[...document.querySelectorAll('li .n')].filter(e => e.offsetHeight > 50).length`
 
 // state is a state of the page, with the answer that the page must show.
 type state struct {
@@ -194,16 +61,19 @@ func states() map[string]state {
 	bare := newTestCluster("attic", "cellar", "kitchen")
 	bare.Measured = Measured{Measured: history.Measured{WriteMS: []float64{}, Traffic: []float64{}}}
 	return map[string]state{
-		"fine":    {"Everything is fine.", three().lock("zigbee2mqtt", "attic", 41*hour, zigbee...)},
-		"silent":  {"No word from attic.", three().lock("zigbee2mqtt", "attic", 41*hour, zigbee...).away("attic", api.MemberSilent, 8*time.Second)},
-		"missing": {"All 3 services run.", moved(three().away("attic", api.MemberMissing, 14*minute))},
-		"quorum":  {"No service runs here.", noQuorum},
-		"two":     {"Everything is fine.", newTestCluster("attic", "kitchen").lock("home-assistant", "kitchen", 27*day).lock("zigbee2mqtt", "attic", 41*hour).event(41*hour, "zigbee2mqtt was assigned to attic.")},
-		"twelve":  {"All 9 services run.", twelve},
-		"eleven":  {"8 of 11 services run.", crowded(11)},
-		"hundred": {"97 of 100 services run.", crowded(100)},
-		"first":   {"This device is new.", first},
-		"bare":    {"Everything is fine.", bare},
+		"fine":         {"Everything is fine.", withData(three().lock("zigbee2mqtt", "attic", 41*hour, zigbee...))},
+		"silent":       {"No word from attic.", three().lock("zigbee2mqtt", "attic", 41*hour, zigbee...).away("attic", api.MemberSilent, 8*time.Second)},
+		"missing":      {"All 3 services run.", withData(moved(three().away("attic", api.MemberMissing, 14*minute)))},
+		"quorum":       {"No service runs here.", noQuorum},
+		"two":          {"Everything is fine.", newTestCluster("attic", "kitchen").lock("home-assistant", "kitchen", 27*day).lock("zigbee2mqtt", "attic", 41*hour).event(41*hour, "zigbee2mqtt was assigned to attic.")},
+		"twelve":       {"All 9 services run.", twelve},
+		"eleven":       {"8 of 11 services run.", crowded(11)},
+		"hundred":      {"97 of 100 services run.", crowded(100)},
+		"young":        {"Everything is fine.", young()},
+		"eighteen":     {"Everything is fine.", eighteen(newTestCluster("cellar", "attic", "kitchen"))},
+		"eighteen-off": {"All 18 services run.", eighteen(newTestCluster("cellar", "attic", "kitchen").away("attic", api.MemberMissing, 14*minute))},
+		"first":        {"This device is new.", first},
+		"bare":         {"Everything is fine.", bare},
 	}
 }
 
@@ -270,6 +140,9 @@ func TestStates(t *testing.T) {
 				if n := p.Eval(overlaps); n != "0" {
 					t.Errorf("%s at %d px: %s labels overlap", name, width, n)
 				}
+				if n := p.Eval(squeezed); n != "0" {
+					t.Errorf("%s at %d px: %s names have no room", name, width, n)
+				}
 				if *pictures != "" {
 					file := filepath.Join(*pictures, fmt.Sprintf("%s-%d-%s.png", name, width, map[bool]string{false: "day", true: "night"}[dark]))
 					if err := os.WriteFile(file, p.Picture(), 0o644); err != nil {
@@ -282,6 +155,36 @@ func TestStates(t *testing.T) {
 	for name, state := range states() {
 		source.set(state.cluster)
 		check(name, state.answer)
+	}
+	source.set(states()["eighteen"].cluster)
+	p.Look(360, false)
+	for _, words := range []string{"attic (1 s behind), cellar (12 s behind)", "zigbee2mqtt"} {
+		p.Await(testTimeout, words)
+	}
+	source.set(states()["eighteen-off"].cluster)
+	p.Await(testTimeout, "12 services have no ready standby.")
+	if text := p.Eval(`$('answer').innerText + $('services').innerText`); strings.Contains(text, "no word") || strings.Count(text, "missing") != 1 {
+		t.Errorf("the page should say once that attic is off: %s", text)
+	}
+	source.set(young())
+	p.Await(testTimeout, "created 02:02")
+	// mosquitto has run for 20 of the cluster's 25 minutes.
+	if wide := p.Eval(`parseFloat(document.querySelector('#services .now').style.width) > 90`); wide != "true" {
+		t.Error("the axis of a young cluster does not begin at its creation")
+	}
+	for _, age := range []time.Duration{time.Second, 3 * minute, 15 * minute, 2 * hour, 20 * hour, 3 * day, 6 * day} {
+		h := eighteen(newTestCluster("cellar", "attic", "kitchen"))
+		h.Cluster = raft.Time(age.Milliseconds())
+		h.Past.Locks = nil
+		h.Status.Version = "at " + age.String()
+		source.set(h)
+		p.Await(testTimeout, "edgeraft at "+age.String()+" on")
+		for _, width := range []int{360, 820, 1440} {
+			p.Look(width, false)
+			if n := p.Eval(overlaps); n != "0" {
+				t.Errorf("after %v at %d px: %s labels overlap", age, width, n)
+			}
+		}
 	}
 	source.set(crowded(100))
 	for _, words := range []string{"the container <frigate> ended", "running, pinned", "attic is not ready: the device is drained", "Show all 100 services"} {
@@ -299,4 +202,7 @@ func TestStates(t *testing.T) {
 	server.CloseClientConnections()
 	server.Listener.Close()
 	check("lost", "No answer from kitchen.")
+	if *pictures != "" {
+		writeManualPictures(t, *pictures)
+	}
 }

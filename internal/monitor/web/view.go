@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"slices"
 	"sort"
-	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -26,6 +25,7 @@ type View struct {
 	Locks    []Lock     `json:"locks"`
 	Events   []Event    `json:"events"` // the newest first
 	Measured Measured   `json:"measured"`
+	Created  int64      `json:"created"`         // the cluster time is 0 at this time
 	Known    int64      `json:"known,omitempty"` // the history begins at this time
 	Zone     int        `json:"zone"`            // seconds by which the device's clock is ahead of UTC
 }
@@ -70,6 +70,7 @@ type Lock struct {
 	Detail   string   `json:"detail,omitempty"`
 	Pinned   bool     `json:"pinned,omitempty"`
 	Ready    []string `json:"ready,omitempty"`     // names of standbys
+	HasLag   bool     `json:"has_lag,omitempty"`   // Ready also has their lags
 	NotReady []string `json:"not_ready,omitempty"` // a line for each other standby that is alive
 	Trouble  bool     `json:"trouble,omitempty"`   // it needs a person
 }
@@ -138,7 +139,7 @@ func (v *viewer) view(f Facts) View {
 	}
 	out := View{
 		Version: s.Version, Cluster: s.Cluster.Name, Node: s.Node.Name, Answer: s.Answer, Findings: findings(s),
-		Members: []Member{}, Locks: []Lock{}, Events: []Event{}, Known: wallTime(f.Past.Since),
+		Members: []Member{}, Locks: []Lock{}, Events: []Event{}, Created: v.offset, Known: wallTime(f.Past.Since),
 	}
 	if _, out.Zone = f.Now.Zone(); f.Now.Sub(v.measuredAt) >= time.Minute || len(f.Measured.Traffic) != len(v.measured.Traffic) {
 		v.measured, v.measuredAt = f.Measured, f.Now
@@ -179,10 +180,12 @@ func (l *Lock) setService(s api.Service, status api.Status) {
 	l.Detail = s.Detail
 	l.Pinned = s.Pinned
 	l.Ready = service.ReadyWithLag(s)
+	l.HasLag = slices.ContainsFunc(s.Standbys, func(b api.Standby) bool { return b.Ready && b.Data != nil })
 	// The row of a device says once that it is away.
-	s.Standbys = slices.DeleteFunc(slices.Clone(s.Standbys), func(b api.Standby) bool {
-		return slices.ContainsFunc(status.Members, func(m api.Member) bool { return m.ID == b.Device && m.State != api.MemberAlive })
-	})
+	if isAway(s.Device, status.Members) {
+		l.Detail = ""
+	}
+	s.Standbys = presentStandbys(s, status.Members)
 	l.NotReady = append(service.Unequal(s), service.NotReady(s)...)
 	l.Trouble = slices.ContainsFunc(status.Findings, func(x api.Finding) bool { return x.Service == s.Name && x.NeedsPerson() })
 }
@@ -196,41 +199,6 @@ func (l *Lock) fixHeld() {
 	if l.State != api.LockHeld && n > 0 && l.Held[n-1].Until == 0 {
 		l.Held[n-1].Until = l.Since
 	}
-}
-
-// findings returns one element for each command. It leaves out the text that the answer already
-// has.
-func findings(s api.Status) []Finding {
-	out := []Finding{}
-	for i, x := range s.Findings {
-		if i > 0 && x.Service != "" && (x.Code == "standby_not_ready" || x.Level == api.LevelWait) {
-			continue // the row of the service says it
-		}
-		var text []string
-		if i > 0 || s.Answer.Level == api.LevelFine { // otherwise the answer has the text of this finding
-			text = append(text, x.Text)
-		}
-		if x.Detail != "" && x.Detail != s.Answer.Detail {
-			text = append(text, x.Detail)
-		}
-		next, note, _ := strings.Cut(x.Next, "   (")
-		if next == "edgeraft status" { // the page shows the status already
-			next, note = "", ""
-		}
-		if note = strings.TrimSuffix(note, ")"); note != "" {
-			if note = strings.ToUpper(note[:1]) + note[1:]; !strings.HasSuffix(note, "?") {
-				note += ":"
-			}
-			text = append(text, note)
-		}
-		if len(text) > 0 || next != "" {
-			out = append(out, Finding{strings.Join(text, " "), next})
-		}
-		for _, step := range x.Also {
-			out = append(out, Finding{step.Text, step.Command})
-		}
-	}
-	return out
 }
 
 // Host returns the host of an address with a port, as URLs write it. It returns "" for addresses
