@@ -34,7 +34,7 @@ def colour(line):
         return "bad"
     if " without the program" in line:
         return "off"
-    if re.search(r" counts \d|runs again|Everything is fine|Checked", line):
+    if re.search(r" counts \d|prints: |runs again|Everything is fine|Checked", line):
         return "good"
     return ""
 

@@ -24,7 +24,7 @@ import (
 
 var demoCommand = command{
 	name: "demo", scope: scopeNone,
-	summary: "watch a service move to another device when its own loses power (15 seconds, on this machine only)",
+	summary: "watch three devices share state, and a program fail over, in 15 seconds on this machine",
 	details: "It runs three devices as processes on this machine, needs no configuration, and leaves nothing behind.\n" +
 		"Exit code 0 means that every check passed.",
 	example: "edgeraft demo",
@@ -99,10 +99,10 @@ func (d *demo) explain(format string, args ...any) {
 }
 
 func (d *demo) run(ctx context.Context) error {
-	d.explain("One program, three devices. It has to run all the time, and never twice at once.")
+	d.explain("Three devices share state, and keep a program running through a power cut.")
 	d.explain("(Here, each device is a few processes on this machine.)")
 	d.explain("")
-	for _, step := range []func(context.Context) error{d.startDevices, d.formCluster, d.startProgram, d.cutPower, d.restorePower} {
+	for _, step := range []func(context.Context) error{d.startDevices, d.formCluster, d.shareState, d.startProgram, d.cutPower, d.restorePower} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -202,6 +202,8 @@ func (d *demo) startProgram(ctx context.Context) error {
 	if _, err := d.devices[0].client.Put(ctx, "count", []byte("0"), client.PutOptions{}); err != nil {
 		return fmt.Errorf("put count: %w", err)
 	}
+	d.explain("")
+	d.explain("FAILOVER: a program runs on one device, and the others keep a copy of its folder.")
 	d.say("On each device: edgeraft lock --restart --ttl %v --data ./state counter -- ./count", demoTTL)
 	err := errors.Join(d.runProgram(d.devices[0]), d.awaitCount(ctx))
 	for _, a := range d.devices[1:] {
@@ -282,11 +284,11 @@ func (d *demo) cutPower(ctx context.Context) error {
 	if err := killed.cutPower(); err != nil {
 		return err
 	}
-	if _, err := next.client.Propose(ctx, []byte("without "+killed.name)); err != nil {
-		return fmt.Errorf("change something without %s: %w", killed.name, err)
+	if err := d.setDoor(ctx, next, "closed"); err != nil {
+		return err
 	}
-	d.say("The other devices take changes again after %.1f s.", time.Since(d.powerCut).Seconds())
-	d.explain("The program waits until %s has surely stopped it: %.0f s here, 10 s without --ttl.", killed.name, demoTTL.Seconds())
+	d.explain("The shared state takes changes %.1f s after the power cut.", time.Since(d.powerCut).Seconds())
+	d.explain("The program waits until the lease of %s has expired: %.0f s here, 10 s by default.", killed.name, demoTTL.Seconds())
 	if err := d.awaitCount(ctx); err != nil {
 		return err
 	}
@@ -305,12 +307,15 @@ func (d *demo) restorePower(ctx context.Context) error {
 	}
 	d.say("%s has power again.", off.name)
 	st, err := d.awaitStatus(ctx, func(st api.Status) bool { // one device runs the program, and all others wait
-		return st.Cluster.Leader != "" && st.Answer.Level == api.LevelFine && len(st.Locks) == 1 && len(st.Locks[0].Waiting) == len(d.devices)-1
+		return st.Cluster.Leader != "" && len(st.Findings) == 0 && len(st.Locks) == 1 && len(st.Locks[0].Waiting) == len(d.devices)-1
 	})
 	if err != nil {
 		return err
 	}
-	d.say("%s has caught up, and waits for its turn.", off.name)
+	if err := d.checkDoor(ctx, off, "closed"); err != nil {
+		return err
+	}
+	d.say("%s has caught up, and is a standby now.", off.name)
 	d.say("Checked: no number was counted twice.")
 	d.explain("")
 	d.say("`edgeraft status`, the same on every device:")
