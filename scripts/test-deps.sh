@@ -56,11 +56,19 @@ need shellcheck shellcheck
 need mypy mypy
 [ "$(id -u)" -eq 0 ] || need fusermount3 fuse3 # root mounts without it
 
+# quietly COMMAND... shows the output of an installer only if it fails.
+quietly() {
+	output=$("$@" 2>&1) && return
+	printf '%s\ntest-deps.sh: this failed: %s\n' "$output" "$*" >&2
+	return 1
+}
+
 # from_conda COMMAND PACKAGE installs a program that Debian lacks from conda-forge.
 from_conda() {
 	command -v "$1" >/dev/null 2>&1 && return
 	if [ "$(id -u)" -eq 0 ] && command -v micromamba >/dev/null 2>&1; then
-		micromamba create -q -y -p "/opt/edgeraft-tests/$1" -c conda-forge "$2"
+		echo "installing $2"
+		quietly micromamba create -q -y -p "/opt/edgeraft-tests/$1" -c conda-forge "$2"
 		ln -sf "/opt/edgeraft-tests/$1/bin/$1" /usr/local/bin/
 	else
 		echo "test-deps.sh: $1 is missing: install it, or run this as root with micromamba on the PATH" >&2
@@ -74,7 +82,8 @@ node_red() {
 	dir=/opt/edgeraft-tests/node-red
 	[ "$(id -u)" -eq 0 ] && [ ! -e "$dir/package-lock.json" ] || return 0
 	mkdir -p "$dir"
-	npm install --prefix "$dir" --no-audit --no-fund --ignore-scripts node-red@4.0.9 node-red-node-random@0.4.1
+	echo "installing Node-RED"
+	quietly npm install --prefix "$dir" --no-audit --no-fund --ignore-scripts node-red@4.0.9 node-red-node-random@0.4.1
 }
 
 if [ -z "$missing" ]; then
@@ -90,9 +99,10 @@ if [ "$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null 2>&1; then
 fi
 export DEBIAN_FRONTEND=noninteractive
 # An index that fails to load is no matter as long as the packages are found.
-apt-get -q update || echo "test-deps.sh: apt-get update failed; trying with the index there is" >&2
+quietly apt-get -q update || echo "test-deps.sh: apt-get update failed; trying with the index there is" >&2
+echo "installing$missing"
 # shellcheck disable=SC2086 # a list of packages
-apt-get -q -y install --no-install-recommends $missing
+quietly apt-get -q -y install --no-install-recommends $missing
 node_red
 # The tests need the programs of these packages, not their services.
 for service in mosquitto prometheus keepalived etcd; do
@@ -101,8 +111,8 @@ for service in mosquitto prometheus keepalived etcd; do
 	*) continue ;;
 	esac
 	if command -v systemctl >/dev/null 2>&1 && [ -d /run/systemd/system ]; then
-		systemctl disable --now "$service"
+		quietly systemctl disable --now "$service"
 	elif [ -x "/etc/init.d/$service" ]; then
-		"/etc/init.d/$service" stop || true # it was not started
+		"/etc/init.d/$service" stop >/dev/null 2>&1 || true # it was not started
 	fi
 done
