@@ -4,12 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"path/filepath"
 	"strings"
-	"time"
 
-	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/internal/agent"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/monitor/doctor"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
@@ -50,50 +46,8 @@ var doctorCommand = command{
 
 // subject collects the facts that doctor needs.
 func (inv *invocation) subject(ctx context.Context, c config.Config) (doctor.Subject, error) {
-	silence := doctor.ProbeSilence()
-	look, cancel := context.WithTimeout(ctx, diagnoseTimeout)
-	defer cancel()
-	known, stuck := await(look, func() (diagnosis, error) { return inv.diagnose(ctx), nil })
-	if ctx.Err() != nil { // Ctrl-C
-		return doctor.Subject{}, context.Cause(ctx)
-	}
-	if err := agent.ActAsOwner(c.DataDir, ""); err != nil {
-		return doctor.Subject{}, err
-	}
-	if abs, err := filepath.Abs(c.DataDir); err == nil {
-		c.DataDir = abs
-	}
-	s := doctor.Subject{
-		DataDir: c.DataDir, KeyFile: c.KeyFile, Cluster: c.Cluster, Silence: silence,
-		MQTT: c.Uses(config.TransportMQTT), Brokers: c.MQTT.Access, OnAlarm: c.OnAlarm,
-	}
-	if access, err := c.HomeAssistantAccess(); err == nil { // it is an error if none is set
-		s.HomeAssistant = access
-	}
-	if access, err := c.BridgeAccess(); err == nil && c.Bridge.Broker != "" && c.Bridge.Any() {
-		s.Bridge = access
-	}
-	if c.Uses(config.TransportUDP) {
-		s.UDP, s.Interfaces, s.Multicast = c.UDP.Listen, c.UDP.Interfaces, c.Discovery != config.DiscoveryOff
-	}
-	if stuck != nil {
-		s.Agent = doctor.Finding{Level: doctor.Error, Text: "neither the agent nor its files answered in time: is the disk stuck?", Command: "dmesg | tail"}
-		return s, nil
-	}
-	if known.offline == nil {
-		s.Status, s.Probe = &known.status, client.New(c.Socket).Probe
-	}
-	first, answer := known.first()
-	s.Agent = doctor.Finding{Level: doctor.OK, Text: first.Text, Remedy: first.Detail, Command: first.Next}
-	if answer.NeedsPerson() {
-		s.Agent.Level = doctor.Error
-	}
-	return s, nil
+	return inv.deviceToDiagnose(c).Subject(ctx)
 }
-
-// diagnoseTimeout limits the time for the agent's answer and the check of its files. The other checks need the
-// rest of doctor.Limit.
-const diagnoseTimeout = answerTimeout + time.Second
 
 // findingIndent is the column of a finding's text, after its level.
 const findingIndent = 11

@@ -8,13 +8,9 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/raft/server"
 )
-
-// CopiedName is the file in data_dir which says that this device is a copy of another one. While
-// it exists, the agent does not open the database: each start would raise the boot number of the
-// copy, until it passes for the newer run.
-const CopiedName = "copied"
 
 // awaitCopy returns an error when another device has seen a later boot of this device. Then this
 // one is the older copy.
@@ -35,7 +31,7 @@ func errCopy(dir string) error {
 
 // refuseCopy returns an error if markCopy has marked this device.
 func refuseCopy(dir string) error {
-	if _, err := os.Stat(filepath.Join(dir, CopiedName)); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(dir, config.CopiedName)); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return errCopy(dir)
@@ -47,7 +43,7 @@ func markCopy(dir string, err error) error {
 	if !errors.Is(err, server.ErrCopied) {
 		return err
 	}
-	name := filepath.Join(dir, CopiedName)
+	name := filepath.Join(dir, config.CopiedName)
 	f, fileErr := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if fileErr == nil {
 		_, fileErr = f.WriteString(err.Error() + "\n")

@@ -7,12 +7,10 @@ import (
 	"path/filepath"
 	"runtime/debug"
 
+	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 	"github.com/edgeraft/edgeraft/raft"
 )
-
-// StoppedName is the file in data_dir that tells `edgeraft why` why a program's App could not go on.
-const StoppedName = "stopped"
 
 // change runs f under mu. After an error or a panic of f, the state is unusable and the device stops.
 func (a *programApp) change(index raft.Index, f func() error) {
@@ -41,7 +39,7 @@ func (p *Program) failure() error {
 
 // runAndExplain runs the agents, and leaves the reason in a file if the App has stopped them.
 func (p *Program) runAndExplain(run func() error) error {
-	file := filepath.Join(p.cfg.DataDir, StoppedName)
+	file := filepath.Join(p.cfg.DataDir, config.StoppedName)
 	_ = os.Remove(file) // it seldom exists
 	err := run()
 	if err == nil || p.app.failed == nil {

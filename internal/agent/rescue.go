@@ -241,7 +241,7 @@ func startOverFiles(cfg config.Config, key seal.Key) error {
 		return err
 	}
 	// The new device has an identity of its own, so it is no copy any more.
-	if err := os.Remove(filepath.Join(cfg.DataDir, CopiedName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(filepath.Join(cfg.DataDir, config.CopiedName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

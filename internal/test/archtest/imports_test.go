@@ -45,7 +45,7 @@ var mayImport = map[string]row{
 		"internal/agent",
 		"internal/monitor/card",
 		"internal/config",
-		"internal/monitor/doctor",
+		"internal/monitor/diagnosis", "internal/monitor/doctor",
 		"internal/data/filesync",
 		"internal/service/vip",
 		"internal/monitor/health",
@@ -133,6 +133,9 @@ var mayImport = map[string]row{
 	"raft/wire":            {ours: []string{"raft"}, modules: []string{"github.com/fxamacker/cbor/v2"}},
 	"udpcomms":             {ours: []string{"raft"}, modules: []string{"golang.org/x/sys"}},
 
+	// Diagnosis opens the log only to inspect it.
+	"internal/monitor/diagnosis": {ours: []string{"app/api", "app/client", "boltlog", "internal/config", "internal/monitor/card", "internal/monitor/doctor", "internal/monitor/health", "internal/seal", "internal/service/systemd", "internal/sys/smallfile"}},
+
 	"internal/data/replica":          {ours: []string{"app/api", "app/client", "app/lock", "internal/data/replica/archive", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/stream", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/sys/format", "internal/sys/tick"}, tests: []string{"golang.org/x/sys"}},
 	"internal/data/replica/archive":  {ours: []string{"internal/data/replica/tree"}},
 	"internal/data/replica/capture":  {ours: []string{"internal/data/replica/tree", "internal/data/sqlite"}, modules: []string{"golang.org/x/sys"}},
@@ -156,7 +159,7 @@ var soleImporters = map[string][]string{
 	"github.com/grandcat/zeroconf":    {"discovery"},
 	"github.com/miekg/dns":            {"discovery", "integration"},
 	"raft/server":                     {"internal/agent", "examples/bankteller"},
-	"boltlog":                         {"cmd/edgeraft", "internal/agent", "internal/compat/firstrelease", "examples/bankteller"},
+	"boltlog":                         {"cmd/edgeraft", "internal/agent", "internal/compat/firstrelease", "internal/monitor/diagnosis", "examples/bankteller"},
 	"comms":                           {"comms/linktest", "internal/agent", "examples/bankteller"},
 	"udpcomms":                        {"internal/agent", "internal/monitor/doctor", "examples/bankteller"},
 	"mqttcomms":                       {"internal/agent", "internal/bridge", "internal/config", "internal/monitor/doctor", "examples/bankteller"},
