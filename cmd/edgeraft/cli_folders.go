@@ -4,7 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/replication"
 )
 
 // agentFolders returns the agent's data_dir and its key, which no folder option may include.
@@ -31,22 +31,13 @@ func (inv *invocation) agree(ctx context.Context, question string) (bool, error)
 	return answer == "yes", err
 }
 
-// checkFolders refuses the folders of `lock` and `sync` that belong to the device. A folder of the system
-// that has been copied before goes on, so that an upgrade stops no program.
+// checkFolders refuses the folders of `lock` and `sync` that belong to the device.
 func (inv *invocation) checkFolders(folders []string) error {
 	for _, name := range folders {
-		folder, _ := filepath.Abs(name)
-		if resolved, err := filepath.EvalSymlinks(folder); err == nil {
-			folder = resolved
+		if name == "" {
+			continue // the flag has its own message for that
 		}
-		err := service.CheckOwnFolders(folder, inv.agentFolders()...)
-		parent, base := filepath.Split(folder)
-		copied := service.Missing([]string{folder + "/.edgeraft"}) == nil || service.Missing([]string{parent + "." + base + ".edgeraft"}) == nil
-		// A reboot wipes the signs of a copy in /run.
-		if err == nil && !copied && !service.Within(parent, "/run") {
-			err = service.CheckSystemFolders(folder)
-		}
-		if err != nil && name != "" {
+		if err := replication.CheckFolder(name, inv.agentFolders()); err != nil {
 			return usageError{err.Error()}
 		}
 	}

@@ -8,10 +8,9 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
-	"github.com/edgeraft/edgeraft/internal/data/filesync"
-	"github.com/edgeraft/edgeraft/internal/data/replica"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/replication"
 )
 
 // startData replicates the accepted folders for as long as the supervisor lives. So a device that is
@@ -28,12 +27,10 @@ func (s *supervisor) startData() (stop func()) {
 		return accepted
 	}
 	host, _ := os.Hostname() // it is only a label
-	data := replica.New(replica.Config{
-		Config: store.Config{Layout: service.DataLayout(accepted), Dir: service.DataStateDir(s.name)},
-		Agent:  s.agent, Name: s.name, Program: s.workload, Report: s.reporter.ReportData, Log: logf,
-		MaxLoss:  func() time.Duration { return service.MaxLoss(newest()) },
-		OverMQTT: func() bool { return newest().DataOverMQTT },
-		Former:   filesync.Former{Cluster: s.agent, Lock: s.name, Dirs: accepted.Data, Staying: accepted.Files, Device: host, Log: logf},
+	data := replication.New(replication.Config{
+		Agent: s.agent, Name: s.name, Device: host, Spec: accepted, Newest: newest,
+		Store:   store.Config{Layout: service.DataLayout(accepted), Dir: service.DataStateDir(s.name)},
+		Program: s.workload, Report: s.reporter.ReportData, Log: logf,
 	})
 	data.Start()
 	s.data = data

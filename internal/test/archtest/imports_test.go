@@ -40,17 +40,16 @@ var mayImport = map[string]row{
 	"bench/storage": {modules: []string{"github.com/hashicorp", "go.etcd.io/etcd/server/v3", "go.etcd.io/raft/v3", "go.uber.org/zap", "golang.org/x/sys"}},
 	"boltlog":       {ours: []string{"internal/identity", "internal/sys/filelock", "internal/sys/smallfile", "raft", "raft/wire"}, modules: []string{"go.etcd.io/bbolt", "golang.org/x/sys"}},
 	"cmd/edgeraft": {ours: []string{
-		"internal/data/replica", "internal/data/replica/store", "internal/data/replica/tree",
+		"internal/data/replica", "internal/data/replica/store",
 		"internal/sys/executable", "internal/sys/parse", "app/api", "app/backup", "app/client", "app/envelope", "app/kv", "app/lock", "app/object", "boltlog", "discovery",
 		"internal/agent",
-		"internal/monitor/card",
 		"internal/config",
 		"internal/monitor/diagnosis", "internal/monitor/doctor",
 		"internal/data/filesync",
 		"internal/service/vip",
 		"internal/monitor/health",
-		"internal/service", "internal/service/control", "internal/service/install", "internal/service/runner",
-		"internal/service/supervisor", "internal/service/systemd",
+		"internal/service", "internal/service/control", "internal/service/install", "internal/service/replication", "internal/service/runner",
+		"internal/service/supervisor",
 		"internal/sys/release",
 		"internal/seal", "internal/sys/smallfile",
 		"internal/sys/format",
@@ -87,7 +86,7 @@ var mayImport = map[string]row{
 	"internal/service/control":    {ours: []string{"app/api", "app/client", "internal/service"}},
 	"internal/service/fence":      {ours: []string{"app/client/held", "internal/service", "internal/service/lease", "internal/service/silence", "internal/sys/proctree", "raft"}, modules: []string{"golang.org/x/sys"}},
 	"internal/service/install":    {ours: []string{"app/api", "internal/compat/unit", "internal/data/filesync", "internal/data/replica", "internal/data/replica/store", "internal/data/replica/tree", "internal/service", "internal/service/compose", "internal/service/conffile", "internal/service/control", "internal/service/fence", "internal/service/places", "internal/service/profile", "internal/service/runner", "internal/service/systemd", "internal/service/vip", "internal/sys/format", "internal/sys/parse", "internal/sys/smallfile"}},
-	"internal/service/supervisor": {ours: []string{"app/api", "app/client", "app/client/held", "app/lock", "internal/data/filesync", "internal/data/replica", "internal/data/replica/store", "internal/service", "internal/service/compose", "internal/service/conffile", "internal/service/fence", "internal/service/places", "internal/service/profile", "internal/service/runner", "internal/service/silence", "internal/service/systemd", "internal/service/vip", "internal/sys/command", "internal/sys/dpkg", "internal/sys/format", "internal/sys/knock", "internal/sys/smallfile", "internal/sys/tick", "raft"}, modules: []string{"github.com/coreos/go-systemd/v22"}},
+	"internal/service/supervisor": {ours: []string{"app/api", "app/client", "app/client/held", "app/lock", "internal/data/filesync", "internal/data/replica/store", "internal/service", "internal/service/compose", "internal/service/conffile", "internal/service/fence", "internal/service/places", "internal/service/profile", "internal/service/replication", "internal/service/runner", "internal/service/silence", "internal/service/systemd", "internal/service/vip", "internal/sys/command", "internal/sys/dpkg", "internal/sys/format", "internal/sys/knock", "internal/sys/smallfile", "internal/sys/tick", "raft"}, modules: []string{"github.com/coreos/go-systemd/v22"}},
 	"internal/service/systemd":    {ours: []string{"internal/service", "internal/service/conffile", "internal/service/fence", "internal/service/profile", "internal/sys/command", "internal/sys/dpkg", "internal/sys/proctree", "internal/sys/smallfile"}, modules: []string{"github.com/godbus/dbus/v5"}},
 	"internal/sys/command":        {},
 	"internal/sys/dpkg":           {ours: []string{"internal/sys/command"}, modules: []string{"golang.org/x/sys"}},
@@ -132,6 +131,8 @@ var mayImport = map[string]row{
 	"raft/rafttest/memory": {ours: []string{"raft"}}, // for tests only
 	"raft/wire":            {ours: []string{"raft"}, modules: []string{"github.com/fxamacker/cbor/v2"}},
 	"udpcomms":             {ours: []string{"raft"}, modules: []string{"golang.org/x/sys"}},
+
+	"internal/service/replication": {ours: []string{"app/api", "app/client", "internal/data/filesync", "internal/data/replica", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/tree", "internal/service", "internal/service/runner", "internal/sys/parse"}},
 
 	// Diagnosis opens the log only to inspect it.
 	"internal/monitor/diagnosis": {ours: []string{"app/api", "app/client", "boltlog", "internal/config", "internal/monitor/card", "internal/monitor/doctor", "internal/monitor/health", "internal/seal", "internal/service/systemd", "internal/sys/smallfile"}},

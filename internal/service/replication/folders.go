@@ -1,0 +1,30 @@
+package replication
+
+import (
+	"path/filepath"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// CheckFolder refuses a folder of `lock` or `sync` that belongs to the device. agentFolders has the paths that
+// the agent's settings name. A folder of the system that has been copied before goes on, so that an upgrade
+// stops no program.
+func CheckFolder(name string, agentFolders []string) error {
+	folder, _ := filepath.Abs(name)
+	if resolved, err := filepath.EvalSymlinks(folder); err == nil {
+		folder = resolved
+	}
+	if err := service.CheckOwnFolders(folder, agentFolders...); err != nil {
+		return err
+	}
+	// A reboot wipes the signs of a copy in /run.
+	if copiedBefore(folder) || service.Within(filepath.Dir(folder), "/run") {
+		return nil
+	}
+	return service.CheckSystemFolders(folder)
+}
+
+// copiedBefore reports whether --files, `sync` or --data has left its state for a folder.
+func copiedBefore(folder string) bool {
+	return service.Missing([]string{folder + "/.edgeraft"}) == nil || service.Missing([]string{defaultStateDir(folder)}) == nil
+}
