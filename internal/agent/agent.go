@@ -16,6 +16,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/config"
+	"github.com/edgeraft/edgeraft/internal/monitor/alarm"
 	"github.com/edgeraft/edgeraft/internal/monitor/doctor"
 	"github.com/edgeraft/edgeraft/internal/monitor/web"
 	"github.com/edgeraft/edgeraft/internal/seal"
@@ -59,7 +60,7 @@ type agent struct {
 	locks   *lock.Agent
 	health  *healthTask
 	history *historyTask
-	alarms  *alarmTask
+	alarms  *alarm.Notifier
 	brokers brokerTasks
 	paths   *pathTask
 	absence *absenceTask
@@ -99,7 +100,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.device = &deviceTask{agent: a, invitations: make(chan seal.Key, 1), running: make(chan struct{}), ended: make(chan struct{})}
 	a.health = &healthTask{agent: a, changed: newWakeup()}
 	a.history = &historyTask{agent: a, members: make(chan []api.Member)}
-	a.alarms = &alarmTask{program: cfg.OnAlarm, log: logger, queue: make(chan alarm, maxAlarms)}
+	a.alarms = alarm.New(cfg.OnAlarm, logger)
 	a.brokers = newBrokerTasks(a)
 	a.paths = newPathTask(a)
 	a.manager = newManagerTask(a.progress, logger)
@@ -128,7 +129,7 @@ func (a *agent) run(ctx context.Context, socket net.Listener) error {
 		a.watchLocks,
 		a.health.run,
 		a.history.run,
-		a.alarms.run,
+		a.alarms.Run,
 		a.brokers.run,
 		a.paths.run,
 		a.absence.run,

@@ -76,7 +76,7 @@ func (t *healthTask) update(ctx context.Context) time.Duration {
 	a.recordHealing(f)
 	t.publish(f.Status)
 	a.history.update(ctx, f)
-	a.alarms.update(f.Status)
+	a.alarms.Update(f.Status)
 	a.brokers.update(f.Status, a.history.LockNames)
 	a.paths.update(f.Status)
 	a.program.observe(f)

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"testing"
-	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 )
@@ -15,36 +14,8 @@ func withServices(x, y string) api.Status {
 		one.DeviceName = "attic"
 		s.Services = append(s.Services, one)
 		s.Locks = append(s.Locks, api.Lock{Name: one.Name, State: api.LockHeld, Owner: "a", OwnerName: "attic"})
-		if one.State == api.ServiceFailing {
-			s.Findings = append(s.Findings, api.Finding{Code: "service_failing", Level: api.LevelLook, Service: one.Name, Text: one.Name + " is failing."})
-		}
 	}
 	return s
-}
-
-func TestEachCrashLoopIsOneAlarm(t *testing.T) {
-	var choice alarmChoice
-	start := time.Now()
-	for _, step := range []struct {
-		second     int
-		x, y, want string
-	}{
-		{0, "failing", "failing", ""},
-		{5, "running", "failing", ""},
-		{10, "failing", "failing", "+x+y"},
-		{40, "starting", "failing", ""},
-		{41, "running", "failing", ""},
-		{42, "failing", "running", ""},
-		{60, "failing", "running", "-y"},
-	} {
-		got := ""
-		for _, one := range choice.update(withServices(step.x, step.y), start.Add(time.Duration(step.second)*time.Second)) {
-			got += map[bool]string{false: "+", true: "-"}[one.over] + one.finding.Service
-		}
-		if got != step.want {
-			t.Errorf("at %d s: %q, want %q", step.second, got, step.want)
-		}
-	}
 }
 
 func TestServiceEvents(t *testing.T) {

@@ -1,4 +1,4 @@
-package agent
+package alarm
 
 import (
 	"fmt"
@@ -19,7 +19,7 @@ func TestAlarmChoice(t *testing.T) {
 	missing, gone, quorum := finding("attic is missing."), finding("attic is missing."), finding("There is no quorum.")
 	gone.Code = "member_gone"
 	wait := api.Finding{Level: api.LevelWait, Text: "No word from attic."}
-	devices := map[string]*alarmChoice{"a": {}, "b": {}, "c": {}}
+	devices := map[string]*choice{"a": {}, "b": {}, "c": {}}
 	at := time.Now()
 	for i, step := range []struct {
 		leader   string
@@ -54,6 +54,43 @@ func TestAlarmChoice(t *testing.T) {
 		at = at.Add(2 * alarmAfter)
 		if got := strings.Join(raised, " "); got != step.want {
 			t.Errorf("step %d: %q, want %q", i, got, step.want)
+		}
+	}
+}
+
+// withServices returns the status of a leader with the services x and y in these states.
+func withServices(x, y string) api.Status {
+	s := api.Status{Node: api.Node{ID: "a"}, Cluster: api.Cluster{Leader: "a"}}
+	s.Services = []api.Service{{Name: "x", State: x}, {Name: "y", State: y}}
+	for _, one := range s.Services {
+		if one.State == api.ServiceFailing {
+			s.Findings = append(s.Findings, api.Finding{Code: "service_failing", Level: api.LevelLook, Service: one.Name, Text: one.Name + " is failing."})
+		}
+	}
+	return s
+}
+
+func TestEachCrashLoopIsOneAlarm(t *testing.T) {
+	var leader choice
+	start := time.Now()
+	for _, step := range []struct {
+		second     int
+		x, y, want string
+	}{
+		{0, "failing", "failing", ""},
+		{5, "running", "failing", ""},
+		{10, "failing", "failing", "+x+y"},
+		{40, "starting", "failing", ""},
+		{41, "running", "failing", ""},
+		{42, "failing", "running", ""},
+		{60, "failing", "running", "-y"},
+	} {
+		got := ""
+		for _, one := range leader.update(withServices(step.x, step.y), start.Add(time.Duration(step.second)*time.Second)) {
+			got += map[bool]string{false: "+", true: "-"}[one.over] + one.finding.Service
+		}
+		if got != step.want {
+			t.Errorf("at %d s: %q, want %q", step.second, got, step.want)
 		}
 	}
 }

@@ -1,0 +1,125 @@
+// Package alarm runs the program of the setting on_alarm when a finding that needs a person begins, and when
+// it is over. Each device passes its status to a Notifier, and they choose without further messages which of
+// them raises the alarm.
+package alarm
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"os/exec"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/executable"
+)
+
+const (
+	// maxAlarms is how many alarms may wait for the program of on_alarm. Further ones are dropped.
+	// All services may fail at once.
+	maxAlarms = 256
+	// alarmTimeout is how long that program may run for one alarm.
+	alarmTimeout = time.Minute
+	// lostAlarmFor is how long an alarm that reached nobody is a finding.
+	lostAlarmFor = time.Hour
+)
+
+// alarm reports that a finding which needs a person has begun, or is over.
+type alarm struct {
+	finding api.Finding
+	over    bool
+}
+
+// Notifier runs the program of on_alarm for each alarm.
+type Notifier struct {
+	program string // "" without on_alarm
+	log     *slog.Logger
+	choice  choice
+	queue   chan alarm              // at most maxAlarms
+	last    atomic.Pointer[attempt] // to report a problem
+}
+
+// attempt is the outcome of a run of the program.
+type attempt struct {
+	err error
+	at  time.Time
+}
+
+// New returns a Notifier. With the program "" it does nothing.
+func New(program string, log *slog.Logger) *Notifier {
+	return &Notifier{program: program, log: log, queue: make(chan alarm, maxAlarms)}
+}
+
+// Problem returns why alarms would reach nobody, or "".
+func (n *Notifier) Problem() string {
+	if n.program == "" {
+		return ""
+	}
+	if _, err := executable.Find(n.program); err != nil {
+		return err.Error()
+	}
+	if last := n.last.Load(); last != nil && last.err != nil && time.Since(last.at) < lostAlarmFor {
+		return last.err.Error()
+	}
+	return ""
+}
+
+// Run raises the queued alarms until ctx ends.
+func (n *Notifier) Run(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case one := <-n.queue:
+			if err := runAlarm(ctx, n.program, one, n.log); !one.over {
+				n.last.Store(&attempt{err, time.Now()})
+			}
+		}
+	}
+}
+
+// Update queues the alarms of a new status. It never blocks.
+func (n *Notifier) Update(s api.Status) {
+	if n.program == "" {
+		return
+	}
+	for _, one := range n.choice.update(s, time.Now()) {
+		select {
+		case n.queue <- one:
+		default:
+			n.log.Warn("too many alarms are waiting, so this one is dropped", "text", one.finding.Text)
+		}
+	}
+}
+
+// runAlarm runs the program for one alarm.
+func runAlarm(ctx context.Context, program string, one alarm, log *slog.Logger) error {
+	ctx, cancel := context.WithTimeout(ctx, alarmTimeout)
+	defer cancel()
+	x, state := one.finding, "problem"
+	if one.over {
+		state = "over"
+	}
+	var cmd *exec.Cmd
+	var out bytes.Buffer
+	err := executable.Start([]string{program, state, strings.TrimSpace(x.Text + " " + x.Detail)}, func(path string, argv []string) error {
+		cmd = exec.CommandContext(ctx, path, argv[1:]...)
+		cmd.Env = append(os.Environ(), "EDGERAFT_CODE="+x.Code, "EDGERAFT_DEVICE="+x.Device, "EDGERAFT_SERVICE="+x.Service, "EDGERAFT_NEXT="+x.Next)
+		cmd.Stdout = &out
+		cmd.Stderr = &out
+		cmd.WaitDelay = time.Second // for its child processes that still run
+		return cmd.Start()
+	})
+	if err == nil {
+		err = cmd.Wait()
+	}
+	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
+		return nil
+	}
+	log.Error("the program of on_alarm failed", "program", program, "error", err, "output", string(out.Next(500)))
+	return err
+}
