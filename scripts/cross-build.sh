@@ -57,7 +57,7 @@ done
 
 # These packages are on no hot path, and the binary is smaller if their calls are not inlined.
 cold="./cmd ./internal/compat ./internal/config ./internal/monitor ./internal/service ./internal/data/filesync ./internal/data/replica
-	./internal/agent ./internal/bridge ./internal/absence ./internal/sys ./discovery archive/tar crypto/tls crypto/x509 encoding/asn1 encoding/pem flag mime os/exec os/user regexp text
+	./internal/agent ./internal/bridge ./internal/absence ./internal/trust ./internal/sys ./discovery archive/tar crypto/tls crypto/x509 encoding/asn1 encoding/pem flag mime os/exec os/user regexp text
 	./mqttcomms ./app/backup ./app/client ./app/restore math/big compress/gzip container crypto/ecdsa crypto/ed25519 crypto/elliptic crypto/hpke
 	crypto/internal/fips140/bigmod crypto/internal/fips140/ecdsa crypto/internal/fips140/mlkem crypto/internal/fips140/rsa crypto/rsa
 	vendor/golang.org/x/crypto/cryptobyte vendor/golang.org/x/net/dns vendor/golang.org/x/net/idna vendor/golang.org/x/text

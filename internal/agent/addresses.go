@@ -66,7 +66,7 @@ func (t *addressTask) run(ctx context.Context) error {
 		case <-timer.C:
 		}
 		timer.Reset(addressesEvery)
-		if !d.comms.Refresh(d.gate.currentMembers(), min(addressesStale, time.Since(moved))) {
+		if !d.comms.Refresh(d.trust.Members(), min(addressesStale, time.Since(moved))) {
 			timer.Reset(addressesFirst) // there was no device to ask yet
 		}
 		if time.Since(t.savedAt) >= addressesPause {
@@ -92,7 +92,7 @@ func (t *addressTask) load() {
 // save writes the file if an address has changed.
 func (t *addressTask) save() {
 	d := t.device
-	members := d.gate.currentMembers() // none before there is a cluster
+	members := d.trust.Members() // none before there is a cluster
 	next, changed := t.saved.With(d.comms.Peers(), func(id raft.NodeID) bool { return len(members) == 0 || slices.Contains(members, id) })
 	if !changed {
 		return

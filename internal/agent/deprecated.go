@@ -15,6 +15,7 @@ import (
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/trust"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -61,7 +62,7 @@ func fillWarnings(s *api.Status) {
 func (a *agent) fillDeprecated(s *api.Status) {
 	fillWarnings(s)
 	if d := a.current(); d != nil {
-		s.Keys = &api.Keys{Preferred: d.gate.current().Invitation.ID().String()}
+		s.Keys = &api.Keys{Preferred: d.trust.Invitation().ID().String()}
 	}
 	// Writes are not counted by purpose. All count as the log's, which keeps the sum right.
 	if w := s.Storage.Written; w != nil {
@@ -95,14 +96,14 @@ func (a *agent) ChangeKeys(ctx context.Context, change api.KeyChange) (api.KeyCh
 	if d == nil {
 		return api.KeyChanged{}, fmt.Errorf("%w: there is none yet; type: sudo edgeraft join", app.ErrKeysInUse)
 	}
-	key, changed, err := nextInvitation(d.gate.current().Invitation, change)
+	key, changed, err := nextInvitation(d.trust.Invitation(), change)
 	switch {
 	case err != nil || change.Action == api.KeyDropOld:
 		return changed, err
 	case change.Action == api.KeyReplace:
 		return changed, a.useInvitation(ctx, change.Key)
 	}
-	return changed, d.gate.change(func(s trustState) trustState { return s.rotatedTo(key) })
+	return changed, d.trust.Rotate(key)
 }
 
 // ChangeKeysOffline is a step of a rotation while no agent runs.
@@ -115,14 +116,7 @@ func ChangeKeysOffline(cfg config.Config, change api.KeyChange) (api.KeyChanged,
 	if err != nil {
 		return changed, err
 	}
-	trust, err := readTrust(cfg.DataDir, present)
-	if err != nil {
-		return changed, err
-	}
-	if err := writeTrust(cfg.DataDir, trust.rotatedTo(key)); err != nil {
-		return changed, err
-	}
-	return changed, seal.WriteKeyFile(cfg.KeyFile, key, true)
+	return changed, trust.RotateOffline(cfg.DataDir, cfg.KeyFile, present, key)
 }
 
 // nextInvitation returns the invitation after a change, and the answer to the caller.
@@ -138,14 +132,6 @@ func nextInvitation(present seal.Key, change api.KeyChange) (key seal.Key, chang
 	}
 	changed.Keys.Preferred = key.ID().String()
 	return key, changed, err
-}
-
-func (s trustState) rotatedTo(key seal.Key) trustState {
-	if !s.Invitation.Equal(key) {
-		s.Epoch++
-		s.Invitation = key
-	}
-	return s
 }
 
 // StatusOffline returns the cluster and the end of the log, as they are stored.

@@ -20,6 +20,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/peercall"
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/internal/sys/release"
+	"github.com/edgeraft/edgeraft/internal/trust"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/server"
 )
@@ -64,7 +65,7 @@ func (t *deviceTask) run(ctx context.Context) error {
 	return runTasks(ctx,
 		d.runServer,
 		d.awaitCopy,
-		d.gate.run,
+		d.trust.Run,
 		d.discovery.run,
 		d.addresses.run,
 		d.passHints,
@@ -136,7 +137,7 @@ type device struct {
 
 	server    *server.Server
 	comms     *transports
-	gate      *gate
+	trust     *trust.Keeper
 	discovery *discoveryTask
 	addresses *addressTask
 	calls     *peercall.Endpoint
@@ -151,7 +152,7 @@ type device struct {
 func (a *agent) newDevice(invitation seal.Key) (*device, error) {
 	id := a.opened.Identity
 	d := &device{cfg: a.cfg, log: a.log, self: id.ID, replaces: id.Replaces, started: time.Now(), judge: a.health.changed}
-	d.gate = newGate(d, invitation)
+	d.trust = d.newTrust(invitation)
 	d.addresses = &addressTask{device: d, moved: newWakeup()}
 	d.discovery = &discoveryTask{device: d}
 	d.long = newLongNotices(d)
@@ -164,10 +165,10 @@ func (a *agent) newDevice(invitation seal.Key) (*device, error) {
 		topicSummary: d.long.handler(topicSummary),
 	})
 	var err error
-	if d.comms, err = openTransports(a.cfg, id, invitation, d.gate, d.calls.Receive, a.log); err != nil {
+	if d.comms, err = openTransports(a.cfg, id, invitation, d.trust, d.calls.Receive, a.log); err != nil {
 		return nil, err
 	}
-	d.comms.SetBlocked(d.gate.state.blocked())
+	d.trust.Connect(d.comms)
 	if d.server, err = server.New(a.serverConfig(d), server.Parts{Comms: d.comms, Log: a.db, App: a.app, Lessor: a.lessor, Monitor: d}, a.opened.Stored); err != nil {
 		return nil, errors.Join(err, d.comms.Close())
 	}
@@ -229,7 +230,7 @@ func (d *device) Changed(c server.Change) {
 		d.log.Info("a leader is known", "leader", c.Leader, "name", nameOf(c.Config, c.Leader), "term", c.Term)
 	}
 	if c.Config != d.reported.Config {
-		d.gate.setMembers(c.Config)
+		d.trust.SetMembers(c.Config)
 		d.noteFormerMember(c.Config)
 		d.long.keepOnly(c.Config)
 		d.log.Info("the configuration is", "cluster_id", c.Cluster, "members", len(c.Config.Members), "voters", c.Config.Voters())

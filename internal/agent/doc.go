@@ -32,10 +32,7 @@
 //
 // # Stolen devices
 //
-// A stolen device is shut out beside the log (trust.go), because the thief may lead or hold the
-// majority. Every member keeps the invitation and the blocked devices in a file, and sends them
-// to each member with which it begins a session. Two such states merge to the same result in any
-// order.
+// A stolen device is shut out beside the log, by package trust.
 //
 // # Two clusters with one name
 //

@@ -43,7 +43,7 @@ func (a *agent) Init(ctx context.Context) (api.Setup, error) {
 	if err := d.server.Barrier(ctx); err != nil {
 		return api.Setup{}, fmt.Errorf("wait for the new cluster: %w", err)
 	}
-	return api.Setup{ClusterID: cluster.String(), Key: d.gate.current().Invitation.Text()}, nil
+	return api.Setup{ClusterID: cluster.String(), Key: d.trust.Invitation().Text()}, nil
 }
 
 // Join implements app.Node. It stores the key, with which the device then searches for its
@@ -67,7 +67,7 @@ func (a *agent) Join(ctx context.Context, r api.JoinRequest) (api.Setup, error) 
 		if st.Removed {
 			return api.Setup{}, a.leave(ctx, st.Cluster, key)
 		}
-		if d.gate.current().Invitation.Equal(key) {
+		if d.trust.Invitation().Equal(key) {
 			return api.Setup{}, nil
 		}
 		return api.Setup{}, fmt.Errorf("join: this device has another invitation (%s); if that was the wrong one, type: sudo edgeraft join --replace-key: %w",

@@ -9,6 +9,7 @@ import (
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+	"github.com/edgeraft/edgeraft/internal/trust"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -48,8 +49,8 @@ func (a *agent) fillKeptFiles(f *health.Device) {
 		f.OldLog = u.path(pendingName)
 	}
 	f.OldBackups = u.files(oldBackupNames)
-	if u.has(damagedTrustName) {
-		f.DamagedTrust = u.path(damagedTrustName)
+	if u.has(trust.DamagedName) {
+		f.DamagedTrust = u.path(trust.DamagedName)
 	}
 	if u.has(boltlog.DamagedName) {
 		f.Damaged = u.path(boltlog.DamagedName)

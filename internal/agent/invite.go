@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/trust"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -49,7 +51,7 @@ func (a *agent) Invite(ctx context.Context, r api.InvitationRequest) (api.Invita
 			a.log.Warn("no new device can join now", "error", err)
 		}
 	}
-	return api.Invitation{Key: d.gate.current().Invitation.Text(), OpenMS: a.openFor().Milliseconds()}, nil
+	return api.Invitation{Key: d.trust.Invitation().Text(), OpenMS: a.openFor().Milliseconds()}, nil
 }
 
 // useInvitation replaces the invitation of a device that finds no leader.
@@ -71,11 +73,7 @@ func (a *agent) useInvitation(ctx context.Context, text string) error {
 	if st.Leader != "" {
 		return fmt.Errorf("%w: this device has a leader, so its invitation is right; to take it to another cluster type: sudo edgeraft join --as-new --file FILE", app.ErrKeysInUse)
 	}
-	return d.gate.change(func(s trustState) trustState {
-		s.Epoch, s.Invitation = 0, key // the members know better how often it was replaced
-		s.EpochLost = false
-		return s
-	})
+	return d.trust.UseInvitation(key)
 }
 
 // UseInvitationOffline replaces the invitation while no agent runs.
@@ -94,17 +92,9 @@ func (a *agent) ShutOut(ctx context.Context, id raft.NodeID) error {
 	if id == d.self {
 		return fmt.Errorf("remove a stolen device: %s is this device; type the command on another member: %w", id, app.ErrRefused)
 	}
-	full, known := false, d.gate.known()
-	err := d.gate.change(func(s trustState) trustState {
-		next := s.count(id, s.Blocked[id]|1, known)
-		if full = next.Blocked[id]%2 == 0; !full {
-			next.Epoch++
-			next.Invitation = seal.NewKey()
-		}
-		return next
-	})
-	if full {
-		return fmt.Errorf("remove a stolen device: %w: %w", errTooManyBlocked, app.ErrRefused)
+	err := d.trust.Block(id)
+	if errors.Is(err, trust.ErrTooManyBlocked) {
+		return fmt.Errorf("remove a stolen device: %w: %w", err, app.ErrRefused)
 	}
 	if err != nil {
 		a.log.Error("the device is shut out until this one restarts; then another member must tell it again", "error", err)
@@ -126,25 +116,4 @@ func (a *agent) ShutOut(ctx context.Context, id raft.NodeID) error {
 		case <-time.After(d.cfg.Timing.Heartbeat):
 		}
 	}
-}
-
-// removeMember removes a member if this device leads.
-func (d *device) removeMember(ctx context.Context, id raft.NodeID) {
-	ctx, cancel := context.WithTimeout(ctx, tellTrustEvery)
-	defer cancel()
-	st, err := d.server.Status(ctx)
-	if err == nil && st.Role == raft.Leader {
-		err = d.server.ChangeMember(ctx, raft.Change{Kind: raft.Remove, ID: id})
-	}
-	if err != nil {
-		d.log.Debug("a blocked device is still listed", "device", id, "error", err)
-	}
-}
-
-// admit lifts the block of a device, which the operator wants as a member again.
-func (d *device) admit(id raft.NodeID) error {
-	if d.gate.current().Blocked[id]%2 == 0 {
-		return nil
-	}
-	return d.gate.change(func(s trustState) trustState { return s.count(id, (s.Blocked[id]+1)&^1, nil) })
 }

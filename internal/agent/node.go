@@ -104,7 +104,7 @@ func (a *agent) ChangeMember(ctx context.Context, change raft.Change) error {
 		return a.errNotUp("change the membership")
 	}
 	if change.Kind == raft.AddLearner {
-		if err := d.admit(change.ID); err != nil {
+		if err := d.trust.Admit(change.ID); err != nil {
 			return err
 		}
 	}

@@ -108,7 +108,7 @@ func (a *agent) Token() (token string, needed bool) {
 	if d == nil {
 		return "", a.invited()
 	}
-	return d.gate.current().Invitation.ReadToken(a.cfg.Cluster), true
+	return d.trust.Invitation().ReadToken(a.cfg.Cluster), true
 }
 
 // Changed implements web.Source.

@@ -124,7 +124,7 @@ func fillNode(s *api.Status, st server.Status) {
 
 func (d *device) members(st server.Status) []api.Member {
 	out, peers := []api.Member{}, d.comms.Peers()
-	joined, now := d.gate.current().Joined, d.server.ClusterTime()
+	joined, now := d.trust.Joined(), d.server.ClusterTime()
 	for _, m := range st.Config.Members {
 		am := api.Member{
 			ID: string(m.ID), Name: m.Name, Role: m.Role.String(),

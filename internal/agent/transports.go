@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"bytes"
 	"errors"
 	"log/slog"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/comms"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/trust"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/udpcomms"
@@ -25,7 +25,7 @@ type transports struct {
 }
 
 // openTransports opens the configured links.
-func openTransports(cfg config.Config, id boltlog.Identity, invitation seal.Key, g *gate, posted func(raft.NodeID, []byte), logger *slog.Logger) (*transports, error) {
+func openTransports(cfg config.Config, id boltlog.Identity, invitation seal.Key, keeper *trust.Keeper, posted func(raft.NodeID, []byte), logger *slog.Logger) (*transports, error) {
 	t := &transports{hints: make(chan hint, maxHints)}
 	var links []comms.Link
 	for _, name := range cfg.Transports {
@@ -56,8 +56,8 @@ func openTransports(cfg config.Config, id boltlog.Identity, invitation seal.Key,
 		// left for another link.
 		AnswerTimeout: (cfg.Timing.Election - cfg.Timing.Heartbeat) / 2,
 		Lost:          t.hint(false),
-		Met:           func(id raft.NodeID) { g.later(trustEvent{from: id}) },
-		Told:          func(from raft.NodeID, data []byte) { g.later(trustEvent{from, bytes.Clone(data)}) },
+		Met:           keeper.Met,
+		Told:          keeper.Told,
 		Posted:        posted,
 		Logger:        logger,
 	})

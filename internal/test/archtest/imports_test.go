@@ -134,6 +134,7 @@ var mayImport = map[string]row{
 
 	"internal/service/replication": {ours: []string{"app/api", "app/client", "internal/data/filesync", "internal/data/replica", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/tree", "internal/service", "internal/service/runner", "internal/sys/parse"}},
 
+	"internal/trust":         {ours: []string{"internal/seal", "internal/sys/smallfile", "raft"}},
 	"internal/monitor/alarm": {ours: []string{"app/api", "internal/service", "internal/sys/executable"}},
 	// Diagnosis opens the log only to inspect it.
 	"internal/monitor/diagnosis": {ours: []string{"app/api", "app/client", "boltlog", "internal/config", "internal/monitor/card", "internal/monitor/doctor", "internal/monitor/health", "internal/seal", "internal/service/systemd", "internal/sys/smallfile"}},

@@ -1,4 +1,4 @@
-package agent
+package trust
 
 import (
 	"encoding/hex"
@@ -14,18 +14,18 @@ import (
 // Devices of other releases read the file and the reports.
 func TestTrustFormats(t *testing.T) {
 	const stolen, member = "0400000000000000", "0800000000000000"
-	s := trustState{
+	s := state{
 		Epoch: 3, EpochLost: true, Invitation: seal.KeyFrom([seal.KeyLen]byte{0xab}),
 		Blocked: map[raft.NodeID]uint64{stolen: 1}, Joined: map[raft.NodeID]raft.Time{member: 5000},
 	}
 	report := "0000000000000003" + "ab" + strings.Repeat("00", 31) + hex.EncodeToString([]byte(stolen)) + "0000000000000001"
-	for kind, want := range map[byte]string{trustReport: "01" + report, trustAnswer: "02" + report} {
+	for kind, want := range map[byte]string{kindReport: "01" + report, kindAnswer: "02" + report} {
 		if got := hex.EncodeToString(s.encode(kind)); got != want {
 			t.Errorf("the report is %s, want %s", got, want)
 		}
 	}
 	dir := t.TempDir()
-	if err := writeTrust(dir, s); err != nil {
+	if err := writeFile(dir, s); err != nil {
 		t.Fatal(err)
 	}
 	want := `{"version":1,"epoch":3,"invitation_id":"` + s.Invitation.ID().String() +

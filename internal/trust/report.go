@@ -1,0 +1,52 @@
+package trust
+
+import (
+	"encoding/binary"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// A report to another member is, with big-endian numbers: kind (1), epoch (8),
+// invitation (32), and for each known device its ID (16) and count (8).
+const (
+	kindReport = 1
+	kindAnswer = 2 // to a report; it draws no other, or two full lists would never end it
+	headBytes  = 1 + 8 + seal.KeyLen
+	entryBytes = raft.NodeIDLen + 8
+)
+
+func (s state) encode(kind byte) []byte {
+	secret := s.Invitation.Secret()
+	b := binary.BigEndian.AppendUint64([]byte{kind}, s.Epoch)
+	b = append(b, secret[:]...)
+	for _, id := range slices.Sorted(maps.Keys(s.Blocked)) {
+		b = binary.BigEndian.AppendUint64(append(b, id...), s.Blocked[id])
+	}
+	return b
+}
+
+var errMalformed = errors.New("malformed")
+
+func decode(b []byte) (s state, err error) {
+	if len(b) < headBytes || b[0] != kindReport && b[0] != kindAnswer || (len(b)-headBytes)%entryBytes != 0 || (len(b)-headBytes)/entryBytes > maxBlocked {
+		return s, errMalformed
+	}
+	s.Epoch = binary.BigEndian.Uint64(b[1:])
+	s.Invitation = seal.KeyFrom([seal.KeyLen]byte(b[9:]))
+	s.Blocked = map[raft.NodeID]uint64{}
+	for b = b[headBytes:]; len(b) > 0; b = b[entryBytes:] {
+		id := raft.NodeID(b[:raft.NodeIDLen])
+		if !id.Valid() {
+			return s, errMalformed
+		}
+		s.Blocked[id] = binary.BigEndian.Uint64(b[raft.NodeIDLen:])
+	}
+	if s.Invitation.IsZero() {
+		return s, errMalformed
+	}
+	return s, nil
+}
