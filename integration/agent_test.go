@@ -18,6 +18,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
 // agent is one device: its directory, and its process while the agent runs. The directory outlives
@@ -82,7 +83,13 @@ func agentsOn(net *lab.Network) []*agent {
 	return slices.Clone(registry.on[net])
 }
 
-func (a *agent) name() string { return fmt.Sprintf("device-%d", a.i) }
+func (a *agent) name() string { return clustertest.Name(a.i) }
+
+// These methods implement clustertest.Device and clustertest.Console.
+
+func (a *agent) String() string                                        { return a.name() }
+func (a *agent) AskStatus() (api.Status, error)                        { return a.status() }
+func (a *agent) Edgeraft(stdin string, args ...string) (string, error) { return a.cli(stdin, args...) }
 
 // commandLine returns a command of the version that is installed on this device.
 func (a *agent) commandLine(args ...string) []string {
@@ -109,9 +116,7 @@ func (a *agent) status() (api.Status, error) {
 	if a.proc == nil || !a.proc.Running() {
 		return api.Status{}, fmt.Errorf("%s does not run", a.name())
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second*slowness)
-	defer cancel()
-	return a.client.Status(ctx)
+	return clustertest.Status(a.client, 5*time.Second*slowness)
 }
 
 // awaitFinding waits until the status has a finding with this code and all of the words.

@@ -1,16 +1,14 @@
 package integration
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
 // cluster is a set of devices on one network, with load on each.
@@ -34,16 +32,9 @@ func (c *cluster) form() {
 	one, two, three := c.agents[0], c.agents[1], c.agents[2]
 	one.start()
 	two.start()
-	var setup api.Setup
-	if err := json.Unmarshal([]byte(one.must("init", "--json")), &setup); err != nil || setup.Key == "" {
-		c.t.Fatalf("init printed %+v: %v", setup, err)
-	}
-	if _, err := two.cli(setup.Key+"\n", "join"); err != nil {
-		c.t.Fatal(err)
-	}
-	if _, err := three.cli(setup.Key+"\n", "join"); err != nil {
-		c.t.Fatal(err)
-	}
+	invitation := clustertest.Init(c.t, one).Key
+	clustertest.Join(c.t, two, invitation)
+	clustertest.Join(c.t, three, invitation)
 	three.start()
 	c.awaitMembers()
 }
@@ -51,61 +42,13 @@ func (c *cluster) form() {
 // awaitMembers waits until every device knows that all devices are voters.
 func (c *cluster) awaitMembers() {
 	c.t.Helper()
-	for _, a := range c.agents {
-		lab.Eventually(c.t, a.name()+" sees three voters", 60*time.Second*slowness, func() error {
-			st, err := a.status()
-			if err != nil {
-				return err
-			}
-			voters := 0
-			for _, m := range st.Members {
-				if m.Role == "voter" {
-					voters++
-				}
-			}
-			if voters != len(c.agents) || st.Cluster.Leader == "" {
-				return fmt.Errorf("status is %+v", st)
-			}
-			return nil
-		})
-	}
+	clustertest.AwaitMembers(c.t, 60*time.Second*slowness, c.agents, clustertest.Want{Voters: len(c.agents)})
 }
 
 // awaitLeader waits until the given devices agree on a leader among them.
 func (c *cluster) awaitLeader(among []*agent) *agent {
 	c.t.Helper()
-	var leader *agent
-	lab.Eventually(c.t, "a leader", 30*time.Second*slowness, func() error {
-		leader = nil
-		var seen []string
-		for _, a := range among {
-			st, err := a.status()
-			if err != nil {
-				return err
-			}
-			seen = append(seen, fmt.Sprintf("%s (%s, term %d) follows %q", st.Node.ID, st.Node.Role, st.Node.Term, st.Cluster.Leader))
-			if st.Node.Role == "leader" && st.Cluster.Leader == st.Node.ID {
-				leader = a
-			}
-			if st.Cluster.Leader == "" {
-				return errors.New(strings.Join(seen, ", "))
-			}
-		}
-		if leader == nil {
-			return errors.New(strings.Join(seen, ", "))
-		}
-		st, err := leader.status()
-		if err != nil {
-			return err
-		}
-		for _, a := range among {
-			if other, err := a.status(); err != nil || other.Cluster.Leader != st.Node.ID {
-				return fmt.Errorf("not agreed: %s", strings.Join(seen, ", "))
-			}
-		}
-		return nil
-	})
-	return leader
+	return clustertest.AwaitLeader(c.t, 30*time.Second*slowness, among)
 }
 
 // awaitProgress waits until each of the given devices has acknowledged 20 more proposals.

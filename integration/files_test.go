@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -18,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
 var (
@@ -46,15 +45,10 @@ func newFolders(t *testing.T, devices int) *folders {
 	}
 	one := c.agents[0]
 	one.start()
-	var setup api.Setup
-	if err := json.Unmarshal([]byte(one.must("init", "--json")), &setup); err != nil {
-		t.Fatal(err)
-	}
+	invitation := clustertest.Init(t, one).Key
 	for _, a := range c.agents[1:] {
 		a.start()
-		if _, err := a.cli(setup.Key+"\n", "join"); err != nil {
-			t.Fatal(err)
-		}
+		clustertest.Join(t, a, invitation)
 	}
 	c.awaitMembers()
 	return c

@@ -3,7 +3,6 @@ package integration
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,20 +10,16 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
 // formOf founds a cluster on the first agent, joins the others, and waits until all are voters.
 func formOf(t *testing.T, agents ...*agent) (key string) {
 	t.Helper()
 	agents[0].start()
-	var setup api.Setup
-	if err := json.Unmarshal([]byte(agents[0].must("init", "--json")), &setup); err != nil {
-		t.Fatal(err)
-	}
+	setup := clustertest.Init(t, agents[0])
 	for _, a := range agents[1:] {
-		if _, err := a.cli(setup.Key+"\n", "join"); err != nil {
-			t.Fatal(err)
-		}
+		clustertest.Join(t, a, setup.Key)
 		a.start()
 	}
 	awaitVoters(t, agents...)
@@ -34,18 +29,7 @@ func formOf(t *testing.T, agents ...*agent) (key string) {
 // awaitVoters waits until exactly these agents are the voters of a cluster with a leader.
 func awaitVoters(t *testing.T, agents ...*agent) {
 	t.Helper()
-	for _, a := range agents {
-		lab.Eventually(t, fmt.Sprintf("%s sees %d voters", a.name(), len(agents)), 60*time.Second*slowness, func() error {
-			st, err := a.status()
-			if err != nil {
-				return err
-			}
-			if len(st.Members) != len(agents) || st.Cluster.Leader == "" || slices.ContainsFunc(st.Members, func(m api.Member) bool { return m.Role != "voter" }) {
-				return fmt.Errorf("status is %+v", st)
-			}
-			return nil
-		})
-	}
+	clustertest.AwaitMembers(t, 60*time.Second*slowness, agents, clustertest.Want{Voters: len(agents), Members: len(agents)})
 }
 
 func awaitNoLeader(t *testing.T, agents ...*agent) {

@@ -11,8 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 	"github.com/edgeraft/edgeraft/internal/test/powercut"
 )
 
@@ -56,7 +58,7 @@ func New(t testing.TB, on *lab.Network, n int, settings ...string) *Cluster {
 		local = append(local, fmt.Sprintf("127.0.0.1:%d", port))
 	}
 	for i := range n {
-		a := &Agent{t: t, Name: fmt.Sprintf("device-%d", i+1), dir: t.TempDir()}
+		a := &Agent{t: t, Name: clustertest.Name(i + 1), dir: t.TempDir()}
 		socket := filepath.Join(a.dir, "s")
 		a.Client = client.New(socket)
 		t.Cleanup(a.Close)
@@ -116,6 +118,12 @@ func (a *Agent) Start() { a.t.Helper(); a.Process = a.run(a.Command) }
 // Disk gives the agent a disk with adjustable sync times.
 func (a *Agent) Disk() *powercut.Disk { a.t.Helper(); return lab.Disk(a.t, a.dataDir()) }
 
+// String implements clustertest.Device.
+func (a *Agent) String() string { return a.Name }
+
+// AskStatus implements clustertest.Device.
+func (a *Agent) AskStatus() (api.Status, error) { return clustertest.Status(a.Client, settle) }
+
 func (a *Agent) dataDir() string { return filepath.Join(a.dir, "data") }
 
 // Init founds the cluster on the first device while no agent runs. The other devices have the same
@@ -143,43 +151,11 @@ func (c *Cluster) Found() {
 // may be.
 func (c *Cluster) AwaitMembers() {
 	c.t.Helper()
-	for _, a := range c.Agents {
-		lab.Eventually(c.t, a.Name+" knows all members", settle, func() error {
-			st, err := a.Status(c.t.Context())
-			voters := 0
-			for _, m := range st.Members {
-				if m.Role == "voter" {
-					voters++
-				}
-			}
-			if err == nil && (st.Cluster.Leader == "" || len(st.Members) != len(c.Agents) || voters != min(len(c.Agents), maxVoters)) {
-				err = fmt.Errorf("its status is %+v", st)
-			}
-			return err
-		})
-	}
+	clustertest.AwaitMembers(c.t, settle, c.Agents, clustertest.Want{Voters: min(len(c.Agents), maxVoters), Members: len(c.Agents)})
 }
 
 // Leader waits until all devices follow one of them, and returns that device.
-func (c *Cluster) Leader() (leader *Agent) {
+func (c *Cluster) Leader() *Agent {
 	c.t.Helper()
-	lab.Eventually(c.t, "all devices follow one leader", settle, func() error {
-		leader = nil
-		followed := map[string]bool{}
-		for _, a := range c.Agents {
-			st, err := a.Status(c.t.Context())
-			if err != nil {
-				return err
-			}
-			followed[st.Cluster.Leader] = true
-			if st.Node.ID == st.Cluster.Leader {
-				leader = a
-			}
-		}
-		if leader == nil || len(followed) > 1 {
-			return fmt.Errorf("they follow %v", followed)
-		}
-		return nil
-	})
-	return leader
+	return clustertest.AwaitLeader(c.t, settle, c.Agents)
 }

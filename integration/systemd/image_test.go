@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
 // engine runs containers with podman, on a device of the network.
@@ -127,7 +128,7 @@ func TestReleasedFiles(t *testing.T) {
 
 	machines[0].must("edgeraft", "init")
 	invitation := machines[0].must("edgeraft", "invite")
-	machines[1].join(invitation)
+	clustertest.Join(t, machines[1], invitation)
 	awaitMembers(t, 2, machines)
 	machines[0].must("edgeraft", "put", "color", "green")
 

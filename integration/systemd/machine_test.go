@@ -3,9 +3,9 @@ package systemd
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +18,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
 // The deadlines allow for a machine that runs other tests at the same time.
@@ -102,7 +103,15 @@ func (m *machine) powerOff() {
 	}
 }
 
-func (m *machine) name() string { return fmt.Sprintf("device-%d", m.i) }
+func (m *machine) name() string { return clustertest.Name(m.i) }
+
+// These methods implement clustertest.Device and clustertest.Console.
+
+func (m *machine) String() string                 { return m.name() }
+func (m *machine) AskStatus() (api.Status, error) { return m.status() }
+func (m *machine) Edgeraft(stdin string, args ...string) (string, error) {
+	return m.tryWith(strings.NewReader(stdin), append([]string{"edgeraft"}, args...)...)
+}
 
 // awaitUp waits until systemd has started all units.
 func (m *machine) awaitUp() {
@@ -175,11 +184,15 @@ func (m *machine) inside(ctx context.Context, args ...string) *exec.Cmd {
 }
 
 // try runs a command in the container and returns its standard output.
-func (m *machine) try(args ...string) (string, error) {
+func (m *machine) try(args ...string) (string, error) { return m.tryWith(nil, args...) }
+
+// tryWith is try with a standard input.
+func (m *machine) tryWith(stdin io.Reader, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), commandTime)
 	defer cancel()
 	cmd := m.inside(ctx, args...)
 	var stdout, stderr bytes.Buffer
+	cmd.Stdin = stdin
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := cmd.Run()
 	if err != nil {
@@ -218,9 +231,7 @@ func (m *machine) client() *client.Client { return client.New(m.path(socket)) }
 func (m *machine) status() (api.Status, error) {
 	c := m.client()
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-	defer cancel()
-	return c.Status(ctx)
+	return clustertest.Status(c, 5*time.Second)
 }
 
 // property returns a property of the service from `systemctl show`.
@@ -232,46 +243,13 @@ func (m *machine) property(name string) string {
 // awaitMembers waits until all machines know the given number of voters and a leader.
 func awaitMembers(t testing.TB, voters int, on []*machine) {
 	t.Helper()
-	for _, m := range on {
-		lab.Eventually(t, fmt.Sprintf("%s sees %d voters", m.name(), voters), settleTime, func() error {
-			st, err := m.status()
-			if err != nil {
-				return err
-			}
-			isVoter := func(am api.Member) bool { return am.Role == "voter" }
-			n := len(slices.DeleteFunc(slices.Clone(st.Members), func(am api.Member) bool { return !isVoter(am) }))
-			if n != voters || (st.Cluster.Leader == "" || st.Answer.NeedsPerson()) {
-				text, err := json.Marshal(st)
-				return fmt.Errorf("status: %s (%w)", text, err)
-			}
-			return nil
-		})
-	}
+	clustertest.AwaitMembers(t, settleTime, on, clustertest.Want{Voters: voters, Healthy: true})
 }
 
 // leader waits until all machines agree on a leader, and returns it.
 func leader(t testing.TB, machines []*machine) *machine {
 	t.Helper()
-	var leads *machine
-	lab.Eventually(t, "all agree on a leader", settleTime, func() error {
-		leads = nil
-		seen := map[string]bool{}
-		for _, m := range machines {
-			st, err := m.status()
-			if err != nil {
-				return err
-			}
-			seen[st.Cluster.Leader] = true
-			if st.Cluster.Leader == st.Node.ID {
-				leads = m
-			}
-		}
-		if leads == nil || len(seen) != 1 {
-			return fmt.Errorf("they follow %v", seen)
-		}
-		return nil
-	})
-	return leads
+	return clustertest.AwaitLeader(t, settleTime, machines)
 }
 
 func without(machines []*machine, not *machine) []*machine {

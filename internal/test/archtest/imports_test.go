@@ -32,7 +32,7 @@ var mayImport = map[string]row{
 	"app/restore":           {ours: []string{"app/envelope"}},
 	"app/kv/kvtest":         {ours: []string{"app/kv", "raft"}, modules: []string{"github.com/anishathalye/porcupine"}}, // for tests only
 	// The module bench has measurements only.
-	"bench/agents":  {ours: []string{"app/client", "integration/lab", "internal/test/powercut"}},
+	"bench/agents":  {ours: []string{"app/api", "app/client", "integration/lab", "internal/test/clustertest", "internal/test/powercut"}},
 	"bench/cluster": {modules: []string{"go.etcd.io/etcd/client/v3", "google.golang.org/grpc"}},
 	"bench/core":    {modules: []string{"go.etcd.io/raft/v3"}},
 	"bench/figures": {},
@@ -133,6 +133,8 @@ var mayImport = map[string]row{
 	"udpcomms":             {ours: []string{"raft"}, modules: []string{"golang.org/x/sys"}},
 
 	"internal/service/replication": {ours: []string{"app/api", "app/client", "internal/data/filesync", "internal/data/replica", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/tree", "internal/service", "internal/service/runner", "internal/sys/parse"}},
+
+	"internal/test/clustertest": {ours: []string{"app/api", "app/client", "integration/lab"}}, // for tests only
 
 	"internal/trust":         {ours: []string{"internal/seal", "internal/sys/smallfile", "raft"}},
 	"internal/monitor/alarm": {ours: []string{"app/api", "internal/service", "internal/sys/executable"}},
