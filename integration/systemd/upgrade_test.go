@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
 func (m *machine) installPackage(file string) {
@@ -112,7 +113,7 @@ func TestPackageOfFirstRelease(t *testing.T) {
 		m.installPackage(first)
 	}
 	one.must("edgeraft", "init")
-	two.join(one.must("cat", "/etc/edgeraft/cluster.key"))
+	clustertest.Join(t, two, one.must("cat", "/etc/edgeraft/cluster.key"))
 	awaitMembers(t, 2, all)
 	one.must("edgeraft", "put", "door", "closed")
 
