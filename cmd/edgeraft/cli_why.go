@@ -4,7 +4,6 @@ import (
 	"context"
 	"strings"
 
-	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/agent"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/monitor/diagnosis"
@@ -18,7 +17,7 @@ var whyCommand = command{
 		"Exit code 1 means that a person is needed.",
 	example: "edgeraft why",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
-		first, answer := inv.diagnose(ctx).first()
+		first, answer := inv.diagnose(ctx).First()
 		err := inv.show(whyJSONOf(first), func() {
 			inv.say("%s", format.Printable(strings.TrimSpace(first.Text+" "+first.Detail)))
 			if first.Next != "" {
@@ -32,18 +31,13 @@ var whyCommand = command{
 	}),
 }
 
-// diagnosed is the diagnosis that `why` prints.
-type diagnosed struct{ result diagnosis.Result }
-
-func (d diagnosed) first() (api.Finding, api.Answer) { return d.result.First() }
-
 // diagnose examines this device. A configuration that cannot be loaded is a finding, too.
-func (inv *invocation) diagnose(ctx context.Context) diagnosed {
+func (inv *invocation) diagnose(ctx context.Context) diagnosis.Result {
 	c, err := inv.config()
 	if err != nil {
-		return diagnosed{diagnosis.OfBadConfig(inv.from.Path(), err)}
+		return diagnosis.OfBadConfig(inv.from.Path(), err)
 	}
-	return diagnosed{inv.deviceToDiagnose(c).Diagnose(ctx)}
+	return inv.deviceToDiagnose(c).Diagnose(ctx)
 }
 
 func (inv *invocation) deviceToDiagnose(c config.Config) diagnosis.Device {

@@ -1,7 +1,6 @@
 package systemd
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -16,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
 // election is the timing.election of the test. It is so long that an election cannot be mistaken
@@ -123,13 +122,10 @@ func (l *life) install() {
 // third machine joins before its agent runs.
 func (l *life) form() {
 	one, two, three := l.machines[0], l.machines[1], l.machines[2]
-	var setup api.Setup
-	if err := json.Unmarshal([]byte(one.must("edgeraft", "init", "--json")), &setup); err != nil || setup.Key == "" {
-		l.t.Fatalf("init printed %+v: %v", setup, err)
-	}
-	two.join(setup.Key)
+	setup := clustertest.Init(l.t, one)
+	clustertest.Join(l.t, two, setup.Key)
 	three.must("systemctl", "stop", "edgeraft")
-	three.join(setup.Key)
+	clustertest.Join(l.t, three, setup.Key)
 	three.must("systemctl", "start", "edgeraft")
 	awaitMembers(l.t, 3, l.machines)
 	for _, m := range l.machines {
@@ -140,16 +136,6 @@ func (l *life) form() {
 	one.must("edgeraft", "put", "color", "green")
 	if got := three.must("edgeraft", "get", "color"); got != "green" {
 		l.t.Errorf("the value on another machine is %q", got)
-	}
-}
-
-// join passes the invitation on standard input, as a script does.
-func (m *machine) join(invitation string) {
-	m.t.Helper()
-	cmd := m.inside(m.t.Context(), "edgeraft", "join")
-	cmd.Stdin = strings.NewReader(invitation + "\n")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		m.t.Fatalf("join on %s: %v: %s", m.name(), err, out)
 	}
 }
 
