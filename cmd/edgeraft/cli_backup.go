@@ -20,7 +20,7 @@ import (
 
 var backupCommand = command{
 	name: "backup", args: "FILE|-", min: 1, max: 1, scope: scopeAgent, json: true,
-	summary: "write a consistent copy of the state to a file",
+	summary: "write a consistent copy of the shared state to a file",
 	details: "The file has all keys and values with the rest of their time to live, and the synced files, as they are at one moment.\n" +
 		"It has no commands (`edgeraft propose`), and no folders of --data (`edgeraft data export`). Keep it secret.",
 	example: "edgeraft backup /media/usb/edgeraft-$(date +%F).backup\nedgeraft backup - | ssh nas 'cat > edgeraft.backup'",
@@ -123,7 +123,7 @@ func lastWord(contactMS int64) string {
 
 var restoreCommand = command{
 	name: "restore", args: "FILE|-", min: 1, max: 1, scope: scopeAgent, json: true,
-	summary: "put the state of a backup in the place of the cluster's",
+	summary: "replace the shared state of the cluster with a backup",
 	details: "It checks the whole file, asks, and then replaces the state of all devices at once. All changes since the backup\n" +
 		"are lost. Keys that expire live as long as they had left in the backup.",
 	example: "edgeraft restore /media/usb/edgeraft-2026-11-01.backup\nedgeraft restore --check /media/usb/edgeraft-2026-11-01.backup",

@@ -207,8 +207,8 @@ func (inv *invocation) restoreSaved(ctx context.Context, agent *client.Client, s
 var dataDropCommand = command{
 	name: "data drop", args: "SERVICE", min: 1, max: 1, scope: scopeAgent, timeout: serviceTimeout,
 	summary: "remove a saved state",
-	details: "It does not ask: look first with `data export`. The room of a restore point returns when the older ones on its device\n" +
-		"have gone.",
+	details: "It does not ask: look first with `data export`. The space of a restore point is freed when the older ones on its\n" +
+		"device have expired.",
 	example: "sudo edgeraft data drop ha --id 742",
 	define: func(fs *flag.FlagSet) action {
 		id := fs.Uint64("id", 0, "the `ID` of a saved state, as data list shows it")

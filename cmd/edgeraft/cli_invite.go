@@ -104,7 +104,7 @@ func (inv *invocation) askInvitation(ctx context.Context) (string, error) {
 
 var keygenCommand = command{
 	name: "keygen", scope: scopeNone, json: true,
-	summary: "make an invitation and print it",
+	summary: "generate an invitation and print it",
 	details: "You need this only for devices that start a cluster together (setting bootstrap_expect). Otherwise\n" +
 		"`edgeraft init` makes the invitation.",
 	example: "edgeraft keygen\n(umask 077; edgeraft keygen > cluster.key)",

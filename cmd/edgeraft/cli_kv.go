@@ -195,7 +195,7 @@ func ifIndexFlag(fs *flag.FlagSet) **uint64 {
 
 var listCommand = command{
 	name: "list", args: "[PREFIX]", max: 1, scope: scopeAgent, json: true,
-	summary: "list keys and values, one pair a line with a tab between",
+	summary: "list keys and their values",
 	details: "Each line has a key, a tab and its value. For keys that expire, another tab and the time that is left follow.",
 	example: "edgeraft list door/",
 	define: func(fs *flag.FlagSet) action {

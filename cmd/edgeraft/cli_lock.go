@@ -158,7 +158,7 @@ var locksCommand = command{
 var locksMoveCommand = command{
 	name: "locks move", args: "NAME MEMBER", min: 2, max: 2, scope: scopeAgent, json: true,
 	summary: "hand a lock and its program to another device",
-	details: "The program ends on its device first, if one waits on the other.",
+	details: "That device must be waiting for the lock. The program ends before it starts there.",
 	example: "edgeraft locks move zigbee cellar",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		return inv.withMember(ctx, inv.args[1], func(ctx context.Context, agent *client.Client, to api.Member) error {

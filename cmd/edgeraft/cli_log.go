@@ -22,7 +22,7 @@ const logDetails = "It reads the files of this device into memory, and changes n
 
 var logVerifyCommand = command{
 	name: "log verify", scope: scopeLocal, json: true,
-	summary: "check all that this device has stored",
+	summary: "check the database of this device",
 	details: logDetails + "\nExit code 1 means that the data are damaged or unreadable. The readable part is shown anyway.",
 	example: "edgeraft log verify\nedgeraft log verify --data-dir /media/card/var/lib/edgeraft",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {

@@ -49,7 +49,7 @@ var membersRemoveCommand = command{
 	name: "members remove", args: "MEMBER", min: 1, max: 1, scope: scopeAgent, json: true,
 	summary: "take a device out of the cluster",
 	details: "It asks first if the device has the only current copy of a service's data.\n\n--stolen is for a device that somebody else may have. All members refuse it at once, even if it leads or if there is\n" +
-		"no majority, and the old invitation no longer works. `edgeraft members add` lets the device in again.\n" +
+		"no quorum, and the old invitation no longer works. `edgeraft members add` lets the device in again.\n" +
 		"Then the command lists the devices that joined lately, because a thief can let others in.",
 	example: "edgeraft members remove attic\nedgeraft members remove k3jd72mq\nsudo edgeraft members remove --stolen attic",
 	define: func(flags *flag.FlagSet) action {

@@ -19,7 +19,7 @@ import (
 var statusCommand = command{
 	name: "status", scope: scopeAgent, json: true,
 	summary: "say whether everything is fine, and show the devices",
-	details: "Exit code 1 means that a person is needed. It is the same on every device that hears the leader.",
+	details: "Exit code 1 means that a problem needs your attention. It is the same on every device that hears the leader.",
 	example: "edgeraft status\nwatch edgeraft status      # refreshes until Ctrl-C",
 	define: func(fs *flag.FlagSet) action {
 		verbose := fs.Bool("verbose", false, "also show addresses, log, storage and traffic, with their names in the JSON")

@@ -14,7 +14,7 @@ var whyCommand = command{
 	name: "why", scope: scopeSetup, json: true,
 	summary: "name the most urgent problem, and the command to type next",
 	details: "It prints the first finding of `edgeraft status`. If the agent does not answer, it examines the files and the service.\n" +
-		"Exit code 1 means that a person is needed.",
+		"Exit code 1 means that a problem needs your attention.",
 	example: "edgeraft why",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		first, answer := inv.diagnose(ctx).First()
