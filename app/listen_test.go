@@ -10,6 +10,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 func TestListenMakesDirectoryAndMode(t *testing.T) {
@@ -151,7 +153,7 @@ func TestListenRefusesALongPath(t *testing.T) {
 	}{{maxSocketPath, true}, {maxSocketPath + 1, false}} {
 		dir := t.TempDir()
 		if len(dir)+2 > c.length {
-			t.Skip("the directory for tests has a long name")
+			testenv.Skip(t, "the directory for tests has a long name")
 		}
 		path := filepath.Join(dir, strings.Repeat("s", c.length-len(dir)-1))
 		l, err := Listen(path, "")

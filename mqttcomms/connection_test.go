@@ -314,7 +314,11 @@ func TestPresence(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitConnected(t, startDevice(t, p.url(), bob))
-	<-delivered
+	select {
+	case <-delivered:
+	case <-time.After(time.Minute):
+		t.Fatal("the broker has delivered no presence")
+	}
 	observer := events.startDevice(t, b.url, alice)
 	events.await(t, bob, 1, 0)
 	late := startDevice(t, b.url, carol)

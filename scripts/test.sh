@@ -2,7 +2,7 @@
 # Runs the tests, and installs what they need where it may.
 #
 #   scripts/test.sh            the tests for every change; "quick" means the same
-#   scripts/test.sh full       also the files of a release, systemd, 32 bits and ARM emulation
+#   scripts/test.sh full       also planted bugs, the files of a release, systemd, 32 bits and ARM emulation
 #   scripts/test.sh STEP...    only these steps, such as "lint race"
 #
 # With EDGERAFT_TEST_NO_SKIP=1 a test that cannot run here fails instead of being
@@ -23,6 +23,7 @@ mixed=(./boltlog ./app/kv ./internal/monitor/health ./internal/test/powercut ./i
 long_tests='AgainstAModel|SnapshotRoundTrip|FlippedBits|RandomPages|RandomSaves|Every(Operation|Call)Fails|DiskFullIsAMode'
 long_tests+='|Inspect(AgreesWithOpen|While|Damage)|WeeksWithoutAWrongAlarm'
 long_tests+='|^TestSQLite$|^TestRandomChanges$|^TestPowerCuts$|FirstCopyResumes|FullDiskAndIdle'
+long_tests+='|RenameCostsNoContent|OnlyTheTailOfALogIsRead|EndOfADatabaseCostsItsLastPages'
 long_tests+='|^TestSimulation$|OutlastsCrashLoop|OutlastsLargeRewrite|RestoreOfLargeDeletion|FailoversDoNotUseUpCard|DamageUnderRunningProgram'
 
 # Go's cache of results does not see the programs that a test builds or starts. Vet is a step.
@@ -137,10 +138,10 @@ at_low_priority() {
 	steps "$@"
 }
 
-computing() { at_low_priority format vet lint api models planted; }
+computing() { at_low_priority format vet lint api models; }
 packages() { steps race bench embed demo; }
 devices() { steps integration; }
-building() { at_low_priority release; }
+building() { at_low_priority release planted; }
 services() { steps systemd; }
 architectures() { steps 32bit arm; }
 
