@@ -20,7 +20,8 @@ var serviceCommand = command{
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		all, err := install.List(ctx)
 		if err == nil && len(all) == 0 {
-			inv.say("No service of this device is under a lock. To change that: sudo edgeraft service add SERVICE")
+			// Scripts, such as the package's prerm, take each line of the output for a service.
+			inv.note("this device has no service; to add one: sudo edgeraft service add SERVICE")
 		}
 		for _, s := range all {
 			inv.say("%s\t%s\t%s", format.Printable(s.Name), format.Printable(s.Status), format.Words(s.Flags))

@@ -408,7 +408,9 @@ func (l *life) purge() {
 	}
 	load := startGauge(l.t, without(l.machines, m))
 	l.awaitAcked(load, 20)
-	m.must("dpkg", "--remove", "edgeraft")
+	if said := m.says("dpkg --remove edgeraft", "members remove NAME"); strings.Contains(said, "service remove") {
+		l.t.Errorf("a device without services tries to remove one: %s", said)
+	}
 	l.awaitAcked(load, 20)
 	if longest, _, errs := load.end(); longest >= election || len(errs) > 0 {
 		l.t.Errorf("the removal of the leader stopped the others for %v: %v", longest, errs)
