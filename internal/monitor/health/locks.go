@@ -45,7 +45,7 @@ func (f *Facts) countLocks() (held, free int) {
 func (f *Facts) services(otherwise string) string {
 	held, free := f.countLocks()
 	switch {
-	case held == 0 && slices.ContainsFunc(f.Services, func(s service.Status) bool { return s.State == api.ServiceFailing }):
+	case held == 0 && slices.ContainsFunc(f.Services, func(s service.Status) bool { return s.State == api.ServiceFailing || inTransit(s) }):
 		return "No service runs."
 	case held == 0:
 		return otherwise

@@ -160,7 +160,8 @@ func formerCluster(f *Facts) []found {
 	}
 	return []found{{
 		text:   "A device of the former cluster is back: " + f.Device.Foreign.From + ".",
-		detail: "This cluster was recovered without it.", next: "edgeraft join --as-new   (on that device)",
+		detail: "This cluster was recovered without it. If it has just joined again, this finding ends within two minutes.",
+		next:   "sudo edgeraft join --as-new   (on that device)",
 	}}
 }
 

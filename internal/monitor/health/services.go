@@ -102,8 +102,8 @@ func serviceDown(_ *Facts, s service.Status) []found {
 	return []found{{device: s.DeviceName, text: fmt.Sprintf("%s is stuck on %s.", s.Name, s.DeviceName), detail: s.Detail, next: showService(s)}}
 }
 
-func serviceStarting(_ *Facts, s service.Status) []found {
-	if !inTransit(s) || overdue(s) || (s.Spec == nil && s.Down < settlesFor) {
+func serviceStarting(f *Facts, s service.Status) []found {
+	if !inTransit(s) || overdue(s) || (s.Spec == nil && s.Down < settlesFor) || dataOutdated(f, s) != nil {
 		return nil
 	}
 	text := fmt.Sprintf("%s is %s.", s.Name, s.State)

@@ -120,3 +120,14 @@ func TestNoOlderCopyIsAdvisedBesideADrainedOne(t *testing.T) {
 		t.Errorf("%+v", all)
 	}
 }
+
+// After `recover`, a service with data waits for a choice.
+func TestServiceThatWaitsForItsDataIsNotStarting(t *testing.T) {
+	findings, answer := Judge(redis(func(s *service.Status) {
+		s.State, s.Device, s.Down, s.Standbys = api.ServiceStarting, "", settlesFor, nil
+		s.Outdated = []string{"attic"}
+	}))
+	if answer.Text != "No service runs." || len(findings) != 1 || findings[0].Code != "data_outdated" {
+		t.Errorf("%+v: %+v", answer, findings)
+	}
+}
