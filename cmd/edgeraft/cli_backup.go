@@ -186,10 +186,10 @@ func (inv *invocation) agreeToRestore(ctx context.Context, status api.Status, h 
 	if status.State.Keys == 0 {
 		return nil
 	}
-	fmt.Fprintf(out, "It takes the place of the %d keys that the cluster %s has at index %d, on all its devices; they cannot be got back\nunless you take a backup of them first.\n",
+	fmt.Fprintf(out, "It replaces all keys (%d) that the cluster %s has at index %d, on all its devices. They are lost\nunless you take a backup first.\n",
 		status.State.Keys, format.Printable(status.Cluster.Name), status.Node.Applied)
 	if len(status.Locks) > 0 {
-		fmt.Fprintln(out, "Restart each service with --files afterwards: it then gets the files of the backup, and its own are moved aside.")
+		fmt.Fprintln(out, "If a service uses --files, restart it afterwards: it then gets the files of the backup, and its own are moved aside.")
 	}
 	if yes {
 		return nil

@@ -19,7 +19,7 @@ import (
 var dataExportCommand = command{
 	name: "data export", args: "SERVICE FILE", min: 2, max: 2, scope: scopeAgent, timeout: dataTimeout,
 	summary: "write a running service's data, or a saved state, to a tar file",
-	details: "It works on any device. The data of the running service needs room twice beside FILE. FILE is replaced only by a whole archive.",
+	details: "It works on any device. It needs free space for twice the data. An existing FILE is replaced, once the archive is complete.",
 	example: "sudo edgeraft data export ha ha.tar\nsudo edgeraft data export ha --id 742 old.tar",
 	define: func(fs *flag.FlagSet) action {
 		state := defineStateFlags(fs)

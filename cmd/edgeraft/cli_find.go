@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/config"
@@ -15,7 +16,7 @@ const allTopic = "all"
 // for a list of commands it returns no command, and the topic.
 func findCommand(args []string) (*command, []string, error) {
 	if len(args) == 0 {
-		return nil, nil, usageError{"a command is missing"}
+		return nil, nil, usageError{"a command is missing, such as status; new here? Try: edgeraft demo"}
 	}
 	first, rest := args[0], args[1:]
 	switch {
@@ -93,10 +94,20 @@ func unknownCommand(name string) error {
 func unknownSubcommand(parent, word string) error {
 	name := parent + " " + word
 	near := otherNames[name]
-	if similar := config.Nearest(word, subcommandsOf(parent)); near == "" && similar != "" {
+	words := subcommandsOf(parent)
+	if similar := cmp.Or(config.Nearest(word, words), onlyCompletion(word, words)); near == "" && similar != "" {
 		near = parent + " " + similar
 	}
 	return usageError{noSuchCommand(name, near) + "\n" + choices(parent)}
+}
+
+// onlyCompletion returns the word that begins with start, or "" if none or several do.
+func onlyCompletion(start string, words []string) string {
+	words = slices.DeleteFunc(slices.Clone(words), func(word string) bool { return !strings.HasPrefix(word, start) })
+	if len(words) != 1 {
+		return ""
+	}
+	return words[0]
 }
 
 func noSuchCommand(name, near string) string {

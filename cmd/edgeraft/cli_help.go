@@ -47,6 +47,9 @@ func (t task) overview() []string {
 	subcommands := map[string][]string{}
 	for _, c := range t.commands {
 		parent, word, hasParent := strings.Cut(c.name, " ")
+		if c.name == serviceCommand.name {
+			continue // among the older ways, the word would seem to stand for its subcommands
+		}
 		if !hasParent {
 			plain = append(plain, c.name)
 			continue

@@ -5,7 +5,9 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -79,6 +81,9 @@ func Sum(spec service.Spec) (string, error) {
 	sum := sha256.New()
 	for _, source := range sources(spec) {
 		text, err := smallfile.Read(source, maxConfigBytes)
+		if errors.Is(err, fs.ErrNotExist) {
+			return "", fmt.Errorf("read the Compose file, which each device needs at the same path: %w", err)
+		}
 		if err != nil {
 			return "", fmt.Errorf("read the Compose file: %w", err)
 		}
