@@ -70,3 +70,19 @@ const (
 	WarningDataHistory = "data_history"  // restore points have ended for lack of room
 	WarningDataLeftOut = "data_left_out" // properties of files that do not follow
 )
+
+// TopicPresence is the topic of a call to a program that the agent of that device answers by itself, with a
+// WrapperPresence.
+const TopicPresence = "wrapper-presence"
+
+// WrapperPresence tells whether a device has a wrapper or a supervisor that answers the calls for a lock.
+type WrapperPresence struct {
+	State string `json:"state"`
+}
+
+// The states of a WrapperPresence.
+const (
+	WrapperAwaited = "awaited" // there has been none since the agent started
+	WrapperPresent = "present"
+	WrapperEnded   = "ended"
+)

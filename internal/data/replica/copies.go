@@ -30,10 +30,17 @@ type Description struct {
 	Owners       tree.Ownership `json:"owners,omitempty"`
 	Points       []store.Point  `json:"points,omitempty"`
 	Kept         string         `json:"kept,omitempty"` // the directory of the files that c403432 has kept, if there are any
+
+	// These fields only answer the question of a takeover.
+	Fitness  takeover.Fitness `json:"fitness,omitempty"`
+	Opening  bool             `json:"opening,omitempty"`  // the device has not read its state yet
+	Stopping bool             `json:"stopping,omitempty"` // the program is being stopped there
 }
 
 type question struct {
 	Points bool `json:"points,omitempty"`
+	// Takeover asks for an answer also from a device whose store is not open.
+	Takeover bool `json:"takeover,omitempty"`
 }
 
 // Describe asks a device for its copy and its saved states.
@@ -57,6 +64,12 @@ func (r *Replica) describe(_ context.Context, _ string, q question) (Description
 	if q.Points {
 		d.Points = v.points
 		d.Kept = v.keptSets
+	}
+	if q.Takeover {
+		d.Fitness = r.fitness(v)
+		d.Opening = v.opening()
+		d.Stopping = r.Stopping != nil && r.Stopping()
+		return d, nil
 	}
 	return d, v.broken
 }

@@ -54,6 +54,10 @@ type Config struct {
 	// MaxLoss and OverMQTT are asked when they are needed, because a definition may change.
 	MaxLoss  func() time.Duration
 	OverMQTT func() bool
+	// Fitness tells whether anything but its data keeps this device from running the program. Stopping reports
+	// whether the program is being stopped here. Both may be nil.
+	Fitness  func() takeover.Fitness
+	Stopping func() bool
 	// Allowance replaces that of capture.Source, unless it is 0.
 	Allowance int64
 	Former    Former
@@ -76,8 +80,7 @@ type Replica struct {
 	created time.Time
 	// unfollowable is the reason why changes to a folder may go unseen. It does not stop a service that has run so far.
 	unfollowable error
-	serving      atomic.Bool               // a call of a stream is under way
-	unfinished   atomic.Pointer[time.Time] // since when a version arrives, or nil
+	serving      atomic.Bool // a call of a stream is under way
 
 	// disk guards the fields below it. It may be held for minutes, so seize interrupts its holder.
 	disk      diskLock
@@ -86,6 +89,7 @@ type Replica struct {
 	wear      stream.Wear
 	worn      error  // an I/O error, after which the page cache may show what the card lacks
 	foundsAs  string // the ID of a founding whose outcome is unknown
+	turns     takeover.Turns
 	reading   *reading
 	importing importing
 
@@ -108,6 +112,7 @@ type view struct {
 	stuck       error // why the standby does not follow
 	stuckAt     time.Time
 	heard       time.Time // when the last call of a stream was answered
+	streamed    time.Time // the same, but a new request for a stream does not clear it
 	session     uint64    // of the last request for a stream
 	received    int64     // grows with each call of a stream that carries data
 	wear        stream.Wear
@@ -120,7 +125,12 @@ type view struct {
 	setAside    []string // directories with excluded files
 	keptSets    string
 	tenure      *tenure // nil on a standby
+	yielding    yielding
+	failedOn    *takeover.Version // the last run whose end the card could not record, or nil
+	closing     bool
 }
+
+func (v view) opening() bool { return errors.Is(v.broken, errOpening) }
 
 // New returns a Replica. The caller must call Close.
 func New(c Config) *Replica {
@@ -245,6 +255,9 @@ func (r *Replica) Admit(ctx context.Context, wait time.Duration) (id string, err
 			left = max(left, callTimeout-time.Since(r.created))
 		case err == nil && v.set.ID == "" && !v.filled && time.Since(r.created) < emptyDelay:
 			left = emptyDelay - time.Since(r.created)
+		case err == nil && v.yielding.holdsBack(v.set, time.Now()):
+			err = v.yielding.cause
+			left = min(left, max(time.Until(v.yielding.until), time.Millisecond))
 		case err == nil:
 			return v.set.ID, nil
 		}

@@ -45,21 +45,3 @@ func TestDrainWaitsForAnyStandby(t *testing.T) {
 		}
 	})
 }
-
-func TestStandbyKnowsThatItLags(t *testing.T) {
-	scene(t, setup{allowedLoss: time.Minute}, ledger, func(w *world, a, b *device) {
-		var resume func()
-		w.yield(func() { resume = b.agent.replica.StallCard() })
-		w.write("ledger", 0, 100)
-		w.sleep(5 * time.Second)
-		stalled := b.agent.replica.Lags()
-		sound := w.devices[2].agent.replica.Lags()
-		resume()
-		w.settle()
-		a.cutPower()
-		w.sleep(ttl - time.Second)
-		if later := b.agent.replica.Lags(); !stalled || sound || later {
-			w.fail("lags: the stalled standby %t, the other one %t, the first one after its catch-up %t", stalled, sound, later)
-		}
-	})
-}

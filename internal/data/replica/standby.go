@@ -271,26 +271,15 @@ func (r *Replica) accept(ctx context.Context, from string, o stream.Offer) error
 	return err
 }
 
-// Lags reports whether this standby has worked on one version for long, or was cut off in the middle of it. Another
-// standby may then have more.
-func (r *Replica) Lags() bool {
-	since := r.unfinished.Load()
-	return since != nil && time.Since(*since) > nearLag
-}
-
 func (r *Replica) serveStream(ctx context.Context, from string, message []byte) (answer []byte, err error) {
 	r.serving.Store(true)
 	defer r.serving.Store(false)
 	defer r.showLife(ctx, from)()
-	r.unfinished.CompareAndSwap(nil, new(time.Now()))
 	var advanced bool
 	failure := r.share(ctx, func(ctx context.Context, s *store.Store) error {
 		before := s.Copy()
 		answer, err = r.receiver.Serve(ctx, from, message)
 		advanced = s.Copy() != before
-		if err == nil && !s.MidVersion() {
-			r.unfinished.Store(nil)
-		}
 		if _, ofStore := errors.AsType[stream.StoreError](err); ofStore {
 			return err
 		}
@@ -302,6 +291,7 @@ func (r *Replica) serveStream(ctx context.Context, from string, message []byte) 
 	if err == nil {
 		r.update(func(v *view) {
 			v.heard = time.Now()
+			v.streamed = v.heard
 			v.received += int64(len(message) / idleBytes)
 			if advanced {
 				v.stuck = nil

@@ -7,20 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 )
-
-// peerTimeout is the time for which a takeover waits for the other current devices. One that answers too
-// late leaves the set, and joins again.
-const peerTimeout = 700 * time.Millisecond
-
-// goneTimeout is peerTimeout for the device that has lost a short lease, and may still count as alive.
-const goneTimeout = 50 * time.Millisecond
 
 var (
 	errNotChosen   = errors.New("a person has chosen another copy of the data")
@@ -29,7 +20,8 @@ var (
 )
 
 // Take makes the folders ready for the program, and from then on replicates them until Hand. pinned says
-// that the lock is pinned to this device, so that the cluster need not be asked.
+// that the lock is pinned to this device, so that the cluster need not be asked. After takeover.ErrYield the
+// caller must release the lock.
 func (r *Replica) Take(ctx context.Context, token uint64, pinned bool) error {
 	return r.take(ctx, token, pinned, func(takeover.Copy) error { return nil })
 }
@@ -76,6 +68,9 @@ func (r *Replica) take(ctx context.Context, token uint64, pinned bool, admit fun
 		}
 		return r.beginTenure(ctx, s, set, token, found)
 	})
+	if errors.Is(refusal, takeover.ErrYield) {
+		return refusal
+	}
 	if err = cmp.Or(err, refusal); err != nil {
 		return fmt.Errorf("the data is not in place: %w", err)
 	}
@@ -99,11 +94,7 @@ func (r *Replica) claim(ctx context.Context, s *store.Store, token uint64, found
 		change.BeganEmpty = !s.Filled()
 		err = s.Adopt(ctx, change.ID)
 	} else {
-		peers := r.askPeers(ctx, set)
-		change.Current, err = takeover.Decide(set, s.Copy(), peers)
-		if err == nil && leavesToOthers(found, set, peers) {
-			err = errDamagedCopy
-		}
+		change.Current, err = r.succeed(ctx, set, s.Copy(), found)
 	}
 	if err != nil {
 		return set, err
@@ -117,46 +108,33 @@ func (r *Replica) claim(ctx context.Context, s *store.Store, token uint64, found
 	return set, nil
 }
 
-// leavesToOthers reports whether another device should start, because the files of this one do not have their
-// hashes. The only current device starts anyway, as a single device would. Where a write cannot be ruled out,
-// the program waits for no device that is off.
-func leavesToOthers(found store.Inspection, set api.DataSet, peers map[string]takeover.Copy) bool {
-	if found.Damaged == "" {
+// succeed returns the devices that stay current if the program starts on this copy.
+func (r *Replica) succeed(ctx context.Context, set api.DataSet, own takeover.Copy, found store.Inspection) ([]string, error) {
+	peers, err := r.askPeers(ctx, set)
+	if err != nil {
+		return nil, err
+	}
+	current, err := r.decide(set, own, peers)
+	if err != nil {
+		return nil, err
+	}
+	if leavesToOthers(found, set, peers) {
+		return nil, errDamagedCopy
+	}
+	return current, nil
+}
+
+// leavesToOthers reports whether another device should start, because the card has damaged a file of this one. The
+// only current device starts anyway, as a single device would. So does one whose file may as well have a write
+// from just before a power cut, which no other device has.
+func leavesToOthers(found store.Inspection, set api.DataSet, peers map[string]takeover.Peer) bool {
+	if found.Damaged == "" || !found.Certain {
 		return false
 	}
 	return slices.ContainsFunc(set.Current, func(device string) bool {
 		peer, answered := peers[device]
-		return device != set.Device && ((answered && peer.Whole && peer.ID == set.ID) || (!answered && found.Certain))
+		return device != set.Device && (!answered || peer.Starting || (peer.Whole && peer.ID == set.ID))
 	})
-}
-
-func (r *Replica) askPeers(ctx context.Context, set api.DataSet) map[string]takeover.Copy {
-	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
-	defer cancel()
-	members, _ := r.Agent.Members(ctx) // an error is like no answer
-	peers := map[string]takeover.Copy{}
-	var mu sync.Mutex
-	var calls sync.WaitGroup
-	for _, m := range members.Members {
-		if m.Self || m.State != api.MemberAlive || !slices.Contains(set.Current, m.ID) {
-			continue
-		}
-		calls.Go(func() {
-			ctx := ctx
-			if m.ID == set.Gone {
-				var cancel context.CancelFunc
-				ctx, cancel = context.WithTimeout(ctx, goneTimeout)
-				defer cancel()
-			}
-			if d, err := call[Description](ctx, r.Agent, r.Name, topicDescribe, m.ID, question{}); err == nil {
-				mu.Lock()
-				defer mu.Unlock()
-				peers[m.ID] = d.Copy
-			}
-		})
-	}
-	calls.Wait()
-	return peers
 }
 
 // Overdue returns an error while the lease must not be extended.
@@ -187,10 +165,13 @@ func (r *Replica) Hand(ctx context.Context) {
 	r.lockFirst()
 	r.update(func(v *view) { v.tenure = nil })
 	err := r.useStore(context.WithoutCancel(ctx), func(s *store.Store) error { return t.leave(s, last, shared) })
-	r.disk.Unlock()
 	if err != nil {
 		r.Log("%v", err)
 	}
+	if isDiskFailure(err) || (err != nil && shared) { // its folders look newer than those of the standbys, and are not
+		r.update(func(v *view) { v.failedOn = &t.offer.Run })
+	}
+	r.disk.Unlock()
 	var restored <-chan struct{}
 	t.locked(func() { restored = t.restored })
 	if restored != nil {

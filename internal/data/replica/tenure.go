@@ -103,7 +103,6 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 	t.tasks.Go(t.keepScrubbing)
 	t.tasks.Go(func() { r.watchSet(t.ctx, t.observe) })
 	t.tasks.Go(t.keepSet)
-	r.unfinished.Store(nil)
 	r.update(func(v *view) {
 		v.tenure = t
 		v.stuck = nil

@@ -107,3 +107,25 @@ func TestCallsWaitBehindASlowOne(t *testing.T) {
 		}
 	})
 }
+
+func TestPresenceOfWrapper(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &Relay{}
+		expect := func(name, want string) {
+			t.Helper()
+			answer, err := r.Call(t.Context(), r.Self, name, api.TopicPresence, nil)
+			if err != nil || string(answer) != `{"state":"`+want+`"}` {
+				t.Errorf("%s: %s, %v; want %s", name, answer, err, want)
+			}
+		}
+		expect("ha", api.WrapperAwaited)
+		ctx, cancel := context.WithCancel(t.Context())
+		go func() { _, _, _, _ = r.Next(ctx, "ha", "topic") }()
+		synctest.Wait()
+		expect("ha", api.WrapperPresent)
+		expect("other", api.WrapperAwaited)
+		cancel()
+		synctest.Wait()
+		expect("ha", api.WrapperEnded)
+	})
+}

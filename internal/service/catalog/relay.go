@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -30,6 +31,7 @@ type Relay struct {
 	mu      sync.Mutex
 	calls   []*call // oldest first
 	servers map[*server]bool
+	served  map[string]bool // the locks that have had a server; at most maxWrappers
 }
 
 // server is a call of Next. Each service has several, so a call wakes only those for its topic.
@@ -69,6 +71,9 @@ func (r *Relay) Receive(ctx context.Context, from raft.NodeID, encoded []byte) (
 		return nil, errors.New("malformed call")
 	}
 	name, topic, _ := bytes.Cut(head, []byte("/"))
+	if string(topic) == api.TopicPresence {
+		return json.Marshal(api.WrapperPresence{State: r.presence(string(name))})
+	}
 	c := &call{number: rand.Uint64(), name: string(name), topic: string(topic), from: from, request: request, results: make(chan result, 1)}
 	r.add(c)
 	defer r.remove(c)
@@ -88,6 +93,20 @@ func (r *Relay) Receive(ctx context.Context, from raft.NodeID, encoded []byte) (
 			}
 		}
 	}
+}
+
+func (r *Relay) presence(name string) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for s := range r.servers {
+		if s.name == name {
+			return api.WrapperPresent
+		}
+	}
+	if r.served[name] || len(r.served) >= maxWrappers {
+		return api.WrapperEnded
+	}
+	return api.WrapperAwaited
 }
 
 func (r *Relay) add(c *call) {
@@ -132,8 +151,12 @@ func (r *Relay) register(s *server) (unregister func()) {
 	defer r.mu.Unlock()
 	if r.servers == nil {
 		r.servers = map[*server]bool{}
+		r.served = map[string]bool{}
 	}
 	r.servers[s] = true
+	if len(r.served) < maxWrappers {
+		r.served[s.name] = true
+	}
 	return func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()

@@ -93,7 +93,11 @@ type (
 		DataFailure error // why the program cannot go on with the data of this device
 	}
 	// Prepared answers Prepare.
-	Prepared struct{ Err error }
+	Prepared struct {
+		Err error
+		// Yielded says that Err is no failure: another device has newer data, and is to get the lock.
+		Yielded bool
+	}
 	// Started answers Start. Without an error, Exited follows some time later.
 	Started struct{ Err error }
 	// Assessed answers Assess.

@@ -75,7 +75,7 @@ func TestSurvivorThawsWhenItsDataIsReplicated(t *testing.T) {
 
 func TestSurvivorWithoutItsDataStartsAnew(t *testing.T) {
 	s := survivor(t)
-	s.send(Prepared{errTest}).is(Killing).doesNo(Resume{})
+	s.send(Prepared{Err: errTest}).is(Killing).doesNo(Resume{})
 	s.send(Exited{}, fit).passRenewed(second).does(Prepare{})
 }
 

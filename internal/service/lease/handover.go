@@ -84,7 +84,9 @@ func (m *Machine) settle() {
 func (m *Machine) startRelease() {
 	m.enter(Releasing)
 	result := m.hold.handover.result
-	m.history.lost(m.now-m.hold.began, errors.Is(result, ErrMoved))
+	if !m.hold.yielded {
+		m.history.lost(m.now-m.hold.began, errors.Is(result, ErrMoved))
+	}
 	if m.cfg.Job && result == nil && m.stopped == nil {
 		m.ask(Record{Took: m.now - m.hold.began})
 		return
@@ -121,6 +123,10 @@ func (m *Machine) released(err error) {
 
 func (m *Machine) endHold() {
 	result := m.hold.handover.result
+	if m.hold.yielded && m.stopped == nil {
+		m.resumeWaiting(result)
+		return
+	}
 	again := m.cfg.Restart || (m.cfg.Job && errors.Is(result, ErrLost))
 	if !again || m.stopped != nil || m.history.interrupted {
 		m.finish(m.hold.code, result)

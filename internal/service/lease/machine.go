@@ -153,7 +153,7 @@ func (m *Machine) handle(e Event) {
 	case PinChanged:
 		m.pinChanged(e.Err)
 	case Prepared:
-		m.prepared(e.Err)
+		m.prepared(e)
 	case Started:
 		m.started(e.Err)
 	case Progressed:

@@ -34,17 +34,20 @@ func (m *Machine) prepare() {
 	m.hold.files = fetching
 }
 
-func (m *Machine) prepared(err error) {
+func (m *Machine) prepared(e Prepared) {
 	m.hold.files = inPlace
-	if err != nil {
+	if e.Err != nil {
 		m.hold.files = absent
 	}
 	switch {
-	case err == nil:
+	case e.Err == nil:
+	case m.state == Preparing && e.Yielded:
+		m.hold.yielded = true
+		m.handOver(e.Err)
 	case m.state == Preparing:
-		m.fail(Exited{}, 0, restart{why: err.Error(), result: err})
+		m.fail(Exited{}, 0, restart{why: e.Err.Error(), result: e.Err})
 	case m.state == Paused:
-		m.freezeFailed(err)
+		m.freezeFailed(e.Err)
 	}
 }
 

@@ -88,7 +88,7 @@ func TestRepairOrOtherDataEndsAFailure(t *testing.T) {
 	same := Surveyed{Revision: "7", DataID: "a"}
 	for _, changed := range []Surveyed{{Revision: "8", DataID: "a"}, {Revision: "7", DataID: "b"}} {
 		s := newScene(t, Config{Restart: true})
-		s.send(Begin{}, same, Acquired{Lock: boiler}, Renewed{}, Prepared{errTest}, Assessed{Fit: false}, Saved{Revision: "7"}, Released{})
+		s.send(Begin{}, same, Acquired{Lock: boiler}, Renewed{}, Prepared{Err: errTest}, Assessed{Fit: false}, Saved{Revision: "7"}, Released{})
 		s.does(Report{State: api.ServiceFailing, Detail: "it failed"})
 		s.send(same, held).doesNo(Report{})
 		s.send(changed).does(Report{State: api.ProgramStandby})

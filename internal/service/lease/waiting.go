@@ -31,6 +31,14 @@ func (m *Machine) startWaiting() {
 	m.attempt()
 }
 
+// resumeWaiting goes on with the wait that a yielded lock has interrupted. So its limit still applies.
+func (m *Machine) resumeWaiting(why error) {
+	m.log("%v", why)
+	m.enter(Waiting)
+	m.wait = wait{began: m.wait.began, told: true}
+	m.attempt()
+}
+
 func (m *Machine) attempt() {
 	if m.pin.isStored() {
 		m.resumePin()

@@ -81,3 +81,15 @@ func TestUnknownPreferredDeviceIsLoggedOnce(t *testing.T) {
 	s.send(Begin{}, unknown).does(Log{"no device is preferred: it failed"})
 	s.send(held, unknown).doesNo(Log{})
 }
+
+func TestYieldIsNoFailure(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		s := newScene(t, Config{Data: true, Restart: restart, Wait: minute}).send(Begin{})
+		for range 2 * firstStarts {
+			s.send(Surveyed{}).does(Acquire{Wait: s.wait.limit})
+			s.send(Acquired{Lock: boiler}, Renewed{}, Prepared{Err: errTest, Yielded: true}, Saved{}, Sent{}).does(Release{Token: boiler.Token})
+			s.send(Released{}).is(Waiting).does(Report{State: api.ProgramStandby})
+		}
+		s.pass(minute).send(Surveyed{NoData: errTest}).finishes(0, ErrNotAcquired)
+	}
+}

@@ -40,11 +40,11 @@ func (l Lock) Start(ctx context.Context, o *runner.Options) (stop func(), err er
 	o.Running = new(runner.Command)
 	data := New(Config{
 		Agent: o.Agent, Name: o.Name, Device: l.Device, Spec: l.Spec, Newest: func() service.Spec { return l.Spec },
-		Store: state, Program: o.Running, Report: o.Reporter.ReportData, Log: o.Log,
+		Store: state, Program: o.Running, Reporter: o.Reporter, Log: o.Log,
 	})
 	stop = func() {
 		o.Reporter.Close()
-		data.Close()
+		Close(data)
 	}
 	if err := data.Open(ctx); err != nil {
 		stop()
@@ -52,7 +52,6 @@ func (l Lock) Start(ctx context.Context, o *runner.Options) (stop func(), err er
 	}
 	data.Start()
 	o.Data = data
-	o.Last = data.Lags
 	return stop, nil
 }
 

@@ -3,6 +3,8 @@
 package replication
 
 import (
+	"context"
+	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -11,7 +13,20 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica"
 	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/sys/command"
+)
+
+const (
+	// MaxLinger limits the wait of a standby for the last version of a holder that stops. It is systemd's default
+	// for the stop of a unit.
+	MaxLinger = 90 * time.Second
+	// A holder gets stopGrace to begin its stop, or shutdownGrace while this device shuts down. A UPS does not
+	// reach all devices in the same instant.
+	stopGrace     = 200 * time.Millisecond
+	shutdownGrace = 5 * time.Second
 )
 
 // Config describes the folders of one service or lock on this device.
@@ -22,19 +37,50 @@ type Config struct {
 	// Spec has the folders that this device has accepted.
 	Spec service.Spec
 	// Newest returns the present definition, whose limits apply at once.
-	Newest  func() service.Spec
-	Store   store.Config
-	Program capture.Program
-	Report  func(api.DataReport)
-	Log     func(format string, args ...any)
+	Newest   func() service.Spec
+	Store    store.Config
+	Program  capture.Program
+	Reporter *runner.Reporter
+	Log      func(format string, args ...any)
 }
 
-// New returns the replica of the folders. The caller starts and closes it.
+// New returns the replica of the folders. The caller starts it, and ends it with Close.
 func New(c Config) *replica.Replica {
 	return replica.New(replica.Config{
-		Config: c.Store, Agent: c.Agent, Name: c.Name, Program: c.Program, Report: c.Report, Log: c.Log,
+		Config: c.Store, Agent: c.Agent, Name: c.Name, Program: c.Program, Report: c.Reporter.ReportData, Log: c.Log,
 		MaxLoss:  func() time.Duration { return service.MaxLoss(c.Newest()) },
 		OverMQTT: func() bool { return c.Newest().DataOverMQTT },
+		Fitness:  func() takeover.Fitness { return fitnessOf(c.Reporter.State()) },
+		Stopping: func() bool { return c.Reporter.State() == api.ServiceStopping },
 		Former:   filesync.Former{Cluster: c.Agent, Lock: c.Name, Dirs: c.Spec.Data, Staying: c.Spec.Files, Device: c.Device, Log: c.Log},
 	})
+}
+
+// fitnessOf takes the state of the program on this device. One that has failed here still calls for the lock,
+// and hands its data over if it fails again.
+func fitnessOf(state string) takeover.Fitness {
+	if state == "" || state == api.ProgramNotReady {
+		return takeover.Pending
+	}
+	return takeover.Fit
+}
+
+// Close ends a replica, after the last version of a holder that stops at the same time.
+func Close(data *replica.Replica) {
+	ctx, cancel := context.WithTimeout(context.Background(), MaxLinger)
+	defer cancel()
+	grace := stopGrace
+	if shutsDown(ctx) {
+		grace = shutdownGrace
+	}
+	data.Linger(ctx, grace)
+	data.Close()
+}
+
+// shutsDown is false on a device without systemd.
+func shutsDown(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, shutdownGrace)
+	defer cancel()
+	state, err := command.Output(ctx, "systemctl", "show", "--property=SystemState", "--value")
+	return err == nil && strings.TrimSpace(string(state)) == "stopping"
 }

@@ -20,7 +20,8 @@ const admitWait = 5 * time.Second
 type Data interface {
 	// Admit waits until this device may take the lock, and returns the ID of its copy.
 	Admit(ctx context.Context, wait time.Duration) (id string, err error)
-	// Take makes the folders ready before the program starts. Run may repeat the call.
+	// Take makes the folders ready before the program starts. Run may repeat the call. After takeover.ErrYield,
+	// Run releases the lock and waits for it again.
 	Take(ctx context.Context, token uint64, pinned bool) error
 	// Overdue returns an error while a renewal must not count. It does not block.
 	Overdue() error

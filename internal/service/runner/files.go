@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/service/lease"
 )
 
@@ -24,7 +25,7 @@ func (d *driver) prepare(p lease.Prepare) {
 	d.beside(func(ctx context.Context) lease.Event {
 		err := d.fetch(ctx, token, p)
 		d.followFiles(ctx, err)
-		return lease.Prepared{Err: err}
+		return lease.Prepared{Err: err, Yielded: errors.Is(err, takeover.ErrYield)}
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/replication"
@@ -30,15 +31,16 @@ func (s *supervisor) startData() (stop func()) {
 	data := replication.New(replication.Config{
 		Agent: s.agent, Name: s.name, Device: host, Spec: accepted, Newest: newest,
 		Store:   store.Config{Layout: service.DataLayout(accepted), Dir: service.DataStateDir(s.name)},
-		Program: s.workload, Report: s.reporter.ReportData, Log: logf,
+		Program: s.workload, Reporter: s.reporter, Log: logf,
 	})
 	data.Start()
 	s.data = data
-	s.lags = data.Lags
 	return func() {
-		// The journal may take longer to replay than systemd allows for a stop.
-		_, _ = daemon.SdNotify(false, fmt.Sprint("EXTEND_TIMEOUT_USEC=", time.Minute.Microseconds()))
-		data.Close()
+		s.reporter.Set(api.ProgramNotReady, "its supervisor ends", 0)
+		// The last version and the replay of the journal may take longer than systemd allows for a stop.
+		extension := replication.MaxLinger + time.Minute
+		_, _ = daemon.SdNotify(false, fmt.Sprint("EXTEND_TIMEOUT_USEC=", extension.Microseconds()))
+		replication.Close(data)
 	}
 }
 

@@ -46,7 +46,6 @@ type supervisor struct {
 	reporter *runner.Reporter
 	pin      *pinFile
 	data     runner.Data // nil without replicated folders
-	lags     func() bool // another standby may have newer data
 
 	// survivor is the run of an earlier supervisor, until the runner has ended it.
 	survivor atomic.Pointer[survivorRecord]
@@ -60,7 +59,7 @@ type supervisor struct {
 func newSupervisor(w *workload) *supervisor {
 	s := &supervisor{
 		workload: w, name: w.accepted.Spec.Name, agent: client.New(w.accepted.Agent),
-		reinspect: make(chan struct{}, 1), replan: make(chan struct{}, 1), lags: func() bool { return false },
+		reinspect: make(chan struct{}, 1), replan: make(chan struct{}, 1),
 	}
 	w.canMove = s.hasStandby
 	return s
@@ -288,7 +287,7 @@ func (s *supervisor) runUnderLock(ctx context.Context, p plan, survivor *runner.
 		TTL: p.ttl, Prefer: p.prefer, Check: s.accepted.Spec.Check, Wait: -1, Restart: true, StopTimeout: noStopTimeout,
 		Survivor: survivor, Freezes: s.freezes,
 		Eligible: func() error { return s.facts().notReady() },
-		Last:     func() bool { return s.readiness().differs != "" || s.lags() },
+		Last:     func() bool { return s.readiness().differs != "" },
 		Revision: func() string { return s.readiness().revision },
 	}
 	if p.fast {

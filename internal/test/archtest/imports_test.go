@@ -71,7 +71,7 @@ var mayImport = map[string]row{
 	"integration/systemd":        {},                                      // tests only
 	"internal/monitor/card":      {ours: []string{"app/api"}, modules: []string{"golang.org/x/sys"}},
 	"internal/agent":             {ours: []string{"*"}, modules: []string{"github.com/coreos/go-systemd/v22", "golang.org/x/sync", "golang.org/x/sys"}},
-	"internal/service/runner":    {ours: []string{"app/api", "app/client", "app/client/held", "app/lock", "internal/service", "internal/service/lease", "internal/service/silence", "internal/service/vip", "internal/sys/executable", "internal/sys/proctree", "internal/sys/tick", "raft"}, modules: []string{"github.com/coreos/go-systemd/v22", "golang.org/x/sys"}},
+	"internal/service/runner":    {ours: []string{"app/api", "app/client", "app/client/held", "app/lock", "internal/data/replica/takeover", "internal/service", "internal/service/lease", "internal/service/silence", "internal/service/vip", "internal/sys/executable", "internal/sys/proctree", "internal/sys/tick", "raft"}, modules: []string{"github.com/coreos/go-systemd/v22", "golang.org/x/sys"}},
 	"internal/compat/firstrelease": {ours: []string{
 		"app/backup", "app/envelope", "app/kv", "app/lock", "boltlog", "raft", "raft/wire",
 	}},
@@ -132,7 +132,7 @@ var mayImport = map[string]row{
 	"raft/wire":            {ours: []string{"raft"}, modules: []string{"github.com/fxamacker/cbor/v2"}},
 	"udpcomms":             {ours: []string{"raft"}, modules: []string{"golang.org/x/sys"}},
 
-	"internal/service/replication": {ours: []string{"app/api", "app/client", "internal/data/filesync", "internal/data/replica", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/tree", "internal/service", "internal/service/runner", "internal/sys/parse"}},
+	"internal/service/replication": {ours: []string{"app/api", "app/client", "internal/data/filesync", "internal/data/replica", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/service", "internal/service/runner", "internal/sys/command", "internal/sys/parse"}},
 
 	"internal/test/clustertest": {ours: []string{"app/api", "app/client", "integration/lab"}}, // for tests only
 

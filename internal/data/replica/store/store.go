@@ -183,9 +183,6 @@ func (s *Store) Maintain(ctx context.Context) error {
 // Behind reports whether the folders lack a version that is in the journal.
 func (s *Store) Behind() bool { return s.journal.committed > 0 }
 
-// MidVersion reports whether the journal has the beginning of a further version.
-func (s *Store) MidVersion() bool { return s.journal.midVersion() }
-
 // Checkpoint gives the folders the last version, and drops the beginning of the next one.
 func (s *Store) Checkpoint(ctx context.Context) error {
 	if err := s.verify(ctx); err != nil {

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -115,14 +114,23 @@ func (w *world) compete(d *device) {
 		return
 	}
 	d.token = uint64(w.index)
-	peers := map[string]Copy{}
+	peers := map[string]Peer{}
 	for _, peer := range w.devices {
 		if w.now.After(peer.offUntil) {
-			peers[peer.id] = peer.copy
+			peers[peer.id] = Peer{Copy: peer.copy}
 		}
 	}
 	set := w.set(d)
-	current, err := Decide(set, d.copy, peers)
+	current, err := Decide(set, d.copy, peers, nil)
+	if errors.Is(err, ErrYield) {
+		w.release(d)
+		return
+	}
+	for _, id := range set.Current {
+		if peer := peers[id]; peer.Whole && d.copy.Version.Before(peer.Version) {
+			w.Fatalf("%s starts on %+v, although %s has %+v", d.id, d.copy.Version, id, peer.Version)
+		}
+	}
 	if err != nil || !w.change(d, api.DataChange{Revision: set.Revision, Token: d.token, ID: set.ID, Current: current}) {
 		w.Fatalf("%s got the lock, and cannot start: %v", d.id, err)
 	}
@@ -273,23 +281,6 @@ func TestSimulation(t *testing.T) {
 	}
 	if t.Logf("%d starts", starts); starts < 10 {
 		t.Error("the program has hardly run")
-	}
-}
-
-func TestDecide(t *testing.T) {
-	set := api.DataSet{ID: "x", Device: "a", Current: []string{"a", "b", "c", "d"}}
-	at := func(number, safe uint64) Copy {
-		return Copy{ID: "x", Whole: true, Version: Version{Token: 1, Number: number}, Safe: Version{Token: 1, Number: safe}}
-	}
-	if current, err := Decide(set, at(5, 4), map[string]Copy{"b": at(5, 4), "c": at(6, 5)}); err != nil || !slices.Equal(current, []string{"a", "b"}) {
-		t.Errorf("the set is %v: %v", current, err)
-	}
-	if _, err := Decide(set, at(5, 4), map[string]Copy{"b": at(9, 8)}); !errors.Is(err, ErrOldImage) {
-		t.Errorf("a card from an old image: %v", err)
-	}
-	set.Recovered = true
-	if _, err := Decide(set, at(5, 4), nil); !errors.Is(err, ErrRecovered) {
-		t.Errorf("a recovered cluster: %v", err)
 	}
 }
 

@@ -5,8 +5,9 @@
 // (app/lock). Only the holder changes the set, by compare-and-set and with its token.
 //
 //  1. A device competes for the lock only with a whole copy that has this ID (Admit).
-//  2. Before its program starts, a new holder reduces the set to the devices that have exactly its own
-//     version (Decide). So the losses of two takeovers never add up.
+//  2. A new holder yields to a current device that has a newer version and could run the program. Otherwise
+//     it reduces the set to the devices that have exactly its own version, before its program starts (Decide).
+//     So the losses of two takeovers never add up.
 //  3. The holder removes a standby that lacks a change older than the allowed loss. Until the removal has
 //     committed, it does not extend its lease (Tracker).
 //  4. A standby counts as a member from the proposal that adds it, because that may commit at any time.
@@ -84,21 +85,29 @@ func Admit(set api.DataSet, own Copy) error {
 	return nil
 }
 
-// Decide returns the set that a new holder must commit before its program starts. peers has the copies
-// of the devices that have answered.
-func Decide(set api.DataSet, own Copy, peers map[string]Copy) (current []string, err error) {
+// Decide returns the set that a new holder must commit before its program starts, or a Yield. peers has the
+// devices that have answered.
+func Decide(set api.DataSet, own Copy, peers map[string]Peer, turns Turns) (current []string, err error) {
 	if err := Admit(set, own); err != nil {
 		return nil, err
 	}
 	current = []string{set.Device}
+	var yield error
 	for _, device := range set.Current {
-		switch peer := peers[device]; {
-		case device == set.Device || peer.ID != own.ID:
-		case own.Version.Before(peer.Safe):
+		peer := peers[device]
+		same := peer.ID == own.ID
+		switch {
+		case device == set.Device:
+		case same && own.Version.Before(peer.Safe):
 			return nil, ErrOldImage
-		case peer.Whole && peer.Version == own.Version:
+		case same && peer.Whole && peer.Version == own.Version:
 			current = append(current, device)
+		case peer.outranks(own) && turns.remain(Yield{device, peer}):
+			yield = Yield{device, peer}
 		}
+	}
+	if yield != nil {
+		return nil, yield
 	}
 	slices.Sort(current)
 	return current, nil

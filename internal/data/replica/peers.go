@@ -1,0 +1,133 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+)
+
+// A takeover waits for the answer of each other current device that counts as alive. One that answers too late
+// leaves the set, and joins again.
+const (
+	// peerTimeout applies to a device that may have died a moment ago.
+	peerTimeout = 700 * time.Millisecond
+	// goneTimeout replaces it for a holder that has just lost a short lease by its silence.
+	goneTimeout = 50 * time.Millisecond
+	// busyTimeout is the further time for a wrapper whose agent has answered.
+	busyTimeout = 2 * time.Second
+)
+
+// askPeers returns what the other current devices tell of their copies.
+func (r *Replica) askPeers(ctx context.Context, set api.DataSet) (map[string]takeover.Peer, error) {
+	listing, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	members, err := r.Agent.Members(listing)
+	if err != nil {
+		return nil, fmt.Errorf("list the other devices: %w", err)
+	}
+	v, _ := r.look()
+	peers := map[string]takeover.Peer{}
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	for _, m := range members.Members {
+		if m.Self || m.State != api.MemberAlive || !slices.Contains(set.Current, m.ID) {
+			continue
+		}
+		timeout := peerTimeout
+		if m.ID == set.Gone && time.Since(v.streamed) < silentFor {
+			timeout = goneTimeout
+		}
+		calls.Go(func() {
+			peer, answered := r.askPeer(ctx, m.ID, timeout)
+			if m.Drained {
+				peer.Fitness = takeover.Unfit
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if answered {
+				peers[m.ID] = peer
+			}
+		})
+	}
+	calls.Wait()
+	return peers, nil
+}
+
+// askPeer also asks the agent of the device, which knows why its wrapper is silent.
+func (r *Replica) askPeer(ctx context.Context, device string, timeout time.Duration) (_ takeover.Peer, answered bool) {
+	asking, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	presence := make(chan api.WrapperPresence, 1)
+	go func() {
+		p, _ := call[api.WrapperPresence](asking, r.Agent, r.Name, api.TopicPresence, device, nil) // an error leaves it unknown
+		presence <- p
+	}()
+	if peer, err := r.describePeer(asking, device); err == nil {
+		return peer, true
+	}
+	switch (<-presence).State {
+	case api.WrapperAwaited:
+		return takeover.Peer{Starting: true}, true
+	case api.WrapperPresent:
+		asking, cancel := context.WithTimeout(ctx, busyTimeout)
+		defer cancel()
+		peer, err := r.describePeer(asking, device)
+		return peer, err == nil
+	}
+	return takeover.Peer{}, false
+}
+
+func (r *Replica) describePeer(ctx context.Context, device string) (takeover.Peer, error) {
+	d, err := call[Description](ctx, r.Agent, r.Name, topicDescribe, device, question{Takeover: true})
+	return takeover.Peer{Copy: d.Copy, Fitness: d.Fitness, Starting: d.Opening}, err
+}
+
+// fitness tells a new holder whether this device would run the program if it got the lock.
+func (r *Replica) fitness(v view) takeover.Fitness {
+	switch {
+	case v.closing:
+		return takeover.Unfit
+	case v.opening():
+		return takeover.Pending
+	case v.broken != nil || v.obstacle != nil || (v.failedOn != nil && *v.failedOn == v.copy.Version):
+		return takeover.Unfit
+	case v.tenure != nil && v.tenure.failed() != nil:
+		return takeover.Unfit
+	case v.set == nil:
+		return takeover.Pending
+	case r.Fitness == nil:
+		return takeover.Fit
+	}
+	return r.Fitness()
+}
+
+// yielding is the last time that this device has left the lock to another one.
+type yielding struct {
+	cause    error
+	revision uint64 // of the set; a new holder changes it
+	until    time.Time
+}
+
+// holdsBack reports whether the turn of the other device still lasts.
+func (y yielding) holdsBack(set *api.DataSet, now time.Time) bool {
+	return set != nil && set.Revision <= y.revision && now.Before(y.until)
+}
+
+// decide is takeover.Decide, and begins the turn of a peer that goes first. The caller holds disk.
+func (r *Replica) decide(set api.DataSet, own takeover.Copy, peers map[string]takeover.Peer) ([]string, error) {
+	if v, _ := r.look(); r.turns == nil || v.yielding.revision != set.Revision {
+		r.turns = takeover.Turns{}
+	}
+	current, err := takeover.Decide(set, own, peers, r.turns)
+	if yield, ok := errors.AsType[takeover.Yield](err); ok {
+		r.turns.Give(yield)
+		r.update(func(v *view) { v.yielding = yielding{yield, set.Revision, time.Now().Add(takeover.Turn)} })
+	}
+	return current, err
+}
