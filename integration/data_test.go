@@ -338,7 +338,8 @@ func TestDataCommands(t *testing.T) {
 	}
 	c.powerOff(holder)
 	c.run(standby)
-	if found := voter.awaitFinding("data_outdated", "only on "+holder.name(), "last change"); !strings.Contains(found.Next, "data use ledger "+standby.name()) {
+	if found := voter.awaitFinding("data_outdated", "only on "+holder.name(), "last change", "Start "+holder.name()); len(found.Also) != 1 ||
+		!strings.Contains(found.Also[0].Command, "data use ledger "+standby.name()) {
 		t.Errorf("%+v", found)
 	}
 	voter.prints("it needs --data", "lock", "--try", "ledger", "--", "true")

@@ -69,6 +69,9 @@ const (
 	WarningDataDamaged = "data_damaged"  // a card has changed content without a write
 	WarningDataHistory = "data_history"  // restore points have ended for lack of room
 	WarningDataLeftOut = "data_left_out" // properties of files that do not follow
+
+	WarningDataLost   = "data_lost"   // the service runs without changes that a device had
+	WarningDataUnsent = "data_unsent" // the same for the last seconds of a holder that failed
 )
 
 // TopicPresence is the topic of a call to a program that the agent of that device answers by itself, with a

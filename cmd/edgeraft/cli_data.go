@@ -52,6 +52,9 @@ func describeCopy(c replica.DeviceCopy) string {
 	if c.Error == "" && c.Extent.Entries > 0 {
 		state += "; " + replica.DescribeExtent(c.Extent, time.Now())
 	}
+	if !c.Chosen.IsZero() {
+		state += "; put in place by `data use`, `restore` or `import` at " + dateTime(c.Chosen)
+	}
 	return format.Printable(c.DeviceName + ": " + state)
 }
 

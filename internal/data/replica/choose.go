@@ -11,8 +11,8 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
-	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // chooseTimeout limits the attempts to commit a choice while the holder changes the set too.
@@ -43,8 +43,14 @@ func Choose(ctx context.Context, agent Agent, name, device string, c Choice) err
 		return err
 	}
 	answer, err := insist[outcome](ctx, agent, name, topicChoose, device, choosing{Choice: c, OldID: set.ID, NewID: nextID(set.ID, device, copies)})
-	if err = cmp.Or(err, answer.err()); err != nil || c.Point != 0 {
+	if err != nil {
+		return interrupted(name, err)
+	}
+	if err := answer.err(); err != nil {
 		return err
+	}
+	if c.Point != 0 {
+		return nil
 	}
 	for _, other := range copies {
 		if other.AwaitsChoice && other.Device != device {
@@ -54,6 +60,13 @@ func Choose(ctx context.Context, agent Agent, name, device string, c Choice) err
 		}
 	}
 	return nil
+}
+
+// interrupted explains an error after which the choice may still take effect. It does not wrap, because the store
+// must be opened anew also after the end of a context.
+func interrupted(name string, cause error) error {
+	return fmt.Errorf("the command was interrupted (%s); %s returns by itself, on the old or on the chosen data; to see which, type: %s",
+		cause.Error(), name, format.Command("sudo edgeraft data list %s", name))
 }
 
 // nextID continues the lineage of the chosen copy, so that its stored hashes stay valid. An earlier release
@@ -86,10 +99,13 @@ var (
 
 func (r *Replica) carryOut(ctx context.Context, c choosing) error {
 	set, err := r.Agent.Data(ctx, r.Name, "")
+	if err != nil {
+		return err
+	}
 	v, _ := r.look()
 	switch {
-	case err != nil || set.ID == c.NewID:
-		return err
+	case set.ID == c.NewID:
+		return r.awaitChoice(ctx, c.NewID)
 	case set.ID != c.OldID || c.NewID == "":
 		return errChosenMeanwhile
 	case set.Pinned && set.Holder != set.Device:
@@ -103,32 +119,60 @@ func (r *Replica) carryOut(ctx context.Context, c choosing) error {
 			return err
 		}
 	}
-	if c.Point != 0 && v.copy.ID != c.NewID {
+	if c.Point != 0 {
 		if err := r.gather(ctx); err != nil {
 			return err
 		}
 	}
+	return r.putInPlace(ctx, c, set)
+}
+
+// putInPlace stores the intent, commits it, and applies it.
+func (r *Replica) putInPlace(ctx context.Context, c choosing, set api.DataSet) error {
 	var refusal error
-	err = r.seize(ctx, func(s *store.Store) (err error) {
-		if repairable := set.Holder != "" && set.Holder != set.Device; repairable && !c.Force && s.Copy().ID != c.NewID {
+	var committed bool
+	commit := func() error {
+		if err := r.commitChoice(ctx, c); err != nil {
+			return err
+		}
+		committed = true
+		return nil
+	}
+	err := r.seize(ctx, func(s *store.Store) (err error) {
+		if repairable := set.Holder != "" && set.Holder != set.Device; repairable && !c.Force {
 			if refusal, err = refuseDamage(ctx, s); refusal != nil || err != nil {
 				return err
 			}
 		}
-		if err := prepareChoice(ctx, s, c); err != nil {
+		intent := intentOf(c, set)
+		if err := s.Intend(intent); err != nil {
 			return err
 		}
-		if !c.Force && !usable(s.Copy(), s.Filled()) {
-			refusal = takeover.ErrNoCopy
+		return apply(ctx, s, intent, commit)
+	})
+	if err != nil && committed {
+		return interrupted(r.Name, err)
+	}
+	return cmp.Or(err, refusal)
+}
+
+// awaitChoice answers a repeated call for a choice that has committed. The standby finishes it.
+func (r *Replica) awaitChoice(ctx context.Context, id string) error {
+	for ctx.Err() == nil {
+		v, changed := r.look()
+		if v.copy.ID == id {
 			return nil
 		}
-		if err := s.Adopt(ctx, c.NewID); err != nil {
-			return err
+		set, err := r.Agent.Data(ctx, r.Name, "")
+		if err == nil && set.ID != id {
+			return errChosenMeanwhile
 		}
-		refusal = r.commitChoice(ctx, c)
-		return nil
-	})
-	return cmp.Or(err, refusal)
+		if _, owed := v.owedChoice(); owed && v.stuck != nil {
+			return interrupted(r.Name, v.stuck)
+		}
+		pause(ctx, retryPause, changed)
+	}
+	return interrupted(r.Name, ctx.Err())
 }
 
 // refuseDamage keeps a damaged copy from becoming the only current one while the holder can still repair it.
@@ -138,13 +182,6 @@ func refuseDamage(ctx context.Context, s *store.Store) (refusal, err error) {
 		return nil, err
 	}
 	return fmt.Errorf("the card has damaged %s; try again after the repair", s.Folders().Abs(found.Damaged)), s.Spoil(found.Damaged)
-}
-
-func prepareChoice(ctx context.Context, s *store.Store, c choosing) error {
-	if c.Point != 0 && s.Copy().ID != c.NewID {
-		return s.Restore(ctx, c.Point, c.NewID)
-	}
-	return s.Checkpoint(ctx)
 }
 
 // confirm is the choice of the data on which the program runs, as it is on the card.
@@ -198,14 +235,19 @@ func (r *Replica) commitChoice(ctx context.Context, c choosing) error {
 	for {
 		set, err := r.Agent.Data(ctx, r.Name, "")
 		switch {
-		case err != nil || set.ID == c.NewID:
+		case err != nil:
+		case set.ID == c.NewID:
+			return nil
 		case set.ID != c.OldID:
 			return errChosenMeanwhile
 		default:
 			_, err = r.Agent.ChangeData(ctx, r.Name, api.DataChange{Revision: set.Revision, ID: c.NewID, Current: []string{set.Device}})
 		}
-		if err == nil || ctx.Err() != nil {
-			return err
+		if err == nil {
+			return nil
+		}
+		if ctx.Err() != nil {
+			return interrupted(r.Name, err)
 		}
 		pause(ctx, retryPause, nil)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
@@ -30,6 +31,8 @@ type Description struct {
 	Owners       tree.Ownership `json:"owners,omitempty"`
 	Points       []store.Point  `json:"points,omitempty"`
 	Kept         string         `json:"kept,omitempty"` // the directory of the files that c403432 has kept, if there are any
+	// Chosen is when a restore, an import or `data use` on this device made its data. It is only shown to people.
+	Chosen time.Time `json:"chosen,omitzero"`
 
 	// These fields only answer the question of a takeover.
 	Fitness  takeover.Fitness `json:"fitness,omitempty"`
@@ -60,6 +63,9 @@ func (r *Replica) describe(_ context.Context, _ string, q question) (Description
 	}
 	if t := v.tenure; t != nil {
 		t.locked(func() { d.Extent = t.extent })
+	}
+	if intent, ok := v.intent(v.copy.ID); ok {
+		d.Chosen = intent.At
 	}
 	if q.Points {
 		d.Points = v.points
@@ -121,11 +127,7 @@ func devicesOf(ctx context.Context, agent Agent, name string) (all []DeviceCopy,
 			}
 		}
 	}
-	var members []string
-	for _, m := range status.Members {
-		members = append(members, m.ID)
-	}
-	tags := tagsOf(members)
+	tags := tagsOf(status.Members)
 	for _, m := range status.Members {
 		c := DeviceCopy{Device: m.ID, DeviceName: m.Name, Current: !set.Recovered && slices.Contains(set.Current, m.ID), tag: tags[m.ID]}
 		if m.State != api.MemberAlive {

@@ -136,6 +136,7 @@ func (r *Replica) publish() {
 		v.extent = r.store.Extent()
 		v.notes = r.store.Notes()
 		v.points = points
+		v.intents = r.store.Intents()
 		v.obstacle = obstacle
 		v.keptSets = r.store.KeptSets()
 		v.scanned = v.set != nil && r.store.Scanned(v.set.ID)

@@ -9,6 +9,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
@@ -24,11 +25,13 @@ type Saved struct {
 	store.Point
 }
 
+func savedID(number, tag uint64) uint64 { return number*deviceTags + tag }
+
 // History returns the saved states of all devices, oldest first.
 func History(copies []DeviceCopy) (all []Saved) {
 	for _, c := range copies {
 		for _, p := range c.Points {
-			all = append(all, Saved{ID: p.Number*deviceTags + c.tag, Device: c.Device, DeviceName: c.DeviceName, Point: p})
+			all = append(all, Saved{ID: savedID(p.Number, c.tag), Device: c.Device, DeviceName: c.DeviceName, Point: p})
 		}
 	}
 	sort.Slice(all, func(i, j int) bool {
@@ -38,10 +41,14 @@ func History(copies []DeviceCopy) (all []Saved) {
 }
 
 // tagsOf gives each member a tag that does not depend on which devices answer.
-func tagsOf(members []string) map[string]uint64 {
+func tagsOf(members []api.Member) map[string]uint64 {
+	var ids []string
+	for _, m := range members {
+		ids = append(ids, m.ID)
+	}
 	tags := map[string]uint64{}
 	var taken [deviceTags]bool
-	for i, member := range slices.Sorted(slices.Values(members)) {
+	for i, member := range slices.Sorted(slices.Values(ids)) {
 		tag := tree.HashText(member) % deviceTags
 		for i < deviceTags && taken[tag] {
 			tag = (tag + 1) % deviceTags

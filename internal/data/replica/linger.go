@@ -19,16 +19,8 @@ func (r *Replica) Linger(ctx context.Context, grace time.Duration) {
 		if !v.hasOtherHolder() || !slices.Contains(v.set.Current, v.set.Device) {
 			return
 		}
-		if !r.holderStops(ctx, v.set.Holder) && time.Since(began) >= grace {
+		if holder, _ := r.askHolder(ctx, v.set.Holder); !holder.Stopping && time.Since(began) >= grace {
 			return
 		}
 	}
-}
-
-// holderStops is false without an answer.
-func (r *Replica) holderStops(ctx context.Context, holder string) bool {
-	ctx, cancel := context.WithTimeout(ctx, heartbeat)
-	defer cancel()
-	d, err := call[Description](ctx, r.Agent, r.Name, topicDescribe, holder, question{Takeover: true})
-	return err == nil && d.Stopping
 }

@@ -52,10 +52,8 @@ func (v view) awaitsChoice() bool { return v.hasOwnData() && v.notes.Contests ==
 
 // weigh decides once whether this device's own data yields to that of the holder.
 func (s *standby) weigh(ctx context.Context, v view) error {
-	asking, cancel := context.WithTimeout(ctx, heartbeat)
-	defer cancel()
-	holder, err := call[Description](asking, s.Agent, s.Name, topicDescribe, v.set.Holder, question{})
-	if err != nil || !holder.Running {
+	holder, runs := s.askHolder(ctx, v.set.Holder)
+	if !runs {
 		return nil // the standby asks again
 	}
 	return s.share(ctx, func(ctx context.Context, st *store.Store) error {

@@ -122,6 +122,8 @@ type view struct {
 	extent      store.Extent
 	notes       store.Notes
 	points      []store.Point
+	intents     []store.Intent
+	tag         *uint64  // of the IDs of points; nil until a warning needs it
 	setAside    []string // directories with excluded files
 	keptSets    string
 	tenure      *tenure // nil on a standby

@@ -34,6 +34,7 @@ func (r *Replica) keepReporting(ctx context.Context) {
 	var logged []api.ServiceWarning
 	for ctx.Err() == nil {
 		v, changed := r.look()
+		r.learnTag(ctx, v)
 		report := r.report(v)
 		r.Report(report)
 		for _, w := range report.Warnings {
@@ -83,6 +84,7 @@ func (r *Replica) report(v view) (report api.DataReport) {
 	if text := v.damage(); text != "" {
 		warn(api.WarningDataDamaged, text, list)
 	}
+	report.Warnings = append(report.Warnings, v.losses(r.Name)...)
 	if time.Since(v.notes.ShortenedAt) < shortenedFor {
 		warn(api.WarningDataHistory, "restore points have ended early, because the disk has too little room", list)
 	}

@@ -114,11 +114,14 @@ func (s *standby) noteSet(set *api.DataSet) {
 
 func (s *standby) step(ctx context.Context, v view) error {
 	s.noteSet(v.set)
+	intent, owed := v.owedChoice()
 	switch {
 	case time.Since(v.stuckAt) < stuckPause+stuckShare*s.scanTook:
 		return nil
 	case v.broken != nil || (time.Now().After(s.nextMaintain) && !s.serving.Load()):
 		return s.maintain(ctx, v)
+	case owed:
+		return s.finishChoice(ctx, intent)
 	case v.set != nil && v.set.Holder == "" && s.settled != v.copy.Version:
 		return s.settle(ctx, v)
 	case !v.hasOtherHolder() || v.awaitsChoice():
@@ -126,7 +129,7 @@ func (s *standby) step(ctx context.Context, v view) error {
 	case v.hasOwnData():
 		return s.weigh(ctx, v)
 	case !v.scanned || s.scannedID != v.set.ID || time.Since(s.scannedAt) >= rereadEvery:
-		return s.scan(ctx, v.set.ID)
+		return s.scan(ctx, v)
 	case s.askedToken == v.set.Token && (time.Since(v.heard) < s.askAfter() || time.Since(s.askedAt) < retryPause):
 		return s.scrub(ctx, v)
 	}
@@ -138,6 +141,14 @@ func (s *standby) step(ctx context.Context, v view) error {
 	})
 	s.askForStream(ctx, v.set.Holder)
 	return nil
+}
+
+// askHolder reports whether a device has answered, and has put its data in use.
+func (r *Replica) askHolder(ctx context.Context, holder string) (_ Description, runs bool) {
+	ctx, cancel := context.WithTimeout(ctx, heartbeat)
+	defer cancel()
+	d, err := call[Description](ctx, r.Agent, r.Name, topicDescribe, holder, question{Takeover: true})
+	return d, err == nil && d.Running
 }
 
 // askForStream has no effect on a stream that goes on, but it tells the holder that this device lives.
@@ -207,7 +218,14 @@ func (s *standby) settle(ctx context.Context, v view) error {
 	})
 }
 
-func (s *standby) scan(ctx context.Context, id string) error {
+// scan prepares for a stream. A device that may have the newest data leaves it alone while the holder may still yield.
+func (s *standby) scan(ctx context.Context, v view) error {
+	if mayBeNewest := v.copy.ID != "" && (!v.copy.Whole || v.copy.Version == v.copy.Version.Live()); mayBeNewest {
+		if _, runs := s.askHolder(ctx, v.set.Holder); !runs {
+			return nil // the standby asks again
+		}
+	}
+	id := v.set.ID
 	s.scannedAt = time.Now()
 	s.scannedID = id
 	s.session = rand.Uint64()

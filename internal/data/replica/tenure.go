@@ -74,7 +74,7 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 	now := time.Now()
 	t := &tenure{
 		Config: r.Config, began: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: make(chan struct{}, 1),
-		offer:  stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape()},
+		offer:  stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape(), Starts: s.AddStart(token)},
 		missed: make(chan struct{}, 1), hurry: make(chan struct{}, 1), folders: s.Folders(), extent: s.Extent(), confirmed: map[string]uint64{},
 	}
 	for _, p := range found.Lost {

@@ -17,7 +17,7 @@ const lagFor = 30 * time.Second
 // dataWarnings has the codes of the warnings that are findings of their own.
 var dataWarnings = []string{
 	api.WarningDataStuck, api.WarningDataChoice, api.WarningDataWear, api.WarningDataKept,
-	api.WarningDataDamaged, api.WarningDataHistory, api.WarningDataLeftOut,
+	api.WarningDataDamaged, api.WarningDataHistory, api.WarningDataLeftOut, api.WarningDataLost, api.WarningDataUnsent,
 }
 
 // warnings returns the rule for the warnings with one of these codes, or for all others if code is "".
@@ -51,15 +51,30 @@ func dataKept(f *Facts) []found {
 }
 
 // dataOutdated tells of a service that waits for the device with its current data.
-func dataOutdated(_ *Facts, s service.Status) []found {
+func dataOutdated(f *Facts, s service.Status) []found {
 	if s.Device != "" || !inTransit(s) || service.HasStandby(s.Service) || len(s.Outdated) == 0 || s.Down < settlesFor {
 		return nil
 	}
-	next := s.UseCommand() + "   (accepts an older copy)"
+	x := found{text: s.Name + " waits for its current data.", detail: onlyOn(s) + whyNotReady(s), next: s.UseCommand() + "   (accepts an older copy)"}
 	if s.DrainedCopy != "" {
-		next = s.UndrainCommand()
+		x.next = s.UndrainCommand()
+		return []found{x}
 	}
-	return []found{{text: s.Name + " waits for its current data.", detail: onlyOn(s) + whyNotReady(s), next: next}}
+	for _, m := range f.Status.Members {
+		if !slices.Contains(s.CurrentOn, f.nameOf(m.ID)) {
+			continue
+		}
+		if m.State == api.MemberAlive {
+			x.detail += fmt.Sprintf(" Start %s on %s, which loses nothing.", s.Name, m.Name)
+			x.next = showService(s)
+		} else {
+			x.detail += fmt.Sprintf(" Start %s, which loses nothing.", m.Name)
+			x.next = reach(m.Address, m.Name)
+		}
+		x.also = []api.Step{{Text: "Only if that copy is lost for good, give up all later changes:", Command: s.UseCommand()}}
+		break
+	}
+	return []found{x}
 }
 
 func onlyOn(s service.Status) string {

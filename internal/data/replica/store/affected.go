@@ -89,7 +89,7 @@ func (s *Store) effectAt(all effects, p string) (_ *effect, err error) {
 		reachable = parent.old.Is(tree.Dir) // and no symbolic link
 	}
 	if reachable {
-		e.old, err = s.folders.Stat(p)
+		e.old, err = s.stat(p)
 	}
 	all[p] = e
 	return e, err

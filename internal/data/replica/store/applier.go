@@ -174,7 +174,15 @@ func (a *applier) openFile(op tree.Op) error {
 	if err != nil {
 		return err
 	}
-	if a.file, err = root.OpenFile(name, os.O_WRONLY|os.O_CREATE|syscall.O_NONBLOCK|syscall.O_LARGEFILE, 0o600); err != nil {
+	const flags = os.O_WRONLY | os.O_CREATE | syscall.O_NONBLOCK | syscall.O_LARGEFILE
+	a.file, err = root.OpenFile(name, flags, 0o600)
+	if errors.Is(err, syscall.ETXTBSY) { // a process runs it
+		if err := a.unshare(op.Path); err != nil {
+			return err
+		}
+		a.file, err = root.OpenFile(name, flags, 0o600)
+	}
+	if err != nil {
 		return err
 	}
 	a.put = op

@@ -108,6 +108,9 @@ type journal struct {
 	last      Commit
 	committed int64 // the end of last, or 0
 	moves     bool  // a Move was added
+	// endsLog says that it removes a WAL or a rollback journal from the folders. A person who opened that database
+	// would change it by its recovery, so the folders must not stay in that state.
+	endsLog bool
 }
 
 // load finds the last commit. It returns errDamaged if confirmed versions are lost. The caller must reset

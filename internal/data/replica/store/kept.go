@@ -37,7 +37,7 @@ func (s *Store) keep(ctx context.Context, lost map[string]*tree.Entry, reserved 
 		return false, errTooManyKept
 	}
 	all := map[string]*tree.Entry{}
-	err = s.folders.WalkAll(ctx, func(p string, e *tree.Entry) error {
+	err = s.walk(ctx, func(p string, e *tree.Entry) error {
 		all[p] = e
 		return nil
 	})

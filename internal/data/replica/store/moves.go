@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -85,13 +84,16 @@ func (all effects) isRenamed(p string) bool {
 
 // replayMoves may be repeated until the state says that it has ended.
 func (s *Store) replayMoves() error {
-	err := s.journal.replay(func(op tree.Op) error {
+	err := s.replayUnedited(func(op tree.Op) error {
 		if op.Verb != tree.Move {
 			return nil
 		}
 		return s.folders.Explain(op.From, s.applier.rename(op.From, op.Path))
 	})
-	if err = errors.Join(err, s.applier.finish()); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := s.applier.finish(); err != nil {
 		return err
 	}
 	s.state.Moves = false

@@ -142,8 +142,11 @@ func (s *Store) Receive(ctx context.Context, ops []tree.Op) error {
 		ops = ops[end:]
 	}
 	if s.state.Phase == filling {
+		if err := s.applier.closeFile(); err != nil {
+			return err
+		}
 		// The time of the journal tells a later Scan which changes are those of the first copy.
-		return errors.Join(s.applier.closeFile(), os.Chtimes(s.path(journalName), time.Time{}, time.Now()))
+		return os.Chtimes(s.path(journalName), time.Time{}, time.Now())
 	}
 	if s.journal.end-s.journal.committed > 2*s.index.Used()+spareJournals*defaultJournalBytes {
 		return errors.New("the data changes faster than it arrives")
@@ -216,6 +219,9 @@ func (s *Store) receiveEntry(op tree.Op, writes []tree.Op) error {
 	}
 	if op.Verb == tree.Move {
 		return s.receiveMove(op)
+	}
+	if op.Verb == tree.Remove && isCompanion(op.Path) && s.hashes.Index != nil && s.hashes.Get(op.Path) != nil {
+		s.journal.endsLog = true
 	}
 	if err := s.record(op); err != nil || op.Verb == tree.Remove {
 		s.index.Set(op.Path, nil)
@@ -326,7 +332,8 @@ func (s *Store) commitJournal(ctx context.Context, c Commit) error {
 	}
 	s.written += s.journal.committed - before
 	// Unique content may turn out to have no room to be kept, and then the version must not be confirmed.
-	if s.state.Phase.unique() || s.journal.moves || max(s.journal.end, s.journal.plain/2) >= s.JournalBytes || time.Since(s.oldest) >= pointEvery {
+	urgent := s.state.Phase.unique() || s.journal.moves || s.journal.endsLog
+	if urgent || max(s.journal.end, s.journal.plain/2) >= s.JournalBytes || time.Since(s.oldest) >= pointEvery {
 		return s.Checkpoint(ctx)
 	}
 	return nil

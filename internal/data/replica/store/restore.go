@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -12,8 +11,9 @@ import (
 )
 
 // Restore takes the folders to a saved state in one step, as the data with a new ID. The content from before
-// becomes a saved state itself. After an error the folders and the saved state are as they were.
-func (s *Store) Restore(ctx context.Context, number uint64, id string) error {
+// becomes a saved state itself. The caller has stored an Intent, and Restore calls commit, once or twice, before
+// the device gives up any of its copy. After an error up to there, the folders and the saved state are as they were.
+func (s *Store) Restore(ctx context.Context, number uint64, id string, commit func() error) error {
 	if _, err := s.point(number); err != nil {
 		return err
 	}
@@ -29,10 +29,20 @@ func (s *Store) Restore(ctx context.Context, number uint64, id string) error {
 	if err := past.complete(); err != nil {
 		return err
 	}
-	read := func(p string, n int64, b *tree.Block) error { return errors.Join(ctx.Err(), past.Read(p, n, b)) }
+	read := func(p string, n int64, b *tree.Block) error {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		return past.Read(p, n, b)
+	}
 	result, err := s.rehearse(past, read)
 	if err != nil {
 		return err
+	}
+	if skipsJournal {
+		if err := commit(); err != nil {
+			return err
+		}
 	}
 	s.Unscan()
 	if !s.state.stays() {
@@ -53,15 +63,30 @@ func (s *Store) Restore(ctx context.Context, number uint64, id string) error {
 	if err := s.journal.commit(restored); err != nil {
 		return err
 	}
-	s.restoring = true
-	defer func() { s.restoring = false }()
-	if err := s.Checkpoint(context.WithoutCancel(ctx)); err != nil {
-		return fmt.Errorf("save the present data, and replace it: %w", err)
+	if err := s.replayRestore(context.WithoutCancel(ctx), commit); err != nil {
+		return err
 	}
 	if s.Copy().ID != id || !s.Copy().Whole {
 		return errChangedOutside
 	}
 	return nil
+}
+
+// replayRestore replays the journal that Restore has written.
+func (s *Store) replayRestore(ctx context.Context, commit func() error) error {
+	s.restoring = true
+	defer func() { s.restoring = false }()
+	affected, err := s.prepareReplay(ctx)
+	if err != nil {
+		return fmt.Errorf("save the present data: %w", err)
+	}
+	if err := commit(); err != nil {
+		return err // Open drops the journal
+	}
+	if err := s.beginReplay(affected); err != nil {
+		return err
+	}
+	return s.replay(ctx)
 }
 
 // prepareRestore makes the stored hashes describe the folders. It replays the journal, unless the room would

@@ -35,6 +35,9 @@ func (s *Store) Scan(ctx context.Context, id string) error {
 	if err := s.Checkpoint(ctx); err != nil {
 		return err
 	}
+	if err := s.MergeEdits(ctx); err != nil {
+		return err
+	}
 	s.scrub = scrub{}
 	if s.hasVersion(id) {
 		s.scrub.paths = sortedPaths(s.hashes.Index)
@@ -79,7 +82,7 @@ func (s *Store) hasVersion(id string) bool {
 func (s *Store) readAll(ctx context.Context, key tree.Key, known *tree.Index) (index *tree.Index, changed time.Time, err error) {
 	index = new(tree.Index)
 	var newest int64
-	err = s.folders.WalkAll(ctx, func(p string, e *tree.Entry) error {
+	err = s.walk(ctx, func(p string, e *tree.Entry) error {
 		newest = max(newest, e.Stamp.Changed)
 		if err := s.budget.Take(e); err != nil {
 			return err

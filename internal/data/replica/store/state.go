@@ -64,6 +64,11 @@ type state struct {
 	Replaying int64 `json:"replaying,omitempty"`
 	// Moves is true until that replay has carried out the Move operations of the journal.
 	Moves bool `json:"moves,omitempty"`
+	// Edited has the paths of the journal that a person has changed in the folders. They are not always UTF-8.
+	Edited [][]byte `json:"edited,omitempty"`
+
+	Intents []Intent `json:"intents,omitempty"`
+	Starts  []Start  `json:"starts,omitempty"`
 
 	Anchor *anchorMark `json:"anchor,omitempty"`
 	// KeptSets has a number for each directory in keptName.
@@ -83,6 +88,8 @@ type Notes struct {
 	// Contests is the ID of smaller data, to which the folders yield only if YieldsTo has it too.
 	Contests string `json:"contests,omitempty"`
 	YieldsTo string `json:"yields_to,omitempty"`
+	Loss     Loss   `json:"loss,omitzero"`
+	Swap     Swap   `json:"swap,omitzero"`
 }
 
 // folderMark tells a folder from one that has taken its place.
@@ -173,6 +180,7 @@ func (s *Store) emptyJournal() error {
 	s.state.Salt = rand.Uint64()
 	s.state.Replaying = 0
 	s.state.Moves = false
+	s.state.Edited = nil
 	if s.state.Phase == tainted {
 		s.state.enter(foreign)
 	}

@@ -114,11 +114,10 @@ func (s *Store) openPrivate() (err error) {
 	if err := filelock.Try(s.journal.file, ErrInUse); err != nil {
 		return fmt.Errorf("%s: %w", s.Dir, err)
 	}
-	err = errors.Join(
-		os.MkdirAll(s.path(pointsName), 0o700), os.RemoveAll(s.path(importName)), os.RemoveAll(s.path(unfinishedName)),
-		smallfile.SyncDir(s.Dir), smallfile.SyncDir(filepath.Dir(s.Dir)), s.loadState(),
-	)
-	if err != nil {
+	if err := s.tidyPrivate(); err != nil {
+		return fmt.Errorf("prepare %s: %w", s.Dir, err)
+	}
+	if err := s.loadState(); err != nil {
 		return err
 	}
 	if s.hashes, err = loadHashes(s.path(hashesName), noLimit); err != nil {
@@ -136,10 +135,32 @@ func (s *Store) openPrivate() (err error) {
 	if errors.Is(err, errDamaged) || (err == nil && s.state.Replaying > s.journal.committed) {
 		return s.loseJournal()
 	}
+	if err != nil {
+		return err
+	}
 	if unverifiable && (s.Behind() || s.awaitsRepair()) {
 		s.state.Reason = Damaged // nothing can vouch for the blocks that the replay saves
 	}
-	return err
+	if s.isStaged() {
+		return s.emptyJournal()
+	}
+	return nil
+}
+
+// tidyPrivate removes what an interruption has left, and makes the directories durable.
+func (s *Store) tidyPrivate() error {
+	if err := os.MkdirAll(s.path(pointsName), 0o700); err != nil {
+		return err
+	}
+	for _, name := range []string{importName, unfinishedName} {
+		if err := os.RemoveAll(s.path(name)); err != nil {
+			return err
+		}
+	}
+	if err := smallfile.SyncDir(s.Dir); err != nil {
+		return err
+	}
+	return smallfile.SyncDir(filepath.Dir(s.Dir))
 }
 
 // Close closes the files. It loses no confirmed version.
@@ -191,8 +212,15 @@ func (s *Store) Checkpoint(ctx context.Context) error {
 	return s.replay(ctx)
 }
 
-// replay is not interrupted: the takeover that would do so needs it too.
 func (s *Store) replay(ctx context.Context) error {
+	if s.waitsForEdits() {
+		return nil
+	}
+	return s.replayJournal(ctx)
+}
+
+// replayJournal is not interrupted: the takeover that would do so needs it too.
+func (s *Store) replayJournal(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx)
 	if s.journal.midVersion() {
 		s.Unscan()
@@ -200,13 +228,7 @@ func (s *Store) replay(ctx context.Context) error {
 	if s.journal.committed == 0 {
 		return s.emptyJournal()
 	}
-	err := s.beginReplay(ctx)
-	if err == nil && s.state.Moves {
-		err = s.replayMoves()
-	}
-	if err == nil {
-		err = errors.Join(s.journal.replay(s.applier.apply), s.applier.finish())
-	}
+	err := s.applyJournal(ctx)
 	if errors.Is(err, errDamaged) {
 		return s.loseJournal()
 	}
@@ -216,11 +238,29 @@ func (s *Store) replay(ctx context.Context) error {
 	return s.endReplay(ctx)
 }
 
-// beginReplay saves what the replay will overwrite, and checks that it can be finished.
-func (s *Store) beginReplay(ctx context.Context) error {
-	if s.state.Replaying > 0 {
-		return nil
+func (s *Store) applyJournal(ctx context.Context) error {
+	if s.state.Replaying == 0 {
+		affected, err := s.prepareReplay(ctx)
+		if err != nil {
+			return err
+		}
+		if err := s.beginReplay(affected); err != nil {
+			return err
+		}
 	}
+	if s.state.Moves {
+		if err := s.replayMoves(); err != nil {
+			return err
+		}
+	}
+	if err := s.replayUnedited(s.applier.apply); err != nil {
+		return err
+	}
+	return s.applier.finish()
+}
+
+// prepareReplay saves what the replay will overwrite, and checks that it can be finished.
+func (s *Store) prepareReplay(ctx context.Context) (effects, error) {
 	affected, err := s.affected()
 	if err == nil {
 		err = s.fitReplay(affected.growth(), s.freeBytes)
@@ -238,9 +278,14 @@ func (s *Store) beginReplay(ctx context.Context) error {
 	if err != nil && s.state.Phase.unique() && s.state.Phase != tainted {
 		// No version in this journal was confirmed, and the old content must remain usable.
 		s.Unscan()
-		return errors.Join(err, s.emptyJournal())
+		return nil, errors.Join(err, s.emptyJournal())
 	}
-	if err != nil {
+	return affected, err
+}
+
+// beginReplay is the step after which there is no way back to the version in the folders.
+func (s *Store) beginReplay(affected effects) error {
+	if err := s.clearTraces(affected); err != nil {
 		return err
 	}
 	s.state.Replaying = s.journal.committed
@@ -278,7 +323,10 @@ func (s *Store) endReplay(ctx context.Context) error {
 	if err := s.emptyJournal(); err != nil {
 		return err
 	}
-	return errors.Join(s.trim(), s.limitChain())
+	if err := s.trim(); err != nil {
+		return err
+	}
+	return s.limitChain()
 }
 
 // spoilReplay handles a replay whose patches have met damaged blocks.

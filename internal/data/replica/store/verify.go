@@ -100,7 +100,7 @@ func (s *Store) verify(ctx context.Context) error {
 	}
 	var outline uint64
 	var extent Extent
-	err := s.folders.WalkAll(ctx, func(p string, e *tree.Entry) error {
+	err := s.walk(ctx, func(p string, e *tree.Entry) error {
 		outline += tree.SumsOf(p, e).Outline
 		extent.Add(e)
 		return nil
@@ -116,7 +116,14 @@ func (s *Store) verify(ctx context.Context) error {
 	if removed, err := s.removeStaleCompanions(ctx); removed || err != nil {
 		return err
 	}
-	next, err := s.phaseAfterEdit()
+	if s.undoesEdits(outline) {
+		s.state.Sums = s.hashes.Sums()
+		s.state.Reason = Routine
+		s.state.Edited = nil
+		s.state.enter(following)
+		return s.saveState()
+	}
+	next, edited, err := s.phaseAfterEdit(ctx)
 	if err != nil {
 		return err
 	}
@@ -127,6 +134,7 @@ func (s *Store) verify(ctx context.Context) error {
 	if err := s.leave(reason, next); err != nil {
 		return err
 	}
+	s.state.Edited = edited
 	s.state.Sums = tree.Sums{Outline: outline}
 	s.state.Time = s.state.lastChange(extent.Changed, time.Now())
 	return s.settle()
@@ -168,38 +176,21 @@ func (s *state) lastChange(newestFile, now time.Time) time.Time {
 	return cmp.Or(newestFile, s.Time)
 }
 
-// phaseAfterEdit decides what becomes of the journal when somebody has changed the files. Its versions may
-// be the newest that exist, but they must not be mixed into the files that a person has put there.
-func (s *Store) phaseAfterEdit() (phase, error) {
+// phaseAfterEdit decides what becomes of the journal when somebody has changed the files. edited is for the
+// field Edited.
+func (s *Store) phaseAfterEdit(ctx context.Context) (_ phase, edited [][]byte, err error) {
+	confirmed := s.state.Phase == tainted || (s.hashesFit() && !s.state.Phase.unique())
 	switch {
 	case s.journal.committed == 0 && s.state.Phase.author():
-		return authoring, nil
-	case s.journal.committed == 0 || !s.hashesFit() || s.state.Phase.unique():
-		return foreign, nil
+		return authoring, nil, nil
+	case s.journal.committed == 0 || !confirmed || s.hashes.Index == nil:
+		return foreign, nil, nil
 	}
-	affected, err := s.affected()
-	if err != nil {
-		return foreign, unlessDamaged(err)
-	}
-	for _, changed := range slices.Collect(maps.Keys(affected)) {
-		for _, p := range family(changed) {
-			e, err := s.effectAt(affected, p)
-			if err != nil {
-				return foreign, err
-			}
-			if known := s.hashes.Get(p); (known == nil) != (e.old == nil) || (known != nil && !sameOutline(p, known, e.old)) {
-				return foreign, nil
-			}
-		}
-	}
-	return tainted, nil
-}
-
-func unlessDamaged(err error) error {
+	edited, err = s.editedInJournal(ctx)
 	if errors.Is(err, errDamaged) {
-		return nil
+		return foreign, nil, nil
 	}
-	return err
+	return tainted, edited, err
 }
 
 // leave records that the folders are no longer what the state describes. The caller then calls settle.
@@ -250,6 +241,9 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 			return fmt.Errorf("%s is not mounted; if it is gone for good, remove %s", old.Mount, s.path(stateName))
 		case marks[i].Inode != old.Inode || (author && old.Filled && !marks[i].Filled):
 			lost++
+			if author && marks[i].Filled {
+				s.state.Swap = Swap{Folder: old.Path, After: s.state.LastNumber}
+			}
 		default:
 			intact++
 		}
@@ -274,7 +268,10 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 	}
 	// A saved state names its folders by their places in the list, so only folders at the end may be new.
 	if n := len(s.state.Folders); n > len(marks) || !slices.EqualFunc(marks[:n], s.state.Folders, sameBase) {
-		if err := errors.Join(s.dropChain(), s.forgetHashes()); err != nil {
+		if err := s.dropChain(); err != nil {
+			return err
+		}
+		if err := s.forgetHashes(); err != nil {
 			return err
 		}
 	}

@@ -80,7 +80,7 @@ func TestRenameCostsNoContent(t *testing.T) {
 				p.send()
 			})
 			p.expect(describe(t, p.from))
-			check(t, p.store.Restore(t.Context(), p.store.Points()[0].Number, "restored"))
+			check(t, p.store.Restore(t.Context(), p.store.Points()[0].Number, "restored", committed))
 			p.expect(before)
 		})
 	}
@@ -102,7 +102,7 @@ func TestAnchorFollowsARename(t *testing.T) {
 	p.sender.Offer.Run = takeover.Version{}.Next(8)
 	p.sh("echo again >other/small")
 	p.cheap("the first replay", p.send)
-	check(t, p.store.Restore(t.Context(), p.store.Points()[0].Number, "restored"))
+	check(t, p.store.Restore(t.Context(), p.store.Points()[0].Number, "restored", committed))
 	p.expect(first)
 }
 

@@ -54,6 +54,8 @@ type Offer struct {
 	Base  takeover.Version `json:"base"` // on which its program has started
 	Shape string           `json:"shape"`
 	Used  int64            `json:"used"`
+	// Starts has the last takeovers, oldest first.
+	Starts []store.Start `json:"starts,omitempty"`
 }
 
 type request struct {

@@ -114,6 +114,12 @@ func (r *Receiver) begin(ctx context.Context, from string, req request) (answer,
 	if !r.Store.Scanned(o.ID) {
 		return answer{}, errNoStream
 	}
+	if err := r.Store.TakeStarts(ctx, o.Starts); err != nil {
+		return answer{}, StoreError{err}
+	}
+	if !r.Store.Scanned(o.ID) {
+		return answer{}, errNoStream
+	}
 	if err := r.Store.Begin(ctx, o.Used, takeover.Diverged(r.Store.Copy(), o.ID, o.Run.Token, o.Base)); err != nil {
 		return answer{}, StoreError{err}
 	}

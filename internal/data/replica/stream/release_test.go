@@ -98,7 +98,7 @@ func TestStandbyOfReleaseOpensWhole(t *testing.T) {
 	if first < 0 {
 		t.Fatalf("the restore points are %+v", points)
 	}
-	check(t, p.store.Restore(t.Context(), points[first].Number, "restored"))
+	check(t, p.store.Restore(t.Context(), points[first].Number, "restored", committed))
 	p.expect(r.Versions[0])
 
 	// The kept files are a saved state, which a restore lays over the data.
@@ -106,7 +106,7 @@ func TestStandbyOfReleaseOpensWhole(t *testing.T) {
 	if kept < 0 {
 		t.Fatalf("the saved states are %+v", points)
 	}
-	check(t, p.store.Restore(t.Context(), points[kept].Number, "restored.again"))
+	check(t, p.store.Restore(t.Context(), points[kept].Number, "restored.again", committed))
 	if own, err := os.ReadFile(p.to + "/own"); string(own) != "only here" {
 		t.Errorf("the kept file has %q: %v", own, err)
 	}
@@ -175,3 +175,6 @@ func meaningOf(t *testing.T, kind string, message []byte) (lines []string) {
 	slices.Sort(lines)
 	return lines
 }
+
+// committed stands for a cluster that takes the ID of a restore.
+func committed() error { return nil }

@@ -60,7 +60,7 @@ func TestRandomChanges(t *testing.T) {
 			p.converge()
 			points := p.store.Points()[1:]
 			point := points[r.IntN(len(points))]
-			check(t, p.store.Restore(t.Context(), point.Number, "restored"))
+			check(t, p.store.Restore(t.Context(), point.Number, "restored", committed))
 			p.expect(history[point.Time.UnixNano()])
 		})
 	}

@@ -1,0 +1,88 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+const (
+	// lostFor is the time for which a warning names a loss, unless its saved state is dropped sooner.
+	lostFor = 24 * time.Hour
+	// usualLoss bounds the last changes of a failed holder that any failover may cost. They raise no alarm.
+	usualLoss = 10 * time.Second
+)
+
+// lostState returns the number of the saved state with the changes that a takeover has left behind, or 0.
+func (v view) lostState() uint64 {
+	loss := v.notes.Loss
+	listed := slices.ContainsFunc(v.points, func(p store.Point) bool { return p.Number == loss.Point })
+	if !listed || time.Since(loss.Found) >= lostFor {
+		return 0
+	}
+	return loss.Point
+}
+
+// swappedState returns the number of the saved state with a folder that replaced the program's own, or 0.
+func (v view) swappedState() uint64 {
+	i := slices.IndexFunc(v.points, func(p store.Point) bool { return p.Number > v.notes.Swap.After })
+	if v.notes.Swap.Folder == "" || i < 0 {
+		return 0
+	}
+	for _, p := range v.points[i:] {
+		if p.Kept && p.Reason == store.Edited {
+			return p.Number
+		}
+	}
+	return 0
+}
+
+// losses returns the warnings about data that this device had, and that the service runs without.
+func (v view) losses(name string) (all []api.ServiceWarning) {
+	if v.tag == nil {
+		return nil
+	}
+	if number := v.lostState(); number != 0 {
+		id := savedID(number, *v.tag)
+		loss := v.notes.Loss
+		w := api.ServiceWarning{
+			Code: api.WarningDataLost,
+			Text: fmt.Sprintf("a failover has lost the changes from %s to %s; this device had them, and has saved them as state %d",
+				loss.From.Format(time.DateTime), loss.To.Format(time.DateTime), id),
+			Next: format.Command("sudo edgeraft data export %s --id %d lost.tar", name, id),
+		}
+		if loss.Unsent && loss.To.Sub(loss.From) < usualLoss {
+			w.Code = api.WarningDataUnsent
+		}
+		all = append(all, w)
+	}
+	if number := v.swappedState(); number != 0 {
+		id := savedID(number, *v.tag)
+		all = append(all, api.ServiceWarning{
+			Code: api.WarningDataLost,
+			Text: fmt.Sprintf("the folder %s was replaced, and edgeraft has undone that; the new folder is kept as state %d", format.Printable(v.notes.Swap.Folder), id),
+			Next: format.Command("sudo edgeraft data restore %s --id %d", name, id),
+		})
+	}
+	return all
+}
+
+// learnTag finds out how the IDs of this device's saved states end, once a warning has to name one.
+func (r *Replica) learnTag(ctx context.Context, v view) {
+	if v.tag != nil || v.set == nil || (v.lostState() == 0 && v.swappedState() == 0) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	members, err := r.Agent.Members(ctx)
+	if err != nil {
+		return // the next report asks again
+	}
+	tag := tagsOf(members.Members)[v.set.Device]
+	r.update(func(v *view) { v.tag = &tag })
+}

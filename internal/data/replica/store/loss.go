@@ -1,0 +1,115 @@
+package store
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/sqlite"
+)
+
+// maxStarts is the number of takeovers after which a returning device can still tell what they have lost.
+const maxStarts = 16
+
+// Start is a takeover. All changes after its base are no part of the data any more.
+type Start struct {
+	ID      string           `json:"id"`
+	Token   uint64           `json:"token"`
+	Base    takeover.Version `json:"base"`
+	Time    time.Time        `json:"time"`    // of the base
+	Content uint64           `json:"content"` // the sum of the base
+}
+
+// Loss has the changes of this device that a takeover on an older copy has left behind. Its times are only shown
+// to people.
+type Loss struct {
+	Point uint64    `json:"point"` // the saved state that has them
+	From  time.Time `json:"from"`
+	To    time.Time `json:"to"`
+	// Unsent is true if the program made them here, and no standby had confirmed them.
+	Unsent bool      `json:"unsent,omitempty"`
+	Found  time.Time `json:"found"`
+}
+
+// Swap is a folder that somebody has put in the place of the program's own.
+type Swap struct {
+	Folder string `json:"folder"`
+	// After is the highest number of a saved state at that time. The folder becomes a later one.
+	After uint64 `json:"after"`
+}
+
+// AddStart notes that the program starts on the present version, and returns the last takeovers. Own saves that.
+func (s *Store) AddStart(token uint64) []Start {
+	own := s.Copy()
+	if own.Version != own.Version.Live() { // otherwise no copy can be newer
+		start := Start{ID: own.ID, Token: token, Base: own.Version, Time: own.Time, Content: s.state.Sums.Content}
+		s.state.Starts = lastStarts(append(slices.Clone(s.state.Starts), start))
+	}
+	return s.state.Starts
+}
+
+func lastStarts(starts []Start) []Start { return starts[max(0, len(starts)-maxStarts):] }
+
+// TakeStarts takes the last takeovers from a holder. If one has left changes of this device behind, those become
+// a saved state and a Loss. The Store must be Scanned.
+func (s *Store) TakeStarts(ctx context.Context, starts []Start) error {
+	starts = lastStarts(starts)
+	same := func(a, b Start) bool { return a.ID == b.ID && a.Token == b.Token }
+	if len(starts) == 0 || slices.EqualFunc(starts, s.state.Starts, same) {
+		return nil
+	}
+	loss, lost := s.lossBy(starts)
+	s.state.Starts = starts
+	if !lost {
+		return s.saveState()
+	}
+	if err := s.setApart(ctx, Failover); err != nil {
+		return err
+	}
+	loss.Point = s.state.Generation
+	s.state.Loss = loss
+	return s.saveState()
+}
+
+// lossBy compares the copy with the base of the first takeover that has followed its run.
+func (s *Store) lossBy(starts []Start) (_ Loss, lost bool) {
+	own := s.Copy()
+	i := slices.IndexFunc(starts, func(start Start) bool { return start.ID == own.ID && start.Token > own.Version.Token })
+	if i < 0 || !own.Whole || own.ID != s.scanned || !starts[i].Base.Before(own.Version) || starts[i].Content == s.index.Sums().Content {
+		return Loss{}, false
+	}
+	loss := Loss{From: starts[i].Time, To: own.Time, Found: time.Now()}
+	if own.Version != own.Version.Live() {
+		return loss, true
+	}
+	written, hasLogs := lastWrite(s.index)
+	// A version has a database without its WAL, so the sums differ even if nothing was written since.
+	if hasLogs && !written.After(loss.From) {
+		return Loss{}, false
+	}
+	loss.Unsent = true
+	loss.From = latest(loss.From, s.state.Started)
+	loss.To = latest(loss.From, written)
+	return loss, true
+}
+
+// lastWrite returns the newest date of a file with data, and whether there is a file beside a database.
+func lastWrite(index *tree.Index) (at time.Time, hasLogs bool) {
+	for p, e := range index.All() {
+		hasLogs = hasLogs || isCompanion(p)
+		if e.Size > 0 && !strings.HasSuffix(p, sqlite.IndexSuffix) {
+			at = latest(at, e.Date())
+		}
+	}
+	return at, hasLogs
+}
+
+func latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
