@@ -86,11 +86,21 @@ func writeArchive(target string, write func(scratch string, out io.Writer) error
 	if err != nil {
 		return err
 	}
+	defer file.Close()
 	out := bufio.NewWriter(file)
-	if err := errors.Join(write(scratch, out), out.Flush(), file.Sync(), file.Close()); err != nil {
+	if err := write(scratch, out); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(file.Name(), target), smallfile.SyncDir(dir))
+	if err := out.Flush(); err != nil {
+		return fmt.Errorf("write the archive: %w", err)
+	}
+	if err := file.Sync(); err != nil {
+		return fmt.Errorf("flush the archive: %w", err)
+	}
+	if err := os.Rename(file.Name(), target); err != nil {
+		return err
+	}
+	return smallfile.SyncDir(dir)
 }
 
 var dataImportCommand = command{

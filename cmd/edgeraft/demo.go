@@ -205,14 +205,23 @@ func (d *demo) startProgram(ctx context.Context) error {
 	d.explain("")
 	d.explain("FAILOVER: a program runs on one device, and the others keep a copy of its folder.")
 	d.say("On each device: edgeraft lock --restart --ttl %v --data ./state counter -- ./count", demoTTL)
-	err := errors.Join(d.runProgram(d.devices[0]), d.awaitCount(ctx))
+	if err := d.runProgram(d.devices[0]); err != nil {
+		return err
+	}
+	if err := d.awaitCount(ctx); err != nil {
+		return err
+	}
 	for _, a := range d.devices[1:] {
-		err = errors.Join(err, d.runProgram(a))
+		if err := d.runProgram(a); err != nil {
+			return err
+		}
 	}
-	for err == nil && (d.counted < demoCountsBefore || !d.hasStandbys(ctx)) {
-		err = d.awaitCount(ctx)
+	for d.counted < demoCountsBefore || !d.hasStandbys(ctx) {
+		if err := d.awaitCount(ctx); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 // hasStandbys reports whether all other devices have a current copy of the program's folder.
@@ -302,7 +311,10 @@ func (d *demo) cutPower(ctx context.Context) error {
 func (d *demo) restorePower(ctx context.Context) error {
 	off := d.devices[0]
 	d.explain("")
-	if err := errors.Join(d.start(off, off.args...), d.runProgram(off)); err != nil {
+	if err := d.start(off, off.args...); err != nil {
+		return err
+	}
+	if err := d.runProgram(off); err != nil {
 		return err
 	}
 	d.say("%s has power again.", off.name)

@@ -104,7 +104,10 @@ func (p *placer) place(todo plan, content func(entry) ([]byte, error)) (tree, er
 			return nil, err
 		}
 	}
-	return placed, errors.Join(p.sync(names), p.dropOldest())
+	if err := p.sync(names); err != nil {
+		return placed, err
+	}
+	return placed, p.dropOldest()
 }
 
 // observe returns e with the owner and the mode that the file really has. The device may not know

@@ -53,7 +53,10 @@ func Export(ctx context.Context, agent Agent, name, scratch string, out io.Write
 	}
 	w := archive.NewWriter(out, holder.Folders, s.Copy().Time)
 	for _, p := range slices.Sorted(maps.Keys(maps.Collect(s.Index().All()))) {
-		if err := errors.Join(ctx.Err(), archiveEntry(w, s, p)); err != nil {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := archiveEntry(w, s, p); err != nil {
 			return err
 		}
 	}

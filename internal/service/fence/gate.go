@@ -53,7 +53,10 @@ func (g Gate) Open(token uint64, until raft.Time) error {
 	if err := replace(g.EnvironmentFile(), fmt.Sprintf("EDGERAFT_TOKEN=%d\n", token)); err != nil {
 		return err
 	}
-	if err := errors.Join(g.SpareNone(), g.Extend(until)); err != nil {
+	if err := g.SpareNone(); err != nil {
+		return err
+	}
+	if err := g.Extend(until); err != nil {
 		return err
 	}
 	return replace(g.OpenFile(), "")

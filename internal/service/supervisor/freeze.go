@@ -2,7 +2,6 @@ package supervisor
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -63,11 +62,13 @@ func (r *run) tellGuard() error {
 	if !r.opened || r.killed {
 		return nil
 	}
-	err := r.gate.SetFreezing(r.freezing.allowed)
-	if r.freezing.allowed && r.steady {
-		err = errors.Join(err, r.keepSurvivor(r.freezing.lock))
+	if err := r.gate.SetFreezing(r.freezing.allowed); err != nil {
+		return err
 	}
-	return err
+	if r.freezing.allowed && r.steady {
+		return r.keepSurvivor(r.freezing.lock)
+	}
+	return nil
 }
 
 // setSteady says whether all resources have been started, and none is being stopped.

@@ -3,6 +3,7 @@ package supervisor
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"syscall"
@@ -84,7 +85,13 @@ func (r *run) open(token uint64) error {
 		return err
 	}
 	r.opened = true
-	return errors.Join(r.packets.lease(r.until), r.gate.Open(token, r.until), r.tellGuard())
+	if err := r.packets.lease(r.until); err != nil {
+		return fmt.Errorf("open the packet gate: %w", err)
+	}
+	if err := r.gate.Open(token, r.until); err != nil {
+		return fmt.Errorf("open the start gate: %w", err)
+	}
+	return r.tellGuard()
 }
 
 // serve starts the resources, and watches them until the whole service has to end.
@@ -179,16 +186,27 @@ func (r *run) Allow(until raft.Time) {
 		r.endPause()
 	case r.opened:
 		r.until = until
-		err = errors.Join(r.gate.Extend(until), r.packets.lease(until))
-		if r.freezing.allowed && r.slice.Frozen() { // the guard may have been a moment early
-			err = errors.Join(err, r.applyFreeze())
-		}
+		err = r.extend(until)
 	default:
 		r.until = until
 	}
 	if err != nil {
 		logf("the guard ends the service, because its lease cannot be written: %v", err)
 	}
+}
+
+// extend gives the guard and the packet gate the new end of the lease. The caller holds mu.
+func (r *run) extend(until raft.Time) error {
+	if err := r.gate.Extend(until); err != nil {
+		return err
+	}
+	if err := r.packets.lease(until); err != nil {
+		return err
+	}
+	if r.freezing.allowed && r.slice.Frozen() { // the guard may have been a moment early
+		return r.applyFreeze()
+	}
+	return nil
 }
 
 // Silence implements runner.Process.

@@ -80,7 +80,7 @@ func (s *Store) openAnchor(reason Reason) error {
 	if !s.hashesFit() || (len(s.chain) == 0 && !s.pending()) {
 		return s.dropChain()
 	}
-	err := errors.Join(s.removeAnchorFiles(), os.Link(s.path(hashesName), s.path(anchorHashesName)), os.WriteFile(s.path(anchorBlocksName), nil, 0o600))
+	err := s.createAnchorFiles()
 	if isFull(err) {
 		s.state.ShortenedAt = time.Now()
 		return s.dropChain()
@@ -97,6 +97,16 @@ func (s *Store) openAnchor(reason Reason) error {
 	return smallfile.SyncDir(s.Dir)
 }
 
+func (s *Store) createAnchorFiles() error {
+	if err := s.removeAnchorFiles(); err != nil {
+		return err
+	}
+	if err := os.Link(s.path(hashesName), s.path(anchorHashesName)); err != nil {
+		return err
+	}
+	return os.WriteFile(s.path(anchorBlocksName), nil, 0o600)
+}
+
 func (s *Store) removeAnchorFiles() error {
 	return errors.Join(os.RemoveAll(s.path(anchorHashesName)), os.RemoveAll(s.path(anchorBlocksName)))
 }
@@ -110,7 +120,13 @@ func (s *Store) dropAnchor() error {
 	s.anchor = nil
 	s.found = nil
 	// The pool goes first, because the state may need its room.
-	return errors.Join(os.RemoveAll(s.path(anchorBlocksName)), s.saveState(), s.removeAnchorFiles())
+	if err := os.RemoveAll(s.path(anchorBlocksName)); err != nil {
+		return err
+	}
+	if err := s.saveState(); err != nil {
+		return err
+	}
+	return s.removeAnchorFiles()
 }
 
 // loadAnchor ends the chain if the card has damaged the anchor.
@@ -157,8 +173,11 @@ func (s *Store) addToPool(ctx context.Context, a *anchor, size int64, fill func(
 	}
 	defer file.Close()
 	w := opWriter{file: file, salt: s.state.Anchor.Number, end: a.end, flushed: a.end}
-	if err := errors.Join(fill(w.add), w.endBatch(), w.flush()); err != nil {
+	if err := fill(w.add); err != nil {
 		return fmt.Errorf("save blocks for the restore points: %w", err)
+	}
+	if err := w.finish(); err != nil {
+		return fmt.Errorf("flush the blocks for the restore points: %w", err)
 	}
 	a.end, err = a.pool.add(context.WithoutCancel(ctx), s.poolFile(), a.end, func(tree.Op, uint64) {})
 	s.state.Anchor.PoolEnd = a.end

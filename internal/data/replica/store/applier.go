@@ -48,8 +48,11 @@ func (a *applier) apply(op tree.Op) error {
 		return a.folders.Explain(op.Path, err)
 	}
 	a.pending = 0
-	if err := a.awaitFlush(); err != nil || !a.behind {
-		return errors.Join(err, a.folders.Flush(a.unflushed))
+	if err := a.awaitFlush(); err != nil {
+		return err
+	}
+	if !a.behind {
+		return a.folders.Flush(a.unflushed)
 	}
 	unflushed := a.unflushed
 	flushing := make(chan error, 1)
@@ -94,18 +97,13 @@ func (a *applier) within(dir string, change func() error) error {
 }
 
 func (a *applier) change(op tree.Op) error {
-	root, name := a.folders.Locate(op.Path)
 	switch {
 	case op.Verb == tree.Remove:
 		return a.remove(op.Path)
 	case op.Meta.Kind == tree.File:
 		return a.openFile(op)
 	case op.Meta.Kind == tree.Link:
-		uid, gid, err := a.folders.OwnerIDs(op.Meta.Owner)
-		if err != nil {
-			return err
-		}
-		return errors.Join(a.remove(op.Path), root.Symlink(op.Meta.Target, name), root.Lchown(name, uid, gid))
+		return a.makeLink(op)
 	}
 	if err := a.makeDirs(op.Path); err != nil {
 		return err
@@ -114,7 +112,26 @@ func (a *applier) change(op tree.Op) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(a.setMeta(dir, op), dir.Close(), a.putBack(op.Path))
+	defer dir.Close()
+	if err := a.setMeta(dir, op); err != nil {
+		return err
+	}
+	return a.putBack(op.Path)
+}
+
+func (a *applier) makeLink(op tree.Op) error {
+	uid, gid, err := a.folders.OwnerIDs(op.Meta.Owner)
+	if err != nil {
+		return err
+	}
+	if err := a.remove(op.Path); err != nil {
+		return err
+	}
+	root, name := a.folders.Locate(op.Path)
+	if err := root.Symlink(op.Meta.Target, name); err != nil {
+		return err
+	}
+	return root.Lchown(name, uid, gid)
 }
 
 // makeWay removes what is at a path unless it has this kind. It returns what remains, or nil.
@@ -223,8 +240,14 @@ func copyFile(folders *tree.Folders, p string, root *os.Root, name string) error
 	defer to.Close()
 	for {
 		n, err := io.Copy(to, io.LimitReader(from, flushBytes))
-		if err = errors.Join(err, to.Sync()); err != nil || n < flushBytes {
+		if err != nil {
 			return err
+		}
+		if err := to.Sync(); err != nil {
+			return err
+		}
+		if n < flushBytes {
+			return nil
 		}
 	}
 }
@@ -247,5 +270,8 @@ func (a *applier) closeFile() error {
 func (a *applier) finish() error {
 	a.dir = ""
 	a.behind = false
-	return errors.Join(a.closeFile(), a.awaitFlush(), a.folders.Flush(a.unflushed))
+	if err := errors.Join(a.closeFile(), a.awaitFlush()); err != nil {
+		return err
+	}
+	return a.folders.Flush(a.unflushed)
 }

@@ -93,6 +93,14 @@ func (w *opWriter) write(kind byte, body []byte) error {
 	return w.flush()
 }
 
+// finish makes all operations durable.
+func (w *opWriter) finish() error {
+	if err := w.endBatch(); err != nil {
+		return err
+	}
+	return w.flush()
+}
+
 func (w *opWriter) flush() error {
 	w.flushed = w.end
 	return os.NewSyscallError("fdatasync", unix.Fdatasync(int(w.file.Fd())))

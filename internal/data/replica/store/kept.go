@@ -119,12 +119,14 @@ func (s *Store) dropKept(number uint64) error {
 	if i < 0 {
 		return s.dropKeptSet(number)
 	}
-	// The number must not return for another state.
-	if err := errors.Join(os.Remove(s.pathOf(s.kept[i])), smallfile.SyncDir(s.path(pointsName)), s.saveState()); err != nil {
+	if err := os.Remove(s.pathOf(s.kept[i])); err != nil {
 		return err
 	}
 	s.kept = slices.Delete(s.kept, i, i+1)
-	return nil
+	if err := smallfile.SyncDir(s.path(pointsName)); err != nil {
+		return err
+	}
+	return s.saveState() // the number must not return for another state
 }
 
 // Import is a state that arrives from outside. It becomes a kept state.
@@ -140,7 +142,10 @@ func (s *Store) BeginImport() (*Import, error) {
 		return nil, errTooManyKept
 	}
 	room, err := s.room(s.Dir)
-	if err = errors.Join(err, os.RemoveAll(s.path(importName))); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	if err := os.RemoveAll(s.path(importName)); err != nil {
 		return nil, err
 	}
 	i := &Import{store: s, point: s.newKept(Imported)}

@@ -120,7 +120,10 @@ func (s *Store) loadPoints() error {
 	if lostState {
 		s.state.Generation = s.state.nextNumber()
 	}
-	return errors.Join(s.removeOldest(broken), s.loadKeptSets())
+	if err := s.removeOldest(broken); err != nil {
+		return err
+	}
+	return s.loadKeptSets()
 }
 
 // unfinished reports whether the step that wrote a point was interrupted. It will be repeated.
@@ -269,7 +272,7 @@ func (s *Store) writePoint(p pointFile, limit int64, fill func(*opWriter) error)
 }
 
 func (s *Store) finishPoint(p pointFile, w *opWriter) (pointFile, error) {
-	if err := errors.Join(w.endBatch(), w.flush()); err != nil {
+	if err := w.finish(); err != nil {
 		return p, err
 	}
 	p.size = w.end

@@ -69,7 +69,10 @@ func (s *Store) undo(affected effects, w *opWriter) error {
 		switch e := affected[p]; {
 		case e.old == nil:
 		case affected.isRenamed(p):
-			err = errors.Join(emit(tree.Op{Verb: tree.Move, Path: p, From: e.movedTo}), emit(tree.Op{Verb: tree.Put, Path: p, Meta: e.old.Meta}))
+			if err := emit(tree.Op{Verb: tree.Move, Path: p, From: e.movedTo}); err != nil {
+				return err
+			}
+			err = emit(tree.Op{Verb: tree.Put, Path: p, Meta: e.old.Meta})
 		default:
 			err = s.emitEntry(p, e.old.Meta, saving{wanted: e.overwrites, wantedHole: e.fills, emit: emit, lose: w.addLack})
 		}
