@@ -29,9 +29,6 @@ type failure struct {
 
 func (f *failure) Error() string { return f.Message }
 
-// fail and badRequest have many callers, all on error paths. A copy in each would only enlarge the binary.
-//
-//go:noinline
 func fail(status int, code, format string, args ...any) *failure {
 	return &failure{status, api.ErrorDetail{Code: code, Message: fmt.Sprintf(format, args...)}}
 }
@@ -47,7 +44,6 @@ func tooMany(format string, args ...any) *failure {
 	return fail(http.StatusTooManyRequests, api.CodeTooMany, format, args...).retryAfter(retryBusyMS)
 }
 
-//go:noinline
 func badRequest(format string, args ...any) *failure {
 	return fail(http.StatusBadRequest, api.CodeBadRequest, format, args...)
 }

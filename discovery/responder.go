@@ -125,7 +125,7 @@ func (r *responder) isAsked(packet []byte) bool {
 			return (q.Qtype == h.Rrtype || q.Qtype == dns.TypeANY) && strings.EqualFold(q.Name, h.Name)
 		})
 		known := asked && slices.ContainsFunc(q.Answer, func(a dns.RR) bool {
-			return a.Header().Ttl >= h.Ttl/2 && sameRecord(a, rr) // §7.1
+			return a.Header().Ttl >= h.Ttl/2 && dns.IsDuplicate(a, rr) // §7.1
 		})
 		if asked && !known {
 			return true
@@ -139,7 +139,7 @@ func (r *responder) answer(maxTTL uint32) []byte {
 	m := &dns.Msg{Compress: true}
 	m.Response, m.Authoritative = true, true
 	for _, rr := range r.records {
-		rr = copyRecord(rr)
+		rr = dns.Copy(rr)
 		h := rr.Header()
 		h.Ttl = min(h.Ttl, maxTTL)
 		if h.Rrtype != dns.TypePTR { // other devices have PTR records of the same name

@@ -7,8 +7,6 @@
 #
 # VERSION names the version; without it `git describe --always --dirty` does.
 # Fails if any build fails, or makes a binary that needs a shared library.
-#
-# HTTP/2 is left out: the socket speaks HTTP/1.1, and it saves 0.4 MiB.
 set -eu
 
 all="armv5 armv6 armv7 arm64 amd64 riscv64 mipsle"
@@ -55,34 +53,12 @@ for target in "$@"; do
 	settings "$target" >/dev/null
 done
 
-# These packages are on no hot path, and the binary is smaller if their calls are not inlined.
-cold="./cmd ./internal/compat ./internal/config ./internal/monitor ./internal/service ./internal/data/filesync ./internal/data/replica
-	./internal/agent ./internal/bridge ./internal/absence ./internal/trust ./internal/sys ./discovery archive/tar crypto/tls crypto/x509 encoding/asn1 encoding/pem flag mime os/exec os/user regexp text
-	./mqttcomms ./app/backup ./app/client ./app/restore math/big compress/gzip container crypto/ecdsa crypto/ed25519 crypto/elliptic crypto/hpke
-	crypto/internal/fips140/bigmod crypto/internal/fips140/ecdsa crypto/internal/fips140/mlkem crypto/internal/fips140/rsa crypto/rsa
-	vendor/golang.org/x/crypto/cryptobyte vendor/golang.org/x/net/dns vendor/golang.org/x/net/idna vendor/golang.org/x/text
-	crypto/internal/fips140/nistec crypto/internal/fips140/tls12 crypto/internal/fips140/tls13 crypto/des crypto/rc4 crypto/md5 crypto/sha1
-	./internal/identity ./internal/data/filestatus encoding/base32 encoding/hex net/url os/signal
-	fmt internal/fmtsort log runtime/debug crypto/sha3 crypto/ecdh crypto/internal/fips140/ecdh crypto/internal/fips140/ed25519
-	vendor/golang.org/x/net/http/httpproxy github.com/cenkalti
-	golang.org/x/net golang.org/x/term rsc.io/qr github.com/eclipse github.com/gorilla go.etcd.io/bbolt
-	github.com/grandcat/zeroconf github.com/coreos github.com/BurntSushi/toml github.com/godbus/dbus github.com/miekg/dns"
-
-# The name of a generic function spells out its type arguments, each struct field by field, and stays in a
-# stripped binary. The compiler puts a hash of 64 digits in place of a longer type. Stack traces show neither.
-short_names=-d=maxshapelen=64
-
-# build TARGET FILE. Of the -gcflags that match a package, only the last one counts.
+# build TARGET FILE
 build() {
-	env_of_target=$(settings "$1")
-	set -- -o "$2" "-gcflags=all=$short_names"
-	for packages in $cold; do
-		set -- "$@" "-gcflags=$packages/...=$short_names -l"
-	done
 	# The settings are words on purpose: NAME=value each.
-	# shellcheck disable=SC2086
-	env CGO_ENABLED=0 GOOS=linux $env_of_target \
-		go build "$@" -tags nethttpomithttp2 -trimpath -ldflags "-s -w -X github.com/edgeraft/edgeraft/internal/sys/release.version=$version" ./cmd/edgeraft
+	# shellcheck disable=SC2046
+	env CGO_ENABLED=0 GOOS=linux $(settings "$1") \
+		go build -o "$2" -trimpath -ldflags "-s -w -X github.com/edgeraft/edgeraft/internal/sys/release.version=$version" ./cmd/edgeraft
 }
 
 dist=${DIST:-dist}

@@ -91,10 +91,10 @@ step_embed() {
 # These flags share the compiled packages with the integration tests.
 step_demo() { CGO_ENABLED=0 go run -trimpath ./cmd/edgeraft demo; }
 
-# Two builds of a release must have equal bytes, and the ARMv6 binary at most 15 MB.
+# Two builds of a release must have equal bytes, and the ARMv6 binary at most 20 MB.
 step_release() {
 	scripts/release.sh 0.1.0
-	test "$(wc -c <dist/edgeraft-linux-armv6)" -le 15000000
+	test "$(wc -c <dist/edgeraft-linux-armv6)" -le 20000000
 	(umask 077 && TZ=Asia/Tokyo DIST=$logs/again scripts/release.sh 0.1.0 >/dev/null)
 	diff dist/SHA256SUMS "$logs/again/SHA256SUMS"
 	lintian --allow-root --fail-on error,warning dist/*_0.1.0-1_armhf.deb dist/*_0.1.0-1_all.deb

@@ -59,7 +59,6 @@ func rowOf(code string) int {
 
 // Encode returns at most limit bytes. It drops the least urgent reports if necessary.
 func (s Summary) Encode(limit int) string {
-	// Package sort adds 30 KB less code here than slices.SortFunc.
 	sort.Slice(s.Absent, func(i, j int) bool { return s.Absent[i].ID < s.Absent[j].ID })
 	sort.Slice(s.Reports, func(i, j int) bool {
 		a, b := s.Reports[i], s.Reports[j]
