@@ -137,7 +137,10 @@ func (s *Store) MergeEdits(ctx context.Context) error {
 	if !s.waitsForEdits() {
 		return nil
 	}
-	return s.replayJournal(ctx)
+	if err := s.replayJournal(ctx); err != nil {
+		return err
+	}
+	return s.verify(ctx) // the folders are not that version
 }
 
 // replayUnedited visits the operations of the journal, except for those on edited files.
