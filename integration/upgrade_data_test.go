@@ -13,10 +13,19 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica"
 )
 
-// Each release is the holder of the other in turn. In the end, what c403432 has saved is restored.
+// Each release is the holder of the other in turn. In the end, what the earlier one has saved is restored.
 func TestUpgradeOfData(t *testing.T) {
 	t.Parallel()
-	c := &folders{cluster: releasedCluster(t, lab.ThirdRelease), dirs: map[*agent]string{}, proc: map[*agent]*lab.Process{}}
+	for _, revision := range []string{lab.ThirdRelease, lab.FourthRelease} {
+		t.Run(revision, func(t *testing.T) {
+			t.Parallel()
+			upgradeOfData(t, revision)
+		})
+	}
+}
+
+func upgradeOfData(t *testing.T, revision string) {
+	c := &folders{cluster: releasedCluster(t, revision), dirs: map[*agent]string{}, proc: map[*agent]*lab.Process{}}
 	one := c.agents[0]
 	two := c.agents[1]
 	run := func(a *agent) {

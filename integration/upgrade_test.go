@@ -45,7 +45,7 @@ func (a *agent) upgrade() {
 // with an old and with a new leader, and afterwards moves to a new wrapper.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	for _, revision := range []string{lab.PreviousRelease, lab.ThirdRelease} {
+	for _, revision := range []string{lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease} {
 		t.Run(revision, func(t *testing.T) {
 			t.Parallel()
 			rollingUpgrade(t, revision)
@@ -145,11 +145,15 @@ func TestFlagsOfReleases(t *testing.T) {
 	commandLine := regexp.MustCompile(`(?m)^  ([a-z]+(?: [a-z]+)?)  `)
 	flagLine := regexp.MustCompile(`(?m)^  (--[a-z-]+)`)
 	now := newAgent(t, nil, 1)
-	for _, revision := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease} {
+	for _, revision := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease} {
 		then := newAgent(t, nil, 2)
 		then.release = lab.ReleaseBinary(t, revision)
+		allCommands := []string{"help"}
+		if revision == lab.FourthRelease {
+			allCommands = []string{"help", "all"}
+		}
 		flags := 0
-		for _, command := range commandLine.FindAllStringSubmatch(then.must("help"), -1) {
+		for _, command := range commandLine.FindAllStringSubmatch(then.must(allCommands...), -1) {
 			name := strings.Fields(command[1])
 			for _, flag := range flagLine.FindAllStringSubmatch(then.must(append(name, "--help")...), -1) {
 				flags++

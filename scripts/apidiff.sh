@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Compares the exported Go and Python names with those of each release. Releases c403432 and 9c539d0
+# Compares the exported Go and Python names with those of each release. Releases since 9c539d0
 # allow no break. The breaks against 623af0f must equal the list in docs/breaks-623af0f.txt.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 source scripts/lib.sh
 
-if ! have_release 623af0f || ! have_release 9c539d0 || ! have_release c403432; then
-	exit 0
-fi
+for release in 623af0f 9c539d0 c403432 96b4109; do
+	have_release "$release" || exit 0
+done
 module=$(go list -m)
 apidiff=$(go_tool apidiff)
 work=$(mktemp -d)
@@ -50,6 +50,7 @@ compare() {
 
 failed=0
 run_apidiff -w "$work/current.api" "$module"
+compare 96b4109 /dev/null
 compare c403432 /dev/null
 compare 9c539d0 /dev/null
 compare 623af0f docs/breaks-623af0f.txt

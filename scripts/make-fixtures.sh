@@ -3,7 +3,7 @@
 # internal/agent/testdata/REVISION, and the files of services and of --data that its code wrote, beside
 # their packages. Run it as root, once for each new release. Needs Go, git, curl and Python.
 #
-#   scripts/make-fixtures.sh c403432
+#   scripts/make-fixtures.sh 96b4109
 set -eu
 cd "$(dirname "$0")/.."
 revision=${1:?give the revision of a release}
@@ -65,8 +65,10 @@ write() { # prefix
 	txn "$1/failed" 1
 	on single propose "$1 command"
 	if has_services; then write_services "$1"; fi
+	if has_objects; then write_object "$1"; fi
 }
 has_services() { [ -d "$revision/internal/service/supervisor" ]; }
+has_objects() { [ -d "$revision/app/object" ]; }
 call() { # method path [body]
 	curl -fsS --unix-socket single.sock -X "$1" "http://localhost/v1/$2" ${3:+-d "$3"}
 }
@@ -74,11 +76,59 @@ field() { python3 -c 'import json, sys; print(json.load(sys.stdin)[sys.argv[1]])
 # A lock with a lease, and a service that has data and is pinned.
 write_services() { # prefix
 	device=$(call POST "locks/$1-leased/acquire?ttl=15m" | field owner)
-	call PUT "services/$1" '{"name": "'"$1"'", "units": ["'"$1"'.service"], "data": ["/srv/'"$1"'"], "exclude": ["*.tmp"],
+	later=
+	if has_objects; then later='"freeze": true, "fast": true, "meant": ["/etc/hostname"],'; fi
+	call PUT "services/$1" '{'"$later"'"name": "'"$1"'", "units": ["'"$1"'.service"], "data": ["/srv/'"$1"'"], "exclude": ["*.tmp"],
 		"check": "true", "ttl_ms": 20000, "max_loss_ms": 30000, "pinned_to": "'"$device"'"}'
 	token=$(call POST "locks/$1/acquire?ttl=20s" | field token)
 	call PUT "locks/$1/data" '{"token": '"$token"', "id": "'"$1"'-data", "current": ["'"$device"'"]}'
 	call POST "locks/$1/pin?token=$token"
+}
+# An object with a checkpoint and a later command.
+write_object() { # name
+	lineage=$(call PUT "objects/$1?version=1" | field lineage)
+	call POST "objects/$1/append?version=1" 'add 5'
+	call PUT "objects/$1/checkpoint?lineage=$lineage&number=2" five
+	call POST "objects/$1/append?version=1" 'add 3'
+}
+keep() { # device
+	"$program" lock --socket "$work/$1.sock" --restart --data "$work/copies/$1/files" --data-state "$work/copies/$1/private" notes -- sleep 1000 &
+	echo $! >"$1-notes.pid"
+}
+listed() { # python-expression over the answer of data list
+	on a data list notes --json | python3 -c 'import json, sys; globals().update(json.load(sys.stdin)); print(eval(sys.argv[1]) or sys.exit(1))' "$1"
+}
+# Two copies of --data after a move and a power cut, with what the release lists and exports of them. Device a
+# has its last version only in the journal. Device b has kept files of its own, and runs the program.
+write_copies() {
+	start a
+	on a init
+	start b 27522
+	on b join --file a/cluster.key
+	mkdir -p copies/a/files/dir copies/b/files
+	seq 5000 >copies/a/files/list
+	echo removed later >copies/a/files/dir/old
+	ln -s list copies/a/files/link
+	echo mine >copies/b/files/own
+	keep a
+	await listed 'copies[0]["running"]'
+	keep b
+	await listed 'copies[1]["current"]'
+	rm copies/a/files/dir/old
+	await listed 'len(history) == 2'
+	await on a locks move notes b
+	await listed 'copies[1]["running"] and copies[0]["version"]["token"] == copies[1]["version"]["token"]'
+	before=$(listed 'copies[0]["version"]["number"]')
+	echo last >>copies/b/files/list
+	await listed "copies[0]['version']['number'] > $before"
+	on a data list notes --json >copies/list.json
+	for id in $(listed '" ".join(str(state["id"]) for state in history)'); do
+		on a data export notes --id "$id" "copies/$id.tar"
+	done
+	for process in a-notes b-notes a b; do crash $process; done
+	mkdir -p "$1"
+	# This format keeps the nanoseconds of the times.
+	tar --format=posix -czf "$1/copies.tar.gz" -C copies .
 }
 # Runs the writer in the testdata of a package as a test of that package in the release.
 write_files() { # package
@@ -112,6 +162,10 @@ store restored restored
 
 if has_services; then
 	write_files internal/service/supervisor
+fi
+if has_objects; then
+	write_copies "$repository/internal/data/replica/store/testdata/$revision"
+elif has_services; then
 	write_files internal/data/replica/stream
 fi
 

@@ -15,6 +15,7 @@ const (
 	FirstRelease    = "623af0f"
 	PreviousRelease = "9c539d0" // the last one without supervisors and --data
 	ThirdRelease    = "c403432"
+	FourthRelease   = "96b4109"
 )
 
 // ReleaseBinary returns the path of the edgeraft program of a released revision. It is built from

@@ -181,7 +181,7 @@ func (s served) expectFixtureState() {
 }
 
 // expectFixtureServices checks the locks, definitions, pins and current sets of a release that has services.
-func (s served) expectFixtureServices() {
+func (s served) expectFixtureServices(later api.ServiceSpec) {
 	s.t.Helper()
 	all, err := s.Locks(s.t.Context())
 	must(s.t, err)
@@ -198,6 +198,7 @@ func (s served) expectFixtureServices() {
 		want := api.ServiceSpec{
 			Name: name, Units: []string{name + ".service"}, Data: []string{"/srv/" + name}, Exclude: []string{"*.tmp"},
 			Check: "true", TTLMS: 20_000, MaxLossMS: 30_000, PinnedTo: order.Device, Version: order.Spec.Version,
+			Freeze: later.Freeze, Fast: later.Fast, Meant: later.Meant,
 		}
 		if !reflect.DeepEqual(*order.Spec, want) || want.Version == 0 {
 			s.t.Errorf("the definition is %+v, want %+v", *order.Spec, want)
@@ -215,6 +216,26 @@ func (s served) expectFixtureServices() {
 	}
 }
 
+// expectFixtureObjects follows objects that have a checkpoint and one later command.
+func (s served) expectFixtureObjects() {
+	s.t.Helper()
+	errCurrent := errors.New("it has caught up")
+	for _, name := range []string{"snapshot", "sealed", "ring"} {
+		var got []string
+		err := s.WatchObject(s.t.Context(), name, api.Position{}, func(e api.ObjectEvent) error {
+			if e.Kind == "current" {
+				return errCurrent
+			}
+			value, err := e.Data()
+			got = append(got, fmt.Sprintf("%s %d %s", e.Kind, e.Number, value))
+			return err
+		})
+		if want := []string{"checkpoint 2 five", "command 3 add 3"}; !errors.Is(err, errCurrent) || !slices.Equal(got, want) {
+			s.t.Errorf("the object %s has %q, want %q: %v", name, got, want, err)
+		}
+	}
+}
+
 func (s served) restoreFile(path string) {
 	s.t.Helper()
 	file := contentOf(s.t, path)
@@ -225,15 +246,19 @@ func (s served) restoreFile(path string) {
 func TestFoldersOfReleasesOpenWhole(t *testing.T) {
 	for _, fixture := range []string{
 		"623af0f/single", "623af0f/restored", "623af0f/staged", "623af0f/set-aside", "9c539d0/single", "9c539d0/restored",
-		"c403432/single", "c403432/restored",
+		"c403432/single", "c403432/restored", "96b4109/single", "96b4109/restored",
 	} {
 		t.Run(fixture, func(t *testing.T) {
 			cfg := folderOf(t, fixture)
 			for range 2 {
 				s := serve(t, cfg)
 				s.expectFixtureState()
-				if strings.HasPrefix(fixture, lab.ThirdRelease) {
-					s.expectFixtureServices()
+				switch release, _, _ := strings.Cut(fixture, "/"); release {
+				case lab.ThirdRelease:
+					s.expectFixtureServices(api.ServiceSpec{})
+				case lab.FourthRelease:
+					s.expectFixtureServices(api.ServiceSpec{Freeze: true, Fast: true, Meant: []string{"/etc/hostname"}})
+					s.expectFixtureObjects()
 				}
 				s.expectFindings()
 				s.stop()
@@ -243,7 +268,7 @@ func TestFoldersOfReleasesOpenWhole(t *testing.T) {
 }
 
 func TestBackupsOfReleasesRestore(t *testing.T) {
-	for _, release := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease} {
+	for _, release := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease} {
 		t.Run(release, func(t *testing.T) {
 			s := serve(t, folderOf(t, ""))
 			s.expect("POST /v1/init", "", "", "cluster_id")
@@ -251,6 +276,9 @@ func TestBackupsOfReleasesRestore(t *testing.T) {
 			s.expect("POST /v1/restore", "", strings.Replace(string(contentOf(t, path)), "second", "SECOND", 1), "damaged")
 			s.restoreFile(path)
 			s.expectFixtureState()
+			if release == lab.FourthRelease {
+				s.expectFixtureObjects()
+			}
 			if all, err := s.Locks(t.Context()); err != nil || len(all.Locks) > 0 {
 				t.Errorf("the owners in the backup have locks: %+v, %v", all.Locks, err)
 			}

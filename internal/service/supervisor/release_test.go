@@ -18,32 +18,46 @@ var releasedSpec = service.Spec{
 	Address: "192.168.1.5/24", TTLMS: 20_000, Prefer: "attic", MaxLossMS: 30_000, DataOverMQTT: true,
 }
 
+// releasedSpecs has the definition with all fields that each release knows.
+func releasedSpecs() map[string]service.Spec {
+	fourth := releasedSpec
+	fourth.Freeze = true
+	fourth.Fast = true
+	fourth.Meant = []string{"/etc/hostname"}
+	fourth.Project = &api.ComposeProject{Name: "pages", Profiles: []string{"search"}}
+	return map[string]service.Spec{lab.ThirdRelease: releasedSpec, lab.FourthRelease: fourth}
+}
+
 func TestAcceptedDefinitionOfReleaseOpensWhole(t *testing.T) {
-	got, err := service.ReadAccepted(filepath.Join("testdata", lab.ThirdRelease, "service.json"))
-	want := service.Accepted{Format: 1, Spec: releasedSpec, Agent: "/run/edgeraft/edgeraft.sock", Interface: "eth0", Follow: true, Yields: true}
-	if err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	for release, spec := range releasedSpecs() {
+		got, err := service.ReadAccepted(filepath.Join("testdata", release, "service.json"))
+		want := service.Accepted{Format: 1, Spec: spec, Agent: "/run/edgeraft/edgeraft.sock", Interface: "eth0", Follow: true, Yields: true}
+		if err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %+v, %v; want %+v", release, got, err, want)
+		}
 	}
 }
 
 // A pinned service starts from this file alone, before the cluster answers.
 func TestPinOfReleaseOpensWhole(t *testing.T) {
-	pin, err := loadPin(filepath.Join("testdata", lab.ThirdRelease, "pin.json"), func() *api.ServiceOrder { return nil })
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !pin.Wanted() {
-		t.Fatal("the service is not pinned")
-	}
-	want := storedPin{
-		Lock: api.Lock{Name: "wiki", Owner: "device", OwnerName: "attic", Token: 11, TTLMS: 20_000, Address: "192.168.1.5/24", State: api.LockHeld, Pin: 12},
-		Spec: releasedSpec,
-	}
-	want.Spec.PinnedTo = "device"
-	want.Spec.Restarts = 2
-	want.Spec.Version = 9
-	held, _ := pin.Stored()
-	if got := (storedPin{Lock: held, Spec: *pin.spec()}); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
+	for release, spec := range releasedSpecs() {
+		pin, err := loadPin(filepath.Join("testdata", release, "pin.json"), func() *api.ServiceOrder { return nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !pin.Wanted() {
+			t.Fatalf("%s: the service is not pinned", release)
+		}
+		want := storedPin{
+			Lock: api.Lock{Name: "wiki", Owner: "device", OwnerName: "attic", Token: 11, TTLMS: 20_000, Address: "192.168.1.5/24", State: api.LockHeld, Pin: 12},
+			Spec: spec,
+		}
+		want.Spec.PinnedTo = "device"
+		want.Spec.Restarts = 2
+		want.Spec.Version = 9
+		held, _ := pin.Stored()
+		if got := (storedPin{Lock: held, Spec: *pin.spec()}); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %+v, want %+v", release, got, want)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -18,6 +19,11 @@ func TestWriteFixtures(t *testing.T) {
 		Files: []string{"/etc/wiki"}, Data: []string{"/var/lib/wiki"}, Exclude: []string{"*.tmp"}, Check: "http://localhost/", Socket: true,
 		Address: "192.168.1.5/24", TTLMS: 20_000, Prefer: "attic", PinnedTo: "device", Restarts: 2, MaxLossMS: 30_000, DataOverMQTT: true,
 		Version: 9,
+	}
+	// A release ignores the fields that it does not have.
+	later := `{"freeze": true, "fast": true, "meant": ["/etc/hostname"], "project": {"name": "pages", "profiles": ["search"]}}`
+	if err := json.Unmarshal([]byte(later), &spec); err != nil {
+		t.Fatal(err)
 	}
 	accepted, err := service.Accepted{Spec: spec, Agent: "/run/edgeraft/edgeraft.sock", Interface: "eth0", Follow: true, Yields: true}.Encode()
 	pin := &pinFile{path: filepath.Join(out, "pin.json"), order: func() *api.ServiceOrder { return &api.ServiceOrder{Spec: &spec} }}
