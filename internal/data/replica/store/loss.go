@@ -16,11 +16,11 @@ const maxStarts = 16
 
 // Start is a takeover. All changes after its base are no part of the data any more.
 type Start struct {
-	ID      string           `json:"id"`
-	Token   uint64           `json:"token"`
-	Base    takeover.Version `json:"base"`
-	Time    time.Time        `json:"time"`    // of the base
-	Content uint64           `json:"content"` // the sum of the base
+	ID    string           `json:"id"`
+	Token uint64           `json:"token"`
+	Base  takeover.Version `json:"base"`
+	Time  time.Time        `json:"time"` // of the base
+	Sums  tree.Sums        `json:"sums"` // of the base
 }
 
 // Loss has the changes of this device that a takeover on an older copy has left behind. Its times are only shown
@@ -45,7 +45,7 @@ type Swap struct {
 func (s *Store) AddStart(token uint64) []Start {
 	own := s.Copy()
 	if own.Version != own.Version.Live() { // otherwise no copy can be newer
-		start := Start{ID: own.ID, Token: token, Base: own.Version, Time: own.Time, Content: s.state.Sums.Content}
+		start := Start{ID: own.ID, Token: token, Base: own.Version, Time: own.Time, Sums: s.state.Sums}
 		s.state.Starts = lastStarts(append(slices.Clone(s.state.Starts), start))
 	}
 	return s.state.Starts
@@ -78,7 +78,7 @@ func (s *Store) TakeStarts(ctx context.Context, starts []Start) error {
 func (s *Store) lossBy(starts []Start) (_ Loss, lost bool) {
 	own := s.Copy()
 	i := slices.IndexFunc(starts, func(start Start) bool { return start.ID == own.ID && start.Token > own.Version.Token })
-	if i < 0 || !own.Whole || own.ID != s.scanned || !starts[i].Base.Before(own.Version) || starts[i].Content == s.index.Sums().Content {
+	if i < 0 || !own.Whole || own.ID != s.scanned || !starts[i].Base.Before(own.Version) || starts[i].Sums == s.index.Sums() {
 		return Loss{}, false
 	}
 	loss := Loss{From: starts[i].Time, To: own.Time, Found: time.Now()}

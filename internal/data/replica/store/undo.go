@@ -32,6 +32,9 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 			return err
 		}
 	}
+	if keptWhole && s.state.Loss.Point == s.state.Generation { // the restore point would only repeat that state
+		s.state.Loss.Point = s.kept[len(s.kept)-1].number
+	}
 	if s.state.Anchor != nil && !s.hashesFit() {
 		return nil // the anchor waits for a Scan
 	}
