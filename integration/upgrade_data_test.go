@@ -97,7 +97,8 @@ func upgradeOfData(t *testing.T, revision string) {
 			t.Fatalf("the saved states are %+v", old)
 		}
 		one.must("data", "restore", "--yes", "notes", "--id", fmt.Sprint(old[i].ID))
-		if got := c.content(two, false); got["list"] != "milk" || (got["own"] == "mine") != kept {
+		hasList := !kept || old[i].Partial // which is laid over the present data
+		if got := c.content(two, false); (got["list"] == "milk") != hasList || (got["own"] == "mine") != kept {
 			t.Fatalf("after the restore of %+v, the program runs on %v", old[i], got)
 		}
 		_, token = c.awaitHolder("notes", token, one, two)

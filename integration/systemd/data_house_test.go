@@ -1,0 +1,176 @@
+package systemd
+
+import (
+	"cmp"
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/integration/lab"
+)
+
+var houseCuts = flag.Int("house-cuts", 1, "the number of power cuts of the whole house; the full form is 20")
+
+const (
+	// The devices boot up to bootSpread apart. The router gives the first address routerDelay after the last of
+	// them may have begun, and the others within dhcpSpread.
+	bootSpread  = 20 * time.Second
+	routerDelay = 5 * time.Second
+	dhcpSpread  = 4 * time.Second
+)
+
+// notesProgram is a service that commits five rows a second to SQLite, and logs each commit.
+const notesProgram = `import sqlite3, time
+db = sqlite3.connect("/srv/notes/db", isolation_level=None)
+db.executescript("pragma journal_mode=wal; pragma synchronous=full; create table if not exists writes(id)")
+log = open("/var/log/acknowledged-notes", "a", buffering=1)
+while True:
+    id = time.time_ns()
+    db.execute("insert into writes values(?)", (id,))
+    print(id, file=log)
+    time.sleep(0.2)
+`
+
+// clientScript does the same for the servers that run on its device.
+const clientScript = `while sleep 0.2; do
+	id=$(date +%s%N)
+	[ "$(redis-cli sadd writes $id 2>&1)" != 1 ] || echo $id >>/var/log/acknowledged-redis-server
+	` + psql + `"insert into writes values($id)" >/dev/null 2>&1 && echo $id >>/var/log/acknowledged-postgresql
+done`
+
+// houseServices has the folder of each service, and the command that lists its writes.
+var houseServices = []struct{ name, folder, list string }{
+	{"postgresql", "/var/lib/postgresql", psql + "'select id from writes'"},
+	{"redis-server", "/var/lib/redis", "redis-cli -e smembers writes"},
+	{"notes", "/srv/notes", "sqlite3 -readonly /srv/notes/db 'select id from writes'"},
+}
+
+// newHouse returns a site whose first device runs three databases, each with a virtual IP and under writes.
+func newHouse(t *testing.T) *site {
+	s := newSite(t, newest)
+	for _, m := range s.machines {
+		m.write("/usr/local/bin/notes.py", notesProgram)
+		m.write("/usr/local/bin/client.sh", clientScript)
+		m.write("/etc/systemd/system/notes.service", "[Service]\nExecStart=/usr/bin/python3 /usr/local/bin/notes.py\n")
+		m.write("/etc/systemd/system/client.service", "[Service]\nExecStart=/bin/sh /usr/local/bin/client.sh\n[Install]\nWantedBy=multi-user.target\n")
+	}
+	s.onAll(`mkdir /srv/notes && printf 'appendonly yes\nappendfsync always\n' >>/etc/redis/redis.conf &&
+		sed -i 's/scram-sha-256/trust/' /etc/postgresql/*/main/pg_hba.conf && systemctl disable docker.service docker.socket containerd &&
+		systemctl enable --now client`)
+	first := s.machines[0]
+	first.says("systemctl start redis-server postgresql notes")
+	first.soon(psql+"'create table writes(id bigint)'", "")
+	for i, service := range houseServices {
+		first.says(fmt.Sprintf("edgeraft service add %s --data %s --ip 10.77.0.%d/24", service.name, service.folder, 40+i), "runs here")
+	}
+	s.on(s.machines[1:], "edgeraft service add --all")
+	return s
+}
+
+// awaitWrites waits until each service has ready standbys, and has acknowledged a new write.
+func (s *site) awaitWrites() {
+	for _, service := range houseServices {
+		holder := s.holder(service.name)
+		holder.soon(fmt.Sprintf("test $(tail -n 1 /var/log/acknowledged-%s) -gt %d", service.name, time.Now().UnixNano()), "")
+	}
+}
+
+// acknowledgedOn reads the log of a service's writes from a machine, which may be off.
+func (s *site) acknowledgedOn(m *machine, name string) []string {
+	text, err := os.ReadFile(filepath.Join(m.dir, "upper/var/log/acknowledged-"+name))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.t.Fatal(err)
+	}
+	return strings.Fields(string(text))
+}
+
+// expectNoLoss checks that each service runs among some machines, and has each write that it has ever acknowledged.
+func (s *site) expectNoLoss(among ...*machine) {
+	s.t.Helper()
+	for _, service := range houseServices {
+		holder := s.holder(service.name, among...)
+		var acknowledged []string
+		for _, m := range s.machines {
+			acknowledged = append(acknowledged, s.acknowledgedOn(m, service.name)...)
+		}
+		holder.soon(service.list, "")
+		stored := strings.Fields(holder.says(service.list))
+		slices.Sort(stored)
+		lost := slices.DeleteFunc(slices.Clone(acknowledged), func(id string) bool {
+			_, found := slices.BinarySearch(stored, id)
+			return found
+		})
+		s.t.Logf("%s runs on %s, and has lost %d of %d writes", service.name, holder.name(), len(lost), len(acknowledged))
+		if len(lost) > 0 || len(acknowledged) == 0 {
+			s.t.Fatalf("%s has lost %v:\n%s", service.name, lost, holder.says("edgeraft status; edgeraft data list "+service.name))
+		}
+	}
+}
+
+// bootBeforeRouter boots the machines without an IPv4 address. The slowest one boots last, and gets its address last.
+func (s *site) bootBeforeRouter(slowest *machine) {
+	type step struct {
+		at time.Duration
+		do func()
+	}
+	var steps []step
+	for _, m := range s.machines {
+		lab.Eventually(s.t, m.name()+" is off", siteTime, func() error { return s.removeGroups(m.i) })
+		s.net.Renumber(m.i)
+		boot := rand.N(bootSpread)
+		address := rand.N(dhcpSpread)
+		if m == slowest {
+			boot = bootSpread
+			address = dhcpSpread
+		}
+		s.t.Logf("%s boots after %v", m.name(), boot.Round(time.Second))
+		steps = append(steps,
+			step{boot, func() { s.net.Unplug(m.i, false); m.start() }},
+			step{bootSpread + routerDelay + address, func() { s.net.Renumber(m.i, s.net.Addr(m.i)+"/24") }})
+	}
+	slices.SortFunc(steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
+	began := time.Now()
+	for _, step := range steps {
+		time.Sleep(step.at - time.Since(began)) // the delays are the fault under test
+		step.do()
+	}
+	for _, m := range s.machines {
+		m.awaitUp()
+	}
+}
+
+// The last holder has writes that no standby has. They survive a power cut of the house, however late it boots before
+// the router, and also a shutdown of the house from which it does not return.
+func TestHouseLosesNoWrite(t *testing.T) {
+	t.Parallel()
+	s := newHouse(t)
+	for cut := range *houseCuts {
+		s.step(fmt.Sprint("cut ", cut+1), func() {
+			s.awaitWrites()
+			for _, m := range s.machines {
+				s.cutPower(m)
+			}
+			s.bootBeforeRouter(s.machines[[]int{0, 1, 0, 2}[cut%4]])
+			s.expectNoLoss()
+		})
+	}
+	s.step("shutdown", func() {
+		s.awaitWrites()
+		var all sync.WaitGroup
+		for _, m := range s.machines {
+			all.Go(m.powerOff)
+		}
+		all.Wait()
+		s.powerOn(s.machines[1:]...)
+		s.expectNoLoss(s.machines[1:]...)
+	})
+}
