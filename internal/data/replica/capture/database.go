@@ -99,6 +99,7 @@ func (s *scanner) updateDatabase(p string, found *tree.Entry) (followed bool, er
 	if found.Size == 0 || found.Size%sqlite.MinPageSize != 0 {
 		return false, nil
 	}
+	s.between("before a database is followed")
 	follower, id, err := s.follow(p)
 	if errors.Is(err, sqlite.ErrBusy) {
 		s.restless = p
@@ -107,6 +108,7 @@ func (s *scanner) updateDatabase(p string, found *tree.Entry) (followed bool, er
 	if err != nil {
 		return false, nil // it is read like any file
 	}
+	s.between("after a database is followed")
 	db := &database{Follower: follower, id: id}
 	s.damage.attach(p, id)
 	db.reopened = old != nil
@@ -213,6 +215,7 @@ func (s *scanner) cutDatabases(ctx context.Context) error {
 			last = p
 		}
 	}
+	s.between("within the snapshots")
 	for p, snapshot := range snapshots {
 		if p != last && !snapshot.Newest() {
 			failures[p] = sqlite.ErrBusy

@@ -27,6 +27,7 @@ type scanner struct {
 	program Program
 	watcher *watcher
 	cache   tree.Cache
+	between func(step string) // lets a test act between the steps of an attempt
 
 	index          tree.Index // as it was read so far
 	staged         bool       // index has changed since the last version
@@ -189,13 +190,16 @@ func (s *scanner) attempt(ctx context.Context) (time.Time, error) {
 	}
 	s.appends.writers = nil
 	s.drainEvents()
+	s.between("after the events")
 	if err := s.refresh(ctx); err != nil {
 		return time.Time{}, err
 	}
+	s.between("after the files")
 	at := time.Now()
 	if err := s.cutDatabases(ctx); err != nil {
 		return at, err
 	}
+	s.between("after the databases")
 	s.drainEvents()
 	s.checkMapped()
 	if len(s.dirty) == 0 {

@@ -98,6 +98,7 @@ func New(folders *tree.Folders, key tree.Key, program Program, pauseAfter time.D
 			key:       key,
 			program:   program,
 			watcher:   newWatcher(),
+			between:   func(string) {},
 			remains:   map[string][]span{},
 			appends:   appends{files: map[string]bool{}},
 			dirty:     map[string]bool{},
