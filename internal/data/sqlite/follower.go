@@ -2,23 +2,25 @@
 // as of its last commit. It opens no connection, and writes to no file.
 //
 // A frame leaves the WAL in two steps: a checkpoint copies it to the database (the backfill), and a later
-// writer resets the WAL. Read lock 0 prevents the backfill, and each other read lock prevents the reset.
-// A Follower always shares one of the two, and reads the new frames whenever it changes over. So it sees
-// every frame, and the program can still do both steps.
+// writer resets the WAL. A Follower must read each frame before the second step. It goes on after a reset only
+// if the order of the writes to both files proves that it has (proof.go). Otherwise it ends, and nothing is
+// known about the database from then on.
+//
+// Locks only give the Follower the time for that, and prove nothing: a connection in exclusive mode ignores them.
+// Read lock 0 prevents the backfill, and each other read lock prevents the reset. The Follower shares the one
+// that allows the program's next step, and each write wakes it to change over (locks.go).
 //
 // It never locks the database file. The program's last connection could then not remove the WAL, and a
-// program that closes its database and renames it would get a corrupt file. That last connection ignores
-// the read locks, so the Follower detects its end, and gives up.
+// program that closes its database and renames it would get a corrupt file.
 package sqlite
 
 import (
 	"errors"
-	"io"
-	"maps"
 	"os"
-	"slices"
 	"sync"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // The endings of the files beside a database.
@@ -29,11 +31,10 @@ const (
 )
 
 const (
-	// lookEvery bounds the time for which a checkpoint waits for each of the two locks.
+	// lookEvery finds the changes of the index, which is mapped and so has no events.
 	lookEvery = 100 * time.Millisecond
-	// lookSoon applies while a busy program tries to reset its WAL. That needs a look between a checkpoint
-	// and the next write.
-	lookSoon = 2 * time.Millisecond
+	// lookSoon is the least pause between two looks. It applies while a commit or a checkpoint is about to end.
+	lookSoon = time.Millisecond
 	// pinTimeout limits the wait for the end of a checkpoint, and pinRetry is the pause within it.
 	pinTimeout = 200 * time.Millisecond
 	pinRetry   = 200 * time.Microsecond
@@ -45,44 +46,69 @@ const (
 var (
 	ErrBusy      = errors.New("a checkpoint is under way")
 	ErrClosed    = errors.New("the database is not open in WAL mode")
+	ErrMissed    = errors.New("the database may have changed unseen")
 	ErrOvergrown = errors.New("the WAL grows without a pause")
 )
 
 // Follower follows one database. It is safe for concurrent use.
 type Follower struct {
 	db, wal, shm *os.File
+	group        *Group
+	watch        *watch
 	stop, done   chan struct{}
 
-	mu         sync.Mutex
-	err        error
-	noBackfill bool  // read lock 0 is held
-	frozen     stamp // of the database, since then
-	noReset    int   // the other read lock that is held, or 0
-	head       header
-	headStamp  stamp             // of the database, at head
-	pageSize   int64             // 0 before the first frame
-	inherited  uint32            // frames that the WAL had before the Follower came
-	frames     map[uint32]uint32 // the newest frame of each page that the database file may lack
-	changed    map[uint32]bool   // pages
+	mu        sync.Mutex
+	err       error
+	locks     readLocks
+	begun     bool // head is valid
+	head      header
+	seen      sighting          // of head
+	rest      rest              // the last one that was seen
+	resting   bool              // rest is that of head
+	pageSize  int64             // 0 before the first frame
+	inherited uint32            // frames that the WAL had before the Follower took locks
+	frames    map[uint32]uint32 // the newest frame of each page that the database file may lack
+	changed   map[uint32]bool   // pages
 }
 
 // Follow takes over the three files of a database, also if it fails. The pages in the WAL count as changed.
-func Follow(db, wal, shm *os.File) (*Follower, error) {
-	f := &Follower{
-		db: db, wal: wal, shm: shm, stop: make(chan struct{}), done: make(chan struct{}),
-		frames: map[uint32]uint32{}, changed: map[uint32]bool{},
-	}
-	err := f.pin()
-	if err == nil {
-		f.inherited = f.head.frames
-		err = f.unpin()
+func (g *Group) Follow(db, wal, shm *os.File) (*Follower, error) {
+	f := newFollower(db, wal, shm)
+	f.group = g
+	var err error
+	if f.watch, err = g.add(db, wal); err != nil {
+		f.closeFiles()
+		return nil, err
 	}
 	go f.run()
-	if err != nil {
+	if err := f.begin(); err != nil {
 		f.Close()
 		return nil, err
 	}
 	return f, nil
+}
+
+func newFollower(db, wal, shm *os.File) *Follower {
+	return &Follower{
+		db: db, wal: wal, shm: shm, stop: make(chan struct{}), done: make(chan struct{}),
+		locks: readLocks{shm: shm}, frames: map[uint32]uint32{}, changed: map[uint32]bool{},
+	}
+}
+
+func (f *Follower) begin() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err := f.pin(); err != nil {
+		return err
+	}
+	return unlessBusy(f.changeLocks())
+}
+
+func unlessBusy(err error) error {
+	if errors.Is(err, ErrBusy) {
+		return nil
+	}
+	return err
 }
 
 // Close releases the locks and closes the files.
@@ -92,36 +118,63 @@ func (f *Follower) Close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	_ = f.fail(ErrClosed)
+	f.group.remove(f.watch)
+	f.closeFiles()
+}
+
+func (f *Follower) closeFiles() {
 	_ = errors.Join(f.db.Close(), f.wal.Close(), f.shm.Close()) // they were only read
 }
 
 func (f *Follower) run() {
 	defer close(f.done)
-	var active time.Time
-	for pause := lookEvery; ; {
+	var woken time.Time
+	var busy bool
+	for {
+		pause := lookEvery
+		if busy && time.Since(woken) < lookEvery {
+			pause = 0
+		}
 		select {
 		case <-f.stop:
 			return
+		case <-f.watch.wake:
+			woken = time.Now()
 		case <-time.After(pause):
+			if !busy && f.isIdle() {
+				continue
+			}
 		}
-		if f.look() {
-			active = time.Now()
-		}
-		pause = lookEvery
-		if time.Since(active) < lookEvery {
-			pause = lookSoon
-		}
+		busy = f.look()
+		time.Sleep(lookSoon)
 	}
 }
 
-// look changes the locks if the program has moved on. It reports whether the program is checkpointing.
-func (f *Follower) look() bool {
+func (f *Follower) isIdle() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if h, ok := f.header(); ok && h == f.head {
-		return false
+	if f.err != nil {
+		return true
 	}
-	return f.pin() == nil && f.unpin() == nil && f.head.backfilled > 0
+	h, ok := f.header()
+	return ok && h == f.head
+}
+
+// look reads the new frames, and changes the locks. It reports whether the program is within a step whose end
+// causes no event.
+func (f *Follower) look() (busy bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	busy = isExclusive(f.shm, writeLock) || isExclusive(f.shm, checkpointLock)
+	err := f.advance()
+	if err == nil {
+		err = f.changeLocks()
+	}
+	if errors.Is(err, ErrBusy) {
+		f.locks.allowBackfill() // a recovery of the index may be waiting for it
+		return true
+	}
+	return err == nil && busy
 }
 
 func (f *Follower) header() (header, bool) {
@@ -132,128 +185,164 @@ func (f *Follower) header() (header, bool) {
 	return parseHeader(&b)
 }
 
+func (f *Follower) writes() writes { return f.group.writesOf(f.watch) }
+
+func (f *Follower) isBackfilling() bool { return isExclusive(f.shm, readLock0) }
+
 func (f *Follower) fail(err error) error {
 	if f.err == nil {
 		f.err = err
-		f.lastLook()
-		for lock := range readMarks {
-			release(f.shm, lock)
-		}
+		f.locks.release()
 	}
 	return f.err
 }
 
-// check fails if a connection may have ignored the locks.
+// check fails unless the index describes the database. A shared lock on the database file is not required:
+// a process loses its own whenever it closes any descriptor of that file.
 func (f *Follower) check() error {
-	if f.err != nil {
+	switch {
+	case f.err != nil:
 		return f.err
-	}
-	open := sharedByOthers(f.db, sharedLock) && sharedByOthers(f.shm, inUseLock)
-	db := stampOf(f.db)
-	if !open || !db.exists || !stampOf(f.wal).exists || !stampOf(f.shm).exists || (f.noBackfill && db != f.frozen) {
+	case isExclusive(f.db, sharedLock) || lockOfOthers(f.shm, inUseLock) != unix.F_RDLCK:
+		return f.fail(ErrClosed)
+	case !stampOf(f.db).exists || !stampOf(f.wal).exists || !stampOf(f.shm).exists:
 		return f.fail(ErrClosed)
 	}
 	return nil
 }
 
-// pin takes both locks, and reads the new frames.
-func (f *Follower) pin() error {
-	mayBeReset := f.noReset == 0
-	for began := time.Now(); f.check() == nil; time.Sleep(pinRetry) {
-		if h, ok := f.lockBoth(); ok {
-			return f.advance(h, mayBeReset)
-		}
-		if time.Since(began) < pinTimeout {
-			continue
-		}
-		if !f.noBackfill {
-			return ErrBusy
-		}
-		return f.fail(ErrClosed) // a recovery of the index may be waiting for the locks
-	}
-	return f.err
-}
-
-func (f *Follower) lockBoth() (header, bool) {
-	if !f.noBackfill {
-		if !share(f.shm, 0) {
-			return header{}, false
-		}
-		f.noBackfill = true
-		f.frozen = stampOf(f.db)
-	}
-	h, ok := f.header()
-	// A checkpoint stops at the mark of a held lock. An unused mark is the highest.
-	best := readMarks - 1
-	for lock := best - 1; lock > 0; lock-- {
-		if h.marks[lock] > h.marks[best] {
-			best = lock
-		}
-	}
-	if !ok || !share(f.shm, best) {
-		return h, false
-	}
-	if f.noReset != 0 && f.noReset != best {
-		release(f.shm, f.noReset)
-	}
-	f.noReset = best
-	return f.header()
-}
-
-func (f *Follower) advance(h header, mayBeReset bool) error {
-	if f.isOverwritten(h) {
-		return f.fail(ErrClosed)
-	}
-	first := f.head.frames
-	if h.salt != f.head.salt || h.frames < first {
-		if !mayBeReset {
-			return f.fail(ErrClosed)
-		}
-		first = 0
-		f.inherited = 0
-	}
-	if h.frames > 0 {
-		if f.pageSize != 0 && f.pageSize != h.pageSize {
-			return f.fail(ErrClosed)
-		}
-		f.pageSize = h.pageSize
-	}
-	complete := h.readFrames(f.wal, first, func(frame, page uint32) {
-		f.frames[page] = frame
-		f.changed[page] = true
-	})
-	if !complete {
-		return f.fail(ErrClosed)
-	}
-	f.head = h
-	f.headStamp = f.frozen
-	return nil
-}
-
-// isOverwritten reports whether the database file has changed without a checkpoint, as by cp.
-func (f *Follower) isOverwritten(h header) bool {
-	return f.headStamp.exists && stampOf(f.db) != f.headStamp && h.salt == f.head.salt && h.backfilled <= f.head.backfilled
-}
-
-// unpin releases the lock that hinders the program's next step.
-func (f *Follower) unpin() error {
-	backfilled := f.head.backfilled == f.head.frames
-	if backfilled {
-		release(f.shm, f.noReset)
-		f.noReset = 0
-		f.frames = map[uint32]uint32{}
-	}
+// advance makes the last commit the head. The order of its reads matters, because the program goes on meanwhile.
+func (f *Follower) advance() error {
 	if err := f.check(); err != nil {
 		return err
 	}
-	if !backfilled {
-		release(f.shm, 0)
-		f.noBackfill = false
+	before := f.writes()
+	file := stampOf(f.db)
+	backfilling := f.isBackfilling()
+	h, ok := f.header()
+	if !ok {
+		return ErrBusy
+	}
+	reset := h.salt != f.head.salt || h.frames < f.head.frames
+	first := f.head.frames
+	if reset {
+		first = 0
+	}
+	frames, whole := h.readFrames(f.wal, first)
+	after := f.writes()
+	pending := h.hasNextFrame(f.wal)
+	again, ok := f.header()
+	if !ok || again.salt != h.salt {
+		return ErrBusy // a reset may have torn the frames
+	}
+
+	now := rest{stamp: file, written: before.database, salt: h.salt, backfilled: h.backfilled}
+	switch {
+	case !whole || after.untraced:
+		return f.fail(ErrMissed)
+	case reset && f.begun && !f.seen.provesReset(after):
+		return f.fail(ErrMissed)
+	case !backfilling && now.overwrites(f.rest):
+		return f.fail(ErrMissed)
+	case h.frames > 0 && f.pageSize != 0 && h.pageSize != f.pageSize:
+		return f.fail(ErrMissed)
+	}
+
+	f.adopt(h, reset, frames)
+	f.seen = sighting{writes: before}
+	if again.commit == h.commit {
+		f.seen = sighting{writes: after, complete: !pending && h.backfilled < h.frames}
+	}
+	f.resting = !backfilling && after.database == before.database && stampOf(f.db) == file
+	if f.resting {
+		f.rest = now
+	}
+	return nil
+}
+
+// adopt takes a header, and the newest frame of each page that it has changed.
+func (f *Follower) adopt(h header, reset bool, frames map[uint32]uint32) {
+	if reset {
+		for page := range f.frames {
+			f.changed[page] = true // ReadAt may have got another frame in its place
+		}
+		clear(f.frames)
+		f.inherited = 0
+	}
+	for page, frame := range frames {
+		f.frames[page] = frame
+		f.changed[page] = true
+	}
+	if h.backfilled == h.frames {
+		f.frames = map[uint32]uint32{} // a map never shrinks
+	}
+	if h.frames > 0 {
+		f.pageSize = h.pageSize
+	}
+	if !f.begun || !f.group.locking.Load() {
+		f.inherited = h.frames
+	}
+	f.head = h
+	f.begun = true
+}
+
+// changeLocks keeps only the lock that allows the program's next step. ErrBusy asks for another look.
+func (f *Follower) changeLocks() error {
+	if !f.group.locking.Load() {
+		f.locks.release()
+		return nil
 	}
 	if int64(f.head.frames-f.inherited)*f.pageSize > maxGrowth {
 		return f.fail(ErrOvergrown)
 	}
+	if f.head.backfilled == f.head.frames && !f.locks.backfill {
+		if !f.locks.holdBackfill() {
+			return ErrBusy
+		}
+		if err := f.advance(); err != nil { // another checkpoint may have come before the lock
+			return err
+		}
+	}
+	switch holdFor(f.head, f.seen, f.isBackfilling()) {
+	case holdNothing:
+		f.locks.release()
+	case holdBackfill:
+		f.locks.allowReset()
+	case holdReset:
+		if !f.locks.holdReset(f.head.marks) {
+			return ErrBusy
+		}
+		f.locks.allowBackfill()
+	}
 	return nil
+}
+
+// pin advances to a head between two checkpoints. With locks, the next one cannot begin.
+func (f *Follower) pin() error {
+	for began := time.Now(); time.Since(began) < pinTimeout; time.Sleep(pinRetry) {
+		if err := f.tryPin(); !errors.Is(err, ErrBusy) {
+			return err
+		}
+	}
+	if _, ok := f.header(); !ok {
+		return f.fail(ErrClosed) // a recovery of the index may be waiting for the locks
+	}
+	f.watch.signal() // for a look that changes the locks
+	return ErrBusy
+}
+
+func (f *Follower) tryPin() error {
+	locked := f.group.locking.Load() && f.locks.holdBackfill()
+	if err := f.advance(); err != nil {
+		return err
+	}
+	if f.resting && (locked || !f.group.locking.Load()) {
+		return nil
+	}
+	if err := f.changeLocks(); err != nil {
+		return err
+	}
+	return ErrBusy
 }
 
 // ReadAt reads the database without holding up a checkpoint. The result is right for each page that no
@@ -262,69 +351,4 @@ func (f *Follower) ReadAt(b []byte, at int64) (int, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return Snapshot{f}.ReadAt(b, at)
-}
-
-// Snapshot is the database as of one commit. The program can read and commit, but cannot checkpoint.
-type Snapshot struct{ f *Follower }
-
-// Snapshot returns the last commit. Until its Release, the other methods of the Follower wait.
-func (f *Follower) Snapshot() (Snapshot, error) {
-	f.mu.Lock()
-	if err := f.pin(); err != nil {
-		f.mu.Unlock()
-		return Snapshot{}, err
-	}
-	return Snapshot{f}, nil
-}
-
-// Release ends the Snapshot. After an error, all that was read from it is void.
-func (s Snapshot) Release() error {
-	defer s.f.mu.Unlock()
-	return s.f.unpin()
-}
-
-// Newest reports whether the program has committed nothing since.
-func (s Snapshot) Newest() bool {
-	h, ok := s.f.header()
-	return ok && h.commit == s.f.head.commit
-}
-
-// Size returns the size of the database.
-func (s Snapshot) Size() int64 {
-	if s.f.head.frames == 0 {
-		return s.f.frozen.size
-	}
-	return int64(s.f.head.pages) * s.f.pageSize
-}
-
-// TakeChanges returns the pages that have changed since the last call, in order. They count from 0.
-func (s Snapshot) TakeChanges() (pages []uint32, pageSize int64) {
-	pages = slices.Sorted(maps.Keys(s.f.changed))
-	s.f.changed = map[uint32]bool{}
-	return pages, s.f.pageSize
-}
-
-// ReadAt reads what the database file would have after a checkpoint. Zeros follow its end.
-func (s Snapshot) ReadAt(b []byte, at int64) (int, error) {
-	f := s.f
-	if f.err != nil {
-		return 0, f.err
-	}
-	n, err := f.db.ReadAt(b, at)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return 0, err
-	}
-	clear(b[n:])
-	for rest := b; len(rest) > 0 && len(f.frames) > 0; {
-		within := at % f.pageSize
-		part := rest[:min(int64(len(rest)), f.pageSize-within)]
-		if frame, ok := f.frames[uint32(at/f.pageSize)]; ok {
-			if _, err := f.wal.ReadAt(part, f.head.frameOffset(frame)+frameHeaderBytes+within); err != nil {
-				return 0, f.fail(ErrClosed)
-			}
-		}
-		rest = rest[len(part):]
-		at += int64(len(part))
-	}
-	return len(b), nil
 }

@@ -3,6 +3,7 @@ package sqlite
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"io"
 	"math/bits"
 )
@@ -11,7 +12,7 @@ import (
 const (
 	indexVersion     = 3007000
 	indexCopyBytes   = 48 // the header is stored twice
-	indexHeaderBytes = 120
+	indexHeaderBytes = 136
 	walHeaderBytes   = 32
 	frameHeaderBytes = 24
 	readMarks        = 5
@@ -24,6 +25,7 @@ const (
 type header struct {
 	commit
 	backfilled uint32 // frames that a checkpoint has copied to the database
+	attempted  uint32 // frames that the last checkpoint has set out to copy
 	marks      [readMarks]uint32
 }
 
@@ -53,6 +55,7 @@ func parseHeader(b *[indexHeaderBytes]byte) (h header, ok bool) {
 		h.pageSize = 1 << 16
 	}
 	h.backfilled = word(96)
+	h.attempted = word(128)
 	for i := range h.marks {
 		h.marks[i] = word(100 + 4*i)
 	}
@@ -64,16 +67,35 @@ func (c commit) frameOffset(frame uint32) int64 {
 	return walHeaderBytes + int64(frame)*(frameHeaderBytes+c.pageSize)
 }
 
-// readFrames visits the committed frames from first on. It reports false if the WAL does not have them.
-func (c commit) readFrames(wal io.ReaderAt, first uint32, visit func(frame, page uint32)) bool {
+// readFrames returns the newest committed frame of each page, from the frame first on. whole is false if the WAL
+// does not have them all.
+func (c commit) readFrames(wal io.ReaderAt, first uint32) (frames map[uint32]uint32, whole bool) {
+	frames = map[uint32]uint32{}
 	var b [frameHeaderBytes]byte
 	for frame := first; frame < c.frames; frame++ {
-		_, err := wal.ReadAt(b[:], c.frameOffset(frame))
-		page := binary.BigEndian.Uint32(b[:])
-		if err != nil || page == 0 || [8]byte(b[8:]) != c.salt {
-			return false
+		if _, err := wal.ReadAt(b[:], c.frameOffset(frame)); err != nil {
+			return nil, false
 		}
-		visit(frame, page-1)
+		page := binary.BigEndian.Uint32(b[:])
+		if page == 0 || [8]byte(b[8:]) != c.salt {
+			return nil, false
+		}
+		frames[page-1] = frame
 	}
-	return true
+	return frames, true
+}
+
+// hasNextFrame reports whether a transaction may have written a frame after the commit.
+func (c commit) hasNextFrame(wal io.ReaderAt) bool {
+	var b [frameHeaderBytes]byte
+	n, err := wal.ReadAt(b[:], c.frameOffset(c.frames))
+	if n == 0 && errors.Is(err, io.EOF) {
+		return false
+	}
+	if err != nil {
+		return true
+	}
+	// SQLite leaves the salt out of the frames of a transaction that has overwritten one of its own.
+	salt := [8]byte(b[8:])
+	return salt == c.salt || salt == [8]byte{}
 }

@@ -27,10 +27,17 @@ func FuzzWAL(f *testing.F) {
 		if pageSize == MinPageSize && !ok {
 			t.Fatal("a valid header is refused")
 		}
-		follower := &Follower{db: file, wal: file, shm: file, frames: map[uint32]uint32{}, changed: map[uint32]bool{}}
-		if !ok || follower.advance(h, true) != nil {
+		if !ok {
 			return
 		}
+		read, whole := h.readFrames(file, 0)
+		if !whole {
+			return
+		}
+		h.hasNextFrame(file)
+		follower := newFollower(file, file, file)
+		follower.group = new(Group)
+		follower.adopt(h, true, read)
 		s := Snapshot{follower}
 		changed, size := s.TakeChanges()
 		if s.Size() < 0 || len(changed) > len(wal)/MinPageSize+1 {

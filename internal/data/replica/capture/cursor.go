@@ -3,7 +3,6 @@ package capture
 import (
 	"io"
 	"os"
-	"slices"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
@@ -35,6 +34,7 @@ func (s *Source) Subscribe() *Cursor {
 		c.wake()
 	}
 	s.cursors[c] = true
+	s.group.SetLocking(true)
 	return c
 }
 
@@ -44,6 +44,7 @@ func (c *Cursor) Close() {
 	c.source.mu.Lock()
 	defer c.source.mu.Unlock()
 	delete(c.source.cursors, c)
+	c.source.group.SetLocking(len(c.source.cursors) > 0)
 }
 
 func (c *Cursor) wake() {
@@ -109,9 +110,6 @@ func (s *Source) resolveDoubts() {
 	for _, d := range s.doubts {
 		if e := s.get(d.path); e == nil || e.Hashes.At(d.block) != d.hash || s.damage.isHeld(d.path, d.block) {
 			continue
-		}
-		if slices.ContainsFunc(s.remains[d.path], func(r span) bool { return r.first <= d.block && d.block < r.end }) {
-			continue // it is read anyway
 		}
 		if db := s.databases[d.path]; db != nil {
 			db.doubted = extend(db.doubted, span{d.block, d.block + 1})

@@ -5,11 +5,13 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/sqlite"
 )
 
 const (
@@ -182,13 +184,19 @@ func (s *scanner) expected(p string, found *tree.Entry) (good *tree.Entry, first
 		good = s.damage.baseline.Get(p)
 		first = true
 	}
-	if s.written[p] || !good.Is(tree.File) || !found.Is(tree.File) || good.Stamp.Changed == unreadStamp {
+	if s.written[p] || !good.Is(tree.File) || !found.Is(tree.File) || !s.isProven(p, good) {
 		return nil, false
 	}
 	if good.Stamp.Inode != found.Stamp.Inode || good.Size != found.Size || (good.ModTime != found.ModTime && !s.touched(p, good)) {
 		return nil, false
 	}
 	return good, first || (good.Unread && good.Stamp == found.Stamp)
+}
+
+// isProven reports whether a read has shown that the file had the hashes of its entry. SQLite changes its index
+// through a mapping at any time, so no read of that holds.
+func (s *scanner) isProven(p string, e *tree.Entry) bool {
+	return e.Stamp.Changed != followedStamp && !s.appends.unconfirmed[p] && !strings.HasSuffix(p, sqlite.IndexSuffix)
 }
 
 // examine finds the damage in e, which was read from a file that showed no trace of a write before.

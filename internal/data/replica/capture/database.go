@@ -20,10 +20,9 @@ const (
 	maxPinnedBlocks = 2048
 	// yieldTime is the time that a program gets to reset an overgrown WAL.
 	yieldTime = time.Second
-	// closeTime is the time that the last connection gets for its checkpoint.
-	closeTime = 10 * time.Second
-	// unreadStamp marks an entry that has its date before its hashes, so that a difference proves nothing.
-	unreadStamp = -1
+	// followedStamp marks the entry of a followed database. It matches no file, and its hashes say nothing about
+	// the file once the Follower has ended.
+	followedStamp = -1
 )
 
 // database is a SQLite database that the program has open in WAL mode. A version has it as one file, as
@@ -37,10 +36,6 @@ type database struct {
 	unchecked bool // its hashes are from before it was followed, and need a check
 	uncertain bool // a difference from those hashes may be a write
 	doubted   []span
-
-	events   uint32    // of the database file since the last snapshot; IN_CLOSE_WRITE only after IN_MODIFY
-	untraced bool      // it may have been written without SQLite since then
-	closing  time.Time // since when the Follower has ended
 }
 
 // span has the blocks from first up to end.
@@ -58,7 +53,8 @@ func databaseOf(p string) string {
 	return p
 }
 
-// databaseEvent reports whether a Follower covers an event.
+// databaseEvent reports whether a Follower covers an event. It has its own events of each write since its start,
+// and updateDatabase has taken the earlier ones.
 func (s *scanner) databaseEvent(p string, mask uint32) bool {
 	db := databaseOf(p)
 	switch {
@@ -68,12 +64,8 @@ func (s *scanner) databaseEvent(p string, mask uint32) bool {
 		}
 		return false
 	case mask&nameEvents != 0:
-		// The last checkpoint would hide the write of one who has closed the file just before.
-		s.databases[db].untraced = s.databases[db].untraced || s.databases[db].events&unix.IN_CLOSE_WRITE != 0
 		s.unfollow(db)
 		return false
-	case db == p && (mask&unix.IN_MODIFY != 0 || s.databases[db].events != 0):
-		s.databases[db].events |= mask & (unix.IN_MODIFY | unix.IN_CLOSE_WRITE)
 	}
 	return db != p || mask&unix.IN_ATTRIB == 0
 }
@@ -109,30 +101,25 @@ func (s *scanner) updateDatabase(p string, found *tree.Entry) (followed bool, er
 		return false, nil // it is read like any file
 	}
 	s.between("after a database is followed")
-	db := &database{Follower: follower, id: id}
+	s.drainEvents() // the writes before the Follower came
 	s.damage.attach(p, id)
-	db.reopened = old != nil
+	db := &database{Follower: follower, id: id, reopened: old != nil}
 	now, _ := s.folders.Stat(p) // without it, the whole file is read
-	if remains, ok := s.takeRemains(p, found); ok {
-		db.unread = remains
-	} else if good, first := s.expected(p, now); good == nil {
+	if good, first := s.expected(p, now); good == nil {
 		db.unread = []span{{0, tree.Blocks(tree.MaxBytes)}}
 	} else {
 		old = good
-		db.uncertain = (good.Stamp != now.Stamp && !s.isUnwritten(p, good, now, first)) || (first && !s.damage.certain)
+		db.uncertain = good.Stamp != now.Stamp || (first && !s.damage.certain)
 		db.unchecked = db.uncertain || s.doubted[p] || (first && !s.skips(found))
 		db.reopened = db.reopened && db.unchecked
 	}
 	delete(s.written, p)
 	delete(s.doubted, p)
 	s.unsettled.remove(p)
-	delete(s.appends.files, p)
+	s.appends.forget(p)
 	e := old.Clone()
 	e.Put(found.Meta)
-	e.Stamp = tree.Stamp{Inode: found.Stamp.Inode} // matches no file, so the database is read again after its close
-	if db.unread != nil {
-		e.Stamp.Changed = unreadStamp
-	}
+	e.Stamp = tree.Stamp{Inode: found.Stamp.Inode, Changed: followedStamp}
 	s.stage(p, e)
 	for _, suffix := range companions {
 		s.stage(p+suffix, nil)
@@ -159,18 +146,15 @@ func (s *scanner) follow(p string) (*sqlite.Follower, fileID, error) {
 		return nil, fileID{}, err
 	}
 	id := identify(db)
-	follower, err := sqlite.Follow(db, wal, shm)
+	follower, err := s.group.Follow(db, wal, shm)
 	return follower, id, err
 }
 
+// unfollow has a database read whole: its last connection ignores all locks, and others may have come and gone.
 func (s *scanner) unfollow(p string) {
 	db := s.databases[p]
 	if db == nil {
 		return
-	}
-	if pages, pageSize, ok := db.Remainder(); ok && !db.untraced && !db.unchecked {
-		db.notePages(pages, pageSize)
-		s.remains[p] = db.unread
 	}
 	db.Close()
 	delete(s.databases, p)
@@ -179,18 +163,6 @@ func (s *scanner) unfollow(p string) {
 	for _, suffix := range companions {
 		s.mark(p+suffix, false)
 	}
-}
-
-// takeRemains returns the only blocks in which a database may differ from its entry, if it is known which
-// those are. A write after the end of its Follower may have been anywhere.
-func (s *scanner) takeRemains(p string, found *tree.Entry) (spans []span, ok bool) {
-	spans, ok = s.remains[p]
-	delete(s.remains, p)
-	old := s.get(p)
-	if !ok || s.written[p] || s.doubted[p] || old.Stamp.Inode != found.Stamp.Inode || found.Stamp.Linked || s.readsAnyway(found) {
-		return nil, false
-	}
-	return append(spans, resized(old.Size, found.Size)), true
 }
 
 // resized returns the blocks between two ends of a file.
@@ -244,8 +216,6 @@ func (s *scanner) readSnapshot(ctx context.Context, p string, snapshot sqlite.Sn
 		doubted, err = s.readDoubted(ctx, p, snapshot)
 	}
 	if err = cmp.Or(snapshot.Release(), err); err == nil {
-		s.databases[p].events = 0
-		s.databases[p].untraced = false
 		s.examineDatabase(p, doubted)
 	}
 	return err
@@ -319,8 +289,8 @@ func (s *scanner) judge(failures map[string]error) (worst error) {
 		case errors.Is(err, sqlite.ErrOvergrown):
 			s.yieldTill = time.Now().Add(yieldTime)
 			s.unfollow(p)
-		case errors.Is(err, sqlite.ErrClosed):
-			s.noteClosed(p)
+		case errors.Is(err, sqlite.ErrClosed), errors.Is(err, sqlite.ErrMissed):
+			s.unfollow(p)
 		case !errors.Is(err, sqlite.ErrBusy):
 			worst = s.folders.Explain(p, err)
 		}
@@ -328,19 +298,4 @@ func (s *scanner) judge(failures map[string]error) (worst error) {
 		worst = cmp.Or(worst, ErrRestless)
 	}
 	return worst
-}
-
-// noteClosed gives up a database whose Follower has ended. The writes of its last checkpoint must still count
-// as those of a followed database, or all of it would be read again.
-func (s *scanner) noteClosed(p string) {
-	db := s.databases[p]
-	if db == nil {
-		return
-	}
-	db.closing = cmp.Or(db.closing, time.Now())
-	if db.Closing() && s.get(p).Size > s.allowance && time.Since(db.closing) < closeTime {
-		return
-	}
-	s.drainEvents()
-	s.unfollow(p)
 }

@@ -34,7 +34,7 @@ func (s *scanner) skips(e *tree.Entry) bool {
 }
 
 // reuseHashes stages a file without reading it, if nothing can have written to it since its hashes were made.
-// That is so at the start of the program, and after a rename or a chmod. Damage in such a file stays out of
+// That is so at the start of the program, and after the rename of a directory. Damage in such a file stays out of
 // the versions, because each block is checked before it is sent.
 func (s *scanner) reuseHashes(p string, found *tree.Entry) bool {
 	good, first := s.expected(p, found)
@@ -52,21 +52,20 @@ func (s *scanner) reuseHashes(p string, found *tree.Entry) bool {
 		s.noteRead(p, nil, e)
 	}
 	s.stage(p, e)
-	s.appends.begin(p, e, !first)
+	s.appends.begin(p, e)
 	return true
 }
 
+// isUnwritten takes only an unchanged stamp for proof. After a rename or a chmod of the file itself, the new stamp
+// could hide a write whose date was put back.
 func (s *scanner) isUnwritten(p string, good, found *tree.Entry, first bool) bool {
-	wasDatabase := good.Stamp.Changed == 0
 	switch {
-	case wasDatabase || good.ModTime != found.ModTime || s.traces.events[p]&unix.IN_CLOSE_WRITE != 0:
+	case good.Stamp != found.Stamp || good.ModTime != found.ModTime || s.traces.events[p]&unix.IN_CLOSE_WRITE != 0:
 		return false
 	case !s.folders.StampsMappedWrites(p) && (s.mapped.ran || len(s.program.Processes()) > 0):
 		return false
-	case first:
-		return s.damage.certain && good.Stamp == found.Stamp
 	}
-	return good.Stamp == found.Stamp || (s.tracesTell(p, good, found) && s.mapped.uses[found.Stamp.Inode]&(useMappable|useDirect) == 0)
+	return !first || s.damage.certain
 }
 
 // read hashes a file. Each write that it may have missed leaves another stamp than that of found.
@@ -88,23 +87,19 @@ func (s *scanner) read(ctx context.Context, p string, found *tree.Entry) error {
 	s.damage.attach(p, id)
 
 	began := time.Now()
-	spans, wasDatabase := s.takeRemains(p, found)
-	switch {
-	case wasDatabase:
-		good = nil
-	case s.wasAppendedTo(p, file, found):
-		spans = []span{resized(old.Size, found.Size)}
-		s.appends.begin(p, e, true)
-	default:
-		spans = []span{{0, tree.Blocks(e.Size)}}
-		s.appends.begin(p, e, false)
+	part := span{0, tree.Blocks(e.Size)}
+	appended := s.seemsAppendedTo(p, found)
+	if appended {
+		part = resized(old.Size, found.Size)
 	}
 	s.damage.reveal(p, e)
-	for _, part := range spans {
-		if err := s.key.Rehash(ctx, e, file, part.first, part.end, s.cacheForSenders()); err != nil {
-			delete(s.appends.files, p)
-			return s.folders.Explain(p, err)
-		}
+	if err := s.key.Rehash(ctx, e, file, part.first, part.end, s.cacheForSenders()); err != nil {
+		return s.folders.Explain(p, err)
+	}
+	if appended {
+		s.appends.unconfirmed[p] = true
+	} else {
+		s.appends.begin(p, e)
 	}
 	if old != nil {
 		s.rereading += time.Since(began)
@@ -116,9 +111,7 @@ func (s *scanner) read(ctx context.Context, p string, found *tree.Entry) error {
 		s.examine(p, id, good, e, first)
 	}
 	s.damage.conceal(p, e)
-	if !wasDatabase { // SQLite uses no direct I/O
-		s.noteRead(p, old, e)
-	}
+	s.noteRead(p, old, e)
 	if !unchanged(old, e) || !old.Equal(e) { // a needless version would cost an fsync
 		s.stage(p, e)
 	}

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/sqlite"
 )
 
 // ErrRestless means that the folders changed during an attempt. The next one reads only those changes.
@@ -40,7 +41,6 @@ type scanner struct {
 	written   map[string]bool // files to read even if their stamps are unchanged
 	doubted   map[string]bool // the same, but without a sign of a write
 	unsettled unsettled
-	remains   map[string][]span // of the databases that are no longer followed: the blocks that may have changed
 	appends   appends
 	links     links
 	unflushed tree.Unflushed
@@ -48,6 +48,7 @@ type scanner struct {
 	damage    damage
 	traces    traces
 	databases map[string]*database
+	group     sqlite.Group
 	followers sync.Map  // the Follower of each database, for other goroutines
 	yieldTill time.Time // no database is followed before, so that its program can reset the WAL
 
@@ -76,9 +77,8 @@ func (s *scanner) stage(p string, e *tree.Entry) {
 		delete(s.written, p)
 		delete(s.doubted, p)
 		s.unsettled.remove(p)
-		delete(s.appends.files, p)
+		s.appends.forget(p)
 		s.unfollow(p)
-		delete(s.remains, p)
 	}
 	if !e.Is(tree.Dir) {
 		s.watcher.remove(p)
@@ -178,7 +178,7 @@ func (s *scanner) checkStamps(paths []string) {
 }
 
 // attempt reads all changes. After a success, index shows the folders as they were at one instant,
-// which is not before the returned time.
+// which is not before the returned time. Only the appended files still need confirmAppends.
 func (s *scanner) attempt(ctx context.Context) (time.Time, error) {
 	if err := s.folders.InPlace(); err != nil {
 		return time.Time{}, err

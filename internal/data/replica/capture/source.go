@@ -5,6 +5,9 @@
 // database in WAL mode. It counts if no other file has changed meanwhile. If attempts keep failing, the
 // program is paused for one.
 //
+// A file is read in part only with proof that no write was missed. Package sqlite has that proof for a database
+// that is open. Any other file is read whole after each change; for a log, most of that is after the instant.
+//
 // A version consists of hashes, not of data. A sender gets each block from a small cache or from the live
 // file, and the hash tells whether it is still the right one. If it is not, a later version replaces it.
 // So capture never waits for a standby, keeps no backlog, and writes nothing.
@@ -24,8 +27,9 @@ const (
 	// Interval is the usual time between two versions.
 	Interval = time.Second
 	// One Capture makes minAttempts, and more until retryFor has passed.
-	minAttempts = 3
-	retryFor    = 100 * time.Millisecond
+	minAttempts  = 3
+	retryFor     = 100 * time.Millisecond
+	confirmTries = 2
 	// MaxPause is the longest pause of the program.
 	MaxPause = time.Second
 	// Pauses take one part in timeShare of the time at most, and so do rereads beyond a burst of one Interval.
@@ -99,8 +103,7 @@ func New(folders *tree.Folders, key tree.Key, program Program, pauseAfter time.D
 			program:   program,
 			watcher:   newWatcher(),
 			between:   func(string) {},
-			remains:   map[string][]span{},
-			appends:   appends{files: map[string]bool{}},
+			appends:   appends{files: map[string]bool{}, unconfirmed: map[string]bool{}},
 			dirty:     map[string]bool{},
 			written:   map[string]bool{},
 			doubted:   map[string]bool{},
@@ -115,6 +118,7 @@ func New(folders *tree.Folders, key tree.Key, program Program, pauseAfter time.D
 // Close releases all files and locks.
 func (s *Source) Close() {
 	s.unfollowAll()
+	s.group.Close()
 	s.watcher.close()
 }
 
@@ -137,10 +141,7 @@ func (s *Source) Capture(ctx context.Context) (Version, error) {
 	s.resolveDoubts()
 	s.patrol()
 	s.markBlind(false)
-	at, err := s.attempts(ctx)
-	if errors.Is(err, ErrRestless) && s.mayPause() {
-		at, err = s.attemptPaused(ctx)
-	}
+	at, err := s.confirmedInstant(ctx)
 	s.settleDamage(err == nil)
 	if s.damage.exceeded {
 		err = ErrTooDamaged
@@ -164,6 +165,25 @@ func (s *Source) Capture(ctx context.Context) (Version, error) {
 	}
 }
 
+// confirmedInstant makes the index a state of the folders, and returns its time. A file that was wrongly taken
+// for an appended one is read whole the next time, so that is worth a second try.
+func (s *Source) confirmedInstant(ctx context.Context) (time.Time, error) {
+	for range confirmTries {
+		at, err := s.attempts(ctx)
+		if errors.Is(err, ErrRestless) && s.mayPause() {
+			at, err = s.attemptPaused(ctx)
+		}
+		if err != nil {
+			return at, err
+		}
+		s.between("before the appends are confirmed")
+		if err := s.confirmAppends(ctx); !errors.Is(err, ErrRestless) {
+			return at, err
+		}
+	}
+	return time.Time{}, ErrRestless
+}
+
 func (s *Source) followed() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -172,7 +192,7 @@ func (s *Source) followed() bool {
 
 // Last is Capture after the end of the program. The version has the files exactly as they are on the disk.
 func (s *Source) Last(ctx context.Context) (Version, error) {
-	s.drainEvents() // the writes with which the databases were closed
+	s.drainEvents()
 	s.markBlind(true)
 	s.unfollowAll()
 	s.yieldTill = time.Time{}

@@ -32,7 +32,7 @@ func (s *scanner) noteTrace(p string, mask uint32) {
 		return
 	}
 	note := func(p string, e *tree.Entry) {
-		if e.Is(tree.File) && t.events[p]&(unix.IN_MODIFY|unix.IN_CLOSE_WRITE) == 0 && !s.written[p] {
+		if e.Is(tree.File) && s.isProven(p, e) && t.events[p]&(unix.IN_MODIFY|unix.IN_CLOSE_WRITE) == 0 && !s.written[p] {
 			t.moved[e.Stamp.Inode] = e
 		}
 	}
@@ -48,11 +48,13 @@ func (s *scanner) noteTrace(p string, mask uint32) {
 
 // touched reports whether a new date may come from touch(1), and not from a write through mmap.
 func (s *scanner) touched(p string, good *tree.Entry) bool {
-	wasDatabase := good.Stamp.Changed == 0 // whose writes have left no trace
-	return !wasDatabase && s.traces.events[p]&unix.IN_ATTRIB != 0 && s.mapped.uses[good.Stamp.Inode]&(useMapped|useDirect) == 0
+	return s.traces.events[p]&unix.IN_ATTRIB != 0 && s.mapped.uses[good.Stamp.Inode]&(useMapped|useDirect) == 0
 }
 
-// tracesTell reports whether each write to a file since its last read would have left an event.
+// tracesTell reports whether the events explain the new stamp of a file, and none of them is a write. A file that
+// has come to a new directory has none: it may have been written there before the directory was watched.
 func (s *scanner) tracesTell(p string, good, found *tree.Entry) bool {
-	return !s.traces.lost && s.traces.events[p]&unix.IN_CLOSE_WRITE == 0 && !good.Stamp.Linked && !found.Stamp.Linked
+	events := s.traces.events[p]
+	explained := events&(unix.IN_ATTRIB|unix.IN_MOVED_TO) != 0 && events&unix.IN_CLOSE_WRITE == 0
+	return explained && !s.traces.lost && !good.Stamp.Linked && !found.Stamp.Linked
 }

@@ -116,13 +116,7 @@ func (s *scanner) markBlind(all bool) {
 
 // markUntraced makes up for lost events.
 func (s *scanner) markUntraced() {
-	clear(s.remains)
-	for _, db := range s.databases {
-		db.untraced = true
-	}
-	for p := range s.appends.files {
-		s.endAppends(p, unix.IN_CLOSE_WRITE)
-	}
+	clear(s.appends.files)
 	for p, e := range s.index.All() {
 		if e.Kind == tree.File && s.databases[p] == nil && (s.unsettled.has(p) || !s.folders.StampsMappedWrites(p)) {
 			s.written[p] = true

@@ -30,13 +30,19 @@ const (
 // cheap checks that some work reads, writes and sends little.
 func (p *pair) cheap(what string, work func()) {
 	p.Helper()
+	p.cheapBeyond(0, what, work)
+}
+
+// cheapBeyond is cheap for work that must read so many bytes.
+func (p *pair) cheapBeyond(reads int64, what string, work func()) {
+	p.Helper()
 	count := func() int64 {
 		io := lab.Numbers(p, "/proc/self/io")
 		return io["rchar"][0] + io["wchar"][0] + int64(p.sent)
 	}
 	before := count()
 	work()
-	if cost := count() - before; cost > little {
+	if cost := count() - before; cost > reads+little {
 		p.Errorf("%s has cost %d bytes", what, cost)
 	}
 }
@@ -59,21 +65,23 @@ func (p *pair) sh(command string) {
 	check(p, cmd.Run())
 }
 
+// A file that is renamed itself gets a new stamp, so the holder reads it once.
 func TestRenameCostsNoContent(t *testing.T) {
 	for _, c := range []struct {
 		command string
 		offline bool
+		reads   int64
 	}{
-		{"mv dir other", false},
-		{"mv dir other", true},
-		{"mkdir -p a/b && mv dir/big a/b/c && chmod 600 a/b/c", false},
-		{"mv dir/big dir/big.1 && echo new >dir/big", false},
+		{"mv dir other", false, 0},
+		{"mv dir other", true, 0},
+		{"mkdir -p a/b && mv dir/big a/b/c && chmod 600 a/b/c", false, largeFile},
+		{"mv dir/big dir/big.1 && echo new >dir/big", false, largeFile},
 	} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			p := newLargePair(t, "dir/big")
 			before := describe(t, p.from)
 			p.sh(c.command)
-			p.cheap("the rename", func() {
+			p.cheapBeyond(c.reads, "the rename", func() {
 				if c.offline {
 					p.connect()
 				}
@@ -106,7 +114,7 @@ func TestAnchorFollowsARename(t *testing.T) {
 	p.expect(first)
 }
 
-func TestOnlyTheTailOfALogIsRead(t *testing.T) {
+func TestOnlyTheTailOfALogIsSent(t *testing.T) {
 	open := func(p *pair, flags int) *os.File {
 		file, err := os.OpenFile(p.from+"/log", os.O_WRONLY|flags, 0)
 		check(p, err)
@@ -147,26 +155,10 @@ func TestOnlyTheTailOfALogIsRead(t *testing.T) {
 			if p.send(); p.sent-sent > 2*tree.BlockSize {
 				t.Errorf("%d bytes were sent", p.sent-sent)
 			}
-			p.expectReads(func() { line(); p.send() })
 			check(t, hidden(p, log))
 			line()
 			p.converge()
 		})
-	}
-}
-
-// expectReads is cheap for work that also reads /proc, whose size depends on the machine.
-func (p *pair) expectReads(work func()) {
-	p.Helper()
-	file, err := os.Open(p.from + "/log")
-	check(p, err)
-	defer file.Close()
-	check(p, file.Sync())
-	check(p, unix.Fadvise(int(file.Fd()), 0, 0, unix.FADV_DONTNEED))
-	before := lab.Numbers(p, "/proc/self/io")["read_bytes"][0]
-	work()
-	if read := lab.Numbers(p, "/proc/self/io")["read_bytes"][0] - before; read > largeFile/4 {
-		p.Errorf("%d bytes of the log were read", read)
 	}
 }
 
@@ -195,7 +187,7 @@ func TestHolesAreNotRead(t *testing.T) {
 	})
 }
 
-func TestEndOfADatabaseCostsItsLastPages(t *testing.T) {
+func TestDatabaseIsReadWholeOnlyAtItsEnd(t *testing.T) {
 	const program = `
 import os, sqlite3, sys
 db = sqlite3.connect(sys.argv[1], isolation_level=None)
@@ -211,11 +203,12 @@ exec(sys.argv[3])
 				p := newLargePair(t, "other")
 				p.sh(`sqlite3 db 'pragma journal_mode=wal; create table t(v); insert into t select randomblob(3000) from generate_series(1, 6000)'`)
 				p.converge()
-				p.sh("chown 7 db") // as the entry point of a container does
 				stop := p.run("-c", program, p.from+"/db", start, end)
 				p.cheap("the first version", p.send)
 				stop()
-				p.cheap("the last version", func() {
+				info, err := os.Stat(p.from + "/db")
+				check(t, err)
+				p.cheapBeyond(info.Size(), "the last version", func() {
 					_, err := p.source.Last(t.Context())
 					check(t, err)
 					p.send()
