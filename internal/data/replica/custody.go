@@ -67,7 +67,7 @@ func (c *custody) pass(ctx context.Context) error {
 	}
 	c.seen = v.Number
 	err := c.visit(ctx, func(_ context.Context, s *store.Store) error {
-		return errors.Join(c.noteDamage(s), c.maintain(s, v, shared))
+		return errors.Join(c.noteDamage(s), c.maintain(s, v, shared)) // neither needs the other
 	})
 	seen, _ := c.look()
 	if !changed && !c.missing && seen.notes.DamagedAt.Equal(c.damagedAt) {

@@ -11,9 +11,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
-// clockTick is the longest step of the clock from which Linux takes the times of files.
-const clockTick = 10 * time.Millisecond
-
 // readsAnyway reports whether the allowance has room for a file, and takes it.
 func (s *scanner) readsAnyway(e *tree.Entry) bool {
 	cost := max(e.Size, tree.BlockSize)
@@ -129,8 +126,8 @@ func (s *scanner) cacheForSenders() *tree.Cache {
 
 // awaitWrites makes sure that each write from now on changes the stamp, and that the earlier ones have ended.
 func (s *scanner) awaitWrites(p string, file *os.File, found *tree.Entry) error {
-	if age := time.Since(time.Unix(0, found.Stamp.Changed)); age.Abs() < clockTick {
-		time.Sleep(clockTick - age)
+	if age := time.Since(time.Unix(0, found.Stamp.Changed)); age.Abs() < tree.ClockTick {
+		time.Sleep(tree.ClockTick - age)
 	}
 	// A writeback protects mapped pages. Without a standby, the card is spared it for a file that is not mapped.
 	u := s.mapped.uses[found.Stamp.Inode]

@@ -2,7 +2,8 @@ package store
 
 import (
 	"context"
-	"errors"
+	"fmt"
+	"path"
 	"slices"
 	"time"
 
@@ -25,7 +26,7 @@ const (
 
 // Inspection is the state of the folders before a program starts.
 type Inspection struct {
-	// Baseline has the files whose hashes are known, with their present stamps.
+	// Baseline has the files whose hashes are proven, with their present stamps.
 	Baseline *tree.Index
 	ID       string // the lineage of their key
 	// Certain is false if the program ran here until the device stopped. A write may then have reached the
@@ -34,6 +35,7 @@ type Inspection struct {
 	// Damaged is a file that does not have its hashes, or "".
 	Damaged string
 	// Lost has files that had content when the program last ran here, and are now missing or empty.
+	// It lacks those that the program was replacing when the power failed.
 	Lost []string
 }
 
@@ -53,7 +55,7 @@ func (s *Store) Inspect(ctx context.Context) (Inspection, error) {
 		if e.Size > 0 {
 			unseen.Set(p, nil)
 		}
-		if known := s.expected(p, e); known != nil {
+		if known := s.expected(p, e); known != nil && !s.hashesUnproven() {
 			expected := known.Clone()
 			expected.Meta = e.Meta
 			expected.Stamp = e.Stamp
@@ -64,13 +66,33 @@ func (s *Store) Inspect(ctx context.Context) (Inspection, error) {
 	})
 	chosen := s.state.Version.Token == 0
 	for p, e := range unseen.All() {
-		if walkErr == nil && !chosen && e.Size > 0 && !isCompanion(p) && len(found.Lost) < maxLost {
+		if walkErr == nil && !chosen && e.Size > 0 && !isCompanion(p) && len(found.Lost) < maxLost && !s.wasBeingReplaced(p) {
 			found.Lost = append(found.Lost, p)
 		}
 	}
 	slices.Sort(found.Lost)
 	found.Damaged = s.findDamage(ctx, found.Baseline)
 	return found, ctx.Err()
+}
+
+// wasBeingReplaced reports whether a power cut explains a missing or empty file: the run that it has ended had
+// written to the file, or had changed its directory. The restore point of a standby, which expires, is then enough.
+func (s *Store) wasBeingReplaced(p string) bool {
+	if !s.state.cutOff() {
+		return false
+	}
+	for ; ; p = path.Dir(p) {
+		root, name := s.folders.Locate(p)
+		if root == nil {
+			return false
+		}
+		if info, err := root.Lstat(name); err == nil {
+			return info.ModTime().After(s.state.Started.Add(-tree.ClockTick))
+		}
+		if tree.IsRoot(p) {
+			return false
+		}
+	}
 }
 
 // ensureHashes reads small folders whose hashes are missing or damaged. Without hashes there is no anchor, and
@@ -95,9 +117,9 @@ func (s *Store) expected(p string, found *tree.Entry) *tree.Entry {
 		return nil
 	}
 	// fdatasync(2) does not store the time of a write. So after a power cut, a file that was in use may have
-	// new content under its old time.
+	// new content under its old time. Just after a takeover, that time is one of the last holder.
 	written := known.Date()
-	writtenLately := written.After(s.state.Started) && s.hashes.at.Sub(written) < inUseFor
+	writtenLately := written.After(s.state.Started.Add(-inUseFor)) && s.hashes.at.Sub(written) < inUseFor
 	if s.state.cutOff() && (writtenLately || s.isOpenDatabase(p)) {
 		return nil
 	}
@@ -159,8 +181,11 @@ func (s *Store) Adopt(ctx context.Context, id string) error {
 		return err
 	}
 	if !s.state.Whole { // the person accepts the files as they are
-		if err := errors.Join(s.openAnchor(Routine), s.forgetHashes()); err != nil {
-			return err
+		if err := s.openAnchor(Routine); err != nil {
+			return fmt.Errorf("preserve the restore points: %w", err)
+		}
+		if err := s.forgetHashes(); err != nil {
+			return fmt.Errorf("remove the stored hashes: %w", err)
 		}
 	}
 	s.state.Copy = takeover.Copy{ID: id, Version: takeover.Version{}.Live(), Time: s.state.Time}
@@ -224,5 +249,8 @@ func (s *Store) Expire() error {
 	if err := s.loadKeptSets(); err != nil {
 		return err
 	}
-	return errors.Join(s.auditSome(), s.trim())
+	if err := s.auditSome(); err != nil {
+		return fmt.Errorf("check the saved states: %w", err)
+	}
+	return s.trim()
 }

@@ -31,6 +31,13 @@ type hashes struct {
 	id          string    // of the data, for the key
 	at          time.Time // of the last change
 	first, end  int64     // of the first and of the last commit
+	proven      bool      // of the last commit
+}
+
+// hashesCommit ends a state in that file. Earlier releases ignore Proven, and leave it out (unproven.go).
+type hashesCommit struct {
+	Commit
+	Proven bool `json:"proven,omitempty"`
 }
 
 func (h *hashes) keyed(id string) bool {
@@ -52,14 +59,14 @@ func loadHashes(name string, limit int64) (h hashes, err error) {
 		if f.kind == frameHashes {
 			return applyRecords(index, f.body)
 		}
-		var c Commit
+		var c hashesCommit
 		if err := json.Unmarshal(f.body, &c); err != nil {
 			return errDamaged
 		}
 		if h.Index == nil {
 			h.first = f.end
 		}
-		h = hashes{Index: index.Clone(), id: c.ID, at: c.Time, first: h.first, end: f.end}
+		h = hashes{Index: index.Clone(), id: c.ID, at: c.Time, first: h.first, end: f.end, proven: c.Proven}
 		return nil
 	})
 	if errors.Is(err, errDamaged) {
@@ -149,26 +156,32 @@ func (w *hashWriter) change(p string, old, e *tree.Entry) error {
 	return w.record(put, first, run)
 }
 
-// append writes the differences between two states, if there are any.
-func (w *hashWriter) append(old, index *tree.Index, id string) error {
-	changed := w.end == 0
-	for _, p := range old.Differing(index) {
-		changed = true
+// append writes the differences between two states, and makes them durable.
+func (w *hashWriter) append(old hashes, index *tree.Index, id string) error {
+	differing := old.Differing(index)
+	if len(differing) == 0 && old.proven {
+		return nil
+	}
+	for _, p := range differing {
 		if err := w.change(p, old.Get(p), index.Get(p)); err != nil {
 			return err
 		}
 	}
-	if !changed {
-		return nil
+	if err := w.endRecords(); err != nil {
+		return err
 	}
-	c := Commit{Sums: index.Sums()}
+	c := hashesCommit{Proven: true}
+	c.Sums = index.Sums()
 	c.ID = id
 	c.Time = time.Now()
-	return errors.Join(w.endRecords(), w.writeCommit(c), w.flush())
+	if err := w.writeCommit(c); err != nil {
+		return err
+	}
+	return w.flush()
 }
 
-// Record stores the hashes of the folders. They belong to the data with this ID. The caller must not change
-// the index afterwards.
+// Record stores the hashes of the folders. They belong to the data with this ID, and reads have proven them. The
+// caller must not change the index afterwards.
 func (s *Store) Record(index *tree.Index, id string) error {
 	old := s.hashes
 	name := s.path(hashesName)
@@ -188,16 +201,20 @@ func (s *Store) Record(index *tree.Index, id string) error {
 	}
 	defer file.Close()
 	w := hashWriter{opWriter: opWriter{file: file, salt: hashesSalt, end: old.end, flushed: old.end}}
-	err = w.append(old.Index, index, id)
-	if err == nil && anew {
-		old.first = w.end
-		err = errors.Join(os.Rename(name, s.path(hashesName)), smallfile.SyncDir(s.Dir))
-	}
-	if err != nil {
+	if err := w.append(old, index, id); err != nil {
 		return fmt.Errorf("store the hashes: %w", err)
 	}
+	if anew {
+		old.first = w.end
+		if err := os.Rename(name, s.path(hashesName)); err != nil {
+			return fmt.Errorf("replace the file of hashes: %w", err)
+		}
+		if err := smallfile.SyncDir(s.Dir); err != nil {
+			return fmt.Errorf("flush the name of the file of hashes: %w", err)
+		}
+	}
 	s.written += w.end - old.end
-	s.hashes = hashes{Index: index, id: id, at: time.Now(), first: old.first, end: w.end}
+	s.hashes = hashes{Index: index, id: id, at: time.Now(), first: old.first, end: w.end, proven: true}
 	return nil
 }
 

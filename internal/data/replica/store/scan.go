@@ -115,8 +115,11 @@ func (s *Store) judge(id string, found *tree.Index, lastChange time.Time) error 
 	switch {
 	case s.state.Phase == filling:
 		info, err := s.journal.file.Stat()
-		if err != nil || !lastChange.After(info.ModTime().Add(fillingSlack)) {
+		if err != nil {
 			return err
+		}
+		if !lastChange.After(info.ModTime().Add(fillingSlack)) {
+			return nil
 		}
 		s.state.Time = lastChange
 		return s.disown(Edited, foreign)
@@ -129,18 +132,25 @@ func (s *Store) judge(id string, found *tree.Index, lastChange time.Time) error 
 			}
 		}
 	case s.state.Phase == authoring && s.hashes.keyed(id):
-		for p, e := range found.All() {
-			if known := s.expected(p, e); known != nil && known.Hashes.Sum() != e.Hashes.Sum() {
-				if id != s.state.ID { // the rest may be a person's newest data, which must stay
-					return s.NoteDamage(p)
-				}
-				return s.Spoil(p)
-			}
-		}
+		return s.judgeAuthored(id, found)
 	case !s.state.Phase.unique() && tree.Lineage(s.state.ID) == tree.Lineage(id) && found.Sums().Content != s.state.Sums.Content:
 		return s.Spoil(s.folders.Roots()[0])
 	}
 	return nil
+}
+
+// judgeAuthored is judge for files that the program has left here.
+func (s *Store) judgeAuthored(id string, found *tree.Index) error {
+	differing := s.unexpected(found)
+	switch {
+	case len(differing) == 0:
+		return nil
+	case s.hashesUnproven():
+		return s.keepUnsent()
+	case id != s.state.ID: // the rest may be a person's newest data, which must stay
+		return s.NoteDamage(differing[0])
+	}
+	return s.Spoil(differing[0])
 }
 
 func hashFile(ctx context.Context, folders *tree.Folders, key tree.Key, p string, e *tree.Entry) error {

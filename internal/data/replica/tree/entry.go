@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"path"
 	"strings"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
@@ -76,7 +77,10 @@ func (m Meta) accessHash() uint64 {
 	return HashText(string(Meta{Kind: m.Kind, Mode: m.Mode, Owner: m.Owner, Attributes: m.Attributes}.append(nil)))
 }
 
-// Stamp changes whenever a file of this device does, given that a clock tick has passed.
+// ClockTick is the longest step of the clock from which Linux takes the times of files.
+const ClockTick = 10 * time.Millisecond
+
+// Stamp changes whenever a file of this device does, given that a ClockTick has passed.
 type Stamp struct {
 	Inode   uint64
 	Changed int64 // ctime, in Unix nanoseconds

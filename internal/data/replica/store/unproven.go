@@ -1,0 +1,81 @@
+package store
+
+import (
+	"context"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+// A holder of release 96b4109 or earlier could miss a write. Its stored hashes, and the copies of its standbys,
+// then lack that write for good. So on a device where the program has run, hashes without the mark of proof say
+// nothing about the card, and the files may be the only sound ones. Those of a standby describe what it has received.
+
+// hashesUnproven reports whether the stored hashes may lack a write of the program.
+func (s *Store) hashesUnproven() bool {
+	return s.hashes.Index != nil && !s.hashes.proven && s.state.Phase.author()
+}
+
+// distrustHashes keeps unproven hashes from describing the folders. It comes before the first Checkpoint.
+func (s *Store) distrustHashes(ctx context.Context) error {
+	if !s.hashesUnproven() || s.state.Replaying > 0 {
+		return nil
+	}
+	if err := s.verify(ctx); err != nil {
+		return err
+	}
+	switch {
+	case !s.hashesUnproven() || !s.hashesFit():
+		return nil
+	case !s.Behind():
+		// The folders may be ahead of their last version, so they go first at a takeover.
+		s.state.Ended = !s.state.cutOff()
+		return s.disown(s.state.Reason, authoring)
+	case s.state.Phase == handedOver:
+		return s.proveHashes(ctx)
+	}
+	return nil // a Scan has read the folders before the journal took a version
+}
+
+// proveHashes reads the folders before the versions of the next holder are mixed into them. The files that differ
+// are treated like a person's edits.
+func (s *Store) proveHashes(ctx context.Context) error {
+	found, _, err := s.readAll(ctx, tree.KeyOf(s.hashes.id), new(tree.Index))
+	if err != nil {
+		return err
+	}
+	differing := s.unexpected(found)
+	if len(differing) == 0 {
+		return s.Record(s.hashes.Index, s.hashes.id)
+	}
+	var paths []string
+	for _, p := range differing {
+		paths = append(paths, family(p)...)
+	}
+	if len(paths) > maxEdited {
+		paths = s.folders.Roots()
+	}
+	for _, p := range paths {
+		s.state.Edited = append(s.state.Edited, []byte(p))
+	}
+	return s.disown(OwnData, tainted)
+}
+
+// unexpected returns the sorted paths of the files that differ from their stored hashes without a sign of a write.
+func (s *Store) unexpected(found *tree.Index) (paths []string) {
+	for p, e := range found.All() {
+		if known := s.expected(p, e); known != nil && known.Hashes.Sum() != e.Hashes.Sum() {
+			paths = append(paths, p)
+		}
+	}
+	slices.Sort(paths)
+	return paths
+}
+
+// keepUnsent makes the content of the folders stay until a person drops it.
+func (s *Store) keepUnsent() error {
+	if !s.state.stays() {
+		s.state.Reason = OwnData
+	}
+	return s.saveState()
+}
