@@ -90,7 +90,11 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{Config: c, folders: folders, applier: applier{folders: folders, unflushed: tree.Unflushed{}}}
-	if err = s.openPrivate(); err == nil {
+	err = s.openPrivate()
+	if err == nil {
+		err = s.distrustHashes(ctx)
+	}
+	if err == nil {
 		err = s.Checkpoint(ctx)
 	}
 	if err != nil {
