@@ -3,12 +3,14 @@
 #
 #   bench/data.sh figures [MB [FILES]]    lag, writes, traffic and memory; needs rsync, and litestream from conda-forge
 #   bench/data.sh costs [SCALE [PATTERN [FLAG...]]]
-#                                         BenchmarkCostPATTERN beside c403432, such as 1 'Move/closes/present'; SCALE is 0.1
+#                                         BenchmarkCostPATTERN beside 96b4109, such as 1 'Move/closes/present'; SCALE is 0.1
 #   bench/data.sh slow-card               a first copy to a card of 2 MB/s
 #   bench/data.sh limits                  500,000 files and a sparse one of 32 GiB; needs 5 GB
 #   bench/data.sh faults N [CLUSTERS]     N faults on each of several clusters with a SQLite program
 #   bench/data.sh storage N               a power cut at every write; N seeds, and N versions of each use of SQLite
 #   bench/data.sh simulation [N [FIRST]]  N seeds (5,000) of moves, cuts, full disks, damage and data commands
+#   bench/data.sh sqlite [N [FIRST]]      N sequences (5,000) of SQLite connections between the steps of the capture
+#   bench/data.sh commits                 the time of 10,000 small commits, as a multiple of that without --data
 #   bench/data.sh arm                     SQLite and a file above 4 GiB, as 32-bit ARM code
 #   bench/data.sh planted                 the tests must catch each of several bugs
 set -euo pipefail
@@ -57,12 +59,20 @@ storage)
 simulation)
 	GOGC=400 go test "./$replica" -count 1 -timeout 0 -run Simulation -seeds "${2:-5000}" -seed "${3:-1}"
 	;;
+sqlite)
+	go test "./$replica/capture" -count 1 -timeout 0 -run SQLiteSequences -seeds "${2:-5000}" -seed "${3:-1}"
+	;;
+commits)
+	go test "./$replica/capture" -run '^$' -benchtime 1x -bench Commits
+	;;
 arm)
 	GODEBUG=asyncpreemptoff=1 GOARCH=arm GOARM=6 go test -timeout 0 -exec qemu-arm-static "./$replica/stream" -run 'SparseFile|SQLite/steady' -large
 	;;
 planted)
-	# Without the locks alone, the follower notices each checkpoint and reads the file again.
-	plant "no WAL locks" internal/data/sqlite/follower.go 's/!share(f.shm, [a-z0]*)/false/; s/!mayBeReset/false/; s/db != f.frozen/false/' stream SQLite/flatout -versions 40
+	plant "a reset without proof" internal/data/sqlite/follower.go 's/!f.seen.provesReset(after)/false/' capture SQLiteSequences -seeds 200
+	plant "a backfill within a snapshot" internal/data/sqlite/snapshot.go 's/if !intact {/if !intact \&\& false {/' capture SQLiteSequences -seeds 200
+	plant "no WAL locks" internal/data/sqlite/group.go 's/Store(locking)/Store(false)/' capture NothingIsLocked
+	plant "an unconfirmed log" $replica/capture/appends.go 's/if confirmed {/if confirmed || true {/' capture Appender
 	plant "no second look" $replica/capture/scanner.go 's/if len(s.dirty) == 0 {/if true {/' stream OneInstant -versions 40
 	plant "confirm before the flush" $replica/store/journal.go 's/if err := j.flush(); err/if err := error(nil); err/' stream PowerCuts
 	plant "a stale -wal" $replica/store/applier.go 's/return a.remove(op.Path)$/return nil/' stream OldHolder
@@ -71,7 +81,7 @@ planted)
 	plant "no folder ID" app/lock/data.go 's/return d.ID == id && /return /' takeover Simulation
 	;;
 *)
-	echo "usage: bench/data.sh figures [MB [FILES]] | costs [SCALE [PATTERN]] | slow-card | limits | faults N [CLUSTERS] | storage N | simulation [N [FIRST]] | arm | planted" >&2
+	echo "usage: bench/data.sh figures [MB [FILES]] | costs [SCALE [PATTERN]] | slow-card | limits | faults N [CLUSTERS] | storage N | simulation [N [FIRST]] | sqlite [N [FIRST]] | commits | arm | planted" >&2
 	exit 2
 	;;
 esac
