@@ -82,8 +82,19 @@ func TestUpgradeCorrectsTheStandbyOfAMissedWrite(t *testing.T) {
 	for _, a := range []*agent{c.holder, c.standby} {
 		a.upgrade()
 	}
-	c.wrap(c.standby)
 	c.wrap(c.holder)
+	lab.Eventually(t, "the last holder answers", time.Minute*slowness, func() error {
+		status, err := c.holder.status()
+		if err != nil {
+			return err
+		}
+		own, err := replica.Describe(t.Context(), c.holder.client, "notes", status.Node.ID)
+		if !own.Whole {
+			return errors.Join(err, errors.New("it has no whole copy"))
+		}
+		return nil
+	})
+	c.wrap(c.standby)
 	first, token := c.awaitHolder("notes", c.token, c.holder, c.standby)
 	if first != c.holder {
 		t.Fatal("the standby has started on its stale copy")

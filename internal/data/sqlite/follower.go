@@ -170,11 +170,7 @@ func (f *Follower) look() (busy bool) {
 	if err == nil {
 		err = f.changeLocks()
 	}
-	if errors.Is(err, ErrBusy) {
-		f.locks.allowBackfill() // a recovery of the index may be waiting for it
-		return true
-	}
-	return err == nil && busy
+	return errors.Is(err, ErrBusy) || (err == nil && busy)
 }
 
 func (f *Follower) header() (header, bool) {
@@ -183,6 +179,20 @@ func (f *Follower) header() (header, bool) {
 		return header{}, false
 	}
 	return parseHeader(&b)
+}
+
+// awaitHeader outlasts a write to the header. It gives up in the end, because a recovery of the index may be
+// waiting for the locks.
+func (f *Follower) awaitHeader() (header, error) {
+	for began := time.Now(); ; time.Sleep(pinRetry) {
+		late := time.Since(began) >= pinTimeout
+		if h, ok := f.header(); ok {
+			return h, nil
+		}
+		if late {
+			return header{}, f.fail(ErrClosed)
+		}
+	}
 }
 
 func (f *Follower) writes() writes { return f.group.writesOf(f.watch) }
@@ -219,9 +229,9 @@ func (f *Follower) advance() error {
 	before := f.writes()
 	file := stampOf(f.db)
 	backfilling := f.isBackfilling()
-	h, ok := f.header()
-	if !ok {
-		return ErrBusy
+	h, err := f.awaitHeader()
+	if err != nil {
+		return err
 	}
 	reset := h.salt != f.head.salt || h.frames < f.head.frames
 	first := f.head.frames
@@ -231,8 +241,11 @@ func (f *Follower) advance() error {
 	frames, whole := h.readFrames(f.wal, first)
 	after := f.writes()
 	pending := h.hasNextFrame(f.wal)
-	again, ok := f.header()
-	if !ok || again.salt != h.salt {
+	again, err := f.awaitHeader()
+	if err != nil {
+		return err
+	}
+	if again.salt != h.salt {
 		return ErrBusy // a reset may have torn the frames
 	}
 
@@ -324,9 +337,6 @@ func (f *Follower) pin() error {
 			return err
 		}
 	}
-	if _, ok := f.header(); !ok {
-		return f.fail(ErrClosed) // a recovery of the index may be waiting for the locks
-	}
 	f.watch.signal() // for a look that changes the locks
 	return ErrBusy
 }
@@ -350,5 +360,12 @@ func (f *Follower) tryPin() error {
 func (f *Follower) ReadAt(b []byte, at int64) (int, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	n, err := Snapshot{f}.ReadAt(b, at)
+	if !errors.Is(err, ErrBusy) {
+		return n, err
+	}
+	if err := f.advance(); err != nil { // or a long read would have to start over
+		return 0, err
+	}
 	return Snapshot{f}.ReadAt(b, at)
 }

@@ -114,7 +114,7 @@ func TestDatabaseIsFollowedAcrossResets(t *testing.T) {
 	s := newScene(t)
 	s.expectFollowed(func() {
 		for n := range 5 {
-			s.do(0, fmt.Sprintf("sql pragma busy_timeout=60000; update t set k = %d where id %% 7 = %d; pragma wal_checkpoint(truncate)", -n, n))
+			s.do(0, fmt.Sprintf("sql pragma busy_timeout=60000; update t set k = %d where id = %d; pragma wal_checkpoint(truncate)", -n, 50*n+7))
 			if info, err := os.Stat(s.path("db-wal")); err != nil || info.Size() > 0 {
 				t.Fatalf("the WAL is not truncated: %v", err)
 			}
