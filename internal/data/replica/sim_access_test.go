@@ -78,7 +78,7 @@ func TestAccessFollowsFailover(t *testing.T) {
 		a.cutPower()
 		w.awaitRun(b)
 		if wrong := exactly(want)(w.judge.last.state); wrong != "" || attribute(filepath.Join(b.folder, "share/tax"), aclAttribute) != string(acl) {
-			w.fail("rule 5: b has another ACL, or these differences: %s", wrong)
+			w.fail("b has another ACL, or these differences: %s", wrong)
 		}
 	})
 }

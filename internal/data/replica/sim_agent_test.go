@@ -3,100 +3,84 @@ package replica_test
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"hash/crc32"
 	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/internal/service/catalog"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 const (
-	// silence is the time after which the others notice that a device is off.
-	silence = 2 * time.Second
 	// relayTimeout ends a call that a device with power does not answer.
 	relayTimeout = 60 * time.Second
+	// electionTimeout allows the TTL of the simulation.
+	electionTimeout = ttl / 4
 )
 
-// agent implements replica.Agent from one boot of a device to its power cut.
+// agent implements replica.Agent from one boot of a device to its power cut, with the shipped lock.Agent and
+// catalog.Relay.
 type agent struct {
 	*device
-	power   context.Context
-	cut     context.CancelFunc
-	topics  map[string]chan relayed
-	replica *replica.Replica
-	// fuse is the number of events until blown is closed. An event is a request or an answer that arrives.
-	fuse  int
-	blown chan struct{}
+	power context.Context
+	cut   context.CancelFunc
+	// up is the time until `poweroff`, which shutDown types.
+	up       context.Context
+	shutDown context.CancelFunc
+	closed   bool // the wrapper has ended
+	stopping bool // by the report of the lease loop
+	locks    *lock.Agent
+	relay    *catalog.Relay
+	replica  *replica.Replica // nil until the wrapper has started
+	// fuse is the number of events until blow is called. An event is a request or an answer that arrives.
+	fuse int
+	blow func()
 }
 
-type relayed struct {
-	from    string
-	request []byte
-	answer  chan relayAnswer
+func newAgent(d *device) *agent {
+	a := &agent{device: d, blow: func() {}}
+	a.power, a.cut = context.WithCancel(context.Background())
+	a.up, a.shutDown = context.WithCancel(a.power)
+	a.locks = lock.NewAgent(&d.w.cluster.locks.State, a, raft.NodeID(d.id), d.boots, electionTimeout)
+	a.relay = &catalog.Relay{Self: raft.NodeID(d.id), Send: a.send}
+	return a
 }
 
-type relayAnswer struct {
-	body []byte
-	err  error
-}
-
-func noAnswer(why any) error {
+// noAnswer has the one code that the real agent gives all failures of a call.
+func noAnswer(why error) error {
 	return &client.Error{ErrorDetail: api.ErrorDetail{Code: api.CodeNoAnswer, Message: fmt.Sprint(why)}}
 }
 
-// travel takes the time of one message. It depends on nothing that the order of goroutines could change, and
-// differs enough that two devices seldom act at the same instant.
-func (a *agent) travel(ctx context.Context, what string) error {
-	a.w.locked(func() {
-		if a.fuse--; a.fuse == 0 {
-			close(a.blown)
-		}
-	})
-	noise := crc32.ChecksumIEEE(fmt.Append(nil, a.w.seed, a.name, what, time.Since(a.w.began)))
-	pause(ctx, time.Millisecond+time.Duration(noise%4_000_000))
-	return cmp.Or(ctx.Err(), a.power.Err())
-}
-
-// ask runs a request in the cluster. A power cut may come before it, or before its answer.
-func (a *agent) ask(ctx context.Context, what string, do func() error) error {
-	err := a.travel(ctx, what)
-	if err != nil {
-		return err
-	}
-	a.w.locked(func() { err = do() })
-	return cmp.Or(a.travel(ctx, what), err)
-}
-
 func (a *agent) Data(ctx context.Context, _, after string) (set api.DataSet, err error) {
-	for {
-		var changed <-chan struct{}
-		err := a.ask(ctx, "get", func() error {
-			set = a.w.set(a.id)
-			changed = a.w.cluster.changed
-			return nil
-		})
-		if err != nil {
-			return api.DataSet{}, err
-		}
-		if set.Tag != after {
-			return set, nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
+	if err := a.travel(ctx, "get"); err != nil {
+		return set, err
 	}
+	if err := a.withQuorum(ctx, func() {}); err != nil {
+		return set, cmp.Or(ctx.Err(), err)
+	}
+	a.w.until(ctx, func() bool {
+		set = a.w.set(a.id)
+		return set.Tag != after && !a.isolated
+	})
+	if err := a.travel(ctx, "set"); err != nil {
+		return api.DataSet{}, err
+	}
+	return set, nil
 }
 
 func (a *agent) ChangeData(ctx context.Context, _ string, change api.DataChange) (set api.DataSet, err error) {
-	err = a.ask(ctx, "change", func() error {
-		err := a.w.changeSet(a.device, change)
-		set = a.w.set(a.id)
-		return err
-	})
+	next := lock.Data{ID: change.ID, BeganEmpty: change.BeganEmpty, Revision: raft.Index(change.Revision)}
+	for _, id := range change.Current {
+		next.Current = append(next.Current, raft.NodeID(id))
+	}
+	a.powered(func() { a.w.judgeProposal(a.device, change) })
+	err = a.locks.ChangeData(context.WithValue(ctx, dataKey{}, true), lock.Held{Name: lockName, Token: raft.Index(change.Token)}, next)
+	a.w.locked(func() { set = a.w.set(a.id) })
 	return set, err
 }
 
@@ -106,11 +90,14 @@ func (a *agent) Members(ctx context.Context) (api.Members, error) {
 }
 
 func (a *agent) Status(ctx context.Context) (status api.Status, err error) {
-	err = a.ask(ctx, "status", func() error {
+	if err := a.travel(ctx, "status"); err != nil {
+		return status, err
+	}
+	a.w.locked(func() {
 		service := api.Service{Name: lockName}
 		for _, d := range a.w.devices {
-			m := api.Member{ID: d.id, Name: d.name, Self: d == a.device}
-			if d.on() || time.Since(d.offSince) < silence {
+			m := api.Member{ID: d.id, Name: d.name, Self: d == a.device, Drained: d.obstacle == drained}
+			if m.Self || (d.heardSince(time.Now()) && a.heardSince(time.Now())) {
 				m.State = api.MemberAlive
 			}
 			status.Members = append(status.Members, m)
@@ -119,73 +106,66 @@ func (a *agent) Status(ctx context.Context) (status api.Status, err error) {
 			}
 		}
 		status.Services = []api.Service{service}
-		return nil
 	})
-	return status, err
+	return status, nil
 }
 
-func (a *agent) topic(name string) chan relayed {
-	if a.topics[name] == nil {
-		a.topics[name] = make(chan relayed)
-	}
-	return a.topics[name]
-}
-
-func (a *agent) CallProgram(ctx context.Context, _, topic, to string, request []byte) ([]byte, error) {
+func (a *agent) CallProgram(ctx context.Context, name, topic, to string, request []byte) ([]byte, error) {
 	if err := a.travel(ctx, "call"); err != nil {
 		return nil, err
 	}
-	var peer *agent
-	var calls chan relayed
-	a.w.locked(func() {
-		if d := a.w.byID(to); d != nil && d.on() {
-			peer = d.agent
-			calls = peer.topic(topic)
-		}
-	})
-	call := relayed{from: a.id, request: slices.Clone(request), answer: make(chan relayAnswer, 1)}
-	for timeout := time.After(relayTimeout); peer != nil; {
-		select {
-		case calls <- call:
-			calls = nil
-		case answer := <-call.answer:
-			if err := a.travel(ctx, "answer"); err != nil {
-				return nil, err
+	if want, typed := ctx.Value(wishKey{}).(wish); typed {
+		a.w.locked(func() { a.w.judge.noteCall(topic, request, want) })
+	}
+	limited, cancel := context.WithTimeout(ctx, relayTimeout)
+	defer cancel()
+	answer, err := a.relay.Call(limited, raft.NodeID(to), name, topic, request)
+	if err := a.travel(ctx, "answer"); err != nil {
+		return nil, err
+	}
+	if err != nil {
+		return nil, noAnswer(err)
+	}
+	return answer, nil
+}
+
+// send carries a call to another agent. A partition loses the request or the answer.
+func (a *agent) send(ctx context.Context, to raft.NodeID, call []byte) ([]byte, error) {
+	d := a.w.byID(string(to))
+	reach := func() (peer *agent) {
+		a.w.locked(func() {
+			if d != nil && d.linked() && a.linked() {
+				peer = d.agent
 			}
-			return answer.body, answer.err
-		case <-peer.power.Done():
-			peer = nil
-		case <-timeout:
-			return nil, noAnswer("the program does not answer")
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		})
+		return peer
+	}
+	if peer := reach(); peer != nil {
+		served, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(peer.power, cancel)()
+		answer, err := peer.relay.Receive(served, raft.NodeID(a.id), call)
+		if reach() == peer && peer.power.Err() == nil {
+			return answer, err
 		}
 	}
 	pause(ctx, silence)
-	return nil, cmp.Or(ctx.Err(), noAnswer("no word from the device"))
+	return nil, errors.New("no word from the device")
 }
 
-func (a *agent) ServeProgram(ctx context.Context, _, topic string, serve func(context.Context, string, []byte) ([]byte, error)) {
-	var calls chan relayed
-	a.w.locked(func() { calls = a.topic(topic) })
+func (a *agent) ServeProgram(ctx context.Context, name, topic string, serve func(context.Context, string, []byte) ([]byte, error)) {
 	for {
-		select {
-		case <-ctx.Done():
+		number, from, request, err := a.relay.Next(ctx, name, topic)
+		if err != nil || a.travel(ctx, "serve") != nil {
 			return
-		case call := <-calls:
-			if a.travel(ctx, "serve") != nil {
-				call.answer <- relayAnswer{err: noAnswer("the program does not answer")}
-				continue
-			}
-			body, err := serve(ctx, call.from, call.request)
-			body = slices.Clone(body)
-			if err != nil {
-				body = nil
-				err = noAnswer(err) // as the real agent has one code for all failures of a call
-			}
-			if a.travel(a.power, "served") == nil {
-				call.answer <- relayAnswer{body, err}
-			}
+		}
+		answer, err := serve(ctx, string(from), request)
+		if err != nil {
+			answer = []byte(err.Error())
+		}
+		answer = slices.Clone(answer)
+		if a.travel(a.power, "served") == nil {
+			a.relay.Answer(name, number, answer, err != nil)
 		}
 	}
 }

@@ -10,10 +10,14 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 )
 
 // scene runs a story in which the program runs on a with these files, and all standbys have them.
 func scene(t *testing.T, s setup, files map[string]int, story func(w *world, a, b *device)) {
+	if s.ext4 {
+		needExt4(t)
+	}
 	t.Parallel()
 	simulate(t, s, func(w *world) {
 		w.provide(w.devices[0], files)
@@ -50,7 +54,7 @@ func (w *world) expectEverywhere(want *state) {
 	w.t.Helper()
 	for _, d := range w.devices {
 		if w.settle(); !d.runs() {
-			w.move(d)
+			w.must(w.move(d))
 			w.awaitRun(d)
 		}
 		if s := w.judge.last.state; s.key != want.key || len(s.damage) > 0 {
@@ -96,7 +100,7 @@ func TestPointOfHolderOutlastsLargeRewrite(t *testing.T) {
 		w.edit("remove", flows, os.Remove)
 		w.settle()
 		w.wayTo(good, good.names()...)
-		w.move(b)
+		w.must(w.move(b))
 		w.awaitRun(b)
 		w.settle()
 		w.write("db", 0, size)
@@ -112,7 +116,7 @@ func TestMoveToDamagedCard(t *testing.T) {
 	scene(t, setup{}, ledger, func(w *world, _, b *device) {
 		good := w.judge.last.state
 		w.flipData(b, "ledger", 10*block)
-		w.move(b)
+		w.must(w.move(b))
 		w.expectWarning(b, api.WarningDataDamaged)
 		w.expectEverywhere(good)
 	})
@@ -143,6 +147,7 @@ func TestDamageUnderRunningProgram(t *testing.T) {
 		c := w.devices[2]
 		c.cutPower()
 		w.must(errors.Join(os.RemoveAll(c.private), os.Remove(filepath.Join(c.folder, "ledger"))))
+		c.confirmed = takeover.Copy{}
 		w.flipData(a, "ledger", 10*block)
 		c.boot() // its first copy makes the holder read the block
 		w.expectWarning(a, api.WarningDataDamaged)
@@ -215,12 +220,13 @@ func TestDamagedHashesEndNoPointSilently(t *testing.T) {
 				}
 				w.stopService()
 				if role == "holder" {
-					w.move(b)
+					w.prefer(b)
 				} else {
-					w.move(a)
+					w.prefer(a)
 				}
 				w.startService()
 				w.settle()
+				w.prefer(nil)
 				w.look()
 				b.cutPower()
 				hashes := filepath.Join(b.private, "hashes")
@@ -256,7 +262,7 @@ func TestFilesLostByFsckAreKept(t *testing.T) {
 		w.settle()
 		w.await("b has a warning", func() bool { return len(b.report.Warnings) > 0 })
 		for _, d := range []*device{b, a} {
-			w.move(d)
+			w.must(w.move(d))
 			w.awaitRun(d)
 			w.settle()
 		}
@@ -311,12 +317,13 @@ func TestFailoversDoNotUseUpCard(t *testing.T) {
 			w.write("db", size/2+i*block, 100)
 			a.boot()
 			w.settle()
-			w.move(a)
+			w.must(w.move(a))
 			w.awaitRun(a)
 			w.settle()
 		}
 		for _, d := range w.devices {
-			if used, _ := d.card.used(); used >= 2*size || len(d.report.Warnings) > 0 {
+			alarms := slices.ContainsFunc(d.report.Warnings, func(w api.ServiceWarning) bool { return w.Code != api.WarningDataUnsent })
+			if used, _ := d.card.used(); used >= 2*size || alarms {
 				w.fail("%s uses %d bytes for %d of data, and warns of %v", d, used, size, d.report.Warnings)
 			}
 		}
@@ -344,7 +351,7 @@ func TestMoreDataDoesNotYieldToLess(t *testing.T) {
 		w.await("c, which has only stock files, is ready", c.ready)
 		w.sleep(time.Minute)
 		if b.ready() || !b.warns(api.WarningDataChoice) {
-			w.fail("rule 6: b has more data than the holder, and asks no person")
+			w.fail("b has more data than the holder, and asks no person")
 		}
 		w.must(w.use(b, false, exactly(keys), nil))
 		w.expectEverywhere(keys)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 // found boots the first device, and the others once the program runs on it.
@@ -40,11 +41,18 @@ func (w *world) settle() {
 	w.sleep(3 * time.Second)
 }
 
-// move types `locks move`, and returns at once.
-func (w *world) move(to *device) {
-	w.note("MOVE to %s", to)
-	w.cluster.successor = to
-	w.cluster.reservedUntil = time.Now().Add(moveWindow)
+// move types `locks move`, which returns before the program stops.
+func (w *world) move(to *device) error {
+	err := w.command(to, func(ctx context.Context, a *agent) error { return a.locks.Move(ctx, lockName, raft.NodeID(to.id)) }, nil)
+	w.note("MOVE to %s: %v", to, err)
+	return err
+}
+
+// prefer gives the service the option --prefer, which holds from each device's next call for the lock. nil removes it.
+func (w *world) prefer(d *device) {
+	w.note("PREFER %v", d)
+	w.cluster.preferred = d
+	w.sleep(ttl)
 }
 
 // stopService returns when no device holds the lock.
@@ -52,22 +60,24 @@ func (w *world) stopService() {
 	w.t.Helper()
 	w.note("SERVICE STOP")
 	w.cluster.stopped = true
+	w.broadcast()
 	w.await("the lock is free", func() bool { return w.set("").Holder == "" })
 }
 
 func (w *world) startService() {
 	w.note("SERVICE START")
 	w.cluster.stopped = false
+	w.broadcast()
 }
 
-// choose runs a command that makes the data on a device the state that is wished for. If no power is cut
+// choose runs a command that makes the data on a device the state that is wished for. If nothing interrupts it
 // meanwhile, a failure must change nothing, and a success must start the program.
 func (w *world) choose(what string, d *device, want wish, run func(context.Context, *agent) error, meanwhile func()) error {
 	w.t.Helper()
 	w.note("DATA %s", what)
-	w.judge.intent = want
 	before := w.set("").ID
-	err := w.command(pick(w, w.where((*device).on)), run, meanwhile)
+	typed := func(ctx context.Context, a *agent) error { return run(context.WithValue(ctx, wishKey{}, want), a) }
+	err := w.command(pick(w, w.where((*device).linked)), typed, meanwhile)
 	w.note("DATA %s: %v", what, err)
 	switch {
 	case meanwhile != nil:

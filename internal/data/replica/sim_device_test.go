@@ -1,17 +1,19 @@
 package replica_test
 
 import (
-	"cmp"
 	"context"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -21,36 +23,77 @@ const (
 	folderSuffix = "files.d"
 	// reserve is the room that the product leaves to other programs.
 	reserve = 1 << 20
+	// shutdownGrace is that of package replication.
+	shutdownGrace = 5 * time.Second
 )
+
+// obstacle keeps a device from running the program.
+type obstacle string
+
+const (
+	able      obstacle = ""
+	noAddress obstacle = "no address"
+	drained   obstacle = "drained"
+)
+
+// medium is the file system of a card. Between freeze and thaw it takes no writes.
+type medium interface {
+	mount() error
+	unmount() error
+	freeze() error
+	thaw() error
+}
 
 // device is one member with its card. world.mu guards it.
 type device struct {
 	w        *world
 	name, id string
 	card     card
+	medium   medium
 	folder   string
 	private  string
 
-	agent    *agent        // nil while the device is off
-	ended    chan struct{} // closed when the goroutines of this boot have ended
-	offSince time.Time
-	report   api.DataReport
-	warned   map[string]time.Time // when each code was last reported
+	agent  *agent        // nil while the device is off
+	ended  chan struct{} // closed when the goroutines of this boot have ended
+	boots  uint64
+	report api.DataReport
+	warned map[string]time.Time // when each code was last reported
+
+	isolated         bool
+	linkedAt, goneAt time.Time // when it last got, and lost, power or network
+	obstacle         obstacle
+	startedAt        time.Time // of the wrapper
+	ableAt           time.Time // when the wrapper last started, or the obstacle last changed
+	drainedAt        time.Time // the end of the last drain
 
 	flipped    bool       // the card has damaged a file at some time
 	flips      []*os.File // see flipBits
 	tight      bool       // the card is short of room
 	tightSince time.Time  // zero if it never was
+	editedAt   time.Time  // when a person last changed the folder of the standby
+	tripwire   atomic.Pointer[tripwire]
+
+	// What the judge knows.
+	confirmed takeover.Copy // outlasts a power cut
+	acquired  acquisition
+	taking    time.Time // the begin of the present Take, or zero
+	firstTake time.Time // in this boot, and since the last start of the program
+	outdates  []loss    // by its proposals since the last start of the program
+	authoring bool      // the program has started here, and the handover has not ended
 	// unsealed: the last run here ended abruptly, and the device has not followed another holder since.
 	unsealed bool
 }
 
 func newDevice(w *world, name string) *device {
 	c := card(filepath.Join(w.dir, name))
-	return &device{
-		w: w, name: name, id: strings.Repeat(name, raft.NodeIDLen), card: c,
+	d := &device{
+		w: w, name: name, id: strings.Repeat(name, raft.NodeIDLen), card: c, medium: c,
 		folder: c.path(w.folderPrefix + folderSuffix), private: c.path("private"), warned: map[string]time.Time{},
 	}
+	if w.ext4 {
+		d.medium = &ext4{card: c}
+	}
+	return d
 }
 
 func (w *world) byID(id string) *device {
@@ -66,9 +109,57 @@ func (d *device) off() bool      { return d.agent == nil }
 func (d *device) runs() bool     { return d.w.judge.running() == d }
 func (d *device) current() bool  { return slices.Contains(d.w.set("").Current, d.id) }
 
+// open reports whether the wrapper runs, and has opened the store.
+func (d *device) open() bool {
+	if d.off() || d.agent.replica == nil || d.agent.closed || d.tripped() {
+		return false
+	}
+	_, open := d.agent.replica.Copy()
+	return open
+}
+
+// tripped reports whether the power has failed within a system call, and the driver has yet to learn of it.
+func (d *device) tripped() bool {
+	t := d.tripwire.Load()
+	return t != nil && t.tripped.Load()
+}
+
 // ready reports whether the status shows the device as a standby that can take over.
 func (d *device) ready() bool {
-	return d.on() && d.current() && d.report.NotReady == "" && d.w.set("").Holder != d.id
+	return d.linked() && d.obstacle == able && d.current() && d.report.NotReady == "" && d.w.set("").Holder != d.id
+}
+
+// sound reports whether nothing has happened to the card that could surprise the device.
+func (d *device) sound() bool { return !d.flipped && !d.tight && !d.edited() }
+
+func (d *device) competes() bool { return d.obstacle == able && !d.w.cluster.stopped }
+
+// hinder gives a device an obstacle, or ends it.
+func (d *device) hinder(o obstacle) {
+	d.w.note("%s: OBSTACLE %q", d, o)
+	if d.obstacle == drained {
+		d.drainedAt = time.Now()
+	}
+	d.obstacle = o
+	d.ableAt = time.Now()
+	d.w.broadcast()
+	d.w.sleep(0)
+}
+
+// fitness answers as package replication does, which knows no difference between obstacles.
+func (a *agent) fitness() takeover.Fitness {
+	a.w.mu.Lock()
+	defer a.w.mu.Unlock()
+	if a.competes() {
+		return takeover.Fit
+	}
+	return takeover.Pending
+}
+
+func (a *agent) stops() bool {
+	a.w.mu.Lock()
+	defer a.w.mu.Unlock()
+	return a.stopping
 }
 
 func (d *device) warns(code string) bool {
@@ -86,39 +177,62 @@ func (noFormer) Drop(context.Context) error          { return nil }
 func (noProcesses) Processes() []int                 { return nil }
 func (noProcesses) Pause() (resume func())           { return func() {} }
 
-// boot starts the replica as the supervisor does, which keeps trying if the store does not open.
-func (d *device) boot() {
+func (d *device) boot() { d.bootSlowly(0) }
+
+// bootSlowly starts the agent at once, and the wrapper after a time.
+func (d *device) bootSlowly(wrapperAfter time.Duration) {
 	w := d.w
-	w.note("%s: BOOT", d)
-	a := &agent{device: d, topics: map[string]chan relayed{}}
-	a.power, a.cut = context.WithCancel(context.Background())
+	w.note("%s: BOOT, with the wrapper after %v", d, wrapperAfter)
+	d.boots++
+	a := newAgent(d)
 	ended := make(chan struct{})
 	d.agent = a
 	d.ended = ended
+	d.linkedAt = time.Now()
 	d.report = api.DataReport{NotReady: "it boots"}
+	go func() {
+		defer close(ended)
+		var tasks sync.WaitGroup
+		defer tasks.Wait()
+		tasks.Go(func() { _ = a.locks.Run(a.power) }) // it has no error
+		if pause(a.power, wrapperAfter) {
+			a.wrap()
+		}
+	}()
+	w.sleep(0)
+}
+
+// wrap runs the replica as the supervisor does, which keeps trying if the store does not open.
+func (a *agent) wrap() {
+	d := a.device
+	w := a.w
 	r := replica.New(replica.Config{
 		Config: store.Config{Layout: tree.Layout{Dirs: []string{d.folder}}, Dir: d.private, JournalBytes: w.journalBytes, Reserve: reserve},
 		Agent:  a, Name: lockName, Program: noProcesses{}, Former: noFormer{},
 		Allowance: int64(w.seed % 2), // one byte makes small files take the shortcuts of large ones
-		MaxLoss:   func() time.Duration { return cmp.Or(w.allowedLoss, maxLoss) },
+		MaxLoss:   func() time.Duration { return w.allowedLoss },
 		OverMQTT:  func() bool { return false },
+		Stopping:  a.stops,
+		Fitness:   a.fitness,
 		Report:    func(report api.DataReport) { a.powered(func() { d.takeReport(report) }) },
 		Log:       func(format string, args ...any) { a.powered(func() { w.note(d.name+": log: "+format, args...) }) },
 	})
-	a.replica = r
-	go func() {
-		defer close(ended)
-		r.Start()
-		defer r.Close()
-		a.compete(r)
-	}()
-	w.sleep(0)
+	w.locked(func() {
+		a.replica = r
+		d.startedAt = time.Now()
+		d.ableAt = time.Now()
+	})
+	r.Start()
+	a.supervise()
+	r.Linger(a.power, shutdownGrace)
+	r.Close()
+	w.locked(func() { a.closed = true })
 }
 
 // powered runs do under the lock of the world, unless the power was cut.
 func (a *agent) powered(do func()) {
 	a.w.locked(func() {
-		if a.power.Err() == nil {
+		if a.power.Err() == nil && !a.tripped() {
 			do()
 		}
 	})
@@ -136,23 +250,40 @@ func (d *device) takeReport(report api.DataReport) {
 		d.warned[warning.Code] = time.Now()
 	}
 	d.report = report
+	d.observe()
 	if run := d.w.judge.running(); run != nil && run != d && d.ready() {
 		d.unsealed = false
 	}
 }
 
-// cutPower leaves the card as it is at this instant. A lock of the device ends after its TTL.
+// awaitShutdown switches each device off when its wrapper has ended. All must have been told to shut down.
+func (w *world) awaitShutdown() {
+	w.t.Helper()
+	w.await("all devices are off", func() bool {
+		for _, d := range w.where(func(d *device) bool { return d.on() && d.agent.closed }) {
+			w.must(d.card.flush())
+			d.cutPower()
+		}
+		return len(w.where((*device).on)) == 0
+	})
+}
+
+// cutPower leaves a tmpfs as it is at this instant, and an ext4 with what was flushed.
 func (d *device) cutPower() {
 	w := d.w
+	w.yield(func() {})
 	w.note("%s: POWER CUT", d)
+	d.observe()
 	if d.runs() {
 		w.judgeStop(d, "the power cut")
 	}
-	set := w.set("")
 	w.must(d.powerOff())
-	if set.Holder == d.id {
-		time.AfterFunc(ttl, func() { w.locked(func() { w.release(set.Token) }) })
+	if d.authoring && w.ext4 {
+		w.judgeRemains(d)
 	}
+	d.authoring = false
+	d.taking = time.Time{}
+	d.firstTake = time.Time{}
 }
 
 func (d *device) powerOff() error {
@@ -161,15 +292,18 @@ func (d *device) powerOff() error {
 		return nil
 	}
 	d.w.yield(func() {})
-	err := d.card.freeze()
+	if t := d.tripwire.Swap(nil); t != nil {
+		t.remove()
+	}
+	err := d.medium.freeze()
+	d.unlink()
 	d.agent.cut()
 	d.agent = nil
-	d.offSince = time.Now()
 	d.w.yield(func() { <-d.ended })
 	if err != nil {
 		return err
 	}
-	return d.card.thaw()
+	return d.medium.thaw()
 }
 
 func (d *device) closeFlips() {

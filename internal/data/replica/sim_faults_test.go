@@ -2,6 +2,7 @@ package replica_test
 
 import (
 	"archive/tar"
+	"context"
 	"io/fs"
 	"maps"
 	"os"
@@ -12,18 +13,36 @@ import (
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-// cutAfter cuts the power of a device at its nth next message, so within a call or just after one.
+// awaitMessages returns at the nth next message of a device, so within a call or just after one. It reports whether
+// that, or the card's tripwire, has come in time.
+func (w *world) awaitMessages(d *device, n int, limit time.Duration) (blown bool) {
+	a := d.agent
+	fuse, blow := context.WithCancel(context.Background())
+	defer blow()
+	a.fuse = n
+	a.blow = blow
+	w.yield(func() { pause(fuse, limit) })
+	a.fuse = 0
+	return fuse.Err() != nil
+}
+
+// cutAfter cuts the power of a device at its nth next message.
 func (w *world) cutAfter(d *device, n int) {
-	blown := make(chan struct{})
-	d.agent.fuse = n
-	d.agent.blown = blown
-	w.yield(func() {
-		select {
-		case <-blown:
-		case <-time.After(ttl):
-		}
-	})
+	w.awaitMessages(d, n, ttl)
 	d.cutPower()
+}
+
+// cutAtOpen cuts the power of a device with ext4 at its nth next open(2), or else after a TTL. It reports whether there
+// were so many.
+func (w *world) cutAtOpen(d *device, n int) (tripped bool) {
+	t, err := newTripwire(d.medium.(*ext4), n)
+	w.must(err)
+	d.tripwire.Store(t)
+	w.awaitMessages(d, 0, ttl)
+	tripped = d.tripped()
+	w.note("%s: has reached open number %d: %t", d, n, tripped)
+	d.cutPower()
+	return tripped
 }
 
 // squeeze leaves so much room on a card.
@@ -65,6 +84,9 @@ func (w *world) flip(d *device, abs string, from int, mask byte) int {
 // flipData damages a file in the folder.
 func (w *world) flipData(d *device, name string, from int) int {
 	offset := w.flip(d, filepath.Join(d.folder, name), from, damageBit)
+	if offset >= 0 && d.agent != nil && w.set("").Holder == d.id && !d.authoring {
+		w.judge.excused[offset] = true // the takeover may have checked the file already, and the program has yet to start
+	}
 	if offset >= 0 && d.runs() {
 		damage := w.judge.last.state.damage
 		damage[name] = append(damage[name], offset)

@@ -1,12 +1,15 @@
 package replica_test
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 )
 
 const (
@@ -23,8 +26,11 @@ type judge struct {
 	// excused has the offsets of the damage that the product cannot keep from the program. An offset names
 	// one damaged byte, also after its file was renamed.
 	excused map[int]bool
-	// intent is what the person's last command asks for. It becomes chosen when the data gets a new ID.
-	intent, chosen wish
+	// wishes has what a person has asked for, by the ID that the command has made up.
+	wishes map[string]wish
+	chosen []string        // the IDs that have committed since the last start
+	byHand map[string]bool // the files that a person has edited on a standby
+	losses []loss          // that no warning has had to name yet
 	// claimed is the set that the last holder found, with the ID that it started on. A choice may come after the acquire.
 	claimed api.DataSet
 	// likeFsck: a run has ended with removals that its device could not record.
@@ -37,6 +43,9 @@ type judge struct {
 // wish returns the reason why a state is not the one that a person has asked for, or "".
 type wish func(*state) string
 
+// wishKey has the wish in the context of a command.
+type wishKey struct{}
+
 // run is the time from one start of the program to its end.
 type run struct {
 	device   *device
@@ -45,17 +54,45 @@ type run struct {
 	ended    time.Time            // zero while the program runs
 	state    *state               // the newest
 	replaced map[string]time.Time // when each earlier state ended, by key
+	changed  map[string]time.Time // when each entry last changed
 	removed  time.Time            // when a file last lost its name or all of its content
 	handed   bool                 // the handover has had all the time that it wanted
 }
 
-// takeover is what a person could see just before a device got the lock.
-type takeover struct {
+// acquisition is what a person could see just before a device got the lock.
+type acquisition struct {
 	set   api.DataSet
 	ready bool
+	at    time.Time
 }
 
-func newJudge() judge { return judge{existed: map[string]*state{}, excused: map[int]bool{}} }
+func newJudge() judge {
+	return judge{existed: map[string]*state{}, excused: map[int]bool{}, wishes: map[string]wish{}, byHand: map[string]bool{}}
+}
+
+// noteCall ties a new ID to the command that has made it up, as it may commit after later commands.
+func (j *judge) noteCall(topic string, request []byte, want wish) {
+	var choice struct {
+		NewID string `json:"new_id"`
+	}
+	if topic == "data-choose" && json.Unmarshal(request, &choice) == nil {
+		j.wishes[choice.NewID] = want
+	}
+}
+
+// judgeChange notes a change of the data set.
+func (w *world) judgeChange(by *device, before, after api.DataSet) {
+	j := &w.judge
+	if before.ID != after.ID {
+		w.note("%s: gives the data a new ID", by)
+		j.losses = nil
+		j.chosen = append(j.chosen, after.ID)
+	}
+	if byHolder := before.Holder == by.id && (before.ID == after.ID || before.ID == ""); byHolder && j.claimed.Token != before.Token {
+		j.claimed = before
+		j.claimed.ID = after.ID
+	}
+}
 
 func (j *judge) running() *device {
 	if j.last == nil || !j.last.ended.IsZero() {
@@ -72,17 +109,25 @@ func (j *judge) record(s *state) {
 			j.last.removed = time.Now()
 		}
 	}
+	for _, name := range slices.Concat(s.names(), j.last.state.names()) {
+		if s.entries[name] != j.last.state.entries[name] {
+			j.last.changed[name] = time.Now()
+		}
+	}
 	j.last.state = s
 	j.existed[s.key] = s
 }
 
-// unknown is the wish for any state that has existed.
+// unknown is the wish for any state that has existed, with or without the edits of a person.
 func (j *judge) unknown(s *state) string {
 	if j.existed[s.key] != nil {
 		return ""
 	}
 	var nearest []string
 	for _, other := range j.existed {
+		if len(j.byHand) > 0 && j.apartFromEdits(other)(s) == "" {
+			return ""
+		}
 		if d := s.differences(other); nearest == nil || len(d) < len(nearest) {
 			nearest = d
 		}
@@ -122,32 +167,48 @@ func (r *run) tooOld(s *state, at time.Time) string {
 		return fmt.Sprintf("the last run, on %s, never had that state: %s", r.device, exactly(r.state)(s))
 	case r.handed:
 		return fmt.Sprintf("the handover by %s has lost changes: %s", r.device, exactly(r.state)(s))
-	case at.Sub(replaced) > maxLoss+ttl:
+	case at.Sub(replaced) > r.device.w.allowedLoss+ttl:
 		return fmt.Sprintf("it lacks the last %v of the run on %s", at.Sub(replaced), r.device)
 	}
 	return ""
 }
 
-func (w *world) beforeTakeover(d *device) takeover { return takeover{set: w.set(""), ready: d.ready()} }
+// takenBack is the wish for an ID that a device has made up: the data from before a choice that it cannot finish.
+func (j *judge) takenBack(s *state) string {
+	asked := slices.DeleteFunc(slices.Clone(j.chosen), func(id string) bool { return j.wishes[id] == nil })
+	if len(asked) == 0 {
+		return "the data has a new ID, which nobody has asked for"
+	}
+	if slices.ContainsFunc(asked, func(id string) bool { return j.wishes[id](s) == "" }) {
+		return ""
+	}
+	return j.last.tooOld(s, j.last.ended)
+}
 
 // judgeStart checks rules 1 and 4.
 func (w *world) judgeStart(d *device) {
 	j := &w.judge
 	s, err := readFolder(d.folder, nil)
+	if d.tripped() {
+		return
+	}
 	if err != nil {
 		w.violate("%v", err)
 	}
 	w.note("%s: START on %s", d, s.key)
+	if other := j.running(); other != nil {
+		w.violate("the program starts on %s while it runs on %s", d, other)
+	}
 	var wrong string
 	switch {
 	case j.last == nil:
 		wrong = j.unknown(s)
 	case j.claimed.ID == j.last.dataID:
 		wrong = j.last.tooOld(s, j.last.ended)
-	case j.chosen == nil:
-		wrong = "the data has a new ID, which nobody has asked for"
+	case j.wishes[j.claimed.ID] == nil:
+		wrong = j.takenBack(s)
 	default:
-		wrong = j.chosen(s)
+		wrong = j.wishes[j.claimed.ID](s)
 	}
 	if wrong != "" {
 		w.violate("rule 4: the program starts on the wrong state on %s: %s", d, wrong)
@@ -163,10 +224,13 @@ func (w *world) judgeStart(d *device) {
 		j.owed = d
 		j.owedAt = time.Now()
 	}
+	w.noteLosses(d, s)
+	j.chosen = nil
 	j.excuse(s)
 	j.existed[s.key] = s
-	j.last = &run{device: d, dataID: j.claimed.ID, began: time.Now(), state: s, replaced: map[string]time.Time{}}
+	j.last = &run{device: d, dataID: j.claimed.ID, began: time.Now(), state: s, replaced: map[string]time.Time{}, changed: map[string]time.Time{}}
 	d.unsealed = true
+	d.authoring = true
 }
 
 // judgeStop checks that only the program has written to the folder.
@@ -177,6 +241,9 @@ func (w *world) judgeStop(d *device, why string) {
 		w.judge.likeFsck = true
 	}
 	s, err := readFolder(d.folder, nil)
+	if d.tripped() {
+		return
+	}
 	if err != nil {
 		w.violate("%v", err)
 	} else if wrong := exactly(w.judge.last.state)(s); wrong != "" {
@@ -184,23 +251,60 @@ func (w *world) judgeStop(d *device, why string) {
 	}
 }
 
+// judgeRemains takes what a power cut has left of a run as its last state, as on a single device. But the holder must
+// have flushed all that a current standby is sure to have.
+func (w *world) judgeRemains(d *device) {
+	j := &w.judge
+	if w.set("").ID != j.last.dataID && d.current() {
+		return // a restore may be half done
+	}
+	s, err := readFolder(d.folder, nil)
+	w.must(err)
+	j.existed[s.key] = s
+	if j.last.device != d || s.key == j.last.state.key {
+		return
+	}
+	w.note("%s: the cut has left %s: %s", d, s.key, exactly(j.last.state)(s))
+	lately := map[string]bool{}
+	for name, at := range j.last.changed {
+		lately[name] = j.last.ended.Sub(at) <= w.allowedLoss+ttl
+	}
+	if wrong := exactly(j.last.state.except(lately))(s.except(lately)); wrong != "" && d.current() && len(w.set("").Current) > 1 {
+		w.fail("rule 4: %s has not flushed what its standbys have: %s", d, wrong)
+	}
+	j.last.replaced[j.last.state.key] = j.last.ended
+	j.last.state = s
+}
+
 func (w *world) judgeHandover(d *device, inTime bool) {
+	d.authoring = false
 	d.closeFlips()
 	// A holder that finds damage may give way to a standby that lacks the last changes.
-	w.judge.last.handed = inTime && len(w.judge.last.state.damage) == 0
+	if last := w.judge.last; last.device == d {
+		last.handed = inTime && last.dataID == w.set("").ID && len(last.state.damage) == 0
+	}
 	// Without room, the device cannot record the end of its run.
 	d.unsealed = !inTime || d.tight
 }
 
-// judgeRefusal checks rule 3.
-func (w *world) judgeRefusal(d *device, before takeover, err error) {
-	w.note("%s: cannot take over: %v", d, err)
-	surprised := d.flipped || (d.tight && time.Since(d.tightSince) < noticeWithin)
-	if d.flipped && !d.tight && before.ready && before.set.ID == w.set("").ID {
+// judgeTake checks the end of a Take. cancelled says that the lease loop has called it off.
+func (w *world) judgeTake(d *device, err error, cancelled bool) {
+	yielded := errors.Is(err, takeover.ErrYield)
+	w.judgeWait(d, yielded)
+	d.taking = time.Time{}
+	if err == nil {
+		return
+	}
+	w.note("%s: does not take over: %v", d, err)
+	before := d.acquired
+	if !before.ready || before.set.ID != w.set("").ID || cancelled || yielded || !d.steadySince(before.at) || d.edited() {
+		return
+	}
+	if d.flipped && !d.tight {
 		w.judge.owed = d
 		w.judge.owedAt = w.began
 	}
-	if before.ready && !surprised && before.set.ID == w.set("").ID {
+	if surprised := d.flipped || (d.tight && time.Since(d.tightSince) < noticeWithin); !surprised {
 		w.violate("rule 3: %s was shown as ready, but cannot take over: %v", d, err)
 	}
 }

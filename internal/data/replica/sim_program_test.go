@@ -75,6 +75,7 @@ func (w *world) provide(d *device, sizes map[string]int) *state {
 		abs := filepath.Join(d.folder, name)
 		w.must(errors.Join(os.MkdirAll(filepath.Dir(abs), 0o755), writeAt(abs, 0, w.text(sizes[name]))))
 	}
+	w.must(d.card.flush())
 	s, err := readFolder(d.folder, nil)
 	w.must(err)
 	w.judge.existed[s.key] = s
@@ -182,6 +183,21 @@ func (w *world) editAtRandom() {
 func (w *world) work(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); {
 		w.editAtRandom()
+		w.writeBack()
 		w.sleep(time.Millisecond + w.upTo(1500*time.Millisecond))
+	}
+}
+
+// writeBack now and then stores some or all of what the program has not flushed.
+func (w *world) writeBack() {
+	d := w.judge.running()
+	if d == nil || !w.ext4 {
+		return
+	}
+	switch w.rand.IntN(8) {
+	case 0:
+		w.must(d.card.flush())
+	case 1, 2:
+		w.must(d.card.commitJournal())
 	}
 }

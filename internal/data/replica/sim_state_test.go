@@ -51,6 +51,9 @@ func newState() *state {
 }
 
 func (s *state) addFile(name string, mode int64, access string, content []byte) {
+	if leftByLook(name, len(content)) {
+		return
+	}
 	if strings.HasSuffix(access, withACL) {
 		mode &= 0o700 // an archive narrows the other bits, in case it is unpacked without its ACLs
 	}
@@ -76,6 +79,17 @@ func (s *state) names() []string { return slices.Sorted(maps.Keys(s.entries)) }
 
 func (s *state) namesOf(kind byte) []string {
 	return slices.DeleteFunc(s.names(), func(name string) bool { return s.entries[name].kind != kind })
+}
+
+// except returns the state without some entries.
+func (s *state) except(names map[string]bool) *state {
+	rest := newState()
+	for name, e := range s.entries {
+		if !names[name] {
+			rest.entries[name] = e
+		}
+	}
+	return rest.seal()
 }
 
 // differences describes each entry in which s differs from want.
@@ -106,6 +120,9 @@ func readFolder(dir string, known *state) (*state, error) {
 			target, err := os.Readlink(abs)
 			s.entries[name] = entry{kind: tar.TypeSymlink, content: target}
 			return err
+		}
+		if leftByLook(name, int(info.Size())) {
+			return nil
 		}
 		s.stamps[name] = fmt.Sprint(st.Ino, st.Mode, st.Size, st.Mtim, st.Ctim)
 		if known != nil && known.stamps[name] == s.stamps[name] {

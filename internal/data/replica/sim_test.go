@@ -17,24 +17,30 @@ var (
 
 const stepsPerSeed = 20
 
-// TestSimulation runs two or three Replicas on real files and a fake clock, and mixes the program's writes
-// with moves, power cuts, crash loops, full cards, damage on one card, and the data commands. It checks:
+// TestSimulation runs two or three Replicas under the shipped lease loop, on real files and a fake clock. It mixes the
+// program's writes with moves, power cuts, partitions, late commits, slow boots, crash loops, full cards, damage on one
+// card, looks and edits on standbys, and the data commands. It checks:
 //
 //  1. Damage never spreads, and a warning names the card.
 //  2. A saved state has existed, can be restored, and ends only for a reason. A failed restore changes nothing.
 //     An export names each file that it lacks.
 //  3. A standby that is shown as ready can take over.
 //  4. A failover loses no more than the bound, and a planned move nothing.
+//  5. No program starts while a reachable, able, current device has newer data. A dead device adds no wait. If newer
+//     data turns up later, a warning names it.
+//  6. After any interruption of restore, import or `data use`, the service returns by itself on the old or the new data.
+//  7. Looking at a standby does no harm, and confirmed versions are never discarded before newer ones arrive.
 //
-// A power cut comes between two messages or within a call, and loses no write. stream.TestPowerCuts covers cuts
-// between two writes. A seed usually replays; the product's random IDs and the order of goroutines are not fixed.
+// Two seeds in five have cards with ext4, on which a power cut loses unflushed writes and may come within the store's
+// work. A seed usually replays; the product's random IDs and the order of goroutines are not fixed.
 //
 //	go test ./internal/data/replica -run Simulation -seed 17 -seeds 1 -trace -v
 func TestSimulation(t *testing.T) {
+	needExt4(t)
 	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			s := setup{seed: seed, devices: 3, journalBytes: []int64{32 << 10, 128 << 10, 0}[seed%3]}
+			s := setup{seed: seed, devices: 3, journalBytes: []int64{32 << 10, 128 << 10, 0}[seed%3], ext4: seed%5 < 2}
 			if seed%4 == 0 {
 				s.devices = 2
 			}
@@ -60,14 +66,18 @@ func (c *campaign) run() {
 	steps := []func(){
 		c.idle, c.moveAtRandom, c.moveAtRandom, c.cutAny, c.cutAny, c.cutAll, c.bootAny, c.bootAny, c.bootAny, c.failOver,
 		c.crashLoop, c.restart, c.useAny, c.restoreAny, c.exportNow, c.importAny, c.dropAny,
+		c.partition, c.outage, c.commitLate, c.drainAny, c.preferAny, c.lookAndFailOver,
+	}
+	if c.chance(2) {
+		steps = append(steps, c.editAny, c.editAndFailOver)
 	}
 	// A fault excuses some failures, so there are also seeds without it.
-	if c.chance(2) {
+	if !c.ext4 && c.chance(2) {
 		c.badCard = pick(c.world, c.devices)
 		steps = append(steps, c.flipAndRead)
 		steps = append(steps, slices.Repeat([]func(){c.flipAny}, 1+c.rand.IntN(8))...)
 	}
-	if c.chance(2) {
+	if !c.ext4 && c.chance(2) {
 		steps = append(steps, c.fillAndFailOver, c.fillAndFailOver)
 		steps = append(steps, slices.Repeat([]func(){c.fillOrFree}, 1+c.rand.IntN(6))...)
 	}
@@ -75,6 +85,7 @@ func (c *campaign) run() {
 		c.work(c.upTo(6 * time.Second))
 		pick(c.world, steps)()
 		c.judgeOwedWarning()
+		c.judgeLosses()
 		if c.chance(2) {
 			c.look()
 		}
@@ -84,25 +95,17 @@ func (c *campaign) run() {
 
 func (c *campaign) idle() { c.sleep(c.upTo(30 * time.Second)) }
 
-// maybeCut returns nil, or what cuts the power of a random device in the middle of a command.
-func (c *campaign) maybeCut() func() {
-	if !c.chance(4) {
-		return nil
-	}
-	return func() { c.cutAfter(pick(c.world, c.where((*device).on)), 1+c.rand.IntN(12)) }
-}
-
 func (c *campaign) moveAtRandom() {
 	to := pick(c.world, c.where((*device).ready))
 	if to == nil {
 		return
 	}
 	c.editAtRandom()
-	c.move(to)
-	if cut := c.maybeCut(); cut != nil {
-		c.sleep(c.upTo(2 * renewEvery))
-		cut()
+	if c.move(to) != nil || !c.chance(4) {
+		return
 	}
+	c.sleep(c.upTo(time.Second))
+	c.interruption(to)()
 }
 
 func (c *campaign) cutAny() {
@@ -115,28 +118,19 @@ func (c *campaign) cutAny() {
 	}
 }
 
-// cutAll is a power failure of the whole house.
-func (c *campaign) cutAll() {
-	for _, d := range c.where((*device).on) {
-		d.cutPower()
-	}
-	c.sleep(pick(c.world, []time.Duration{time.Second, time.Minute, 2 * time.Hour}))
-	for range c.devices {
-		c.bootAny()
-		c.work(c.upTo(ttl))
-	}
-}
-
 func (c *campaign) bootAny() {
 	if d := pick(c.world, c.where((*device).off)); d != nil {
 		d.boot()
 	}
 }
 
+// reliable reports whether a device must be able to take over.
+func (d *device) reliable() bool { return d.ready() && d.sound() }
+
 // failOver checks that the program starts again if a standby with a sound card is shown as ready.
 func (c *campaign) failOver() {
 	holder := c.judge.running()
-	sound := c.where(func(d *device) bool { return d.ready() && !d.flipped && !d.tight })
+	sound := c.where((*device).reliable)
 	if holder == nil || len(sound) == 0 {
 		return
 	}
@@ -154,18 +148,18 @@ func (c *campaign) restart() {
 	c.startService()
 }
 
-// crashLoop empties the file that the program needs, and lets the failover visit each device.
+// crashLoop empties the file that the program needs, and may let it fail over.
 func (c *campaign) crashLoop() {
 	if s := c.judge.last.state; !c.calm() || s.entries[flows].size == 0 || s.damage[flows] != nil {
 		return
 	}
 	c.sleep(3 * time.Second)
-	witnesses := c.where(func(d *device) bool { return d.ready() && !d.flipped && !d.tight })
+	witnesses := c.where((*device).reliable)
 	if c.judge.running() == nil {
 		return
 	}
 	c.empty(flows)
-	c.sleep(10*time.Second + c.upTo(30*time.Second))
+	c.sleep(10*time.Second + c.upTo(time.Minute))
 	back := slices.DeleteFunc(slices.Clone(c.look()), func(y *way) bool { return !y.whole() || y.state.entries[flows].size == 0 })
 	if len(back) == 0 && len(witnesses) > 0 {
 		c.fail("rule 2: after the crash loop, no saved state has the content of %s", flows)
@@ -185,7 +179,7 @@ func (c *campaign) mendFlows() {
 
 func (c *campaign) useAny() {
 	if d := pick(c.world, c.where((*device).on)); d != nil {
-		_ = c.use(d, false, c.judge.unknown, c.maybeCut()) // a device may have no whole copy
+		c.maybeInterrupt(d, func(meanwhile func()) error { return c.use(d, false, c.judge.unknown, meanwhile) })
 		c.mendFlows()
 	}
 }
@@ -196,7 +190,7 @@ func (c *campaign) restoreAny() {
 		return
 	}
 	if c.examine(y); y.state != nil && !y.missed {
-		_ = c.restore(y, c.maybeCut()) // restore has judged the failure
+		c.maybeInterrupt(y.device, func(meanwhile func()) error { return c.restore(y, meanwhile) })
 		c.mendFlows()
 	}
 }
@@ -214,7 +208,7 @@ func (c *campaign) importAny() {
 	if c.archive == nil {
 		c.exportNow()
 	} else if d := pick(c.world, c.where((*device).on)); d != nil {
-		_ = c.importOn(d, c.archive, c.maybeCut()) // importOn has judged the failure
+		c.maybeInterrupt(d, func(meanwhile func()) error { return c.importOn(d, c.archive, meanwhile) })
 		c.mendFlows()
 	}
 }
@@ -235,7 +229,7 @@ func (c *campaign) fillOrFree() {
 
 // fillAndFailOver checks that a standby with a full card is only shown as ready if it can take over.
 func (c *campaign) fillAndFailOver() {
-	d := pick(c.world, c.where(func(d *device) bool { return d.ready() && !d.flipped && !d.tight }))
+	d := pick(c.world, c.where((*device).reliable))
 	if d == nil {
 		return
 	}
@@ -251,9 +245,13 @@ func (c *campaign) fillAndFailOver() {
 		return
 	}
 	last := c.judge.last
-	c.move(d)
+	others := c.where(func(other *device) bool { return other != d && other != holder })
+	for _, other := range others {
+		other.hinder(drained)
+		defer other.hinder(able)
+	}
 	holder.cutPower()
-	if !c.within(ttl+noticeWithin, func() bool { return c.judge.last != last }) || c.judge.last.device != d {
+	if !c.within(ttl+noticeWithin, func() bool { return c.judge.last != last }) {
 		c.fail("rule 3: %s was shown as ready, but the program does not start there", d)
 	}
 }
@@ -277,7 +275,7 @@ func (c *campaign) flipAny() {
 // flipAndRead damages a standby's file, and then makes the standby read it.
 func (c *campaign) flipAndRead() {
 	d := c.badCard
-	if !c.calm() || c.crashes() || !d.ready() || d.tight {
+	if !c.calm() || c.crashes() || !d.ready() || d.tight || d.edited() {
 		return
 	}
 	c.sleep(3 * time.Second)
@@ -290,7 +288,9 @@ func (c *campaign) flipAndRead() {
 		return
 	}
 	if c.chance(2) {
-		c.move(d)
+		if c.move(d) != nil {
+			return
+		}
 	} else {
 		d.cutPower()
 		d.boot()
@@ -300,9 +300,10 @@ func (c *campaign) flipAndRead() {
 	}
 }
 
-// heal ends all faults. The service must then come back, on every device, and need a person only after damage.
+// heal ends all faults. The service must then come back, on every device, and need a person only if damage has left no copy.
 func (c *campaign) heal() {
 	c.note("HEAL")
+	c.prefer(nil)
 	for _, d := range c.devices {
 		if d.off() {
 			d.boot()
@@ -312,7 +313,7 @@ func (c *campaign) heal() {
 		}
 	}
 	c.mendFlows()
-	if damaged := c.badCard != nil && c.badCard.flipped; damaged && !c.within(patience/2, c.calm) {
+	if !c.within(patience/2, c.calm) && c.damageLeftNoCopy() {
 		sound := pick(c.world, c.where(func(d *device) bool { return !d.flipped }))
 		if c.use(sound, false, c.judge.unknown, nil) != nil {
 			c.must(c.use(sound, true, func(*state) string { return "" }, nil))
@@ -334,7 +335,7 @@ func (c *campaign) heal() {
 			continue
 		}
 		last := c.judge.last
-		c.move(d)
+		c.must(c.move(d))
 		c.await("the program has moved", func() bool { return c.judge.last != last })
 		if !d.flipped {
 			c.awaitRun(d)
@@ -342,4 +343,10 @@ func (c *campaign) heal() {
 		c.settle()
 	}
 	c.look()
+}
+
+// damageLeftNoCopy reports whether the only current device has a bad card, and says so.
+func (c *campaign) damageLeftNoCopy() bool {
+	d := c.badCard
+	return d != nil && d.flipped && slices.Equal(c.set("").Current, []string{d.id}) && d.warns(api.WarningDataDamaged)
 }

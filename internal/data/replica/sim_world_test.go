@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 var wholeTrace = flag.Bool("trace", false, "print the whole trace, also of a run that passes")
@@ -37,6 +38,8 @@ type setup struct {
 	devices      int
 	journalBytes int64  // 0 stands for the product's default
 	folderPrefix string // of the last name of each folder
+	// ext4 gives cards that lose unflushed writes. Those of tmpfs can be filled and damaged instead.
+	ext4 bool
 }
 
 // world is a cluster in a synctest bubble. The test's goroutine, the driver, runs only while all others are
@@ -48,6 +51,8 @@ type world struct {
 	began   time.Time
 	dir     string
 	scratch card
+	alive   context.Context // of the tasks
+	tasks   sync.WaitGroup  // of the cluster
 
 	// mu guards all state of the harness. The driver holds it except while it waits.
 	mu      sync.Mutex
@@ -63,6 +68,7 @@ type world struct {
 // simulate runs a story in a new world, whose devices are off and have empty folders.
 func simulate(t *testing.T, s setup, story func(*world)) {
 	testenv.Root(t)
+	s.allowedLoss = cmp.Or(s.allowedLoss, maxLoss)
 	dir, err := filepath.EvalSymlinks(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -75,17 +81,25 @@ func simulate(t *testing.T, s setup, story func(*world)) {
 		w.cluster = newCluster()
 		w.judge = newJudge()
 		w.ways = newWays()
+		var stop context.CancelFunc
+		w.alive, stop = context.WithCancel(context.Background())
+		defer w.tasks.Wait()
+		defer stop()
 		w.mu.Lock()
 		defer w.end()
+		w.appendEntry(raft.EntryNoOp, nil)
+		w.tasks.Go(w.lead)
 		w.scratch = card(filepath.Join(dir, "scratch"))
 		w.must(w.scratch.mount())
 		for _, name := range []string{"a", "b", "c"}[:cmp.Or(s.devices, 3)] {
 			d := newDevice(w, name)
-			w.must(d.card.mount())
+			w.must(d.medium.mount())
 			w.devices = append(w.devices, d)
 			w.must(os.Mkdir(d.folder, 0o755))
+			w.must(d.card.flush())
 		}
 		story(w)
+		w.judgeLosses()
 		w.sleep(0)
 	})
 }
@@ -93,7 +107,7 @@ func simulate(t *testing.T, s setup, story func(*world)) {
 func (w *world) end() {
 	trace := w.trace
 	for _, d := range w.devices {
-		if err := cmp.Or(d.powerOff(), d.card.unmount()); err != nil {
+		if err := cmp.Or(d.powerOff(), d.medium.unmount()); err != nil {
 			w.t.Error(err)
 		}
 	}
