@@ -106,6 +106,7 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 	r.update(func(v *view) {
 		v.tenure = t
 		v.stuck = nil
+		v.stuckAt = time.Time{}
 	})
 	return nil
 }
@@ -267,6 +268,7 @@ func (t *tenure) finish(ctx context.Context) (last store.Commit, shared bool) {
 	var current []string
 	var alone bool
 	t.locked(func() {
+		t.tracker.End(time.Now())
 		current = t.set.Current
 		alone = len(current) < 2 && len(t.feeds) == 0
 	})

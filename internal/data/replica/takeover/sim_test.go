@@ -300,6 +300,21 @@ func TestIdleProgramKeepsAnAbsentStandby(t *testing.T) {
 	}
 }
 
+// The last read of a large database may take longer than the allowed loss.
+func TestStandbyStaysCurrentDuringTheLastRead(t *testing.T) {
+	now := time.Unix(1, 0)
+	tracker := NewTracker(api.DataSet{ID: "x", Device: "a", Current: []string{"a", "b"}}, Version{}, simLoss, now)
+	tracker.End(now.Add(simLoss))
+	now = now.Add(time.Hour)
+	if _, needed := tracker.Propose(1, false, now); needed {
+		t.Error("the standby is removed, although it lacks no more than is allowed")
+	}
+	tracker.Finish(Version{Token: 1, Number: 1})
+	if !tracker.Overdue(now) {
+		t.Error("the standby stays current without the last version")
+	}
+}
+
 func TestMaxLossChangesWhileTheProgramRuns(t *testing.T) {
 	now := time.Unix(1, 0)
 	tracker := NewTracker(api.DataSet{ID: "x", Device: "a", Current: []string{"a", "b"}}, Version{}, time.Minute, now)

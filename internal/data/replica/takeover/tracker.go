@@ -16,7 +16,8 @@ type Tracker struct {
 	bound    map[string]bool
 	standbys map[string]mark
 	newest   mark
-	final    bool // the program has ended, and newest is its last version
+	ended    time.Time // of the program, or zero
+	final    bool      // newest is the last version of the program
 	safe     Version
 }
 
@@ -71,6 +72,9 @@ func (t *Tracker) Captured(v Version, at time.Time) {
 	}
 }
 
+// End notes that the program has ended. A standby falls no further behind, however long the last read takes.
+func (t *Tracker) End(now time.Time) { t.ended = now }
+
 // Finish notes that the program has ended in version v. From now on only that version is current.
 func (t *Tracker) Finish(v Version) {
 	t.newest.version = v
@@ -124,7 +128,10 @@ func (t *Tracker) Confirms(device string, run Version) bool {
 // Behind returns the age of the oldest change that a standby may lack. ok is false if it has no version.
 func (t *Tracker) Behind(device string, now time.Time) (lag time.Duration, ok bool) {
 	has, ok := t.standbys[device]
-	return now.Sub(has.at), ok
+	if !t.ended.IsZero() {
+		now = t.ended
+	}
+	return max(now.Sub(has.at), 0), ok
 }
 
 func (t *Tracker) within(device string, limit time.Duration, now time.Time) bool {
