@@ -53,6 +53,20 @@ func databaseOf(p string) string {
 	return p
 }
 
+// isIndex reports whether a file is the index of a WAL. No version has one: it holds no data, and SQLite writes
+// it anew at the first connection, also at one that only reads a standby's copy.
+func (s *scanner) isIndex(p string) bool {
+	db, ok := strings.CutSuffix(p, sqlite.IndexSuffix)
+	if !ok || tree.CheckPath(db) != nil {
+		return false
+	}
+	isFile := func(p string) bool {
+		e, _ := s.folders.Stat(p) // without it, the index is copied like any file
+		return e.Is(tree.File)
+	}
+	return isFile(db) && isFile(db+sqlite.WALSuffix)
+}
+
 // databaseEvent reports whether a Follower covers an event. It has its own events of each write since its start,
 // and updateDatabase has taken the earlier ones.
 func (s *scanner) databaseEvent(p string, mask uint32) bool {

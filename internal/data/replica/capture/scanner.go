@@ -305,6 +305,9 @@ func (s *scanner) update(ctx context.Context, p string, found *tree.Entry) error
 	if err := s.checkAttributes(p, found); err != nil {
 		return err
 	}
+	if found.Is(tree.File) && s.isIndex(p) {
+		found = nil
+	}
 	old := s.get(p)
 	if found != nil && (old == nil || found.Size > old.Size) {
 		if err := s.budget.Take(found); err != nil {

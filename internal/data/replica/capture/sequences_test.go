@@ -254,7 +254,7 @@ func (s *sequence) checkStandby() {
 	}
 }
 
-// finish ends the program. The last version must have each file exactly.
+// finish ends the program. The last version must have each file exactly, but for the index of a WAL.
 func (s *sequence) finish() {
 	for process := range sqliteProcesses {
 		s.do(process, pick(s.random, "close", "close", "kill"))
@@ -272,6 +272,9 @@ func (s *sequence) finish() {
 	check(s, err)
 	want := map[string][]byte{}
 	for _, entry := range entries {
+		if _, err := os.Stat(s.path("db-wal")); err == nil && entry.Name() == "db-shm" {
+			continue
+		}
 		want["0/"+entry.Name()], err = os.ReadFile(s.path(entry.Name()))
 		check(s, err)
 	}
@@ -340,8 +343,8 @@ func (s *sequence) act() {
 		sql(s.change(), s.checkpoint(), s.change(), s.checkpoint(), s.change())
 	case 4:
 		sql(pick(r, "vacuum", "pragma incremental_vacuum", "pragma page_size=1024; vacuum"))
-	case 5:
-		sql("pragma journal_mode=" + pick(r, "wal", "wal", "wal", "wal", "delete", "truncate", "persist"))
+	case 5: // Without the read, SQLite 3.40 keeps pages that another process has changed, and corrupts the database.
+		sql("select count(*) from t", "pragma journal_mode=" + pick(r, "wal", "wal", "wal", "wal", "delete", "truncate", "persist"))
 	case 6:
 		sql(pick(r, "pragma wal_autocheckpoint=1", "pragma wal_autocheckpoint=20", "pragma journal_size_limit=0", "pragma mmap_size=1000000"))
 	case 7:

@@ -190,7 +190,7 @@ func (s *Source) followed() bool {
 	return len(s.cursors) > 0
 }
 
-// Last is Capture after the end of the program. The version has the files exactly as they are on the disk.
+// Last is Capture after the end of the program. The version has each database with its WAL, as they are on the disk.
 func (s *Source) Last(ctx context.Context) (Version, error) {
 	s.drainEvents()
 	s.markBlind(true)

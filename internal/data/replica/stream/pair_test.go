@@ -168,12 +168,15 @@ func (p *pair) converge() {
 	p.expect(describe(p, p.from))
 }
 
-// describe lists a directory without the help of the code under test.
+// describe lists a directory without the help of the code under test. The index of a WAL is no data.
 func describe(t testing.TB, dir string) string {
 	var text strings.Builder
 	check(t, filepath.Walk(dir, func(name string, info fs.FileInfo, err error) error {
 		if err != nil {
 			return err
+		}
+		if _, err := os.Stat(strings.TrimSuffix(name, "-shm") + "-wal"); err == nil && strings.HasSuffix(name, "-shm") {
+			return nil
 		}
 		target, _ := os.Readlink(name)
 		fmt.Fprintf(&text, "%q %v %d %s", name[len(dir):], info.Mode(), info.Sys().(*syscall.Stat_t).Uid, target)
