@@ -115,8 +115,12 @@ func (s *standby) noteSet(set *api.DataSet) {
 func (s *standby) step(ctx context.Context, v view) error {
 	s.noteSet(v.set)
 	intent, owed := v.owedChoice()
+	rest := stuckPause + stuckShare*s.scanTook
+	if owed { // the service is down meanwhile
+		rest = stuckPause
+	}
 	switch {
-	case time.Since(v.stuckAt) < stuckPause+stuckShare*s.scanTook:
+	case time.Since(v.stuckAt) < rest:
 		return nil
 	case v.broken != nil || (time.Now().After(s.nextMaintain) && !s.serving.Load()):
 		return s.maintain(ctx, v)
@@ -230,8 +234,11 @@ func (s *standby) scan(ctx context.Context, v view) error {
 	s.scannedID = id
 	s.session = rand.Uint64()
 	s.askedToken = 0
-	err := s.share(ctx, func(ctx context.Context, st *store.Store) error { return st.Scan(ctx, id) })
-	s.scanTook = time.Since(s.scannedAt)
+	err := s.share(ctx, func(ctx context.Context, st *store.Store) error {
+		began := time.Now()
+		defer func() { s.scanTook = time.Since(began) }()
+		return st.Scan(ctx, id)
+	})
 	if err != nil {
 		return err
 	}
