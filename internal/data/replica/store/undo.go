@@ -32,7 +32,8 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 			return err
 		}
 	}
-	if keptWhole && s.state.Loss.Point == s.state.Generation { // the restore point would only repeat that state
+	lost := s.state.Loss.Point == s.state.Generation && !s.state.Loss.Found.IsZero()
+	if keptWhole && lost { // the restore point would only repeat that state
 		s.state.Loss.Point = s.kept[len(s.kept)-1].number
 	}
 	if s.state.Anchor != nil && !s.hashesFit() {
@@ -42,7 +43,8 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 		return err
 	}
 	p := pointFile{number: s.state.Generation, header: header{Commit: s.state.Commit, Reason: s.state.Reason, Made: time.Now()}}
-	if keptWhole || s.state.Time.IsZero() || sameFiles(s.journal.last.Sums, s.state.Sums) || s.repeatsLastPoint() {
+	needless := sameFiles(s.journal.last.Sums, s.state.Sums) || s.repeatsLastPoint()
+	if keptWhole || s.state.Time.IsZero() || (needless && !lost) {
 		p.suffix = linkSuffix
 	}
 	if len(affected) == 0 || (p.suffix == linkSuffix && len(s.chain) == 0) {
