@@ -319,7 +319,7 @@ func (d *demo) restorePower(ctx context.Context) error {
 	}
 	d.say("%s has power again.", off.name)
 	st, err := d.awaitStatus(ctx, func(st api.Status) bool { // one device runs the program, and all others wait
-		return st.Cluster.Leader != "" && len(st.Findings) == 0 && len(st.Locks) == 1 && len(st.Locks[0].Waiting) == len(d.devices)-1
+		return st.Cluster.Leader != "" && !slices.ContainsFunc(st.Findings, isOpen) && len(st.Locks) == 1 && len(st.Locks[0].Waiting) == len(d.devices)-1
 	})
 	if err != nil {
 		return err
@@ -336,6 +336,9 @@ func (d *demo) restorePower(ctx context.Context) error {
 	d.explain("")
 	return nil
 }
+
+// isOpen reports whether a finding is more than the note about the last second before the power cut.
+func isOpen(f api.Finding) bool { return f.Code != api.WarningDataUnsent }
 
 // awaitStatus waits until the status of each device that has power is as wanted, and returns the last one.
 func (d *demo) awaitStatus(ctx context.Context, wanted func(api.Status) bool) (st api.Status, err error) {

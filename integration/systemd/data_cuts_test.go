@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -100,10 +101,12 @@ func TestDatabaseThroughPowerCuts(t *testing.T) {
 	if data, most := s.logRoom(name, "/var/lib/mysql"); most >= data {
 		t.Errorf("a device has %d bytes beside %d bytes of data", most, data)
 	}
-	lab.Eventually(t, "no finding is left", settleTime, func() error {
+	lab.Eventually(t, "no finding is left but the notes about the last seconds", settleTime, func() error {
 		status, err := first.status()
-		if err == nil && len(status.Findings) > 0 {
-			err = fmt.Errorf("%+v", status.Findings)
+		for _, f := range status.Findings {
+			if f.Code != api.WarningDataUnsent {
+				err = fmt.Errorf("%+v", f)
+			}
 		}
 		return paced(err)
 	})
