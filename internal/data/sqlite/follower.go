@@ -30,6 +30,9 @@ const (
 	JournalSuffix = "-journal"
 )
 
+// IndexUnit is the step by which the index of a WAL grows.
+const IndexUnit = 32 << 10
+
 const (
 	// lookEvery finds the changes of the index, which is mapped and so has no events.
 	lookEvery = 100 * time.Millisecond

@@ -55,7 +55,7 @@ func databaseOf(p string) string {
 
 // isIndex reports whether a file is the index of a WAL. No version has one: it holds no data, and SQLite writes
 // it anew at the first connection, also at one that only reads a standby's copy.
-func (s *scanner) isIndex(p string) bool {
+func (s *scanner) isIndex(p string, size int64) bool {
 	db, ok := strings.CutSuffix(p, sqlite.IndexSuffix)
 	if !ok || tree.CheckPath(db) != nil {
 		return false
@@ -64,7 +64,7 @@ func (s *scanner) isIndex(p string) bool {
 		e, _ := s.folders.Stat(p) // without it, the index is copied like any file
 		return e.Is(tree.File)
 	}
-	return isFile(db) && isFile(db+sqlite.WALSuffix)
+	return isFile(db) && (size%sqlite.IndexUnit == 0 || isFile(db+sqlite.WALSuffix))
 }
 
 // databaseEvent reports whether a Follower covers an event. It has its own events of each write since its start,

@@ -229,3 +229,20 @@ func keepCapturing(b *testing.B, dir string, standby bool) (stop func()) {
 		folders.Close()
 	}
 }
+
+func TestOnlyAnIndexIsLeftOut(t *testing.T) {
+	dir := t.TempDir()
+	sizes := map[string]int{"open": 1, "open-wal": 1, "open-shm": 3, "closed": 1, "closed-shm": 32768, "other": 1, "other-shm": 100, "lone-shm": 32768}
+	for name, size := range sizes {
+		check(t, os.WriteFile(dir+"/"+name, make([]byte, size), 0o600))
+	}
+	h := newHolder(t, dir)
+	_, err := h.Capture(t.Context())
+	check(t, err)
+	for name := range sizes {
+		want := name != "open-shm" && name != "closed-shm"
+		if copied := h.Index().Get("0/"+name) != nil; copied != want {
+			t.Errorf("%s is copied: %t", name, copied)
+		}
+	}
+}

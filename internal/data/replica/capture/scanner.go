@@ -305,7 +305,7 @@ func (s *scanner) update(ctx context.Context, p string, found *tree.Entry) error
 	if err := s.checkAttributes(p, found); err != nil {
 		return err
 	}
-	if found.Is(tree.File) && s.isIndex(p) {
+	if found.Is(tree.File) && s.isIndex(p, found.Size) {
 		found = nil
 	}
 	old := s.get(p)

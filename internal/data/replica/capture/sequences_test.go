@@ -272,7 +272,7 @@ func (s *sequence) finish() {
 	check(s, err)
 	want := map[string][]byte{}
 	for _, entry := range entries {
-		if _, err := os.Stat(s.path("db-wal")); err == nil && entry.Name() == "db-shm" {
+		if entry.Name() == "db-shm" {
 			continue
 		}
 		want["0/"+entry.Name()], err = os.ReadFile(s.path(entry.Name()))
