@@ -78,7 +78,11 @@ type Follower struct {
 func (g *Group) Follow(db, wal, shm *os.File) (*Follower, error) {
 	f := newFollower(db, wal, shm)
 	f.group = g
-	var err error
+	err := f.check() // a closed database costs no inotify instance
+	if err != nil {
+		f.closeFiles()
+		return nil, err
+	}
 	if f.watch, err = g.add(db, wal); err != nil {
 		f.closeFiles()
 		return nil, err
