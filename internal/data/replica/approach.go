@@ -28,7 +28,8 @@ type standing struct {
 // current set, which ends the move. maxLoss bounds the wait for one that neither does that nor catches up.
 func (s standing) near(maxLoss time.Duration) bool {
 	caughtUp := s.lag <= min(s.waited, nearLag) && (s.settled || !s.reachable)
-	return caughtUp || !s.captured || s.waited >= 2*maxLoss
+	// Without versions it cannot catch up, but it gets the last one, if it has a stream.
+	return caughtUp || (!s.captured && s.reachable) || s.waited >= 2*maxLoss
 }
 
 // Approach reports whether the program may stop for a move to a device. Until then it has that device catch up.

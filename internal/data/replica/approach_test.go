@@ -18,6 +18,7 @@ func TestProgramStopsWhenItsSuccessorIsNear(t *testing.T) {
 		"dies while it is behind": {standing{15 * s, 20 * s, false, false, true}, false},
 		"silent, lacks nothing":   {standing{s, s / 2, false, false, true}, true},
 		"holder has no versions":  {standing{s, 20 * s, false, true, false}, true},
+		"no versions, no stream":  {standing{s, 20 * s, false, false, false}, false},
 		"never catches up":        {standing{120 * s, 5 * s, true, true, true}, true},
 	} {
 		if got := c.standing.near(time.Minute); got != c.near {
