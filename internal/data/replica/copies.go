@@ -33,6 +33,8 @@ type Description struct {
 	Kept         string         `json:"kept,omitempty"` // the directory of the files that c403432 has kept, if there are any
 	// Chosen is when a restore, an import or `data use` on this device made its data. It is only shown to people.
 	Chosen time.Time `json:"chosen,omitzero"`
+	// Started tells one process of that device from the next.
+	Started time.Time `json:"started,omitzero"`
 
 	// These fields only answer the question of a takeover.
 	Fitness  takeover.Fitness `json:"fitness,omitempty"`
@@ -59,7 +61,7 @@ func (r *Replica) describe(_ context.Context, _ string, q question) (Description
 	v, _ := r.look()
 	d := Description{
 		Copy: v.copy, Format: describeFormat, Usable: usable(v.copy, v.filled), Running: v.tenure != nil, AwaitsChoice: v.awaitsChoice(),
-		Extent: v.extent, Folders: r.Layout.Dirs, Owners: r.Layout.Owners,
+		Extent: v.extent, Folders: r.Layout.Dirs, Owners: r.Layout.Owners, Started: r.created,
 	}
 	if t := v.tenure; t != nil {
 		t.locked(func() { d.Extent = t.extent })
