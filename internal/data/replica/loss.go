@@ -52,8 +52,7 @@ func (v view) losses(name string) (all []api.ServiceWarning) {
 		loss := v.notes.Loss
 		w := api.ServiceWarning{
 			Code: api.WarningDataLost,
-			Text: fmt.Sprintf("a failover has lost the changes from %s to %s; this device had them, and has saved them as state %d",
-				loss.From.Format(time.DateTime), loss.To.Format(time.DateTime), id),
+			Text: fmt.Sprintf("a failover has lost the changes %s; this device had them, and has saved them as state %d", period(loss.From, loss.To), id),
 			Next: format.Command("sudo edgeraft data export %s --id %d lost.tar", name, id),
 		}
 		if loss.Unsent && loss.To.Sub(loss.From) < usualLoss {
@@ -70,6 +69,13 @@ func (v view) losses(name string) (all []api.ServiceWarning) {
 		})
 	}
 	return all
+}
+
+func period(from, to time.Time) string {
+	if from.Unix() == to.Unix() {
+		return "of one second at " + from.Format(time.DateTime)
+	}
+	return "from " + from.Format(time.DateTime) + " to " + to.Format(time.DateTime)
 }
 
 // learnTag finds out how the IDs of this device's saved states end, once a warning has to name one.

@@ -106,7 +106,7 @@ func (w *world) flipAnyData(d *device) string {
 	s, err := readFolder(d.folder, nil)
 	w.must(err)
 	name := pick(w, s.namesOf(tar.TypeReg))
-	if s.entries[name].size == 0 || s.damage[name] != nil {
+	if s.entries[name].size == 0 || s.damage[name] != nil || w.judge.byHand[name] { // no hash covers an edit either
 		return ""
 	}
 	offset := w.flipData(d, name, w.rand.IntN(s.entries[name].size))
