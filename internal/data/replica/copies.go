@@ -39,6 +39,7 @@ type Description struct {
 	// These fields only answer the question of a takeover.
 	Fitness  takeover.Fitness `json:"fitness,omitempty"`
 	Opening  bool             `json:"opening,omitempty"`  // the device has not read its state yet
+	Waiting  bool             `json:"waiting,omitempty"`  // it leaves the lock to another device
 	Stopping bool             `json:"stopping,omitempty"` // the program is being stopped there
 }
 
@@ -76,6 +77,7 @@ func (r *Replica) describe(_ context.Context, _ string, q question) (Description
 	if q.Takeover {
 		d.Fitness = r.fitness(v)
 		d.Opening = v.opening()
+		d.Waiting = v.yielding.goesOn(v.set, time.Now())
 		d.Stopping = r.Stopping != nil && r.Stopping()
 		return d, nil
 	}

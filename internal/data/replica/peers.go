@@ -85,7 +85,7 @@ func (r *Replica) askPeer(ctx context.Context, device string, timeout time.Durat
 
 func (r *Replica) describePeer(ctx context.Context, device string) (takeover.Peer, error) {
 	d, err := call[Description](ctx, r.Agent, r.Name, topicDescribe, device, question{Takeover: true})
-	return takeover.Peer{Copy: d.Copy, Fitness: d.Fitness, Starting: d.Opening}, err
+	return takeover.Peer{Copy: d.Copy, Fitness: d.Fitness, Starting: d.Opening, Waiting: d.Waiting}, err
 }
 
 // fitness tells a new holder whether this device would run the program if it got the lock.
@@ -117,6 +117,11 @@ type yielding struct {
 // holdsBack reports whether the turn of the other device still lasts.
 func (y yielding) holdsBack(set *api.DataSet, now time.Time) bool {
 	return set != nil && set.Revision <= y.revision && now.Before(y.until)
+}
+
+// goesOn reports whether this device is between two turns that it gives. It needs a moment for each new decision.
+func (y yielding) goesOn(set *api.DataSet, now time.Time) bool {
+	return y.holdsBack(set, now.Add(-takeover.Turn))
 }
 
 // decide is takeover.Decide, and begins the turn of a peer that goes first. The caller holds disk.

@@ -51,6 +51,21 @@ func TestDecide(t *testing.T) {
 	}
 }
 
+// The newest device may itself wait for one that is starting, for longer than its own turns last.
+func TestWaitingPeerUsesNoTurn(t *testing.T) {
+	set := api.DataSet{ID: "x", Device: "a", Current: []string{"a", "b"}}
+	turns := Turns{}
+	for n := range 2 * pendingTurns {
+		peer := Peer{Copy: copyAt(6, 5), Fitness: Fit, Waiting: n < 2*pendingTurns-fitTurns}
+		_, err := Decide(set, copyAt(5, 4), map[string]Peer{"b": peer}, turns)
+		yield, yields := errors.AsType[Yield](err)
+		if !yields {
+			t.Fatalf("the older copy starts at its attempt %d", n+1)
+		}
+		turns.Give(yield)
+	}
+}
+
 // A peer gets new turns at each step of its start, and none for ever.
 func TestTurnsEnd(t *testing.T) {
 	set := api.DataSet{ID: "x", Device: "a", Current: []string{"a", "b"}}

@@ -21,6 +21,8 @@ type Peer struct {
 	Fitness Fitness
 	// Starting is true while a device lives but cannot name its copy yet. That copy may be the newest.
 	Starting bool
+	// Waiting is true while a device leaves the lock to a third one. Its own turns limit that, so it uses none here.
+	Waiting bool
 }
 
 // Turn is the time for which a device that has yielded leaves the lock to the others.
@@ -63,11 +65,18 @@ type turn struct {
 func turnOf(y Yield) turn { return turn{y.Device, y.Peer.Starting, y.Peer.Fitness == Pending} }
 
 // Give counts one turn.
-func (t Turns) Give(y Yield) { t[turnOf(y)]++ }
+func (t Turns) Give(y Yield) {
+	if !y.Peer.Waiting {
+		t[turnOf(y)]++
+	}
+}
 
 // remain reports whether a peer has a further turn.
 func (t Turns) remain(y Yield) bool {
-	if y.Peer.Starting || y.Peer.Fitness == Pending {
+	switch {
+	case y.Peer.Waiting:
+		return true
+	case y.Peer.Starting || y.Peer.Fitness == Pending:
 		return t[turnOf(y)] < pendingTurns
 	}
 	return t[turnOf(y)] < fitTurns
