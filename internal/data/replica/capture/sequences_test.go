@@ -344,7 +344,7 @@ func (s *sequence) act() {
 	case 4:
 		sql(pick(r, "vacuum", "pragma incremental_vacuum", "pragma page_size=1024; vacuum"))
 	case 5: // Without the read, SQLite 3.40 keeps pages that another process has changed, and corrupts the database.
-		sql("select count(*) from t", "pragma journal_mode=" + pick(r, "wal", "wal", "wal", "wal", "delete", "truncate", "persist"))
+		sql("select count(*) from t", "pragma journal_mode="+pick(r, "wal", "wal", "wal", "wal", "delete", "truncate", "persist"))
 	case 6:
 		sql(pick(r, "pragma wal_autocheckpoint=1", "pragma wal_autocheckpoint=20", "pragma journal_size_limit=0", "pragma mmap_size=1000000"))
 	case 7:

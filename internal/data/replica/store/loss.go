@@ -19,8 +19,9 @@ type Start struct {
 	ID    string           `json:"id"`
 	Token uint64           `json:"token"`
 	Base  takeover.Version `json:"base"`
-	Time  time.Time        `json:"time"` // of the base
-	Sums  tree.Sums        `json:"sums"` // of the base
+	Time  time.Time        `json:"time"`            // of the base
+	Sums  tree.Sums        `json:"sums"`            // of the base
+	Names uint64           `json:"names,omitempty"` // sumOfNames of the base, or 0
 }
 
 // Loss has the changes of this device that a takeover on an older copy has left behind. Its times are only shown
@@ -46,6 +47,9 @@ func (s *Store) AddStart(token uint64) []Start {
 	own := s.Copy()
 	if own.Version != own.Version.Live() { // otherwise no copy can be newer
 		start := Start{ID: own.ID, Token: token, Base: own.Version, Time: own.Time, Sums: s.state.Sums}
+		if s.hashesFit() {
+			start.Names = sumOfNames(s.hashes.Index)
+		}
 		s.state.Starts = lastStarts(append(slices.Clone(s.state.Starts), start))
 	}
 	return s.state.Starts
@@ -87,13 +91,29 @@ func (s *Store) lossBy(starts []Start) (_ Loss, lost bool) {
 	}
 	written, hasLogs := lastWrite(s.index)
 	// A version has a database without its WAL, so the sums differ even if nothing was written since.
-	if hasLogs && !written.After(loss.From) {
+	sameNames := starts[i].Names == 0 || starts[i].Names == sumOfNames(s.index)
+	if hasLogs && sameNames && !written.After(loss.From) {
 		return Loss{}, false
 	}
 	loss.Unsent = true
 	loss.From = latest(loss.From, s.state.Started)
 	loss.To = latest(loss.From, written)
 	return loss, true
+}
+
+// sumOfNames covers the changes that leave no new date on a file, such as a removal or a chmod.
+func sumOfNames(index *tree.Index) (sum uint64) {
+	for p, e := range index.All() {
+		if isCompanion(p) {
+			continue
+		}
+		bare := tree.Entry{Meta: e.Meta}
+		bare.Size = 0
+		bare.ModTime = 0
+		sums := tree.SumsOf(p, &bare)
+		sum += sums.Outline + sums.Owners
+	}
+	return sum
 }
 
 // lastWrite returns the newest date of a file with data, and whether there is a file beside a database.
