@@ -123,6 +123,9 @@ func TestUpgradeKeepsAMissedWriteAfterAMove(t *testing.T) {
 			return fmt.Errorf("the saved states are %+v", saved)
 		}
 		kept = saved[i]
+		if want := fmt.Sprint("may run on a corrupt copy; the file of this device is kept as state ", kept.ID); !strings.Contains(c.proc[c.holder].Log(), want) {
+			return errors.New("no warning names the missed write")
+		}
 		return nil
 	})
 	archive := t.TempDir() + "/kept.tar"

@@ -54,7 +54,7 @@ var reasonTexts = map[store.Reason]string{
 	store.Routine:  "restore point",
 	store.Deletion: "restore point, before a file was removed or emptied",
 	store.Takeover: "restore point, before the service started there",
-	store.Failover: "changes that a failover left behind",
+	store.Failover: "last state before a failover",
 	store.Damaged:  "damaged by the card, before its repair",
 	store.Imported: "imported archive",
 	store.Replaced: "before `data use`, `data restore` or `data import`",

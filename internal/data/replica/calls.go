@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
@@ -53,6 +54,30 @@ func insist[Answer any](ctx context.Context, agent Agent, name, topic, device st
 			return answer, err
 		}
 		pause(ctx, retryPause, nil)
+	}
+}
+
+// untilRestart returns a context that ends when a device has another process than the one that has described its
+// copy. A call to the old one gets no answer for a minute, and its repetition could then replace the data of a
+// service that has long returned.
+func untilRestart(ctx context.Context, agent Agent, name, device string, copies []DeviceCopy) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	if i := slices.IndexFunc(copies, func(c DeviceCopy) bool { return c.Device == device && c.Error == "" }); i >= 0 {
+		go func() { cancel(awaitRestart(ctx, agent, name, copies[i])) }()
+	}
+	return ctx, func() { cancel(nil) }
+}
+
+func awaitRestart(ctx context.Context, agent Agent, name string, before DeviceCopy) error {
+	for {
+		pause(ctx, heartbeat, nil)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		now, err := Describe(ctx, agent, name, before.Device)
+		if err == nil && !now.Started.Equal(before.Started) {
+			return fmt.Errorf("edgeraft has restarted on %s", before.DeviceName)
+		}
 	}
 }
 

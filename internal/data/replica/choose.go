@@ -42,11 +42,8 @@ func Choose(ctx context.Context, agent Agent, name, device string, c Choice) err
 	if err != nil {
 		return err
 	}
-	calling, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	if i := slices.IndexFunc(copies, func(c DeviceCopy) bool { return c.Device == device && c.Error == "" }); i >= 0 {
-		go func() { cancel(awaitRestart(calling, agent, name, copies[i])) }()
-	}
+	calling, cancel := untilRestart(ctx, agent, name, device, copies)
+	defer cancel()
 	answer, err := insist[outcome](calling, agent, name, topicChoose, device, choosing{Choice: c, OldID: set.ID, NewID: nextID(set.ID, device, copies)})
 	if err != nil {
 		return interrupted(name, cmp.Or(context.Cause(calling), err))
@@ -65,21 +62,6 @@ func Choose(ctx context.Context, agent Agent, name, device string, c Choice) err
 		}
 	}
 	return nil
-}
-
-// awaitRestart returns when a device has another process than the one that has described its copy. A call to the old
-// one gets no answer for a minute, and its repetition would replace the data of a service that has long returned.
-func awaitRestart(ctx context.Context, agent Agent, name string, before DeviceCopy) error {
-	for {
-		pause(ctx, heartbeat, nil)
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		now, err := Describe(ctx, agent, name, before.Device)
-		if err == nil && !now.Started.Equal(before.Started) {
-			return fmt.Errorf("edgeraft has restarted on %s", before.DeviceName)
-		}
-	}
 }
 
 // interrupted explains an error after which the choice may still take effect. It does not wrap, because the store

@@ -67,9 +67,11 @@ func Import(ctx context.Context, agent Agent, name, device string, in io.ReadSee
 	if err != nil {
 		return err
 	}
-	number, err := uploadAll(ctx, agent, name, device, r)
+	sending, cancel := untilRestart(ctx, agent, name, device, copies)
+	defer cancel()
+	number, err := uploadAll(sending, agent, name, device, r)
 	if err != nil {
-		return fmt.Errorf("send the archive: %w", err)
+		return fmt.Errorf("send the archive: %w; the data of %s is unchanged", cmp.Or(context.Cause(sending), err), name)
 	}
 	err = Choose(ctx, agent, name, device, Choice{Point: number})
 	// The person has the archive. If this fails, `data list` shows the state, and `data drop` removes it.

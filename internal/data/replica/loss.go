@@ -30,12 +30,23 @@ func (v view) lostState() uint64 {
 
 // swappedState returns the number of the saved state with a folder that replaced the program's own, or 0.
 func (v view) swappedState() uint64 {
-	i := slices.IndexFunc(v.points, func(p store.Point) bool { return p.Number > v.notes.Swap.After })
-	if v.notes.Swap.Folder == "" || i < 0 {
+	if v.notes.Swap.Folder == "" {
 		return 0
 	}
-	for _, p := range v.points[i:] {
-		if p.Kept && p.Reason == store.Edited {
+	return v.keptAfter(v.notes.Swap.After, store.Edited)
+}
+
+// missedState returns the number of the saved state with a write that an earlier release has not copied, or 0.
+func (v view) missedState() uint64 {
+	if v.notes.Missed.File == "" {
+		return 0
+	}
+	return v.keptAfter(v.notes.Missed.After, store.OwnData)
+}
+
+func (v view) keptAfter(number uint64, reason store.Reason) uint64 {
+	for _, p := range v.points {
+		if p.Number > number && p.Kept && p.Reason == reason {
 			return p.Number
 		}
 	}
@@ -68,6 +79,15 @@ func (v view) losses(name string) (all []api.ServiceWarning) {
 			Next: format.Command("sudo edgeraft data restore %s --id %d", name, id),
 		})
 	}
+	if number := v.missedState(); number != 0 {
+		id := savedID(number, *v.tag)
+		all = append(all, api.ServiceWarning{
+			Code: api.WarningDataLost,
+			Text: fmt.Sprintf("an earlier release has missed a write to %s, so the service may run on a corrupt copy; the file of this device is kept as state %d",
+				format.Printable(v.notes.Missed.File), id),
+			Next: format.Command("sudo edgeraft data restore %s --id %d", name, id),
+		})
+	}
 	return all
 }
 
@@ -80,7 +100,7 @@ func period(from, to time.Time) string {
 
 // learnTag finds out how the IDs of this device's saved states end, once a warning has to name one.
 func (r *Replica) learnTag(ctx context.Context, v view) {
-	if v.tag != nil || v.set == nil || (v.lostState() == 0 && v.swappedState() == 0) {
+	if v.tag != nil || v.set == nil || (v.lostState() == 0 && v.swappedState() == 0 && v.missedState() == 0) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)

@@ -34,6 +34,9 @@ func (c Cluster) ChangeData(ctx context.Context, name string, change func() erro
 		}
 		return false, nil // a failure is still that of the data from before
 	})
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("%s has that data now, and its start goes on without this command; see: edgeraft service status %[1]s", name)
+	}
 	if err != nil {
 		return fmt.Errorf("%s has that data now, but does not run on it: %w", name, err)
 	}

@@ -146,6 +146,7 @@ func (s *Store) judgeAuthored(id string, found *tree.Index) error {
 	case len(differing) == 0:
 		return nil
 	case s.hashesUnproven():
+		s.noteMissed(differing[0])
 		return s.keepUnsent()
 	case id != s.state.ID: // the rest may be a person's newest data, which must stay
 		return s.NoteDamage(differing[0])

@@ -90,6 +90,7 @@ type Notes struct {
 	YieldsTo string `json:"yields_to,omitempty"`
 	Loss     Loss   `json:"loss,omitzero"`
 	Swap     Swap   `json:"swap,omitzero"`
+	Missed   Missed `json:"missed,omitzero"`
 }
 
 // folderMark tells a folder from one that has taken its place.

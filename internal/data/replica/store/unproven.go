@@ -11,6 +11,17 @@ import (
 // then lack that write for good. So on a device where the program has run, hashes without the mark of proof say
 // nothing about the card, and the files may be the only sound ones. Those of a standby describe what it has received.
 
+// Missed is a file that differs from what such a release has sent to its standbys.
+type Missed struct {
+	File string `json:"file"`
+	// After is the highest number of a saved state at that time. The file is kept in a later one.
+	After uint64 `json:"after"`
+}
+
+func (s *Store) noteMissed(p string) {
+	s.state.Missed = Missed{File: s.folders.Abs(p), After: s.state.LastNumber}
+}
+
 // hashesUnproven reports whether the stored hashes may lack a write of the program.
 func (s *Store) hashesUnproven() bool {
 	return s.hashes.Index != nil && !s.hashes.proven && s.state.Phase.author()
@@ -48,6 +59,7 @@ func (s *Store) proveHashes(ctx context.Context) error {
 	if len(differing) == 0 {
 		return s.Record(s.hashes.Index, s.hashes.id)
 	}
+	s.noteMissed(differing[0])
 	var paths []string
 	for _, p := range differing {
 		paths = append(paths, family(p)...)
