@@ -12,12 +12,12 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 )
 
-// A takeover waits for the answer of each other current device that counts as alive. One that answers too late
-// leaves the set, and joins again.
+// A takeover waits for the answer of each other current device. One that answers too late leaves the set, and
+// joins again.
 const (
 	// peerTimeout applies to a device that may have died a moment ago.
 	peerTimeout = 700 * time.Millisecond
-	// goneTimeout replaces it for a holder that has just lost a short lease by its silence.
+	// goneTimeout replaces it for a device that is known to be silent. That news may be a second old.
 	goneTimeout = 50 * time.Millisecond
 	// busyTimeout is the further time for a wrapper whose agent has answered.
 	busyTimeout = 2 * time.Second
@@ -36,11 +36,13 @@ func (r *Replica) askPeers(ctx context.Context, set api.DataSet) (map[string]tak
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	for _, m := range members.Members {
-		if m.Self || m.State != api.MemberAlive || !slices.Contains(set.Current, m.ID) {
+		if m.Self || !slices.Contains(set.Current, m.ID) {
 			continue
 		}
 		timeout := peerTimeout
-		if m.ID == set.Gone && time.Since(v.streamed) < silentFor {
+		silent := m.State != api.MemberAlive && m.State != api.MemberRestarting
+		lostShortLease := m.ID == set.Gone && time.Since(v.streamed) < silentFor
+		if silent || lostShortLease {
 			timeout = goneTimeout
 		}
 		calls.Go(func() {
