@@ -7,6 +7,8 @@
 Each command is answered with one line. No connection waits for a lock.
 """
 
+from __future__ import annotations
+
 import contextlib
 import hashlib
 import os
