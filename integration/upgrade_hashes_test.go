@@ -134,5 +134,16 @@ func TestUpgradeKeepsAMissedWriteAfterAMove(t *testing.T) {
 		t.Errorf("%q is kept: %v", got, err)
 	}
 	c.awaitHolder("notes", 0, c.holder, c.standby)
+	c.holder.must("data", "restore", "notes", "--id", fmt.Sprint(kept.ID), "--yes")
+	lab.Eventually(t, "the restore ends the warning", time.Minute*slowness, func() error {
+		status, err := c.holder.status()
+		if text := fmt.Sprint(status.Findings); strings.Contains(text, "missed a write") {
+			return errors.New(text)
+		}
+		return err
+	})
+	if got := c.content(c.holder, false)["db"]; got != "sound" {
+		t.Errorf("the restore gives %q", got)
+	}
 	c.expectNoBlame()
 }

@@ -188,6 +188,9 @@ func (s *Store) Adopt(ctx context.Context, id string) error {
 			return fmt.Errorf("remove the stored hashes: %w", err)
 		}
 	}
+	// Their warnings advise a restore, which must not be repeated.
+	s.state.Swap = Swap{}
+	s.state.Missed = Missed{}
 	s.state.Copy = takeover.Copy{ID: id, Version: takeover.Version{}.Live(), Time: s.state.Time}
 	s.state.Ended = !s.state.cutOff() // so the stored hashes remain as certain as they were
 	return s.becomeAuthor(ctx)
