@@ -15,12 +15,17 @@ const uploadPatience = 2 * time.Second
 
 func checkpointBody(*Server) int { return object.MaxCheckpointBytes }
 
-// storeCheckpoint returns when the cluster has this checkpoint or a later one.
+// storeCheckpoint returns when the cluster has this checkpoint or a later one. With later=true it returns at
+// once, and leaves the rest to storeHeld.
 func (s *Server) storeCheckpoint(ctx context.Context, req *request) (any, error) {
 	number, _ := req.uint("number")
 	lineage := req.text("lineage")
+	later := req.flag("later")
 	if req.invalid != nil {
 		return nil, req.invalid
+	}
+	if later && len(req.body) > api.SmallStateBytes {
+		return nil, bodyTooLarge(api.SmallStateBytes)
 	}
 	o, err := s.findObject(ctx, req.name, func(o object.Object) bool { return o.Number() >= number })
 	if err != nil {
@@ -38,19 +43,31 @@ func (s *Server) storeCheckpoint(ctx context.Context, req *request) (any, error)
 		return ShowObject(cluster, o), nil
 	}
 	upload := object.NewUpload(o.Name, o.Born, number, s.Objects.Self, req.body)
+	if later {
+		at := object.Position{Lineage: lineage, Number: number}
+		s.held.hold(&heldState{name: o.Name, at: at, upload: upload, pages: 1 + len(req.body)/pageBytes}, time.Now())
+		return ShowObject(cluster, o), nil
+	}
+	if err := s.uploadCheckpoint(ctx, o.Name, number, upload, s.submitterFor(req)); err != nil {
+		return nil, err
+	}
+	return s.showObject(ctx, o.Name)
+}
+
+func (s *Server) uploadCheckpoint(ctx context.Context, name string, number uint64, upload object.Upload, submit submitter) (err error) {
 	for r := (object.Result{Outcome: object.Busy}); r.Outcome != object.Done; {
-		if r, _, err = s.changeObject(ctx, req, upload.Next(r, min(restorePiece, s.MaxValueBytes))); err != nil {
-			return nil, err
+		if r, _, err = s.changeObject(ctx, name, upload.Next(r, min(restorePiece, s.MaxValueBytes)), submit); err != nil {
+			return err
 		}
 		if r.Outcome != object.Busy && r.Outcome != object.Underway {
 			continue
 		}
 		// After Underway the sums are compared already.
-		if s.awaitCheckpoint(ctx, o.Name, number, r.Outcome) && r.Outcome == object.Underway {
+		if s.awaitCheckpoint(ctx, name, number, r.Outcome) && r.Outcome == object.Underway {
 			break
 		}
 	}
-	return s.showObject(ctx, o.Name)
+	return nil
 }
 
 // awaitCheckpoint waits while another checkpoint is being sent, and reports whether the number is covered.

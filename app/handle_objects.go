@@ -25,7 +25,7 @@ type Objects struct {
 // ShowObject describes an object of the cluster with this ID.
 func ShowObject(cluster string, o object.Object) api.Object {
 	shown := api.Object{
-		Name: o.Name, Lineage: object.Lineage(cluster, o.Born), Number: o.Number(), Version: o.Version,
+		Name: o.Name, Lineage: object.Lineage(cluster, o.Born), Number: o.Number(), Version: o.Version, Encoding: o.Encoding,
 		Checkpoint: o.Checkpoint.Number, CheckpointBytes: len(o.Checkpoint.Data), CommandBytes: o.Backlog, LimitBytes: o.BacklogLimit(),
 	}
 	for _, d := range o.Differences {
@@ -55,7 +55,7 @@ func (s *Server) listObjects(ctx context.Context, req *request) (any, error) {
 	answer := api.Objects{Objects: []api.Object{}}
 	if s.Objects != nil {
 		for _, o := range s.Objects.State.List() {
-			answer.Objects = append(answer.Objects, ShowObject(cluster, o))
+			answer.Objects = append(answer.Objects, DescribeObject(cluster, o, s.Store))
 		}
 	}
 	return answer, err
@@ -74,7 +74,7 @@ func (s *Server) showObject(ctx context.Context, name string) (any, error) {
 		return nil, s.objectRefusal(name, object.Absent)
 	}
 	cluster, err := s.clusterID(ctx)
-	return ShowObject(cluster, o), err
+	return DescribeObject(cluster, o, s.Store), err
 }
 
 // version reads the version of a program's code. It is 0 if the parameter is missing.
@@ -99,6 +99,7 @@ func (s *Server) openObject(ctx context.Context, req *request) (any, error) {
 	if err := s.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
+	s.storeHeld(ctx, req.name) // the program may have other code than the one that has just ended
 	switch o, _, _ := s.Objects.State.Get(req.name); {
 	case !o.Admits(encoding):
 		return nil, s.objectRefusal(req.name, object.WrongEncoding)
@@ -108,7 +109,7 @@ func (s *Server) openObject(ctx context.Context, req *request) (any, error) {
 		if err := s.Objects.Prepare(ctx); err != nil {
 			return nil, err
 		}
-		if _, _, err := s.changeObject(ctx, req, object.OpenAs(req.name, encoding, version, s.Objects.Self)); err != nil {
+		if _, _, err := s.changeObject(ctx, req.name, object.OpenAs(req.name, encoding, version, s.Objects.Self), s.submitterFor(req)); err != nil {
 			return nil, err
 		}
 	}
@@ -125,21 +126,26 @@ func (s *Server) appendToObject(ctx context.Context, req *request) (any, error) 
 
 func (s *Server) deleteObject(ctx context.Context, req *request) (any, error) {
 	deleted, err := s.changeExisting(ctx, req, object.Delete(req.name))
-	return map[string]uint64{"index": deleted.Index}, err
+	if err != nil {
+		return nil, err
+	}
+	return map[string]uint64{"index": deleted.Index}, s.deleteReports(ctx, stoppedPrefix(req.name))
 }
 
 // changeExisting proposes nothing without the object, because members may then lack the level.
 func (s *Server) changeExisting(ctx context.Context, req *request, command []byte) (api.Appended, error) {
-	if _, err := s.findObject(ctx, req.name, func(object.Object) bool { return true }); err != nil {
+	if _, err := s.findObject(ctx, req.name, anyAge); err != nil {
 		return api.Appended{}, err
 	}
 	cluster, err := s.clusterID(ctx)
 	if err != nil {
 		return api.Appended{}, err
 	}
-	r, index, err := s.changeObject(ctx, req, command)
+	r, index, err := s.changeObject(ctx, req.name, command, s.submitterFor(req))
 	return api.Appended{Position: api.Position{Lineage: object.Lineage(cluster, r.Born), Number: r.Number}, Index: index}, err
 }
+
+func anyAge(object.Object) bool { return true }
 
 // findObject returns an object. It asks the leader first if this device has none that is recent enough.
 func (s *Server) findObject(ctx context.Context, name string, recent func(object.Object) bool) (object.Object, error) {
@@ -156,11 +162,25 @@ func (s *Server) findObject(ctx context.Context, name string, recent func(object
 	return o, nil
 }
 
+// submitter commits a command.
+type submitter func(ctx context.Context, command []byte) (envelope.Result, error)
+
+// submitterFor returns the submitter of the commands that a request asks for.
+func (s *Server) submitterFor(req *request) submitter {
+	return func(ctx context.Context, command []byte) (envelope.Result, error) {
+		applied, err := s.submit(ctx, req, command)
+		if err == nil {
+			appliedAt(req, applied)
+		}
+		return applied, err
+	}
+}
+
 // changeObject commits a command, and returns its result and its index. A refusal is an error.
-func (s *Server) changeObject(ctx context.Context, req *request, command []byte) (object.Result, uint64, error) {
+func (s *Server) changeObject(ctx context.Context, name string, command []byte, submit submitter) (object.Result, uint64, error) {
 	// The pieces of one checkpoint can fill a small log until the next snapshot.
 	logFull := func(err error) bool { return errors.Is(err, raft.ErrLogFull) }
-	applied, err := repeat(ctx, logFull, func() (envelope.Result, error) { return s.submit(ctx, req, command) })
+	applied, err := repeat(ctx, logFull, func() (envelope.Result, error) { return submit(ctx, command) })
 	if err != nil {
 		return object.Result{}, 0, err
 	}
@@ -168,7 +188,7 @@ func (s *Server) changeObject(ctx context.Context, req *request, command []byte)
 	if err != nil {
 		return r, 0, err
 	}
-	return r, appliedAt(req, applied).Index, s.objectRefusal(req.name, r.Outcome)
+	return r, uint64(applied.Index), s.objectRefusal(name, r.Outcome)
 }
 
 // objectRefusal returns the error for an outcome, or nil if it is no refusal.
@@ -191,7 +211,7 @@ func (s *Server) objectRefusal(name string, outcome object.Outcome) error {
 			"the commands of the object %q are at their limit, because no program has stored a checkpoint; nothing was changed or dropped; start its program, and read its log", name)
 	case object.Differs:
 		return fail(http.StatusConflict, api.CodeStateDiffers,
-			"another program had another state of the object %q after the same commands; a restart of this program takes that state", name)
+			"another program had another state of the object %q after the same commands; follow the object anew, which begins with that state", name)
 	case object.Malformed:
 		return fmt.Errorf("this device could not apply its own command on the object %q", name)
 	}

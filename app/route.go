@@ -144,9 +144,13 @@ var objectCalls = map[string][]endpoint{
 		{method: http.MethodDelete, params: []string{"timeout"}, keyed: true, serve: onObject((*Server).deleteObject)},
 	},
 	"append": {{method: http.MethodPost, params: []string{"version", "timeout"}, body: valueBody, keyed: true, serve: onObject((*Server).appendToObject)}},
-	"follow": {{method: http.MethodGet, params: []string{"lineage", "after", "timeout"}, exempt: true, serve: onObject((*Server).followObject)}},
-	"checkpoint": {{method: http.MethodPut, params: []string{"lineage", "number", "timeout"}, body: checkpointBody, upload: true,
+	"follow": {{method: http.MethodGet, params: []string{"lineage", "after", "stored", "consistency", "timeout"}, exempt: true, serve: onObject((*Server).followObject)}},
+	"checkpoint": {{method: http.MethodPut, params: []string{"lineage", "number", "later", "timeout"}, body: checkpointBody, upload: true,
 		serve: onObject((*Server).storeCheckpoint)}},
+	"stopped": {
+		{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, serve: onObject((*Server).reportStopped)},
+		{method: http.MethodDelete, params: []string{"all", "timeout"}, serve: onObject((*Server).clearStopped)},
+	},
 }
 
 // route finds the endpoint, and sets req.name from the path. It uses the path as sent, because a

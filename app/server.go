@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -50,6 +51,7 @@ type Server struct {
 	// The holder of the slot in restores owns it.
 	unfinished []byte
 
+	held      *heldStates
 	keyedInit keyedInit
 	cluster   atomic.Pointer[string] // its ID, once it is known
 
@@ -74,6 +76,7 @@ func New(c Config) *Server {
 		watchers:    make(chan struct{}, maxWatchers),
 		backups:     make(chan struct{}, 1),
 		restores:    make(chan struct{}, 1),
+		held:        newHeldStates(),
 		stopping:    stopping,
 		endWatchers: endWatchers,
 	}
@@ -97,7 +100,10 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 		DisableGeneralOptionsHandler: true,
 		BaseContext:                  func(net.Listener) context.Context { return base },
 	}
+	var storing sync.WaitGroup
+	defer storing.Wait()
 	defer s.endWatchers()
+	storing.Go(func() { s.storeWhenDue(s.stopping) })
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(netutil.LimitListener(peerListener{l}, maxConnections)) }()
 	select {

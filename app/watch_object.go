@@ -3,6 +3,8 @@ package app
 import (
 	"bytes"
 	"context"
+	"encoding/hex"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/object"
@@ -11,11 +13,15 @@ import (
 // objectWatcher streams the history of one object.
 type objectWatcher struct {
 	*watcher
-	at object.Position
+	at     object.Position
+	stale  bool   // no leader has to confirm the start
+	stored bool   // the caller knows the lines of kind stored
+	told   uint64 // the number of the newest checkpoint that the caller knows of
 }
 
-func (s *Server) followObject(_ context.Context, req *request) (any, error) {
+func (s *Server) followObject(ctx context.Context, req *request) (any, error) {
 	w := &objectWatcher{watcher: &watcher{server: s, req: req}, at: object.Position{Lineage: req.text("lineage")}}
+	w.stored = req.flag("stored")
 	var given bool
 	w.at.Number, given = req.uint("after")
 	switch {
@@ -26,6 +32,14 @@ func (s *Server) followObject(_ context.Context, req *request) (any, error) {
 	case req.wantsSSE():
 		return nil, badRequest("this call sends lines of JSON, and no server-sent events")
 	}
+	if c := req.query["consistency"]; c != "" && c != "linearizable" {
+		if err := s.prepareRead(ctx, req); err != nil {
+			return nil, err
+		}
+		w.stale = true
+	}
+	// The end of a stream is how the agent learns that a program has ended.
+	defer func() { s.held.hurry(req.name, time.Now()) }()
 	return nil, w.serve(w.run)
 }
 
@@ -34,21 +48,34 @@ func (w *objectWatcher) run(ctx context.Context) error {
 	news := s.watchLeader(ctx)
 	tellLost := func() error { return w.sendLine(&api.ObjectEvent{Kind: api.KindNoLeader, Number: w.at.Number}) }
 	// Before a leader has confirmed it, this device may have an older state than the caller.
-	if err := w.awaitLeader(ctx, news, tellLost); err != nil {
-		return err
+	if !w.stale {
+		if err := w.awaitLeader(ctx, news, tellLost); err != nil {
+			return err
+		}
 	}
 	cluster, err := s.clusterID(ctx)
 	if err != nil {
 		return err
 	}
 	w.applied = s.History.newest()
-	mark := object.Mark{Wanted: true}
+	mark := object.Mark{Wanted: !w.stale}
+	staleMark := object.Mark{Wanted: w.stale}
 	for {
 		o, ok, changed := s.Objects.State.Get(w.req.name)
 		if !ok {
 			return s.objectRefusal(w.req.name, object.Absent)
 		}
 		commands, restore := o.After(cluster, w.at)
+		if staleMark.Reached(&o, w.at.Number, restore) {
+			if err := w.sendLine(&api.ObjectEvent{Kind: api.KindProgress, Number: w.at.Number}); err != nil {
+				return err
+			}
+		}
+		if w.stored && !restore && w.told < o.Checkpoint.Number && o.Checkpoint.Number <= w.at.Number {
+			if err := w.sendStored(o.Checkpoint); err != nil {
+				return err
+			}
+		}
 		switch reached := mark.Reached(&o, w.at.Number, restore); {
 		case restore:
 			err = w.sendCheckpoint(object.Lineage(cluster, o.Born), o.Checkpoint)
@@ -79,7 +106,13 @@ func (w *objectWatcher) run(ctx context.Context) error {
 	}
 }
 
+func (w *objectWatcher) sendStored(c object.Checkpoint) error {
+	w.told = c.Number
+	return w.sendLine(&api.ObjectEvent{Kind: api.KindStored, Number: c.Number, SHA256: hex.EncodeToString(c.Sum[:])})
+}
+
 func (w *objectWatcher) sendCheckpoint(lineage string, c object.Checkpoint) error {
+	w.told = c.Number
 	w.at = object.Position{Lineage: lineage, Number: c.Number}
 	for rest, more := c.Data, true; more; {
 		piece := rest[:min(batchBytes, len(rest))]

@@ -7,6 +7,9 @@ const (
 	CodeCheckpointNeeded = "checkpoint_needed" // 507: no program has stored a checkpoint for too long; not applied
 )
 
+// SmallStateBytes is the size up to which an agent holds the state of an object, to store it later.
+const SmallStateBytes = 64 << 10
+
 // Object describes a replicated object.
 type Object struct {
 	Name string `json:"name"`
@@ -19,7 +22,15 @@ type Object struct {
 	CommandBytes    int    `json:"command_bytes"` // of the commands after the checkpoint
 	LimitBytes      int    `json:"limit_bytes"`   // of CommandBytes
 	// Differing has the IDs of the devices on which the program had another state than the stored one.
-	Differing []string `json:"differing,omitempty"`
+	Differing []string         `json:"differing,omitempty"`
+	Encoding  string           `json:"encoding,omitempty"` // as its first program named it
+	Stopped   []StoppedProgram `json:"stopped,omitempty"`
+}
+
+// StoppedProgram tells why the program of an object cannot go on.
+type StoppedProgram struct {
+	Device string `json:"device"` // its ID
+	Reason string `json:"reason"` // as the program gave it
 }
 
 // Objects is the answer to GET /v1/objects.
@@ -39,11 +50,12 @@ type Appended struct {
 	Index uint64 `json:"index"` // in the log of the cluster
 }
 
-// The kinds of ObjectEvent, besides KindCurrent and KindNoLeader.
+// The kinds of ObjectEvent, besides KindCurrent, KindProgress and KindNoLeader.
 const (
 	KindCheckpoint = "checkpoint" // replaces the program's state; at Number 0 by its first state
 	KindCommand    = "command"
 	KindVersion    = "version" // switches to Version
+	KindStored     = "stored"  // the cluster has stored a checkpoint at Number, with the checksum SHA256
 )
 
 // ObjectEvent is one line of GET /v1/objects/NAME/follow.
@@ -53,6 +65,7 @@ type ObjectEvent struct {
 	Lineage string `json:"lineage,omitempty"` // of a checkpoint
 	Version int    `json:"version,omitempty"` // of a checkpoint or a switch
 	TimeMS  uint64 `json:"time_ms,omitempty"` // cluster time of a command
+	SHA256  string `json:"sha256,omitempty"`  // of a stored checkpoint, in hexadecimal
 	Bytes
 	More bool `json:"more,omitempty"` // the next line has more bytes of this checkpoint
 	Due  bool `json:"due,omitempty"`  // the program is to store its state after this line

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
 )
@@ -46,13 +47,54 @@ func (c *Client) StoreCheckpoint(ctx context.Context, name string, at api.Positi
 	return err
 }
 
+// HoldCheckpoint hands a state of at most api.SmallStateBytes to the agent, which stores it soon, and at once
+// when the program's stream ends.
+func (c *Client) HoldCheckpoint(ctx context.Context, name string, at api.Position, state []byte) error {
+	q := url.Values{"lineage": {at.Lineage}, "number": {strconv.FormatUint(at.Number, 10)}, "later": {"true"}}
+	_, _, err := c.read(ctx, call{method: http.MethodPut, path: objectPath(name) + "/checkpoint", query: q, body: bytes.NewReader(state)})
+	return err
+}
+
+// ReportStopped makes it a finding that the program of an object cannot go on here. The reason has at most
+// 4 KiB, and names the way out.
+func (c *Client) ReportStopped(ctx context.Context, name, reason string) error {
+	_, _, err := c.read(ctx, call{method: http.MethodPut, path: objectPath(name) + "/stopped", body: strings.NewReader(reason)})
+	return err
+}
+
+// ClearStopped takes back the report of this device, or those of all devices.
+func (c *Client) ClearStopped(ctx context.Context, name string, all bool) error {
+	q := url.Values{"all": {strconv.FormatBool(all)}}
+	_, _, err := c.read(ctx, call{method: http.MethodDelete, path: objectPath(name) + "/stopped", query: q})
+	return err
+}
+
 // WatchObject calls each for the history of an object after a position, and for all that follows. The zero
 // position begins with the checkpoint. Like Watch, it always returns an error.
 func (c *Client) WatchObject(ctx context.Context, name string, after api.Position, each func(api.ObjectEvent) error) error {
+	return c.FollowObject(ctx, name, FollowObjectOptions{After: after}, each)
+}
+
+// FollowObjectOptions has the settings of FollowObject.
+type FollowObjectOptions struct {
+	After  api.Position
+	Stored bool // adds the events of api.KindStored
+	// Stale begins without a leader. An event of api.KindProgress follows what the device has.
+	Stale bool
+}
+
+// FollowObject is WatchObject with options.
+func (c *Client) FollowObject(ctx context.Context, name string, options FollowObjectOptions, each func(api.ObjectEvent) error) error {
 	q := url.Values{}
-	if after.Lineage != "" {
-		q.Set("lineage", after.Lineage)
-		q.Set("after", strconv.FormatUint(after.Number, 10))
+	if options.After.Lineage != "" {
+		q.Set("lineage", options.After.Lineage)
+		q.Set("after", strconv.FormatUint(options.After.Number, 10))
+	}
+	if options.Stored {
+		q.Set("stored", "true")
+	}
+	if options.Stale {
+		q.Set("consistency", "stale")
 	}
 	return stream(ctx, c, objectPath(name)+"/follow", q, each)
 }

@@ -39,6 +39,12 @@ func (u Upload) Next(last Result, pieceBytes int) []byte {
 	return nil
 }
 
+// CoveredBy reports whether an object has this checkpoint or a later one, so that an upload changes nothing.
+func (u Upload) CoveredBy(o Object) bool {
+	stored := o.Checkpoint
+	return stored.Number > u.offer.number || (stored.Number == u.offer.number && stored.Sum == u.offer.sum)
+}
+
 // staged is a checkpoint of which not all pieces have arrived.
 type staged struct {
 	name    string

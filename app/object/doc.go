@@ -13,6 +13,7 @@
 // the same number. Each one offers the checksum. The first offer is followed by the bytes, in pieces, and
 // the last piece replaces checkpoint and covered commands at once. Any other checksum at that number is
 // recorded as a Difference. When the state runs out of room, checkpoints fall due earlier (room.go).
+// A program may also store one at any other number, as it does with a small state after its own commands.
 //
 // # Versions
 //

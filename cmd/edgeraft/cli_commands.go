@@ -25,7 +25,7 @@ var tasks = []task{
 	{"Run on one device", []command{lockCommand, onceCommand, locksCommand, locksMoveCommand}},
 	{"Share state", []command{
 		getCommand, putCommand, deleteCommand, listCommand, watchCommand, proposeCommand, syncCommand,
-		objectsListCommand, objectsDeleteCommand,
+		objectsListCommand, objectsDismissCommand, objectsDeleteCommand,
 	}},
 	{"Maintain devices", []command{
 		drainCommand, undrainCommand,

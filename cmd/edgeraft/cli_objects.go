@@ -19,6 +19,18 @@ var objectsListCommand = command{
 	define:  withoutFlags(ask((*client.Client).Objects, func(inv *invocation, o api.Objects) { printObjects(inv.stdout, o.Objects) })),
 }
 
+var objectsDismissCommand = command{
+	name: "objects dismiss", args: "NAME", min: 1, max: 1, scope: scopeAgent,
+	summary: "end the findings about stopped programs of a replicated object",
+	details: "This is for a program that is not to run again. One that starts and catches up ends its finding by itself.",
+	example: "edgeraft objects dismiss bank",
+	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
+		return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
+			return agent.ClearStopped(ctx, inv.args[0], true)
+		})
+	}),
+}
+
 var objectsDeleteCommand = command{
 	name: "objects delete", args: "NAME", min: 1, max: 1, scope: scopeAgent,
 	summary: "remove a replicated object with its whole state",

@@ -54,7 +54,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	f.UnsavedVersionFor = map[string]time.Duration{}
 	for _, o := range a.app.objects.List() {
 		f.UnsavedVersionFor[o.Name] = time.Duration(o.UnsavedVersionFor(d.server.ClusterTime())) * time.Millisecond
-		s.Objects = append(s.Objects, app.ShowObject(s.Cluster.ID, o))
+		s.Objects = append(s.Objects, app.DescribeObject(s.Cluster.ID, o, a.store))
 		s.State.Bytes += uint64(o.Bytes())
 	}
 	s.Founding = apiFounding(st.Founding, s.Node)

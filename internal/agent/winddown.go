@@ -13,6 +13,8 @@ const (
 	// renewalTimeout covers the pause between two renewals at the default TTL.
 	renewalTimeout = 1300 * time.Millisecond
 	renewalPoll    = 20 * time.Millisecond
+	// heldTimeout covers the two commits of a checkpoint on such cards.
+	heldTimeout = 3 * time.Second
 )
 
 // afterWindDown returns a context that ends when ctx has ended and windDown has returned.
@@ -20,12 +22,19 @@ func (a *agent) afterWindDown(ctx context.Context) (context.Context, context.Can
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	forget := context.AfterFunc(ctx, func() {
 		defer stop()
+		a.storeHeldStates(running)
 		a.windDown(running)
 	})
 	return running, func() {
 		forget()
 		stop()
 	}
+}
+
+func (a *agent) storeHeldStates(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, heldTimeout)
+	defer cancel()
+	a.socket.StoreHeldStates(ctx)
 }
 
 // windDown leaves the programs of this device fresh leases for a restart of the agent. On a slow card, one

@@ -117,6 +117,9 @@ var cases = []struct {
 	{"files_displaced", facts(fileReport(filestatus.Displaced)), "shed keeps in /data/db"},
 	{"files_left_out", facts(fileReport(filestatus.LeftOut)), "shed does not copy /data/db"},
 	{"lock_alone", facts(locks(held(time.Hour))), "Only cellar can run zigbee."},
+	{"object_stopped", facts(status(func(s *api.Status) {
+		s.Objects = []api.Object{{Name: "bank", Stopped: []api.StoppedProgram{{Device: "removed"}, {Device: "cccccccccccccccc", Reason: "why"}}}}
+	})), "bank has stopped on shed"},
 	{"object_differs", facts(status(func(s *api.Status) {
 		s.Objects = []api.Object{{Name: "bank", Differing: []string{"cccccccccccccccc"}}}
 	})), "bank has another state on shed"},

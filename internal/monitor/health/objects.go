@@ -2,8 +2,10 @@ package health
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -16,8 +18,27 @@ func objectDiffers(f *Facts) (all []found) {
 		if len(names) > 0 {
 			all = append(all, found{
 				text:   fmt.Sprintf("The object %s has another state on %s than its checkpoint.", o.Name, list(names)),
-				detail: "Its code was changed without a new version, or a command does not do the same on each device. A program that restarts takes the checkpoint.",
+				detail: "The devices run different code, or a command does not do the same on each device. The checkpoint counts.",
 				next:   "edgeraft objects list   (then correct the program, and restart it on each device)",
+			})
+		}
+	}
+	return all
+}
+
+// objectStopped leaves out the reports of devices that are no members any more.
+func objectStopped(f *Facts) (all []found) {
+	for _, o := range f.Status.Objects {
+		for _, program := range o.Stopped {
+			if !slices.ContainsFunc(f.Status.Members, func(m api.Member) bool { return m.ID == program.Device }) {
+				continue
+			}
+			device := f.nameOf(program.Device)
+			all = append(all, found{
+				device: device,
+				text:   fmt.Sprintf("The program of the object %s has stopped on %s.", o.Name, device),
+				detail: "It says: " + format.Printable(program.Reason),
+				next:   fmt.Sprintf("edgeraft objects dismiss %s   (only if it is not to run again; otherwise do what it says)", o.Name),
 			})
 		}
 	}
@@ -41,7 +62,7 @@ func objectUnsaved(f *Facts) (all []found) {
 		case o.CommandBytes > (o.CheckpointBytes+o.LimitBytes)/2:
 			all = append(all, found{
 				text:   fmt.Sprintf("No program stores a checkpoint of the object %s, which takes no more commands at %s.", o.Name, format.Size(uint64(o.LimitBytes))),
-				detail: "Its program does not run, its state is too large or no JSON, or the cluster has no room. No command is dropped.",
+				detail: "Its program does not run, its state is too large or of a type that cannot be stored, or the cluster has no room. No command is dropped.",
 				next:   "edgeraft objects list   (then start its program, and read its log)",
 			})
 		}

@@ -57,6 +57,7 @@ var online = []entry{
 	{"no_equal_standby", api.LevelLook, ofCluster, perService(noEqualStandby)},
 	{"backup_limit", api.LevelLook, ofCluster, nearBackupLimit},
 	{"job_failed", api.LevelLook, ofCluster, jobFailed},
+	{"object_stopped", api.LevelLook, ofCluster, objectStopped},
 	{"object_differs", api.LevelLook, ofCluster, objectDiffers},
 	{"object_unsaved", api.LevelLook, ofCluster, objectUnsaved},
 	{"state_full", api.LevelLook, ofCluster, stateFull},

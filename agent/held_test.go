@@ -1,0 +1,79 @@
+package agent_test
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+)
+
+// hold appends a command, and hands over the state after it.
+func (p *process) hold(state string) api.Position {
+	p.t.Helper()
+	at, err := p.socket.Append(p.ctx, "o", 1, []byte(state))
+	p.check(err)
+	p.check(p.socket.HoldCheckpoint(p.ctx, "o", at.Position, []byte(state)))
+	return at.Position
+}
+
+func TestHeldStateIsStoredAndAnnounced(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	_, err := p.socket.OpenObject(s.ctx, "o", "", 1)
+	s.check(err)
+	var at api.Position
+	done := errors.New("done")
+	err = p.socket.FollowObject(s.ctx, "o", client.FollowObjectOptions{Stored: true}, func(e api.ObjectEvent) error {
+		switch e.Kind {
+		case api.KindCurrent:
+			at = p.hold("one")
+		case api.KindStored:
+			if e.Number != at.Number || e.SHA256 != fmt.Sprintf("%x", sha256.Sum256([]byte("one"))) {
+				t.Errorf("after the state at %d: %+v", at.Number, e)
+			}
+			return done
+		}
+		return nil
+	})
+	if !errors.Is(err, done) {
+		t.Fatal(err)
+	}
+
+	at = p.hold("two")
+	if o, err := p.socket.OpenObject(s.ctx, "o", "", 1); err != nil || o.Checkpoint != at.Number {
+		t.Errorf("the next program begins at %d, want %d: %v", o.Checkpoint, at.Number, err)
+	}
+	at = p.hold("three")
+	p.stop()
+	p = s.runPackaged(0)
+	if o, err := p.socket.Object(s.ctx, "o"); err != nil || o.Checkpoint != at.Number {
+		t.Errorf("after a restart of the agent, the checkpoint is at %d, want %d: %v", o.Checkpoint, at.Number, err)
+	}
+	if err := p.socket.HoldCheckpoint(s.ctx, "o", at, make([]byte, api.SmallStateBytes+1)); client.Code(err) != api.CodeTooLarge {
+		t.Errorf("a large state: %v", err)
+	}
+}
+
+func TestStoppedProgramIsAFinding(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	for _, end := range []func(context.Context) error{
+		func(ctx context.Context) error { return p.socket.ClearStopped(ctx, "o", false) },
+		func(ctx context.Context) error { return p.socket.ClearStopped(ctx, "o", true) },
+		func(ctx context.Context) error { return p.socket.DeleteObject(ctx, "o") },
+	} {
+		_, err := p.socket.OpenObject(s.ctx, "o", "", 1)
+		s.check(err)
+		s.check(p.socket.ReportStopped(s.ctx, "o", "it lacks depsit"))
+		p.finding("object_stopped", "object o has stopped")
+		s.check(end(s.ctx))
+		if o, err := p.socket.OpenObject(s.ctx, "o", "", 1); err != nil || len(o.Stopped) > 0 {
+			t.Errorf("%+v, %v", o, err)
+		}
+		p.noFinding("object_stopped")
+	}
+}
