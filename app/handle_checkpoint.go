@@ -42,12 +42,12 @@ func (s *Server) storeCheckpoint(ctx context.Context, req *request) (any, error)
 	case number < o.Checkpoint.Number:
 		return ShowObject(cluster, o), nil
 	}
-	upload := object.NewUpload(o.Name, o.Born, number, s.Objects.Self, req.body)
 	if later {
 		at := object.Position{Lineage: lineage, Number: number}
-		s.held.hold(&heldState{name: o.Name, at: at, upload: upload, pages: 1 + len(req.body)/pageBytes}, time.Now())
+		s.held.hold(&heldState{name: o.Name, at: at, born: o.Born, data: req.body}, time.Now())
 		return ShowObject(cluster, o), nil
 	}
+	upload := object.NewUpload(o.Name, o.Born, number, s.Objects.Self, req.body)
 	if err := s.uploadCheckpoint(ctx, o.Name, number, upload, s.submitterFor(req)); err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/object"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 // A program hands a small state to its agent after each of its commands. The agent outlives the program,
@@ -23,17 +24,30 @@ const (
 
 // heldState is the newest state that a program of this device has handed over.
 type heldState struct {
-	name   string
-	at     object.Position
-	upload object.Upload
-	pages  int
+	name string
+	at   object.Position
+	born raft.Index
+	data []byte
 }
+
+// pace returns the time after this state until the next one of a running program is stored.
+func (s *heldState) pace() time.Duration { return time.Duration(1+len(s.data)/pageBytes) * holdPace }
 
 // heldSlot is what the agent knows about the held states of one object.
 type heldSlot struct {
-	state  *heldState // nil: it is stored
-	due    time.Time  // of state
-	rested time.Time  // the earliest time for the next checkpoint of a running program
+	state   *heldState // nil: it is stored
+	due     time.Time  // of state
+	rested  time.Time  // the earliest time for the next checkpoint of a running program
+	hurried time.Time  // when a program has last ended
+}
+
+// nextDue returns when a state is to be stored that has arrived now.
+func (s *heldSlot) nextDue(now time.Time) time.Time {
+	soon := now.Add(holdTime)
+	if soon.After(s.rested) || now.Before(s.hurried.Add(holdTime)) {
+		return soon
+	}
+	return s.rested
 }
 
 // heldStates keeps at most one state for each object.
@@ -60,7 +74,7 @@ func (h *heldStates) hold(state *heldState, now time.Time) {
 	}
 	switch {
 	case slot.state == nil:
-		slot.due = now.Add(max(holdTime, slot.rested.Sub(now)))
+		slot.due = slot.nextDue(now)
 		acquire(h.changed)
 	case slot.state.at.Lineage == state.at.Lineage && slot.state.at.Number >= state.at.Number:
 		return
@@ -68,12 +82,13 @@ func (h *heldStates) hold(state *heldState, now time.Time) {
 	slot.state = state
 }
 
-// hurry makes the state of an object due now.
+// hurry makes the state of an object due now, and one that is still in the socket soon.
 func (h *heldStates) hurry(name string, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if slot := h.slots[name]; slot != nil && slot.state != nil {
+	if slot := h.slots[name]; slot != nil {
 		slot.due = now
+		slot.hurried = now
 		acquire(h.changed)
 	}
 }
@@ -113,13 +128,12 @@ func (h *heldStates) tried(state *heldState, began, now time.Time, settled bool)
 		slot.due = now.Add(holdTime)
 		return
 	}
-	slot.rested = now.Add(time.Duration(state.pages) * holdPace)
-	hurried := slot.due.After(began) && !slot.due.After(now)
+	slot.rested = now.Add(state.pace())
 	switch {
 	case slot.state == state:
 		slot.state = nil
-	case !hurried:
-		slot.due = slot.rested
+	case slot.hurried.Before(began):
+		slot.due = slot.nextDue(now)
 	}
 }
 
@@ -175,10 +189,11 @@ func (s *Server) storeHeld(ctx context.Context, name string) {
 }
 
 func (s *Server) storeUnlessCovered(ctx context.Context, state *heldState) error {
-	if o, _, _ := s.Objects.State.Get(state.name); state.upload.CoveredBy(o) {
+	upload := object.NewUpload(state.name, state.born, state.at.Number, s.Objects.Self, state.data)
+	if o, _, _ := s.Objects.State.Get(state.name); upload.CoveredBy(o) {
 		return nil
 	}
-	return s.uploadCheckpoint(ctx, state.name, state.at.Number, state.upload, s.submitOwn)
+	return s.uploadCheckpoint(ctx, state.name, state.at.Number, upload, s.submitOwn)
 }
 
 // submitOwn commits a command of the agent itself, which may be repeated.

@@ -11,7 +11,7 @@ func TestHeldStatesArePaced(t *testing.T) {
 	h := newHeldStates()
 	at := func(second int64) time.Time { return time.Unix(second, 0) }
 	hold := func(number uint64, second int64) *heldState {
-		state := &heldState{name: "o", at: object.Position{Number: number}, pages: 2}
+		state := &heldState{name: "o", at: object.Position{Number: number}, data: make([]byte, pageBytes)}
 		h.hold(state, at(second))
 		return state
 	}
@@ -38,4 +38,7 @@ func TestHeldStatesArePaced(t *testing.T) {
 	sixth := hold(6, 136)
 	h.tried(fifth, at(135), at(137), true)
 	expect("the program goes on during an upload", sixth, 157)
+	h.tried(sixth, at(157), at(157), true)
+	h.hurry("o", at(158))
+	expect("a state arrives after the end of its program", hold(7, 158), 159)
 }
