@@ -24,6 +24,8 @@ import edgeraft
 
 NAME = "ledger"
 ACCOUNTS = 4000  # of 25 bytes each: a state of 100 kB
+SMALL_ACCOUNTS = (4, 160, 640, 2400)  # states that the agent holds after each command
+SPARSE_COMMANDS = 3
 FILLERS = 64  # connections
 THREADS = 16
 ROUNDS = 40
@@ -37,8 +39,8 @@ def account(i: int) -> str:
 
 
 class Ledger:
-    def __init__(self) -> None:
-        self.accounts = {account(i): 1_000_000 for i in range(ACCOUNTS)}
+    def __init__(self, accounts: int = ACCOUNTS) -> None:
+        self.accounts = {account(i): 1_000_000 for i in range(accounts)}
         self.commands = 0
 
     @edgeraft.command
@@ -109,28 +111,40 @@ def cluster(binary: str, home: Path) -> Iterator[list[Agent]]:
         yield sorted(agents, key=Agent.leads, reverse=True)
 
 
-def seconds_for(call: Callable[[str, int], object], calls: int, threads: int) -> float:
+def seconds_for(call: Callable[[str, int], object], calls: int, threads: int, accounts: int = ACCOUNTS) -> float:
     with ThreadPoolExecutor(threads) as pool:
         began = time.monotonic()
-        list(pool.map(lambda i: call(account(i), 1_000_000 + i), range(calls)))
+        list(pool.map(lambda i: call(account(i % accounts), 1_000_000 + i), range(calls)))
         return time.monotonic() - began
 
 
 def compare_with_put(agent: Agent, ledger: Ledger, calls: int) -> None:
     """The two kinds take turns, so that a change of the machine's load hits both."""
+    accounts = len(ledger.accounts)
+    print(f"a state of {len(json.dumps(ledger.accounts, separators=(',', ':')))} bytes")
     kinds: dict[str, Callable[[str, int], object]] = {"put": agent.client.put, "command": ledger.set}
     seconds, written = dict.fromkeys(kinds, 0.0), dict.fromkeys(kinds, 0)
     each = calls // ROUNDS
     for _ in range(ROUNDS):
         for kind, call in kinds.items():
             before = agent.written()
-            seconds[kind] += seconds_for(call, each, 1)
+            seconds[kind] += seconds_for(call, each, 1, accounts)
             written[kind] += agent.written() - before
     calls = each * ROUNDS
     for kind in kinds:
         print(f"{kind}: {1000 * seconds[kind] / calls:.2f} ms, {written[kind] / calls:.0f} bytes, {calls / seconds[kind]:.0f} calls a second")
     print(f"command / put: {seconds['command'] / seconds['put']:.2f} in time, {written['command'] / written['put']:.2f} in bytes")
-    print(f"command, {THREADS} threads: {calls / seconds_for(ledger.set, calls, THREADS):.0f} calls a second")
+    print(f"command, {THREADS} threads: {calls / seconds_for(ledger.set, calls, THREADS, accounts):.0f} calls a second")
+
+
+def measure_sparse(agent: Agent) -> None:
+    """A small state is stored after each command if they are rare."""
+    ledger = agent.client.replicate("sparse", Ledger(SMALL_ACCOUNTS[0]))
+    before = agent.written()
+    for i in range(SPARSE_COMMANDS):
+        ledger.set(account(0), i)
+        time.sleep(60)
+    print(f"one command a minute: {(agent.written() - before) / SPARSE_COMMANDS:.0f} bytes each")
 
 
 def rival_node(own: str, peers: list[str], home: Path, settings: dict[str, Any], orders: Connection) -> None:
@@ -247,6 +261,11 @@ def main() -> None:
                 compare_with_put(agents[0], ledger, args.calls)
                 for commands in sorted(args.commands):
                     measure_size(agents, ledger, commands)
+            for accounts in SMALL_ACCOUNTS:
+                compare_with_put(agents[0], agents[0].client.replicate(f"small-{accounts}", Ledger(accounts)), args.calls)
+        (home / "sparse").mkdir()
+        with cluster(args.binary, home / "sparse") as agents:
+            measure_sparse(agents[0])
 
 
 if __name__ == "__main__":

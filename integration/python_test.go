@@ -83,12 +83,12 @@ func TestPythonClient(t *testing.T) {
 		}
 	}
 	for name, python := range versions {
-		clients[name] = lab.Start(t, lab.Command{Name: "the Python " + name, Env: env,
-			Args: append(python, "-X", "dev", "-W", "error", "../python/tests/test_objects.py")})
+		clients[name] = lab.Start(t, lab.Command{Name: "the Python " + name, Env: append(env[:len(env):len(env)], env[0]+":../python/tests"),
+			Args: append(python, "-X", "dev", "-W", "error", "-m", "unittest", "test_locks", "test_types", "test_objects", "test_edits")})
 	}
 	for name, client := range clients {
-		if err := client.Wait(5 * time.Minute); err != nil {
-			t.Errorf("objects with the Python %s: %v\n%s", name, err, client.Log())
+		if err := client.Wait(10 * time.Minute); err != nil {
+			t.Errorf("locks and objects with the Python %s: %v\n%s", name, err, client.Log())
 		}
 	}
 	t.Logf("%d versions took %v", len(versions), time.Since(began))

@@ -3,7 +3,8 @@
 # iproute2, iputils-ping, nftables, avahi-daemon and dbus (discovery, integration), qemu-user-static
 # (the three-process test as ARM code), mmdebstrap, systemd-container and systemd
 # (integration/systemd), zsh and fish (their completion), python3 and nodejs (the
-# examples in docs), mosquitto and mosquitto-clients (MQTT; its service is stopped again), e2fsprogs and
+# examples in docs), FastAPI, gunicorn and uvicorn (the bank on the web),
+# mosquitto and mosquitto-clients (MQTT; its service is stopped again), e2fsprogs and
 # util-linux (doctor), btrfs-progs (boltlog), sqlite3 (internal/data/filesync), prometheus (metrics; its service is
 # stopped again), chromium and zbar-tools (the web page), podman, runc and skopeo (the container image),
 # and the linters of lint.sh.
@@ -34,7 +35,7 @@ need fish fish
 need mosquitto mosquitto
 need mosquitto_sub mosquitto-clients
 need python3 python3
-for module in pip setuptools wheel; do
+for module in pip setuptools wheel fastapi gunicorn uvicorn uvloop; do
 	[ -d "/usr/lib/python3/dist-packages/$module" ] || missing="$missing python3-$module"
 done
 need update-ca-certificates ca-certificates

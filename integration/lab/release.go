@@ -33,6 +33,12 @@ func ReleasePackage(t testing.TB, revision string) string {
 		`VERSION=0.0.0 DIST=dist scripts/package.sh "$(dpkg --print-architecture)" && mv dist/edgeraft_*.deb "$1"`)
 }
 
+// ReleaseModule is like ReleaseBinary for the Python module, as an archive for PYTHONPATH.
+func ReleaseModule(t testing.TB, revision string) string {
+	t.Helper()
+	return buildRelease(t, revision, "edgeraft.zip", `cd python && python3 -m zipfile -c "$1" edgeraft`)
+}
+
 // buildRelease returns a cached file. If the file is missing, script runs in a checkout of the
 // revision and writes it to "$1". Tests that need the same file wait for each other.
 func buildRelease(t testing.TB, revision, name, script string) string {

@@ -11,19 +11,21 @@ A call is repeated until its outcome is known, for `timeout` seconds at most. A 
 from __future__ import annotations
 
 import os
-import threading
 from typing import Any, Callable, Dict, Iterable, Iterator, Mapping, Optional, TypeVar, Union, cast
 
-from ._calls import AsyncEdgeraft, AsyncLock
-from ._commands import command, upgrade
-from ._http import Asyncio, Blocking, run
-from ._item import Error, Index, Item, NotFound, Value
-from ._machine import Applied, StateError
-from ._proxy import Proxy, wait
+from ._calls import AsyncEdgeraft
+from ._commands import command, time_ms, upgrade
+from ._http import Blocking, run
+from ._item import Error, Index, Item, NotFound, StateError, Value
+from ._listener import Applied, Listener
+from ._lock import AsyncLock, Lock
+from ._proxy import Proxy, stale, wait
+from ._replica import Replica
 from ._txn import Delete, Put, Step
+from ._watch import AsyncWatch, Watch, read_commands, read_keys
 
-__all__ = ["Applied", "AsyncEdgeraft", "AsyncLock", "Delete", "Edgeraft", "Error", "Index", "Item", "Lock", "NotFound", "Put",
-           "StateError", "command", "connect", "connect_async", "upgrade", "wait"]
+__all__ = ["Applied", "AsyncEdgeraft", "AsyncLock", "AsyncWatch", "Delete", "Edgeraft", "Error", "Index", "Item", "Lock", "NotFound",
+           "Put", "StateError", "Watch", "command", "connect", "connect_async", "stale", "time_ms", "upgrade", "wait"]
 
 _Object = TypeVar("_Object")
 
@@ -37,6 +39,8 @@ def connect(path: str = "", timeout: float = 30) -> Edgeraft:
 
 def connect_async(path: str = "", timeout: float = 30) -> AsyncEdgeraft:
     """Returns a client for asyncio."""
+    from ._asyncio import Asyncio
+
     return AsyncEdgeraft(Asyncio(), path or _default_socket(), timeout)
 
 
@@ -46,6 +50,7 @@ class Edgeraft:
 
     def __init__(self, calls: AsyncEdgeraft) -> None:
         self._calls = calls
+        self._agent = calls._agent
 
     def __getitem__(self, key: str) -> str:
         return self.read(key).value
@@ -86,7 +91,7 @@ class Edgeraft:
 
     def modify(self, key: str, change: Callable[[Optional[str]], Value], *, ttl: Optional[float] = None) -> str:
         """Sets a key to change(present value, None if absent) and returns the new value. If another program
-        changes the key meanwhile, it begins anew with the newer value."""
+        changes the key meanwhile, it begins anew with the newer value. Without `ttl`, the key keeps its expiry."""
         return run(self._calls.modify(key, change, ttl=ttl))
 
     def transaction(self, *then: Step, compare: Optional[Mapping[str, int]] = None, otherwise: Iterable[Step] = (),
@@ -103,44 +108,33 @@ class Edgeraft:
         """Returns what `edgeraft status --json` prints."""
         return run(self._calls.status())
 
-    def watch(self, prefix: str = "", *, stale: bool = False, progress: bool = False) -> Iterator[Item]:
+    def watch(self, prefix: str = "", *, stale: bool = False, progress: bool = False) -> Watch:
         """Yields the present keys that begin with the prefix, and then every change of them. With `progress`, there
         are also items of the kinds current, progress and no_leader."""
-        return _iterate(self._calls.watch(prefix, stale=stale, progress=progress))
+        return Watch(read_keys(self._agent, prefix, stale, progress))
 
-    def commands(self, since: Union[int, str, None] = None, *, progress: bool = False) -> Iterator[Item]:
+    def commands(self, since: Union[int, str, None] = None, *, progress: bool = False) -> Watch:
         """Yields every command that is proposed after this call, or after an index or the position of an item. If
-        the agent no longer has all of them, the error has the code compacted."""
-        return _iterate(self._calls.commands(run(self._calls._now()) if since is None else since, progress=progress))
+        the agent no longer has all of them, the error has the code compacted. "oldest" begins with those it has."""
+        start = run(self._agent.now()) if since is None else since
 
-    def replicate(self, name: str, target: _Object, *, on_command: Optional[Callable[[Applied], object]] = None) -> _Object:
+        async def position() -> Union[int, str]:
+            return start
+        return Watch(read_commands(self._agent, position, progress))
+
+    def replicate(self, name: str, target: _Object, *, on_command: Optional[Callable[[Applied], object]] = None,
+                  on_gap: Optional[Callable[[int], object]] = None, stale: bool = False, types: Iterable[type] = ()) -> _Object:
         """Keeps an object the same on all devices, and returns its stand-in when it has caught up. Methods with
-        `@command` change it, and all others read it. `on_command` is called after each command."""
-        replica = self._calls._replica(name, target, on_command)
+        `@command` change it, and all others read it. `on_command` is called after each command, and `on_gap` after a
+        checkpoint that replaces some. With `stale`, the start and the reads need no leader. `types` has the classes in
+        the state that the program's modules do not name."""
+        replica = Replica(self._agent, name, target, Listener(name, on_command, on_gap), stale, types)
         run(replica.start())
-        return cast(_Object, Proxy(replica, run))
+        return cast(_Object, Proxy(replica, target, run, stale))
 
     def lock(self, name: str, *, ttl: Optional[float] = None, wait: Optional[float] = None) -> Lock:
         """Returns a lock for `with`, which waits until no other program has it, or `wait` seconds."""
-        return Lock(self._calls, name, ttl, wait)
-
-
-class Lock:
-    """A lock that one program in the cluster holds. `lost` is set when half of the TTL has passed without a
-    renewal, or when the lock is to move to another device. Then the program must end its work: another one may
-    begin after the whole TTL. `token` grows with each new owner."""
-
-    def __init__(self, calls: AsyncEdgeraft, name: str, ttl: Optional[float], wait: Optional[float]) -> None:
-        self._lock = AsyncLock(calls, name, ttl, wait)
-
-    def __enter__(self) -> Lock:
-        run(self._lock.__aenter__())
-        self.lost: threading.Event = self._lock.lost
-        self.name, self.token = self._lock.name, self._lock.token
-        return self
-
-    def __exit__(self, *error: object) -> None:
-        run(self._lock.__aexit__(*error))
+        return Lock(self._agent, name, ttl, wait)
 
 
 def _iterate(items: Any) -> Iterator[Item]:

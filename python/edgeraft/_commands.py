@@ -10,6 +10,7 @@ NOT_APPLYING = float("inf")
 
 # The version of the command that is being applied. A command that calls another one gets that of the same version.
 applying: ContextVar[float] = ContextVar("edgeraft_version", default=NOT_APPLYING)
+agreed_ms: ContextVar[int] = ContextVar("edgeraft_time_ms")
 replicated: set[int] = set()  # the IDs of the objects that follow a cluster
 
 
@@ -40,6 +41,10 @@ class Command:
                                "or from a method with @edgeraft.command")
         return method.__get__(instance, owner)
 
+    def __call__(self, instance: object, /, *args: Any, **kwargs: Any) -> Any:
+        """Serves `Base.add(self, n)`."""
+        return self.__get__(instance)(*args, **kwargs)
+
 
 class Upgrade:
     """A method that converts the state at the switch to a version."""
@@ -61,6 +66,14 @@ def command(method: Method | None = None, *, since: int = 1) -> Any:
 def upgrade(version: int) -> Callable[[Method], Upgrade]:
     """Marks a method that converts the state of the previous version. Every device runs it once, at the switch."""
     return lambda method: Upgrade(version, method)
+
+
+def time_ms() -> int:
+    """Returns the time of the running command in milliseconds. It is the same on all devices and in every replay, and
+    never decreases. It is no date, so only the difference of two values has a meaning."""
+    if applying.get() == NOT_APPLYING:
+        raise RuntimeError("only a method with @edgeraft.command has an agreed time")
+    return agreed_ms.get()
 
 
 def _check(version: int, method: Method) -> None:

@@ -1,15 +1,19 @@
 """HTTP on the agent's socket, once for blocking programs and for asyncio."""
 from __future__ import annotations
 
+import _thread
 import contextlib
 import errno
 import json
+import os
 import socket
 import threading
 import time
+import weakref
 from typing import Any, AsyncIterator, Callable, Coroutine, Dict, Optional, TypeVar, cast
 
 from ._item import Error, to_error
+from ._lease import Lost, clock
 
 FIRST_PAUSE, LAST_PAUSE = 0.1, 5.0  # seconds between two tries. The pause doubles each time.
 READ_BYTES = 1 << 16
@@ -58,11 +62,14 @@ class Answer:
     def close(self) -> None:
         self._io.close(self._connection)
 
-    def interrupt(self) -> None:
-        """Ends a read of another thread."""
+    def disown(self) -> None:
+        """Closes the copy of the connection that a forked child has."""
         if isinstance(self._connection, socket.socket):
-            with contextlib.suppress(OSError):
-                self._connection.shutdown(socket.SHUT_RDWR)
+            self._connection.close()
+
+    def interrupt(self) -> None:
+        """Ends a read of another thread or task."""
+        self._io.interrupt(self._connection)
 
     def _broken(self, error: Optional[OSError] = None) -> Error:
         return Error(self._code, f"the agent ended the connection, or took too long: {error or 'no more data'}")
@@ -115,6 +122,7 @@ class Blocking:
     """Input and output by blocking calls. Coroutines that use it never suspend, so `run` can drive them."""
 
     Event = threading.Event
+    Lost = Lost
     Slots = ThreadSlots
     Lock = staticmethod(threading.RLock)
     me = staticmethod(threading.current_thread)
@@ -140,90 +148,42 @@ class Blocking:
     def close(self, connection: socket.socket) -> None:
         connection.close()
 
+    def interrupt(self, connection: socket.socket) -> None:
+        with contextlib.suppress(OSError):
+            connection.shutdown(socket.SHUT_RDWR)
+
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)
 
-    async def wait(self, event: threading.Event, seconds: float) -> bool:
+    async def until(self, event: threading.Event, seconds: Optional[float]) -> bool:
         return event.wait(seconds)
-
-    until = wait
 
     def start(self, task: Coroutine[Any, Any, None]) -> Callable[[], object]:
         threading.Thread(target=run, args=(task,), daemon=True).start()
         return lambda: None  # it ends by itself
 
-
-class Asyncio:
-    """The same for asyncio."""
-
-    def __init__(self) -> None:
-        import asyncio  # only here, because it takes a small device 0.3 s
-
-        self._asyncio, self.Event, self.sleep = asyncio, asyncio.Event, asyncio.sleep
-        self.Lock = contextlib.nullcontext  # nothing awaits while it holds one
-        self.Slots = asyncio.Semaphore
-        self.me = asyncio.current_task
-
-    async def _in_time(self, task: Any, deadline: Optional[float]) -> Any:
-        """Unlike wait_for before Python 3.12, it loses no cancellation that comes together with the result."""
-        if deadline is None:
-            return await task
-        future = self._asyncio.ensure_future(task)
-        try:
-            await self._asyncio.wait([future], timeout=left(deadline))
-        finally:
-            late = future.cancel()
-        if late:
-            raise OSError("no answer in time")
-        return future.result()
-
-    async def connect(self, path: str, deadline: Optional[float]) -> Any:
-        return await self._in_time(self._asyncio.open_unix_connection(path), deadline)
-
-    async def send(self, connection: Any, data: bytes, deadline: Optional[float]) -> None:
-        connection[1].write(data)
-        await self._in_time(connection[1].drain(), deadline)
-
-    async def receive(self, connection: Any, deadline: Optional[float]) -> bytes:
-        return cast(bytes, await self._in_time(connection[0].read(READ_BYTES), deadline))
-
-    def close(self, connection: Any) -> None:
-        connection[1].close()
-
-    async def wait(self, event: Any, seconds: float) -> bool:
-        await self.sleep(seconds)
-        return bool(event.is_set())
-
-    async def until(self, event: Any, seconds: float) -> bool:
-        with contextlib.suppress(OSError):
-            await self._in_time(event.wait(), clock() + seconds)
-        return bool(event.is_set())
-
-    def begin(self, call: Callable[[], Coroutine[Any, Any, Any]]) -> Any:
-        """Returns a task for the call, or None outside of an event loop."""
-        try:
-            loop = self._asyncio.get_running_loop()
-        except RuntimeError:
-            return None
-        return loop.create_task(call())
-
-    async def finish(self, tasks: Any) -> None:
-        await self._asyncio.wait(tasks)
-
-    def start(self, task: Coroutine[Any, Any, None]) -> Callable[[], object]:
-        return self._asyncio.ensure_future(task).cancel
-
-
-def clock() -> float:
-    """Seconds that also count while the device is suspended."""
-    return time.clock_gettime(time.CLOCK_BOOTTIME)
+    def deferred(self, function: Callable[[], object]) -> Callable[[], None]:
+        """Returns a function for the garbage collector, which may interrupt a thread that holds any lock."""
+        def defer() -> None:
+            with contextlib.suppress(RuntimeError):  # the program is ending
+                _thread.start_new_thread(function, ())
+        return defer
 
 
 def left(deadline: Optional[float]) -> Optional[float]:
     return None if deadline is None else max(deadline - clock(), 0.001)
 
 
-def advice(error: OSError) -> str:
+def when_dropped(owner: object, function: Callable[[], object]) -> weakref.finalize:
+    finalizer = weakref.finalize(owner, function)
+    finalizer.atexit = False
+    return finalizer
+
+
+def advice(error: OSError, path: str) -> str:
+    with contextlib.suppress(OSError):
+        if os.stat(path).st_nlink == 0:  # only a mount keeps the name of a deleted file
+            return "the socket is a mount point, and the agent has made a new one since. Mount its folder instead"
     if error.errno in (errno.EACCES, errno.EPERM):
         return "permission denied. Type: sudo usermod -aG edgeraft $USER, and log in again"
     return "start it (sudo systemctl start edgeraft), or set EDGERAFT_SOCKET to its socket"

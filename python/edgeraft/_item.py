@@ -2,6 +2,8 @@
 from __future__ import annotations
 
 from base64 import b64decode
+from enum import Enum
+from numbers import Number
 from typing import Any, Dict, List, NamedTuple, Optional, Union
 
 from . import _json
@@ -20,12 +22,19 @@ class Error(Exception):
         self.resume_from = resume_from  # an index, for code "compacted"
         self.after_unknown = False  # an earlier try of the same call may have taken effect
 
+    def __reduce__(self) -> Any:
+        return type(self), (self.code, self.message), vars(self)
+
     def __str__(self) -> str:
         return f"{self.message} ({self.code})"
 
 
 class NotFound(Error, KeyError):
     """There is no such key."""
+
+
+class StateError(Error, TypeError):
+    """The state of a replicated object cannot be stored, or would not come back as it is."""
 
 
 class _Fields(NamedTuple):
@@ -73,6 +82,13 @@ def to_item(event: Dict[str, Any]) -> Item:
     return Item(event.get("key", ""), value, event["index"], event.get("kind", "present"), expires / 1000 if expires else None)
 
 
+def aged(item: Item, headers: Dict[str, str]) -> Item:
+    contact = headers.get("edgeraft-leader-contact-ms")
+    if contact:
+        item.age = float("inf") if contact == "unknown" else int(contact) / 1000
+    return item
+
+
 def to_error(detail: Dict[str, Any]) -> Error:
     kind = NotFound if detail["code"] == "not_found" else Error
     return kind(detail["code"], detail["message"], detail.get("retry_after_ms", 0) / 1000, detail.get("resume_from", 0))
@@ -83,6 +99,10 @@ def to_bytes(value: Value) -> bytes:
         return bytes(value)
     if value is None or isinstance(value, (dict, list, tuple, set, frozenset)):
         return _json.encode(value)
+    if isinstance(value, Enum) and isinstance(value, (str, int, float)):
+        return to_bytes(value.value)
+    if type(value).__str__ is object.__str__ and not isinstance(value, Number):
+        raise TypeError(f"a {type(value).__name__} has no text that brings it back; store text, a number, bytes, a dict or a list")
     return str(value).encode(errors="surrogateescape")
 
 

@@ -9,12 +9,19 @@ SCALARS = {str, int, float, bool, type(None)}
 CONTAINERS = {list, dict}
 MAX_DEPTH = 100
 
+_compact = json.JSONEncoder(separators=(",", ":"), allow_nan=False, check_circular=False).encode
+
 
 def encode(value: Any) -> bytes:
     """Returns the JSON of a value. Raises TypeError if JSON would change it."""
     check(value, shared=True)
+    return dump(value)
+
+
+def dump(value: Any) -> bytes:
+    """Is `encode` for a value that has passed `check`."""
     try:
-        return json.dumps(value, separators=(",", ":"), allow_nan=False).encode()
+        return _compact(value).encode()
     except ValueError as error:
         raise TypeError(f"JSON has no such number: {error}") from error
 

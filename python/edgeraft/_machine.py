@@ -1,139 +1,166 @@
 """A program's object as a state machine: the lines of its stream go in, and no I/O happens."""
 from __future__ import annotations
 
+import contextlib
 import inspect
-import json
+import logging
+import threading
 import weakref
 from collections import deque
+from collections.abc import Iterable, Iterator
 from functools import cached_property
 from typing import Any, NamedTuple
 
-from . import _json
-from ._commands import Command, Upgrade, applying, replicated
-from ._item import Error
+from ._classes import Classes
+from ._codec import Call, Codec
+from ._commands import Command, Upgrade, agreed_ms, applying, replicated
+from ._fingerprint import fingerprints
+from ._item import Error, StateError
 
 MAX_STATE_BYTES = 4 << 20  # object.MaxCheckpointBytes
+# An attribute that __init__ gives such a value belongs to this process, and is not stored.
+LOCAL_TYPES = (type(threading.Lock()), type(threading.RLock()), threading.Condition, threading.Event, logging.Logger)
+
+_known_code: weakref.WeakKeyDictionary[type, dict[tuple[str, int], str]] = weakref.WeakKeyDictionary()
 
 
-class StateError(Error, TypeError):
-    """The state of a replicated object cannot be stored."""
-
-
-class Applied(NamedTuple):
-    """A command that was applied to a replicated object."""
-
-    number: int
-    name: str  # of the method
-    args: list[Any]
-    kwargs: dict[str, Any]
+class Outcome(NamedTuple):
     result: Any
-    error: BaseException | None  # that the method raised
-    replay: bool  # it was committed before this program had caught up
+    error: BaseException | None
+
+
+class Lacking(Exception):
+    """This program cannot run a command. The text goes on after "command 7, deposit,"."""
 
 
 class Machine:
-    """The object, and how far it has come."""
+    """The object, and how far it has come. It does not keep the object alive."""
 
-    def __init__(self, target: object) -> None:
-        members = {name: inspect.getattr_static(target, name) for name in dir(type(target))}
+    def __init__(self, target: object, types: Iterable[type]) -> None:
+        self.kind = type(target)
+        members = {name: inspect.getattr_static(target, name) for name in dir(self.kind)}
+        _check_class(target, members)
         self.commands = {name: m for name, m in members.items() if isinstance(m, Command)}
         self._upgrades = sorted((m for m in members.values() if isinstance(m, Upgrade)), key=lambda u: u.version)
-        _check_class(target, members)
-        self.newest = max([max(c.methods) for c in self.commands.values()] + [u.version for u in self._upgrades])
-        self.target = target
+        self._versions = {1, *(v for c in self.commands.values() for v in c.methods), *(u.version for u in self._upgrades)}
+        self.newest = max(self._versions)
+        if self.kind not in _known_code:
+            _known_code[self.kind] = fingerprints(self.kind, self.commands, self._versions)
+        self._target = weakref.ref(target)
         self.lineage = ""
         self.number = 0
         self.version = 0  # in force at number
-        self._attributes = set(vars(target))
-        self._first = self.state()
+        self._local = {name: value for name, value in vars(target).items() if isinstance(value, LOCAL_TYPES)}
+        self._attributes = vars(target).keys() - self._local.keys()
+        self.codec = Codec(Classes(self.kind, types, vars(target)))
+        self._first = self.encode(target)
         replicated.add(id(target))
         weakref.finalize(target, replicated.discard, id(target))
 
-    def check(self) -> None:
-        """Raises StateError if a device that restores this state would get another one."""
-        try:
-            if self.version in (0, self.newest) and not self._attributes <= vars(self.target).keys():
-                raise TypeError("an attribute of __init__ was deleted; set it to None")
-            _json.check(vars(self.target), shared=False)
-        except TypeError as error:
-            raise StateError("state_not_json", f"the state of {type(self.target).__name__} cannot be stored: {error}") from error
+    @property
+    def target(self) -> Any:
+        target = self._target()
+        if target is None:
+            raise Error("closed", "this replicated object was dropped")
+        return target
 
-    def state(self) -> bytes:
-        """Returns a checkpoint. Raises StateError."""
-        self.check()
+    def code(self, name: str) -> str:
+        """Returns the fingerprint of a command at the version in force."""
+        return _known_code[self.kind].get((name, max(v for v in self._versions if v <= max(self.version, 1))), "")
+
+    def newest_code(self, name: str) -> str:
+        return _known_code[self.kind][name, self.newest]
+
+    def state(self, target: object) -> dict[str, Any]:
+        return {name: value for name, value in vars(target).items() if name not in self._local}
+
+    def encode(self, target: object) -> bytes:
+        """Returns a checkpoint. Raises StateError if a device that restores it would get another state."""
+        state = self.state(target)
         try:
-            data = json.dumps(vars(self.target), separators=(",", ":")).encode()
-        except ValueError as error:  # a number with too many digits
-            raise StateError("state_not_json", f"the state of {type(self.target).__name__} cannot be stored: {error}") from error
+            if self.version in (0, self.newest) and not self._attributes <= state.keys():
+                raise TypeError("an attribute of __init__ was deleted; set it to None")
+            data = self.codec.encode_state(state)
+        except TypeError as error:
+            raise StateError("state_not_json", f"the state of {self.kind.__name__} cannot be stored: {error}") from None
         if len(data) > MAX_STATE_BYTES:
-            raise StateError("too_large", f"the state of {type(self.target).__name__} has {len(data)} bytes, and at most {MAX_STATE_BYTES} can be stored")
+            raise StateError("too_large", f"the state of {self.kind.__name__} has {len(data)} bytes, and at most {MAX_STATE_BYTES} can be stored")
         return data
+
+    def load(self, target: object, data: bytes) -> None:
+        """Gives an object the state of a checkpoint."""
+        try:
+            state = self.codec.decode_state(data)
+        except ValueError as error:
+            raise Error("wrong_version", f"the stored state cannot be read: {error}; nothing is lost, so correct the program, and start again") from None
+        vars(target).clear()
+        vars(target).update(state, **self._local)
+        self._add_new_attributes(target)
+
+    def copy(self, data: bytes) -> object:
+        """Returns another object of the class, with the state of a checkpoint."""
+        twin = object.__new__(self.kind)
+        self.load(twin, data)
+        return twin
 
     def restore(self, lineage: str, number: int, version: int, data: bytes) -> None:
         """Replaces the state by a checkpoint."""
         self._need(version)
-        try:
-            state = dict(json.loads(data if number else self._first))
-        except (TypeError, ValueError) as error:
-            raise Error("wrong_version", f"the checkpoint is not of a Python object: {error}") from error
-        vars(self.target).clear()
-        vars(self.target).update(state)
+        self.version = version
+        self.load(self.target, data if number else self._first)
         self.lineage = lineage
         self.number = number
-        self.version = version
-        if version == self.newest:
-            self._add_new_attributes()
 
-    def switch(self, number: int, version: int) -> None:
+    def switch(self, number: int, version: int, time_ms: int) -> None:
         """Goes on to a later version. A new object has the state of its own __init__, and needs no conversion."""
         self._need(version)
         for step in self._upgrades:
             if 0 < self.version < step.version <= version:
-                token = applying.set(step.version)
                 try:
-                    step.method(self.target)
+                    with _applying(step.version, time_ms):
+                        step.method(self.target)
                 except Exception as error:
                     raise Error("upgrade_failed", f"{step.method.__name__} raised {error!r}; correct it, and start again") from error
-                finally:
-                    applying.reset(token)
         self.number = number
         self.version = version
-        if version == self.newest:
-            self._add_new_attributes()
+        self._add_new_attributes(self.target)
 
-    def apply(self, number: int, data: bytes, replay: bool) -> tuple[Applied, str]:
-        """Runs a command. Returns what it did, and the ID that its sender gave it."""
+    def run(self, target: object, call: Call, time_ms: int) -> Outcome:
+        """Runs a command on an object. Raises Lacking."""
+        method = self.commands[call.name].at(self.version) if call.name in self.commands else None
+        if method is None:
+            raise Lacking(f"is no command of version {self.version} of this program")
         try:
-            call = json.loads(data)
-            name, sender = str(call["call"]), str(call.get("id", ""))
-            args, kwargs = list(call.get("args", [])), dict(call.get("kwargs", {}))
-        except (TypeError, ValueError, KeyError, RecursionError):
-            self.number = number
-            return Applied(number, "", [], {}, None, ValueError("this command is no call of a method"), replay), ""
-        method = self.commands[name].at(self.version) if name in self.commands else None
-        if method is None:  # another program may have it, so going on would make the states differ
-            raise Error("wrong_version", f"command {number} calls {name!r} of version {self.version}, which this program lacks; run one that has it")
-        result, failure = None, None
-        token = applying.set(self.version)
+            args, kwargs = self.codec.arguments(call)
+        except ValueError as error:
+            raise Lacking(f"cannot be read: {error}") from error
         try:
-            result = method(self.target, *args, **kwargs)
+            with _applying(self.version, time_ms):
+                return Outcome(method(target, *args, **kwargs), None)
         except MemoryError:
             raise  # other devices may have enough
         except (Exception, SystemExit) as error:  # noqa: BLE001 - it is the command's result
-            failure = error
-        finally:
-            applying.reset(token)
-        self.number = number
-        return Applied(number, name, args, kwargs, result, failure, replay), sender
+            return Outcome(None, error)
 
     def _need(self, version: int) -> None:
         if version > self.newest:
             raise Error("wrong_version", f"version {version} is in force, and this program has version {self.newest}; run the newer program")
 
-    def _add_new_attributes(self) -> None:
-        if not self._attributes <= vars(self.target).keys():
-            for name, value in json.loads(self._first).items():
-                vars(self.target).setdefault(name, value)
+    def _add_new_attributes(self, target: object) -> None:
+        if self.version == self.newest and not self._attributes <= vars(target).keys():
+            for name, value in self.codec.decode_state(self._first).items():
+                vars(target).setdefault(name, value)
+
+
+@contextlib.contextmanager
+def _applying(version: int, time_ms: int) -> Iterator[None]:
+    version_token = applying.set(version)
+    time_token = agreed_ms.set(time_ms)
+    try:
+        yield
+    finally:
+        applying.reset(version_token)
+        agreed_ms.reset(time_token)
 
 
 def _check_class(target: object, members: dict[str, Any]) -> None:
@@ -150,9 +177,3 @@ def _check_class(target: object, members: dict[str, Any]) -> None:
         constant = name.isupper() or name.startswith("__") or name in vars(target)
         if isinstance(member, (dict, list, set, bytearray, deque)) and not constant:
             raise TypeError(f"the class attribute {name} is not stored; set it in __init__, or name a constant {name.upper()}")
-
-
-def encode_call(name: str, args: tuple[Any, ...], kwargs: dict[str, Any], sender: str) -> bytes:
-    """Returns the command that calls a method. Raises TypeError if JSON would change an argument."""
-    call = {"call": name, "args": list(args), "id": sender}
-    return _json.encode({**call, "kwargs": kwargs} if kwargs else call)

@@ -6,15 +6,17 @@ from typing import Any
 from ._item import Error, Item, to_item
 
 MARKS = ("current", "progress", "no_leader")
+OLDEST = "oldest"  # for `since`: the oldest command that the agent has
 
 
 class Position:
     """How far a reader of the log has come, over all its connections."""
 
     def __init__(self, since: int | str | None) -> None:
-        index, _, self.cluster = str(since or 0).partition("@")
+        self.from_oldest = since == OLDEST  # until the reader has seen a command
+        index, _, self.cluster = str(0 if self.from_oldest else since or 0).partition("@")
         if not index.isdigit():
-            raise ValueError(f"since is an index, or the position of an item, not {since!r}")
+            raise ValueError(f"since is an index, the position of an item or {OLDEST!r}, not {since!r}")
         self.last = int(index)  # the last index of which the reader has all events
         self.resyncs = since is None  # the present keys make up for events that are gone
         self.wants_present = self.resyncs  # the present keys come next
@@ -39,7 +41,7 @@ class Position:
         """Returns the items of an index when its last event has come, followed by the mark that it may be."""
         kind = event["kind"]
         if kind == "no_leader":
-            return [self._placed(Item("", "", self.last, kind))]
+            return [self.no_leader()]
         if kind not in MARKS:
             self.events.append(to_item(event))
             if kind == "present" or event.get("more"):
@@ -52,6 +54,7 @@ class Position:
             items += [Item(key, "", event["index"], "delete") for key in sorted(gone)]
         self.last = event["index"]
         self.wants_present = False
+        self.from_oldest = self.from_oldest and not any(item.kind == "command" for item in items)
         if self.resyncs:
             for item in items:
                 (self.known.discard if item.kind in ("delete", "expire") else self.known.add)(item.key)
@@ -60,11 +63,16 @@ class Position:
             items.append(Item("", "", self.last, kind))
         return [self._placed(item) for item in items]
 
+    def no_leader(self) -> Item:
+        return self._placed(Item("", "", self.last, "no_leader"))
+
     def interrupted(self, error: Error) -> None:
         """Prepares the next connection after an error."""
         if error.code == "unknown_position":
             self._skip(error)
             self.last = 0
+        elif error.code == "compacted" and self.from_oldest:
+            self.last = max(self.last, error.resume_from - 1)
         elif error.code == "compacted" and error.resume_from > self.last + 1:
             self._skip(error)
         elif error.code == "stopping" and not self.events:

@@ -1,13 +1,19 @@
 """Uses every call against a real agent, which integration/python_test.go kills and starts again meanwhile."""
 import asyncio
+import dataclasses
+import enum
+import pickle
+import queue
 import sys
 import threading
 import unittest
+from collections import deque
 from contextlib import closing
+from datetime import date
+from decimal import Decimal
 
 import edgeraft
-from edgeraft._calls import AsyncEdgeraft, AsyncLock
-from edgeraft._http import Blocking, run
+from edgeraft._item import to_bytes
 from edgeraft._position import Position
 
 ME = f"python{sys.version_info.minor}/"  # several versions share the agent
@@ -44,6 +50,14 @@ class TestPosition(unittest.TestCase):
         with self.assertRaises(edgeraft.Error):
             p.interrupted(edgeraft.Error("compacted", "", resume_from=6))
 
+    def test_the_oldest_commands_begin_anywhere_and_then_miss_none(self):
+        p = Position("oldest")
+        p.interrupted(edgeraft.Error("compacted", "", resume_from=20))
+        self.assertEqual(p.query("")["from"], 20)
+        p.take(event(21, "command"))
+        with self.assertRaises(edgeraft.Error):
+            p.interrupted(edgeraft.Error("compacted", "", resume_from=30))
+
     def test_another_cluster_has_another_log(self):
         p = Position(None)
         self.assertTrue(p.enter("one"))
@@ -52,43 +66,16 @@ class TestPosition(unittest.TestCase):
         self.assertEqual(self.items(p, event(2, "present", "b"), event(2, "current")), [("present", "b", 2), ("delete", "a", 2)])
 
 
-class TestLock(unittest.TestCase):
-    def test_first_renewal_is_repeated(self):
-        asked = []
+class TestValues(unittest.TestCase):
+    def test_an_error_crosses_processes(self):
+        error = pickle.loads(pickle.dumps(edgeraft.NotFound("not_found", "no key", resume_from=3)))
+        self.assertEqual((type(error), str(error), error.resume_from), (edgeraft.NotFound, "no key (not_found)", 3))
 
-        class Lock(AsyncLock):
-            async def _ask(self, action, deadline, **query):
-                asked.append(action)
-                if asked == ["acquire", "renew"]:
-                    raise edgeraft.Error("no_leader", "")
-                return {"token": 7, "ttl_ms": 60000}
-
-        lock = Lock(AsyncEdgeraft(Blocking(), "", 1), "boiler", None, None)
-        run(lock.__aenter__())
-        run(lock.__aexit__())
-        self.assertEqual(asked, ["acquire", "renew", "renew", "release"])
-
-    def test_lost(self):
-        moves = {"token": 7, "successor": "attic"}
-        for answer in moves, edgeraft.Error("lock_lost", ""), edgeraft.Error("unreachable", ""):
-            asked, held = [], threading.Event()
-
-            class Lock(AsyncLock):
-                async def _ask(self, action, deadline, **query):
-                    asked.append(action)
-                    if not held.is_set():
-                        return {"token": 7, "ttl_ms": 400}
-                    if isinstance(answer, edgeraft.Error):
-                        raise answer
-                    return answer
-
-            lock = Lock(AsyncEdgeraft(Blocking(), "", 1), "boiler", None, None)
-            run(lock.__aenter__())
-            held.set()
-            self.assertEqual(lock.token, 7)
-            self.assertTrue(lock.lost.wait(60))
-            run(lock.__aexit__())
-            self.assertEqual(asked[:2] + asked[-1:], ["acquire", "renew", "release"])
+    def test_a_value_is_stored_or_refused(self):
+        on = enum.Enum("Mode", {"ON": "on"}, type=str).ON
+        self.assertEqual([to_bytes(v) for v in (on, Decimal("1.5"), date(2026, 1, 2), True, 1.5)], [b"on", b"1.5", b"2026-01-02", b"True", b"1.5"])
+        for value in dataclasses.make_dataclass("R", ["t"])(1), deque(), object():
+            self.assertRaises(TypeError, to_bytes, value)
 
 
 class TestAgent(unittest.TestCase):
@@ -128,18 +115,53 @@ class TestAgent(unittest.TestCase):
                 er.modify(ME + "count", lambda old: int(old or 0) + 1)
                 er.propose(ME + numbers[-1])
 
-        with closing(er.watch(ME + "n/")) as changes, er.lock(ME[:-1], ttl=5) as lock:
+        with closing(er.watch(ME + "n/")) as changes, er.watch(ME + "none", progress=True) as marks, er.lock(ME[:-1], ttl=5) as lock:
             self.assertEqual(next(changes).kind, "present")
+            self.assertEqual(next(marks).kind, "current")
             writer = threading.Thread(target=write, args=(lock.lost,))
             writer.start()
             print("ready", flush=True)  # the agent is killed now
             self.assertTrue(lock.lost.wait(120))
+            next(mark for mark in marks if mark.kind == "no_leader")
             print("lost", flush=True)  # and comes back
             writer.join()
             self.assertEqual([next(changes).value for _ in numbers], numbers)
         self.assertEqual(er[ME + "count"], str(len(numbers)))
         commands = (c.value[len(ME):] for c in er.commands(start) if c.value.startswith(ME))
         self.assertEqual([next(commands) for _ in numbers], numbers)
+
+    def test_a_watch_waits_for_a_limited_time_and_can_be_stopped(self):
+        er = edgeraft.connect(timeout=120)
+        er[ME + "timed"] = 1
+        watch = er.watch(ME + "timed")
+        self.assertEqual(watch.get(120).value, "1")
+        self.assertIsNone(watch.get(0.01))
+        er[ME + "timed"] = 2
+        self.assertEqual(next(watch).value, "2")
+        seen = queue.Queue()
+        reader = threading.Thread(target=lambda: [seen.put(item) for item in watch])
+        reader.start()
+        er[ME + "timed"] = 3
+        self.assertEqual(seen.get(timeout=120).value, "3")
+        watch.close()
+        reader.join()
+
+        async def use():
+            er = edgeraft.connect_async(timeout=120)
+            async with er.watch(ME + "timed") as watch:
+                await watch.__anext__()
+                with self.assertRaises(asyncio.TimeoutError):
+                    await asyncio.wait_for(watch.__anext__(), 0.01)
+                await er.put(ME + "timed", 4)
+                return (await watch.get(120)).value
+
+        self.assertEqual(asyncio.run(use(), debug=True), "4")
+
+    def test_modify_keeps_the_expiry(self):
+        er = edgeraft.connect(timeout=120)
+        er.put(ME + "brief", 1, ttl=600)
+        er.modify(ME + "brief", lambda old: int(old) + 1)
+        self.assertTrue(0 < er.read(ME + "brief").expires_in <= 600)
 
     def test_asyncio(self):
         async def use():

@@ -1,7 +1,8 @@
 """Replicated objects, lists and transactions against a real agent, which integration/python_test.go starts."""
 import asyncio
+import gc
 import json
-import logging
+import os
 import queue
 import sys
 import threading
@@ -11,11 +12,9 @@ from contextlib import closing
 from unittest import mock
 
 import edgeraft
-from edgeraft._calls import AsyncEdgeraft
-from edgeraft._http import Asyncio
-
-ME = f"python{sys.version_info.minor}-"  # several versions share the agent
-logging.getLogger("edgeraft").addHandler(logging.NullHandler())
+from common import ObjectTest
+from edgeraft._agent import Agent
+from edgeraft._asyncio import Asyncio
 
 
 class Bank:
@@ -34,6 +33,10 @@ class Bank:
     @edgeraft.command
     def inflate(self, size):
         self.accounts["note"] = "x" * size
+
+    @edgeraft.command
+    def spoil(self):
+        self.accounts["note"] = object()
 
     def balance(self, name):
         return self.accounts.get(name, 0)
@@ -55,26 +58,13 @@ class BankWithFee(Bank):
         self.accounts["bonus"] = self.balance("bonus") + 1
 
 
-class TestObjects(unittest.TestCase):
-    def setUp(self):
-        self.er = edgeraft.connect(timeout=120)
-        self.name = ME + self._testMethodName[:50]
-
-    def replicate(self, target, **options):
-        bank = self.er.replicate(self.name, target, **options).__enter__()
-        self.addCleanup(bank.__exit__)
-        return bank
-
-    def fails(self, code, call, *args):
-        with self.assertRaises(edgeraft.Error) as refused:
-            call(*args)
-        self.assertEqual(refused.exception.code, code)
-
+class TestObjects(ObjectTest):
     def test_results_exceptions_and_hook(self):
         seen = queue.Queue()
         bank = self.replicate(Bank())
-        self.assertEqual(bank.deposit("ann", 5), 5)
-        other = self.replicate(Bank(), on_command=seen.put)
+        with self.without_hand_over():
+            self.assertEqual(bank.deposit("ann", 5), 5)
+            other = self.replicate(Bank(), on_command=seen.put)
         with self.assertRaises(KeyError):
             bank.close("bob")
         self.assertEqual(other.deposit("ann", amount=2), 7)
@@ -111,19 +101,18 @@ class TestObjects(unittest.TestCase):
     def test_bad_input_loses_nothing(self):
         bank = self.replicate(Bank())
         bank.deposit("ann", 5)
-        for value in (1, 2), {1}, {1: 2}, float("nan"), b"x", defaultdict(int):
-            with self.assertRaises(TypeError):
-                bank.deposit("ann", value)
+        self.assertRaises(TypeError, bank.deposit, "ann", object())
         self.fails("too_large", bank.deposit, "x" * 100_000, 1)
-        self.fails("state_not_json", bank.deposit, 7, 1)
-        self.assertEqual(self.replicate(Bank()).accounts, {"ann": 5, 7: 1})
-        bank.close(7)
-        bank.inflate(5 << 20)
+        self.fails("state_not_json", bank.spoil)
+        self.fails("state_not_json", bank.deposit, "ann", 1)
+        self.assertEqual(self.replicate(Bank()).balance("ann"), 6)
+        self.assertIsNone(bank.inflate(0))
+        self.fails("too_large", bank.inflate, 5 << 20)
         self.fails("too_large", bank.deposit, "x" * 20_000, 1)
         self.assertEqual(len(self.replicate(Bank()).accounts), 3)
 
     def test_a_checkpoint_without_room_is_repeated(self):
-        call, room, stored = AsyncEdgeraft._call, threading.Event(), threading.Event()
+        call, room, stored = Agent.call, threading.Event(), threading.Event()
 
         async def refuse(calls, method, path, *rest):
             if path.endswith("/checkpoint") and not room.is_set():
@@ -133,7 +122,7 @@ class TestObjects(unittest.TestCase):
                 stored.set()
             return answer
 
-        with mock.patch.object(AsyncEdgeraft, "_call", refuse):
+        with mock.patch.object(Agent, "call", refuse):
             self.replicate(Bank())  # its first version makes a checkpoint due, and no command follows
             room.set()
             self.assertTrue(stored.wait(120))
@@ -166,6 +155,66 @@ class TestObjects(unittest.TestCase):
         self.assertEqual([note for note in notes], [[1]])
         for bases, members in ((Notes, dict), {}), ((Notes,), {"shared": []}), ((Notes,), {"__slots__": ("x",)}):
             self.assertRaises(TypeError, self.replicate, type("Unstored", bases, members)())
+
+    def test_a_base_class_can_be_called_by_name(self):
+        class Branch(Bank):
+            @edgeraft.command
+            def deposit(self, name, amount):
+                return Bank.deposit(self, name, 2 * amount)
+
+        self.assertEqual(self.replicate(Branch()).deposit("ann", 5), 10)
+
+    def test_the_agreed_time_is_the_same_in_a_replay(self):
+        class Log:
+            def __init__(self):
+                self.times = []
+
+            @edgeraft.command
+            def stamp(self):
+                self.times.append(edgeraft.time_ms())
+
+        seen = queue.Queue()
+        with self.without_hand_over():
+            log = self.replicate(Log(), on_command=seen.put)
+            log.stamp()
+            self.assertEqual(self.replicate(Log()).times, log.times)
+        self.assertTrue(0 < seen.get(timeout=60).time_ms == log.times[0])
+        self.assertRaises(RuntimeError, edgeraft.time_ms)
+
+    def test_a_hook_hears_of_a_gap(self):
+        with self.replicate(Bank()) as bank:
+            bank.deposit("ann", 5)
+        self.await_checkpoint()
+        heard = []
+        self.replicate(Bank(), on_command=heard.append, on_gap=heard.append)
+        self.assertEqual(heard, [2])
+        with self.assertLogs("edgeraft", "WARNING"):
+            self.replicate(Bank(), on_command=heard.append)
+
+    def test_a_dropped_object_closes_unless_somebody_looks_at_it(self):
+        before = set(threading.enumerate())
+        self.er.replicate(self.name, Bank()).deposit("ann", 5)
+        gc.collect()
+        for thread in set(threading.enumerate()) - before:
+            thread.join(60)
+            self.assertFalse(thread.is_alive())
+        seen = queue.Queue()
+        self.er.replicate(self.name, Bank(), on_command=seen.put)
+        gc.collect()
+        self.replicate(Bank()).deposit("ann", 1)
+        self.assertEqual(seen.get(timeout=60).result, 6)
+
+    def test_a_forked_child_follows_anew(self):
+        bank = self.replicate(Bank())
+        bank.deposit("ann", 5)
+        child = self.fork()
+        if child == 0:
+            try:
+                os._exit(bank.deposit("ann", 2))
+            finally:
+                os._exit(1)
+        self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), 7)
+        self.assertEqual(bank.deposit("ann", 1), 8)
 
     def test_asyncio(self):
         async def use():

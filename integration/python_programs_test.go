@@ -1,0 +1,188 @@
+package integration
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/integration/lab"
+)
+
+var programSeeds = flag.Int("program-seeds", 10, "the number of random Python programs")
+
+// debianPython has the modules of Debian's packages.
+const debianPython = "/usr/bin/python3"
+
+func needPython(t *testing.T) {
+	t.Helper()
+	if emulated() {
+		t.Skip("not a matter of the processor")
+	}
+	lab.NeedCommand(t, "python3", "python3")
+}
+
+// python runs a script on a device with a module, and returns what it prints. Bank is the class of the example.
+func (a *agent) python(module, script string) string {
+	a.t.Helper()
+	cmd := exec.Command("python3", "-B", "-c", "import edgeraft\nfrom bank import Bank\ner = edgeraft.connect(timeout=120)\n"+script)
+	cmd.Env = append(cmd.Environ(), append([]string{"PYTHONPATH=" + module + ":../examples/bank"}, a.env...)...)
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return fmt.Sprintf("%v: %s", err, &stderr)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+func (a *agent) pythonSays(module, script, want string) {
+	a.t.Helper()
+	if got := a.python(module, script); !strings.Contains(got, want) {
+		a.t.Errorf("%s on %s with %s printed %q, want %q", script, a.name(), module, got, want)
+	}
+}
+
+func TestRandomPythonPrograms(t *testing.T) {
+	t.Parallel()
+	needPython(t)
+	module, err := filepath.Abs("../python")
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command("python3", "-B", "../python/tests/random_programs.py", program[0], "1", strconv.Itoa(*programSeeds))
+	cmd.Env = append(cmd.Environ(), "PYTHONPATH="+module)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	t.Logf("runs: %s", out[strings.LastIndex(string(out), "{"):])
+}
+
+// Both modules work on one object, with the agents of that release and after their upgrade.
+func TestPythonModuleOfARelease(t *testing.T) {
+	t.Parallel()
+	needPython(t)
+	old, present := lab.ReleaseModule(t, lab.FourthRelease), "../python"
+	c := releasedCluster(t, lab.FourthRelease)
+	const deposits = "bank = er.replicate('bank', Bank())\nprint('ann has', [bank.deposit('ann', 1) for _ in range(200)][-1])"
+	balance := 0
+	takeTurns := func() {
+		for i, module := range []string{old, present, old} {
+			balance += 200
+			c.agents[i].pythonSays(module, deposits, fmt.Sprint("ann has ", balance))
+		}
+	}
+	takeTurns()
+	for _, a := range c.agents {
+		a.upgrade()
+	}
+	takeTurns()
+	if o, err := c.agents[0].client.Object(t.Context(), "bank"); err != nil || len(o.Differing)+len(o.Stopped) > 0 {
+		t.Errorf("%+v, %v", o, err)
+	}
+	c.agents[1].pythonSays(present, "print('got', er.replicate('bank', Bank()).deposit((1, 2), 3))", "got 3")
+	c.agents[0].pythonSays(old, deposits, "wrong_version")
+}
+
+func TestPythonObjectOnADeviceAlone(t *testing.T) {
+	t.Parallel()
+	needPython(t)
+	c := releasedCluster(t, "")
+	a := c.agents[0]
+	a.pythonSays("../python", "print('has', er.replicate('bank', Bank()).deposit('ann', 5))", "has 5")
+	for _, each := range slices.Backward(c.agents) {
+		each.proc.Terminate(30 * time.Second * slowness)
+	}
+	a.start()
+	a.pythonSays("../python", "print('has', er.replicate('bank', Bank(), stale=True).balance('ann'))", "has 5")
+	c.agents[1].start()
+	a.pythonSays("../python", fmt.Sprintf(`import os
+bank = er.replicate('bank', Bank())
+bank.deposit('ann', 1)
+os.kill(%d, 9)
+next(item for item in er.watch(progress=True) if item.kind == 'no_leader')
+print('has', edgeraft.stale(bank).balance('ann'))`, c.agents[1].proc.PID()), "has 6")
+}
+
+// Each customer gets the balances 1, 2, 3 and so on, and no error, although the agent is killed.
+func TestBankOnTheWeb(t *testing.T) {
+	t.Parallel()
+	needPython(t)
+	lab.NeedCommand(t, debianPython, "python3-fastapi")
+	servers := map[string]string{
+		"gunicorn": "gunicorn --preload --workers 2 --timeout 0 --worker-class uvicorn.workers.UvicornH11Worker bank_web:preloaded --bind unix:",
+		"uvicorn":  "uvicorn --loop uvloop --log-level warning bank_web:awaiting --uds=",
+	}
+	a := newAgent(t, lab.New(t, 1), 1)
+	a.start()
+	a.must("init")
+	var customers sync.WaitGroup
+	var closing atomic.Bool
+	var balances []*atomic.Int64
+	defer customers.Wait()
+	defer closing.Store(true)
+	for name, command := range servers {
+		socket := filepath.Join(t.TempDir(), "w")
+		lab.Start(t, lab.Command{Name: name, Args: append([]string{debianPython, "-B", "-m"}, strings.Fields(command+socket)...),
+			Env: append([]string{"PYTHONPATH=../python:../examples/bank:testdata"}, a.env...)})
+		post := poster(socket)
+		lab.Eventually(t, name+" answers", time.Minute, func() error { _, err := post("first"); return err })
+		for i := range 4 {
+			balance := new(atomic.Int64)
+			balances = append(balances, balance)
+			customers.Go(func() {
+				for !closing.Load() {
+					if got, err := post(fmt.Sprint(name, i)); got != fmt.Sprint(balance.Add(1)) {
+						t.Errorf("deposit %d at %s: %q, %v", balance.Load(), name, got, err)
+						closing.Store(true)
+					}
+				}
+			})
+		}
+	}
+	for kills := 0; ; kills++ {
+		for _, balance := range balances {
+			goal := balance.Load() + 20
+			lab.Eventually(t, "more deposits", 2*time.Minute, func() error {
+				if missing := goal - balance.Load(); missing > 0 && !closing.Load() {
+					return fmt.Errorf("%d are missing", missing)
+				}
+				return nil
+			})
+		}
+		if kills == 3 {
+			break
+		}
+		a.proc.Kill()
+		a.start()
+	}
+}
+
+// poster returns a function that posts to the web server at a socket, on a new connection each time.
+func poster(socket string) func(path string) (string, error) {
+	web := http.Client{Timeout: 3 * time.Minute, Transport: &http.Transport{DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "unix", socket)
+		}}}
+	return func(path string) (string, error) {
+		answer, err := web.Post("http://bank/"+path, "", nil)
+		if err != nil {
+			return "", err
+		}
+		defer answer.Body.Close()
+		body, err := io.ReadAll(answer.Body)
+		return string(body), err
+	}
+}

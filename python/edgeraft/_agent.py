@@ -1,0 +1,153 @@
+"""Requests to the agent, which are repeated until their outcome is known."""
+from __future__ import annotations
+
+import json
+import os
+import random
+import urllib.parse
+from typing import Any
+
+from ._http import FIRST_PAUSE, LAST_PAUSE, Answer, advice
+from ._item import Error, to_error
+from ._lease import clock
+
+AGENT_TIMEOUT = 10  # seconds for which the agent waits for the cluster, unless a request says otherwise
+# A request that failed with one of these codes is repeated.
+TRANSIENT = {"no_leader", "stopping", "too_many_requests", "too_many_keys", "outcome_unknown"}
+# These codes are the outcome of a change, also after an earlier try with an unknown outcome.
+SETTLED = {"compare_failed", "not_found", "state_full", "conflict", "key_reused", "key_forgotten", "wrong_version",
+           "checkpoint_needed"}
+
+Query = dict[str, Any]
+
+
+class Agent:
+    """The socket of an agent. `io` decides whether the calls block or use asyncio."""
+
+    def __init__(self, io: Any, path: str, timeout: float) -> None:
+        self.io = io
+        self.path = path
+        self.timeout = timeout
+        self.starting: set[Any] = set()  # the tasks that find where `commands` begins
+        self._reached = False
+        self._give_up: float | None = None  # when the wait for an agent that has never answered ends
+        self._seen = 0  # an index of the log, for Edgeraft-Key-Since
+
+    async def now(self) -> int:
+        """Returns an index at or after every acknowledged change. No key has a NUL, so the list is empty."""
+        self._seen = int((await self.call("GET", "/v1/kv", {"prefix": "\0"}))[0]["edgeraft-applied"])
+        return self._seen
+
+    async def change(self, method: str, path: str, query: Query, body: bytes, key: str = "") -> dict[str, Any]:
+        """Makes a change once. The cluster may forget a key early if it comes with an index from before its first use."""
+        if not key.isprintable():
+            raise ValueError("an idempotency key has printable characters only")
+        if self.starting:
+            await self.io.finish(self.starting)
+        if key:  # an earlier run of the program may have used it
+            return dict(json.loads((await self.call(method, path, query, body, {"Idempotency-Key": key}))[1]))
+        try:
+            return await self._change_since(method, path, query, body, self._seen or await self.now())
+        except Error as error:
+            if error.after_unknown or error.code not in ("key_forgotten", "bad_request"):
+                raise
+        # The index may have been too old, or ahead of a recovered log.
+        return await self._change_since(method, path, query, body, await self.now())
+
+    async def _change_since(self, method: str, path: str, query: Query, body: bytes, since: int) -> dict[str, Any]:
+        headers = {"Idempotency-Key": os.urandom(16).hex(), "Edgeraft-Key-Since": str(since)}
+        answer_headers, answer = await self.call(method, path, query, body, headers)
+        self._seen = max(self._seen, int(answer_headers.get("edgeraft-index", 0)))
+        return dict(json.loads(answer))
+
+    async def fetch(self, method: str, path: str, query: Query | None = None, body: bytes = b"") -> dict[str, Any]:
+        """Is `call` for an answer in JSON."""
+        return dict(json.loads((await self.call(method, path, query, body))[1]))
+
+    async def call(self, method: str, path: str, query: Query | None = None, body: bytes = b"",
+                   headers: dict[str, str] | None = None) -> tuple[dict[str, str], bytes]:
+        """Repeats a request until its outcome is known. Returns the headers and the body of the answer."""
+        deadline = clock() + self.timeout
+        pause = FIRST_PAUSE
+        unknown = None
+        while True:
+            # The agent gives up first, because it knows the reason.
+            left = 0.9 * (deadline - clock())
+            if left < AGENT_TIMEOUT and path != "/v1/status":
+                query = {**(query or {}), "timeout": milliseconds(max(left, 0.001))}
+            try:
+                return await self.attempt(method, path, query, deadline, body, headers)
+            except Error as error:
+                if error.code == "outcome_unknown":
+                    unknown = error
+                error.after_unknown = unknown is not None
+                delay = max(error.retry_after, pause * random.uniform(0.5, 1))
+                if not self.is_transient(error) or clock() + delay > deadline:
+                    raise error if error.code in SETTLED or not unknown else unknown
+            await self.io.sleep(delay)
+            pause = min(2 * pause, LAST_PAUSE)
+
+    def is_transient(self, error: Error) -> bool:
+        if error.code != "unreachable" or self._reached:
+            return error.code in TRANSIENT or error.code == "unreachable"
+        self._give_up = self._give_up or clock() + self.timeout  # the agent may be starting, too
+        return clock() < self._give_up and not isinstance(error.__cause__, PermissionError)
+
+    async def attempt(self, method: str, path: str, query: Query | None, deadline: float, body: bytes = b"",
+                      headers: dict[str, str] | None = None) -> tuple[dict[str, str], bytes]:
+        """Is `call` without a repetition."""
+        answer = await self.open(method, path, query, deadline, body, headers)
+        try:
+            return answer.headers, await answer.body()
+        finally:
+            answer.close()
+
+    async def open(self, method: str, path: str, query: Query | None, deadline: float, body: bytes = b"",
+                   headers: dict[str, str] | None = None) -> Answer:
+        """Sends one request and returns the answer if it is a success. The caller closes it."""
+        connection = await self._connect(deadline)
+        answer = Answer(self.io, connection, deadline, "unreachable" if method == "GET" else "outcome_unknown")
+        try:
+            await answer.begin(_request(method, path, query, body, headers))
+            self._reached = True
+            if answer.status >= 300:
+                raise to_error(json.loads(await answer.body())["error"])
+        except BaseException:
+            answer.close()
+            raise
+        return answer
+
+    async def tell(self, method: str, path: str, query: Query, deadline: float, body: bytes) -> None:
+        """Sends a request, and does not wait for the answer. The kernel delivers it even if this program is killed."""
+        connection = await self._connect(deadline)
+        try:
+            await self.io.send(connection, _request(method, path, query, body, None), deadline)
+        except OSError as error:
+            raise Error("unreachable", f"the agent ended the connection: {error}") from error
+        finally:
+            self.io.close(connection)
+
+    async def _connect(self, deadline: float) -> Any:
+        try:
+            return await self.io.connect(self.path, deadline)
+        except OSError as error:
+            raise Error("unreachable", f"the agent does not answer at {self.path}: {advice(error, self.path)}") from error
+
+
+def _request(method: str, path: str, query: Query | None, body: bytes, headers: dict[str, str] | None) -> bytes:
+    given = urllib.parse.urlencode({name: value for name, value in (query or {}).items() if value is not None})
+    lines = [f"{method} {path}?{given} HTTP/1.1", "Host: edgeraft", "Connection: close", f"Content-Length: {len(body)}"]
+    lines += [f"{name}: {value}" for name, value in (headers or {}).items()]
+    return "\r\n".join(lines).encode() + b"\r\n\r\n" + body
+
+
+def route(kind: str, *names: str) -> str:
+    return "/".join(["/v1", kind, *(urllib.parse.quote(name, safe="", errors="surrogateescape") for name in names)])
+
+
+def consistency(stale: bool) -> Query:
+    return {"consistency": "stale"} if stale else {}
+
+
+def milliseconds(seconds: float | None) -> str | None:
+    return None if seconds is None else f"{seconds * 1000:.0f}ms"

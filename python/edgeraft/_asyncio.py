@@ -1,0 +1,103 @@
+"""Input and output for asyncio. Only its users import this, because asyncio takes a small device 0.3 s."""
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Awaitable, Coroutine
+from typing import Any, Callable, TypeVar
+
+from ._http import READ_BYTES, left
+from ._lease import Lease, clock
+
+T = TypeVar("T")
+Connection = tuple[asyncio.StreamReader, asyncio.StreamWriter]
+
+
+class Lost(asyncio.Event):
+    """The event `lost` of a lock for asyncio. Its `wait` takes a timeout, as that of a blocking lock does."""
+
+    def __init__(self, lease: Lease) -> None:
+        super().__init__()
+        self._lease = lease
+
+    def is_set(self) -> bool:
+        return super().is_set() or self._lease.is_lost()
+
+    async def wait(self, timeout: float | None = None) -> bool:  # type: ignore[override]
+        deadline = None if timeout is None else clock() + timeout
+        while not self.is_set() and (pause := self._lease.next_look(deadline)) is not None:
+            with contextlib.suppress(OSError):
+                await _in_time(super().wait(), clock() + pause)
+        return self.is_set()
+
+
+class Asyncio:
+    """Has the methods of `Blocking`."""
+
+    Event = asyncio.Event
+    Lost = Lost
+    Slots = asyncio.Semaphore
+    Lock = contextlib.nullcontext  # nothing awaits while it holds one
+    me = staticmethod(asyncio.current_task)
+    sleep = staticmethod(asyncio.sleep)
+
+    async def connect(self, path: str, deadline: float | None) -> Connection:
+        return await _in_time(asyncio.open_unix_connection(path), deadline)
+
+    async def send(self, connection: Connection, data: bytes, deadline: float | None) -> None:
+        try:
+            connection[1].write(data)
+        except RuntimeError as error:  # uvloop reports a connection that has ended like this
+            raise ConnectionResetError(str(error)) from error
+        await _in_time(connection[1].drain(), deadline)
+
+    async def receive(self, connection: Connection, deadline: float | None) -> bytes:
+        return await _in_time(connection[0].read(READ_BYTES), deadline)
+
+    def close(self, connection: Connection) -> None:
+        connection[1].close()
+
+    def interrupt(self, connection: Connection) -> None:
+        with contextlib.suppress(RuntimeError):  # the loop is closed
+            connection[1].close()
+
+    async def until(self, event: asyncio.Event, seconds: float | None) -> bool:
+        with contextlib.suppress(OSError):
+            await _in_time(event.wait(), None if seconds is None else clock() + seconds)
+        return event.is_set()
+
+    def begin(self, call: Callable[[], Coroutine[Any, Any, T]]) -> asyncio.Task[T] | None:
+        """Returns a task for the call, or None outside of an event loop."""
+        try:
+            loop = asyncio.get_running_loop()
+        except RuntimeError:
+            return None
+        return loop.create_task(call())
+
+    async def finish(self, tasks: set[asyncio.Task[Any]]) -> None:
+        await asyncio.wait(tasks)
+
+    def start(self, task: Coroutine[Any, Any, None]) -> Callable[[], object]:
+        return asyncio.ensure_future(task).cancel
+
+    def deferred(self, function: Callable[[], object]) -> Callable[[], None]:
+        loop = asyncio.get_running_loop()
+
+        def defer() -> None:
+            with contextlib.suppress(RuntimeError):  # the loop is closed, and has ended its tasks
+                loop.call_soon_threadsafe(function)
+        return defer
+
+
+async def _in_time(task: Awaitable[T], deadline: float | None) -> T:
+    """Unlike wait_for before Python 3.12, it loses no cancellation that comes together with the result."""
+    if deadline is None:
+        return await task
+    future = asyncio.ensure_future(task)
+    try:
+        await asyncio.wait([future], timeout=left(deadline))
+    finally:
+        late = future.cancel()
+    if late:
+        raise OSError("no answer in time")
+    return future.result()

@@ -1,0 +1,88 @@
+"""Brings the states of a program's object to the agent."""
+from __future__ import annotations
+
+import contextlib
+import logging
+from typing import NamedTuple
+
+from ._agent import Agent, Query
+from ._item import Error
+from ._lease import clock
+from ._signal import Signal
+
+# After these codes a checkpoint is offered again, with pauses in seconds. Each offer may write to the cards.
+NO_ROOM = {"log_full", "disk_full", "state_full"}
+FIRST_ROOM_PAUSE = 1
+LAST_ROOM_PAUSE = 60
+HAND_OVER_SECONDS = 2  # for the socket to take a small state
+
+log = logging.getLogger("edgeraft")
+
+
+class State(NamedTuple):
+    lineage: str
+    number: int
+    data: bytes
+
+    def position(self) -> Query:
+        return {"lineage": self.lineage, "number": self.number}
+
+
+class Checkpoints:
+    """The guard of `signal` protects the fields."""
+
+    def __init__(self, agent: Agent, path: str, signal: Signal) -> None:
+        self._agent = agent
+        self._path = path + "/checkpoint"
+        self._signal = signal
+        self._unsent: State | None = None  # the newest one that is due
+        self._no_room = False  # the cluster had none for the last one
+        self.mine: State | None = None  # the newest small state that only this program is sure of
+        self._handed: State | None = None  # the agent has it
+
+    def offer(self, state: State) -> None:
+        self._unsent = state
+
+    def are_sent(self) -> bool:
+        return self._unsent is None or self._no_room
+
+    def note_stored(self, lineage: str, number: int) -> None:
+        if self.mine and (self.mine.lineage != lineage or self.mine.number <= number):
+            self.mine = None
+
+    async def hand_over(self, *, again: bool = False) -> None:
+        """Gives `mine` to the agent, which stores it even if this program is killed."""
+        state = self.mine
+        if state is None or (state is self._handed and not again):
+            return
+        with contextlib.suppress(Error):  # it is handed over again when the agent is back
+            await self._agent.tell("PUT", self._path, {**state.position(), "later": "true"}, clock() + HAND_OVER_SECONDS, state.data)
+            self._handed = state
+
+    async def run(self) -> None:
+        pause = FIRST_ROOM_PAUSE
+        while True:
+            await self._signal.until(lambda: self._unsent is not None, None)
+            sending = self._unsent
+            assert sending
+            code = await self._store(sending)
+            with self._signal.guard:
+                self._no_room = code in NO_ROOM  # an object whose commands are at their limit gets no later checkpoint
+                if self._unsent is sending and not self._no_room and code != "again":
+                    self._unsent = None
+            self._signal.wake()
+            if self._no_room:
+                await self._agent.io.sleep(pause)
+            pause = min(2 * pause, LAST_ROOM_PAUSE) if self._no_room else FIRST_ROOM_PAUSE
+
+    async def _store(self, state: State) -> str:
+        """Returns the code of a refusal, "again" without an answer, or ""."""
+        try:
+            await self._agent.call("PUT", self._path, state.position(), state.data)
+        except Error as error:
+            if self._agent.is_transient(error):
+                return "again"
+            if error.code not in ("unknown_position", "state_differs"):
+                log.error("a checkpoint was not stored: %s", error)
+            return error.code
+        return ""

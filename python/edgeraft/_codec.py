@@ -1,0 +1,111 @@
+"""The stored forms of states and commands.
+
+What JSON keeps is plain JSON, byte for byte as every release writes it. All else has the form of `_typed`, in a
+wrapping that an older module refuses with an error, so that it never goes on with another state.
+"""
+from __future__ import annotations
+
+import json
+from typing import Any, NamedTuple
+
+from . import _json
+from ._classes import Classes
+
+TYPED = "edgeraft-typed-1"  # a plain state is an object, and a typed one is an array that begins with this
+NEEDS_TYPES = " (with arguments that need a newer edgeraft module)"
+REQUEST = b'{"edgeraft":"checkpoint"}'  # a command that asks the programs to store their state
+
+
+class Call(NamedTuple):
+    """A command that calls a method."""
+
+    name: str
+    sender: str  # random, so that the caller finds its result
+    code: str  # the fingerprint of the method in the sender's program; "" if it gave none
+    after: tuple[int, str] | None  # a number, and the digest of the sender's state there
+    fields: dict[str, Any]
+
+
+class Codec:
+    """Encodes and decodes the values of one program."""
+
+    def __init__(self, classes: Classes) -> None:
+        self._classes = classes
+
+    def encode_state(self, state: dict[str, Any]) -> bytes:
+        """Raises TypeError if the state would not come back as it is."""
+        try:
+            _json.check(state, shared=False)
+        except TypeError:
+            return _json.dump([TYPED, self.typed(state)])
+        return _json.dump(state)
+
+    def decode_state(self, data: bytes) -> dict[str, Any]:
+        """Raises ValueError, with a reason that begins with "it"."""
+        state = json.loads(data)
+        if isinstance(state, list) and len(state) == 2 and state[0] == TYPED:
+            state = self._untyped(state[1])
+        if not isinstance(state, dict):
+            raise ValueError("it is not of a Python object")  # noqa: TRY004 - the data is wrong, not an argument
+        return state
+
+    def matches(self, state: dict[str, Any], data: bytes) -> bool:
+        """Returns whether a state is still what `data` was encoded from. For plain JSON it skips the check of types."""
+        try:
+            return (_json.dump(state) if data.startswith(b"{") else self.encode_state(state)) == data
+        except (TypeError, RecursionError):
+            return False
+
+    def encode_call(self, name: str, args: tuple[Any, ...], kwargs: dict[str, Any], notes: dict[str, Any]) -> bytes:
+        """Raises TypeError if an argument would not arrive as it is."""
+        call: dict[str, Any] = {"call": name, "args": list(args), **({"kwargs": kwargs} if kwargs else {})}
+        try:
+            _json.check(call, shared=True)
+        except TypeError:
+            call = {"call": name + NEEDS_TYPES, "typed": self.typed([list(args), kwargs])}
+        return _json.dump({**call, **notes})
+
+    def arguments(self, call: Call) -> tuple[list[Any], dict[str, Any]]:
+        """Returns the arguments of a call. The state may keep plain ones, so they serve once. Raises ValueError."""
+        if "typed" not in call.fields:
+            return list(call.fields.get("args", [])), dict(call.fields.get("kwargs", {}))
+        try:
+            args, kwargs = self._untyped(call.fields["typed"])
+            return list(args), dict(kwargs)
+        except TypeError as error:
+            raise ValueError(f"it has no list of arguments: {error}") from error
+
+    def typed(self, value: Any, *, skip_defaults: bool = False) -> Any:
+        # It is imported only here, because a small device is slow to import the modules of those types.
+        from ._typed import Writer
+
+        try:
+            return Writer(self._classes, skip_defaults=skip_defaults).write(value)
+        except (TypeError, MemoryError):
+            raise
+        except Exception as error:  # of a program's to_edgeraft
+            raise TypeError(f"a conversion raised {error!r}") from error
+
+    def _untyped(self, node: Any) -> Any:
+        from ._typed import Reader
+
+        try:
+            return Reader(self._classes).read(node)
+        except (ValueError, MemoryError):
+            raise
+        except Exception as error:  # of a program's classes, or of data that no module has written
+            raise ValueError(f"it does not fit the classes of this program: {error!r}") from error
+
+
+def parse_call(data: bytes) -> Call | None:
+    """Returns None for bytes that every program skips."""
+    try:
+        fields = json.loads(data)
+        name = str(fields["call"])
+        list(fields.get("args", []))
+        dict(fields.get("kwargs", {}))
+    except (TypeError, ValueError, KeyError, RecursionError):
+        return None
+    after = fields.get("after")
+    claim = (after[0], after[1]) if isinstance(after, list) and list(map(type, after)) == [int, str] else None
+    return Call(name.removesuffix(NEEDS_TYPES), str(fields.get("id", "")), str(fields.get("code", "")), claim, fields)

@@ -1,0 +1,204 @@
+"""A fingerprint of the code that a command runs, which tells whether a replay would do what the caller saw.
+
+It covers the method, and the methods, functions and constants of the program that it names, at any depth. Comments,
+layout, annotations and the version of Python do not count, unless the program has no source.
+"""
+from __future__ import annotations
+
+import ast
+import hashlib
+import linecache
+import sys
+from collections.abc import Iterator
+from numbers import Number
+from types import CodeType, FunctionType, ModuleType
+from typing import Any
+
+from ._classes import enclosed, form_of, is_own
+from ._commands import Command
+
+IGNORED_FIELDS = {"annotation", "returns", "decorator_list", "type_comment", "type_params", "ctx", "kind", "simple"}
+CONSTRUCTORS = {"__init__", "__post_init__"}
+
+
+class Source:
+    """The functions and assignments of one file. It is empty if the file is not there."""
+
+    def __init__(self, file: str, namespace: dict[str, Any]) -> None:
+        self.functions: dict[tuple[str, int], ast.FunctionDef] = {}
+        self.assignments: dict[tuple[str, str], list[ast.AST]] = {}  # by class ("" for the module) and name
+        linecache.checkcache(file)
+        try:
+            self._index(ast.parse("".join(linecache.getlines(file, namespace))), "")
+        except (SyntaxError, ValueError):  # it is being edited
+            pass
+
+    def _index(self, parent: ast.AST, scope: str) -> None:
+        for node in ast.iter_child_nodes(parent):
+            if isinstance(node, ast.FunctionDef):
+                self.functions[node.name, min(part.lineno for part in [node, *node.decorator_list])] = node
+                self._index(node, "def")
+            elif isinstance(node, (ast.Assign, ast.AnnAssign, ast.AugAssign)):
+                for name in ast.walk(node):
+                    if isinstance(name, ast.Name) and isinstance(name.ctx, ast.Store):
+                        self.assignments.setdefault((scope, name.id), []).append(node)
+            elif not isinstance(node, ast.expr):
+                self._index(node, node.name if isinstance(node, ast.ClassDef) else scope)
+
+
+class Walk:
+    """Collects what one command depends on."""
+
+    def __init__(self, home: type, version: int, sources: dict[str, Source]) -> None:
+        self._home = home
+        self._version = version
+        self._sources = sources
+        self._seen: set[Any] = set()
+        self.parts: set[str] = set()
+
+    def code(self, value: Any) -> None:
+        """Adds a function, or those that a member of a class stands for."""
+        kind = type(value)
+        if kind is Command:
+            self.code(value.at(self._version))
+        elif kind is property:
+            self.code(value.fget)
+            self.code(value.fset)
+        elif kind in (staticmethod, classmethod):
+            self.code(value.__func__)
+        elif kind.__name__ == "_lru_cache_wrapper":
+            self.code(value.__wrapped__)
+        elif kind is FunctionType and value not in self._seen:
+            self._seen.add(value)
+            for wrapped in enclosed(value):
+                self.code(wrapped)
+            if is_own(value.__module__, self._home) and not _is_generated(value):
+                self._function(value)
+
+    def _function(self, function: FunctionType) -> None:
+        code = function.__code__
+        node = self._source(function.__globals__, code.co_filename).functions.get((code.co_name, code.co_firstlineno))
+        names = {name for inner in _codes(code) for name in inner.co_names}
+        if node:
+            self.parts.add(_shape(node))
+            variables = {name for inner in _codes(code) for name in inner.co_varnames + inner.co_cellvars}
+            global_names = (_names(node) & names) - variables
+            own_members = _members_of_self(node)
+        else:
+            self.parts.update(map(_bytecode, _codes(code)))
+            self.parts.add(repr([value for value in function.__defaults__ or () if isinstance(value, (Number, str))]))
+            global_names = own_members = names
+        for name in global_names:
+            self._global(function.__globals__, name, names)
+        for base in self._home.__mro__:
+            self._members(base, own_members)
+        for value in list(function.__globals__.values()):  # the state may hold their values
+            if issubclass(type(value), type) and value not in self._home.__mro__ and form_of(value):
+                self._members(value, names)
+
+    def _global(self, namespace: dict[str, Any], name: str, attributes: set[str]) -> None:
+        """Adds a global name, with those of its attributes that the code names."""
+        key = (id(namespace), name, frozenset(attributes))
+        if key in self._seen:
+            return
+        self._seen.add(key)
+        value = namespace.get(name)
+        self.code(value)
+        assignments = self._source(namespace).assignments.get(("", name), [])
+        self._constants(namespace, name, assignments, value)
+        if type(value) is ModuleType and is_own(value.__name__, self._home):
+            for attribute in attributes:
+                self._global(vars(value), attribute, attributes)
+        elif issubclass(type(value), type):
+            self._class(value, attributes)  # type: ignore[arg-type]
+
+    def _class(self, kind: type, attributes: set[str]) -> None:
+        made = set() if kind in self._home.__mro__ else CONSTRUCTORS | set(getattr(kind, "__dataclass_fields__", ()))
+        for base in kind.__mro__:
+            self._members(base, attributes | made)
+
+    def _members(self, kind: type, names: set[str]) -> None:
+        if not is_own(kind.__module__, self._home):
+            return
+        namespace = vars(sys.modules[kind.__module__]) if kind.__module__ in sys.modules else {}
+        for name in names:
+            value = vars(kind).get(name)
+            self.code(value)
+            self._constants(namespace, name, self._source(namespace).assignments.get((kind.__name__, name), []), value)
+
+    def _constants(self, namespace: dict[str, Any], name: str, assignments: list[ast.AST], value: Any) -> None:
+        """Adds the source of a constant, because its value may come from the device. Without one, a number counts."""
+        for node in assignments:
+            self.parts.add(_shape(node))
+            for used in _names(node):
+                self._global(namespace, used, set())
+        if not assignments and name.isupper() and issubclass(type(value), Number):
+            self.parts.add(f"{name}={float(value)!r}")
+
+    def _source(self, namespace: dict[str, Any], file: str = "") -> Source:
+        file = file or namespace.get("__file__") or ""
+        if file not in self._sources:
+            self._sources[file] = Source(file, namespace)
+        return self._sources[file]
+
+
+def fingerprints(home: type, commands: dict[str, Command], versions: set[int]) -> dict[tuple[str, int], str]:
+    """Returns the fingerprint of each command at each version. It reads the files now, before anyone edits them."""
+    sources: dict[str, Source] = {}
+    found = {}
+    for version in versions:
+        for name, command in commands.items():
+            walk = Walk(home, version, sources)
+            walk.code(command)
+            found[name, version] = hashlib.sha256(ascii(sorted(walk.parts)).encode()).hexdigest()[:10]
+    return found
+
+
+def _is_generated(function: FunctionType) -> bool:
+    """Returns whether a decorator such as dataclass has written the function, as each Python does in its own way."""
+    return function.__code__.co_filename.startswith("<") and function.__name__ in ("__init__", "__new__", "__eq__")
+
+
+def _codes(code: CodeType) -> Iterator[CodeType]:
+    yield code
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _codes(constant)
+
+
+def _bytecode(code: CodeType) -> str:
+    constants = [sorted(map(repr, c)) if isinstance(c, frozenset) else c for c in code.co_consts if not isinstance(c, CodeType)]
+    return repr((code.co_code, code.co_names, code.co_varnames, code.co_argcount, constants))
+
+
+def _names(node: ast.AST) -> set[str]:
+    return {part.id for part in ast.walk(node) if isinstance(part, ast.Name)}
+
+
+def _members_of_self(function: ast.FunctionDef) -> set[str]:
+    """Returns the attributes that a function takes from its first parameter, or from a call such as super()."""
+    parameters = {parameter.arg for parameter in (function.args.posonlyargs + function.args.args)[:1]}
+    members = set()
+    for node in ast.walk(function):
+        if not isinstance(node, ast.Attribute):
+            continue
+        owner = node.value
+        is_self = isinstance(owner, ast.Name) and owner.id in parameters
+        is_super = isinstance(owner, ast.Call) and isinstance(owner.func, ast.Name) and owner.func.id in ("super", "type")
+        if is_self or is_super:
+            members.add(node.attr)
+    return members
+
+
+def _shape(node: Any) -> str:
+    """Is ast.dump without what has no effect, or differs between the versions of Python."""
+    if isinstance(node, list):
+        return "[" + ",".join(_shape(part) for part in node if not _is_comment(part)) + "]"
+    if not isinstance(node, ast.AST):
+        return ascii(node)
+    fields = [f"{name}={_shape(value)}" for name, value in ast.iter_fields(node) if name not in IGNORED_FIELDS and value not in (None, [])]
+    return f"{type(node).__name__}({','.join(fields)})"
+
+
+def _is_comment(node: Any) -> bool:
+    return isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)

@@ -1,0 +1,72 @@
+"""Until when a lock is safe to use. The clock decides, so it does not matter whether the renewing task gets to run."""
+from __future__ import annotations
+
+import mmap
+import threading
+import time
+
+TICK = 0.1  # seconds; 32 bits of them last 13 years, and a small processor writes those at once
+LONGEST_WAIT = 1.0  # seconds between two looks at the clock, so that a device notices that it was suspended
+
+
+def clock() -> float:
+    """Seconds that also count while the device is suspended."""
+    return time.clock_gettime(time.CLOCK_BOOTTIME)
+
+
+class Lease:
+    """The time of one tenure. Forked children share its memory, and so see the renewals and the end."""
+
+    def __init__(self, until: float) -> None:
+        self._first_until = until
+        self._cells = memoryview(mmap.mmap(-1, 8)).cast("I")  # the ticks that renewals have added, and 1 after the end
+        self._ran_out = False
+        self._released = False
+
+    def extend(self, until: float) -> None:
+        """Notes a renewal. One that comes too late changes nothing, because the program may have seen the loss."""
+        if not self.is_lost():
+            self._cells[0] = int((until - self._first_until) / TICK)
+
+    def end(self) -> None:
+        self._cells[1] = 1
+
+    def release(self) -> None:
+        """Ends the lease for the children. The owner can still ask whether it was lost before."""
+        self.is_lost()
+        self._released = True
+        self.end()
+
+    def left(self) -> float:
+        return 0 if self._cells[1] else self._first_until + TICK * self._cells[0] - clock()
+
+    def is_lost(self) -> bool:
+        if not self._released and self.left() <= 0:
+            self._ran_out = True
+        return self._ran_out
+
+    def next_look(self, deadline: float | None) -> float | None:
+        """Returns how long a wait for the loss may sleep, or None if that wait is over."""
+        pause = LONGEST_WAIT if self._released else min(self.left(), LONGEST_WAIT)
+        if deadline is not None:
+            pause = min(pause, deadline - clock())
+        expired = deadline is not None and pause <= 0
+        return None if self.is_lost() or expired else max(pause, 0)
+
+
+class Lost(threading.Event):
+    """The event `lost` of a blocking lock."""
+
+    def __init__(self, lease: Lease) -> None:
+        super().__init__()
+        self._lease = lease
+
+    def is_set(self) -> bool:
+        return super().is_set() or self._lease.is_lost()
+
+    def wait(self, timeout: float | None = None) -> bool:
+        deadline = None if timeout is None else clock() + timeout
+        while (pause := self._lease.next_look(deadline)) is not None:
+            if super().wait(pause):
+                break
+        return self.is_set()

@@ -1,0 +1,211 @@
+"""A lock that one user in the cluster holds: one program, and in it one thread or task."""
+from __future__ import annotations
+
+import contextlib
+import copy
+import json
+import os
+import threading
+from typing import Any, Callable
+
+from ._agent import Agent, milliseconds, route
+from ._http import FIRST_PAUSE, Blocking, run
+from ._item import Error
+from ._lease import LONGEST_WAIT, Lease, clock
+
+ASK_SECONDS = 5.0  # for which one request waits for the lock
+
+
+class Tenure:
+    """One use of a lock, from the request to the release."""
+
+    def __init__(self, agent: Agent, name: str) -> None:
+        self._agent = agent
+        self._io = agent.io
+        self._name = name
+        self._ttl = 0.0
+        self._asked = 0.0  # just before the newest renewal that succeeded was asked for
+        self._released = self._io.Event()
+        self.token = 0
+
+    async def begin(self, ttl: float | None, until: float | None) -> None:
+        try:
+            while not await self._acquire(ttl, until):
+                pass
+        except BaseException:
+            self._release_aside()
+            raise
+        self.lease = Lease(self._asked + self._ttl / 2)
+        self.lost = self._io.Lost(self.lease)
+        self._stop: Callable[[], object] = self._io.start(self._keep())
+
+    async def end(self) -> None:
+        self.lease.release()
+        self._released.set()
+        self._stop()
+        try:
+            await self._release(self._agent)
+        except BaseException:
+            self._release_aside()
+            raise
+
+    async def _release(self, agent: Agent) -> None:
+        with contextlib.suppress(Error):  # the lock is free after its TTL
+            await self._ask(agent, "release", clock() + self._ttl / 2, token=self.token)
+        self.token = 0
+
+    def _release_aside(self) -> None:
+        """Releases the lock of a cancelled task. A thread does it, because it outlasts the event loop."""
+        if self.token:
+            agent = Agent(Blocking(), self._agent.path, self._agent.timeout)
+            threading.Thread(target=run, args=(self._release(agent),), daemon=False).start()
+
+    async def _ask(self, agent: Agent, action: str, deadline: float, **query: Any) -> dict[str, Any]:
+        return dict(json.loads((await agent.attempt("POST", route("locks", self._name, action), query, deadline))[1]))
+
+    async def _acquire(self, ttl: float | None, until: float | None) -> bool:
+        """Asks for the lock once and returns whether this program owns it."""
+        wait = ASK_SECONDS if until is None else min(max(until - clock(), 0), ASK_SECONDS)
+        asked = clock()
+        try:
+            lock = await self._ask(self._agent, "acquire", asked + self._agent.timeout, ttl=milliseconds(ttl), wait=milliseconds(wait))
+        except Error as error:
+            is_held = error.code in ("lock_held", "lock_lost")
+            is_late = until is not None and clock() >= until
+            if is_late or not (is_held or self._agent.is_transient(error)):
+                raise
+            if not is_held:
+                await self._io.sleep(max(error.retry_after, FIRST_PAUSE))
+            return False
+        self.token = lock["token"]
+        self._ttl = lock["ttl_ms"] / 1000
+        if await self._renew_first(asked + 0.8 * self._ttl):
+            return True
+        await self._release(self._agent)
+        return False
+
+    async def _renew_first(self, deadline: float) -> bool:
+        """Repeats the first renewal until it succeeds, because only a renewal makes an owner."""
+        while clock() < deadline:
+            self._asked = clock()
+            try:
+                await self._ask(self._agent, "renew", deadline, token=self.token)
+                return clock() < self._asked + self._ttl / 2
+            except Error as error:
+                if error.code == "lock_lost":
+                    return False
+            await self._io.sleep(FIRST_PAUSE)
+        return False
+
+    async def _keep(self) -> None:
+        """Renews the lock until it is released or lost."""
+        token = self.token
+        ask_at = self._asked + self._ttl / 10
+        while not await self._io.until(self._released, min(max(ask_at - clock(), 0), LONGEST_WAIT)):
+            now = clock()
+            if self.lease.is_lost():
+                break
+            if now < ask_at:
+                continue
+            try:
+                lock = await self._ask(self._agent, "renew", now + min(self.lease.left(), self._ttl / 4), token=token)
+            except Error as error:
+                if error.code == "lock_lost":
+                    break
+                ask_at = now + self._ttl / 20
+                continue
+            if lock.get("successor"):
+                break
+            self.lease.extend(now + self._ttl / 2)
+            ask_at = now + self._ttl / 10
+        if not self._released.is_set():
+            self.lease.end()
+            self.lost.set()
+
+
+class Turns:
+    """The users of one lock object in one process. They take turns, so that each exit belongs to one entry."""
+
+    def __init__(self, io: Any) -> None:
+        self._io = io
+        self._guard = io.Lock()
+        self._free: Any = None  # an event, while a user has the turn
+        self.tenure: Tenure | None = None
+
+    async def take(self, until: float | None) -> bool:
+        while True:
+            with self._guard:
+                free = self._free
+                if free is None:
+                    self._free = self._io.Event()
+                    return True
+            if not await self._io.until(free, None if until is None else max(until - clock(), 0)):
+                return False
+
+    def give_back(self) -> None:
+        with self._guard:
+            self._free.set()
+            self._free = None
+
+
+class AsyncLock:
+    """The lock of `Lock`, for `async with`."""
+
+    lost: Any
+
+    def __init__(self, calls: Agent, name: str, ttl: float | None, wait: float | None) -> None:
+        self._agent = calls
+        self._ttl = ttl
+        self._wait = wait
+        self._turns: dict[int, Turns] = {}  # by process, because a forked child inherits no turn
+        self.name = name
+        self.token = 0
+
+    async def __aenter__(self) -> AsyncLock:  # noqa: PYI034 - Python 3.9 has no Self
+        until = None if self._wait is None else clock() + self._wait
+        turns = self._turns.setdefault(os.getpid(), Turns(self._agent.io))
+        if not await turns.take(until):
+            raise Error("lock_held", f"another thread or task of this program has the lock {self.name}")
+        try:
+            tenure = Tenure(self._agent, self.name)
+            await tenure.begin(self._ttl, until)
+        except BaseException:
+            turns.give_back()
+            raise
+        turns.tenure = tenure
+        self.lost = tenure.lost
+        self.token = tenure.token
+        return copy.copy(self)  # it keeps this token and this event when the next user has the lock
+
+    async def __aexit__(self, *_: object) -> None:
+        turns = self._turns.get(os.getpid())
+        if turns is None or turns.tenure is None:
+            return  # a child leaves the block of its parent, or the lock was released before
+        tenure = turns.tenure
+        turns.tenure = None
+        try:
+            await tenure.end()
+        finally:
+            turns.give_back()
+
+
+class Lock:
+    """A lock that one program in the cluster holds. `lost` is set when half of the TTL has passed without a
+    renewal, or when the lock is to move to another device. Then the program must end its work: another one may
+    begin after the whole TTL. `token` grows with each new owner. Threads that share it take turns."""
+
+    lost: threading.Event
+
+    def __init__(self, calls: Agent, name: str, ttl: float | None, wait: float | None) -> None:
+        self._lock = AsyncLock(calls, name, ttl, wait)
+        self.name = name
+        self.token = 0
+
+    def __enter__(self) -> Lock:  # noqa: PYI034 - Python 3.9 has no Self
+        held = run(self._lock.__aenter__())
+        self.lost = held.lost
+        self.token = held.token
+        return copy.copy(self)
+
+    def __exit__(self, *error: object) -> None:
+        run(self._lock.__aexit__(*error))

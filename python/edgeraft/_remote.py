@@ -1,0 +1,90 @@
+"""An object as the agent has it."""
+from __future__ import annotations
+
+import contextlib
+import logging
+import os
+from typing import Any
+
+from ._agent import Agent, consistency, route
+from ._audit import Doubt
+from ._item import Error, NotFound
+from ._lease import clock
+
+ENCODING = "python"
+REPLAY_VARIABLE = "EDGERAFT_REPLAY"  # NAME:NUMBER, with commas between several
+REPORT_SECONDS = 3  # for which a program that is about to fail tries to say so
+MAX_REPORT_BYTES = 4096
+
+log = logging.getLogger("edgeraft")
+
+
+class Remote:
+    """The calls on one object, by a program whose newest version is `version`."""
+
+    def __init__(self, agent: Agent, name: str, version: int) -> None:
+        self._agent = agent
+        self._version = version
+        self._reported = False  # there may be a finding about this device
+        self.name = name
+        self.path = route("objects", name)
+        self.accepted = _accepted(name, os.environ.get(REPLAY_VARIABLE, ""))
+
+    async def open(self) -> dict[str, Any]:
+        """Creates the object if necessary, and switches it to this version."""
+        return self._noted(await self._agent.fetch("PUT", self.path, {"version": self._version, "encoding": ENCODING}))
+
+    async def open_stale(self) -> dict[str, Any]:
+        """Is `open`, but needs no leader if this device has the object as the program needs it."""
+        with contextlib.suppress(NotFound):
+            shown = await self._agent.fetch("GET", self.path, consistency(stale=True))
+            if shown["version"] == self._version and shown.get("encoding") == ENCODING:
+                return self._noted(shown)
+        return await self.open()
+
+    async def show(self) -> dict[str, Any]:
+        return await self._agent.fetch("GET", self.path)
+
+    async def append(self, command: bytes) -> dict[str, Any]:
+        try:
+            return await self._agent.change("POST", self.path + "/append", {"version": self._version}, command)
+        except Error as error:
+            if error.code != "wrong_version":
+                raise
+        await self.open()  # a restore may have brought back an earlier version
+        return await self._agent.change("POST", self.path + "/append", {"version": self._version}, command)
+
+    def explain(self, doubt: Doubt, number: int) -> Error:
+        """Returns the error for a doubt that no checkpoint ends, with the ways out."""
+        return Error(doubt.code, f"{self.name}: {doubt.reason}, and no program has stored the state since. Nothing is lost. Start "
+                     "the program once with the code that those commands had. Or, to take what the present code makes of them, "
+                     f"start it once with {REPLAY_VARIABLE}={self.name}:{number} in its environment")
+
+    async def report(self, error: Error) -> None:
+        """Makes it a finding that this program cannot go on."""
+        log.error("the object %s has stopped: %s", self.name, error)
+        self._reported = True
+        reason = error.message.encode(errors="replace")[:MAX_REPORT_BYTES]
+        with contextlib.suppress(Error):
+            await self._agent.attempt("PUT", self.path + "/stopped", None, clock() + REPORT_SECONDS, reason)
+
+    async def clear_report(self) -> None:
+        if self._reported:
+            with contextlib.suppress(Error):
+                await self._agent.attempt("DELETE", self.path + "/stopped", None, clock() + REPORT_SECONDS)
+                self._reported = False
+
+    def _noted(self, shown: dict[str, Any]) -> dict[str, Any]:
+        self._reported = self._reported or bool(shown.get("stopped"))
+        return shown
+
+
+def _accepted(name: str, setting: str) -> int:
+    """Returns the number up to which a person has accepted a replay with the present code."""
+    for entry in filter(None, setting.split(",")):
+        given, _, number = entry.strip().partition(":")
+        if not number.isdigit():
+            raise ValueError(f"{REPLAY_VARIABLE} has {entry!r}; give NAME:NUMBER, as the error of the object says")
+        if given == name:
+            return int(number)
+    return 0

@@ -1,0 +1,60 @@
+"""What the tests of the module share."""
+import contextlib
+import logging
+import os
+import sys
+import time
+import unittest
+import warnings
+from unittest import mock
+
+import edgeraft
+from edgeraft._checkpoints import Checkpoints
+from edgeraft._http import run
+
+logging.getLogger("edgeraft").addHandler(logging.NullHandler())
+
+
+class AgentTest(unittest.TestCase):
+    def setUp(self):
+        self.er = edgeraft.connect(timeout=120)
+        self.name = f"python{sys.version_info.minor}-{self._testMethodName[:50]}"  # several versions share the agent
+
+    def fails(self, code, call, *args, **kwargs):
+        with self.assertRaises(edgeraft.Error) as refused:
+            call(*args, **kwargs)
+        self.assertEqual(refused.exception.code, code, refused.exception)
+        return refused.exception.message
+
+    def fork(self):
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore", DeprecationWarning)  # about threads
+            return os.fork()
+
+
+class ObjectTest(AgentTest):
+    def setUp(self):
+        super().setUp()
+        self.addCleanup(self.delete)
+
+    def ask(self, method, action="", body=b""):
+        return run(self.er._agent.fetch(method, f"/v1/objects/{self.name}{action}", None, body))
+
+    def delete(self):
+        with contextlib.suppress(edgeraft.NotFound):
+            self.ask("DELETE")
+
+    def replicate(self, target, **options):
+        bank = self.er.replicate(self.name, target, **options).__enter__()
+        self.addCleanup(bank.__exit__)
+        return bank
+
+    def await_checkpoint(self):
+        """Returns when the agent has stored the state that it was given last."""
+        deadline = time.monotonic() + 120
+        while (shown := self.ask("GET"))["checkpoint"] < shown["number"]:
+            self.assertLess(time.monotonic(), deadline, shown)
+
+    def without_hand_over(self):
+        """The agent forgets the states that it is given, as at a power cut."""
+        return mock.patch.object(Checkpoints, "hand_over", mock.AsyncMock())

@@ -1,0 +1,223 @@
+"""Runs seeded random programs through restarts, kills and edits of their code, beside the same object in a plain file.
+
+    random_programs.py EDGERAFT FIRST_SEED COUNT
+
+Each run of a program must find the state that the file has. It may instead fail with an error that names a command, but
+only if the agent could not have the state, and then the way out must work.
+"""
+import json
+import os
+import random
+import re
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+from collections import Counter
+from pathlib import Path
+
+import edgeraft
+
+RUNS = 8  # of each program
+
+HEAD = '''
+import copy, dataclasses, enum, json, os, pickle, sys, time, uuid
+from collections import Counter, defaultdict, deque
+from datetime import date, timedelta
+from decimal import Decimal
+import edgeraft, edgeraft._follower
+
+edgeraft._follower.DOUBT_SECONDS = {patience}
+STEP = {step}
+
+class Mode(enum.Enum):
+    ON = 1
+    OFF = 2
+
+@dataclasses.dataclass
+class Job:
+    bed: int
+{job_field}
+
+def scaled(n):
+    return n * {scale}
+
+class House:
+    def __init__(self):
+        self.total = 0
+        self.names = dict()
+        self.typed = {typed}
+        self.padding = "x" * {padding}
+{attribute}
+
+    def look(self):
+        return dict(vars(self))
+
+    def unmarked(self, n):
+        self.total += n
+
+    @edgeraft.command
+    def chance(self, n):
+        self.names[str(n)] = uuid.uuid4().hex
+'''
+# The bodies that an edit may give a command. Some raise, after a change or before.
+BODIES = [
+    "self.total += n", "self.total -= scaled(n)", "self.total = self.total * 3 % 1000 + STEP", "self.total += typo",
+    "self.total += 1; self.names[str(n)] += 1", "self.names[str(n)] = self.total", "self.names.pop(str(n))",
+]
+TYPED_BODIES = [
+    "self.typed['set'] ^= {n}", "self.typed['recent'].append((n, Decimal(n) / 4))", "self.typed['beds'][n].append(Job(n))",
+    "self.typed['day'] += timedelta(n)", "self.typed['pins'][Mode(1 + n % 2)] += STEP", "self.names[n] = bytes([n])",
+]
+TYPED = "dict(set=set(), recent=deque(maxlen=3), beds=defaultdict(list), day=date(2026, 1, 1), pins=Counter())"
+MAIN = '''
+def attempt(target, name, args):
+    try:
+        getattr(target, name)(*args)
+    except edgeraft.Error as error:
+        return error.code
+    except Exception as error:
+        return type(error).__name__
+
+def compare():
+    assert house.look() == plain.look(), (house.look(), plain.look())
+
+def save():
+    with open("state", "wb") as file:
+        pickle.dump(vars(plain), file)
+
+plain = House()
+if os.path.exists("state"):
+    with open("state", "rb") as file:
+        vars(plain).update(pickle.load(file))
+try:
+    house = edgeraft.connect(timeout=120).replicate("house", House())
+except edgeraft.Error as error:
+    sys.exit(f"refused: {error}")
+compare()
+for name, *args in json.loads(sys.argv[1]):
+    outcome = attempt(house, name, args)
+    if name == "unmarked":
+        assert outcome == "state_changed", outcome
+    elif name == "chance":
+        assert outcome == "not_deterministic", outcome
+        plain.names[str(args[0])] = house.names[str(args[0])]
+    else:
+        assert outcome == attempt(plain, name, args), (name, outcome)
+    save()
+    compare()
+os.kill(os.getpid(), int(sys.argv[2]))
+'''
+
+
+class Program:
+    def __init__(self, rng):
+        self.rng = rng
+        is_typed = rng.random() < 0.6
+        self.bodies = BODIES + TYPED_BODIES * is_typed
+        self.is_large = rng.random() < 0.3
+        self.settings = {"step": 1, "scale": 2, "job_field": "", "attribute": "", "typed": TYPED if is_typed else None, "padding": 70_000 * self.is_large}
+        self.commands = {f"c{i}": (rng.choice(self.bodies), "") for i in range(3)}
+
+    def edit(self):
+        rng = self.rng
+        name = rng.choice(list(self.commands))
+        body, parameter = self.commands[name]
+        kind = rng.choice(["body", "body", "parameter", "rename", "step", "scale", "job_field", "attribute"])
+        if kind == "body":
+            self.commands[name] = rng.choice(self.bodies), parameter
+        elif kind == "parameter":
+            self.commands[name] = body, "" if parameter else ", note"
+        elif kind == "rename":
+            self.commands[name + "x"] = self.commands.pop(name)
+        elif kind in ("step", "scale"):
+            self.settings[kind] += 1
+        else:
+            self.settings[kind] = "    litres: int = 5" if kind == "job_field" else "        self.limit = 60"
+
+    def source(self, patience):
+        methods = [f"\n    @edgeraft.command\n    def {name}(self, n{parameter}):\n        {body}\n" for name, (body, parameter) in self.commands.items()]
+        return HEAD.format(patience=patience, **self.settings) + "".join(methods) + MAIN
+
+    def steps(self):
+        names = self.rng.choices([*self.commands] * 6 + ["unmarked", "chance"], k=self.rng.choice([0, 1, 3, 10, 150]))
+        return [[name, self.rng.randrange(1, 6), *["note"] * bool(self.commands.get(name, ("", ""))[1])] for name in names]
+
+
+class Device:
+    def __init__(self, binary, home):
+        self.home = home
+        (home / "config").write_text(f'name = "one"\ndata_dir = "{home}/data"\n')
+        with socket.socket(type=socket.SOCK_DGRAM) as free:
+            free.bind(("127.0.0.1", 0))
+            address = f"127.0.0.1:{free.getsockname()[1]}"
+        self.binary = binary
+        self.env = {**os.environ, "EDGERAFT_CONFIG": str(home / "config"), "EDGERAFT_SOCKET": str(home / "s"),
+                    "EDGERAFT_KEY_FILE": str(home / "key"), "EDGERAFT_DISCOVERY": "off", "EDGERAFT_UDP_LISTEN": address}
+        self.start()
+        self.command("init")
+
+    def start(self):
+        self.agent = subprocess.Popen([self.binary, "run"], env=self.env, stderr=subprocess.DEVNULL)
+        edgeraft.connect(self.env["EDGERAFT_SOCKET"], 120).status()
+
+    def kill(self):
+        self.agent.kill()
+        self.agent.wait()
+
+    def command(self, *args):
+        subprocess.run([self.binary, *args], env=self.env, check=True, capture_output=True)
+
+    def run(self, source, steps, end):
+        """Returns the error with which the program did not start, or ""."""
+        (self.home / "house.py").write_text(source)
+        ran = subprocess.run([sys.executable, "-B", "house.py", json.dumps(steps), str(int(end))], cwd=self.home, env=self.env,
+                             capture_output=True, text=True, check=False)
+        if ran.returncode == 1 and "refused: " in ran.stderr:
+            return ran.stderr.partition("refused: ")[2]
+        assert ran.returncode == -end, f"{source}\n{steps}\n{ran.stderr.replace('x' * 100, '')}"
+        return ""
+
+
+def try_seed(device, seed, seen):
+    rng = random.Random(seed)
+    program = Program(rng)
+    earlier = ""
+    has_crashed = False
+    for _ in range(RUNS):
+        may_fail = program.is_large or has_crashed
+        source = program.source(patience=0.3 if may_fail else 120)
+        steps = program.steps()
+        end = rng.choice([0, signal.SIGTERM, signal.SIGKILL])
+        refusal = device.run(source, steps, end)
+        if refusal:
+            assert may_fail and re.search(r"command \d+, c\d.*Start the program once with the code", refusal), refusal
+            assert not device.run(earlier, [], 0) and not device.run(source, steps, end), "the way out fails"
+        seen["refused" if refusal else "equal"] += 1
+        earlier = source
+        has_crashed = rng.random() < 0.15 or (has_crashed and not steps)
+        if has_crashed:
+            device.kill()
+            device.start()
+        for _ in range(rng.randrange(3)):
+            program.edit()
+    device.command("objects", "delete", "--yes", "house")
+    (device.home / "state").unlink(missing_ok=True)
+
+
+def main(binary, first, count):
+    seen = Counter()
+    with tempfile.TemporaryDirectory() as home:
+        device = Device(binary, Path(home))
+        try:
+            for seed in range(int(first), int(first) + int(count)):
+                print("seed", seed, flush=True)
+                try_seed(device, seed, seen)
+        finally:
+            device.kill()
+    print(dict(seen))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,240 @@
+"""Objects whose code is edited, or has one of the usual mistakes, against a real agent."""
+import importlib.util
+import os
+import queue
+import re
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+from unittest import mock
+
+import edgeraft
+from common import ObjectTest
+from edgeraft._http import run
+from edgeraft._machine import Machine
+
+BANK = '''
+import datetime, logging, random, time, uuid
+import edgeraft
+
+FEE = 0
+
+def net(amount):
+    return amount - FEE
+
+class Bank:
+    def __init__(self, padding=0):
+        self.balance = 100
+        self.jobs = []
+        self._cache = {}
+        self.padding = "x" * padding
+
+    @edgeraft.command
+    def deposit(self, amount):
+        self.balance += self.credit(amount)
+        return self.balance
+
+    @edgeraft.command
+    def pay(self, amount):
+        self.balance -= amuont
+
+    @edgeraft.command
+    def add(self, how):
+        self.jobs.append(eval(how))
+        return self.jobs[-1]
+
+    @edgeraft.command
+    def chat(self):
+        logging.getLogger("edgeraft").error("paid")
+        self.balance += random.Random(1).randrange(1, 2)
+
+    def credit(self, amount):
+        return net(amount)
+
+    def withdraw(self, amount):
+        self.balance -= max(amount, 0)
+        return self.balance
+
+    def doubled(self):
+        return self._cache.setdefault(self.balance, 2 * self.balance)
+'''
+LARGE = 100_000
+NEW_PARAMETER = "def deposit(self, amount)", "def deposit(self, amount, note)"
+NO_TYPO = "amuont", "amount"
+WITH_FEE = "FEE = 0", "FEE = 1"
+
+
+class EditTest(ObjectTest):
+    def bank(self, *edits, padding=0):
+        """Returns an object whose class comes from a file with the edits."""
+        source = BANK
+        for old, new in edits:
+            self.assertIn(old, source)
+            source = source.replace(old, new)
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        path = Path(folder.name, "bank.py")
+        path.write_text(source)
+        spec = importlib.util.spec_from_file_location("bank", path)
+        sys.modules["bank"] = module = importlib.util.module_from_spec(spec)
+        spec.loader.exec_module(module)
+        return module.Bank(padding)
+
+    def start(self, *edits, padding=0, **options):
+        return self.replicate(self.bank(*edits, padding=padding), **options)
+
+    def stopped(self):
+        return [program["reason"] for program in self.ask("GET").get("stopped", [])]
+
+
+class TestEdits(EditTest):
+    def test_a_small_state_outlasts_any_edit(self):
+        with self.start() as bank:
+            bank.deposit(5)
+            self.assertRaises(NameError, bank.pay, 30)
+        with self.start(NEW_PARAMETER, NO_TYPO, WITH_FEE) as bank:
+            self.assertEqual(bank.deposit(6, "a note"), 110)
+        self.assertEqual(self.start(("def deposit", "def renamed")).balance, 110)
+
+    def test_an_edit_that_would_change_the_past_names_the_command_and_both_ways_out(self):
+        with self.start(padding=LARGE) as bank:
+            self.assertRaises(NameError, bank.pay, 30)
+        message = self.fails("code_changed", self.start, NO_TYPO, padding=LARGE)
+        self.assertIn("command 2, pay,", message)
+        self.assertEqual(self.stopped(), [message])
+        self.start(padding=LARGE).__exit__()
+        self.assertEqual(self.stopped(), [])
+        with self.start(NO_TYPO, padding=LARGE) as bank:
+            self.assertEqual(bank.deposit(5), 105)
+        message = self.fails("code_changed", self.start, WITH_FEE, padding=LARGE)
+        with mock.patch.dict(os.environ, [re.search(r"(EDGERAFT_REPLAY)=(\S+)", message).groups()]):
+            self.start(WITH_FEE, padding=LARGE).__exit__()
+        self.assertEqual(self.start(padding=LARGE).balance, 104)
+
+    def test_a_command_without_a_fingerprint_that_no_longer_fits(self):
+        self.start().__exit__()
+        self.ask("POST", "/append", b'{"call":"deposit","args":[5]}')
+        self.assertIn("deposit", self.fails("wrong_version", self.start, NEW_PARAMETER))
+        self.start().__exit__()
+        self.assertEqual(self.start(NEW_PARAMETER).balance, 105)
+
+    def test_a_new_attribute_changes_no_replay(self):
+        with self.without_hand_over(), self.start() as bank:
+            for _ in range(3):
+                bank.deposit(5)
+        bank = self.start(("self.jobs = []", "self.jobs = []; self.limit = 60"))
+        self.assertEqual((bank.balance, bank.limit), (115, 60))
+
+    def test_a_replay_with_another_result_is_noticed_at_the_next_command(self):
+        for padding in 0, LARGE:
+            with self.without_hand_over(), mock.patch("edgeraft._audit.SAMPLE_SHARE", 0), self.start(padding=padding) as bank:
+                bank.add("id(self)")
+                bank.deposit(5)
+            self.assertIn("command 3", self.fails("state_differs", self.start, padding=padding))
+            self.delete()
+
+    def test_running_programs_with_other_code_take_the_state_that_the_caller_saw(self):
+        for padding in 0, LARGE:
+            with self.start(padding=padding) as old, self.start(WITH_FEE, ("def chat", "def talk"), padding=padding) as new:
+                self.assertEqual((new.deposit(6), old.balance), (105, 105))
+                self.assertEqual((old.deposit(5), new.balance), (110, 110))
+                new.talk()
+                self.assertEqual(old.balance, 111)
+            self.delete()
+
+    def test_a_harmless_edit_costs_a_hook_no_command(self):
+        seen = queue.Queue()
+        old = self.start(on_command=seen.put)
+        new = self.start(("return amount - FEE", "return -FEE + amount"))
+        for _ in range(3):
+            self.assertEqual(new.deposit(1), old.balance)
+        told = [seen.get(timeout=60) for _ in range(3)]
+        self.assertEqual([(c.result, c.replay) for c in told], [(101, False), (102, False), (103, False)])
+        self.assertNotIn("differing", self.ask("GET"))
+
+    def test_an_unknown_command_is_a_finding_until_one_program_skips_it(self):
+        bank = self.start()
+        self.ask("POST", "/append", b'{"call":"depsit","args":[1]}')
+        message = self.fails("wrong_version", edgeraft.wait, bank)
+        self.assertEqual(self.stopped(), [message])
+        self.assertIn("depsit", message)
+        with mock.patch.dict(os.environ, [re.search(r"(EDGERAFT_REPLAY)=(\S+)", message).groups()]):
+            self.start()
+        follower = bank._edgeraft.replica._follower
+        run(follower.signal.until(lambda: not follower.stuck, 60))
+        self.assertEqual((bank.deposit(5), self.stopped()), (105, []))
+
+
+class TestMistakes(EditTest):
+    def test_chance_is_an_error_and_the_state_is_kept_as_it_was_seen(self):
+        for padding in 0, LARGE:
+            with self.without_hand_over(), self.start(padding=padding) as bank, self.start(padding=padding) as other:
+                for how in "uuid.uuid4().hex", "time.time_ns()", "random.random()", "uuid.uuid4().hex":
+                    self.assertIn("add makes jobs", self.fails("not_deterministic", bank.add, how))
+                bank.add("datetime.date.today().year")
+                seen = bank.jobs
+                self.assertEqual(self.ask("GET")["checkpoint"], self.ask("GET")["number"])
+                self.assertEqual(other.jobs, seen)
+            self.assertEqual(self.start(padding=padding).jobs, seen)
+            self.delete()
+
+    def test_logging_and_a_seed_are_no_mistake(self):
+        bank = self.start()
+        bank.chat()
+        self.assertEqual(bank.balance, 101)
+
+    def test_a_read_that_changes_the_state_is_an_error_and_undone(self):
+        for padding in 0, LARGE:
+            bank = self.start(padding=padding)
+            for _ in range(2):
+                self.assertIn("withdraw", self.fails("state_changed", bank.withdraw, 30))
+            self.assertEqual((bank.doubled(), bank.deposit(1)), (200, 101))
+            self.delete()
+
+    def test_a_change_of_the_original_is_undone(self):
+        original = self.bank()
+        bank = self.replicate(original)
+        original.balance = 0
+        self.assertIn("balance", self.fails("state_changed", bank.deposit, 1))
+        self.assertEqual(bank.balance, 101)
+
+    def test_no_checkpoint_has_a_change_outside_of_a_command(self):
+        original = self.bank(padding=LARGE)
+        with mock.patch("edgeraft._audit.SAMPLE_SHARE", 10**9), self.replicate(original) as bank:
+            bank.doubled()
+            bank.doubled()
+            bank.deposit(1)
+            original._cache[1] = 2
+            self.ask("POST", "/append", b'{"edgeraft":"checkpoint"}')
+            self.assertEqual(bank._cache, {})
+            original.balance = 0
+            self.ask("POST", "/append", b'{"edgeraft":"checkpoint"}')
+            self.assertIn("balance", self.fails("state_differs", edgeraft.wait, bank))
+        self.assertEqual(self.start(padding=LARGE).balance, 101)
+
+
+class TestFingerprints(EditTest):
+    def code(self, *edits):
+        return Machine(self.bank(*edits), []).newest_code("deposit")
+
+    def test_it_is_the_same_in_each_python(self):
+        self.assertEqual(self.code(), "f788f7cbbe")
+
+    def test_what_the_command_runs_counts(self):
+        for edit in NEW_PARAMETER, WITH_FEE, ("amount - FEE", "amount + FEE"), ("return net(amount)", "return amount"):
+            self.assertNotEqual(self.code(edit), self.code(), edit)
+
+    def test_all_else_does_not(self):
+        typed = "def deposit(self, amount):", 'def deposit(self, amount: int) -> int:\n        """Text."""\n\n        # A comment.'
+        view = "class Bank:", "def balance(): pass\ndef amount(): pass\nclass Bank:"
+        for edit in typed, view, NO_TYPO, ("2 * self.balance", "3"), ("self.jobs = []", "self.more = []"):
+            self.assertEqual(self.code(edit), self.code(), edit)
+
+    def test_a_new_version_keeps_that_of_the_old_one(self):
+        machine = Machine(self.bank(("    def credit", "    @deposit.since(2)\n    def deposit(self): pass\n    def credit")), [])
+        self.assertTrue(machine.code("deposit") == self.code() != machine.newest_code("deposit"))
+
+
+if __name__ == "__main__":
+    unittest.main()
