@@ -166,7 +166,10 @@ class Audit:
         return self._machine.number > self._restored
 
     def small_state(self) -> Sample | None:
-        return self._keep(self._base) if self._base is not None and self._is_small() else None
+        if self._base is None or not self._is_small():
+            return None
+        sample = self._samples.get(self._machine.number)
+        return sample if sample and sample.data is self._base else self._keep(self._base)
 
     def claim(self) -> list[Any] | None:
         """Returns the number and the digest of the present state, for the next command of this program."""
