@@ -33,7 +33,8 @@ done
 `
 )
 
-// idlerUnit has an idle connection that ends after 17 s without answers, as Zigbee2MQTT has after 25 s.
+// idlerUnit has an idle connection that ends after 17 s without answers, as Zigbee2MQTT has after 25 s. An outage
+// that begins just before a probe leaves it only 10 s, of which 8.4 s pass until the pause.
 const idlerUnit = `[Service]
 ExecStart=/usr/bin/node -e "require('net').connect(%d, '%s').setKeepAlive(true, 7000)" --title=idler
 `

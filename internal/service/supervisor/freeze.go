@@ -122,8 +122,13 @@ func (r *run) endPause() {
 // tendPause keeps systemd from ending the units and from hanging in their slice, and the kernel from ending
 // their connections. It also ends containers that a person starts, because no watcher looks meanwhile.
 func (r *run) tendPause(ctx context.Context) {
-	go repeat(ctx, tendEvery, func() { _ = silence.PostponeKeepAlives(r.slice.Processes()) }) // Disconnect reports such errors
-	go repeat(ctx, tendEvery, func() { _ = r.confine(ctx) })                                  // the next round tries again
+	go func() {
+		// The first round does not wait, because the outage has used up probes since the last renewal.
+		for ; ctx.Err() == nil; pause(ctx, tendEvery) {
+			_ = silence.PostponeKeepAlives(r.slice.Processes()) // Disconnect reports such errors
+		}
+	}()
+	go repeat(ctx, tendEvery, func() { _ = r.confine(ctx) }) // the next round tries again
 	for _, unit := range r.units {
 		go func() {
 			if err := unit.FeedWatchdog(ctx); err != nil && ctx.Err() == nil {
