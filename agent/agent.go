@@ -23,7 +23,8 @@ type App interface {
 	// Propose. It must do the same on every device: it uses e.Time in place of the clock, no
 	// random numbers, and no files. It must be quick, because heartbeats wait for it.
 	Apply(e raft.Entry) []byte
-	// Snapshot returns the whole state as bytes.
+	// Snapshot returns the whole state as bytes. If it cannot, it panics with the reason. The agent then
+	// goes on, keeps the commands, and has the finding state_unstorable.
 	Snapshot() []byte
 	// Restore replaces the whole state by that of a Snapshot.
 	Restore(data []byte) error
@@ -149,7 +150,7 @@ func result(r envelope.Result, err error) (Result, error) {
 func (a *Agent) Read(ctx context.Context, f func()) error { return a.program.Read(ctx, f) }
 
 // Snapshot stores the state in place of the log. The agent does that by itself when the log
-// has grown.
+// has grown. A state that cannot be stored is an error.
 func (a *Agent) Snapshot(ctx context.Context) error { return a.program.Snapshot(ctx) }
 
 // Status returns the members, the leader, the findings and the storage, like `edgeraft status --json`.

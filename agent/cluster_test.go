@@ -215,8 +215,8 @@ func (p *process) propose(command, want string) {
 	for client.Code(err) == api.CodeNoLeader || client.Code(err) == api.CodeOutcomeUnknown {
 		got, err = once.Propose(p.ctx, []byte(command))
 	}
-	if err != nil || string(got.Result) != want {
-		p.t.Fatalf("propose %.20q: %q, %v; want %s", command, got.Result, err, want)
+	if err != nil || string(got.ResultBytes) != want {
+		p.t.Fatalf("propose %.20q: %q, %v; want %s", command, got.ResultBytes, err, want)
 	}
 }
 

@@ -1,25 +1,29 @@
 package agent
 
 import (
-	"encoding/json"
 	"fmt"
 
+	"github.com/edgeraft/edgeraft/internal/sys/jsonstate"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 // JSON returns an App for the state in *state, which it stores as JSON. apply is App.Apply, and changes
-// *state.
+// *state. If state is an Upgrader, it converts itself.
 //
-// The package encoding/json must be able to encode every value of the state. Otherwise the program
-// panics, because a snapshot without a part of the state would lose that part. Unexported fields are
-// not encoded, so the state must not need them. If state is an Upgrader, it converts itself.
+// Each snapshot is checked. NaN, infinities, strings that are no UTF-8, and basic types in an interface come
+// back as they were. A state that would not come back, such as a cycle, gets no snapshot, as App.Snapshot
+// describes. A field that a snapshot lacks keeps its first value, unless it has omitempty or omitzero.
+//
+// Unexported fields and those with `json:"-"` are zero after a restart, so the state must not need them. An
+// unexported field without that tag causes a warning, unless it is a lock, a channel or a function.
 func JSON[State any](state *State, apply func(e raft.Entry) []byte) App {
-	return &jsonApp[State]{state, apply}
+	return &jsonApp[State]{state, apply, jsonstate.New(state)}
 }
 
 type jsonApp[State any] struct {
 	state *State
 	apply func(raft.Entry) []byte
+	codec *jsonstate.Codec[State]
 }
 
 // Apply implements App.
@@ -33,20 +37,25 @@ func (a *jsonApp[State]) Upgrade(version int) {
 }
 
 // Snapshot implements App.
-func (a *jsonApp[State]) Snapshot() []byte {
-	data, err := json.Marshal(a.state)
+func (a *jsonApp[State]) Snapshot() []byte { return mustEncode(a.codec.Encode(a.state)) }
+
+// FirstSnapshot implements appstate.Checked.
+func (a *jsonApp[State]) FirstSnapshot() []byte { return mustEncode(a.codec.EncodeFirst(a.state)) }
+
+// Doubt implements appstate.Checked.
+func (a *jsonApp[State]) Doubt() error { return a.codec.Doubt() }
+
+func mustEncode(data []byte, err error) []byte {
 	if err != nil {
-		panic(fmt.Sprintf("agent: the state is no JSON: %v", err))
+		panic(err)
 	}
 	return data
 }
 
 // Restore implements App.
 func (a *jsonApp[State]) Restore(data []byte) error {
-	var restored State // Unmarshal would keep old keys of a map
-	if err := json.Unmarshal(data, &restored); err != nil {
+	if err := a.codec.Decode(data, a.state); err != nil {
 		return fmt.Errorf("restore the state: %w", err)
 	}
-	*a.state = restored
 	return nil
 }

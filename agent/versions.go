@@ -1,6 +1,9 @@
 package agent
 
-import "github.com/edgeraft/edgeraft/raft"
+import (
+	"github.com/edgeraft/edgeraft/internal/sys/appstate"
+	"github.com/edgeraft/edgeraft/raft"
+)
 
 // Versioned is an App whose rules change over time. The cluster switches to a version by a log entry
 // when all members have it. Each command is applied by the version in force at its index.
@@ -35,6 +38,12 @@ func (v *versions) Version() int { return len(v.apply) }
 
 // ApplyVersion implements Versioned.
 func (v *versions) ApplyVersion(version int, e raft.Entry) []byte { return v.apply[version-1](e) }
+
+// FirstSnapshot implements appstate.Checked.
+func (v *versions) FirstSnapshot() []byte { return appstate.FirstSnapshot(v.App)() }
+
+// Doubt implements appstate.Checked.
+func (v *versions) Doubt() error { return appstate.Doubt(v.App) }
 
 // Upgrade implements Upgrader.
 func (v *versions) Upgrade(version int) {

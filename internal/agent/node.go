@@ -154,9 +154,14 @@ func (a *agent) Backup(ctx context.Context) (backup.Header, []byte, error) {
 	var at server.At
 	var data []byte
 	var keys int
+	var unstorable error
 	err := d.server.Look(ctx, func(now server.At) {
 		at, data, keys = now, a.app.Backup(), a.store.Stats().Keys
+		unstorable = a.program.unstorable()
 	})
+	if err == nil {
+		err = unstorable
+	}
 	if err == nil && at.Index == 0 {
 		err = fmt.Errorf("there is no state yet: %w", raft.ErrNotFounded)
 	}

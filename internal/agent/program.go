@@ -13,6 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/sys/appstate"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -50,6 +51,9 @@ func NewProgram(cfg config.Config, app App, key string, alone bool, log io.Write
 		return nil, fmt.Errorf("App.Version is %d; use 1 to %d", v, maxVersion)
 	}
 	var err error
+	if p.app.first, err = appstate.First(app); err != nil {
+		return nil, err
+	}
 	if key != "" {
 		p.key, err = seal.ParseKey(key)
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 
@@ -51,13 +52,14 @@ type programApp struct {
 	failed error  // why the state is unusable
 	stack  []byte // of the panic in failed
 
-	version atomic.Int64 // in force
-	used    atomic.Bool  // the state has commands or comes from a snapshot
-	checks  stateChecks
+	version   atomic.Int64 // in force
+	used      atomic.Bool  // the state has commands or comes from a snapshot
+	checks    stateChecks
+	snapshots snapshots
 }
 
 func newProgramApp(app App) *programApp {
-	a := &programApp{app: app, first: app.Snapshot(), newest: 1}
+	a := &programApp{app: app, newest: 1}
 	if v, ok := app.(versioned); ok {
 		a.newest = v.Version()
 	}
@@ -76,7 +78,8 @@ func (p *Program) beside(inner lock.Inner) lock.Inner {
 }
 
 // reset returns to the first state.
-func (a *programApp) reset() error {
+func (a *programApp) reset(log *slog.Logger) error {
+	a.snapshots.log = log
 	if err := a.replace(1, a.first, func() error { return nil }); err != nil {
 		return fmt.Errorf("App.Restore refuses the first App.Snapshot: %w", err)
 	}
@@ -85,17 +88,24 @@ func (a *programApp) reset() error {
 }
 
 // replace restores a snapshot, and then calls inner. If one of them fails, the state does not change.
+// A state that cannot be stored cannot be put back either, so the device stops if inner fails then.
 func (a *programApp) replace(version int, data []byte, inner func() error) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	old := a.app.Snapshot()
+	old, unstorable := a.snapshot()
 	err := a.app.Restore(data)
 	if err == nil {
-		err = inner()
+		if err = inner(); err != nil && unstorable != nil {
+			a.failed = fmt.Errorf("the App cannot return to its state after a failed restore: %w", unstorable)
+		}
 	}
-	if err != nil {
+	if err != nil && unstorable == nil {
 		return errors.Join(err, a.app.Restore(old))
 	}
+	if err != nil {
+		return err
+	}
+	a.snapshots.failure.Store(nil)
 	a.version.Store(int64(version))
 	a.used.Store(true)
 	a.checks.forget()
@@ -139,13 +149,15 @@ func (b *beside) Apply(e raft.Entry) (result []byte) {
 	return result
 }
 
-// Snapshot implements server.App.
+// Snapshot implements server.App. The bytes are valid unless Program.unstorable returns an error afterwards.
 func (b *beside) Snapshot() []byte {
-	b.program.mu.RLock()
-	program := b.program.app.Snapshot()
-	b.program.mu.RUnlock()
+	b.program.mu.Lock()
+	program, err := b.program.snapshot()
+	b.program.mu.Unlock()
+	if err != nil {
+		return nil
+	}
 	inner := b.Inner.Snapshot()
-	b.program.checks.size.Store(int64(len(program)))
 	head := []byte{formatProgram}
 	if version := b.program.inForce(); version > 1 {
 		head = encodeVersion(version)

@@ -54,15 +54,13 @@ func (c *stateChecks) period() time.Duration {
 	return period
 }
 
-// sum hashes the state. A panic of App.Snapshot is left to the next real snapshot.
+// sum hashes the state. So a state that cannot be stored is found long before a snapshot is due.
 func (a *programApp) sum() (sum uint32, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	defer func() { _ = recover() }()
-	data := a.app.Snapshot()
-	a.checks.size.Store(int64(len(data)))
+	data, err := a.snapshot()
 	a.checks.grown = 0
-	return crc32.ChecksumIEEE(data), true
+	return crc32.ChecksumIEEE(data), err == nil
 }
 
 // record publishes the hash of the state at an index, and reuses that of an unchanged state.

@@ -43,6 +43,7 @@ func (a *agent) tendProgram(ctx context.Context, d *device, f *health.Facts) {
 		cancel()
 	}
 	_ = d.server.Look(ctx, func(at server.At) { p.look(at.Index, f.NewestState()) })
+	a.program.makeUpSnapshot(ctx, d.server)
 	if !f.OwnStateDiffers() {
 		p.checks.stable.Store(false)
 	} else if !before.Stable && !p.checks.unstable.Load() {

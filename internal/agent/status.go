@@ -35,6 +35,9 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	}}
 	f.Device.Volatile = a.volatile
 	f.Status.State.App = a.program.state()
+	if err := a.program.unstorable(); err != nil {
+		f.Device.Unstorable = err.Error()
+	}
 	s := &f.Status
 	a.fillStorage(&s.Storage)
 	a.fillKeptFiles(&f.Device)

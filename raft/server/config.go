@@ -108,6 +108,9 @@ type Config struct {
 	Refuse     func(raft.Join) string
 	// AppFailed, if not nil, is called after each App.Apply. An error is final.
 	AppFailed func() error
+	// SnapshotFailed, if not nil, is called after each App.Snapshot. After an error the bytes are
+	// discarded, and the log keeps its entries.
+	SnapshotFailed func() error
 	// HealthChanged is called when a member announces its stop, or sends another
 	// notice. It must not block. It may be nil.
 	HealthChanged func()

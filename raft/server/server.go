@@ -32,6 +32,7 @@ type Server struct {
 	snapshotDelayed  bool  // the last result of Config.DelaySnapshot
 	snapshotHasLevel bool  // the last snapshot was of Config.SnapshotLevel or a higher one
 	tooLarge         bool  // the App's state was too large for the last snapshot
+	unstored         bool  // the last snapshot has failed in the App
 	failed           error // final error; nil while the device may continue
 	join             joiner
 	hello            hello

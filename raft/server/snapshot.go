@@ -78,7 +78,14 @@ func (s *Server) staggerSnapshot() { s.snapshotEarly = s.cfg.Core.Random(s.cfg.S
 
 func (s *Server) takeSnapshot() error {
 	s.staggerSnapshot()
-	err := s.core.Snapshot(s.parts.App.Snapshot())
+	data := s.parts.App.Snapshot()
+	var err error
+	if s.cfg.SnapshotFailed != nil {
+		err = s.cfg.SnapshotFailed()
+	}
+	if s.unstored = err != nil; !s.unstored {
+		err = s.core.Snapshot(data)
+	}
 	s.sinceSnapshot = 0
 	if !errors.Is(err, raft.ErrBusy) {
 		s.tooLarge = errors.Is(err, raft.ErrTooLarge)
@@ -93,7 +100,7 @@ func (s *Server) takeSnapshot() error {
 func (s *Server) Snapshot(ctx context.Context) error {
 	var err error
 	if e := s.do(ctx, func() {
-		if since := s.sinceSnapshot; since > 0 || s.tooLarge { // otherwise the last snapshot has everything
+		if since := s.sinceSnapshot; since > 0 || s.tooLarge || s.unstored { // otherwise the last snapshot has everything
 			if err = s.takeSnapshot(); err != nil {
 				s.sinceSnapshot = since
 			}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/appstate"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -40,12 +41,16 @@ type machine struct {
 	pieces   []byte // of a checkpoint that is not whole yet
 }
 
-func newMachine(app App) machine {
-	m := machine{app: app, first: app.Snapshot(), newest: 1}
+func newMachine(app App) (machine, error) {
+	first, err := appstate.First(app)
+	if err != nil {
+		return machine{}, err
+	}
+	m := machine{app: app, first: first, newest: 1}
 	if v, ok := app.(versioned); ok {
 		m.newest = v.Version()
 	}
-	return m
+	return m, nil
 }
 
 // take applies one line. It returns what a command did, and nil for other lines.

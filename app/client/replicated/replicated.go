@@ -76,7 +76,11 @@ func Open(ctx context.Context, agent *client.Client, name string, app App, optio
 	if options.Report == nil {
 		options.Report = func(err error) { log.Print("edgeraft: ", err) }
 	}
-	o := &Object{agent: agent, name: name, options: options, machine: newMachine(app), results: map[api.Position][]byte{}, moved: make(chan struct{})}
+	m, err := newMachine(app)
+	if err != nil {
+		return nil, fmt.Errorf("open the object %s: %w", name, err)
+	}
+	o := &Object{agent: agent, name: name, options: options, machine: m, results: map[api.Position][]byte{}, moved: make(chan struct{})}
 	if err := persist(ctx, func() error { return o.open(ctx) }); err != nil {
 		return nil, fmt.Errorf("open the object %s: %w", name, err)
 	}

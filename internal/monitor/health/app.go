@@ -100,6 +100,12 @@ func statesDiffer(f *Facts) []found {
 	}}
 }
 
+func stateUnstorable(f *Facts) []found {
+	return f.when(f.Device.Unstorable != "", "The program on "+f.self()+" cannot store its state.",
+		"Nothing is lost, but backups fail, and the log grows until it is full: "+f.Device.Unstorable+".",
+		"edgeraft propose COMMAND   (one that removes the value; or correct the program, and start it again)")
+}
+
 func programsDiffer(f *Facts) []found {
 	var with, without []string
 	for _, m := range f.Status.Members {

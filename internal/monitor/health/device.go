@@ -21,6 +21,8 @@ type Device struct {
 	TooLarge  bool // the state does not fit a snapshot
 	// SnapshotRefused: the device needs a snapshot, and that of the leader is of another program.
 	SnapshotRefused bool
+	// Unstorable is the reason why the state of a Go program gets no snapshot, or "".
+	Unstorable string
 	// BehindFor is the time for which the device has lagged too far behind its leader to answer reads.
 	BehindFor time.Duration
 

@@ -35,6 +35,7 @@ var online = []entry{
 	{"snapshot_refused", api.LevelLook, ofDevice, snapshotRefused},
 	{"programs_differ", api.LevelLook, ofCluster, programsDiffer},
 	{"states_differ", api.LevelLook, ofCluster, statesDiffer},
+	{"state_unstorable", api.LevelLook, ofDevice, stateUnstorable},
 	{"member_gone", api.LevelLook, ofCluster, memberGone},
 	{"member_missing", api.LevelLook, ofCluster, memberMissing},
 	{"files_behind", api.LevelLook, ofCluster, aboutFiles(filestatus.Behind, filesBehind)},

@@ -17,13 +17,13 @@ type row struct {
 // (boltlog, udpcomms, mqttcomms, discovery) import neither each other nor the driver raft/server.
 // Only the agent and the example connect them.
 var mayImport = map[string]row{
-	"agent":                 {ours: []string{"app/api", "app/client", "app/envelope", "internal/agent", "internal/config", "internal/seal", "raft"}},
+	"agent":                 {ours: []string{"app/api", "app/client", "app/envelope", "internal/agent", "internal/config", "internal/seal", "internal/sys/appstate", "internal/sys/jsonstate", "raft"}},
 	"app":                   {ours: []string{"app/api", "app/backup", "app/envelope", "app/kv", "app/lock", "app/object", "internal/sys/filelock", "raft"}, modules: []string{"golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys"}},
 	"app/api":               {ours: []string{"internal/sys/parse"}},
 	"app/backup":            {},
 	"app/client":            {ours: []string{"app/api"}},
 	"app/client/held":       {ours: []string{"app/api", "app/client", "app/lock", "raft"}, modules: []string{"golang.org/x/sys"}},
-	"app/client/replicated": {ours: []string{"app/api", "app/client", "raft"}},
+	"app/client/replicated": {ours: []string{"app/api", "app/client", "internal/sys/appstate", "raft"}},
 	"app/envelope":          {ours: []string{"raft", "raft/wire"}},
 	"app/kv":                {ours: []string{"raft", "raft/wire"}},
 	"app/lock":              {ours: []string{"app/envelope", "raft", "raft/wire"}},
@@ -80,6 +80,8 @@ var mayImport = map[string]row{
 	"internal/service/compose":    {ours: []string{"app/api", "internal/service", "internal/service/conffile", "internal/service/profile", "internal/sys/command", "internal/sys/proctree", "internal/sys/smallfile"}},
 	"internal/service/conffile":   {ours: []string{"internal/data/replica/tree", "internal/service/profile", "internal/sys/mounts", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},
 	"internal/absence":            {ours: []string{"raft"}},
+	"internal/sys/appstate":       {},
+	"internal/sys/jsonstate":      {},
 	"internal/sys/knock":          {},
 	"internal/sys/mounts":         {},
 	"internal/service/places":     {ours: []string{"internal/service", "internal/sys/dpkg", "internal/sys/format", "internal/sys/mounts", "internal/sys/smallfile"}},

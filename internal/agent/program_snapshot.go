@@ -1,0 +1,67 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/edgeraft/edgeraft/internal/sys/appstate"
+	"github.com/edgeraft/edgeraft/raft"
+	"github.com/edgeraft/edgeraft/raft/server"
+)
+
+// snapshots is what the agent knows about the snapshots of the App.
+type snapshots struct {
+	failure atomic.Pointer[error] // of the last one; nil after a success
+	owed    atomic.Bool           // one that was to shorten the log has failed
+	doubted atomic.Bool           // the doubt of the App was logged
+	log     *slog.Logger          // nil before the agent runs
+}
+
+// snapshot returns the state of the App. The caller holds mu for writing, because a reader may fill a cache.
+func (a *programApp) snapshot() ([]byte, error) {
+	data, err := appstate.Take(a.app)
+	if err != nil {
+		a.snapshots.failure.Store(&err)
+		return nil, err
+	}
+	a.snapshots.failure.Store(nil)
+	a.checks.size.Store(int64(len(data)))
+	if doubt := appstate.Doubt(a.app); doubt != nil && a.snapshots.log != nil && !a.snapshots.doubted.Swap(true) {
+		a.snapshots.log.Warn("a snapshot may lose a part of the state", "reason", doubt)
+	}
+	return data, nil
+}
+
+// unstorable returns why the last snapshot of the App has failed, or nil.
+func (p *Program) unstorable() error {
+	if p == nil {
+		return nil
+	}
+	if err := p.app.snapshots.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// snapshotFailure implements server.Config.SnapshotFailed.
+func (p *Program) snapshotFailure() error {
+	err := p.unstorable()
+	if p != nil {
+		p.app.snapshots.owed.Store(err != nil)
+	}
+	return err
+}
+
+// makeUpSnapshot takes a snapshot that has failed, once the state allows it. The server would wait for further
+// commands, for which the log may have no room.
+func (p *Program) makeUpSnapshot(ctx context.Context, s *server.Server) {
+	if !p.app.snapshots.owed.Load() || p.unstorable() != nil {
+		return
+	}
+	err := s.Snapshot(ctx) // after a failure in the App, snapshotFailure has the last word
+	if p.unstorable() == nil {
+		p.app.snapshots.owed.Store(errors.Is(err, raft.ErrBusy))
+	}
+}

@@ -1,0 +1,50 @@
+// Package appstate takes the snapshots of a program's App, for the agent inside of that program and for a
+// replicated object.
+//
+// App.Snapshot has no error, so it panics for a state that it cannot store. Unlike a further method, a panic
+// also passes through the types that a program wraps around an App.
+package appstate
+
+import "fmt"
+
+// App is the part of a program's state machine that this package needs.
+type App interface{ Snapshot() []byte }
+
+// Checked is an App that knows what its snapshots may lose.
+type Checked interface {
+	// FirstSnapshot is Snapshot for the state before any command.
+	FirstSnapshot() []byte
+	// Doubt returns a reason to fear that the snapshots so far lose a part of the state, or nil.
+	Doubt() error
+}
+
+// Take returns a snapshot. After an error only the commands can bring the state back.
+func Take(app App) ([]byte, error) { return take(app.Snapshot) }
+
+// First is Take for the state before any command.
+func First(app App) ([]byte, error) { return take(FirstSnapshot(app)) }
+
+// FirstSnapshot returns the method of an App for its first state.
+func FirstSnapshot(app App) func() []byte {
+	if checked, ok := app.(Checked); ok {
+		return checked.FirstSnapshot
+	}
+	return app.Snapshot
+}
+
+// Doubt is Checked.Doubt for any App.
+func Doubt(app App) error {
+	if checked, ok := app.(Checked); ok {
+		return checked.Doubt()
+	}
+	return nil
+}
+
+func take(snapshot func() []byte) (data []byte, err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("the state cannot be stored: %.600s", fmt.Sprint(r))
+		}
+	}()
+	return snapshot(), nil
+}

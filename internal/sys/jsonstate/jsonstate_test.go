@@ -1,0 +1,262 @@
+package jsonstate
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"math/big"
+	"net/netip"
+	"reflect"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// trip is the outcome of storing and restoring a state.
+type trip struct {
+	data, plain   []byte
+	before, after string // the state, and the restored one
+	err, doubt    error
+}
+
+func travel[State any](state State) (t trip) {
+	c := New(new(State))
+	if t.data, t.err = c.Encode(&state); t.err != nil {
+		return t
+	}
+	t.plain, _ = json.Marshal(&state) // nil for the states that JSON refuses
+	var restored State
+	t.err = c.Decode(t.data, &restored)
+	t.before = fmt.Sprintf("%#v", state)
+	t.after = fmt.Sprintf("%#v", restored)
+	t.doubt = c.Doubt()
+	return t
+}
+
+type (
+	node     struct{ Next, Other *node }
+	inner    struct{ Reading float64 }
+	opaque   struct{ n int }
+	failing  struct{}
+	panicky  struct{}
+	oneWay   struct{ N int }
+	rounding float64
+)
+
+func (failing) MarshalJSON() ([]byte, error)    { return nil, errors.New("no way") }
+func (panicky) MarshalJSON() ([]byte, error)    { panic("boom") }
+func (oneWay) MarshalJSON() ([]byte, error)     { return []byte(`{}`), nil }
+func (r rounding) MarshalJSON() ([]byte, error) { return json.Marshal(float64(r) / 2) }
+func (r *rounding) UnmarshalJSON(b []byte) error {
+	return json.Unmarshal(b, (*float64)(r))
+}
+
+func TestStateThatJSONKeepsHasItsBytes(t *testing.T) {
+	for name, got := range map[string]trip{
+		"a list":           travel([]string{"a", "\ufffd", "\x00", `\ufffd`}),
+		"a stand-in":       travel([]any{standIns[0].stored}),
+		"a set":            travel(map[int]struct{}{1: {}}),
+		"nothing":          travel(struct{}{}),
+		"JSON's own types": travel(map[string]any{"a": 1.5, "b": []any{nil, true, "x"}, "c": map[string]any{}}),
+		"pointers":         travel(map[string]*node{"a": {Next: &node{}}, "b": nil}),
+		"own encodings": travel(struct {
+			At   *time.Time
+			Big  *big.Int
+			Raw  json.RawMessage
+			Host map[netip.Addr]bool
+		}{new(time.Now()), big.NewInt(7), []byte("[1, 2]"), map[netip.Addr]bool{netip.IPv6Loopback(): true}}),
+		"what is left out": travel(&struct {
+			sync.Mutex
+			inner
+			mu      *sync.RWMutex
+			changed chan int
+			Empty   []int   `json:",omitempty"`
+			Scratch float64 `json:"-"`
+			cache   []int   `json:"-"`
+		}{inner: inner{1}, mu: new(sync.RWMutex), changed: make(chan int), Empty: []int{}, Scratch: math.NaN(), cache: []int{1}}),
+	} {
+		if got.err != nil || got.doubt != nil || string(got.data) != string(got.plain) {
+			t.Errorf("%s: %q in place of %q, %v, %v", name, got.data, got.plain, got.err, got.doubt)
+		}
+	}
+}
+
+func TestValuesThatJSONLacksComeBack(t *testing.T) {
+	nan := math.NaN()
+	for name, got := range map[string]trip{
+		"numbers":       travel([]float64{nan, math.Inf(1), math.Inf(-1), 1}),
+		"short numbers": travel([2]float32{float32(nan), float32(math.Inf(-1))}),
+		"embedded":      travel(struct{ inner }{inner{nan}}),
+		"text":          travel([]string{"\xff", "\x00", "\x00int:1", "a:b"}),
+		"keys":          travel(map[string]int{"\xff": 1, "\xfe": 2}),
+		"interfaces": travel(map[string]any{
+			"int": 300, "large": uint64(math.MaxUint64), "nan": nan, "text": "\x00int:1", "texts": []string{"\xff"}, "bytes": []byte{1},
+			"nested": []any{map[string]any{"n": int8(1)}}, "nil": []any(nil), "time": time.Unix(5, 0).UTC(), "short": float32(nan),
+		}),
+	} {
+		if got.err != nil || got.doubt != nil || got.before != got.after {
+			t.Errorf("%s: %s comes back as %s, %v, %v", name, got.before, got.after, got.err, got.doubt)
+		}
+	}
+}
+
+func TestEncodeLeavesTheStateAlone(t *testing.T) {
+	build := func() map[string]any { return map[string]any{"\xff": []any{1, "\xff", []float64{math.Inf(1)}}} }
+	type state struct {
+		Map     map[string]any
+		Pointer *inner
+	}
+	s := state{build(), &inner{math.Inf(1)}}
+	if _, err := New(&s).Encode(&s); err != nil || !reflect.DeepEqual(s, state{build(), &inner{math.Inf(1)}}) {
+		t.Errorf("%+v, %v", s, err)
+	}
+}
+
+func TestEscapedFormat(t *testing.T) {
+	const want = "edgeraft-json-1\n" + `[3.2818954810223006e+38,"\u0000/w==","\u0000[]int:[1]"]`
+	if got := travel([]any{math.NaN(), "\xff", []int{1}}); string(got.data) != want {
+		t.Errorf("the format has changed: %s, %v", got.data, got.err)
+	}
+}
+
+func TestLossNamesTheField(t *testing.T) {
+	ring := &node{}
+	ring.Next = ring
+	ring.Other = ring
+	loop := map[string]any{}
+	loop["self"] = loop
+	counter := new(atomic.Int64)
+	counter.Store(1)
+	type left struct{ N int }
+	type right struct{ N int }
+	for want, got := range map[string]trip{
+		"state.n is unexported":                    travel(opaque{}),
+		`state["ann"] has the type jsonstate.opaq`: travel(map[string]opaque{"ann": {1}}),
+		"state.N has the type atomic.Int64":        travel(struct{ N *atomic.Int64 }{counter}),
+		"state.Next is part of a cycle":            travel(ring),
+		`state["self"] is part of a cycle`:         travel(loop),
+		"state[0] cannot be encoded: json: error":  travel([]failing{{}}),
+		"state[0] cannot be encoded: panic: boom":  travel([]panicky{{}}),
+		"state.At cannot be encoded":               travel(struct{ At time.Time }{time.Unix(1<<40, 0)}),
+		"state.Raw cannot be encoded":              travel(struct{ Raw json.RawMessage }{[]byte("{")}),
+		"state.C cannot be encoded":                travel(struct{ C chan int }{}),
+		"state.M cannot be encoded":                travel(struct{ M map[bool]int }{map[bool]int{}}),
+		"state[0] has the type jsonstate.inner":    travel([]any{inner{}}),
+		"state.Err has the type *errors.":          travel(struct{ Err error }{io.EOF}),
+		`state.N is "1", and would come back as`:   travel(oneWay{1}),
+		"state[0] would come back as another":      travel([]*[]int{new([]int)}),
+		`state[1] is "3.28`:                        travel([]float64{math.NaN(), standIns[0].stored}),
+		"state.left.N is": travel(struct {
+			left
+			right
+		}{left{1}, right{2}}),
+	} {
+		if got.err == nil || !strings.HasPrefix(got.err.Error(), want) || len(got.err.Error()) > 500 {
+			t.Errorf("want %q, got %q, %v", want, got.data, got.err)
+		}
+	}
+}
+
+func TestDoubtNamesTheField(t *testing.T) {
+	type account struct {
+		Name  string
+		total int
+	}
+	shared := &inner{}
+	for want, got := range map[string]trip{
+		"state[...].total is unexported":   travel([]account{{"ann", 1}}),
+		"state[1] points to the same":      travel([]*inner{shared, shared}),
+		"state[0] is 2, and comes back as": travel([]rounding{4}),
+		"state has keys of the type time.": travel(map[time.Time]int{time.Now(): 1}),
+	} {
+		if got.err != nil || string(got.data) != string(got.plain) || got.doubt == nil || !strings.HasPrefix(got.doubt.Error(), want) {
+			t.Errorf("want %q, got %q, %v, %v", want, got.data, got.err, got.doubt)
+		}
+	}
+}
+
+func TestFirstStateIsPlainJSON(t *testing.T) {
+	state := map[string]any{"limit": 60}
+	c := New(&state)
+	data, err := c.EncodeFirst(&state)
+	if string(data) != `{"limit":60}` || err != nil || !strings.Contains(fmt.Sprint(c.Doubt()), `state["limit"] has the type int`) {
+		t.Errorf("%s, %v, %v", data, err, c.Doubt())
+	}
+}
+
+func TestOnlyNewFieldsGetTheirFirstValue(t *testing.T) {
+	type settings struct{ Old, New int }
+	type Extra struct{ Level int }
+	type state struct {
+		Extra
+		Limit    int
+		Renamed  int `json:"name"`
+		Omitted  int `json:",omitempty"`
+		Zero     int `json:",omitzero"`
+		Keys     map[string]int
+		NewKeys  map[string]int
+		Settings settings
+		Pointer  *settings
+		Gone     *settings
+	}
+	first := state{Extra{1}, 60, 1, 1, 1, map[string]int{"deleted": 1}, map[string]int{"a": 1}, settings{1, 2}, &settings{1, 2}, &settings{1, 2}}
+	want := state{Extra{1}, 60, 0, 0, 0, map[string]int{}, map[string]int{"a": 1}, settings{0, 2}, &settings{0, 2}, nil}
+	c := New(&first)
+	for range 2 {
+		var got state
+		err := c.Decode([]byte(`{"NAME":0,"Keys":{},"Settings":{"Old":0},"Pointer":{"Old":0},"Gone":null}`), &got)
+		if err != nil || !reflect.DeepEqual(got, want) {
+			t.Fatalf("%+v, %v", got, err)
+		}
+		got.NewKeys["b"] = 2 // must not reach the next one
+	}
+}
+
+// FuzzStateComesBack: no text and no number is refused, or changed.
+func FuzzStateComesBack(f *testing.F) {
+	f.Add("\x00int:1", "\xff", math.Inf(1), 1)
+	f.Fuzz(func(t *testing.T, a, b string, x float64, n int) {
+		if math.Abs(x) == standIns[0].stored || math.Abs(x) == standIns[1].stored {
+			return // TestLossNamesTheField has them
+		}
+		for _, got := range []trip{
+			travel(map[string]any{a: b, b: []any{x, n, []string{a}, map[string]float64{b: x}}}),
+			travel(map[string][]float64{a: {x}, b: nil}),
+		} {
+			if got.err != nil || got.before != got.after {
+				t.Errorf("%s comes back as %s, %v", got.before, got.after, got.err)
+			}
+		}
+	})
+}
+
+// BenchmarkEncode compares Encode with json.Marshal, for 10,000 accounts.
+func BenchmarkEncode(b *testing.B) {
+	type account struct {
+		Name    string
+		Balance float64
+	}
+	values := map[int]account{}
+	pointers := map[int]*account{}
+	for i := range 10_000 {
+		values[i] = account{"ann", float64(i)}
+		pointers[i] = new(values[i])
+	}
+	for name, encode := range map[string]func() ([]byte, error){
+		"marshal":  func() ([]byte, error) { return json.Marshal(values) },
+		"values":   func() ([]byte, error) { return New(new(map[int]account)).Encode(&values) },
+		"pointers": func() ([]byte, error) { return New(new(map[int]*account)).Encode(&pointers) },
+	} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				if _, err := encode(); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}

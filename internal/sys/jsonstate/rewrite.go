@@ -1,0 +1,121 @@
+package jsonstate
+
+import "reflect"
+
+// maxDepth limits the stack. Package json decodes 10,000 levels, and a level may be an interface with a pointer
+// to a struct.
+const maxDepth = 3 * 10_000
+
+// rewriter changes the stored values of a state. It copies what it reaches through a pointer, slice, map or
+// interface, so that the original of a shallow copy stays as it is.
+type rewriter struct {
+	// visit changes v, which can be set. It calls parts for the values in v.
+	visit func(r rewriter, v reflect.Value) *fault
+	depth int
+	outer map[reference]bool // that lead to the present value
+}
+
+// reference identifies what a pointer, slice or map refers to.
+type reference struct {
+	pointer
+	length int
+}
+
+// rewrite applies visit to a state that can be set.
+func rewrite(state reflect.Value, visit func(r rewriter, v reflect.Value) *fault) error {
+	if f := (rewriter{visit: visit, outer: map[reference]bool{}}).value(state); f != nil {
+		return f
+	}
+	return nil
+}
+
+func (r rewriter) value(v reflect.Value) *fault {
+	if r.depth++; r.depth > maxDepth {
+		return faultf("and so on is nested too deeply; use a slice or a map")
+	}
+	return r.visit(r, v)
+}
+
+func (r rewriter) parts(v reflect.Value) *fault {
+	if v.Kind() == reflect.Struct {
+		return r.fields(v)
+	}
+	if v.IsZero() {
+		return nil
+	}
+	if kind := v.Kind(); kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Map {
+		ref := reference{pointer: pointer{v.Pointer(), v.Type()}}
+		if kind == reflect.Slice {
+			ref.length = v.Len()
+		}
+		if r.outer[ref] {
+			return faultf("is part of a cycle; store an ID there, %s", markCache)
+		}
+		r.outer[ref] = true
+		defer delete(r.outer, ref)
+	}
+	switch v.Kind() {
+	case reflect.Pointer:
+		v.Set(copyOf(v.Elem()).Addr())
+		return r.value(v.Elem())
+	case reflect.Interface:
+		content := copyOf(v.Elem())
+		f := r.value(content)
+		v.Set(content)
+		return f
+	case reflect.Slice:
+		if v.Type() == reflect.TypeFor[[]byte]() {
+			return nil
+		}
+		v.Set(reflect.AppendSlice(reflect.MakeSlice(v.Type(), 0, v.Len()), v))
+		return r.elements(v)
+	case reflect.Array:
+		return r.elements(v)
+	case reflect.Map:
+		return r.entries(v)
+	}
+	return nil
+}
+
+func (r rewriter) fields(v reflect.Value) *fault {
+	for i, field := range shapeOf(v.Type()).fields {
+		var f *fault
+		switch {
+		case field.role == ignored || field.role == hidden:
+		case field.IsExported():
+			f = r.value(v.Field(i))
+		case field.Type.Kind() == reflect.Struct: // embedded, so its exported fields can be set
+			f = r.fields(v.Field(i))
+		}
+		if f != nil {
+			return f.below(fieldStep(field.StructField))
+		}
+	}
+	return nil
+}
+
+func (r rewriter) elements(v reflect.Value) *fault {
+	for i := range v.Len() {
+		if f := r.value(v.Index(i)); f != nil {
+			return f.below(indexStep(i))
+		}
+	}
+	return nil
+}
+
+func (r rewriter) entries(v reflect.Value) *fault {
+	rewritten := reflect.MakeMapWithSize(v.Type(), v.Len())
+	for key, value := range v.Seq2() {
+		newKey := copyOf(key)
+		if f := r.value(newKey); f != nil {
+			return f.below(keyStep(key))
+		}
+		newValue := copyOf(value)
+		if f := r.value(newValue); f != nil {
+			return f.below(keyStep(key))
+		}
+		rewritten.SetMapIndex(newKey, newValue)
+	}
+	v.Set(rewritten)
+	return nil
+}
