@@ -21,6 +21,11 @@ func (c *Client) Object(ctx context.Context, name string) (api.Object, error) {
 	return ask[api.Object](ctx, c, call{method: http.MethodGet, path: objectPath(name)})
 }
 
+// StaleObject is Object without a leader, from what this device knows.
+func (c *Client) StaleObject(ctx context.Context, name string) (api.Object, error) {
+	return ask[api.Object](ctx, c, call{method: http.MethodGet, path: objectPath(name), query: url.Values{"consistency": {"stale"}}})
+}
+
 // OpenObject creates an object if necessary, and switches it to a version of its code. An object
 // that was created with another encoding refuses that. The encoding may be empty.
 func (c *Client) OpenObject(ctx context.Context, name, encoding string, version int) (api.Object, error) {

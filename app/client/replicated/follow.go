@@ -3,38 +3,28 @@ package replicated
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/sys/appstate"
 )
 
 // retryPause is the wait for an agent that is away or has no leader.
 const retryPause = 200 * time.Millisecond
 
-// The waits before a checkpoint is offered again to a cluster without room. Each offer may write to the cards.
-const (
-	firstRoomPause = time.Second
-	lastRoomPause  = time.Minute
-)
+// errFollowAnew ends a stream that another one is to replace at once.
+var errFollowAnew = errors.New("the object is followed anew")
 
-func lacksRoom(err error) bool {
-	code := client.Code(err)
-	return code == api.CodeLogFull || code == api.CodeDiskFull || code == api.CodeStateFull
-}
-
-// checkpoint is a state that is to be stored.
-type checkpoint struct {
-	at    api.Position
-	state []byte
-}
+func isPassing(err error) bool { return client.IsTransient(err) || client.IsUnreachable(err) }
 
 // persist repeats a call until it succeeds, fails for good, or ctx ends.
 func persist(ctx context.Context, call func() error) error {
 	for {
 		err := call()
-		if !client.IsTransient(err) && !client.IsUnreachable(err) {
+		if !isPassing(err) {
 			return err
 		}
 		select {
@@ -45,81 +35,133 @@ func persist(ctx context.Context, call func() error) error {
 	}
 }
 
+func (o *Object) encoding() string { return cmp.Or(o.options.Encoding, "go") }
+
+// open needs a leader.
 func (o *Object) open(ctx context.Context) error {
-	_, err := o.agent.OpenObject(ctx, o.name, cmp.Or(o.options.Encoding, "go"), o.machine.newest)
+	found, err := o.agent.OpenObject(ctx, o.name, o.encoding(), o.machine.newest)
 	if client.Code(err) == api.CodeWrongVersion {
 		return fmt.Errorf("%w: %w", ErrOutdated, err)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.opened && len(found.Stopped) > 0 {
+		o.told = earlierRun
+	}
+	o.opened = true
+	return nil
+}
+
+// openUnlessKnown spares a stale start the wait for a leader, if this device has the object as the App needs it.
+func (o *Object) openUnlessKnown(ctx context.Context) error {
+	if o.options.Stale {
+		found, err := o.agent.StaleObject(ctx, o.name)
+		if err == nil && found.Encoding == o.encoding() && found.Version == o.machine.newest {
+			return nil
+		}
+	}
+	return o.open(ctx)
 }
 
 // follow applies the stream. Only its goroutine changes the machine.
 func (o *Object) follow(ctx context.Context) error {
-	m := &o.machine
-	return persist(ctx, func() error {
-		m.pieces = nil
-		return o.agent.WatchObject(ctx, o.name, m.at, func(e api.ObjectEvent) error {
-			if e.Kind == api.KindCurrent && m.version < m.newest { // a restore has brought back an earlier version
-				if err := o.open(ctx); err != nil {
-					return err
-				}
-			}
-			applied, err := o.take(e)
-			if applied != nil && o.options.OnCommand != nil {
-				o.options.OnCommand(*applied)
-			}
+	for {
+		if err := persist(ctx, func() error { return o.followOnce(ctx) }); !errors.Is(err, errFollowAnew) {
 			return err
-		})
-	})
+		}
+	}
+}
+
+func (o *Object) followOnce(ctx context.Context) error {
+	m := &o.machine
+	m.pieces = nil
+	// Only the start is stale, because a restarted agent may have less than the App.
+	options := client.FollowObjectOptions{Stored: true, Stale: o.options.Stale && !m.readable}
+	if !m.differs {
+		options.After = m.at
+	}
+	each := func(e api.ObjectEvent) error { return o.handle(ctx, e) }
+	o.earlierAgent.Store(false)
+	err := o.agent.FollowObject(ctx, o.name, options, each)
+	if client.Code(err) != api.CodeBadRequest {
+		return err
+	}
+	o.earlierAgent.Store(true)
+	return o.agent.WatchObject(ctx, o.name, options.After, each)
+}
+
+func (o *Object) handle(ctx context.Context, e api.ObjectEvent) error {
+	if e.Kind == api.KindStored {
+		return o.compare(ctx, e)
+	}
+	if e.Kind == api.KindCurrent && o.needsOpen() {
+		if err := o.open(ctx); err != nil {
+			return err
+		}
+	}
+	applied, err := o.take(e)
+	if applied != nil && o.options.OnCommand != nil {
+		o.options.OnCommand(*applied)
+	}
+	return err
+}
+
+// needsOpen is true after a stale start, and after a restore that has brought back an earlier version.
+func (o *Object) needsOpen() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return !o.opened || o.machine.version < o.machine.newest
 }
 
 func (o *Object) take(e api.ObjectEvent) (*Applied, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	defer o.wake()
 	m := &o.machine
 	applied, err := m.take(e)
 	if err != nil {
-		o.stop(err) // under mu, so that nobody reads a half-changed App
-		return nil, err
+		o.halted = err // under mu, so that nobody reads a half-changed App
+		return nil, errHalted
 	}
 	if applied != nil && o.callers > 0 {
 		o.results[m.at] = applied.Result
 		delete(o.results, api.Position{Lineage: m.at.Lineage, Number: m.at.Number - maxResults})
 	}
-	if e.Due && m.version == m.newest { // other code may encode an old state otherwise
-		o.unsent = &checkpoint{m.at, m.app.Snapshot()}
+	if e.Kind == api.KindCheckpoint && !e.More {
+		o.ledger = ledger{small: m.restoredBytes <= api.SmallStateBytes}
 	}
-	o.wake()
+	// Other code may encode an old state otherwise.
+	if m.version == m.newest && o.ledger.wants(e, o.eager(), m.caughtUp) {
+		state, err := appstate.Take(m.app)
+		o.ledger.note(&checkpoint{m.at, state}, e.Due, err)
+		o.noteDoubt()
+	}
 	return applied, nil
 }
 
-// store sends the newest checkpoint that is due.
-func (o *Object) store(ctx context.Context) error {
-	for pause := firstRoomPause; ; {
-		var c *checkpoint
-		if err := o.await(ctx, func() bool { c = o.unsent; return c != nil }); err != nil {
-			return err
-		}
-		err := persist(ctx, func() error { return o.agent.StoreCheckpoint(ctx, o.name, c.at, c.state) })
-		if err != nil && ctx.Err() == nil && client.Code(err) != api.CodeUnknownPosition {
-			o.options.Report(fmt.Errorf("store the checkpoint of %s with %d bytes: %w", o.name, len(c.state), err))
-		}
-		o.mu.Lock()
-		o.noRoom = lacksRoom(err)
-		if o.unsent == c && !o.noRoom { // an object whose commands are at their limit gets no later checkpoint
-			o.unsent = nil
-		}
-		o.wake()
-		o.mu.Unlock()
-		if !lacksRoom(err) {
-			pause = firstRoomPause
-			continue
-		}
-		select {
-		case <-time.After(pause):
-			pause = min(2*pause, lastRoomPause)
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+// compare ends the stream if the cluster has stored another state than the App had at that number.
+func (o *Object) compare(ctx context.Context, stored api.ObjectEvent) error {
+	m := &o.machine
+	o.mu.Lock()
+	own := o.ledger.differs(stored)
+	if own != nil {
+		o.ledger = ledger{}
+		m.differs = true
+		m.caughtUp = false
 	}
+	o.mu.Unlock()
+	if own == nil {
+		return nil
+	}
+	// Any other bytes at the number of a stored checkpoint are refused, and become the finding. So the sum stands
+	// in for a state that is long gone. After a failure, the report has to do.
+	ctx, cancel := context.WithTimeout(ctx, tellTimeout)
+	defer cancel()
+	_ = o.agent.StoreCheckpoint(ctx, o.name, api.Position{Lineage: m.at.Lineage, Number: stored.Number}, own)
+	o.report(fmt.Errorf("the object %s had another state here than its checkpoint after command %d, and takes the checkpoint; "+
+		"run the same code on all devices, and use no clock or random number in Apply", o.name, stored.Number))
+	return errFollowAnew
 }

@@ -14,6 +14,7 @@ import (
 type App interface {
 	Apply(e raft.Entry) []byte
 	// Snapshot must return equal bytes for equal states, because devices compare them.
+	// It panics with the reason if it cannot store the state; the Object then goes on without checkpoints.
 	Snapshot() []byte
 	Restore(data []byte) error
 }
@@ -38,7 +39,11 @@ type machine struct {
 	at       api.Position
 	version  int    // in force at that position
 	caughtUp bool   // since the last checkpoint
+	readable bool   // app has had all that the device had at some time
+	differs  bool   // from a stored checkpoint, which has to replace the state
 	pieces   []byte // of a checkpoint that is not whole yet
+
+	restoredBytes int // the size of the last checkpoint
 }
 
 func newMachine(app App) (machine, error) {
@@ -64,20 +69,37 @@ func (m *machine) take(e api.ObjectEvent) (*Applied, error) {
 	case api.KindCommand:
 		return m.apply(e)
 	case api.KindVersion:
-		if app, ok := m.app.(upgrader); ok {
-			for version := max(m.version, 1) + 1; version <= e.Version; version++ {
-				app.Upgrade(version)
-			}
-		}
-		m.version = e.Version
-		m.at.Number = e.Number
+		return nil, m.upgrade(e)
 	case api.KindCurrent:
 		m.caughtUp = true
+		m.readable = true
+	case api.KindProgress:
+		m.readable = true
 	}
 	return nil, nil
 }
 
-func (m *machine) restore(e api.ObjectEvent) error {
+// catch turns a panic in a method of the App into an error.
+func catch(err *error, number uint64, method string) {
+	if r := recover(); r != nil {
+		*err = fmt.Errorf("command %d makes %s panic: %v; correct %[2]s, and start again", number, method, r)
+	}
+}
+
+func (m *machine) upgrade(e api.ObjectEvent) (err error) {
+	defer catch(&err, e.Number, "Upgrade")
+	if app, ok := m.app.(upgrader); ok {
+		for version := max(m.version, 1) + 1; version <= e.Version; version++ {
+			app.Upgrade(version)
+		}
+	}
+	m.version = e.Version
+	m.at.Number = e.Number
+	return nil
+}
+
+func (m *machine) restore(e api.ObjectEvent) (err error) {
+	defer catch(&err, e.Number, "Restore")
 	piece, err := e.Data()
 	if err != nil {
 		return fmt.Errorf("read the checkpoint at %d: %w", e.Number, err)
@@ -90,11 +112,13 @@ func (m *machine) restore(e api.ObjectEvent) error {
 		state = m.first
 	}
 	if err := m.app.Restore(state); err != nil {
-		return fmt.Errorf("restore the checkpoint at %d: %w", e.Number, err)
+		return fmt.Errorf("restore the checkpoint at %d: %w; run a program that can read this state", e.Number, err)
 	}
 	m.at = api.Position{Lineage: e.Lineage, Number: e.Number}
 	m.version = e.Version
 	m.caughtUp = false
+	m.differs = false
+	m.restoredBytes = len(state)
 	return nil
 }
 
@@ -103,11 +127,7 @@ func (m *machine) apply(e api.ObjectEvent) (applied *Applied, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("read command %d: %w", e.Number, err)
 	}
-	defer func() {
-		if r := recover(); r != nil {
-			err = fmt.Errorf("command %d makes Apply panic: %v; correct Apply, and start again", e.Number, r)
-		}
-	}()
+	defer catch(&err, e.Number, "Apply")
 	entry := raft.Entry{Index: raft.Index(e.Number), Kind: raft.EntryCommand, Time: raft.Time(e.TimeMS), Data: command}
 	var result []byte
 	if app, ok := m.app.(versioned); ok {

@@ -47,8 +47,12 @@ type Options struct {
 	// OnCommand is called after each command. Later commands wait for it, so it may look at the App, but
 	// must not call methods of the Object.
 	OnCommand func(Applied)
-	// Report gets the errors after which the Object goes on, such as a refused checkpoint. The default logs them.
+	// Report gets the errors after which the Object goes on, such as a refused checkpoint, a state that
+	// cannot be stored, or one that differed from that of other devices. The default logs them.
 	Report func(error)
+	// Stale lets Open return without a leader, as soon as the App has the state that this device knows. Open still
+	// waits if the device lacks the object or the App's version of it.
+	Stale bool
 }
 
 // Object is a replicated App. Its methods may be called from any goroutine.
@@ -60,12 +64,20 @@ type Object struct {
 	stop    context.CancelCauseFunc
 	tasks   sync.WaitGroup
 	seen    atomic.Uint64 // an index of the log for idempotency keys; 0: unknown
+	// earlierAgent: the agent is of release 96b4109, and neither holds states nor tells of stored ones.
+	earlierAgent atomic.Bool
 
 	mu      sync.Mutex
 	machine machine
 	callers int                     // of Propose
 	results map[api.Position][]byte // kept only while there are callers
-	unsent  *checkpoint
+	opened  bool                    // a leader has admitted the App's encoding and version
+	halted  error                   // why the App cannot go on; nobody may read it any more
+	ledger  ledger
+	held    *checkpoint // the last one that the agent has taken
+	doubted bool        // the App's snapshots may lose a part of the state
+	told    finding
+	reports []error       // for Options.Report; the first one is being delivered
 	noRoom  bool          // the cluster had none for the last checkpoint
 	moved   chan struct{} // closed and replaced after each step
 }
@@ -81,18 +93,41 @@ func Open(ctx context.Context, agent *client.Client, name string, app App, optio
 		return nil, fmt.Errorf("open the object %s: %w", name, err)
 	}
 	o := &Object{agent: agent, name: name, options: options, machine: m, results: map[api.Position][]byte{}, moved: make(chan struct{})}
-	if err := persist(ctx, func() error { return o.open(ctx) }); err != nil {
+	if err := persist(ctx, func() error { return o.openUnlessKnown(ctx) }); err != nil {
+		if errors.Is(err, ErrOutdated) {
+			_ = o.tellStopped(ctx, err) // the program gets the error in any case
+		}
 		return nil, fmt.Errorf("open the object %s: %w", name, err)
 	}
+	o.noteDoubt()
 	o.life, o.stop = context.WithCancelCause(context.WithoutCancel(ctx))
-	o.tasks.Go(func() { o.stop(o.follow(o.life)) })
-	o.tasks.Go(func() { o.stop(o.store(o.life)) })
-	// A program that ends soon has then stored what was due.
-	if err := o.await(ctx, func() bool { return o.machine.caughtUp && (o.unsent == nil || o.noRoom) }); err != nil {
+	for _, task := range []func(context.Context) error{o.follow, o.store, o.tell, o.deliver} {
+		o.tasks.Go(func() { o.end(task(o.life)) })
+	}
+	if err := o.await(ctx, o.started); err != nil {
 		o.Close()
 		return nil, fmt.Errorf("catch up with the object %s: %w", name, err)
 	}
 	return o, nil
+}
+
+// started reports whether Open may return. A program that ends soon has then stored and told what was due. The
+// caller holds mu.
+func (o *Object) started() bool {
+	if len(o.reports) > 0 {
+		return false
+	}
+	if o.options.Stale && !o.opened {
+		return o.machine.readable
+	}
+	return o.machine.caughtUp && (o.ledger.unsent == nil || o.noRoom) && o.dueFinding() == o.told
+}
+
+// end stops the Object with the error of a task.
+func (o *Object) end(err error) {
+	if !errors.Is(err, errHalted) { // tell ends next
+		o.stop(err)
+	}
 }
 
 // Close stops following the cluster. The App is not called after it returns.
@@ -104,8 +139,8 @@ func (o *Object) Close() {
 // Wait returns the error that stops the Object, or that of ctx.
 func (o *Object) Wait(ctx context.Context) error { return o.await(ctx, func() bool { return false }) }
 
-// Propose commits a command once, and returns its result. Its errors are those of client.Retry, and
-// ErrResultLost.
+// Propose commits a command once, and returns its result. By then the agent has a small state with this
+// command, and stores it even if the program is killed. The errors are those of client.Retry, and ErrResultLost.
 func (o *Object) Propose(ctx context.Context, command []byte) (result []byte, err error) {
 	if err := o.await(ctx, func() bool { o.callers++; return true }); err != nil {
 		return nil, err
@@ -132,6 +167,7 @@ func (o *Object) Propose(ctx context.Context, command []byte) (result []byte, er
 	if !found {
 		return nil, errors.Join(fmt.Errorf("command %d of the object %s: %w", at.Number, o.name, ErrResultLost), err)
 	}
+	o.hold(ctx, at.Position)
 	return result, nil
 }
 
@@ -195,6 +231,15 @@ func (o *Object) Read(ctx context.Context, f func()) error {
 	return nil
 }
 
+// ReadStale calls f at once, also without a leader. The App may then lack commands that other devices have.
+// Like Read, it fails after the Object has stopped, and f must not call methods of the Object.
+func (o *Object) ReadStale(f func()) error {
+	if err := o.await(context.Background(), func() bool { f(); return true }); err != nil {
+		return fmt.Errorf("read the object %s: %w", o.name, err)
+	}
+	return nil
+}
+
 // await calls done with mu held after each step, until it returns true.
 func (o *Object) await(ctx context.Context, done func() bool) error {
 	for {
@@ -215,8 +260,11 @@ func (o *Object) await(ctx context.Context, done func() bool) error {
 func (o *Object) test(done func() bool) (<-chan struct{}, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if err := context.Cause(o.life); err != nil || done() {
+	if err := context.Cause(o.life); err != nil {
 		return nil, err
+	}
+	if o.halted == nil && done() {
+		return nil, nil
 	}
 	return o.moved, nil
 }

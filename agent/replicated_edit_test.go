@@ -1,0 +1,215 @@
+package agent_test
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/agent"
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/app/client/replicated"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// beside is a program with the object o.
+type beside struct {
+	*site
+	*replicated.Object
+	reports chan error
+}
+
+func (s *site) open(c *client.Client, app replicated.App, options replicated.Options) *beside {
+	s.t.Helper()
+	b := &beside{site: s, reports: make(chan error, 100)}
+	options.Report = func(err error) { b.reports <- err }
+	var err error
+	b.Object, err = replicated.Open(s.ctx, c, "o", app, options)
+	s.check(err)
+	s.t.Cleanup(b.Close)
+	return b
+}
+
+func (b *beside) propose(command, want string) {
+	b.t.Helper()
+	if got, err := b.Propose(b.ctx, []byte(command)); err != nil || string(got) != want {
+		b.t.Fatalf("propose %.20q: %q, %v; want %s", command, got, err, want)
+	}
+}
+
+func (b *beside) reported(parts ...string) {
+	b.t.Helper()
+	select {
+	case err := <-b.reports:
+		wantError(b.t, err, parts...)
+	case <-b.ctx.Done():
+		b.t.Fatalf("no report has %q", parts)
+	}
+}
+
+func (p *process) object() api.Object {
+	p.t.Helper()
+	o, err := p.socket.Object(p.ctx, "o")
+	p.check(err)
+	return o
+}
+
+func TestEditedProgramRepeatsNoCommand(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	old := s.open(p.socket, bank(0), replicated.Options{})
+	old.propose("5", "5")
+	old.propose("5", "10")
+	old.Close()
+	s.open(p.socket, bank(1), replicated.Options{}).propose("5", "14")
+}
+
+func TestObjectKeepsValuesThatJSONLacks(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	old := s.open(p.socket, sensor(), replicated.Options{})
+	old.propose("nan", `1 [NaN] ["nan"]`)
+	old.Close()
+	restarted := s.open(p.socket, sensor(), replicated.Options{})
+	if o := p.object(); o.Checkpoint != o.Number {
+		t.Errorf("the state was not stored: %+v", o)
+	}
+	restarted.propose("\xff", `2 [NaN 0] ["nan" "\xff"]`)
+}
+
+func TestProgramWithAnotherStateTakesTheCheckpoint(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	right := s.open(p.socket, bank(0), replicated.Options{})
+	wrong := s.open(p.socket, bank(1), replicated.Options{})
+	right.propose("5", "5")
+	wrong.reported("another state", "command 2")
+	p.finding("object_differs", "object o")
+	s.check(wrong.Read(s.ctx, func() {}))
+	wrong.propose("1", "5")
+}
+
+func TestDoubtfulStateIsReportedAndNotStoredEarly(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	old := s.open(p.socket, cachedBank(), replicated.Options{})
+	old.reported("state.doubled")
+	old.propose("5", "5")
+	old.Close()
+	restarted := s.open(p.socket, cachedBank(), replicated.Options{})
+	if o := p.object(); o.Checkpoint == o.Number {
+		t.Errorf("a checkpoint that was not due has replaced the command: %+v", o)
+	}
+	restarted.propose(strings.Repeat(" ", 20_000), "5")
+	p.until("the checkpoint that is due", func(st api.Status) bool { return st.Objects[0].Checkpoint == 3 })
+}
+
+func TestObjectThatCannotBeStoredKeepsItsCommands(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	old := s.open(p.socket, fragileBank(), replicated.Options{})
+	old.propose("-2", "-2")
+	old.reported("state.Sum", "it is negative")
+	old.propose(strings.Repeat(" ", 20_000), "-2") // a checkpoint falls due
+	p.finding("object_stopped", "state.Sum")
+	old.Close()
+
+	restarted := s.open(p.socket, fragileBank(), replicated.Options{})
+	restarted.reported("state.Sum")
+	_, err := p.socket.Append(s.ctx, "o", 1, []byte("3")) // so that no program hands over its state
+	s.check(err)
+	p.noFinding("object_stopped")
+	p.until("the checkpoint that was due", func(st api.Status) bool { return st.Objects[0].Checkpoint == 4 })
+	restarted.propose("1", "2")
+}
+
+// upgradeFails is a state whose second version panics.
+type upgradeFails struct{ Sum int }
+
+func (*upgradeFails) Upgrade(int) { panic("boom") }
+
+func TestProgramThatCannotGoOnSaysSo(t *testing.T) {
+	for reason, broken := range map[string]func() agent.App{
+		"makes Apply panic":      func() agent.App { return agent.JSON(&account{}, func(raft.Entry) []byte { panic("boom") }) },
+		"restore the checkpoint": func() agent.App { return agent.JSON(new([]int), nil) },
+		"makes Upgrade panic": func() agent.App {
+			return agent.Versions(agent.JSON(&upgradeFails{}, func(raft.Entry) []byte { return nil }), nil)
+		},
+	} {
+		t.Run(reason, func(t *testing.T) {
+			s := newSite(t, 1, 1)
+			p := s.foundPackaged(0)
+			s.open(p.socket, bank(0), replicated.Options{}).Close()
+			_, err := p.socket.Append(s.ctx, "o", 1, []byte("5"))
+			s.check(err)
+			_, err = replicated.Open(s.ctx, p.socket, "o", broken(), replicated.Options{})
+			wantError(t, err, reason)
+			if stopped := p.object().Stopped; !strings.Contains(fmt.Sprint(stopped), reason) {
+				t.Errorf("the agent knows %v", stopped)
+			}
+			corrected := s.open(p.socket, bankV2(), replicated.Options{})
+			if stopped := p.object().Stopped; len(stopped) > 0 {
+				t.Errorf("after the correction, the agent knows %v", stopped)
+			}
+			corrected.propose("2", "6")
+			_, err = replicated.Open(s.ctx, p.socket, "o", bank(0), replicated.Options{})
+			if stopped := p.object().Stopped; !errors.Is(err, replicated.ErrOutdated) || !strings.Contains(fmt.Sprint(stopped), "newer version") {
+				t.Errorf("an outdated program: %v, and the agent knows %v", err, stopped)
+			}
+		})
+	}
+}
+
+func TestObjectIsReadWithoutALeader(t *testing.T) {
+	s := newSite(t, 2, 1)
+	a := s.foundPackaged(0)
+	b := s.runPackaged(1)
+	a.voters(2)
+	sumOf := func(o *beside, state *account) (sum int) {
+		s.check(o.ReadStale(func() { sum = state.Sum }))
+		return sum
+	}
+	state := &account{}
+	running := s.open(a.socket, agent.JSON(state, state.withFee(0)), replicated.Options{})
+	running.propose("5", "5")
+	b.stop()
+	a.until("no leader", func(st api.Status) bool { return st.Cluster.Leader == "" })
+
+	later := &account{}
+	started := s.open(a.socket, agent.JSON(later, later.withFee(0)), replicated.Options{Stale: true})
+	if sumOf(running, state) != 5 || sumOf(started, later) != 5 {
+		t.Errorf("the sums are %d and %d", sumOf(running, state), sumOf(started, later))
+	}
+	s.runPackaged(1)
+	started.propose("1", "6")
+}
+
+// TestObjectBesideAnEarlierAgent: the answers are those of release 96b4109.
+func TestObjectBesideAnEarlierAgent(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	c := p.through(func(w http.ResponseWriter, r *http.Request) bool {
+		q := r.URL.Query()
+		switch {
+		case strings.HasSuffix(r.URL.Path, "/stopped"):
+			w.WriteHeader(http.StatusNotFound)
+			io.WriteString(w, `{"error":{"code":"not_found","message":"there is no such call"}}`)
+		case q.Has("later") || q.Has("stored") || (strings.HasSuffix(r.URL.Path, "/follow") && q.Has("consistency")):
+			w.WriteHeader(http.StatusBadRequest)
+			io.WriteString(w, `{"error":{"code":"bad_request","message":"the query parameter is unknown here"}}`)
+		default:
+			return false
+		}
+		return true
+	})
+	old := s.open(c, bank(0), replicated.Options{})
+	old.propose("5", "5")
+	s.open(c, bankV2(), replicated.Options{Stale: true}).propose("5", "9")
+	if err := old.Wait(s.ctx); !errors.Is(err, replicated.ErrOutdated) || len(old.reports) > 0 {
+		t.Errorf("the old program ends with %v, after %d reports", err, len(old.reports))
+	}
+	s.open(c, bankV2(), replicated.Options{Stale: true}).propose("5", "13")
+}

@@ -1,0 +1,77 @@
+package replicated
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+)
+
+// The waits before a checkpoint is offered again to a cluster without room. Each offer may write to the cards.
+const (
+	firstRoomPause = time.Second
+	lastRoomPause  = time.Minute
+)
+
+func lacksRoom(err error) bool {
+	code := client.Code(err)
+	return code == api.CodeLogFull || code == api.CodeDiskFull || code == api.CodeStateFull
+}
+
+// eager reports whether a small state is stored before that is due. One that may lose a part keeps its commands
+// for as long as it can. The caller holds mu.
+func (o *Object) eager() bool { return !o.doubted && !o.earlierAgent.Load() }
+
+// hold hands a small state to the agent, if it has the command at a position. After a failure the commands
+// stay, and the next call or checkpoint covers them.
+func (o *Object) hold(ctx context.Context, at api.Position) {
+	o.mu.Lock()
+	c := o.ledger.latest
+	wanted := c != nil && c != o.held && o.eager() && c.at.Lineage == at.Lineage && c.at.Number >= at.Number
+	o.mu.Unlock()
+	if !wanted {
+		return
+	}
+	err := o.agent.HoldCheckpoint(ctx, o.name, c.at, c.state)
+	switch {
+	case err == nil:
+		o.mu.Lock()
+		o.held = c
+		o.mu.Unlock()
+	case ctx.Err() == nil && !isPassing(err) && client.Code(err) != api.CodeUnknownPosition:
+		o.report(fmt.Errorf("hand the state of %s to the agent: %w", o.name, err))
+	}
+}
+
+// store sends the newest checkpoint that is due.
+func (o *Object) store(ctx context.Context) error {
+	for pause := firstRoomPause; ; {
+		var c *checkpoint
+		if err := o.await(ctx, func() bool { c = o.ledger.unsent; return c != nil }); err != nil {
+			return err
+		}
+		err := persist(ctx, func() error { return o.agent.StoreCheckpoint(ctx, o.name, c.at, c.state) })
+		if err != nil && ctx.Err() == nil && client.Code(err) != api.CodeUnknownPosition {
+			o.report(fmt.Errorf("store the checkpoint of %s with %d bytes: %w", o.name, len(c.state), err))
+		}
+		o.mu.Lock()
+		o.noRoom = lacksRoom(err)
+		if o.ledger.unsent == c && !o.noRoom { // an object whose commands are at their limit gets no later checkpoint
+			o.ledger.unsent = nil
+		}
+		o.wake()
+		o.mu.Unlock()
+		if !lacksRoom(err) {
+			pause = firstRoomPause
+			continue
+		}
+		select {
+		case <-time.After(pause):
+			pause = min(2*pause, lastRoomPause)
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
