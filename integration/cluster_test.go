@@ -137,7 +137,7 @@ func TestThreeDevicesConfigured(t *testing.T) {
 }
 
 // survive runs a cluster through several faults: three ways to lose its leader, packet loss, and a
-// power cut.
+// power cut. What objects and watches show meanwhile must be linearizable.
 func (c *cluster) survive() {
 	c.form()
 	for _, a := range c.agents {
@@ -148,6 +148,7 @@ func (c *cluster) survive() {
 	}
 	c.checkKeys()
 	c.load = startLoad(c.t, c.agents)
+	clients := startClients(c.t, c.agents)
 	c.awaitProgress(c.agents)
 	c.check("at first")
 
@@ -199,6 +200,7 @@ func (c *cluster) survive() {
 	c.awaitProgress(c.agents)
 	c.check("after the restart of all")
 
+	clients.judge()
 	c.load.end()
 	c.check("at the end")
 	c.checkKeys()

@@ -49,6 +49,8 @@ type History struct {
 	mu    sync.Mutex
 	clock int64
 	ops   []porcupine.Operation
+
+	watches []*Watch
 }
 
 // Call records the start of an operation and returns its time.
@@ -82,14 +84,14 @@ func (h *History) Len() int {
 	return len(h.ops)
 }
 
-// Check returns an error if the history is not linearizable, or if the check takes longer than a
-// minute.
+// Check returns an error if the history is not linearizable, if a watch contradicts it, or if the
+// check takes longer than a minute.
 func (h *History) Check() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch porcupine.CheckOperationsTimeout(model, h.ops, time.Minute) {
 	case porcupine.Ok:
-		return nil
+		return h.checkWatches()
 	case porcupine.Unknown:
 		return fmt.Errorf("whether %d operations are linearizable cannot be told within a minute", len(h.ops))
 	}
