@@ -88,7 +88,7 @@ func (d *device) want(t *testing.T, want ...string) {
 }
 
 // addresses returns free UDP addresses of this machine.
-func addresses(t *testing.T, n int) (all []string) {
+func addresses(t testing.TB, n int) (all []string) {
 	for range n {
 		c, err := net.ListenPacket("udp", "127.0.0.1:0")
 		if err != nil {
