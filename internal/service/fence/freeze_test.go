@@ -51,6 +51,14 @@ func TestPauseHasALimit(t *testing.T) {
 	}
 }
 
+func TestRunIsFrozenIfItsLeaseEndsDuringTheWaitForAGuard(t *testing.T) {
+	gate, slice := freezable(t)
+	must(t, gate.Extend(held.Now()+signTime/2))
+	if Entrust(gate, slice) || !slice.Frozen() {
+		t.Error("a run without a guard is not fenced")
+	}
+}
+
 func TestRunIsOnlyEntrustedToALivingGuard(t *testing.T) {
 	gate, slice := freezable(t)
 	must(t, replace(gate.orphanFile(), strconv.FormatUint(uint64(held.Now()-1), 10)))

@@ -16,8 +16,9 @@ import (
 const (
 	// orphanPoll is the pause between two signs of life of a guard without a supervisor, in milliseconds.
 	orphanPoll = raft.Time(25)
-	// signTime is the time for which Entrust waits for such a sign.
-	signTime = raft.Time(300)
+	// signTime is the time for which Entrust waits for such a sign. The run has its lease or is frozen meanwhile,
+	// so a guard that a busy device keeps waiting costs no service. It is below the supervisor's TimeoutStopSec=.
+	signTime = raft.Time(2_000)
 	// orphanTime is the time after the end of lease and supervisor for which the guard waits for the next one.
 	orphanTime = raft.Time(10_000)
 )
@@ -56,7 +57,7 @@ func Entrust(gate Gate, slice Slice) bool {
 		return false
 	}
 	for readNumber(gate.orphanFile()) < uint64(began) {
-		if held.Now() >= began+signTime {
+		if held.Now() >= began+signTime || gate.Survivor() == nil {
 			return false
 		}
 		sleep(orphanPoll)

@@ -87,8 +87,12 @@ func fenceOff(name string) error {
 	if os.Getenv("SERVICE_RESULT") != "timeout" && fence.Entrust(gate, slice) {
 		return nil
 	}
+	mightSurvive := gate.Survivor() != nil && !slice.Empty()
 	_ = gate.Revoke() // clear repeats it
 	slice.Kill()
+	if mightSurvive {
+		logf("no guard has taken the service over from its supervisor, so it is killed")
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), fenceTimeout)
 	defer cancel()
 	w, err := openWorkload(name)
