@@ -47,6 +47,13 @@ func TestHeldStateIsStoredAndAnnounced(t *testing.T) {
 	if o, err := p.socket.OpenObject(s.ctx, "o", "", 1); err != nil || o.Checkpoint != at.Number {
 		t.Errorf("the next program begins at %d, want %d: %v", o.Checkpoint, at.Number, err)
 	}
+	p.hold("grown from a wrong state")
+	if err := p.socket.StoreCheckpoint(s.ctx, "o", at, []byte("wrong")); client.Code(err) != api.CodeStateDiffers {
+		t.Errorf("another state: %v", err)
+	}
+	if o, err := p.socket.OpenObject(s.ctx, "o", "", 1); err != nil || o.Checkpoint != at.Number {
+		t.Errorf("a program that differs has replaced the checkpoint at %d by one at %d: %v", at.Number, o.Checkpoint, err)
+	}
 	at = p.hold("three")
 	p.stop()
 	p = s.runPackaged(0)

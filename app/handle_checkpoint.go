@@ -49,6 +49,9 @@ func (s *Server) storeCheckpoint(ctx context.Context, req *request) (any, error)
 	}
 	upload := object.NewUpload(o.Name, o.Born, number, s.Objects.Self, req.body)
 	if err := s.uploadCheckpoint(ctx, o.Name, number, upload, s.submitterFor(req)); err != nil {
+		if failureOf(err).Code == api.CodeStateDiffers {
+			s.held.drop(o.Name) // it has grown from the state that differs
+		}
 		return nil, err
 	}
 	return s.showObject(ctx, o.Name)

@@ -93,6 +93,13 @@ func (h *heldStates) hurry(name string, now time.Time) {
 	}
 }
 
+// drop forgets the state of an object.
+func (h *heldStates) drop(name string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.slots, name)
+}
+
 // next returns the state that is due first, or nil. It forgets the slots that limit nothing any more.
 func (h *heldStates) next(now time.Time) (state *heldState, due time.Time) {
 	h.mu.Lock()
@@ -124,6 +131,9 @@ func (h *heldStates) tried(state *heldState, began, now time.Time, settled bool)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	slot := h.slots[state.name]
+	if slot == nil {
+		return // it was dropped meanwhile
+	}
 	if !settled {
 		slot.due = now.Add(holdTime)
 		return

@@ -59,6 +59,15 @@ class Checkpoints:
             await self._agent.tell("PUT", self._path, {**state.position(), "later": "true"}, clock() + HAND_OVER_SECONDS, state.data)
             self._handed = state
 
+    async def disavow(self, wrong: State) -> None:
+        """Gives up all that has grown from a state that differs from the stored one. The agent refuses that state,
+        drops what it was handed, and makes the finding."""
+        with self._signal.guard:
+            self.mine = None
+            self._unsent = None
+        with contextlib.suppress(Error):
+            await self._agent.attempt("PUT", self._path, wrong.position(), clock() + self._agent.timeout, wrong.data)
+
     async def run(self) -> None:
         pause = FIRST_ROOM_PAUSE
         while True:

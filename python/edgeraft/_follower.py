@@ -140,7 +140,7 @@ class Follower:
                 await self._step(event)
             elif kind in ("current", "progress"):
                 await self._catch_up(confirmed=kind == "current")
-            elif kind == "stored" and self._is_overruled(event):
+            elif kind == "stored" and await self._is_overruled(event):
                 return True
         return False
 
@@ -234,7 +234,7 @@ class Follower:
             self._look_after_doubt()
         self.signal.wake()
 
-    def _is_overruled(self, stored: Event) -> bool:
+    async def _is_overruled(self, stored: Event) -> bool:
         """Takes note of a stored checkpoint, and returns whether the object must begin anew with it."""
         number = stored["number"]
         with self.signal.guard:
@@ -243,11 +243,11 @@ class Follower:
             doubt = self.audit.doubt
             if verdict is not Verdict.DIFFERENT and (doubt is None or number < doubt.number):
                 return False
-            if verdict is Verdict.DIFFERENT and sample and self.audit.exposed:
-                log.error("%s had another state after command %d than the checkpoint, which counts; the devices run different "
-                          "code, or a command does not do the same on each", self._remote.name, number)
-                self.checkpoints.offer(State(self._machine.lineage, number, sample.data))  # its refusal makes the finding
             self._begin_anew(keep_results=verdict is Verdict.SAME)
+        if verdict is Verdict.DIFFERENT and sample and self.audit.exposed:
+            log.error("%s had another state after command %d than the checkpoint, which counts; the devices run different "
+                      "code, or a command does not do the same on each", self._remote.name, number)
+            await self.checkpoints.disavow(State(self._machine.lineage, number, sample.data))
         self.signal.wake()
         return True
 
