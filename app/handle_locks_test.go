@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
@@ -67,6 +68,22 @@ func TestTheAnswerToTheStartOfAJobIsLost(t *testing.T) {
 		}
 		if n := s.Node.(*instantNode).index; n != 2 {
 			t.Errorf("%d entries were written, so a refusal wears out the cards", n)
+		}
+	})
+}
+
+// Cluster time stands still in an outage, and the schedule of a job does not.
+func TestAJobRunsOnTimeAfterAnOutage(t *testing.T) {
+	inSimulatedTime(t, func(_ net.Conn, s *Server, _ *History) {
+		for _, try := range []struct {
+			after time.Duration
+			runs  bool
+		}{{0, true}, {53 * time.Minute, false}, {7 * time.Minute, true}, {time.Minute, false}} {
+			<-time.After(try.after)
+			_, err := s.startOnce(t.Context(), &request{name: "backup", query: map[string]string{"every": "1h"}, w: httptest.NewRecorder()})
+			if (err == nil) != try.runs {
+				t.Errorf("after a further %v: %v", try.after, err)
+			}
 		}
 	})
 }

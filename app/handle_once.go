@@ -37,8 +37,11 @@ func (s *Server) lastStart(job string, every raft.Time) jobStart {
 	}
 	call, ttlText, _ := strings.Cut(string(it.Value), "\n")
 	ttl, _ := strconv.ParseUint(ttlText, 10, 63) // 0 from an earlier release, whose deadline stands
-	earlier := raft.Time(ttl) - min(oncePause(every), raft.Time(ttl))
-	return jobStart{call: call, index: uint64(it.Index), bars: s.Node.ClusterTime()+earlier <= it.Deadline}
+	pause := min(oncePause(every), raft.Time(ttl))
+	earlier := raft.Time(ttl) - pause
+	overByCluster := s.Node.ClusterTime()+earlier > it.Deadline
+	overHere := ttl != 0 && s.History.jobs.age(onceKey(job), it.Index) > pause
+	return jobStart{call: call, index: uint64(it.Index), bars: !overByCluster && !overHere}
 }
 
 // refusal returns nil if the job may start.

@@ -129,3 +129,30 @@ func (a *agent) awaitExpiry(key string, from uint64) (uint64, error) {
 	}
 	return at, nil
 }
+
+// A key outlives an outage that is longer than its TTL, and expires when the cluster works again.
+func TestKeysOutliveAnOutage(t *testing.T) {
+	t.Parallel()
+	net := lab.New(t, 3)
+	c := &cluster{t: t, net: net}
+	for i := range 3 {
+		c.agents = append(c.agents, newAgent(t, net, i+1))
+	}
+	c.form()
+	a := c.awaitLeader(c.agents)
+	const ttl = 10 * time.Second
+	index, err := a.client.Put(t.Context(), "alive", []byte("1"), client.PutOptions{TTL: ttl.String()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	net.Partition([]int{1}, []int{2}, []int{3})
+	<-time.After(ttl + 2*time.Second) // the fault itself
+	net.Heal()
+	c.awaitLeader(c.agents)
+	if _, err := a.client.Get(t.Context(), "alive", client.GetOptions{}); err != nil {
+		t.Fatalf("after the outage: %v", err)
+	}
+	if _, err := a.awaitExpiry("alive", index); err != nil {
+		t.Fatal(err)
+	}
+}

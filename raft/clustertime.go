@@ -1,9 +1,12 @@
 package raft
 
 // Time is cluster time in milliseconds. It counts the time since the founding
-// during which the cluster had a leader, or at least one device that continued
-// the count. The leader stamps each entry with it, so every device expires the
-// same keys at the same place in the log. No wall clock is involved.
+// during which the cluster had a quorum. The leader stamps each entry with it, so
+// every device expires the same keys at the same place in the log. No wall clock
+// is involved.
+//
+// A leader counts for Config.Holdover after it has heard a majority, and a
+// follower for as long after it has heard the leader's clock. Then the count stops.
 //
 // Cluster time may lag, for example after all devices were off, but it never
 // runs ahead. Between two entries of a log, it advances by at most the real time
@@ -23,14 +26,29 @@ type clusterClock struct {
 	base Time // cluster time when the device's own clock was at
 	at   Time
 	term Term // term of the leader that sent base; on a leader, its own term
+
+	holdover Time
+	until    Time // the count stops when the device's own clock is here
 }
 
 // read rounds down. The real time between two readings is at least their
 // difference minus one millisecond. Without this, rounding errors would add up
 // with each change of leader.
-func (k *clusterClock) read() Time { return k.base + max(k.now-k.at, 1) - 1 }
+func (k *clusterClock) read() Time { return k.readAt(min(k.now, k.until)) }
 
-func (k *clusterClock) set(t Time, term Term) { k.base, k.at, k.term = t, k.now, term }
+func (k *clusterClock) readAt(own Time) Time { return k.base + max(own-k.at, 1) - 1 }
+
+func (k *clusterClock) set(t Time, term Term) {
+	k.base, k.at, k.term = t, k.now, term
+	k.until = k.now + k.holdover
+}
+
+// extend lets the count go on for another holdover. The time for which it has
+// stood still is left out.
+func (k *clusterClock) extend() {
+	k.at += k.now - min(k.now, k.until)
+	k.until = k.now + k.holdover
+}
 
 // hear adopts the clock of the leader of a term. An earlier time from the same
 // leader is ignored, because its message is late.
@@ -49,6 +67,21 @@ func (c *Core) SetNow(now Time) { c.clock.now = max(c.clock.now, now) }
 // ClusterTime returns cluster time. On a leader it is the time that a new entry
 // would get. On other devices it is an estimate.
 func (c *Core) ClusterTime() Time { return min(max(c.clock.read(), c.log.lastTime()), maxTime) }
+
+// ClusterTimeLimit returns the cluster time at which the count stops, unless this
+// device gets another sign of a quorum.
+func (c *Core) ClusterTimeLimit() Time {
+	return min(max(c.clock.readAt(c.clock.until), c.log.lastTime()), maxTime)
+}
+
+// noteAnswer keeps a leader's clock running while a majority answers. The age of an
+// answer is measured by the clock, because a suspended process skips its ticks.
+func (c *Core) noteAnswer(from *progress) {
+	from.freshUntil = c.clock.now + c.clock.holdover/2
+	if c.quorum(func(p *progress) bool { return c.clock.now < p.freshUntil }) {
+		c.clock.extend()
+	}
+}
 
 // hearClock adopts the clock from a request of this term's leader, if the log of
 // this device is a prefix of the leader's log. Otherwise the device keeps its

@@ -137,3 +137,47 @@ func TestTimeStandsAtItsEnd(t *testing.T) {
 		t.Fatal("no heartbeat")
 	}
 }
+
+func TestClusterTimeStopsOnAFollowerWithoutALeader(t *testing.T) {
+	s := told(t)
+	s.clock.holdover = 1000
+	s.must(idB, 2, AppendRequest{PrevIndex: 2, PrevTerm: 2, Clock: 5000})
+	s.SetNow(900)
+	s.believes(5799, "within the holdover")
+	s.SetNow(15_000)
+	s.believes(5999, "after an outage")
+	if limit := s.ClusterTimeLimit(); limit != 5999 {
+		t.Errorf("the limit is %d", limit)
+	}
+	s.elect()
+	s.SetNow(15_501)
+	s.believes(6499, "half a second after its election")
+}
+
+func TestClusterTimeRunsWhileAMajorityAnswers(t *testing.T) {
+	s := newSingle(t, voters(idA, idB, idC))
+	s.clock.holdover = 1000
+	s.leadAndCommit()
+	now := Time(0)
+	pass := func(ticks int, answer bool) {
+		for range ticks {
+			now += 100
+			s.SetNow(now)
+			s.ticks(1)
+			if answer {
+				s.must(idB, 0, AppendResponse{Match: s.log.last()})
+			}
+		}
+	}
+	pass(100, true)
+	s.believes(9999, "after ten seconds with a majority")
+
+	now += 60_000 // the process is suspended
+	pass(1, true)
+	s.believes(10_999, "after a suspension")
+	pass(10, true)
+	s.believes(11_999, "a second later")
+
+	pass(150, false)
+	s.believes(12_999, "after an outage, of which only the holdover counts,")
+}

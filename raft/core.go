@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 )
@@ -35,6 +36,10 @@ type Config struct {
 	// Now is the time of the device's monotonic clock when New is called. See
 	// SetNow.
 	Now Time
+	// Holdover is the time for which cluster time goes on after the last sign of a
+	// quorum. It should be the election timeout, so that a failover counts in full
+	// and an outage does not. 0: cluster time never stops.
+	Holdover Time
 	// AcceptRead decides whether a leader accepts a read of another member, at the
 	// time of SetNow. A refused read gets no answer, and the member asks again.
 	// nil: all reads are accepted.
@@ -186,6 +191,7 @@ func New(cfg Config, from Stored) (*Core, error) {
 		cfg: cfg, hard: from.State, confs: confHistory{{conf: noMembers}}, fence: fence{without: lostFor * cfg.ElectionTicks},
 	}
 	c.clock.now, c.led.heard = cfg.Now, cfg.Now
+	c.clock.holdover = min(cmp.Or(cfg.Holdover, maxTime), maxTime)
 	entries, err := c.startFrom(from)
 	if err != nil {
 		return nil, err

@@ -55,6 +55,9 @@ func (leader) tick(c *Core) {
 		l.sinceCommit = 0
 	}
 	l.snapshotBytes = c.cfg.MaxSnapshotRate
+	if c.loneVoter() {
+		c.clock.extend() // it needs no answers
+	}
 	c.tickRecess()
 	c.tickTransfer()
 	l.sinceHeartbeat++

@@ -25,6 +25,9 @@ type progress struct {
 	writing bool   // by its last answer, entries wait for its disk
 	silent  int    // ticks since its last message
 	readAck uint64 // newest read round that it confirmed
+	// freshUntil is the time of the leader's own clock until which the member's last
+	// answer counts as a sign of a quorum.
+	freshUntil Time
 	// sending is the snapshot that the member receives, nil while it receives
 	// entries. sent is the number of bytes that it has. sinceSent counts the ticks
 	// since the last piece.
@@ -120,6 +123,7 @@ func (c *Core) receiveAppendResponse(m Message, b AppendResponse) error {
 	}
 	p.silent, p.short = 0, b.Short
 	p.writing = b.Received > b.Match
+	c.noteAnswer(p)
 	c.lead.anyShort = c.lead.anyShort || b.Short
 	p.readAck = max(p.readAck, b.Read)
 	c.releaseReads()

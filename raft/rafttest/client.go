@@ -257,6 +257,6 @@ func (c *Cluster) Found(i int, id raft.ClusterID) error {
 // Deliver passes a message directly to its receiver.
 func (c *Cluster) Deliver(m raft.Message) error {
 	err := errDown
-	c.input(c.node(m.To), "gets "+describe(m), func(core *raft.Core) { err = core.Step(m) })
+	c.input(c.node(m.To), "gets "+describe(m), func(core *raft.Core) { err = c.step(core, m) })
 	return err
 }

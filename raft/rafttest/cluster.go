@@ -208,6 +208,12 @@ func (c *Cluster) damage(m raft.Message) raft.Message {
 	return m
 }
 
+// step passes a message to the Core of its receiver.
+func (c *Cluster) step(core *raft.Core, m raft.Message) error {
+	c.check.times.heard[contact{m.To, m.From}] = c.clock.now
+	return core.Step(m)
+}
+
 func (c *Cluster) deliver(to *Node, m raft.Message) {
 	if to.moved != nil {
 		to.moved.cluster.deliverForeign(to.moved, m)
@@ -225,7 +231,7 @@ func (c *Cluster) deliver(to *Node, m raft.Message) {
 		what = fmt.Sprintf("gets %s from %v", describe(m), c.node(m.From))
 	}
 	c.input(to, what, func(core *raft.Core) {
-		if err := core.Step(m); err != nil {
+		if err := c.step(core, m); err != nil {
 			c.tracef("%v refuses it: %v", to, err)
 		}
 	})

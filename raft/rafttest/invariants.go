@@ -36,7 +36,7 @@ func (k *checker) init(c *Cluster) {
 	k.digests = map[*raft.Entry]uint64{}
 	k.believed = map[*Node]belief{}
 	k.states = map[raft.Index]uint64{}
-	k.times = timeChecker{appended: map[logPoint]Time{}, fastest: Tick}
+	k.times = timeChecker{appended: map[logPoint]instant{}, heard: map[contact]Time{}, fastest: Tick}
 }
 
 // saving checks that a save has the same entries as the Core.
@@ -120,6 +120,7 @@ func (k *checker) change(n *Node, s raft.Status, at raft.Index) {
 // node checks one node after an event.
 func (k *checker) node(n *Node) {
 	s := n.core.Status()
+	k.noteQuorum(n, s)
 	k.follow(n, s)
 	k.oneCluster(n, s)
 	if s.Commit < n.commit {

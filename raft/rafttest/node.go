@@ -90,6 +90,8 @@ func (n *Node) Start() {
 	if c.opts.Config != nil {
 		c.opts.Config(&cfg)
 	}
+	cfg.Holdover = raft.Time(Time(cfg.ElectionTicks) * Tick) // as in raft/server
+	c.check.times.holdover = max(c.check.times.holdover, Time(cfg.Holdover))
 	if n.unsavedBytes = cfg.MaxUnsavedBytes; n.unsavedBytes == 0 {
 		n.unsavedBytes = raft.DefaultMaxUnsavedBytes
 	}

@@ -97,7 +97,7 @@ func (w *world) hand(m raft.Message) {
 		if w.joining(to, m) {
 			return
 		}
-		w.input(to, "gets "+describe(m), func(core *raft.Core) { w.refused = core.Step(m) })
+		w.input(to, "gets "+describe(m), func(core *raft.Core) { w.refused = w.step(core, m) })
 	})
 }
 

@@ -27,6 +27,7 @@ type due struct {
 	// offset is the difference between cluster time and the device's own clock, for
 	// callers outside of the loop.
 	offset atomic.Int64
+	limit  atomic.Uint64 // raft.Core.ClusterTimeLimit, for the same callers
 }
 
 // proposeDue makes a leader propose an empty command when something in the state
@@ -77,8 +78,16 @@ func (s *Server) nextEntryTime() raft.Time {
 	return at
 }
 
+// publishClusterTime lets other goroutines read cluster time while the loop sleeps. The
+// limit comes last and is read first, so that no reader has a new limit and an old offset.
+func (s *Server) publishClusterTime() {
+	s.due.offset.Store(int64(s.core.ClusterTime()) - int64(s.clock.now()))
+	s.due.limit.Store(uint64(s.core.ClusterTimeLimit()))
+}
+
 // ClusterTime returns this device's estimate of cluster time. It may be called
 // from any goroutine.
 func (s *Server) ClusterTime() raft.Time {
-	return raft.Time(max(s.due.offset.Load()+int64(s.clock.now()), 0))
+	limit := raft.Time(s.due.limit.Load())
+	return min(raft.Time(max(s.due.offset.Load()+int64(s.clock.now()), 0)), limit)
 }

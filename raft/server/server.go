@@ -59,6 +59,9 @@ func New(cfg Config, parts Parts, stored raft.Stored) (*Server, error) {
 	if cfg.Core.MaxUnsavedBytes <= 0 {
 		cfg.Core.MaxUnsavedBytes = raft.DefaultMaxUnsavedBytes
 	}
+	if cfg.Core.Holdover == 0 {
+		cfg.Core.Holdover = raft.Time(time.Duration(cfg.Core.ElectionTicks) * cfg.Tick / time.Millisecond)
+	}
 	if parts.Lessor != nil {
 		cfg.Core.AcceptRead = parts.Lessor.AcceptRead
 	}
@@ -306,7 +309,7 @@ func (s *Server) settle() {
 	s.core.TrimFullLog()
 	s.proposeDue()
 	s.proposeRevocation()
-	s.due.offset.Store(int64(s.core.ClusterTime()) - int64(s.clock.now()))
+	s.publishClusterTime()
 	s.noteLeads()
 	s.changes.look(s.core)
 }
