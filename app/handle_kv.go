@@ -13,7 +13,7 @@ import (
 )
 
 // prepareRead waits until the state is linearizable (thesis §6.4). For a stale read it
-// waits for nothing, and sets the header that says how stale the state may be.
+// waits only for the device's own log, and sets the header that says how stale the state may be.
 func (s *Server) prepareRead(ctx context.Context, req *request) error {
 	switch c := req.query["consistency"]; c {
 	case "", "linearizable":
@@ -21,6 +21,9 @@ func (s *Server) prepareRead(ctx context.Context, req *request) error {
 			return readFailure(err)
 		}
 	case "stale":
+		if err := s.awaitReplay(ctx); err != nil {
+			return err
+		}
 		contact := "unknown"
 		if ago, ok := s.Node.LeaderContact(); ok {
 			contact = strconv.FormatInt(ago.Milliseconds(), 10)

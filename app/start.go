@@ -27,3 +27,17 @@ func (s *Server) awaitStart(ctx context.Context, e endpoint, req *request) error
 	}
 	return node.AwaitFounders(ctx)
 }
+
+// replayingNode is a Node whose socket answers before its stored log is applied.
+type replayingNode interface {
+	// AwaitReplay waits until the state has all entries that the device knows to be committed.
+	AwaitReplay(ctx context.Context) error
+}
+
+// awaitReplay holds back a stale read, which would otherwise see the device's past states.
+func (s *Server) awaitReplay(ctx context.Context) error {
+	if node, replays := s.Node.(replayingNode); replays {
+		return node.AwaitReplay(ctx)
+	}
+	return nil
+}

@@ -104,6 +104,16 @@ func (c *Core) takeSave() *Save {
 	return save
 }
 
+// SaveCommit has the next Ready save the commit index, if it has grown since the
+// last Save. It returns the number of the Save that makes it durable. Call it
+// before a stop: on its own, the commit index is not worth a write.
+func (c *Core) SaveCommit() uint64 {
+	if c.hard.Commit < c.commit {
+		c.store.dirty = true
+	}
+	return c.store.ticket()
+}
+
 // urgent reports whether the next Save must not wait for the pending ones.
 // Pending saves may wait for room on a full disk. Votes always have room, and a
 // snapshot frees room.

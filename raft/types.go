@@ -122,7 +122,7 @@ type HardState struct {
 	Cluster ClusterID // set once: by founding, or by the first leader that contacts a blank device
 	Term    Term
 	Vote    NodeID // vote of this device in Term; "" for none
-	Commit  Index  // a lower bound, saved only together with other changes
+	Commit  Index  // a lower bound, saved together with other changes, and by Core.SaveCommit
 }
 
 // Save is one durable write. Either all of it becomes durable, or nothing.

@@ -22,6 +22,17 @@ func (a *agent) AwaitStart(ctx context.Context) error {
 	return nil
 }
 
+// AwaitReplay waits until the state has all that this device knows to be committed. It needs no other device.
+func (a *agent) AwaitReplay(ctx context.Context) error {
+	if a.current() == nil && !a.invited() {
+		return nil
+	}
+	if err := a.awaitStep(ctx, a.device.running); err != nil {
+		return err
+	}
+	return a.awaitStep(ctx, a.current().server.Replayed())
+}
+
 func (a *agent) awaitStep(ctx context.Context, done <-chan struct{}) error {
 	select {
 	case <-done: // also if the device has been stopped since, as for a recovery

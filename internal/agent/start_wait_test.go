@@ -46,7 +46,10 @@ func TestCallsWaitForTheStart(t *testing.T) {
 		{true, "GET /v1/kv/a?timeout=7s", 7 * time.Second, "no_leader"},
 		{true, "PUT /v1/objects/bank?version=1&timeout=5s", 5 * time.Second, "no_leader"},
 		{true, "POST /v1/locks/a/acquire?ttl=10s&timeout=5s", 5 * time.Second, "no_leader"},
-		{true, "GET /v1/kv/a?consistency=stale", 0, "not_found"},
+		{true, "GET /v1/kv/a?consistency=stale&timeout=3s", 3 * time.Second, "this device is starting"},
+		{true, "GET /v1/kv?consistency=stale&timeout=3s", 3 * time.Second, "this device is starting"},
+		{true, "GET /v1/watch?consistency=stale&timeout=3s", 3 * time.Second, "this device is starting"},
+		{false, "GET /v1/kv/a?consistency=stale", 0, "not_found"},
 		{true, "GET /v1/status", 0, `"state":"starting"`},
 		{false, "PUT /v1/kv/a", 0, "not_founded"},
 	} {

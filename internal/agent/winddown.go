@@ -39,6 +39,9 @@ func (a *agent) windDown(ctx context.Context) {
 	d.hurried.Store(true)
 	handover, cancel := context.WithTimeout(ctx, handoverTimeout)
 	defer cancel()
+	if d.server.SaveCommit(handover) != nil {
+		return
+	}
 	st, err := d.server.Status(handover)
 	if err != nil || st.Leader == "" {
 		return

@@ -20,12 +20,16 @@ type Server struct {
 
 	requests chan func()
 	stopped  chan struct{} // closed when the loop has ended
+	replayed chan struct{} // closed when the stored log is applied
 	disk     *disk
 	changes  *changes
 
 	waiters map[raft.ProposalID]*waiter
 	readers []*reader
 	applied raft.Index
+	durable uint64 // last Save that is durable
+	// commitSaved: SaveCommit was called.
+	commitSaved bool
 	// sinceSnapshot is the size of the entries applied since the last snapshot.
 	sinceSnapshot    int
 	snapshotEarly    int   // bytes by which the next snapshot comes before Config.SnapshotBytes
@@ -73,6 +77,7 @@ func New(cfg Config, parts Parts, stored raft.Stored) (*Server, error) {
 		cfg: cfg, parts: parts, core: core,
 		requests: make(chan func(), maxRequests),
 		stopped:  make(chan struct{}),
+		replayed: make(chan struct{}),
 		disk:     newDisk(parts.Log, stored.State),
 		changes:  newChanges(parts.Monitor),
 		waiters:  map[raft.ProposalID]*waiter{},
@@ -95,12 +100,16 @@ func (s *Server) Run(ctx context.Context) error {
 	if s.failed != nil {
 		return s.failed
 	}
+	close(s.replayed)
 	if err := s.loop(ctx, func() bool { return true }); err != nil {
 		return err
 	}
 	err := s.handOver()
 	s.sayLeaving()
-	return err
+	if err != nil {
+		return err
+	}
+	return s.saveLastCommit()
 }
 
 // loop runs until ctx ends or goOn returns false. It returns an error if the
@@ -133,10 +142,14 @@ func (s *Server) handOver() error {
 		return nil // not the leader, or no voter that could take over
 	}
 	s.settle()
-	timeout := time.Duration(2*s.cfg.Core.ElectionTicks) * s.cfg.Tick
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), s.stopTimeout())
 	defer cancel()
 	return s.loop(ctx, s.core.Transferring)
+}
+
+// stopTimeout limits each step of a stop.
+func (s *Server) stopTimeout() time.Duration {
+	return time.Duration(2*s.cfg.Core.ElectionTicks) * s.cfg.Tick
 }
 
 // end answers all waiting callers. The other devices may still commit their
@@ -205,6 +218,7 @@ func (s *Server) saved(r result) error {
 	}
 	if r.seq != 0 {
 		s.core.Saved(r.seq)
+		s.durable = r.seq
 	}
 	s.core.SetShort(r.short)
 	return nil

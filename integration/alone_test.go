@@ -1,0 +1,63 @@
+package integration
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/lab"
+)
+
+// After a clean stop, the first answer of a device that starts alone has its last state.
+func TestADeviceThatStartsAloneHasItsLastState(t *testing.T) {
+	t.Parallel()
+	net := lab.New(t, 3)
+	c := &cluster{t: t, net: net}
+	for i := range 3 {
+		c.agents = append(c.agents, newAgent(t, net, i+1))
+	}
+	c.form()
+	leader := c.awaitLeader(c.agents)
+	b := c.others(leader)[0]
+	leader.must("put", "valve", "open")
+	var writers sync.WaitGroup
+	for w := range 30 {
+		writers.Go(func() {
+			for i := range 100 {
+				if _, err := leader.propose(fmt.Sprint(w, i)); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	writers.Wait()
+	leader.must("put", "valve", "shut")
+	if got := b.must("get", "valve"); got != "shut" {
+		t.Fatalf("the valve is %q", got)
+	}
+	b.proc.Terminate(time.Minute)
+	for _, a := range c.others(b) {
+		a.proc.Kill()
+	}
+
+	for start := range 4 {
+		b.proc = net.Start(b.i, lab.Command{Name: "the agent of " + b.name(), Args: b.commandLine("run"), Env: b.env})
+		for _, err := os.Stat(filepath.Join(b.dir, "s")); err != nil && b.proc.Running(); _, err = os.Stat(filepath.Join(b.dir, "s")) {
+			runtime.Gosched() // a pause would miss the replay
+		}
+		got, err := b.client.Get(t.Context(), "valve", client.GetOptions{Stale: true})
+		if err != nil || string(got.Value) != "shut" {
+			t.Errorf("start %d: the valve is %q: %v", start+1, got.Value, err)
+		}
+		if st, err := b.status(); err != nil || st.Cluster.ID == "" {
+			t.Errorf("start %d: the cluster is %q: %v", start+1, st.Cluster.ID, err)
+		}
+		b.proc.Terminate(time.Minute)
+	}
+}
