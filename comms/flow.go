@@ -82,17 +82,19 @@ func (c *Comms) addToFlow(p *peer, in lane, t *transfer, now time.Time) {
 // whether it did. plain is the packet of the message.
 //
 // The flow takes long messages, and the short ones that must not overtake them: a follower rejects
-// entries and heartbeats that arrive before earlier entries, and then gets all of them again.
+// entries and heartbeats that arrive before earlier entries, and then gets all of them again. It also
+// drops the short last piece of a snapshot if that comes early.
 func (c *Comms) sendInFlow(p *peer, s *scratch, m outgoing, plain []byte, now time.Time) bool {
 	request, isAppend := m.Body.(raft.AppendRequest)
 	c.mu.Lock()
 	waited, busy := p.out.waiting(laneRaft, now)
-	follows := isAppend && busy
+	_, isPiece := m.Body.(raft.SnapshotRequest)
+	follows := (isAppend || isPiece) && busy
 	if !c.flowsOver(p, m.use) || (len(plain) <= c.addressed.maxPlain() && !follows) {
 		c.mu.Unlock()
 		return false
 	}
-	if follows && len(request.Entries) == 0 && waited > c.cfg.AnswerTimeout/2 {
+	if follows && isAppend && len(request.Entries) == 0 && waited > c.cfg.AnswerTimeout/2 {
 		c.mu.Unlock()
 		c.sendOvertaking(p, s, m.Message, request, now)
 		return true

@@ -87,6 +87,22 @@ func TestVotesAndLateHeartbeatsOvertakeAFlow(t *testing.T) {
 	}
 }
 
+func TestLastPieceOfASnapshotStaysBehind(t *testing.T) {
+	a := listen(t, alice, patient)
+	d := offeringDevice(t, a)
+	a.Send(large(alice, bob, 100_000, 1))
+	d.receiveKind(kindPiece)
+	members := &raft.Configuration{Members: []raft.Member{{ID: alice, Role: raft.Voter}}}
+	a.Send(raft.Message{From: alice, To: bob, Term: 1, Body: raft.SnapshotRequest{Index: 1, Term: 1, Config: members, ConfigIndex: 1, Size: 1, Data: []byte{1}}})
+	vote := raft.Message{From: alice, To: bob, Term: 1, Body: raft.VoteRequest{}}
+	a.Send(vote)
+	got, err := wire.DecodeMessage(d.receiveKind(kindMessage)[1:])
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantSame(t, got, vote)
+}
+
 // The device restarts with a release that knows no flows.
 func TestDeviceWithoutAnOfferGetsFragments(t *testing.T) {
 	a := listen(t, alice)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 )
 
 // Config has the settings of a Core. Limits that are 0 get the defaults below.
@@ -55,15 +56,15 @@ type Config struct {
 	MaxProposalBytes int // of the same proposals, in bytes
 	MaxAppendBytes   int // entries in one AppendRequest
 	MaxInflight      int // AppendRequests with entries that a follower has not answered
-	MaxInflightBytes int // of their entries, in bytes; one request is always allowed
+	MaxInflightBytes int // of their entries, or of pieces of a snapshot, in bytes; one request is always allowed
 	MaxUnsavedBytes  int // entries that storage has received, but not yet reported durable
 	MaxPendingBytes  int // uncommitted entries of a leader
-	MaxLogBytes      int // entries in memory
+	MaxLogBytes      int // entries in memory; a leader adds the size of a snapshot while a member catches up
 	MaxApplyBytes    int // entries in one Ready
 	MaxPendingReads  int // reads that a leader confirms for other members at a time
 	MaxForwardWindow int // proposals that a device may forward ahead of the oldest open one
 	MaxSnapshotBytes int // of the App's state
-	MaxSnapshotRate  int // bytes of snapshots that a leader sends in a tick
+	MaxSnapshotRate  int // bytes of snapshots that a leader sends in a tick; 0: as many as the link carries
 	MaxTrailBytes    int // entries kept below a snapshot, for members that are slightly behind
 }
 
@@ -82,7 +83,6 @@ const (
 	DefaultMaxPendingReads  = 256
 	DefaultMaxForwardWindow = 4096
 	DefaultMaxSnapshotBytes = 64 << 20
-	DefaultMaxSnapshotRate  = 64 << 10
 	DefaultMaxTrailBytes    = 1 << 20
 )
 
@@ -117,7 +117,7 @@ func (cfg *Config) complete() error {
 	orDefault(&cfg.MaxPendingReads, DefaultMaxPendingReads)
 	orDefault(&cfg.MaxForwardWindow, DefaultMaxForwardWindow)
 	orDefault(&cfg.MaxSnapshotBytes, DefaultMaxSnapshotBytes)
-	orDefault(&cfg.MaxSnapshotRate, DefaultMaxSnapshotRate)
+	orDefault(&cfg.MaxSnapshotRate, math.MaxInt)
 	orDefault(&cfg.MaxTrailBytes, DefaultMaxTrailBytes)
 	return nil
 }

@@ -42,3 +42,8 @@ func (c *Core) ClusterLevel() uint32 { return ProtocolLevel }
 //
 // Deprecated: Use Config.
 func (c *Core) HasLearners() bool { return len(c.conf().Members) > c.conf().Voters() }
+
+// DefaultMaxSnapshotRate is a value for Config.MaxSnapshotRate.
+//
+// Deprecated: By default, the rate of snapshots has no limit.
+const DefaultMaxSnapshotRate = 64 << 10

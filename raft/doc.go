@@ -46,9 +46,10 @@
 // Forwarded proposals are repeated with back-off. The log in memory is limited.
 // Well before the limit, a snapshot of the App replaces it, and a short part of
 // the log stays for members that were away for a moment. A snapshot is sent in
-// pieces that fit into a message, with a limit per tick, so heartbeats are never
-// late. A leader keeps at most two snapshots: the newest, and the oldest one
-// that it still sends.
+// pieces that fit into a message, with a window that follows the speed of the
+// link, so heartbeats are never late. A leader keeps at most two snapshots: the
+// newest, and the oldest one that it still sends. It also keeps the entries that
+// the receiver needs next, within a limit (catchup.go).
 //
 // # Membership
 //

@@ -47,7 +47,7 @@ func (leader) tick(c *Core) {
 		if l.recess == 0 { // a member that is not asked does not answer
 			p.silent++
 		}
-		p.sinceSent++
+		c.tickPieces(p)
 	}
 	if c.log.last() > c.commit || c.diskBehind() {
 		l.sinceCommit++

@@ -30,10 +30,14 @@ type progress struct {
 	freshUntil Time
 	// sending is the snapshot that the member receives, nil while it receives
 	// entries. sent is the number of bytes that it has. sinceSent counts the ticks
-	// since the last piece.
+	// for which pieces have been in flight without progress.
 	sending   *Snapshot
 	sent      int
 	sinceSent int
+	offered   int // end of the pieces in flight
+	confirmed int // bytes that it has confirmed lately (hasRoomForPiece)
+	// catchUpBytes is the size of its last snapshot until it has caught up, then 0.
+	catchUpBytes int
 	// commitSent is the last commit index sent to the member.
 	commitSent Index
 }

@@ -208,6 +208,7 @@ func (c *Core) takeProposal(p ForwardedProposal) error {
 	if p.Change != nil {
 		return c.startChange(*p.Change, p.ID)
 	}
+	c.TrimFullLog() // the limit falls at the end of a catch-up
 	if reason := c.refusalReason(p); reason != 0 {
 		return fmt.Errorf("propose: %w", refusals[reason])
 	}
@@ -357,7 +358,7 @@ func (c *Core) refusalReason(p ForwardedProposal) RefusalReason {
 		return RefusedTooLarge
 	case c.store.short || c.majorityFull():
 		return RefusedDiskFull
-	case c.log.bytes > c.cfg.MaxLogBytes:
+	case c.logFull():
 		return RefusedLogFull
 	case c.lead.pending > c.cfg.MaxPendingBytes || c.diskBehind():
 		return RefusedBusy

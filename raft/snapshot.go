@@ -42,7 +42,7 @@ func (c *Core) Snapshot(data []byte) error {
 		return fmt.Errorf("take a snapshot at index %d: that at %d is not durable yet: %w", i, c.snapshotIndex(), ErrBusy)
 	}
 	conf := c.confs.at(i)
-	oldest := c.keepTwo()
+	c.keepTwo()
 	c.snap = &Snapshot{
 		Index: i, Term: c.log.term(i), Time: c.log.time(i), Config: conf.conf, ConfigIndex: conf.index,
 		Data: data, Sum: crc32.Checksum(data, castagnoli),
@@ -53,11 +53,7 @@ func (c *Core) Snapshot(data []byte) error {
 		return nil
 	}
 	needless := min(i, c.log.stable, c.log.handed)
-	if oldest != nil && c.log.bytes <= c.cfg.MaxLogBytes/2 {
-		// A member that receives the oldest snapshot needs the entries after it.
-		// Without them, it would get one snapshot after the other on a slow link.
-		needless = min(needless, oldest.Index)
-	}
+	needless = c.keepForCatchUp(needless)
 	if !c.store.short { // on a full disk, room is worth more than the entries for slow members
 		needless = c.trail(needless)
 	}
@@ -94,8 +90,9 @@ func (c *Core) replaceLog() {
 // the caller is about to take, and the oldest that a living member still
 // receives. The oldest is kept, so that its transfer completes even if new
 // snapshots are frequent. Transfers of other snapshots start again with the
-// newest one. keepTwo returns the oldest, nil for none.
-func (c *Core) keepTwo() (oldest *Snapshot) {
+// newest one.
+func (c *Core) keepTwo() {
+	var oldest *Snapshot
 	for _, p := range c.lead.peers {
 		if p.sending != nil && c.alive(p) && (oldest == nil || p.sending.Index < oldest.Index) {
 			oldest = p.sending
@@ -106,7 +103,6 @@ func (c *Core) keepTwo() (oldest *Snapshot) {
 			p.sending, p.waiting = nil, false
 		}
 	}
-	return oldest
 }
 
 // trail returns the index up to which the log may be dropped, if all entries up
@@ -156,13 +152,13 @@ func (c *Core) startFrom(from Stored) ([]Entry, error) {
 	return entries, nil
 }
 
-// sendSnapshot sends a member the next piece of the snapshot. Only one piece is
-// in flight at a time, so that heartbeats and other members are not delayed. All
-// pieces in a tick have at most MaxSnapshotRate bytes.
+// sendSnapshot sends a member the next pieces of the snapshot, as far as its
+// window allows. All pieces in a tick have at most MaxSnapshotRate bytes.
 func (c *Core) sendSnapshot(to NodeID, p *progress, announce bool) {
 	if p.sending == nil || p.sending.Index <= p.match {
 		p.sending, p.sent, p.waiting = c.snap, 0, false
 		p.probing, p.flight = true, nil
+		p.catchUpBytes = len(c.snap.Data)
 	}
 	if announce {
 		// All logs agree before their first entry, so any member accepts this
@@ -170,22 +166,40 @@ func (c *Core) sendSnapshot(to NodeID, p *progress, announce bool) {
 		c.send(to, AppendRequest{Commit: c.commit, Read: c.lead.round, Clock: c.ClusterTime()})
 	}
 	s := p.sending
-	if p.waiting || c.lead.snapshotBytes <= 0 {
-		return
+	if !p.waiting {
+		p.offered, p.sinceSent = p.sent, 0
 	}
-	data := s.Data[p.sent:min(p.sent+c.cfg.MaxAppendBytes, len(s.Data))]
-	c.lead.snapshotBytes -= len(data)
-	p.waiting, p.sinceSent = true, 0
-	c.send(to, SnapshotRequest{
-		Index: s.Index, Term: s.Term, Time: s.Time, Config: s.Config, ConfigIndex: s.ConfigIndex,
-		Size: uint64(len(s.Data)), Sum: s.Sum, Offset: uint64(p.sent), Data: data,
-	})
+	for c.lead.snapshotBytes > 0 && (!p.waiting || c.hasRoomForPiece(p)) {
+		data := s.Data[p.offered:min(p.offered+c.cfg.MaxAppendBytes, len(s.Data))]
+		c.send(to, SnapshotRequest{
+			Index: s.Index, Term: s.Term, Time: s.Time, Config: s.Config, ConfigIndex: s.ConfigIndex,
+			Size: uint64(len(s.Data)), Sum: s.Sum, Offset: uint64(p.offered), Data: data,
+		})
+		c.lead.snapshotBytes -= len(data)
+		p.offered += len(data)
+		p.waiting = true
+	}
 }
 
-// repeatPiece sends the last piece again if it may be lost: the member answers
-// heartbeats, but has not confirmed the piece. Each piece is either answered or
-// repeated, not both. Otherwise the number of pieces in flight would grow. A
-// member that is off gets only heartbeats.
+// hasRoomForPiece reports whether a further piece may follow those in flight. The
+// window is what the member has confirmed in about half a heartbeat interval. So it
+// doubles with each round trip until the link is busy, and a heartbeat on the same
+// link waits no longer than that time.
+func (c *Core) hasRoomForPiece(p *progress) bool {
+	window := min(p.confirmed, c.cfg.MaxInflightBytes, c.cfg.MaxInflight*c.cfg.MaxAppendBytes)
+	return p.offered < len(p.sending.Data) && p.offered-p.sent+c.cfg.MaxAppendBytes <= window
+}
+
+// tickPieces lets the confirmed bytes fade.
+func (c *Core) tickPieces(p *progress) {
+	p.sinceSent++
+	p.confirmed -= p.confirmed / max(c.cfg.HeartbeatTicks/2, 2)
+}
+
+// repeatPiece sends the pieces in flight again if they may be lost: the member
+// answers heartbeats, but confirms none. A repeated answer causes no repetition.
+// Otherwise the number of pieces in flight would grow. A member that is off gets
+// only heartbeats.
 func (c *Core) repeatPiece(p *progress) {
 	if p.sinceSent >= c.cfg.HeartbeatTicks {
 		p.waiting = false
@@ -209,7 +223,14 @@ func (c *Core) receiveSnapshotResponse(m Message, b SnapshotResponse) error {
 		// transfer ends. The next leader would have to start the transfer again.
 		c.lead.sinceCommit = 0
 	}
-	p.sent, p.waiting = int(b.Offset), false
+	// A lower offset is a late answer, or the member has started again. In the second
+	// case no further answer comes, and repeatPiece goes back.
+	if gained := int(b.Offset) - p.sent; gained > 0 {
+		p.confirmed += gained
+		p.sinceSent = 0
+	}
+	p.sent = int(b.Offset)
+	p.waiting = p.waiting && p.offered > p.sent
 	return nil
 }
 
@@ -300,13 +321,13 @@ func (c *Core) install(s *Snapshot) {
 	c.store.snapshot, c.store.resetSeq, c.store.dirty = s, c.store.seq+1, true
 }
 
-// TrimFullLog makes room in a log that is beyond MaxLogBytes, by dropping the
+// TrimFullLog makes room in a log that is beyond its limit, by dropping the
 // durable entries that the newest snapshot covers, except for MaxTrailBytes.
 // Snapshot leaves such entries if they are not durable yet, or if a member needs
 // them. A full log takes no commands, so no later snapshot would drop them. The
 // driver should call TrimFullLog after Saved, and after the start.
 func (c *Core) TrimFullLog() {
-	if c.log.bytes > c.cfg.MaxLogBytes {
+	if c.logFull() {
 		c.log.compact(c.trail(min(c.snapshotIndex(), c.log.stable, c.log.handed)))
 	}
 }

@@ -36,8 +36,7 @@ func lagging(t *testing.T, cfg Config) *single {
 	return s
 }
 
-// TestPiecesDoNotMultiply: only one piece is in flight at a time, even if
-// heartbeats and answers are repeated.
+// TestPiecesDoNotMultiply: repeated heartbeats and answers cause no further pieces.
 func TestPiecesDoNotMultiply(t *testing.T) {
 	s := lagging(t, Config{MaxAppendBytes: 2})
 	if got := bodies[SnapshotRequest](s.takeSent()); len(got) != 1 {
@@ -380,5 +379,119 @@ func TestRefusedSnapshotLeavesTheLog(t *testing.T) {
 	}
 	if st := s.Status(); st.Last != 1 || st.RefusedSnapshot != 10 || asked != 1 {
 		t.Fatalf("asked %d times: %+v", asked, st)
+	}
+}
+
+// transfer sends a snapshot of 8 MiB to b, over a link that carries this many pieces in a tick. It returns
+// the ticks that it took, and the most pieces that waited for the link.
+func transfer(t *testing.T, piecesPerTick int) (ticks, queued int) {
+	s := lagging(t, Config{})
+	s.cfg.HeartbeatTicks, s.cfg.ElectionTicks = 10, 24
+	s.snap.Data = make([]byte, 8<<20)
+	s.takeSent()
+	s.lead.peers[idB].sending = nil
+	s.settle()
+	var link []SnapshotRequest
+	for next := uint64(0); ; ticks++ {
+		for range piecesPerTick {
+			link = append(link, bodies[SnapshotRequest](s.takeSent())...)
+			queued = max(queued, len(link))
+			if len(link) == 0 {
+				break
+			}
+			if link[0].Offset != next {
+				t.Fatalf("a piece at %d, want %d", link[0].Offset, next)
+			}
+			if next += uint64(len(link[0].Data)); next == link[0].Size {
+				return ticks, queued
+			}
+			link = link[1:]
+			s.must(idB, 0, SnapshotResponse{Index: s.snap.Index, Offset: next})
+		}
+		s.ticks(1)
+		s.must(idB, 0, AppendResponse{})
+	}
+}
+
+// TestSnapshotTravelsAtTheSpeedOfTheLink: and heartbeats behind its pieces wait for at most half of their interval.
+func TestSnapshotTravelsAtTheSpeedOfTheLink(t *testing.T) {
+	for _, perTick := range []int{1, 2, 64} {
+		ticks, queued := transfer(t, perTick)
+		if want := (8 << 20) / DefaultMaxAppendBytes / perTick; ticks > want {
+			t.Errorf("%d pieces in a tick: %d ticks, want %d", perTick, ticks, want)
+		}
+		if most := min(5*perTick, DefaultMaxInflight); queued > most || queued < most/2 {
+			t.Errorf("%d pieces in a tick: up to %d in flight, want about %d", perTick, queued, most)
+		}
+	}
+}
+
+// catchingUp returns a leader with a log of 10 kB that sends c a snapshot of 40 kB, and a function that
+// commits about 2 kB and takes a snapshot, as the driver does.
+func catchingUp(t *testing.T) (s *single, write func()) {
+	s = newSingleFrom(t, Config{MaxTrailBytes: 1, MaxAppendBytes: 1000, MaxLogBytes: 10_000}, Stored{
+		State:   HardState{Cluster: testCluster, Term: 1, Commit: 1},
+		Entries: []Entry{{Index: 1, Term: 1, Kind: EntryConfig, Config: voters(idA, idB, idC)}},
+	})
+	s.elect()
+	write = func() {
+		t.Helper()
+		if _, err := s.Propose(make([]byte, 2000)); err != nil {
+			t.Fatal(err)
+		}
+		s.settle()
+		if len(s.fail) > 0 {
+			t.Fatalf("a writer fails: %v", s.fail[0].Err)
+		}
+		s.must(idB, 0, AppendResponse{Match: s.log.last()})
+		if err := s.Snapshot(make([]byte, 40_000)); err != nil {
+			t.Fatal(err)
+		}
+		s.settle()
+	}
+	write()
+	s.must(idC, 0, AppendResponse{Rejected: true, Prev: 1, ConflictIndex: 1})
+	return s, write
+}
+
+// TestCatchUpUnderWrites: the log keeps what a member needs after its snapshot, also beyond its limit, and
+// until the member has those entries.
+func TestCatchUpUnderWrites(t *testing.T) {
+	s, write := catchingUp(t)
+	p := s.lead.peers[idC]
+	at := p.sending.Index
+	for range 15 {
+		write()
+	}
+	for ; at < s.log.last(); at = min(at+3, s.log.last()) {
+		s.must(idC, 0, AppendResponse{Match: at})
+		if p.sending != nil {
+			t.Fatalf("it has entry %d of %d, and gets a second snapshot", at, s.log.last())
+		}
+		write()
+	}
+	s.must(idC, 0, AppendResponse{Match: at})
+	write()
+	if st := s.Status(); st.LogBytes > 2500 {
+		t.Errorf("afterwards the log has %d bytes", st.LogBytes)
+	}
+}
+
+// TestFailedCatchUpStopsNoWriter: the log is limited, and takes commands, whatever the receiver does.
+func TestFailedCatchUpStopsNoWriter(t *testing.T) {
+	s, write := catchingUp(t)
+	for range 100 { // it is stuck
+		if write(); s.log.bytes > 50_000 {
+			t.Fatalf("the log has %d bytes", s.log.bytes)
+		}
+	}
+
+	s, write = catchingUp(t)
+	for range 15 {
+		write()
+	}
+	s.lead.peers[idC].silent = s.cfg.ElectionTicks + 1 // it is dead
+	if write(); s.log.bytes > 10_000 {
+		t.Fatalf("the log has %d bytes", s.log.bytes)
 	}
 }

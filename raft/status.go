@@ -13,6 +13,9 @@ type Status struct {
 	LastTerm Term // of entry Last
 	Stable   Index
 	LogBytes int
+	// CatchUpBytes is the size by which the log may exceed Config.MaxLogBytes, because a
+	// member catches up.
+	CatchUpBytes int
 	// Short says that storage has no room for further commands.
 	Short bool
 	// Snapshot is the index of the newest snapshot, 0 for none. First is the first
@@ -59,7 +62,7 @@ func (c *Core) Status() Status {
 		Commit: c.commit, Applied: c.applied, Last: c.log.last(), LastTerm: c.log.lastTerm(), Stable: c.log.stable,
 		LogBytes: c.log.bytes, Short: c.store.short, Snapshot: c.snapshotIndex(), First: c.log.base + 1, Config: c.conf(), ConfigIndex: c.confs.index(), Removed: c.Removed(), Fenced: c.fence.up,
 		Founding: c.foundingStatus(), RefusedSnapshot: c.refused.Index,
-		Behind: !c.lag.current, BehindTicks: c.lag.behind,
+		Behind: !c.lag.current, BehindTicks: c.lag.behind, CatchUpBytes: c.catchUpBytes(),
 	}
 	if c.role == Leader {
 		s.CanChange = c.confs.index() <= c.commit && c.ownTermCommitted() && !c.Transferring()

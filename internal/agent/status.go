@@ -65,6 +65,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	s.Members = d.members(st)
 	s.Traffic, s.MQTT = d.traffic(st.Drops), d.comms.brokerStatus()
 	s.Storage.LogBytes, s.Storage.Snapshot = uint64(st.LogBytes), uint64(st.Snapshot)
+	f.Device.LogLimit += uint64(st.CatchUpBytes)
 	s.Storage.WritingMS = st.Writing.Milliseconds()
 	others := d.view.update(&f, st, d.long, d.tick())
 	f.Reports = others.Reports

@@ -1,0 +1,132 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/test/clustertest"
+)
+
+// catchUp describes the return of a device to a cluster with the smallest log.
+type catchUp struct {
+	name      string
+	mqtt      bool
+	values    int  // of 60 kB, in the state
+	writes    bool // 180 kB a second
+	megabits  int  // of the leader's link; 0: no limit
+	roundTrip time.Duration
+	loss      float64 // percent, on the link of the returning device
+}
+
+// run returns the time from the start of the device to its first linearizable read, or patience. It
+// also returns the duration of the slowest write. No write may fail, and the leader must stay.
+func (c catchUp) run(t testing.TB, release string, patience time.Duration) (took, slowest time.Duration) {
+	net := lab.New(t, 4)
+	settings := []string{"EDGERAFT_LIMITS_LOG_BYTES=1048576"}
+	if c.mqtt {
+		b := newBroker(t, net, 4, false)
+		b.start()
+		settings = append(settings, b.settings("mqtt")...)
+	}
+	var agents []*agent
+	for i := range 3 {
+		a := newAgent(t, net, i+1, settings...)
+		a.release = release
+		a.start()
+		agents = append(agents, a)
+	}
+	invitation := clustertest.Init(t, agents[0]).Key
+	clustertest.Join(t, agents[1], invitation)
+	clustertest.Join(t, agents[2], invitation)
+	clustertest.AwaitMembers(t, time.Minute, agents, clustertest.Want{Voters: 3})
+	leader := clustertest.AwaitLeader(t, time.Minute, agents)
+	late := agents[leader.i%3]
+	late.proc.Kill()
+	put := func(i int) time.Duration {
+		began := time.Now()
+		if _, err := leader.client.Put(t.Context(), fmt.Sprint("key/", i%c.values), make([]byte, 60_000), client.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		return time.Since(began)
+	}
+	for i := range c.values + 20 {
+		put(i)
+	}
+	if c.megabits != 0 {
+		net.Limit(leader.i, c.megabits)
+	}
+	if c.roundTrip != 0 {
+		net.Delay(late.i, c.roundTrip, c.loss)
+	}
+	term := func() uint64 {
+		st, err := leader.status()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return st.Node.Term
+	}
+	before := term()
+
+	late.start()
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	read := make(chan time.Duration, 1)
+	go func() {
+		for ctx.Err() == nil {
+			if _, err := late.client.Get(ctx, "key/0", client.GetOptions{}); err == nil {
+				break
+			}
+		}
+		read <- min(time.Since(began), patience)
+	}()
+	for i, pace := 0, time.Tick(time.Second/3); took == 0; i++ {
+		select {
+		case took = <-read:
+		case <-pace:
+			if c.writes {
+				slowest = max(slowest, put(i))
+			}
+		}
+	}
+	if after := term(); after != before {
+		t.Errorf("the term went from %d to %d", before, after)
+	}
+	return took, slowest
+}
+
+// The transfer of the snapshot lasts for more writes than the log holds.
+func TestCatchUpUnderWritesWithASmallLog(t *testing.T) {
+	t.Parallel()
+	patience := 2 * time.Minute * slowness
+	if took, _ := (catchUp{values: 64, writes: true, megabits: 8}).run(t, "", patience); took == patience {
+		t.Error("the device does not catch up")
+	}
+}
+
+// BenchmarkCatchUp compares with the last release. 30 s means that the device did not catch up.
+func BenchmarkCatchUp(b *testing.B) {
+	const far = 10 * time.Millisecond
+	for _, c := range []catchUp{
+		{name: "15MB", values: 250},
+		{name: "15MB,10ms,2%", values: 250, roundTrip: far, loss: 2},
+		{name: "15MB,mqtt", values: 250, mqtt: true},
+		{name: "15MB,mqtt,10ms,2%", values: 250, mqtt: true, roundTrip: far, loss: 2},
+		{name: "4MB,writes", values: 64, writes: true},
+		{name: "4MB,writes,8Mbit", values: 64, writes: true, megabits: 8},
+		{name: "4MB,writes,8Mbit,mqtt", values: 64, writes: true, megabits: 8, mqtt: true},
+	} {
+		for _, version := range [][2]string{{lab.FourthRelease, lab.ReleaseBinary(b, lab.FourthRelease)}, {"now", ""}} {
+			b.Run(c.name+"/"+version[0], func(b *testing.B) {
+				took, slowest := c.run(b, version[1], 30*time.Second)
+				b.ReportMetric(0, "ns/op")
+				b.ReportMetric(took.Seconds(), "s-to-read")
+				b.ReportMetric(slowest.Seconds(), "s-slowest-write")
+			})
+		}
+	}
+}
