@@ -8,7 +8,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
 // catchUp describes the return of a device to a cluster with the smallest log.
@@ -32,29 +31,15 @@ func (c catchUp) run(t testing.TB, release string, patience time.Duration) (took
 		b.start()
 		settings = append(settings, b.settings("mqtt")...)
 	}
-	var agents []*agent
-	for i := range 3 {
-		a := newAgent(t, net, i+1, settings...)
-		a.release = release
-		a.start()
-		agents = append(agents, a)
-	}
-	invitation := clustertest.Init(t, agents[0]).Key
-	clustertest.Join(t, agents[1], invitation)
-	clustertest.Join(t, agents[2], invitation)
-	clustertest.AwaitMembers(t, time.Minute, agents, clustertest.Want{Voters: 3})
-	leader := clustertest.AwaitLeader(t, time.Minute, agents)
+	agents, leader := threeAgents(t, net, release, settings...)
 	late := agents[leader.i%3]
 	late.proc.Kill()
-	put := func(i int) time.Duration {
-		began := time.Now()
-		if _, err := leader.client.Put(t.Context(), fmt.Sprint("key/", i%c.values), make([]byte, 60_000), client.PutOptions{}); err != nil {
-			t.Fatal(err)
-		}
-		return time.Since(began)
+	put := func(i int) error {
+		_, err := leader.client.Put(t.Context(), fmt.Sprint("key/", i%c.values), make([]byte, 60_000), client.PutOptions{})
+		return err
 	}
-	for i := range c.values + 20 {
-		put(i)
+	for i := range c.values + 20 { // at full speed, a log of this size may be full until its snapshot is stored
+		lab.Eventually(t, "the state grows", time.Minute, func() error { return put(i) })
 	}
 	if c.megabits != 0 {
 		net.Limit(leader.i, c.megabits)
@@ -84,13 +69,19 @@ func (c catchUp) run(t testing.TB, release string, patience time.Duration) (took
 		}
 		read <- min(time.Since(began), patience)
 	}()
-	for i, pace := 0, time.Tick(time.Second/3); took == 0; i++ {
+	var pace <-chan time.Time
+	if c.writes {
+		pace = time.Tick(time.Second / 3)
+	}
+	for i := 0; took == 0; i++ {
 		select {
 		case took = <-read:
 		case <-pace:
-			if c.writes {
-				slowest = max(slowest, put(i))
+			asked := time.Now()
+			if err := put(i); err != nil {
+				t.Fatal(err)
 			}
+			slowest = max(slowest, time.Since(asked))
 		}
 	}
 	if after := term(); after != before {

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// A device waits for a random time before it takes a free lock: at most a tenth of the TTL, and
-	// at most maxSpread. Usually one device is first, and only that device writes an entry.
+	// A device waits for a random time before it takes a free lock that others may want: at most a tenth
+	// of the TTL, and at most maxSpread. Usually one device is first, and only that device writes an entry.
 	spreadShare = 10
 	maxSpread   = raft.Time(1000)
 	// Devices of low priority wait for at least a quarter of the longest random wait. Those that go
@@ -84,7 +84,6 @@ func (a *Agent) Acquire(ctx context.Context, r Request) (l Lock, err error) {
 	part := func(hundredths raft.Time) time.Duration {
 		return time.Duration(r.TTL*hundredths/100) * time.Millisecond
 	}
-	a.waits(r.Name, part(takeUntil))
 	defer func() {
 		if err == nil {
 			a.waits(r.Name, 0)
@@ -95,8 +94,8 @@ func (a *Agent) Acquire(ctx context.Context, r Request) (l Lock, err error) {
 	ctx, cancel := context.WithDeadline(ctx, began.Add(part(delayUntil)))
 	defer cancel()
 	timeout := time.After(min(r.Wait, part(waitUntil)))
-	for {
-		if l, err := a.awaitFree(ctx, r, timeout); err != nil || l.Owner != "" {
+	for alone := r.Priority == Normal && !a.contended(r.Name); ; alone = false {
+		if l, err := a.awaitFree(ctx, r, timeout, alone); err != nil || l.Owner != "" {
 			return l, err
 		}
 		err := a.take(ctx, began.Add(part(takeUntil)), command)
@@ -144,9 +143,9 @@ func (a *Agent) deliver(name string) (Lock, bool) {
 
 // awaitFree returns no error when this device should take the lock, and ErrNotFree when the lock is
 // not free when timeout fires. If an earlier command has taken the lock for this device, it
-// returns that lock.
-func (a *Agent) awaitFree(ctx context.Context, r Request, timeout <-chan time.Time) (Lock, error) {
-	delayed, claimed := r.Priority >= High, r.Priority != Claim
+// returns that lock. alone skips the random wait if the lock is free now.
+func (a *Agent) awaitFree(ctx context.Context, r Request, timeout <-chan time.Time, alone bool) (Lock, error) {
+	delayed, claimed := r.Priority >= High || alone, r.Priority != Claim
 	reported := r.Wait == 0
 	for {
 		changed, l, now := a.state.Changed(), a.state.Lock(r.Name), a.node.ClusterTime()
@@ -172,6 +171,9 @@ func (a *Agent) awaitFree(ctx context.Context, r Request, timeout <-chan time.Ti
 		if free && (delayed || l.Successor == a.self && now < l.Until) {
 			return Lock{}, nil
 		}
+		// In each pass, because the success of another call ends the wait of the whole device.
+		a.waits(r.Name, time.Duration(r.TTL*takeUntil/100)*time.Millisecond)
+		delayed = r.Priority >= High
 		var delay <-chan time.Time
 		end := timeout
 		switch {

@@ -44,6 +44,10 @@ type Node interface {
 // Agent acquires, renews and releases locks for the programs of one device. Its methods
 // may be called from any goroutine.
 type Agent struct {
+	// Contended reports whether a program of another device may be waiting for a lock. If not, Acquire
+	// takes a free lock at once. It must not block, and must be set before the first call. nil: always.
+	Contended func(name string) bool
+
 	state *State
 	node  Node
 	self  raft.NodeID

@@ -33,7 +33,9 @@ func newCluster() *cluster {
 }
 
 func (c *cluster) agent(self raft.NodeID) *Agent {
-	return NewAgent(&c.locks.State, c, self, 1, time.Second)
+	a := NewAgent(&c.locks.State, c, self, 1, time.Second)
+	a.Contended = func(string) bool { return false } // the order must hold before any device knows of the others
+	return a
 }
 
 func (c *cluster) setOffline(offline bool) {

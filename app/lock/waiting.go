@@ -14,8 +14,11 @@ const waitsOn = 3 * time.Second
 func (a *Agent) waits(name string, d time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.dropWaits()
-	if _, known := a.waitsUntil[name]; known || len(a.waitsUntil) < MaxLocks {
+	_, known := a.waitsUntil[name]
+	if !known {
+		a.dropWaits()
+	}
+	if known || len(a.waitsUntil) < MaxLocks {
 		a.waitsUntil[name] = time.Now().Add(d)
 	}
 }
@@ -32,4 +35,14 @@ func (a *Agent) Waiting() []string {
 	defer a.mu.Unlock()
 	a.dropWaits()
 	return slices.Sorted(maps.Keys(a.waitsUntil))
+}
+
+// contended reports whether another program may be waiting for a lock. Taking it at once would starve that one.
+func (a *Agent) contended(name string) bool {
+	if a.Contended == nil || a.Contended(name) {
+		return true
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return time.Now().Before(a.waitsUntil[name])
 }

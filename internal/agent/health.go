@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -31,6 +32,14 @@ type healthTask struct {
 	changed wakeup     // the status may have changed
 	status  api.Status // of the last update
 	line    string     // that the service manager shows
+
+	wanted atomic.Pointer[map[string]bool] // health.Facts.WantedElsewhere of the last update
+}
+
+// contended is the function for lock.Agent.Contended.
+func (t *healthTask) contended(name string) bool {
+	wanted := t.wanted.Load()
+	return wanted == nil || *wanted == nil || (*wanted)[name]
 }
 
 func (t *healthTask) run(ctx context.Context) error {
@@ -72,6 +81,8 @@ func (t *healthTask) update(ctx context.Context) time.Duration {
 	if err != nil {
 		return judgeSoon // it fails only during shutdown
 	}
+	wanted := f.WantedElsewhere()
+	t.wanted.Store(&wanted)
 	_ = a.showPage() // it logs its errors, and the next update tries again
 	a.recordHealing(f)
 	t.publish(f.Status)

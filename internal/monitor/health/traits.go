@@ -72,5 +72,24 @@ func (f *Facts) AddTraits(all []Traits) {
 	}
 }
 
+// WantedElsewhere returns the names of the locks for which programs of other living members wait. It is nil if
+// this device may have an old view of the cluster.
+func (f *Facts) WantedElsewhere() map[string]bool {
+	if f.Status.Cluster.Leader == "" || f.Status.Node.Behind {
+		return nil
+	}
+	wanted := map[string]bool{}
+	for _, t := range f.Traits {
+		isOther := func(m api.Member) bool { return t.Is(m.ID) && !m.Self && m.State == api.MemberAlive }
+		if !slices.ContainsFunc(f.Status.Members, isOther) {
+			continue
+		}
+		for _, name := range t.Waits {
+			wanted[name] = true
+		}
+	}
+	return wanted
+}
+
 // Is reports whether the traits belong to the device with this ID.
 func (t Traits) Is(id string) bool { return t.Device != "" && strings.HasPrefix(id, t.Device) }

@@ -63,3 +63,19 @@ func TestTraitsOfALiar(t *testing.T) {
 		t.Errorf("%v and %v years", m[0].CardYears, m[1].CardYears)
 	}
 }
+
+func TestWantedElsewhere(t *testing.T) {
+	f := Facts{
+		Status: api.Status{Cluster: api.Cluster{Leader: "a"}, Members: []api.Member{
+			{ID: "a", State: api.MemberAlive, Self: true}, {ID: "b", State: api.MemberAlive}, {ID: "c"},
+		}},
+		Traits: []Traits{{Device: "a", Waits: []string{"own"}}, {Device: "b", Waits: []string{"pump"}}, {Device: "c", Waits: []string{"dead"}}},
+	}
+	if got := f.WantedElsewhere(); !reflect.DeepEqual(got, map[string]bool{"pump": true}) {
+		t.Errorf("%v", got)
+	}
+	f.Status.Node.Behind = true
+	if got := f.WantedElsewhere(); got != nil {
+		t.Errorf("a device that lags knows %v", got)
+	}
+}
