@@ -59,6 +59,9 @@ func (w *watcher) serve(run func(context.Context) error) error {
 	return nil
 }
 
+// Streams returns the number of open streams, and their limit.
+func (s *Server) Streams() (open, limit int) { return len(s.watchers), cap(s.watchers) }
+
 // awaitLeader waits until the state of this device is as new as a linearizable read. It gives up only if
 // the caller has set a timeout.
 func (w *watcher) awaitLeader(ctx context.Context, news <-chan leaderNews, tellLost func() error) error {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"path/filepath"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -242,4 +244,22 @@ func TestWatchOnAnIsolatedDevice(t *testing.T) {
 	if seen < acked {
 		t.Errorf("current at index %d, and %d was acknowledged before the network healed", seen, acked)
 	}
+}
+
+func TestTheLimitOfStreamsIsAFinding(t *testing.T) {
+	t.Parallel()
+	a := newAgent(t, lab.New(t, 1), 1)
+	a.start()
+	a.must("init")
+	for range 1024 {
+		conn, err := net.Dial("unix", filepath.Join(a.dir, "s"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		if _, err := fmt.Fprint(conn, "GET /v1/watch HTTP/1.1\r\nHost: edgeraft\r\n\r\n"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	a.awaitFinding("streams_full", "1024 streams")
 }

@@ -74,6 +74,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	a.services.fill(&f)
 	f.FailedJobs = health.ReadFailedJobs(a.nextKey)
 	f.KeysRefusedFor = a.keysRefusedFor()
+	f.Device.Streams, f.Device.StreamLimit = a.socket.Streams()
 	f.Device.AlarmError = a.alarms.Problem()
 	a.brokers.fill(&f, st.Role == raft.Leader)
 	if st.Role == raft.Leader {

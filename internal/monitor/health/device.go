@@ -23,6 +23,8 @@ type Device struct {
 	SnapshotRefused bool
 	// BehindFor is the time for which the device has lagged too far behind its leader to answer reads.
 	BehindFor time.Duration
+	// Streams counts the open watches and objects at the socket, of at most StreamLimit.
+	Streams, StreamLimit int
 
 	// Looking is how long a device without a cluster has searched for one. LookingBy describes the
 	// search.
@@ -122,6 +124,12 @@ func diskLow(f *Facts) []found {
 func logFull(f *Facts) []found {
 	return f.when(f.Device.LogLimit != 0 && f.Status.Storage.LogBytes > f.Device.LogLimit/10*9, "The log of "+f.self()+" is nearly full.",
 		fmt.Sprintf("It has %s of %s. At the limit no change is possible.", format.Size(f.Status.Storage.LogBytes), format.Size(f.Device.LogLimit)), "edgeraft status --verbose")
+}
+
+func streamsFull(f *Facts) []found {
+	return f.when(f.Device.StreamLimit != 0 && f.Device.Streams >= f.Device.StreamLimit, "The agent of "+f.self()+" refuses further watches and objects.",
+		fmt.Sprintf("Programs have %d streams open, which is the limit. Probably one of them opens watches or objects and never closes them. Restart it.", f.Device.Streams),
+		"sudo ss -xp   (on "+f.self()+", to find the program with the most connections)")
 }
 
 func snapshotTooLarge(f *Facts) []found {

@@ -67,6 +67,7 @@ var online = []entry{
 	{"disk_full", api.LevelLook, ofDevice, diskFull},
 	{"log_full", api.LevelLook, ofDevice, logFull},
 	{"snapshot_too_large", api.LevelLook, ofDevice, snapshotTooLarge},
+	{"streams_full", api.LevelLook, ofDevice, streamsFull},
 	{"mqtt_refused", api.LevelLook, ofDevice, mqttRefused},
 	{"mqtt_disconnected", api.LevelLook, ofDevice, mqttDisconnected},
 	{"alarm_failed", api.LevelLook, ofDevice, alarmFailed},
