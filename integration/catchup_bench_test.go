@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"testing"
@@ -14,16 +15,18 @@ import (
 type catchUp struct {
 	name      string
 	mqtt      bool
-	values    int  // of 60 kB, in the state
-	writes    bool // 180 kB a second
-	megabits  int  // of the leader's link; 0: no limit
+	values    int           // of 60 kB, in the state
+	pace      time.Duration // between two writes of 60 kB; 0: none are made
+	megabits  int           // of the leader's link; 0: no limit
+	receives  int           // megabits of the returning device's link; 0: no limit
 	roundTrip time.Duration
 	loss      float64 // percent, on the link of the returning device
+	receiver  string  // the release of the returning device, if it differs
 }
 
 // run returns the time from the start of the device to its first linearizable read, or patience. It
-// also returns the duration of the slowest write. No write may fail, and the leader must stay.
-func (c catchUp) run(t testing.TB, release string, patience time.Duration) (took, slowest time.Duration) {
+// also returns the duration of the slowest write, and the number of failed ones. The leader must stay.
+func (c catchUp) run(t testing.TB, release string, patience time.Duration) (took, slowest time.Duration, refused int) {
 	net := lab.New(t, 4)
 	settings := []string{"EDGERAFT_LIMITS_LOG_BYTES=1048576"}
 	if c.mqtt {
@@ -44,6 +47,9 @@ func (c catchUp) run(t testing.TB, release string, patience time.Duration) (took
 	if c.megabits != 0 {
 		net.Limit(leader.i, c.megabits)
 	}
+	if c.receives != 0 {
+		net.Limit(late.i, c.receives)
+	}
 	if c.roundTrip != 0 {
 		net.Delay(late.i, c.roundTrip, c.loss)
 	}
@@ -56,6 +62,7 @@ func (c catchUp) run(t testing.TB, release string, patience time.Duration) (took
 	}
 	before := term()
 
+	late.release = cmp.Or(c.receiver, release)
 	late.start()
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -69,17 +76,13 @@ func (c catchUp) run(t testing.TB, release string, patience time.Duration) (took
 		}
 		read <- min(time.Since(began), patience)
 	}()
-	var pace <-chan time.Time
-	if c.writes {
-		pace = time.Tick(time.Second / 3)
-	}
-	for i := 0; took == 0; i++ {
+	for i, pace := 0, time.Tick(c.pace); took == 0; i++ {
 		select {
 		case took = <-read:
 		case <-pace:
 			asked := time.Now()
 			if err := put(i); err != nil {
-				t.Fatal(err)
+				refused++
 			}
 			slowest = max(slowest, time.Since(asked))
 		}
@@ -87,15 +90,20 @@ func (c catchUp) run(t testing.TB, release string, patience time.Duration) (took
 	if after := term(); after != before {
 		t.Errorf("the term went from %d to %d", before, after)
 	}
-	return took, slowest
+	return took, slowest, refused
 }
 
 // The transfer of the snapshot lasts for more writes than the log holds.
 func TestCatchUpUnderWritesWithASmallLog(t *testing.T) {
 	t.Parallel()
 	patience := 2 * time.Minute * slowness
-	if took, _ := (catchUp{values: 64, writes: true, megabits: 8}).run(t, "", patience); took == patience {
-		t.Error("the device does not catch up")
+	for name, receiver := range map[string]string{"now": "", lab.FourthRelease: lab.ReleaseBinary(t, lab.FourthRelease)} {
+		t.Run(name, func(t *testing.T) {
+			c := catchUp{values: 64, pace: time.Second / 3, megabits: 6, receiver: receiver}
+			if took, _, refused := c.run(t, "", patience); took == patience || refused > 0 {
+				t.Errorf("%d writes failed, and the first read took %v of %v", refused, took, patience)
+			}
+		})
 	}
 }
 
@@ -107,16 +115,18 @@ func BenchmarkCatchUp(b *testing.B) {
 		{name: "15MB,10ms,2%", values: 250, roundTrip: far, loss: 2},
 		{name: "15MB,mqtt", values: 250, mqtt: true},
 		{name: "15MB,mqtt,10ms,2%", values: 250, mqtt: true, roundTrip: far, loss: 2},
-		{name: "4MB,writes", values: 64, writes: true},
-		{name: "4MB,writes,8Mbit", values: 64, writes: true, megabits: 8},
-		{name: "4MB,writes,8Mbit,mqtt", values: 64, writes: true, megabits: 8, mqtt: true},
+		{name: "4MB,writes", values: 64, pace: time.Second / 3},
+		{name: "4MB,flood,20Mbit", values: 64, pace: time.Millisecond, receives: 20},
+		{name: "4MB,writes,6Mbit", values: 64, pace: time.Second / 3, megabits: 6},
+		{name: "4MB,writes,6Mbit,mqtt", values: 64, pace: time.Second / 3, megabits: 6, mqtt: true},
 	} {
 		for _, version := range [][2]string{{lab.FourthRelease, lab.ReleaseBinary(b, lab.FourthRelease)}, {"now", ""}} {
 			b.Run(c.name+"/"+version[0], func(b *testing.B) {
-				took, slowest := c.run(b, version[1], 30*time.Second)
+				took, slowest, refused := c.run(b, version[1], 30*time.Second)
 				b.ReportMetric(0, "ns/op")
 				b.ReportMetric(took.Seconds(), "s-to-read")
 				b.ReportMetric(slowest.Seconds(), "s-slowest-write")
+				b.ReportMetric(float64(refused), "failed-writes")
 			})
 		}
 	}

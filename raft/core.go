@@ -297,6 +297,7 @@ func (r *Ready) Empty() bool {
 func (c *Core) Ready() Ready {
 	c.routeProposals()
 	if c.role == Leader {
+		c.appendDelayed()
 		c.confirmReads()
 		c.replicateAll()
 	}

@@ -49,7 +49,7 @@
 // pieces that fit into a message, with a window that follows the speed of the
 // link, so heartbeats are never late. A leader keeps at most two snapshots: the
 // newest, and the oldest one that it still sends. It also keeps the entries that
-// the receiver needs next, within a limit (catchup.go).
+// the receiver needs next, and lets large commands wait for it (catchup.go).
 //
 // # Membership
 //

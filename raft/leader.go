@@ -23,6 +23,9 @@ type leaderState struct {
 	anyShort       bool   // a member has reported a full disk in this term
 	sinceEvaded    int    // ticks since the last transfer because of a full disk
 	departed       NodeID // last removed member, until it has been told
+
+	delayed      []delayedCommand // wait for a member that catches up, the oldest first
+	delayedBytes int
 }
 
 // leader appends proposals, replicates and commits them (§3.5, §3.6).
@@ -72,6 +75,7 @@ func (leader) tick(c *Core) {
 	// sinceHeartbeat, so steady reads would delay the check for ever.
 	l.sinceCheck = 0
 	l.lately, l.earlier = c.commit, l.lately
+	c.checkCatchUps()
 	// CheckQuorum (§6.2): without it, a leader that is cut off would continue to
 	// accept proposals that it cannot commit.
 	if !c.quorum(c.alive) || c.retired() && !c.Transferring() {

@@ -36,8 +36,7 @@ type progress struct {
 	sinceSent int
 	offered   int // end of the pieces in flight
 	confirmed int // bytes that it has confirmed lately (hasRoomForPiece)
-	// catchUpBytes is the size of its last snapshot until it has caught up, then 0.
-	catchUpBytes int
+	catchUp   catchUp
 	// commitSent is the last commit index sent to the member.
 	commitSent Index
 }
@@ -132,6 +131,7 @@ func (c *Core) receiveAppendResponse(m Message, b AppendResponse) error {
 	p.readAck = max(p.readAck, b.Read)
 	c.releaseReads()
 	arrived := max(b.Match, b.Received)
+	c.earnEntries(p, arrived)
 	if arrived > p.arrived || b.Match > p.match {
 		p.arrived = max(p.arrived, arrived)
 		p.window = min(2*p.window, c.cfg.MaxInflight)

@@ -193,7 +193,7 @@ func (c *Core) takeOwnProposals() {
 	ps := &c.proposals
 	for i := 0; i < len(ps.list); {
 		if p := ps.list[i]; p.term == 0 {
-			if err := c.takeProposal(p.ForwardedProposal); err != nil {
+			if err := c.takeProposal(c.cfg.ID, p.ForwardedProposal); err != nil {
 				ps.fail(i, err)
 				continue
 			}
@@ -204,7 +204,7 @@ func (c *Core) takeOwnProposals() {
 }
 
 // takeProposal appends a proposal to the leader's log.
-func (c *Core) takeProposal(p ForwardedProposal) error {
+func (c *Core) takeProposal(from NodeID, p ForwardedProposal) error {
 	if p.Change != nil {
 		return c.startChange(*p.Change, p.ID)
 	}
@@ -212,8 +212,7 @@ func (c *Core) takeProposal(p ForwardedProposal) error {
 	if reason := c.refusalReason(p); reason != 0 {
 		return fmt.Errorf("propose: %w", refusals[reason])
 	}
-	c.appendAsLeader(Entry{Kind: EntryCommand, ID: p.ID, Data: p.Data})
-	return nil
+	return c.takeCommand(from, p)
 }
 
 // forwardProposals sends proposals to the leader, as many in one message as fit
@@ -322,7 +321,7 @@ func (c *Core) receiveForward(m Message, b Forward) error {
 	}
 	for _, p := range b.Proposals {
 		if w.take(p.Seq) {
-			if c.takeProposal(p) == nil {
+			if c.takeProposal(m.From, p) == nil {
 				continue
 			}
 			w.refuse(p.Seq)

@@ -158,7 +158,7 @@ func (c *Core) sendSnapshot(to NodeID, p *progress, announce bool) {
 	if p.sending == nil || p.sending.Index <= p.match {
 		p.sending, p.sent, p.waiting = c.snap, 0, false
 		p.probing, p.flight = true, nil
-		p.catchUpBytes = len(c.snap.Data)
+		p.catchUp.snapshotBytes = len(c.snap.Data)
 	}
 	if announce {
 		// All logs agree before their first entry, so any member accepts this
@@ -228,6 +228,7 @@ func (c *Core) receiveSnapshotResponse(m Message, b SnapshotResponse) error {
 	if gained := int(b.Offset) - p.sent; gained > 0 {
 		p.confirmed += gained
 		p.sinceSent = 0
+		c.earn(p, gained)
 	}
 	p.sent = int(b.Offset)
 	p.waiting = p.waiting && p.offered > p.sent

@@ -495,3 +495,41 @@ func TestFailedCatchUpStopsNoWriter(t *testing.T) {
 		t.Fatalf("the log has %d bytes", s.log.bytes)
 	}
 }
+
+// TestWritersWaitForAMemberThatCatchesUp: otherwise fast writers would outrun it for ever.
+func TestWritersWaitForAMemberThatCatchesUp(t *testing.T) {
+	s, _ := catchingUp(t)
+	confirm := func(offset uint64) { s.must(idC, 0, SnapshotResponse{Index: s.snap.Index, Offset: offset}) }
+	before := s.log.last()
+	appended := func(want Index, when string) {
+		t.Helper()
+		s.settle()
+		if got := s.log.last() - before; got != want || len(s.fail) > 0 {
+			t.Fatalf("%s: %d commands are in the log, want %d; failures: %v", when, got, want, s.fail)
+		}
+	}
+	forward := func(boot, seq uint64, size int) {
+		s.must(idB, 0, Forward{Boot: boot, Proposals: []ForwardedProposal{{Seq: seq, ID: ProposalID(10*boot + seq), Data: make([]byte, size)}}})
+	}
+	confirm(1000)
+	for range 3 {
+		if _, err := s.Propose(make([]byte, 1500)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.settle()
+	forward(1, 1, 1500)
+	appended(1, "at first")
+	forward(1, 2, 50)
+	appended(2, "after a small command, as for a lock")
+	confirm(4000)
+	appended(3, "after further progress")
+
+	forward(2, 1, 1500) // b has restarted, so its earlier command must not follow this one
+	for range s.cfg.ElectionTicks + s.cfg.HeartbeatTicks {
+		s.ticks(1)
+		s.must(idB, 0, AppendResponse{})
+		s.must(idC, 0, AppendResponse{})
+	}
+	appended(5, "when the member is stuck")
+}

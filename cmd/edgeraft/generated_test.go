@@ -43,7 +43,7 @@ var settingNotes = map[string]string{
 	"timing.heartbeat":           "20ms to 1m. The same on all devices. Each heartbeat costs one packet to each device and one back.",
 	"timing.election":            "At least twice timing.heartbeat. The same on all devices. On a good network a dead leader is replaced earlier. Use a longer time if leaders that work are replaced.",
 	"limits.command_bytes":       "Up to 1048576. The same on all devices.",
-	"limits.log_bytes":           "At a quarter of this size, a snapshot replaces the old part of the log. At the full size, changes are refused. While a device catches up from a snapshot, the log of the leader may exceed this size by that of the snapshot. If you raise it, also raise GOMEMLIMIT= of the service, and MemoryMax= on small devices.",
+	"limits.log_bytes":           "At a quarter of this size, a snapshot replaces the old part of the log. At the full size, changes are refused. While a device catches up from a snapshot, the log of the leader may exceed this size by that of the snapshot, and commands above 1 KiB wait if they outrun the device. If you raise it, also raise GOMEMLIMIT= of the service, and MemoryMax= on small devices.",
 	"limits.watch_history_bytes": "A watcher that asks for older changes gets the error `compacted`.",
 	"on_alarm":                   "Set it on every device. docs/alarms.md has examples.",
 	"home_assistant":             "For example mqtt://USER:PASSWORD@192.168.1.10. Without a user, mqtt.user and mqtt.password_file are used. Set it on every device. See docs/home-assistant.md.",
