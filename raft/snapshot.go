@@ -223,15 +223,15 @@ func (c *Core) receiveSnapshotResponse(m Message, b SnapshotResponse) error {
 		// transfer ends. The next leader would have to start the transfer again.
 		c.lead.sinceCommit = 0
 	}
-	// A lower offset is a late answer, or the member has started again. In the second
-	// case no further answer comes, and repeatPiece goes back.
 	if gained := int(b.Offset) - p.sent; gained > 0 {
 		p.confirmed += gained
 		p.sinceSent = 0
 		c.earn(p, gained)
 	}
 	p.sent = int(b.Offset)
-	p.waiting = p.waiting && p.offered > p.sent
+	// At offset 0 the member starts again. Any other lower offset is probably a late
+	// answer. If it is not, repeatPiece goes back.
+	p.waiting = p.waiting && p.offered > p.sent && p.sent > 0
 	return nil
 }
 
