@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
@@ -24,8 +25,8 @@ type catchUp struct {
 	receiver  string  // the release of the returning device, if it differs
 }
 
-// run returns the time from the start of the device to its first linearizable read, or patience. It
-// also returns the duration of the slowest write, and the number of failed ones. The leader must stay.
+// run returns the time from the start of the device until it is current, or patience. It
+// also returns the duration of the slowest write, and the number that a full log refused. The leader must stay.
 func (c catchUp) run(t testing.TB, release string, patience time.Duration) (took, slowest time.Duration, refused int) {
 	net := lab.New(t, 4)
 	settings := []string{"EDGERAFT_LIMITS_LOG_BYTES=1048576"}
@@ -69,10 +70,7 @@ func (c catchUp) run(t testing.TB, release string, patience time.Duration) (took
 	defer cancel()
 	read := make(chan time.Duration, 1)
 	go func() {
-		for ctx.Err() == nil {
-			if _, err := late.client.Get(ctx, "key/0", client.GetOptions{}); err == nil {
-				break
-			}
+		for ctx.Err() == nil && !isCurrent(ctx, late) {
 		}
 		read <- min(time.Since(began), patience)
 	}()
@@ -82,7 +80,9 @@ func (c catchUp) run(t testing.TB, release string, patience time.Duration) (took
 		case <-pace:
 			asked := time.Now()
 			if err := put(i); err != nil {
-				refused++
+				if refused++; client.Code(err) != api.CodeLogFull {
+					t.Error(err)
+				}
 			}
 			slowest = max(slowest, time.Since(asked))
 		}
@@ -93,6 +93,15 @@ func (c catchUp) run(t testing.TB, release string, patience time.Duration) (took
 	return took, slowest, refused
 }
 
+// isCurrent reports whether a linearizable read is quick. A slow one also succeeds on a device that gets one
+// snapshot after the other.
+func isCurrent(ctx context.Context, a *agent) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second*slowness)
+	defer cancel()
+	_, err := a.client.Get(ctx, "key/0", client.GetOptions{})
+	return err == nil
+}
+
 // The transfer of the snapshot lasts for more writes than the log holds.
 func TestCatchUpUnderWritesWithASmallLog(t *testing.T) {
 	t.Parallel()
@@ -101,7 +110,7 @@ func TestCatchUpUnderWritesWithASmallLog(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := catchUp{values: 64, pace: time.Second / 3, megabits: 6, receiver: receiver}
 			if took, _, refused := c.run(t, "", patience); took == patience || refused > 0 {
-				t.Errorf("%d writes failed, and the first read took %v of %v", refused, took, patience)
+				t.Errorf("%d writes failed, and the catch-up took %v of %v", refused, took, patience)
 			}
 		})
 	}
@@ -124,7 +133,7 @@ func BenchmarkCatchUp(b *testing.B) {
 			b.Run(c.name+"/"+version[0], func(b *testing.B) {
 				took, slowest, refused := c.run(b, version[1], 30*time.Second)
 				b.ReportMetric(0, "ns/op")
-				b.ReportMetric(took.Seconds(), "s-to-read")
+				b.ReportMetric(took.Seconds(), "s-to-current")
 				b.ReportMetric(slowest.Seconds(), "s-slowest-write")
 				b.ReportMetric(float64(refused), "failed-writes")
 			})
