@@ -8,9 +8,9 @@ import "github.com/edgeraft/edgeraft/raft"
 // so no key expires while its owner cannot renew it.
 type timeChecker struct {
 	appended map[logPoint]instant // at which a leader appended each entry
-	fastest  Time                // shortest tick of any node
-	holdover Time                // longest raft.Config.Holdover of any node
-	heard    map[contact]Time    // time at which a node last handled a message of another one
+	fastest  Time                 // shortest tick of any node
+	holdover Time                 // longest raft.Config.Holdover of any node
+	heard    map[contact]Time     // time at which a node last handled a message of another one
 	quorum   instant              // at which a leader last had a quorum
 }
 
