@@ -1,8 +1,10 @@
 package raft
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math"
 )
 
 // Config has the settings of a Core. Limits that are 0 get the defaults below.
@@ -35,6 +37,10 @@ type Config struct {
 	// Now is the time of the device's monotonic clock when New is called. See
 	// SetNow.
 	Now Time
+	// Holdover is the time for which cluster time goes on after the last sign of a
+	// quorum. It should be the election timeout, so that a failover counts in full
+	// and an outage does not. 0: cluster time never stops.
+	Holdover Time
 	// AcceptRead decides whether a leader accepts a read of another member, at the
 	// time of SetNow. A refused read gets no answer, and the member asks again.
 	// nil: all reads are accepted.
@@ -50,15 +56,15 @@ type Config struct {
 	MaxProposalBytes int // of the same proposals, in bytes
 	MaxAppendBytes   int // entries in one AppendRequest
 	MaxInflight      int // AppendRequests with entries that a follower has not answered
-	MaxInflightBytes int // of their entries, in bytes; one request is always allowed
+	MaxInflightBytes int // of their entries, or of pieces of a snapshot, in bytes; one request is always allowed
 	MaxUnsavedBytes  int // entries that storage has received, but not yet reported durable
 	MaxPendingBytes  int // uncommitted entries of a leader
-	MaxLogBytes      int // entries in memory
+	MaxLogBytes      int // entries in memory; a leader adds the size of a snapshot while a member catches up
 	MaxApplyBytes    int // entries in one Ready
 	MaxPendingReads  int // reads that a leader confirms for other members at a time
 	MaxForwardWindow int // proposals that a device may forward ahead of the oldest open one
 	MaxSnapshotBytes int // of the App's state
-	MaxSnapshotRate  int // bytes of snapshots that a leader sends in a tick
+	MaxSnapshotRate  int // bytes of snapshots that a leader sends in a tick; 0: as many as the link carries
 	MaxTrailBytes    int // entries kept below a snapshot, for members that are slightly behind
 }
 
@@ -77,7 +83,6 @@ const (
 	DefaultMaxPendingReads  = 256
 	DefaultMaxForwardWindow = 4096
 	DefaultMaxSnapshotBytes = 64 << 20
-	DefaultMaxSnapshotRate  = 64 << 10
 	DefaultMaxTrailBytes    = 1 << 20
 )
 
@@ -112,7 +117,7 @@ func (cfg *Config) complete() error {
 	orDefault(&cfg.MaxPendingReads, DefaultMaxPendingReads)
 	orDefault(&cfg.MaxForwardWindow, DefaultMaxForwardWindow)
 	orDefault(&cfg.MaxSnapshotBytes, DefaultMaxSnapshotBytes)
-	orDefault(&cfg.MaxSnapshotRate, DefaultMaxSnapshotRate)
+	orDefault(&cfg.MaxSnapshotRate, math.MaxInt)
 	orDefault(&cfg.MaxTrailBytes, DefaultMaxTrailBytes)
 	return nil
 }
@@ -186,6 +191,7 @@ func New(cfg Config, from Stored) (*Core, error) {
 		cfg: cfg, hard: from.State, confs: confHistory{{conf: noMembers}}, fence: fence{without: lostFor * cfg.ElectionTicks},
 	}
 	c.clock.now, c.led.heard = cfg.Now, cfg.Now
+	c.clock.holdover = min(cmp.Or(cfg.Holdover, maxTime), maxTime)
 	entries, err := c.startFrom(from)
 	if err != nil {
 		return nil, err
@@ -291,6 +297,7 @@ func (r *Ready) Empty() bool {
 func (c *Core) Ready() Ready {
 	c.routeProposals()
 	if c.role == Leader {
+		c.appendDelayed()
 		c.confirmReads()
 		c.replicateAll()
 	}

@@ -23,6 +23,9 @@ type leaderState struct {
 	anyShort       bool   // a member has reported a full disk in this term
 	sinceEvaded    int    // ticks since the last transfer because of a full disk
 	departed       NodeID // last removed member, until it has been told
+
+	delayed      []delayedCommand // wait for a member that catches up, the oldest first
+	delayedBytes int
 }
 
 // leader appends proposals, replicates and commits them (§3.5, §3.6).
@@ -47,7 +50,7 @@ func (leader) tick(c *Core) {
 		if l.recess == 0 { // a member that is not asked does not answer
 			p.silent++
 		}
-		p.sinceSent++
+		c.tickPieces(p)
 	}
 	if c.log.last() > c.commit || c.diskBehind() {
 		l.sinceCommit++
@@ -55,6 +58,9 @@ func (leader) tick(c *Core) {
 		l.sinceCommit = 0
 	}
 	l.snapshotBytes = c.cfg.MaxSnapshotRate
+	if c.loneVoter() {
+		c.clock.extend() // it needs no answers
+	}
 	c.tickRecess()
 	c.tickTransfer()
 	l.sinceHeartbeat++
@@ -69,6 +75,7 @@ func (leader) tick(c *Core) {
 	// sinceHeartbeat, so steady reads would delay the check for ever.
 	l.sinceCheck = 0
 	l.lately, l.earlier = c.commit, l.lately
+	c.checkCatchUps()
 	// CheckQuorum (§6.2): without it, a leader that is cut off would continue to
 	// accept proposals that it cannot commit.
 	if !c.quorum(c.alive) || c.retired() && !c.Transferring() {

@@ -25,12 +25,18 @@ type progress struct {
 	writing bool   // by its last answer, entries wait for its disk
 	silent  int    // ticks since its last message
 	readAck uint64 // newest read round that it confirmed
+	// freshUntil is the time of the leader's own clock until which the member's last
+	// answer counts as a sign of a quorum.
+	freshUntil Time
 	// sending is the snapshot that the member receives, nil while it receives
 	// entries. sent is the number of bytes that it has. sinceSent counts the ticks
-	// since the last piece.
+	// for which pieces have been in flight without progress.
 	sending   *Snapshot
 	sent      int
 	sinceSent int
+	offered   int // end of the pieces in flight
+	confirmed int // bytes that it has confirmed lately (hasRoomForPiece)
+	catchUp   catchUp
 	// commitSent is the last commit index sent to the member.
 	commitSent Index
 }
@@ -120,10 +126,12 @@ func (c *Core) receiveAppendResponse(m Message, b AppendResponse) error {
 	}
 	p.silent, p.short = 0, b.Short
 	p.writing = b.Received > b.Match
+	c.noteAnswer(p)
 	c.lead.anyShort = c.lead.anyShort || b.Short
 	p.readAck = max(p.readAck, b.Read)
 	c.releaseReads()
 	arrived := max(b.Match, b.Received)
+	c.earnEntries(p, arrived)
 	if arrived > p.arrived || b.Match > p.match {
 		p.arrived = max(p.arrived, arrived)
 		p.window = min(2*p.window, c.cfg.MaxInflight)
