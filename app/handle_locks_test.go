@@ -87,3 +87,20 @@ func TestAJobRunsOnTimeAfterAnOutage(t *testing.T) {
 		}
 	})
 }
+
+func TestAnOutageIsTakenOffTheKeyOfAJob(t *testing.T) {
+	inSimulatedTime(t, func(_ net.Conn, s *Server, _ *History) {
+		if _, err := s.startOnce(t.Context(), &request{name: "backup", query: map[string]string{"every": "1h"}, w: httptest.NewRecorder()}); err != nil {
+			t.Fatal(err)
+		}
+		node := s.Node.(*instantNode)
+		node.fail(raft.ErrNoLeader)
+		<-time.After(20 * time.Minute)
+		node.fail(nil)
+		<-time.After(time.Minute / 2)
+		it, _ := s.Store.Lookup(onceKey("backup"))
+		if left := time.Duration(s.expiresIn(it)) * time.Millisecond; left.Round(time.Minute) != 34*time.Minute {
+			t.Errorf("20 minutes into a pause of 54, the key has %v left", left)
+		}
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/kv"
@@ -40,7 +41,8 @@ func (s *Server) lastStart(job string, every raft.Time) jobStart {
 	pause := min(oncePause(every), raft.Time(ttl))
 	earlier := raft.Time(ttl) - pause
 	overByCluster := s.Node.ClusterTime()+earlier > it.Deadline
-	overHere := ttl != 0 && s.History.jobs.age(onceKey(job), it.Index) > pause
+	end, timed := s.jobs.end(jobKey{onceKey(job), uint64(it.Index)})
+	overHere := timed && time.Until(end) < time.Duration(earlier)*time.Millisecond
 	return jobStart{call: call, index: uint64(it.Index), bars: !overByCluster && !overHere}
 }
 

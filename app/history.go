@@ -9,18 +9,14 @@ import (
 const eventOverhead = 160
 
 // History holds the newest changes of the keys for watchers.
-type History struct {
-	backlog[kv.Change]
-	jobs jobClock
-}
+type History struct{ backlog[kv.Change] }
 
 // NewHistory returns an empty History. Its changes may have limit bytes: keys, values and
 // eventOverhead.
-func NewHistory(limit int) *History { return &History{backlog: backlog[kv.Change]{limit: limit}} }
+func NewHistory(limit int) *History { return &History{backlog[kv.Change]{limit: limit}} }
 
 // Publish stores the next applied entry. It is the Observe function of kv.Options. It never blocks.
 func (h *History) Publish(c kv.Change) {
-	h.jobs.observe(c)
 	size := 0
 	for i := range c.Events {
 		size += eventOverhead + len(c.Events[i].Key) + len(c.Events[i].Value)

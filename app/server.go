@@ -52,6 +52,7 @@ type Server struct {
 	unfinished []byte
 
 	held      *heldStates
+	jobs      jobClock
 	keyedInit keyedInit
 	cluster   atomic.Pointer[string] // its ID, once it is known
 
@@ -100,10 +101,11 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 		DisableGeneralOptionsHandler: true,
 		BaseContext:                  func(net.Listener) context.Context { return base },
 	}
-	var storing sync.WaitGroup
-	defer storing.Wait()
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
 	defer s.endWatchers()
-	storing.Go(func() { s.storeWhenDue(s.stopping) })
+	tasks.Go(func() { s.storeWhenDue(s.stopping) })
+	tasks.Go(func() { s.timeJobs(s.stopping) })
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(netutil.LimitListener(peerListener{l}, maxConnections)) }()
 	select {
