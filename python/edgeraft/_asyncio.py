@@ -3,6 +3,8 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import os
+import threading
 from collections.abc import Awaitable, Coroutine
 from typing import Any, Callable, TypeVar
 
@@ -11,6 +13,8 @@ from ._lease import Lease, clock
 
 T = TypeVar("T")
 Connection = tuple[asyncio.StreamReader, asyncio.StreamWriter]
+
+_abandoned: set[asyncio.Future[Any]] = set()  # the loop keeps no task alive
 
 
 class Lost(asyncio.Event):
@@ -79,6 +83,24 @@ class Asyncio:
 
     def start(self, task: Coroutine[Any, Any, None]) -> Callable[[], object]:
         return asyncio.ensure_future(task).cancel
+
+    def place(self) -> tuple[int, int]:
+        return os.getpid(), threading.get_ident()
+
+    async def shielded(self, call: Coroutine[Any, Any, T], unclaimed: Callable[[T], object]) -> T:
+        def pass_on(task: asyncio.Future[T]) -> None:
+            _abandoned.discard(task)
+            if not task.cancelled() and task.exception() is None:
+                unclaimed(task.result())
+
+        task = asyncio.ensure_future(call)
+        try:
+            await asyncio.wait([task])
+        except asyncio.CancelledError:
+            _abandoned.add(task)
+            task.add_done_callback(pass_on)
+            raise
+        return task.result()
 
     def deferred(self, function: Callable[[], object]) -> Callable[[], None]:
         loop = asyncio.get_running_loop()

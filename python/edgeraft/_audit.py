@@ -2,46 +2,32 @@
 
 A small state is encoded around every command and read, so a stray change is undone at once. A large one is sampled as
 time allows, and is rebuilt from its commands before it becomes a checkpoint. Where the state may differ from what the
-caller of a command saw, there is a Doubt. Only a checkpoint from a program without one ends it.
+caller of a command saw, there is a Doubt. A program without one ends it, by a checkpoint or by the digest of an equal state.
 """
 from __future__ import annotations
 
 import contextlib
 import hashlib
-import json
 import logging
 import time
-import zlib
 from enum import Enum
 from typing import Any, Callable, NamedTuple
 
 from . import _chance
-from ._codec import Call, parse_call
+from ._codec import Call, Claim, parse_call
+from ._doubts import Doubt, Doubts
 from ._item import StateError
 from ._lease import clock
 from ._machine import Lacking, Machine, Outcome
+from ._meaning import SMALL_BYTES, Sample, are_comparable, changes, digest, is_cache
 
-SMALL_BYTES = 64 << 10  # api.SmallStateBytes
 SAMPLE_SHARE = 50  # a large state gets one part in so many of the time for samples
 MAX_SAMPLES = 256  # that are kept for comparisons; the oldest is dropped
 MAX_SAMPLE_BYTES = 1 << 20  # of all but the newest
+LAST_STEPS = 8  # of a replay, whose digests are checked whatever that costs
+LAST_STEPS_IN_DOUBT = 256
 
 log = logging.getLogger("edgeraft")
-
-
-class Doubt(NamedTuple):
-    number: int  # a checkpoint from here on ends it
-    code: str  # of the error
-    reason: str
-    foreign: tuple[str, str] | None = None  # the command and its fingerprint, if only that is the reason
-
-
-class Sample(NamedTuple):
-    """The encoded state after a command."""
-
-    number: int
-    data: bytes
-    attributes: int  # a checksum of their names
 
 
 class Done(NamedTuple):
@@ -65,23 +51,33 @@ class Audit:
     def __init__(self, machine: Machine, accepted: int) -> None:
         self._machine = machine
         self._accepted = accepted
-        self.doubt: Doubt | None = None
+        self.doubts = Doubts()
+        self.before_doubt: Sample | None = None  # the last sure state, if it is not stored
         self.exposed = False  # callers have access to the object
         self.last_replayed = 0  # the number of the newest command at the start
         self.unstorable: tuple[str, str] | None = None  # the code and the reason
         self._stray = ""  # a change outside of a command, of which no caller has heard yet
+        self._last_name = ""  # of the newest call
         self._restored = 0  # the number of the checkpoint with which the state began
+        self._stored = 0  # the number of the newest checkpoint
         self._base: bytes | None = None  # a state that the commands explain
         self._since: list[tuple[bytes, int]] = []  # the later commands with their times; the agent limits them
         self._samples: dict[int, Sample] = {}
         self._sample_at = 0.0  # when a large state has time for the next one
-        self._trusted: set[tuple[str, str]] = set()  # other code that has led to the same state
-        self._cleared: set[str] = set()  # the methods that have passed their first check on a large state
+        self._digested: tuple[Sample, str] | None = None  # the last one
+        self._cleared: set[object] = set()  # the reads, and the commands with their sources, that have passed a check
+        self._fills: dict[str, list[str]] = {}  # the attributes that a read uses as a cache
         self._warned: set[str] = set()
+
+    @property
+    def doubt(self) -> Doubt | None:
+        return self.doubts.first()
 
     def restore(self, lineage: str, number: int, version: int, data: bytes) -> None:
         self._machine.restore(lineage, number, version, data)
-        self.doubt = None
+        self.doubts.clear()
+        self.before_doubt = None
+        self._stored = number
         self.unstorable = None
         self._restored = number
         self._samples.clear()
@@ -93,14 +89,19 @@ class Audit:
         if is_new:
             self._rebase(self._sample())
 
-    def skip(self, number: int) -> None:
+    def skip(self, number: int, seal: Claim | None) -> None:
+        """Takes a command that is no call."""
+        if seal:
+            self._check_claim(number, seal, patient=self.exposed)
         self._machine.number = number
 
     def apply(self, number: int, time_ms: int, data: bytes, call: Call, *, own: bool) -> Done:
         machine = self._machine
         was_small = self._is_small()
         self._undo_stray_change()
-        self._check_sender(number, call)
+        if call.after:
+            self._check_claim(number, call.after, patient=self.exposed and self.doubt is not None)
+        begins_doubt = self._check_code(number, call)
         sources: set[str] = set()
         try:
             with _chance.observed(sources) if own else contextlib.nullcontext():
@@ -114,10 +115,9 @@ class Audit:
         if self._base is not None:
             self._since.append((data, time_ms))
 
-        is_lasting = bool(sources & _chance.LASTING)
-        if is_lasting or (sources and (was_small or call.name not in self._cleared)):
-            return self._repeat(call.name, outcome, sources)
-        if was_small or (own and (self.unstorable or clock() >= self._sample_at)):
+        if sources and (self._needs_repeat(call.name, sources, was_small) or sources & _chance.LASTING):
+            return self._judge_chance(call.name, outcome, sources, was_small)
+        if was_small or (begins_doubt and self.exposed) or (own and (self.unstorable or clock() >= self._sample_at)):
             state = self._sample()
             if state and was_small:
                 self._rebase(state)
@@ -131,15 +131,13 @@ class Audit:
         before = self._base if self._is_small() else None
         if before is None and (name not in self._cleared or clock() >= self._sample_at):
             before = self._sample(keep=False)
+        found = None
         try:
-            return look(target)
+            found = look(target)
+            return found
         finally:
-            changed = self._undo(before) if before else []
-            if changed:
-                self._cleared.discard(name)
-                raise StateError("state_changed", f"{name}, or other code outside of a command, has changed {', '.join(changed)}, and "
-                                 "that is undone; give each method that changes the state @edgeraft.command")
-            self._cleared.add(name)
+            if before:
+                self._check_read(name, before, lambda: found is not None and look(target) == found)
 
     def checkpoint(self) -> Sample | None:
         """Returns the present state, if it can be stored and the commands explain it."""
@@ -154,8 +152,8 @@ class Audit:
         if rebuilt is not None and rebuilt != state:
             changed = self._changes(rebuilt, self._machine.target)
             if changed:
-                self.doubt = Doubt(number, "state_differs", f"the commands up to {number} do not explain {', '.join(changed)}: a method without "
-                                   "@edgeraft.command has changed it, or a command does not do the same each time")
+                self.doubts.add(Doubt(number, "state_differs", f"the commands up to {number} do not explain {', '.join(changed)}: a method "
+                                      "without @edgeraft.command has changed it, or a command does not do the same each time"))
                 return None
             self._machine.load(self._machine.target, rebuilt)
             state = rebuilt
@@ -171,23 +169,24 @@ class Audit:
         sample = self._samples.get(self._machine.number)
         return sample if sample and sample.data is self._base else self._keep(self._base)
 
-    def claim(self) -> list[Any] | None:
-        """Returns the number and the digest of the present state, for the next command of this program."""
-        sample = self._samples.get(self._machine.number)
-        if sample is None and clock() >= self._sample_at and self._sample():
-            sample = self._samples[self._machine.number]
-        return [sample.number, self._digest(sample)] if sample and sample.number > self._restored else None
+    def claim(self, *, patient: bool = False) -> Claim | None:
+        """Returns the digest of the present state for other programs and replays, if it needs one and time allows."""
+        number = self._machine.number
+        if self.doubt or number <= self._stored:
+            return None
+        if not self._is_small() and (patient or (number not in self._samples and clock() >= self._sample_at)):
+            self._sample()
+        return (number, self._digest(self._samples[number])) if number in self._samples else None
 
     def compare(self, number: int, sha256: str) -> tuple[Verdict, Sample | None]:
         """Compares the own state with a checkpoint that the cluster has stored."""
+        self._stored = number
         sample = self._samples.get(number)
         if sample is None or number <= self._restored:
             return Verdict.UNKNOWN, None
         if hashlib.sha256(sample.data).hexdigest() != sha256:
-            # The sample of a large state may include a cache, which a checkpoint does not.
-            return (Verdict.DIFFERENT if self._is_exact(sample) else Verdict.UNKNOWN), sample
-        if self.exposed and self.doubt and self.doubt.foreign and self.doubt.number <= number:
-            self._trusted.add(self.doubt.foreign)
+            return (Verdict.DIFFERENT if sample.is_exact() else Verdict.UNKNOWN), sample
+        self.doubts.confirm(number, trust=self.exposed)
         return Verdict.SAME, sample
 
     def _is_small(self) -> bool:
@@ -198,31 +197,85 @@ class Audit:
         self._since = []
 
     def _raise_doubt(self, number: int, doubt: Doubt) -> None:
-        if self.doubt is None and number > self._accepted:
-            self.doubt = doubt
+        if number > self._accepted:
+            self.doubts.add(doubt)
 
-    def _check_sender(self, number: int, call: Call) -> None:
-        """Compares the state and the code of a command's sender with those of this program."""
-        if call.after and call.after[0] > self._restored:
-            at, digest = call.after
-            has_time = number == self.last_replayed or clock() >= self._sample_at
-            if at == self._machine.number and at not in self._samples and has_time:
-                self._sample()
-            mine = self._digest(self._samples[at]) if at in self._samples else digest
-            if mine != digest and mine[:4] == digest[:4]:
-                self._raise_doubt(number, Doubt(at, "state_differs", f"the caller of command {number}, {call.name}, had another state than this "
-                                                "program: earlier commands ran with other code, or do not do the same each time"))
+    def _check_claim(self, number: int, claim: Claim, *, patient: bool) -> None:
+        """Compares the state that the sender of a command had with that of this program."""
+        at, theirs = claim
+        if at <= self._restored:
+            return
+        is_last = 0 <= self.last_replayed - number < (LAST_STEPS_IN_DOUBT if self.doubt else LAST_STEPS)
+        if at == self._machine.number and at not in self._samples and (patient or is_last or clock() >= self._sample_at):
+            self._sample()
+        if at not in self._samples:
+            return
+        mine = self._digest(self._samples[at])
+        if mine == theirs:
+            self.doubts.confirm(at, trust=self.exposed)
+        elif are_comparable(mine, theirs):
+            self._raise_doubt(number, Doubt(at, "state_differs", f"after command {at}, {self._last_name}, its caller had another state than this "
+                                            "program: a command has been edited, depends on something outside of the state, or "
+                                            "does not do the same each time; or a method without @edgeraft.command has changed the state"))
+
+    def _check_code(self, number: int, call: Call) -> bool:
+        """Compares the code of a command's sender with that of this program. Returns whether a doubt begins."""
+        self._last_name = call.name
         code = self._machine.code(call.name)
         foreign = (call.name, call.code)
-        if code and call.code not in ("", code) and foreign not in self._trusted:
-            self._raise_doubt(number, Doubt(number, "code_changed", f"command {number}, {call.name}, ran with other code than this program has", foreign))
+        if not code or call.code in ("", code) or foreign in self.doubts.trusted or number <= self._accepted:
+            return False
+        begins = self.doubt is None
+        if begins:  # the sender may be in doubt about the commands before this one
+            self.before_doubt = self.checkpoint() if self._machine.number > self._stored else None
+        self.doubts.add(Doubt(number, "code_changed", f"command {number}, {call.name}, ran with other code than this program has", foreign))
+        return begins
 
-    def _repeat(self, name: str, outcome: Outcome, sources: set[str]) -> Done:
+    def _check_read(self, name: str, before: bytes, gives_the_same: Callable[[], object]) -> None:
+        """Undoes what a read has changed, and raises an error unless that was only a cache."""
+        machine = self._machine
+        target = machine.target
+        if machine.codec.matches(machine.state(target), before):
+            if name not in self._fills:
+                self._cleared.add(name)
+            return
+        try:
+            old = machine.codec.decode_state(before)
+            changed = changes(machine.codec, old, machine.state(target))
+            may_be_cache = any(map(is_cache, old)) or any(attribute.startswith("_") for attribute in changed)
+            if changed and changed != self._fills.get(name) and not (may_be_cache and self._is_at_rest(gives_the_same)):
+                self._cleared.discard(name)
+                raise StateError("state_changed", f"{name}, or other code outside of a command, has changed {', '.join(changed)}, and that is undone; "
+                                 'give each method that changes the state @edgeraft.command, and each cache a name with "cache" in it')
+        finally:
+            machine.load(target, before)
+        if changed:
+            self._fills[name] = changed
+            self._cleared.discard(name)
+            self._warn(name, f"{name} has changed {', '.join(changed)} like a cache, and that is not kept; if it is meant to change the state, "
+                       "give it @edgeraft.command")
+        else:
+            self._cleared.add(name)
+
+    def _is_at_rest(self, gives_the_same: Callable[[], object]) -> bool:
+        """Returns whether a second read finds the same and changes nothing more, as with a cache that is filled now."""
+        machine = self._machine
+        try:
+            filled = machine.encode(machine.target)
+            return bool(gives_the_same()) and not self._changes(filled, machine.target)
+        except Exception:  # noqa: BLE001 - the first read has not raised it
+            return False
+
+    def _needs_repeat(self, name: str, sources: set[str], was_small: bool) -> bool:
+        """A command that has passed once is not repeated, unless that is cheap and it may have passed by luck."""
+        return (name, frozenset(sources)) not in self._cleared or (was_small and bool(sources & _chance.RANDOM))
+
+    def _judge_chance(self, name: str, outcome: Outcome, sources: set[str], was_small: bool) -> Done:
         """Finds out whether the chance that a command has met went into the state."""
         state = self._sample()
         if state is None:
             return self._done(outcome)
-        rebuilt = self._rebuild()
+        rebuilt = self._rebuild() if not was_small or self._needs_repeat(name, sources, was_small) else None
         changed = self._changes(rebuilt, self._machine.target) if rebuilt and rebuilt != state else []
         self._rebase(state)
         used = ", ".join(sorted(sources))
@@ -231,9 +284,9 @@ class Audit:
                         "as arguments, or use edgeraft.time_ms()", "not_deterministic", urgent=True)
         is_lasting = bool(sources & _chance.LASTING)
         if is_lasting:
-            self._warn(name, f"the command {name} uses {used}, so the whole state is stored after each call, and other devices may "
-                       "differ until then; pass such values as arguments")
-        self._cleared.add(name)
+            self._warn(name, f"the command {name} uses {used}, so it was tried on a copy too, and the whole state is stored after each call; "
+                       "pass such values as arguments")
+        self._cleared.add((name, frozenset(sources)))
         return self._done(outcome)._replace(urgent=is_lasting)
 
     def _done(self, outcome: Outcome) -> Done:
@@ -259,37 +312,18 @@ class Audit:
             return None
 
     def _undo_stray_change(self) -> None:
-        changed = self._undo(self._base) if self.exposed and self._base and self._is_small() else []
+        machine = self._machine
+        if not (self.exposed and self._base and self._is_small()) or machine.codec.matches(machine.state(machine.target), self._base):
+            return
+        changed = self._changes(self._base, machine.target)
+        machine.load(machine.target, self._base)
         if changed:
             self._stray = f"code outside of a command had changed {', '.join(changed)}, and that is undone"
             log.error("%s", self._stray)
 
-    def _undo(self, before: bytes) -> list[str]:
-        """Puts a state back. Returns the attributes whose change has a meaning."""
-        target = self._machine.target
-        if self._machine.codec.matches(self._machine.state(target), before):
-            return []
-        changed = self._changes(before, target)
-        self._machine.load(target, before)
-        if not changed and any(map(_is_cache, vars(target))):
-            self._warn("", "what a method without @edgeraft.command puts into a cache is not kept")
-        return changed
-
     def _changes(self, data: bytes, target: object) -> list[str]:
-        old = self._meaning(self._machine.codec.decode_state(data))
-        new = self._meaning(self._machine.state(target))
-        return sorted(name for name in old.keys() | new.keys() if old.get(name) != new.get(name))
-
-    def _meaning(self, state: dict[str, Any]) -> dict[str, str]:
-        """Returns each attribute as text, without what reads may add: caches, and the defaults of a defaultdict."""
-        texts = {}
-        for name, value in state.items():
-            if not _is_cache(name):
-                try:
-                    texts[name] = json.dumps(self._machine.codec.typed(value, skip_defaults=True))
-                except (TypeError, ValueError):
-                    texts[name] = "it cannot be stored"
-        return texts
+        codec = self._machine.codec
+        return changes(codec, codec.decode_state(data), self._machine.state(target))
 
     def _sample(self, *, keep: bool = True) -> bytes | None:
         """Encodes the state, and notes if that is impossible."""
@@ -309,31 +343,23 @@ class Audit:
         return state
 
     def _keep(self, state: bytes) -> Sample:
-        attributes = zlib.crc32(ascii(sorted(self._machine.state(self._machine.target))).encode())
+        attributes = tuple(self._machine.state(self._machine.target))
         sample = self._samples[self._machine.number] = Sample(self._machine.number, state, attributes)
         while len(self._samples) > max(1, min(MAX_SAMPLES, MAX_SAMPLE_BYTES // len(state))):
             del self._samples[next(iter(self._samples))]
         return sample
 
-    def _is_exact(self, sample: Sample) -> bool:
-        """Returns whether no read can have added to a sample."""
-        has_cache = any(map(_is_cache, vars(self._machine.target)))
-        return len(sample.data) <= SMALL_BYTES or not (has_cache or b'["defaultdict",' in sample.data)
-
     def _digest(self, sample: Sample) -> str:
-        """Two digests can be compared if their first four letters are equal. So a new attribute raises no doubt."""
-        is_exact = self._is_exact(sample)
-        data = sample.data if is_exact else ascii(self._meaning(self._machine.codec.decode_state(sample.data))).encode()
-        return f"{(sample.attributes + is_exact) & 0xFFFF:04x}{zlib.crc32(data):08x}"
+        if self._digested is None or self._digested[0] is not sample:
+            began = time.thread_time()
+            self._digested = (sample, digest(self._machine.codec, sample))
+            self._sample_at += SAMPLE_SHARE * (time.thread_time() - began)
+        return self._digested[1]
 
     def _warn(self, subject: str, text: str) -> None:
         if subject not in self._warned:
             self._warned.add(subject)
             log.warning("%s", text)
-
-
-def _is_cache(attribute: str) -> bool:
-    return "cache" in attribute.lower()
 
 
 def _refused_arguments(outcome: Outcome) -> bool:

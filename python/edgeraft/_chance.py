@@ -10,16 +10,18 @@ from types import FrameType
 from typing import Any
 
 # What a second run at once may not reveal: a date stays the same, and so does the order of a set in one process.
-LASTING = {"time", "time_ns", "localtime", "gmtime", "strftime", "ctime", "monotonic", "monotonic_ns", "clock_gettime",
+LASTING = {"time", "time_ns", "localtime", "gmtime", "strftime", "ctime",
            "datetime.now", "datetime.utcnow", "datetime.today", "date.today", "getpid", "gethostname", "uname", "set.pop"}
-FLEETING = {"perf_counter", "perf_counter_ns", "urandom", "getrandom", "Random.random", "Random.getrandbits", "generate_time_safe"}
+RANDOM = {"urandom", "getrandom", "Random.random", "Random.getrandbits", "generate_time_safe"}
+SOURCES = LASTING | RANDOM | {"perf_counter", "perf_counter_ns", "monotonic", "monotonic_ns", "clock_gettime"}
+INNOCENT = {"logging", "_strptime"}  # modules that look at the clock for ends of their own
 MAX_EVENTS = 20_000  # after which a long command runs on at full speed
 MESSAGE = re.compile(r"\s*(print|[\w.]+\.(debug|info|warning|error))\(")
 
 
 @contextlib.contextmanager
 def observed(found: set[str]) -> Iterator[None]:
-    """Adds the functions of LASTING and FLEETING that this thread calls meanwhile, other than for a message."""
+    """Adds the SOURCES that this thread calls meanwhile, other than for a message."""
     events = 0
 
     def observe(frame: FrameType, event: str, function: Any) -> None:
@@ -28,7 +30,7 @@ def observed(found: set[str]) -> Iterator[None]:
         if events > MAX_EVENTS:
             sys.setprofile(None)
         name = getattr(function, "__qualname__", "") if event == "c_call" else ""
-        if (name in LASTING or name in FLEETING) and not _is_for_message(frame):
+        if name in SOURCES and not _is_innocent(frame):
             found.add(name)
 
     if sys.getprofile():  # a profiler runs
@@ -41,11 +43,11 @@ def observed(found: set[str]) -> Iterator[None]:
         sys.setprofile(None)
 
 
-def _is_for_message(frame: FrameType | None) -> bool:
+def _is_innocent(frame: FrameType | None) -> bool:
     if frame and MESSAGE.match(linecache.getline(frame.f_code.co_filename, frame.f_lineno)):
         return True
     while frame and frame.f_globals.get("__package__") != __package__:
-        if frame.f_globals.get("__package__") == "logging":
+        if frame.f_globals.get("__name__") in INNOCENT:
             return True
         frame = frame.f_back
     return False

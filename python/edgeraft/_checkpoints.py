@@ -81,7 +81,7 @@ class Checkpoints:
                     self._unsent = None
             self._signal.wake()
             if self._no_room:
-                await self._agent.io.sleep(pause)
+                await self._signal.sleep(pause)
             pause = min(2 * pause, LAST_ROOM_PAUSE) if self._no_room else FIRST_ROOM_PAUSE
 
     async def _store(self, state: State) -> str:

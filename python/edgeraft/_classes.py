@@ -6,6 +6,7 @@ import sys
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Iterable, Iterator
 from enum import Enum
+from functools import partial
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -32,12 +33,12 @@ def name_of(kind: type) -> str:
     return kind.__qualname__.rpartition("<locals>.")[2]
 
 
-def is_own(module: str | None, home: type) -> bool:
+def is_own(module: str | None, home: type, file: str | None = None) -> bool:
     """Returns whether a module belongs to the program that has the class `home`, rather than to a library."""
     package = (module or "").partition(".")[0]
     if package in (home.__module__.partition(".")[0], "__main__"):
         return True
-    file = getattr(sys.modules.get(module or ""), "__file__", None)
+    file = file or getattr(sys.modules.get(module or ""), "__file__", None)
     return bool(file) and package != "edgeraft" and not str(file).startswith(STANDARD_LIBRARY) and "-packages" not in str(file)
 
 
@@ -83,7 +84,7 @@ class Classes:
 
     def _learn_factory(self, name: str, factory: Any) -> None:
         """Names a factory after the attribute to which __init__ gives it. One with a closure has a state of its own."""
-        is_stateless = isinstance(factory, type) or (isinstance(factory, FunctionType) and not factory.__closure__)
+        is_stateless = isinstance(factory, (type, partial)) or (isinstance(factory, FunctionType) and not factory.__closure__)
         if not is_stateless or self.name_factory(factory):
             return
         self._factories[name] = factory

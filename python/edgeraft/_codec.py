@@ -14,6 +14,9 @@ from ._classes import Classes
 TYPED = "edgeraft-typed-1"  # a plain state is an object, and a typed one is an array that begins with this
 NEEDS_TYPES = " (with arguments that need a newer edgeraft module)"
 REQUEST = b'{"edgeraft":"checkpoint"}'  # a command that asks the programs to store their state
+SEAL = b'{"edgeraft":"seal",'  # begins a command that has only a Claim
+
+Claim = tuple[int, str]  # a number, and the digest of the sender's state there
 
 
 class Call(NamedTuple):
@@ -22,7 +25,7 @@ class Call(NamedTuple):
     name: str
     sender: str  # random, so that the caller finds its result
     code: str  # the fingerprint of the method in the sender's program; "" if it gave none
-    after: tuple[int, str] | None  # a number, and the digest of the sender's state there
+    after: Claim | None
     fields: dict[str, Any]
 
 
@@ -106,6 +109,20 @@ def parse_call(data: bytes) -> Call | None:
         dict(fields.get("kwargs", {}))
     except (TypeError, ValueError, KeyError, RecursionError):
         return None
+    return Call(name.removesuffix(NEEDS_TYPES), str(fields.get("id", "")), str(fields.get("code", "")), _claim_in(fields), fields)
+
+
+def encode_seal(claim: Claim) -> bytes:
+    return _json.dump({"edgeraft": "seal", "after": claim})
+
+
+def parse_seal(data: bytes) -> Claim | None:
+    try:
+        return _claim_in(json.loads(data)) if data.startswith(SEAL) else None
+    except (ValueError, RecursionError):
+        return None
+
+
+def _claim_in(fields: dict[str, Any]) -> Claim | None:
     after = fields.get("after")
-    claim = (after[0], after[1]) if isinstance(after, list) and list(map(type, after)) == [int, str] else None
-    return Call(name.removesuffix(NEEDS_TYPES), str(fields.get("id", "")), str(fields.get("code", "")), claim, fields)
+    return (after[0], after[1]) if isinstance(after, list) and list(map(type, after)) == [int, str] else None

@@ -7,9 +7,12 @@ from __future__ import annotations
 
 import ast
 import hashlib
+import importlib.util
 import linecache
 import sys
 from collections.abc import Iterator
+from functools import partial
+from importlib.machinery import PathFinder
 from numbers import Number
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
@@ -18,6 +21,8 @@ from ._classes import enclosed, form_of, is_own
 from ._commands import Command
 
 IGNORED_FIELDS = {"annotation", "returns", "decorator_list", "type_comment", "type_params", "ctx", "kind", "simple"}
+LOG_METHODS = {"debug", "info", "warning", "error", "exception"}
+FILLING_METHODS = {"update", "append", "extend", "add", "insert", "setdefault"}
 CONSTRUCTORS = {"__init__", "__post_init__"}
 
 
@@ -29,19 +34,19 @@ class Source:
         self.assignments: dict[tuple[str, str], list[ast.AST]] = {}  # by class ("" for the module) and name
         linecache.checkcache(file)
         try:
-            self._index(ast.parse("".join(linecache.getlines(file, namespace))), "")
+            self.tree = ast.parse("".join(linecache.getlines(file, namespace)))
         except (SyntaxError, ValueError):  # it is being edited
-            pass
+            self.tree = ast.parse("")
+        self._index(self.tree, "")
 
     def _index(self, parent: ast.AST, scope: str) -> None:
         for node in ast.iter_child_nodes(parent):
             if isinstance(node, ast.FunctionDef):
                 self.functions[node.name, min(part.lineno for part in [node, *node.decorator_list])] = node
                 self._index(node, "def")
-            elif isinstance(node, (ast.Assign, ast.AnnAssign, ast.AugAssign)):
-                for name in ast.walk(node):
-                    if isinstance(name, ast.Name) and isinstance(name.ctx, ast.Store):
-                        self.assignments.setdefault((scope, name.id), []).append(node)
+            elif isinstance(node, (ast.Assign, ast.AnnAssign, ast.AugAssign, ast.Expr)):
+                for name in _names_set_by(node):
+                    self.assignments.setdefault((scope, name), []).append(node)
             elif not isinstance(node, ast.expr):
                 self._index(node, node.name if isinstance(node, ast.ClassDef) else scope)
 
@@ -66,6 +71,12 @@ class Walk:
             self.code(value.fset)
         elif kind in (staticmethod, classmethod):
             self.code(value.__func__)
+        elif kind in (dict, list, tuple):  # a table of handlers
+            for entry in value.values() if kind is dict else value:
+                if type(entry) is FunctionType:
+                    self.code(entry)
+        elif kind is partial:
+            self.code(value.func)
         elif kind.__name__ == "_lru_cache_wrapper":
             self.code(value.__wrapped__)
         elif kind is FunctionType and value not in self._seen:
@@ -84,10 +95,13 @@ class Walk:
             variables = {name for inner in _codes(code) for name in inner.co_varnames + inner.co_cellvars}
             global_names = (_names(node) & names) - variables
             own_members = _members_of_self(node)
+            self._local_imports(node, function.__globals__.get("__package__"))
         else:
             self.parts.update(map(_bytecode, _codes(code)))
             self.parts.add(repr([value for value in function.__defaults__ or () if isinstance(value, (Number, str))]))
             global_names = own_members = names
+        if "getattr" in global_names:  # it may pick any method
+            own_members = own_members | {name for name in dir(self._home) if not name.startswith("__")}
         for name in global_names:
             self._global(function.__globals__, name, names)
         for base in self._home.__mro__:
@@ -95,6 +109,19 @@ class Walk:
         for value in list(function.__globals__.values()):  # the state may hold their values
             if issubclass(type(value), type) and value not in self._home.__mro__ and form_of(value):
                 self._members(value, names)
+
+    def _local_imports(self, function: ast.FunctionDef, package: str | None) -> None:
+        """Adds the whole of each own module that a function imports, because that may not have run yet."""
+        for node in ast.walk(function):
+            if isinstance(node, ast.Import):
+                modules = [alias.name for alias in node.names]
+            elif isinstance(node, ast.ImportFrom):
+                base = "." * node.level + (node.module or "")
+                modules = [base, *(f"{base}.{alias.name}" if node.module else base + alias.name for alias in node.names)]
+            else:
+                continue
+            for file in filter(None, (_own_file(module, package, self._home) for module in modules)):
+                self.parts.add(_shape(self._source({}, file).tree))
 
     def _global(self, namespace: dict[str, Any], name: str, attributes: set[str]) -> None:
         """Adds a global name, with those of its attributes that the code names."""
@@ -171,8 +198,47 @@ def _bytecode(code: CodeType) -> str:
     return repr((code.co_code, code.co_names, code.co_varnames, code.co_argcount, constants))
 
 
+def _own_file(module: str, package: str | None, home: type) -> str | None:
+    """Returns the file of one of the program's modules. It runs none of them."""
+    try:
+        name = importlib.util.resolve_name(module, package)
+        top, *rest = name.split(".")
+        spec = importlib.util.find_spec(top)
+    except (ImportError, ValueError):
+        return None
+    for part in rest:
+        folders = spec and spec.submodule_search_locations
+        spec = PathFinder.find_spec(part, list(folders)) if folders else None
+    return spec.origin if spec and spec.has_location and is_own(name, home, spec.origin) else None
+
+
 def _names(node: ast.AST) -> set[str]:
-    return {part.id for part in ast.walk(node) if isinstance(part, ast.Name)}
+    """Returns the names in some code, except in messages, where that of the device is usual."""
+    if isinstance(node, ast.Name):
+        return {node.id}
+    if _is_message(node):
+        return {call.func.id for call in ast.walk(node) if isinstance(call, ast.Call) and isinstance(call.func, ast.Name)}
+    return {name for child in ast.iter_child_nodes(node) for name in _names(child)}
+
+
+def _is_message(node: ast.AST) -> bool:
+    if not isinstance(node, ast.Expr) or not isinstance(node.value, ast.Call):
+        return False
+    function = node.value.func
+    return getattr(function, "id", "") == "print" or getattr(function, "attr", "") in LOG_METHODS
+
+
+def _names_set_by(statement: ast.AST) -> set[str]:
+    """Returns the names that a statement assigns or fills, as in `A = 1`, `A["b"] = 1` and `A.update(b=1)`."""
+    names = set()
+    for node in ast.walk(statement):
+        is_filled = isinstance(node, ast.Attribute) and node.attr in FILLING_METHODS
+        if is_filled or isinstance(getattr(node, "ctx", None), ast.Store):
+            while isinstance(node, (ast.Attribute, ast.Subscript)):
+                node = node.value
+            if isinstance(node, ast.Name):
+                names.add(node.id)
+    return names
 
 
 def _members_of_self(function: ast.FunctionDef) -> set[str]:

@@ -10,15 +10,17 @@ from functools import partial
 from typing import Any, Callable
 
 from ._agent import Agent, Query, consistency
-from ._audit import Audit, Done, Doubt, Verdict
+from ._audit import Audit, Done, Verdict
 from ._checkpoints import Checkpoints, State
-from ._codec import REQUEST, Call, parse_call
+from ._codec import REQUEST, Call, parse_call, parse_seal
+from ._doubts import Doubt
 from ._http import FIRST_PAUSE, LAST_PAUSE, Answer
 from ._item import Error, data_of
 from ._lease import clock
 from ._listener import Applied, Listener
 from ._machine import Machine, Outcome
 from ._remote import Remote
+from ._seal import Sealer
 from ._signal import Signal
 
 # Another program gets so long to store a checkpoint that ends a doubt.
@@ -32,8 +34,8 @@ Event = dict[str, Any]
 
 
 class Follower:
-    """One task applies the stream, one stores checkpoints, and one looks after a doubt. The guard of `signal`
-    protects the machine and all fields."""
+    """One task applies the stream, one stores checkpoints, one seals, and one looks after a doubt. The guard of
+    `signal` protects the machine and all fields."""
 
     def __init__(self, agent: Agent, remote: Remote, machine: Machine, listener: Listener, stale: bool) -> None:
         self._agent = agent
@@ -45,6 +47,7 @@ class Follower:
         self.signal = Signal(self._io)
         self.audit = Audit(machine, remote.accepted)
         self.checkpoints = Checkpoints(agent, remote.path, self.signal)
+        self.sealer = Sealer(agent, remote.path, self.audit, self.signal)
         self.own: dict[str, tuple[int, Done] | None] = {}  # the commands for which a caller waits, by ID
         self.task: object = None  # the thread or task that applies
         self.has_state = False  # since the last checkpoint, it has all that this device had
@@ -53,6 +56,7 @@ class Follower:
         self._anew = True  # the next stream begins with the checkpoint
         self._replay = True
         self._requested = False  # the newest command asks for a checkpoint
+        self._owed = False  # a checkpoint has fallen due during a doubt
         self._settling: Doubt | None = None
         self._modern = True  # an agent of 96b4109 refuses some parameters
         self._answer: Answer | None = None
@@ -61,6 +65,7 @@ class Follower:
     def start(self) -> None:
         self._spawn("follow", self._follow)
         self._spawn("store", self.checkpoints.run)
+        self._spawn("seal", self.sealer.run)
 
     def is_sure(self, number: int | None = None) -> bool:
         """Returns whether the state, or the outcome of one command, is beyond doubt."""
@@ -70,11 +75,9 @@ class Follower:
         return doubt is None and not self._anew
 
     def end(self, error: Error) -> None:
-        with self.signal.guard:
-            self.signal.ended = self.signal.ended or error
-            if self._answer:
-                self._answer.interrupt()
-        self.signal.wake()
+        self.signal.end(error)
+        if self._answer:
+            self._answer.interrupt()
         for stop in list(self._stops.values()):
             stop()
 
@@ -155,6 +158,8 @@ class Follower:
             self.stuck = None
             self._anew = False
             self._requested = False
+            self._owed = False
+            self._settling = None
         self.signal.wake()
         await self._listener.checkpoint(event["lineage"], event["number"])
 
@@ -170,16 +175,16 @@ class Follower:
             elif event["kind"] == "version":
                 self.audit.switch(number, event["version"], event.get("time_ms", 0))
             else:
-                self.audit.skip(number)
-                if not self._requested:
+                seal = parse_seal(data)
+                self.audit.skip(number, seal)
+                if not self._requested and not seal:
                     log.warning("command %d of %s is no call of a method, and changes nothing", number, self._remote.name)
             if event.get("due") or self._requested:
                 self._offer_checkpoint()
             self._look_after_doubt()
-            doubt = self.audit.doubt
+            has_run = self.audit.doubts.are_soft and not self.stuck
         self.signal.wake()
-        # With other code, a live command has still run here. All else in doubt is told later, or as a gap.
-        if doubt is None or (doubt.foreign and not self._replay and not self.stuck):
+        if has_run:  # otherwise the object begins anew, and the command is told then, or as a gap
             await self._listener.command(number, applied)
 
     def _apply(self, number: int, time_ms: int, data: bytes, call: Call) -> Applied | None:
@@ -202,10 +207,13 @@ class Follower:
 
     def _keep_own_state(self, urgent: bool) -> None:
         if self.audit.doubt:
+            self._owed = True
             return
         sample = self.audit.small_state()
         if sample:
             self.checkpoints.mine = State(self._machine.lineage, sample.number, sample.data)
+        else:
+            self.sealer.note_command(self._machine.target)
         if urgent:
             self._offer_checkpoint()
 
@@ -213,6 +221,7 @@ class Follower:
         if self._machine.version != self._machine.newest:  # other code may encode an old state otherwise
             return
         sample = self.audit.checkpoint()
+        self._owed = self.audit.doubt is not None
         if sample:
             self.checkpoints.offer(State(self._machine.lineage, sample.number, sample.data))
 
@@ -222,7 +231,7 @@ class Follower:
             await self._remote.open()
         if confirmed and not is_outdated and self.is_sure():
             with self.signal.guard:
-                if not self.audit.exposed and self.audit.has_replayed():
+                if not self.audit.exposed and self.audit.has_replayed() and self.audit.small_state():
                     self._keep_own_state(urgent=False)
             await self.checkpoints.hand_over(again=True)
             await self._remote.clear_report()
@@ -241,7 +250,10 @@ class Follower:
             self.checkpoints.note_stored(self._machine.lineage, number)
             verdict, sample = self.audit.compare(number, stored["sha256"])
             doubt = self.audit.doubt
-            if verdict is not Verdict.DIFFERENT and (doubt is None or number < doubt.number):
+            is_covered = doubt is not None and number >= doubt.number
+            if verdict is not Verdict.DIFFERENT and not is_covered:
+                self._look_after_doubt()
+                self.signal.wake()
                 return False
             self._begin_anew(keep_results=verdict is Verdict.SAME)
         if verdict is Verdict.DIFFERENT and sample and self.audit.exposed:
@@ -259,11 +271,34 @@ class Follower:
 
     def _look_after_doubt(self) -> None:
         doubt = self.audit.doubt
+        if doubt is None and self._settling:
+            self._end_doubt()
         if doubt and doubt is not self._settling and self.has_state:
             self._settling = doubt
-            if self.checkpoints.mine:  # another program may be in doubt about this one's command
-                self.checkpoints.offer(self.checkpoints.mine)
+            self._offer_last_sure_state()
             self._spawn("settle", partial(self._settle, doubt))
+
+    def _end_doubt(self) -> None:
+        """Goes on after another program has confirmed the state."""
+        self._settling = None
+        if self.stuck or not self.audit.exposed:  # hooks, the finding and the start are due again
+            self._follow_anew()
+        elif self._owed:
+            self._offer_checkpoint()
+
+    def _offer_last_sure_state(self) -> None:
+        """Another program may be in doubt about the commands of this one."""
+        sample = self.audit.before_doubt
+        self.audit.before_doubt = None
+        if sample and self._machine.version == self._machine.newest:
+            self.checkpoints.offer(State(self._machine.lineage, sample.number, sample.data))
+        elif self.checkpoints.mine:
+            self.checkpoints.offer(self.checkpoints.mine)
+
+    def _follow_anew(self) -> None:
+        self._begin_anew(keep_results=False)
+        if self._answer:
+            self._answer.interrupt()
 
     async def _settle(self, doubt: Doubt) -> None:
         """Asks the other programs for a checkpoint. If none comes, the callers get an error until one does."""
@@ -278,9 +313,7 @@ class Follower:
                 return
             if shown["checkpoint"] >= doubt.number:  # an agent of 96b4109 does not tell of it
                 with self.signal.guard:
-                    self._begin_anew(keep_results=False)
-                    if self._answer:
-                        self._answer.interrupt()
+                    self._follow_anew()
                 return
             stuck = self._remote.explain(doubt, shown["number"])
             await self._remote.report(stuck)

@@ -162,6 +162,12 @@ class Blocking:
         threading.Thread(target=run, args=(task,), daemon=True).start()
         return lambda: None  # it ends by itself
 
+    place = staticmethod(os.getpid)  # within which events and locks can be shared
+
+    async def shielded(self, call: Coroutine[Any, Any, T], unclaimed: Callable[[T], object]) -> T:
+        """Finishes a call even if its caller is cancelled. `unclaimed` then gets the result."""
+        return await call
+
     def deferred(self, function: Callable[[], object]) -> Callable[[], None]:
         """Returns a function for the garbage collector, which may interrupt a thread that holds any lock."""
         def defer() -> None:

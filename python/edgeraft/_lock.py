@@ -4,7 +4,6 @@ from __future__ import annotations
 import contextlib
 import copy
 import json
-import os
 import threading
 from typing import Any, Callable
 
@@ -60,6 +59,15 @@ class Tenure:
             agent = Agent(Blocking(), self._agent.path, self._agent.timeout)
             threading.Thread(target=run, args=(self._release(agent),), daemon=False).start()
 
+    def _note(self, lock: dict[str, Any]) -> None:
+        self.token = lock["token"]
+        self._ttl = lock["ttl_ms"] / 1000
+
+    def _give_back(self, lock: dict[str, Any]) -> None:
+        """Releases a lock that was granted after its task was cancelled."""
+        self._note(lock)
+        self._release_aside()
+
     async def _ask(self, agent: Agent, action: str, deadline: float, **query: Any) -> dict[str, Any]:
         return dict(json.loads((await agent.attempt("POST", route("locks", self._name, action), query, deadline))[1]))
 
@@ -68,7 +76,8 @@ class Tenure:
         wait = ASK_SECONDS if until is None else min(max(until - clock(), 0), ASK_SECONDS)
         asked = clock()
         try:
-            lock = await self._ask(self._agent, "acquire", asked + self._agent.timeout, ttl=milliseconds(ttl), wait=milliseconds(wait))
+            request = self._ask(self._agent, "acquire", asked + self._agent.timeout, ttl=milliseconds(ttl), wait=milliseconds(wait))
+            lock = await self._io.shielded(request, self._give_back)
         except Error as error:
             is_held = error.code in ("lock_held", "lock_lost")
             is_late = until is not None and clock() >= until
@@ -77,8 +86,7 @@ class Tenure:
             if not is_held:
                 await self._io.sleep(max(error.retry_after, FIRST_PAUSE))
             return False
-        self.token = lock["token"]
-        self._ttl = lock["ttl_ms"] / 1000
+        self._note(lock)
         if await self._renew_first(asked + 0.8 * self._ttl):
             return True
         await self._release(self._agent)
@@ -157,13 +165,13 @@ class AsyncLock:
         self._agent = calls
         self._ttl = ttl
         self._wait = wait
-        self._turns: dict[int, Turns] = {}  # by process, because a forked child inherits no turn
+        self._turns: dict[object, Turns] = {}  # a forked child inherits no turn, and event loops cannot share one
         self.name = name
         self.token = 0
 
     async def __aenter__(self) -> AsyncLock:  # noqa: PYI034 - Python 3.9 has no Self
         until = None if self._wait is None else clock() + self._wait
-        turns = self._turns.setdefault(os.getpid(), Turns(self._agent.io))
+        turns = self._turns.setdefault(self._agent.io.place(), Turns(self._agent.io))
         if not await turns.take(until):
             raise Error("lock_held", f"another thread or task of this program has the lock {self.name}")
         try:
@@ -178,7 +186,7 @@ class AsyncLock:
         return copy.copy(self)  # it keeps this token and this event when the next user has the lock
 
     async def __aexit__(self, *_: object) -> None:
-        turns = self._turns.get(os.getpid())
+        turns = self._turns.get(self._agent.io.place())
         if turns is None or turns.tenure is None:
             return  # a child leaves the block of its parent, or the lock was released before
         tenure = turns.tenure

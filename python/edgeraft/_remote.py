@@ -7,7 +7,7 @@ import os
 from typing import Any
 
 from ._agent import Agent, consistency, route
-from ._audit import Doubt
+from ._doubts import Doubt
 from ._item import Error, NotFound
 from ._lease import clock
 

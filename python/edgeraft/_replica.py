@@ -1,6 +1,7 @@
 """The commands and reads of a program on its object. The blocking client runs the same code."""
 from __future__ import annotations
 
+import atexit
 import contextlib
 import os
 import threading
@@ -14,7 +15,7 @@ from ._follower import Follower, detached
 from ._http import when_dropped
 from ._item import Error, StateError
 from ._listener import Listener
-from ._machine import Machine
+from ._machine import LOCAL_TYPES, Machine
 from ._remote import Remote
 
 MAX_CALLS = 32  # at the agent at a time; further ones wait here
@@ -28,6 +29,12 @@ def _after_fork() -> None:
     _starting = threading.Lock()
     for replica in _replicas:
         replica.disown()
+
+
+@atexit.register
+def _at_exit() -> None:
+    for replica in list(_replicas):
+        replica.seal()
 
 
 os.register_at_fork(after_in_child=_after_fork)
@@ -63,11 +70,16 @@ class Replica:
             raise
 
     def close(self) -> None:
+        self.seal()
         self._closed = True
         self._listened_to = None
         if self._process == os.getpid():
             self._closer.detach()
             self._follower.end(Error("closed", "this replicated object was closed"))
+
+    def seal(self) -> None:
+        if self._process == os.getpid():
+            self._follower.sealer.finish()
 
     def disown(self) -> None:
         if self._process:
@@ -110,7 +122,7 @@ class Replica:
         found = []
 
         def take() -> bool:
-            found.append(follower.audit.read(name, lambda target: detached(look(target))))
+            found.append(follower.audit.read(name, lambda target: self._copy(look(target))))
             return True
 
         if follower.task == self._agent.io.me():
@@ -122,6 +134,9 @@ class Replica:
             async with self._slots:
                 await self._sync(take)
         return found[0]
+
+    def _copy(self, value: Any) -> Any:
+        return value if isinstance(value, LOCAL_TYPES) else detached(value)
 
     def _following(self, newest: int = 0) -> Follower:
         """Returns the follower of this process. A forked child starts its own at the first use."""
@@ -153,7 +168,8 @@ class Replica:
                 await self._until(lambda: (machine.lineage != at["lineage"] or machine.number >= number) and follower.is_sure(number),
                                   late="result_lost")
             except Error as error:
-                raise Error(error.code, f"{error.message}; the command was committed as number {number}") from None
+                code = "result_lost" if follower.stuck else error.code
+                raise Error(code, f"{error.message}; the command was committed as number {number}") from None
             if follower.own[sender] is None:
                 with contextlib.suppress(Error):
                     await self._sync(lambda: True)  # the stream may have been in an earlier lineage

@@ -11,6 +11,7 @@ class Signal:
         self._io = io
         self.guard = io.Lock()
         self.ended: Error | None = None
+        self._over = io.Event()
         self._moved = io.Event()  # set and replaced after each step
 
     async def until(self, done: Callable[[], bool], patience: float | None) -> bool:
@@ -24,6 +25,17 @@ class Signal:
                 moved = self._moved
             if not await self._io.until(moved, patience):
                 return False
+
+    async def sleep(self, seconds: float) -> None:
+        """Sleeps through all steps, but not through the end."""
+        await self._io.until(self._over, seconds)
+        await self.until(lambda: True, None)
+
+    def end(self, error: Error) -> None:
+        with self.guard:
+            self.ended = self.ended or error
+        self._over.set()
+        self.wake()
 
     def wake(self) -> None:
         with self.guard:

@@ -107,7 +107,7 @@ for name, *args in json.loads(sys.argv[1]):
         assert outcome == attempt(plain, name, args), (name, outcome)
     save()
     compare()
-os.kill(os.getpid(), int(sys.argv[2]))
+os.kill(os.getpid(), int(sys.argv[2]))  # signal 0 lets it end in order
 '''
 
 

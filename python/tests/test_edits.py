@@ -6,6 +6,8 @@ import re
 import sys
 import tempfile
 import unittest
+from concurrent.futures import ThreadPoolExecutor
+from itertools import chain
 from pathlib import Path
 from unittest import mock
 
@@ -62,6 +64,7 @@ class Bank:
 LARGE = 100_000
 NEW_PARAMETER = "def deposit(self, amount)", "def deposit(self, amount, note)"
 NO_TYPO = "amuont", "amount"
+HARMLESS = "return amount - FEE", "return -FEE + amount"
 WITH_FEE = "FEE = 0", "FEE = 1"
 
 
@@ -131,7 +134,31 @@ class TestEdits(EditTest):
             with self.without_hand_over(), mock.patch("edgeraft._audit.SAMPLE_SHARE", 0), self.start(padding=padding) as bank:
                 bank.add("id(self)")
                 bank.deposit(5)
-            self.assertIn("command 3", self.fails("state_differs", self.start, padding=padding))
+            self.assertIn("command 2, add,", self.fails("state_differs", self.start, padding=padding))
+            self.delete()
+
+    def test_the_last_command_on_a_large_state_is_checked_by_its_seal(self):
+        with mock.patch.dict(os.environ, RATE="1"), self.start(padding=LARGE) as bank:
+            bank.add("__import__('os').environ['RATE']")
+        with mock.patch.dict(os.environ, RATE="2"):
+            self.assertIn("command 2, add,", self.fails("state_differs", self.start, padding=LARGE))
+
+    def test_a_seal_lets_an_edit_pass_that_changes_no_outcome(self):
+        with self.start(padding=LARGE) as bank:
+            bank.deposit(5)
+        self.assertEqual(self.start(HARMLESS, padding=LARGE).balance, 105)
+
+    def test_programs_with_different_code_write_at_once(self):
+        def deposit(bank):
+            return [bank.deposit(2) for _ in range(15)]
+
+        for padding in 0, LARGE:
+            with self.start(padding=padding) as one, self.start(HARMLESS, padding=padding) as other, ThreadPoolExecutor() as pool:
+                self.assertEqual(sorted(chain(*pool.map(deposit, [one, other]))), list(range(102, 162, 2)))
+            with self.start(padding=padding) as one, self.start(WITH_FEE, padding=padding) as other, ThreadPoolExecutor() as pool:
+                for call in [pool.submit(bank.deposit, 2) for _ in range(5) for bank in (one, other)]:
+                    self.assertIn(getattr(call.exception(), "code", None), [None, "result_lost"])
+                self.assertEqual((one.balance, other.balance), (175, 175))
             self.delete()
 
     def test_running_programs_with_other_code_take_the_state_that_the_caller_saw(self):
@@ -146,7 +173,7 @@ class TestEdits(EditTest):
     def test_a_harmless_edit_costs_a_hook_no_command(self):
         seen = queue.Queue()
         old = self.start(on_command=seen.put)
-        new = self.start(("return amount - FEE", "return -FEE + amount"))
+        new = self.start(HARMLESS)
         for _ in range(3):
             self.assertEqual(new.deposit(1), old.balance)
         told = [seen.get(timeout=60) for _ in range(3)]
@@ -192,6 +219,14 @@ class TestMistakes(EditTest):
             self.assertEqual((bank.doubled(), bank.deposit(1)), (200, 101))
             self.delete()
 
+    def test_a_read_may_fill_a_private_attribute_once(self):
+        for padding in 0, LARGE:
+            bank = self.start(("_cache", "_memo"), padding=padding)
+            self.assertEqual([bank.doubled(), bank.doubled(), bank.deposit(1), bank.doubled(), bank._memo], [200, 200, 101, 202, {}])
+            self.delete()
+            self.fails("state_changed", self.start(("self.balance", "self._balance"), padding=padding).withdraw, 30)
+            self.delete()
+
     def test_a_change_of_the_original_is_undone(self):
         original = self.bank()
         bank = self.replicate(original)
@@ -224,6 +259,24 @@ class TestFingerprints(EditTest):
     def test_what_the_command_runs_counts(self):
         for edit in NEW_PARAMETER, WITH_FEE, ("amount - FEE", "amount + FEE"), ("return net(amount)", "return amount"):
             self.assertNotEqual(self.code(edit), self.code(), edit)
+
+    def test_what_it_reaches_indirectly_counts(self):
+        with tempfile.TemporaryDirectory() as folder, mock.patch.object(sys, "path", [folder, *sys.path]):
+            imported = "return net(amount)", "from tariff import net; return net(amount)"
+            codes = set()
+            for text in "def net(a): return a", "def net(a): return a - 1":
+                Path(folder, "tariff.py").write_text(text)
+                codes.add(self.code(imported))
+            self.assertEqual((len(codes), "tariff" in sys.modules), (2, False))
+        by_name = "self.credit(amount)", "getattr(self, 'credit')(amount)"
+        table = ("return net(amount)", "return TABLE['net'](amount)"), ("class Bank:", "TABLE = {}\nexec('TABLE[net.__name__] = net')\nclass Bank:")
+        filled = "FEE = 0", "FEES = {}\nFEES['a'] = 0\nFEE = FEES['a']"
+        for edits, old, new in ([by_name], "- FEE", "+ FEE"), (table, "- FEE", "+ FEE"), ([filled], "] = 0", "] = 1"):
+            self.assertNotEqual(self.code(*edits), self.code(*edits, (old, new)), edits)
+
+    def test_the_name_of_the_device_in_a_message_does_not(self):
+        logs = ("FEE = 0", "FEE = 0\nDEVICE = 'attic'"), ("return net(amount)", "logging.info('%s', DEVICE); return net(amount)")
+        self.assertEqual(self.code(*logs), self.code(*logs, ("attic", "cellar")))
 
     def test_all_else_does_not(self):
         typed = "def deposit(self, amount):", 'def deposit(self, amount: int) -> int:\n        """Text."""\n\n        # A comment.'

@@ -3,6 +3,7 @@ import asyncio
 import os
 import threading
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import edgeraft
@@ -112,6 +113,32 @@ class TestLocks(AgentTest):
         self.assertRaises(asyncio.CancelledError, asyncio.run, leave())
         with self.er.lock(self.name, wait=120) as lock:
             self.assertGreater(lock.token, 0)
+
+    def test_a_cancelled_entry_releases(self):
+        async def enter():
+            er = edgeraft.connect_async(timeout=120)
+            for steps in range(0, 60, 3):
+                lock = er.lock(self.name, ttl=600, wait=120)
+                entry = asyncio.ensure_future(lock.__aenter__())
+                for _ in range(steps):
+                    await asyncio.sleep(0)
+                entry.cancel()
+                await asyncio.gather(entry, return_exceptions=True)
+                await lock.__aexit__()
+            async with er.lock(self.name, wait=120) as lock:
+                return lock.token
+
+        self.assertGreater(asyncio.run(enter()), 0)
+
+    def test_event_loops_share_a_lock(self):
+        pump = edgeraft.connect_async(timeout=120).lock(self.name)
+
+        async def use():
+            async with pump as lock:
+                return lock.token
+
+        with ThreadPoolExecutor() as pool:
+            self.assertEqual(len(set(pool.map(asyncio.run, [use() for _ in range(3)]))), 3)
 
     def test_a_child_neither_releases_nor_outlasts_the_lock_of_its_parent(self):
         left, told = os.pipe()

@@ -1,0 +1,62 @@
+"""What counts when two states are compared: all but caches, and the defaults that a look at a defaultdict adds."""
+from __future__ import annotations
+
+import json
+import zlib
+from typing import Any, NamedTuple
+
+from ._codec import Codec
+
+SMALL_BYTES = 64 << 10  # api.SmallStateBytes
+
+
+class Sample(NamedTuple):
+    """The encoded state after a command."""
+
+    number: int
+    data: bytes
+    attributes: tuple[str, ...]
+
+    def is_exact(self) -> bool:
+        """Returns whether no read can have added to it. A small state is put back after each read."""
+        may_differ = any(map(is_cache, self.attributes)) or b'["defaultdict",' in self.data
+        return len(self.data) <= SMALL_BYTES or not may_differ
+
+
+def is_cache(attribute: str) -> bool:
+    return "cache" in attribute.lower()
+
+
+def changes(codec: Codec, old: dict[str, Any], new: dict[str, Any]) -> list[str]:
+    """Returns the attributes that differ."""
+    before = _meaning(codec, old)
+    after = _meaning(codec, new)
+    return sorted(name for name in before.keys() | after.keys() if before.get(name) != after.get(name))
+
+
+def digest(codec: Codec, sample: Sample) -> str:
+    """Returns the checksum that commands carry. That of a large state also ignores the order of text keys."""
+    data = sample.data
+    is_small = len(data) <= SMALL_BYTES
+    if not is_small and sample.is_exact():
+        data = json.dumps(json.loads(data), sort_keys=True).encode()
+    elif not is_small:
+        data = json.dumps(_meaning(codec, codec.decode_state(data)), sort_keys=True).encode()
+    kind = zlib.crc32(ascii((is_small, sample.is_exact(), sorted(sample.attributes))).encode())
+    return f"{kind & 0xFFFF:04x}{zlib.crc32(data):08x}"
+
+
+def are_comparable(one: str, other: str) -> bool:
+    """Digests of states with other attributes say nothing, so a new attribute raises no doubt."""
+    return one[:4] == other[:4]
+
+
+def _meaning(codec: Codec, state: dict[str, Any]) -> dict[str, str]:
+    texts = {}
+    for name, value in state.items():
+        if not is_cache(name):
+            try:
+                texts[name] = json.dumps(codec.typed(value, skip_defaults=True), sort_keys=True)
+            except (TypeError, ValueError):
+                texts[name] = "it cannot be stored"
+    return texts
