@@ -54,6 +54,12 @@ func TestHeldStateIsStoredAndAnnounced(t *testing.T) {
 	if o, err := p.socket.OpenObject(s.ctx, "o", "", 1); err != nil || o.Checkpoint != at.Number {
 		t.Errorf("a program that differs has replaced the checkpoint at %d by one at %d: %v", at.Number, o.Checkpoint, err)
 	}
+	for range 2 {
+		p.send("PUT", fmt.Sprintf("/v1/objects/o/seal?lineage=%s&number=%d", at.Lineage, at.Number+1), []byte("seal"))
+	}
+	if o, err := p.socket.OpenObject(s.ctx, "o", "", 1); err != nil || o.Number != at.Number+2 {
+		t.Errorf("after a seal of command %d, the newest is %d: %v", at.Number+1, o.Number, err)
+	}
 	at = p.hold("three")
 	p.stop()
 	p = s.runPackaged(0)

@@ -15,44 +15,59 @@ const uploadPatience = 2 * time.Second
 
 func checkpointBody(*Server) int { return object.MaxCheckpointBytes }
 
-// storeCheckpoint returns when the cluster has this checkpoint or a later one. With later=true it returns at
-// once, and leaves the rest to storeHeld.
-func (s *Server) storeCheckpoint(ctx context.Context, req *request) (any, error) {
-	number, _ := req.uint("number")
-	lineage := req.text("lineage")
-	later := req.flag("later")
+// findPosition returns an object, and the position in it that a request names.
+func (s *Server) findPosition(ctx context.Context, req *request) (o object.Object, at object.Position, err error) {
+	at.Number, _ = req.uint("number")
+	at.Lineage = req.text("lineage")
 	if req.invalid != nil {
-		return nil, req.invalid
+		return o, at, req.invalid
 	}
-	if later && len(req.body) > api.SmallStateBytes {
-		return nil, bodyTooLarge(api.SmallStateBytes)
-	}
-	o, err := s.findObject(ctx, req.name, func(o object.Object) bool { return o.Number() >= number })
+	o, err = s.findObject(ctx, req.name, func(o object.Object) bool { return o.Number() >= at.Number })
 	if err != nil {
-		return nil, err
+		return o, at, err
 	}
 	cluster, err := s.clusterID(ctx)
 	switch {
 	case err != nil:
-		return nil, err
-	case lineage != object.Lineage(cluster, o.Born):
-		return nil, fail(http.StatusConflict, api.CodeUnknownPosition, "the object %q does not have the lineage %q; follow it again, and take its checkpoint", o.Name, lineage)
-	case number == 0 || number > o.Number():
-		return nil, badRequest("number=%d: give the number of the last command in the state, 1 to %d", number, o.Number())
-	case number < o.Checkpoint.Number:
-		return ShowObject(cluster, o), nil
+	case at.Lineage != object.Lineage(cluster, o.Born):
+		err = fail(http.StatusConflict, api.CodeUnknownPosition, "the object %q does not have the lineage %q; follow it again, and take its checkpoint", o.Name, at.Lineage)
+	case at.Number == 0 || at.Number > o.Number():
+		err = badRequest("number=%d: give the number of the last command in the state, 1 to %d", at.Number, o.Number())
 	}
-	if later {
-		at := object.Position{Lineage: lineage, Number: number}
+	return o, at, err
+}
+
+// holdSeal leaves a command to storeHeld.
+func (s *Server) holdSeal(ctx context.Context, req *request) (any, error) {
+	o, at, err := s.findPosition(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	s.held.hold(&heldState{name: o.Name, at: at, born: o.Born, data: req.body, seal: true}, time.Now())
+	return s.showObject(ctx, o.Name)
+}
+
+// storeCheckpoint returns when the cluster has this checkpoint or a later one. With later=true it returns at
+// once, and leaves the rest to storeHeld.
+func (s *Server) storeCheckpoint(ctx context.Context, req *request) (any, error) {
+	later := req.flag("later")
+	o, at, err := s.findPosition(ctx, req)
+	switch {
+	case err != nil:
+		return nil, err
+	case later && len(req.body) > api.SmallStateBytes:
+		return nil, bodyTooLarge(api.SmallStateBytes)
+	case at.Number < o.Checkpoint.Number:
+	case later:
 		s.held.hold(&heldState{name: o.Name, at: at, born: o.Born, data: req.body}, time.Now())
-		return ShowObject(cluster, o), nil
-	}
-	upload := object.NewUpload(o.Name, o.Born, number, s.Objects.Self, req.body)
-	if err := s.uploadCheckpoint(ctx, o.Name, number, upload, s.submitterFor(req)); err != nil {
-		if failureOf(err).Code == api.CodeStateDiffers {
-			s.held.drop(o.Name) // it has grown from the state that differs
+	default:
+		upload := object.NewUpload(o.Name, o.Born, at.Number, s.Objects.Self, req.body)
+		if err := s.uploadCheckpoint(ctx, o.Name, at.Number, upload, s.submitterFor(req)); err != nil {
+			if failureOf(err).Code == api.CodeStateDiffers {
+				s.held.drop(o.Name) // it has grown from the state that differs
+			}
+			return nil, err
 		}
-		return nil, err
 	}
 	return s.showObject(ctx, o.Name)
 }

@@ -12,7 +12,8 @@ import (
 )
 
 // A program hands a small state to its agent after each of its commands. The agent outlives the program,
-// however that ends, and stores the state. So edited code does not have to repeat those commands.
+// however that ends, and stores the state. So edited code does not have to repeat those commands. In place
+// of a large state it may hand over a seal: a command with which a replay can check its outcome.
 const (
 	// holdTime lets the commands of one action share a checkpoint.
 	holdTime = time.Second
@@ -28,6 +29,7 @@ type heldState struct {
 	at   object.Position
 	born raft.Index
 	data []byte
+	seal bool // data is a command
 }
 
 // pace returns the time after this state until the next one of a running program is stored.
@@ -76,7 +78,7 @@ func (h *heldStates) hold(state *heldState, now time.Time) {
 	case slot.state == nil:
 		slot.due = slot.nextDue(now)
 		acquire(h.changed)
-	case slot.state.at.Lineage == state.at.Lineage && slot.state.at.Number >= state.at.Number:
+	case slot.state.at.Lineage == state.at.Lineage && slot.state.at.Number >= state.at.Number && (state.seal || !slot.state.seal):
 		return
 	}
 	slot.state = state
@@ -199,8 +201,16 @@ func (s *Server) storeHeld(ctx context.Context, name string) {
 }
 
 func (s *Server) storeUnlessCovered(ctx context.Context, state *heldState) error {
+	o, _, _ := s.Objects.State.Get(state.name)
+	if state.seal {
+		if o.Born != state.born || o.Checkpoint.Number >= state.at.Number {
+			return nil
+		}
+		_, _, err := s.changeObject(ctx, state.name, object.Append(state.name, 0, state.data), s.submitOwn)
+		return err
+	}
 	upload := object.NewUpload(state.name, state.born, state.at.Number, s.Objects.Self, state.data)
-	if o, _, _ := s.Objects.State.Get(state.name); upload.CoveredBy(o) {
+	if upload.CoveredBy(o) {
 		return nil
 	}
 	return s.uploadCheckpoint(ctx, state.name, state.at.Number, upload, s.submitOwn)

@@ -147,6 +147,7 @@ var objectCalls = map[string][]endpoint{
 	"follow": {{method: http.MethodGet, params: []string{"lineage", "after", "stored", "consistency", "timeout"}, exempt: true, serve: onObject((*Server).followObject)}},
 	"checkpoint": {{method: http.MethodPut, params: []string{"lineage", "number", "later", "timeout"}, body: checkpointBody, upload: true,
 		serve: onObject((*Server).storeCheckpoint)}},
+	"seal": {{method: http.MethodPut, params: []string{"lineage", "number", "timeout"}, body: smallBody, serve: onObject((*Server).holdSeal)}},
 	"stopped": {
 		{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, serve: onObject((*Server).reportStopped)},
 		{method: http.MethodDelete, params: []string{"all", "timeout"}, serve: onObject((*Server).clearStopped)},

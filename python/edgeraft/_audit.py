@@ -19,7 +19,15 @@ from ._doubts import Doubt, Doubts
 from ._item import StateError
 from ._lease import clock
 from ._machine import Lacking, Machine, Outcome
-from ._meaning import SMALL_BYTES, Sample, are_comparable, changes, digest, is_cache
+from ._meaning import (
+    SMALL_BYTES,
+    Outline,
+    Sample,
+    are_comparable,
+    changes,
+    digest,
+    is_cache,
+)
 
 SAMPLE_SHARE = 50  # a large state gets one part in so many of the time for samples
 MAX_SAMPLES = 256  # that are kept for comparisons; the oldest is dropped
@@ -58,12 +66,13 @@ class Audit:
         self.unstorable: tuple[str, str] | None = None  # the code and the reason
         self._stray = ""  # a change outside of a command, of which no caller has heard yet
         self._last_name = ""  # of the newest call
+        self._changed_at = 0  # the number of the newest call or switch
         self._restored = 0  # the number of the checkpoint with which the state began
-        self._stored = 0  # the number of the newest checkpoint
+        self.stored = 0  # the number of the newest checkpoint
         self._base: bytes | None = None  # a state that the commands explain
         self._since: list[tuple[bytes, int]] = []  # the later commands with their times; the agent limits them
         self._samples: dict[int, Sample] = {}
-        self._sample_at = 0.0  # when a large state has time for the next one
+        self.sample_at = 0.0  # when a large state has time for the next one
         self._digested: tuple[Sample, str] | None = None  # the last one
         self._cleared: set[object] = set()  # the reads, and the commands with their sources, that have passed a check
         self._fills: dict[str, list[str]] = {}  # the attributes that a read uses as a cache
@@ -77,9 +86,10 @@ class Audit:
         self._machine.restore(lineage, number, version, data)
         self.doubts.clear()
         self.before_doubt = None
-        self._stored = number
+        self.stored = number
         self.unstorable = None
         self._restored = number
+        self._changed_at = number
         self._samples.clear()
         self._rebase(data if len(data) > SMALL_BYTES else self._sample())
 
@@ -87,12 +97,13 @@ class Audit:
         is_new = version != self._machine.version
         self._machine.switch(number, version, time_ms)
         if is_new:
+            self._changed_at = number
             self._rebase(self._sample())
 
     def skip(self, number: int, seal: Claim | None) -> None:
         """Takes a command that is no call."""
         if seal:
-            self._check_claim(number, seal, patient=self.exposed)
+            self._check_claim(number, seal, patient=number > self.last_replayed)
         self._machine.number = number
 
     def apply(self, number: int, time_ms: int, data: bytes, call: Call, *, own: bool) -> Done:
@@ -112,30 +123,32 @@ class Audit:
         if not call.code and not self.exposed and _refused_arguments(outcome):
             self._raise_doubt(number, Doubt(number, "wrong_version", f"command {number} does not fit {call.name} any more: {outcome.error}"))
         machine.number = number
+        self._changed_at = number
         if self._base is not None:
             self._since.append((data, time_ms))
 
         if sources and (self._needs_repeat(call.name, sources, was_small) or sources & _chance.LASTING):
             return self._judge_chance(call.name, outcome, sources, was_small)
-        if was_small or (begins_doubt and self.exposed) or (own and (self.unstorable or clock() >= self._sample_at)):
-            state = self._sample()
+        if was_small or (begins_doubt and self.exposed) or (own and (self.unstorable or clock() >= self.sample_at)):
+            state = self._sample() if was_small else self._sample_large()
             if state and was_small:
                 self._rebase(state)
-            elif state and len(state) <= SMALL_BYTES:
-                self.checkpoint()
         return self._done(outcome) if own else Done(outcome)
 
     def read(self, name: str, look: Callable[[Any], Any]) -> Any:
         """Returns what `look` finds in the object. If that changes the state, it is undone and an error."""
         target = self._machine.target
         before = self._base if self._is_small() else None
-        if before is None and (name not in self._cleared or clock() >= self._sample_at):
+        if before is None and (name not in self._cleared or clock() >= self.sample_at):
             before = self._sample(keep=False)
+        outline = None if before else Outline(vars(target))
         found = None
         try:
             found = look(target)
             return found
         finally:
+            if outline and not outline.fits(vars(target)):
+                before = self._rebuild()
             if before:
                 self._check_read(name, before, lambda: found is not None and look(target) == found)
 
@@ -172,17 +185,17 @@ class Audit:
     def claim(self, *, patient: bool = False) -> Claim | None:
         """Returns the digest of the present state for other programs and replays, if it needs one and time allows."""
         number = self._machine.number
-        if self.doubt or number <= self._stored:
+        if self.doubt or number <= self.stored:
             return None
-        if not self._is_small() and (patient or (number not in self._samples and clock() >= self._sample_at)):
-            self._sample()
-        return (number, self._digest(self._samples[number])) if number in self._samples else None
+        if not self._is_small() and (patient or (number not in self._samples and clock() >= self.sample_at)):
+            self._sample_large()
+        return (number, self._digest(self._samples[number])) if number in self._samples and not self.doubt else None
 
     def compare(self, number: int, sha256: str) -> tuple[Verdict, Sample | None]:
         """Compares the own state with a checkpoint that the cluster has stored."""
-        self._stored = number
-        sample = self._samples.get(number)
-        if sample is None or number <= self._restored:
+        self.stored = number
+        sample = self._sample_after(number, patient=True) if number > self._restored else None
+        if sample is None:
             return Verdict.UNKNOWN, None
         if hashlib.sha256(sample.data).hexdigest() != sha256:
             return (Verdict.DIFFERENT if sample.is_exact() else Verdict.UNKNOWN), sample
@@ -206,11 +219,10 @@ class Audit:
         if at <= self._restored:
             return
         is_last = 0 <= self.last_replayed - number < (LAST_STEPS_IN_DOUBT if self.doubt else LAST_STEPS)
-        if at == self._machine.number and at not in self._samples and (patient or is_last or clock() >= self._sample_at):
-            self._sample()
-        if at not in self._samples:
+        sample = self._sample_after(at, patient=patient or is_last)
+        if sample is None:
             return
-        mine = self._digest(self._samples[at])
+        mine = self._digest(sample)
         if mine == theirs:
             self.doubts.confirm(at, trust=self.exposed)
         elif are_comparable(mine, theirs):
@@ -227,7 +239,7 @@ class Audit:
             return False
         begins = self.doubt is None
         if begins:  # the sender may be in doubt about the commands before this one
-            self.before_doubt = self.checkpoint() if self._machine.number > self._stored else None
+            self.before_doubt = self.checkpoint() if self._machine.number > self.stored else None
         self.doubts.add(Doubt(number, "code_changed", f"command {number}, {call.name}, ran with other code than this program has", foreign))
         return begins
 
@@ -267,15 +279,15 @@ class Audit:
             return False
 
     def _needs_repeat(self, name: str, sources: set[str], was_small: bool) -> bool:
-        """A command that has passed once is not repeated, unless that is cheap and it may have passed by luck."""
-        return (name, frozenset(sources)) not in self._cleared or (was_small and bool(sources & _chance.RANDOM))
+        """Spares the side effects of a command that has passed once, if its state is stored anyway and no luck was involved."""
+        return not was_small or bool(sources & _chance.RANDOM) or (name, frozenset(sources)) not in self._cleared
 
     def _judge_chance(self, name: str, outcome: Outcome, sources: set[str], was_small: bool) -> Done:
         """Finds out whether the chance that a command has met went into the state."""
         state = self._sample()
         if state is None:
             return self._done(outcome)
-        rebuilt = self._rebuild() if not was_small or self._needs_repeat(name, sources, was_small) else None
+        rebuilt = self._rebuild() if self._needs_repeat(name, sources, was_small) else None
         changed = self._changes(rebuilt, self._machine.target) if rebuilt and rebuilt != state else []
         self._rebase(state)
         used = ", ".join(sorted(sources))
@@ -336,11 +348,27 @@ class Audit:
             self.unstorable = (error.code, error.message)
             return None
         finally:
-            self._sample_at = clock() + SAMPLE_SHARE * (time.thread_time() - began)
+            self.sample_at = clock() + SAMPLE_SHARE * (time.thread_time() - began)
         self.unstorable = None
         if keep:
             self._keep(state)
         return state
+
+    def _sample_large(self) -> bytes | None:
+        """Is `_sample` for a state that was large. If it has shrunk, it counts as small from now on."""
+        state = self._sample()
+        if state and len(state) <= SMALL_BYTES:
+            self.checkpoint()
+        return state
+
+    def _sample_after(self, number: int, *, patient: bool) -> Sample | None:
+        """Returns the state after a command, if it is known or is still the present one."""
+        if number in self._samples:
+            return self._samples[number]
+        is_present = self._changed_at <= number <= self._machine.number
+        if is_present and (patient or clock() >= self.sample_at) and self._sample():
+            return self._samples[self._machine.number]
+        return None
 
     def _keep(self, state: bytes) -> Sample:
         attributes = tuple(self._machine.state(self._machine.target))
@@ -353,7 +381,7 @@ class Audit:
         if self._digested is None or self._digested[0] is not sample:
             began = time.thread_time()
             self._digested = (sample, digest(self._machine.codec, sample))
-            self._sample_at += SAMPLE_SHARE * (time.thread_time() - began)
+            self.sample_at += SAMPLE_SHARE * (time.thread_time() - began)
         return self._digested[1]
 
     def _warn(self, subject: str, text: str) -> None:

@@ -1,4 +1,4 @@
-"""Brings the states of a program's object to the agent."""
+"""Stores the checkpoints that are due."""
 from __future__ import annotations
 
 import contextlib
@@ -14,7 +14,6 @@ from ._signal import Signal
 NO_ROOM = {"log_full", "disk_full", "state_full"}
 FIRST_ROOM_PAUSE = 1
 LAST_ROOM_PAUSE = 60
-HAND_OVER_SECONDS = 2  # for the socket to take a small state
 
 log = logging.getLogger("edgeraft")
 
@@ -37,8 +36,6 @@ class Checkpoints:
         self._signal = signal
         self._unsent: State | None = None  # the newest one that is due
         self._no_room = False  # the cluster had none for the last one
-        self.mine: State | None = None  # the newest small state that only this program is sure of
-        self._handed: State | None = None  # the agent has it
 
     def offer(self, state: State) -> None:
         self._unsent = state
@@ -46,24 +43,10 @@ class Checkpoints:
     def are_sent(self) -> bool:
         return self._unsent is None or self._no_room
 
-    def note_stored(self, lineage: str, number: int) -> None:
-        if self.mine and (self.mine.lineage != lineage or self.mine.number <= number):
-            self.mine = None
-
-    async def hand_over(self, *, again: bool = False) -> None:
-        """Gives `mine` to the agent, which stores it even if this program is killed."""
-        state = self.mine
-        if state is None or (state is self._handed and not again):
-            return
-        with contextlib.suppress(Error):  # it is handed over again when the agent is back
-            await self._agent.tell("PUT", self._path, {**state.position(), "later": "true"}, clock() + HAND_OVER_SECONDS, state.data)
-            self._handed = state
-
     async def disavow(self, wrong: State) -> None:
         """Gives up all that has grown from a state that differs from the stored one. The agent refuses that state,
         drops what it was handed, and makes the finding."""
         with self._signal.guard:
-            self.mine = None
             self._unsent = None
         with contextlib.suppress(Error):
             await self._agent.attempt("PUT", self._path, wrong.position(), clock() + self._agent.timeout, wrong.data)

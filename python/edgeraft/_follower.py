@@ -14,13 +14,13 @@ from ._audit import Audit, Done, Verdict
 from ._checkpoints import Checkpoints, State
 from ._codec import REQUEST, Call, parse_call, parse_seal
 from ._doubts import Doubt
+from ._handover import Handover
 from ._http import FIRST_PAUSE, LAST_PAUSE, Answer
 from ._item import Error, data_of
 from ._lease import clock
 from ._listener import Applied, Listener
 from ._machine import Machine, Outcome
 from ._remote import Remote
-from ._seal import Sealer
 from ._signal import Signal
 
 # Another program gets so long to store a checkpoint that ends a doubt.
@@ -34,7 +34,7 @@ Event = dict[str, Any]
 
 
 class Follower:
-    """One task applies the stream, one stores checkpoints, one seals, and one looks after a doubt. The guard of
+    """One task applies the stream, one stores checkpoints, one hands over, and one looks after a doubt. The guard of
     `signal` protects the machine and all fields."""
 
     def __init__(self, agent: Agent, remote: Remote, machine: Machine, listener: Listener, stale: bool) -> None:
@@ -47,7 +47,7 @@ class Follower:
         self.signal = Signal(self._io)
         self.audit = Audit(machine, remote.accepted)
         self.checkpoints = Checkpoints(agent, remote.path, self.signal)
-        self.sealer = Sealer(agent, remote.path, self.audit, self.signal)
+        self.handover = Handover(agent, remote.path, machine, self.audit, self.signal)
         self.own: dict[str, tuple[int, Done] | None] = {}  # the commands for which a caller waits, by ID
         self.task: object = None  # the thread or task that applies
         self.has_state = False  # since the last checkpoint, it has all that this device had
@@ -65,7 +65,7 @@ class Follower:
     def start(self) -> None:
         self._spawn("follow", self._follow)
         self._spawn("store", self.checkpoints.run)
-        self._spawn("seal", self.sealer.run)
+        self._spawn("hand over", self.handover.run)
 
     def is_sure(self, number: int | None = None) -> bool:
         """Returns whether the state, or the outcome of one command, is beyond doubt."""
@@ -73,6 +73,9 @@ class Follower:
         if doubt and number is not None:
             return number < doubt.number
         return doubt is None and not self._anew
+
+    def has_compared(self, checkpoint: int) -> bool:
+        return self.audit.stored >= checkpoint or not self._modern
 
     def end(self, error: Error) -> None:
         self.signal.end(error)
@@ -152,7 +155,7 @@ class Follower:
             is_correction = self._anew and event["lineage"] == self._machine.lineage
             self._replay = self._replay or not is_correction
             self.audit.restore(event["lineage"], event["number"], event.get("version", 0), data)
-            self.checkpoints.note_stored(event["lineage"], event["number"])
+            self.handover.note_stored(event["lineage"], event["number"])
             self.has_state = False
             self.caught_up = False
             self.stuck = None
@@ -209,11 +212,7 @@ class Follower:
         if self.audit.doubt:
             self._owed = True
             return
-        sample = self.audit.small_state()
-        if sample:
-            self.checkpoints.mine = State(self._machine.lineage, sample.number, sample.data)
-        else:
-            self.sealer.note_command(self._machine.target)
+        self.handover.pack()
         if urgent:
             self._offer_checkpoint()
 
@@ -231,9 +230,9 @@ class Follower:
             await self._remote.open()
         if confirmed and not is_outdated and self.is_sure():
             with self.signal.guard:
-                if not self.audit.exposed and self.audit.has_replayed() and self.audit.small_state():
-                    self._keep_own_state(urgent=False)
-            await self.checkpoints.hand_over(again=True)
+                if not self.audit.exposed and self.audit.has_replayed() and self.audit.checkpoint() and self.audit.small_state():
+                    self.handover.pack()
+            await self.handover.send(again=True)
             await self._remote.clear_report()
         with self.signal.guard:
             self.has_state = True
@@ -247,7 +246,7 @@ class Follower:
         """Takes note of a stored checkpoint, and returns whether the object must begin anew with it."""
         number = stored["number"]
         with self.signal.guard:
-            self.checkpoints.note_stored(self._machine.lineage, number)
+            self.handover.note_stored(self._machine.lineage, number)
             verdict, sample = self.audit.compare(number, stored["sha256"])
             doubt = self.audit.doubt
             is_covered = doubt is not None and number >= doubt.number
@@ -256,6 +255,7 @@ class Follower:
                 self.signal.wake()
                 return False
             self._begin_anew(keep_results=verdict is Verdict.SAME)
+            self.handover.drop()
         if verdict is Verdict.DIFFERENT and sample and self.audit.exposed:
             log.error("%s had another state after command %d than the checkpoint, which counts; the devices run different "
                       "code, or a command does not do the same on each", self._remote.name, number)
@@ -292,8 +292,8 @@ class Follower:
         self.audit.before_doubt = None
         if sample and self._machine.version == self._machine.newest:
             self.checkpoints.offer(State(self._machine.lineage, sample.number, sample.data))
-        elif self.checkpoints.mine:
-            self.checkpoints.offer(self.checkpoints.mine)
+        elif mine := self.handover.state():
+            self.checkpoints.offer(mine)
 
     def _follow_anew(self) -> None:
         self._begin_anew(keep_results=False)

@@ -3,11 +3,13 @@ from __future__ import annotations
 
 import json
 import zlib
+from collections import Counter, OrderedDict, deque
 from typing import Any, NamedTuple
 
 from ._codec import Codec
 
 SMALL_BYTES = 64 << 10  # api.SmallStateBytes
+GROWING = {dict, list, set, deque, OrderedDict, Counter}
 
 
 class Sample(NamedTuple):
@@ -21,6 +23,21 @@ class Sample(NamedTuple):
         """Returns whether no read can have added to it. A small state is put back after each read."""
         may_differ = any(map(is_cache, self.attributes)) or b'["defaultdict",' in self.data
         return len(self.data) <= SMALL_BYTES or not may_differ
+
+
+class Outline:
+    """The values of the attributes and their lengths. It shows most changes of a large state, and costs nearly nothing."""
+
+    def __init__(self, state: dict[str, Any]) -> None:
+        self._values = dict(state)  # keeps their IDs in use
+        self._marks = self._mark(state)
+
+    def fits(self, state: dict[str, Any]) -> bool:
+        return self._mark(state) == self._marks
+
+    @staticmethod
+    def _mark(state: dict[str, Any]) -> dict[str, tuple[int, int]]:
+        return {name: (id(value), len(value) if type(value) in GROWING else 0) for name, value in state.items() if not is_cache(name)}
 
 
 def is_cache(attribute: str) -> bool:

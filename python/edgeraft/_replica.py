@@ -34,7 +34,7 @@ def _after_fork() -> None:
 @atexit.register
 def _at_exit() -> None:
     for replica in list(_replicas):
-        replica.seal()
+        replica.hand_over()
 
 
 os.register_at_fork(after_in_child=_after_fork)
@@ -70,16 +70,16 @@ class Replica:
             raise
 
     def close(self) -> None:
-        self.seal()
+        self.hand_over()
         self._closed = True
         self._listened_to = None
         if self._process == os.getpid():
             self._closer.detach()
             self._follower.end(Error("closed", "this replicated object was closed"))
 
-    def seal(self) -> None:
+    def hand_over(self) -> None:
         if self._process == os.getpid():
-            self._follower.sealer.finish()
+            self._follower.handover.finish()
 
     def disown(self) -> None:
         if self._process:
@@ -106,7 +106,7 @@ class Replica:
             if claim:
                 notes["after"] = claim
             done = await self._commit(follower, notes["id"], self.machine.codec.encode_call(name, args, kwargs, notes))
-            await follower.checkpoints.hand_over()
+            await follower.handover.send()
         if done.urgent:
             with contextlib.suppress(Error):
                 await self._until(follower.checkpoints.are_sent)
@@ -206,7 +206,7 @@ class Replica:
         def look() -> bool:
             nonlocal reached
             is_current = follower.caught_up and follower.is_sure() and machine.lineage == now["lineage"]
-            reached = is_current and machine.number >= now["number"] and then()
+            reached = is_current and machine.number >= now["number"] and follower.has_compared(now["checkpoint"]) and then()
             return reached or machine.lineage != lineage
 
         await self._until(look)

@@ -9,7 +9,7 @@ import warnings
 from unittest import mock
 
 import edgeraft
-from edgeraft._checkpoints import Checkpoints
+from edgeraft._handover import Handover
 from edgeraft._http import run
 
 logging.getLogger("edgeraft").addHandler(logging.NullHandler())
@@ -57,4 +57,4 @@ class ObjectTest(AgentTest):
 
     def without_hand_over(self):
         """The agent forgets the states that it is given, as at a power cut."""
-        return mock.patch.object(Checkpoints, "hand_over", mock.AsyncMock())
+        return mock.patch.object(Handover, "send", mock.AsyncMock())

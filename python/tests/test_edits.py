@@ -13,6 +13,7 @@ from unittest import mock
 
 import edgeraft
 from common import ObjectTest
+from edgeraft._handover import Handover
 from edgeraft._http import run
 from edgeraft._machine import Machine
 
@@ -143,6 +144,18 @@ class TestEdits(EditTest):
         with mock.patch.dict(os.environ, RATE="2"):
             self.assertIn("command 2, add,", self.fails("state_differs", self.start, padding=LARGE))
 
+    def test_the_agent_keeps_the_seal_of_a_killed_program(self):
+        with mock.patch("edgeraft._audit.SAMPLE_SHARE", 0), mock.patch.object(Handover, "finish"), self.start(padding=LARGE) as bank:
+            bank.deposit(5)
+        self.assertEqual(self.start(HARMLESS, padding=LARGE).balance, 105)
+
+    def test_a_state_that_has_shrunk_outlasts_an_edit(self):
+        shrinks = "self.balance -= amuont", "self.padding = ''"
+        with mock.patch("edgeraft._audit.SAMPLE_SHARE", 10**9), self.start(shrinks, padding=LARGE) as bank:
+            bank.deposit(5)
+            bank.pay(0)
+        self.assertEqual(self.start(WITH_FEE, padding=LARGE).balance, 105)
+
     def test_a_seal_lets_an_edit_pass_that_changes_no_outcome(self):
         with self.start(padding=LARGE) as bank:
             bank.deposit(5)
@@ -197,6 +210,7 @@ class TestMistakes(EditTest):
     def test_chance_is_an_error_and_the_state_is_kept_as_it_was_seen(self):
         for padding in 0, LARGE:
             with self.without_hand_over(), self.start(padding=padding) as bank, self.start(padding=padding) as other:
+                bank.add("random.random() * 0")
                 for how in "uuid.uuid4().hex", "time.time_ns()", "random.random()", "uuid.uuid4().hex":
                     self.assertIn("add makes jobs", self.fails("not_deterministic", bank.add, how))
                 bank.add("datetime.date.today().year")
@@ -226,6 +240,13 @@ class TestMistakes(EditTest):
             self.delete()
             self.fails("state_changed", self.start(("self.balance", "self._balance"), padding=padding).withdraw, 30)
             self.delete()
+
+    def test_a_read_is_noticed_that_changes_a_large_state_only_later(self):
+        late_memo = "return self._cache.setdefault", "return self.balance > 100 and self._cache.setdefault"
+        with mock.patch("edgeraft._audit.SAMPLE_SHARE", 10**9), self.start(late_memo, ("_cache", "_memo"), padding=LARGE) as bank:
+            self.assertEqual([bank.withdraw(0), bank.doubled(), bank.deposit(1), bank.doubled(), bank.deposit(1)], [100, False, 101, 202, 102])
+            self.fails("state_changed", bank.withdraw, 30)
+        self.assertEqual(self.start(late_memo, ("_cache", "_memo"), padding=LARGE).balance, 102)
 
     def test_a_change_of_the_original_is_undone(self):
         original = self.bank()
