@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -108,7 +109,9 @@ func (c *Client) send(ctx context.Context, r call) (*http.Response, error) {
 		req.ContentLength = r.size
 	}
 	if r.keyed && c.key.Text != "" {
-		req.Header.Set(api.HeaderKey, c.key.Text)
+		// With the canonical spelling, net/http resends the request when a reused connection breaks. The caller
+		// would get the second error, such as ErrUnreachable, for a change that may have taken effect.
+		req.Header[strings.ToLower(api.HeaderKey)] = []string{c.key.Text}
 		if c.key.Since > 0 {
 			req.Header.Set(api.HeaderKeySince, strconv.FormatUint(c.key.Since, 10))
 		}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -63,7 +64,7 @@ func (c *Client) WithKey(key Key) *Client {
 // If a try may have taken effect and no later try could confirm the outcome, the error is
 // ErrInterrupted or has the code "outcome_unknown". The caller can then call Retry again with the
 // same key. An empty key is replaced by a new one. If the agent is unreachable at the first try,
-// Retry returns at once.
+// Retry returns at once. Only then is the error ErrUnreachable.
 func (c *Client) Retry(ctx context.Context, key Key, change func(ctx context.Context, keyed *Client) error) error {
 	if key == (Key{}) {
 		var err error
@@ -73,6 +74,7 @@ func (c *Client) Retry(ctx context.Context, key Key, change func(ctx context.Con
 	}
 	keyed := c.WithKey(key)
 	var unknown error // the error of the last try that may have taken effect
+	var sent error    // the error of the last try that was sent
 	pause := retryFirst
 	for try := 1; ; try++ {
 		err := change(ctx, keyed)
@@ -85,10 +87,12 @@ func (c *Client) Retry(ctx context.Context, key Key, change func(ctx context.Con
 		wait, again := retryAfter(err)
 		if errors.Is(err, ErrUnreachable) {
 			again = try > 1
+		} else {
+			sent = err
 		}
 		if !again || try == retryTries || !sleep(ctx, max(wait, pause/2)+mathrand.N(pause/2)) {
-			if unknown != nil && unknown != err {
-				return fmt.Errorf("%w; a later try: %v", unknown, err)
+			if earlier := cmp.Or(unknown, sent); earlier != nil && earlier != err {
+				return fmt.Errorf("%w; a later try: %v", earlier, err)
 			}
 			return err
 		}

@@ -182,3 +182,36 @@ func TestWhichCallsCarryTheKey(t *testing.T) {
 		}
 	}
 }
+
+// A change that net/http repeats by itself would end with the error of the repetition, such as ErrUnreachable.
+func TestLostAnswerOnAReusedConnectionIsInterrupted(t *testing.T) {
+	for name, change := range map[string]func(*Client) error{
+		"with a body": func(c *Client) error { _, err := c.Append(t.Context(), "o", 1, []byte("1")); return err },
+		"without one": func(c *Client) error { _, err := c.Delete(t.Context(), "a", DeleteOptions{}); return err },
+	} {
+		s := &script{answers: []string{isDone, "", noLeader}}
+		keyed := agent(t, s.ServeHTTP).WithKey(Key{Text: "k"})
+		if err := change(keyed); err != nil {
+			t.Fatal(err)
+		}
+		if err := change(keyed); !errors.Is(err, ErrInterrupted) || len(s.requests()) != 2 {
+			t.Errorf("%s: %v after %q", name, err, s.requests())
+		}
+	}
+}
+
+func TestRetryIsUnreachableOnlyIfNoTryWasSent(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var answer error = &Error{ErrorDetail: api.ErrorDetail{Code: api.CodeNoLeader}}
+	err := New("none").Retry(ctx, Key{Text: "k"}, func(context.Context, *Client) error {
+		err := answer
+		if answer = ErrUnreachable; err == answer {
+			cancel()
+		}
+		return err
+	})
+	if errors.Is(err, ErrUnreachable) || Code(err) != api.CodeNoLeader {
+		t.Error(err)
+	}
+}

@@ -8,6 +8,7 @@
 package replicated
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -163,6 +164,9 @@ func (o *Object) Propose(ctx context.Context, command []byte) (result []byte, er
 	})
 	if err == nil && !found {
 		err = o.Read(ctx, look) // the stream may have been in an earlier lineage
+	}
+	if errors.Is(err, client.ErrUnreachable) { // which would say that the command was not sent
+		err = fmt.Errorf("%w: %v", cmp.Or(ctx.Err(), ErrClosed), err)
 	}
 	if !found {
 		return nil, errors.Join(fmt.Errorf("command %d of the object %s: %w", at.Number, o.name, ErrResultLost), err)
