@@ -11,8 +11,9 @@ import (
 // *state. If state is an Upgrader, it converts itself.
 //
 // Each snapshot is checked. NaN, infinities, strings that are no UTF-8, and basic types in an interface come
-// back as they were. A state that would not come back, such as a cycle, gets no snapshot, as App.Snapshot
-// describes. A field that a snapshot lacks keeps its first value, unless it has omitempty or omitzero.
+// back as they were. A value that would come back changed is a finding, and is stored when the commands need the
+// room. A state that cannot be encoded, such as a cycle, gets no snapshot, as App.Snapshot describes. A field that
+// a snapshot lacks keeps its first value, unless it has omitempty or omitzero.
 //
 // Unexported fields and those with `json:"-"` are zero after a restart, so the state must not need them. An
 // unexported field without that tag causes a warning, unless it is a lock, a channel or a function.
@@ -44,6 +45,9 @@ func (a *jsonApp[State]) FirstSnapshot() []byte { return mustEncode(a.codec.Enco
 
 // Doubt implements appstate.Checked.
 func (a *jsonApp[State]) Doubt() error { return a.codec.Doubt() }
+
+// Loss implements appstate.Checked.
+func (a *jsonApp[State]) Loss() error { return a.codec.Loss() }
 
 func mustEncode(data []byte, err error) []byte {
 	if err != nil {

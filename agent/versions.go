@@ -45,6 +45,9 @@ func (v *versions) FirstSnapshot() []byte { return appstate.FirstSnapshot(v.App)
 // Doubt implements appstate.Checked.
 func (v *versions) Doubt() error { return appstate.Doubt(v.App) }
 
+// Loss implements appstate.Checked.
+func (v *versions) Loss() error { return appstate.Loss(v.App) }
+
 // Upgrade implements Upgrader.
 func (v *versions) Upgrade(version int) {
 	if app, ok := v.App.(Upgrader); ok {

@@ -16,6 +16,8 @@ type Checked interface {
 	FirstSnapshot() []byte
 	// Doubt returns a reason to fear that the snapshots so far lose a part of the state, or nil.
 	Doubt() error
+	// Loss returns a value of the last snapshot that comes back changed, or nil.
+	Loss() error
 }
 
 // Take returns a snapshot. After an error only the commands can bring the state back.
@@ -36,6 +38,14 @@ func FirstSnapshot(app App) func() []byte {
 func Doubt(app App) error {
 	if checked, ok := app.(Checked); ok {
 		return checked.Doubt()
+	}
+	return nil
+}
+
+// Loss is Checked.Loss for any App.
+func Loss(app App) error {
+	if checked, ok := app.(Checked); ok {
+		return checked.Loss()
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ import (
 
 const mark = "\x00"
 
-// standIns fit a float32. The check of Encode refuses a state that has one of them beside a value to escape.
+// standIns fit a float32. A state that has one of them cannot be escaped.
 var standIns = []struct{ real, stored float64 }{
 	{math.NaN(), 0x1.edce04p+127}, {math.Inf(1), 0x1.edce02p+127}, {math.Inf(-1), -0x1.edce02p+127},
 }
@@ -62,8 +62,12 @@ func escape(r rewriter, v reflect.Value) *fault {
 			return faultf("cannot be encoded: %.200v; store another value there, %s", err, markCache)
 		}
 	case v.CanFloat():
+		number := v.Float()
 		for _, s := range standIns {
-			if v.Float() == s.real || (math.IsNaN(v.Float()) && math.IsNaN(s.real)) {
+			if number == s.stored {
+				return faultf("is %v, which stands for %v in a snapshot with escapes; store another number", number, s.real)
+			}
+			if number == s.real || (math.IsNaN(number) && math.IsNaN(s.real)) {
 				v.SetFloat(s.stored)
 			}
 		}
@@ -71,7 +75,7 @@ func escape(r rewriter, v reflect.Value) *fault {
 		if text := v.String(); !utf8.ValidString(text) || strings.HasPrefix(text, mark) {
 			v.SetString(mark + base64.StdEncoding.EncodeToString([]byte(text)))
 		}
-	case t.Kind() == reflect.Interface && !v.IsNil() && !isNative(v.Elem()):
+	case t.Kind() == reflect.Interface && !v.IsNil() && !r.ownDecoder && !isNative(v.Elem()):
 		return tag(r, v)
 	default:
 		return r.parts(v)
@@ -91,11 +95,20 @@ func unsupported(t reflect.Type) bool {
 	return false
 }
 
-// tag replaces the content of an interface by a string.
+// tag replaces the content of an interface by a string. Content that cannot come back is a loss of the inspector.
 func tag(r rewriter, v reflect.Value) *fault {
 	t := v.Elem().Type()
-	if v.Type().NumMethod() > 0 || taggable[t.String()] != t {
-		return faultf("has the type %s, which JSON does not store; declare it with its type in place of an interface", t)
+	if v.Type().NumMethod() > 0 {
+		v.SetZero()
+		return nil
+	}
+	if taggable[t.String()] != t {
+		// unescape will see JSON's own types, so those are escaped.
+		var native any
+		if text, err := marshal(v.Interface()); err == nil && json.Unmarshal(text, &native) == nil {
+			v.Set(reflect.ValueOf(&native).Elem())
+		}
+		return r.parts(v)
 	}
 	if f := r.parts(v); f != nil {
 		return f

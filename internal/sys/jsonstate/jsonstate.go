@@ -1,11 +1,13 @@
-// Package jsonstate stores the state of a Go program as JSON, and makes sure that it comes back.
+// Package jsonstate stores the state of a Go program as JSON, and tells what would not come back.
 //
-// A state that JSON keeps is stored as the bytes of json.Marshal. One with values that JSON lacks is stored as
-// escapedHeader and the JSON of a copy in which those values are escaped. Any other state is an error that
-// names the field.
+// A state is stored as the bytes of json.Marshal. One with values that JSON lacks is stored as escapedHeader and
+// the JSON of a copy in which those values are escaped. What cannot be encoded even so is an error that names
+// the field.
 //
-// Unexported fields are not stored, and do not count: no check can tell a cache from a part of the state. They
-// are a doubt, as is all else that comes back changed in a way that many programs do not notice.
+// A value that is seen to come back changed is a loss. It is stored all the same, because it may be a cache.
+// Unexported fields are a doubt, as is all else that many programs do not notice.
+//
+// The program's decoding methods run only in Decode, and only on values that become the state.
 package jsonstate
 
 import (
@@ -21,15 +23,16 @@ const escapedHeader = "edgeraft-json-1\n"
 
 // Codec encodes and decodes the states of one type. Its methods must not be called at the same time.
 type Codec[State any] struct {
-	first []byte // the first state; nil if it is unknown
-	plain bool   // see isPlain
+	first []byte  // the first state; nil if it is unknown
+	maps  [][]int // see omittedMaps
+	loss  error
 	doubt error
 }
 
 // New returns a Codec for a state.
 func New[State any](first *State) *Codec[State] {
 	t := reflect.TypeFor[State]()
-	c := &Codec[State]{plain: isPlain(t, map[reflect.Type]bool{})}
+	c := &Codec[State]{maps: omittedMaps(reflect.ValueOf(first).Elem(), map[reflect.Type]bool{})}
 	if path := findHidden(t, map[reflect.Type]bool{}); path != "" {
 		c.doubt = fmt.Errorf("state%s is unexported, so a restart loses its value; export it, or mark a cache with `json:\"-\"`", path)
 	}
@@ -40,6 +43,9 @@ func New[State any](first *State) *Codec[State] {
 // Doubt returns the first reason to fear that a stored state does not come back whole, or nil.
 func (c *Codec[State]) Doubt() error { return c.doubt }
 
+// Loss returns a value of the last encoded state that comes back changed, or nil.
+func (c *Codec[State]) Loss() error { return c.loss }
+
 // EncodeFirst is Encode for the state before any command. It lets JSON change that state, because programs have
 // always begun with the decoded one, and may rely on its float64 in place of an int.
 func (c *Codec[State]) EncodeFirst(state *State) ([]byte, error) {
@@ -49,66 +55,67 @@ func (c *Codec[State]) EncodeFirst(state *State) ([]byte, error) {
 		c.first = exact
 		return exact, err
 	}
-	if change := c.check(state, data); change != nil && c.doubt == nil {
+	v := inspect(state)
+	if change := cmp.Or(v.loss, v.escape); change != nil && c.doubt == nil {
 		c.doubt = fmt.Errorf("in the first state, %w", change)
 	}
 	c.first = data
 	return data, nil
 }
 
-// Encode returns bytes from which Decode makes an equal state.
+// Encode returns the bytes for Decode. It takes every state that json.Marshal takes, unless the type stores nothing.
 func (c *Codec[State]) Encode(state *State) ([]byte, error) {
+	c.loss = nil
 	if t := reflect.TypeFor[State](); storesNothing(t) {
 		return nil, fmt.Errorf("state%s is unexported, and JSON would store nothing at all; export the fields of the state", findHidden(t, map[reflect.Type]bool{}))
 	}
 	data, err := marshal(state)
-	if err == nil && ((c.plain && !hasReplacement(data)) || c.check(state, data) == nil) {
+	refused := err != nil
+	if refused {
+		if data, err = marshalEscaped(*state); err != nil {
+			return nil, err
+		}
+	}
+	v := inspect(state)
+	if v.loss != nil {
+		c.loss = v.loss
+	}
+	if v.doubt != nil && c.doubt == nil {
+		c.doubt = v.doubt
+	}
+	if refused || v.escape == nil {
 		return data, nil
 	}
-	escaped := *state
-	if err := rewrite(reflect.ValueOf(&escaped).Elem(), escape); err != nil {
-		return nil, err
+	escaped, err := marshalEscaped(*state)
+	if err != nil {
+		c.loss = fmt.Errorf("%w; it cannot be escaped, because %w", v.escape, err)
+		return data, nil
 	}
-	if data, err = marshal(&escaped); err != nil {
-		return nil, err
-	}
-	data = append([]byte(escapedHeader), data...)
-	if err := c.check(state, data); err != nil {
-		return nil, err
-	}
-	return data, nil
+	return escaped, nil
 }
 
-// hasReplacement reports whether json.Marshal may have replaced bytes that are no UTF-8.
-func hasReplacement(data []byte) bool {
-	return bytes.Contains(data, []byte(`\ufffd`)) || bytes.Contains(data, []byte("\ufffd"))
-}
-
-// check returns how the state that data brings back differs from state.
-func (c *Codec[State]) check(state *State, data []byte) error {
-	var restored State
-	if err := decode(data, &restored); err != nil {
-		return fmt.Errorf("the state cannot be read from its own JSON: %w; give that field a type that JSON keeps", err)
+func marshalEscaped[State any](state State) ([]byte, error) {
+	if err := (rewriter{visit: escape}).rewrite(reflect.ValueOf(&state).Elem()); err != nil {
+		return nil, err
 	}
-	compared := comparison{pointers: map[pointer]bool{}}
-	if f := compared.values(reflect.ValueOf(state).Elem(), reflect.ValueOf(&restored).Elem()); f != nil {
-		return f
+	data, err := marshal(&state)
+	if err != nil {
+		return nil, err
 	}
-	if compared.doubt != nil {
-		c.doubt = cmp.Or(c.doubt, error(compared.doubt))
-	}
-	return nil
+	return append([]byte(escapedHeader), data...), nil
 }
 
 // Decode replaces a state, unless it fails. A field that data lacks gets its first value.
 func (c *Codec[State]) Decode(data []byte, state *State) error {
-	var restored, first State // Unmarshal would keep old keys of a map
-	if err := decode(data, &restored); err != nil {
+	var restored State // Unmarshal would keep old keys of a map
+	text, escaped := bytes.CutPrefix(data, []byte(escapedHeader))
+	if err := decode(text, escaped, &restored); err != nil {
 		return err
 	}
-	if decode(c.first, &first) == nil { // otherwise the program could not start
-		fillNewFields(reflect.ValueOf(&restored).Elem(), reflect.ValueOf(&first).Elem(), bytes.TrimPrefix(data, []byte(escapedHeader)))
-	}
+	v := reflect.ValueOf(&restored).Elem()
+	first, firstEscaped := bytes.CutPrefix(c.first, []byte(escapedHeader))
+	fillNewFields(v, text, first, firstEscaped)
+	makeMaps(v, c.maps)
 	*state = restored
 	return nil
 }
@@ -119,16 +126,15 @@ func marshal(v any) (data []byte, err error) {
 	return json.Marshal(v)
 }
 
-func decode(data []byte, into any) (err error) {
+func decode(text []byte, escaped bool, into any) (err error) {
 	defer catch(&err)
-	text, escaped := bytes.CutPrefix(data, []byte(escapedHeader))
 	if err := json.Unmarshal(text, into); err != nil {
 		return err
 	}
 	if !escaped {
 		return nil
 	}
-	return rewrite(reflect.ValueOf(into).Elem(), unescape)
+	return rewriter{visit: unescape, inPlace: true}.rewrite(reflect.ValueOf(into).Elem())
 }
 
 func catch(err *error) {

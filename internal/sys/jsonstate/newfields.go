@@ -2,34 +2,72 @@ package jsonstate
 
 import (
 	"encoding/json"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
 )
 
-// fillNewFields gives the fields that the JSON of a restored struct lacks their values from first. It looks
-// into structs and pointers to them. The elements of maps and slices have no first value, and a type with its
-// own encoding knows best why a field is missing.
-func fillNewFields(restored, first reflect.Value, text []byte) {
+// fillNewFields gives the fields that the JSON of a restored struct lacks their values from the JSON of the first
+// state. It looks into structs and pointers to them. The elements of maps and slices have no first value, and a
+// type with its own encoding knows best why a field is missing.
+func fillNewFields(restored reflect.Value, text, first []byte, firstEscaped bool) {
 	restored = reflect.Indirect(restored)
-	first = reflect.Indirect(first)
-	if restored.Kind() != reflect.Struct || !first.IsValid() || first.IsZero() || shapeOf(first.Type()).custom() {
+	if restored.Kind() != reflect.Struct || shapeOf(restored.Type()).custom() {
 		return
 	}
-	var members map[string]json.RawMessage
-	if json.Unmarshal(text, &members) != nil {
-		return // it was decoded into this struct, so it is an object or null
+	var had, has map[string]json.RawMessage
+	if json.Unmarshal(first, &had) != nil || len(had) == 0 || json.Unmarshal(text, &has) != nil {
+		return // the first state is unknown; text was decoded into this struct, so it is an object or null
 	}
-	for i, f := range shapeOf(first.Type()).fields {
-		member, present := findMember(members, jsonName(f.StructField))
-		switch {
-		case f.role == embedded && tagName(f.StructField) == "":
-			fillNewFields(restored.Field(i), first.Field(i), text)
-		case f.role != stored:
-		case present:
-			fillNewFields(restored.Field(i), first.Field(i), member)
-		case !mayBeOmitted(f.StructField):
-			restored.Field(i).Set(first.Field(i))
+	for _, m := range shapeOf(restored.Type()).members {
+		part, err := restored.FieldByIndexErr(m.index)
+		if err != nil || m.flaw != "" || had[m.name] == nil { // err: an embedded pointer is nil
+			continue
+		}
+		if present, ok := findMember(has, m.name); ok {
+			fillNewFields(part, present, had[m.name], firstEscaped)
+		} else if !m.omitted && part.CanSet() {
+			// A struct of this one field keeps the options of its tag.
+			holder := reflect.New(reflect.StructOf([]reflect.StructField{{Name: m.field.Name, Type: m.field.Type, Tag: m.field.Tag}}))
+			if decode(fmt.Appendf(nil, `{"%s":%s}`, m.name, had[m.name]), firstEscaped, holder.Interface()) == nil { // or the program could not start
+				part.Set(holder.Elem().Field(0))
+			}
+		}
+	}
+}
+
+// omittedMaps returns the indexes of the fields in a first state that have a map which JSON omits while it is empty.
+func omittedMaps(first reflect.Value, outer map[reflect.Type]bool) (indexes [][]int) {
+	first = reflect.Indirect(first)
+	if first.Kind() != reflect.Struct || outer[first.Type()] || shapeOf(first.Type()).custom() {
+		return nil
+	}
+	outer[first.Type()] = true
+	defer delete(outer, first.Type())
+	for _, m := range shapeOf(first.Type()).members {
+		part, err := first.FieldByIndexErr(m.index)
+		if err != nil { // an embedded pointer is nil
+			continue
+		}
+		if part.Kind() == reflect.Map && !part.IsNil() && hasOption(m.field, "omitempty") {
+			indexes = append(indexes, m.index)
+		}
+		for _, inner := range omittedMaps(part, outer) {
+			indexes = append(indexes, slices.Concat(m.index, inner))
+		}
+	}
+	return indexes
+}
+
+// makeMaps replaces nil by an empty map in the fields of omittedMaps, so that Apply can write to them.
+func makeMaps(restored reflect.Value, indexes [][]int) {
+	if restored = reflect.Indirect(restored); !restored.IsValid() {
+		return
+	}
+	for _, index := range indexes {
+		if part, err := restored.FieldByIndexErr(index); err == nil && part.IsNil() {
+			part.Set(reflect.MakeMap(part.Type()))
 		}
 	}
 }
@@ -49,6 +87,9 @@ func findMember(members map[string]json.RawMessage, name string) (json.RawMessag
 
 // mayBeOmitted reports whether the absence of a field stands for its zero value.
 func mayBeOmitted(f reflect.StructField) bool {
-	options := strings.Split(f.Tag.Get("json"), ",")[1:]
-	return slices.Contains(options, "omitzero") || (slices.Contains(options, "omitempty") && f.Type.Kind() != reflect.Struct)
+	return hasOption(f, "omitzero") || (hasOption(f, "omitempty") && f.Type.Kind() != reflect.Struct)
+}
+
+func hasOption(f reflect.StructField, option string) bool {
+	return slices.Contains(strings.Split(f.Tag.Get("json"), ",")[1:], option)
 }

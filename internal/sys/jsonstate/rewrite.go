@@ -2,17 +2,18 @@ package jsonstate
 
 import "reflect"
 
-// maxDepth limits the stack. Package json decodes 10,000 levels, and a level may be an interface with a pointer
-// to a struct.
-const maxDepth = 3 * 10_000
+// maxDepth limits the stack. A level of JSON may be an interface with a pointer to a struct.
+const maxDepth = 3 * maxNesting
 
-// rewriter changes the stored values of a state. It copies what it reaches through a pointer, slice, map or
-// interface, so that the original of a shallow copy stays as it is.
+// rewriter changes the stored values of a state. Unless it works in place, it copies what it reaches through
+// a pointer, slice, map or interface, so that the original of a shallow copy stays as it is.
 type rewriter struct {
 	// visit changes v, which can be set. It calls parts for the values in v.
-	visit func(r rewriter, v reflect.Value) *fault
-	depth int
-	outer map[reference]bool // that lead to the present value
+	visit      func(r rewriter, v reflect.Value) *fault
+	inPlace    bool // keeps the addresses, which the program's decoder may have noted
+	ownDecoder bool // a method of the program decodes the present value
+	depth      int
+	outer      map[reference]bool // that lead to the present value
 }
 
 // reference identifies what a pointer, slice or map refers to.
@@ -22,8 +23,9 @@ type reference struct {
 }
 
 // rewrite applies visit to a state that can be set.
-func rewrite(state reflect.Value, visit func(r rewriter, v reflect.Value) *fault) error {
-	if f := (rewriter{visit: visit, outer: map[reference]bool{}}).value(state); f != nil {
+func (r rewriter) rewrite(state reflect.Value) error {
+	r.outer = map[reference]bool{}
+	if f := r.value(state); f != nil {
 		return f
 	}
 	return nil
@@ -33,6 +35,7 @@ func (r rewriter) value(v reflect.Value) *fault {
 	if r.depth++; r.depth > maxDepth {
 		return faultf("and so on is nested too deeply; use a slice or a map")
 	}
+	r.ownDecoder = r.ownDecoder || shapeOf(v.Type()).decodesItself
 	return r.visit(r, v)
 }
 
@@ -56,7 +59,9 @@ func (r rewriter) parts(v reflect.Value) *fault {
 	}
 	switch v.Kind() {
 	case reflect.Pointer:
-		v.Set(copyOf(v.Elem()).Addr())
+		if !r.inPlace {
+			v.Set(copyOf(v.Elem()).Addr())
+		}
 		return r.value(v.Elem())
 	case reflect.Interface:
 		content := copyOf(v.Elem())
@@ -67,7 +72,9 @@ func (r rewriter) parts(v reflect.Value) *fault {
 		if v.Type() == reflect.TypeFor[[]byte]() {
 			return nil
 		}
-		v.Set(reflect.AppendSlice(reflect.MakeSlice(v.Type(), 0, v.Len()), v))
+		if !r.inPlace {
+			v.Set(reflect.AppendSlice(reflect.MakeSlice(v.Type(), 0, v.Len()), v))
+		}
 		return r.elements(v)
 	case reflect.Array:
 		return r.elements(v)
@@ -116,6 +123,20 @@ func (r rewriter) entries(v reflect.Value) *fault {
 		}
 		rewritten.SetMapIndex(newKey, newValue)
 	}
-	v.Set(rewritten)
+	if !r.inPlace {
+		v.Set(rewritten)
+		return nil
+	}
+	v.Clear()
+	for key, value := range rewritten.Seq2() {
+		v.SetMapIndex(key, value)
+	}
 	return nil
+}
+
+// copyOf returns a shallow copy that can be set, and has an address.
+func copyOf(v reflect.Value) reflect.Value {
+	c := reflect.New(v.Type()).Elem()
+	c.Set(v)
+	return c
 }

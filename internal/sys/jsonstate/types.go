@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 	"unicode"
 )
 
@@ -54,6 +53,8 @@ type field struct {
 // shape is what the walks over a state need to know about a type. It is too slow to find out for each value.
 type shape struct {
 	fields        []field
+	members       []member
+	storesNothing bool
 	encodesItself bool
 	decodesItself bool
 }
@@ -67,16 +68,22 @@ func shapeOf(t reflect.Type) *shape {
 	}
 	has := reflect.PointerTo(t).Implements
 	s := &shape{
-		encodesItself: has(reflect.TypeFor[json.Marshaler]()) || has(reflect.TypeFor[encoding.TextMarshaler]()),
+		encodesItself: encodes(reflect.PointerTo(t)),
 		decodesItself: has(reflect.TypeFor[json.Unmarshaler]()) || has(reflect.TypeFor[encoding.TextUnmarshaler]()),
 	}
 	if t.Kind() == reflect.Struct {
 		for f := range t.Fields() {
 			s.fields = append(s.fields, field{f, roleOf(f)})
 		}
+		s.members = membersOf(t)
+		s.storesNothing = storesNothing(t)
 	}
 	shapes.Store(t, s)
 	return s
+}
+
+func encodes(t reflect.Type) bool {
+	return t.Implements(reflect.TypeFor[json.Marshaler]()) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
 
 func (s *shape) custom() bool { return s.encodesItself || s.decodesItself }
@@ -110,16 +117,17 @@ func jsonName(f reflect.StructField) string {
 // storesNothing reports whether a type has content, and JSON stores it as {}.
 func storesNothing(t reflect.Type) bool {
 	t = pointee(t)
-	if t.Kind() != reflect.Struct || shapeOf(t).encodesItself {
+	if t.Kind() != reflect.Struct || encodes(reflect.PointerTo(t)) {
 		return false
 	}
 	hides := false
-	for _, f := range shapeOf(t).fields {
+	for f := range t.Fields() {
+		role := roleOf(f)
 		// An embedded pointer may be to the struct itself.
-		if f.role == stored || (f.role == embedded && (f.Type.Kind() == reflect.Pointer || !storesNothing(f.Type))) {
+		if role == stored || (role == embedded && (f.Type.Kind() == reflect.Pointer || !storesNothing(f.Type))) {
 			return false
 		}
-		hides = hides || f.role != ignored
+		hides = hides || role != ignored
 	}
 	return hides
 }
@@ -149,37 +157,4 @@ func findHidden(t reflect.Type, seen map[reflect.Type]bool) (path string) {
 		}
 	}
 	return ""
-}
-
-// isPlain reports whether each value of a type comes back, provided that json.Marshal takes it and replaces
-// no bytes. Such a state is not decoded for a check, which matters because heartbeats wait for a snapshot.
-func isPlain(t reflect.Type, outer map[reflect.Type]bool) bool {
-	if t == reflect.TypeFor[time.Time]() {
-		return true
-	}
-	if outer[t] || shapeOf(t).custom() || t == reflect.TypeFor[json.Number]() {
-		return false
-	}
-	outer[t] = true
-	defer delete(outer, t)
-	switch t.Kind() {
-	case reflect.Pointer, reflect.Interface:
-		return false
-	case reflect.Slice, reflect.Array:
-		return isPlain(t.Elem(), outer)
-	case reflect.Map:
-		return !shapeOf(t.Key()).custom() && isPlain(t.Elem(), outer)
-	}
-	names := map[string]bool{}
-	for _, f := range shapeOf(t).fields {
-		if f.role == ignored || f.role == hidden {
-			continue
-		}
-		name := jsonName(f.StructField)
-		if f.role == embedded || names[name] || !isPlain(f.Type, outer) {
-			return false
-		}
-		names[name] = true
-	}
-	return !storesNothing(t)
 }
