@@ -76,7 +76,7 @@ func TestStoppedProgramIsAFinding(t *testing.T) {
 		_, err := p.socket.OpenObject(s.ctx, "o", "", 1)
 		s.check(err)
 		s.check(p.socket.ReportStopped(s.ctx, "o", "it lacks depsit"))
-		p.finding("object_stopped", "object o has stopped")
+		p.finding("object_stopped", "object o reports a problem")
 		s.check(end(s.ctx))
 		if o, err := p.socket.OpenObject(s.ctx, "o", "", 1); err != nil || len(o.Stopped) > 0 {
 			t.Errorf("%+v, %v", o, err)

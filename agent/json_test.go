@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/agent"
@@ -105,6 +106,41 @@ func TestStateThatCannotBeStoredKeepsItsCommands(t *testing.T) {
 	p.propose("-7", "-6")
 	s.check(p.restore(good))
 	p.propose("1", "6")
+}
+
+// countingBank has a statistic that JSON does not keep.
+func countingBank() agent.App {
+	var state struct {
+		Sum   int
+		Calls atomic.Int64
+	}
+	return agent.JSON(&state, func(e raft.Entry) []byte {
+		n, _ := strconv.Atoi(string(e.Data)) // other commands add nothing
+		state.Sum += n
+		state.Calls.Add(1)
+		return fmt.Append(nil, state.Sum)
+	})
+}
+
+func TestLossKeepsTheCommandsUntilTheLogNeedsRoom(t *testing.T) {
+	s := newSite(t, 1, 1)
+	s.configs[0].Settings["limits.log_bytes"] = "1MiB"
+	p := s.run(0, countingBank())
+	p.propose("5", "5")
+	before := p.until("a status", func(api.Status) bool { return true }).Storage.Snapshot
+	fill := func(commands int) {
+		for range commands {
+			p.propose(strings.Repeat(" ", 50_000), "5")
+		}
+	}
+	fill(8) // a snapshot falls due
+	if st := p.finding("state_lossy", "state.Calls"); st.Storage.Snapshot != before {
+		t.Errorf("a snapshot at %d has replaced the commands", st.Storage.Snapshot)
+	}
+	fill(40) // twice the log
+	p.snapshot()
+	p.stop()
+	s.run(0, countingBank()).propose("1", "6")
 }
 
 // cached is a state that was right before snapshots were checked.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/edgeraft/edgeraft/agent"
 	"github.com/edgeraft/edgeraft/app/api"
@@ -86,7 +87,7 @@ func TestProgramWithAnotherStateTakesTheCheckpoint(t *testing.T) {
 	right := s.open(p.socket, bank(0), replicated.Options{})
 	wrong := s.open(p.socket, bank(1), replicated.Options{})
 	right.propose("5", "5")
-	wrong.reported("another state", "command 2")
+	wrong.reported("another state", "command 2", "from a map")
 	p.finding("object_differs", "object o")
 	s.check(wrong.Read(s.ctx, func() {}))
 	wrong.propose("1", "5")
@@ -96,7 +97,7 @@ func TestDoubtfulStateIsReportedAndNotStoredEarly(t *testing.T) {
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	old := s.open(p.socket, cachedBank(), replicated.Options{})
-	old.reported("state.doubled")
+	old.reported("state.doubled", "repeats the latest commands", "add a version")
 	old.propose("5", "5")
 	old.Close()
 	restarted := s.open(p.socket, cachedBank(), replicated.Options{})
@@ -124,6 +125,57 @@ func TestObjectThatCannotBeStoredKeepsItsCommands(t *testing.T) {
 	p.noFinding("object_stopped")
 	p.until("the checkpoint that was due", func(st api.Status) bool { return st.Objects[0].Checkpoint == 4 })
 	restarted.propose("1", "2")
+}
+
+func TestObjectWithALossKeepsItsCommandsWhileThereIsRoom(t *testing.T) {
+	type event struct {
+		time.Time
+		V int
+	}
+	events := func() agent.App {
+		var state struct{ Last event }
+		return agent.JSON(&state, func(raft.Entry) []byte {
+			state.Last.V++
+			return fmt.Append(nil, state.Last.V)
+		})
+	}
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	old := s.open(p.socket, events(), replicated.Options{})
+	old.propose("", "1")
+	old.reported("state.Last.V", `json:"-"`)
+	p.finding("object_stopped", "state.Last.V")
+	large := strings.Repeat(" ", 60_000)
+	old.propose(large, "2") // a checkpoint falls due
+	old.Close()
+	s.open(p.socket, events(), replicated.Options{}).Close() // Open stores what is due
+
+	restarted := s.open(p.socket, events(), replicated.Options{})
+	for n := range 80 { // more than an object has room for
+		restarted.propose(large, fmt.Sprint(n+3))
+	}
+}
+
+func TestDifferenceIsReportedOnce(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	state := &account{}
+	wrong := s.open(p.socket, agent.JSON(state, state.withFee(1)), replicated.Options{})
+	for sum := 1; sum <= 3; sum++ {
+		at, err := p.socket.Append(s.ctx, "o", 1, []byte("1"))
+		s.check(err)
+		s.check(wrong.Read(s.ctx, func() {}))
+		s.check(p.socket.StoreCheckpoint(s.ctx, "o", at.Position, fmt.Appendf(nil, `{"Sum":%d}`, sum)))
+		p.until("the state of the checkpoint", func(api.Status) (taken bool) {
+			s.check(wrong.ReadStale(func() { taken = state.Sum == sum }))
+			return taken
+		})
+	}
+	wrong.reported("another state")
+	wrong.Close()
+	if len(wrong.reports) > 0 {
+		t.Errorf("a further report: %v", <-wrong.reports)
+	}
 }
 
 // upgradeFails is a state whose second version panics.

@@ -202,6 +202,7 @@ func (a *agent) serverConfig(d *device) server.Config {
 		Refuse:         a.program.refusal,
 		AppFailed:      a.program.failure,
 		SnapshotFailed: a.program.snapshotFailure,
+		SnapshotLossy:  func() bool { return a.program.loss() != nil },
 		Session:        identity.NewRun(id.Key, id.Boot),
 		MadeRun:        func(r raft.Run) bool { return identity.IsRun(id.Key, r.Boot, r.Session) },
 		HealthChanged:  d.judge.wake,

@@ -106,6 +106,7 @@ func (a *programApp) replace(version int, data []byte, inner func() error) error
 		return err
 	}
 	a.snapshots.failure.Store(nil)
+	a.snapshots.loss.Store(nil)
 	a.version.Store(int64(version))
 	a.used.Store(true)
 	a.checks.forget()

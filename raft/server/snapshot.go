@@ -37,7 +37,11 @@ func (s *Server) snapshot() {
 	if s.sinceSnapshot < enough || s.failed != nil {
 		return
 	}
-	if errors.Is(s.takeSnapshot(), raft.ErrBusy) {
+	data := s.parts.App.Snapshot()
+	if s.snapshotLossy() && s.sinceSnapshot < s.snapshotAfter() { // this snapshot has shown the loss
+		return
+	}
+	if errors.Is(s.storeSnapshot(data), raft.ErrBusy) {
 		// The disk is still writing the last snapshot. Retry after half the usual
 		// amount.
 		s.sinceSnapshot = enough / 2
@@ -45,7 +49,7 @@ func (s *Server) snapshot() {
 	s.drain()
 }
 
-// maxDelay limits Config.DelaySnapshot.
+// maxDelay limits Config.DelaySnapshot and Config.SnapshotLossy.
 const maxDelay = 2
 
 // snapshotAfter returns the size of applied entries at which a snapshot is due.
@@ -60,6 +64,8 @@ func (s *Server) snapshotAfter() int {
 		return math.MaxInt // a newer snapshot would start the work again
 	case !s.snapshotHasLevel && s.usesSnapshotLevel():
 		return 0
+	case s.snapshotLossy():
+		return maxDelay * usual
 	case s.snapshotDelayed && !was:
 		return usual / shortShare // makes room for the entries of the delay
 	case s.snapshotDelayed:
@@ -67,6 +73,8 @@ func (s *Server) snapshotAfter() int {
 	}
 	return usual - s.snapshotEarly
 }
+
+func (s *Server) snapshotLossy() bool { return s.cfg.SnapshotLossy != nil && s.cfg.SnapshotLossy() }
 
 func (s *Server) usesSnapshotLevel() bool {
 	return s.cfg.SnapshotLevel != 0 && s.cfg.UsedLevel != nil && s.cfg.UsedLevel() >= s.cfg.SnapshotLevel
@@ -76,9 +84,8 @@ func (s *Server) usesSnapshotLevel() bool {
 // All devices apply the same entries, and would keep their cards busy at the same time.
 func (s *Server) staggerSnapshot() { s.snapshotEarly = s.cfg.Core.Random(s.cfg.SnapshotBytes/4 + 1) }
 
-func (s *Server) takeSnapshot() error {
+func (s *Server) storeSnapshot(data []byte) error {
 	s.staggerSnapshot()
-	data := s.parts.App.Snapshot()
 	var err error
 	if s.cfg.SnapshotFailed != nil {
 		err = s.cfg.SnapshotFailed()
@@ -101,7 +108,7 @@ func (s *Server) Snapshot(ctx context.Context) error {
 	var err error
 	if e := s.do(ctx, func() {
 		if since := s.sinceSnapshot; since > 0 || s.tooLarge || s.unstored { // otherwise the last snapshot has everything
-			if err = s.takeSnapshot(); err != nil {
+			if err = s.storeSnapshot(s.parts.App.Snapshot()); err != nil {
 				s.sinceSnapshot = since
 			}
 		}

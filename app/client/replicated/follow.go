@@ -134,9 +134,9 @@ func (o *Object) take(e api.ObjectEvent) (*Applied, error) {
 		o.ledger = ledger{small: m.restoredBytes <= api.SmallStateBytes}
 	}
 	// Other code may encode an old state otherwise.
-	if m.version == m.newest && o.ledger.wants(e, o.eager(), m.caughtUp) {
+	if m.version == m.newest && o.ledger.wants(e, !o.earlierAgent.Load(), m.caughtUp) {
 		state, err := appstate.Take(m.app)
-		o.ledger.note(&checkpoint{m.at, state}, e.Due, err)
+		o.ledger.note(&checkpoint{m.at, state, appstate.Loss(m.app), e.Kind == api.KindVersion && m.version > 1}, e.Due, err)
 		o.noteDoubt()
 	}
 	return applied, nil
@@ -161,7 +161,11 @@ func (o *Object) compare(ctx context.Context, stored api.ObjectEvent) error {
 	ctx, cancel := context.WithTimeout(ctx, tellTimeout)
 	defer cancel()
 	_ = o.agent.StoreCheckpoint(ctx, o.name, api.Position{Lineage: m.at.Lineage, Number: stored.Number}, own)
-	o.report(fmt.Errorf("the object %s had another state here than its checkpoint after command %d, and takes the checkpoint; "+
-		"run the same code on all devices, and use no clock or random number in Apply", o.name, stored.Number))
+	if !o.differed {
+		o.differed = true
+		o.report(fmt.Errorf("the object %s had another state here than its checkpoint after command %d, and takes the checkpoint; "+
+			"run the same code on all devices, use no clock or random number in Apply, "+
+			"and sort what Snapshot or a MarshalJSON takes from a map", o.name, stored.Number))
+	}
 	return errFollowAnew
 }

@@ -14,8 +14,10 @@ const maxSums = 8192
 
 // checkpoint is a state that is to be stored.
 type checkpoint struct {
-	at    api.Position
-	state []byte
+	at       api.Position
+	state    []byte
+	loss     error // a value that comes back changed
+	upgraded bool  // it is to be the first one of a version above 1
 }
 
 type stateSum struct {
@@ -27,14 +29,15 @@ type stateSum struct {
 type ledger struct {
 	small  bool        // the last known size allows a snapshot after each command
 	owed   bool        // a checkpoint has fallen due, and has not been encoded yet
+	loss   error       // of the last snapshot
 	failed error       // of the last snapshot
 	latest *checkpoint // of a small state, for the agent to hold
 	unsent *checkpoint // the newest one that is due
 	sums   []stateSum  // by rising number
 }
 
-// wants reports whether a line of the stream is to be followed by a snapshot. eager says that a small state
-// may be stored before it is due.
+// wants reports whether a line of the stream is to be followed by a snapshot. eager says that the agent
+// takes a small state before it is due.
 func (l *ledger) wants(e api.ObjectEvent, eager, caughtUp bool) bool {
 	changed := e.Kind == api.KindCommand || e.Kind == api.KindVersion
 	retry := l.failed != nil && caughtUp && (changed || e.Kind == api.KindCurrent)
@@ -44,16 +47,18 @@ func (l *ledger) wants(e api.ObjectEvent, eager, caughtUp bool) bool {
 // note takes the outcome of a snapshot.
 func (l *ledger) note(c *checkpoint, due bool, err error) {
 	l.failed = err
+	l.loss = c.loss
 	l.owed = l.owed || due
 	l.latest = nil
 	if err != nil {
 		return
 	}
 	if l.owed {
+		c.upgraded = c.upgraded || (l.unsent != nil && l.unsent.upgraded)
 		l.unsent = c
 		l.owed = false
 	}
-	if l.small = len(c.state) <= api.SmallStateBytes; l.small {
+	if l.small = len(c.state) <= api.SmallStateBytes; l.small && c.loss == nil {
 		l.latest = c
 	}
 	l.sums = append(l.sums[max(len(l.sums)+1-maxSums, 0):], stateSum{c.at.Number, sha256.Sum256(c.state)})

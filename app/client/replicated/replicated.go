@@ -67,6 +67,7 @@ type Object struct {
 	seen    atomic.Uint64 // an index of the log for idempotency keys; 0: unknown
 	// earlierAgent: the agent is of release 96b4109, and neither holds states nor tells of stored ones.
 	earlierAgent atomic.Bool
+	differed     bool // from a checkpoint, which was reported; only follow uses it
 
 	mu      sync.Mutex
 	machine machine

@@ -1,6 +1,7 @@
 package replicated
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,7 @@ type finding int
 const (
 	none       finding = iota
 	unstorable         // its state gets no checkpoint
+	lossy              // a checkpoint changes a value of its state
 	earlierRun         // perhaps that it has stopped
 )
 
@@ -49,7 +51,9 @@ func (o *Object) queue(err error) {
 func (o *Object) noteDoubt() {
 	if doubt := appstate.Doubt(o.machine.app); doubt != nil && !o.doubted {
 		o.doubted = true
-		o.queue(fmt.Errorf("a checkpoint of %s may lose a part of the state: %w", o.name, doubt))
+		o.queue(fmt.Errorf("a checkpoint of %s may lose a part of the state: %w. "+
+			"Until that is corrected, the state is stored only when a checkpoint is due, so an edited Apply repeats the latest commands; "+
+			"add a version for such an edit", o.name, doubt))
 	}
 }
 
@@ -81,6 +85,8 @@ func (o *Object) dueFinding() finding {
 		return o.told
 	case o.ledger.failed != nil:
 		return unstorable
+	case o.ledger.loss != nil:
+		return lossy
 	}
 	return none
 }
@@ -91,7 +97,7 @@ func (o *Object) tell(ctx context.Context) error {
 	for {
 		o.mu.Lock()
 		halted := o.halted
-		failed := o.ledger.failed
+		reason := cmp.Or(o.ledger.failed, o.ledger.loss)
 		due := o.dueFinding()
 		news := due != o.told
 		moved := o.moved
@@ -101,7 +107,7 @@ func (o *Object) tell(ctx context.Context) error {
 		case halted != nil:
 			_ = o.tellStopped(ctx, halted) // the program gets the error in any case
 			return halted
-		case news && !o.tellFinding(ctx, due, failed):
+		case news && !o.tellFinding(ctx, due, reason):
 			moved = nil
 			again = time.After(retryPause)
 		}
@@ -115,14 +121,19 @@ func (o *Object) tell(ctx context.Context) error {
 }
 
 // tellFinding reports false if the call is to be repeated. An agent of release 96b4109 refuses it for good.
-func (o *Object) tellFinding(ctx context.Context, due finding, failed error) bool {
+func (o *Object) tellFinding(ctx context.Context, due finding, reason error) bool {
 	ctx, cancel := context.WithTimeout(ctx, tellTimeout)
 	defer cancel()
 	var err error
-	if due == unstorable {
-		failed = fmt.Errorf("the object %s goes on without checkpoints until a command or corrected code removes this: %w", o.name, failed)
-		err = o.tellStopped(ctx, failed)
-	} else {
+	switch due {
+	case unstorable:
+		reason = fmt.Errorf("the object %s goes on without checkpoints until a command or corrected code removes this: %w", o.name, reason)
+		err = o.tellStopped(ctx, reason)
+	case lossy:
+		reason = fmt.Errorf("the object %s goes on, but a checkpoint changes a value: %w. "+
+			"Its commands are kept while there is room, and an edited Apply repeats them", o.name, reason)
+		err = o.tellStopped(ctx, reason)
+	default:
 		err = o.agent.ClearStopped(ctx, o.name, false)
 	}
 	if isPassing(err) || (err != nil && ctx.Err() != nil) {
@@ -130,8 +141,8 @@ func (o *Object) tellFinding(ctx context.Context, due finding, failed error) boo
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if due == unstorable {
-		o.queue(failed)
+	if due != none {
+		o.queue(reason)
 	}
 	o.told = due
 	o.wake()

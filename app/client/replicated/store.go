@@ -3,6 +3,7 @@ package replicated
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -15,14 +16,32 @@ const (
 	lastRoomPause  = time.Minute
 )
 
+// keptBytes limits the commands that an object keeps in place of a checkpoint with a loss. It is half of their room,
+// because the next checkpoint falls due only after further ones.
+const keptBytes = 2 << 20
+
 func lacksRoom(err error) bool {
 	code := client.Code(err)
 	return code == api.CodeLogFull || code == api.CodeDiskFull || code == api.CodeStateFull
 }
 
-// eager reports whether a small state is stored before that is due. One that may lose a part keeps its commands
-// for as long as it can. The caller holds mu.
+// eager reports whether a small state is stored before that is due. The caller holds mu.
 func (o *Object) eager() bool { return !o.doubted && !o.earlierAgent.Load() }
+
+// keepsCommands reports whether a checkpoint that is due can be left out. That of a new version cannot.
+func (o *Object) keepsCommands(ctx context.Context, c *checkpoint) (bool, error) {
+	if c.loss == nil || c.upgraded {
+		return false, nil
+	}
+	status, err := o.agent.Status(ctx)
+	if err != nil {
+		return false, err
+	}
+	fits := func(found api.Object) bool {
+		return found.Name == o.name && found.CommandBytes+found.CheckpointBytes < keptBytes
+	}
+	return slices.ContainsFunc(status.Objects, fits) && status.State.Bytes+2*keptBytes < status.State.LimitBytes, nil
+}
 
 // hold hands a small state to the agent, if it has the command at a position. After a failure the commands
 // stay, and the next call or checkpoint covers them.
@@ -52,7 +71,16 @@ func (o *Object) store(ctx context.Context) error {
 		if err := o.await(ctx, func() bool { c = o.ledger.unsent; return c != nil }); err != nil {
 			return err
 		}
-		err := persist(ctx, func() error { return o.agent.StoreCheckpoint(ctx, o.name, c.at, c.state) })
+		err := persist(ctx, func() error {
+			keeps, err := o.keepsCommands(ctx, c)
+			if err != nil {
+				return err
+			}
+			if keeps {
+				return nil
+			}
+			return o.agent.StoreCheckpoint(ctx, o.name, c.at, c.state)
+		})
 		if err != nil && ctx.Err() == nil && client.Code(err) != api.CodeUnknownPosition {
 			o.report(fmt.Errorf("store the checkpoint of %s with %d bytes: %w", o.name, len(c.state), err))
 		}

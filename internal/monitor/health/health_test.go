@@ -120,7 +120,7 @@ var cases = []struct {
 	{"lock_alone", facts(locks(held(time.Hour))), "Only cellar can run zigbee."},
 	{"object_stopped", facts(status(func(s *api.Status) {
 		s.Objects = []api.Object{{Name: "bank", Stopped: []api.StoppedProgram{{Device: "removed"}, {Device: "cccccccccccccccc", Reason: "why"}}}}
-	})), "bank has stopped on shed"},
+	})), "bank reports a problem on shed"},
 	{"object_differs", facts(status(func(s *api.Status) {
 		s.Objects = []api.Object{{Name: "bank", Differing: []string{"cccccccccccccccc"}}}
 	})), "bank has another state on shed"},

@@ -36,7 +36,7 @@ func objectStopped(f *Facts) (all []found) {
 			device := f.nameOf(program.Device)
 			all = append(all, found{
 				device: device,
-				text:   fmt.Sprintf("The program of the object %s has stopped on %s.", o.Name, device),
+				text:   fmt.Sprintf("The program of the object %s reports a problem on %s.", o.Name, device),
 				detail: "It says: " + format.Printable(program.Reason),
 				next:   fmt.Sprintf("edgeraft objects dismiss %s   (only if it is not to run again; otherwise do what it says)", o.Name),
 			})

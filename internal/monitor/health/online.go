@@ -36,6 +36,7 @@ var online = []entry{
 	{"programs_differ", api.LevelLook, ofCluster, programsDiffer},
 	{"states_differ", api.LevelLook, ofCluster, statesDiffer},
 	{"state_unstorable", api.LevelLook, ofDevice, stateUnstorable},
+	{"state_lossy", api.LevelLook, ofDevice, stateLossy},
 	{"member_gone", api.LevelLook, ofCluster, memberGone},
 	{"member_missing", api.LevelLook, ofCluster, memberMissing},
 	{"files_behind", api.LevelLook, ofCluster, aboutFiles(filestatus.Behind, filesBehind)},
