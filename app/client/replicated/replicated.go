@@ -8,6 +8,7 @@
 package replicated
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -66,6 +67,7 @@ type Object struct {
 	seen    atomic.Uint64 // an index of the log for idempotency keys; 0: unknown
 	// earlierAgent: the agent is of release 96b4109, and neither holds states nor tells of stored ones.
 	earlierAgent atomic.Bool
+	differed     bool // from a checkpoint, which was reported; only follow uses it
 
 	mu      sync.Mutex
 	machine machine
@@ -163,6 +165,9 @@ func (o *Object) Propose(ctx context.Context, command []byte) (result []byte, er
 	})
 	if err == nil && !found {
 		err = o.Read(ctx, look) // the stream may have been in an earlier lineage
+	}
+	if errors.Is(err, client.ErrUnreachable) { // which would say that the command was not sent
+		err = fmt.Errorf("%w: %v", cmp.Or(ctx.Err(), ErrClosed), err)
 	}
 	if !found {
 		return nil, errors.Join(fmt.Errorf("command %d of the object %s: %w", at.Number, o.name, ErrResultLost), err)
