@@ -9,7 +9,6 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import logging
-import time
 from enum import Enum
 from typing import Any, Callable, NamedTuple
 
@@ -17,21 +16,10 @@ from . import _chance
 from ._codec import Call, Claim, parse_call
 from ._doubts import Doubt, Doubts
 from ._item import StateError
-from ._lease import clock
 from ._machine import Lacking, Machine, Outcome
-from ._meaning import (
-    SMALL_BYTES,
-    Outline,
-    Sample,
-    are_comparable,
-    changes,
-    digest,
-    is_cache,
-)
+from ._meaning import SMALL_BYTES, Outline, Sample, are_comparable, changes, is_cache
+from ._samples import Samples
 
-SAMPLE_SHARE = 50  # a large state gets one part in so many of the time for samples
-MAX_SAMPLES = 256  # that are kept for comparisons; the oldest is dropped
-MAX_SAMPLE_BYTES = 1 << 20  # of all but the newest
 LAST_STEPS = 8  # of a replay, whose digests are checked whatever that costs
 LAST_STEPS_IN_DOUBT = 256
 
@@ -50,6 +38,7 @@ class Done(NamedTuple):
 class Verdict(Enum):
     SAME = "same"
     DIFFERENT = "different"
+    UNCLEAR = "unclear"  # the bytes differ, but a cache may be the only reason
     UNKNOWN = "unknown"
 
 
@@ -60,20 +49,16 @@ class Audit:
         self._machine = machine
         self._accepted = accepted
         self.doubts = Doubts()
+        self.samples = Samples(machine)
         self.before_doubt: Sample | None = None  # the last sure state, if it is not stored
         self.exposed = False  # callers have access to the object
         self.last_replayed = 0  # the number of the newest command at the start
-        self.unstorable: tuple[str, str] | None = None  # the code and the reason
         self._stray = ""  # a change outside of a command, of which no caller has heard yet
         self._last_name = ""  # of the newest call
-        self._changed_at = 0  # the number of the newest call or switch
         self._restored = 0  # the number of the checkpoint with which the state began
         self.stored = 0  # the number of the newest checkpoint
         self._base: bytes | None = None  # a state that the commands explain
         self._since: list[tuple[bytes, int]] = []  # the later commands with their times; the agent limits them
-        self._samples: dict[int, Sample] = {}
-        self.sample_at = 0.0  # when a large state has time for the next one
-        self._digested: tuple[Sample, str] | None = None  # the last one
         self._cleared: set[object] = set()  # the reads, and the commands with their sources, that have passed a check
         self._fills: dict[str, list[str]] = {}  # the attributes that a read uses as a cache
         self._warned: set[str] = set()
@@ -87,18 +72,16 @@ class Audit:
         self.doubts.clear()
         self.before_doubt = None
         self.stored = number
-        self.unstorable = None
         self._restored = number
-        self._changed_at = number
-        self._samples.clear()
-        self._rebase(data if len(data) > SMALL_BYTES else self._sample())
+        self.samples.clear()
+        self._rebase(data if len(data) > SMALL_BYTES else self.samples.take())
 
     def switch(self, number: int, version: int, time_ms: int) -> None:
         is_new = version != self._machine.version
         self._machine.switch(number, version, time_ms)
         if is_new:
-            self._changed_at = number
-            self._rebase(self._sample())
+            self.samples.changed_at = number
+            self._rebase(self.samples.take())
 
     def skip(self, number: int, seal: Claim | None) -> None:
         """Takes a command that is no call."""
@@ -123,14 +106,14 @@ class Audit:
         if not call.code and not self.exposed and _refused_arguments(outcome):
             self._raise_doubt(number, Doubt(number, "wrong_version", f"command {number} does not fit {call.name} any more: {outcome.error}"))
         machine.number = number
-        self._changed_at = number
+        self.samples.changed_at = number
         if self._base is not None:
             self._since.append((data, time_ms))
 
         if sources and (self._needs_repeat(call.name, sources, was_small) or sources & _chance.LASTING):
             return self._judge_chance(call.name, outcome, sources, was_small)
-        if was_small or (begins_doubt and self.exposed) or (own and (self.unstorable or clock() >= self.sample_at)):
-            state = self._sample() if was_small else self._sample_large()
+        if was_small or (begins_doubt and self.exposed) or (own and (self.samples.unstorable or self.samples.have_time())):
+            state = self.samples.take() if was_small else self._sample_large()
             if state and was_small:
                 self._rebase(state)
         return self._done(outcome) if own else Done(outcome)
@@ -139,8 +122,8 @@ class Audit:
         """Returns what `look` finds in the object. If that changes the state, it is undone and an error."""
         target = self._machine.target
         before = self._base if self._is_small() else None
-        if before is None and (name not in self._cleared or clock() >= self.sample_at):
-            before = self._sample(keep=False)
+        if before is None and (name not in self._cleared or self.samples.have_time()):
+            before = self.samples.encode()
         outline = None if before else Outline(vars(target))
         found = None
         try:
@@ -157,7 +140,7 @@ class Audit:
         self._undo_stray_change()
         if self._is_small():
             return None if self.doubt else self.small_state()
-        state = self._sample()
+        state = self.samples.take()
         if state is None or self.doubt:
             return None
         number = self._machine.number
@@ -171,7 +154,7 @@ class Audit:
             self._machine.load(self._machine.target, rebuilt)
             state = rebuilt
         self._rebase(state)
-        return self._keep(state)
+        return self.samples.keep(state)
 
     def has_replayed(self) -> bool:
         return self._machine.number > self._restored
@@ -179,26 +162,27 @@ class Audit:
     def small_state(self) -> Sample | None:
         if self._base is None or not self._is_small():
             return None
-        sample = self._samples.get(self._machine.number)
-        return sample if sample and sample.data is self._base else self._keep(self._base)
+        sample = self.samples.get(self._machine.number)
+        return sample if sample and sample.data is self._base else self.samples.keep(self._base)
 
     def claim(self, *, patient: bool = False) -> Claim | None:
         """Returns the digest of the present state for other programs and replays, if it needs one and time allows."""
         number = self._machine.number
         if self.doubt or number <= self.stored:
             return None
-        if not self._is_small() and (patient or (number not in self._samples and clock() >= self.sample_at)):
+        if not self._is_small() and (patient or (not self.samples.get(number) and self.samples.have_time())):
             self._sample_large()
-        return (number, self._digest(self._samples[number])) if number in self._samples and not self.doubt else None
+        sample = self.samples.get(number)
+        return (number, self.samples.digest(sample)) if sample and not self.doubt else None
 
     def compare(self, number: int, sha256: str) -> tuple[Verdict, Sample | None]:
         """Compares the own state with a checkpoint that the cluster has stored."""
         self.stored = number
-        sample = self._sample_after(number, patient=True) if number > self._restored else None
+        sample = self.samples.after(number, patient=True) if number > self._restored else None
         if sample is None:
             return Verdict.UNKNOWN, None
         if hashlib.sha256(sample.data).hexdigest() != sha256:
-            return (Verdict.DIFFERENT if sample.is_exact() else Verdict.UNKNOWN), sample
+            return (Verdict.DIFFERENT if sample.is_exact() else Verdict.UNCLEAR), sample
         self.doubts.confirm(number, trust=self.exposed)
         return Verdict.SAME, sample
 
@@ -219,10 +203,10 @@ class Audit:
         if at <= self._restored:
             return
         is_last = 0 <= self.last_replayed - number < (LAST_STEPS_IN_DOUBT if self.doubt else LAST_STEPS)
-        sample = self._sample_after(at, patient=patient or is_last)
+        sample = self.samples.after(at, patient=patient or is_last)
         if sample is None:
             return
-        mine = self._digest(sample)
+        mine = self.samples.digest(sample)
         if mine == theirs:
             self.doubts.confirm(at, trust=self.exposed)
         elif are_comparable(mine, theirs):
@@ -284,7 +268,7 @@ class Audit:
 
     def _judge_chance(self, name: str, outcome: Outcome, sources: set[str], was_small: bool) -> Done:
         """Finds out whether the chance that a command has met went into the state."""
-        state = self._sample()
+        state = self.samples.take()
         if state is None:
             return self._done(outcome)
         rebuilt = self._rebuild() if self._needs_repeat(name, sources, was_small) else None
@@ -304,8 +288,8 @@ class Audit:
     def _done(self, outcome: Outcome) -> Done:
         stray = self._stray
         self._stray = ""
-        if self.unstorable:
-            return Done(outcome, self.unstorable[1], self.unstorable[0])
+        if self.samples.unstorable:
+            return Done(outcome, self.samples.unstorable[1], self.samples.unstorable[0])
         return Done(outcome, stray, "state_changed")
 
     def _rebuild(self) -> bytes | None:
@@ -337,52 +321,12 @@ class Audit:
         codec = self._machine.codec
         return changes(codec, codec.decode_state(data), self._machine.state(target))
 
-    def _sample(self, *, keep: bool = True) -> bytes | None:
-        """Encodes the state, and notes if that is impossible."""
-        began = time.thread_time()
-        try:
-            state = self._machine.encode(self._machine.target)
-        except StateError as error:
-            if not self.unstorable:
-                log.error("%s; the agent keeps all commands until it can", error.message)
-            self.unstorable = (error.code, error.message)
-            return None
-        finally:
-            self.sample_at = clock() + SAMPLE_SHARE * (time.thread_time() - began)
-        self.unstorable = None
-        if keep:
-            self._keep(state)
-        return state
-
     def _sample_large(self) -> bytes | None:
-        """Is `_sample` for a state that was large. If it has shrunk, it counts as small from now on."""
-        state = self._sample()
+        """Takes a sample of a state that was large. If it has shrunk, it counts as small from now on."""
+        state = self.samples.take()
         if state and len(state) <= SMALL_BYTES:
             self.checkpoint()
         return state
-
-    def _sample_after(self, number: int, *, patient: bool) -> Sample | None:
-        """Returns the state after a command, if it is known or is still the present one."""
-        if number in self._samples:
-            return self._samples[number]
-        is_present = self._changed_at <= number <= self._machine.number
-        if is_present and (patient or clock() >= self.sample_at) and self._sample():
-            return self._samples[self._machine.number]
-        return None
-
-    def _keep(self, state: bytes) -> Sample:
-        attributes = tuple(self._machine.state(self._machine.target))
-        sample = self._samples[self._machine.number] = Sample(self._machine.number, state, attributes)
-        while len(self._samples) > max(1, min(MAX_SAMPLES, MAX_SAMPLE_BYTES // len(state))):
-            del self._samples[next(iter(self._samples))]
-        return sample
-
-    def _digest(self, sample: Sample) -> str:
-        if self._digested is None or self._digested[0] is not sample:
-            began = time.thread_time()
-            self._digested = (sample, digest(self._machine.codec, sample))
-            self.sample_at += SAMPLE_SHARE * (time.thread_time() - began)
-        return self._digested[1]
 
     def _warn(self, subject: str, text: str) -> None:
         if subject not in self._warned:

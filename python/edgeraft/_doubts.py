@@ -20,12 +20,14 @@ class Doubts:
     def __init__(self) -> None:
         self._open: deque[Doubt] = deque()
         self.are_soft = True  # each is only about other code, so an equal state ends it
+        self.were_met = False  # since the checkpoint with which the state began
         self.trusted: set[Code] = set()  # other code that has led to the same state
 
     def first(self) -> Doubt | None:
         return self._open[0] if self._open else None
 
     def add(self, doubt: Doubt) -> None:
+        self.were_met = True
         if not self.are_soft:
             return
         if doubt.foreign:
@@ -45,4 +47,5 @@ class Doubts:
 
     def clear(self) -> None:
         self._open.clear()
+        self.were_met = False
         self.are_soft = True

@@ -216,6 +216,13 @@ class Follower:
         if urgent:
             self._offer_checkpoint()
 
+    def _keep_replayed_state(self) -> None:
+        """Spares the next start the replay if that is cheap, or if other code has made the commands."""
+        if self.audit.doubts.were_met:
+            self._offer_checkpoint()
+        elif self.audit.checkpoint() and self.audit.small_state():
+            self.handover.pack()
+
     def _offer_checkpoint(self) -> None:
         if self._machine.version != self._machine.newest:  # other code may encode an old state otherwise
             return
@@ -230,8 +237,8 @@ class Follower:
             await self._remote.open()
         if confirmed and not is_outdated and self.is_sure():
             with self.signal.guard:
-                if not self.audit.exposed and self.audit.has_replayed() and self.audit.checkpoint() and self.audit.small_state():
-                    self.handover.pack()
+                if not self.audit.exposed and self.audit.has_replayed():
+                    self._keep_replayed_state()
             await self.handover.send(again=True)
             await self._remote.clear_report()
         with self.signal.guard:
@@ -250,7 +257,7 @@ class Follower:
             verdict, sample = self.audit.compare(number, stored["sha256"])
             doubt = self.audit.doubt
             is_covered = doubt is not None and number >= doubt.number
-            if verdict is not Verdict.DIFFERENT and not is_covered:
+            if verdict in (Verdict.SAME, Verdict.UNKNOWN) and not is_covered:
                 self._look_after_doubt()
                 self.signal.wake()
                 return False

@@ -67,25 +67,30 @@ class Handover:
             return None
         return State(parcel.query["lineage"], parcel.query["number"], parcel.body)
 
-    async def send(self, agent: Agent | None = None, *, again: bool = False) -> None:
+    async def send(self, *, again: bool = False) -> None:
         parcel = self._parcel
         if parcel is None or (parcel is self._sent and not again):
             return
         with contextlib.suppress(Error):  # it is sent again when the agent is back
-            await (agent or self._agent).tell("PUT", self._path + parcel.action, parcel.query, clock() + PATIENCE_SECONDS, parcel.body)
+            await self._agent.tell("PUT", self._path + parcel.action, parcel.query, clock() + PATIENCE_SECONDS, parcel.body)
             self._sent = parcel
 
     async def run(self) -> None:
         while True:
             await self._signal.until(lambda: self._unpacked is not None, None)
-            await self._signal.sleep(max(self._audit.sample_at - clock(), QUIET_SECONDS))
+            await self._signal.sleep(max(self._audit.samples.next_at - clock(), QUIET_SECONDS))
             self._pack_rest()
             await self.send()
 
     def finish(self) -> None:
         """Hands over at the end of a program. It blocks, because an event loop may have ended by then."""
         self._pack_rest()
-        run(self.send(Agent(Blocking(), self._agent.path, PATIENCE_SECONDS)))
+        parcel = self._parcel
+        self._parcel = None
+        if parcel:
+            agent = Agent(Blocking(), self._agent.path, PATIENCE_SECONDS)
+            with contextlib.suppress(Error):  # it waits for the answer, so that the next start comes after it
+                run(agent.attempt("PUT", self._path + parcel.action, parcel.query, clock() + PATIENCE_SECONDS, parcel.body))
 
     def _pack_rest(self) -> None:
         with self._signal.guard:

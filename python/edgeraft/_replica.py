@@ -185,7 +185,7 @@ class Replica:
         try:
             return await self._remote.append(command)
         except Error as error:
-            unstorable = follower.audit.unstorable
+            unstorable = follower.audit.samples.unstorable
             if error.code == "checkpoint_needed" and unstorable:
                 raise Error(error.code, f"{error.message}: {unstorable[1]}; a new version with @edgeraft.upgrade can mend it") from error
             raise

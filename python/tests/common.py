@@ -36,6 +36,13 @@ class ObjectTest(AgentTest):
     def setUp(self):
         super().setUp()
         self.addCleanup(self.delete)
+        self.wait_for_others(120)
+
+    def wait_for_others(self, seconds):
+        """Sets the time after which a doubt is an error."""
+        patch = mock.patch("edgeraft._follower.DOUBT_SECONDS", seconds)
+        patch.start()
+        self.addCleanup(patch.stop)
 
     def ask(self, method, action="", body=b""):
         return run(self.er._agent.fetch(method, f"/v1/objects/{self.name}{action}", None, body))
@@ -57,4 +64,4 @@ class ObjectTest(AgentTest):
 
     def without_hand_over(self):
         """The agent forgets the states that it is given, as at a power cut."""
-        return mock.patch.object(Handover, "send", mock.AsyncMock())
+        return mock.patch.multiple(Handover, send=mock.AsyncMock(), finish=mock.Mock())

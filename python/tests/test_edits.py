@@ -102,6 +102,7 @@ class TestEdits(EditTest):
         self.assertEqual(self.start(("def deposit", "def renamed")).balance, 110)
 
     def test_an_edit_that_would_change_the_past_names_the_command_and_both_ways_out(self):
+        self.wait_for_others(0)
         with self.start(padding=LARGE) as bank:
             self.assertRaises(NameError, bank.pay, 30)
         message = self.fails("code_changed", self.start, NO_TYPO, padding=LARGE)
@@ -117,6 +118,7 @@ class TestEdits(EditTest):
         self.assertEqual(self.start(padding=LARGE).balance, 104)
 
     def test_a_command_without_a_fingerprint_that_no_longer_fits(self):
+        self.wait_for_others(0)
         self.start().__exit__()
         self.ask("POST", "/append", b'{"call":"deposit","args":[5]}')
         self.assertIn("deposit", self.fails("wrong_version", self.start, NEW_PARAMETER))
@@ -131,27 +133,29 @@ class TestEdits(EditTest):
         self.assertEqual((bank.balance, bank.limit), (115, 60))
 
     def test_a_replay_with_another_result_is_noticed_at_the_next_command(self):
+        self.wait_for_others(0)
         for padding in 0, LARGE:
-            with self.without_hand_over(), mock.patch("edgeraft._audit.SAMPLE_SHARE", 0), self.start(padding=padding) as bank:
+            with self.without_hand_over(), mock.patch("edgeraft._samples.SAMPLE_SHARE", 0), self.start(padding=padding) as bank:
                 bank.add("id(self)")
                 bank.deposit(5)
             self.assertIn("command 2, add,", self.fails("state_differs", self.start, padding=padding))
             self.delete()
 
     def test_the_last_command_on_a_large_state_is_checked_by_its_seal(self):
+        self.wait_for_others(0)
         with mock.patch.dict(os.environ, RATE="1"), self.start(padding=LARGE) as bank:
             bank.add("__import__('os').environ['RATE']")
         with mock.patch.dict(os.environ, RATE="2"):
             self.assertIn("command 2, add,", self.fails("state_differs", self.start, padding=LARGE))
 
     def test_the_agent_keeps_the_seal_of_a_killed_program(self):
-        with mock.patch("edgeraft._audit.SAMPLE_SHARE", 0), mock.patch.object(Handover, "finish"), self.start(padding=LARGE) as bank:
+        with mock.patch("edgeraft._samples.SAMPLE_SHARE", 0), mock.patch.object(Handover, "finish"), self.start(padding=LARGE) as bank:
             bank.deposit(5)
         self.assertEqual(self.start(HARMLESS, padding=LARGE).balance, 105)
 
     def test_a_state_that_has_shrunk_outlasts_an_edit(self):
         shrinks = "self.balance -= amuont", "self.padding = ''"
-        with mock.patch("edgeraft._audit.SAMPLE_SHARE", 10**9), self.start(shrinks, padding=LARGE) as bank:
+        with mock.patch("edgeraft._samples.SAMPLE_SHARE", 10**9), self.start(shrinks, padding=LARGE) as bank:
             bank.deposit(5)
             bank.pay(0)
         self.assertEqual(self.start(WITH_FEE, padding=LARGE).balance, 105)
@@ -160,6 +164,7 @@ class TestEdits(EditTest):
         with self.start(padding=LARGE) as bank:
             bank.deposit(5)
         self.assertEqual(self.start(HARMLESS, padding=LARGE).balance, 105)
+        self.assertEqual(self.ask("GET")["command_bytes"], 0)
 
     def test_programs_with_different_code_write_at_once(self):
         def deposit(bank):
@@ -194,6 +199,7 @@ class TestEdits(EditTest):
         self.assertNotIn("differing", self.ask("GET"))
 
     def test_an_unknown_command_is_a_finding_until_one_program_skips_it(self):
+        self.wait_for_others(0)
         bank = self.start()
         self.ask("POST", "/append", b'{"call":"depsit","args":[1]}')
         message = self.fails("wrong_version", edgeraft.wait, bank)
@@ -243,7 +249,7 @@ class TestMistakes(EditTest):
 
     def test_a_read_is_noticed_that_changes_a_large_state_only_later(self):
         late_memo = "return self._cache.setdefault", "return self.balance > 100 and self._cache.setdefault"
-        with mock.patch("edgeraft._audit.SAMPLE_SHARE", 10**9), self.start(late_memo, ("_cache", "_memo"), padding=LARGE) as bank:
+        with mock.patch("edgeraft._samples.SAMPLE_SHARE", 10**9), self.start(late_memo, ("_cache", "_memo"), padding=LARGE) as bank:
             self.assertEqual([bank.withdraw(0), bank.doubled(), bank.deposit(1), bank.doubled(), bank.deposit(1)], [100, False, 101, 202, 102])
             self.fails("state_changed", bank.withdraw, 30)
         self.assertEqual(self.start(late_memo, ("_cache", "_memo"), padding=LARGE).balance, 102)
@@ -256,8 +262,9 @@ class TestMistakes(EditTest):
         self.assertEqual(bank.balance, 101)
 
     def test_no_checkpoint_has_a_change_outside_of_a_command(self):
+        self.wait_for_others(0)
         original = self.bank(padding=LARGE)
-        with mock.patch("edgeraft._audit.SAMPLE_SHARE", 10**9), self.replicate(original) as bank:
+        with mock.patch("edgeraft._samples.SAMPLE_SHARE", 10**9), self.replicate(original) as bank:
             bank.doubled()
             bank.doubled()
             bank.deposit(1)

@@ -1,0 +1,82 @@
+"""The encoded states of an object after its latest commands, and the time that encoding may take."""
+from __future__ import annotations
+
+import logging
+import time
+
+from ._item import StateError
+from ._lease import clock
+from ._machine import Machine
+from ._meaning import Sample, digest
+
+SAMPLE_SHARE = 50  # a large state gets one part in so many of the time for samples
+MAX_SAMPLES = 256  # the oldest is dropped
+MAX_SAMPLE_BYTES = 1 << 20  # of all but the newest
+
+log = logging.getLogger("edgeraft")
+
+
+class Samples:
+    def __init__(self, machine: Machine) -> None:
+        self._machine = machine
+        self._kept: dict[int, Sample] = {}
+        self._digested: tuple[Sample, str] | None = None  # the last one
+        self.changed_at = 0  # the number of the newest step that can have changed the state
+        self.next_at = 0.0  # when a large state has time for the next sample
+        self.unstorable: tuple[str, str] | None = None  # the code and the reason
+
+    def clear(self) -> None:
+        self._kept.clear()
+        self.changed_at = self._machine.number
+        self.unstorable = None
+
+    def have_time(self) -> bool:
+        return clock() >= self.next_at
+
+    def get(self, number: int) -> Sample | None:
+        return self._kept.get(number)
+
+    def encode(self) -> bytes | None:
+        """Encodes the present state, and notes if that is impossible."""
+        began = time.thread_time()
+        try:
+            state = self._machine.encode(self._machine.target)
+        except StateError as error:
+            if not self.unstorable:
+                log.error("%s; the agent keeps all commands until it can", error.message)
+            self.unstorable = (error.code, error.message)
+            return None
+        finally:
+            self.next_at = clock() + SAMPLE_SHARE * (time.thread_time() - began)
+        self.unstorable = None
+        return state
+
+    def take(self) -> bytes | None:
+        """Encodes the present state, and keeps it."""
+        state = self.encode()
+        if state:
+            self.keep(state)
+        return state
+
+    def keep(self, state: bytes) -> Sample:
+        machine = self._machine
+        sample = self._kept[machine.number] = Sample(machine.number, state, tuple(machine.state(machine.target)))
+        while len(self._kept) > max(1, min(MAX_SAMPLES, MAX_SAMPLE_BYTES // len(state))):
+            del self._kept[next(iter(self._kept))]
+        return sample
+
+    def after(self, number: int, *, patient: bool) -> Sample | None:
+        """Returns the state after a command, if it is kept or is still the present one."""
+        if number in self._kept:
+            return self._kept[number]
+        is_present = self.changed_at <= number <= self._machine.number
+        if is_present and (patient or self.have_time()) and self.take():
+            return self._kept[self._machine.number]
+        return None
+
+    def digest(self, sample: Sample) -> str:
+        if self._digested is None or self._digested[0] is not sample:
+            began = time.thread_time()
+            self._digested = (sample, digest(self._machine.codec, sample))
+            self.next_at += SAMPLE_SHARE * (time.thread_time() - began)
+        return self._digested[1]
