@@ -10,6 +10,7 @@ from ._machine import Machine
 from ._meaning import Sample, digest
 
 SAMPLE_SHARE = 50  # a large state gets one part in so many of the time for samples
+SAVED_SECONDS = 10  # of which the share may be spent at once, so that a short burst is checked whole
 MAX_SAMPLES = 256  # the oldest is dropped
 MAX_SAMPLE_BYTES = 1 << 20  # of all but the newest
 
@@ -47,7 +48,7 @@ class Samples:
             self.unstorable = (error.code, error.message)
             return None
         finally:
-            self.next_at = clock() + SAMPLE_SHARE * (time.thread_time() - began)
+            self._spend(time.thread_time() - began)
         self.unstorable = None
         return state
 
@@ -78,5 +79,10 @@ class Samples:
         if self._digested is None or self._digested[0] is not sample:
             began = time.thread_time()
             self._digested = (sample, digest(self._machine.codec, sample))
-            self.next_at += SAMPLE_SHARE * (time.thread_time() - began)
+            self._spend(time.thread_time() - began)
         return self._digested[1]
+
+    def _spend(self, seconds: float) -> None:
+        """Samples that are taken without time leave no more debt than one of them."""
+        now = clock()
+        self.next_at = min(max(self.next_at, now - SAVED_SECONDS), now) + SAMPLE_SHARE * seconds

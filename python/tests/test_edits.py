@@ -149,8 +149,9 @@ class TestEdits(EditTest):
             self.assertIn("command 2, add,", self.fails("state_differs", self.start, padding=LARGE))
 
     def test_the_agent_keeps_the_seal_of_a_killed_program(self):
-        with mock.patch("edgeraft._samples.SAMPLE_SHARE", 0), mock.patch.object(Handover, "finish"), self.start(padding=LARGE) as bank:
-            bank.deposit(5)
+        with mock.patch.object(Handover, "finish"), self.start(padding=LARGE) as bank:
+            for _ in range(5):
+                bank.deposit(1)
         self.assertEqual(self.start(HARMLESS, padding=LARGE).balance, 105)
 
     def test_a_state_that_has_shrunk_outlasts_an_edit(self):
