@@ -135,8 +135,11 @@ func TestBankOnTheWeb(t *testing.T) {
 	defer closing.Store(true)
 	for name, command := range servers {
 		socket := filepath.Join(t.TempDir(), "w")
-		lab.Start(t, lab.Command{Name: name, Args: append([]string{debianPython, "-B", "-m"}, strings.Fields(command+socket)...),
+		server := lab.Start(t, lab.Command{Name: name, Args: append([]string{debianPython, "-B", "-m"}, strings.Fields(command+socket)...),
 			Env: append([]string{"PYTHONPATH=../python:../examples/bank:testdata"}, a.env...)})
+		if name == "gunicorn" {
+			t.Cleanup(func() { server.Terminate(time.Minute) }) // its workers would outlive a kill
+		}
 		post := poster(socket)
 		lab.Eventually(t, name+" answers", time.Minute, func() error { _, err := post("first"); return err })
 		for i := range 4 {
