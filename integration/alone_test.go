@@ -1,10 +1,8 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -48,10 +46,10 @@ func TestADeviceThatStartsAloneHasItsLastState(t *testing.T) {
 
 	for start := range 4 {
 		b.proc = net.Start(b.i, lab.Command{Name: "the agent of " + b.name(), Args: b.commandLine("run"), Env: b.env})
-		for _, err := os.Stat(filepath.Join(b.dir, "s")); err != nil && b.proc.Running(); _, err = os.Stat(filepath.Join(b.dir, "s")) {
-			runtime.Gosched() // a pause would miss the replay
-		}
 		got, err := b.client.Get(t.Context(), "valve", client.GetOptions{Stale: true})
+		for errors.Is(err, client.ErrUnreachable) && b.proc.Running() { // a pause would miss the replay
+			got, err = b.client.Get(t.Context(), "valve", client.GetOptions{Stale: true})
+		}
 		if err != nil || string(got.Value) != "shut" {
 			t.Errorf("start %d: the valve is %q: %v", start+1, got.Value, err)
 		}
