@@ -97,7 +97,7 @@ func TestDoubtfulStateIsReportedAndNotStoredEarly(t *testing.T) {
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	old := s.open(p.socket, cachedBank(), replicated.Options{})
-	old.reported("state.doubled", "repeats the latest commands", "add a version")
+	old.reported("state.doubled", "may stop the next start")
 	old.propose("5", "5")
 	old.Close()
 	restarted := s.open(p.socket, cachedBank(), replicated.Options{})
@@ -246,7 +246,7 @@ func TestObjectBesideAnEarlierAgent(t *testing.T) {
 	c := p.through(func(w http.ResponseWriter, r *http.Request) bool {
 		q := r.URL.Query()
 		switch {
-		case strings.HasSuffix(r.URL.Path, "/stopped"):
+		case strings.HasSuffix(r.URL.Path, "/stopped") || strings.Contains(r.URL.Path, "/writer"):
 			w.WriteHeader(http.StatusNotFound)
 			io.WriteString(w, `{"error":{"code":"not_found","message":"there is no such call"}}`)
 		case q.Has("later") || q.Has("stored") || (strings.HasSuffix(r.URL.Path, "/follow") && q.Has("consistency")):

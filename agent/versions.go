@@ -48,6 +48,9 @@ func (v *versions) Doubt() error { return appstate.Doubt(v.App) }
 // Loss implements appstate.Checked.
 func (v *versions) Loss() error { return appstate.Loss(v.App) }
 
+// Sums implements appstate.Checked.
+func (v *versions) Sums() map[string]uint64 { return appstate.Sums(v.App) }
+
 // Upgrade implements Upgrader.
 func (v *versions) Upgrade(version int) {
 	if app, ok := v.App.(Upgrader); ok {

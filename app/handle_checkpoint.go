@@ -43,7 +43,7 @@ func (s *Server) holdSeal(ctx context.Context, req *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.held.hold(&heldState{name: o.Name, at: at, born: o.Born, data: req.body, seal: true}, time.Now())
+	s.held.hold(&heldState{heldKey{name: o.Name}, heldCommand, at, o.Born, req.body}, time.Now())
 	return s.showObject(ctx, o.Name)
 }
 
@@ -59,7 +59,7 @@ func (s *Server) storeCheckpoint(ctx context.Context, req *request) (any, error)
 		return nil, bodyTooLarge(api.SmallStateBytes)
 	case at.Number < o.Checkpoint.Number:
 	case later:
-		s.held.hold(&heldState{name: o.Name, at: at, born: o.Born, data: req.body}, time.Now())
+		s.held.hold(&heldState{heldKey{name: o.Name}, heldCheckpoint, at, o.Born, req.body}, time.Now())
 	default:
 		upload := object.NewUpload(o.Name, o.Born, at.Number, s.Objects.Self, req.body)
 		if err := s.uploadCheckpoint(ctx, o.Name, at.Number, upload, s.submitterFor(req)); err != nil {

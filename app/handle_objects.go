@@ -129,7 +129,12 @@ func (s *Server) deleteObject(ctx context.Context, req *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return map[string]uint64{"index": deleted.Index}, s.deleteReports(ctx, stoppedPrefix(req.name))
+	for _, prefix := range []string{stoppedPrefix(req.name), writersPrefix(req.name)} {
+		if err := s.deleteKeys(ctx, prefix); err != nil {
+			return nil, err
+		}
+	}
+	return map[string]uint64{"index": deleted.Index}, nil
 }
 
 // changeExisting proposes nothing without the object, because members may then lack the level.

@@ -57,17 +57,17 @@ func (s *Server) clearStopped(ctx context.Context, req *request) (any, error) {
 	if err := s.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
-	if err := s.deleteReports(ctx, prefix); err != nil {
+	if err := s.deleteKeys(ctx, prefix); err != nil {
 		return nil, err
 	}
 	return s.showObject(ctx, req.name)
 }
 
-func (s *Server) deleteReports(ctx context.Context, prefix string) error {
+func (s *Server) deleteKeys(ctx context.Context, prefix string) error {
 	for _, item := range s.Store.List(kv.ListQuery{Prefix: prefix}).Items {
 		command, err := kv.Delete(item.Key, nil)
 		if err != nil {
-			return fmt.Errorf("encode the deletion of a report: %w", err)
+			return fmt.Errorf("encode the deletion of %s: %w", item.Key, err)
 		}
 		if _, err := s.submitOwn(ctx, command); err != nil {
 			return err

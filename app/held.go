@@ -1,19 +1,16 @@
 package app
 
 import (
-	"context"
-	"errors"
 	"sync"
 	"time"
 
-	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/object"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 // A program hands a small state to its agent after each of its commands. The agent outlives the program,
 // however that ends, and stores the state. So edited code does not have to repeat those commands. In place
-// of a large state it may hand over a seal: a command with which a replay can check its outcome.
+// of a large state it may hand over a seal: a checksum with which a replay can check its outcome.
 const (
 	// holdTime lets the commands of one action share a checkpoint.
 	holdTime = time.Second
@@ -23,25 +20,51 @@ const (
 	pageBytes = 4096
 )
 
+// heldKey names the programs of this device that share a slot. build is empty for those without a record.
+type heldKey struct{ name, build string }
+
+// heldKind tells what becomes of the data that a program has handed over.
+type heldKind int
+
+const (
+	heldCheckpoint heldKind = iota
+	heldCommand
+	heldSeal // goes into the record of the writer
+)
+
 // heldState is the newest state that a program of this device has handed over.
 type heldState struct {
-	name string
+	heldKey
+	kind heldKind
 	at   object.Position
 	born raft.Index
 	data []byte
-	seal bool // data is a command
+}
+
+// outranks reports whether another state tells nothing new.
+func (s *heldState) outranks(other *heldState) bool {
+	isWorthAsMuch := s.kind == heldCheckpoint || other.kind != heldCheckpoint
+	return s.at.Lineage == other.at.Lineage && s.at.Number >= other.at.Number && isWorthAsMuch
 }
 
 // pace returns the time after this state until the next one of a running program is stored.
 func (s *heldState) pace() time.Duration { return time.Duration(1+len(s.data)/pageBytes) * holdPace }
 
-// heldSlot is what the agent knows about the held states of one object.
+// heldSlot is what the agent knows about the held states of one heldKey.
 type heldSlot struct {
 	state   *heldState // nil: it is stored
 	due     time.Time  // of state
 	rested  time.Time  // the earliest time for the next checkpoint of a running program
 	hurried time.Time  // when a program has last ended
+	streams int
+	// complete says that a writer has handed over all that its callers have seen, and that its record does not tell so yet.
+	complete bool
 }
+
+// ends reports whether the record of the writer is to say that it has ended.
+func (s *heldSlot) ends() bool { return s.complete && s.streams == 0 }
+
+func (s *heldSlot) hasWork() bool { return s.state != nil || s.ends() }
 
 // nextDue returns when a state is to be stored that has arrived now.
 func (s *heldSlot) nextDue(now time.Time) time.Time {
@@ -52,175 +75,147 @@ func (s *heldSlot) nextDue(now time.Time) time.Time {
 	return s.rested
 }
 
-// heldStates keeps at most one state for each object.
+// heldStates keeps at most one state for each heldKey. The limits on objects, streams and writers bound those.
 type heldStates struct {
 	changed chan struct{} // has room for one signal
 	storing chan struct{} // one slot
 
 	mu    sync.Mutex
-	slots map[string]*heldSlot
+	slots map[heldKey]*heldSlot
 }
 
 func newHeldStates() *heldStates {
-	return &heldStates{changed: make(chan struct{}, 1), storing: make(chan struct{}, 1), slots: map[string]*heldSlot{}}
+	return &heldStates{changed: make(chan struct{}, 1), storing: make(chan struct{}, 1), slots: map[heldKey]*heldSlot{}}
+}
+
+// slot creates the slot if necessary. The caller holds mu.
+func (h *heldStates) slot(key heldKey) *heldSlot {
+	if h.slots[key] == nil {
+		h.slots[key] = &heldSlot{}
+	}
+	return h.slots[key]
 }
 
 // hold keeps a state, unless a later one is kept.
 func (h *heldStates) hold(state *heldState, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	slot := h.slots[state.name]
-	if slot == nil {
-		slot = &heldSlot{}
-		h.slots[state.name] = slot
-	}
+	slot := h.slot(state.heldKey)
 	switch {
 	case slot.state == nil:
 		slot.due = slot.nextDue(now)
 		acquire(h.changed)
-	case slot.state.at.Lineage == state.at.Lineage && slot.state.at.Number >= state.at.Number && (state.seal || !slot.state.seal):
+	case slot.state.outranks(state):
 		return
 	}
 	slot.state = state
 }
 
-// hurry makes the state of an object due now, and one that is still in the socket soon.
-func (h *heldStates) hurry(name string, now time.Time) {
+// setComplete notes whether a writer has handed over all that its callers have seen.
+func (h *heldStates) setComplete(key heldKey, complete bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if slot := h.slots[name]; slot != nil {
-		slot.due = now
-		slot.hurried = now
+	slot := h.slot(key)
+	slot.complete = complete
+	if slot.ends() {
 		acquire(h.changed)
 	}
 }
 
-// drop forgets the state of an object.
+// enter counts a stream.
+func (h *heldStates) enter(key heldKey) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.slot(key).streams++
+}
+
+// leave makes the state of a stream due now, and one that is still in the socket soon. If the agent has ended the
+// stream, the program may yet return an outcome that it cannot hand over.
+func (h *heldStates) leave(key heldKey, byProgram bool, now time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	slot := h.slot(key)
+	slot.streams--
+	slot.complete = slot.complete && byProgram
+	slot.due = now
+	slot.hurried = now
+	acquire(h.changed)
+}
+
+// drop forgets the states of an object.
 func (h *heldStates) drop(name string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	delete(h.slots, name)
-}
-
-// next returns the state that is due first, or nil. It forgets the slots that limit nothing any more.
-func (h *heldStates) next(now time.Time) (state *heldState, due time.Time) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for name, slot := range h.slots {
-		switch {
-		case slot.state == nil && now.After(slot.rested):
-			delete(h.slots, name)
-		case slot.state != nil && (state == nil || slot.due.Before(due)):
-			state = slot.state
-			due = slot.due
+	for key, slot := range h.slots {
+		if key.name == name {
+			slot.state = nil
 		}
 	}
-	return state, due
 }
 
-// of returns the state of an object, or nil.
-func (h *heldStates) of(name string) *heldState {
+// next returns the slot that is due first, if there is one. It forgets the slots that limit nothing any more.
+func (h *heldStates) next(now time.Time) (first heldKey, due time.Time, found bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if slot := h.slots[name]; slot != nil {
-		return slot.state
+	for key, slot := range h.slots {
+		switch {
+		case slot.hasWork() && (!found || slot.due.Before(due)):
+			first = key
+			due = slot.due
+			found = true
+		case !slot.hasWork() && slot.streams == 0 && now.After(slot.rested):
+			delete(h.slots, key)
+		}
 	}
-	return nil
+	return first, due, found
 }
 
-// tried notes an attempt to store a state. Unless that has settled it, the state is tried again soon.
-func (h *heldStates) tried(state *heldState, began, now time.Time, settled bool) {
+// withWork returns the slots of an object that have something to store.
+func (h *heldStates) withWork(name string) (keys []heldKey) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	slot := h.slots[state.name]
-	if slot == nil {
-		return // it was dropped meanwhile
+	for key, slot := range h.slots {
+		if key.name == name && slot.hasWork() {
+			keys = append(keys, key)
+		}
 	}
-	if !settled {
+	return keys
+}
+
+// work returns what a slot has to store. The state may be nil.
+func (h *heldStates) work(key heldKey) (state *heldState, ends bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	slot := h.slot(key)
+	return slot.state, slot.ends()
+}
+
+// attempt is how storing the work of a slot has ended.
+type attempt int
+
+const (
+	attemptStored  attempt = iota
+	attemptRefused         // for good
+	attemptFailed          // it is tried again soon
+)
+
+// tried notes an attempt to store the work of a slot.
+func (h *heldStates) tried(key heldKey, state *heldState, ends bool, outcome attempt, began, now time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	slot := h.slot(key)
+	if outcome == attemptFailed {
 		slot.due = now.Add(holdTime)
 		return
 	}
-	slot.rested = now.Add(state.pace())
-	switch {
-	case slot.state == state:
+	if state != nil {
+		slot.rested = now.Add(state.pace())
+	}
+	if slot.state == state {
 		slot.state = nil
-	case slot.hurried.Before(began):
+		slot.complete = slot.complete && !ends && outcome == attemptStored
+	}
+	if slot.hurried.Before(began) {
 		slot.due = slot.nextDue(now)
 	}
-}
-
-// storeWhenDue stores the held states until ctx ends.
-func (s *Server) storeWhenDue(ctx context.Context) {
-	for ctx.Err() == nil {
-		var timer <-chan time.Time
-		state, due := s.held.next(time.Now())
-		if state != nil {
-			timer = time.After(time.Until(due))
-		}
-		select {
-		case <-timer:
-			s.storeHeld(ctx, state.name)
-		case <-s.held.changed:
-		case <-ctx.Done():
-		}
-	}
-}
-
-// StoreHeldStates stores the states that programs have handed over, or gives up when ctx ends. The agent
-// calls it before it stops.
-func (s *Server) StoreHeldStates(ctx context.Context) {
-	if s.Objects == nil {
-		return
-	}
-	for _, o := range s.Objects.State.List() {
-		s.storeHeld(ctx, o.Name)
-	}
-}
-
-// storeHeld makes one attempt to store the held state of an object. A failure loses no command.
-func (s *Server) storeHeld(ctx context.Context, name string) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	if s.held.of(name) == nil {
-		return
-	}
-	select {
-	case s.held.storing <- struct{}{}:
-		defer release(s.held.storing)
-	case <-ctx.Done():
-		return
-	}
-	began := time.Now()
-	state := s.held.of(name)
-	if state == nil {
-		return
-	}
-	err := s.storeUnlessCovered(ctx, state)
-	var refusal *failure
-	s.held.tried(state, began, time.Now(), err == nil || errors.As(err, &refusal))
-}
-
-func (s *Server) storeUnlessCovered(ctx context.Context, state *heldState) error {
-	o, _, _ := s.Objects.State.Get(state.name)
-	if state.seal {
-		if o.Born != state.born || o.Checkpoint.Number >= state.at.Number {
-			return nil
-		}
-		_, _, err := s.changeObject(ctx, state.name, object.Append(state.name, 0, state.data), s.submitOwn)
-		return err
-	}
-	upload := object.NewUpload(state.name, state.born, state.at.Number, s.Objects.Self, state.data)
-	if upload.CoveredBy(o) {
-		return nil
-	}
-	return s.uploadCheckpoint(ctx, state.name, state.at.Number, upload, s.submitOwn)
-}
-
-// submitOwn commits a command of the agent itself, which may be repeated.
-func (s *Server) submitOwn(ctx context.Context, data []byte) (envelope.Result, error) {
-	command, err := envelope.Command("", 0, data)
-	if err != nil {
-		return envelope.Result{}, err
-	}
-	return s.Node.Propose(ctx, command)
 }

@@ -10,14 +10,18 @@ import (
 func TestHeldStatesArePaced(t *testing.T) {
 	h := newHeldStates()
 	at := func(second int64) time.Time { return time.Unix(second, 0) }
+	key := heldKey{name: "o"}
+	h.enter(key)
+	h.enter(key)
 	hold := func(number uint64, second int64) *heldState {
-		state := &heldState{name: "o", at: object.Position{Number: number}, data: make([]byte, pageBytes)}
+		state := &heldState{heldKey: key, at: object.Position{Number: number}, data: make([]byte, pageBytes)}
 		h.hold(state, at(second))
 		return state
 	}
 	expect := func(what string, want *heldState, second int64) {
 		t.Helper()
-		if state, due := h.next(at(0)); state != want || (want != nil && !due.Equal(at(second))) {
+		_, due, _ := h.next(at(0))
+		if state, _ := h.work(key); state != want || (want != nil && !due.Equal(at(second))) {
 			t.Errorf("%s: %+v is due at %d, want %+v at %d", what, state, due.Unix(), want, second)
 		}
 	}
@@ -25,20 +29,51 @@ func TestHeldStatesArePaced(t *testing.T) {
 	third := hold(3, 100)
 	hold(2, 100)
 	expect("the newest state", third, 101)
-	h.tried(third, at(101), at(111), false)
+	h.tried(key, third, false, attemptFailed, at(101), at(111))
 	expect("without a quorum", third, 112)
-	h.tried(third, at(112), at(112), true)
+	h.tried(key, third, false, attemptStored, at(112), at(112))
 	expect("when it is stored", nil, 0)
 	fourth := hold(4, 113)
 	expect("soon after a checkpoint", fourth, 132)
 	fifth := hold(5, 133)
-	h.hurry("o", at(134))
-	h.tried(fourth, at(132), at(135), true)
+	h.leave(key, true, at(134))
+	h.tried(key, fourth, false, attemptStored, at(132), at(135))
 	expect("the program has ended during an upload", fifth, 134)
 	sixth := hold(6, 136)
-	h.tried(fifth, at(135), at(137), true)
+	h.tried(key, fifth, false, attemptStored, at(135), at(137))
 	expect("the program goes on during an upload", sixth, 157)
-	h.tried(sixth, at(157), at(157), true)
-	h.hurry("o", at(158))
+	h.tried(key, sixth, false, attemptStored, at(157), at(157))
+	h.leave(key, true, at(158))
 	expect("a state arrives after the end of its program", hold(7, 158), 159)
+}
+
+func TestWriterEndsOnlyWithAllOutcomesStored(t *testing.T) {
+	key := heldKey{"o", "build"}
+	now := time.Unix(100, 0)
+	state := &heldState{heldKey: key}
+	for what, c := range map[string]struct {
+		complete, byProgram bool
+		outcome             attempt
+		streams             int
+		ends                bool
+	}{
+		"the program has ended":        {true, true, attemptStored, 1, true},
+		"there is no quorum yet":       {true, true, attemptFailed, 1, true},
+		"it was behind":                {false, true, attemptStored, 1, false},
+		"the agent stops":              {true, false, attemptStored, 1, false},
+		"its state was refused":        {true, true, attemptRefused, 1, false},
+		"another of its build runs on": {true, true, attemptStored, 2, false},
+	} {
+		h := newHeldStates()
+		for range c.streams {
+			h.enter(key)
+		}
+		h.hold(state, now)
+		h.setComplete(key, c.complete)
+		h.tried(key, state, false, c.outcome, now, now)
+		h.leave(key, c.byProgram, now)
+		if _, ends := h.work(key); ends != c.ends {
+			t.Errorf("%s: the record ends: %v", what, ends)
+		}
+	}
 }

@@ -17,11 +17,16 @@ type objectWatcher struct {
 	stale  bool   // no leader has to confirm the start
 	stored bool   // the caller knows the lines of kind stored
 	told   uint64 // the number of the newest checkpoint that the caller knows of
+	build  string // of a caller that knows the lines of kind wanted
+	asked  wish   // the last such line
 }
 
 func (s *Server) followObject(ctx context.Context, req *request) (any, error) {
 	w := &objectWatcher{watcher: &watcher{server: s, req: req}, at: object.Position{Lineage: req.text("lineage")}}
 	w.stored = req.flag("stored")
+	if _, given := req.query["build"]; given {
+		w.build = req.build()
+	}
 	var given bool
 	w.at.Number, given = req.uint("after")
 	switch {
@@ -39,7 +44,9 @@ func (s *Server) followObject(ctx context.Context, req *request) (any, error) {
 		w.stale = true
 	}
 	// The end of a stream is how the agent learns that a program has ended.
-	defer func() { s.held.hurry(req.name, time.Now()) }()
+	key := heldKey{req.name, w.build}
+	s.held.enter(key)
+	defer func() { s.held.leave(key, s.stopping.Err() == nil, time.Now()) }()
 	return nil, w.serve(w.run)
 }
 
@@ -76,6 +83,9 @@ func (w *objectWatcher) run(ctx context.Context) error {
 				return err
 			}
 		}
+		if err := w.sendWanted(&o); err != nil {
+			return err
+		}
 		switch reached := mark.Reached(&o, w.at.Number, restore); {
 		case restore:
 			err = w.sendCheckpoint(object.Lineage(cluster, o.Born), o.Checkpoint)
@@ -109,6 +119,18 @@ func (w *objectWatcher) run(ctx context.Context) error {
 func (w *objectWatcher) sendStored(c object.Checkpoint) error {
 	w.told = c.Number
 	return w.sendLine(&api.ObjectEvent{Kind: api.KindStored, Number: c.Number, SHA256: hex.EncodeToString(c.Sum[:])})
+}
+
+func (w *objectWatcher) sendWanted(o *object.Object) error {
+	if w.build == "" {
+		return nil
+	}
+	wanted := w.server.wanted(o.Name)
+	if wanted == w.asked || wanted.Number <= o.Checkpoint.Number {
+		return nil
+	}
+	w.asked = wanted
+	return w.sendLine(&api.ObjectEvent{Kind: api.KindWanted, Number: wanted.Number, Due: wanted.Whole})
 }
 
 func (w *objectWatcher) sendCheckpoint(lineage string, c object.Checkpoint) error {

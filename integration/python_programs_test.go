@@ -20,7 +20,7 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-var programSeeds = flag.Int("program-seeds", 10, "the number of random Python programs")
+var programSeeds = flag.Int("program-seeds", 10, "the number of random Python programs, and of starts of each Go program")
 
 // debianPython has the modules of Debian's packages.
 const debianPython = "/usr/bin/python3"

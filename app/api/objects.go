@@ -33,6 +33,35 @@ type StoppedProgram struct {
 	Reason string `json:"reason"` // as the program gave it
 }
 
+// Writer is the record of one build of a program that has sent commands from a device.
+type Writer struct {
+	Device  string `json:"device"`  // its ID
+	Build   string `json:"build"`   // as the program names it
+	Version int    `json:"version"` // of the object, when the record was stored
+	// Running says that its callers may have seen outcomes which no checkpoint or seal has. That stays so after a power cut.
+	Running bool   `json:"running,omitempty"`
+	Number  uint64 `json:"number,omitempty"` // of the last command that Seal covers
+	Seal    string `json:"seal,omitempty"`   // the program's checksum of its state
+}
+
+// Writers is the answer to GET /v1/objects/NAME/writers.
+type Writers struct {
+	Object  Object   `json:"object"`
+	Writers []Writer `json:"writers"`
+	Self    string   `json:"self"` // the ID of the device that answers
+}
+
+// What the body of PUT /v1/objects/NAME/writer has.
+const (
+	HasState  = "state"  // of at most SmallStateBytes
+	HasSeal   = "seal"   // of at most MaxSealBytes
+	HasNoNews = "none"   // nothing, because the checkpoint covers all outcomes
+	HasNoTime = "behind" // nothing, though callers have seen further outcomes
+)
+
+// MaxSealBytes is the size of the largest Writer.Seal.
+const MaxSealBytes = 4 << 10
+
 // Objects is the answer to GET /v1/objects.
 type Objects struct {
 	Objects []Object `json:"objects"`
@@ -56,6 +85,7 @@ const (
 	KindCommand    = "command"
 	KindVersion    = "version" // switches to Version
 	KindStored     = "stored"  // the cluster has stored a checkpoint at Number, with the checksum SHA256
+	KindWanted     = "wanted"  // a starting program asks for the outcome up to Number; with Due, for a checkpoint
 )
 
 // ObjectEvent is one line of GET /v1/objects/NAME/follow.

@@ -60,6 +60,43 @@ func (c *Client) HoldCheckpoint(ctx context.Context, name string, at api.Positio
 	return err
 }
 
+// Handover is what a program gives its agent after a command.
+type Handover struct {
+	Build string
+	At    api.Position
+	Has   string // api.HasState and so on
+	Body  []byte
+	First bool // of a program that has checked the earlier writers, so its record replaces theirs
+	Now   bool // the agent stores it without a pause
+}
+
+// HandOver gives the agent the outcome of a program's commands. The agent stores it soon, and at once when the
+// stream of that build ends. The call returns when the cluster has the record of a running writer.
+func (c *Client) HandOver(ctx context.Context, name string, h Handover) error {
+	q := url.Values{
+		"lineage": {h.At.Lineage}, "number": {strconv.FormatUint(h.At.Number, 10)}, "build": {h.Build}, "has": {h.Has},
+		"first": {strconv.FormatBool(h.First)}, "now": {strconv.FormatBool(h.Now)},
+	}
+	_, _, err := c.read(ctx, call{method: http.MethodPut, path: objectPath(name) + "/writer", query: q, body: bytes.NewReader(h.Body)})
+	return err
+}
+
+// Writers returns an object with the records of its writers. A stale answer needs no leader.
+func (c *Client) Writers(ctx context.Context, name string, stale bool) (api.Writers, error) {
+	q := url.Values{}
+	if stale {
+		q.Set("consistency", "stale")
+	}
+	return ask[api.Writers](ctx, c, call{method: http.MethodGet, path: objectPath(name) + "/writers", query: q})
+}
+
+// Want asks the running programs of an object to hand over its state after a command, or with whole, to store it.
+func (c *Client) Want(ctx context.Context, name string, number uint64, whole bool) error {
+	q := url.Values{"number": {strconv.FormatUint(number, 10)}, "whole": {strconv.FormatBool(whole)}}
+	_, _, err := c.read(ctx, call{method: http.MethodPut, path: objectPath(name) + "/wanted", query: q})
+	return err
+}
+
 // ReportStopped makes it a finding that the program of an object cannot go on here. The reason has at most
 // 4 KiB, and names the way out.
 func (c *Client) ReportStopped(ctx context.Context, name, reason string) error {
@@ -86,6 +123,7 @@ type FollowObjectOptions struct {
 	Stored bool // adds the events of api.KindStored
 	// Stale begins without a leader. An event of api.KindProgress follows what the device has.
 	Stale bool
+	Build string // that of HandOver; it adds the events of api.KindWanted
 }
 
 // FollowObject is WatchObject with options.
@@ -100,6 +138,9 @@ func (c *Client) FollowObject(ctx context.Context, name string, options FollowOb
 	}
 	if options.Stale {
 		q.Set("consistency", "stale")
+	}
+	if options.Build != "" {
+		q.Set("build", options.Build)
 	}
 	return stream(ctx, c, objectPath(name)+"/follow", q, each)
 }

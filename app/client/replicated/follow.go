@@ -78,14 +78,22 @@ func (o *Object) follow(ctx context.Context) error {
 func (o *Object) followOnce(ctx context.Context) error {
 	m := &o.machine
 	m.pieces = nil
+	if m.readable && !o.isOpened() {
+		if err := o.confirmStaleStart(ctx); err != nil {
+			return err
+		}
+	}
 	// Only the start is stale, because a restarted agent may have less than the App.
-	options := client.FollowObjectOptions{Stored: true, Stale: o.options.Stale && !m.readable}
+	options := client.FollowObjectOptions{Stored: true, Stale: o.options.Stale && !m.readable, Build: o.build.String()}
 	if !m.differs {
 		options.After = m.at
 	}
 	each := func(e api.ObjectEvent) error { return o.handle(ctx, e) }
 	o.earlierAgent.Store(false)
 	err := o.agent.FollowObject(ctx, o.name, options, each)
+	o.mu.Lock()
+	o.handover.startOver()
+	o.mu.Unlock()
 	if client.Code(err) != api.CodeBadRequest {
 		return err
 	}
@@ -103,13 +111,48 @@ func (o *Object) handle(ctx context.Context, e api.ObjectEvent) error {
 		}
 	}
 	applied, err := o.take(e)
+	if err != nil {
+		return err
+	}
+	if err := o.checkSeal(ctx); err != nil {
+		return err
+	}
 	if applied != nil && o.options.OnCommand != nil {
 		o.options.OnCommand(*applied)
 	}
-	return err
+	if e.Kind == api.KindProgress && !o.isOpened() {
+		return errFollowAnew
+	}
+	return nil
 }
 
-// needsOpen is true after a stale start, and after a restore that has brought back an earlier version.
+func (o *Object) isOpened() bool { return locked(o, func() bool { return o.opened }) }
+
+// confirmStaleStart waits for a leader, which may know further commands and seals than this device did.
+func (o *Object) confirmStaleStart(ctx context.Context) error {
+	err := o.open(ctx)
+	if err == nil {
+		err = o.planReplay(ctx)
+	}
+	if errors.Is(err, ErrOutdated) || errors.Is(err, ErrEdited) {
+		return o.halt(err)
+	}
+	if err != nil {
+		return err
+	}
+	return o.checkSeal(ctx)
+}
+
+// halt stops an App that cannot go on.
+func (o *Object) halt(reason error) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.halted = reason
+	o.wake()
+	return errHalted
+}
+
+// needsOpen is true after a stale start beside an agent of 96b4109, and after a restore that has brought back an earlier version.
 func (o *Object) needsOpen() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -130,16 +173,45 @@ func (o *Object) take(e api.ObjectEvent) (*Applied, error) {
 		o.results[m.at] = applied.Result
 		delete(o.results, api.Position{Lineage: m.at.Lineage, Number: m.at.Number - maxResults})
 	}
-	if e.Kind == api.KindCheckpoint && !e.More {
+	switch {
+	case e.Kind == api.KindCheckpoint && !e.More:
 		o.ledger = ledger{small: m.restoredBytes <= api.SmallStateBytes}
+	case e.Kind == api.KindCurrent:
+		o.handover.startOver()
+	case e.Kind == api.KindWanted && e.Number > o.accepted:
+		o.wanted = &e
 	}
+	forced := o.answer()
+	endsAccepted := e.Kind == api.KindCurrent && m.restoredAt < min(o.accepted, m.at.Number) && !o.handover.introduced
+	due := forced || endsAccepted || (e.Due && e.Kind != api.KindWanted)
 	// Other code may encode an old state otherwise.
-	if m.version == m.newest && o.ledger.wants(e, !o.earlierAgent.Load(), m.caughtUp) {
+	if m.version == m.newest && (due || o.ledger.wants(e, !o.earlierAgent.Load(), m.caughtUp)) {
 		state, err := appstate.Take(m.app)
-		o.ledger.note(&checkpoint{m.at, state, appstate.Loss(m.app), e.Kind == api.KindVersion && m.version > 1}, e.Due, err)
+		o.ledger.note(&checkpoint{m.at, state, appstate.Loss(m.app), forced || (e.Kind == api.KindVersion && m.version > 1)}, due, err)
 		o.noteDoubt()
 	}
 	return applied, nil
+}
+
+// isChecked reports whether the App has caught up, and its replay has passed. The caller holds mu.
+func (o *Object) isChecked() bool { return o.machine.caughtUp && o.sealed.Number == 0 }
+
+// answer takes up the wish of a starting program once the App has that command. It reports whether a checkpoint
+// is due for it. The caller holds mu.
+func (o *Object) answer() (due bool) {
+	wanted := o.wanted
+	if wanted == nil || !o.isChecked() || o.machine.at.Number < wanted.Number {
+		return false
+	}
+	o.wanted = nil
+	if o.machine.restoredAt >= wanted.Number {
+		return false
+	}
+	if mayLose := o.doubted || o.ledger.loss != nil; mayLose && !wanted.Due {
+		o.handover.asked = true // the starting program may be the corrected one, which gets more from the commands
+		return false
+	}
+	return true
 }
 
 // compare ends the stream if the cluster has stored another state than the App had at that number.

@@ -14,10 +14,10 @@ const maxSums = 8192
 
 // checkpoint is a state that is to be stored.
 type checkpoint struct {
-	at       api.Position
-	state    []byte
-	loss     error // a value that comes back changed
-	upgraded bool  // it is to be the first one of a version above 1
+	at     api.Position
+	state  []byte
+	loss   error // a value that comes back changed
+	forced bool  // it is the first one of a version above 1, or another program has asked for it
 }
 
 type stateSum struct {
@@ -36,12 +36,12 @@ type ledger struct {
 	sums   []stateSum  // by rising number
 }
 
-// wants reports whether a line of the stream is to be followed by a snapshot. eager says that the agent
+// wants reports whether a line of the stream is to be followed by a snapshot that is not due. eager says that the agent
 // takes a small state before it is due.
 func (l *ledger) wants(e api.ObjectEvent, eager, caughtUp bool) bool {
 	changed := e.Kind == api.KindCommand || e.Kind == api.KindVersion
 	retry := l.failed != nil && caughtUp && (changed || e.Kind == api.KindCurrent)
-	return e.Due || retry || (changed && eager && l.small)
+	return retry || (changed && eager && l.small)
 }
 
 // note takes the outcome of a snapshot.
@@ -54,7 +54,7 @@ func (l *ledger) note(c *checkpoint, due bool, err error) {
 		return
 	}
 	if l.owed {
-		c.upgraded = c.upgraded || (l.unsent != nil && l.unsent.upgraded)
+		c.forced = c.forced || (l.unsent != nil && l.unsent.forced)
 		l.unsent = c
 		l.owed = false
 	}

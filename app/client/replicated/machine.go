@@ -43,7 +43,8 @@ type machine struct {
 	differs  bool   // from a stored checkpoint, which has to replace the state
 	pieces   []byte // of a checkpoint that is not whole yet
 
-	restoredBytes int // the size of the last checkpoint
+	restoredAt    uint64 // the number of the last checkpoint
+	restoredBytes int    // its size
 }
 
 func newMachine(app App) (machine, error) {
@@ -118,6 +119,7 @@ func (m *machine) restore(e api.ObjectEvent) (err error) {
 	m.version = e.Version
 	m.caughtUp = false
 	m.differs = false
+	m.restoredAt = e.Number
 	m.restoredBytes = len(state)
 	return nil
 }

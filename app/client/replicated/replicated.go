@@ -54,6 +54,10 @@ type Options struct {
 	// Stale lets Open return without a leader, as soon as the App has the state that this device knows. Open still
 	// waits if the device lacks the object or the App's version of it.
 	Stale bool
+	// Code names the rules of Apply, such as "fees-2"; change it with them. It matters only if the outcome of the last
+	// commands was not recorded, as after a power cut. A program with other code then refuses to repeat them. Without
+	// Code, each change of the program's source counts as other code.
+	Code string
 }
 
 // Object is a replicated App. Its methods may be called from any goroutine.
@@ -61,6 +65,7 @@ type Object struct {
 	agent   *client.Client
 	name    string
 	options Options
+	build   build
 	life    context.Context
 	stop    context.CancelCauseFunc
 	tasks   sync.WaitGroup
@@ -69,23 +74,28 @@ type Object struct {
 	earlierAgent atomic.Bool
 	differed     bool // from a checkpoint, which was reported; only follow uses it
 
-	mu      sync.Mutex
-	machine machine
-	callers int                     // of Propose
-	results map[api.Position][]byte // kept only while there are callers
-	opened  bool                    // a leader has admitted the App's encoding and version
-	halted  error                   // why the App cannot go on; nobody may read it any more
-	ledger  ledger
-	held    *checkpoint // the last one that the agent has taken
-	doubted bool        // the App's snapshots may lose a part of the state
-	told    finding
-	reports []error       // for Options.Report; the first one is being delivered
-	noRoom  bool          // the cluster had none for the last checkpoint
-	moved   chan struct{} // closed and replaced after each step
+	mu       sync.Mutex
+	machine  machine
+	callers  int                     // of Propose
+	results  map[api.Position][]byte // kept only while there are callers
+	opened   bool                    // a leader has admitted the App's encoding and version
+	halted   error                   // why the App cannot go on; nobody may read it any more
+	ledger   ledger
+	handover handover
+	sealed   api.Writer       // has the seal that the replay must still match; only follow changes it
+	passed   uint64           // the number of the last seal that it has matched
+	accepted uint64           // the number up to which a person has accepted a replay with this code
+	wanted   *api.ObjectEvent // the wish of a starting program, until it is answered
+	doubted  bool             // the App's snapshots may lose a part of the state
+	told     finding
+	reports  []error       // for Options.Report; the first one is being delivered
+	noRoom   bool          // the cluster had none for the last checkpoint
+	moved    chan struct{} // closed and replaced after each step
 }
 
 // Open returns when app, which must be in its first state, has caught up with the object of this name. It
-// creates the object if necessary, and waits for the agent and a leader until ctx ends.
+// creates the object if necessary, and waits for the agent and a leader until ctx ends. The error is ErrEdited
+// if app would repeat past commands with another outcome.
 func Open(ctx context.Context, agent *client.Client, name string, app App, options Options) (*Object, error) {
 	if options.Report == nil {
 		options.Report = func(err error) { log.Print("edgeraft: ", err) }
@@ -95,15 +105,22 @@ func Open(ctx context.Context, agent *client.Client, name string, app App, optio
 		return nil, fmt.Errorf("open the object %s: %w", name, err)
 	}
 	o := &Object{agent: agent, name: name, options: options, machine: m, results: map[api.Position][]byte{}, moved: make(chan struct{})}
-	if err := persist(ctx, func() error { return o.openUnlessKnown(ctx) }); err != nil {
-		if errors.Is(err, ErrOutdated) {
-			_ = o.tellStopped(ctx, err) // the program gets the error in any case
-		}
+	o.build = runningBuild()
+	o.build.code = sumOf(options.Code)
+	o.handover.turn = make(chan struct{}, 1)
+	err = persist(ctx, func() error { return o.openUnlessKnown(ctx) })
+	if err == nil {
+		err = o.planReplay(ctx)
+	}
+	if errors.Is(err, ErrOutdated) || errors.Is(err, ErrEdited) {
+		_ = o.tellStopped(ctx, err) // the program gets the error in any case
+	}
+	if err != nil {
 		return nil, fmt.Errorf("open the object %s: %w", name, err)
 	}
 	o.noteDoubt()
 	o.life, o.stop = context.WithCancelCause(context.WithoutCancel(ctx))
-	for _, task := range []func(context.Context) error{o.follow, o.store, o.tell, o.deliver} {
+	for _, task := range []func(context.Context) error{o.follow, o.store, o.handOverRest, o.tell, o.deliver} {
 		o.tasks.Go(func() { o.end(task(o.life)) })
 	}
 	if err := o.await(ctx, o.started); err != nil {
@@ -116,13 +133,14 @@ func Open(ctx context.Context, agent *client.Client, name string, app App, optio
 // started reports whether Open may return. A program that ends soon has then stored and told what was due. The
 // caller holds mu.
 func (o *Object) started() bool {
-	if len(o.reports) > 0 {
+	if len(o.reports) > 0 || o.sealed.Number != 0 {
 		return false
 	}
 	if o.options.Stale && !o.opened {
 		return o.machine.readable
 	}
-	return o.machine.caughtUp && (o.ledger.unsent == nil || o.noRoom) && o.dueFinding() == o.told
+	isStored := o.ledger.unsent == nil || o.noRoom
+	return o.machine.caughtUp && isStored && !o.owesHandover() && o.dueFinding() == o.told
 }
 
 // end stops the Object with the error of a task.
@@ -134,6 +152,7 @@ func (o *Object) end(err error) {
 
 // Close stops following the cluster. The App is not called after it returns.
 func (o *Object) Close() {
+	o.handOverLast()
 	o.stop(ErrClosed)
 	o.tasks.Wait()
 }
@@ -142,12 +161,17 @@ func (o *Object) Close() {
 func (o *Object) Wait(ctx context.Context) error { return o.await(ctx, func() bool { return false }) }
 
 // Propose commits a command once, and returns its result. By then the agent has a small state with this
-// command, and stores it even if the program is killed. The errors are those of client.Retry, and ErrResultLost.
+// command or the seal of a large one, and stores it even if the program is killed.
+// The errors are those of client.Retry, and ErrResultLost.
 func (o *Object) Propose(ctx context.Context, command []byte) (result []byte, err error) {
 	if err := o.await(ctx, func() bool { o.callers++; return true }); err != nil {
 		return nil, err
 	}
 	defer o.leave()
+	// The record must precede the command. After a refusal for good, the append tells what is wrong.
+	if err := persist(ctx, func() error { return o.handOver(ctx, api.Position{}, true) }); err != nil && ctx.Err() != nil {
+		return nil, fmt.Errorf("propose to the object %s: %w", o.name, err)
+	}
 	at, err := o.append(ctx, command)
 	if client.Code(err) == api.CodeWrongVersion { // a restore may have brought back an earlier version
 		if err = o.open(ctx); err == nil {
@@ -172,7 +196,7 @@ func (o *Object) Propose(ctx context.Context, command []byte) (result []byte, er
 	if !found {
 		return nil, errors.Join(fmt.Errorf("command %d of the object %s: %w", at.Number, o.name, ErrResultLost), err)
 	}
-	o.hold(ctx, at.Position)
+	_ = o.handOver(ctx, at.Position, false) // handOverRest tries again
 	return result, nil
 }
 

@@ -52,8 +52,7 @@ func (o *Object) noteDoubt() {
 	if doubt := appstate.Doubt(o.machine.app); doubt != nil && !o.doubted {
 		o.doubted = true
 		o.queue(fmt.Errorf("a checkpoint of %s may lose a part of the state: %w. "+
-			"Until that is corrected, the state is stored only when a checkpoint is due, so an edited Apply repeats the latest commands; "+
-			"add a version for such an edit", o.name, doubt))
+			"Until that is corrected, the state is stored only when a checkpoint is due, so an edit of Apply may stop the next start", o.name, doubt))
 	}
 }
 
@@ -131,7 +130,7 @@ func (o *Object) tellFinding(ctx context.Context, due finding, reason error) boo
 		err = o.tellStopped(ctx, reason)
 	case lossy:
 		reason = fmt.Errorf("the object %s goes on, but a checkpoint changes a value: %w. "+
-			"Its commands are kept while there is room, and an edited Apply repeats them", o.name, reason)
+			"Its commands are kept while there is room", o.name, reason)
 		err = o.tellStopped(ctx, reason)
 	default:
 		err = o.agent.ClearStopped(ctx, o.name, false)

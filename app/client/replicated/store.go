@@ -25,12 +25,9 @@ func lacksRoom(err error) bool {
 	return code == api.CodeLogFull || code == api.CodeDiskFull || code == api.CodeStateFull
 }
 
-// eager reports whether a small state is stored before that is due. The caller holds mu.
-func (o *Object) eager() bool { return !o.doubted && !o.earlierAgent.Load() }
-
-// keepsCommands reports whether a checkpoint that is due can be left out. That of a new version cannot.
+// keepsCommands reports whether a checkpoint that is due can be left out.
 func (o *Object) keepsCommands(ctx context.Context, c *checkpoint) (bool, error) {
-	if c.loss == nil || c.upgraded {
+	if c.loss == nil || c.forced {
 		return false, nil
 	}
 	status, err := o.agent.Status(ctx)
@@ -43,32 +40,11 @@ func (o *Object) keepsCommands(ctx context.Context, c *checkpoint) (bool, error)
 	return slices.ContainsFunc(status.Objects, fits) && status.State.Bytes+2*keptBytes < status.State.LimitBytes, nil
 }
 
-// hold hands a small state to the agent, if it has the command at a position. After a failure the commands
-// stay, and the next call or checkpoint covers them.
-func (o *Object) hold(ctx context.Context, at api.Position) {
-	o.mu.Lock()
-	c := o.ledger.latest
-	wanted := c != nil && c != o.held && o.eager() && c.at.Lineage == at.Lineage && c.at.Number >= at.Number
-	o.mu.Unlock()
-	if !wanted {
-		return
-	}
-	err := o.agent.HoldCheckpoint(ctx, o.name, c.at, c.state)
-	switch {
-	case err == nil:
-		o.mu.Lock()
-		o.held = c
-		o.mu.Unlock()
-	case ctx.Err() == nil && !isPassing(err) && client.Code(err) != api.CodeUnknownPosition:
-		o.report(fmt.Errorf("hand the state of %s to the agent: %w", o.name, err))
-	}
-}
-
-// store sends the newest checkpoint that is due.
+// store sends the newest checkpoint that is due, unless a seal may yet show that the replay went wrong.
 func (o *Object) store(ctx context.Context) error {
 	for pause := firstRoomPause; ; {
 		var c *checkpoint
-		if err := o.await(ctx, func() bool { c = o.ledger.unsent; return c != nil }); err != nil {
+		if err := o.await(ctx, func() bool { c = o.ledger.unsent; return c != nil && o.sealed.Number == 0 }); err != nil {
 			return err
 		}
 		err := persist(ctx, func() error {

@@ -18,6 +18,8 @@ type Checked interface {
 	Doubt() error
 	// Loss returns a value of the last snapshot that comes back changed, or nil.
 	Loss() error
+	// Sums returns checksums of the parts of the state by their names, or nil. See jsonstate.Sums.
+	Sums() map[string]uint64
 }
 
 // Take returns a snapshot. After an error only the commands can bring the state back.
@@ -46,6 +48,14 @@ func Doubt(app App) error {
 func Loss(app App) error {
 	if checked, ok := app.(Checked); ok {
 		return checked.Loss()
+	}
+	return nil
+}
+
+// Sums is Checked.Sums for any App.
+func Sums(app App) map[string]uint64 {
+	if checked, ok := app.(Checked); ok {
+		return checked.Sums()
 	}
 	return nil
 }

@@ -344,6 +344,7 @@ func BenchmarkEncode(b *testing.B) {
 	}
 	for name, encode := range map[string]func() ([]byte, error){
 		"marshal":  func() ([]byte, error) { return json.Marshal(values) },
+		"sums":     func() ([]byte, error) { Sums(&values); return nil, nil },
 		"values":   func() ([]byte, error) { return New(new(map[int]account)).Encode(&values) },
 		"pointers": func() ([]byte, error) { return New(new(map[int]*account)).Encode(&pointers) },
 	} {

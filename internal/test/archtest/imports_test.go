@@ -23,7 +23,7 @@ var mayImport = map[string]row{
 	"app/backup":            {},
 	"app/client":            {ours: []string{"app/api"}},
 	"app/client/held":       {ours: []string{"app/api", "app/client", "app/lock", "raft"}, modules: []string{"golang.org/x/sys"}},
-	"app/client/replicated": {ours: []string{"app/api", "app/client", "internal/sys/appstate", "raft"}},
+	"app/client/replicated": {ours: []string{"app/api", "app/client", "internal/sys/appstate", "internal/sys/jsonstate", "raft"}},
 	"app/envelope":          {ours: []string{"raft", "raft/wire"}},
 	"app/kv":                {ours: []string{"raft", "raft/wire"}},
 	"app/lock":              {ours: []string{"app/envelope", "raft", "raft/wire"}},

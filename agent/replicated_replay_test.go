@@ -1,0 +1,201 @@
+package agent_test
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/agent"
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/app/client/replicated"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+var padding = strings.Repeat("x", 2*api.SmallStateBytes)
+
+func largeBank(fee int) agent.App {
+	state := struct {
+		account
+		Padding string
+	}{Padding: padding}
+	return agent.JSON(&state, state.withFee(fee))
+}
+
+// ownEncoding hides that an App is agent.JSON.
+type ownEncoding struct{ agent.App }
+
+// sealedBanks has the programs whose state is not stored after each command.
+var sealedBanks = map[string]func(fee int) agent.App{
+	"large":        largeBank,
+	"own encoding": func(fee int) agent.App { return ownEncoding{largeBank(fee)} },
+	"unexported field": func(fee int) agent.App {
+		var state struct {
+			account
+			calls int
+		}
+		return agent.JSON(&state, func(e raft.Entry) []byte { state.calls++; return state.withFee(fee)(e) })
+	},
+	"lossy": func(fee int) agent.App {
+		var state struct {
+			account
+			Last any
+		}
+		return agent.JSON(&state, func(e raft.Entry) []byte { state.Last = account{}; return state.withFee(fee)(e) })
+	},
+}
+
+func (s *site) refused(c *client.Client, app replicated.App, options replicated.Options, parts ...string) {
+	s.t.Helper()
+	options.Report = func(error) {}
+	_, err := replicated.Open(s.ctx, c, "o", app, options)
+	if !errors.Is(err, replicated.ErrEdited) {
+		s.t.Fatalf("the program starts with %v", err)
+	}
+	wantError(s.t, err, parts...)
+}
+
+// forgetful returns a client whose agent keeps no outcome, as at a power cut.
+func (p *process) forgetful() *client.Client {
+	return p.through(func(_ http.ResponseWriter, r *http.Request) bool {
+		if q := r.URL.Query(); q.Has("has") && q.Get("now") != "true" {
+			q.Set("has", api.HasNoTime)
+			r.URL.RawQuery = q.Encode()
+		}
+		return false
+	})
+}
+
+func (s *site) depositTwice(c *client.Client, app replicated.App, code string) *beside {
+	s.t.Helper()
+	b := s.open(c, app, replicated.Options{Code: code})
+	b.propose("5", "5")
+	b.propose("5", "10")
+	return b
+}
+
+func TestEditThatWouldChangeThePastIsRefused(t *testing.T) {
+	for name, program := range sealedBanks {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, 1, 1)
+			p := s.foundPackaged(0)
+			s.depositTwice(p.socket, program(0), "").Close()
+			s.refused(p.socket, program(1), replicated.Options{}, "commands 2 to 3", "is not as their callers saw it")
+			p.finding("object_stopped", "EDGERAFT_REPLAY=o:3")
+			s.open(p.socket, program(0), replicated.Options{}).Close()
+			s.open(p.socket, program(1), replicated.Options{}).propose("5", "14")
+		})
+	}
+}
+
+func TestNewFieldPassesTheSeal(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	s.depositTwice(p.socket, largeBank(0), "old").Close()
+	state := struct {
+		Limit int
+		account
+		Padding string
+	}{Limit: 60}
+	s.open(p.socket, agent.JSON(&state, state.withFee(0)), replicated.Options{Code: "new"}).propose("5", "15")
+}
+
+func TestRunningProgramStoresTheStateForAnEditedOne(t *testing.T) {
+	s := newSite(t, 2, 1)
+	a := s.foundPackaged(0)
+	b := s.runPackaged(1)
+	s.depositTwice(a.forgetful(), largeBank(0), "old")
+	s.open(b.socket, largeBank(1), replicated.Options{Code: "new"}).propose("5", "14")
+}
+
+func TestUnrecordedOutcomeNeedsTheSameCode(t *testing.T) {
+	for name, program := range map[string]func(int) agent.App{"small": bank, "large": largeBank} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, 1, 1)
+			p := s.foundPackaged(0)
+			s.depositTwice(p.forgetful(), program(0), "old").Close()
+			s.refused(p.socket, program(1), replicated.Options{Code: "new"}, "commands 2 to 3 was not recorded")
+			s.open(p.socket, program(0), replicated.Options{Code: "old"}).Close()
+			s.open(p.socket, program(0), replicated.Options{Code: "newer"}).propose("5", "15")
+		})
+	}
+}
+
+func TestCommandThatNoCallerSawNeedsNoRecord(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	s.depositTwice(p.socket, largeBank(0), "old").Close()
+	_, err := p.socket.Append(s.ctx, "o", 1, []byte("5"))
+	s.check(err)
+	s.open(p.socket, largeBank(0), replicated.Options{Code: "new"}).propose("5", "20")
+}
+
+func TestRestartedAgentIsHandedTheOutcomeAgain(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	old := s.depositTwice(p.socket, largeBank(0), "old")
+	p.stop()
+	p = s.runPackaged(0)
+	s.check(old.Read(s.ctx, func() {}))
+	old.Close()
+	for poll := time.Tick(20 * time.Millisecond); ; <-poll {
+		found, err := p.socket.Writers(s.ctx, "o", false)
+		s.check(err)
+		if len(found.Writers) == 1 && !found.Writers[0].Running && found.Writers[0].Number == 3 {
+			break
+		}
+	}
+	s.check(p.socket.DeleteObject(s.ctx, "o"))
+	s.open(p.socket, largeBank(1), replicated.Options{Code: "new"}).Close()
+	if found, err := p.socket.Writers(s.ctx, "o", false); err != nil || len(found.Writers) > 0 {
+		t.Errorf("a new object has the writers %+v: %v", found.Writers, err)
+	}
+}
+
+func TestStaleStartIsCheckedWhenALeaderIsBack(t *testing.T) {
+	s := newSite(t, 3, 1)
+	a := s.foundPackaged(0)
+	b := s.runPackaged(1)
+	c := s.runPackaged(2)
+	a.voters(3)
+	s.open(c.socket, largeBank(0), replicated.Options{}).Close()
+	c.stop()
+	s.depositTwice(a.socket, largeBank(0), "").Close()
+	s.open(a.socket, largeBank(0), replicated.Options{}).Close() // the agent stores the seal before it answers
+	a.stop()
+	b.stop()
+	c = s.startPackaged(2)
+	edited := s.open(c.socket, largeBank(1), replicated.Options{Stale: true})
+	s.startPackaged(0)
+	if err := edited.Wait(s.ctx); !errors.Is(err, replicated.ErrEdited) {
+		t.Errorf("the program ends with %v", err)
+	}
+}
+
+// unsorted encodes its state in another way each time.
+type unsorted struct {
+	agent.App
+	snapshots int
+}
+
+func (u *unsorted) Snapshot() []byte {
+	u.snapshots++
+	return fmt.Appendf(u.App.Snapshot(), "\x00%p %d", u, u.snapshots)
+}
+
+func (u *unsorted) Restore(data []byte) error {
+	state, _, _ := strings.Cut(string(data), "\x00")
+	return u.App.Restore([]byte(state))
+}
+
+func TestUnsteadySnapshotStopsNoProgram(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	s.depositTwice(p.socket, &unsorted{App: largeBank(0)}, "").Close()
+	restarted := s.open(p.socket, &unsorted{App: largeBank(0)}, replicated.Options{})
+	restarted.reported("cannot be checked")
+	restarted.propose("5", "15")
+}

@@ -1,0 +1,200 @@
+package replicated
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
+)
+
+// replayVariable has NAME:NUMBER, with commas between several. It accepts the present code for the commands up
+// to that number.
+const replayVariable = "EDGERAFT_REPLAY"
+
+// The running programs get answerTime to hand over an outcome, and more for a large checkpoint.
+const (
+	answerTime         = 3 * time.Second
+	answerBytesASecond = 200_000
+)
+
+// steadyTries is the number of snapshots that show whether an App encodes one state in several ways.
+const steadyTries = 20
+
+// ErrEdited means that the App may not repeat past commands as their callers saw them. Nothing is lost, and
+// the text names the ways out.
+var ErrEdited = errors.New("a replay may change the state")
+
+// past is what the records of the writers say about the commands that a starting program repeats.
+type past struct {
+	sealed  api.Writer // has the newest seal; its Number is 0 if the replay meets none
+	covered uint64     // the number up to which a checkpoint, that seal or a person vouches
+	open    bool       // callers may have seen the outcomes of later commands
+	kinship kinship    // of their programs with this one; the worst
+}
+
+// review judges the commands up to a number. A writer of an earlier version does not count, because a program with
+// versions keeps the code of each.
+func review(found api.Writers, upTo uint64, own build, accepted uint64) past {
+	p := past{covered: max(found.Object.Checkpoint, accepted)}
+	for _, w := range found.Writers {
+		if w.Number > p.covered && w.Number <= found.Object.Number {
+			p.sealed = w
+			p.covered = w.Number
+		}
+	}
+	for _, w := range found.Writers {
+		if w.Running && w.Version == found.Object.Version && p.covered < upTo {
+			p.open = true
+			p.kinship = max(p.kinship, own.kinship(parseBuild(w.Build), w.Device == found.Self))
+		}
+	}
+	return p
+}
+
+// acceptedIn returns the number that the value of replayVariable has for an object, or 0.
+func acceptedIn(setting, name string) (uint64, error) {
+	for entry := range strings.FieldsFuncSeq(setting, func(r rune) bool { return r == ',' || r == ' ' }) {
+		given, text, _ := strings.Cut(entry, ":")
+		number, err := strconv.ParseUint(text, 10, 64)
+		if err != nil {
+			return 0, fmt.Errorf("%s has %q; give NAME:NUMBER, as the error of the object says", replayVariable, entry)
+		}
+		if given == name {
+			return number, nil
+		}
+	}
+	return 0, nil
+}
+
+// planReplay finds the seal that the replay must match. It fails if other code has sent commands whose outcome
+// nobody has recorded.
+func (o *Object) planReplay(ctx context.Context) error {
+	accepted, err := acceptedIn(os.Getenv(replayVariable), o.name)
+	if err != nil {
+		return err
+	}
+	stale := !o.isOpened()
+	found, err := o.writers(ctx, stale)
+	if client.Code(err) == api.CodeNotFound { // an agent of release 96b4109; the stream tells of a deleted object
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("read its writers: %w", err)
+	}
+	upTo := found.Object.Number
+	judge := func(found api.Writers) past { return review(found, upTo, o.build, accepted) }
+	p := judge(found)
+	if p.kinship == changedSource || (p.kinship == unknownSource && !stale) {
+		found, err = o.askOthers(ctx, upTo, false, func(found api.Writers) bool { return judge(found).kinship == sameSource })
+		if err != nil {
+			return fmt.Errorf("ask for the outcome of commands %d to %d, which another build has sent: %w", p.covered+1, upTo, err)
+		}
+		p = judge(found)
+	}
+	unrecorded := fmt.Sprintf("the outcome of commands %d to %d was not recorded, as after a power cut or a kill under full load", p.covered+1, upTo)
+	if p.kinship == changedSource {
+		return o.refuseReplay(unrecorded+", and another build of the program has sent them", upTo)
+	}
+	if p.kinship == unknownSource && !stale {
+		o.report(fmt.Errorf("%s: %s. They are repeated unchecked, because nothing shows whether the build that sent them has the same Apply; "+
+			"set Options.Code to tell", o.name, unrecorded))
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if p.sealed.Number > o.passed {
+		o.sealed = p.sealed
+		o.machine.differs = o.machine.at.Number > p.sealed.Number // after a stale start, the replay begins anew
+	}
+	o.accepted = accepted
+	o.handover.owed = p.open || accepted > found.Object.Checkpoint
+	return nil
+}
+
+func (o *Object) writers(ctx context.Context, stale bool) (found api.Writers, err error) {
+	err = persist(ctx, func() (err error) { found, err = o.agent.Writers(ctx, o.name, stale); return err })
+	return found, err
+}
+
+// askOthers has the running programs hand over or store their state. It returns when that is enough, or when they
+// have had their time.
+func (o *Object) askOthers(ctx context.Context, number uint64, whole bool, enough func(api.Writers) bool) (api.Writers, error) {
+	if err := persist(ctx, func() error { return o.agent.Want(ctx, o.name, number, whole) }); err != nil {
+		return api.Writers{}, err
+	}
+	for began := time.Now(); ; {
+		found, err := o.writers(ctx, false)
+		if err != nil {
+			return found, err
+		}
+		patience := answerTime + time.Duration(found.Object.CheckpointBytes/answerBytesASecond)*time.Second
+		if enough(found) || time.Since(began) > patience {
+			return found, nil
+		}
+		select {
+		case <-time.After(retryPause):
+		case <-ctx.Done():
+			return found, ctx.Err()
+		}
+	}
+}
+
+func (o *Object) refuseReplay(reason string, number uint64) error {
+	return fmt.Errorf("%w: %s. Nothing is lost. Start the program once with the code that those commands had. Or, to take what "+
+		"the present code makes of them, start it once with %s=%s:%d in its environment", ErrEdited, reason, replayVariable, o.name, number)
+}
+
+// checkSeal compares the state with the seal once the replay has reached it. If they differ, only a checkpoint of
+// another program lets this one go on.
+func (o *Object) checkSeal(ctx context.Context) error {
+	number := o.sealed.Number
+	if number == 0 || o.machine.at.Number < number || o.machine.differs {
+		return nil
+	}
+	field := o.passSeal()
+	if field == "" {
+		return nil
+	}
+	isStored := func(found api.Writers) bool { return found.Object.Checkpoint >= number }
+	found, err := o.askOthers(ctx, number, true, isStored)
+	if err != nil {
+		return fmt.Errorf("ask for the state after command %d: %w", number, err)
+	}
+	if !isStored(found) {
+		return o.halt(o.refuseReplay(fmt.Sprintf("after commands %d to %d, %s is not as their callers saw it. Apply was edited or does not do the "+
+			"same each time, or other code has changed the state", o.machine.restoredAt+1, number, field), found.Object.Number))
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.machine.differs = true
+	return errFollowAnew
+}
+
+// passSeal ends the wait for the seal, or names a field that differs from it.
+func (o *Object) passSeal() (field string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	m := &o.machine
+	if m.restoredAt < o.sealed.Number { // or a checkpoint has replaced those commands
+		own := m.sums()
+		field = own.differing(o.sealed.Seal)
+		for range steadyTries {
+			if field != "" && !maps.Equal(own, m.sums()) {
+				o.queue(fmt.Errorf("the replay of %s cannot be checked, because Snapshot returns different bytes for one state; sort what it takes from a map", o.name))
+				field = ""
+			}
+		}
+	}
+	if field == "" {
+		o.passed = o.sealed.Number
+		o.sealed = api.Writer{}
+		o.wake()
+	}
+	return field
+}

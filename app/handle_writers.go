@@ -1,0 +1,103 @@
+package app
+
+import (
+	"context"
+	"time"
+	"unicode/utf8"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/app/object"
+)
+
+func handoverBody(*Server) int { return api.SmallStateBytes }
+
+// build reads the name of a program's build, which becomes a part of a key.
+func (req *request) build() string {
+	build := req.text("build")
+	if lock.CheckName(build) != nil {
+		req.refuseValue(badRequest("build=%.80q: give 1 to %d letters, digits, or one of _ . @ -", build, lock.MaxNameBytes))
+	}
+	return build
+}
+
+// handOver leaves a state or a seal to storeHeld. It waits for the cluster only if that lacks the record of a
+// running writer, or with now=true.
+func (s *Server) handOver(ctx context.Context, req *request) (any, error) {
+	key := heldKey{req.name, req.build()}
+	first := req.flag("first")
+	now := req.flag("now")
+	has := req.text("has")
+	o, at, err := s.findPosition(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	state := &heldState{key, heldCheckpoint, at, o.Born, req.body}
+	switch has {
+	case api.HasState, api.HasNoNews, api.HasNoTime:
+	case api.HasSeal:
+		if len(req.body) > api.MaxSealBytes || !utf8.Valid(req.body) {
+			return nil, badRequest("a seal is a text of at most %d bytes", api.MaxSealBytes)
+		}
+		state.kind = heldSeal
+	default:
+		return nil, badRequest("has=%.80s: give state, seal, none or behind", has)
+	}
+	if first || !s.writer(key).Running {
+		if err := s.beginWriter(ctx, &o, state, first); err != nil {
+			return nil, readFailure(err) // the caller's command is not sent yet
+		}
+	}
+	if (has == api.HasState || has == api.HasSeal) && at.Number > o.Checkpoint.Number {
+		s.held.hold(state, time.Now())
+	}
+	s.held.setComplete(key, has != api.HasNoTime)
+	if now {
+		s.storeSlot(ctx, key)
+	}
+	return api.Position(at), nil
+}
+
+// listWriters reads the records before the object, so that no seal is ahead of the commands.
+func (s *Server) listWriters(ctx context.Context, req *request) (any, error) {
+	if err := s.prepareRead(ctx, req); err != nil {
+		return nil, err
+	}
+	cluster, err := s.clusterID(ctx)
+	if err != nil {
+		return nil, err
+	}
+	writers := s.writers(req.name)
+	o, ok, _ := s.Objects.State.Get(req.name)
+	if !ok {
+		return nil, s.objectRefusal(req.name, object.Absent)
+	}
+	return api.Writers{Object: DescribeObject(cluster, o, s.Store), Writers: writers, Self: string(s.Objects.Self)}, nil
+}
+
+// want writes only news, so that a program that systemd keeps restarting spares the cards.
+func (s *Server) want(ctx context.Context, req *request) (any, error) {
+	wanted := wish{Whole: req.flag("whole")}
+	wanted.Number, _ = req.uint("number")
+	if req.invalid != nil {
+		return nil, req.invalid
+	}
+	o, err := s.findObject(ctx, req.name, func(o object.Object) bool { return o.Number() >= wanted.Number })
+	if err != nil {
+		return nil, err
+	}
+	if wanted.Number == 0 || wanted.Number > o.Number() {
+		return nil, badRequest("number=%d: give the number of a command, 1 to %d", wanted.Number, o.Number())
+	}
+	if s.wanted(o.Name) == wanted {
+		return s.showObject(ctx, o.Name)
+	}
+	if err := s.putHidden(ctx, wishKey(o.Name), wanted); err != nil {
+		return nil, err
+	}
+	// Streams do not watch keys. This command changes nothing, and wakes them on all devices.
+	if _, _, err := s.changeObject(ctx, o.Name, object.Open(o.Name, o.Version, ""), s.submitOwn); err != nil {
+		return nil, err
+	}
+	return s.showObject(ctx, o.Name)
+}

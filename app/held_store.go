@@ -1,0 +1,121 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/envelope"
+	"github.com/edgeraft/edgeraft/app/object"
+)
+
+// storeWhenDue stores the held states until ctx ends.
+func (s *Server) storeWhenDue(ctx context.Context) {
+	for ctx.Err() == nil {
+		var timer <-chan time.Time
+		key, due, found := s.held.next(time.Now())
+		if found {
+			timer = time.After(time.Until(due))
+		}
+		select {
+		case <-timer:
+			s.storeSlot(ctx, key)
+		case <-s.held.changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// StoreHeldStates stores the states that programs have handed over, or gives up when ctx ends. The agent
+// calls it before it stops.
+func (s *Server) StoreHeldStates(ctx context.Context) {
+	if s.Objects == nil {
+		return
+	}
+	for _, o := range s.Objects.State.List() {
+		s.storeHeld(ctx, o.Name)
+	}
+}
+
+// storeHeld makes one attempt to store the held states of an object. A failure loses no command.
+func (s *Server) storeHeld(ctx context.Context, name string) {
+	for _, key := range s.held.withWork(name) {
+		s.storeSlot(ctx, key)
+	}
+}
+
+func (s *Server) storeSlot(ctx context.Context, key heldKey) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	if s.awaitTurnToStore(ctx) != nil {
+		return
+	}
+	defer release(s.held.storing)
+	began := time.Now()
+	state, ends := s.held.work(key)
+	err := s.storeWork(ctx, key, state, ends)
+	outcome := attemptStored
+	if _, refused := errors.AsType[*failure](err); refused {
+		outcome = attemptRefused
+	} else if err != nil {
+		outcome = attemptFailed
+	}
+	s.held.tried(key, state, ends, outcome, began, time.Now())
+}
+
+// awaitTurnToStore acquires held.storing, which keeps the changes to a record in order.
+func (s *Server) awaitTurnToStore(ctx context.Context) error {
+	select {
+	case s.held.storing <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// storeWork ends the record of a writer only after its state is stored.
+func (s *Server) storeWork(ctx context.Context, key heldKey, state *heldState, ends bool) error {
+	o, exists, _ := s.Objects.State.Get(key.name)
+	if !exists {
+		return nil
+	}
+	if state != nil && state.born != o.Born {
+		return s.objectRefusal(key.name, object.Absent)
+	}
+	if state != nil {
+		if err := s.storeUnlessCovered(ctx, &o, state, ends); err != nil {
+			return err
+		}
+	}
+	if ends {
+		return s.endWriter(ctx, key)
+	}
+	return nil
+}
+
+func (s *Server) storeUnlessCovered(ctx context.Context, o *object.Object, state *heldState, ends bool) error {
+	if state.kind == heldCheckpoint {
+		upload := object.NewUpload(o.Name, o.Born, state.at.Number, s.Objects.Self, state.data)
+		if upload.CoveredBy(*o) {
+			return nil
+		}
+		return s.uploadCheckpoint(ctx, o.Name, state.at.Number, upload, s.submitOwn)
+	}
+	if o.Checkpoint.Number >= state.at.Number {
+		return nil
+	}
+	if state.kind == heldSeal {
+		return s.storeSeal(ctx, o, state, ends)
+	}
+	_, _, err := s.changeObject(ctx, o.Name, object.Append(o.Name, 0, state.data), s.submitOwn)
+	return err
+}
+
+// submitOwn commits a command of the agent itself, which may be repeated.
+func (s *Server) submitOwn(ctx context.Context, data []byte) (envelope.Result, error) {
+	command, err := envelope.Command("", 0, data)
+	if err != nil {
+		return envelope.Result{}, err
+	}
+	return s.Node.Propose(ctx, command)
+}

@@ -1,0 +1,149 @@
+package app
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/object"
+)
+
+// Commands that are opaque bytes cannot carry a fingerprint or a checksum. Their sender has an api.Writer in a
+// hidden key instead. The record says "running" from before its first command until the agent has stored all that
+// it was handed, so a power cut leaves a trace. Numbers outlast a restore, and so the records need no lineage.
+
+// maxWriters is the number of records of one object. One transaction can delete them all.
+const maxWriters = 64
+
+// writersPrefix begins the keys of an object's records, and that of its wish.
+func writersPrefix(name string) string { return kv.HiddenPrefix + "writers/" + name + "/" }
+
+func wishKey(name string) string { return writersPrefix(name) + "wanted" }
+
+func (s *Server) writerKey(key heldKey) string {
+	return writersPrefix(key.name) + string(s.Objects.Self) + "/" + key.build
+}
+
+// wish is what a starting program has asked of the running ones.
+type wish struct {
+	Number uint64 `json:"number"`
+	Whole  bool   `json:"whole,omitempty"`
+}
+
+// readHidden returns the zero value for a key that is absent, or that someone has overwritten.
+func readHidden[T any](keys *kv.Store, key string) T {
+	var value, zero T
+	if data, _, found := keys.Get(key); !found || json.Unmarshal(data, &value) != nil {
+		return zero
+	}
+	return value
+}
+
+func (s *Server) wanted(name string) wish { return readHidden[wish](s.Store, wishKey(name)) }
+
+func (s *Server) writer(key heldKey) api.Writer {
+	return readHidden[api.Writer](s.Store, s.writerKey(key))
+}
+
+func (s *Server) writers(name string) []api.Writer {
+	all := []api.Writer{}
+	for _, item := range s.Store.Present(writersPrefix(name)).Items {
+		var w api.Writer
+		if json.Unmarshal(item.Value, &w) == nil && w.Build != "" {
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
+// runningWriter returns the record for a state. Any other kind than a seal leaves the seal of an earlier record.
+func (s *Server) runningWriter(o *object.Object, state *heldState, earlier api.Writer) api.Writer {
+	w := api.Writer{Device: string(s.Objects.Self), Build: state.build, Version: o.Version, Running: true, Number: earlier.Number, Seal: earlier.Seal}
+	if state.kind == heldSeal {
+		w.Number = state.at.Number
+		w.Seal = string(state.data)
+	}
+	return w
+}
+
+// beginWriter stores the record of a running writer. With first, it replaces the wish and the other records, except
+// those with a later seal.
+func (s *Server) beginWriter(ctx context.Context, o *object.Object, state *heldState, first bool) error {
+	if err := s.awaitTurnToStore(ctx); err != nil {
+		return err
+	}
+	defer release(s.held.storing)
+	own := s.writerKey(state.heldKey)
+	others := s.Store.Present(writersPrefix(o.Name)).Items
+	if !first && len(others) >= maxWriters {
+		return fail(http.StatusConflict, api.CodeConflict, "the object %q has %d writers, which is the limit; give first=true", o.Name, maxWriters)
+	}
+	if !first {
+		return s.putHidden(ctx, own, s.runningWriter(o, state, s.writer(state.heldKey)))
+	}
+	var replaced []string
+	for _, item := range others[:min(len(others), kv.MaxSteps-1)] {
+		if item.Key != own && readHidden[api.Writer](s.Store, item.Key).Number <= state.at.Number {
+			replaced = append(replaced, item.Key)
+		}
+	}
+	return s.putHidden(ctx, own, s.runningWriter(o, state, api.Writer{}), replaced...)
+}
+
+func (s *Server) storeSeal(ctx context.Context, o *object.Object, state *heldState, ends bool) error {
+	stored := s.writer(state.heldKey)
+	w := s.runningWriter(o, state, stored)
+	w.Running = !ends
+	if w == stored {
+		return nil
+	}
+	return s.putHidden(ctx, s.writerKey(state.heldKey), w)
+}
+
+// endWriter keeps a record only for its seal.
+func (s *Server) endWriter(ctx context.Context, key heldKey) error {
+	w := s.writer(key)
+	if !w.Running {
+		return nil
+	}
+	if o, _, _ := s.Objects.State.Get(key.name); w.Number <= o.Checkpoint.Number {
+		return s.changeHidden(ctx, kv.Operation{Kind: kv.OpDelete, Key: s.writerKey(key)})
+	}
+	w.Running = false
+	return s.putHidden(ctx, s.writerKey(key), w)
+}
+
+// putHidden stores a value as JSON, and deletes other keys in the same step.
+func (s *Server) putHidden(ctx context.Context, key string, value any, replaced ...string) error {
+	data, err := json.Marshal(value)
+	if err != nil {
+		return fmt.Errorf("encode %s: %w", key, err)
+	}
+	steps := []kv.Operation{{Kind: kv.OpPut, Key: key, Value: data}}
+	for _, other := range replaced {
+		steps = append(steps, kv.Operation{Kind: kv.OpDelete, Key: other})
+	}
+	return s.changeHidden(ctx, steps...)
+}
+
+func (s *Server) changeHidden(ctx context.Context, steps ...kv.Operation) error {
+	command, err := kv.Txn(kv.Transaction{Then: steps})
+	if err != nil {
+		return fmt.Errorf("encode the change of %s: %w", steps[0].Key, err)
+	}
+	applied, err := s.submitOwn(ctx, command)
+	if err != nil {
+		return err
+	}
+	result, err := kv.ParseResult(applied.Data)
+	if err != nil {
+		return err
+	}
+	if result.Outcome == kv.StateFull {
+		return s.objectRefusal("", object.StateFull)
+	}
+	return nil
+}

@@ -1,0 +1,78 @@
+// Counter adds step for each command, and prints the sum at its start and after each one. Its arguments are the
+// socket, the kind of its state, the number of commands, and the processes to kill at the end, where 0 is itself.
+package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"github.com/edgeraft/edgeraft/agent"
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/app/client/replicated"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+const (
+	step   = 1
+	prefix = "counter: "
+)
+
+type plain struct {
+	Sum     int
+	Padding string
+}
+
+type cached struct {
+	Sum  int
+	text string
+}
+
+func main() {
+	log.SetPrefix(prefix)
+	kind := os.Args[2]
+	var state plain
+	if kind == "large" {
+		state.Padding = strings.Repeat("x", 100_000)
+	}
+	sum := &state.Sum
+	app := agent.JSON(&state, func(raft.Entry) []byte { state.Sum += step; return fmt.Append(nil, state.Sum) })
+	if kind == "cached" {
+		var state cached
+		sum = &state.Sum
+		app = agent.JSON(&state, func(raft.Entry) []byte { state.Sum += step; state.text = fmt.Sprint(state.Sum); return []byte(state.text) })
+	}
+	ctx := context.Background()
+	object, err := replicated.Open(ctx, client.New(os.Args[1]), kind, app, replicated.Options{})
+	check(err)
+	defer object.Close()
+	check(object.Read(ctx, func() { fmt.Println(*sum) }))
+	for range number(os.Args[3]) {
+		result, err := object.Propose(ctx, nil)
+		check(err)
+		fmt.Println(string(result))
+	}
+	for _, victim := range os.Args[4:] {
+		pid := number(victim)
+		if pid == 0 {
+			pid = os.Getpid()
+		}
+		check(syscall.Kill(pid, syscall.SIGKILL))
+	}
+}
+
+func number(text string) int {
+	n, err := strconv.Atoi(text)
+	check(err)
+	return n
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
