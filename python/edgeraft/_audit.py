@@ -17,7 +17,7 @@ from ._codec import Call, Claim, parse_call
 from ._doubts import Doubt, Doubts
 from ._item import StateError
 from ._machine import Lacking, Machine, Outcome
-from ._meaning import SMALL_BYTES, Outline, Sample, are_comparable, changes, is_cache
+from ._meaning import SMALL_BYTES, Outline, Sample, are_comparable, are_fillings, changes, is_cache
 from ._samples import Samples
 
 LAST_STEPS = 8  # of a replay, whose digests are checked whatever that costs
@@ -122,7 +122,7 @@ class Audit:
         """Returns what `look` finds in the object. If that changes the state, it is undone and an error."""
         target = self._machine.target
         before = self._base if self._is_small() else None
-        if before is None and (name not in self._cleared or self.samples.have_time()):
+        if before is None and (name not in self._cleared or self.samples.have_time() or self._machine.hazards(name).writes):
             before = self.samples.encode()
         outline = None if before else Outline(vars(target))
         found = None
@@ -174,6 +174,11 @@ class Audit:
             self._sample_large()
         sample = self.samples.get(number)
         return (number, self.samples.digest(sample)) if sample and not self.doubt else None
+
+    def claim_if_fragile(self, name: str) -> Claim | None:
+        """Returns the digest after a command that the same code may not repeat, if time allows."""
+        is_fragile = self._machine.hazards(name).is_fragile(vars(self._machine.target), self._base or b"")
+        return self.claim() if is_fragile else None
 
     def compare(self, number: int, sha256: str) -> tuple[Verdict, Sample | None]:
         """Compares the own state with a checkpoint that the cluster has stored."""
@@ -240,7 +245,9 @@ class Audit:
             old = machine.codec.decode_state(before)
             changed = changes(machine.codec, old, machine.state(target))
             may_be_cache = any(map(is_cache, old)) or any(attribute.startswith("_") for attribute in changed)
-            if changed and changed != self._fills.get(name) and not (may_be_cache and self._is_at_rest(gives_the_same)):
+            is_known = may_be_cache and changed == self._fills.get(name)
+            may_be_cache = may_be_cache or are_fillings(machine.codec, old, machine.state(target), changed)
+            if changed and not is_known and not (may_be_cache and self._is_at_rest(gives_the_same)):
                 self._cleared.discard(name)
                 raise StateError("state_changed", f"{name}, or other code outside of a command, has changed {', '.join(changed)}, and that is undone; "
                                  'give each method that changes the state @edgeraft.command, and each cache a name with "cache" in it')

@@ -60,6 +60,8 @@ class Walk:
         self._sources = sources
         self._seen: set[Any] = set()
         self.parts: set[str] = set()
+        self.functions: list[ast.FunctionDef] = []
+        self.constants: list[tuple[ast.AST, Any]] = []  # each assignment, with the value in this process
 
     def code(self, value: Any) -> None:
         """Adds a function, or those that a member of a class stands for."""
@@ -92,8 +94,9 @@ class Walk:
         names = {name for inner in _codes(code) for name in inner.co_names}
         if node:
             self.parts.add(_shape(node))
+            self.functions.append(node)
             variables = {name for inner in _codes(code) for name in inner.co_varnames + inner.co_cellvars}
-            global_names = (_names(node) & names) - variables
+            global_names = (names_in(node) & names) - variables
             own_members = _members_of_self(node)
             self._local_imports(node, function.__globals__.get("__package__"))
         else:
@@ -157,7 +160,8 @@ class Walk:
         """Adds the source of a constant, because its value may come from the device. Without one, a number counts."""
         for node in assignments:
             self.parts.add(_shape(node))
-            for used in _names(node):
+            self.constants.append((node, value))
+            for used in names_in(node):
                 self._global(namespace, used, set())
         if not assignments and name.isupper() and issubclass(type(value), Number):
             self.parts.add(f"{name}={float(value)!r}")
@@ -212,13 +216,13 @@ def _own_file(module: str, package: str | None, home: type) -> str | None:
     return spec.origin if spec and spec.has_location and is_own(name, home, spec.origin) else None
 
 
-def _names(node: ast.AST) -> set[str]:
+def names_in(node: ast.AST) -> set[str]:
     """Returns the names in some code, except in messages, where that of the device is usual."""
     if isinstance(node, ast.Name):
         return {node.id}
     if _is_message(node):
         return {call.func.id for call in ast.walk(node) if isinstance(call, ast.Call) and isinstance(call.func, ast.Name)}
-    return {name for child in ast.iter_child_nodes(node) for name in _names(child)}
+    return {name for child in ast.iter_child_nodes(node) for name in names_in(child)}
 
 
 def _is_message(node: ast.AST) -> bool:

@@ -15,6 +15,7 @@ from ._classes import Classes
 from ._codec import Call, Codec
 from ._commands import Command, Upgrade, agreed_ms, applying, replicated
 from ._fingerprint import fingerprints
+from ._hazards import Hazards, hazards_of
 from ._item import Error, StateError
 
 MAX_STATE_BYTES = 4 << 20  # object.MaxCheckpointBytes
@@ -46,6 +47,7 @@ class Machine:
         self.newest = max(self._versions)
         if self.kind not in _known_code:
             _known_code[self.kind] = fingerprints(self.kind, self.commands, self._versions)
+        self._hazards: dict[str, Hazards] = {}
         self._target = weakref.ref(target)
         self.lineage = ""
         self.number = 0
@@ -70,6 +72,12 @@ class Machine:
 
     def newest_code(self, name: str) -> str:
         return _known_code[self.kind][name, self.newest]
+
+    def hazards(self, name: str) -> Hazards:
+        """Returns those of a command at the newest version, or of a read."""
+        if name not in self._hazards:
+            self._hazards[name] = hazards_of(self.kind, name, self.newest if name in self.commands else 0)
+        return self._hazards[name]
 
     def state(self, target: object) -> dict[str, Any]:
         return {name: value for name, value in vars(target).items() if name not in self._local}

@@ -10,6 +10,7 @@ from ._codec import Codec
 
 SMALL_BYTES = 64 << 10  # api.SmallStateBytes
 GROWING = {dict, list, set, deque, OrderedDict, Counter}
+EMPTY: tuple[Any, ...] = (None, 0, "", {}, ["list"], ["set"])  # in the form of _typed
 
 
 class Sample(NamedTuple):
@@ -49,6 +50,25 @@ def changes(codec: Codec, old: dict[str, Any], new: dict[str, Any]) -> list[str]
     before = _meaning(codec, old)
     after = _meaning(codec, new)
     return sorted(name for name in before.keys() | after.keys() if before.get(name) != after.get(name))
+
+
+def are_fillings(codec: Codec, old: dict[str, Any], new: dict[str, Any], changed: list[str]) -> bool:
+    """Returns whether attributes differ only as a memo or a `setdefault` makes them: in private keys, or by empty values."""
+    try:
+        return all(_is_filled(codec.typed(old.get(name)), codec.typed(new.get(name))) for name in changed)
+    except (TypeError, ValueError):
+        return False
+
+
+def _is_filled(old: Any, new: Any) -> bool:
+    if type(old) is list and type(new) is list and old[:1] == new[:1] == ["dict"]:
+        old, new = ({json.dumps(key): value for key, value in zip(node[1::2], node[2::2])} for node in (old, new))
+    if type(old) is dict and type(new) is dict:
+        public = [key for key in old.keys() | new.keys() if not key.startswith("_") and not is_cache(key)]
+        return all(key in new and (_is_filled(old[key], new[key]) if key in old else new[key] in EMPTY) for key in public)
+    if type(old) is list and type(new) is list:
+        return len(old) == len(new) and all(map(_is_filled, old, new))
+    return bool(old == new)
 
 
 def digest(codec: Codec, sample: Sample) -> str:

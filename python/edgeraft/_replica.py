@@ -11,6 +11,7 @@ from typing import Any, Callable
 
 from ._agent import Agent
 from ._audit import Done
+from ._codec import encode_seal
 from ._follower import Follower, detached
 from ._http import when_dropped
 from ._item import Error, StateError
@@ -107,6 +108,8 @@ class Replica:
                 notes["after"] = claim
             done = await self._commit(follower, notes["id"], self.machine.codec.encode_call(name, args, kwargs, notes))
             await follower.handover.send()
+            if not done.urgent:
+                await self._seal_if_fragile(follower, name)
         if done.urgent:
             with contextlib.suppress(Error):
                 await self._until(follower.checkpoints.are_sent)
@@ -180,6 +183,14 @@ class Replica:
         if result is None:
             raise Error("result_lost", f"the command was committed as number {number}, but a checkpoint or a restore has replaced it; do not repeat it unseen")
         return result[1]
+
+    async def _seal_if_fragile(self, follower: Follower, name: str) -> None:
+        """Commits a seal at once, because a power cut would take the one that the agent holds."""
+        with contextlib.suppress(Error):  # the command has taken effect
+            with follower.signal.guard:
+                claim = follower.audit.claim_if_fragile(name)
+            if claim:
+                await self._remote.append(encode_seal(claim))
 
     async def _append(self, follower: Follower, command: bytes) -> dict[str, Any]:
         try:

@@ -148,6 +148,16 @@ class TestEdits(EditTest):
         with mock.patch.dict(os.environ, RATE="2"):
             self.assertIn("command 2, add,", self.fails("state_differs", self.start, padding=LARGE))
 
+    def test_a_power_cut_hides_no_change_of_a_setting(self):
+        self.wait_for_others(0)
+        setting = "FEE = 0", "import os; FEE = int(os.environ['FEE'])"
+        for padding in 0, LARGE:
+            with self.without_hand_over(), mock.patch.dict(os.environ, FEE="0"), self.start(setting, padding=padding) as bank:
+                bank.deposit(5)
+            with mock.patch.dict(os.environ, FEE="1"):
+                self.assertIn("command 2, deposit,", self.fails("state_differs", self.start, setting, padding=padding))
+            self.delete()
+
     def test_the_agent_keeps_the_seal_of_a_killed_program(self):
         with mock.patch.object(Handover, "finish"), self.start(padding=LARGE) as bank:
             for _ in range(5):
@@ -255,6 +265,22 @@ class TestMistakes(EditTest):
             self.fails("state_changed", bank.withdraw, 30)
         self.assertEqual(self.start(late_memo, ("_cache", "_memo"), padding=LARGE).balance, 102)
 
+    def test_a_read_may_fill_a_memo_deep_in_the_state(self):
+        with_job = "self.jobs = []", "self.jobs = [{'name': 'water', 'pins': {17: 1}}]"
+        for fill in "self.jobs[0].setdefault('_twice', 202)", "self.jobs[0]['pins'].setdefault(4, 0) + 202":
+            edits = with_job, ("return self._cache.setdefault(self.balance, 2 * self.balance)", f"return self.balance > 100 and {fill}"), ("_cache", "other")
+            for padding in 0, LARGE:
+                with mock.patch("edgeraft._samples.SAMPLE_SHARE", 10**9), self.start(*edits, padding=padding) as bank:
+                    self.assertEqual([bank.doubled(), bank.deposit(1), bank.doubled(), bank.doubled(), bank.deposit(1)], [False, 101, 202, 202, 102])
+                self.assertEqual(self.start(*edits, padding=padding).jobs, [{"name": "water", "pins": {17: 1}}])
+                self.delete()
+
+    def test_a_read_that_adds_a_value_is_an_error_after_one_that_added_none(self):
+        adds = "self.balance -= max(amount, 0)", "self.other.setdefault('ann', amount)"
+        bank = self.start(adds, ("_cache", "other"))
+        bank.withdraw(0)
+        self.fails("state_changed", bank.withdraw, 30)
+
     def test_a_change_of_the_original_is_undone(self):
         original = self.bank()
         bank = self.replicate(original)
@@ -276,6 +302,37 @@ class TestMistakes(EditTest):
             self.ask("POST", "/append", b'{"edgeraft":"checkpoint"}')
             self.assertIn("balance", self.fails("state_differs", edgeraft.wait, bank))
         self.assertEqual(self.start(padding=LARGE).balance, 101)
+
+
+class TestHazards(EditTest):
+    def hazards(self, name, *edits):
+        bank = self.bank(*edits)
+        return Machine(bank, ()).hazards(name)
+
+    def test_which_reads_may_write(self):
+        for body, writes in {
+            "job = self.jobs[0]; job['n'] = 1": True,
+            "[job.update(n=1) for job in sorted(self.jobs)]": True,
+            "self.withdraw(1)": True,
+            "self._cache[1] = 2": False,
+            "jobs = self.jobs.copy(); jobs.sort()": False,
+            "found = {}; found[1] = self.balance": False,
+        }.items():
+            self.assertEqual(self.hazards("credit", ("return net(amount)", body)).writes, writes, body)
+
+    def test_which_commands_are_fragile(self):
+        state = {"tags": {"a"}, "jobs": []}
+        for body, fragile in {
+            "return open('fee').read()": True,
+            "return [tag for tag in self.tags]": True,
+            "return ','.join(set(amount))": True,
+            "return list(self.jobs[0])": True,
+            "return [tag for tag in sorted(self.tags)]": False,
+            "return [job for job in self.jobs if job in self.tags]": False,
+            "id = amount; return id": False,
+            "return net(amount)": False,
+        }.items():
+            self.assertEqual(self.hazards("deposit", ("return net(amount)", body)).is_fragile(state, b'["set","a"]'), fragile, body)
 
 
 class TestFingerprints(EditTest):
