@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 )
 
 // counterBuild is testdata/counter.go after an edit.
@@ -18,7 +19,7 @@ type counterBuild struct {
 
 // count runs a build, and returns the sums that it prints, and its log.
 func (a *agent) count(b counterBuild, replay string, args ...string) (sums []int, log string) {
-	cmd := exec.Command(b.binary, append([]string{a.path("socket")}, args...)...)
+	cmd := exec.Command(b.binary, append([]string{a.path("s")}, args...)...)
 	cmd.Env = append(cmd.Environ(), replay)
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
@@ -82,7 +83,7 @@ func TestEditedGoPrograms(t *testing.T) {
 			seen = sums[commands]
 			last = b
 			if wasCut = len(victims) == 2; wasCut {
-				a.proc.Kill()
+				_ = a.proc.Wait(10 * time.Second * slowness) // it reports the signal
 				a.start()
 			}
 		}
