@@ -12,12 +12,12 @@ import logging
 from enum import Enum
 from typing import Any, Callable, NamedTuple
 
-from . import _chance
+from . import _chance, _meaning
 from ._codec import Call, Claim, parse_call
 from ._doubts import Doubt, Doubts
 from ._item import StateError
 from ._machine import Lacking, Machine, Outcome
-from ._meaning import SMALL_BYTES, Outline, Sample, are_comparable, are_fillings, changes, is_cache
+from ._meaning import SMALL_BYTES, Outline, Sample, are_comparable, changes, is_cache
 from ._samples import Samples
 
 LAST_STEPS = 8  # of a replay, whose digests are checked whatever that costs
@@ -246,7 +246,7 @@ class Audit:
             changed = changes(machine.codec, old, machine.state(target))
             may_be_cache = any(map(is_cache, old)) or any(attribute.startswith("_") for attribute in changed)
             is_known = may_be_cache and changed == self._fills.get(name)
-            may_be_cache = may_be_cache or are_fillings(machine.codec, old, machine.state(target), changed)
+            may_be_cache = may_be_cache or _meaning.are_fillings(machine.codec, old, machine.state(target), changed)
             if changed and not is_known and not (may_be_cache and self._is_at_rest(gives_the_same)):
                 self._cleared.discard(name)
                 raise StateError("state_changed", f"{name}, or other code outside of a command, has changed {', '.join(changed)}, and that is undone; "

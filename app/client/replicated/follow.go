@@ -128,21 +128,6 @@ func (o *Object) handle(ctx context.Context, e api.ObjectEvent) error {
 
 func (o *Object) isOpened() bool { return locked(o, func() bool { return o.opened }) }
 
-// confirmStaleStart waits for a leader, which may know further commands and seals than this device did.
-func (o *Object) confirmStaleStart(ctx context.Context) error {
-	err := o.open(ctx)
-	if err == nil {
-		err = o.planReplay(ctx)
-	}
-	if errors.Is(err, ErrOutdated) || errors.Is(err, ErrEdited) {
-		return o.halt(err)
-	}
-	if err != nil {
-		return err
-	}
-	return o.checkSeal(ctx)
-}
-
 // halt stops an App that cannot go on.
 func (o *Object) halt(reason error) error {
 	o.mu.Lock()
@@ -181,37 +166,17 @@ func (o *Object) take(e api.ObjectEvent) (*Applied, error) {
 	case e.Kind == api.KindWanted && e.Number > o.accepted:
 		o.wanted = &e
 	}
-	forced := o.answer()
+	due, forced := o.answer()
 	endsAccepted := e.Kind == api.KindCurrent && m.restoredAt < min(o.accepted, m.at.Number) && !o.handover.introduced
-	due := forced || endsAccepted || (e.Due && e.Kind != api.KindWanted)
+	due = due || endsAccepted || (e.Due && e.Kind != api.KindWanted)
+	forced = forced || (e.Kind == api.KindVersion && m.version > 1)
 	// Other code may encode an old state otherwise.
 	if m.version == m.newest && (due || o.ledger.wants(e, !o.earlierAgent.Load(), m.caughtUp)) {
 		state, err := appstate.Take(m.app)
-		o.ledger.note(&checkpoint{m.at, state, appstate.Loss(m.app), forced || (e.Kind == api.KindVersion && m.version > 1)}, due, err)
+		o.ledger.note(&checkpoint{m.at, state, appstate.Loss(m.app), forced}, due, err)
 		o.noteDoubt()
 	}
 	return applied, nil
-}
-
-// isChecked reports whether the App has caught up, and its replay has passed. The caller holds mu.
-func (o *Object) isChecked() bool { return o.machine.caughtUp && o.sealed.Number == 0 }
-
-// answer takes up the wish of a starting program once the App has that command. It reports whether a checkpoint
-// is due for it. The caller holds mu.
-func (o *Object) answer() (due bool) {
-	wanted := o.wanted
-	if wanted == nil || !o.isChecked() || o.machine.at.Number < wanted.Number {
-		return false
-	}
-	o.wanted = nil
-	if o.machine.restoredAt >= wanted.Number {
-		return false
-	}
-	if mayLose := o.doubted || o.ledger.loss != nil; mayLose && !wanted.Due {
-		o.handover.asked = true // the starting program may be the corrected one, which gets more from the commands
-		return false
-	}
-	return true
 }
 
 // compare ends the stream if the cluster has stored another state than the App had at that number.

@@ -30,7 +30,10 @@ type handover struct {
 
 // covers reports whether the agent has the outcome at a position. For the zero position, the record is enough.
 func (h *handover) covers(at api.Position) bool {
-	return h.given.Lineage != "" && (h.given.Lineage != at.Lineage || h.given.Number >= at.Number)
+	if at == (api.Position{}) {
+		return h.given != at
+	}
+	return h.given.Lineage == at.Lineage && h.given.Number >= at.Number
 }
 
 // startOver is for a new stream, whose agent may have lost what it was handed.
@@ -118,7 +121,8 @@ func (o *Object) noteHandover(parcel *client.Handover, patient bool, err error, 
 		h.owed = true
 		return
 	}
-	if err != nil && client.Code(err) != api.CodeUnknownPosition && !lacksRoom(err) {
+	code := client.Code(err)
+	if isToldElsewhere := code == api.CodeUnknownPosition || code == api.CodeNotFound || lacksRoom(err); err != nil && !isToldElsewhere {
 		o.queue(fmt.Errorf("hand the state of %s to the agent: %w", o.name, err))
 	}
 	h.behind = err == nil && parcel.Has == api.HasNoTime

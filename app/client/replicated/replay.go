@@ -117,6 +117,21 @@ func (o *Object) planReplay(ctx context.Context) error {
 	return nil
 }
 
+// confirmStaleStart waits for a leader, which may know further commands and seals than this device did.
+func (o *Object) confirmStaleStart(ctx context.Context) error {
+	err := o.open(ctx)
+	if err == nil {
+		err = o.planReplay(ctx)
+	}
+	if errors.Is(err, ErrOutdated) || errors.Is(err, ErrEdited) {
+		return o.halt(err)
+	}
+	if err != nil {
+		return err
+	}
+	return o.checkSeal(ctx)
+}
+
 func (o *Object) writers(ctx context.Context, stale bool) (found api.Writers, err error) {
 	err = persist(ctx, func() (err error) { found, err = o.agent.Writers(ctx, o.name, stale); return err })
 	return found, err
@@ -197,4 +212,26 @@ func (o *Object) passSeal() (field string) {
 		o.wake()
 	}
 	return field
+}
+
+// isChecked reports whether the App has caught up, and its replay has passed. The caller holds mu.
+func (o *Object) isChecked() bool { return o.machine.caughtUp && o.sealed.Number == 0 }
+
+// answer takes up the wish of a starting program once the App has that command, and tells whether a checkpoint is
+// due for it. One that may lose a part of the state needs a wish for the whole, because the starting program may be
+// the corrected one. The caller holds mu.
+func (o *Object) answer() (due, forced bool) {
+	wanted := o.wanted
+	if wanted == nil || !o.isChecked() || o.machine.at.Number < wanted.Number {
+		return false, false
+	}
+	o.wanted = nil
+	if o.machine.restoredAt >= wanted.Number {
+		return false, false
+	}
+	if wanted.Due {
+		return true, true
+	}
+	o.handover.asked = true
+	return !o.doubted, false
 }

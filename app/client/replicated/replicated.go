@@ -52,7 +52,7 @@ type Options struct {
 	// cannot be stored, or one that differed from that of other devices. The default logs them.
 	Report func(error)
 	// Stale lets Open return without a leader, as soon as the App has the state that this device knows. Open still
-	// waits if the device lacks the object or the App's version of it.
+	// waits if the device lacks the object or the App's version of it, or if the App may be an edited one.
 	Stale bool
 	// Code names the rules of Apply, such as "fees-2"; change it with them. It matters only if the outcome of the last
 	// commands was not recorded, as after a power cut. A program with other code then refuses to repeat them. Without
