@@ -9,19 +9,22 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import logging
+import time
 from enum import Enum
-from typing import Any, Callable, NamedTuple
+from typing import Any, NamedTuple
 
-from . import _chance, _meaning
+from . import _chance
 from ._codec import Call, Claim, parse_call
 from ._doubts import Doubt, Doubts
 from ._item import StateError
 from ._machine import Lacking, Machine, Outcome
-from ._meaning import SMALL_BYTES, Outline, Sample, are_comparable, changes, is_cache
-from ._samples import Samples
+from ._meaning import SMALL_BYTES, Sample, are_comparable, differing, has_cache_name, meaning
+from ._reads import Look, Reads
+from ._samples import Budget, Samples
 
 LAST_STEPS = 8  # of a replay, whose digests are checked whatever that costs
 LAST_STEPS_IN_DOUBT = 256
+FRAGILE_SHARE = 3  # the seals after fragile commands on a large state get one part in so many of the time
 
 log = logging.getLogger("edgeraft")
 
@@ -59,8 +62,9 @@ class Audit:
         self.stored = 0  # the number of the newest checkpoint
         self._base: bytes | None = None  # a state that the commands explain
         self._since: list[tuple[bytes, int]] = []  # the later commands with their times; the agent limits them
-        self._cleared: set[object] = set()  # the reads, and the commands with their sources, that have passed a check
-        self._fills: dict[str, list[str]] = {}  # the attributes that a read uses as a cache
+        self._cleared: set[object] = set()  # the commands with their sources that have passed a check
+        self._reads = Reads(machine, self.samples, self._warn)
+        self._fragile = Budget()
         self._warned: set[str] = set()
 
     @property
@@ -69,6 +73,7 @@ class Audit:
 
     def restore(self, lineage: str, number: int, version: int, data: bytes) -> None:
         self._machine.restore(lineage, number, version, data)
+        self._reads.forget()
         self.doubts.clear()
         self.before_doubt = None
         self.stored = number
@@ -80,6 +85,7 @@ class Audit:
         is_new = version != self._machine.version
         self._machine.switch(number, version, time_ms)
         if is_new:
+            self._reads.forget()
             self.samples.changed_at = number
             self._rebase(self.samples.take())
 
@@ -92,6 +98,7 @@ class Audit:
     def apply(self, number: int, time_ms: int, data: bytes, call: Call, *, own: bool) -> Done:
         machine = self._machine
         was_small = self._is_small()
+        self._reads.forget()
         self._undo_stray_change()
         if call.after:
             self._check_claim(number, call.after, patient=self.exposed and self.doubt is not None)
@@ -118,22 +125,9 @@ class Audit:
                 self._rebase(state)
         return self._done(outcome) if own else Done(outcome)
 
-    def read(self, name: str, look: Callable[[Any], Any]) -> Any:
+    def read(self, name: str, look: Look) -> Any:
         """Returns what `look` finds in the object. If that changes the state, it is undone and an error."""
-        target = self._machine.target
-        before = self._base if self._is_small() else None
-        if before is None and (name not in self._cleared or self.samples.have_time() or self._machine.hazards(name).writes):
-            before = self.samples.encode()
-        outline = None if before else Outline(vars(target))
-        found = None
-        try:
-            found = look(target)
-            return found
-        finally:
-            if outline and not outline.fits(vars(target)):
-                before = self._rebuild()
-            if before:
-                self._check_read(name, before, lambda: found is not None and look(target) == found)
+        return self._reads.run(name, look, self._base if self._is_small() else None, self._rebuild)
 
     def checkpoint(self) -> Sample | None:
         """Returns the present state, if it can be stored and the commands explain it."""
@@ -151,7 +145,7 @@ class Audit:
                 self.doubts.add(Doubt(number, "state_differs", f"the commands up to {number} do not explain {', '.join(changed)}: a method "
                                       "without @edgeraft.command has changed it, or a command does not do the same each time"))
                 return None
-            self._machine.load(self._machine.target, rebuilt)
+            self._machine.put_back(rebuilt)
             state = rebuilt
         self._rebase(state)
         return self.samples.keep(state)
@@ -175,10 +169,15 @@ class Audit:
         sample = self.samples.get(number)
         return (number, self.samples.digest(sample)) if sample and not self.doubt else None
 
-    def claim_if_fragile(self, name: str) -> Claim | None:
+    def claim_if_fragile(self, name: str, command: bytes) -> Claim | None:
         """Returns the digest after a command that the same code may not repeat, if time allows."""
-        is_fragile = self._machine.hazards(name).is_fragile(vars(self._machine.target), self._base or b"")
-        return self.claim() if is_fragile else None
+        if not self._machine.hazards[name].is_fragile(vars(self._machine.target), self._base or b"", command):
+            return None
+        began = time.thread_time()
+        claim = self.claim(patient=self._fragile.have_time() and not self.samples.get(self._machine.number))
+        if claim:
+            self._fragile.spend(time.thread_time() - began, FRAGILE_SHARE)
+        return claim
 
     def compare(self, number: int, sha256: str) -> tuple[Verdict, Sample | None]:
         """Compares the own state with a checkpoint that the cluster has stored."""
@@ -218,7 +217,7 @@ class Audit:
             self._raise_doubt(number, Doubt(at, "state_differs", f"after command {at}, {self._last_name}, its caller had another state than this "
                                             "program: a command has been edited, depends on something outside of the state, or "
                                             "does not do the same each time; or a method without @edgeraft.command has changed the state, "
-                                            'which only a cache with "cache" in its name may'))
+                                            'which only a cache whose name ends with "_cache" may'))
 
     def _check_code(self, number: int, call: Call) -> bool:
         """Compares the code of a command's sender with that of this program. Returns whether a doubt begins."""
@@ -233,46 +232,11 @@ class Audit:
         self.doubts.add(Doubt(number, "code_changed", f"command {number}, {call.name}, ran with other code than this program has", foreign))
         return begins
 
-    def _check_read(self, name: str, before: bytes, gives_the_same: Callable[[], object]) -> None:
-        """Undoes what a read has changed, and raises an error unless that was only a cache."""
-        machine = self._machine
-        target = machine.target
-        if machine.codec.matches(machine.state(target), before):
-            if name not in self._fills:
-                self._cleared.add(name)
-            return
-        try:
-            old = machine.codec.decode_state(before)
-            changed = changes(machine.codec, old, machine.state(target))
-            may_be_cache = any(map(is_cache, old)) or any(attribute.startswith("_") for attribute in changed)
-            is_known = may_be_cache and changed == self._fills.get(name)
-            may_be_cache = may_be_cache or _meaning.are_fillings(machine.codec, old, machine.state(target), changed)
-            if changed and not is_known and not (may_be_cache and self._is_at_rest(gives_the_same)):
-                self._cleared.discard(name)
-                raise StateError("state_changed", f"{name}, or other code outside of a command, has changed {', '.join(changed)}, and that is undone; "
-                                 'give each method that changes the state @edgeraft.command, and each cache a name with "cache" in it')
-        finally:
-            machine.load(target, before)
-        if changed:
-            self._fills[name] = changed
-            self._cleared.discard(name)
-            self._warn(name, f"{name} has changed {', '.join(changed)} like a cache, and that is not kept; if it is meant to change the state, "
-                       "give it @edgeraft.command")
-        else:
-            self._cleared.add(name)
-
-    def _is_at_rest(self, gives_the_same: Callable[[], object]) -> bool:
-        """Returns whether a second read finds the same and changes nothing more, as with a cache that is filled now."""
-        machine = self._machine
-        try:
-            filled = machine.encode(machine.target)
-            return bool(gives_the_same()) and not self._changes(filled, machine.target)
-        except Exception:  # noqa: BLE001 - the first read has not raised it
-            return False
-
     def _needs_repeat(self, name: str, sources: set[str], was_small: bool) -> bool:
-        """Spares the side effects of a command that has passed once, if its state is stored anyway and no luck was involved."""
-        return not was_small or bool(sources & _chance.RANDOM) or (name, frozenset(sources)) not in self._cleared
+        """Spares the side effects and the time of a command that has passed once, if no luck was involved."""
+        if sources & _chance.RANDOM or (name, frozenset(sources)) not in self._cleared:
+            return True
+        return not was_small and (bool(sources & _chance.LASTING) or self.samples.have_time())
 
     def _judge_chance(self, name: str, outcome: Outcome, sources: set[str], was_small: bool) -> Done:
         """Finds out whether the chance that a command has met went into the state."""
@@ -283,7 +247,7 @@ class Audit:
         changed = self._changes(rebuilt, self._machine.target) if rebuilt and rebuilt != state else []
         self._rebase(state)
         used = ", ".join(sorted(sources))
-        if changed:
+        if not all(map(has_cache_name, changed)):
             return Done(outcome, f"a second run of {name} makes {', '.join(changed)} different, because it uses {used}; pass such values "
                         "as arguments, or use edgeraft.time_ms()", "not_deterministic", urgent=True)
         is_lasting = bool(sources & _chance.LASTING)
@@ -291,7 +255,7 @@ class Audit:
             self._warn(name, f"the command {name} uses {used}, so it was tried on a copy too, and the whole state is stored after each call; "
                        "pass such values as arguments")
         self._cleared.add((name, frozenset(sources)))
-        return self._done(outcome)._replace(urgent=is_lasting)
+        return self._done(outcome)._replace(urgent=is_lasting or bool(changed))
 
     def _done(self, outcome: Outcome) -> Done:
         stray = self._stray
@@ -320,14 +284,15 @@ class Audit:
         if not (self.exposed and self._base and self._is_small()) or machine.codec.matches(machine.state(machine.target), self._base):
             return
         changed = self._changes(self._base, machine.target)
-        machine.load(machine.target, self._base)
+        machine.put_back(self._base)
         if changed:
             self._stray = f"code outside of a command had changed {', '.join(changed)}, and that is undone"
             log.error("%s", self._stray)
 
     def _changes(self, data: bytes, target: object) -> list[str]:
-        codec = self._machine.codec
-        return changes(codec, codec.decode_state(data), self._machine.state(target))
+        machine = self._machine
+        changed = differing(meaning(machine.codec, machine.codec.decode_state(data)), meaning(machine.codec, machine.state(target)))
+        return [name for name in changed if not machine.is_cache(name)]
 
     def _sample_large(self) -> bytes | None:
         """Takes a sample of a state that was large. If it has shrunk, it counts as small from now on."""

@@ -15,7 +15,7 @@ from functools import partial
 from importlib.machinery import PathFinder
 from numbers import Number
 from types import CodeType, FunctionType, ModuleType
-from typing import Any
+from typing import Any, NamedTuple
 
 from ._classes import enclosed, form_of, is_own
 from ._commands import Command
@@ -24,6 +24,16 @@ IGNORED_FIELDS = {"annotation", "returns", "decorator_list", "type_comment", "ty
 LOG_METHODS = {"debug", "info", "warning", "error", "exception"}
 FILLING_METHODS = {"update", "append", "extend", "add", "insert", "setdefault"}
 CONSTRUCTORS = {"__init__", "__post_init__"}
+
+
+class Used(NamedTuple):
+    """A name of a module or a class that some code uses."""
+
+    name: str
+    exists: bool  # or it may be a builtin
+    value: Any
+    has_source: bool  # the fingerprint has its assignments
+    is_changed: bool  # by a function
 
 
 class Source:
@@ -38,6 +48,7 @@ class Source:
         except (SyntaxError, ValueError):  # it is being edited
             self.tree = ast.parse("")
         self._index(self.tree, "")
+        self.changed = {name for function in self.functions.values() for name in _globals_changed_by(function)}
 
     def _index(self, parent: ast.AST, scope: str) -> None:
         for node in ast.iter_child_nodes(parent):
@@ -61,7 +72,8 @@ class Walk:
         self._seen: set[Any] = set()
         self.parts: set[str] = set()
         self.functions: list[ast.FunctionDef] = []
-        self.constants: list[tuple[ast.AST, Any]] = []  # each assignment, with the value in this process
+        self.used: list[Used] = []
+        self.is_whole = True  # those two have all that the code reaches
 
     def code(self, value: Any) -> None:
         """Adds a function, or those that a member of a class stands for."""
@@ -78,6 +90,7 @@ class Walk:
                 if type(entry) is FunctionType:
                     self.code(entry)
         elif kind is partial:
+            self.is_whole = False
             self.code(value.func)
         elif kind.__name__ == "_lru_cache_wrapper":
             self.code(value.__wrapped__)
@@ -92,9 +105,11 @@ class Walk:
         code = function.__code__
         node = self._source(function.__globals__, code.co_filename).functions.get((code.co_name, code.co_firstlineno))
         names = {name for inner in _codes(code) for name in inner.co_names}
+        self.is_whole = self.is_whole and node is not None and _encloses_only_code(function)
         if node:
             self.parts.add(_shape(node))
             self.functions.append(node)
+            self.is_whole = self.is_whole and not any(map(names_in, node.args.defaults))
             variables = {name for inner in _codes(code) for name in inner.co_varnames + inner.co_cellvars}
             global_names = (names_in(node) & names) - variables
             own_members = _members_of_self(node)
@@ -123,6 +138,7 @@ class Walk:
                 modules = [base, *(f"{base}.{alias.name}" if node.module else base + alias.name for alias in node.names)]
             else:
                 continue
+            self.is_whole = False
             for file in filter(None, (_own_file(module, package, self._home) for module in modules)):
                 self.parts.add(_shape(self._source({}, file).tree))
 
@@ -136,8 +152,9 @@ class Walk:
         self.code(value)
         assignments = self._source(namespace).assignments.get(("", name), [])
         self._constants(namespace, name, assignments, value)
+        self.used.append(Used(name, name in namespace, value, bool(assignments), name in self._source(namespace).changed))
         if type(value) is ModuleType and is_own(value.__name__, self._home):
-            for attribute in attributes:
+            for attribute in attributes & vars(value).keys():
                 self._global(vars(value), attribute, attributes)
         elif issubclass(type(value), type):
             self._class(value, attributes)  # type: ignore[arg-type]
@@ -154,13 +171,16 @@ class Walk:
         for name in names:
             value = vars(kind).get(name)
             self.code(value)
-            self._constants(namespace, name, self._source(namespace).assignments.get((kind.__name__, name), []), value)
+            source = self._source(namespace)
+            assignments = source.assignments.get((kind.__name__, name), [])
+            self._constants(namespace, name, assignments, value)
+            if name in vars(kind):
+                self.used.append(Used(name, True, value, bool(assignments), kind.__name__ in source.changed))
 
     def _constants(self, namespace: dict[str, Any], name: str, assignments: list[ast.AST], value: Any) -> None:
         """Adds the source of a constant, because its value may come from the device. Without one, a number counts."""
         for node in assignments:
             self.parts.add(_shape(node))
-            self.constants.append((node, value))
             for used in names_in(node):
                 self._global(namespace, used, set())
         if not assignments and name.isupper() and issubclass(type(value), Number):
@@ -173,9 +193,8 @@ class Walk:
         return self._sources[file]
 
 
-def fingerprints(home: type, commands: dict[str, Command], versions: set[int]) -> dict[tuple[str, int], str]:
+def fingerprints(home: type, commands: dict[str, Command], versions: set[int], sources: dict[str, Source]) -> dict[tuple[str, int], str]:
     """Returns the fingerprint of each command at each version. It reads the files now, before anyone edits them."""
-    sources: dict[str, Source] = {}
     found = {}
     for version in versions:
         for name, command in commands.items():
@@ -243,6 +262,19 @@ def _names_set_by(statement: ast.AST) -> set[str]:
             if isinstance(node, ast.Name):
                 names.add(node.id)
     return names
+
+
+def _globals_changed_by(function: ast.FunctionDef) -> set[str]:
+    nodes = list(ast.walk(function))
+    declared = {name for node in nodes if isinstance(node, ast.Global) for name in node.names}
+    variables = {node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)}
+    return declared | (_names_set_by(function) - variables - {node.arg for node in nodes if isinstance(node, ast.arg)})
+
+
+def _encloses_only_code(function: FunctionType) -> bool:
+    """Any other value in a closure may come from anywhere."""
+    free = set(function.__code__.co_freevars) - {"__class__"}
+    return len(free) <= sum(type(value) is FunctionType for value in enclosed(function))
 
 
 def _members_of_self(function: ast.FunctionDef) -> set[str]:

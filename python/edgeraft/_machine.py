@@ -14,15 +14,17 @@ from typing import Any, NamedTuple
 from ._classes import Classes
 from ._codec import Call, Codec
 from ._commands import Command, Upgrade, agreed_ms, applying, replicated
-from ._fingerprint import fingerprints
+from ._fingerprint import Source, fingerprints
 from ._hazards import Hazards, hazards_of
 from ._item import Error, StateError
+from ._meaning import has_cache_name, put_back
 
 MAX_STATE_BYTES = 4 << 20  # object.MaxCheckpointBytes
 # An attribute that __init__ gives such a value belongs to this process, and is not stored.
 LOCAL_TYPES = (type(threading.Lock()), type(threading.RLock()), threading.Condition, threading.Event, logging.Logger)
 
 _known_code: weakref.WeakKeyDictionary[type, dict[tuple[str, int], str]] = weakref.WeakKeyDictionary()
+_known_hazards: weakref.WeakKeyDictionary[type, dict[str, Hazards]] = weakref.WeakKeyDictionary()
 
 
 class Outcome(NamedTuple):
@@ -46,8 +48,11 @@ class Machine:
         self._versions = {1, *(v for c in self.commands.values() for v in c.methods), *(u.version for u in self._upgrades)}
         self.newest = max(self._versions)
         if self.kind not in _known_code:
-            _known_code[self.kind] = fingerprints(self.kind, self.commands, self._versions)
-        self._hazards: dict[str, Hazards] = {}
+            sources: dict[str, Source] = {}
+            _known_hazards[self.kind] = {name: hazards_of(self.kind, member, self.newest, sources) for name, member in members.items()}
+            _known_code[self.kind] = fingerprints(self.kind, self.commands, self._versions, sources)
+        self.hazards = _known_hazards[self.kind]
+        self.filled = {attribute for name in self.commands for attribute in self.hazards[name].fills}  # by commands
         self._target = weakref.ref(target)
         self.lineage = ""
         self.number = 0
@@ -73,11 +78,9 @@ class Machine:
     def newest_code(self, name: str) -> str:
         return _known_code[self.kind][name, self.newest]
 
-    def hazards(self, name: str) -> Hazards:
-        """Returns those of a command at the newest version, or of a read."""
-        if name not in self._hazards:
-            self._hazards[name] = hazards_of(self.kind, name, self.newest if name in self.commands else 0)
-        return self._hazards[name]
+    def is_cache(self, attribute: str) -> bool:
+        """What a command fills is data, whatever its name is."""
+        return has_cache_name(attribute) and attribute not in self.filled
 
     def state(self, target: object) -> dict[str, Any]:
         return {name: value for name, value in vars(target).items() if name not in self._local}
@@ -104,6 +107,13 @@ class Machine:
         vars(target).clear()
         vars(target).update(state, **self._local)
         self._add_new_attributes(target)
+
+    def put_back(self, data: bytes) -> None:
+        """Undoes a change. It keeps the values that it can, because the program may refer to them from outside of the state."""
+        target = self.target
+        put_back(vars(target), {**self.codec.decode_state(data), **self._local})
+        if not self.codec.matches(self.state(target), data):
+            self.load(target, data)
 
     def copy(self, data: bytes) -> object:
         """Returns another object of the class, with the state of a checkpoint."""

@@ -1,7 +1,9 @@
 """What counts when two states are compared: all but caches, and the defaults that a look at a defaultdict adds."""
 from __future__ import annotations
 
+import dataclasses
 import json
+import re
 import zlib
 from collections import Counter, OrderedDict, deque
 from typing import Any, NamedTuple
@@ -11,6 +13,8 @@ from ._codec import Codec
 SMALL_BYTES = 64 << 10  # api.SmallStateBytes
 GROWING = {dict, list, set, deque, OrderedDict, Counter}
 EMPTY: tuple[Any, ...] = (None, 0, "", {}, ["list"], ["set"])  # in the form of _typed
+CACHE_NAME = re.compile(r"(^|_)cache$|[a-z]Cache$|^_.*[Cc]ache")
+CACHE_WORD = re.compile(r"^_|(^|_)(cache|cached|memo|dirty)(_|$)|[a-z]Cache$")
 
 
 class Sample(NamedTuple):
@@ -19,10 +23,11 @@ class Sample(NamedTuple):
     number: int
     data: bytes
     attributes: tuple[str, ...]
+    caches: tuple[str, ...]  # among those
 
     def is_exact(self) -> bool:
-        """Returns whether no read can have added to it. A small state is put back after each read."""
-        may_differ = any(map(is_cache, self.attributes)) or b'["defaultdict",' in self.data
+        """Returns whether no look at the object can have added to it. A small state is put back after each one."""
+        may_differ = bool(self.caches) or b'["defaultdict",' in self.data
         return len(self.data) <= SMALL_BYTES or not may_differ
 
 
@@ -38,18 +43,38 @@ class Outline:
 
     @staticmethod
     def _mark(state: dict[str, Any]) -> dict[str, tuple[int, int]]:
-        return {name: (id(value), len(value) if type(value) in GROWING else 0) for name, value in state.items() if not is_cache(name)}
+        return {name: (id(value), len(value) if type(value) in GROWING else 0) for name, value in state.items()}
 
 
-def is_cache(attribute: str) -> bool:
-    return "cache" in attribute.lower()
+def has_cache_name(attribute: str) -> bool:
+    return bool(CACHE_NAME.search(attribute))
 
 
-def changes(codec: Codec, old: dict[str, Any], new: dict[str, Any]) -> list[str]:
-    """Returns the attributes that differ."""
-    before = _meaning(codec, old)
-    after = _meaning(codec, new)
+def may_be_cache(attribute: str) -> bool:
+    return bool(CACHE_WORD.search(attribute))
+
+
+def differing(before: dict[str, str], after: dict[str, str]) -> list[str]:
+    """Returns the attributes that differ between two results of `meaning`."""
     return sorted(name for name in before.keys() | after.keys() if before.get(name) != after.get(name))
+
+
+def put_back(live: Any, old: Any) -> Any:
+    """Returns a value that is like `old`. That is `live` itself if it can be changed in place."""
+    if type(live) is not type(old) or live is old:
+        return old
+    if isinstance(live, dict):
+        pairs = [(key, put_back(live[key], value) if key in live else value) for key, value in old.items()]
+        live.clear()
+        for key, value in pairs:
+            live[key] = value
+    elif isinstance(live, list):
+        live[:] = [*map(put_back, live, old), *old[len(live):]]
+    elif dataclasses.is_dataclass(live) and hasattr(live, "__dict__"):
+        put_back(vars(live), vars(old))
+    elif not isinstance(live, (set, deque, bytearray)) or live != old:
+        return old
+    return live
 
 
 def are_fillings(codec: Codec, old: dict[str, Any], new: dict[str, Any], changed: list[str]) -> bool:
@@ -64,7 +89,7 @@ def _is_filled(old: Any, new: Any) -> bool:
     if type(old) is list and type(new) is list and old[:1] == new[:1] == ["dict"]:
         old, new = ({json.dumps(key): value for key, value in zip(node[1::2], node[2::2])} for node in (old, new))
     if type(old) is dict and type(new) is dict:
-        public = [key for key in old.keys() | new.keys() if not key.startswith("_") and not is_cache(key)]
+        public = [key for key in old.keys() | new.keys() if not may_be_cache(key)]
         return all(key in new and (_is_filled(old[key], new[key]) if key in old else new[key] in EMPTY) for key in public)
     if type(old) is list and type(new) is list:
         return len(old) == len(new) and all(map(_is_filled, old, new))
@@ -78,8 +103,9 @@ def digest(codec: Codec, sample: Sample) -> str:
     if not is_small and sample.is_exact():
         data = json.dumps(json.loads(data), sort_keys=True).encode()
     elif not is_small:
-        data = json.dumps(_meaning(codec, codec.decode_state(data)), sort_keys=True).encode()
-    kind = zlib.crc32(ascii((is_small, sample.is_exact(), sorted(sample.attributes))).encode())
+        state = {name: value for name, value in codec.decode_state(data).items() if name not in sample.caches}
+        data = json.dumps(meaning(codec, state), sort_keys=True).encode()
+    kind = zlib.crc32(ascii((is_small, sample.is_exact(), sorted(sample.attributes), [] if is_small else sorted(sample.caches))).encode())
     return f"{kind & 0xFFFF:04x}{zlib.crc32(data):08x}"
 
 
@@ -88,12 +114,11 @@ def are_comparable(one: str, other: str) -> bool:
     return one[:4] == other[:4]
 
 
-def _meaning(codec: Codec, state: dict[str, Any]) -> dict[str, str]:
+def meaning(codec: Codec, state: dict[str, Any]) -> dict[str, str]:
     texts = {}
     for name, value in state.items():
-        if not is_cache(name):
-            try:
-                texts[name] = json.dumps(codec.typed(value, skip_defaults=True), sort_keys=True)
-            except (TypeError, ValueError):
-                texts[name] = "it cannot be stored"
+        try:
+            texts[name] = json.dumps(codec.typed(value, skip_defaults=True), sort_keys=True)
+        except (TypeError, ValueError):
+            texts[name] = "it cannot be stored"
     return texts

@@ -106,10 +106,11 @@ class Replica:
                 claim = follower.audit.claim()
             if claim:
                 notes["after"] = claim
-            done = await self._commit(follower, notes["id"], self.machine.codec.encode_call(name, args, kwargs, notes))
+            command = self.machine.codec.encode_call(name, args, kwargs, notes)
+            done = await self._commit(follower, notes["id"], command)
             await follower.handover.send()
             if not done.urgent:
-                await self._seal_if_fragile(follower, name)
+                await self._seal_if_fragile(follower, name, command)
         if done.urgent:
             with contextlib.suppress(Error):
                 await self._until(follower.checkpoints.are_sent)
@@ -184,11 +185,11 @@ class Replica:
             raise Error("result_lost", f"the command was committed as number {number}, but a checkpoint or a restore has replaced it; do not repeat it unseen")
         return result[1]
 
-    async def _seal_if_fragile(self, follower: Follower, name: str) -> None:
+    async def _seal_if_fragile(self, follower: Follower, name: str, command: bytes) -> None:
         """Commits a seal at once, because a power cut would take the one that the agent holds."""
         with contextlib.suppress(Error):  # the command has taken effect
             with follower.signal.guard:
-                claim = follower.audit.claim_if_fragile(name)
+                claim = follower.audit.claim_if_fragile(name, command)
             if claim:
                 await self._remote.append(encode_seal(claim))
 

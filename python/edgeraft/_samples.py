@@ -17,13 +17,28 @@ MAX_SAMPLE_BYTES = 1 << 20  # of all but the newest
 log = logging.getLogger("edgeraft")
 
 
+class Budget:
+    """A share of the time."""
+
+    def __init__(self) -> None:
+        self.next_at = 0.0  # when there is time again
+
+    def have_time(self) -> bool:
+        return clock() >= self.next_at
+
+    def spend(self, seconds: float, share: int) -> None:
+        """Work that is done without time leaves no more debt than one piece of it."""
+        now = clock()
+        self.next_at = min(max(self.next_at, now - SAVED_SECONDS), now) + share * seconds
+
+
 class Samples:
     def __init__(self, machine: Machine) -> None:
         self._machine = machine
         self._kept: dict[int, Sample] = {}
         self._digested: tuple[Sample, str] | None = None  # the last one
         self.changed_at = 0  # the number of the newest step that can have changed the state
-        self.next_at = 0.0  # when a large state has time for the next sample
+        self.budget = Budget()
         self.unstorable: tuple[str, str] | None = None  # the code and the reason
 
     def clear(self) -> None:
@@ -32,7 +47,7 @@ class Samples:
         self.unstorable = None
 
     def have_time(self) -> bool:
-        return clock() >= self.next_at
+        return self.budget.have_time()
 
     def get(self, number: int) -> Sample | None:
         return self._kept.get(number)
@@ -48,7 +63,7 @@ class Samples:
             self.unstorable = (error.code, error.message)
             return None
         finally:
-            self._spend(time.thread_time() - began)
+            self.budget.spend(time.thread_time() - began, SAMPLE_SHARE)
         self.unstorable = None
         return state
 
@@ -61,7 +76,8 @@ class Samples:
 
     def keep(self, state: bytes) -> Sample:
         machine = self._machine
-        sample = self._kept[machine.number] = Sample(machine.number, state, tuple(machine.state(machine.target)))
+        attributes = tuple(machine.state(machine.target))
+        sample = self._kept[machine.number] = Sample(machine.number, state, attributes, tuple(filter(machine.is_cache, attributes)))
         while len(self._kept) > max(1, min(MAX_SAMPLES, MAX_SAMPLE_BYTES // len(state))):
             del self._kept[next(iter(self._kept))]
         return sample
@@ -79,10 +95,5 @@ class Samples:
         if self._digested is None or self._digested[0] is not sample:
             began = time.thread_time()
             self._digested = (sample, digest(self._machine.codec, sample))
-            self._spend(time.thread_time() - began)
+            self.budget.spend(time.thread_time() - began, SAMPLE_SHARE)
         return self._digested[1]
-
-    def _spend(self, seconds: float) -> None:
-        """Samples that are taken without time leave no more debt than one of them."""
-        now = clock()
-        self.next_at = min(max(self.next_at, now - SAVED_SECONDS), now) + SAMPLE_SHARE * seconds

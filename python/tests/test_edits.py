@@ -253,7 +253,7 @@ class TestMistakes(EditTest):
     def test_a_read_may_fill_a_private_attribute_once(self):
         for padding in 0, LARGE:
             bank = self.start(("_cache", "_memo"), padding=padding)
-            self.assertEqual([bank.doubled(), bank.doubled(), bank.deposit(1), bank.doubled(), bank._memo], [200, 200, 101, 202, {}])
+            self.assertEqual([bank.doubled(), bank.doubled(), bank.deposit(1), bank.doubled(), bank._memo], [200, 200, 101, 202, {101: 202}])
             self.delete()
             self.fails("state_changed", self.start(("self.balance", "self._balance"), padding=padding).withdraw, 30)
             self.delete()
@@ -302,37 +302,6 @@ class TestMistakes(EditTest):
             self.ask("POST", "/append", b'{"edgeraft":"checkpoint"}')
             self.assertIn("balance", self.fails("state_differs", edgeraft.wait, bank))
         self.assertEqual(self.start(padding=LARGE).balance, 101)
-
-
-class TestHazards(EditTest):
-    def hazards(self, name, *edits):
-        bank = self.bank(*edits)
-        return Machine(bank, ()).hazards(name)
-
-    def test_which_reads_may_write(self):
-        for body, writes in {
-            "job = self.jobs[0]; job['n'] = 1": True,
-            "[job.update(n=1) for job in sorted(self.jobs)]": True,
-            "self.withdraw(1)": True,
-            "self._cache[1] = 2": False,
-            "jobs = self.jobs.copy(); jobs.sort()": False,
-            "found = {}; found[1] = self.balance": False,
-        }.items():
-            self.assertEqual(self.hazards("credit", ("return net(amount)", body)).writes, writes, body)
-
-    def test_which_commands_are_fragile(self):
-        state = {"tags": {"a"}, "jobs": []}
-        for body, fragile in {
-            "return open('fee').read()": True,
-            "return [tag for tag in self.tags]": True,
-            "return ','.join(set(amount))": True,
-            "return list(self.jobs[0])": True,
-            "return [tag for tag in sorted(self.tags)]": False,
-            "return [job for job in self.jobs if job in self.tags]": False,
-            "id = amount; return id": False,
-            "return net(amount)": False,
-        }.items():
-            self.assertEqual(self.hazards("deposit", ("return net(amount)", body)).is_fragile(state, b'["set","a"]'), fragile, body)
 
 
 class TestFingerprints(EditTest):

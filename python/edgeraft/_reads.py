@@ -1,0 +1,132 @@
+"""Runs the methods that are no commands, so that they leave the state as its commands made it. No I/O happens here.
+
+Reads fill their own copy of each cache, which lasts until the next command. Any other change is undone.
+"""
+from __future__ import annotations
+
+import contextlib
+import copy
+from collections.abc import Iterator
+from typing import Any, Callable
+
+from ._item import StateError
+from ._machine import Machine, Outcome
+from ._meaning import Outline, are_fillings, differing, may_be_cache, meaning
+from ._samples import Samples
+
+Look = Callable[[Any], Any]
+REPEATS = 8  # of a read whose result has changed, to see whether it always does
+
+
+class Reads:
+    def __init__(self, machine: Machine, samples: Samples, warn: Callable[[str, str], None]) -> None:
+        self._machine = machine
+        self._samples = samples
+        self._warn = warn
+        self._caches = {name for name in vars(machine.target) if machine.is_cache(name)}  # reads may show further ones
+        self._filled: dict[str, Any] = {}  # their copies
+        self._cleared: set[str] = set()  # the reads that have passed a check
+        self._filling: set[str] = set()  # the reads that keep a memo inside of other data
+
+    def forget(self) -> None:
+        """Drops what reads have cached, because the state changes."""
+        self._filled.clear()
+
+    def run(self, name: str, look: Look, small: bytes | None, rebuild: Callable[[], bytes | None]) -> Any:
+        """Returns what `look` finds. `small` is the encoded state, if that is at hand."""
+        state = vars(self._machine.target)
+        before = small or (self._samples.encode() if self._needs_check(name) else None)
+        outline = None if before else Outline(state)
+        first = self._try(look)
+        if outline and not outline.fits(state):
+            before = rebuild()
+        if before:
+            self._check(name, look, first, before)
+        if first.error:
+            raise first.error
+        return first.result
+
+    def _needs_check(self, name: str) -> bool:
+        hazards = self._machine.hazards.get(name)
+        may_write = name in self._filling or (hazards is not None and not hazards.writes <= self._caches)
+        return may_write or name not in self._cleared or self._samples.have_time()
+
+    def _try(self, look: Look) -> Outcome:
+        try:
+            with self._own_caches():
+                return Outcome(look(self._machine.target), None)
+        except Exception as error:  # noqa: BLE001 - it is the read's result
+            return Outcome(None, error)
+
+    @contextlib.contextmanager
+    def _own_caches(self) -> Iterator[None]:
+        state = vars(self._machine.target)
+        pure = {name: state[name] for name in self._caches if name in state}
+        state.update({name: copy.deepcopy(value) for name, value in pure.items() if name not in self._filled}, **self._filled)
+        try:
+            yield
+        finally:
+            self._filled = {name: state[name] for name in self._caches if name in state}
+            for name in self._filled.keys() - pure.keys():
+                del state[name]
+            state.update(pure)
+
+    def _check(self, name: str, look: Look, first: Outcome, before: bytes) -> None:
+        """Undoes what a read has changed, and raises an error unless that was only a cache."""
+        machine = self._machine
+        codec = machine.codec
+        self._cleared.add(name)
+        if codec.matches(machine.state(machine.target), before):
+            return
+        old = codec.decode_state(before)
+        try:
+            after = meaning(codec, machine.state(machine.target))
+            changed = differing(meaning(codec, old), after)
+            caches = [attribute for attribute in changed if may_be_cache(attribute)]
+            memos = [attribute for attribute in changed if attribute not in caches]
+            is_known = name in self._filling and not caches
+            is_filling = are_fillings(codec, old, machine.state(machine.target), memos) and not self._is_setter(name, first)
+            if changed and not (is_filling and (is_known or self._is_at_rest(look, first, after))):
+                self._cleared.discard(name)
+                raise StateError("state_changed", f"{name}, or other code outside of a command, has changed {', '.join(changed)}, and that is undone; "
+                                 'give each method that changes the state @edgeraft.command, and each cache a name that ends with "_cache"')
+            self._take_as_caches(caches)
+            if memos:
+                self._filling.add(name)
+        finally:
+            machine.put_back(before)
+        if changed:
+            self._warn(name, f"{name} has changed {', '.join(changed)} like a cache, and that is not stored; if it is meant to change the state, "
+                       "give it @edgeraft.command")
+
+    def _take_as_caches(self, names: list[str]) -> None:
+        state = vars(self._machine.target)
+        for name in names:
+            self._caches.add(name)
+            if name in state:
+                self._filled[name] = state[name]
+                state[name] = None  # so that put_back leaves the value alone
+
+    def _is_setter(self, name: str, outcome: Outcome) -> bool:
+        hazards = self._machine.hazards.get(name)
+        if hazards is None or hazards.is_setter is None:
+            return outcome.result is None and outcome.error is None
+        return hazards.is_setter
+
+    def _is_at_rest(self, look: Look, first: Outcome, after: dict[str, str]) -> bool:
+        """Returns whether further reads find the same and change nothing, except for counting, as with a filled cache."""
+        machine = self._machine
+        second = self._try(look)
+        is_same = _are_alike(first, second)
+        if not is_same and all(_are_alike(second, self._try(look)) for _ in range(REPEATS)):
+            return False
+        state = machine.state(machine.target)
+        further = differing(after, meaning(machine.codec, state))
+        return all(is_same and type(state.get(counter)) is int and may_be_cache(counter) and counter not in machine.filled for counter in further)
+
+
+def _are_alike(one: Outcome, other: Outcome) -> bool:
+    try:
+        return type(one.error) is type(other.error) and bool(one.result == other.result)
+    except Exception:  # noqa: BLE001 - such as for the arrays of NumPy
+        return False

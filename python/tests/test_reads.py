@@ -1,0 +1,157 @@
+"""Reads that fill caches or lack their decorator, and what the source of a method shows."""
+import functools
+import time
+from unittest import mock
+
+import edgeraft
+from common import ObjectTest
+from edgeraft._machine import Machine
+from test_edits import LARGE, NEW_PARAMETER, EditTest
+
+computed = []
+
+
+class Shop:
+    def __init__(self, padding):
+        self.items = {"tea": {"n": 0}}
+        self.geocaches = {}
+        self._cache = {}
+        self._index = None
+        self._hits = 0
+        self._stock = 5
+        self._mode = "on"
+        self._orders = {"ann": 1}
+        self.padding = "x" * padding
+
+    @functools.lru_cache(None)  # noqa: B019 - programs do that
+    def _item(self, name):
+        return self.items[name]
+
+    @edgeraft.command
+    def sell(self, name):
+        self._stock -= 1
+        self._index = None
+        self._cache.clear()
+        self._item(name)["n"] += 1
+
+    def price(self, name):
+        if name not in self._cache:
+            computed.append(name)
+            self._cache[name] = 2 * self.items[name]["n"]
+        return self._cache[name]
+
+    def find(self, name):
+        self._hits += 1
+        if self._index is None:
+            self._index = {key: i for i, key in enumerate(self.items)}
+        return self._index.get(name)
+
+    def stamped(self):
+        self._index = self._index or {"tea": 0}
+        return time.perf_counter_ns()
+
+    def noted(self, name):
+        return self.items[name].setdefault("_note", "fine")
+
+    def restock(self):
+        self._stock += 1
+        return True
+
+    def set_mode(self, mode):
+        self._mode = mode
+        return self._mode
+
+    def cancel(self, name):
+        return self._orders.pop(name, None) is not None
+
+    def hide(self, name):
+        self.geocaches[name] = 1
+        return True
+
+
+class TestCaches(ObjectTest):
+    def shops(self):
+        for padding in 0, LARGE:
+            with mock.patch("edgeraft._samples.SAMPLE_SHARE", 10**9), self.replicate(Shop(padding)) as shop:
+                yield shop
+                items = shop.items
+            self.assertEqual(self.replicate(Shop(padding)).items, items)
+            self.delete()
+
+    def test_a_cache_hits_until_the_next_command(self):
+        for shop in self.shops():
+            computed.clear()
+            self.assertEqual([shop.price("tea"), shop.price("tea"), shop.sell("tea"), shop.price("tea"), shop.price("tea")], [0, 0, None, 2, 2])
+            self.assertEqual(len(computed), 2)
+
+    def test_undoing_a_read_keeps_the_values_that_the_program_refers_to(self):
+        for shop in self.shops():
+            shop.sell("tea")
+            self.assertEqual((shop.noted("tea"), shop.find("tea")), ("fine", 0))
+            shop.sell("tea")
+            self.assertEqual(shop.items, {"tea": {"n": 2}})
+
+    def test_a_lazy_index_may_miss_and_count(self):
+        for shop in self.shops():
+            self.assertEqual([shop.find("milk"), shop.find("tea"), shop.sell("tea"), shop.find("milk")], [None, 0, None, None])
+
+    def test_a_read_may_return_the_time(self):
+        for shop in self.shops():
+            self.assertLess(shop.stamped(), shop.stamped())
+
+    def test_a_forgotten_decorator_is_an_error_beside_a_cache(self):
+        for shop in self.shops():
+            for method, *args in ("restock",), ("set_mode", "off"), ("cancel", "ann"), ("hide", "oak"):
+                self.assertIn(method, self.fails("state_changed", getattr(shop, method), *args))
+            self.assertEqual((shop._stock, shop._mode, shop._orders, shop.geocaches), (5, "on", {"ann": 1}, {}))
+
+
+class TestHazards(EditTest):
+    def hazards(self, name, body, prelude=""):
+        return Machine(self.bank(("return net(amount)", body), ("FEE = 0", "FEE = 0\n" + prelude)), ()).hazards[name]
+
+    def test_what_a_command_fills_is_no_cache(self):
+        self.wait_for_others(0)
+        fills = "self.balance += self.credit(amount)", "self._cache[amount] = self.credit(amount)"
+        with self.start(fills, padding=LARGE) as bank:
+            bank.deposit(5)
+        self.fails("code_changed", self.start, fills, NEW_PARAMETER, padding=LARGE)
+
+    def test_what_a_read_may_write(self):
+        for body, writes in {
+            "job = self.jobs[0]; job['n'] = 1": {"jobs"},
+            "[job.update(n=1) for job in sorted(self.jobs)]": {""},
+            "self.withdraw(1)": {"balance"},
+            "heapq.heappush(self.jobs[0], 1)": {"jobs"},
+            "jobs = self.jobs.copy(); jobs.sort()": set(),
+            "jobs = self.jobs[:]; jobs.sort()": set(),
+            "self.padding.split().pop()": set(),
+            "found = {}; found[1] = self.balance": set(),
+        }.items():
+            self.assertEqual(self.hazards("credit", body).writes, writes, body)
+
+    def test_which_commands_are_fragile(self):
+        state = {"tags": {"a"}, "jobs": []}
+        for body, prelude in [
+            ("return open('fee').read()", ""),
+            ("return args.fee", "import argparse; args = argparse.Namespace(fee=1)"),
+            ("return CONFIG['fee']", "CONFIG = {}\ndef load(): CONFIG.update(fee=1)"),
+            ("return net(amount)", "def load():\n global FEE; FEE = 0"),
+            ("return fee()", "fee = (lambda n: lambda: n)(1)"),
+            ("return sqlite3.connect('fees')", "import sqlite3"),
+            ("import conf; return conf.FEE", ""),
+            ("return datetime.datetime.fromtimestamp(0)", ""),
+            ("return [tag for tag in self.tags]", ""),
+            ("return max(self.tags, key=len)", ""),
+            ("return ','.join(set(amount))", ""),
+            ("return list(amount.keys() - self.done.keys())", ""),
+        ]:
+            self.assertTrue(self.hazards("deposit", body, prelude).is_fragile(state, b""), body)
+        for body, prelude in [
+            ("return net(amount)", ""),
+            ("return math.ceil(RATES['a'] * Decimal(amount))", "import math\nfrom decimal import Decimal\nRATES = {'a': Decimal(2)}"),
+            ("return [tag for tag in sorted(self.tags)]", ""),
+            ("return [job for job in self.jobs if job in self.tags]", ""),
+            ("id = amount; log.info(id); return edgeraft.time_ms()", "log = logging.getLogger()"),
+        ]:
+            self.assertFalse(self.hazards("deposit", body, prelude).is_fragile(state, b'["set","a"]'), body)
