@@ -49,6 +49,9 @@ func (a *jsonApp[State]) Doubt() error { return a.codec.Doubt() }
 // Loss implements appstate.Checked.
 func (a *jsonApp[State]) Loss() error { return a.codec.Loss() }
 
+// Grown implements appstate.Checked.
+func (a *jsonApp[State]) Grown() bool { return a.codec.Grown() }
+
 // Sums implements appstate.Checked.
 func (a *jsonApp[State]) Sums() map[string]uint64 { return jsonstate.Sums(a.state) }
 

@@ -258,6 +258,7 @@ func TestObjectBesideAnEarlierAgent(t *testing.T) {
 		return true
 	})
 	old := s.open(c, bank(0), replicated.Options{})
+	old.reported("too old")
 	old.propose("5", "5")
 	s.open(c, bankV2(), replicated.Options{Stale: true}).propose("5", "9")
 	if err := old.Wait(s.ctx); !errors.Is(err, replicated.ErrOutdated) || len(old.reports) > 0 {

@@ -1,6 +1,7 @@
 package agent_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"net/http"
@@ -175,27 +176,74 @@ func TestStaleStartIsCheckedWhenALeaderIsBack(t *testing.T) {
 	}
 }
 
+func TestStaleStartIsRefusedWithoutALeader(t *testing.T) {
+	s := newSite(t, 2, 1)
+	a := s.foundPackaged(0)
+	b := s.runPackaged(1)
+	a.voters(2)
+	s.depositTwice(a.socket, largeBank(0), "").Close()
+	s.open(a.socket, largeBank(0), replicated.Options{}).Close()
+	b.stop()
+	s.refused(a.socket, largeBank(1), replicated.Options{Stale: true}, "state.Sum")
+}
+
+func TestProgramsThatRanSideBySideStartAgain(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	s.depositTwice(p.forgetful(), bank(0), "own").Close()
+	const other = "00000001.00000000.00000000.00000000.00000000"
+	s.check(p.socket.HandOver(s.ctx, "o", client.Handover{Build: other, At: api.Position{Lineage: p.object().Lineage, Number: 3}, Has: api.HasNoTime}))
+	restarted := s.open(p.socket, bank(0), replicated.Options{Code: "own"})
+	restarted.reported("unchecked")
+	restarted.propose("5", "15")
+}
+
+func TestNewFieldOfALargeStateIsStored(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	s.open(p.socket, largeBank(0), replicated.Options{}).Close()
+	for start := 1; start <= 2; start++ {
+		state := struct {
+			account
+			Padding string
+			Since   int
+		}{Since: start}
+		program := s.open(p.socket, agent.JSON(&state, state.withFee(0)), replicated.Options{})
+		program.propose("5", fmt.Sprint(5*start))
+		program.Close()
+		if state.Since != 1 {
+			t.Errorf("at start %d, the field is %d", start, state.Since)
+		}
+	}
+}
+
 // unsorted encodes its state in another way each time.
 type unsorted struct {
 	agent.App
+	suffix    string // after the JSON
 	snapshots int
 }
 
 func (u *unsorted) Snapshot() []byte {
 	u.snapshots++
-	return fmt.Appendf(u.App.Snapshot(), "\x00%p %d", u, u.snapshots)
+	return fmt.Appendf(nil, `{"Noise":"%p %d",%s%s`, u, u.snapshots, u.App.Snapshot()[1:], u.suffix)
 }
 
 func (u *unsorted) Restore(data []byte) error {
-	state, _, _ := strings.Cut(string(data), "\x00")
-	return u.App.Restore([]byte(state))
+	return u.App.Restore(bytes.TrimSuffix(data, []byte(u.suffix)))
 }
 
-func TestUnsteadySnapshotStopsNoProgram(t *testing.T) {
-	s := newSite(t, 1, 1)
-	p := s.foundPackaged(0)
-	s.depositTwice(p.socket, &unsorted{App: largeBank(0)}, "").Close()
-	restarted := s.open(p.socket, &unsorted{App: largeBank(0)}, replicated.Options{})
-	restarted.reported("cannot be checked")
-	restarted.propose("5", "15")
+func TestUnsteadySnapshotStopsOnlyOtherCode(t *testing.T) {
+	for name, suffix := range map[string]string{"JSON": "", "other bytes": "!"} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, 1, 1)
+			p := s.foundPackaged(0)
+			program := func() agent.App { return &unsorted{App: largeBank(0), suffix: suffix} }
+			s.depositTwice(p.socket, program(), "old").Close()
+			s.refused(p.socket, program(), replicated.Options{Code: "new"}, "Snapshot()")
+			restarted := s.open(p.socket, program(), replicated.Options{Code: "old"})
+			restarted.reported("cannot be checked")
+			restarted.propose("5", "15")
+		})
+	}
 }

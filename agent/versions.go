@@ -48,6 +48,9 @@ func (v *versions) Doubt() error { return appstate.Doubt(v.App) }
 // Loss implements appstate.Checked.
 func (v *versions) Loss() error { return appstate.Loss(v.App) }
 
+// Grown implements appstate.Checked.
+func (v *versions) Grown() bool { return appstate.Grown(v.App) }
+
 // Sums implements appstate.Checked.
 func (v *versions) Sums() map[string]uint64 { return appstate.Sums(v.App) }
 

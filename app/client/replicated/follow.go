@@ -160,16 +160,13 @@ func (o *Object) take(e api.ObjectEvent) (*Applied, error) {
 	}
 	switch {
 	case e.Kind == api.KindCheckpoint && !e.More:
-		o.ledger = ledger{small: m.restoredBytes <= api.SmallStateBytes}
+		o.ledger = ledger{small: m.restoredBytes <= api.SmallStateBytes, grown: appstate.Grown(m.app) && !m.readable}
 	case e.Kind == api.KindCurrent:
 		o.handover.startOver()
 	case e.Kind == api.KindWanted && e.Number > o.accepted:
 		o.wanted = &e
 	}
-	due, forced := o.answer()
-	endsAccepted := e.Kind == api.KindCurrent && m.restoredAt < min(o.accepted, m.at.Number) && !o.handover.introduced
-	due = due || endsAccepted || (e.Due && e.Kind != api.KindWanted)
-	forced = forced || (e.Kind == api.KindVersion && m.version > 1)
+	due, forced := o.dueAfter(e)
 	// Other code may encode an old state otherwise.
 	if m.version == m.newest && (due || o.ledger.wants(e, !o.earlierAgent.Load(), m.caughtUp)) {
 		state, err := appstate.Take(m.app)
@@ -177,6 +174,19 @@ func (o *Object) take(e api.ObjectEvent) (*Applied, error) {
 		o.noteDoubt()
 	}
 	return applied, nil
+}
+
+// dueAfter tells whether a checkpoint is due after a line, and whether it is so even with a loss. The caller holds mu.
+func (o *Object) dueAfter(e api.ObjectEvent) (due, forced bool) {
+	m := &o.machine
+	due, forced = o.answer()
+	endsAccepted := e.Kind == api.KindCurrent && m.restoredAt < min(o.accepted, m.at.Number) && !o.handover.introduced
+	keepsNewField := o.ledger.grown && o.isChecked() && m.restoredAt < m.at.Number
+	if keepsNewField {
+		o.ledger.grown = false
+	}
+	due = due || endsAccepted || keepsNewField || (e.Due && e.Kind != api.KindWanted)
+	return due, forced || (e.Kind == api.KindVersion && m.version > 1)
 }
 
 // compare ends the stream if the cluster has stored another state than the App had at that number.

@@ -172,7 +172,7 @@ func (o *Object) owesHandover() bool {
 	return (o.handover.owed || o.handover.asked) && !o.earlierAgent.Load()
 }
 
-// handOverLast runs while the stream is still open, so that the agent ends the record afterwards.
+// handOverLast also waits for a checkpoint that is due. It runs while the stream is still open, so that the agent ends the record afterwards.
 func (o *Object) handOverLast() {
 	ctx, cancel := context.WithTimeout(o.life, tellTimeout)
 	defer cancel()
@@ -180,6 +180,7 @@ func (o *Object) handOverLast() {
 	if locked(o, func() bool { at = o.machine.at; return o.owesHandover() && o.isChecked() }) {
 		_ = o.handOver(ctx, at, true) // the record then stays open
 	}
+	_ = o.await(ctx, o.isStored) // the commands stay in any case
 }
 
 // locked calls f with mu held. It unlocks also if f panics in the App.

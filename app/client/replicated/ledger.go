@@ -28,6 +28,7 @@ type stateSum struct {
 // ledger decides when the App's state is encoded, and keeps what came of it since the last Restore.
 type ledger struct {
 	small  bool        // the last known size allows a snapshot after each command
+	grown  bool        // the state has a new field, whose first value may be another at the next start
 	owed   bool        // a checkpoint has fallen due, and has not been encoded yet
 	loss   error       // of the last snapshot
 	failed error       // of the last snapshot

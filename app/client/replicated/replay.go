@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"strconv"
 	"strings"
@@ -24,9 +23,6 @@ const (
 	answerBytesASecond = 200_000
 )
 
-// steadyTries is the number of snapshots that show whether an App encodes one state in several ways.
-const steadyTries = 20
-
 // ErrEdited means that the App may not repeat past commands as their callers saw them. Nothing is lost, and
 // the text names the ways out.
 var ErrEdited = errors.New("a replay may change the state")
@@ -36,7 +32,7 @@ type past struct {
 	sealed  api.Writer // has the newest seal; its Number is 0 if the replay meets none
 	covered uint64     // the number up to which a checkpoint, that seal or a person vouches
 	open    bool       // callers may have seen the outcomes of later commands
-	kinship kinship    // of their programs with this one; the worst
+	kinship kinship    // of their programs with this one
 }
 
 // review judges the commands up to a number. A writer of an earlier version does not count, because a program with
@@ -49,11 +45,17 @@ func review(found api.Writers, upTo uint64, own build, accepted uint64) past {
 			p.covered = w.Number
 		}
 	}
+	wasAmongThem := false
 	for _, w := range found.Writers {
 		if w.Running && w.Version == found.Object.Version && p.covered < upTo {
 			p.open = true
-			p.kinship = max(p.kinship, own.kinship(parseBuild(w.Build), w.Device == found.Self))
+			kinship := own.kinship(parseBuild(w.Build), w.Device == found.Self)
+			p.kinship = max(p.kinship, kinship)
+			wasAmongThem = wasAmongThem || kinship == sameSource
 		}
+	}
+	if wasAmongThem { // programs that ran side by side must not lock each other out
+		p.kinship = min(p.kinship, unknownSource)
 	}
 	return p
 }
@@ -82,7 +84,8 @@ func (o *Object) planReplay(ctx context.Context) error {
 	}
 	stale := !o.isOpened()
 	found, err := o.writers(ctx, stale)
-	if client.Code(err) == api.CodeNotFound { // an agent of release 96b4109; the stream tells of a deleted object
+	if client.Code(err) == api.CodeNotFound { // the stream tells of a deleted object
+		o.report(fmt.Errorf("the agent is too old to record what the callers of %s see, so an edited Apply repeats past commands unchecked; upgrade it", o.name))
 		return nil
 	}
 	if err != nil {
@@ -94,22 +97,23 @@ func (o *Object) planReplay(ctx context.Context) error {
 	if p.kinship == changedSource || (p.kinship == unknownSource && !stale) {
 		found, err = o.askOthers(ctx, upTo, false, func(found api.Writers) bool { return judge(found).kinship == sameSource })
 		if err != nil {
-			return fmt.Errorf("ask for the outcome of commands %d to %d, which another build has sent: %w", p.covered+1, upTo, err)
+			return fmt.Errorf("ask for the outcome of %s, which another build may have sent: %w", commandsAfter(p.covered, upTo), err)
 		}
 		p = judge(found)
 	}
-	unrecorded := fmt.Sprintf("the outcome of commands %d to %d was not recorded, as after a power cut or a kill under full load", p.covered+1, upTo)
+	unrecorded := fmt.Sprintf("the outcome of %s was not recorded, as after a power cut or a kill under full load", commandsAfter(p.covered, upTo))
 	if p.kinship == changedSource {
-		return o.refuseReplay(unrecorded+", and another build of the program has sent them", upTo)
+		return o.refuseReplay(unrecorded+", and another build of the program ran then", upTo)
 	}
 	if p.kinship == unknownSource && !stale {
-		o.report(fmt.Errorf("%s: %s. They are repeated unchecked, because nothing shows whether the build that sent them has the same Apply; "+
+		o.report(fmt.Errorf("%s: %s. The replay goes unchecked, though another build ran then, which may have another Apply; "+
 			"set Options.Code to tell", o.name, unrecorded))
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if p.sealed.Number > o.passed {
 		o.sealed = p.sealed
+		o.sealKinship = o.build.kinship(parseBuild(p.sealed.Build), p.sealed.Device == found.Self)
 		o.machine.differs = o.machine.at.Number > p.sealed.Number // after a stale start, the replay begins anew
 	}
 	o.accepted = accepted
@@ -140,11 +144,11 @@ func (o *Object) writers(ctx context.Context, stale bool) (found api.Writers, er
 // askOthers has the running programs hand over or store their state. It returns when that is enough, or when they
 // have had their time.
 func (o *Object) askOthers(ctx context.Context, number uint64, whole bool, enough func(api.Writers) bool) (api.Writers, error) {
-	if err := persist(ctx, func() error { return o.agent.Want(ctx, o.name, number, whole) }); err != nil {
+	if err := o.want(ctx, number, whole); err != nil {
 		return api.Writers{}, err
 	}
 	for began := time.Now(); ; {
-		found, err := o.writers(ctx, false)
+		found, err := o.writers(ctx, !o.isOpened())
 		if err != nil {
 			return found, err
 		}
@@ -158,6 +162,28 @@ func (o *Object) askOthers(ctx context.Context, number uint64, whole bool, enoug
 			return found, ctx.Err()
 		}
 	}
+}
+
+// want gives up after answerTime in a stale start, which does not wait for a leader.
+func (o *Object) want(ctx context.Context, number uint64, whole bool) error {
+	attempt := ctx
+	if !o.isOpened() {
+		var cancel context.CancelFunc
+		attempt, cancel = context.WithTimeout(ctx, answerTime)
+		defer cancel()
+	}
+	err := persist(attempt, func() error { return o.agent.Want(attempt, o.name, number, whole) })
+	if attempt.Err() != nil && ctx.Err() == nil {
+		return nil
+	}
+	return err
+}
+
+func commandsAfter(before, last uint64) string {
+	if before+1 == last {
+		return fmt.Sprint("command ", last)
+	}
+	return fmt.Sprintf("commands %d to %d", before+1, last)
 }
 
 func (o *Object) refuseReplay(reason string, number uint64) error {
@@ -182,8 +208,8 @@ func (o *Object) checkSeal(ctx context.Context) error {
 		return fmt.Errorf("ask for the state after command %d: %w", number, err)
 	}
 	if !isStored(found) {
-		return o.halt(o.refuseReplay(fmt.Sprintf("after commands %d to %d, %s is not as their callers saw it. Apply was edited or does not do the "+
-			"same each time, or other code has changed the state", o.machine.restoredAt+1, number, field), found.Object.Number))
+		return o.halt(o.refuseReplay(fmt.Sprintf("after %s, %s is not as their callers saw it. Apply was edited or does not do the "+
+			"same each time, or other code has changed the state", commandsAfter(o.machine.restoredAt, number), field), found.Object.Number))
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -191,27 +217,31 @@ func (o *Object) checkSeal(ctx context.Context) error {
 	return errFollowAnew
 }
 
-// passSeal ends the wait for the seal, or names a field that differs from it.
+// passSeal ends the wait for the seal, or names a field that differs from it. The same source gets the benefit of the
+// doubt for a part that may vary.
 func (o *Object) passSeal() (field string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	m := &o.machine
+	var differing []string
+	var own sums
 	if m.restoredAt < o.sealed.Number { // or a checkpoint has replaced those commands
-		own := m.sums()
-		field = own.differing(o.sealed.Seal)
-		for range steadyTries {
-			if field != "" && !maps.Equal(own, m.sums()) {
-				o.queue(fmt.Errorf("the replay of %s cannot be checked, because Snapshot returns different bytes for one state; sort what it takes from a map", o.name))
-				field = ""
-			}
+		own = m.sums()
+		differing = own.differing(o.sealed.Seal)
+	}
+	for _, name := range differing {
+		if o.sealKinship == changedSource || !(mayVary(name) || m.isUnsteady(own, name)) {
+			return fieldOf(name)
 		}
 	}
-	if field == "" {
-		o.passed = o.sealed.Number
-		o.sealed = api.Writer{}
-		o.wake()
+	if len(differing) > 0 {
+		o.queue(fmt.Errorf("the replay of %s cannot be checked, because %s may differ for one state; encode equal states as equal bytes, "+
+			"and mark a cache with `json:\"-\"`", o.name, fieldOf(differing[0])))
 	}
-	return field
+	o.passed = o.sealed.Number
+	o.sealed = api.Writer{}
+	o.wake()
+	return ""
 }
 
 // isChecked reports whether the App has caught up, and its replay has passed. The caller holds mu.

@@ -52,7 +52,7 @@ type Options struct {
 	// cannot be stored, or one that differed from that of other devices. The default logs them.
 	Report func(error)
 	// Stale lets Open return without a leader, as soon as the App has the state that this device knows. Open still
-	// waits if the device lacks the object or the App's version of it, or if the App may be an edited one.
+	// waits if the device lacks the object or the App's version of it.
 	Stale bool
 	// Code names the rules of Apply, such as "fees-2"; change it with them. It matters only if the outcome of the last
 	// commands was not recorded, as after a power cut. A program with other code then refuses to repeat them. Without
@@ -74,23 +74,24 @@ type Object struct {
 	earlierAgent atomic.Bool
 	differed     bool // from a checkpoint, which was reported; only follow uses it
 
-	mu       sync.Mutex
-	machine  machine
-	callers  int                     // of Propose
-	results  map[api.Position][]byte // kept only while there are callers
-	opened   bool                    // a leader has admitted the App's encoding and version
-	halted   error                   // why the App cannot go on; nobody may read it any more
-	ledger   ledger
-	handover handover
-	sealed   api.Writer       // has the seal that the replay must still match; only follow changes it
-	passed   uint64           // the number of the last seal that it has matched
-	accepted uint64           // the number up to which a person has accepted a replay with this code
-	wanted   *api.ObjectEvent // the wish of a starting program, until it is answered
-	doubted  bool             // the App's snapshots may lose a part of the state
-	told     finding
-	reports  []error       // for Options.Report; the first one is being delivered
-	noRoom   bool          // the cluster had none for the last checkpoint
-	moved    chan struct{} // closed and replaced after each step
+	mu          sync.Mutex
+	machine     machine
+	callers     int                     // of Propose
+	results     map[api.Position][]byte // kept only while there are callers
+	opened      bool                    // a leader has admitted the App's encoding and version
+	halted      error                   // why the App cannot go on; nobody may read it any more
+	ledger      ledger
+	handover    handover
+	sealed      api.Writer       // has the seal that the replay must still match; only follow changes it
+	sealKinship kinship          // of its build with this one
+	passed      uint64           // the number of the last seal that it has matched
+	accepted    uint64           // the number up to which a person has accepted a replay with this code
+	wanted      *api.ObjectEvent // the wish of a starting program, until it is answered
+	doubted     bool             // the App's snapshots may lose a part of the state
+	told        finding
+	reports     []error       // for Options.Report; the first one is being delivered
+	noRoom      bool          // the cluster had none for the last checkpoint
+	moved       chan struct{} // closed and replaced after each step
 }
 
 // Open returns when app, which must be in its first state, has caught up with the object of this name. It
@@ -139,8 +140,7 @@ func (o *Object) started() bool {
 	if o.options.Stale && !o.opened {
 		return o.machine.readable
 	}
-	isStored := o.ledger.unsent == nil || o.noRoom
-	return o.machine.caughtUp && isStored && !o.owesHandover() && o.dueFinding() == o.told
+	return o.machine.caughtUp && o.isStored() && !o.owesHandover() && o.dueFinding() == o.told
 }
 
 // end stops the Object with the error of a task.
@@ -150,7 +150,7 @@ func (o *Object) end(err error) {
 	}
 }
 
-// Close stops following the cluster. The App is not called after it returns.
+// Close stops following the cluster, after up to 3 s for what is still to be handed over or stored. The App is not called after it returns.
 func (o *Object) Close() {
 	o.handOverLast()
 	o.stop(ErrClosed)

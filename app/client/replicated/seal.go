@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/sys/appstate"
@@ -16,6 +17,16 @@ const (
 	nameDigits = 8
 	partDigits = 16
 	maxParts   = api.MaxSealBytes / partDigits
+)
+
+// rawForm is that of a snapshot which is no JSON.
+const rawForm = "bytes"
+
+// Up to steadyTries snapshots, within steadyTime, show whether an App encodes one state in several ways. A map of two
+// keys has its other order only once in eight times.
+const (
+	steadyTries = 200
+	steadyTime  = 5 * time.Second
 )
 
 // sums has the checksums of the parts of a state. A name ends with a space and the form of the part.
@@ -30,7 +41,34 @@ func (m *machine) sums() sums {
 	if err != nil {
 		return nil
 	}
-	return sums{fmt.Sprint("snapshot ", m.newest): jsonstate.SumOfSnapshot(state)}
+	sum, isJSON := jsonstate.SumOfSnapshot(state)
+	form := rawForm
+	if isJSON {
+		form = "json"
+	}
+	return sums{fmt.Sprintf("Snapshot() %d %s", m.newest, form): sum}
+}
+
+// mayVary reports whether a part may differ between two runs of a right program. gob numbers its types in the order of
+// their first use, and reads may fill a cache.
+func mayVary(name string) bool {
+	return strings.HasSuffix(name, " "+rawForm) || strings.HasSuffix(strings.ToLower(fieldOf(name)), "cache")
+}
+
+// isUnsteady reports whether a part that the program encodes itself has different sums for one state.
+func (m *machine) isUnsteady(first sums, name string) bool {
+	began := time.Now()
+	for try := 0; strings.HasSuffix(name, "json") && try < steadyTries && time.Since(began) < steadyTime; try++ {
+		if m.sums()[name] != first[name] {
+			return true
+		}
+	}
+	return false
+}
+
+func fieldOf(name string) string {
+	field, _, _ := strings.Cut(name, " ")
+	return field
 }
 
 // folded merges the parts for which a seal has no room.
@@ -44,11 +82,14 @@ func (s sums) folded() sums {
 		total += s[name]
 		delete(s, name)
 	}
-	s["fields "+strings.Join(rest, ",")] = total
+	s[fieldOf(rest[0])+",… "+strings.Join(rest, ",")] = total
 	return s
 }
 
-func (s sums) part(name string) string { return fmt.Sprintf("%08x%08x", sumOf(name), uint32(s[name])) }
+// part ignores the case of the name, as package json does.
+func (s sums) part(name string) string {
+	return fmt.Sprintf("%08x%08x", sumOf(strings.ToLower(name)), uint32(s[name]))
+}
 
 func (s sums) seal() []byte {
 	var seal []byte
@@ -58,9 +99,9 @@ func (s sums) seal() []byte {
 	return seal
 }
 
-// differing names a part that a seal has with another checksum, or returns "". A part that only one of them has
+// differing names the parts that a seal has with another checksum. A part that only one of them has
 // is a field that was added or removed.
-func (s sums) differing(seal string) string {
+func (s sums) differing(seal string) (names []string) {
 	theirs := map[string]string{}
 	for ; len(seal) >= partDigits; seal = seal[partDigits:] {
 		theirs[seal[:nameDigits]] = seal[:partDigits]
@@ -68,9 +109,8 @@ func (s sums) differing(seal string) string {
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		mine := s.part(name)
 		if other, found := theirs[mine[:nameDigits]]; found && other != mine {
-			field, _, _ := strings.Cut(name, " ")
-			return field
+			names = append(names, name)
 		}
 	}
-	return ""
+	return names
 }

@@ -40,6 +40,9 @@ func (o *Object) keepsCommands(ctx context.Context, c *checkpoint) (bool, error)
 	return slices.ContainsFunc(status.Objects, fits) && status.State.Bytes+2*keptBytes < status.State.LimitBytes, nil
 }
 
+// isStored reports whether no checkpoint is waiting to be sent. The caller holds mu.
+func (o *Object) isStored() bool { return o.ledger.unsent == nil || o.noRoom || o.sealed.Number != 0 }
+
 // store sends the newest checkpoint that is due, unless a seal may yet show that the replay went wrong.
 func (o *Object) store(ctx context.Context) error {
 	for pause := firstRoomPause; ; {

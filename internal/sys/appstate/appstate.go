@@ -18,6 +18,8 @@ type Checked interface {
 	Doubt() error
 	// Loss returns a value of the last snapshot that comes back changed, or nil.
 	Loss() error
+	// Grown reports whether the last Restore has given a new field its first value.
+	Grown() bool
 	// Sums returns checksums of the parts of the state by their names, or nil. See jsonstate.Sums.
 	Sums() map[string]uint64
 }
@@ -50,6 +52,12 @@ func Loss(app App) error {
 		return checked.Loss()
 	}
 	return nil
+}
+
+// Grown is Checked.Grown for any App.
+func Grown(app App) bool {
+	checked, ok := app.(Checked)
+	return ok && checked.Grown()
 }
 
 // Sums is Checked.Sums for any App.

@@ -27,6 +27,7 @@ type Codec[State any] struct {
 	maps  [][]int // see omittedMaps
 	loss  error
 	doubt error
+	grown bool
 }
 
 // New returns a Codec for a state.
@@ -45,6 +46,9 @@ func (c *Codec[State]) Doubt() error { return c.doubt }
 
 // Loss returns a value of the last encoded state that comes back changed, or nil.
 func (c *Codec[State]) Loss() error { return c.loss }
+
+// Grown reports whether the last decoded state has a first value that its data lacks.
+func (c *Codec[State]) Grown() bool { return c.grown }
 
 // EncodeFirst is Encode for the state before any command. It lets JSON change that state, because programs have
 // always begun with the decoded one, and may rely on its float64 in place of an int.
@@ -114,7 +118,7 @@ func (c *Codec[State]) Decode(data []byte, state *State) error {
 	}
 	v := reflect.ValueOf(&restored).Elem()
 	first, firstEscaped := bytes.CutPrefix(c.first, []byte(escapedHeader))
-	fillNewFields(v, text, first, firstEscaped)
+	c.grown = fillNewFields(v, text, first, firstEscaped)
 	makeMaps(v, c.maps)
 	*state = restored
 	return nil

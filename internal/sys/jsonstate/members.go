@@ -3,6 +3,7 @@ package jsonstate
 import (
 	"reflect"
 	"slices"
+	"strings"
 )
 
 // member is an exported field of a struct, or of one that it embeds.
@@ -11,6 +12,7 @@ type member struct {
 	index   []int  // for FieldByIndex
 	path    string // for a fault
 	name    string // in JSON
+	folded  string // name in lower case, because package json ignores that
 	omitted bool   // see mayBeOmitted
 	flaw    string // why it does not come back, with the way out; "" if it does
 }
@@ -40,7 +42,7 @@ func flatten(t reflect.Type, parent member, outer []reflect.Type) (all []member)
 	for f := range t.Fields() {
 		m := member{
 			field: f, index: slices.Concat(parent.index, f.Index), path: parent.path + fieldStep(f),
-			name: jsonName(f), omitted: mayBeOmitted(f),
+			name: jsonName(f), folded: strings.ToLower(jsonName(f)), omitted: mayBeOmitted(f),
 		}
 		inner := pointee(f.Type)
 		switch role := roleOf(f); {

@@ -10,15 +10,15 @@ import (
 
 // fillNewFields gives the fields that the JSON of a restored struct lacks their values from the JSON of the first
 // state. It looks into structs and pointers to them. The elements of maps and slices have no first value, and a
-// type with its own encoding knows best why a field is missing.
-func fillNewFields(restored reflect.Value, text, first []byte, firstEscaped bool) {
+// type with its own encoding knows best why a field is missing. It reports whether one got another value than zero.
+func fillNewFields(restored reflect.Value, text, first []byte, firstEscaped bool) (filled bool) {
 	restored = reflect.Indirect(restored)
 	if restored.Kind() != reflect.Struct || shapeOf(restored.Type()).custom() {
-		return
+		return false
 	}
 	var had, has map[string]json.RawMessage
 	if json.Unmarshal(first, &had) != nil || len(had) == 0 || json.Unmarshal(text, &has) != nil {
-		return // the first state is unknown; text was decoded into this struct, so it is an object or null
+		return false // the first state is unknown; text was decoded into this struct, so it is an object or null
 	}
 	for _, m := range shapeOf(restored.Type()).members {
 		part, err := restored.FieldByIndexErr(m.index)
@@ -26,15 +26,17 @@ func fillNewFields(restored reflect.Value, text, first []byte, firstEscaped bool
 			continue
 		}
 		if present, ok := findMember(has, m.name); ok {
-			fillNewFields(part, present, had[m.name], firstEscaped)
+			filled = fillNewFields(part, present, had[m.name], firstEscaped) || filled
 		} else if !m.omitted && part.CanSet() {
 			// A struct of this one field keeps the options of its tag.
 			holder := reflect.New(reflect.StructOf([]reflect.StructField{{Name: m.field.Name, Type: m.field.Type, Tag: m.field.Tag}}))
 			if decode(fmt.Appendf(nil, `{"%s":%s}`, m.name, had[m.name]), firstEscaped, holder.Interface()) == nil { // or the program could not start
 				part.Set(holder.Elem().Field(0))
+				filled = filled || !part.IsZero()
 			}
 		}
 	}
+	return filled
 }
 
 // omittedMaps returns the indexes of the fields in a first state that have a map which JSON omits while it is empty.

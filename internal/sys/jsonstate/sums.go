@@ -12,7 +12,7 @@ import (
 // Sums returns a checksum for each field of the structs in a state, over all places where that field occurs. So two
 // programs can compare the fields that both have. A key is the name of the field, a space, and the form of its values.
 //
-// The sums leave out what a snapshot does not keep, and fields with "cache" in their name. They are stored, so they
+// The sums leave out what a snapshot does not keep. They are stored, so they
 // are the same on every machine and in every release. A state with a cycle has none.
 func Sums(state any) map[string]uint64 {
 	s := summer{totals: map[class]*uint64{}}
@@ -28,19 +28,15 @@ func Sums(state any) map[string]uint64 {
 	return sums
 }
 
-// SumOfSnapshot is the checksum of an App's own snapshot. If that is JSON, order and zero values do not count, because
-// they change with the order of a map and with a new field.
-func SumOfSnapshot(data []byte) uint64 {
-	if !json.Valid(data) {
-		return hashText(data)
-	}
+// SumOfSnapshot is the checksum of what a program has encoded itself. In JSON, the order of keys does not count.
+func SumOfSnapshot(data []byte) (sum uint64, isJSON bool) {
 	var tree any
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
-	if decoder.Decode(&tree) != nil {
-		return hashText(data)
+	if !json.Valid(data) || decoder.Decode(&tree) != nil {
+		return hashText(data), false
 	}
-	return looseSum(tree)
+	return (&summer{exact: true}).untyped(tree), true
 }
 
 // class is a field of a struct. With another form, such as after a change from any to a struct, it is another class.
@@ -75,6 +71,7 @@ type summer struct {
 	structs map[structPlace][]*uint64 // the totals of each member; nil for one that does not count
 	nesting int
 	endless bool
+	exact   bool // a json.Number does not come back as a float64
 }
 
 type structPlace struct {
@@ -107,7 +104,8 @@ func (s *summer) value(v reflect.Value, total *uint64, name string, way uint64) 
 	case v.Type().NumMethod() > 0 && v.Kind() == reflect.Interface:
 	case shapeOf(v.Type()).encodesItself && v.CanInterface():
 		text, _ := marshal(copyOf(v).Addr().Interface()) // nil after an error
-		*total += mix(way, SumOfSnapshot(text))
+		sum, _ := SumOfSnapshot(text)
+		*total += mix(way, sum)
 	case v.Kind() == reflect.Struct:
 		*total += mix(way, 1)
 		s.members(v, name, way)
@@ -135,7 +133,7 @@ func (s *summer) members(v reflect.Value, name string, way uint64) {
 	members := shapeOf(v.Type()).members
 	for i, total := range s.totalsOf(structPlace{v.Type(), name}) {
 		if part, err := v.FieldByIndexErr(members[i].index); total != nil && err == nil { // err: an embedded pointer is nil
-			s.value(part, total, members[i].name, mix(way, hashText(members[i].name)))
+			s.value(part, total, members[i].name, mix(way, hashText(members[i].folded)))
 		}
 	}
 }
@@ -147,7 +145,7 @@ func (s *summer) totalsOf(place structPlace) []*uint64 {
 	var totals []*uint64
 	for _, m := range shapeOf(place.t).members {
 		var total *uint64
-		if m.flaw == "" && !strings.Contains(strings.ToLower(m.field.Name), "cache") {
+		if m.flaw == "" {
 			total = s.total(class{place.name, m.name, formOf(m.field.Type)})
 		}
 		totals = append(totals, total)
@@ -171,6 +169,10 @@ func (s *summer) untyped(value any) (sum uint64) {
 		return 0
 	case string, bool, float64, int:
 		return scalarSum(reflect.ValueOf(value))
+	case json.Number:
+		if s.exact {
+			return hashText(value)
+		}
 	case []any:
 		for i, element := range value {
 			sum += mix(uint64(i), s.untyped(element))
@@ -187,32 +189,6 @@ func (s *summer) untyped(value any) (sum uint64) {
 		return 0
 	}
 	return s.untyped(plain)
-}
-
-func looseSum(tree any) (sum uint64) {
-	switch tree := tree.(type) {
-	case map[string]any:
-		for key, value := range tree {
-			if part := looseSum(value); part != 0 {
-				sum += mix(hashText(key), part)
-			}
-		}
-	case []any:
-		for _, element := range tree {
-			sum += mix(1, looseSum(element))
-		}
-	case json.Number:
-		if tree != "0" {
-			sum = hashText(tree)
-		}
-	case string:
-		if tree != "" {
-			sum = hashText(tree)
-		}
-	case bool:
-		sum = scalarSum(reflect.ValueOf(tree))
-	}
-	return sum
 }
 
 // isNull reports whether JSON stores a pointer as null.

@@ -23,7 +23,6 @@ type summedState struct {
 	Raw     []byte
 	On      bool
 	Failure error
-	Cache   int
 	hidden  int
 }
 
@@ -49,7 +48,6 @@ func TestSumsOutlastASnapshot(t *testing.T) {
 	if err := codec.Decode(data, &restored); err != nil {
 		t.Fatal(err)
 	}
-	restored.Cache = 1
 	restored.hidden = 1
 	restored.At = restored.At.UTC()
 	if before, after := Sums(state), Sums(&restored); !maps.Equal(before, after) {
@@ -90,7 +88,7 @@ func TestSumsAreStored(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := SumOfSnapshot(data); got != 0x38dbe0abc06fcbc9 {
+	if got, _ := SumOfSnapshot(data); got != 0x1f77da6fe9a67fc8 {
 		t.Errorf("the sums %s have the sum %#x", data, got)
 	}
 }
@@ -108,15 +106,15 @@ func TestCycleHasNoSums(t *testing.T) {
 	}
 }
 
-func TestSumOfSnapshotIgnoresOrderAndZeros(t *testing.T) {
-	sum := SumOfSnapshot([]byte(`{"a":[1,2],"b":"x"}`))
+func TestSumOfSnapshotIgnoresOnlyTheOrderOfKeys(t *testing.T) {
+	sum, _ := SumOfSnapshot([]byte(`{"a":[1,0],"b":{"x":{}}}`))
 	for text, same := range map[string]bool{
-		`{"b":"x", "new":0, "a":[2,1]}`: true,
-		`{"a":[1,3],"b":"x"}`:           false,
-		`{"a":[1,2,0],"b":"x"}`:         false,
-		`{"a":[1,2],"c":"x"}`:           false,
+		`{"b":{"x":{}}, "a":[1,0]}`: true,
+		`{"a":[0,1],"b":{"x":{}}}`:  false,
+		`{"a":[1],"b":{"x":{}}}`:    false,
+		`{"a":[1,0],"b":{"y":{}}}`:  false,
 	} {
-		if (SumOfSnapshot([]byte(text)) == sum) != same {
+		if other, _ := SumOfSnapshot([]byte(text)); (other == sum) != same {
 			t.Errorf("%s has the same sum: %v", text, !same)
 		}
 	}
