@@ -18,7 +18,14 @@ from ._codec import Call, Claim, parse_call
 from ._doubts import Doubt, Doubts
 from ._item import StateError
 from ._machine import Lacking, Machine, Outcome
-from ._meaning import SMALL_BYTES, Sample, are_comparable, differing, has_cache_name, meaning
+from ._meaning import (
+    SMALL_BYTES,
+    Sample,
+    are_comparable,
+    differing,
+    has_cache_name,
+    meaning,
+)
 from ._reads import Look, Reads
 from ._samples import Budget, Samples
 
