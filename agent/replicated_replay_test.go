@@ -2,10 +2,13 @@ package agent_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -59,15 +62,16 @@ func (s *site) refused(c *client.Client, app replicated.App, options replicated.
 	wantError(s.t, err, parts...)
 }
 
-// forgetful returns a client whose agent keeps no outcome, as at a power cut.
+// forget makes the agent keep no outcome of a request, as at a power cut.
+func forget(r *http.Request) {
+	if q := r.URL.Query(); q.Has("has") && q.Get("now") != "true" {
+		q.Set("has", api.HasNoTime)
+		r.URL.RawQuery = q.Encode()
+	}
+}
+
 func (p *process) forgetful() *client.Client {
-	return p.through(func(_ http.ResponseWriter, r *http.Request) bool {
-		if q := r.URL.Query(); q.Has("has") && q.Get("now") != "true" {
-			q.Set("has", api.HasNoTime)
-			r.URL.RawQuery = q.Encode()
-		}
-		return false
-	})
+	return p.through(func(_ http.ResponseWriter, r *http.Request) bool { forget(r); return false })
 }
 
 func (s *site) depositTwice(c *client.Client, app replicated.App, code string) *beside {
@@ -86,7 +90,7 @@ func TestEditThatWouldChangeThePastIsRefused(t *testing.T) {
 			s.depositTwice(p.socket, program(0), "").Close()
 			s.refused(p.socket, program(1), replicated.Options{}, "commands 2 to 3", "is not as their callers saw it")
 			p.finding("object_stopped", "EDGERAFT_REPLAY=o:3")
-			s.open(p.socket, program(0), replicated.Options{}).Close()
+			s.open(p.socket, program(0), replicated.Options{Stale: true}).Close()
 			s.open(p.socket, program(1), replicated.Options{}).propose("5", "14")
 		})
 	}
@@ -102,6 +106,14 @@ func TestNewFieldPassesTheSeal(t *testing.T) {
 		Padding string
 	}{Limit: 60}
 	s.open(p.socket, agent.JSON(&state, state.withFee(0)), replicated.Options{Code: "new"}).propose("5", "15")
+}
+
+func TestFieldOfAnotherFormNeedsAVersion(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	s.depositTwice(p.socket, largeBank(0), "old").Close()
+	s.refused(p.socket, ownEncoding{largeBank(1)}, replicated.Options{Code: "new"}, "state is not")
+	s.open(p.socket, agent.Versions(ownEncoding{largeBank(0)}, func(raft.Entry) []byte { return []byte("v2") }), replicated.Options{}).propose("", "v2")
 }
 
 func TestRunningProgramStoresTheStateForAnEditedOne(t *testing.T) {
@@ -134,21 +146,66 @@ func TestCommandThatNoCallerSawNeedsNoRecord(t *testing.T) {
 	s.open(p.socket, largeBank(0), replicated.Options{Code: "new"}).propose("5", "20")
 }
 
-func TestRestartedAgentIsHandedTheOutcomeAgain(t *testing.T) {
+func TestAgentThatStopsEndsTheRecords(t *testing.T) {
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	old := s.depositTwice(p.socket, largeBank(0), "old")
+	_, err := p.socket.Append(s.ctx, "o", 1, []byte("5")) // as if it were on its way
+	s.check(err)
 	p.stop()
-	p = s.runPackaged(0)
-	s.check(old.Read(s.ctx, func() {}))
 	old.Close()
+	s.open(s.runPackaged(0).socket, largeBank(0), replicated.Options{Code: "new"}).propose("5", "20")
+}
+
+func TestCallerSeesNoOutcomeThatTheAgentLacks(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	ctx, cancel := context.WithCancel(s.ctx)
+	defer cancel()
+	c := p.through(func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Query().Get("has") != api.HasState || r.URL.Query().Get("number") != "2" {
+			return false
+		}
+		cancel()
+		w.WriteHeader(http.StatusServiceUnavailable)
+		io.WriteString(w, `{"error":{"code":"stopping","message":"the agent stops"}}`)
+		return true
+	})
+	if result, err := s.open(c, bank(0), replicated.Options{}).Propose(ctx, []byte("5")); !errors.Is(err, replicated.ErrResultLost) {
+		t.Errorf("the caller gets %q, %v", result, err)
+	}
+}
+
+func TestNewStreamHandsTheOutcomeOverAgain(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	var forgets atomic.Bool
+	forgets.Store(true)
+	c := p.through(func(_ http.ResponseWriter, r *http.Request) bool {
+		if forgets.Load() {
+			forget(r)
+		}
+		return false
+	})
+	old := s.depositTwice(c, largeBank(0), "old")
+	p.stop()
+	forgets.Store(false)
+	p = s.runPackaged(0)
 	for poll := time.Tick(20 * time.Millisecond); ; <-poll {
 		found, err := p.socket.Writers(s.ctx, "o", false)
 		s.check(err)
-		if len(found.Writers) == 1 && !found.Writers[0].Running && found.Writers[0].Number == 3 {
+		if len(found.Writers) == 1 && found.Writers[0].Number == 3 {
 			break
 		}
 	}
+	old.Close()
+}
+
+func TestDeletedObjectLeavesNoRecord(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	s.depositTwice(p.socket, largeBank(0), "old").Close()
+	s.open(p.socket, largeBank(0), replicated.Options{}).Close()
 	s.check(p.socket.DeleteObject(s.ctx, "o"))
 	s.open(p.socket, largeBank(1), replicated.Options{Code: "new"}).Close()
 	if found, err := p.socket.Writers(s.ctx, "o", false); err != nil || len(found.Writers) > 0 {
@@ -240,7 +297,7 @@ func TestUnsteadySnapshotStopsOnlyOtherCode(t *testing.T) {
 			p := s.foundPackaged(0)
 			program := func() agent.App { return &unsorted{App: largeBank(0), suffix: suffix} }
 			s.depositTwice(p.socket, program(), "old").Close()
-			s.refused(p.socket, program(), replicated.Options{Code: "new"}, "Snapshot()")
+			s.refused(p.socket, program(), replicated.Options{Code: "new"}, "state is not")
 			restarted := s.open(p.socket, program(), replicated.Options{Code: "old"})
 			restarted.reported("cannot be checked")
 			restarted.propose("5", "15")

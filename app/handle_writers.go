@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"net/http"
 	"time"
 	"unicode/utf8"
 
@@ -36,12 +37,15 @@ func (s *Server) handOver(ctx context.Context, req *request) (any, error) {
 	switch has {
 	case api.HasState, api.HasNoNews, api.HasNoTime:
 	case api.HasSeal:
-		if len(req.body) > api.MaxSealBytes || !utf8.Valid(req.body) {
-			return nil, badRequest("a seal is a text of at most %d bytes", api.MaxSealBytes)
+		if len(req.body) == 0 || len(req.body) > api.MaxSealBytes || !utf8.Valid(req.body) {
+			return nil, badRequest("a seal is a text of 1 to %d bytes", api.MaxSealBytes)
 		}
 		state.kind = heldSeal
 	default:
 		return nil, badRequest("has=%.80s: give state, seal, none or behind", has)
+	}
+	if s.held.isClosed() {
+		return nil, errHandoverClosed()
 	}
 	if first || !s.writer(key).Running {
 		if err := s.beginWriter(ctx, &o, state, first); err != nil {
@@ -51,11 +55,17 @@ func (s *Server) handOver(ctx context.Context, req *request) (any, error) {
 	if (has == api.HasState || has == api.HasSeal) && at.Number > o.Checkpoint.Number {
 		s.held.hold(state, time.Now())
 	}
-	s.held.setComplete(key, has != api.HasNoTime)
+	if !s.held.setComplete(key, has != api.HasNoTime) {
+		return nil, errHandoverClosed()
+	}
 	if now {
 		s.storeSlot(ctx, key)
 	}
 	return api.Position(at), nil
+}
+
+func errHandoverClosed() error {
+	return fail(http.StatusServiceUnavailable, api.CodeStopping, "the agent stops; hand the state over when it runs again").retryAfter(retryNoLeaderMS)
 }
 
 // listWriters reads the records before the object, so that no seal is ahead of the commands.

@@ -59,10 +59,11 @@ type heldSlot struct {
 	streams int
 	// complete says that a writer has handed over all that its callers have seen, and that its record does not tell so yet.
 	complete bool
+	closed   bool // the agent stops, and takes no further outcome
 }
 
 // ends reports whether the record of the writer is to say that it has ended.
-func (s *heldSlot) ends() bool { return s.complete && s.streams == 0 }
+func (s *heldSlot) ends() bool { return s.complete && (s.streams == 0 || s.closed) }
 
 func (s *heldSlot) hasWork() bool { return s.state != nil || s.ends() }
 
@@ -80,8 +81,9 @@ type heldStates struct {
 	changed chan struct{} // has room for one signal
 	storing chan struct{} // one slot
 
-	mu    sync.Mutex
-	slots map[heldKey]*heldSlot
+	mu     sync.Mutex
+	slots  map[heldKey]*heldSlot
+	closed bool
 }
 
 func newHeldStates() *heldStates {
@@ -111,15 +113,35 @@ func (h *heldStates) hold(state *heldState, now time.Time) {
 	slot.state = state
 }
 
-// setComplete notes whether a writer has handed over all that its callers have seen.
-func (h *heldStates) setComplete(key heldKey, complete bool) {
+// setComplete notes whether a writer has handed over all that its callers have seen. It fails after close.
+func (h *heldStates) setComplete(key heldKey, complete bool) (ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if h.closed {
+		return false
+	}
 	slot := h.slot(key)
 	slot.complete = complete
 	if slot.ends() {
 		acquire(h.changed)
 	}
+	return true
+}
+
+// close ends the writers whose programs outlive the agent.
+func (h *heldStates) close() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.closed = true
+	for _, slot := range h.slots {
+		slot.closed = true
+	}
+}
+
+func (h *heldStates) isClosed() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.closed
 }
 
 // enter counts a stream.
@@ -129,14 +151,12 @@ func (h *heldStates) enter(key heldKey) {
 	h.slot(key).streams++
 }
 
-// leave makes the state of a stream due now, and one that is still in the socket soon. If the agent has ended the
-// stream, the program may yet return an outcome that it cannot hand over.
-func (h *heldStates) leave(key heldKey, byProgram bool, now time.Time) {
+// leave makes the state of a stream due now, and one that is still in the socket soon.
+func (h *heldStates) leave(key heldKey, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	slot := h.slot(key)
 	slot.streams--
-	slot.complete = slot.complete && byProgram
 	slot.due = now
 	slot.hurried = now
 	acquire(h.changed)

@@ -27,11 +27,12 @@ func (s *Server) storeWhenDue(ctx context.Context) {
 }
 
 // StoreHeldStates stores the states that programs have handed over, or gives up when ctx ends. The agent
-// calls it before it stops.
+// calls it before it stops. Writers can hand over nothing afterwards.
 func (s *Server) StoreHeldStates(ctx context.Context) {
 	if s.Objects == nil {
 		return
 	}
+	s.held.close()
 	for _, o := range s.Objects.State.List() {
 		s.storeHeld(ctx, o.Name)
 	}

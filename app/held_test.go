@@ -36,14 +36,14 @@ func TestHeldStatesArePaced(t *testing.T) {
 	fourth := hold(4, 113)
 	expect("soon after a checkpoint", fourth, 132)
 	fifth := hold(5, 133)
-	h.leave(key, true, at(134))
+	h.leave(key, at(134))
 	h.tried(key, fourth, false, attemptStored, at(132), at(135))
 	expect("the program has ended during an upload", fifth, 134)
 	sixth := hold(6, 136)
 	h.tried(key, fifth, false, attemptStored, at(135), at(137))
 	expect("the program goes on during an upload", sixth, 157)
 	h.tried(key, sixth, false, attemptStored, at(157), at(157))
-	h.leave(key, true, at(158))
+	h.leave(key, at(158))
 	expect("a state arrives after the end of its program", hold(7, 158), 159)
 }
 
@@ -52,17 +52,17 @@ func TestWriterEndsOnlyWithAllOutcomesStored(t *testing.T) {
 	now := time.Unix(100, 0)
 	state := &heldState{heldKey: key}
 	for what, c := range map[string]struct {
-		complete, byProgram bool
-		outcome             attempt
-		streams             int
-		ends                bool
+		complete, stops bool
+		outcome         attempt
+		streams         int
+		ends            bool
 	}{
-		"the program has ended":        {true, true, attemptStored, 1, true},
-		"there is no quorum yet":       {true, true, attemptFailed, 1, true},
-		"it was behind":                {false, true, attemptStored, 1, false},
-		"the agent stops":              {true, false, attemptStored, 1, false},
-		"its state was refused":        {true, true, attemptRefused, 1, false},
-		"another of its build runs on": {true, true, attemptStored, 2, false},
+		"the program has ended":        {true, false, attemptStored, 1, true},
+		"there is no quorum yet":       {true, false, attemptFailed, 1, true},
+		"it was behind":                {false, false, attemptStored, 1, false},
+		"the agent stops":              {true, true, attemptStored, 2, true},
+		"its state was refused":        {true, false, attemptRefused, 1, false},
+		"another of its build runs on": {true, false, attemptStored, 2, false},
 	} {
 		h := newHeldStates()
 		for range c.streams {
@@ -71,7 +71,13 @@ func TestWriterEndsOnlyWithAllOutcomesStored(t *testing.T) {
 		h.hold(state, now)
 		h.setComplete(key, c.complete)
 		h.tried(key, state, false, c.outcome, now, now)
-		h.leave(key, c.byProgram, now)
+		h.leave(key, now)
+		if c.stops {
+			h.close()
+		}
+		if h.setComplete(heldKey{"other", "build"}, true) == c.stops {
+			t.Errorf("%s: a further outcome is taken: %v", what, c.stops)
+		}
 		if _, ends := h.work(key); ends != c.ends {
 			t.Errorf("%s: the record ends: %v", what, ends)
 		}

@@ -46,7 +46,7 @@ func (s *Server) followObject(ctx context.Context, req *request) (any, error) {
 	// The end of a stream is how the agent learns that a program has ended.
 	key := heldKey{req.name, w.build}
 	s.held.enter(key)
-	defer func() { s.held.leave(key, s.stopping.Err() == nil, time.Now()) }()
+	defer func() { s.held.leave(key, time.Now()) }()
 	return nil, w.serve(w.run)
 }
 

@@ -60,6 +60,11 @@ func (o *Object) openUnlessKnown(ctx context.Context) error {
 	if o.options.Stale {
 		found, err := o.agent.StaleObject(ctx, o.name)
 		if err == nil && found.Encoding == o.encoding() && found.Version == o.machine.newest {
+			if len(found.Stopped) > 0 { // this start may be the way out, which needs a leader
+				ctx, cancel := context.WithTimeout(ctx, answerTime)
+				defer cancel()
+				_ = o.open(ctx) // confirmStaleStart tries again
+			}
 			return nil
 		}
 	}
@@ -165,6 +170,7 @@ func (o *Object) take(e api.ObjectEvent) (*Applied, error) {
 		o.handover.startOver()
 	case e.Kind == api.KindWanted && e.Number > o.accepted:
 		o.wanted = &e
+		o.wantedAtStart = !m.readable
 	}
 	due, forced := o.dueAfter(e)
 	// Other code may encode an old state otherwise.

@@ -136,6 +136,18 @@ func (o *Object) noteHandover(parcel *client.Handover, patient bool, err error, 
 	}
 }
 
+// handOverOutcome waits for an agent that is away, because one that stops tells the cluster that no caller sees more.
+// A refusal for good is no error here, and leaves the record open.
+func (o *Object) handOverOutcome(ctx context.Context, at api.Position) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(o.life, cancel)()
+	if err := persist(ctx, func() error { return o.handOver(ctx, at, false) }); ctx.Err() != nil {
+		return err
+	}
+	return nil
+}
+
 // handOverRest hands over what no call of Propose has.
 func (o *Object) handOverRest(ctx context.Context) error {
 	h := &o.handover

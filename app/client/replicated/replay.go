@@ -187,8 +187,8 @@ func commandsAfter(before, last uint64) string {
 }
 
 func (o *Object) refuseReplay(reason string, number uint64) error {
-	return fmt.Errorf("%w: %s. Nothing is lost. Start the program once with the code that those commands had. Or, to take what "+
-		"the present code makes of them, start it once with %s=%s:%d in its environment", ErrEdited, reason, replayVariable, o.name, number)
+	return fmt.Errorf("%w: %s. Nothing is lost. While the cluster has a quorum, start the program once with the code that those commands had. "+
+		"Or, to take what the present code makes of them, start it once with %s=%s:%d in its environment", ErrEdited, reason, replayVariable, o.name, number)
 }
 
 // checkSeal compares the state with the seal once the replay has reached it. If they differ, only a checkpoint of
@@ -208,8 +208,8 @@ func (o *Object) checkSeal(ctx context.Context) error {
 		return fmt.Errorf("ask for the state after command %d: %w", number, err)
 	}
 	if !isStored(found) {
-		return o.halt(o.refuseReplay(fmt.Sprintf("after %s, %s is not as their callers saw it. Apply was edited or does not do the "+
-			"same each time, or other code has changed the state", commandsAfter(o.machine.restoredAt, number), field), found.Object.Number))
+		return o.halt(o.refuseReplay(fmt.Sprintf("after %s, %s is not as their callers saw it. Its type or Apply was edited, Apply does not do the "+
+			"same each time, or other code has changed it, which only a cache with `json:\"-\"` may", commandsAfter(o.machine.restoredAt, number), field), found.Object.Number))
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -227,7 +227,7 @@ func (o *Object) passSeal() (field string) {
 	var own sums
 	if m.restoredAt < o.sealed.Number { // or a checkpoint has replaced those commands
 		own = m.sums()
-		differing = own.differing(o.sealed.Seal)
+		differing = own.differing(o.sealed.Seal, o.sealed.Version < m.newest)
 	}
 	for _, name := range differing {
 		if o.sealKinship == changedSource || !(mayVary(name) || m.isUnsteady(own, name)) {
@@ -249,7 +249,7 @@ func (o *Object) isChecked() bool { return o.machine.caughtUp && o.sealed.Number
 
 // answer takes up the wish of a starting program once the App has that command, and tells whether a checkpoint is
 // due for it. One that may lose a part of the state needs a wish for the whole, because the starting program may be
-// the corrected one. The caller holds mu.
+// the corrected one. With a known loss, a person must also have started this program for it. The caller holds mu.
 func (o *Object) answer() (due, forced bool) {
 	wanted := o.wanted
 	if wanted == nil || !o.isChecked() || o.machine.at.Number < wanted.Number {
@@ -260,7 +260,7 @@ func (o *Object) answer() (due, forced bool) {
 		return false, false
 	}
 	if wanted.Due {
-		return true, true
+		return true, o.wantedAtStart
 	}
 	o.handover.asked = true
 	return !o.doubted, false

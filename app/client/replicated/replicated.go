@@ -74,24 +74,25 @@ type Object struct {
 	earlierAgent atomic.Bool
 	differed     bool // from a checkpoint, which was reported; only follow uses it
 
-	mu          sync.Mutex
-	machine     machine
-	callers     int                     // of Propose
-	results     map[api.Position][]byte // kept only while there are callers
-	opened      bool                    // a leader has admitted the App's encoding and version
-	halted      error                   // why the App cannot go on; nobody may read it any more
-	ledger      ledger
-	handover    handover
-	sealed      api.Writer       // has the seal that the replay must still match; only follow changes it
-	sealKinship kinship          // of its build with this one
-	passed      uint64           // the number of the last seal that it has matched
-	accepted    uint64           // the number up to which a person has accepted a replay with this code
-	wanted      *api.ObjectEvent // the wish of a starting program, until it is answered
-	doubted     bool             // the App's snapshots may lose a part of the state
-	told        finding
-	reports     []error       // for Options.Report; the first one is being delivered
-	noRoom      bool          // the cluster had none for the last checkpoint
-	moved       chan struct{} // closed and replaced after each step
+	mu            sync.Mutex
+	machine       machine
+	callers       int                     // of Propose
+	results       map[api.Position][]byte // kept only while there are callers
+	opened        bool                    // a leader has admitted the App's encoding and version
+	halted        error                   // why the App cannot go on; nobody may read it any more
+	ledger        ledger
+	handover      handover
+	sealed        api.Writer // has the seal that the replay must still match; only follow changes it
+	sealKinship   kinship    // of its build with this one
+	passed        uint64     // the number of the last seal that it has matched
+	accepted      uint64     // the number up to which a person has accepted a replay with this code
+	wantedAtStart bool
+	wanted        *api.ObjectEvent // the wish of a starting program, until it is answered
+	doubted       bool             // the App's snapshots may lose a part of the state
+	told          finding
+	reports       []error       // for Options.Report; the first one is being delivered
+	noRoom        bool          // the cluster had none for the last checkpoint
+	moved         chan struct{} // closed and replaced after each step
 }
 
 // Open returns when app, which must be in its first state, has caught up with the object of this name. It
@@ -196,7 +197,9 @@ func (o *Object) Propose(ctx context.Context, command []byte) (result []byte, er
 	if !found {
 		return nil, errors.Join(fmt.Errorf("command %d of the object %s: %w", at.Number, o.name, ErrResultLost), err)
 	}
-	_ = o.handOver(ctx, at.Position, false) // handOverRest tries again
+	if err := o.handOverOutcome(ctx, at.Position); err != nil {
+		return nil, fmt.Errorf("command %d of the object %s: %w: %v", at.Number, o.name, ErrResultLost, err)
+	}
 	return result, nil
 }
 

@@ -12,11 +12,12 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/jsonstate"
 )
 
-// A seal has 16 hexadecimal digits for each part of a state: a checksum of its name, and one of its values.
+// A seal has hexadecimal checksums for each part of a state: of its field, of its form, and of its values.
 const (
-	nameDigits = 8
-	partDigits = 16
-	maxParts   = api.MaxSealBytes / partDigits
+	fieldDigits = 8
+	nameDigits  = fieldDigits + 2
+	partDigits  = nameDigits + 8
+	maxParts    = api.MaxSealBytes / partDigits
 )
 
 // rawForm is that of a snapshot which is no JSON.
@@ -46,13 +47,14 @@ func (m *machine) sums() sums {
 	if isJSON {
 		form = "json"
 	}
-	return sums{fmt.Sprintf("Snapshot() %d %s", m.newest, form): sum}
+	return sums{fmt.Sprintf("state %d %s", m.newest, form): sum}
 }
 
 // mayVary reports whether a part may differ between two runs of a right program. gob numbers its types in the order of
 // their first use, and reads may fill a cache.
 func mayVary(name string) bool {
-	return strings.HasSuffix(name, " "+rawForm) || strings.HasSuffix(strings.ToLower(fieldOf(name)), "cache")
+	field := strings.ToLower(fieldOf(name))
+	return strings.HasSuffix(name, " "+rawForm) || strings.HasSuffix(field, "cache") || strings.HasSuffix(field, "memo")
 }
 
 // isUnsteady reports whether a part that the program encodes itself has different sums for one state.
@@ -88,7 +90,8 @@ func (s sums) folded() sums {
 
 // part ignores the case of the name, as package json does.
 func (s sums) part(name string) string {
-	return fmt.Sprintf("%08x%08x", sumOf(strings.ToLower(name)), uint32(s[name]))
+	field, form, _ := strings.Cut(name, " ")
+	return fmt.Sprintf("%08x%02x%08x", sumOf(strings.ToLower(field)), uint8(sumOf(form)), uint32(s[name]))
 }
 
 func (s sums) seal() []byte {
@@ -99,16 +102,20 @@ func (s sums) seal() []byte {
 	return seal
 }
 
-// differing names the parts that a seal has with another checksum. A part that only one of them has
-// is a field that was added or removed.
-func (s sums) differing(seal string) (names []string) {
-	theirs := map[string]string{}
+// differing names the parts that a seal has otherwise. A field that only one of them has was added or removed. One
+// with another form cannot be compared, and so counts as different, unless a new version explains that.
+func (s sums) differing(seal string, isUpgraded bool) (names []string) {
+	digits := fieldDigits
+	if isUpgraded {
+		digits = nameDigits
+	}
+	theirs := map[string][]string{}
 	for ; len(seal) >= partDigits; seal = seal[partDigits:] {
-		theirs[seal[:nameDigits]] = seal[:partDigits]
+		theirs[seal[:digits]] = append(theirs[seal[:digits]], seal[:partDigits])
 	}
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		mine := s.part(name)
-		if other, found := theirs[mine[:nameDigits]]; found && other != mine {
+		if others := theirs[mine[:digits]]; others != nil && !slices.Contains(others, mine) {
 			names = append(names, name)
 		}
 	}
