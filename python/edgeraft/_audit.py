@@ -223,8 +223,7 @@ class Audit:
         elif are_comparable(mine, theirs):
             self._raise_doubt(number, Doubt(at, "state_differs", f"after command {at}, {self._last_name}, its caller had another state than this "
                                             "program: a command has been edited, depends on something outside of the state, or "
-                                            "does not do the same each time; or a method without @edgeraft.command has changed the state, "
-                                            'which only a cache whose name ends with "_cache" may'))
+                                            "does not do the same each time; or a method without @edgeraft.command has changed the state"))
 
     def _check_code(self, number: int, call: Call) -> bool:
         """Compares the code of a command's sender with that of this program. Returns whether a doubt begins."""

@@ -33,7 +33,7 @@ class Used(NamedTuple):
     exists: bool  # or it may be a builtin
     value: Any
     has_source: bool  # the fingerprint has its assignments
-    is_changed: bool  # by a function
+    is_changed: bool  # by a function, or under a condition
 
 
 class Source:
@@ -45,10 +45,18 @@ class Source:
         linecache.checkcache(file)
         try:
             self.tree = ast.parse("".join(linecache.getlines(file, namespace)))
-        except (SyntaxError, ValueError):  # it is being edited
+            self._index(self.tree, "")
+        except (SyntaxError, ValueError, RecursionError):  # it is being edited, or has a thousand elifs
             self.tree = ast.parse("")
-        self._index(self.tree, "")
         self.changed = {name for function in self.functions.values() for name in _globals_changed_by(function)}
+        self.changed |= self._chosen_at_import()
+
+    def _chosen_at_import(self) -> set[str]:
+        """Returns the names that a condition, a loop or a star import of the module may set."""
+        if any(isinstance(node, ast.alias) and node.name == "*" for node in ast.walk(self.tree)):
+            return {name for _, name in self.assignments}
+        blocks = [node for node in self.tree.body if isinstance(node, (ast.If, ast.Try, ast.For, ast.While, ast.With))]
+        return {name for block in blocks for name in _names_set_by(block)}
 
     def _index(self, parent: ast.AST, scope: str) -> None:
         for node in ast.iter_child_nodes(parent):
@@ -73,6 +81,7 @@ class Walk:
         self.parts: set[str] = set()
         self.functions: list[ast.FunctionDef] = []
         self.used: list[Used] = []
+        self.has_source = True  # of each function
         self.is_whole = True  # those two have all that the code reaches
 
     def code(self, value: Any) -> None:
@@ -105,9 +114,11 @@ class Walk:
         code = function.__code__
         node = self._source(function.__globals__, code.co_filename).functions.get((code.co_name, code.co_firstlineno))
         names = {name for inner in _codes(code) for name in inner.co_names}
-        self.is_whole = self.is_whole and node is not None and _encloses_only_code(function)
-        if node:
-            self.parts.add(_shape(node))
+        shape = _shape_if_shallow(node)
+        self.has_source = self.has_source and bool(shape)
+        self.is_whole = self.is_whole and bool(shape) and _encloses_only_code(function)
+        if node and shape:
+            self.parts.add(shape)
             self.functions.append(node)
             self.is_whole = self.is_whole and not any(map(names_in, node.args.defaults))
             variables = {name for inner in _codes(code) for name in inner.co_varnames + inner.co_cellvars}
@@ -290,6 +301,13 @@ def _members_of_self(function: ast.FunctionDef) -> set[str]:
         if is_self or is_super:
             members.add(node.attr)
     return members
+
+
+def _shape_if_shallow(node: ast.AST | None) -> str:
+    try:
+        return _shape(node) if node else ""
+    except RecursionError:  # each elif is a level
+        return ""
 
 
 def _shape(node: Any) -> str:

@@ -21,6 +21,7 @@ from ._fingerprint import CONSTRUCTORS, FILLING_METHODS, Source, Used, Walk, nam
 CHANGING_METHODS = FILLING_METHODS | {"pop", "popitem", "remove", "discard", "clear", "sort", "reverse", "appendleft", "popleft", "move_to_end"}
 CHANGING_FUNCTIONS = {"heappush", "heappop", "heapify", "insort", "shuffle", "setattr"}  # of their first argument
 PASSING_ON = CHANGING_METHODS | {"get"}  # the calls whose result may be a part of what they are called on
+SELF = "."  # in place of an attribute: the object itself
 
 PURE_MODULES = {"builtins", "edgeraft", "math", "json", "re", "collections", "itertools", "functools", "operator", "heapq", "bisect", "copy",
                 "dataclasses", "enum", "typing", "decimal", "fractions", "statistics", "datetime", "string", "logging", "hashlib", "base64"}
@@ -35,14 +36,16 @@ ORDERED = KEEPING_ORDER | {"sorted", "range", "items", "keys", "values", "split"
 
 class Write(NamedTuple):
     attribute: str  # of self; "" if that is unknown
+    function: str
     fills: bool  # it does more than to empty or reset it
     stores_argument: bool
 
 
 class Hazards(NamedTuple):
     writes: frozenset[str]  # attributes
-    fills: frozenset[str]  # those of them that it does not just empty or reset
-    is_setter: bool | None  # it returns nothing, or only stores its arguments; None without source
+    fills: frozenset[tuple[str, str]]  # those that it does not just empty or reset, each with the function that does so
+    uses: frozenset[str] | None  # the attributes of anything, except where it empties them; None if its code is not all known
+    is_setter: bool | None  # it always returns the same, or only stores its arguments; None without source
     looks_outside: bool
     loops_over: frozenset[str]  # attributes; "" stands for a part of one, or for a variable
 
@@ -58,13 +61,14 @@ def hazards_of(home: type, member: object, version: int, sources: dict[str, Sour
     walk = Walk(home, version if isinstance(member, Command) else 0, sources)  # a read cannot run a command
     walk.code(member)
     writes = [write for function in walk.functions if function.name not in CONSTRUCTORS for write in _writes(function)]
-    loops_over = frozenset(_attribute_of_self(source) for function in walk.functions for source in _loops(function))
+    loops_over = frozenset(_attribute_of_self(source, function) for function in walk.functions for source in _loops(function))
     nodes = [node for function in walk.functions for node in ast.walk(function)]
     has_set = any(map(_makes_set, nodes)) or any(isinstance(used.value, (set, frozenset)) for used in walk.used)
     is_covered = walk.is_whole and all(_is_covered(used, home) for used in walk.used)
     return Hazards(
         writes=frozenset(write.attribute for write in writes),
-        fills=frozenset(write.attribute for write in writes if write.fills),
+        fills=frozenset((write.attribute, write.function) for write in writes if write.fills),
+        uses=_uses(nodes) if walk.has_source and not any(_called(node) in ("getattr", "setattr", "vars") for node in nodes) else None,
         is_setter=_is_setter(walk.functions[0], writes) if walk.functions else None,
         looks_outside=not is_covered or (has_set and "" in loops_over) or any(_called(node) in OUTSIDE_METHODS for node in nodes),
         loops_over=loops_over,
@@ -107,7 +111,7 @@ def _loops(node: ast.AST) -> Iterator[ast.AST]:
     sources: list[ast.expr] = []
     if isinstance(node, (ast.For, ast.comprehension)):
         sources = [node.iter]
-    elif isinstance(node, ast.Starred):
+    elif isinstance(node, (ast.Starred, ast.FormattedValue)):
         sources = [node.value]
     elif isinstance(node, ast.Call) and (_called(node) in KEEPING_ORDER or any(keyword.arg == "key" for keyword in node.keywords)):
         sources = node.args
@@ -121,19 +125,37 @@ def _loops(node: ast.AST) -> Iterator[ast.AST]:
         yield from _loops(child)
 
 
-def _attribute_of_self(node: ast.AST) -> str:
-    return node.attr if isinstance(node, ast.Attribute) and getattr(node.value, "id", "") == "self" else ""
+def _parameters(function: ast.FunctionDef) -> list[str]:
+    return [parameter.arg for parameter in function.args.posonlyargs + function.args.args]
+
+
+def _attribute_of_self(node: ast.AST, function: ast.FunctionDef) -> str:
+    return node.attr if isinstance(node, ast.Attribute) and [getattr(node.value, "id", "")] == _parameters(function)[:1] else ""
+
+
+def _uses(nodes: list[ast.AST]) -> frozenset[str]:
+    emptied: list[ast.AST] = []
+    for node in nodes:
+        if isinstance(node, ast.Assign) and _is_blank(node.value):
+            emptied += node.targets
+        if isinstance(node, ast.Subscript) and isinstance(node.ctx, ast.Del):
+            emptied.append(node.value)
+        if isinstance(node, ast.Attribute) and node.attr in ("clear", "pop", "discard"):
+            emptied.append(node.value)
+    skipped = set(map(id, emptied))
+    return frozenset(node.attr for node in nodes if isinstance(node, ast.Attribute) and id(node) not in skipped)
 
 
 def _is_setter(function: ast.FunctionDef, writes: list[Write]) -> bool:
-    answers = any(isinstance(node, (ast.Yield, ast.YieldFrom)) or (isinstance(node, ast.Return) and node.value) for node in ast.walk(function))
+    results = [node.value for node in ast.walk(function) if isinstance(node, (ast.Return, ast.Yield, ast.YieldFrom)) and node.value]
+    answers = not all(isinstance(result, ast.Constant) for result in results) or len(set(map(ast.dump, results))) > 1
     stores = [write.stores_argument for write in writes if write.fills]
     return not answers or (bool(stores) and all(stores))
 
 
 def _writes(function: ast.FunctionDef) -> Iterator[Write]:
-    parameters = [parameter.arg for parameter in function.args.posonlyargs + function.args.args]
-    parts = _parts_of_self(function, parameters[:1])
+    parameters = _parameters(function)
+    parts = _parts_of_self(function)
     values = {id(target): node.value for node in ast.walk(function) if isinstance(node, ast.Assign) for target in node.targets}
     for node in ast.walk(function):
         value = values.get(id(node))
@@ -150,19 +172,21 @@ def _writes(function: ast.FunctionDef) -> Iterator[Write]:
             continue
         attribute = _attribute_behind(changed, parts)
         if attribute is not None:
-            yield Write(attribute, fills, isinstance(value, ast.Name) and value.id in parameters)
+            yield Write(attribute, function.name, fills, isinstance(value, ast.Name) and value.id in parameters)
 
 
 def _is_blank(value: ast.AST | None) -> bool:
-    """Returns whether a value is a constant or an empty container."""
+    """Returns whether a value is None, 0 or an empty container."""
     if isinstance(value, ast.Call):
         return isinstance(value.func, ast.Name) and not value.args
-    return isinstance(value, ast.Constant) or (isinstance(value, ast.Dict) and not value.keys) or (isinstance(value, ast.List) and not value.elts)
+    if isinstance(value, ast.Constant):
+        return repr(value.value) in ("None", "0")
+    return (isinstance(value, ast.Dict) and not value.keys) or (isinstance(value, ast.List) and not value.elts)
 
 
-def _parts_of_self(function: ast.FunctionDef, first: list[str]) -> dict[str, str]:
+def _parts_of_self(function: ast.FunctionDef) -> dict[str, str]:
     """Returns the variables that may refer to a part of the state, each with its attribute."""
-    parts = dict.fromkeys(first, "")
+    parts = dict.fromkeys(_parameters(function)[:1], SELF)
     for node in ast.walk(function):
         if isinstance(node, ast.Assign) and (attribute := _attribute_behind(node.value, parts)) is not None:
             parts.update((target.id, attribute) for target in node.targets if isinstance(target, ast.Name))
@@ -186,4 +210,4 @@ def _attribute_behind(node: ast.AST, parts: dict[str, str]) -> str | None:
             return None
     if node.id not in parts:
         return None
-    return attribute if node.id == "self" else parts[node.id]
+    return attribute if parts[node.id] == SELF else parts[node.id]

@@ -52,7 +52,6 @@ class Machine:
             _known_hazards[self.kind] = {name: hazards_of(self.kind, member, self.newest, sources) for name, member in members.items()}
             _known_code[self.kind] = fingerprints(self.kind, self.commands, self._versions, sources)
         self.hazards = _known_hazards[self.kind]
-        self.filled = {attribute for name in self.commands for attribute in self.hazards[name].fills}  # by commands
         self._target = weakref.ref(target)
         self.lineage = ""
         self.number = 0
@@ -79,8 +78,17 @@ class Machine:
         return _known_code[self.kind][name, self.newest]
 
     def is_cache(self, attribute: str) -> bool:
-        """What a command fills is data, whatever its name is."""
-        return has_cache_name(attribute) and attribute not in self.filled
+        """What a command uses is data, whatever its name is."""
+        return has_cache_name(attribute) and not self.is_used(attribute)
+
+    def is_used(self, attribute: str) -> bool:
+        """Returns whether a command may do more with an attribute than to empty it."""
+        return any(uses is None or attribute in uses for uses in (self.hazards[name].uses for name in self.commands))
+
+    def is_filled_apart(self, attribute: str, read: str) -> bool:
+        """Returns whether a command fills an attribute with other code than a read does."""
+        shared = self.hazards[read].fills if read in self.hazards else frozenset()
+        return any(filled == attribute for name in self.commands for filled, _ in self.hazards[name].fills - shared)
 
     def state(self, target: object) -> dict[str, Any]:
         return {name: value for name, value in vars(target).items() if name not in self._local}

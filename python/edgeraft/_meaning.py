@@ -14,7 +14,7 @@ SMALL_BYTES = 64 << 10  # api.SmallStateBytes
 GROWING = {dict, list, set, deque, OrderedDict, Counter}
 EMPTY: tuple[Any, ...] = (None, 0, "", {}, ["list"], ["set"])  # in the form of _typed
 CACHE_NAME = re.compile(r"(^|_)cache$|[a-z]Cache$|^_.*[Cc]ache")
-CACHE_WORD = re.compile(r"^_|(^|_)(cache|cached|memo|dirty)(_|$)|[a-z]Cache$")
+CACHE_WORD = re.compile(r"(^|_)(cache|cached|memo|dirty|stale|valid|hits|misses)(_|$)|[a-z]Cache$")
 
 
 class Sample(NamedTuple):
@@ -50,7 +50,7 @@ def has_cache_name(attribute: str) -> bool:
     return bool(CACHE_NAME.search(attribute))
 
 
-def may_be_cache(attribute: str) -> bool:
+def has_cache_word(attribute: str) -> bool:
     return bool(CACHE_WORD.search(attribute))
 
 
@@ -89,7 +89,7 @@ def _is_filled(old: Any, new: Any) -> bool:
     if type(old) is list and type(new) is list and old[:1] == new[:1] == ["dict"]:
         old, new = ({json.dumps(key): value for key, value in zip(node[1::2], node[2::2])} for node in (old, new))
     if type(old) is dict and type(new) is dict:
-        public = [key for key in old.keys() | new.keys() if not may_be_cache(key)]
+        public = [key for key in old.keys() | new.keys() if not key.startswith("_") and not has_cache_name(key)]
         return all(key in new and (_is_filled(old[key], new[key]) if key in old else new[key] in EMPTY) for key in public)
     if type(old) is list and type(new) is list:
         return len(old) == len(new) and all(map(_is_filled, old, new))

@@ -11,7 +11,7 @@ from typing import Any, Callable
 
 from ._item import StateError
 from ._machine import Machine, Outcome
-from ._meaning import Outline, are_fillings, differing, may_be_cache, meaning
+from ._meaning import Outline, are_fillings, differing, has_cache_word, meaning
 from ._samples import Samples
 
 Look = Callable[[Any], Any]
@@ -82,11 +82,11 @@ class Reads:
         try:
             after = meaning(codec, machine.state(machine.target))
             changed = differing(meaning(codec, old), after)
-            caches = [attribute for attribute in changed if may_be_cache(attribute)]
+            caches = self._caches_among(changed, name, old)
             memos = [attribute for attribute in changed if attribute not in caches]
             is_known = name in self._filling and not caches
             is_filling = are_fillings(codec, old, machine.state(machine.target), memos) and not self._is_setter(name, first)
-            if changed and not (is_filling and (is_known or self._is_at_rest(look, first, after))):
+            if changed and not (is_filling and (is_known or self._is_at_rest(look, first, after, caches))):
                 self._cleared.discard(name)
                 raise StateError("state_changed", f"{name}, or other code outside of a command, has changed {', '.join(changed)}, and that is undone; "
                                  'give each method that changes the state @edgeraft.command, and each cache a name that ends with "_cache"')
@@ -98,6 +98,21 @@ class Reads:
         if changed:
             self._warn(name, f"{name} has changed {', '.join(changed)} like a cache, and that is not stored; if it is meant to change the state, "
                        "give it @edgeraft.command")
+
+    def _caches_among(self, changed: list[str], read: str, old: dict[str, Any]) -> list[str]:
+        """A private flag that changes together with a cache tells whether that is up to date."""
+        caches = [attribute for attribute in changed if self._may_be_cache(attribute, read, old)]
+        flags = [attribute for attribute in changed if attribute.startswith("_") and isinstance(old.get(attribute), bool)]
+        hazards = self._machine.hazards.get(read)
+        fills_cache = caches or (hazards and hazards.writes & self._caches)
+        return sorted({*caches, *flags}) if fills_cache else caches
+
+    def _may_be_cache(self, attribute: str, read: str, old: dict[str, Any]) -> bool:
+        """A private attribute that commands fill is data, unless it is built on demand."""
+        if has_cache_word(attribute):
+            return True
+        is_data = self._machine.is_filled_apart(attribute, read) and old.get(attribute) is not None
+        return attribute.startswith("_") and not is_data
 
     def _take_as_caches(self, names: list[str]) -> None:
         state = vars(self._machine.target)
@@ -113,16 +128,15 @@ class Reads:
             return outcome.result is None and outcome.error is None
         return hazards.is_setter
 
-    def _is_at_rest(self, look: Look, first: Outcome, after: dict[str, str]) -> bool:
-        """Returns whether further reads find the same and change nothing, except for counting, as with a filled cache."""
+    def _is_at_rest(self, look: Look, first: Outcome, after: dict[str, str], caches: list[str]) -> bool:
+        """Returns whether further reads find the same and change nothing, except for statistics, as with a filled cache."""
         machine = self._machine
         second = self._try(look)
         is_same = _are_alike(first, second)
         if not is_same and all(_are_alike(second, self._try(look)) for _ in range(REPEATS)):
             return False
-        state = machine.state(machine.target)
-        further = differing(after, meaning(machine.codec, state))
-        return all(is_same and type(state.get(counter)) is int and may_be_cache(counter) and counter not in machine.filled for counter in further)
+        further = differing(after, meaning(machine.codec, machine.state(machine.target)))
+        return all(is_same and name in caches and not machine.is_used(name) for name in further)
 
 
 def _are_alike(one: Outcome, other: Outcome) -> bool:

@@ -6,7 +6,7 @@ from unittest import mock
 import edgeraft
 from common import ObjectTest
 from edgeraft._machine import Machine
-from test_edits import LARGE, NEW_PARAMETER, EditTest
+from test_edits import LARGE, WITH_FEE, EditTest
 
 computed = []
 
@@ -18,6 +18,7 @@ class Shop:
         self._cache = {}
         self._index = None
         self._hits = 0
+        self._built = False
         self._stock = 5
         self._mode = "on"
         self._orders = {"ann": 1}
@@ -30,7 +31,7 @@ class Shop:
     @edgeraft.command
     def sell(self, name):
         self._stock -= 1
-        self._index = None
+        self._built = False
         self._cache.clear()
         self._item(name)["n"] += 1
 
@@ -42,7 +43,8 @@ class Shop:
 
     def find(self, name):
         self._hits += 1
-        if self._index is None:
+        if not self._built:
+            self._built = True
             self._index = {key: i for i, key in enumerate(self.items)}
         return self._index.get(name)
 
@@ -54,8 +56,8 @@ class Shop:
         return self.items[name].setdefault("_note", "fine")
 
     def restock(self):
-        self._stock += 1
-        return True
+        self._stock = 9
+        return self._stock
 
     def set_mode(self, mode):
         self._mode = mode
@@ -112,10 +114,16 @@ class TestHazards(EditTest):
 
     def test_what_a_command_fills_is_no_cache(self):
         self.wait_for_others(0)
-        fills = "self.balance += self.credit(amount)", "self._cache[amount] = self.credit(amount)"
-        with self.start(fills, padding=LARGE) as bank:
-            bank.deposit(5)
-        self.fails("code_changed", self.start, fills, NEW_PARAMETER, padding=LARGE)
+        for fill in "self._cache[amount] = net(amount)", "dict.__setitem__(self._cache, amount, net(amount))":
+            edits = ("self.balance += self.credit(amount)", fill), ("self", "this")
+            with self.start(*edits, padding=LARGE) as bank:
+                bank.deposit(5)
+            self.fails("code_changed", self.start, WITH_FEE, *edits, padding=LARGE)
+            self.delete()
+
+    def test_a_long_chain_of_conditions(self):
+        chain = "if amount < 0: pass\n" + "        elif amount < 0: pass\n" * 300
+        self.assertEqual(self.start(("return net(amount)", chain + "        return amount")).deposit(5), 105)
 
     def test_what_a_read_may_write(self):
         for body, writes in {
@@ -138,7 +146,10 @@ class TestHazards(EditTest):
             ("return CONFIG['fee']", "CONFIG = {}\ndef load(): CONFIG.update(fee=1)"),
             ("return net(amount)", "def load():\n global FEE; FEE = 0"),
             ("return fee()", "fee = (lambda n: lambda: n)(1)"),
-            ("return sqlite3.connect('fees')", "import sqlite3"),
+            ("return shelve.DbfilenameShelf('fees')", "import shelve"),
+            ("return net(amount)", "if time.time() < 0: FEE = 1"),
+            ("return net(amount)", "from string import *"),
+            ("return f'{self.tags}'", ""),
             ("import conf; return conf.FEE", ""),
             ("return datetime.datetime.fromtimestamp(0)", ""),
             ("return [tag for tag in self.tags]", ""),
