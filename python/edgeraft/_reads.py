@@ -79,6 +79,7 @@ class Reads:
         if codec.matches(machine.state(machine.target), before):
             return
         old = codec.decode_state(before)
+        keeps_caches = False
         try:
             after = meaning(codec, machine.state(machine.target))
             changed = differing(meaning(codec, old), after)
@@ -91,9 +92,12 @@ class Reads:
                 raise StateError("state_changed", f"{name}, or other code outside of a command, has changed {', '.join(changed)}, and that is undone; "
                                  'give each method that changes the state @edgeraft.command, and each cache a name that ends with "_cache"')
             self._take_as_caches(caches)
+            keeps_caches = not memos
             if memos:
                 self._filling.add(name)
         finally:
+            if not keeps_caches:
+                self.forget()  # a cache may say that what is undone now has been done
             machine.put_back(before)
         if changed:
             self._warn(name, f"{name} has changed {', '.join(changed)} like a cache, and that is not stored; if it is meant to change the state, "

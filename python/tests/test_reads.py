@@ -18,6 +18,7 @@ class Shop:
         self._cache = {}
         self._index = None
         self._hits = 0
+        self._weighed = False
         self._built = False
         self._stock = 5
         self._mode = "on"
@@ -54,6 +55,12 @@ class Shop:
 
     def noted(self, name):
         return self.items[name].setdefault("_note", "fine")
+
+    def weight(self, name):
+        if not self._weighed:
+            self._weighed = True
+            self.items[name]["_weight"] = 3
+        return self.items[name]["_weight"]
 
     def restock(self):
         self._stock = 9
@@ -96,6 +103,10 @@ class TestCaches(ObjectTest):
     def test_a_lazy_index_may_miss_and_count(self):
         for shop in self.shops():
             self.assertEqual([shop.find("milk"), shop.find("tea"), shop.sell("tea"), shop.find("milk")], [None, 0, None, None])
+
+    def test_a_flag_is_undone_with_the_memo_that_it_stands_for(self):
+        for shop in self.shops():
+            self.assertEqual([shop.weight("tea"), shop.weight("tea")], [3, 3])
 
     def test_a_read_may_return_the_time(self):
         for shop in self.shops():
