@@ -88,6 +88,10 @@ func (s *summer) total(c class) *uint64 {
 
 // value takes a value of the field with this name.
 func (s *summer) value(v reflect.Value, total *uint64, name string, way uint64) {
+	if kind := v.Kind(); (kind <= reflect.Float64 || kind == reflect.String) && v.Type().PkgPath() == "" { // it has no methods
+		*total += mix(way, scalarSum(v))
+		return
+	}
 	s.nesting++
 	defer func() { s.nesting-- }()
 	if s.endless = s.endless || s.nesting > 2*maxNesting; s.endless {
@@ -117,15 +121,27 @@ func (s *summer) value(v reflect.Value, total *uint64, name string, way uint64) 
 			s.value(v.Index(i), total, name, mix(way, uint64(i)))
 		}
 	case v.Kind() == reflect.Map:
-		for key, value := range v.Seq2() {
-			place := mix(way, keySum(key))
-			*total += place
-			s.value(value, total, name, place)
-		}
+		s.entries(v, total, name, way)
 	case v.Kind() == reflect.Interface:
 		*total += mix(way, s.untyped(v.Interface()))
 	default:
 		*total += mix(way, scalarSum(v))
+	}
+}
+
+// entries reuses two variables, which saves most of the time for a large map.
+func (s *summer) entries(v reflect.Value, total *uint64, name string, way uint64) {
+	if v.Len() == 0 || !v.CanInterface() {
+		return
+	}
+	key := reflect.New(v.Type().Key()).Elem()
+	value := reflect.New(v.Type().Elem()).Elem()
+	for entry := v.MapRange(); entry.Next(); {
+		key.SetIterKey(entry)
+		value.SetIterValue(entry)
+		place := mix(way, keySum(key))
+		*total += place
+		s.value(value, total, name, place)
 	}
 }
 
