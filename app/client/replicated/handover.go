@@ -99,13 +99,13 @@ func (o *Object) handOver(ctx context.Context, at api.Position, patient bool) er
 		return ctx.Err()
 	}
 	parcel := locked(o, func() *client.Handover {
-		if isNeedless() {
+		if isNeedless() || o.life.Err() != nil {
 			return nil
 		}
 		return new(o.pack(patient))
 	})
 	if parcel == nil {
-		return nil
+		return context.Cause(o.life)
 	}
 	err := o.agent.HandOver(ctx, o.name, *parcel)
 	o.noteHandover(parcel, patient, err, ctx.Err() != nil)
@@ -142,7 +142,7 @@ func (o *Object) handOverOutcome(ctx context.Context, at api.Position) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(o.life, cancel)()
-	if err := persist(ctx, func() error { return o.handOver(ctx, at, false) }); ctx.Err() != nil {
+	if err := persist(ctx, func() error { return o.handOver(ctx, at, false) }); ctx.Err() != nil || o.life.Err() != nil {
 		return err
 	}
 	return nil
@@ -184,13 +184,14 @@ func (o *Object) owesHandover() bool {
 	return (o.handover.owed || o.handover.asked) && !o.earlierAgent.Load()
 }
 
-// handOverLast also waits for a checkpoint that is due. It runs while the stream is still open, so that the agent ends the record afterwards.
+// handOverLast also waits for a checkpoint that is due. It runs while the stream is still open, so that the
+// agent ends the record afterwards.
 func (o *Object) handOverLast() {
 	ctx, cancel := context.WithTimeout(o.life, tellTimeout)
 	defer cancel()
 	var at api.Position
 	if locked(o, func() bool { at = o.machine.at; return o.owesHandover() && o.isChecked() }) {
-		_ = o.handOver(ctx, at, true) // the record then stays open
+		_ = o.handOver(ctx, at, true) // after a failure, the record stays open
 	}
 	_ = o.await(ctx, o.isStored) // the commands stay in any case
 }

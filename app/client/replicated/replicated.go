@@ -154,7 +154,9 @@ func (o *Object) end(err error) {
 // Close stops following the cluster, after up to 3 s for what is still to be handed over or stored. The App is not called after it returns.
 func (o *Object) Close() {
 	o.handOverLast()
+	o.mu.Lock() // a caller of Propose may be taking a seal
 	o.stop(ErrClosed)
+	o.mu.Unlock()
 	o.tasks.Wait()
 }
 
