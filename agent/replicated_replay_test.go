@@ -116,6 +116,42 @@ func TestFieldOfAnotherFormNeedsAVersion(t *testing.T) {
 	s.open(p.socket, agent.Versions(ownEncoding{largeBank(0)}, func(raft.Entry) []byte { return []byte("v2") }), replicated.Options{}).propose("", "v2")
 }
 
+func TestRenamedFieldIsRefused(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	s.depositTwice(p.socket, largeBank(0), "old").Close()
+	var state struct {
+		Total   int
+		Padding string
+	}
+	s.refused(p.socket, agent.JSON(&state, func(raft.Entry) []byte { state.Total++; return nil }), replicated.Options{Code: "new"}, "state.Total")
+}
+
+func TestCloseEndsTheWaitForAnAgent(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	var isAway atomic.Bool
+	asked := make(chan struct{}, 1)
+	c := p.through(func(w http.ResponseWriter, _ *http.Request) bool {
+		if !isAway.Load() {
+			return false
+		}
+		select {
+		case asked <- struct{}{}:
+		default:
+		}
+		w.WriteHeader(http.StatusServiceUnavailable)
+		io.WriteString(w, `{"error":{"code":"stopping","message":"the agent stops"}}`)
+		return true
+	})
+	program := s.open(c, bank(0), replicated.Options{})
+	isAway.Store(true)
+	go func() { <-asked; program.Close() }()
+	if err := program.Read(s.ctx, func() {}); !errors.Is(err, replicated.ErrClosed) {
+		t.Errorf("the read ends with %v", err)
+	}
+}
+
 func TestRunningProgramStoresTheStateForAnEditedOne(t *testing.T) {
 	s := newSite(t, 2, 1)
 	a := s.foundPackaged(0)

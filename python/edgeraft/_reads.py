@@ -42,9 +42,21 @@ class Reads:
             before = rebuild()
         if before:
             self._check(name, look, first, before)
+        self._warn_of_setter(name)
         if first.error:
             raise first.error
         return first.result
+
+    def _warn_of_setter(self, name: str) -> None:
+        """What a method stores in a cache is not checked, so only its source shows that it may be meant as a command."""
+        hazards = self._machine.hazards.get(name)
+        filled = sorted({attribute for attribute, _ in hazards.fills} & self._caches) if hazards and hazards.is_setter else []
+        if filled:
+            self._warn_of_cache(name, filled)
+
+    def _warn_of_cache(self, name: str, changed: list[str]) -> None:
+        self._warn(name, f"{name} has changed {', '.join(changed)} like a cache, and that is not stored; if it is meant to change the state, "
+                   "give it @edgeraft.command")
 
     def _needs_check(self, name: str) -> bool:
         hazards = self._machine.hazards.get(name)
@@ -87,7 +99,7 @@ class Reads:
             memos = [attribute for attribute in changed if attribute not in caches]
             is_known = name in self._filling and not caches
             is_filling = are_fillings(codec, old, machine.state(machine.target), memos) and not self._is_setter(name, first)
-            if changed and not (is_filling and (is_known or self._is_at_rest(look, first, after, caches))):
+            if changed and not (is_filling and (is_known or self._is_at_rest(name, look, first, old, after))):
                 self._cleared.discard(name)
                 raise StateError("state_changed", f"{name}, or other code outside of a command, has changed {', '.join(changed)}, and that is undone; "
                                  'give each method that changes the state @edgeraft.command, and each cache a name that ends with "_cache"')
@@ -100,8 +112,7 @@ class Reads:
                 self.forget()  # a cache may say that what is undone now has been done
             machine.put_back(before)
         if changed:
-            self._warn(name, f"{name} has changed {', '.join(changed)} like a cache, and that is not stored; if it is meant to change the state, "
-                       "give it @edgeraft.command")
+            self._warn_of_cache(name, changed)
 
     def _caches_among(self, changed: list[str], read: str, old: dict[str, Any]) -> list[str]:
         """A private flag that changes together with a cache tells whether that is up to date."""
@@ -132,7 +143,7 @@ class Reads:
             return outcome.result is None and outcome.error is None
         return hazards.is_setter
 
-    def _is_at_rest(self, look: Look, first: Outcome, after: dict[str, str], caches: list[str]) -> bool:
+    def _is_at_rest(self, read: str, look: Look, first: Outcome, old: dict[str, Any], after: dict[str, str]) -> bool:
         """Returns whether further reads find the same and change nothing, except for statistics, as with a filled cache."""
         machine = self._machine
         second = self._try(look)
@@ -140,7 +151,7 @@ class Reads:
         if not is_same and all(_are_alike(second, self._try(look)) for _ in range(REPEATS)):
             return False
         further = differing(after, meaning(machine.codec, machine.state(machine.target)))
-        return all(is_same and name in caches and not machine.is_used(name) for name in further)
+        return all(is_same and self._may_be_cache(name, read, old) and not machine.is_used(name) for name in further)
 
 
 def _are_alike(one: Outcome, other: Outcome) -> bool:

@@ -18,6 +18,7 @@ class Shop:
         self._cache = {}
         self._index = None
         self._hits = 0
+        self._misses = 0
         self._weighed = False
         self._built = False
         self._stock = 5
@@ -37,7 +38,10 @@ class Shop:
         self._item(name)["n"] += 1
 
     def price(self, name):
-        if name not in self._cache:
+        if name in self._cache:
+            self._hits += 1
+        else:
+            self._misses += 1
             computed.append(name)
             self._cache[name] = 2 * self.items[name]["n"]
         return self._cache[name]
@@ -61,6 +65,9 @@ class Shop:
             self._weighed = True
             self.items[name]["_weight"] = 3
         return self.items[name]["_weight"]
+
+    def set_price(self, name, price):
+        self._cache[name] = price
 
     def restock(self):
         self._stock = 9
@@ -107,6 +114,12 @@ class TestCaches(ObjectTest):
     def test_a_flag_is_undone_with_the_memo_that_it_stands_for(self):
         for shop in self.shops():
             self.assertEqual([shop.weight("tea"), shop.weight("tea")], [3, 3])
+
+    def test_a_setter_of_a_cache_gets_a_warning(self):
+        for shop in self.shops():
+            with self.assertLogs("edgeraft", "WARNING") as logs:
+                shop.set_price("tea", 1)
+            self.assertIn("set_price has changed _cache", logs.output[0])
 
     def test_a_read_may_return_the_time(self):
         for shop in self.shops():

@@ -35,6 +35,16 @@ func persist(ctx context.Context, call func() error) error {
 	}
 }
 
+// persistWhileOpen is persist for a caller, whose wait ends with the Object.
+func (o *Object) persistWhileOpen(ctx context.Context, call func() error) error {
+	return persist(ctx, func() error {
+		if err := context.Cause(o.life); err != nil {
+			return err
+		}
+		return call()
+	})
+}
+
 func (o *Object) encoding() string { return cmp.Or(o.options.Encoding, "go") }
 
 // open needs a leader.

@@ -1,6 +1,7 @@
 package replicated
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -142,8 +143,8 @@ func (o *Object) handOverOutcome(ctx context.Context, at api.Position) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(o.life, cancel)()
-	if err := persist(ctx, func() error { return o.handOver(ctx, at, false) }); ctx.Err() != nil || o.life.Err() != nil {
-		return err
+	if err := persist(ctx, func() error { return o.handOver(ctx, at, false) }); err != nil && (ctx.Err() != nil || o.life.Err() != nil) {
+		return cmp.Or(context.Cause(o.life), err)
 	}
 	return nil
 }

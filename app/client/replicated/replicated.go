@@ -172,7 +172,7 @@ func (o *Object) Propose(ctx context.Context, command []byte) (result []byte, er
 	}
 	defer o.leave()
 	// The record must precede the command. After a refusal for good, the append tells what is wrong.
-	if err := persist(ctx, func() error { return o.handOver(ctx, api.Position{}, true) }); err != nil && ctx.Err() != nil {
+	if err := persist(ctx, func() error { return o.handOver(ctx, api.Position{}, true) }); err != nil && (ctx.Err() != nil || o.life.Err() != nil) {
 		return nil, fmt.Errorf("propose to the object %s: %w", o.name, err)
 	}
 	at, err := o.append(ctx, command)
@@ -224,7 +224,7 @@ func (o *Object) append(ctx context.Context, command []byte) (at api.Appended, e
 			return at, err
 		}
 	}
-	if err := persist(ctx, func() (err error) { key, err = o.agent.NewKey(ctx); return err }); err != nil {
+	if err := o.persistWhileOpen(ctx, func() (err error) { key, err = o.agent.NewKey(ctx); return err }); err != nil {
 		return at, err
 	}
 	err = o.agent.Retry(ctx, key, try)
@@ -248,7 +248,7 @@ func (o *Object) Read(ctx context.Context, f func()) error {
 		var now api.Object
 		err := o.await(ctx, func() bool { before = m.at.Lineage; return true })
 		if err == nil {
-			err = persist(ctx, func() (err error) { now, err = o.agent.Object(ctx, o.name); return err })
+			err = o.persistWhileOpen(ctx, func() (err error) { now, err = o.agent.Object(ctx, o.name); return err })
 		}
 		if err == nil {
 			err = o.await(ctx, func() bool {

@@ -102,8 +102,9 @@ func (s sums) seal() []byte {
 	return seal
 }
 
-// differing names the parts that a seal has otherwise. A field that only one of them has was added or removed. One
-// with another form cannot be compared, and so counts as different, unless a new version explains that.
+// differing names the parts that a seal has otherwise. Fields may be added or removed. Both at once may be a renamed
+// field, which cannot be compared any more than one with another form. Those count as different, unless a new version
+// explains them.
 func (s sums) differing(seal string, isUpgraded bool) (names []string) {
 	digits := fieldDigits
 	if isUpgraded {
@@ -113,11 +114,19 @@ func (s sums) differing(seal string, isUpgraded bool) (names []string) {
 	for ; len(seal) >= partDigits; seal = seal[partDigits:] {
 		theirs[seal[:digits]] = append(theirs[seal[:digits]], seal[:partDigits])
 	}
+	var added []string
+	removed := maps.Clone(theirs)
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		mine := s.part(name)
-		if others := theirs[mine[:digits]]; others != nil && !slices.Contains(others, mine) {
+		delete(removed, mine[:digits])
+		if others := theirs[mine[:digits]]; others == nil {
+			added = append(added, name)
+		} else if !slices.Contains(others, mine) {
 			names = append(names, name)
 		}
+	}
+	if len(removed) > 0 && !isUpgraded {
+		return append(names, added...)
 	}
 	return names
 }
