@@ -44,7 +44,11 @@ func main() {
 	if kind == "cached" {
 		var state cached
 		sum = &state.Sum
-		app = agent.JSON(&state, func(raft.Entry) []byte { state.Sum += step; state.text = fmt.Sprint(state.Sum); return []byte(state.text) })
+		app = agent.JSON(&state, func(raft.Entry) []byte {
+			state.Sum += step
+			state.text = fmt.Sprint(state.Sum)
+			return []byte(state.text)
+		})
 	}
 	ctx := context.Background()
 	object, err := replicated.Open(ctx, client.New(os.Args[1]), kind, app, replicated.Options{})
