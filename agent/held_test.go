@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -16,8 +17,12 @@ func (p *process) hold(state string) api.Position {
 	p.t.Helper()
 	at, err := p.socket.Append(p.ctx, "o", 1, []byte(state))
 	p.check(err)
-	p.check(p.socket.HoldCheckpoint(p.ctx, "o", at.Position, []byte(state)))
+	p.handOverLater(at.Position, []byte(state))
 	return at.Position
+}
+
+func (p *process) handOverLater(at api.Position, state []byte) (answer string) {
+	return p.send("PUT", fmt.Sprintf("/v1/objects/o/checkpoint?lineage=%s&number=%d&later=true", at.Lineage, at.Number), state)
 }
 
 func TestHeldStateIsStoredAndAnnounced(t *testing.T) {
@@ -66,8 +71,8 @@ func TestHeldStateIsStoredAndAnnounced(t *testing.T) {
 	if o, err := p.socket.Object(s.ctx, "o"); err != nil || o.Checkpoint != at.Number {
 		t.Errorf("after a restart of the agent, the checkpoint is at %d, want %d: %v", o.Checkpoint, at.Number, err)
 	}
-	if err := p.socket.HoldCheckpoint(s.ctx, "o", at, make([]byte, api.SmallStateBytes+1)); client.Code(err) != api.CodeTooLarge {
-		t.Errorf("a large state: %v", err)
+	if answer := p.handOverLater(at, make([]byte, api.SmallStateBytes+1)); !strings.Contains(answer, api.CodeTooLarge) {
+		t.Errorf("a large state: %s", answer)
 	}
 }
 
@@ -88,5 +93,57 @@ func TestStoppedProgramIsAFinding(t *testing.T) {
 			t.Errorf("%+v, %v", o, err)
 		}
 		p.noFinding("object_stopped")
+	}
+}
+
+func TestOnlyAPersonEndsTheReportOfALostChange(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	for _, end := range []func(context.Context) error{
+		func(ctx context.Context) error { return p.socket.ClearStopped(ctx, "o", true) },
+		func(ctx context.Context) error { return p.socket.DeleteObject(ctx, "o") },
+	} {
+		_, err := p.socket.OpenObject(s.ctx, "o", "", 1)
+		s.check(err)
+		s.check(p.socket.ReportUnsure(s.ctx, "o", "first"))
+		s.check(p.socket.ReportUnsure(s.ctx, "o", "second"))
+		s.check(p.socket.ClearStopped(s.ctx, "o", false))
+		p.finding("object_unsure", "It says: first")
+		s.check(end(s.ctx))
+		if o, err := p.socket.OpenObject(s.ctx, "o", "", 1); err != nil || len(o.Unsure) > 0 {
+			t.Errorf("%+v, %v", o, err)
+		}
+	}
+}
+
+func TestBadCallsOfAWriterChangeNothing(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	o, err := p.socket.OpenObject(s.ctx, "o", "", 1)
+	s.check(err)
+	writer := "o/writer?lineage=" + o.Lineage
+	for _, c := range []struct{ method, target, body, code string }{
+		{"PUT", writer + "&number=1&has=none", "", api.CodeBadRequest},
+		{"PUT", writer + "&number=1&has=none&build=a/b", "", api.CodeBadRequest},
+		{"PUT", writer + "&number=2&has=none&build=b", "", api.CodeBadRequest},
+		{"PUT", writer + "&number=1&has=all&build=b", "", api.CodeBadRequest},
+		{"PUT", writer + "&number=1&has=seal&build=b", "", api.CodeBadRequest},
+		{"PUT", writer + "&number=1&has=seal&build=b", "\xff", api.CodeBadRequest},
+		{"PUT", writer + "&number=1&has=seal&build=b", strings.Repeat("x", api.MaxSealBytes+1), api.CodeBadRequest},
+		{"PUT", writer + "&number=1&has=state&build=b", padding, api.CodeTooLarge},
+		{"PUT", writer + "x&number=1&has=none&build=b", "", api.CodeUnknownPosition},
+		{"GET", "absent/writers", "", api.CodeNotFound},
+		{"GET", "o/follow?build=a/b", "", api.CodeBadRequest},
+		{"PUT", "o/wanted?number=0", "", api.CodeBadRequest},
+		{"PUT", "o/wanted?number=2", "", api.CodeBadRequest},
+		{"PUT", "o/unsure", "", api.CodeBadRequest},
+		{"PUT", "absent/unsure", "why", api.CodeNotFound},
+	} {
+		if answer := p.send(c.method, "/v1/objects/"+c.target, []byte(c.body)); !strings.Contains(answer, `"code":"`+c.code) {
+			t.Errorf("%s %s: %s, want %s", c.method, c.target, answer, c.code)
+		}
+	}
+	if found, err := p.socket.Writers(s.ctx, "o", false); err != nil || len(found.Writers) > 0 || found.Object.Checkpoint > 0 {
+		t.Errorf("%+v, %v", found, err)
 	}
 }

@@ -129,7 +129,7 @@ func (s *Server) deleteObject(ctx context.Context, req *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, prefix := range []string{stoppedPrefix(req.name), writersPrefix(req.name)} {
+	for _, prefix := range []string{stoppedPrefix(req.name), unsurePrefix(req.name), writersPrefix(req.name)} {
 		if err := s.deleteKeys(ctx, prefix); err != nil {
 			return nil, err
 		}

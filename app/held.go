@@ -59,13 +59,7 @@ type heldSlot struct {
 	streams int
 	// complete says that a writer has handed over all that its callers have seen, and that its record does not tell so yet.
 	complete bool
-	closed   bool // the agent stops, and takes no further outcome
 }
-
-// ends reports whether the record of the writer is to say that it has ended.
-func (s *heldSlot) ends() bool { return s.complete && (s.streams == 0 || s.closed) }
-
-func (s *heldSlot) hasWork() bool { return s.state != nil || s.ends() }
 
 // nextDue returns when a state is to be stored that has arrived now.
 func (s *heldSlot) nextDue(now time.Time) time.Time {
@@ -83,7 +77,7 @@ type heldStates struct {
 
 	mu     sync.Mutex
 	slots  map[heldKey]*heldSlot
-	closed bool
+	closed bool // the agent stops, and takes no further outcome
 }
 
 func newHeldStates() *heldStates {
@@ -97,6 +91,12 @@ func (h *heldStates) slot(key heldKey) *heldSlot {
 	}
 	return h.slots[key]
 }
+
+// ends reports whether the record of a writer is to say that it has ended. The caller holds mu.
+func (h *heldStates) ends(s *heldSlot) bool { return s.complete && (s.streams == 0 || h.closed) }
+
+// hasWork is for a caller that holds mu.
+func (h *heldStates) hasWork(s *heldSlot) bool { return s.state != nil || h.ends(s) }
 
 // hold keeps a state, unless a later one is kept.
 func (h *heldStates) hold(state *heldState, now time.Time) {
@@ -122,7 +122,7 @@ func (h *heldStates) setComplete(key heldKey, complete bool) (ok bool) {
 	}
 	slot := h.slot(key)
 	slot.complete = complete
-	if slot.ends() {
+	if h.ends(slot) {
 		acquire(h.changed)
 	}
 	return true
@@ -133,9 +133,6 @@ func (h *heldStates) close() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.closed = true
-	for _, slot := range h.slots {
-		slot.closed = true
-	}
 }
 
 func (h *heldStates) isClosed() bool {
@@ -179,11 +176,11 @@ func (h *heldStates) next(now time.Time) (first heldKey, due time.Time, found bo
 	defer h.mu.Unlock()
 	for key, slot := range h.slots {
 		switch {
-		case slot.hasWork() && (!found || slot.due.Before(due)):
+		case h.hasWork(slot) && (!found || slot.due.Before(due)):
 			first = key
 			due = slot.due
 			found = true
-		case !slot.hasWork() && slot.streams == 0 && now.After(slot.rested):
+		case !h.hasWork(slot) && slot.streams == 0 && now.After(slot.rested):
 			delete(h.slots, key)
 		}
 	}
@@ -195,7 +192,7 @@ func (h *heldStates) withWork(name string) (keys []heldKey) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for key, slot := range h.slots {
-		if key.name == name && slot.hasWork() {
+		if key.name == name && h.hasWork(slot) {
 			keys = append(keys, key)
 		}
 	}
@@ -207,7 +204,7 @@ func (h *heldStates) work(key heldKey) (state *heldState, ends bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	slot := h.slot(key)
-	return slot.state, slot.ends()
+	return slot.state, h.ends(slot)
 }
 
 // attempt is how storing the work of a slot has ended.

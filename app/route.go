@@ -152,6 +152,7 @@ var objectCalls = map[string][]endpoint{
 		serve: onObject((*Server).handOver)}},
 	"writers": {{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: onObject((*Server).listWriters)}},
 	"wanted":  {{method: http.MethodPut, params: []string{"number", "whole", "timeout"}, serve: onObject((*Server).want)}},
+	"unsure":  {{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, serve: onObject((*Server).reportUnsure)}},
 	"stopped": {
 		{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, serve: onObject((*Server).reportStopped)},
 		{method: http.MethodDelete, params: []string{"all", "timeout"}, serve: onObject((*Server).clearStopped)},

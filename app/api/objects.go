@@ -22,13 +22,14 @@ type Object struct {
 	CommandBytes    int    `json:"command_bytes"` // of the commands after the checkpoint
 	LimitBytes      int    `json:"limit_bytes"`   // of CommandBytes
 	// Differing has the IDs of the devices on which the program had another state than the stored one.
-	Differing []string         `json:"differing,omitempty"`
-	Encoding  string           `json:"encoding,omitempty"` // as its first program named it
-	Stopped   []StoppedProgram `json:"stopped,omitempty"`
+	Differing []string       `json:"differing,omitempty"`
+	Encoding  string         `json:"encoding,omitempty"` // as its first program named it
+	Stopped   []ObjectReport `json:"stopped,omitempty"`  // from programs that cannot go on
+	Unsure    []ObjectReport `json:"unsure,omitempty"`   // from programs that may have lost a change
 }
 
-// StoppedProgram tells why the program of an object cannot go on.
-type StoppedProgram struct {
+// ObjectReport is a problem of the program of an object.
+type ObjectReport struct {
 	Device string `json:"device"` // its ID
 	Reason string `json:"reason"` // as the program gave it
 }

@@ -52,14 +52,6 @@ func (c *Client) StoreCheckpoint(ctx context.Context, name string, at api.Positi
 	return err
 }
 
-// HoldCheckpoint hands a state of at most api.SmallStateBytes to the agent, which stores it soon, and at once
-// when the program's stream ends.
-func (c *Client) HoldCheckpoint(ctx context.Context, name string, at api.Position, state []byte) error {
-	q := url.Values{"lineage": {at.Lineage}, "number": {strconv.FormatUint(at.Number, 10)}, "later": {"true"}}
-	_, _, err := c.read(ctx, call{method: http.MethodPut, path: objectPath(name) + "/checkpoint", query: q, body: bytes.NewReader(state)})
-	return err
-}
-
 // Handover is what a program gives its agent after a command.
 type Handover struct {
 	Build string
@@ -104,7 +96,14 @@ func (c *Client) ReportStopped(ctx context.Context, name, reason string) error {
 	return err
 }
 
-// ClearStopped takes back the report of this device, or those of all devices.
+// ReportUnsure makes it a finding that the program of an object goes on here, but may have lost a change. The agent
+// keeps the first reason, of at most 4 KiB.
+func (c *Client) ReportUnsure(ctx context.Context, name, reason string) error {
+	_, _, err := c.read(ctx, call{method: http.MethodPut, path: objectPath(name) + "/unsure", body: strings.NewReader(reason)})
+	return err
+}
+
+// ClearStopped takes back this device's ReportStopped. With all, it ends both kinds of report of all devices.
 func (c *Client) ClearStopped(ctx context.Context, name string, all bool) error {
 	q := url.Values{"all": {strconv.FormatBool(all)}}
 	_, _, err := c.read(ctx, call{method: http.MethodDelete, path: objectPath(name) + "/stopped", query: q})

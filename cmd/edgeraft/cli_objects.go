@@ -21,8 +21,8 @@ var objectsListCommand = command{
 
 var objectsDismissCommand = command{
 	name: "objects dismiss", args: "NAME", min: 1, max: 1, scope: scopeAgent,
-	summary: "end the findings about stopped programs of a replicated object",
-	details: "This is for a program that is not to run again. One that starts and catches up ends its finding by itself.",
+	summary: "end the findings that the programs of a replicated object have reported",
+	details: "This is for a stopped program that is not to run again, and for one that may have lost a change. A stopped program\nthat starts and catches up ends its finding by itself.",
 	example: "edgeraft objects dismiss bank",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {

@@ -119,8 +119,11 @@ var cases = []struct {
 	{"files_left_out", facts(fileReport(filestatus.LeftOut)), "shed does not copy /data/db"},
 	{"lock_alone", facts(locks(held(time.Hour))), "Only cellar can run zigbee."},
 	{"object_stopped", facts(status(func(s *api.Status) {
-		s.Objects = []api.Object{{Name: "bank", Stopped: []api.StoppedProgram{{Device: "removed"}, {Device: "cccccccccccccccc", Reason: "why"}}}}
+		s.Objects = []api.Object{{Name: "bank", Stopped: []api.ObjectReport{{Device: "removed"}, {Device: "cccccccccccccccc", Reason: "why"}}}}
 	})), "bank reports a problem on shed"},
+	{"object_unsure", facts(status(func(s *api.Status) {
+		s.Objects = []api.Object{{Name: "bank", Unsure: []api.ObjectReport{{Device: "cccccccccccccccc", Reason: "why"}}}}
+	})), "bank may have lost a change on shed"},
 	{"object_differs", facts(status(func(s *api.Status) {
 		s.Objects = []api.Object{{Name: "bank", Differing: []string{"cccccccccccccccc"}}}
 	})), "bank has another state on shed"},

@@ -26,21 +26,33 @@ func objectDiffers(f *Facts) (all []found) {
 	return all
 }
 
-// objectStopped leaves out the reports of devices that are no members any more.
 func objectStopped(f *Facts) (all []found) {
 	for _, o := range f.Status.Objects {
-		for _, program := range o.Stopped {
-			if !slices.ContainsFunc(f.Status.Members, func(m api.Member) bool { return m.ID == program.Device }) {
-				continue
-			}
-			device := f.nameOf(program.Device)
-			all = append(all, found{
-				device: device,
-				text:   fmt.Sprintf("The program of the object %s reports a problem on %s.", o.Name, device),
-				detail: "It says: " + format.Printable(program.Reason),
-				next:   fmt.Sprintf("edgeraft objects dismiss %s   (only if it is not to run again; otherwise do what it says)", o.Name),
-			})
+		all = append(all, f.programReports(o.Name, o.Stopped, "reports a problem", "only if it is not to run again; otherwise do what it says")...)
+	}
+	return all
+}
+
+func objectUnsure(f *Facts) (all []found) {
+	for _, o := range f.Status.Objects {
+		all = append(all, f.programReports(o.Name, o.Unsure, "may have lost a change", "after you have done what it says")...)
+	}
+	return all
+}
+
+// programReports leaves out those of devices that are no members any more.
+func (f *Facts) programReports(object string, reports []api.ObjectReport, problem, whenToDismiss string) (all []found) {
+	for _, report := range reports {
+		if !slices.ContainsFunc(f.Status.Members, func(m api.Member) bool { return m.ID == report.Device }) {
+			continue
 		}
+		device := f.nameOf(report.Device)
+		all = append(all, found{
+			device: device,
+			text:   fmt.Sprintf("The program of the object %s %s on %s.", object, problem, device),
+			detail: "It says: " + format.Printable(report.Reason),
+			next:   fmt.Sprintf("edgeraft objects dismiss %s   (%s)", object, whenToDismiss),
+		})
 	}
 	return all
 }

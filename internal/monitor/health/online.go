@@ -60,6 +60,7 @@ var online = []entry{
 	{"backup_limit", api.LevelLook, ofCluster, nearBackupLimit},
 	{"job_failed", api.LevelLook, ofCluster, jobFailed},
 	{"object_stopped", api.LevelLook, ofCluster, objectStopped},
+	{"object_unsure", api.LevelLook, ofCluster, objectUnsure},
 	{"object_differs", api.LevelLook, ofCluster, objectDiffers},
 	{"object_unsaved", api.LevelLook, ofCluster, objectUnsaved},
 	{"state_full", api.LevelLook, ofCluster, stateFull},

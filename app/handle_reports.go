@@ -1,0 +1,98 @@
+package app
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/object"
+)
+
+// stoppedPrefix is followed by the ID of a device. The value of that key tells why the program of the object
+// has stopped there.
+func stoppedPrefix(name string) string { return kv.HiddenPrefix + "stopped/" + name + "/" }
+
+// unsurePrefix is like stoppedPrefix, for a program that goes on although a change may be lost. Only a person ends
+// such a report, because a later start cannot know of the change.
+func unsurePrefix(name string) string { return kv.HiddenPrefix + "unsure/" + name + "/" }
+
+// DescribeObject is ShowObject with the reports of its programs, which keys knows.
+func DescribeObject(cluster string, o object.Object, keys *kv.Store) api.Object {
+	shown := ShowObject(cluster, o)
+	shown.Stopped = programReports(keys, stoppedPrefix(o.Name))
+	shown.Unsure = programReports(keys, unsurePrefix(o.Name))
+	return shown
+}
+
+func programReports(keys *kv.Store, prefix string) (all []api.ObjectReport) {
+	for _, item := range keys.List(kv.ListQuery{Prefix: prefix}).Items {
+		all = append(all, api.ObjectReport{Device: strings.TrimPrefix(item.Key, prefix), Reason: string(item.Value)})
+	}
+	return all
+}
+
+func (s *Server) reportStopped(ctx context.Context, req *request) (any, error) {
+	return s.storeReport(ctx, req, stoppedPrefix(req.name), func(known []byte) bool { return !bytes.Equal(known, req.body) })
+}
+
+// reportUnsure keeps the first reason.
+func (s *Server) reportUnsure(ctx context.Context, req *request) (any, error) {
+	return s.storeReport(ctx, req, unsurePrefix(req.name), func(known []byte) bool { return len(known) == 0 })
+}
+
+// storeReport writes only news, so that a program that systemd keeps restarting spares the cards.
+func (s *Server) storeReport(ctx context.Context, req *request, prefix string, isNews func(known []byte) bool) (any, error) {
+	if len(req.body) == 0 {
+		return nil, badRequest("give the program's reason as the body")
+	}
+	if _, err := s.findObject(ctx, req.name, anyAge); err != nil {
+		return nil, err
+	}
+	key := prefix + string(s.Objects.Self)
+	if known, _, _ := s.Store.Get(key); !isNews(known) {
+		return s.showObject(ctx, req.name)
+	}
+	command, err := kv.Put(key, req.body, nil)
+	if err != nil {
+		return nil, fmt.Errorf("encode the report: %w", err)
+	}
+	if _, _, err := s.commit(ctx, req, command); err != nil {
+		return nil, err
+	}
+	return s.showObject(ctx, req.name)
+}
+
+func (s *Server) clearStopped(ctx context.Context, req *request) (any, error) {
+	prefixes := []string{stoppedPrefix(req.name) + string(s.Objects.Self)}
+	if req.flag("all") {
+		prefixes = []string{stoppedPrefix(req.name), unsurePrefix(req.name)}
+	}
+	if req.invalid != nil {
+		return nil, req.invalid
+	}
+	if err := s.prepareRead(ctx, req); err != nil {
+		return nil, err
+	}
+	for _, prefix := range prefixes {
+		if err := s.deleteKeys(ctx, prefix); err != nil {
+			return nil, err
+		}
+	}
+	return s.showObject(ctx, req.name)
+}
+
+func (s *Server) deleteKeys(ctx context.Context, prefix string) error {
+	for _, item := range s.Store.List(kv.ListQuery{Prefix: prefix}).Items {
+		command, err := kv.Delete(item.Key, nil)
+		if err != nil {
+			return fmt.Errorf("encode the deletion of %s: %w", item.Key, err)
+		}
+		if _, err := s.submitOwn(ctx, command); err != nil {
+			return err
+		}
+	}
+	return nil
+}
