@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/edgeraft/edgeraft/agent"
 	"github.com/edgeraft/edgeraft/app/api"
@@ -177,8 +176,7 @@ func TestCommandThatNoCallerSawNeedsNoRecord(t *testing.T) {
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	s.depositTwice(p.socket, largeBank(0), "old").Close()
-	_, err := p.socket.Append(s.ctx, "o", 1, []byte("5"))
-	s.check(err)
+	p.depositByCurl()
 	s.open(p.socket, largeBank(0), replicated.Options{Code: "new"}).propose("5", "20")
 }
 
@@ -186,8 +184,7 @@ func TestAgentThatStopsEndsTheRecords(t *testing.T) {
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	old := s.depositTwice(p.socket, largeBank(0), "old")
-	_, err := p.socket.Append(s.ctx, "o", 1, []byte("5")) // as if it were on its way
-	s.check(err)
+	p.depositByCurl() // as if it were on its way
 	p.stop()
 	old.Close()
 	s.open(s.runPackaged(0).socket, largeBank(0), replicated.Options{Code: "new"}).propose("5", "20")
@@ -227,13 +224,7 @@ func TestNewStreamHandsTheOutcomeOverAgain(t *testing.T) {
 	p.stop()
 	forgets.Store(false)
 	p = s.runPackaged(0)
-	for poll := time.Tick(20 * time.Millisecond); ; <-poll {
-		found, err := p.socket.Writers(s.ctx, "o", false)
-		s.check(err)
-		if len(found.Writers) == 1 && found.Writers[0].Number == 3 {
-			break
-		}
-	}
+	p.awaitWriters(func(found api.Writers) bool { return len(found.Writers) == 1 && found.Writers[0].Number == 3 })
 	old.Close()
 }
 
@@ -288,6 +279,7 @@ func TestProgramsThatRanSideBySideStartAgain(t *testing.T) {
 	s.check(p.socket.HandOver(s.ctx, "o", client.Handover{Build: other, At: api.Position{Lineage: p.object().Lineage, Number: 3}, Has: api.HasNoTime}))
 	restarted := s.open(p.socket, bank(0), replicated.Options{Code: "own"})
 	restarted.reported("unchecked")
+	p.finding("object_unsure", "commands 2 to 3")
 	restarted.propose("5", "15")
 }
 
@@ -336,6 +328,7 @@ func TestUnsteadySnapshotStopsOnlyOtherCode(t *testing.T) {
 			s.refused(p.socket, program(), replicated.Options{Code: "new"}, "state is not")
 			restarted := s.open(p.socket, program(), replicated.Options{Code: "old"})
 			restarted.reported("cannot be checked")
+			p.finding("object_unsure", "cannot be checked")
 			restarted.propose("5", "15")
 		})
 	}

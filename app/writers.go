@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/kv"
@@ -93,13 +94,14 @@ func (s *Server) beginWriter(ctx context.Context, o *object.Object, state *heldS
 	return s.putHidden(ctx, own, s.runningWriter(o, state, api.Writer{}), replaced...)
 }
 
+// storeSeal writes nothing if a record has a seal that is as new.
 func (s *Server) storeSeal(ctx context.Context, o *object.Object, state *heldState, ends bool) error {
-	stored := s.writer(state.heldKey)
-	w := s.runningWriter(o, state, stored)
-	w.Running = !ends
-	if w == stored {
+	isAsNew := func(w api.Writer) bool { return w.Number >= state.at.Number && w.Number <= o.Number() }
+	if slices.ContainsFunc(s.writers(o.Name), isAsNew) {
 		return nil
 	}
+	w := s.runningWriter(o, state, api.Writer{})
+	w.Running = !ends
 	return s.putHidden(ctx, s.writerKey(state.heldKey), w)
 }
 

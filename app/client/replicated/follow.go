@@ -125,6 +125,11 @@ func (o *Object) handle(ctx context.Context, e api.ObjectEvent) error {
 			return err
 		}
 	}
+	if e.Kind == api.KindCurrent {
+		if err := o.tellUnsure(ctx); err != nil {
+			return err
+		}
+	}
 	applied, err := o.take(e)
 	if err != nil {
 		return err
@@ -176,6 +181,8 @@ func (o *Object) take(e api.ObjectEvent) (*Applied, error) {
 	switch {
 	case e.Kind == api.KindCheckpoint && !e.More:
 		o.ledger = ledger{small: m.restoredBytes <= api.SmallStateBytes, grown: appstate.Grown(m.app) && !m.readable}
+	case applied != nil:
+		o.ledger.applied = applied.Number
 	case e.Kind == api.KindCurrent:
 		o.handover.startOver()
 	case e.Kind == api.KindWanted && e.Number > o.accepted:

@@ -35,6 +35,9 @@ type ledger struct {
 	latest *checkpoint // of a small state, for the agent to hold
 	unsent *checkpoint // the newest one that is due
 	sums   []stateSum  // by rising number
+
+	applied   uint64 // the number of the newest command
+	witnessed uint64 // the number up to which this program has done its duty
 }
 
 // wants reports whether a line of the stream is to be followed by a snapshot that is not due. eager says that the agent

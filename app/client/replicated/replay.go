@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -105,19 +106,22 @@ func (o *Object) planReplay(ctx context.Context) error {
 	if p.kinship == changedSource {
 		return o.refuseReplay(unrecorded+", and another build of the program ran then", upTo)
 	}
-	if p.kinship == unknownSource && !stale {
-		o.report(fmt.Errorf("%s: %s. The replay goes unchecked, though another build ran then, which may have another Apply; "+
-			"set Options.Code to tell", o.name, unrecorded))
-	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if p.kinship == unknownSource && !stale {
+		o.noteUnsure(fmt.Errorf("%s: %s. The replay goes unchecked, though another build ran then. If that had another Apply, check the state. "+
+			"Set Options.Code, so that builds can be compared", o.name, unrecorded))
+	}
 	if p.sealed.Number > o.passed {
 		o.sealed = p.sealed
 		o.sealKinship = o.build.kinship(parseBuild(p.sealed.Build), p.sealed.Device == found.Self)
 		o.machine.differs = o.machine.at.Number > p.sealed.Number // after a stale start, the replay begins anew
 	}
 	o.accepted = accepted
-	o.handover.owed = p.open || accepted > found.Object.Checkpoint
+	isPredecessor := func(w api.Writer) bool {
+		return w.Running && w.Device == found.Self && o.build.kinship(parseBuild(w.Build), true) == changedSource
+	}
+	o.handover.owed = p.open || accepted > found.Object.Checkpoint || slices.ContainsFunc(found.Writers, isPredecessor)
 	return nil
 }
 
@@ -234,9 +238,14 @@ func (o *Object) passSeal() (field string) {
 			return fieldOf(name)
 		}
 	}
-	if len(differing) > 0 {
-		o.queue(fmt.Errorf("the replay of %s cannot be checked, because %s may differ for one state; encode equal states as equal bytes, "+
-			"and mark a cache with `json:\"-\"`", o.name, fieldOf(differing[0])))
+	for _, name := range differing {
+		reason := fmt.Errorf("the replay of %s cannot be checked, because %s may differ for one state; encode equal states as equal bytes, "+
+			"and mark a cache with `json:\"-\"`", o.name, fieldOf(name))
+		if isCache(name) && o.sealKinship == sameSource {
+			o.queue(reason)
+		} else {
+			o.noteUnsure(reason)
+		}
 	}
 	o.passed = o.sealed.Number
 	o.sealed = api.Writer{}

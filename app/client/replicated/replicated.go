@@ -72,7 +72,9 @@ type Object struct {
 	seen    atomic.Uint64 // an index of the log for idempotency keys; 0: unknown
 	// earlierAgent: the agent is of release 96b4109, and neither holds states nor tells of stored ones.
 	earlierAgent atomic.Bool
-	differed     bool // from a checkpoint, which was reported; only follow uses it
+	differed     bool        // from a checkpoint, which was reported; only follow uses it
+	unsure       error       // is to become a finding; after Open's plan, only follow uses it
+	shared       atomic.Bool // another writer ran at the last look
 
 	mu            sync.Mutex
 	machine       machine
@@ -122,7 +124,7 @@ func Open(ctx context.Context, agent *client.Client, name string, app App, optio
 	}
 	o.noteDoubt()
 	o.life, o.stop = context.WithCancelCause(context.WithoutCancel(ctx))
-	for _, task := range []func(context.Context) error{o.follow, o.store, o.handOverRest, o.tell, o.deliver} {
+	for _, task := range []func(context.Context) error{o.follow, o.store, o.handOverRest, o.witnessAll, o.tell, o.deliver} {
 		o.tasks.Go(func() { o.end(task(o.life)) })
 	}
 	if err := o.await(ctx, o.started); err != nil {
@@ -237,6 +239,9 @@ func (o *Object) leave() {
 	if o.callers--; o.callers == 0 {
 		clear(o.results)
 	}
+	if o.unwitnessed().Number != 0 {
+		o.wake()
+	}
 }
 
 // Read calls f when the App has every command that was acknowledged on any device before the call. The App
@@ -261,6 +266,9 @@ func (o *Object) Read(ctx context.Context, f func()) error {
 		if err != nil {
 			return fmt.Errorf("read the object %s: %w", o.name, err)
 		}
+	}
+	if !o.shared.Load() {
+		_ = o.witness(ctx) // witnessAll tries again
 	}
 	return nil
 }

@@ -47,6 +47,24 @@ func (o *Object) queue(err error) {
 	}
 }
 
+// noteUnsure reports that the Object goes on although its state may not be what callers saw. The caller holds mu.
+func (o *Object) noteUnsure(reason error) {
+	o.unsure = cmp.Or(o.unsure, reason)
+	o.queue(reason)
+}
+
+// tellUnsure makes that a finding, before this program's record replaces the evidence.
+func (o *Object) tellUnsure(ctx context.Context) error {
+	if o.unsure == nil {
+		return nil
+	}
+	if err := o.agent.ReportUnsure(ctx, o.name, fmt.Sprintf("%.*s", maxReason, o.unsure)); isPassing(err) {
+		return err
+	}
+	o.unsure = nil // after a refusal for good, the report has to do
+	return nil
+}
+
 // noteDoubt reports the first doubt of the App. The caller holds mu.
 func (o *Object) noteDoubt() {
 	if doubt := appstate.Doubt(o.machine.app); doubt != nil && !o.doubted {

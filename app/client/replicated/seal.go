@@ -53,9 +53,10 @@ func (m *machine) sums() sums {
 // mayVary reports whether a part may differ between two runs of a right program. gob numbers its types in the order of
 // their first use, and reads may fill a cache.
 func mayVary(name string) bool {
-	field := strings.ToLower(fieldOf(name))
-	return strings.HasSuffix(name, " "+rawForm) || strings.HasSuffix(field, "cache") || strings.HasSuffix(field, "memo")
+	return strings.HasSuffix(name, " "+rawForm) || isCache(name) || strings.HasSuffix(strings.ToLower(fieldOf(name)), "memo")
 }
+
+func isCache(name string) bool { return strings.HasSuffix(strings.ToLower(fieldOf(name)), "cache") }
 
 // isUnsteady reports whether a part that the program encodes itself has different sums for one state.
 func (m *machine) isUnsteady(first sums, name string) bool {

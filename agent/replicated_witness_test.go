@@ -1,0 +1,88 @@
+package agent_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client/replicated"
+)
+
+// depositByCurl sends a command whose outcome no sender hands over.
+func (p *process) depositByCurl() {
+	p.t.Helper()
+	_, err := p.socket.Append(p.ctx, "o", 1, []byte("5"))
+	p.check(err)
+}
+
+func (p *process) awaitWriters(done func(api.Writers) bool) {
+	p.t.Helper()
+	for poll := time.Tick(20 * time.Millisecond); ; <-poll {
+		found, err := p.socket.Writers(p.ctx, "o", false)
+		p.check(err)
+		if done(found) {
+			return
+		}
+	}
+}
+
+func TestCommandFromCurlOutlastsAnEdit(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	old := s.open(p.socket, bank(0), replicated.Options{Code: "old"})
+	p.depositByCurl()
+	p.awaitWriters(func(found api.Writers) bool { return found.Object.Checkpoint == 2 })
+	old.Close()
+	s.open(p.socket, bank(1), replicated.Options{Code: "new"}).propose("5", "9")
+}
+
+func TestCommandThatAReadHasShownIsNotRepeatedWithOtherCode(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	s.open(p.socket, largeBank(0), replicated.Options{}).Close()
+	p.depositByCurl()
+	reader := s.open(p.socket, largeBank(0), replicated.Options{Code: "old"})
+	s.check(reader.Read(s.ctx, func() {}))
+	if found, err := p.socket.Writers(s.ctx, "o", false); err != nil || len(found.Writers) != 1 {
+		t.Errorf("after the read, the writers are %+v: %v", found.Writers, err)
+	}
+	reader.Close()
+	s.refused(p.socket, largeBank(1), replicated.Options{Code: "new"}, "command 2", "state.Sum")
+}
+
+func TestPowerCutHidesNoCommandFromCurl(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	old := s.open(p.forgetful(), bank(0), replicated.Options{Code: "old"})
+	p.depositByCurl()
+	s.check(old.Read(s.ctx, func() {}))
+	old.Close()
+	s.refused(p.socket, bank(1), replicated.Options{Code: "new"}, "command 2 was not recorded")
+}
+
+func TestSeveralWritersRecordACommandFromCurl(t *testing.T) {
+	s := newSite(t, 2, 1)
+	a := s.foundPackaged(0)
+	b := s.runPackaged(1)
+	first := s.open(a.socket, bank(0), replicated.Options{Code: "old"})
+	s.open(b.socket, bank(0), replicated.Options{Code: "old"}).propose("5", "5")
+	first.propose("5", "10")
+	a.depositByCurl()
+	a.awaitWriters(func(found api.Writers) bool { return found.Object.Checkpoint == 4 })
+}
+
+func TestReaderLeavesTheOutcomeToTheSender(t *testing.T) {
+	s := newSite(t, 2, 1)
+	a := s.foundPackaged(0)
+	b := s.runPackaged(1)
+	reader := s.open(b.through(func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Query().Has("has") {
+			t.Errorf("the reader calls %s", r.URL)
+		}
+		return false
+	}), bank(1), replicated.Options{Code: "new"})
+	s.depositTwice(a.forgetful(), bank(0), "old")
+	s.check(reader.Read(s.ctx, func() {}))
+	reader.Close()
+}
