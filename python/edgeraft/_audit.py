@@ -9,14 +9,13 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import logging
-import time
 from enum import Enum
 from typing import Any, NamedTuple
 
 from . import _chance
-from ._codec import Call, Claim, parse_call
+from ._codec import Call, Claim, Seal, encode_seal
 from ._doubts import Doubt, Doubts
-from ._item import StateError
+from ._history import History
 from ._machine import Lacking, Machine, Outcome
 from ._meaning import (
     SMALL_BYTES,
@@ -27,11 +26,11 @@ from ._meaning import (
     meaning,
 )
 from ._reads import Look, Reads
-from ._samples import Budget, Samples
+from ._samples import Samples
+from ._unsigned import Unsigned
 
 LAST_STEPS = 8  # of a replay, whose digests are checked whatever that costs
 LAST_STEPS_IN_DOUBT = 256
-FRAGILE_SHARE = 3  # the seals after fragile commands on a large state get one part in so many of the time
 
 log = logging.getLogger("edgeraft")
 
@@ -67,11 +66,11 @@ class Audit:
         self._last_name = ""  # of the newest call
         self._restored = 0  # the number of the checkpoint with which the state began
         self.stored = 0  # the number of the newest checkpoint
-        self._base: bytes | None = None  # a state that the commands explain
-        self._since: list[tuple[bytes, int]] = []  # the later commands with their times; the agent limits them
+        self._history = History(machine)
         self._cleared: set[object] = set()  # the commands with their sources that have passed a check
-        self._reads = Reads(machine, self.samples, self._warn)
-        self._fragile = Budget()
+        self.reads = Reads(machine, self.samples, self._warn)
+        self.unsigned = Unsigned()
+        self._last_seal: tuple[Seal, Sample | None] | None = None  # of a replay, until it is checked
         self._warned: set[str] = set()
 
     @property
@@ -80,32 +79,41 @@ class Audit:
 
     def restore(self, lineage: str, number: int, version: int, data: bytes) -> None:
         self._machine.restore(lineage, number, version, data)
-        self._reads.forget()
+        self.reads.forget()
         self.doubts.clear()
         self.before_doubt = None
         self.stored = number
         self._restored = number
+        self.unsigned = Unsigned()
+        self._last_seal = None
         self.samples.clear()
-        self._rebase(data if len(data) > SMALL_BYTES else self.samples.take())
+        self._history.rebase(data if len(data) > SMALL_BYTES else self.samples.take())
 
     def switch(self, number: int, version: int, time_ms: int) -> None:
         is_new = version != self._machine.version
+        self.check_last_seal()
         self._machine.switch(number, version, time_ms)
         if is_new:
-            self._reads.forget()
+            self.unsigned = Unsigned()
+            self.reads.forget()
             self.samples.changed_at = number
-            self._rebase(self.samples.take())
+            self._history.rebase(self.samples.take())
 
-    def skip(self, number: int, seal: Claim | None) -> None:
+    def skip(self, number: int, seal: Seal | None) -> None:
         """Takes a command that is no call."""
         if seal:
-            self._check_claim(number, seal, patient=number > self.last_replayed)
+            self.unsigned.note_seal(number, seal, is_current=self.exposed or seal.codes == self._machine.codes())
+            self._check_lent_code()
+            if seal.attributes and not self.exposed and seal.claim[0] > max(self._restored, self._accepted):
+                self._last_seal = (seal, self.samples.get(seal.claim[0]))
+            self._check_claim(number, seal.claim, patient=number > self.last_replayed)
         self._machine.number = number
+        self.small_state()  # a later claim may name this number
 
     def apply(self, number: int, time_ms: int, data: bytes, call: Call, *, own: bool) -> Done:
         machine = self._machine
         was_small = self._is_small()
-        self._reads.forget()
+        self.reads.forget()
         self._undo_stray_change()
         if call.after:
             self._check_claim(number, call.after, patient=self.exposed and self.doubt is not None)
@@ -117,35 +125,35 @@ class Audit:
         except Lacking as lack:
             self._raise_doubt(number, Doubt(number, "wrong_version", f"command {number}, {call.name}, {lack}"))
             outcome = Outcome(None, TypeError(f"{call.name} {lack}"))
-        if not call.code and not self.exposed and _refused_arguments(outcome):
-            self._raise_doubt(number, Doubt(number, "wrong_version", f"command {number} does not fit {call.name} any more: {outcome.error}"))
+        if not call.code:
+            self._check_unsigned(number, call.name, data, outcome)
         machine.number = number
         self.samples.changed_at = number
-        if self._base is not None:
-            self._since.append((data, time_ms))
+        self._history.add(number, data, time_ms)
 
         if sources and (self._needs_repeat(call.name, sources, was_small) or sources & _chance.LASTING):
             return self._judge_chance(call.name, outcome, sources, was_small)
         if was_small or (begins_doubt and self.exposed) or (own and (self.samples.unstorable or self.samples.have_time())):
             state = self.samples.take() if was_small else self._sample_large()
             if state and was_small:
-                self._rebase(state)
+                self._history.rebase(state)
         return self._done(outcome) if own else Done(outcome)
 
     def read(self, name: str, look: Look) -> Any:
         """Returns what `look` finds in the object. If that changes the state, it is undone and an error."""
-        return self._reads.run(name, look, self._base if self._is_small() else None, self._rebuild)
+        return self.reads.run(name, look, self._history.small(), self._history.rebuild)
 
     def checkpoint(self) -> Sample | None:
         """Returns the present state, if it can be stored and the commands explain it."""
         self._undo_stray_change()
+        self.check_last_seal()
         if self._is_small():
             return None if self.doubt else self.small_state()
         state = self.samples.take()
         if state is None or self.doubt:
             return None
         number = self._machine.number
-        rebuilt = self._rebuild() if self.exposed else state
+        rebuilt = self._history.rebuild() if self.exposed else state
         if rebuilt is not None and rebuilt != state:
             changed = self._changes(rebuilt, self._machine.target)
             if changed:
@@ -154,17 +162,18 @@ class Audit:
                 return None
             self._machine.put_back(rebuilt)
             state = rebuilt
-        self._rebase(state)
+        self._history.rebase(state)
         return self.samples.keep(state)
 
     def has_replayed(self) -> bool:
         return self._machine.number > self._restored
 
     def small_state(self) -> Sample | None:
-        if self._base is None or not self._is_small():
+        small = self._history.small()
+        if small is None:
             return None
         sample = self.samples.get(self._machine.number)
-        return sample if sample and sample.data is self._base else self.samples.keep(self._base)
+        return sample if sample and sample.data is small else self.samples.keep(small)
 
     def claim(self, *, patient: bool = False) -> Claim | None:
         """Returns the digest of the present state for other programs and replays, if it needs one and time allows."""
@@ -173,18 +182,29 @@ class Audit:
             return None
         if not self._is_small() and (patient or (not self.samples.get(number) and self.samples.have_time())):
             self._sample_large()
-        sample = self.samples.get(number)
+        sample = self.small_state() or self.samples.get(number)
         return (number, self.samples.digest(sample)) if sample and not self.doubt else None
 
-    def claim_if_fragile(self, name: str, command: bytes) -> Claim | None:
-        """Returns the digest after a command that the same code may not repeat, if time allows."""
-        if not self._machine.hazards[name].is_fragile(vars(self._machine.target), self._base or b"", command):
-            return None
-        began = time.thread_time()
-        claim = self.claim(patient=self._fragile.have_time() and not self.samples.get(self._machine.number))
-        if claim:
-            self._fragile.spend(time.thread_time() - began, FRAGILE_SHARE)
-        return claim
+    def seal(self, *, lends: bool = False) -> bytes | None:
+        """Returns a command by which any replay checks the present state, whatever that costs."""
+        machine = self._machine
+        claim = self.claim(patient=not self.samples.get(machine.number))
+        codes = {"codes": machine.codes()} if lends else {}
+        return encode_seal(claim, attributes=list(machine.state(machine.target)), **codes) if claim else None
+
+    def is_fragile(self, name: str, command: bytes) -> bool:
+        return self._machine.is_fragile(name, self._history.base or b"", command)
+
+    def check_last_seal(self) -> None:
+        """Checks the newest such seal of a replay, if that had no time for it, or has further attributes."""
+        if self._last_seal is None:
+            return
+        seal, sample = self._last_seal
+        self._last_seal = None
+        at, theirs = seal.claim
+        state = sample.data if sample else self._history.rebuild(at)
+        if state and self.samples.digest_of_part(state, seal.attributes) != theirs:
+            self.doubts.add(_difference(at, f"command {at}"))
 
     def compare(self, number: int, sha256: str) -> tuple[Verdict, Sample | None]:
         """Compares the own state with a checkpoint that the cluster has stored."""
@@ -198,11 +218,7 @@ class Audit:
         return Verdict.SAME, sample
 
     def _is_small(self) -> bool:
-        return self._base is not None and not self._since and len(self._base) <= SMALL_BYTES
-
-    def _rebase(self, state: bytes | None) -> None:
-        self._base = state
-        self._since = []
+        return self._history.small() is not None
 
     def _raise_doubt(self, number: int, doubt: Doubt) -> None:
         if number > self._accepted:
@@ -221,9 +237,20 @@ class Audit:
         if mine == theirs:
             self.doubts.confirm(at, trust=self.exposed)
         elif are_comparable(mine, theirs):
-            self._raise_doubt(number, Doubt(at, "state_differs", f"after command {at}, {self._last_name}, its caller had another state than this "
-                                            "program: a command has been edited, depends on something outside of the state, or "
-                                            "does not do the same each time; or a method without @edgeraft.command has changed the state"))
+            self._raise_doubt(number, _difference(at, f"command {at}, {self._last_name}"))
+        if self._last_seal and self._last_seal[0].claim[0] <= at and are_comparable(mine, theirs):
+            self._last_seal = None
+
+    def _check_unsigned(self, number: int, name: str, data: bytes, outcome: Outcome) -> None:
+        if not self.exposed and _refused_arguments(outcome):
+            self._raise_doubt(number, Doubt(number, "wrong_version", f"command {number} does not fit {name} any more: {outcome.error}"))
+        self.unsigned.note_call(number, name, is_fragile=self.is_fragile(name, data))
+        self._check_lent_code()
+
+    def _check_lent_code(self) -> None:
+        if not self.exposed:
+            for doubt in self.unsigned.doubts(self._machine.codes()):
+                self._raise_doubt(doubt.number, doubt)
 
     def _check_code(self, number: int, call: Call) -> bool:
         """Compares the code of a command's sender with that of this program. Returns whether a doubt begins."""
@@ -249,9 +276,9 @@ class Audit:
         state = self.samples.take()
         if state is None:
             return self._done(outcome)
-        rebuilt = self._rebuild() if self._needs_repeat(name, sources, was_small) else None
+        rebuilt = self._history.rebuild() if self._needs_repeat(name, sources, was_small) else None
         changed = self._changes(rebuilt, self._machine.target) if rebuilt and rebuilt != state else []
-        self._rebase(state)
+        self._history.rebase(state)
         used = ", ".join(sorted(sources))
         if not all(map(has_cache_name, changed)):
             return Done(outcome, f"a second run of {name} makes {', '.join(changed)} different, because it uses {used}; pass such values "
@@ -270,27 +297,13 @@ class Audit:
             return Done(outcome, self.samples.unstorable[1], self.samples.unstorable[0])
         return Done(outcome, stray, "state_changed")
 
-    def _rebuild(self) -> bytes | None:
-        """Returns the state that the commands lead to on a second object, or None if that is not known."""
-        if self._base is None:
-            return None
-        twin = self._machine.copy(self._base)
-        for data, time_ms in self._since:
-            call = parse_call(data)
-            assert call
-            with contextlib.suppress(Lacking):
-                self._machine.run(twin, call, time_ms)
-        try:
-            return self._machine.encode(twin)
-        except StateError:
-            return None
-
     def _undo_stray_change(self) -> None:
         machine = self._machine
-        if not (self.exposed and self._base and self._is_small()) or machine.codec.matches(machine.state(machine.target), self._base):
+        small = self._history.small()
+        if not (self.exposed and small) or machine.codec.matches(machine.state(machine.target), small):
             return
-        changed = self._changes(self._base, machine.target)
-        machine.put_back(self._base)
+        changed = self._changes(small, machine.target)
+        machine.put_back(small)
         if changed:
             self._stray = f"code outside of a command had changed {', '.join(changed)}, and that is undone"
             log.error("%s", self._stray)
@@ -311,6 +324,11 @@ class Audit:
         if subject not in self._warned:
             self._warned.add(subject)
             log.warning("%s", text)
+
+
+def _difference(number: int, command: str) -> Doubt:
+    return Doubt(number, "state_differs", f"after {command}, its caller had another state than this program: a command has been edited, depends on "
+                 "something outside of the state, or does not do the same each time; or a method without @edgeraft.command has changed the state")
 
 
 def _refused_arguments(outcome: Outcome) -> bool:

@@ -14,7 +14,7 @@ from ._classes import Classes
 TYPED = "edgeraft-typed-1"  # a plain state is an object, and a typed one is an array that begins with this
 NEEDS_TYPES = " (with arguments that need a newer edgeraft module)"
 REQUEST = b'{"edgeraft":"checkpoint"}'  # a command that asks the programs to store their state
-SEAL = b'{"edgeraft":"seal",'  # begins a command that has only a Claim
+SEAL = b'{"edgeraft":"seal",'  # begins a command that is a Seal
 
 Claim = tuple[int, str]  # a number, and the digest of the sender's state there
 
@@ -27,6 +27,14 @@ class Call(NamedTuple):
     code: str  # the fingerprint of the method in the sender's program; "" if it gave none
     after: Claim | None
     fields: dict[str, Any]
+
+
+class Seal(NamedTuple):
+    """A command that changes nothing, and by which a replay is checked."""
+
+    claim: Claim
+    attributes: list[str]  # of the sender's state, if a program with further ones must check it too
+    codes: dict[str, str]  # the sender's fingerprints, if it lends them to commands without one
 
 
 class Codec:
@@ -112,14 +120,17 @@ def parse_call(data: bytes) -> Call | None:
     return Call(name.removesuffix(NEEDS_TYPES), str(fields.get("id", "")), str(fields.get("code", "")), _claim_in(fields), fields)
 
 
-def encode_seal(claim: Claim) -> bytes:
-    return _json.dump({"edgeraft": "seal", "after": claim})
+def encode_seal(claim: Claim, **notes: Any) -> bytes:
+    return _json.dump({"edgeraft": "seal", "after": claim, **notes})
 
 
-def parse_seal(data: bytes) -> Claim | None:
+def parse_seal(data: bytes) -> Seal | None:
     try:
-        return _claim_in(json.loads(data)) if data.startswith(SEAL) else None
-    except (ValueError, RecursionError):
+        fields = json.loads(data) if data.startswith(SEAL) else {}
+        claim = _claim_in(fields)
+        codes = {name: str(code) for name, code in dict(fields.get("codes", {})).items()}
+        return Seal(claim, list(map(str, fields.get("attributes", []))), codes) if claim else None
+    except (TypeError, ValueError, RecursionError):
         return None
 
 

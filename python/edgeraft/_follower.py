@@ -22,6 +22,7 @@ from ._listener import Applied, Listener
 from ._machine import Machine, Outcome
 from ._remote import Remote
 from ._signal import Signal
+from ._witness import Witness
 
 # Another program gets so long to store a checkpoint that ends a doubt.
 DOUBT_SECONDS = 3
@@ -34,8 +35,8 @@ Event = dict[str, Any]
 
 
 class Follower:
-    """One task applies the stream, one stores checkpoints, one hands over, and one looks after a doubt. The guard of
-    `signal` protects the machine and all fields."""
+    """One task applies the stream, one stores checkpoints, and one hands over. Further ones look after a doubt and after
+    commands without a fingerprint. The guard of `signal` protects the machine and all fields."""
 
     def __init__(self, agent: Agent, remote: Remote, machine: Machine, listener: Listener, stale: bool) -> None:
         self._agent = agent
@@ -48,6 +49,7 @@ class Follower:
         self.audit = Audit(machine, remote.accepted)
         self.checkpoints = Checkpoints(agent, remote.path, self.signal)
         self.handover = Handover(agent, remote.path, machine, self.audit, self.signal)
+        self.witness = Witness(agent, remote, machine, self.audit, self.handover, self.signal)
         self.own: dict[str, tuple[int, Done] | None] = {}  # the commands for which a caller waits, by ID
         self.task: object = None  # the thread or task that applies
         self.has_state = False  # since the last checkpoint, it has all that this device had
@@ -191,6 +193,8 @@ class Follower:
             await self._listener.command(number, applied)
 
     def _apply(self, number: int, time_ms: int, data: bytes, call: Call) -> Applied | None:
+        if not call.code and "witness" not in self._stops:
+            self._spawn("witness", self.witness.run)
         is_own = call.sender in self.own
         done = self.audit.apply(number, time_ms, data, call, own=is_own)
         if is_own or self._listener.on_command:
@@ -232,6 +236,8 @@ class Follower:
             self.checkpoints.offer(State(self._machine.lineage, sample.number, sample.data))
 
     async def _catch_up(self, *, confirmed: bool) -> None:
+        with self.signal.guard:
+            self.audit.check_last_seal()
         is_outdated = self._machine.version < self._machine.newest
         if confirmed and is_outdated:  # a restore has brought back an earlier version
             await self._remote.open()
@@ -241,6 +247,7 @@ class Follower:
                     self._keep_replayed_state()
             await self.handover.send(again=True)
             await self._remote.clear_report()
+            await self._remote.report_unsure()
         with self.signal.guard:
             self.has_state = True
             self.caught_up = self.caught_up or confirmed

@@ -78,7 +78,7 @@ class Handover:
     async def run(self) -> None:
         while True:
             await self._signal.until(lambda: self._unpacked is not None, None)
-            await self._signal.sleep(max(self._audit.samples.budget.next_at - clock(), QUIET_SECONDS))
+            await self._signal.sleep(max(self._audit.samples.next_at - clock(), QUIET_SECONDS))
             self._pack_rest()
             await self.send()
 

@@ -74,12 +74,28 @@ class Machine:
         """Returns the fingerprint of a command at the version in force."""
         return _known_code[self.kind].get((name, max(v for v in self._versions if v <= max(self.version, 1))), "")
 
+    def codes(self) -> dict[str, str]:
+        return {name: self.code(name) for name in self.commands}
+
     def newest_code(self, name: str) -> str:
         return _known_code[self.kind][name, self.newest]
+
+    def is_fragile(self, name: str, *encoded: bytes) -> bool:
+        """Returns whether the same code may not repeat a command. `encoded` has the state and the call."""
+        return name in self.commands and self.hazards[name].is_fragile(vars(self.target), *encoded)
 
     def is_cache(self, attribute: str) -> bool:
         """What a command uses is data, whatever its name is."""
         return has_cache_name(attribute) and not self.is_used(attribute)
+
+    def is_cache_of(self, attribute: str, read: str) -> bool:
+        """Is `is_cache`, but commands may use the attribute if they fill it as the read does."""
+        fills = {fill for fill in self.hazards[read].fills if fill[0] == attribute} if read in self.hazards else set()
+        users = [self.hazards[name] for name in self.commands if attribute in (self.hazards[name].uses or ())]
+        return has_cache_name(attribute) and all(fills <= user.fills for user in users)
+
+    def filled_by(self, name: str) -> set[str]:
+        return {attribute for attribute, _ in self.hazards[name].fills} if name in self.hazards else set()
 
     def is_used(self, attribute: str) -> bool:
         """Returns whether a command may do more with an attribute than to empty it."""

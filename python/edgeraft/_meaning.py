@@ -6,6 +6,7 @@ import json
 import re
 import zlib
 from collections import Counter, OrderedDict, deque
+from collections.abc import Container
 from typing import Any, NamedTuple
 
 from ._codec import Codec
@@ -86,8 +87,9 @@ def are_fillings(codec: Codec, old: dict[str, Any], new: dict[str, Any], changed
 
 
 def _is_filled(old: Any, new: Any) -> bool:
-    if type(old) is list and type(new) is list and old[:1] == new[:1] == ["dict"]:
-        old, new = ({json.dumps(key): value for key, value in zip(node[1::2], node[2::2])} for node in (old, new))
+    if type(old) is list and type(new) is list and old[:1] == new[:1] and old[:1] in (["dict"], ["defaultdict"]):
+        first = 1 if old[0] == "dict" else 2  # after the name of the factory
+        old, new = ({json.dumps(key): value for key, value in zip(node[first::2], node[first + 1::2])} for node in (old, new))
     if type(old) is dict and type(new) is dict:
         public = [key for key in old.keys() | new.keys() if not key.startswith("_") and not has_cache_name(key)]
         return all(key in new and (_is_filled(old[key], new[key]) if key in old else new[key] in EMPTY) for key in public)
@@ -114,11 +116,12 @@ def are_comparable(one: str, other: str) -> bool:
     return one[:4] == other[:4]
 
 
-def meaning(codec: Codec, state: dict[str, Any]) -> dict[str, str]:
+def meaning(codec: Codec, state: dict[str, Any], exact: Container[str] = ()) -> dict[str, str]:
+    """In the attributes of `exact`, the defaults of a defaultdict count."""
     texts = {}
     for name, value in state.items():
         try:
-            texts[name] = json.dumps(codec.typed(value, skip_defaults=True), sort_keys=True)
+            texts[name] = json.dumps(codec.typed(value, skip_defaults=name not in exact), sort_keys=True)
         except (TypeError, ValueError):
             texts[name] = "it cannot be stored"
     return texts

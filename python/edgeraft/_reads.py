@@ -11,7 +11,14 @@ from typing import Any, Callable
 
 from ._item import StateError
 from ._machine import Machine, Outcome
-from ._meaning import Outline, are_fillings, differing, has_cache_word, meaning
+from ._meaning import (
+    Outline,
+    are_fillings,
+    differing,
+    has_cache_name,
+    has_cache_word,
+    meaning,
+)
 from ._samples import Samples
 
 Look = Callable[[Any], Any]
@@ -27,6 +34,13 @@ class Reads:
         self._filled: dict[str, Any] = {}  # their copies
         self._cleared: set[str] = set()  # the reads that have passed a check
         self._filling: set[str] = set()  # the reads that keep a memo inside of other data
+        self._unsure = ""  # a change that may not have been meant as a cache, of which the agent has not heard yet
+        self._was_unsure = False
+
+    def take_unsure(self) -> str:
+        reason = self._unsure
+        self._unsure = ""
+        return reason
 
     def forget(self) -> None:
         """Drops what reads have cached, because the state changes."""
@@ -50,13 +64,28 @@ class Reads:
     def _warn_of_setter(self, name: str) -> None:
         """What a method stores in a cache is not checked, so only its source shows that it may be meant as a command."""
         hazards = self._machine.hazards.get(name)
-        filled = sorted({attribute for attribute, _ in hazards.fills} & self._caches) if hazards and hazards.is_setter else []
+        filled = sorted(self._machine.filled_by(name) & self._caches) if hazards and hazards.is_setter else []
         if filled:
-            self._warn_of_cache(name, filled)
+            self._warn(name, _like_a_cache(name, filled))
 
-    def _warn_of_cache(self, name: str, changed: list[str]) -> None:
-        self._warn(name, f"{name} has changed {', '.join(changed)} like a cache, and that is not stored; if it is meant to change the state, "
-                   "give it @edgeraft.command")
+    def _doubt_cache(self, name: str, changed: list[str]) -> None:
+        """A write without its decorator can look just like a cache, so only a person can tell, by a name."""
+        machine = self._machine
+        serves_cache = any(map(has_cache_name, machine.filled_by(name)))
+        unnamed = [attribute for attribute in changed
+                   if not machine.is_cache_of(attribute, name) and not (serves_cache and self._is_bookkeeping(attribute))]
+        if not unnamed:
+            return
+        reason = _like_a_cache(name, unnamed) + '. If it is a cache, keep it in an attribute whose name ends with "_cache", and which commands at most empty'
+        self._warn(name, reason)
+        if not self._was_unsure:
+            self._was_unsure = True
+            self._unsure = reason
+
+    def _is_bookkeeping(self, attribute: str) -> bool:
+        """Returns whether an attribute beside a cache is a flag or a counter."""
+        value = vars(self._machine.target).get(attribute)
+        return isinstance(value, bool) or (isinstance(value, int) and has_cache_word(attribute))
 
     def _needs_check(self, name: str) -> bool:
         hazards = self._machine.hazards.get(name)
@@ -93,8 +122,9 @@ class Reads:
         old = codec.decode_state(before)
         keeps_caches = False
         try:
+            exact = machine.filled_by(name)
             after = meaning(codec, machine.state(machine.target))
-            changed = differing(meaning(codec, old), after)
+            changed = differing(meaning(codec, old, exact), meaning(codec, machine.state(machine.target), exact) if exact else after)
             caches = self._caches_among(changed, name, old)
             memos = [attribute for attribute in changed if attribute not in caches]
             is_known = name in self._filling and not caches
@@ -111,8 +141,7 @@ class Reads:
             if not keeps_caches:
                 self.forget()  # a cache may say that what is undone now has been done
             machine.put_back(before)
-        if changed:
-            self._warn_of_cache(name, changed)
+        self._doubt_cache(name, changed)
 
     def _caches_among(self, changed: list[str], read: str, old: dict[str, Any]) -> list[str]:
         """A private flag that changes together with a cache tells whether that is up to date."""
@@ -152,6 +181,10 @@ class Reads:
             return False
         further = differing(after, meaning(machine.codec, machine.state(machine.target)))
         return all(is_same and self._may_be_cache(name, read, old) and not machine.is_used(name) for name in further)
+
+
+def _like_a_cache(read: str, changed: list[str]) -> str:
+    return f"{read} has changed {', '.join(changed)} like a cache, and that is not stored. If it is meant to change the state, give it @edgeraft.command"
 
 
 def _are_alike(one: Outcome, other: Outcome) -> bool:

@@ -26,6 +26,7 @@ class Remote:
         self._agent = agent
         self._version = version
         self._reported = False  # there may be a finding about this device
+        self._unsure = ""  # is to become a finding
         self.name = name
         self.path = route("objects", name)
         self.accepted = _accepted(name, os.environ.get(REPLAY_VARIABLE, ""))
@@ -64,9 +65,16 @@ class Remote:
         """Makes it a finding that this program cannot go on."""
         log.error("the object %s has stopped: %s", self.name, error)
         self._reported = True
-        reason = error.message.encode(errors="replace")[:MAX_REPORT_BYTES]
         with contextlib.suppress(Error):
-            await self._agent.attempt("PUT", self.path + "/stopped", None, clock() + REPORT_SECONDS, reason)
+            await self._agent.attempt("PUT", self.path + "/stopped", None, clock() + REPORT_SECONDS, _cut(error.message))
+
+    async def report_unsure(self, reason: str = "") -> None:
+        """Makes it a finding that a change may be lost. Without a reason, it repeats an attempt that has failed."""
+        self._unsure = self._unsure or reason
+        if self._unsure:
+            with contextlib.suppress(Error):
+                await self._agent.attempt("PUT", self.path + "/unsure", None, clock() + REPORT_SECONDS, _cut(self._unsure))
+                self._unsure = ""
 
     async def clear_report(self) -> None:
         if self._reported:
@@ -77,6 +85,10 @@ class Remote:
     def _noted(self, shown: dict[str, Any]) -> dict[str, Any]:
         self._reported = self._reported or bool(shown.get("stopped"))
         return shown
+
+
+def _cut(reason: str) -> bytes:
+    return reason.encode(errors="replace")[:MAX_REPORT_BYTES]
 
 
 def _accepted(name: str, setting: str) -> int:

@@ -11,7 +11,6 @@ from typing import Any, Callable
 
 from ._agent import Agent
 from ._audit import Done
-from ._codec import encode_seal
 from ._follower import Follower, detached
 from ._http import when_dropped
 from ._item import Error, StateError
@@ -137,6 +136,11 @@ class Replica:
         else:
             async with self._slots:
                 await self._sync(take)
+            await follower.witness.record()
+        with follower.signal.guard:
+            unsure = follower.audit.reads.take_unsure()
+        if unsure:
+            await self._remote.report_unsure(unsure)
         return found[0]
 
     def _copy(self, value: Any) -> Any:
@@ -189,9 +193,9 @@ class Replica:
         """Commits a seal at once, because a power cut would take the one that the agent holds."""
         with contextlib.suppress(Error):  # the command has taken effect
             with follower.signal.guard:
-                claim = follower.audit.claim_if_fragile(name, command)
-            if claim:
-                await self._remote.append(encode_seal(claim))
+                seal = follower.audit.seal() if follower.audit.is_fragile(name, command) else None
+            if seal:
+                await self._remote.append(seal)
 
     async def _append(self, follower: Follower, command: bytes) -> dict[str, Any]:
         try:

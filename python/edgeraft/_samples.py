@@ -17,28 +17,13 @@ MAX_SAMPLE_BYTES = 1 << 20  # of all but the newest
 log = logging.getLogger("edgeraft")
 
 
-class Budget:
-    """A share of the time."""
-
-    def __init__(self) -> None:
-        self.next_at = 0.0  # when there is time again
-
-    def have_time(self) -> bool:
-        return clock() >= self.next_at
-
-    def spend(self, seconds: float, share: int) -> None:
-        """Work that is done without time leaves no more debt than one piece of it."""
-        now = clock()
-        self.next_at = min(max(self.next_at, now - SAVED_SECONDS), now) + share * seconds
-
-
 class Samples:
     def __init__(self, machine: Machine) -> None:
         self._machine = machine
         self._kept: dict[int, Sample] = {}
         self._digested: tuple[Sample, str] | None = None  # the last one
         self.changed_at = 0  # the number of the newest step that can have changed the state
-        self.budget = Budget()
+        self.next_at = 0.0  # when there is time for a sample again
         self.unstorable: tuple[str, str] | None = None  # the code and the reason
 
     def clear(self) -> None:
@@ -47,7 +32,7 @@ class Samples:
         self.unstorable = None
 
     def have_time(self) -> bool:
-        return self.budget.have_time()
+        return clock() >= self.next_at
 
     def get(self, number: int) -> Sample | None:
         return self._kept.get(number)
@@ -63,7 +48,7 @@ class Samples:
             self.unstorable = (error.code, error.message)
             return None
         finally:
-            self.budget.spend(time.thread_time() - began, SAMPLE_SHARE)
+            self._spend(time.thread_time() - began)
         self.unstorable = None
         return state
 
@@ -95,5 +80,19 @@ class Samples:
         if self._digested is None or self._digested[0] is not sample:
             began = time.thread_time()
             self._digested = (sample, digest(self._machine.codec, sample))
-            self.budget.spend(time.thread_time() - began, SAMPLE_SHARE)
+            self._spend(time.thread_time() - began)
         return self._digested[1]
+
+    def digest_of_part(self, data: bytes, attributes: list[str]) -> str:
+        """Returns the digest that a program with only these attributes has, or "" if the state lacks one."""
+        codec = self._machine.codec
+        state = codec.decode_state(data)
+        if not state.keys() >= set(attributes):
+            return ""
+        part = codec.encode_state({name: state[name] for name in attributes})
+        return digest(codec, Sample(0, part, tuple(attributes), tuple(filter(self._machine.is_cache, attributes))))
+
+    def _spend(self, seconds: float) -> None:
+        """Work that is done without time leaves no more debt than one piece of it."""
+        now = clock()
+        self.next_at = min(max(self.next_at, now - SAVED_SECONDS), now) + SAMPLE_SHARE * seconds

@@ -47,6 +47,9 @@ class ObjectTest(AgentTest):
     def ask(self, method, action="", body=b""):
         return run(self.er._agent.fetch(method, f"/v1/objects/{self.name}{action}", None, body))
 
+    def unsure(self):
+        return "".join(program["reason"] for program in self.ask("GET").get("unsure", []))
+
     def delete(self):
         with contextlib.suppress(edgeraft.NotFound):
             self.ask("DELETE")

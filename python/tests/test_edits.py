@@ -66,6 +66,7 @@ LARGE = 100_000
 NEW_PARAMETER = "def deposit(self, amount)", "def deposit(self, amount, note)"
 NO_TYPO = "amuont", "amount"
 HARMLESS = "return amount - FEE", "return -FEE + amount"
+NEW_ATTRIBUTE = "self.jobs = []", "self.jobs = []; self.limit = 60"
 WITH_FEE = "FEE = 0", "FEE = 1"
 
 
@@ -129,7 +130,7 @@ class TestEdits(EditTest):
         with self.without_hand_over(), self.start() as bank:
             for _ in range(3):
                 bank.deposit(5)
-        bank = self.start(("self.jobs = []", "self.jobs = []; self.limit = 60"))
+        bank = self.start(NEW_ATTRIBUTE)
         self.assertEqual((bank.balance, bank.limit), (115, 60))
 
     def test_a_replay_with_another_result_is_noticed_at_the_next_command(self):
@@ -156,7 +157,21 @@ class TestEdits(EditTest):
                 bank.deposit(5)
             with mock.patch.dict(os.environ, FEE="1"):
                 self.assertIn("command 2, deposit,", self.fails("state_differs", self.start, setting, padding=padding))
+                self.assertIn("command 2,", self.fails("state_differs", self.start, setting, NEW_ATTRIBUTE, padding=padding))
+            with mock.patch.dict(os.environ, FEE="0"), self.start(setting, NEW_ATTRIBUTE, padding=padding) as bank:
+                self.assertEqual(bank.balance, 105)
             self.delete()
+
+    def test_a_lack_of_time_hides_no_change_of_a_setting(self):
+        self.wait_for_others(0)
+        setting = "FEE = 0", "import os; FEE = int(os.environ['FEE'])"
+        with mock.patch("edgeraft._samples.SAMPLE_SHARE", 10**9):
+            with self.without_hand_over(), mock.patch.dict(os.environ, FEE="0"), self.start(setting, NO_TYPO, padding=LARGE) as bank:
+                bank.deposit(5)
+                for _ in range(20):
+                    bank.pay(1)
+            with mock.patch.dict(os.environ, FEE="1"):
+                self.assertIn("command 2,", self.fails("state_differs", self.start, setting, NO_TYPO, padding=LARGE))
 
     def test_the_agent_keeps_the_seal_of_a_killed_program(self):
         with mock.patch.object(Handover, "finish"), self.start(padding=LARGE) as bank:

@@ -1,6 +1,7 @@
 """Reads that fill caches or lack their decorator, and what the source of a method shows."""
 import functools
 import time
+from collections import defaultdict
 from unittest import mock
 
 import edgeraft
@@ -98,7 +99,7 @@ class TestCaches(ObjectTest):
         for shop in self.shops():
             computed.clear()
             self.assertEqual([shop.price("tea"), shop.price("tea"), shop.sell("tea"), shop.price("tea"), shop.price("tea")], [0, 0, None, 2, 2])
-            self.assertEqual(len(computed), 2)
+            self.assertEqual((len(computed), self.unsure()), (2, ""))
 
     def test_undoing_a_read_keeps_the_values_that_the_program_refers_to(self):
         for shop in self.shops():
@@ -130,6 +131,62 @@ class TestCaches(ObjectTest):
             for method, *args in ("restock",), ("set_mode", "off"), ("cancel", "ann"), ("hide", "oak"):
                 self.assertIn(method, self.fails("state_changed", getattr(shop, method), *args))
             self.assertEqual((shop._stock, shop._mode, shop._orders, shop.geocaches), (5, "on", {"ann": 1}, {}))
+
+
+class Club:
+    def __init__(self, padding):
+        self.points = defaultdict(int)
+        self._ids = {}
+        self._fee_cache = {}
+        self.rate_cache = {}
+        self.padding = "x" * padding
+
+    @edgeraft.command
+    def charge(self, name):
+        self.points[name] -= self.fee(name) * self.rate_cache.get(name, 1)
+
+    def fee(self, name):
+        if name not in self._fee_cache:
+            self._fee_cache[name] = len(name)
+        return self._fee_cache[name]
+
+    def rate(self, name):
+        self.rate_cache[name] = len(name)
+        return self.rate_cache[name]
+
+    def id_of(self, name):
+        if name not in self._ids:
+            self._ids[name] = len(self._ids) + 1
+        return self._ids[name]
+
+    def join(self, name):
+        self.points[name] = 0
+
+    def enter(self, name):
+        return self.points.setdefault(name, 0)
+
+    def show(self, name):
+        computed.append(self.points[name])
+
+
+class TestWritesThatLookLikeCaches(ObjectTest):
+    def test_it_is_a_finding_that_outlasts_the_next_start(self):
+        for padding in 0, LARGE:
+            for method, attribute in ("id_of", "_ids"), ("enter", "points"), ("rate", "rate_cache"):
+                with self.replicate(Club(padding)) as club:
+                    getattr(club, method)("ann")
+                self.replicate(Club(padding)).__exit__()
+                self.assertIn(f"{method} has changed {attribute} like a cache", self.unsure())
+                self.delete()
+
+    def test_a_key_that_is_set_to_its_default_is_an_error(self):
+        for padding in 0, LARGE:
+            self.assertIn("points", self.fails("state_changed", self.replicate(Club(padding)).join, "ann"))
+            self.delete()
+
+    def test_a_look_and_a_cache_that_commands_share_are_neither(self):
+        club = self.replicate(Club(0))
+        self.assertEqual([club.show("ann"), club.fee("ann"), club.charge("bob"), club.points, self.unsure()], [None, 3, None, {"bob": -3}, ""])
 
 
 class TestHazards(EditTest):
