@@ -77,8 +77,8 @@ func TestReaderLeavesTheOutcomeToTheSender(t *testing.T) {
 	a := s.foundPackaged(0)
 	b := s.runPackaged(1)
 	reader := s.open(b.through(func(_ http.ResponseWriter, r *http.Request) bool {
-		if r.URL.Query().Has("has") {
-			t.Errorf("the reader calls %s", r.URL)
+		if r.ContentLength > 0 {
+			t.Errorf("the reader sends a state to %s", r.URL)
 		}
 		return false
 	}), bank(1), replicated.Options{Code: "new"})

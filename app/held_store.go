@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/envelope"
@@ -15,7 +16,7 @@ func (s *Server) storeWhenDue(ctx context.Context) {
 		var timer <-chan time.Time
 		key, due, found := s.held.next(time.Now())
 		if found {
-			timer = time.After(time.Until(due))
+			timer = time.After(spread(time.Until(due)))
 		}
 		select {
 		case <-timer:
@@ -24,6 +25,14 @@ func (s *Server) storeWhenDue(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// spread lengthens a wait at random, so that only one of the agents that hold the same state writes it.
+func spread(wait time.Duration) time.Duration {
+	if wait <= 0 {
+		return 0
+	}
+	return wait + rand.N(holdTime/2)
 }
 
 // StoreHeldStates stores the states that programs have handed over, or gives up when ctx ends. The agent

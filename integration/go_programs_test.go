@@ -57,9 +57,9 @@ func TestEditedGoPrograms(t *testing.T) {
 		for run := range *programSeeds {
 			a := c.agents[random.IntN(3)]
 			b := builds[random.IntN(3)]
-			commands := 1 + random.IntN(4)
+			commands := []string{"p", "pppp", "c", "pc", "cpp", "pcc"}[random.IntN(6)]
 			victims := [][]string{nil, {"0"}, {strconv.Itoa(a.proc.PID()), "0"}}[random.IntN(3)]
-			args := append([]string{kind, strconv.Itoa(commands)}, victims...)
+			args := append([]string{kind, commands}, victims...)
 			sums, log := a.count(b, "", args...)
 			unrecorded := wasCut && b != last
 			differs := kind != "small" && b.step != last.step
@@ -71,16 +71,16 @@ func TestEditedGoPrograms(t *testing.T) {
 					t.Fatalf("%s, run %d is refused without a reason: %s", kind, run, log)
 				}
 				if random.IntN(2) == 0 {
-					a.count(last, "", kind, "0")
-				} else if accepted, _ := a.count(b, wayOut.FindString(log), kind, "0"); len(accepted) == 1 {
+					a.count(last, "", kind, "")
+				} else if accepted, _ := a.count(b, wayOut.FindString(log), kind, ""); len(accepted) == 1 {
 					seen = accepted[0]
 				}
 				sums, log = a.count(b, "", args...)
 			}
-			if len(sums) != 1+commands || sums[0] != seen {
+			if len(sums) != 1+len(commands) || sums[0] != seen {
 				t.Fatalf("%s, run %d has the sums %v, and the last caller saw %d: %s", kind, run, sums, seen, log)
 			}
-			seen = sums[commands]
+			seen = sums[len(commands)]
 			last = b
 			if wasCut = len(victims) == 2; wasCut {
 				_ = a.proc.Wait(10 * time.Second * slowness) // it reports the signal

@@ -1,5 +1,6 @@
 // Counter adds step for each command, and prints the sum at its start and after each one. Its arguments are the
-// socket, the kind of its state, the number of commands, and the processes to kill at the end, where 0 is itself.
+// socket, the kind of its state, a letter for each command, and the processes to kill at the end, where 0 is itself.
+// The letter p stands for Propose, and c for a command as curl sends it.
 package main
 
 import (
@@ -51,11 +52,18 @@ func main() {
 		})
 	}
 	ctx := context.Background()
-	object, err := replicated.Open(ctx, client.New(os.Args[1]), kind, app, replicated.Options{})
+	socket := client.New(os.Args[1])
+	object, err := replicated.Open(ctx, socket, kind, app, replicated.Options{})
 	check(err)
 	defer object.Close()
 	check(object.Read(ctx, func() { fmt.Println(*sum) }))
-	for range number(os.Args[3]) {
+	for _, way := range os.Args[3] {
+		if way == 'c' {
+			_, err := socket.Append(ctx, kind, 1, nil)
+			check(err)
+			check(object.Read(ctx, func() { fmt.Println(*sum) }))
+			continue
+		}
 		result, err := object.Propose(ctx, nil)
 		check(err)
 		fmt.Println(string(result))

@@ -63,6 +63,7 @@ class Audit:
         self.exposed = False  # callers have access to the object
         self.last_replayed = 0  # the number of the newest command at the start
         self._stray = ""  # a change outside of a command, of which no caller has heard yet
+        self._has_matched = False  # a claim, so the stored state gets no new attribute from a start that then fails
         self._last_name = ""  # of the newest call
         self._restored = 0  # the number of the checkpoint with which the state began
         self.stored = 0  # the number of the newest checkpoint
@@ -235,6 +236,7 @@ class Audit:
             return
         mine = self.samples.digest(sample)
         if mine == theirs:
+            self._has_matched = True
             self.doubts.confirm(at, trust=self.exposed)
         elif are_comparable(mine, theirs):
             self._raise_doubt(number, _difference(at, f"command {at}, {self._last_name}"))
@@ -243,7 +245,7 @@ class Audit:
 
     def _check_unsigned(self, number: int, name: str, data: bytes, outcome: Outcome) -> None:
         if not self.exposed and _refused_arguments(outcome):
-            self._raise_doubt(number, Doubt(number, "wrong_version", f"command {number} does not fit {name} any more: {outcome.error}"))
+            self._raise_doubt(number, Doubt(number, "wrong_version", f"command {number}, {name}, does not fit its method any more: {outcome.error}"))
         self.unsigned.note_call(number, name, is_fragile=self.is_fragile(name, data))
         self._check_lent_code()
 
@@ -260,7 +262,7 @@ class Audit:
         if not code or call.code in ("", code) or foreign in self.doubts.trusted or number <= self._accepted:
             return False
         begins = self.doubt is None
-        if begins:  # the sender may be in doubt about the commands before this one
+        if begins and (self.exposed or self._has_matched):  # the sender may be in doubt about the commands before this one
             self.before_doubt = self.checkpoint() if self._machine.number > self.stored else None
         self.doubts.add(Doubt(number, "code_changed", f"command {number}, {call.name}, ran with other code than this program has", foreign))
         return begins

@@ -27,6 +27,7 @@ from collections import Counter, defaultdict, deque
 from datetime import date, timedelta
 from decimal import Decimal
 import edgeraft, edgeraft._follower
+from edgeraft._http import run
 
 edgeraft._follower.DOUBT_SECONDS = {patience}
 STEP = {step}
@@ -91,20 +92,23 @@ plain = House()
 if os.path.exists("state"):
     with open("state", "rb") as file:
         vars(plain).update(pickle.load(file))
+er = edgeraft.connect(timeout=120)
 try:
-    house = edgeraft.connect(timeout=120).replicate("house", House())
+    house = er.replicate("house", House())
 except edgeraft.Error as error:
     sys.exit(f"refused: {error}")
 compare()
-for name, *args in json.loads(sys.argv[1]):
-    outcome = attempt(house, name, args)
+for by_curl, name, *args in json.loads(sys.argv[1]):
     if name == "unmarked":
-        assert outcome == "state_changed", outcome
+        assert attempt(house, name, args) == "state_changed"
     elif name == "chance":
-        assert outcome == "not_deterministic", outcome
+        assert attempt(house, name, args) == "not_deterministic"
         plain.names[str(args[0])] = house.names[str(args[0])]
+    elif by_curl:
+        run(er._agent.fetch("POST", "/v1/objects/house/append", None, json.dumps({"call": name, "args": args}).encode()))
+        attempt(plain, name, args)
     else:
-        assert outcome == attempt(plain, name, args), (name, outcome)
+        assert attempt(house, name, args) == attempt(plain, name, args), name
     save()
     compare()
 os.kill(os.getpid(), int(sys.argv[2]))  # signal 0 lets it end in order
@@ -142,7 +146,8 @@ class Program:
 
     def steps(self):
         names = self.rng.choices([*self.commands] * 6 + ["unmarked", "chance"], k=self.rng.choice([0, 1, 3, 10, 150]))
-        return [[name, self.rng.randrange(1, 6), *["note"] * bool(self.commands.get(name, ("", ""))[1])] for name in names]
+        curl_share = self.rng.choice([0, 0, 0.5, 1])
+        return [[self.rng.random() < curl_share, name, self.rng.randrange(1, 6), *["note"] * bool(self.commands.get(name, ("", ""))[1])] for name in names]
 
 
 class Device:

@@ -126,6 +126,14 @@ class TestEdits(EditTest):
         self.start().__exit__()
         self.assertEqual(self.start(NEW_PARAMETER).balance, 105)
 
+    def test_a_refused_start_adds_no_attribute(self):
+        self.wait_for_others(0)
+        with self.start(padding=LARGE) as bank:
+            bank.chat()
+            bank.deposit(5)
+        self.fails("code_changed", self.start, WITH_FEE, NEW_ATTRIBUTE, padding=LARGE)
+        self.assertEqual(self.ask("GET")["checkpoint"], 0)
+
     def test_a_new_attribute_changes_no_replay(self):
         with self.without_hand_over(), self.start() as bank:
             for _ in range(3):

@@ -190,7 +190,7 @@ func (o *Object) owesHandover() bool {
 func (o *Object) handOverLast() {
 	ctx, cancel := context.WithTimeout(o.life, tellTimeout)
 	defer cancel()
-	_ = o.witness(ctx) // the commands stay in any case
+	o.witness(ctx)
 	var at api.Position
 	if locked(o, func() bool { at = o.machine.at; return o.owesHandover() && o.isChecked() }) {
 		_ = o.handOver(ctx, at, true) // after a failure, the record stays open

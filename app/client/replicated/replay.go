@@ -119,7 +119,7 @@ func (o *Object) planReplay(ctx context.Context) error {
 	}
 	o.accepted = accepted
 	isPredecessor := func(w api.Writer) bool {
-		return w.Running && w.Device == found.Self && o.build.kinship(parseBuild(w.Build), true) == changedSource
+		return w.Running && o.build.kinship(parseBuild(w.Build), w.Device == found.Self) == changedSource
 	}
 	o.handover.owed = p.open || accepted > found.Object.Checkpoint || slices.ContainsFunc(found.Writers, isPredecessor)
 	return nil

@@ -72,9 +72,8 @@ type Object struct {
 	seen    atomic.Uint64 // an index of the log for idempotency keys; 0: unknown
 	// earlierAgent: the agent is of release 96b4109, and neither holds states nor tells of stored ones.
 	earlierAgent atomic.Bool
-	differed     bool        // from a checkpoint, which was reported; only follow uses it
-	unsure       error       // is to become a finding; after Open's plan, only follow uses it
-	shared       atomic.Bool // another writer ran at the last look
+	differed     bool  // from a checkpoint, which was reported; only follow uses it
+	unsure       error // is to become a finding; after Open's plan, only follow uses it
 
 	mu            sync.Mutex
 	machine       machine
@@ -267,9 +266,7 @@ func (o *Object) Read(ctx context.Context, f func()) error {
 			return fmt.Errorf("read the object %s: %w", o.name, err)
 		}
 	}
-	if !o.shared.Load() {
-		_ = o.witness(ctx) // witnessAll tries again
-	}
+	o.witness(ctx)
 	return nil
 }
 

@@ -12,9 +12,6 @@ import (
 // OnCommand show it. So the programs that have applied it do that. A command does not tell who has sent it, and the
 // records of the writers have to.
 
-// witnessPause is the time by which the sender of a command is ahead, so that the agents store its outcome only once.
-const witnessPause = 200 * time.Millisecond
-
 // duty is what a program does about commands that it has applied, but not sent.
 type duty int
 
@@ -24,9 +21,11 @@ const (
 	keepRecordOpen // the sender may have other code, and its outcome counts
 )
 
-// dutyAfter decides about the commands up to a number. shared reports that another writer runs.
-func dutyAfter(found api.Writers, number uint64, own build) (d duty, shared bool) {
+// dutyAfter decides about the commands up to a number. The record of another writer protects them as well as an own
+// one, unless that writer has other code.
+func dutyAfter(found api.Writers, number uint64, own build) duty {
 	isWriter := false
+	hasOthers := false
 	kin := sameSource
 	for _, w := range found.Writers {
 		switch {
@@ -34,17 +33,17 @@ func dutyAfter(found api.Writers, number uint64, own build) (d duty, shared bool
 		case w.Device == found.Self && w.Build == own.String():
 			isWriter = true
 		default:
-			shared = true
+			hasOthers = true
 			kin = max(kin, own.kinship(parseBuild(w.Build), w.Device == found.Self))
 		}
 	}
 	switch {
-	case review(found, number, own, 0).covered >= number, shared && !isWriter:
-		return leaveToOthers, shared
+	case review(found, number, own, 0).covered >= number, hasOthers && !isWriter && kin != changedSource:
+		return leaveToOthers
 	case kin != sameSource:
-		return keepRecordOpen, shared
+		return keepRecordOpen
 	}
-	return handOverState, shared
+	return handOverState
 }
 
 // unwitnessed returns the newest command if its outcome may be unrecorded, and the zero position otherwise. A caller
@@ -58,55 +57,55 @@ func (o *Object) unwitnessed() api.Position {
 	return at
 }
 
-// witness does the duty for the newest command. It fails only if that is to be tried again.
-func (o *Object) witness(ctx context.Context) error {
+// witness does the duty for the newest command. It reports whether the next look can wait, because other writers are
+// at work or the agent is away.
+func (o *Object) witness(ctx context.Context) (canWait bool) {
 	at := locked(o, o.unwitnessed)
 	if at.Number == 0 {
-		return nil
+		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, tellTimeout)
 	defer cancel()
-	err := o.doDuty(ctx, at)
+	done, err := o.doDuty(ctx, at)
 	if err != nil && (isPassing(err) || ctx.Err() != nil) {
-		return err
+		return true
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if at.Lineage == o.machine.at.Lineage {
 		o.ledger.witnessed = max(o.ledger.witnessed, at.Number)
 	}
-	return nil
+	return done == leaveToOthers
 }
 
-func (o *Object) doDuty(ctx context.Context, at api.Position) error {
+func (o *Object) doDuty(ctx context.Context, at api.Position) (duty, error) {
 	found, err := o.agent.Writers(ctx, o.name, true)
 	if err != nil {
-		return err
+		return leaveToOthers, err
 	}
-	d, shared := dutyAfter(found, at.Number, o.build)
-	o.shared.Store(shared)
-	switch d {
+	due := dutyAfter(found, at.Number, o.build)
+	switch due {
 	case handOverState:
-		return o.handOver(ctx, at, false)
+		err = o.handOver(ctx, at, false)
 	case keepRecordOpen:
-		return o.agent.HandOver(ctx, o.name, client.Handover{Build: o.build.String(), At: at, Has: api.HasNoTime})
-	default:
-		return nil
+		err = o.agent.HandOver(ctx, o.name, client.Handover{Build: o.build.String(), At: at, Has: api.HasNoTime})
 	}
+	return due, err
 }
 
 // witnessAll looks after each command that another program has sent.
 func (o *Object) witnessAll(ctx context.Context) error {
-	for failed := false; ; failed = o.witness(ctx) != nil {
+	for {
 		if err := o.await(ctx, func() bool { return o.unwitnessed().Number != 0 }); err != nil {
 			return err
 		}
-		if failed || o.shared.Load() {
-			select {
-			case <-time.After(witnessPause):
-			case <-ctx.Done():
-				return ctx.Err()
-			}
+		if !o.witness(ctx) {
+			continue
+		}
+		select {
+		case <-time.After(retryPause):
+		case <-ctx.Done():
+			return ctx.Err()
 		}
 	}
 }

@@ -15,16 +15,17 @@ func TestDutyAfterTheCommandOfAnother(t *testing.T) {
 		writers []api.Writer
 		want    duty
 	}{
-		"no writer":               {nil, handOverState},
-		"the only writer":         {[]api.Writer{self}, handOverState},
-		"a seal covers it":        {[]api.Writer{{Device: "b", Number: 5}}, leaveToOthers},
-		"a writer has ended":      {[]api.Writer{{Device: "b", Number: 4}}, handOverState},
-		"a reader":                {[]api.Writer{twin}, leaveToOthers},
-		"writers with one source": {[]api.Writer{self, twin}, handOverState},
-		"writers with two":        {[]api.Writer{self, edited}, keepRecordOpen},
+		"no writer":                {nil, handOverState},
+		"the only writer":          {[]api.Writer{self}, handOverState},
+		"a seal covers it":         {[]api.Writer{{Device: "b", Number: 5}}, leaveToOthers},
+		"a writer has ended":       {[]api.Writer{{Device: "b", Number: 4}}, handOverState},
+		"a reader":                 {[]api.Writer{twin}, leaveToOthers},
+		"a reader with other code": {[]api.Writer{edited}, keepRecordOpen},
+		"writers with one source":  {[]api.Writer{self, twin}, handOverState},
+		"writers with two":         {[]api.Writer{self, edited}, keepRecordOpen},
 	} {
 		found := api.Writers{Object: api.Object{Number: 5}, Writers: c.writers, Self: "a"}
-		if got, _ := dutyAfter(found, 5, own); got != c.want {
+		if got := dutyAfter(found, 5, own); got != c.want {
 			t.Errorf("%s: the duty is %d, want %d", what, got, c.want)
 		}
 	}
