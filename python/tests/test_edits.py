@@ -132,7 +132,7 @@ class TestEdits(EditTest):
             bank.chat()
             bank.deposit(5)
         self.fails("code_changed", self.start, WITH_FEE, NEW_ATTRIBUTE, padding=LARGE)
-        self.assertEqual(self.ask("GET")["checkpoint"], 0)
+        self.assertFalse(hasattr(self.start(padding=LARGE), "limit"))
 
     def test_a_new_attribute_changes_no_replay(self):
         with self.without_hand_over(), self.start() as bank:
