@@ -77,7 +77,7 @@ func TestReaderLeavesTheOutcomeToTheSender(t *testing.T) {
 	a := s.foundPackaged(0)
 	b := s.runPackaged(1)
 	reader := s.open(b.through(func(_ http.ResponseWriter, r *http.Request) bool {
-		if r.ContentLength > 0 {
+		if r.URL.Query().Get("has") == api.HasState {
 			t.Errorf("the reader sends a state to %s", r.URL)
 		}
 		return false
