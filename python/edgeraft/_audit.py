@@ -25,6 +25,7 @@ from ._meaning import (
     has_cache_name,
     meaning,
 )
+from ._notices import Notices
 from ._reads import Look, Reads
 from ._samples import Samples
 from ._unsigned import Unsigned
@@ -69,10 +70,11 @@ class Audit:
         self.stored = 0  # the number of the newest checkpoint
         self._history = History(machine)
         self._cleared: set[object] = set()  # the commands with their sources that have passed a check
-        self.reads = Reads(machine, self.samples, self._warn)
+        self.notices = Notices()
+        self._reads = Reads(machine, self.samples, self.notices)
         self.unsigned = Unsigned()
         self._last_seal: tuple[Seal, Sample | None] | None = None  # of a replay, until it is checked
-        self._warned: set[str] = set()
+        self._loose = 0  # the number of the newest command whose sender may record no outcome, until a seal has that
 
     @property
     def doubt(self) -> Doubt | None:
@@ -80,13 +82,14 @@ class Audit:
 
     def restore(self, lineage: str, number: int, version: int, data: bytes) -> None:
         self._machine.restore(lineage, number, version, data)
-        self.reads.forget()
+        self._reads.forget()
         self.doubts.clear()
         self.before_doubt = None
         self.stored = number
         self._restored = number
         self.unsigned = Unsigned()
         self._last_seal = None
+        self._loose = 0
         self.samples.clear()
         self._history.rebase(data if len(data) > SMALL_BYTES else self.samples.take())
 
@@ -96,25 +99,25 @@ class Audit:
         self._machine.switch(number, version, time_ms)
         if is_new:
             self.unsigned = Unsigned()
-            self.reads.forget()
+            self._reads.forget()
             self.samples.changed_at = number
             self._history.rebase(self.samples.take())
 
-    def skip(self, number: int, seal: Seal | None) -> None:
-        """Takes a command that is no call."""
-        if seal:
-            self.unsigned.note_seal(number, seal, is_current=self.exposed or seal.codes == self._machine.codes())
-            self._check_lent_code()
-            if seal.attributes and not self.exposed and seal.claim[0] > max(self._restored, self._accepted):
-                self._last_seal = (seal, self.samples.get(seal.claim[0]))
-            self._check_claim(number, seal.claim, patient=number > self.last_replayed)
+    def skip(self, number: int, seal: Seal | None) -> bool:
+        """Takes a command that is no call. Returns whether another witness had another state, so that a checkpoint must decide."""
+        is_disputed = self._take_seal(number, seal) if seal else False
         self._machine.number = number
         self.small_state()  # a later claim may name this number
+        return is_disputed
+
+    def is_loose(self) -> bool:
+        """Returns whether the state has the outcome of a command that its sender may never record."""
+        return self._loose > self.stored
 
     def apply(self, number: int, time_ms: int, data: bytes, call: Call, *, own: bool) -> Done:
         machine = self._machine
         was_small = self._is_small()
-        self.reads.forget()
+        self._reads.forget()
         self._undo_stray_change()
         if call.after:
             self._check_claim(number, call.after, patient=self.exposed and self.doubt is not None)
@@ -126,11 +129,14 @@ class Audit:
         except Lacking as lack:
             self._raise_doubt(number, Doubt(number, "wrong_version", f"command {number}, {call.name}, {lack}"))
             outcome = Outcome(None, TypeError(f"{call.name} {lack}"))
+        is_fragile = self.is_fragile(call.name, data)
         if not call.code:
-            self._check_unsigned(number, call.name, data, outcome)
+            self._check_unsigned(number, call.name, outcome, is_fragile=is_fragile)
+        if not call.code or (is_fragile and not own):
+            self._loose = number
         machine.number = number
         self.samples.changed_at = number
-        self._history.add(number, data, time_ms)
+        self._history.add(number, data, time_ms, is_fragile=is_fragile)
 
         if sources and (self._needs_repeat(call.name, sources, was_small) or sources & _chance.LASTING):
             return self._judge_chance(call.name, outcome, sources, was_small)
@@ -142,7 +148,7 @@ class Audit:
 
     def read(self, name: str, look: Look) -> Any:
         """Returns what `look` finds in the object. If that changes the state, it is undone and an error."""
-        return self.reads.run(name, look, self._history.small(), self._history.rebuild)
+        return self._reads.run(name, look, self._history.small(), self._history.rebuild)
 
     def checkpoint(self) -> Sample | None:
         """Returns the present state, if it can be stored and the commands explain it."""
@@ -156,13 +162,17 @@ class Audit:
         number = self._machine.number
         rebuilt = self._history.rebuild() if self.exposed else state
         if rebuilt is not None and rebuilt != state:
-            changed = self._changes(rebuilt, self._machine.target)
-            if changed:
-                self.doubts.add(Doubt(number, "state_differs", f"the commands up to {number} do not explain {', '.join(changed)}: a method "
-                                      "without @edgeraft.command has changed it, or a command does not do the same each time"))
+            changed = ", ".join(self._changes(rebuilt, self._machine.target))
+            unexplained = f"the commands up to {number} do not explain {changed}: a method without @edgeraft.command has changed it, or a command"
+            if not changed:
+                self._machine.put_back(rebuilt)
+                state = rebuilt
+            elif self._history.is_fragile:  # no later start could bring this state back
+                self.notices.doubt("", f"{unexplained} reads a file or setting that has changed. The state is stored as callers saw it. "
+                                   "Pass such values as arguments")
+            else:
+                self.doubts.add(Doubt(number, "state_differs", f"{unexplained} does not do the same each time"))
                 return None
-            self._machine.put_back(rebuilt)
-            state = rebuilt
         self._history.rebase(state)
         return self.samples.keep(state)
 
@@ -190,8 +200,8 @@ class Audit:
         """Returns a command by which any replay checks the present state, whatever that costs."""
         machine = self._machine
         claim = self.claim(patient=not self.samples.get(machine.number))
-        codes = {"codes": machine.codes()} if lends else {}
-        return encode_seal(claim, attributes=list(machine.state(machine.target)), **codes) if claim else None
+        notes = {"codes": machine.codes(), "witness": True} if lends else {}
+        return encode_seal(claim, attributes=list(machine.state(machine.target)), **notes) if claim else None
 
     def is_fragile(self, name: str, command: bytes) -> bool:
         return self._machine.is_fragile(name, self._history.base or b"", command)
@@ -225,6 +235,20 @@ class Audit:
         if number > self._accepted:
             self.doubts.add(doubt)
 
+    def _take_seal(self, number: int, seal: Seal) -> bool:
+        at, theirs = seal.claim
+        self.unsigned.note_seal(number, seal, is_current=self.exposed or seal.codes == self._machine.codes())
+        self._check_lent_code()
+        if at >= self._loose:
+            self._loose = 0
+        if seal.is_witness and self.exposed:
+            sample = self.samples.after(at, patient=True) if at > max(self._restored, self.stored) else None
+            return sample is not None and self.samples.digest(sample) != theirs
+        if seal.attributes and not self.exposed and at > max(self._restored, self._accepted):
+            self._last_seal = (seal, self.samples.get(at))
+        self._check_claim(number, seal.claim, patient=number > self.last_replayed)
+        return False
+
     def _check_claim(self, number: int, claim: Claim, *, patient: bool) -> None:
         """Compares the state that the sender of a command had with that of this program."""
         at, theirs = claim
@@ -243,10 +267,10 @@ class Audit:
         if self._last_seal and self._last_seal[0].claim[0] <= at and are_comparable(mine, theirs):
             self._last_seal = None
 
-    def _check_unsigned(self, number: int, name: str, data: bytes, outcome: Outcome) -> None:
+    def _check_unsigned(self, number: int, name: str, outcome: Outcome, *, is_fragile: bool) -> None:
         if not self.exposed and _refused_arguments(outcome):
             self._raise_doubt(number, Doubt(number, "wrong_version", f"command {number}, {name}, does not fit its method any more: {outcome.error}"))
-        self.unsigned.note_call(number, name, is_fragile=self.is_fragile(name, data))
+        self.unsigned.note_call(number, name, is_fragile=is_fragile)
         self._check_lent_code()
 
     def _check_lent_code(self) -> None:
@@ -287,8 +311,8 @@ class Audit:
                         "as arguments, or use edgeraft.time_ms()", "not_deterministic", urgent=True)
         is_lasting = bool(sources & _chance.LASTING)
         if is_lasting:
-            self._warn(name, f"the command {name} uses {used}, so it was tried on a copy too, and the whole state is stored after each call; "
-                       "pass such values as arguments")
+            self.notices.warn(name, f"the command {name} uses {used}, so it was tried on a copy too, and the whole state is stored after each call; "
+                              "pass such values as arguments")
         self._cleared.add((name, frozenset(sources)))
         return self._done(outcome)._replace(urgent=is_lasting or bool(changed))
 
@@ -321,11 +345,6 @@ class Audit:
         if state and len(state) <= SMALL_BYTES:
             self.checkpoint()
         return state
-
-    def _warn(self, subject: str, text: str) -> None:
-        if subject not in self._warned:
-            self._warned.add(subject)
-            log.warning("%s", text)
 
 
 def _difference(number: int, command: str) -> Doubt:

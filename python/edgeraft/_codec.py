@@ -35,6 +35,7 @@ class Seal(NamedTuple):
     claim: Claim
     attributes: list[str]  # of the sender's state, if a program with further ones must check it too
     codes: dict[str, str]  # the sender's fingerprints, if it lends them to commands without one
+    is_witness: bool  # the sender has only run the last commands, so its outcome counts no more than that of others
 
 
 class Codec:
@@ -129,7 +130,7 @@ def parse_seal(data: bytes) -> Seal | None:
         fields = json.loads(data) if data.startswith(SEAL) else {}
         claim = _claim_in(fields)
         codes = {name: str(code) for name, code in dict(fields.get("codes", {})).items()}
-        return Seal(claim, list(map(str, fields.get("attributes", []))), codes) if claim else None
+        return Seal(claim, list(map(str, fields.get("attributes", []))), codes, bool(fields.get("witness"))) if claim else None
     except (TypeError, ValueError, RecursionError):
         return None
 

@@ -79,6 +79,12 @@ class Follower:
     def has_compared(self, checkpoint: int) -> bool:
         return self.audit.stored >= checkpoint or not self._modern
 
+    async def tell_finding(self) -> None:
+        with self.signal.guard:
+            text = self.audit.notices.take_finding()
+        if text:
+            await self._remote.report_unsure(text)
+
     def end(self, error: Error) -> None:
         self.signal.end(error)
         if self._answer:
@@ -173,6 +179,7 @@ class Follower:
         data = data_of(event)
         call = parse_call(data)
         applied = None
+        is_disputed = False
         with self.signal.guard:
             self._requested = data == REQUEST
             if call:
@@ -180,28 +187,38 @@ class Follower:
             elif event["kind"] == "version":
                 self.audit.switch(number, event["version"], event.get("time_ms", 0))
             else:
-                seal = parse_seal(data)
-                self.audit.skip(number, seal)
-                if not self._requested and not seal:
-                    log.warning("command %d of %s is no call of a method, and changes nothing", number, self._remote.name)
-            if event.get("due") or self._requested:
+                is_disputed = self._skip(number, data)
+            if event.get("due") or self._requested or is_disputed:
                 self._offer_checkpoint()
             self._look_after_doubt()
             has_run = self.audit.doubts.are_soft and not self.stuck
         self.signal.wake()
+        await self.tell_finding()
+        if applied and self.audit.is_loose():
+            await self.handover.send()
         if has_run:  # otherwise the object begins anew, and the command is told then, or as a gap
             await self._listener.command(number, applied)
 
+    def _skip(self, number: int, data: bytes) -> bool:
+        seal = parse_seal(data)
+        is_disputed = self.audit.skip(number, seal)
+        if seal and seal.codes:  # the state is to cover it, so that it lends nothing to commands that come while no program runs
+            self._keep_seen_state()
+        if not seal and not self._requested:
+            log.warning("command %d of %s is no call of a method, and changes nothing", number, self._remote.name)
+        return is_disputed
+
     def _apply(self, number: int, time_ms: int, data: bytes, call: Call) -> Applied | None:
-        if not call.code and "witness" not in self._stops:
-            self._spawn("witness", self.witness.run)
         is_own = call.sender in self.own
         done = self.audit.apply(number, time_ms, data, call, own=is_own)
         if is_own or self._listener.on_command:
             done = done._replace(outcome=_detached_outcome(done.outcome))
         if is_own:
+            done = done._replace(urgent=done.urgent or self._machine.has_grown)
             self.own[call.sender] = (number, done)
             self._keep_own_state(done.urgent)
+        elif self.audit.is_loose():
+            self._keep_seen_state()
         if not self._listener.on_command:
             return None
         args: list[Any] = []
@@ -216,13 +233,25 @@ class Follower:
         if self.audit.doubt:
             self._owed = True
             return
+        self.handover.is_witness = False
         self.handover.pack()
         if urgent:
             self._offer_checkpoint()
 
+    def _keep_seen_state(self) -> None:
+        """Takes the outcome of other senders' commands, which reads and hooks show."""
+        if not self.audit.exposed or self.audit.doubt:
+            return
+        self.handover.is_witness = True
+        self.handover.pack()
+        if self._machine.has_grown:
+            self._offer_checkpoint()
+        if self.audit.unsigned.last and "witness" not in self._stops:
+            self._spawn("witness", self.witness.run)
+
     def _keep_replayed_state(self) -> None:
-        """Spares the next start the replay if that is cheap, or if other code has made the commands."""
-        if self.audit.doubts.were_met:
+        """Spares the next start the replay if that is cheap, or if other code has made the commands or the checkpoint."""
+        if self.audit.doubts.were_met or self._machine.has_grown:
             self._offer_checkpoint()
         elif self.audit.checkpoint() and self.audit.small_state():
             self.handover.pack()
@@ -233,6 +262,7 @@ class Follower:
         sample = self.audit.checkpoint()
         self._owed = self.audit.doubt is not None
         if sample:
+            self._machine.has_grown = False
             self.checkpoints.offer(State(self._machine.lineage, sample.number, sample.data))
 
     async def _catch_up(self, *, confirmed: bool) -> None:
@@ -252,7 +282,10 @@ class Follower:
             self.has_state = True
             self.caught_up = self.caught_up or confirmed
             self._replay = self._replay and not (confirmed and self.is_sure())
-            self.audit.exposed = self.audit.exposed or self.is_sure()
+            if not self.audit.exposed and self.is_sure():
+                self.audit.exposed = True
+                if self.audit.is_loose():
+                    self._keep_seen_state()
             self._look_after_doubt()
         self.signal.wake()
 

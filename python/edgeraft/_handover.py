@@ -1,4 +1,4 @@
-"""Gives the agent the outcome of a program's own commands, which it stores even if the program is killed.
+"""Gives the agent the outcome of a program's commands, which it stores even if the program is killed.
 
 A small state goes to it whole. Of a large one it gets a seal: a command with a digest, by which a replay is checked.
 """
@@ -39,6 +39,7 @@ class Handover:
         self._parcel: Parcel | None = None  # the newest, until a checkpoint covers it
         self._sent: Parcel | None = None
         self._unpacked: object = None  # the object while its parcel is outdated, so that it stays alive
+        self.is_witness = False  # the last command that was packed is not of this program
 
     def pack(self, *, patient: bool = False) -> None:
         """Takes the present state. Unless it is patient, it leaves a large one to `run` while time is short."""
@@ -49,7 +50,7 @@ class Handover:
         if claim and sample:
             self._parcel = Parcel("/checkpoint", {**at, "later": "true"}, sample.data)
         elif claim:
-            self._parcel = Parcel("/seal", at, encode_seal(claim))
+            self._parcel = Parcel("/seal", at, encode_seal(claim, witness=True) if self.is_witness else encode_seal(claim))
         self._unpacked = None if claim or patient else machine.target
 
     def note_stored(self, lineage: str, number: int) -> None:

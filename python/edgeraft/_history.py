@@ -15,14 +15,17 @@ class History:
         self.base: bytes | None = None
         self._base_at = 0
         self._since: list[tuple[int, bytes, int]] = []  # with their numbers and times; the agent limits them
+        self.is_fragile = False  # one of them may do something else when it runs again
 
     def rebase(self, state: bytes | None) -> None:
         """Takes the present state as the base."""
         self.base = state
         self._base_at = self._machine.number
         self._since = []
+        self.is_fragile = False
 
-    def add(self, number: int, command: bytes, time_ms: int) -> None:
+    def add(self, number: int, command: bytes, time_ms: int, *, is_fragile: bool) -> None:
+        self.is_fragile = self.is_fragile or is_fragile
         if self.base is not None:
             self._since.append((number, command, time_ms))
 

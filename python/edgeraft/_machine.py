@@ -56,6 +56,7 @@ class Machine:
         self.lineage = ""
         self.number = 0
         self.version = 0  # in force at number
+        self.has_grown = False  # the state has attributes that the last checkpoint lacks
         self._local = {name: value for name, value in vars(target).items() if isinstance(value, LOCAL_TYPES)}
         self._attributes = vars(target).keys() - self._local.keys()
         self.codec = Codec(Classes(self.kind, types, vars(target)))
@@ -89,10 +90,16 @@ class Machine:
         return has_cache_name(attribute) and not self.is_used(attribute)
 
     def is_cache_of(self, attribute: str, read: str) -> bool:
-        """Is `is_cache`, but commands may use the attribute if they fill it as the read does."""
+        """Is `is_cache`, but commands may look for the keys that they remove, and may fill the attribute as the read does."""
         fills = {fill for fill in self.hazards[read].fills if fill[0] == attribute} if read in self.hazards else set()
-        users = [self.hazards[name] for name in self.commands if attribute in (self.hazards[name].uses or ())]
-        return has_cache_name(attribute) and all(fills <= user.fills for user in users)
+
+        def leaves_it_a_cache(command: str) -> bool:
+            hazards = self.hazards[command]
+            if attribute in self.filled_by(command):
+                return bool(fills) and fills <= hazards.fills
+            return attribute in hazards.writes or attribute not in (hazards.uses or ())
+
+        return has_cache_name(attribute) and all(map(leaves_it_a_cache, self.commands))
 
     def filled_by(self, name: str) -> set[str]:
         return {attribute for attribute, _ in self.hazards[name].fills} if name in self.hazards else set()
@@ -122,8 +129,8 @@ class Machine:
             raise StateError("too_large", f"the state of {self.kind.__name__} has {len(data)} bytes, and at most {MAX_STATE_BYTES} can be stored")
         return data
 
-    def load(self, target: object, data: bytes) -> None:
-        """Gives an object the state of a checkpoint."""
+    def load(self, target: object, data: bytes) -> bool:
+        """Gives an object the state of a checkpoint. Returns whether that lacks attributes of __init__."""
         try:
             state = self.codec.decode_state(data)
         except ValueError as error:
@@ -131,6 +138,7 @@ class Machine:
         vars(target).clear()
         vars(target).update(state, **self._local)
         self._add_new_attributes(target)
+        return bool(self.state(target).keys() - state.keys())
 
     def put_back(self, data: bytes) -> None:
         """Undoes a change. It keeps the values that it can, because the program may refer to them from outside of the state."""
@@ -149,7 +157,7 @@ class Machine:
         """Replaces the state by a checkpoint."""
         self._need(version)
         self.version = version
-        self.load(self.target, data if number else self._first)
+        self.has_grown = self.load(self.target, data if number else self._first)
         self.lineage = lineage
         self.number = number
 

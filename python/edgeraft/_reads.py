@@ -19,6 +19,7 @@ from ._meaning import (
     has_cache_word,
     meaning,
 )
+from ._notices import Notices
 from ._samples import Samples
 
 Look = Callable[[Any], Any]
@@ -26,21 +27,14 @@ REPEATS = 8  # of a read whose result has changed, to see whether it always does
 
 
 class Reads:
-    def __init__(self, machine: Machine, samples: Samples, warn: Callable[[str, str], None]) -> None:
+    def __init__(self, machine: Machine, samples: Samples, notices: Notices) -> None:
         self._machine = machine
         self._samples = samples
-        self._warn = warn
+        self._notices = notices
         self._caches = {name for name in vars(machine.target) if machine.is_cache(name)}  # reads may show further ones
         self._filled: dict[str, Any] = {}  # their copies
         self._cleared: set[str] = set()  # the reads that have passed a check
         self._filling: set[str] = set()  # the reads that keep a memo inside of other data
-        self._unsure = ""  # a change that may not have been meant as a cache, of which the agent has not heard yet
-        self._was_unsure = False
-
-    def take_unsure(self) -> str:
-        reason = self._unsure
-        self._unsure = ""
-        return reason
 
     def forget(self) -> None:
         """Drops what reads have cached, because the state changes."""
@@ -56,17 +50,20 @@ class Reads:
             before = rebuild()
         if before:
             self._check(name, look, first, before)
-        self._warn_of_setter(name)
+        self._check_cache_writes(name)
         if first.error:
             raise first.error
         return first.result
 
-    def _warn_of_setter(self, name: str) -> None:
-        """What a method stores in a cache is not checked, so only its source shows that it may be meant as a command."""
+    def _check_cache_writes(self, name: str) -> None:
+        """What a method does to a cache is not checked, so only its source shows that it may be meant as a command."""
         hazards = self._machine.hazards.get(name)
-        filled = sorted(self._machine.filled_by(name) & self._caches) if hazards and hazards.is_setter else []
-        if filled:
-            self._warn(name, _like_a_cache(name, filled))
+        if hazards is None or not hazards.writes & self._caches:
+            return
+        self._doubt_cache(name, sorted(hazards.writes & self._caches))
+        filled = sorted(self._machine.filled_by(name) & self._caches)
+        if filled and hazards.is_setter:
+            self._notices.warn(name, _like_a_cache(name, filled))
 
     def _doubt_cache(self, name: str, changed: list[str]) -> None:
         """A write without its decorator can look just like a cache, so only a person can tell, by a name."""
@@ -74,13 +71,9 @@ class Reads:
         serves_cache = any(map(has_cache_name, machine.filled_by(name)))
         unnamed = [attribute for attribute in changed
                    if not machine.is_cache_of(attribute, name) and not (serves_cache and self._is_bookkeeping(attribute))]
-        if not unnamed:
-            return
-        reason = _like_a_cache(name, unnamed) + '. If it is a cache, keep it in an attribute whose name ends with "_cache", and which commands at most empty'
-        self._warn(name, reason)
-        if not self._was_unsure:
-            self._was_unsure = True
-            self._unsure = reason
+        if unnamed:
+            advice = 'If it is a cache, keep it in an attribute whose name ends with "_cache", and which commands at most empty'
+            self._notices.doubt(name, f"{_like_a_cache(name, unnamed)}. {advice}")
 
     def _is_bookkeeping(self, attribute: str) -> bool:
         """Returns whether an attribute beside a cache is a flag or a counter."""

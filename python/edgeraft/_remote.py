@@ -57,8 +57,9 @@ class Remote:
 
     def explain(self, doubt: Doubt, number: int) -> Error:
         """Returns the error for a doubt that no checkpoint ends, with the ways out."""
+        version = f" Keep version {self._version} in it, because that is in force now." if self._version > 1 else ""
         return Error(doubt.code, f"{self.name}: {doubt.reason}, and no program has stored the state since. Nothing is lost. Start "
-                     "the program once with the code that those commands had. Or, to take what the present code makes of them, "
+                     f"the program once with the code that those commands had.{version} Or, to take what the present code makes of them, "
                      f"start it once with {REPLAY_VARIABLE}={self.name}:{number} in its environment")
 
     async def report(self, error: Error) -> None:

@@ -137,10 +137,8 @@ class Replica:
             async with self._slots:
                 await self._sync(take)
             await follower.witness.record()
-        with follower.signal.guard:
-            unsure = follower.audit.reads.take_unsure()
-        if unsure:
-            await self._remote.report_unsure(unsure)
+        await follower.handover.send()
+        await follower.tell_finding()
         return found[0]
 
     def _copy(self, value: Any) -> Any:

@@ -12,7 +12,7 @@ from ._doubts import Doubt
 
 class Unsigned:
     def __init__(self) -> None:
-        self.last = 0  # the number of the newest one
+        self.last = 0  # the number of the newest one, or of a later seal that lends fingerprints
         self._fragile = 0  # that of the newest one that the same code may not repeat
         self._sealed = 0  # the number up to which a committed seal has the outcome
         self._lent_at = 0  # the number of the newest seal that lends the fingerprints of a running program
@@ -27,6 +27,7 @@ class Unsigned:
 
     def note_seal(self, number: int, seal: Seal, *, is_current: bool) -> None:
         if seal.codes:
+            self.last = number
             self._lent = seal.codes
             self._lent_at = number if is_current else 0
             self._sealed = max(self._sealed, seal.claim[0])

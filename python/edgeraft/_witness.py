@@ -1,4 +1,4 @@
-"""Records the outcome of commands whose sender does not, because reads and hooks show it."""
+"""Commits the seals for commands without a fingerprint, so that a power cut hides no edit."""
 from __future__ import annotations
 
 import contextlib
@@ -45,24 +45,26 @@ class Witness:
         return False
 
     async def _record(self) -> None:
-        machine = self._machine
         audit = self._audit
         with self._signal.guard:
             if not self._is_due():
                 return
             news = self._news()
             seal = audit.seal(lends=True) if audit.unsigned.needs_seal(audit.stored) else None
-        if seal:  # the state is to cover it, so that it lends nothing to commands that come while no program runs
-            at = await self._remote.append(seal)
-            lineage: str = at["lineage"]
-            number: int = at["number"]
-            await self._signal.until(lambda: machine.lineage != lineage or machine.number >= number, self._agent.timeout)
-        with self._signal.guard:
-            if audit.doubt is None:
-                self._handover.pack()
-        await self._handover.send()
+        await self._handover.send()  # it needs no quorum
+        if seal:
+            await self._commit(seal)
+            await self._handover.send()
         with self._signal.guard:
             self._recorded = news
+
+    async def _commit(self, seal: bytes) -> None:
+        """Returns when the own stream has brought the seal."""
+        machine = self._machine
+        at = await self._remote.append(seal)
+        lineage: str = at["lineage"]
+        number: int = at["number"]
+        await self._signal.until(lambda: machine.lineage != lineage or machine.number >= number, self._agent.timeout)
 
     def _news(self) -> tuple[str, int, int]:
         return self._machine.lineage, self._audit.unsigned.last, self._audit.stored

@@ -1,0 +1,30 @@
+"""What a program tells a person while it goes on. No I/O happens here, except for the log."""
+from __future__ import annotations
+
+import logging
+
+log = logging.getLogger("edgeraft")
+
+
+class Notices:
+    """Each subject is told once."""
+
+    def __init__(self) -> None:
+        self._told: set[str] = set()
+        self._finding = ""  # of which the agent has not heard yet
+
+    def warn(self, subject: str, text: str) -> None:
+        if subject not in self._told:
+            self._told.add(subject)
+            log.warning("%s", text)
+
+    def doubt(self, subject: str, text: str) -> None:
+        """Warns of a change that may be lost, which also becomes a finding."""
+        if subject not in self._told:
+            self._finding = self._finding or text
+        self.warn(subject, text)
+
+    def take_finding(self) -> str:
+        text = self._finding
+        self._finding = ""
+        return text
