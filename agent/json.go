@@ -52,6 +52,11 @@ func (a *jsonApp[State]) Loss() error { return a.codec.Loss() }
 // Grown implements appstate.Checked.
 func (a *jsonApp[State]) Grown() bool { return a.codec.Grown() }
 
+// UnknownField implements appstate.Checked.
+func (a *jsonApp[State]) UnknownField(snapshot []byte) string {
+	return jsonstate.UnknownField[State](snapshot)
+}
+
 // Sums implements appstate.Checked.
 func (a *jsonApp[State]) Sums() map[string]uint64 { return jsonstate.Sums(a.state) }
 

@@ -126,6 +126,16 @@ func TestRenamedFieldIsRefused(t *testing.T) {
 	s.refused(p.socket, agent.JSON(&state, func(raft.Entry) []byte { state.Total++; return nil }), replicated.Options{Code: "new"}, "state.Total")
 }
 
+func TestRenamedFieldOfACheckpointIsAFinding(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	s.depositTwice(p.socket, bank(0), "old").Close()
+	var state struct{ Total int }
+	s.open(p.socket, agent.JSON(&state, func(raft.Entry) []byte { return nil }), replicated.Options{Code: "new"}).Close()
+	p.finding("object_unsure", `json:"Sum"`)
+	s.open(p.socket, bank(0), replicated.Options{Code: "old"}).propose("5", "15")
+}
+
 func TestCloseEndsTheWaitForAnAgent(t *testing.T) {
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)

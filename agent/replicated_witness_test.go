@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/client/replicated"
 )
 
@@ -37,15 +38,14 @@ func TestCommandFromCurlOutlastsAnEdit(t *testing.T) {
 	s.open(p.socket, bank(1), replicated.Options{Code: "new"}).propose("5", "9")
 }
 
-func TestCommandThatAReadHasShownIsNotRepeatedWithOtherCode(t *testing.T) {
+func TestCommandThatAStartHasAppliedIsNotRepeatedWithOtherCode(t *testing.T) {
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	s.open(p.socket, largeBank(0), replicated.Options{}).Close()
 	p.depositByCurl()
 	reader := s.open(p.socket, largeBank(0), replicated.Options{Code: "old"})
-	s.check(reader.Read(s.ctx, func() {}))
 	if found, err := p.socket.Writers(s.ctx, "o", false); err != nil || len(found.Writers) != 1 {
-		t.Errorf("after the read, the writers are %+v: %v", found.Writers, err)
+		t.Errorf("after the start, the writers are %+v: %v", found.Writers, err)
 	}
 	reader.Close()
 	s.refused(p.socket, largeBank(1), replicated.Options{Code: "new"}, "command 2", "state.Sum")
@@ -72,7 +72,20 @@ func TestSeveralWritersRecordACommandFromCurl(t *testing.T) {
 	a.awaitWriters(func(found api.Writers) bool { return found.Object.Checkpoint == 4 })
 }
 
-func TestReaderLeavesTheOutcomeToTheSender(t *testing.T) {
+func TestReaderDoesNotRelyOnAWriterThatMissesTheCommand(t *testing.T) {
+	s := newSite(t, 2, 1)
+	a := s.foundPackaged(0)
+	b := s.runPackaged(1)
+	reader := s.open(b.socket, bank(0), replicated.Options{Code: "old"})
+	const absent = "00000000.00000000.00000000.00000000.00000000"
+	s.check(a.socket.HandOver(s.ctx, "o", client.Handover{Build: absent, At: api.Position{Lineage: a.object().Lineage, Number: 1}, Has: api.HasNoTime}))
+	b.depositByCurl()
+	s.check(reader.Read(s.ctx, func() {}))
+	reader.Close()
+	b.awaitWriters(func(found api.Writers) bool { return found.Object.Checkpoint == 2 })
+}
+
+func TestReaderWithOtherCodeLeavesTheOutcomeToTheSender(t *testing.T) {
 	s := newSite(t, 2, 1)
 	a := s.foundPackaged(0)
 	b := s.runPackaged(1)

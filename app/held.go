@@ -54,6 +54,7 @@ func (s *heldState) pace() time.Duration { return time.Duration(1+len(s.data)/pa
 type heldSlot struct {
 	state   *heldState // nil: it is stored
 	due     time.Time  // of state
+	oldest  uint64     // the number of the first outcome that waits with it
 	rested  time.Time  // the earliest time for the next checkpoint of a running program
 	hurried time.Time  // when a program has last ended
 	streams int
@@ -106,6 +107,7 @@ func (h *heldStates) hold(state *heldState, now time.Time) {
 	switch {
 	case slot.state == nil:
 		slot.due = slot.nextDue(now)
+		slot.oldest = state.at.Number
 		acquire(h.changed)
 	case slot.state.outranks(state):
 		return
@@ -187,6 +189,21 @@ func (h *heldStates) next(now time.Time) (first heldKey, due time.Time, found bo
 	return first, due, found
 }
 
+// postpone reports whether the state of a running program waits for another pace, because another device has stored
+// the commands up to a number meanwhile. So the programs of all devices together wear the cards like one.
+func (h *heldStates) postpone(key heldKey, stored uint64, now time.Time) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	slot := h.slot(key)
+	isHurried := slot.streams == 0 || !slot.due.After(slot.hurried)
+	if slot.state == nil || isHurried || stored < slot.oldest || stored >= slot.state.at.Number {
+		return false
+	}
+	slot.oldest = stored + 1
+	slot.due = now.Add(slot.state.pace())
+	return true
+}
+
 // withWork returns the slots of an object that have something to store.
 func (h *heldStates) withWork(name string) (keys []heldKey) {
 	h.mu.Lock()
@@ -227,6 +244,7 @@ func (h *heldStates) tried(key heldKey, state *heldState, ends bool, outcome att
 	}
 	if state != nil {
 		slot.rested = now.Add(state.pace())
+		slot.oldest = state.at.Number + 1
 	}
 	if slot.state == state {
 		slot.state = nil

@@ -20,7 +20,9 @@ func (s *Server) storeWhenDue(ctx context.Context) {
 		}
 		select {
 		case <-timer:
-			s.storeSlot(ctx, key)
+			if !s.held.postpone(key, s.recordedUpTo(key.name), time.Now()) {
+				s.storeSlot(ctx, key)
+			}
 		case <-s.held.changed:
 		case <-ctx.Done():
 		}

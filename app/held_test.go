@@ -83,3 +83,26 @@ func TestWriterEndsOnlyWithAllOutcomesStored(t *testing.T) {
 		}
 	}
 }
+
+func TestStateWaitsWhileAnotherDeviceStores(t *testing.T) {
+	h := newHeldStates()
+	key := heldKey{"o", "build"}
+	now := time.Unix(100, 0)
+	hold := func(number uint64) { h.hold(&heldState{heldKey: key, at: object.Position{Number: number}}, now) }
+	expect := func(what string, stored uint64, want bool) {
+		t.Helper()
+		if got := h.postpone(key, stored, now); got != want {
+			t.Errorf("%s: it waits: %v", what, got)
+		}
+	}
+	h.enter(key)
+	h.enter(key)
+	hold(5)
+	hold(9)
+	expect("nobody has stored any of it", 4, false)
+	expect("another device has stored a part", 6, true)
+	expect("that device has stopped", 6, false)
+	expect("nothing is left", 9, false)
+	h.leave(key, now)
+	expect("a program has ended", 8, false)
+}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"slices"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/kv"
@@ -60,6 +59,19 @@ func (s *Server) writers(name string) []api.Writer {
 	return all
 }
 
+// recordedUpTo returns the number of the newest command whose outcome the checkpoint or a seal of a record has.
+func (s *Server) recordedUpTo(name string) uint64 {
+	writers := s.writers(name)
+	o, _, _ := s.Objects.State.Get(name)
+	newest := o.Checkpoint.Number
+	for _, w := range writers {
+		if w.Number <= o.Number() {
+			newest = max(newest, w.Number)
+		}
+	}
+	return newest
+}
+
 // runningWriter returns the record for a state. Any other kind than a seal leaves the seal of an earlier record.
 func (s *Server) runningWriter(o *object.Object, state *heldState, earlier api.Writer) api.Writer {
 	w := api.Writer{Device: string(s.Objects.Self), Build: state.build, Version: o.Version, Running: true, Number: earlier.Number, Seal: earlier.Seal}
@@ -96,8 +108,7 @@ func (s *Server) beginWriter(ctx context.Context, o *object.Object, state *heldS
 
 // storeSeal writes nothing if a record has a seal that is as new.
 func (s *Server) storeSeal(ctx context.Context, o *object.Object, state *heldState, ends bool) error {
-	isAsNew := func(w api.Writer) bool { return w.Number >= state.at.Number && w.Number <= o.Number() }
-	if slices.ContainsFunc(s.writers(o.Name), isAsNew) {
+	if s.recordedUpTo(o.Name) >= state.at.Number {
 		return nil
 	}
 	w := s.runningWriter(o, state, api.Writer{})

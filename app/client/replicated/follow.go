@@ -181,6 +181,7 @@ func (o *Object) take(e api.ObjectEvent) (*Applied, error) {
 	switch {
 	case e.Kind == api.KindCheckpoint && !e.More:
 		o.ledger = ledger{small: m.restoredBytes <= api.SmallStateBytes, grown: appstate.Grown(m.app) && !m.readable}
+		o.noteUnknownField()
 	case applied != nil:
 		o.ledger.applied = applied.Number
 	case e.Kind == api.KindCurrent:

@@ -45,6 +45,7 @@ type machine struct {
 
 	restoredAt    uint64 // the number of the last checkpoint
 	restoredBytes int    // its size
+	unknownField  string // of the checkpoint with which the program has started
 }
 
 func newMachine(app App) (machine, error) {
@@ -114,6 +115,10 @@ func (m *machine) restore(e api.ObjectEvent) (err error) {
 	}
 	if err := m.app.Restore(state); err != nil {
 		return fmt.Errorf("restore the checkpoint at %d: %w; run a program that can read this state", e.Number, err)
+	}
+	m.unknownField = ""
+	if !m.readable {
+		m.unknownField = appstate.UnknownField(m.app, state)
 	}
 	m.at = api.Position{Lineage: e.Lineage, Number: e.Number}
 	m.version = e.Version

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -55,8 +54,11 @@ func review(found api.Writers, upTo uint64, own build, accepted uint64) past {
 			wasAmongThem = wasAmongThem || kinship == sameSource
 		}
 	}
-	if wasAmongThem { // programs that ran side by side must not lock each other out
-		p.kinship = min(p.kinship, unknownSource)
+	switch {
+	case wasAmongThem && p.kinship == changedSource: // programs that ran side by side must not lock each other out
+		p.kinship = unknownSource
+	case wasAmongThem: // this code has applied those commands before, and nothing says that the others differ
+		p.kinship = sameSource
 	}
 	return p
 }
@@ -118,10 +120,7 @@ func (o *Object) planReplay(ctx context.Context) error {
 		o.machine.differs = o.machine.at.Number > p.sealed.Number // after a stale start, the replay begins anew
 	}
 	o.accepted = accepted
-	isPredecessor := func(w api.Writer) bool {
-		return w.Running && o.build.kinship(parseBuild(w.Build), w.Device == found.Self) == changedSource
-	}
-	o.handover.owed = p.open || accepted > found.Object.Checkpoint || slices.ContainsFunc(found.Writers, isPredecessor)
+	o.handover.owed = p.open || accepted > found.Object.Checkpoint || hasRival(found, o.build) // its record may be a dead one
 	return nil
 }
 
@@ -191,8 +190,12 @@ func commandsAfter(before, last uint64) string {
 }
 
 func (o *Object) refuseReplay(reason string, number uint64) error {
-	return fmt.Errorf("%w: %s. Nothing is lost. While the cluster has a quorum, start the program once with the code that those commands had. "+
-		"Or, to take what the present code makes of them, start it once with %s=%s:%d in its environment", ErrEdited, reason, replayVariable, o.name, number)
+	wayOut := "While the cluster has a quorum, start the program once with the code that those commands had."
+	if o.machine.newest > 1 {
+		wayOut += fmt.Sprintf(" Keep version %d in it, because that is in force now.", o.machine.newest)
+	}
+	return fmt.Errorf("%w: %s. Nothing is lost. %s Or, to take what the present code makes of them, start it once with %s=%s:%d in its environment",
+		ErrEdited, reason, wayOut, replayVariable, o.name, number)
 }
 
 // checkSeal compares the state with the seal once the replay has reached it. If they differ, only a checkpoint of
@@ -239,8 +242,8 @@ func (o *Object) passSeal() (field string) {
 		}
 	}
 	for _, name := range differing {
-		reason := fmt.Errorf("the replay of %s cannot be checked, because %s may differ for one state; encode equal states as equal bytes, "+
-			"and mark a cache with `json:\"-\"`", o.name, fieldOf(name))
+		reason := fmt.Errorf("the replay of %s cannot be checked, because %s has another checksum than its callers had, and may have "+
+			"several for one state. Look whether the state is right. Encode equal states as equal bytes, as agent.JSON does, and give a cache `json:\"-\"`", o.name, fieldOf(name))
 		if isCache(name) && o.sealKinship == sameSource {
 			o.queue(reason)
 		} else {

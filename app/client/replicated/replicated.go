@@ -130,6 +130,7 @@ func Open(ctx context.Context, agent *client.Client, name string, app App, optio
 		o.Close()
 		return nil, fmt.Errorf("catch up with the object %s: %w", name, err)
 	}
+	o.witness(ctx)
 	return o, nil
 }
 

@@ -53,7 +53,15 @@ func (o *Object) noteUnsure(reason error) {
 	o.queue(reason)
 }
 
-// tellUnsure makes that a finding, before this program's record replaces the evidence.
+// noteUnknownField is for a caller that holds mu.
+func (o *Object) noteUnknownField() {
+	if field := o.machine.unknownField; field != "" {
+		o.noteUnsure(fmt.Errorf("the stored state of %s has the field %q, which this program lacks, so the next checkpoint drops its value. "+
+			"If the field was renamed, give it the tag `json:%[2]q`", o.name, field))
+	}
+}
+
+// tellUnsure makes the first reason of noteUnsure a finding, before this program's record replaces the evidence.
 func (o *Object) tellUnsure(ctx context.Context) error {
 	if o.unsure == nil {
 		return nil

@@ -2,6 +2,7 @@ package replicated
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -9,41 +10,37 @@ import (
 )
 
 // Nobody hands over the outcome of a command from curl or from a program of release 96b4109, although reads and
-// OnCommand show it. So the programs that have applied it do that. A command does not tell who has sent it, and the
-// records of the writers have to.
+// OnCommand show it. So the programs that have applied it do that. A command does not tell who has sent it, so they
+// do it for all commands of others, and the agents see to it that only one of them writes.
+
+// witnessPause lets the commands of a burst share a hand-over.
+const witnessPause = 20 * time.Millisecond
 
 // duty is what a program does about commands that it has applied, but not sent.
 type duty int
 
 const (
-	leaveToOthers duty = iota
+	noDuty duty = iota
 	handOverState
 	keepRecordOpen // the sender may have other code, and its outcome counts
 )
 
-// dutyAfter decides about the commands up to a number. The record of another writer protects them as well as an own
-// one, unless that writer has other code.
+// dutyAfter decides about the commands up to a number.
 func dutyAfter(found api.Writers, number uint64, own build) duty {
-	isWriter := false
-	hasOthers := false
-	kin := sameSource
-	for _, w := range found.Writers {
-		switch {
-		case !w.Running || w.Version != found.Object.Version:
-		case w.Device == found.Self && w.Build == own.String():
-			isWriter = true
-		default:
-			hasOthers = true
-			kin = max(kin, own.kinship(parseBuild(w.Build), w.Device == found.Self))
-		}
-	}
 	switch {
-	case review(found, number, own, 0).covered >= number, hasOthers && !isWriter && kin != changedSource:
-		return leaveToOthers
-	case kin != sameSource:
+	case review(found, number, own, 0).covered >= number:
+		return noDuty
+	case hasRival(found, own):
 		return keepRecordOpen
 	}
 	return handOverState
+}
+
+// hasRival reports whether the record of a build with changed code is open.
+func hasRival(found api.Writers, own build) bool {
+	return slices.ContainsFunc(found.Writers, func(w api.Writer) bool {
+		return w.Running && own.kinship(parseBuild(w.Build), w.Device == found.Self) == changedSource
+	})
 }
 
 // unwitnessed returns the newest command if its outcome may be unrecorded, and the zero position otherwise. A caller
@@ -57,53 +54,52 @@ func (o *Object) unwitnessed() api.Position {
 	return at
 }
 
-// witness does the duty for the newest command. It reports whether the next look can wait, because other writers are
-// at work or the agent is away.
-func (o *Object) witness(ctx context.Context) (canWait bool) {
+// witness does the duty for the newest command. It reports false if that is to be tried again.
+func (o *Object) witness(ctx context.Context) (done bool) {
 	at := locked(o, o.unwitnessed)
 	if at.Number == 0 {
-		return false
+		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, tellTimeout)
 	defer cancel()
-	done, err := o.doDuty(ctx, at)
-	if err != nil && (isPassing(err) || ctx.Err() != nil) {
-		return true
+	if err := o.doDuty(ctx, at); err != nil && (isPassing(err) || ctx.Err() != nil) {
+		return false
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if at.Lineage == o.machine.at.Lineage {
 		o.ledger.witnessed = max(o.ledger.witnessed, at.Number)
 	}
-	return done == leaveToOthers
+	return true
 }
 
-func (o *Object) doDuty(ctx context.Context, at api.Position) (duty, error) {
+func (o *Object) doDuty(ctx context.Context, at api.Position) error {
 	found, err := o.agent.Writers(ctx, o.name, true)
 	if err != nil {
-		return leaveToOthers, err
+		return err
 	}
-	due := dutyAfter(found, at.Number, o.build)
-	switch due {
+	switch dutyAfter(found, at.Number, o.build) {
 	case handOverState:
-		err = o.handOver(ctx, at, false)
+		return o.handOver(ctx, at, false)
 	case keepRecordOpen:
-		err = o.agent.HandOver(ctx, o.name, client.Handover{Build: o.build.String(), At: at, Has: api.HasNoTime})
+		return o.agent.HandOver(ctx, o.name, client.Handover{Build: o.build.String(), At: at, Has: api.HasNoTime})
+	default:
+		return nil
 	}
-	return due, err
 }
 
-// witnessAll looks after each command that another program has sent.
+// witnessAll looks after the commands that no Read has shown.
 func (o *Object) witnessAll(ctx context.Context) error {
 	for {
 		if err := o.await(ctx, func() bool { return o.unwitnessed().Number != 0 }); err != nil {
 			return err
 		}
+		pause := witnessPause
 		if !o.witness(ctx) {
-			continue
+			pause = retryPause
 		}
 		select {
-		case <-time.After(retryPause):
+		case <-time.After(pause):
 		case <-ctx.Done():
 			return ctx.Err()
 		}

@@ -17,9 +17,9 @@ func TestDutyAfterTheCommandOfAnother(t *testing.T) {
 	}{
 		"no writer":                {nil, handOverState},
 		"the only writer":          {[]api.Writer{self}, handOverState},
-		"a seal covers it":         {[]api.Writer{{Device: "b", Number: 5}}, leaveToOthers},
+		"a seal covers it":         {[]api.Writer{{Device: "b", Number: 5}}, noDuty},
 		"a writer has ended":       {[]api.Writer{{Device: "b", Number: 4}}, handOverState},
-		"a reader":                 {[]api.Writer{twin}, leaveToOthers},
+		"a reader":                 {[]api.Writer{twin}, handOverState},
 		"a reader with other code": {[]api.Writer{edited}, keepRecordOpen},
 		"writers with one source":  {[]api.Writer{self, twin}, handOverState},
 		"writers with two":         {[]api.Writer{self, edited}, keepRecordOpen},

@@ -20,6 +20,8 @@ type Checked interface {
 	Loss() error
 	// Grown reports whether the last Restore has given a new field its first value.
 	Grown() bool
+	// UnknownField returns the name of a field in a snapshot that Restore drops, or "".
+	UnknownField(snapshot []byte) string
 	// Sums returns checksums of the parts of the state by their names, or nil. See jsonstate.Sums.
 	Sums() map[string]uint64
 }
@@ -58,6 +60,14 @@ func Loss(app App) error {
 func Grown(app App) bool {
 	checked, ok := app.(Checked)
 	return ok && checked.Grown()
+}
+
+// UnknownField is Checked.UnknownField for any App.
+func UnknownField(app App, snapshot []byte) string {
+	if checked, ok := app.(Checked); ok {
+		return checked.UnknownField(snapshot)
+	}
+	return ""
 }
 
 // Sums is Checked.Sums for any App.
