@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -49,6 +50,24 @@ func TestCommandThatAStartHasAppliedIsNotRepeatedWithOtherCode(t *testing.T) {
 	}
 	reader.Close()
 	s.refused(p.socket, largeBank(1), replicated.Options{Code: "new"}, "command 2", "state.Sum")
+}
+
+func TestOnCommandFollowsTheHandOver(t *testing.T) {
+	s := newSite(t, 1, 1)
+	p := s.foundPackaged(0)
+	var handedOver atomic.Bool
+	c := p.through(func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Query().Get("has") == api.HasState {
+			handedOver.Store(true)
+		}
+		return false
+	})
+	seen := make(chan bool, 1)
+	s.open(c, bank(0), replicated.Options{OnCommand: func(replicated.Applied) { seen <- handedOver.Load() }})
+	p.depositByCurl()
+	if !<-seen {
+		t.Error("the hook sees an outcome that the agent lacks")
+	}
 }
 
 func TestPowerCutHidesNoCommandFromCurl(t *testing.T) {

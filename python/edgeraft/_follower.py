@@ -194,7 +194,7 @@ class Follower:
             has_run = self.audit.doubts.are_soft and not self.stuck
         self.signal.wake()
         await self.tell_finding()
-        if applied and self.audit.is_loose():
+        if applied:  # only for a hook
             await self.handover.send()
         if has_run:  # otherwise the object begins anew, and the command is told then, or as a gap
             await self._listener.command(number, applied)

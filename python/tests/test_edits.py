@@ -134,6 +134,26 @@ class TestEdits(EditTest):
         self.fails("code_changed", self.start, WITH_FEE, NEW_ATTRIBUTE, padding=LARGE)
         self.assertFalse(hasattr(self.start(padding=LARGE), "limit"))
 
+    def test_a_new_attribute_outlasts_the_next_version(self):
+        self.wait_for_others(0)
+        uses_it = NEW_ATTRIBUTE, ("return net(amount)", "return min(amount, self.limit)")
+        self.start(padding=LARGE).__exit__()
+        with self.start(*uses_it, padding=LARGE) as bank:
+            bank.deposit(5)
+        upgrade = "    def credit", "    @edgeraft.upgrade(2)\n    def convert(self): self.balance *= 2\n    def credit"
+        self.assertEqual(self.start(*uses_it, upgrade, padding=LARGE).balance, 210)
+
+    def test_a_setting_that_changes_during_a_run_loses_nothing(self):
+        reads_it = "amount - FEE", "amount - int(__import__('os').environ['FEE'])"
+        with self.start(reads_it, padding=LARGE) as bank:
+            for fee in "01":
+                with mock.patch.dict(os.environ, FEE=fee):
+                    bank.deposit(5)
+            self.ask("POST", "/append", b'{"edgeraft":"checkpoint"}')
+            self.await_checkpoint()
+            self.assertEqual(bank.balance, 109)
+        self.assertEqual(self.start(padding=LARGE).balance, 109)
+
     def test_a_new_attribute_changes_no_replay(self):
         with self.without_hand_over(), self.start() as bank:
             for _ in range(3):

@@ -139,11 +139,22 @@ class Club:
         self._ids = {}
         self._fee_cache = {}
         self.rate_cache = {}
+        self.cache = {"bob": 1}
         self.padding = "x" * padding
 
     @edgeraft.command
     def charge(self, name):
         self.points[name] -= self.fee(name) * self.rate_cache.get(name, 1)
+
+    @edgeraft.command
+    def replace(self, name):
+        self.cache[name] = 1
+        if name in self._fee_cache:
+            del self._fee_cache[name]
+
+    def evict(self, name):
+        self.cache.pop(name, None)
+        return len(self.cache)
 
     def fee(self, name):
         if name not in self._fee_cache:
@@ -172,9 +183,9 @@ class Club:
 class TestWritesThatLookLikeCaches(ObjectTest):
     def test_it_is_a_finding_that_outlasts_the_next_start(self):
         for padding in 0, LARGE:
-            for method, attribute in ("id_of", "_ids"), ("enter", "points"), ("rate", "rate_cache"):
+            for method, attribute in ("id_of", "_ids"), ("enter", "points"), ("rate", "rate_cache"), ("evict", "cache"):
                 with self.replicate(Club(padding)) as club:
-                    getattr(club, method)("ann")
+                    getattr(club, method)("bob")
                 self.replicate(Club(padding)).__exit__()
                 self.assertIn(f"{method} has changed {attribute} like a cache", self.unsure())
                 self.delete()

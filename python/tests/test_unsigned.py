@@ -1,10 +1,13 @@
 """Commands without a fingerprint, as curl and the module of 96b4109 send them."""
 import os
+import queue
 import time
 import unittest
 from unittest import mock
 
+from edgeraft._follower import Follower
 from edgeraft._handover import Handover
+from edgeraft._witness import Witness
 from test_edits import HARMLESS, LARGE, WITH_FEE, EditTest
 
 
@@ -27,6 +30,42 @@ class TestUnsigned(EditTest):
         deadline = time.monotonic() + 120
         while self.ask("GET")["checkpoint"] < number:
             self.assertLess(time.monotonic(), deadline)
+
+    def test_a_hook_is_called_after_the_hand_over(self):
+        self.wait_for_others(0)
+        seen = queue.Queue()
+        with mock.patch.object(Handover, "finish"), mock.patch.object(Witness, "run", mock.AsyncMock()), self.start(on_command=seen.put):
+            self.deposit_by_curl()
+            self.assertEqual(seen.get(timeout=120).result, 105)
+            self.await_checkpoint()
+        self.assertEqual(self.start(WITH_FEE).balance, 105)
+
+    def test_a_stale_read_hands_over_what_it_shows(self):
+        self.start().__exit__()
+        self.deposit_by_curl()
+        with mock.patch.object(Witness, "run", mock.AsyncMock()), mock.patch.object(Follower, "_keep_replayed_state"):
+            self.assertEqual(self.start(stale=True).balance, 105)
+            self.await_checkpoint()
+
+    def test_a_reader_records_a_command_whose_sender_has_died(self):
+        self.wait_for_others(0)
+        setting = "FEE = 0", "import os; FEE = int(os.environ['FEE'])"
+        with mock.patch.dict(os.environ, FEE="0"), self.start(setting, padding=LARGE) as reader:
+            code = reader._edgeraft.replica.machine.newest_code("deposit")
+            self.ask("POST", "/append", b'{"call":"deposit","args":[5],"id":"gone","code":"%s"}' % code.encode())
+            self.assertEqual(reader.balance, 105)
+        with mock.patch.dict(os.environ, FEE="1"):
+            self.fails("state_differs", self.start, setting, padding=LARGE)
+
+    def test_programs_with_different_outcomes_agree_on_one(self):
+        for padding in 0, LARGE:
+            with self.start(padding=padding) as old, self.start(WITH_FEE, padding=padding) as new:
+                self.deposit_by_curl()
+                deadline = time.monotonic() + 120
+                while old.balance != new.balance:
+                    self.assertLess(time.monotonic(), deadline)
+                self.assertEqual((old.deposit(0), self.stopped()), (new.balance, []))
+            self.delete()
 
     def test_a_power_cut_hides_no_edit(self):
         self.wait_for_others(0)

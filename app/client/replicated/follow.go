@@ -138,6 +138,7 @@ func (o *Object) handle(ctx context.Context, e api.ObjectEvent) error {
 		return err
 	}
 	if applied != nil && o.options.OnCommand != nil {
+		o.witness(ctx)
 		o.options.OnCommand(*applied)
 	}
 	if e.Kind == api.KindProgress && !o.isOpened() {

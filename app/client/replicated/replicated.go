@@ -239,7 +239,7 @@ func (o *Object) leave() {
 	if o.callers--; o.callers == 0 {
 		clear(o.results)
 	}
-	if o.unwitnessed().Number != 0 {
+	if o.needsWitness() {
 		o.wake()
 	}
 }
@@ -277,6 +277,9 @@ func (o *Object) ReadStale(f func()) error {
 	if err := o.await(context.Background(), func() bool { f(); return true }); err != nil {
 		return fmt.Errorf("read the object %s: %w", o.name, err)
 	}
+	ctx, cancel := context.WithTimeout(o.life, stalePatience)
+	defer cancel()
+	o.witness(ctx)
 	return nil
 }
 

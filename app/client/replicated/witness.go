@@ -13,8 +13,12 @@ import (
 // OnCommand show it. So the programs that have applied it do that. A command does not tell who has sent it, so they
 // do it for all commands of others, and the agents see to it that only one of them writes.
 
-// witnessPause lets the commands of a burst share a hand-over.
-const witnessPause = 20 * time.Millisecond
+const (
+	// witnessPause lets the commands of a burst share a hand-over.
+	witnessPause = 20 * time.Millisecond
+	// stalePatience limits the wait of ReadStale, because the first hand-over needs a leader.
+	stalePatience = 100 * time.Millisecond
+)
 
 // duty is what a program does about commands that it has applied, but not sent.
 type duty int
@@ -43,11 +47,11 @@ func hasRival(found api.Writers, own build) bool {
 	})
 }
 
-// unwitnessed returns the newest command if its outcome may be unrecorded, and the zero position otherwise. A caller
-// of Propose hands over all that precedes its command. The caller holds mu.
+// unwitnessed returns the newest command if its outcome may be unrecorded, and the zero position otherwise.
+// The caller holds mu.
 func (o *Object) unwitnessed() api.Position {
 	at := api.Position{Lineage: o.machine.at.Lineage, Number: o.ledger.applied}
-	isTakenCareOf := o.callers > 0 || o.handover.behind || o.handover.covers(at) || at.Number <= o.ledger.witnessed
+	isTakenCareOf := o.handover.behind || o.handover.covers(at) || at.Number <= o.ledger.witnessed
 	if isTakenCareOf || !o.isChecked() || o.earlierAgent.Load() {
 		return api.Position{}
 	}
@@ -88,10 +92,13 @@ func (o *Object) doDuty(ctx context.Context, at api.Position) error {
 	}
 }
 
-// witnessAll looks after the commands that no Read has shown.
+// needsWitness leaves the commands to a caller of Propose, who hands over all that precedes its own. The caller holds mu.
+func (o *Object) needsWitness() bool { return o.callers == 0 && o.unwitnessed().Number != 0 }
+
+// witnessAll looks after the commands that no call has shown.
 func (o *Object) witnessAll(ctx context.Context) error {
 	for {
-		if err := o.await(ctx, func() bool { return o.unwitnessed().Number != 0 }); err != nil {
+		if err := o.await(ctx, o.needsWitness); err != nil {
 			return err
 		}
 		pause := witnessPause
