@@ -64,7 +64,7 @@ class Audit:
         self.exposed = False  # callers have access to the object
         self.last_replayed = 0  # the number of the newest command at the start
         self._stray = ""  # a change outside of a command, of which no caller has heard yet
-        self._has_matched = False  # a claim, so the stored state gets no new attribute from a start that then fails
+        self._matched: Sample | None = None  # the newest state that a claim has confirmed
         self._last_name = ""  # of the newest call
         self._restored = 0  # the number of the checkpoint with which the state began
         self.stored = 0  # the number of the newest checkpoint
@@ -74,7 +74,9 @@ class Audit:
         self._reads = Reads(machine, self.samples, self.notices)
         self.unsigned = Unsigned()
         self._last_seal: tuple[Seal, Sample | None] | None = None  # of a replay, until it is checked
-        self._loose = 0  # the number of the newest command whose sender may record no outcome, until a seal has that
+        self._last_fragile = 0  # the number of the newest fragile command of another program with a fingerprint
+        self._sealed = 0  # the number up to which a seal has the outcome
+        self._vouched = 0  # the same for the seals of senders
 
     @property
     def doubt(self) -> Doubt | None:
@@ -89,7 +91,10 @@ class Audit:
         self._restored = number
         self.unsigned = Unsigned()
         self._last_seal = None
-        self._loose = 0
+        self._matched = None
+        self._last_fragile = 0
+        self._sealed = 0
+        self._vouched = 0
         self.samples.clear()
         self._history.rebase(data if len(data) > SMALL_BYTES else self.samples.take())
 
@@ -110,9 +115,13 @@ class Audit:
         self.small_state()  # a later claim may name this number
         return is_disputed
 
-    def is_loose(self) -> bool:
-        """Returns whether the state has the outcome of a command that its sender may never record."""
-        return self._loose > self.stored
+    def recorded(self) -> int:
+        """Returns the number up to which a checkpoint or a seal has the outcome."""
+        return max(self.stored, self._sealed)
+
+    def orphan(self) -> int:
+        """Returns the number of the newest fragile command whose sender has not committed its seal yet, or 0."""
+        return self._last_fragile if self._last_fragile > self.recorded() else 0
 
     def apply(self, number: int, time_ms: int, data: bytes, call: Call, *, own: bool) -> Done:
         machine = self._machine
@@ -132,8 +141,8 @@ class Audit:
         is_fragile = self.is_fragile(call.name, data)
         if not call.code:
             self._check_unsigned(number, call.name, outcome, is_fragile=is_fragile)
-        if not call.code or (is_fragile and not own):
-            self._loose = number
+        elif is_fragile and not own:
+            self._last_fragile = number
         machine.number = number
         self.samples.changed_at = number
         self._history.add(number, data, time_ms, is_fragile=is_fragile)
@@ -196,12 +205,13 @@ class Audit:
         sample = self.small_state() or self.samples.get(number)
         return (number, self.samples.digest(sample)) if sample and not self.doubt else None
 
-    def seal(self, *, lends: bool = False) -> bytes | None:
+    def seal(self, *, is_witness: bool = False, lends: bool = False) -> bytes | None:
         """Returns a command by which any replay checks the present state, whatever that costs."""
         machine = self._machine
         claim = self.claim(patient=not self.samples.get(machine.number))
-        notes = {"codes": machine.codes(), "witness": True} if lends else {}
-        return encode_seal(claim, attributes=list(machine.state(machine.target)), **notes) if claim else None
+        if claim is None:
+            return None
+        return encode_seal(Seal(claim, list(machine.state(machine.target)), machine.codes() if lends else {}, is_witness))
 
     def is_fragile(self, name: str, command: bytes) -> bool:
         return self._machine.is_fragile(name, self._history.base or b"", command)
@@ -239,8 +249,11 @@ class Audit:
         at, theirs = seal.claim
         self.unsigned.note_seal(number, seal, is_current=self.exposed or seal.codes == self._machine.codes())
         self._check_lent_code()
-        if at >= self._loose:
-            self._loose = 0
+        self._sealed = max(self._sealed, at)
+        if not seal.is_witness:
+            self._vouched = max(self._vouched, at)
+        elif min(at, self.samples.changed_at) <= self._vouched:  # the sender's outcome counts
+            return False
         if seal.is_witness and self.exposed:
             sample = self.samples.after(at, patient=True) if at > max(self._restored, self.stored) else None
             return sample is not None and self.samples.digest(sample) != theirs
@@ -260,9 +273,11 @@ class Audit:
             return
         mine = self.samples.digest(sample)
         if mine == theirs:
-            self._has_matched = True
+            self._matched = sample
             self.doubts.confirm(at, trust=self.exposed)
         elif are_comparable(mine, theirs):
+            if not self.exposed and self.doubt is None:  # the later commands may need another setting than the earlier ones
+                self.before_doubt = self._matched
             self._raise_doubt(number, _difference(at, f"command {at}, {self._last_name}"))
         if self._last_seal and self._last_seal[0].claim[0] <= at and are_comparable(mine, theirs):
             self._last_seal = None
@@ -286,7 +301,8 @@ class Audit:
         if not code or call.code in ("", code) or foreign in self.doubts.trusted or number <= self._accepted:
             return False
         begins = self.doubt is None
-        if begins and (self.exposed or self._has_matched):  # the sender may be in doubt about the commands before this one
+        # The sender may be in doubt about the commands before this one. Without a match, a start may have new attributes.
+        if begins and (self.exposed or self._matched):
             self.before_doubt = self.checkpoint() if self._machine.number > self.stored else None
         self.doubts.add(Doubt(number, "code_changed", f"command {number}, {call.name}, ran with other code than this program has", foreign))
         return begins

@@ -121,8 +121,9 @@ def parse_call(data: bytes) -> Call | None:
     return Call(name.removesuffix(NEEDS_TYPES), str(fields.get("id", "")), str(fields.get("code", "")), _claim_in(fields), fields)
 
 
-def encode_seal(claim: Claim, **notes: Any) -> bytes:
-    return _json.dump({"edgeraft": "seal", "after": claim, **notes})
+def encode_seal(seal: Seal) -> bytes:
+    notes = {"attributes": seal.attributes, "codes": seal.codes, "witness": seal.is_witness}
+    return _json.dump({"edgeraft": "seal", "after": seal.claim, **{name: note for name, note in notes.items() if note}})
 
 
 def parse_seal(data: bytes) -> Seal | None:

@@ -36,7 +36,7 @@ Event = dict[str, Any]
 
 class Follower:
     """One task applies the stream, one stores checkpoints, and one hands over. Further ones look after a doubt and after
-    commands without a fingerprint. The guard of `signal` protects the machine and all fields."""
+    the commands of other senders. The guard of `signal` protects the machine and all fields."""
 
     def __init__(self, agent: Agent, remote: Remote, machine: Machine, listener: Listener, stale: bool) -> None:
         self._agent = agent
@@ -194,8 +194,8 @@ class Follower:
             has_run = self.audit.doubts.are_soft and not self.stuck
         self.signal.wake()
         await self.tell_finding()
-        if applied:  # only for a hook
-            await self.handover.send()
+        if applied and self.audit.exposed:  # only for a hook
+            await self.witness.record_in_stream()
         if has_run:  # otherwise the object begins anew, and the command is told then, or as a gap
             await self._listener.command(number, applied)
 
@@ -217,7 +217,7 @@ class Follower:
             done = done._replace(urgent=done.urgent or self._machine.has_grown)
             self.own[call.sender] = (number, done)
             self._keep_own_state(done.urgent)
-        elif self.audit.is_loose():
+        elif not call.code or self.audit.orphan():
             self._keep_seen_state()
         if not self._listener.on_command:
             return None
@@ -246,7 +246,7 @@ class Follower:
         self.handover.pack()
         if self._machine.has_grown:
             self._offer_checkpoint()
-        if self.audit.unsigned.last and "witness" not in self._stops:
+        if "witness" not in self._stops:
             self._spawn("witness", self.witness.run)
 
     def _keep_replayed_state(self) -> None:
@@ -284,7 +284,7 @@ class Follower:
             self._replay = self._replay and not (confirmed and self.is_sure())
             if not self.audit.exposed and self.is_sure():
                 self.audit.exposed = True
-                if self.audit.is_loose():
+                if self.audit.orphan() or self.audit.unsigned.needs_seal(self.audit.stored):
                     self._keep_seen_state()
             self._look_after_doubt()
         self.signal.wake()
@@ -352,6 +352,7 @@ class Follower:
         while self.audit.doubt is doubt and not self.signal.ended:
             try:
                 shown = await self._await_checkpoint(doubt)
+                await self.signal.until(self.checkpoints.are_sent, self._agent.timeout)  # the last sure state
             except Error as error:
                 if not self._agent.is_transient(error):
                     raise

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from ._agent import Agent, Query
 from ._audit import Audit
 from ._checkpoints import State
-from ._codec import encode_seal
+from ._codec import Seal, encode_seal
 from ._http import Blocking, run
 from ._item import Error
 from ._lease import clock
@@ -47,10 +47,10 @@ class Handover:
         claim = self._audit.claim(patient=patient)
         sample = self._audit.small_state()
         at = {"lineage": machine.lineage, "number": machine.number}
-        if claim and sample:
+        if claim and sample and not (self.is_witness and self._audit.orphan()):  # the state of a sender must not lose against this one
             self._parcel = Parcel("/checkpoint", {**at, "later": "true"}, sample.data)
         elif claim:
-            self._parcel = Parcel("/seal", at, encode_seal(claim, witness=True) if self.is_witness else encode_seal(claim))
+            self._parcel = Parcel("/seal", at, encode_seal(Seal(claim, [], {}, self.is_witness)))
         self._unpacked = None if claim or patient else machine.target
 
     def note_stored(self, lineage: str, number: int) -> None:

@@ -65,6 +65,8 @@ class Replica:
         follower = self._following(shown["number"])
         try:
             await self._until(lambda: follower.has_state and follower.is_sure() and (self.stale or follower.checkpoints.are_sent()))
+            if not self.stale:
+                await follower.witness.record()
         except BaseException:
             self.close()
             raise

@@ -20,16 +20,16 @@ class Unsigned:
         self._unchecked: dict[str, int] = {}  # the newest call of each method
 
     def note_call(self, number: int, name: str, *, is_fragile: bool) -> None:
-        self.last = number
+        self.last = max(self.last, number)
         self._unchecked[name] = number
         if is_fragile:
             self._fragile = number
 
     def note_seal(self, number: int, seal: Seal, *, is_current: bool) -> None:
         if seal.codes:
-            self.last = number
+            self.last = max(self.last, number)
             self._lent = seal.codes
-            self._lent_at = number if is_current else 0
+            self._lent_at = max(self._lent_at, number) if is_current else 0
             self._sealed = max(self._sealed, seal.claim[0])
 
     def needs_seal(self, checkpoint: int) -> bool:

@@ -154,6 +154,18 @@ class TestEdits(EditTest):
             self.assertEqual(bank.balance, 109)
         self.assertEqual(self.start(padding=LARGE).balance, 109)
 
+    def test_each_setting_in_turn_brings_the_state_back(self):
+        self.wait_for_others(0)
+        reads_it = "amount - FEE", "amount - int(__import__('os').environ['FEE'])"
+        with self.start(reads_it, padding=LARGE) as bank:
+            for fee in "01":
+                with mock.patch.dict(os.environ, FEE=fee):
+                    bank.deposit(5)
+        with mock.patch.dict(os.environ, FEE="0"):
+            self.fails("state_differs", self.start, reads_it, padding=LARGE)
+        with mock.patch.dict(os.environ, FEE="1"):
+            self.assertEqual(self.start(reads_it, padding=LARGE).balance, 109)
+
     def test_a_new_attribute_changes_no_replay(self):
         with self.without_hand_over(), self.start() as bank:
             for _ in range(3):

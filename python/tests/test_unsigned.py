@@ -37,7 +37,7 @@ class TestUnsigned(EditTest):
         with mock.patch.object(Handover, "finish"), mock.patch.object(Witness, "run", mock.AsyncMock()), self.start(on_command=seen.put):
             self.deposit_by_curl()
             self.assertEqual(seen.get(timeout=120).result, 105)
-            self.await_checkpoint()
+            self.assertEqual(self.ask("GET")["number"], 3, "a seal follows the command")
         self.assertEqual(self.start(WITH_FEE).balance, 105)
 
     def test_a_stale_read_hands_over_what_it_shows(self):
@@ -50,12 +50,20 @@ class TestUnsigned(EditTest):
     def test_a_reader_records_a_command_whose_sender_has_died(self):
         self.wait_for_others(0)
         setting = "FEE = 0", "import os; FEE = int(os.environ['FEE'])"
-        with mock.patch.dict(os.environ, FEE="0"), self.start(setting, padding=LARGE) as reader:
+        with self.without_hand_over(), mock.patch.dict(os.environ, FEE="0"), self.start(setting, padding=LARGE) as reader:
             code = reader._edgeraft.replica.machine.newest_code("deposit")
             self.ask("POST", "/append", b'{"call":"deposit","args":[5],"id":"gone","code":"%s"}' % code.encode())
             self.assertEqual(reader.balance, 105)
         with mock.patch.dict(os.environ, FEE="1"):
             self.fails("state_differs", self.start, setting, padding=LARGE)
+
+    def test_a_reader_with_another_setting_hands_over_no_state(self):
+        setting = "FEE = 0", "import os; FEE = int(os.environ['FEE'])"
+        with mock.patch.dict(os.environ, FEE="1"), self.start(setting) as reader:
+            code = reader._edgeraft.replica.machine.newest_code("deposit")
+            number = self.ask("POST", "/append", b'{"call":"deposit","args":[5],"id":"slow","code":"%s"}' % code.encode())["number"]
+            self.assertEqual(reader.balance, 104)
+        self.assertLess(self.ask("PUT")["checkpoint"], number)
 
     def test_programs_with_different_outcomes_agree_on_one(self):
         for padding in 0, LARGE:
