@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -117,4 +118,22 @@ func TestReaderWithOtherCodeLeavesTheOutcomeToTheSender(t *testing.T) {
 	s.depositTwice(a.forgetful(), bank(0), "old")
 	s.check(reader.Read(s.ctx, func() {}))
 	reader.Close()
+}
+
+func TestEditedReaderDoesNotDisplaceARunningSender(t *testing.T) {
+	s := newSite(t, 2, 1)
+	a := s.foundPackaged(0)
+	b := s.runPackaged(1)
+	sender := s.depositTwice(a.socket, bank(0), "old")
+	reader := s.open(b.socket, bank(1), replicated.Options{Code: "new"})
+	found, err := b.socket.Writers(s.ctx, "o", false)
+	s.check(err)
+	if !slices.ContainsFunc(found.Writers, func(w api.Writer) bool { return w.Device != found.Self }) {
+		t.Errorf("the sender has lost its record: %+v", found.Writers)
+	}
+	sender.propose("5", "15")
+	s.check(reader.Read(s.ctx, func() {}))
+	reader.Close()
+	sender.Close()
+	s.open(a.socket, bank(0), replicated.Options{Code: "old"}).propose("5", "20")
 }

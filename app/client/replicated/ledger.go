@@ -38,6 +38,7 @@ type ledger struct {
 
 	applied   uint64 // the number of the newest command
 	witnessed uint64 // the number up to which this program has done its duty
+	hasRival  bool   // at the last look
 }
 
 // wants reports whether a line of the stream is to be followed by a snapshot that is not due. eager says that the agent

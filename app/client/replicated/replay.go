@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -120,7 +121,8 @@ func (o *Object) planReplay(ctx context.Context) error {
 		o.machine.differs = o.machine.at.Number > p.sealed.Number // after a stale start, the replay begins anew
 	}
 	o.accepted = accepted
-	o.handover.owed = p.open || accepted > found.Object.Checkpoint || hasRival(found, o.build) // its record may be a dead one
+	isPredecessor := func(w api.Writer) bool { return w.Device == found.Self && isRival(w, found.Self, o.build) }
+	o.handover.owed = p.open || accepted > found.Object.Checkpoint || slices.ContainsFunc(found.Writers, isPredecessor)
 	return nil
 }
 
@@ -268,7 +270,8 @@ func (o *Object) answer() (due, forced bool) {
 		return false, false
 	}
 	o.wanted = nil
-	if o.machine.restoredAt >= wanted.Number {
+	leavesItToSender := o.ledger.hasRival && o.seen.Load() == 0
+	if o.machine.restoredAt >= wanted.Number || leavesItToSender {
 		return false, false
 	}
 	if wanted.Due {

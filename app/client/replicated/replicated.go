@@ -130,7 +130,7 @@ func Open(ctx context.Context, agent *client.Client, name string, app App, optio
 		o.Close()
 		return nil, fmt.Errorf("catch up with the object %s: %w", name, err)
 	}
-	o.witness(ctx)
+	o.witnessReplay(ctx)
 	return o, nil
 }
 
@@ -255,31 +255,36 @@ func (o *Object) Read(ctx context.Context, f func()) error {
 		if err == nil {
 			err = o.persistWhileOpen(ctx, func() (err error) { now, err = o.agent.Object(ctx, o.name); return err })
 		}
+		isCurrent := func() bool { return m.caughtUp && m.at.Lineage == now.Lineage && m.at.Number >= now.Number }
 		if err == nil {
+			err = o.await(ctx, func() bool { return isCurrent() || m.at.Lineage != before })
+		}
+		if err == nil {
+			o.witness(ctx)
 			err = o.await(ctx, func() bool {
-				if done = m.caughtUp && m.at.Lineage == now.Lineage && m.at.Number >= now.Number; done {
+				if done = isCurrent(); done {
 					f()
 				}
-				return done || m.at.Lineage != before
+				return true
 			})
 		}
 		if err != nil {
 			return fmt.Errorf("read the object %s: %w", o.name, err)
 		}
 	}
-	o.witness(ctx)
+	o.witness(ctx) // further commands may have come before f
 	return nil
 }
 
-// ReadStale calls f at once, also without a leader. The App may then lack commands that other devices have.
+// ReadStale calls f within 0.1 s, also without a leader. The App may then lack commands that other devices have.
 // Like Read, it fails after the Object has stopped, and f must not call methods of the Object.
 func (o *Object) ReadStale(f func()) error {
-	if err := o.await(context.Background(), func() bool { f(); return true }); err != nil {
-		return fmt.Errorf("read the object %s: %w", o.name, err)
-	}
 	ctx, cancel := context.WithTimeout(o.life, stalePatience)
 	defer cancel()
 	o.witness(ctx)
+	if err := o.await(context.Background(), func() bool { f(); return true }); err != nil {
+		return fmt.Errorf("read the object %s: %w", o.name, err)
+	}
 	return nil
 }
 

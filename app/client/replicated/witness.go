@@ -18,6 +18,8 @@ const (
 	witnessPause = 20 * time.Millisecond
 	// stalePatience limits the wait of ReadStale, because the first hand-over needs a leader.
 	stalePatience = 100 * time.Millisecond
+	// leaderPatience is the time for which a stale start waits for a leader, if it has repeated commands.
+	leaderPatience = 500 * time.Millisecond
 )
 
 // duty is what a program does about commands that it has applied, but not sent.
@@ -34,17 +36,15 @@ func dutyAfter(found api.Writers, number uint64, own build) duty {
 	switch {
 	case review(found, number, own, 0).covered >= number:
 		return noDuty
-	case hasRival(found, own):
+	case slices.ContainsFunc(found.Writers, func(w api.Writer) bool { return isRival(w, found.Self, own) }):
 		return keepRecordOpen
 	}
 	return handOverState
 }
 
-// hasRival reports whether the record of a build with changed code is open.
-func hasRival(found api.Writers, own build) bool {
-	return slices.ContainsFunc(found.Writers, func(w api.Writer) bool {
-		return w.Running && own.kinship(parseBuild(w.Build), w.Device == found.Self) == changedSource
-	})
+// isRival reports whether a record is open, and of a build with changed code.
+func isRival(w api.Writer, self string, own build) bool {
+	return w.Running && own.kinship(parseBuild(w.Build), w.Device == self) == changedSource
 }
 
 // unwitnessed returns the newest command if its outcome may be unrecorded, and the zero position otherwise.
@@ -82,7 +82,11 @@ func (o *Object) doDuty(ctx context.Context, at api.Position) error {
 	if err != nil {
 		return err
 	}
-	switch dutyAfter(found, at.Number, o.build) {
+	due := dutyAfter(found, at.Number, o.build)
+	o.mu.Lock()
+	o.ledger.hasRival = due == keepRecordOpen
+	o.mu.Unlock()
+	switch due {
 	case handOverState:
 		return o.handOver(ctx, at, false)
 	case keepRecordOpen:
@@ -94,6 +98,15 @@ func (o *Object) doDuty(ctx context.Context, at api.Position) error {
 
 // needsWitness leaves the commands to a caller of Propose, who hands over all that precedes its own. The caller holds mu.
 func (o *Object) needsWitness() bool { return o.callers == 0 && o.unwitnessed().Number != 0 }
+
+// witnessReplay is for the end of Open, because the program may end soon after it.
+func (o *Object) witnessReplay(ctx context.Context) {
+	patient, cancel := context.WithTimeout(ctx, leaderPatience)
+	defer cancel()
+	if o.await(patient, func() bool { return o.isChecked() || o.ledger.applied == 0 }) == nil {
+		o.witness(ctx)
+	}
+}
 
 // witnessAll looks after the commands that no call has shown.
 func (o *Object) witnessAll(ctx context.Context) error {

@@ -1,6 +1,7 @@
 package jsonstate
 
 import (
+	"encoding/json"
 	"fmt"
 	"testing"
 )
@@ -9,6 +10,11 @@ type withDouble struct{ N int }
 
 func (w withDouble) MarshalJSON() ([]byte, error) {
 	return fmt.Appendf(nil, `{"N":%d,"Double":%d}`, w.N, 2*w.N), nil
+}
+
+func (w *withDouble) UnmarshalJSON(data []byte) error {
+	type plain withDouble
+	return json.Unmarshal(data, (*plain)(w))
 }
 
 func TestUnknownField(t *testing.T) {
@@ -21,6 +27,8 @@ func TestUnknownField(t *testing.T) {
 		`{"Jobs":[{"title":"a"}],"Any":{"Name":1}}`: "",
 		`{"Jobs":[{"Name":"a"}],"Any":{"Name":1}}`:  "Name",
 		escapedHeader + `{"Count":1}`:               "Count",
+		`{"Count":0}`:                               "",
+		`{"Pairs":[{"M":1}]}`:                       "M",
 		`{"Pairs":[{"N":1,"Double":2}]}`:            "",
 	} {
 		if got := UnknownField[state]([]byte(text)); got != want {
