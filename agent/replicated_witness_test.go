@@ -121,19 +121,25 @@ func TestReaderWithOtherCodeLeavesTheOutcomeToTheSender(t *testing.T) {
 }
 
 func TestEditedReaderDoesNotDisplaceARunningSender(t *testing.T) {
-	s := newSite(t, 2, 1)
-	a := s.foundPackaged(0)
-	b := s.runPackaged(1)
-	sender := s.depositTwice(a.socket, bank(0), "old")
-	reader := s.open(b.socket, bank(1), replicated.Options{Code: "new"})
-	found, err := b.socket.Writers(s.ctx, "o", false)
-	s.check(err)
-	if !slices.ContainsFunc(found.Writers, func(w api.Writer) bool { return w.Device != found.Self }) {
-		t.Errorf("the sender has lost its record: %+v", found.Writers)
+	for device, name := range []string{"on its device", "on another"} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, 2, 1)
+			devices := []*process{s.foundPackaged(0), s.runPackaged(1)}
+			p := devices[0]
+			sender := s.depositTwice(p.socket, bank(0), "old")
+			before, err := p.socket.Writers(s.ctx, "o", false)
+			s.check(err)
+			reader := s.open(devices[device].socket, bank(1), replicated.Options{Code: "new"})
+			after, err := p.socket.Writers(s.ctx, "o", false)
+			s.check(err)
+			if !slices.Equal(before.Writers, after.Writers) {
+				t.Errorf("the writers were %+v, and are %+v", before.Writers, after.Writers)
+			}
+			sender.propose("5", "15")
+			s.check(reader.Read(s.ctx, func() {}))
+			reader.Close()
+			sender.Close()
+			s.open(p.socket, bank(0), replicated.Options{Code: "old"}).propose("5", "20")
+		})
 	}
-	sender.propose("5", "15")
-	s.check(reader.Read(s.ctx, func() {}))
-	reader.Close()
-	sender.Close()
-	s.open(a.socket, bank(0), replicated.Options{Code: "old"}).propose("5", "20")
 }

@@ -82,7 +82,7 @@ func (s *Server) listWriters(ctx context.Context, req *request) (any, error) {
 	if !ok {
 		return nil, s.objectRefusal(req.name, object.Absent)
 	}
-	return api.Writers{Object: DescribeObject(cluster, o, s.Store), Writers: writers, Self: string(s.Objects.Self)}, nil
+	return api.Writers{Object: DescribeObject(cluster, o, s.Store), Writers: writers, Self: string(s.Objects.Self), Following: s.held.following(req.name)}, nil
 }
 
 // want writes only news, so that a program that systemd keeps restarting spares the cards.

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -148,6 +149,19 @@ func (h *heldStates) enter(key heldKey) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.slot(key).streams++
+}
+
+// following returns the builds that have a stream of an object.
+func (h *heldStates) following(name string) (builds []string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for key, slot := range h.slots {
+		if key.name == name && key.build != "" && slot.streams > 0 {
+			builds = append(builds, key.build)
+		}
+	}
+	slices.Sort(builds)
+	return builds
 }
 
 // leave makes the state of a stream due now, and one that is still in the socket soon.

@@ -47,9 +47,10 @@ type Writer struct {
 
 // Writers is the answer to GET /v1/objects/NAME/writers.
 type Writers struct {
-	Object  Object   `json:"object"`
-	Writers []Writer `json:"writers"`
-	Self    string   `json:"self"` // the ID of the device that answers
+	Object    Object   `json:"object"`
+	Writers   []Writer `json:"writers"`
+	Self      string   `json:"self"`                // the ID of the device that answers
+	Following []string `json:"following,omitempty"` // the builds that have a stream on that device
 }
 
 // What the body of PUT /v1/objects/NAME/writer has.

@@ -235,9 +235,12 @@ func (o *Object) compare(ctx context.Context, stored api.ObjectEvent) error {
 	_ = o.agent.StoreCheckpoint(ctx, o.name, api.Position{Lineage: m.at.Lineage, Number: stored.Number}, own)
 	if !o.differed {
 		o.differed = true
-		o.report(fmt.Errorf("the object %s had another state here than its checkpoint after command %d, and takes the checkpoint; "+
+		o.mu.Lock()
+		o.noteUnsure(fmt.Errorf("the object %s had another state here than its checkpoint after command %d, and takes the checkpoint; "+
 			"run the same code on all devices, use no clock or random number in Apply, "+
 			"and sort what Snapshot or a MarshalJSON takes from a map", o.name, stored.Number))
+		o.mu.Unlock()
+		_ = o.tellUnsure(ctx) // the next stream tries again
 	}
 	return errFollowAnew
 }

@@ -121,7 +121,9 @@ func (o *Object) planReplay(ctx context.Context) error {
 		o.machine.differs = o.machine.at.Number > p.sealed.Number // after a stale start, the replay begins anew
 	}
 	o.accepted = accepted
-	isPredecessor := func(w api.Writer) bool { return w.Device == found.Self && isRival(w, found.Self, o.build) }
+	isPredecessor := func(w api.Writer) bool {
+		return w.Device == found.Self && !slices.Contains(found.Following, w.Build) && isRival(w, found.Self, o.build)
+	}
 	o.handover.owed = p.open || accepted > found.Object.Checkpoint || slices.ContainsFunc(found.Writers, isPredecessor)
 	return nil
 }
