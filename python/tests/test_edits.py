@@ -204,14 +204,15 @@ class TestEdits(EditTest):
 
     def test_a_lack_of_time_hides_no_change_of_a_setting(self):
         self.wait_for_others(0)
-        setting = "FEE = 0", "import os; FEE = int(os.environ['FEE'])"
+        edits = ("FEE = 0", "import os; FEE = int(os.environ['FEE'])"), ("amount - FEE", "amount * FEE"), NO_TYPO
         with mock.patch("edgeraft._samples.SAMPLE_SHARE", 10**9):
-            with self.without_hand_over(), mock.patch.dict(os.environ, FEE="0"), self.start(setting, NO_TYPO, padding=LARGE) as bank:
+            with self.without_hand_over(), mock.patch.dict(os.environ, FEE="1"), self.start(*edits, padding=LARGE) as bank:
+                bank.deposit(0)  # its seal matches, and takes the time of the replay
                 bank.deposit(5)
                 for _ in range(20):
                     bank.pay(1)
-            with mock.patch.dict(os.environ, FEE="1"):
-                self.assertIn("command 2,", self.fails("state_differs", self.start, setting, NO_TYPO, padding=LARGE))
+            with mock.patch.dict(os.environ, FEE="2"):
+                self.assertIn("command 4,", self.fails("state_differs", self.start, *edits, padding=LARGE))
 
     def test_the_agent_keeps_the_seal_of_a_killed_program(self):
         with mock.patch.object(Handover, "finish"), self.start(padding=LARGE) as bank:
