@@ -178,14 +178,15 @@ func TestRestoreRefusesWhatItCannotVerify(t *testing.T) {
 	if s.node.app.Due() != 0 {
 		t.Error("something is still staged")
 	}
-	if _, err := s.client.Restore(t.Context(), iotest.ErrReader(errors.New("gone")), 100); err == nil {
-		t.Error("a body that broke off was taken")
-	}
 	if got := s.call("POST", "/v1/restore", "x", "Idempotency-Key: k"); got.status != http.StatusBadRequest {
 		t.Errorf("%+v", got)
 	}
 	if _, err := s.restore(saved); err != nil {
 		t.Errorf("the good one after all that: %v", err)
+	}
+	// This comes last, because the client returns before the server has noticed the break.
+	if _, err := s.client.Restore(t.Context(), iotest.ErrReader(errors.New("gone")), 100); err == nil {
+		t.Error("a body that broke off was taken")
 	}
 }
 
