@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import logging
+from collections import deque
 from enum import Enum
 from typing import Any, NamedTuple
 
@@ -32,6 +33,7 @@ from ._unsigned import Unsigned
 
 LAST_STEPS = 8  # of a replay, whose digests are checked whatever that costs
 LAST_STEPS_IN_DOUBT = 256
+CLAIMS_UNDER_WAY = 256
 
 log = logging.getLogger("edgeraft")
 
@@ -77,6 +79,10 @@ class Audit:
         self._last_fragile = 0  # the number of the newest fragile command of another program with a fingerprint
         self._sealed = 0  # the number up to which a seal has the outcome
         self._vouched = 0  # the same for the seals of senders
+        self._claimed: deque[Claim] = deque(maxlen=CLAIMS_UNDER_WAY)  # the newest claims of this program
+        self._is_overruled = False  # a stored checkpoint differs from the present state
+        self._retracted: set[Claim] = set()  # own claims about a state that was overruled; they raise no doubt
+        self.retracted_at = 0  # the number of the newest command with such a claim; a replay fails unless a checkpoint covers it
 
     @property
     def doubt(self) -> Doubt | None:
@@ -95,6 +101,10 @@ class Audit:
         self._last_fragile = 0
         self._sealed = 0
         self._vouched = 0
+        if self._is_overruled:
+            self._retracted = set(self._claimed)
+        self._is_overruled = False
+        self.retracted_at = 0
         self.samples.clear()
         self._history.rebase(data if len(data) > SMALL_BYTES else self.samples.take())
 
@@ -203,7 +213,10 @@ class Audit:
         if not self._is_small() and (patient or (not self.samples.get(number) and self.samples.have_time())):
             self._sample_large()
         sample = self.small_state() or self.samples.get(number)
-        return (number, self.samples.digest(sample)) if sample and not self.doubt else None
+        if sample is None or self.doubt:
+            return None
+        self._claimed.append((number, self.samples.digest(sample)))
+        return self._claimed[-1]
 
     def seal(self, *, is_witness: bool = False, lends: bool = False) -> bytes | None:
         """Returns a command by which any replay checks the present state, whatever that costs."""
@@ -234,6 +247,7 @@ class Audit:
         if sample is None:
             return Verdict.UNKNOWN, None
         if hashlib.sha256(sample.data).hexdigest() != sha256:
+            self._is_overruled = True
             return (Verdict.DIFFERENT if sample.is_exact() else Verdict.UNCLEAR), sample
         self.doubts.confirm(number, trust=self.exposed)
         return Verdict.SAME, sample
@@ -275,6 +289,8 @@ class Audit:
         if mine == theirs:
             self._matched = sample
             self.doubts.confirm(at, trust=self.exposed)
+        elif (at, theirs) in self._retracted:
+            self.retracted_at = number
         elif are_comparable(mine, theirs):
             if not self.exposed and self.doubt is None:  # the later commands may need another setting than the earlier ones
                 self.before_doubt = self._matched

@@ -188,8 +188,10 @@ class Follower:
                 self.audit.switch(number, event["version"], event.get("time_ms", 0))
             else:
                 is_disputed = self._skip(number, data)
-            if event.get("due") or self._requested or is_disputed:
+            if event.get("due") or self._requested or self.audit.retracted_at == number:
                 self._offer_checkpoint()
+            elif is_disputed:
+                self._offer_own_outcome()
             self._look_after_doubt()
             has_run = self.audit.doubts.are_soft and not self.stuck
         self.signal.wake()
@@ -264,6 +266,13 @@ class Follower:
         if sample:
             self._machine.has_grown = False
             self.checkpoints.offer(State(self._machine.lineage, sample.number, sample.data))
+
+    def _offer_own_outcome(self) -> None:
+        """All programs name the number of the last call, so the cluster keeps the first state and refuses the others."""
+        sample = self.audit.checkpoint()
+        number = self.audit.samples.changed_at
+        if sample and number > self.audit.stored and self._machine.version == self._machine.newest:
+            self.checkpoints.offer(State(self._machine.lineage, number, sample.data))
 
     async def _catch_up(self, *, confirmed: bool) -> None:
         with self.signal.guard:
