@@ -43,7 +43,7 @@ func (s *Server) holdSeal(ctx context.Context, req *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.held.hold(&heldState{heldKey{name: o.Name}, heldCommand, at, o.Born, req.body}, time.Now())
+	s.held.hold(&heldState{heldKey{name: o.Name}, heldCommand, at, o.Born, req.body, req.process()}, time.Now())
 	return s.showObject(ctx, o.Name)
 }
 
@@ -59,12 +59,16 @@ func (s *Server) storeCheckpoint(ctx context.Context, req *request) (any, error)
 		return nil, bodyTooLarge(api.SmallStateBytes)
 	case at.Number < o.Checkpoint.Number:
 	case later:
-		s.held.hold(&heldState{heldKey{name: o.Name}, heldCheckpoint, at, o.Born, req.body}, time.Now())
+		s.held.hold(&heldState{heldKey{name: o.Name}, heldCheckpoint, at, o.Born, req.body, req.process()}, time.Now())
 	default:
 		upload := object.NewUpload(o.Name, o.Born, at.Number, s.Objects.Self, req.body)
-		if err := s.uploadCheckpoint(ctx, o.Name, at.Number, upload, s.submitterFor(req)); err != nil {
+		// An upload that ends with its caller would keep all other checkpoints out for object.AbandonAfter.
+		uploading, cancel := context.WithTimeout(context.WithoutCancel(ctx), req.timeout)
+		defer cancel()
+		defer context.AfterFunc(s.stopping, cancel)()
+		if err := s.uploadCheckpoint(uploading, o.Name, at.Number, upload, s.submitterFor(req)); err != nil {
 			if failureOf(err).Code == api.CodeStateDiffers {
-				s.held.drop(o.Name) // it has grown from the state that differs
+				s.held.drop(o.Name, req.process()) // it has grown from the state that differs
 			}
 			return nil, err
 		}

@@ -33,7 +33,7 @@ func (s *Server) handOver(ctx context.Context, req *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	state := &heldState{key, heldCheckpoint, at, o.Born, req.body}
+	state := &heldState{key, heldCheckpoint, at, o.Born, req.body, req.process()}
 	switch has {
 	case api.HasState, api.HasNoNews, api.HasNoTime:
 	case api.HasSeal:

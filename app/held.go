@@ -36,10 +36,11 @@ const (
 // heldState is the newest state that a program of this device has handed over.
 type heldState struct {
 	heldKey
-	kind heldKind
-	at   object.Position
-	born raft.Index
-	data []byte
+	kind    heldKind
+	at      object.Position
+	born    raft.Index
+	data    []byte
+	process int32 // that has handed it over
 }
 
 // outranks reports whether another state tells nothing new.
@@ -175,12 +176,12 @@ func (h *heldStates) leave(key heldKey, now time.Time) {
 	acquire(h.changed)
 }
 
-// drop forgets the states of an object.
-func (h *heldStates) drop(name string) {
+// drop forgets the states of an object that one process has handed over.
+func (h *heldStates) drop(name string, process int32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for key, slot := range h.slots {
-		if key.name == name {
+		if key.name == name && slot.state != nil && slot.state.process == process {
 			slot.state = nil
 		}
 	}

@@ -106,3 +106,17 @@ func TestStateWaitsWhileAnotherDeviceStores(t *testing.T) {
 	h.leave(key, now)
 	expect("a program has ended", 8, false)
 }
+
+func TestOverruledProgramDropsOnlyItsOwnState(t *testing.T) {
+	h := newHeldStates()
+	key := heldKey{name: "bank"}
+	h.hold(&heldState{heldKey: key, process: 7}, time.Now())
+	h.drop(key.name, 8)
+	if state, _ := h.work(key); state == nil {
+		t.Error("the state of another program is gone")
+	}
+	h.drop(key.name, 7)
+	if state, _ := h.work(key); state != nil {
+		t.Error("its own state is still held")
+	}
+}

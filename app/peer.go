@@ -13,6 +13,12 @@ func (req *request) fromRoot() bool {
 	return ok && (peer.uid == 0 || int(peer.uid) == os.Geteuid())
 }
 
+// process returns the ID of the caller's process, or 0 if the agent cannot see it.
+func (req *request) process() int32 {
+	peer, _ := req.r.Context().Value(http.LocalAddrContextKey).(peerAddr)
+	return peer.pid
+}
+
 // peerListener notes the user of each caller. The user travels with the local address, which passes
 // through the wrappers of a connection and reaches each request.
 type peerListener struct{ net.Listener }
@@ -25,6 +31,7 @@ type peerConn struct {
 type peerAddr struct {
 	net.Addr
 	uid  uint32
+	pid  int32
 	conn *net.UnixConn
 }
 
@@ -33,23 +40,21 @@ func (c peerConn) LocalAddr() net.Addr { return c.addr }
 func (l peerListener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
 	if local, ok := conn.(*net.UnixConn); ok {
-		if uid, ok := peerUser(local); ok {
-			return peerConn{local, peerAddr{local.LocalAddr(), uid, local}}, nil
+		if cred, ok := peerCredentials(local); ok {
+			return peerConn{local, peerAddr{local.LocalAddr(), cred.Uid, cred.Pid, local}}, nil
 		}
 	}
 	return conn, err
 }
 
-func peerUser(conn *net.UnixConn) (uid uint32, ok bool) {
+func peerCredentials(conn *net.UnixConn) (cred *syscall.Ucred, ok bool) {
 	raw, err := conn.SyscallConn()
 	if err != nil {
-		return 0, false
+		return nil, false
 	}
+	var refusal error
 	err = raw.Control(func(fd uintptr) {
-		if cred, err := syscall.GetsockoptUcred(int(fd), syscall.SOL_SOCKET, syscall.SO_PEERCRED); err == nil {
-			uid = cred.Uid
-			ok = true
-		}
+		cred, refusal = syscall.GetsockoptUcred(int(fd), syscall.SOL_SOCKET, syscall.SO_PEERCRED)
 	})
-	return uid, ok && err == nil
+	return cred, err == nil && refusal == nil
 }
