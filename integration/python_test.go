@@ -84,7 +84,7 @@ func TestPythonClient(t *testing.T) {
 	}
 	for name, python := range versions {
 		clients[name] = lab.Start(t, lab.Command{Name: "the Python " + name, Env: append(env[:len(env):len(env)], env[0]+":../python/tests"),
-			Args: append(python, "-X", "dev", "-W", "error", "-m", "unittest", "test_locks", "test_types", "test_objects", "test_edits", "test_reads", "test_unsigned")})
+			Args: append(python, "-X", "dev", "-W", "error", "-m", "unittest", "test_locks", "test_types", "test_objects", "test_edits", "test_reads", "test_unsigned", "test_disputes")})
 	}
 	for name, client := range clients {
 		if err := client.Wait(10 * time.Minute); err != nil {

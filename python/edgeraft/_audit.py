@@ -9,7 +9,6 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import logging
-from collections import deque
 from enum import Enum
 from typing import Any, NamedTuple
 
@@ -33,7 +32,6 @@ from ._unsigned import Unsigned
 
 LAST_STEPS = 8  # of a replay, whose digests are checked whatever that costs
 LAST_STEPS_IN_DOUBT = 256
-CLAIMS_UNDER_WAY = 256
 
 log = logging.getLogger("edgeraft")
 
@@ -45,6 +43,7 @@ class Done(NamedTuple):
     problem: str = ""  # the state after it has this fault
     code: str = ""  # of that fault
     urgent: bool = False  # a replay may not repeat it, so the state must be stored before the caller goes on
+    orphan: int = 0  # an earlier command whose seal must confirm the state before the caller goes on
 
 
 class Verdict(Enum):
@@ -79,10 +78,6 @@ class Audit:
         self._last_fragile = 0  # the number of the newest fragile command of another program with a fingerprint
         self._sealed = 0  # the number up to which a seal has the outcome
         self._vouched = 0  # the same for the seals of senders
-        self._claimed: deque[Claim] = deque(maxlen=CLAIMS_UNDER_WAY)  # the newest claims of this program
-        self._is_overruled = False  # a stored checkpoint differs from the present state
-        self._retracted: set[Claim] = set()  # own claims about a state that was overruled; they raise no doubt
-        self.retracted_at = 0  # the number of the newest command with such a claim; a replay fails unless a checkpoint covers it
 
     @property
     def doubt(self) -> Doubt | None:
@@ -101,10 +96,6 @@ class Audit:
         self._last_fragile = 0
         self._sealed = 0
         self._vouched = 0
-        if self._is_overruled:
-            self._retracted = set(self._claimed)
-        self._is_overruled = False
-        self.retracted_at = 0
         self.samples.clear()
         self._history.rebase(data if len(data) > SMALL_BYTES else self.samples.take())
 
@@ -138,7 +129,9 @@ class Audit:
         was_small = self._is_small()
         self._reads.forget()
         self._undo_stray_change()
-        if call.after:
+        if own and self.orphan():
+            self.samples.after(machine.number, patient=True)  # its seal will name this state
+        if call.after and not own:  # a checkpoint may have replaced the state since
             self._check_claim(number, call.after, patient=self.exposed and self.doubt is not None)
         begins_doubt = self._check_code(number, call)
         sources: set[str] = set()
@@ -213,10 +206,7 @@ class Audit:
         if not self._is_small() and (patient or (not self.samples.get(number) and self.samples.have_time())):
             self._sample_large()
         sample = self.small_state() or self.samples.get(number)
-        if sample is None or self.doubt:
-            return None
-        self._claimed.append((number, self.samples.digest(sample)))
-        return self._claimed[-1]
+        return (number, self.samples.digest(sample)) if sample and not self.doubt else None
 
     def seal(self, *, is_witness: bool = False, lends: bool = False) -> bytes | None:
         """Returns a command by which any replay checks the present state, whatever that costs."""
@@ -247,10 +237,13 @@ class Audit:
         if sample is None:
             return Verdict.UNKNOWN, None
         if hashlib.sha256(sample.data).hexdigest() != sha256:
-            self._is_overruled = True
             return (Verdict.DIFFERENT if sample.is_exact() else Verdict.UNCLEAR), sample
         self.doubts.confirm(number, trust=self.exposed)
         return Verdict.SAME, sample
+
+    def contradicts(self, sample: Sample, data: bytes) -> bool:
+        """Returns whether a checkpoint differs from an own state by more than caches and further attributes."""
+        return self.samples.digest_of_part(data, list(sample.attributes)) not in ("", self.samples.digest(sample))
 
     def _is_small(self) -> bool:
         return self._history.small() is not None
@@ -263,20 +256,22 @@ class Audit:
         at, theirs = seal.claim
         self.unsigned.note_seal(number, seal, is_current=self.exposed or seal.codes == self._machine.codes())
         self._check_lent_code()
+        unrecorded = self.recorded() + 1
         self._sealed = max(self._sealed, at)
         if not seal.is_witness:
             self._vouched = max(self._vouched, at)
         elif min(at, self.samples.changed_at) <= self._vouched:  # the sender's outcome counts
             return False
-        if seal.is_witness and self.exposed:
-            sample = self.samples.after(at, patient=True) if at > max(self._restored, self.stored) else None
+        awaits_sender = self._last_fragile > max(self._vouched, self.stored)  # this program must not overrule it
+        if seal.is_witness and self.exposed and not awaits_sender:
+            sample = self.samples.after(at, patient=True) if at > max(self._restored, self.stored) and not self.doubt else None
             return sample is not None and self.samples.digest(sample) != theirs
         if seal.attributes and not self.exposed and at > max(self._restored, self._accepted):
             self._last_seal = (seal, self.samples.get(at))
-        self._check_claim(number, seal.claim, patient=number > self.last_replayed)
+        self._check_claim(number, seal.claim, patient=number > self.last_replayed, since=min(unrecorded, at))
         return False
 
-    def _check_claim(self, number: int, claim: Claim, *, patient: bool) -> None:
+    def _check_claim(self, number: int, claim: Claim, *, patient: bool, since: int = 0) -> None:
         """Compares the state that the sender of a command had with that of this program."""
         at, theirs = claim
         if at <= self._restored:
@@ -289,12 +284,10 @@ class Audit:
         if mine == theirs:
             self._matched = sample
             self.doubts.confirm(at, trust=self.exposed)
-        elif (at, theirs) in self._retracted:
-            self.retracted_at = number
         elif are_comparable(mine, theirs):
             if not self.exposed and self.doubt is None:  # the later commands may need another setting than the earlier ones
                 self.before_doubt = self._matched
-            self._raise_doubt(number, _difference(at, f"command {at}, {self._last_name}"))
+            self._raise_doubt(number, _difference(at, f"command {at}, {self._last_name}")._replace(since=since))
         if self._last_seal and self._last_seal[0].claim[0] <= at and are_comparable(mine, theirs):
             self._last_seal = None
 

@@ -12,6 +12,10 @@ class Doubt(NamedTuple):
     code: str  # of the error
     reason: str
     foreign: Code | None = None  # the sender's code, if that is the only reason
+    since: int = 0  # the first command that may be the cause, if that is an earlier one
+
+    def spares(self, number: int) -> bool:
+        return number < (self.since or self.number)
 
 
 class Doubts:

@@ -20,6 +20,8 @@ from ._item import Error, data_of
 from ._lease import clock
 from ._listener import Applied, Listener
 from ._machine import Machine, Outcome
+from ._meaning import Sample
+from ._offers import Offers, Ruling
 from ._remote import Remote
 from ._signal import Signal
 from ._witness import Witness
@@ -49,16 +51,17 @@ class Follower:
         self.audit = Audit(machine, remote.accepted)
         self.checkpoints = Checkpoints(agent, remote.path, self.signal)
         self.handover = Handover(agent, remote.path, machine, self.audit, self.signal)
+        self.offers = Offers(machine, self.audit, self.checkpoints, self.handover)
         self.witness = Witness(agent, remote, machine, self.audit, self.handover, self.signal)
         self.own: dict[str, tuple[int, Done] | None] = {}  # the commands for which a caller waits, by ID
         self.task: object = None  # the thread or task that applies
         self.has_state = False  # since the last checkpoint, it has all that this device had
         self.caught_up = False  # since the last checkpoint, a leader has confirmed that
         self.stuck: Error | None = None  # nobody ends the doubt
+        self._contested: Sample | None = None  # an own state from which the stored checkpoint differs
         self._anew = True  # the next stream begins with the checkpoint
         self._replay = True
         self._requested = False  # the newest command asks for a checkpoint
-        self._owed = False  # a checkpoint has fallen due during a doubt
         self._settling: Doubt | None = None
         self._modern = True  # an agent of 96b4109 refuses some parameters
         self._answer: Answer | None = None
@@ -73,7 +76,7 @@ class Follower:
         """Returns whether the state, or the outcome of one command, is beyond doubt."""
         doubt = self.audit.doubt
         if doubt and number is not None:
-            return number < doubt.number
+            return doubt.spares(number) and not self._anew
         return doubt is None and not self._anew
 
     def has_compared(self, checkpoint: int) -> bool:
@@ -148,8 +151,11 @@ class Follower:
             if kind == "checkpoint":
                 pieces.append(data_of(event))
                 if not event.get("more"):
-                    await self._restore(event, b"".join(pieces))
+                    data = b"".join(pieces)
                     pieces = []
+                    if await self._keeps_own_state(event, data):
+                        return True
+                    await self._restore(event, data)
             elif kind in ("command", "version"):
                 await self._step(event)
             elif kind in ("current", "progress"):
@@ -164,12 +170,12 @@ class Follower:
             self._replay = self._replay or not is_correction
             self.audit.restore(event["lineage"], event["number"], event.get("version", 0), data)
             self.handover.note_stored(event["lineage"], event["number"])
+            self.offers.start_over()
             self.has_state = False
             self.caught_up = False
             self.stuck = None
             self._anew = False
             self._requested = False
-            self._owed = False
             self._settling = None
         self.signal.wake()
         await self._listener.checkpoint(event["lineage"], event["number"])
@@ -188,10 +194,11 @@ class Follower:
                 self.audit.switch(number, event["version"], event.get("time_ms", 0))
             else:
                 is_disputed = self._skip(number, data)
-            if event.get("due") or self._requested or self.audit.retracted_at == number:
-                self._offer_checkpoint()
-            elif is_disputed:
-                self._offer_own_outcome()
+            if is_disputed:
+                self.offers.report_dispute()
+            if event.get("due") or self._requested or is_disputed:
+                self.offers.offer()
+            self.offers.release()
             self._look_after_doubt()
             has_run = self.audit.doubts.are_soft and not self.stuck
         self.signal.wake()
@@ -212,11 +219,12 @@ class Follower:
 
     def _apply(self, number: int, time_ms: int, data: bytes, call: Call) -> Applied | None:
         is_own = call.sender in self.own
+        orphan = self.audit.orphan()
         done = self.audit.apply(number, time_ms, data, call, own=is_own)
         if is_own or self._listener.on_command:
             done = done._replace(outcome=_detached_outcome(done.outcome))
         if is_own:
-            done = done._replace(urgent=done.urgent or self._machine.has_grown)
+            done = done._replace(urgent=done.urgent or self._machine.has_grown, orphan=orphan)
             self.own[call.sender] = (number, done)
             self._keep_own_state(done.urgent)
         elif not call.code or self.audit.orphan():
@@ -233,12 +241,12 @@ class Follower:
 
     def _keep_own_state(self, urgent: bool) -> None:
         if self.audit.doubt:
-            self._owed = True
+            self.offers.owed = True
             return
         self.handover.is_witness = False
         self.handover.pack()
         if urgent:
-            self._offer_checkpoint()
+            self.offers.offer()
 
     def _keep_seen_state(self) -> None:
         """Takes the outcome of other senders' commands, which reads and hooks show."""
@@ -247,32 +255,16 @@ class Follower:
         self.handover.is_witness = True
         self.handover.pack()
         if self._machine.has_grown:
-            self._offer_checkpoint()
+            self.offers.offer()
         if "witness" not in self._stops:
             self._spawn("witness", self.witness.run)
 
     def _keep_replayed_state(self) -> None:
         """Spares the next start the replay if that is cheap, or if other code has made the commands or the checkpoint."""
         if self.audit.doubts.were_met or self._machine.has_grown:
-            self._offer_checkpoint()
+            self.offers.offer()
         elif self.audit.checkpoint() and self.audit.small_state():
             self.handover.pack()
-
-    def _offer_checkpoint(self) -> None:
-        if self._machine.version != self._machine.newest:  # other code may encode an old state otherwise
-            return
-        sample = self.audit.checkpoint()
-        self._owed = self.audit.doubt is not None
-        if sample:
-            self._machine.has_grown = False
-            self.checkpoints.offer(State(self._machine.lineage, sample.number, sample.data))
-
-    def _offer_own_outcome(self) -> None:
-        """All programs name the number of the last call, so the cluster keeps the first state and refuses the others."""
-        sample = self.audit.checkpoint()
-        number = self.audit.samples.changed_at
-        if sample and number > self.audit.stored and self._machine.version == self._machine.newest:
-            self.checkpoints.offer(State(self._machine.lineage, number, sample.data))
 
     async def _catch_up(self, *, confirmed: bool) -> None:
         with self.signal.guard:
@@ -301,6 +293,8 @@ class Follower:
     async def _is_overruled(self, stored: Event) -> bool:
         """Takes note of a stored checkpoint, and returns whether the object must begin anew with it."""
         number = stored["number"]
+        if number <= self.offers.outranked:
+            return False
         with self.signal.guard:
             self.handover.note_stored(self._machine.lineage, number)
             verdict, sample = self.audit.compare(number, stored["sha256"])
@@ -311,13 +305,33 @@ class Follower:
                 self.signal.wake()
                 return False
             self._begin_anew(keep_results=verdict is Verdict.SAME)
-            self.handover.drop()
-        if verdict is Verdict.DIFFERENT and sample and self.audit.exposed:
-            log.error("%s had another state after command %d than the checkpoint, which counts; the devices run different "
-                      "code, or a command does not do the same on each", self._remote.name, number)
-            await self.checkpoints.disavow(State(self._machine.lineage, number, sample.data))
+            self._contested = sample._replace(number=number) if sample and verdict is not Verdict.SAME and self.audit.exposed else None
+            if self._contested is None:
+                self.handover.drop()
         self.signal.wake()
         return True
+
+    async def _keeps_own_state(self, checkpoint: Event, data: bytes) -> bool:
+        """Decides between a contested state and the checkpoint with which the stream begins anew."""
+        with self.signal.guard:
+            contested = self._contested
+            self._contested = None
+            if contested is None or checkpoint["lineage"] != self._machine.lineage:
+                return False
+            ruling = self.offers.rule(contested, checkpoint["number"], data)
+            if ruling is Ruling.STANDS:
+                self._anew = False
+            else:
+                self.handover.drop()
+            if ruling is Ruling.OVERRULED and self.audit.doubt is None:  # a doubt has voided the results that it concerns
+                self.own = dict.fromkeys(self.own)
+        if ruling is Ruling.OVERRULED or (ruling is Ruling.EQUIVALENT and contested.is_exact()):
+            log.error("%s had another state after command %d than the checkpoint, which counts; the devices run different "
+                      "code, or a command does not do the same on each", self._remote.name, contested.number)
+            await self.checkpoints.disavow(State(self._machine.lineage, contested.number, contested.data))
+        await self.tell_finding()
+        self.signal.wake()
+        return ruling is Ruling.STANDS
 
     def _begin_anew(self, *, keep_results: bool) -> None:
         for sender, result in self.own.items():
@@ -331,7 +345,7 @@ class Follower:
             self._end_doubt()
         if doubt and doubt is not self._settling and self.has_state:
             self._settling = doubt
-            self._offer_last_sure_state()
+            self.offers.offer_last_sure_state(doubt)
             self._spawn("settle", partial(self._settle, doubt))
 
     def _end_doubt(self) -> None:
@@ -339,17 +353,8 @@ class Follower:
         self._settling = None
         if self.stuck or not self.audit.exposed:  # hooks, the finding and the start are due again
             self._follow_anew()
-        elif self._owed:
-            self._offer_checkpoint()
-
-    def _offer_last_sure_state(self) -> None:
-        """Another program may be in doubt about the commands of this one."""
-        sample = self.audit.before_doubt
-        self.audit.before_doubt = None
-        if sample and self._machine.version == self._machine.newest:
-            self.checkpoints.offer(State(self._machine.lineage, sample.number, sample.data))
-        elif mine := self.handover.state():
-            self.checkpoints.offer(mine)
+        elif self.offers.owed:
+            self.offers.offer()
 
     def _follow_anew(self) -> None:
         self._begin_anew(keep_results=False)

@@ -61,6 +61,10 @@ class Handover:
         self._parcel = None
         self._unpacked = None
 
+    def number(self) -> int:
+        """Returns the number of the command whose outcome is not stored yet, or 0."""
+        return int(self._parcel.query["number"]) if self._parcel else 0
+
     def state(self) -> State | None:
         """Returns the small state that is not stored yet."""
         parcel = self._parcel

@@ -104,7 +104,7 @@ class Replica:
         async with self._slots:
             await self._until(follower.is_sure)
             with follower.signal.guard:
-                claim = follower.audit.claim()
+                claim = None if follower.audit.orphan() else follower.audit.claim()  # the sender of that one may have another state
             if claim:
                 notes["after"] = claim
             command = self.machine.codec.encode_call(name, args, kwargs, notes)
@@ -167,21 +167,37 @@ class Replica:
 
     async def _commit(self, follower: Follower, sender: str, command: bytes) -> Done:
         machine = self.machine
+        result: tuple[int, Done] | None = None
         with follower.signal.guard:
             follower.own[sender] = None
         try:
             at = await self._append(follower, command)
             number = at["number"]
+
+            def has_outcome() -> bool:
+                has_run = machine.lineage != at["lineage"] or machine.number >= number
+                return has_run and follower.caught_up and follower.is_sure(number)  # a later checkpoint may have another outcome
+
+            def take() -> bool:
+                nonlocal result
+                if not has_outcome():
+                    return False
+                result = follower.own[sender]
+                if result and machine.lineage == at["lineage"]:
+                    follower.offers.note_answer(number)
+                return True
+
             try:
-                await self._until(lambda: (machine.lineage != at["lineage"] or machine.number >= number) and follower.is_sure(number),
-                                  late="result_lost")
+                await self._until(has_outcome, late="result_lost")
+                if applied := follower.own[sender]:
+                    await follower.witness.await_seal(applied[1].orphan)
+                await self._until(take, late="result_lost")
             except Error as error:
                 code = "result_lost" if follower.stuck else error.code
                 raise Error(code, f"{error.message}; the command was committed as number {number}") from None
-            if follower.own[sender] is None:
+            if result is None:
                 with contextlib.suppress(Error):
-                    await self._sync(lambda: True)  # the stream may have been in an earlier lineage
-            result = follower.own[sender]
+                    await self._sync(take)  # the stream may have been in an earlier lineage
         finally:
             with follower.signal.guard:
                 del follower.own[sender]

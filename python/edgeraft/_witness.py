@@ -44,14 +44,19 @@ class Witness:
                 return True
             orphan = self._audit.orphan()
             lineage = self._machine.lineage
-        await self._handover.send()  # it needs no quorum
         with contextlib.suppress(Error):
-            await self._await(lambda: self._audit.recorded() >= orphan, SENDER_SECONDS)
+            await self.await_seal(orphan)
+            await self._handover.send()  # it needs no quorum
             number = await self._commit(orphan)
             await self._await(lambda: self._machine.number >= number or self._machine.lineage != lineage, self._agent.timeout)
             await self._handover.send()  # the state now covers the seal
             return True
         return False
+
+    async def await_seal(self, orphan: int) -> None:
+        """Gives the sender of a fragile command its time."""
+        if orphan:
+            await self._await(lambda: self._audit.recorded() >= orphan, SENDER_SECONDS)
 
     async def record_in_stream(self) -> None:
         """Is for the task that applies the stream, and leaves a command with a fingerprint to its sender."""

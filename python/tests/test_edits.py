@@ -89,6 +89,9 @@ class EditTest(ObjectTest):
     def start(self, *edits, padding=0, **options):
         return self.replicate(self.bank(*edits, padding=padding), **options)
 
+    def deposit_by_curl(self, amount=5):
+        return self.ask("POST", "/append", b'{"call":"deposit","args":[%d]}' % amount)["number"]
+
     def stopped(self):
         return [program["reason"] for program in self.ask("GET").get("stopped", [])]
 

@@ -7,15 +7,11 @@ from unittest import mock
 
 from edgeraft._follower import Follower
 from edgeraft._handover import Handover
-from edgeraft._http import run
 from edgeraft._witness import Witness
 from test_edits import HARMLESS, LARGE, WITH_FEE, EditTest
 
 
 class TestUnsigned(EditTest):
-    def deposit_by_curl(self, amount=5):
-        return self.ask("POST", "/append", b'{"call":"deposit","args":[%d]}' % amount)["number"]
-
     def test_what_a_read_has_shown_outlasts_a_kill_and_an_edit(self):
         self.wait_for_others(0)
         with mock.patch.object(Handover, "finish"), self.start() as bank:
@@ -65,31 +61,6 @@ class TestUnsigned(EditTest):
             number = self.ask("POST", "/append", b'{"call":"deposit","args":[5],"id":"slow","code":"%s"}' % code.encode())["number"]
             self.assertEqual(reader.balance, 104)
         self.assertLess(self.ask("PUT")["checkpoint"], number)
-
-    def test_programs_with_different_outcomes_agree_on_one(self):
-        for padding in 0, LARGE:
-            with self.start(padding=padding) as old, self.start(WITH_FEE, padding=padding) as new:
-                number = self.deposit_by_curl()
-                deadline = time.monotonic() + 120
-                while old.balance != new.balance:
-                    self.assertLess(time.monotonic(), deadline)
-                if padding:
-                    self.assertEqual(self.ask("GET")["checkpoint"], number, "a later number would let a second state overrule the first")
-                self.assertEqual((old.deposit(0), self.stopped()), (new.balance, []))
-            self.delete()
-
-    def test_a_program_that_is_overruled_does_not_doubt_its_own_command(self):
-        self.wait_for_others(0)
-        with self.without_hand_over(), self.start(padding=LARGE) as bank:
-            number = self.deposit_by_curl()
-            self.assertEqual(bank.balance, 105)
-            self.assertEqual(bank.deposit(1), 106)
-            query = {"lineage": self.ask("GET")["lineage"], "number": number}
-            other = b'{"balance":104,"jobs":[],"_cache":{},"padding":"%s"}' % (b"x" * LARGE)
-            run(self.er._agent.call("PUT", f"/v1/objects/{self.name}/checkpoint", query, other))
-            self.assertEqual(bank.balance, 105)
-            self.await_checkpoint()
-        self.assertEqual(self.start(padding=LARGE).balance, 105)
 
     def test_a_power_cut_hides_no_edit(self):
         self.wait_for_others(0)
