@@ -241,10 +241,6 @@ class Audit:
         self.doubts.confirm(number, trust=self.exposed)
         return Verdict.SAME, sample
 
-    def contradicts(self, sample: Sample, data: bytes) -> bool:
-        """Returns whether a checkpoint differs from an own state by more than caches and further attributes."""
-        return self.samples.digest_of_part(data, list(sample.attributes)) not in ("", self.samples.digest(sample))
-
     def _is_small(self) -> bool:
         return self._history.small() is not None
 
@@ -265,7 +261,10 @@ class Audit:
         awaits_sender = self._last_fragile > max(self._vouched, self.stored)  # this program must not overrule it
         if seal.is_witness and self.exposed and not awaits_sender:
             sample = self.samples.after(at, patient=True) if at > max(self._restored, self.stored) and not self.doubt else None
-            return sample is not None and self.samples.digest(sample) != theirs
+            mine = self.samples.digest(sample) if sample else theirs
+            if mine != theirs and are_comparable(mine, theirs):
+                self.notices.dispute()
+            return mine != theirs
         if seal.attributes and not self.exposed and at > max(self._restored, self._accepted):
             self._last_seal = (seal, self.samples.get(at))
         self._check_claim(number, seal.claim, patient=number > self.last_replayed, since=min(unrecorded, at))

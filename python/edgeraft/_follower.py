@@ -194,8 +194,6 @@ class Follower:
                 self.audit.switch(number, event["version"], event.get("time_ms", 0))
             else:
                 is_disputed = self._skip(number, data)
-            if is_disputed:
-                self.offers.report_dispute()
             if event.get("due") or self._requested or is_disputed:
                 self.offers.offer()
             self.offers.release()

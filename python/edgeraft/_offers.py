@@ -6,13 +6,14 @@ sender of a fragile command has sealed it, and none takes a checkpoint that is o
 from __future__ import annotations
 
 from enum import Enum
+from typing import Any
 
 from ._audit import Audit
 from ._checkpoints import Checkpoints, State
 from ._doubts import Doubt
 from ._handover import Handover
 from ._machine import Machine
-from ._meaning import Sample
+from ._meaning import Sample, differing, meaning
 
 
 class Ruling(Enum):
@@ -31,9 +32,11 @@ class Offers:
         self._audit = audit
         self._checkpoints = checkpoints
         self._handover = handover
+        self._attributes_vary = False  # a checkpoint has had other attributes than this program
         self.start_over()
 
     def start_over(self) -> None:
+        self._attributes_vary = self._attributes_vary or self._machine.has_grown
         self.owed = False  # a checkpoint has fallen due during a doubt
         self.outranked = 0  # the number of the newest checkpoint against which the own state stands
         self._answered = 0  # the number of the newest command whose result a caller of this program has got
@@ -85,11 +88,16 @@ class Offers:
         """Takes the newest checkpoint, which may be a later one than that from which `contested` differs."""
         audit = self._audit
         mine = contested if contested.number == number else audit.samples.get(number)
-        is_wrong = audit.contradicts(mine, checkpoint) if mine else contested.is_exact()
+        try:
+            theirs = self._machine.codec.decode_state(checkpoint)
+        except ValueError:  # the restore tells the reason
+            return Ruling.OVERRULED
+        self._attributes_vary = self._attributes_vary or theirs.keys() != set(contested.attributes)
+        is_wrong = self._contradicts(mine, theirs) if mine else contested.is_exact() and not self._attributes_vary
         if not is_wrong:
             return Ruling.EQUIVALENT
         if audit.doubt is None or not audit.doubt.spares(self._answered):
-            self.report_dispute()
+            audit.notices.dispute()
         if number >= self._answered:
             return Ruling.OVERRULED
         audit.stored = number
@@ -97,6 +105,8 @@ class Offers:
         self.offer()
         return Ruling.STANDS
 
-    def report_dispute(self) -> None:
-        self._audit.notices.doubt("outcome", "programs had different outcomes of the same commands, and all take one of them; callers may "
-                                  "have seen the other. Run the same code with the same settings on all devices")
+    def _contradicts(self, mine: Sample, theirs: dict[str, Any]) -> bool:
+        """Compares the attributes that both states have, except for caches."""
+        codec = self._machine.codec
+        changed = differing(meaning(codec, codec.decode_state(mine.data)), meaning(codec, theirs))
+        return any(name in theirs and name in mine.attributes and name not in mine.caches for name in changed)

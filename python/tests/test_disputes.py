@@ -9,7 +9,8 @@ from unittest import mock
 from edgeraft._codec import REQUEST
 from edgeraft._http import run
 from edgeraft._replica import Replica
-from test_edits import LARGE, WITH_FEE, EditTest
+from edgeraft._witness import Witness
+from test_edits import LARGE, NEW_ATTRIBUTE, WITH_FEE, EditTest
 
 SETTING = "FEE = 0", "import os; FEE = int(os.environ['FEE'])"
 
@@ -51,13 +52,25 @@ class TestDisputes(EditTest):
         self.assertIn("different outcomes", self.unsure())
 
     def test_an_overruled_state_is_not_stored_at_a_later_number(self):
-        with self.without_hand_over(), self.start(("self._cache = {}", "pass"), padding=LARGE) as bank:
+        no_cache = "self._cache = {}", "pass"
+        with self.without_hand_over(), mock.patch.object(Witness, "run", mock.AsyncMock()), self.start(no_cache, padding=LARGE) as bank:
             number = self.deposit_by_curl()
             self.await_applied(bank, self.ask("POST", "/append", b"no call")["number"])
             with bank._edgeraft.replica._follower.signal.guard:
                 bank._edgeraft.replica._follower.audit.samples._kept.clear()  # as after a burst
             self.store(number, b'{"balance":104,"jobs":[],"padding":"%s"}' % (b"x" * LARGE))
             self.assertEqual((bank.balance, self.ask("GET")["checkpoint"]), (104, number))
+
+    def test_a_new_attribute_is_no_dispute(self):
+        state = b'{"balance":%d,"jobs":[],"_cache":{},"padding":"","limit":60}'
+        with self.without_hand_over(), self.start() as old:
+            number = self.deposit_by_curl()
+            with self.await_applied(old, number).signal.guard:  # it learns of the first checkpoint when there is a second one
+                self.store(number, state % 105)
+                self.store(self.deposit_by_curl(), state % 110)
+            with self.start(NEW_ATTRIBUTE) as new:
+                self.deposit_by_curl()
+                self.assertEqual((old.balance, new.balance, self.unsure()), (115, 115, ""))
 
     def test_a_call_waits_for_the_seal_of_an_earlier_one(self):
         seal = Replica._seal_if_fragile
