@@ -48,8 +48,7 @@ class Done(NamedTuple):
 
 class Verdict(Enum):
     SAME = "same"
-    DIFFERENT = "different"
-    UNCLEAR = "unclear"  # the bytes differ, but a cache may be the only reason
+    DIFFERENT = "different"  # in its bytes, for which a cache may be the only reason
     UNKNOWN = "unknown"
 
 
@@ -78,6 +77,7 @@ class Audit:
         self._last_fragile = 0  # the number of the newest fragile command of another program with a fingerprint
         self._sealed = 0  # the number up to which a seal has the outcome
         self._vouched = 0  # the same for the seals of senders
+        self.may_diverge = False  # since the restore, a command has been fragile, or has lacked the fingerprint of this program
 
     @property
     def doubt(self) -> Doubt | None:
@@ -96,6 +96,7 @@ class Audit:
         self._last_fragile = 0
         self._sealed = 0
         self._vouched = 0
+        self.may_diverge = False
         self.samples.clear()
         self._history.rebase(data if len(data) > SMALL_BYTES else self.samples.take())
 
@@ -142,6 +143,7 @@ class Audit:
             self._raise_doubt(number, Doubt(number, "wrong_version", f"command {number}, {call.name}, {lack}"))
             outcome = Outcome(None, TypeError(f"{call.name} {lack}"))
         is_fragile = self.is_fragile(call.name, data)
+        self.may_diverge = self.may_diverge or is_fragile or call.code != machine.code(call.name)
         if not call.code:
             self._check_unsigned(number, call.name, outcome, is_fragile=is_fragile)
         elif is_fragile and not own:
@@ -237,7 +239,7 @@ class Audit:
         if sample is None:
             return Verdict.UNKNOWN, None
         if hashlib.sha256(sample.data).hexdigest() != sha256:
-            return (Verdict.DIFFERENT if sample.is_exact() else Verdict.UNCLEAR), sample
+            return Verdict.DIFFERENT, sample
         self.doubts.confirm(number, trust=self.exposed)
         return Verdict.SAME, sample
 

@@ -299,6 +299,7 @@ class Follower:
             doubt = self.audit.doubt
             is_covered = doubt is not None and number >= doubt.number
             if verdict in (Verdict.SAME, Verdict.UNKNOWN) and not is_covered:
+                self.offers.release()
                 self._look_after_doubt()
                 self.signal.wake()
                 return False

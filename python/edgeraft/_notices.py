@@ -25,8 +25,8 @@ class Notices:
         self.warn(subject, text)
 
     def dispute(self) -> None:
-        self.doubt("dispute", "programs had different outcomes of the same commands, and all take one of them; callers may "
-                   "have seen the other. Run the same code with the same settings on all devices")
+        self.doubt("dispute", "programs may have had different outcomes of the same commands, and all take one of them; callers "
+                   "may have seen another. Run the same code with the same settings on all devices")
 
     def take_finding(self) -> str:
         text = self._finding

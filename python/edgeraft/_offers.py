@@ -32,11 +32,9 @@ class Offers:
         self._audit = audit
         self._checkpoints = checkpoints
         self._handover = handover
-        self._attributes_vary = False  # a checkpoint has had other attributes than this program
         self.start_over()
 
     def start_over(self) -> None:
-        self._attributes_vary = self._attributes_vary or self._machine.has_grown
         self.owed = False  # a checkpoint has fallen due during a doubt
         self.outranked = 0  # the number of the newest checkpoint against which the own state stands
         self._answered = 0  # the number of the newest command whose result a caller of this program has got
@@ -92,8 +90,8 @@ class Offers:
             theirs = self._machine.codec.decode_state(checkpoint)
         except ValueError:  # the restore tells the reason
             return Ruling.OVERRULED
-        self._attributes_vary = self._attributes_vary or theirs.keys() != set(contested.attributes)
-        is_wrong = self._contradicts(mine, theirs) if mine else contested.is_exact() and not self._attributes_vary
+        # Without an own state to compare, a new attribute may be the only difference if fingerprints vouch for all commands.
+        is_wrong = self._contradicts(mine, theirs) if mine else contested.is_exact() and audit.may_diverge
         if not is_wrong:
             return Ruling.EQUIVALENT
         if audit.doubt is None or not audit.doubt.spares(self._answered):

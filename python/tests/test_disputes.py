@@ -10,7 +10,7 @@ from edgeraft._codec import REQUEST
 from edgeraft._http import run
 from edgeraft._replica import Replica
 from edgeraft._witness import Witness
-from test_edits import LARGE, NEW_ATTRIBUTE, WITH_FEE, EditTest
+from test_edits import LARGE, WITH_FEE, EditTest
 
 SETTING = "FEE = 0", "import os; FEE = int(os.environ['FEE'])"
 
@@ -61,16 +61,19 @@ class TestDisputes(EditTest):
             self.store(number, b'{"balance":104,"jobs":[],"padding":"%s"}' % (b"x" * LARGE))
             self.assertEqual((bank.balance, self.ask("GET")["checkpoint"]), (104, number))
 
-    def test_a_new_attribute_is_no_dispute(self):
+    def test_a_new_attribute_hides_no_dispute_and_makes_none(self):
         state = b'{"balance":%d,"jobs":[],"_cache":{},"padding":"","limit":60}'
-        with self.without_hand_over(), self.start() as old:
-            number = self.deposit_by_curl()
-            with self.await_applied(old, number).signal.guard:  # it learns of the first checkpoint when there is a second one
-                self.store(number, state % 105)
-                self.store(self.deposit_by_curl(), state % 110)
-            with self.start(NEW_ATTRIBUTE) as new:
-                self.deposit_by_curl()
-                self.assertEqual((old.balance, new.balance, self.unsure()), (115, 115, ""))
+        for has_fingerprint, balance in (True, 105), (False, 104):
+            with self.without_hand_over(), self.start() as old:
+                code = old._edgeraft.replica.machine.newest_code("deposit") if has_fingerprint else ""
+                command = b'{"call":"deposit","args":[5],"code":"%s"}' % code.encode()
+                number = self.ask("POST", "/append", command)["number"]
+                with self.await_applied(old, number).signal.guard:  # it learns of the first checkpoint when there is a second one
+                    self.store(number, state % balance)
+                    self.store(self.ask("POST", "/append", command)["number"], state % (balance + 5))
+                self.assertEqual(old.balance, balance + 5)
+                self.assertEqual("different outcomes" in self.unsure(), not has_fingerprint)
+            self.delete()
 
     def test_a_call_waits_for_the_seal_of_an_earlier_one(self):
         seal = Replica._seal_if_fragile
