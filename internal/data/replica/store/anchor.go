@@ -89,7 +89,7 @@ func (s *Store) openAnchor(reason Reason) error {
 		return fmt.Errorf("anchor the restore points: %w", err)
 	}
 	s.state.Anchor = &anchorMark{
-		header: header{Commit: s.state.Commit, Reason: cmp.Or(s.state.Reason, reason), Made: time.Now()},
+		header: header{Commit: s.state.Commit, Reason: cmp.Or(s.state.reasonForAll(), reason), Made: time.Now()},
 		Number: s.state.Generation, HashesID: s.hashes.id, HashesEnd: s.hashes.end, Hidden: s.repeatsAnyPoint(),
 	}
 	s.state.Generation = s.state.nextNumber()

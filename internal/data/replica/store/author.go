@@ -217,6 +217,7 @@ func (s *Store) becomeAuthor(ctx context.Context) (err error) {
 	s.state.enter(authoring)
 	s.state.Reason = Routine
 	s.state.Edit = edit{}
+	s.state.Spoiled = nil
 	s.state.Sums = tree.Sums{}
 	if s.state.Folders, err = s.marks(); err != nil {
 		return err

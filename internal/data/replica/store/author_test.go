@@ -118,6 +118,9 @@ func (a *author) kept(name string) []byte {
 		past, err := a.Past(a.Context(), point.Number)
 		check(a.T, err)
 		defer past.Close()
+		if past.Index.Get("0/"+name+"/file") == nil {
+			return nil
+		}
 		var block tree.Block
 		check(a.T, past.Read("0/"+name+"/file", 0, &block))
 		return block[:]

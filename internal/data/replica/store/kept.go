@@ -25,16 +25,22 @@ const (
 
 var errTooManyKept = fmt.Errorf("%d states are kept on this device, which is the limit; remove some with: edgeraft data drop", maxKept)
 
-// keep saves files until a person drops them. whole is true if it has saved all of the folders.
+// keep saves files until a person drops them. whole is true if it has saved all of the folders. It removes from lost
+// what it leaves out.
 func (s *Store) keep(ctx context.Context, lost map[string]*tree.Entry, reserved int64) (whole bool, err error) {
+	mixed := s.dropSpoiled(lost)
 	if len(lost) == 0 {
 		return false, nil
 	}
-	if n := len(s.kept); n > 0 && s.kept[n-1].Reason == s.state.Reason && s.kept[n-1].Sums == s.state.Sums && !s.kept[n-1].Partial {
+	reason := s.state.reasonForAll()
+	if n := len(s.kept); n > 0 && s.kept[n-1].Reason == reason && s.kept[n-1].Sums == s.state.Sums && !s.kept[n-1].Partial {
 		return true, nil // an interrupted attempt has done it
 	}
 	if len(s.kept) >= maxKept {
 		return false, errTooManyKept
+	}
+	if mixed {
+		return false, s.keepPart(lost, Edited, reserved)
 	}
 	all := map[string]*tree.Entry{}
 	err = s.walk(ctx, func(p string, e *tree.Entry) error {
@@ -45,11 +51,11 @@ func (s *Store) keep(ctx context.Context, lost map[string]*tree.Entry, reserved 
 		return false, err
 	}
 	if rest := bytesOf(all) - bytesOf(lost); rest <= max(wholeBytes, bytesOf(lost)) {
-		if err := s.writeKept(all, s.state.Reason, false, reserved); !IsFull(err) {
+		if err := s.writeKept(all, reason, false, reserved); !IsFull(err) {
 			return err == nil, err
 		}
 	}
-	return false, s.keepPart(lost, s.state.Reason, reserved)
+	return false, s.keepPart(lost, reason, reserved)
 }
 
 // keepPart saves some files as a partial state. It adds their directories to files.

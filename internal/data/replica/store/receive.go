@@ -116,6 +116,12 @@ func (s *Store) beginFilling(ctx context.Context) error {
 	if err := s.openAnchor(Routine); err != nil {
 		return err
 	}
+	if err := s.markFilling(0); err != nil {
+		return err
+	}
+	if err := s.journal.file.Sync(); err != nil {
+		return fmt.Errorf("flush the time of the first copy: %w", err)
+	}
 	s.state.Commit = Commit{}
 	s.state.ID = s.scanned
 	s.state.enter(filling)
@@ -131,6 +137,19 @@ func (s *Store) Receive(ctx context.Context, ops []tree.Op) error {
 	if err := s.reserveFor(ops); err != nil {
 		return err
 	}
+	if s.state.Phase == filling {
+		return s.fill(ops)
+	}
+	if err := s.receiveEntries(ops); err != nil {
+		return err
+	}
+	if s.journal.end-s.journal.committed > 2*s.index.Used()+spareJournals*defaultJournalBytes {
+		return errors.New("the data changes faster than it arrives")
+	}
+	return nil
+}
+
+func (s *Store) receiveEntries(ops []tree.Op) error {
 	for len(ops) > 0 {
 		end := 1
 		for end < len(ops) && ops[end].Verb == tree.Write {
@@ -140,16 +159,6 @@ func (s *Store) Receive(ctx context.Context, ops []tree.Op) error {
 			return err
 		}
 		ops = ops[end:]
-	}
-	if s.state.Phase == filling {
-		if err := s.applier.closeFile(); err != nil {
-			return err
-		}
-		// The time of the journal tells a later Scan which changes are those of the first copy.
-		return os.Chtimes(s.path(journalName), time.Time{}, time.Now())
-	}
-	if s.journal.end-s.journal.committed > 2*s.index.Used()+spareJournals*defaultJournalBytes {
-		return errors.New("the data changes faster than it arrives")
 	}
 	return nil
 }

@@ -7,9 +7,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
-// fillingSlack is the time after the last batch of a first copy within which a change counts as its own.
-const fillingSlack = 2 * time.Second
-
 // Scanned reports whether the Store can receive the data with this ID.
 func (s *Store) Scanned(id string) bool { return s.index != nil && s.scanned == id }
 
@@ -52,6 +49,9 @@ func (s *Store) Scan(ctx context.Context, id string) error {
 	s.key = tree.KeyOf(id)
 	index, changed, err := s.readAll(ctx, s.key, known)
 	if err != nil {
+		return err
+	}
+	if err := s.noteSpoiled(id, index); err != nil {
 		return err
 	}
 	if err := s.judge(id, index, changed); err != nil {
@@ -114,12 +114,9 @@ func (s *Store) readAll(ctx context.Context, key tree.Key, known *tree.Index) (i
 func (s *Store) judge(id string, found *tree.Index, lastChange time.Time) error {
 	switch {
 	case s.state.Phase == filling:
-		info, err := s.journal.file.Stat()
-		if err != nil {
+		own, err := s.filledUntil()
+		if err != nil || !lastChange.After(own) {
 			return err
-		}
-		if !lastChange.After(info.ModTime().Add(fillingSlack)) {
-			return nil
 		}
 		s.state.Time = lastChange
 		return s.disown(Edited, foreign)

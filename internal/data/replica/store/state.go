@@ -72,6 +72,9 @@ type state struct {
 	Moves bool `json:"moves,omitempty"`
 	// Edited has the paths of the journal that a person has changed in the folders. They are not always UTF-8.
 	Edited [][]byte `json:"edited,omitempty"`
+	// Spoiled has the files that the card has damaged, until the folders are a version again. More than maxEdited
+	// stand for any number.
+	Spoiled [][]byte `json:"spoiled,omitempty"`
 
 	Intents []Intent `json:"intents,omitempty"`
 	Starts  []Start  `json:"starts,omitempty"`
@@ -117,6 +120,9 @@ func (s *state) enter(p phase) {
 	s.Phase = p
 	s.Whole = p.whole()
 	s.Vacated = s.Vacated && p == foreign
+	if p == following {
+		s.Spoiled = nil
+	}
 }
 
 func (s *state) nextNumber() uint64 {

@@ -43,7 +43,7 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 	if err := s.closeAnchor(ctx, reserved); err != nil {
 		return err
 	}
-	p := pointFile{number: s.state.Generation, header: header{Commit: s.state.Commit, Reason: s.state.Reason, Made: time.Now()}}
+	p := pointFile{number: s.state.Generation, header: header{Commit: s.state.Commit, Reason: s.state.reasonForAll(), Made: time.Now()}}
 	if !named && !s.restoring { // the person has only removed files
 		p.Edit = s.editName()
 	}

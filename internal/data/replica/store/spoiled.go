@@ -1,0 +1,88 @@
+package store
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+// A Scan stores the hashes of the folders as it finds them, so that the holder repairs what differs. Then nothing tells a
+// damaged file from an edited one any more, and a person who brings an edit back would bring the damage to all devices.
+// So the state lists the damaged files until the repair.
+
+// noteSpoiled takes the result of a Scan, before it replaces the stored hashes.
+func (s *Store) noteSpoiled(id string, found *tree.Index) error {
+	if err := s.unlistWritten(found); err != nil {
+		return err
+	}
+	if !s.hashes.keyed(id) || !s.hashesConvict() {
+		return nil
+	}
+	paths := slices.DeleteFunc(s.unexpected(found), func(p string) bool {
+		return found.Get(p).Stamp.Changed > s.hashes.at.UnixNano() // somebody has written it, and set its date back
+	})
+	if len(paths) == 0 {
+		return nil
+	}
+	for _, p := range paths {
+		if len(s.state.Spoiled) <= maxEdited && !s.state.listsSpoiled(p) {
+			s.state.Spoiled = append(s.state.Spoiled, []byte(p))
+		}
+	}
+	return s.NoteDamage(paths[0])
+}
+
+// unlistWritten takes the damaged files that a person has written to for edits, which must not be lost.
+func (s *Store) unlistWritten(found *tree.Index) (err error) {
+	listed := len(s.state.Spoiled)
+	if listed == 0 || listed > maxEdited || s.hashes.Index == nil {
+		return nil
+	}
+	since := s.hashes.at
+	if s.state.Phase == filling {
+		if since, err = s.filledUntil(); err != nil {
+			return err
+		}
+	}
+	s.state.Spoiled = slices.DeleteFunc(s.state.Spoiled, func(p []byte) bool {
+		e := found.Get(string(p))
+		return e == nil || e.Stamp.Changed > since.UnixNano() || (s.state.Phase != filling && s.expected(string(p), e) == nil)
+	})
+	if len(s.state.Spoiled) == listed {
+		return nil
+	}
+	return s.saveState()
+}
+
+// hashesConvict reports whether only the card can have changed a file that looks as in the stored hashes. The Store
+// itself sets dates back, and a power cut may have taken the date of the program's last write.
+func (s *Store) hashesConvict() bool {
+	replayedSince := s.state.Edit.Closed && !s.hashesFit()
+	mayBeCutOff := !s.state.Ended && s.state.Version == s.state.Version.Live()
+	return s.hashes.proven && s.state.Phase != filling && !replayedSince && !mayBeCutOff
+}
+
+func (s *state) listsSpoiled(p string) bool {
+	return slices.ContainsFunc(s.Spoiled, func(listed []byte) bool { return string(listed) == p })
+}
+
+// reasonForAll returns the reason of a saved state that may have any file of the folders.
+func (s *state) reasonForAll() Reason {
+	if s.Reason == Edited && len(s.Spoiled) > 0 {
+		return Damaged
+	}
+	return s.Reason
+}
+
+// dropSpoiled removes the damaged files from those of an edit, unless a person has written to them since. It reports
+// false if the edit is not mixed with damage, or with more than the state can list.
+func (s *Store) dropSpoiled(files map[string]*tree.Entry) bool {
+	if s.state.reasonForAll() == s.state.Reason || len(s.state.Spoiled) > maxEdited || s.hashes.Index == nil {
+		return false
+	}
+	maps.DeleteFunc(files, func(p string, e *tree.Entry) bool {
+		return s.state.listsSpoiled(p) && s.expected(p, e) != nil
+	})
+	return true
+}
