@@ -150,7 +150,7 @@ func owners(file string) (all []*user.User) {
 func (r resolution) distance(ctx context.Context) (n int) {
 	const perDifference = 1000
 	changes, _ := r.Changes(ctx) // the error comes again when the result is compared
-	for _, name := range r.parts() {
+	for _, name := range r.Parts() {
 		for _, m := range r.describe(name).Mounts {
 			if m.Content == profile.Nothing || m.Content == profile.EmptyFolder {
 				n++

@@ -40,7 +40,7 @@ func (p *Project) Changes(ctx context.Context) (Changes, error) {
 	}
 	changes := Changes{Outsiders: p.outsiders(all)}
 	all = p.described(all)
-	for _, name := range p.parts() {
+	for _, name := range p.Parts() {
 		if err := p.compare(ctx, name, all, &changes); err != nil {
 			return Changes{}, fmt.Errorf("look at the container %s: %w", name, err)
 		}
@@ -55,7 +55,7 @@ func (p *Project) compare(ctx context.Context, name string, all []container, cha
 	if err != nil {
 		return err
 	}
-	would.Program = profile.Program{Name: p.reference(name), Digest: installed.ID}
+	would.Program = profile.Program{Name: p.Reference(name), Digest: installed.ID}
 	running := 0
 	for _, c := range all {
 		if c.Labels[labelPart] != name {

@@ -77,7 +77,7 @@ func (p *Project) judge(all []sighting) (conditions []service.Condition) {
 			LastWords: s.container.lastWords,
 		})
 	}
-	for _, name := range p.parts() {
+	for _, name := range p.Parts() {
 		exists := slices.ContainsFunc(all, func(s sighting) bool { return s.Labels[labelPart] == name })
 		if exists || p.config.Services[name].idle() || p.awaited(name) || p.events.wasDone(name) {
 			continue

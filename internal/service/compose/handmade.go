@@ -116,7 +116,7 @@ func madeSinceChange(spec service.Spec, made []HandMade) bool {
 
 func (p *Project) checkMade(ctx context.Context, made []HandMade) error {
 	var parts []string
-	made = slices.DeleteFunc(slices.Clone(made), func(h HandMade) bool { return !slices.Contains(p.parts(), h.Part) })
+	made = slices.DeleteFunc(slices.Clone(made), func(h HandMade) bool { return !slices.Contains(p.Parts(), h.Part) })
 	for _, h := range made {
 		parts = append(parts, h.Part)
 	}

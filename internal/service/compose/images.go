@@ -10,17 +10,14 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
-// Parts returns the names of the services of the project, in the sense of Compose.
-func (p *Project) Parts() []string { return p.parts() }
-
 // Images returns the images with which the project would start.
 func (p *Project) Images(ctx context.Context) (images []api.UsedImage, err error) {
-	for _, name := range p.parts() {
+	for _, name := range p.Parts() {
 		installed, err := p.image(ctx, name)
 		if err != nil {
 			return nil, err
 		}
-		images = append(images, service.ImageOf(name, p.programOf(name, installed, p.reference(name))))
+		images = append(images, service.ImageOf(name, p.programOf(name, installed, p.Reference(name))))
 	}
 	return images, nil
 }

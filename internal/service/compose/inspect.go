@@ -49,15 +49,16 @@ func (p *Project) programOf(part string, i image, reference string) profile.Prog
 	return program
 }
 
-func (p *Project) reference(part string) string {
+// Reference returns the image of a part as the files name it.
+func (p *Project) Reference(part string) string {
 	return cmp.Or(p.config.Services[part].Image, p.config.Name+"-"+part) // Compose's name of a built image
 }
 
 // image returns the image with which a part would start.
 func (p *Project) image(ctx context.Context, part string) (image, error) {
-	found, err := get[image](ctx, "/images/"+p.reference(part)+"/json")
+	found, err := get[image](ctx, "/images/"+p.Reference(part)+"/json")
 	if errors.Is(err, errNotFound) {
-		err = fmt.Errorf("the image %s is missing; type in %s: docker compose pull (or build)", p.reference(part), Directory(p.spec))
+		err = fmt.Errorf("the image %s is missing; type in %s: docker compose pull (or build)", p.Reference(part), Directory(p.spec))
 	}
 	return found, err
 }
@@ -67,13 +68,13 @@ func (p *Project) Inspect(ctx context.Context, files *conffile.Reader) (found se
 	if err := p.findDockerRoot(ctx); err != nil {
 		return found, err
 	}
-	for _, name := range p.parts() {
+	for _, name := range p.Parts() {
 		installed, err := p.image(ctx, name)
 		if err != nil {
 			return service.Inspection{}, err
 		}
 		part := p.describe(name)
-		part.Program = p.programOf(name, installed, p.reference(name))
+		part.Program = p.programOf(name, installed, p.Reference(name))
 		p.addFiles(&part, files)
 		found.Parts = append(found.Parts, part)
 	}
@@ -109,7 +110,7 @@ func (p *Project) outsiders(all []container) (found profile.Differences) {
 }
 
 func (p *Project) devices() (paths []string) {
-	for _, name := range p.parts() {
+	for _, name := range p.Parts() {
 		for _, d := range p.config.Services[name].Devices {
 			if filepath.IsAbs(string(d)) {
 				paths = append(paths, string(d))
@@ -129,7 +130,7 @@ func (p *Project) Survey(ctx context.Context) (service.Survey, error) {
 		return service.Survey{}, fmt.Errorf(`dockerd uses the cgroup driver %s, so edgeraft could not end its containers; `+
 			`add "exec-opts": ["native.cgroupdriver=systemd"] to /etc/docker/daemon.json`, info.CgroupDriver)
 	}
-	for _, name := range p.parts() {
+	for _, name := range p.Parts() {
 		if _, err := p.image(ctx, name); err != nil {
 			return service.Survey{}, err
 		}
@@ -142,7 +143,7 @@ func (p *Project) Survey(ctx context.Context) (service.Survey, error) {
 		return service.Survey{}, err
 	}
 	survey := service.Survey{Active: slices.ContainsFunc(all, container.alive), Devices: p.devices(), Traces: p.traces(ctx, all, info.DockerRootDir)}
-	for i, name := range p.parts() {
+	for i, name := range p.Parts() {
 		if survey.Traces[i].Added, err = p.addedFiles(ctx, name, all); err != nil {
 			return service.Survey{}, err
 		}

@@ -61,7 +61,8 @@ func (p *Project) Spec() service.Spec { return p.spec }
 // Name returns the name of the project in Docker.
 func (p *Project) Name() string { return p.config.Name }
 
-func (p *Project) parts() []string { return slices.Sorted(maps.Keys(p.config.Services)) }
+// Parts returns the names of the services of the project, in the sense of Compose.
+func (p *Project) Parts() []string { return slices.Sorted(maps.Keys(p.config.Services)) }
 
 // Start implements service.Resource.
 func (p *Project) Start(ctx context.Context) error {

@@ -19,7 +19,7 @@ type Image struct {
 
 // NamedImages returns the images that the files name, without those that Compose builds under a name of its own.
 func (p *Project) NamedImages(ctx context.Context) (images []Image, err error) {
-	for _, name := range p.parts() {
+	for _, name := range p.Parts() {
 		reference := p.config.Services[name].Image
 		if reference == "" || slices.ContainsFunc(images, func(i Image) bool { return i.Reference == reference }) {
 			continue

@@ -16,7 +16,7 @@ import (
 // MissingParts returns the parts that have no container.
 func (p *Project) MissingParts(ctx context.Context) ([]string, error) {
 	all, err := p.containers(ctx)
-	return slices.DeleteFunc(p.parts(), func(name string) bool {
+	return slices.DeleteFunc(p.Parts(), func(name string) bool {
 		return slices.ContainsFunc(all, func(c container) bool { return c.Labels[labelPart] == name })
 	}), err
 }

@@ -58,7 +58,7 @@ func (p *Project) Traces(ctx context.Context) ([]service.Trace, error) {
 }
 
 func (p *Project) traces(ctx context.Context, all []container, dockerRoot string) (traces []service.Trace) {
-	for _, name := range p.parts() {
+	for _, name := range p.Parts() {
 		t := service.Trace{Part: "the container " + name, DockerRoot: dockerRoot, Volumes: p.declaredVolumes(name, dockerRoot)}
 		for _, c := range all {
 			if c.Labels[labelPart] != name {

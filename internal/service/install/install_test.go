@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/service/places"
@@ -219,6 +220,30 @@ func TestContainerWithDataInItselfIsNotRemade(t *testing.T) {
 		d.observed = []places.Part{{Name: "app", Container: true, Places: []places.Place{{Kind: places.Layer, Target: "/app/db.sqlite"}}}}
 		if err := d.lookAtLayers(t.Context(), nil); (err == nil) != (c.refusal == "") || (err != nil && !strings.Contains(err.Error(), c.refusal)) {
 			t.Errorf("%s: %v", what, err)
+		}
+	}
+}
+
+func TestOnlyANewlyNamedImageIsARollback(t *testing.T) {
+	used := []api.UsedImage{{Part: "app", Name: "wiki", Tag: "3"}, {Part: "db", Name: "postgres", Tag: "17"}}
+	older := []api.UsedImage{{Part: "app", Name: "wiki", Tag: "2"}, used[1]}
+	for what, c := range map[string]struct {
+		holder, named   string
+		refused, counts bool
+	}{
+		"another option on the holder": {holder: "here", refused: true},
+		"another part on the holder":   {holder: "here", named: "db", refused: true},
+		"the tag on the holder":        {holder: "here", named: "app", counts: true},
+		"another option, no holder":    {},
+		"the tag, no holder":           {named: "app", counts: true},
+		"the tag on a standby":         {holder: "attic", named: "app"},
+	} {
+		d := &draft{device: "here"}
+		d.Spec = service.Spec{Compose: "/srv/a/a.yml", Images: used}
+		d.before.Device = c.holder
+		err := d.weighImages(older, func(part string) bool { return part == c.named })
+		if (err != nil) != c.refused || slices.Equal(d.Spec.Images, older) != c.counts {
+			t.Errorf("%s: %v, with %v", what, err, d.Spec.Images)
 		}
 	}
 }

@@ -1,12 +1,14 @@
 package install
 
 import (
-	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/service/places"
@@ -111,8 +113,7 @@ func (d *draft) weigh(changes compose.Changes) error {
 	return nil
 }
 
-// lookAtImages compares the images with those that have used the data. A person can go back to an older one
-// on the holder, or with changed files while the service runs nowhere.
+// lookAtImages compares the images with those that have used the data.
 func (d *draft) lookAtImages(ctx context.Context) error {
 	if d.Spec.Compose == "" || len(service.Folders(d.Spec)) == 0 {
 		d.Spec.Images = nil
@@ -126,11 +127,27 @@ func (d *draft) lookAtImages(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	edited := d.previous != nil && d.before.Device == "" && !bytes.Equal(d.resolved, d.resolvedBefore)
-	if older := service.CheckImages(d.Spec, images); older != nil && (d.holds() || edited) {
+	var before *compose.Project
+	if d.previous != nil {
+		before, _ = compose.New(d.previous.Spec, d.resolvedBefore) // nil unless it had a Compose file
+	}
+	return d.weighImages(images, func(part string) bool { return before != nil && before.Reference(part) != project.Reference(part) })
+}
+
+// weighImages lets a person go back to an older image on the holder, or while the service runs nowhere, by naming
+// it anew in the files. A command about anything else is no such decision.
+func (d *draft) weighImages(images []api.UsedImage, named func(part string) bool) error {
+	unnamed := slices.DeleteFunc(slices.Clone(images), func(image api.UsedImage) bool { return named(image.Part) })
+	unmeant, refused := errors.AsType[service.OlderImageError](service.CheckImages(d.Spec, unnamed))
+	older := service.CheckImages(d.Spec, images)
+	switch {
+	case refused && d.holds():
+		return fmt.Errorf("the service could not start again here: %w. Write the newer one into its files. If you have restored older data, first type: %s",
+			unmeant, composeCommand(d.Spec, "up -d"))
+	case !refused && older != nil && (d.holds() || d.before.Device == ""):
 		d.note("%v. Unless you have restored older data, it may fail or damage it.", older)
 		d.Spec.Images = images
-	} else if d.holds() && service.Upgrades(d.Spec, images) {
+	case d.holds() && service.Upgrades(d.Spec, images):
 		d.note("a newer image may migrate the data, so this change is not undone if the service fails.")
 		d.upgrades = true
 	}
