@@ -7,13 +7,13 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// wikiEntry migrates the data in version 2 until the test lets it go on. Version 1 refuses migrated data.
+// wikiEntry migrates the data after version 1 until the test lets it go on. Version 1 refuses migrated data.
 const wikiEntry = `#!/bin/sh
 trap 'exit 0' TERM
 echo "$VERSION" >>/data/starts
 [ -z "$BROKEN" ] || exit 1
 if [ "$VERSION" = 1 ] && [ -e /data/migrating ]; then exit 1; fi
-if [ "$VERSION" = 2 ] && [ ! -e /data/migrated ]; then
+if [ "$VERSION" != 1 ] && [ ! -e /data/migrated ]; then
 	touch /data/migrating
 	until [ -e /data/go-on ]; do sleep 0.1; done
 	touch /data/migrated
@@ -60,6 +60,7 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	s.step("a change of .env", s.changeOfVariables)
 	s.step("an upgrade that migrates", s.upgradeByHand)
 	s.step("a variable of the shell", s.upgradeByVariable)
+	s.step("up -d after service stop", s.upgradeAtRest)
 	s.step("a crash loop is repaired", s.repairByHand)
 	s.step("the router restarts", s.lateLease)
 	s.step("a new router", s.newRouter)
@@ -147,7 +148,29 @@ func (s *site) upgradeByVariable() {
 	m.says("systemctl restart edgeraft-service@wiki")
 	m.soon("edgeraft service status wiki", m.name()+": not ready: its image 10.77.0.1:5000/wiki (2) is older")
 	m.says(inWiki+"tail -n 1 data/starts", "3")
-	m.says(inWiki+"sed -i s/TAG=2/TAG=3/ .env && edgeraft service add wiki", "runs here")
+	s.migrateOn(m, "sed -i s/TAG=2/TAG=3/ .env")
+}
+
+func (s *site) upgradeAtRest() {
+	m := s.wikiHolder()
+	s.on(slices.DeleteFunc(slices.Clone(s.machines), func(other *machine) bool { return other == m }), "edgeraft service add wiki --fetch")
+	s.holder("wiki")
+	m.says(inWiki + "edgeraft service stop wiki && echo STEP=1 >>.env && docker compose create")
+	m.soon("cat /etc/edgeraft/services/wiki/compose.json", "STEP")
+	m.says("edgeraft service status wiki; true", "wiki: stopped")
+	s.migrateOn(m, "sed -i /STEP/d .env")
+}
+
+// migrateOn types `docker compose up -d` after an edit, while no device holds the service.
+func (s *site) migrateOn(m *machine, edit string) {
+	m.says(inWiki + edit + " && rm data/go-on data/migrated data/starts && docker compose up -d")
+	m.soon("edgeraft service status wiki", "running on "+m.name())
+	m.says(inWiki + "touch data/go-on")
+	m.soon(inWiki+"test -e data/migrated", "")
+	if starts := m.says(inWiki + "cat data/starts"); starts != "3" {
+		s.t.Errorf("the migration was interrupted: %q", starts)
+	}
+	m.soon("grep wiki:3 /etc/edgeraft/services/wiki/compose.json && ! grep STEP /etc/edgeraft/services/wiki/compose.json", "")
 }
 
 func (s *site) repairByHand() {

@@ -32,6 +32,14 @@ func NewFolders(c Cluster, lock string, dirs []string, device string, log func(f
 	return f
 }
 
+// SpareWhile makes Fetch fail where it would replace files while inUse reports that a program has them open.
+func (f *Folders) SpareWhile(inUse func() bool) *Folders {
+	for _, l := range f.all {
+		l.inUse = inUse
+	}
+	return f
+}
+
 // CheckFolders refuses folders that overlap, because a file would then have two copies in the cluster.
 func CheckFolders(dirs []string) (err error) {
 	resolved := make([]string, len(dirs))

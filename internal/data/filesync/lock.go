@@ -41,6 +41,8 @@ type Locked struct {
 	lineage    lineage
 	outdated   bool // a restore has replaced the files in the cluster, so this tenure saves no more
 	unfinished bool // a save of changes has failed
+	// inUse, if not nil, reports whether the program has been started before Fetch.
+	inUse func() bool
 	// stop ends the goroutine follower, which saves changes. It is nil without one.
 	stop     context.CancelFunc
 	follower sync.WaitGroup

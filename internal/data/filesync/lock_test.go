@@ -391,3 +391,19 @@ func TestSQLiteWithoutItsProgram(t *testing.T) {
 	a.hold()
 	a.expect("a", false, map[string]string{"x.db": "-rw-r--r-- " + sqliteMagic + "3", "other": "-rw-r--r-- "})
 }
+
+func TestFilesAreNotReplacedUnderAProgram(t *testing.T) {
+	c := newFake()
+	a, b := newHolder(t, c), newHolder(t, c)
+	a.write("state.json", "1")
+	a.acquire()
+	a.Save(t.Context())
+	a.inUse = func() bool { return true }
+	a.acquire()
+	a.Save(t.Context())
+	b.acquire()
+	b.write("state.json", "2")
+	b.Save(t.Context())
+	a.isRefused("was started by hand")
+	a.expect("a", false, map[string]string{"state.json": "-rw-r--r-- 1"})
+}

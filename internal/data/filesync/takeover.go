@@ -37,6 +37,10 @@ func (l *Locked) inspect(ctx context.Context) (*pass, error) {
 		_ = p.root.Close()
 		return nil, err
 	}
+	if l.wins != folderWins && l.inUse != nil && l.inUse() {
+		_ = p.root.Close()
+		return nil, &RefusedError{reason: "the program was started by hand, and the cluster has newer files"}
+	}
 	return p, nil
 }
 

@@ -141,6 +141,10 @@ func (r *Replica) putInPlace(ctx context.Context, c choosing, set api.DataSet) e
 		return nil
 	}
 	err := r.seize(ctx, func(s *store.Store) (err error) {
+		if c.Point != 0 && r.hasProcess() {
+			refusal = errors.New("the program is about to start there; try again")
+			return nil
+		}
 		if repairable := set.Holder != "" && set.Holder != set.Device; repairable && !c.Force {
 			if refusal, err = refuseDamage(ctx, s); refusal != nil || err != nil {
 				return err

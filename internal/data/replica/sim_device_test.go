@@ -46,6 +46,7 @@ type medium interface {
 
 // device is one member with its card. world.mu guards it.
 type device struct {
+	early    earlyProgram
 	w        *world
 	name, id string
 	card     card
@@ -170,16 +171,11 @@ func (d *device) warns(code string) bool {
 	return d.on() && slices.ContainsFunc(d.report.Warnings, func(w api.ServiceWarning) bool { return w.Code == code })
 }
 
-// noFormer and noProcesses stand for what the simulated service lacks.
-type (
-	noFormer    struct{}
-	noProcesses struct{}
-)
+// noFormer stands for what the simulated service lacks.
+type noFormer struct{}
 
 func (noFormer) Fetch(context.Context, uint64) error { return nil }
 func (noFormer) Drop(context.Context) error          { return nil }
-func (noProcesses) Processes() []int                 { return nil }
-func (noProcesses) Pause() (resume func())           { return func() {} }
 
 func (d *device) boot() { d.bootSlowly(0) }
 
@@ -212,7 +208,7 @@ func (a *agent) wrap() {
 	w := a.w
 	r := replica.New(replica.Config{
 		Config: store.Config{Layout: tree.Layout{Dirs: []string{d.folder}}, Dir: d.private, JournalBytes: w.journalBytes, Reserve: reserve},
-		Agent:  a, Name: lockName, Program: noProcesses{}, Former: noFormer{},
+		Agent:  a, Name: lockName, Program: &d.early, Former: noFormer{},
 		Allowance: int64(w.seed % 2), // one byte makes small files take the shortcuts of large ones
 		MaxLoss:   func() time.Duration { return w.allowedLoss },
 		OverMQTT:  func() bool { return false },

@@ -23,29 +23,34 @@ var (
 
 // Take makes the folders ready for the program, and from then on replicates them until Hand. pinned says
 // that the lock is pinned to this device, so that the cluster need not be asked. After takeover.ErrYield the
-// caller must release the lock.
+// caller must release the lock. A program that is there already must be frozen (AdmitStarted).
 func (r *Replica) Take(ctx context.Context, token uint64, pinned bool) error {
-	return r.take(ctx, token, pinned, func(takeover.Copy) error { return nil })
+	return r.take(ctx, token, pinned, func(s *store.Store) error {
+		if !r.hasProcess() {
+			return nil
+		}
+		return r.admitStarted(ctx, s)
+	})
 }
 
 // Resume is Take for a frozen program that has run on these folders under the same token, with an earlier
 // Replica. It fails if anything has replaced the folders since.
 func (r *Replica) Resume(ctx context.Context, token uint64, pinned bool) error {
-	return r.take(ctx, token, pinned, func(own takeover.Copy) error {
-		if own.Version.Token != token || own.Version != own.Version.Live() {
+	return r.take(ctx, token, pinned, func(s *store.Store) error {
+		if own := s.Copy(); own.Version.Token != token || own.Version != own.Version.Live() {
 			return errReplaced
 		}
 		return nil
 	})
 }
 
-func (r *Replica) take(ctx context.Context, token uint64, pinned bool, admit func(takeover.Copy) error) error {
+func (r *Replica) take(ctx context.Context, token uint64, pinned bool, admit func(*store.Store) error) error {
 	if v, _ := r.look(); v.tenure != nil {
 		return nil
 	}
 	var refusal error
 	err := r.seize(ctx, func(s *store.Store) error {
-		if refusal = admit(s.Copy()); refusal != nil {
+		if refusal = admit(s); refusal != nil {
 			return nil
 		}
 		r.receiver.End()
@@ -56,6 +61,7 @@ func (r *Replica) take(ctx context.Context, token uint64, pinned bool, admit fun
 		if err != nil {
 			return err
 		}
+		found.Certain = found.Certain && !r.hasProcess() // it may have been frozen in the middle of a write
 		set := api.DataSet{ID: s.Copy().ID}
 		if resumes := pinned && s.Copy().Whole && s.Copy().Version.Token == token; !resumes {
 			set, refusal = r.claim(ctx, s, token, found)

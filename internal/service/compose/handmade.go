@@ -26,6 +26,9 @@ type HandMade struct {
 // Starts reports whether the container runs, or is about to.
 func (h HandMade) Starts() bool { return h.PID != 0 || h.State == "created" }
 
+// WasStarted is false after `docker compose create`.
+func (h HandMade) WasStarted() bool { return h.State != "created" }
+
 // Scope returns the name of the container's control group, with Docker's cgroup driver systemd.
 func (h HandMade) Scope() string { return "docker-" + h.ID + ".scope" }
 
@@ -54,6 +57,17 @@ func (p *Project) HandMade(ctx context.Context) (found []HandMade, err error) {
 	}
 	slices.SortFunc(found, func(a, b HandMade) int { return strings.Compare(a.ID, b.ID) })
 	return found, nil
+}
+
+// Continue takes the place of Start for containers that a person has started. The parts that the person has left out,
+// as with `docker compose up -d db`, then wait as after `docker compose stop`.
+func (p *Project) Continue(ctx context.Context) {
+	all, _ := p.containers(ctx) // without an answer, the events since the last start still count
+	for _, c := range all {
+		if !p.stray(c) && c.State == "exited" && !p.events.wasDone(c.Labels[labelPart]) {
+			p.events.note(c.ID, "stop")
+		}
+	}
 }
 
 // EndRestarts leaves the restarts of a container to the supervisor. It does not interrupt the container.

@@ -47,7 +47,7 @@ func (g Gate) leaseFile() string { return filepath.Join(string(g), "lease") }
 
 // Open lets the units start and run until a time.
 func (g Gate) Open(token uint64, until raft.Time) error {
-	if err := os.MkdirAll(string(g), 0o755); err != nil {
+	if err := g.Lease(until); err != nil {
 		return err
 	}
 	if err := replace(g.EnvironmentFile(), fmt.Sprintf("EDGERAFT_TOKEN=%d\n", token)); err != nil {
@@ -56,10 +56,15 @@ func (g Gate) Open(token uint64, until raft.Time) error {
 	if err := g.SpareNone(); err != nil {
 		return err
 	}
-	if err := g.Extend(until); err != nil {
+	return replace(g.OpenFile(), "")
+}
+
+// Lease lets processes run until a time, and lets no unit start yet.
+func (g Gate) Lease(until raft.Time) error {
+	if err := os.MkdirAll(string(g), 0o755); err != nil {
 		return err
 	}
-	return replace(g.OpenFile(), "")
+	return g.Extend(until)
 }
 
 // Extend sets the end of the lease.

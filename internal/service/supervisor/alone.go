@@ -24,6 +24,8 @@ type replicated interface {
 	runner.Data
 	// Continues returns the reason why the service could not start under this token without the cluster.
 	Continues(token uint64) error
+	// AdmitStarted returns the reason why a program that a person has started cannot go on with the folders.
+	AdmitStarted(context.Context) error
 }
 
 // lonePhase is the state of a forced pin, which rests on the word of a person that the other devices are off.

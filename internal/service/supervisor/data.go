@@ -65,7 +65,13 @@ func (w *workload) suspended() bool {
 }
 
 // Processes implements capture.Program.
-func (w *workload) Processes() []int { return w.slice.Processes() }
+func (w *workload) Processes() []int {
+	pids := w.slice.Processes()
+	for _, group := range w.frozenEarly() {
+		pids = append(pids, group.Processes()...)
+	}
+	return pids
+}
 
 // Pause implements capture.Program. It does nothing while a part starts, because systemd waits for a unit
 // that starts in a frozen slice.

@@ -13,7 +13,8 @@ import (
 )
 
 // `docker compose up -d` makes containers outside of the slice. During a run they go on inside the fence
-// (enclose), and their files become the accepted ones (adopt). Outside of a run they are replaced (confine).
+// (enclose), and their files become the accepted ones (adopt). Outside of a run they are replaced (confine),
+// unless they start the next one (early.go).
 
 // enclose extends the fence to the containers that a person has made. After an error the next look tries again.
 func (r *run) enclose(ctx context.Context) {
@@ -67,22 +68,30 @@ func (r *run) annex(made []compose.HandMade) error {
 	return errors.Join(slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, fs.ErrNotExist) })...)
 }
 
+// strayed is the end of containers that a person has started outside of a run.
+type strayed struct {
+	at  time.Time
+	why error
+}
+
 // confine ends the containers that a person has started outside of a run, and replaces those of a run that
 // has ended. The caller holds busy.
-func (w *workload) confine(ctx context.Context) error {
+func (w *workload) confine(ctx context.Context, why error) error {
 	if w.project == nil {
 		return nil
 	}
+	w.confined.Store(false)
+	w.thawEarly()
 	w.project.early.Store(nil)
 	project := w.project.Load()
-	made, err := project.HandMade(ctx)
+	made, err := w.project.describedByHand(ctx)
 	if err != nil {
 		return err
 	}
-	made = slices.DeleteFunc(made, func(h compose.HandMade) bool { return !h.Described })
 	if slices.ContainsFunc(made, compose.HandMade.Starts) {
-		logf("containers of %s were started without edgeraft, and are stopped", project.Name())
-		w.strayed.Store(new(time.Now()))
+		logf("containers of %s were started without edgeraft, and are stopped: %v", project.Name(), why)
+		w.strayed.Store(&strayed{at: time.Now(), why: why})
+		w.freezeContainers(made, false) // an earlier supervisor may have died with frozen ones
 		if err := project.Stop(ctx); err != nil {
 			return err
 		}
@@ -93,45 +102,15 @@ func (w *workload) confine(ctx context.Context) error {
 	if _, err := w.project.Load().Confine(ctx); err != nil {
 		return err
 	}
-	return w.slice.Annex(nil)
+	if err := w.slice.Annex(nil); err != nil {
+		return err
+	}
+	w.confined.Store(true)
+	return nil
 }
 
-// earlyStart is a start by a person in the pause between two runs under one token.
-type earlyStart struct {
-	token uint64
-	seen  time.Time
-}
-
-// earlyFor is the time for which such containers wait for the run that fences them. It is below the usual lease.
-const earlyFor = 5 * time.Second
-
-// hurryForPerson begins the next run at once if a person has started containers, as to end a crash loop.
-func (i *inspector) hurryForPerson(ctx context.Context) {
-	order := i.order.Load()
-	if order == nil || order.Token != i.ranUnder.Load() || !i.busy.TryLock() {
-		return
-	}
-	defer i.busy.Unlock()
-	made, _ := i.project.Load().HandMade(ctx) // the inspection reports a silent dockerd
-	if !slices.ContainsFunc(made, func(h compose.HandMade) bool { return h.Described && h.Starts() }) {
-		return
-	}
-	if i.project.early.CompareAndSwap(nil, &earlyStart{token: order.Token, seen: time.Now()}) {
-		time.AfterFunc(earlyFor, func() { wake(i.reinspect) })
-	}
-	wake(i.hurry)
-}
-
-func (p *project) awaitsRun() bool {
-	early := p.early.Load()
-	return early != nil && time.Since(early.seen) < earlyFor
-}
-
-// continuesUnder forgets an early start under another token, after which the data may have been replaced.
-func (p *project) continuesUnder(token uint64) bool {
-	if early := p.early.Load(); early != nil && early.token == token {
-		return true
-	}
-	p.early.Store(nil)
-	return false
+// describedByHand returns the containers that a person has made for the parts of the accepted configuration.
+func (p *project) describedByHand(ctx context.Context) ([]compose.HandMade, error) {
+	made, err := p.Load().HandMade(ctx)
+	return slices.DeleteFunc(made, func(h compose.HandMade) bool { return !h.Described }), err
 }

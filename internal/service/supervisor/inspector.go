@@ -91,14 +91,16 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 	if i.project != nil {
 		i.unsent = i.project.sendImages(ctx)
 	}
-	if i.project != nil && i.held {
-		i.hurryForPerson(ctx)
+	untended := i.tendContainers(ctx)
+	if i.project != nil && (i.held || i.stopped()) {
 		i.project.adopt(ctx)
+	}
+	if i.project != nil && i.held {
 		i.project.adoptRemoval(ctx)
 	}
 	o := i.observe(ctx, i.files)
 	i.reference.redefine(i.acceptedSpec())
-	o.problem = cmp.Or(o.problem, i.yield(ctx))
+	o.problem = cmp.Or(untended, o.problem, i.yield(ctx))
 	o.address = i.tendAddress(ctx)
 	// A new standby is not ready before it has asked. Any other does not wait for a holder that may be dead.
 	if i.reference.theirs == nil {

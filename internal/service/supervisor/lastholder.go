@@ -38,7 +38,7 @@ func (s *supervisor) noteImagesAtRest(ctx context.Context) {
 // letLastHolderStart returns when this device may compete for a service that was stopped.
 func (s *supervisor) letLastHolderStart(ctx context.Context) {
 	order := s.order.Load()
-	if order == nil || order.Spec == nil || order.Spec.Prefer != "" || s.heldLast(order.Device) {
+	if order == nil || s.heldLast(order.Device) {
 		return
 	}
 	for over := time.After(headStart); s.order.Load().Holder == ""; {

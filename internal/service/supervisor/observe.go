@@ -29,12 +29,6 @@ type observation struct {
 
 func (w *workload) observe(ctx context.Context, files *conffile.Reader) observation {
 	o := observation{whole: true, unfreezable: w.slice.CheckFreeze()}
-	if w.busy.TryLock() {
-		if w.project == nil || !w.project.awaitsRun() {
-			o.problem = w.confine(ctx)
-		}
-		w.busy.Unlock()
-	}
 	for _, r := range w.resources {
 		found, err := r.Inspect(ctx, files)
 		o.profile.Parts = append(o.profile.Parts, found.Parts...)

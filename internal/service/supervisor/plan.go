@@ -19,6 +19,7 @@ type facts struct {
 	survivor *service.Spec     // the definition of a run of an earlier supervisor, or nil
 	problem  error             // of the last inspection
 	older    error             // an image is older than one that has used the data
+	byHand   bool              // a person has started containers that wait for the next run
 	holds    bool
 	lone     lonePhase
 }
@@ -90,6 +91,9 @@ func (f facts) notReady() error {
 			accept += " --fetch"
 		}
 		return fmt.Errorf("the definition has changed (%s); to accept it, type there: sudo edgeraft service add %s", strings.Join(parts, ", "), accept)
+	}
+	if f.byHand { // both are about the configuration that these containers replace
+		return nil
 	}
 	return cmp.Or(f.problem, f.older)
 }

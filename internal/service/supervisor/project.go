@@ -46,9 +46,10 @@ func newProject(loaded *compose.Project) *project {
 	return p
 }
 
-// Start leaves alone what a person has started between two runs.
+// Start leaves it to a person who has started containers which other ones run.
 func (p *project) Start(ctx context.Context) error {
 	if p.early.Swap(nil) != nil {
+		p.Load().Continue(ctx)
 		return nil
 	}
 	return p.Load().Start(ctx)

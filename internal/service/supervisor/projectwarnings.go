@@ -60,12 +60,11 @@ func (i *inspector) projectWarnings(ctx context.Context, f facts) (all []api.Ser
 	if f.holds {
 		i.strayed.Store(nil)
 	}
-	switch at := i.strayed.Load(); {
-	case at == nil || time.Since(*at) >= strayedFor:
-	case i.stopped():
-		all = append(all, api.ServiceWarning{Text: "its containers were started by hand while it is stopped, and edgeraft has stopped them", Next: "sudo edgeraft service start " + i.name})
-	default:
-		all = append(all, api.ServiceWarning{Text: "its containers were started by hand on a standby, and edgeraft has stopped them", Next: accept})
+	if last := i.strayed.Load(); last != nil && time.Since(last.at) < strayedFor {
+		if i.stopped() {
+			accept = "sudo edgeraft service start " + i.name
+		}
+		all = append(all, api.ServiceWarning{Text: "its containers were started by hand, and edgeraft has stopped them: " + last.why.Error(), Next: accept})
 	}
 	return all
 }

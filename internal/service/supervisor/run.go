@@ -81,6 +81,10 @@ func (r *run) open(token uint64) error {
 	if r.killed {
 		return runner.ErrLost
 	}
+	// The thaw wakes the guard, which must find the lease then. Annexed containers send it no event.
+	if err := r.gate.Lease(r.until); err != nil {
+		return fmt.Errorf("write the lease: %w", err)
+	}
 	if err := r.applyFreeze(); err != nil {
 		return err
 	}
@@ -97,13 +101,19 @@ func (r *run) open(token uint64) error {
 // serve starts the resources, and watches them until the whole service has to end.
 func (r *run) serve(ctx context.Context, token uint64) error {
 	r.ranUnder.Store(token)
-	if r.project != nil && !r.project.continuesUnder(token) {
+	early := r.project != nil && r.project.early.Load() != nil
+	if r.project != nil && !early {
 		if err := r.project.admit(ctx); err != nil {
 			return err
 		}
 	}
 	if err := r.open(token); err != nil {
 		return err
+	}
+	if early {
+		if err := r.continueEarly(ctx); err != nil {
+			return err
+		}
 	}
 	err := r.start(ctx)
 	r.misstarted = err != nil && ctx.Err() == nil
@@ -173,7 +183,7 @@ func (r *run) tryClear() bool {
 		return false
 	}
 	// A dockerd that does not answer must not keep the lock here. The next inspection tries again.
-	_ = r.confine(ctx)
+	_ = r.confine(ctx, errRunEnded)
 	return true
 }
 

@@ -130,6 +130,7 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	s.last.load(s.name)
 	s.resumeAlone(survivor != nil)
 
+	defer s.thawEarly()
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -151,6 +152,7 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 			r.Watch(ctx, func() {
 				wake(s.changed)
 				wake(s.reinspect)
+				s.catchContainers(ctx)
 				s.noteImagesAtRest(ctx)
 			})
 		})
@@ -223,6 +225,7 @@ func (s *supervisor) facts() facts {
 	f := facts{accepted: s.acceptedSpec(), order: s.order.Load(), holds: s.reporter.Holds(), problem: s.readiness().problem, pinned: s.pin.spec()}
 	if s.project != nil {
 		f.older = s.project.checkImages(s.readiness().images)
+		f.byHand = s.project.early.Load() != nil
 	}
 	if record := s.survivor.Load(); record != nil {
 		f.survivor = &record.Spec
@@ -365,7 +368,7 @@ func (s *supervisor) runUnderLock(ctx context.Context, p plan, survivor *runner.
 		if err != nil {
 			return fmt.Errorf("read the name of this device: %w", err)
 		}
-		o.Files = filesync.NewFolders(s.agent, s.name, folders, host, logf)
+		o.Files = filesync.NewFolders(s.agent, s.name, folders, host, logf).SpareWhile(func() bool { return len(s.frozenEarly()) > 0 })
 	}
 	_, err = runner.Run(ctx, o)
 	return err

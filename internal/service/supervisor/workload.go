@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
@@ -36,12 +35,13 @@ type workload struct {
 	waits func() bool
 	// busy is held by a run, and while containers are replaced.
 	busy       sync.Mutex
-	looped     bool                      // the last run was the first of a crash loop; guarded by busy
-	misstarted bool                      // the start of the last run has failed; guarded by busy
-	pausable   atomic.Pointer[run]       // the run in which no part starts, or nil
-	ranUnder   atomic.Uint64             // the token of the last run
-	halted     atomic.Bool               // a person has stopped a unit
-	strayed    atomic.Pointer[time.Time] // when containers were last found outside of the slice
+	looped     bool                    // the last run was the first of a crash loop; guarded by busy
+	misstarted bool                    // the start of the last run has failed; guarded by busy
+	confined   atomic.Bool             // the last confine has succeeded
+	pausable   atomic.Pointer[run]     // the run in which no part starts, or nil
+	ranUnder   atomic.Uint64           // the token of the last run
+	halted     atomic.Bool             // a person has stopped a unit
+	strayed    atomic.Pointer[strayed] // the last such event, or nil
 }
 
 func openWorkload(name string) (*workload, error) {

@@ -1,0 +1,28 @@
+package supervisor
+
+import (
+	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/service/compose"
+)
+
+func TestFateOfContainersOutsideOfARun(t *testing.T) {
+	created := compose.HandMade{State: "created"}
+	running := compose.HandMade{State: "running", PID: 7}
+	for what, c := range map[string]struct {
+		outsideRun
+		want fate
+	}{
+		"up -d on a standby":       {outsideRun{made: []compose.HandMade{running}}, replaced},
+		"nothing on the holder":    {outsideRun{ours: true}, untouched},
+		"up -d after service stop": {outsideRun{made: []compose.HandMade{created, running}, ours: true, stopped: true}, continued},
+		"a start that has failed":  {outsideRun{made: []compose.HandMade{{State: "exited"}}, ours: true, stopped: true}, continued},
+		"create after a stop":      {outsideRun{made: []compose.HandMade{created}, ours: true, stopped: true}, untouched},
+		"create between two runs":  {outsideRun{made: []compose.HandMade{created}, ours: true}, continued},
+		"no run comes":             {outsideRun{made: []compose.HandMade{running}, ours: true, waited: earlyFor}, replaced},
+	} {
+		if got := c.fate(); got != c.want {
+			t.Errorf("%s: %d, want %d", what, got, c.want)
+		}
+	}
+}
