@@ -12,12 +12,8 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 )
 
-const (
-	// noticeWithin is the time that a device gets to notice a change of its card and to report it.
-	noticeWithin = 15 * time.Second
-	// recordWithin is the time that a holder gets to store that the program has removed a file.
-	recordWithin = 3 * time.Second
-)
+// noticeWithin is the time that a device gets to notice a change of its card and to report it.
+const noticeWithin = 15 * time.Second
 
 // judge knows each state that the folder ever had, and decides on which of them a program may start.
 type judge struct {
@@ -33,7 +29,7 @@ type judge struct {
 	losses []loss          // that no warning has had to name yet
 	// claimed is the set that the last holder found, with the ID that it started on. A choice may come after the acquire.
 	claimed api.DataSet
-	// likeFsck: a run has ended with removals that its device could not record.
+	// likeFsck: a run has ended on a card that has lacked the room to record its removals.
 	likeFsck bool
 	// owed is the device that has met damage at a takeover, and must say so.
 	owed   *device
@@ -55,7 +51,6 @@ type run struct {
 	state    *state               // the newest
 	replaced map[string]time.Time // when each earlier state ended, by key
 	changed  map[string]time.Time // when each entry last changed
-	removed  time.Time            // when a file last lost its name or all of its content
 	handed   bool                 // the handover has had all the time that it wanted
 }
 
@@ -104,11 +99,6 @@ func (j *judge) running() *device {
 // record notes a state that the running program has made.
 func (j *judge) record(s *state) {
 	j.last.replaced[j.last.state.key] = time.Now()
-	for name, old := range j.last.state.entries {
-		if old.size > 0 && s.entries[name].size == 0 {
-			j.last.removed = time.Now()
-		}
-	}
 	for _, name := range slices.Concat(s.names(), j.last.state.names()) {
 		if s.entries[name] != j.last.state.entries[name] {
 			j.last.changed[name] = time.Now()
@@ -237,7 +227,7 @@ func (w *world) judgeStart(d *device) {
 func (w *world) judgeStop(d *device, why string) {
 	w.note("%s: STOP on %s, by %s", d, w.judge.last.state.key, why)
 	w.judge.last.ended = time.Now()
-	if time.Since(w.judge.last.removed) < recordWithin || !d.tightSince.IsZero() {
+	if !d.tightSince.IsZero() {
 		w.judge.likeFsck = true
 	}
 	s, err := readFolder(d.folder, nil)

@@ -91,9 +91,13 @@ func (w *world) edit(verb, name string, change func(abs string) error) {
 		w.fail("the program does not run, and cannot %s %s", verb, name)
 	}
 	w.sleep(0)
-	err := change(filepath.Join(d.folder, name))
+	abs := filepath.Join(d.folder, name)
+	err := change(abs)
 	if err != nil && !(d.tight && errors.Is(err, unix.ENOSPC)) {
 		w.must(err)
+	}
+	if _, err := os.Lstat(abs); err != nil { // the date of its directory tells a removal from a loss by the card
+		w.must(os.Chtimes(filepath.Dir(abs), time.Time{}, time.Now()))
 	}
 	delete(w.judge.last.state.stamps, name) // two changes may fall into one tick of the real clock
 	s, err := readFolder(d.folder, w.judge.last.state)
