@@ -225,11 +225,18 @@ func (m *Machine) addressFailed(err error) {
 	}
 }
 
+// givenUp is the end of a hold for the sake of its data. It counts as ErrLost, so that the exit code says that the
+// program has not ended by itself, but its text blames no lease.
+type givenUp struct{ reason error }
+
+func (e givenUp) Error() string   { return "the program was stopped: " + e.reason.Error() }
+func (e givenUp) Unwrap() []error { return []error{ErrLost, e.reason} }
+
 // endReason returns the reason why the machine has ended the program, or nil.
 func (m *Machine) endReason() error {
 	switch {
 	case m.hold.dataFailure != nil:
-		return fmt.Errorf("%s: %w: %w", m.cfg.Name, ErrLost, m.hold.dataFailure)
+		return fmt.Errorf("%s: %w", m.cfg.Name, givenUp{m.hold.dataFailure})
 	case m.hold.move.decided:
 		return fmt.Errorf("%s: %w", m.cfg.Name, ErrMoved)
 	case m.phase() >= lock.Stopping:

@@ -107,3 +107,15 @@ func TestJobIsRecordedBeforeTheRelease(t *testing.T) {
 	running(t, Config{Job: true}).send(Exited{Code: 127, Err: errTest}, Saved{}, Released{}).doesNo(Record{}).finishes(127, errTest)
 	running(t, Config{Job: true}).pass(ttl).send(Exited{}, Saved{}, Released{}).doesNo(Record{}).is(Waiting)
 }
+
+func TestStopForTheDataIsNoLossOfTheLock(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		s := running(t, Config{Name: "boiler", Data: true, Restart: restart})
+		s.send(Beat{}, Renewed{DataFailure: errTest}, Exited{}, Saved{}, Sent{}, Released{})
+		if restart {
+			s.does(Log{"boiler: the program was stopped: " + errTest.Error() + "; waits for the lock again"})
+		} else {
+			s.finishes(0, ErrLost)
+		}
+	}
+}
