@@ -58,6 +58,9 @@ func (s *services) fill(f *health.Facts) {
 		m.Drained = s.catalog.Drained(raft.NodeID(m.ID))
 	}
 	f.Level = s.catalog.Locks.State().Level()
+	if s.catalog.ShutsDown() { // a service that has stopped at once waits for the slowest one
+		s.assessor.Excuse()
+	}
 	f.Services = s.assessor.Assess(f.Now, s.catalog.Specs(), f.Status.Locks, s.catalog.WithData(f.ServiceDevices()))
 	for _, status := range f.Services {
 		f.Status.Services = append(f.Status.Services, status.Service)

@@ -104,6 +104,13 @@ func (a *Assessor) Assess(now time.Time, specs []Spec, locks []api.Lock, devices
 	return all
 }
 
+// Excuse makes the troubles of all services begin at the next Assess. It is for the time in which they must not run.
+func (a *Assessor) Excuse() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.since = nil
+}
+
 // lasts returns how long a condition has held, and keeps its start in began.
 func lasts(began *time.Time, now time.Time, holds bool) time.Duration {
 	if !holds {

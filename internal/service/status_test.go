@@ -72,3 +72,19 @@ func TestStandbyThatEqualsTheNewHolderDoesNotGoLast(t *testing.T) {
 		}
 	}
 }
+
+func TestShutdownIsNoOutage(t *testing.T) {
+	for excused, want := range map[bool]time.Duration{false: 80 * time.Second, true: 5 * time.Second} {
+		var a Assessor
+		now := time.Now()
+		after := func(d time.Duration) Status { return a.Assess(now.Add(d), []Spec{{Name: "wiki"}}, nil, nil)[0] }
+		after(0)
+		if excused {
+			a.Excuse()
+		}
+		after(75 * time.Second)
+		if s := after(80 * time.Second); s.Down != want || s.Alone != want {
+			t.Errorf("excused %t: down for %v and alone for %v, want %v", excused, s.Down, s.Alone, want)
+		}
+	}
+}

@@ -58,11 +58,11 @@ func New(program, file string, log *slog.Logger) *Notifier {
 	if program == "" {
 		return n
 	}
-	earlier, err := n.memory.load()
+	before, err := n.memory.load()
 	if err != nil {
 		log.Warn("alarms from before the start may be repeated", "error", err)
 	}
-	n.choice.resume(earlier, time.Now())
+	n.choice.resume(before, time.Now())
 	return n
 }
 

@@ -118,6 +118,7 @@ func TestRunAlarm(t *testing.T) {
 type situation struct {
 	lasts    time.Duration
 	attic    string // its state, if it is not alive
+	state    string // of the service, if it does not run
 	standby  api.Standby
 	findings []api.Finding
 	restart  bool // the agent has just started
@@ -133,6 +134,11 @@ func TestOneCauseIsOneAlarm(t *testing.T) {
 	wear := func(name, size string) []api.Finding {
 		return look("data_wear", "attic", name, name+" on attic: the copy writes "+size+" a day.")
 	}
+	stuck := func(first, devices string) []api.Finding {
+		return look("data_stuck", first, "x", "x on "+devices+": the data is not copied: no folder.")
+	}
+	down := situation{lasts: time.Minute, state: api.ServiceStarting, findings: look("service_down", "", "x", "x runs on no device.")}
+	outdated := situation{lasts: time.Minute, state: api.ServiceStarting, findings: look("data_outdated", "", "x", "x waits for its current data.")}
 	copying := api.Standby{Data: &api.DataProgress{State: api.DataCatchingUp}}
 	const minute = time.Minute
 	for name, c := range map[string]struct {
@@ -158,6 +164,30 @@ func TestOneCauseIsOneAlarm(t *testing.T) {
 		"the standby is away": {
 			[]situation{{lasts: time.Hour, attic: api.MemberMissing, findings: append(missing, alone...)}, {lasts: minute, findings: alone}}, "+member_missing-member_missing",
 		},
+		"the devices get stuck one by one": {
+			[]situation{
+				{lasts: minute, findings: stuck("shed", "shed")},
+				{lasts: time.Hour, standby: api.Standby{Reason: "no folder"}, findings: append(stuck("annex", "annex, attic and shed"), alone...)},
+				{lasts: minute, findings: stuck("attic", "attic")},
+			}, "+data_stuck-data_stuck",
+		},
+		"a stuck service fails": {
+			[]situation{
+				{lasts: minute, findings: stuck("attic", "attic")},
+				{lasts: minute, state: api.ServiceFailing, findings: look("service_failing", "", "x", "x is failing.")},
+				{lasts: minute, findings: stuck("attic", "attic")},
+			}, "+data_stuck+service_failing-service_failing-data_stuck",
+		},
+		"an outage changes its reason": {[]situation{down, outdated, down}, "+service_down-service_down"},
+		// The story ends a minute later, which is before reportsAfter.
+		"an outage ends with a restart": {[]situation{down, {lasts: 20 * time.Second, restart: true, state: api.ServiceStarting}}, "+service_down-service_down"},
+		"an outage outlasts a restart":  {[]situation{down, {lasts: minute, restart: true, state: api.ServiceStarting}, down}, "+service_down-service_down"},
+		"a service was stuck on a device that is off": {
+			[]situation{
+				{lasts: minute, state: api.ServiceStarting, findings: look("service_down", "attic", "x", "x is stuck on attic.")},
+				{lasts: minute, attic: api.MemberMissing},
+			}, "+service_down-service_down",
+		},
 		"the standby catches up":    {[]situation{{lasts: 5 * minute, standby: copying, findings: alone}}, ""},
 		"the standby never does":    {[]situation{{lasts: time.Hour, standby: copying, findings: alone}}, "+no_standby-no_standby"},
 		"the standby has no reason": {[]situation{{lasts: minute, findings: alone}}, "+no_standby-no_standby"},
@@ -175,17 +205,17 @@ func alarmsOf(t *testing.T, story []situation) (got string) {
 		if step.restart {
 			file := memory{path: filepath.Join(t.TempDir(), "alarms.json")}
 			stored := file.store(leader.announced())
-			earlier, err := file.load()
+			before, err := file.load()
 			if err := errors.Join(stored, err); err != nil {
 				t.Fatal(err)
 			}
-			leader.resume(earlier, at)
+			leader.resume(before, at)
 		}
 		step.standby.DeviceName = "attic"
 		s := api.Status{
 			Node: api.Node{ID: "a"}, Cluster: api.Cluster{Leader: "a"}, Findings: step.findings,
 			Members:  []api.Member{{ID: "b", Name: "attic", State: cmp.Or(step.attic, api.MemberAlive)}},
-			Services: []api.Service{{Name: "x", State: api.ServiceRunning, Standbys: []api.Standby{step.standby}}},
+			Services: []api.Service{{Name: "x", State: cmp.Or(step.state, api.ServiceRunning), Standbys: []api.Standby{step.standby}}},
 		}
 		for end := at.Add(step.lasts); at.Before(end); at = at.Add(time.Second) {
 			for _, one := range leader.update(s, at) {

@@ -34,12 +34,21 @@ type cause string
 var quantity = regexp.MustCompile(`(^|[ (])\d[\d.:-]*( ?(%|([KMGT]i)?B\b|bytes?\b|(ms|s|min|m|h|d|days?)\b))?`)
 
 func causeOf(x api.Finding) cause {
+	if isOutage(x) && x.Device == "" { // it changes its code with the reasons of the standbys
+		return cause("no holder\n" + x.Service)
+	}
 	text := quantity.ReplaceAllString(strings.ReplaceAll(x.Text, "nearly full", "full"), " #")
+	if _, reason, ok := strings.Cut(text, ": "); ok && x.Code == "data_stuck" { // the devices meet it one after the other
+		return cause(reason + "\n" + x.Service)
+	}
 	if strings.Contains(x.Text, x.Device) { // a crash loop stays the same on each device
 		text += "\n" + x.Device
 	}
 	return cause(text + "\n" + x.Service)
 }
+
+// isOutage reports whether a finding says that its service does not run.
+func isOutage(x api.Finding) bool { return x.Code == "service_down" || x.Code == "data_outdated" }
 
 // announced is a finding for which there was an alarm.
 type announced struct {
@@ -130,7 +139,10 @@ func (k *knownFinding) postpone(s api.Status, at time.Time) {
 		return
 	}
 	unexplained := func(b api.Standby) bool {
-		warned := func(x api.Finding) bool { return raisesAlarm(x) && x.Service == k.Service && x.Device == b.DeviceName }
+		warned := func(x api.Finding) bool {
+			shares := x.Code == "data_stuck" && b.Reason != "" && strings.Contains(x.Text, b.Reason) // Device is only the first one
+			return raisesAlarm(x) && x.Service == k.Service && (x.Device == b.DeviceName || shares)
+		}
 		return !isAway(s, b.DeviceName) && !slices.ContainsFunc(s.Findings, warned)
 	}
 	if !slices.ContainsFunc(found.Standbys, unexplained) {
@@ -148,10 +160,13 @@ func (k *knownFinding) mayReturn(status api.Status, at time.Time) bool {
 		return x.Level == api.LevelWait && x.Service == k.Service && x.Code != "data_behind"
 	}
 	unsettled := exists && (s.State == api.ServiceStarting || (k.lasted && slices.ContainsFunc(status.Findings, waits)))
+	unsettled = unsettled || (k.Code == "data_stuck" && s.State == api.ServiceFailing) // that finding may stand for it
 	away := isAway(status, k.Device)
 	switch {
 	case k.Alone || (!k.lasted && !exists):
 		return false
+	case isOutage(k.Finding) && s.State == api.ServiceRunning && status.Cluster.Leader != "": // no late report can change that
+		k.overAt = earlier(k.overAt, at.Add(alarmAfter))
 	case away && k.lasted && !strings.HasPrefix(k.Code, "member_"): // the findings of that device are unknown
 		k.overAt = at.Add(reportsAfter)
 	case away || unsettled || (k.lasted && status.Cluster.Leader == ""):
@@ -166,6 +181,13 @@ func isAway(s api.Status, device string) bool {
 
 func later(a, b time.Time) time.Time {
 	if b.After(a) {
+		return b
+	}
+	return a
+}
+
+func earlier(a, b time.Time) time.Time {
+	if b.Before(a) {
 		return b
 	}
 	return a

@@ -34,6 +34,43 @@ func warnings(code string) func(*Facts) []found {
 	})
 }
 
+// copiesStuck returns one finding for each reason, which may apply to several devices. It leaves out what the finding of a
+// service that does not run tells already.
+func copiesStuck(f *Facts, s service.Status) []found {
+	var reasons []api.ServiceWarning
+	devices := map[string][]string{}
+	for _, w := range s.Warnings {
+		if w.Code != api.WarningDataStuck || w.Full || explainsOutage(f, s, w) {
+			continue
+		}
+		if devices[w.Text] == nil {
+			reasons = append(reasons, w)
+		}
+		devices[w.Text] = append(devices[w.Text], w.DeviceName)
+	}
+	s.Warnings = reasons
+	all := serviceWarning(f, s)
+	for i, w := range reasons {
+		all[i].text = fmt.Sprintf("%s on %s: %s.", s.Name, list(devices[w.Text]), w.Text)
+	}
+	return all
+}
+
+// explainsOutage reports whether a warning has the error with which a service fails, or for which its device does not
+// start a service that waits for its data.
+func explainsOutage(f *Facts, s service.Status, w api.ServiceWarning) bool {
+	_, reason, ok := strings.Cut(w.Text, ": ")
+	switch {
+	case !ok:
+		return false
+	case s.State == api.ServiceFailing:
+		return strings.HasSuffix(s.Detail, reason)
+	}
+	return dataOutdated(f, s) != nil && slices.ContainsFunc(s.Standbys, func(b api.Standby) bool {
+		return b.DeviceName == w.DeviceName && b.Reason == reason
+	})
+}
+
 func dataKept(f *Facts) []found {
 	return merged(warnings(api.WarningDataKept)(f), "Data that only one device had is kept until you drop it.")
 }

@@ -30,7 +30,7 @@ func (f *Facts) tellsOfDisk(id string) bool {
 
 // dataStuck adds the full disks that no agent tells of. A copy needs more room than the log, and may be on another disk.
 func dataStuck(f *Facts) []found {
-	all := warnings(api.WarningDataStuck)(f)
+	all := perService(copiesStuck)(f)
 	for _, m := range f.Status.Members {
 		device := f.nameOf(m.ID)
 		if names := f.starvedOn(device); len(names) > 0 && !f.tellsOfDisk(m.ID) && f.Status.Cluster.Leader != "" {

@@ -90,9 +90,9 @@ func overdue(s service.Status) bool {
 	return s.Down >= startsFor
 }
 
-func serviceDown(_ *Facts, s service.Status) []found {
+func serviceDown(f *Facts, s service.Status) []found {
 	switch {
-	case !inTransit(s) || !overdue(s):
+	case !inTransit(s) || !overdue(s) || dataOutdated(f, s) != nil:
 		return nil
 	case s.Device == "":
 		return []found{{text: s.Name + " runs on no device.", detail: whyNotReady(s), next: showService(s)}}

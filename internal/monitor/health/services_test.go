@@ -1,6 +1,8 @@
 package health
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -158,6 +160,56 @@ func TestServiceThatWaitsForItsDataIsNotStarting(t *testing.T) {
 	}))
 	if answer.Text != "No service runs." || len(findings) != 1 || findings[0].Code != "data_outdated" {
 		t.Errorf("%+v: %+v", answer, findings)
+	}
+}
+
+func TestOneReasonThatStopsTheCopiesIsOneFinding(t *testing.T) {
+	const missing = "open /srv/redis: no such file or directory"
+	everywhere := map[string]string{"attic": missing, "cellar": missing, "shed": missing}
+	for name, c := range map[string]struct {
+		reasons map[string]string // by the name of a standby
+		down    time.Duration
+		failure string
+		want    string
+	}{
+		"one standby":  {reasons: map[string]string{"attic": "x"}, want: "data_stuck: redis on attic: the data is not copied: x."},
+		"two standbys": {reasons: map[string]string{"attic": "x", "shed": "x"}, want: "data_stuck: redis on attic and shed: the data is not copied: x."},
+		"two reasons": {
+			reasons: map[string]string{"attic": "x", "shed": "y"},
+			want:    "data_stuck: redis on attic: the data is not copied: x. data_stuck: redis on shed: the data is not copied: y.",
+		},
+		"all devices":        {reasons: everywhere, down: settlesFor, want: "data_outdated: redis waits for its current data."},
+		"all, and for long":  {reasons: everywhere, down: time.Hour, want: "data_outdated: redis waits for its current data."},
+		"a start has failed": {reasons: everywhere, down: time.Hour, failure: "the data is not in place: " + missing, want: "service_failing: redis is failing."},
+		"another failure": {
+			reasons: map[string]string{"attic": "x"}, down: time.Hour, failure: "exit code 1",
+			want: "data_stuck: redis on attic: the data is not copied: x. service_failing: redis is failing.",
+		},
+	} {
+		all, _ := Judge(redis(func(s *service.Status) {
+			s.Standbys = nil
+			for _, device := range slices.Sorted(maps.Keys(c.reasons)) {
+				s.Standbys = append(s.Standbys, api.Standby{DeviceName: device, Reason: c.reasons[device]})
+				s.Outdated = append(s.Outdated, device)
+				s.Warnings = append(s.Warnings, api.ServiceWarning{DeviceName: device, Code: api.WarningDataStuck, Text: "the data is not copied: " + c.reasons[device]})
+			}
+			if s.Down = c.down; c.down > 0 {
+				s.State = api.ServiceStarting
+				s.Device = ""
+			}
+			if s.Detail = c.failure; c.failure != "" {
+				s.State = api.ServiceFailing
+			}
+		}))
+		var got []string
+		for _, x := range all {
+			if x.NeedsPerson() {
+				got = append(got, x.Code+": "+x.Text)
+			}
+		}
+		if strings.Join(got, " ") != c.want || !strings.Contains(all[0].Text+all[0].Detail, c.reasons["attic"]) {
+			t.Errorf("%s: %+v, want %q", name, all, c.want)
+		}
 	}
 }
 

@@ -195,6 +195,9 @@ func (s *Shutdowns) change(ctx context.Context, next func(shutdown, []api.Member
 	return s.Catalog.set(ctx, setting)
 }
 
+// ShutsDown reports whether all services are to stop, because the quorum ends with devices that shut down.
+func (c *Catalog) ShutsDown() bool { return c.shutdown().Final }
+
 func (c *Catalog) shutdown() shutdown { return decodeShutdown(c.Locks.State().Setting(shutdownKey)) }
 
 // pause reports false if ctx has ended.
