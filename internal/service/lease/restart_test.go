@@ -1,6 +1,8 @@
 package lease
 
 import (
+	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -123,4 +125,19 @@ func TestRecoveryOfTheHolderEndsTheFailuresOfStandbys(t *testing.T) {
 	s.does(Survey{Wait: MaxWait, Failed: true})
 	s.send(Surveyed{}, held).doesNo(Report{})
 	s.send(Surveyed{Recovered: true}).does(Report{State: api.ProgramStandby})
+}
+
+// A standby may get the lock before it has noticed that its folder is gone.
+func TestFailureForLackOfDataEndsWithThatLack(t *testing.T) {
+	for _, lack := range []error{errTest, errors.New("its copy of the data is not current")} {
+		s := newScene(t, Config{Restart: true})
+		unprepared := Prepared{Err: fmt.Errorf("the data is not in place: %w", errTest)}
+		s.send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, unprepared, Assessed{Fit: false}, Saved{}, Released{})
+		s.send(Surveyed{NoData: lack}).doesNo(Report{})
+		if s.send(Surveyed{}); errors.Is(lack, errTest) {
+			s.does(Report{State: api.ProgramStandby})
+		} else {
+			s.doesNo(Report{})
+		}
+	}
 }

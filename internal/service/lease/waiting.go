@@ -79,6 +79,7 @@ func (m *Machine) surveyed(s Surveyed) {
 	case s.NoData != nil && (m.stopped != nil || m.waited() >= m.cfg.Wait):
 		m.giveUp(s.NoData)
 	case s.NoData != nil:
+		m.history.noteLack(s.NoData)
 		if m.wait.limit > 0 && !m.wait.told {
 			m.wait.told = true
 			m.log("this device cannot take over yet: %v", s.NoData)
@@ -96,6 +97,9 @@ func (m *Machine) acquire(s Surveyed) {
 	m.history.noteData(s.DataID)
 	if m.history.noteRevision(s.Revision) {
 		m.log("the program or its configuration has changed, so this device is ready again")
+	}
+	if m.history.failures.lackedData && m.history.forget() {
+		m.log("its data is in place, so this device is ready again")
 	}
 	if s.Recovered && m.history.forget() {
 		m.log("the program runs again on another device where it had failed, so this device is ready again")
