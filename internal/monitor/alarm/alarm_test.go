@@ -178,6 +178,14 @@ func TestOneCauseIsOneAlarm(t *testing.T) {
 				{lasts: minute, findings: stuck("attic", "attic")},
 			}, "+data_stuck+service_failing-service_failing-data_stuck",
 		},
+		"the devices return one by one": {
+			[]situation{
+				{lasts: 2 * time.Second, findings: stuck("attic", "attic")},
+				{lasts: minute, state: api.ServiceFailing, findings: look("service_failing", "", "x", "x is failing.")},
+				outdated,
+				{lasts: 3 * time.Second, findings: stuck("attic", "attic")},
+			}, "+service_failing+data_outdated-data_outdated-service_failing",
+		},
 		"an outage changes its reason": {[]situation{down, outdated, down}, "+service_down-service_down"},
 		// The story ends a minute later, which is before reportsAfter.
 		"an outage ends with a restart": {[]situation{down, {lasts: 20 * time.Second, restart: true, state: api.ServiceStarting}}, "+service_down-service_down"},

@@ -160,7 +160,9 @@ func (k *knownFinding) mayReturn(status api.Status, at time.Time) bool {
 		return x.Level == api.LevelWait && x.Service == k.Service && x.Code != "data_behind"
 	}
 	unsettled := exists && (s.State == api.ServiceStarting || (k.lasted && slices.ContainsFunc(status.Findings, waits)))
-	unsettled = unsettled || (k.Code == "data_stuck" && s.State == api.ServiceFailing) // that finding may stand for it
+	if k.Code == "data_stuck" { // the finding of a service that does not run may stand for it
+		unsettled = k.lasted && (unsettled || s.State == api.ServiceFailing)
+	}
 	away := isAway(status, k.Device)
 	switch {
 	case k.Alone || (!k.lasted && !exists):
