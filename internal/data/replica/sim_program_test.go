@@ -92,18 +92,35 @@ func (w *world) edit(verb, name string, change func(abs string) error) {
 	}
 	w.sleep(0)
 	abs := filepath.Join(d.folder, name)
+	dates := w.datesOfDirs(d)
 	err := change(abs)
 	if err != nil && !(d.tight && errors.Is(err, unix.ENOSPC)) {
 		w.must(err)
 	}
-	if _, err := os.Lstat(abs); err != nil { // the date of its directory tells a removal from a loss by the card
-		w.must(os.Chtimes(filepath.Dir(abs), time.Time{}, time.Now()))
+	// The date of a directory tells a removal from a loss by the card. The kernel has used the real clock, which may not have ticked.
+	_, gone := os.Lstat(abs)
+	for dir, date := range w.datesOfDirs(d) {
+		if !date.Equal(dates[dir]) || (gone != nil && dir == filepath.Dir(abs)) {
+			w.must(os.Chtimes(dir, time.Time{}, time.Now()))
+		}
 	}
 	delete(w.judge.last.state.stamps, name) // two changes may fall into one tick of the real clock
 	s, err := readFolder(d.folder, w.judge.last.state)
 	w.must(err)
 	w.judge.record(s)
 	w.note("%s: %s %s -> %s", d, verb, name, s.key)
+}
+
+// datesOfDirs returns the directories of the program's last state that exist, by their absolute paths.
+func (w *world) datesOfDirs(d *device) map[string]time.Time {
+	dates := map[string]time.Time{}
+	for _, name := range append(w.judge.last.state.namesOf(tar.TypeDir), "") {
+		dir := filepath.Join(d.folder, name)
+		if info, err := os.Lstat(dir); err == nil {
+			dates[dir] = info.ModTime()
+		}
+	}
+	return dates
 }
 
 func (w *world) write(name string, offset, size int) {
