@@ -48,6 +48,7 @@ type inspector struct {
 	// unaddressed is the time since which the service runs here without its virtual IP, or zero.
 	unaddressed time.Time
 	unsent      error // why the cluster does not have the images that run here
+	wasStopped  bool  // the service, at the last inspection
 	variables   variablesWatch
 	written     dataWatch
 	followed    struct {

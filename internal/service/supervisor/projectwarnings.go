@@ -57,11 +57,13 @@ func (i *inspector) projectWarnings(ctx context.Context, f facts) (all []api.Ser
 	if i.unsent != nil {
 		all = append(all, api.ServiceWarning{Text: i.unsent.Error()})
 	}
-	if f.holds {
+	stopped := i.stopped()
+	if f.holds || (i.wasStopped && !stopped) {
 		i.strayed.Store(nil)
 	}
+	i.wasStopped = stopped
 	if last := i.strayed.Load(); last != nil && time.Since(last.at) < strayedFor {
-		if i.stopped() {
+		if stopped {
 			accept = "sudo edgeraft service start " + i.name
 		}
 		all = append(all, api.ServiceWarning{Text: "its containers were started by hand, and edgeraft has stopped them: " + last.why.Error(), Next: accept})
