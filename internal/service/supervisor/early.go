@@ -17,7 +17,7 @@ import (
 // the data by then, so they are frozen until this device has the lock, and the next run continues them.
 
 // earlyFor is the time for which frozen containers wait for that run.
-const earlyFor = time.Minute
+const earlyFor = 10 * time.Minute
 
 // The reasons why such containers are stopped.
 var (
@@ -100,7 +100,7 @@ func (s *supervisor) tendContainers(ctx context.Context) (err error) {
 
 // keepForRun freezes the containers, and has this device call for the lock. The caller holds busy.
 func (s *supervisor) keepForRun(ctx context.Context, early earlyStart, o outsideRun) (err error) {
-	early.groups = s.freezeContainers(o.made, true)
+	early.groups = s.freezeContainers(o.made)
 	s.project.early.Store(new(early))
 	if s.data != nil && !early.admitted {
 		if refusal := s.data.AdmitStarted(ctx); refusal != nil {
@@ -149,12 +149,12 @@ func (s *supervisor) orderStart(ctx context.Context) error {
 	return nil
 }
 
-// freezeContainers freezes or thaws containers that are no part of the slice, and returns their groups. The guard
+// freezeContainers freezes containers that are no part of the slice, and returns their groups. The guard
 // would kill a part of the slice that has no lease.
-func (w *workload) freezeContainers(made []compose.HandMade, frozen bool) (groups []fence.Slice) {
+func (w *workload) freezeContainers(made []compose.HandMade) (groups []fence.Slice) {
 	for _, h := range made {
 		// An error means that the container does not run.
-		if group, err := w.slice.ScopeOf(h.PID, h.Scope()); err == nil && group.Freeze(frozen) == nil {
+		if group, err := w.slice.ScopeOf(h.PID, h.Scope()); err == nil && group.Freeze(true) == nil {
 			groups = append(groups, group)
 		}
 	}

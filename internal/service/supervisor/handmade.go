@@ -81,7 +81,6 @@ func (w *workload) confine(ctx context.Context, why error) error {
 		return nil
 	}
 	w.confined.Store(false)
-	w.thawEarly()
 	w.project.early.Store(nil)
 	project := w.project.Load()
 	made, err := w.project.describedByHand(ctx)
@@ -91,7 +90,7 @@ func (w *workload) confine(ctx context.Context, why error) error {
 	if slices.ContainsFunc(made, compose.HandMade.Starts) {
 		logf("containers of %s were started without edgeraft, and are stopped: %v", project.Name(), why)
 		w.strayed.Store(&strayed{at: time.Now(), why: why})
-		w.freezeContainers(made, false) // an earlier supervisor may have died with frozen ones
+		// Frozen ones stay so until Docker kills them, because another device may run the service by now.
 		if err := project.Stop(ctx); err != nil {
 			return err
 		}
