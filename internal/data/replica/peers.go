@@ -87,12 +87,24 @@ func (r *Replica) askOnce(ctx context.Context, device string, token uint64, time
 	case api.WrapperAwaited:
 		return Description{Opening: true}, true
 	case api.WrapperPresent:
-		asking, cancel := context.WithTimeout(ctx, busyTimeout)
-		defer cancel()
-		d, err := call[Description](asking, r.Agent, r.Name, topicDescribe, device, q)
-		return d, err == nil
+		return r.askBusy(ctx, device, q)
 	}
 	return Description{}, false
+}
+
+// askBusy waits for a slow wrapper, unless its device has died since its agent has answered.
+func (r *Replica) askBusy(ctx context.Context, device string, q question) (_ Description, answered bool) {
+	ctx, giveUp := context.WithTimeout(ctx, busyTimeout)
+	defer giveUp()
+	go func() {
+		asking, cancel := context.WithTimeout(ctx, peerTimeout)
+		defer cancel()
+		if _, err := call[api.WrapperPresence](asking, r.Agent, r.Name, api.TopicPresence, device, nil); err != nil {
+			giveUp()
+		}
+	}()
+	d, err := call[Description](ctx, r.Agent, r.Name, topicDescribe, device, q)
+	return d, err == nil
 }
 
 // fitness tells a new holder whether this device would run the program if it got the lock.

@@ -215,3 +215,23 @@ func TestEditOnStandbyCostsNoVersion(t *testing.T) {
 		})
 	}
 }
+
+// The agent of a standby may answer a new holder, and the cable be pulled before its wrapper does.
+func TestStandbyThatDiesDuringTheQuestionAddsNoWait(t *testing.T) {
+	for n := 1; n <= 4; n++ {
+		t.Run(fmt.Sprint(n), func(t *testing.T) {
+			scene(t, setup{}, logBook, func(w *world, a, b *device) {
+				c := w.devices[2]
+				c.hinder(drained)
+				last := w.judge.last
+				a.cutPower()
+				for b.taking.IsZero() {
+					w.sleep(time.Millisecond)
+				}
+				w.awaitMessages(c, n, time.Second)
+				w.isolate(c)
+				w.expectStart(last, last.state)
+			})
+		})
+	}
+}
