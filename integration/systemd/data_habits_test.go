@@ -20,6 +20,18 @@ const albumFile = `services:
     volumes: [/srv/card/album:/data]
 `
 
+// siteFile is a project whose empty volume gets a file from the image, and one from the program.
+const siteFile = `services:
+  site:
+    image: lab/busybox
+    command: [sh, -c, 'touch /www/started; exec sleep 100000']
+    stop_signal: SIGKILL
+    network_mode: none
+    volumes: [www:/www]
+volumes:
+  www:
+`
+
 // exported returns the command that prints a file as the holder sends it.
 func exported(name, file string) string {
 	return fmt.Sprintf("rm -f /tmp/x.tar; edgeraft data export %s /tmp/x.tar && tar -xOf /tmp/x.tar srv/card/%[1]s/%s", name, file)
@@ -113,5 +125,18 @@ func TestOwnerChangesData(t *testing.T) {
 		t.Log(s.awaitTroubles("data_stuck", "data_stuck"))
 		s.on(s.machines[:2], "rm /srv/card/junk")
 		s.awaitTroubles()
+	})
+	s.step("down -v and up without a pause", func() {
+		const volume = "/var/lib/docker/volumes/site_www/_data"
+		for _, m := range s.machines {
+			m.write("/srv/site/compose.yaml", siteFile)
+		}
+		one.says("cd /srv/site && docker compose up -d && echo mine >" + volume + "/index.html")
+		one.says("edgeraft service add site --compose /srv/site/compose.yaml --data "+volume, "runs here")
+		s.on(s.machines[1:], "edgeraft service add site")
+		s.holder("site", one, two, three)
+		one.says("cd /srv/site && docker compose down -v && docker compose up -d")
+		s.holder("site", two, three).says("cat "+volume+"/index.html", "mine")
+		one.soon("edgeraft service status site || true", "data restore site")
 	})
 }

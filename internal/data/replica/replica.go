@@ -59,9 +59,13 @@ type Config struct {
 	Fitness  func() takeover.Fitness
 	Stopping func() bool
 	// Suspended reports whether a person has stopped the program, while this device keeps the lock. Started returns when
-	// its oldest process has started, or the present time. Both may be nil.
+	// the program has started, or the present time if it does not run. Both may be nil.
 	Suspended func() bool
 	Started   func() time.Time
+	// Halted reports whether a person has stopped the program, and the lock is about to move for that. Restarted reports
+	// whether a person has started it after an instant. Both may be nil.
+	Halted    func() bool
+	Restarted func(after time.Time) bool
 	// Move asks for a planned move of the lock to a device. It may be nil.
 	Move func(ctx context.Context, device string) error
 	// Allowance replaces that of capture.Source, unless it is 0.

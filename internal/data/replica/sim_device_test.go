@@ -75,7 +75,9 @@ type device struct {
 	// isSuspended: a person has stopped the program under the lock. resumedAt is the real time of its next start.
 	isSuspended bool
 	resumedAt   time.Time
-	afterLook   func() // runs once, when the replica has just learned whether the program is suspended
+	restartedAt time.Time // the same on the fake clock
+	isHalted    bool      // a person has stopped the program, so that the service moves
+	afterLook   func()    // runs once, when the replica has just learned whether the program is suspended
 	tripwire    atomic.Pointer[tripwire]
 
 	// What the judge knows.
@@ -217,6 +219,8 @@ func (a *agent) wrap() {
 		Move:      func(ctx context.Context, to string) error { return a.locks.Move(ctx, lockName, raft.NodeID(to)) },
 		Suspended: a.suspended,
 		Started:   a.started,
+		Halted:    a.halted,
+		Restarted: a.restarted,
 		Report:    func(report api.DataReport) { a.powered(func() { d.takeReport(report) }) },
 		Log:       func(format string, args ...any) { a.powered(func() { w.note(d.name+": log: "+format, args...) }) },
 	})

@@ -26,10 +26,22 @@ func (a *agent) suspended() bool {
 func (a *agent) started() time.Time {
 	a.w.mu.Lock()
 	defer a.w.mu.Unlock()
-	if a.isSuspended {
+	if a.isSuspended || a.isHalted {
 		return nextFileTime()
 	}
 	return a.resumedAt
+}
+
+func (a *agent) halted() bool {
+	a.w.mu.Lock()
+	defer a.w.mu.Unlock()
+	return a.isHalted
+}
+
+func (a *agent) restarted(after time.Time) bool {
+	a.w.mu.Lock()
+	defer a.w.mu.Unlock()
+	return !a.restartedAt.Before(after)
 }
 
 // nextFileTime returns an instant between the times that the kernel has given files so far, and those that it will give.
@@ -51,6 +63,7 @@ func (w *world) resume(d *device) {
 	w.note("%s: RESUME", d)
 	d.isSuspended = false
 	d.resumedAt = nextFileTime()
+	d.restartedAt = time.Now()
 }
 
 // meant makes the folder of the last holder the state that the service must go on with, and returns it.
@@ -355,16 +368,120 @@ func TestExportOfSuspendedProgramHasItsLastWrites(t *testing.T) {
 	})
 }
 
-func TestProgramMayEmptyItsFolderAsItStops(t *testing.T) {
-	scene(t, setup{devices: 2}, map[string]int{"queue": 10}, func(w *world, a, _ *device) {
-		w.edit("remove", "queue", os.Remove)
-		w.suspend(a)
-		w.sleep(time.Minute)
-		w.resume(a)
-		w.settle()
-		w.expectEverywhere(w.judge.last.state)
-		w.expectNoWarning()
-	})
+// expectUndone checks that the program leaves a for b, and starts there on exactly this state.
+func (w *world) expectUndone(a, b *device, good *state) {
+	w.t.Helper()
+	a.editedAt = time.Now()
+	w.await("the program has ended", func() bool { return !a.runs() })
+	a.isHalted = false
+	w.judge.last.state = good
+	clear(w.judge.last.replaced)
+	b.hinder(able)
+	w.awaitRun(b)
+}
+
+func TestEmptyStartDoesNotCountAtAnyPace(t *testing.T) {
+	const look = 3 * time.Second
+	for name, pauses := range map[string][2]time.Duration{
+		"between two captures":      {0, 0},
+		"emptied right at the stop": {0, look},
+		"emptied just before start": {look, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
+				good := w.judge.last.state
+				wait := func(d time.Duration) {
+					if d > 0 { // no time passes without it, and no capture runs
+						w.sleep(d)
+					}
+				}
+				b.hinder(noAddress)
+				w.suspend(a)
+				wait(pauses[0])
+				w.clear(a)
+				w.meant(a)
+				wait(pauses[1])
+				w.resume(a)
+				w.provide(a, ledger) // as a database does, under the same names
+				w.meant(a)
+				w.expectUndone(a, b, good)
+				w.expectWarning(a, api.WarningDataLost)
+			})
+		})
+	}
+}
+
+func TestProgramMayLoseAllOfItsFiles(t *testing.T) {
+	for name, story := range map[string]func(w *world, a *device){
+		"it empties the folder": func(w *world, _ *device) { w.edit("remove", "queue", os.Remove) },
+		"it empties the folder before a move": func(w *world, _ *device) {
+			w.edit("remove", "queue", os.Remove)
+			w.must(w.move(w.devices[1]))
+			w.awaitRun(w.devices[1])
+		},
+		"it replaces its only file after a restart": func(w *world, a *device) {
+			w.suspend(a)
+			w.sleep(time.Minute)
+			w.resume(a)
+			w.edit("replace", "queue", func(abs string) error {
+				return errors.Join(writeAt(abs+".new", 0, w.text(20)), os.Rename(abs+".new", abs))
+			})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			scene(t, setup{devices: 2}, map[string]int{"queue": 10}, func(w *world, a, _ *device) {
+				story(w, a)
+				w.settle()
+				w.expectEverywhere(w.judge.last.state)
+				w.expectNoWarning()
+			})
+		})
+	}
+}
+
+// halt is `systemctl stop` without --on-stop wait, and a change that follows it before the service moves.
+func (w *world) halt(d *device, delay time.Duration, change func()) {
+	w.note("%s: HALT", d)
+	d.isHalted = true
+	change()
+	w.meant(d)
+	if delay > 0 {
+		w.sleep(delay)
+	}
+	d.hinder(drained)
+}
+
+var haltDelays = map[string]time.Duration{"only the last capture sees it": 0, "a capture comes first": 1500 * time.Millisecond}
+
+func TestFolderEmptiedBeforeTheMoveDoesNotCount(t *testing.T) {
+	for name, delay := range haltDelays {
+		t.Run(name, func(t *testing.T) {
+			scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
+				good := w.judge.last.state
+				b.hinder(noAddress)
+				w.halt(a, delay, func() { w.clear(a) })
+				w.expectUndone(a, b, good)
+			})
+		})
+	}
+}
+
+func TestChangeBeforeTheMoveLeavesRestorePoint(t *testing.T) {
+	for name, delay := range haltDelays {
+		t.Run(name, func(t *testing.T) {
+			scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
+				w.write("ledger", 0, 100) // the standby has this only in its journal
+				w.settle()
+				before := w.judge.last.state
+				w.halt(a, delay, func() { w.provide(a, map[string]int{"ledger": 3 * block}) })
+				w.awaitRun(b)
+				a.isHalted = false
+				a.hinder(able)
+				w.settle()
+				w.wayTo(before, before.names()...)
+			})
+		})
+	}
 }
 
 func TestReplacedEditIsNamedUntilItIsSettled(t *testing.T) {

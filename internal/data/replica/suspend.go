@@ -18,14 +18,15 @@ import (
 type suspension struct {
 	since  time.Time // of the repetition of the last version, or zero
 	vacant bool      // the last look has found a folder missing, replaced or empty
-	// drained: a folder was empty at the first look, so the program may have done that as it stopped.
-	drained bool
-	lasted  bool // until the end of the tenure
+	lasted bool      // until the end of the tenure
 	// stale: the last version is from long before the stop. It is not repeated, or the standbys would count as current.
 	stale bool
 }
 
-var errNoRecentVersion = errors.New("the program was stopped without a recent snapshot; the next one follows its start")
+var (
+	errNoRecentVersion = errors.New("the program was stopped without a recent snapshot; the next one follows its start")
+	errHalted          = errors.New("the program was stopped; the next snapshot follows its start or precedes its move")
+)
 
 func (s suspension) held() bool { return !s.since.IsZero() }
 
@@ -38,16 +39,25 @@ func (t *tenure) isSuspended() bool {
 	return (t.suspension.held() || !stopping) && t.awaitsPerson()
 }
 
+// isHalted reports a stop by a person that ends within seconds, by a move or by the next start.
+func (t *tenure) isHalted() bool {
+	halted := t.Halted != nil && t.Halted()
+	t.touched = t.touched || halted
+	return halted
+}
+
 // nextVersion is Capture, unless a person has stopped the program. A script changes the folders right after the stop,
 // so a version counts only if the program is still there after its files were read.
 func (t *tenure) nextVersion(ctx context.Context) (capture.Version, error) {
-	if !t.isSuspended() {
-		v, err := t.captureAfterStop(ctx, func(ctx context.Context) (capture.Version, error) {
-			return t.source.CaptureUnless(ctx, t.isSuspended)
-		})
-		if err == nil || (!errors.Is(err, capture.ErrWithheld) && !t.isSuspended()) {
+	stopped := func() bool { return t.isSuspended() || t.isHalted() }
+	if !stopped() {
+		v, err := t.captureAfterStop(ctx, t.source.CaptureUnless, stopped)
+		if err == nil || (!errors.Is(err, capture.ErrWithheld) && !stopped()) {
 			return v, err
 		}
+	}
+	if !t.suspension.held() && !t.isSuspended() {
+		return capture.Version{}, errHalted
 	}
 	err := t.visit(ctx, func(_ context.Context, s *store.Store) error {
 		t.suspension.vacant = !s.Intact()
@@ -69,7 +79,7 @@ func (t *tenure) nextVersion(ctx context.Context) (capture.Version, error) {
 // first ones of the person.
 func (t *tenure) hold() {
 	t.suspension.since = time.Now()
-	t.suspension.drained = t.suspension.vacant
+	t.touched = true
 	t.locked(func() {
 		t.suspension.stale = t.newest.Number == 0 || time.Since(t.captured) > t.MaxLoss()
 		t.repeats = true
@@ -93,28 +103,62 @@ func (t *tenure) presentFolders(ctx context.Context) (*capture.Source, error) {
 	return source, nil
 }
 
-// captureAfterStop is one of the captures of the Source, on the folders that a person may have put in place. A script
-// can stop the program, do that and start it again between two versions.
-func (t *tenure) captureAfterStop(ctx context.Context, next func(context.Context) (capture.Version, error)) (capture.Version, error) {
-	replaced := t.Started != nil && t.folders.InPlace() != nil
+// capturer is CaptureUnless or LastUnless of the Source.
+type capturer func(ctx context.Context, withhold func() bool) (capture.Version, error)
+
+// captureAfterStop makes a version of the folders that a person may have emptied or put in place. A script can stop the
+// program, do that and start it again between two versions, and the program may have filled an empty folder since.
+func (t *tenure) captureAfterStop(ctx context.Context, next capturer, stopped func() bool) (capture.Version, error) {
 	var asked bool
 	t.locked(func() { asked = t.emptyStart })
-	if replaced || t.suspension.vacant {
-		if err := t.rebind(ctx, asked && !t.suspension.lasted); err != nil && !t.goesOnAfter(err) {
-			return capture.Version{}, err
-		}
-	}
-	if replaced || t.suspension.held() {
+	if t.touched {
 		t.settleStandbys()
 	}
-	t.suspension = suspension{}
-	t.locked(func() {
-		t.repeats = false
-		if asked {
-			t.emptyStart = false
+	if replaced := t.Started != nil && t.folders.InPlace() != nil; !replaced && !t.suspension.vacant {
+		var emptied bool
+		v, err := next(ctx, func() bool {
+			if stopped() {
+				return true
+			}
+			emptied = t.emptiedByHand()
+			return emptied
+		})
+		switch {
+		case err == nil:
+			t.accept(v.At, asked)
+			return v, nil
+		case !emptied:
+			t.endSuspension()
+			return v, err
 		}
-	})
-	return next(ctx)
+	}
+	if err := t.rebind(ctx, asked && !t.suspension.lasted); err != nil && !t.goesOnAfter(err) {
+		return capture.Version{}, err
+	}
+	t.settleStandbys()
+	t.accept(time.Now(), asked)
+	return next(ctx, stopped)
+}
+
+// emptiedByHand reports whether a folder may have been empty during a stop by a person. A program that has emptied it
+// just before that stop looks the same, and to take it for the person loses nothing.
+func (t *tenure) emptiedByHand() bool {
+	return t.source.Emptied() && (t.touched || (t.Restarted != nil && t.Restarted(t.accepted)))
+}
+
+// accept records that the folders were the program's at an instant. asked is emptyStart from before that.
+func (t *tenure) accept(at time.Time, asked bool) {
+	t.endSuspension()
+	t.accepted = at
+	t.touched = false
+	if asked {
+		t.locked(func() { t.emptyStart = false })
+	}
+}
+
+func (t *tenure) endSuspension() {
+	t.suspension = suspension{}
+	t.locked(func() { t.repeats = false })
 }
 
 // allowEmptyStart lets the start that ends the present suspension count on an emptied folder. It does nothing while
@@ -125,15 +169,14 @@ func (t *tenure) allowEmptyStart() {
 	}
 }
 
-// goesOnAfter reports whether an emptied folder is copied after all, because the program may have emptied it, or
-// because no standby could take over.
+// goesOnAfter reports whether an emptied folder is copied after all, because no standby could take over.
 func (t *tenure) goesOnAfter(err error) bool {
 	if !errors.Is(err, store.ErrVacant) || t.folders.InPlace() != nil {
 		return false
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return (t.suspension.drained && !t.suspension.lasted) || len(t.set.Current) < 2
+	return len(t.set.Current) < 2
 }
 
 func (t *tenure) rebind(ctx context.Context, mayBeEmpty bool) error {

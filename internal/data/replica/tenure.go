@@ -49,7 +49,10 @@ type tenure struct {
 	tasks       sync.WaitGroup
 	stopCapture func()
 	visit       func(context.Context, func(context.Context, *store.Store) error) error
-	suspension  suspension // belongs to the goroutine that captures
+	// The next three belong to the goroutine that captures.
+	suspension suspension
+	accepted   time.Time // when the folders last were the program's
+	touched    bool      // a person has stopped the program since then
 
 	mu       sync.Mutex
 	tracker  *takeover.Tracker
@@ -78,7 +81,7 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 	base := s.Copy().Version
 	now := time.Now()
 	t := &tenure{
-		Config: r.Config, began: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: make(chan struct{}, 1),
+		Config: r.Config, began: now, accepted: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: make(chan struct{}, 1),
 		offer:  stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape(), Starts: s.AddStart(token)},
 		missed: make(chan struct{}, 1), hurry: make(chan struct{}, 1), folders: s.Folders(), extent: s.Extent(), confirmed: map[string]uint64{},
 		visit: r.visit,
@@ -289,7 +292,8 @@ func (t *tenure) finish(ctx context.Context) (last store.Commit, shared bool) {
 	if ctx.Err() != nil || t.failed() != nil || alone {
 		return last, false
 	}
-	v, err := t.captureAfterStop(ctx, t.source.Last)
+	t.touched = t.touched || t.isHalted()
+	v, err := t.captureAfterStop(ctx, t.source.LastUnless, func() bool { return false })
 	if t.noteCapture(v, err); ctx.Err() != nil || t.failed() != nil {
 		return last, false
 	}

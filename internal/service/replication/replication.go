@@ -41,22 +41,26 @@ type Config struct {
 	Newest  func() service.Spec
 	Store   store.Config
 	Program capture.Program
-	// Suspended reports whether a person has stopped the program, while this device keeps the lock. It may be nil.
-	Suspended func() bool
-	Reporter  *runner.Reporter
-	Log       func(format string, args ...any)
+	// The next four are those of replica.Config, and may be nil. Without Started, the oldest process tells the start.
+	Suspended, Halted func() bool
+	Restarted         func(after time.Time) bool
+	Started           func() time.Time
+	Reporter          *runner.Reporter
+	Log               func(format string, args ...any)
 }
 
 // New returns the replica of the folders. The caller starts it, and ends it with Close.
 func New(c Config) *replica.Replica {
+	if c.Started == nil {
+		c.Started = func() time.Time { return proctree.FirstStart(c.Program.Processes()) }
+	}
 	return replica.New(replica.Config{
 		Config: c.Store, Agent: c.Agent, Name: c.Name, Program: c.Program, Report: c.Reporter.ReportData, Log: c.Log,
 		MaxLoss:   func() time.Duration { return service.MaxLoss(c.Newest()) },
 		OverMQTT:  func() bool { return c.Newest().DataOverMQTT },
 		Fitness:   func() takeover.Fitness { return fitnessOf(c.Reporter.State()) },
 		Stopping:  func() bool { return c.Reporter.State() == api.ServiceStopping },
-		Suspended: c.Suspended,
-		Started:   func() time.Time { return proctree.FirstStart(c.Program.Processes()) },
+		Suspended: c.Suspended, Halted: c.Halted, Restarted: c.Restarted, Started: c.Started,
 		Move: func(ctx context.Context, device string) error {
 			_, err := c.Agent.MoveLock(ctx, c.Name, device)
 			return err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -31,8 +30,9 @@ func (s *supervisor) startData() (stop func()) {
 	host, _ := os.Hostname() // it is only a label
 	data := replication.New(replication.Config{
 		Agent: s.agent, Name: s.name, Device: host, Spec: accepted, Newest: newest,
-		Store:   store.Config{Layout: service.DataLayout(accepted), Dir: service.DataStateDir(s.name)},
-		Program: s.workload, Suspended: s.suspended, Reporter: s.reporter, Log: logf,
+		Store:   store.Config{Layout: service.DataLayout(accepted), Dir: service.DataStateDir(s.name), Seeded: s.seeded},
+		Program: s.workload, Reporter: s.reporter, Log: logf,
+		Suspended: s.suspended, Halted: s.stoppedToMove, Restarted: s.restarted, Started: s.started,
 	})
 	data.Start()
 	s.data = data
@@ -43,25 +43,6 @@ func (s *supervisor) startData() (stop func()) {
 		_, _ = daemon.SdNotify(false, fmt.Sprint("EXTEND_TIMEOUT_USEC=", extension.Microseconds()))
 		replication.Close(data, s.agent)
 	}
-}
-
-// suspended reports whether a person has stopped the service, so that none of its processes is left. It asks the
-// resources itself, because a script may change the folders before the next look of the run.
-func (w *workload) suspended() bool {
-	if !w.slice.Empty() {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
-	defer cancel()
-	m := moment{waits: w.waits()}
-	for _, r := range w.resources {
-		conditions, err := r.Conditions(ctx)
-		// Without an answer and without a process, a missing folder must not move the service.
-		if err != nil || slices.ContainsFunc(conditions, func(c service.Condition) bool { return m.awaitsPerson(c.Phase) }) {
-			return true
-		}
-	}
-	return false
 }
 
 // Processes implements capture.Program.
@@ -99,6 +80,7 @@ func (r *run) thawed(ctx context.Context, start func(context.Context) error) err
 	if r.awaitResume(ctx); ctx.Err() != nil {
 		return ctx.Err()
 	}
+	defer r.ownStarts.begin()()
 	return start(ctx)
 }
 

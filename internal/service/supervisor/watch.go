@@ -53,6 +53,8 @@ func (r *run) watch(ctx context.Context) error {
 	}
 	r.looped = false
 	r.setSteady(true)
+	r.watched.Store(true)
+	defer r.watched.Store(false)
 	var told runner.Progress
 	for {
 		if w.resumed = r.awaitResume(ctx); ctx.Err() != nil {

@@ -28,6 +28,8 @@ type workload struct {
 	units     []*systemd.Unit
 	project   *project // nil without a Compose file
 
+	ownStarts ownStarts
+
 	changed chan struct{} // a resource may have changed
 	// canMove reports whether a standby would take the service over.
 	canMove func(context.Context) bool
@@ -41,6 +43,7 @@ type workload struct {
 	pausable   atomic.Pointer[run]     // the run in which no part starts, or nil
 	ranUnder   atomic.Uint64           // the token of the last run
 	halted     atomic.Bool             // a person has stopped a unit
+	watched    atomic.Bool             // a run has started its parts, and has not begun to stop them
 	strayed    atomic.Pointer[strayed] // the last such event, or nil
 }
 

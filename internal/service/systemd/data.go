@@ -62,3 +62,17 @@ func (u *Unit) Traces(ctx context.Context) ([]service.Trace, error) {
 	}
 	return traces, nil
 }
+
+// Started returns when the unit began its present start, before any ExecStartPre=. It is zero for a unit without a
+// process, and after an error.
+func (u *Unit) Started(ctx context.Context) time.Time {
+	s, err := u.Manager.state(ctx, u.Name)
+	if err != nil {
+		return time.Time{}
+	}
+	began := property[uint64](u.Manager.properties(ctx, s.Path), "Unit", "InactiveExitTimestamp")
+	if runs, _ := u.Manager.hasProcess(ctx, u.Name); began == 0 || (!runs && s.Active != "activating") {
+		return time.Time{}
+	}
+	return time.UnixMicro(int64(began))
+}

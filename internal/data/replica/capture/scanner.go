@@ -47,6 +47,7 @@ type scanner struct {
 	mapped    mapped
 	damage    damage
 	traces    traces
+	removals  removals
 	databases map[string]*database
 	group     sqlite.Group
 	followers sync.Map  // the Follower of each database, for other goroutines
@@ -124,6 +125,7 @@ func (s *scanner) drainEvents() {
 			s.excludedEvent(p, mask)
 			return
 		}
+		s.removals.note(p, mask)
 		if s.databaseEvent(p, mask) {
 			return
 		}
@@ -142,6 +144,7 @@ func (s *scanner) drainEvents() {
 	}
 	if !complete {
 		s.traces.lost = true
+		s.removals.lost = true
 		s.sweep()
 		s.markUntraced()
 	}

@@ -67,7 +67,7 @@ type Version struct {
 }
 
 // Source makes the versions of one run of a program. One goroutine calls Capture, CaptureUnless, Repeat,
-// Rewatch, Rest, Last and Close. Any goroutine may call the other methods, except for Expect.
+// Emptied, Rewatch, Rest, Last, LastUnless and Close. Any goroutine may call the other methods, except for Expect.
 type Source struct {
 	scanner
 	// Allowance is the amount that each Capture reads although its hashes are known. That finds damage early.
@@ -112,6 +112,7 @@ func New(folders *tree.Folders, key tree.Key, program Program, pauseAfter time.D
 			doubted:   map[string]bool{},
 			links:     links{paths: map[string]bool{}, inodes: map[uint64]use{}},
 			unflushed: tree.Unflushed{},
+			removals:  removals{paths: map[string]bool{}},
 			damage:    damage{holds: map[fileID]*hold{}, byPath: map[string]*hold{}},
 			databases: map[string]*database{},
 		},
@@ -168,6 +169,7 @@ func (s *Source) CaptureUnless(ctx context.Context, withhold func() bool) (Versi
 	var flushed int64
 	for {
 		if v, ok := s.publish(at, flushed); ok {
+			s.forgetRemovals()
 			return v, nil
 		}
 		flushed = flushBytes + int64(len(s.unflushed))*flushFileBytes
@@ -204,12 +206,17 @@ func (s *Source) followed() bool {
 
 // Last is Capture after the end of the program. The version has each database with its WAL, as they are on the disk.
 func (s *Source) Last(ctx context.Context) (Version, error) {
+	return s.LastUnless(ctx, func() bool { return false })
+}
+
+// LastUnless is Last, but asks withhold as CaptureUnless does.
+func (s *Source) LastUnless(ctx context.Context, withhold func() bool) (Version, error) {
 	s.drainEvents()
 	s.markBlind(true)
 	s.unfollowAll()
 	s.yieldTill = time.Time{}
 	s.sweep()
-	v, err := s.Capture(ctx)
+	v, err := s.CaptureUnless(ctx, withhold)
 	if err == nil {
 		err = s.folders.Flush(s.unflushed) // a standby may be current without a Cursor
 	}

@@ -146,8 +146,12 @@ func (s *Store) Rebind(ctx context.Context, started time.Time, mayBeEmpty bool) 
 	if err != nil {
 		return err
 	}
+	var seeded []tree.Period
+	if s.Seeded != nil {
+		seeded = s.Seeded()
+	}
 	for i, root := range present.Roots() {
-		filled, err := present.FilledBefore(ctx, root, started)
+		filled, err := present.FilledBefore(ctx, root, started, seeded...)
 		if err != nil {
 			return err
 		}

@@ -47,6 +47,8 @@ type Config struct {
 	// JournalBytes is the size at which the journal is replayed. Reserve is the room that is left to other
 	// programs. 0 stands for the default.
 	JournalBytes, Reserve int64
+	// Seeded returns the periods in which Docker may have copied the files of an image into an empty folder. It may be nil.
+	Seeded func() []tree.Period
 }
 
 // Store is the copy on this device. It is not safe for concurrent use. After any error but that of a

@@ -1,0 +1,95 @@
+package compose
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"iter"
+	"slices"
+	"time"
+)
+
+// Started returns when the present run of the project began. It is zero for a stopped project, and after an error.
+func (p *Project) Started(ctx context.Context) time.Time {
+	all, _ := p.sight(ctx) // it returns none after an error
+	return startOf(all)
+}
+
+// startOf also counts a container that has ended, if it started while the running ones were down. It may be a job that
+// has prepared their data.
+func startOf(all []sighting) time.Time {
+	all = slices.DeleteFunc(slices.Clone(all), func(s sighting) bool { return s.details.State.StartedAt.IsZero() })
+	if len(all) == 0 {
+		return time.Time{}
+	}
+	slices.SortFunc(all, func(a, b sighting) int { return a.details.State.StartedAt.Compare(b.details.State.StartedAt) })
+	first := slices.IndexFunc(all, func(s sighting) bool { return s.details.State.Pid != 0 })
+	if first < 0 {
+		last := all[len(all)-1]
+		if crashed := last.details.State.ExitCode != 0 && !last.past.signalled && !last.past.stopped; !crashed {
+			return time.Time{}
+		}
+		return last.details.State.StartedAt
+	}
+	down := all[first].details.State.FinishedAt
+	if down.IsZero() {
+		down = all[first].details.Created
+	}
+	for first > 0 && all[first-1].details.State.StartedAt.After(down) {
+		first--
+	}
+	return all[first].details.State.StartedAt
+}
+
+// Creations yields the begin and the end of the creation of each container, as far as dockerd remembers. In that time
+// it copies the files of the image into an empty volume.
+func (p *Project) Creations(ctx context.Context) iter.Seq2[time.Time, time.Time] {
+	return func(yield func(from, to time.Time) bool) {
+		all, _ := p.sight(ctx) // it returns none after an error
+		created := p.lastEvents(ctx, "create")
+		for _, s := range all {
+			if e, known := created[s.ID]; known && !yield(s.details.Created, time.Unix(0, e.TimeNano)) {
+				return
+			}
+		}
+	}
+}
+
+// JustStopped reports whether a container was stopped, and Watch has yet to hear of it. dockerd has that event before
+// `docker stop` returns.
+func (p *Project) JustStopped(ctx context.Context) bool {
+	all, _ := p.containers(ctx) // it returns none after an error
+	last := p.lastEvents(ctx, "start", "stop")
+	return slices.ContainsFunc(all, func(c container) bool {
+		e := last[c.ID]
+		return e.Action == "stop" && time.Unix(0, e.TimeNano).After(p.events.began())
+	})
+}
+
+// event is a line of the engine's log.
+type event struct {
+	Action   string
+	Actor    struct{ ID string }
+	TimeNano int64
+}
+
+// lastEvents returns the last event of these kinds for each container, or none after an error. dockerd keeps 256 events.
+func (p *Project) lastEvents(ctx context.Context, kinds ...string) map[string]event {
+	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
+	defer cancel()
+	now := time.Now()
+	body, err := open(ctx, fmt.Sprintf("/events?since=1&until=%d.%09d&%s", now.Unix(), now.Nanosecond(), p.wideFilter(kinds...)))
+	if err != nil {
+		return nil
+	}
+	defer body.Close()
+	last := map[string]event{}
+	for lines := json.NewDecoder(io.LimitReader(body, maxAnswerBytes)); ; {
+		var e event
+		if lines.Decode(&e) != nil {
+			return last
+		}
+		last[e.Actor.ID] = e
+	}
+}
