@@ -54,9 +54,10 @@ func (v view) replacedEdit() (store.Point, bool) {
 	return store.Point{}, false
 }
 
+// keptAfter passes over a later edit, which has a warning of its own. An empty folder leaves no state to find.
 func (v view) keptAfter(number uint64, reason store.Reason) uint64 {
 	for _, p := range v.points {
-		if p.Number > number && p.Kept && p.Reason == reason {
+		if p.Number > number && p.Kept && p.Reason == reason && p.Edit == "" {
 			return p.Number
 		}
 	}

@@ -68,6 +68,8 @@ type Config struct {
 	Restarted func(after time.Time) bool
 	// Move asks for a planned move of the lock to a device. It may be nil.
 	Move func(ctx context.Context, device string) error
+	// MakeFolders is the command that makes missing folders anew, or "" for mkdir.
+	MakeFolders string
 	// Allowance replaces that of capture.Source, unless it is 0.
 	Allowance int64
 	Former    Former

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -68,7 +69,10 @@ func (r *Replica) report(v view) (report api.DataReport) {
 	if v.hasOtherHolder() {
 		stuck = cmp.Or(stuck, v.stuck)
 	}
-	if stuck != nil && !errors.Is(stuck, errOpening) && !errors.Is(stuck, context.Canceled) && !errors.Is(stuck, errNotChosen) {
+	if dir := r.missingFolder(v.broken); dir != "" {
+		warn(api.WarningDataStuck, "the folder "+format.Printable(dir)+" is missing; mount its disk if it has one, or else make it anew for a fresh copy",
+			cmp.Or(r.MakeFolders, format.Command("mkdir %s", dir)))
+	} else if stuck != nil && !errors.Is(stuck, errOpening) && !errors.Is(stuck, context.Canceled) && !errors.Is(stuck, errNotChosen) {
 		w := api.ServiceWarning{Code: api.WarningDataStuck, Text: "the data is not copied: " + stuck.Error(), Full: store.IsFull(stuck)}
 		report.Warnings = append(report.Warnings, w)
 	} else if v.full {
@@ -104,6 +108,15 @@ func (r *Replica) report(v view) (report api.DataReport) {
 		warn(api.WarningDataLeftOut, strings.Join(notes, "; "), "")
 	}
 	return report
+}
+
+// missingFolder returns the folder for whose lack the store does not open, or "". Nothing makes it unasked, because its
+// disk may be missing, or a person may be about to copy a backup to that name.
+func (r *Replica) missingFolder(broken error) string {
+	if e, ok := errors.AsType[*fs.PathError](broken); ok && errors.Is(e, fs.ErrNotExist) && slices.Contains(r.Layout.Dirs, e.Path) {
+		return e.Path
+	}
+	return ""
 }
 
 // needsReminder is false for old stock files, so that the data of a person stands out. An edit has a warning of its own.

@@ -517,6 +517,43 @@ func TestReplacedEditIsNamedUntilItIsSettled(t *testing.T) {
 	}
 }
 
+func TestMissingFolderIsNamedWithItsCommand(t *testing.T) {
+	scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
+		w.must(w.move(b))
+		w.awaitRun(b)
+		w.settle()
+		w.must(os.RemoveAll(a.folder))
+		a.editedAt = time.Now()
+		w.expectWarning(a, api.WarningDataStuck)
+		if got := a.report.Warnings; len(got) != 1 || got[0].Next != "mkdir "+a.folder {
+			w.fail("the warnings are %v", got)
+		}
+		w.must(os.Mkdir(a.folder, 0o755))
+		a.editedAt = time.Now()
+		w.await("a is ready", a.ready)
+		w.settle()
+		if len(a.report.Warnings) > 0 {
+			w.fail("the warnings are %v", a.report.Warnings)
+		}
+	})
+}
+
+func TestLaterEditIsNotTakenForAnEmptiedFolder(t *testing.T) {
+	scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
+		good := w.judge.last.state
+		b.hinder(noAddress)
+		w.halt(a, 0, func() { w.clear(a) })
+		w.expectUndone(a, b, good)
+		a.hinder(able)
+		w.settle()
+		w.editByHand(a, "notes")
+		w.expectWarning(a, api.WarningDataEdited)
+		if a.warns(api.WarningDataLost) {
+			w.fail("the warnings are %v", a.report.Warnings)
+		}
+	})
+}
+
 func TestTouchIsNoEdit(t *testing.T) {
 	scene(t, setup{devices: 2}, ledger, func(w *world, _, b *device) {
 		w.touch(b, "notes")

@@ -41,10 +41,11 @@ type Config struct {
 	Newest  func() service.Spec
 	Store   store.Config
 	Program capture.Program
-	// The next four are those of replica.Config, and may be nil. Without Started, the oldest process tells the start.
+	// The next five are those of replica.Config, and may be zero. Without Started, the oldest process tells the start.
 	Suspended, Halted func() bool
 	Restarted         func(after time.Time) bool
 	Started           func() time.Time
+	MakeFolders       string
 	Reporter          *runner.Reporter
 	Log               func(format string, args ...any)
 }
@@ -60,7 +61,7 @@ func New(c Config) *replica.Replica {
 		OverMQTT:  func() bool { return c.Newest().DataOverMQTT },
 		Fitness:   func() takeover.Fitness { return fitnessOf(c.Reporter.State()) },
 		Stopping:  func() bool { return c.Reporter.State() == api.ServiceStopping },
-		Suspended: c.Suspended, Halted: c.Halted, Restarted: c.Restarted, Started: c.Started,
+		Suspended: c.Suspended, Halted: c.Halted, Restarted: c.Restarted, Started: c.Started, MakeFolders: c.MakeFolders,
 		Move: func(ctx context.Context, device string) error {
 			_, err := c.Agent.MoveLock(ctx, c.Name, device)
 			return err

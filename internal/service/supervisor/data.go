@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/replication"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // startData replicates the accepted folders for as long as the supervisor lives. So a device that is
@@ -33,6 +34,7 @@ func (s *supervisor) startData() (stop func()) {
 		Store:   store.Config{Layout: service.DataLayout(accepted), Dir: service.DataStateDir(s.name), Seeded: s.seeded},
 		Program: s.workload, Reporter: s.reporter, Log: logf,
 		Suspended: s.suspended, Halted: s.stoppedToMove, Restarted: s.restarted, Started: s.started,
+		MakeFolders: format.Command("sudo edgeraft service add %s", s.name),
 	})
 	data.Start()
 	s.data = data

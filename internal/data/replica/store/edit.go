@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
@@ -70,7 +71,7 @@ func (s *Store) noteEdit(paths []string) {
 		*d = edit{}
 	}
 	var names []string
-	for _, p := range paths {
+	for _, p := range s.outsideEmptyFolders(paths) {
 		names = append(names, slices.Min(family(p))) // the name of a database is the shortest
 	}
 	slices.Sort(names)
@@ -84,6 +85,17 @@ func (s *Store) noteEdit(paths []string) {
 		d.Path = []byte(names[0])
 		d.Count = len(names)
 	}
+}
+
+// outsideEmptyFolders leaves out the paths of a folder that has no file left. That is no data to bring back.
+func (s *Store) outsideEmptyFolders(paths []string) []string {
+	paths = slices.Clone(paths)
+	for _, root := range s.folders.Roots() {
+		if filled, err := s.folders.Filled(root); err == nil && !filled {
+			paths = slices.DeleteFunc(paths, func(p string) bool { return p == root || strings.HasPrefix(p, root+"/") })
+		}
+	}
+	return paths
 }
 
 // editName names for people what a person has changed, or returns "".

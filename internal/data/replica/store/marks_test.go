@@ -1,6 +1,10 @@
 package store
 
-import "testing"
+import (
+	"errors"
+	"os"
+	"testing"
+)
 
 func TestFateOfFolder(t *testing.T) {
 	old := folderMark{Path: "/mnt/usb/data", Mount: "/mnt/usb", Bind: "/mnt/usb/data", Inode: 7, Filled: true}
@@ -24,5 +28,20 @@ func TestFateOfFolder(t *testing.T) {
 		if got := new(state).fateOf(old, []folderMark{now}, c.knowsFilled); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}
+	}
+}
+
+func TestEmptiedFolderIsNoEdit(t *testing.T) {
+	a := newAuthor(t, "one", "two")
+	a.handOver()
+	check(t, errors.Join(os.RemoveAll(a.folder), os.Mkdir(a.folder, 0o755)))
+	a.reopen()
+	if name := a.editName(); name != "" {
+		t.Errorf("%s counts as edited", name)
+	}
+	check(t, os.WriteFile(a.folder+"/mine", nil, 0o644))
+	check(t, a.Verify(t.Context()))
+	if a.state.Reason != Edited {
+		t.Errorf("a new file would be saved as %q", a.state.Reason)
 	}
 }
