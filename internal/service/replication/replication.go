@@ -4,6 +4,7 @@ package replication
 
 import (
 	"context"
+	"iter"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
@@ -41,19 +43,22 @@ type Config struct {
 	Newest  func() service.Spec
 	Store   store.Config
 	Program capture.Program
-	// The next five are those of replica.Config, and may be zero. Without Started, the oldest process tells the start.
+	// The next four are those of replica.Config, and may be zero.
 	Suspended, Halted func() bool
 	Restarted         func(after time.Time) bool
-	Started           func() time.Time
 	MakeFolders       string
-	Reporter          *runner.Reporter
-	Log               func(format string, args ...any)
+	// Started returns the start that systemd or dockerd has recorded, or zero. Creations yields the periods in which
+	// dockerd has created the containers. Both may be nil.
+	Started   func() time.Time
+	Creations iter.Seq2[time.Time, time.Time]
+	Reporter  *runner.Reporter
+	Log       func(format string, args ...any)
 }
 
 // New returns the replica of the folders. The caller starts it, and ends it with Close.
 func New(c Config) *replica.Replica {
-	if c.Started == nil {
-		c.Started = func() time.Time { return proctree.FirstStart(c.Program.Processes()) }
+	if c.Creations != nil {
+		c.Store.Seeded = c.seeded
 	}
 	return replica.New(replica.Config{
 		Config: c.Store, Agent: c.Agent, Name: c.Name, Program: c.Program, Report: c.Reporter.ReportData, Log: c.Log,
@@ -61,13 +66,33 @@ func New(c Config) *replica.Replica {
 		OverMQTT:  func() bool { return c.Newest().DataOverMQTT },
 		Fitness:   func() takeover.Fitness { return fitnessOf(c.Reporter.State()) },
 		Stopping:  func() bool { return c.Reporter.State() == api.ServiceStopping },
-		Suspended: c.Suspended, Halted: c.Halted, Restarted: c.Restarted, Started: c.Started, MakeFolders: c.MakeFolders,
+		Suspended: c.Suspended, Halted: c.Halted, Restarted: c.Restarted, Started: c.started, MakeFolders: c.MakeFolders,
 		Move: func(ctx context.Context, device string) error {
 			_, err := c.Agent.MoveLock(ctx, c.Name, device)
 			return err
 		},
 		Former: filesync.Former{Cluster: c.Agent, Lock: c.Name, Dirs: c.Spec.Data, Staying: c.Spec.Files, Device: c.Device, Log: c.Log},
 	})
+}
+
+// started does not rely on the oldest process alone. A command that has prepared the folders has ended, and a container
+// that was made by hand counts as part of the program only after a moment.
+func (c Config) started() time.Time {
+	oldest := proctree.FirstStart(c.Program.Processes())
+	if c.Started == nil {
+		return oldest
+	}
+	if recorded := c.Started(); !recorded.IsZero() && recorded.Before(oldest) {
+		return recorded
+	}
+	return oldest
+}
+
+func (c Config) seeded() (periods []tree.Period) {
+	for from, to := range c.Creations {
+		periods = append(periods, tree.Period{From: from.Add(-tree.ClockTick), To: to})
+	}
+	return periods
 }
 
 // fitnessOf takes the state of the program on this device. One that has failed here still calls for the lock,

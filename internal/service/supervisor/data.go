@@ -31,9 +31,9 @@ func (s *supervisor) startData() (stop func()) {
 	host, _ := os.Hostname() // it is only a label
 	data := replication.New(replication.Config{
 		Agent: s.agent, Name: s.name, Device: host, Spec: accepted, Newest: newest,
-		Store:   store.Config{Layout: service.DataLayout(accepted), Dir: service.DataStateDir(s.name), Seeded: s.seeded},
+		Store:   store.Config{Layout: service.DataLayout(accepted), Dir: service.DataStateDir(s.name)},
 		Program: s.workload, Reporter: s.reporter, Log: logf,
-		Suspended: s.suspended, Halted: s.stoppedToMove, Restarted: s.restarted, Started: s.started,
+		Suspended: s.suspended, Halted: s.stoppedToMove, Restarted: s.restarted, Started: s.started, Creations: s.creations,
 		MakeFolders: format.Command("sudo edgeraft service add %s", s.name),
 	})
 	data.Start()

@@ -6,10 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
-	"github.com/edgeraft/edgeraft/internal/sys/proctree"
 )
 
 // These functions tell the replica what a person has done to the program. They ask systemd and dockerd themselves,
@@ -54,39 +52,36 @@ func (w *workload) stoppedToMove() bool {
 	return false
 }
 
-// started returns when the program has started, or the present time. Its oldest process may be much younger: a command
-// that has prepared the folders has ended, and a container that was made by hand enters the slice late.
+// started returns when the first unit or container of the present run has started, or zero if none runs.
 func (w *workload) started() time.Time {
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
-	starts := []time.Time{proctree.FirstStart(w.Processes())}
+	var starts []time.Time
 	for _, u := range w.units {
 		starts = append(starts, u.Started(ctx))
 	}
 	if w.project != nil {
 		starts = append(starts, w.project.Load().Started(ctx))
 	}
-	return slices.MinFunc(slices.DeleteFunc(starts, time.Time.IsZero), time.Time.Compare)
+	if starts = slices.DeleteFunc(starts, time.Time.IsZero); len(starts) == 0 {
+		return time.Time{}
+	}
+	return slices.MinFunc(starts, time.Time.Compare)
 }
 
 // restarted reports whether a person has started the program after an instant.
 func (w *workload) restarted(after time.Time) bool {
-	asked := time.Now()
-	started := w.started()
-	return started.After(after) && started.Before(asked) && !w.ownStarts.since(after)
+	return w.started().After(after) && !w.ownStarts.since(after)
 }
 
-// seeded returns the periods in which dockerd has created the containers, and so has filled their empty volumes.
-func (w *workload) seeded() (periods []tree.Period) {
+// creations yields the periods in which dockerd has created the containers.
+func (w *workload) creations(yield func(from, to time.Time) bool) {
 	if w.project == nil {
-		return nil
+		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
-	for from, to := range w.project.Load().Creations(ctx) {
-		periods = append(periods, tree.Period{From: from.Add(-tree.ClockTick), To: to})
-	}
-	return periods
+	w.project.Load().Creations(ctx)(yield)
 }
 
 // ownStarts remembers the starts by the supervisor. It is safe for concurrent use.
