@@ -8,12 +8,26 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/sys/proctree"
 )
+
+// startLead is how long a program may have run when dockerd records its start.
+const startLead = 50 * time.Millisecond
 
 // Started returns when the present run of the project began. It is zero for a stopped project, and after an error.
 func (p *Project) Started(ctx context.Context) time.Time {
 	all, _ := p.sight(ctx) // it returns none after an error
-	return startOf(all)
+	recorded := startOf(all)
+	if recorded.IsZero() {
+		return recorded
+	}
+	var pids []int
+	for _, s := range all {
+		pids = append(pids, s.details.State.Pid)
+	}
+	// On a busy device the record is later still, but the kernel knows the start of a process that lives.
+	return slices.MinFunc([]time.Time{recorded.Add(-startLead), proctree.FirstStart(pids)}, time.Time.Compare)
 }
 
 // startOf also counts a container that has ended, if it started while the running ones were down. It may be a job that
