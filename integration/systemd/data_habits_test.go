@@ -137,6 +137,6 @@ func TestOwnerChangesData(t *testing.T) {
 		s.holder("site", one, two, three)
 		one.says("cd /srv/site && docker compose down -v && docker compose up -d")
 		s.holder("site", two, three).says("cat "+volume+"/index.html", "mine")
-		one.soon("edgeraft service status site || true", "data restore site")
+		one.soon("edgeraft service status site || true", "edgeraft has undone that")
 	})
 }
