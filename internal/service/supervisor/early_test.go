@@ -1,8 +1,12 @@
 package supervisor
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/app/client/held"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 )
 
@@ -24,5 +28,19 @@ func TestFateOfContainersOutsideOfARun(t *testing.T) {
 		if got := c.fate(); got != c.want {
 			t.Errorf("%s: %d, want %d", what, got, c.want)
 		}
+	}
+}
+
+// The thaw is the only event that a guard gets from a run whose containers are all annexed.
+func TestLeaseIsWrittenBeforeTheThaw(t *testing.T) {
+	w := newRig(t).workload
+	unwritable := filepath.Join(string(w.slice), "cgroup.freeze")
+	if err := errors.Join(os.Remove(unwritable), os.Mkdir(unwritable, 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	until := held.Now() + 60_000
+	r, _, _ := w.newRun(until)
+	if err := r.open(7); err == nil || w.gate.Deadline() != until || w.gate.Passable() {
+		t.Errorf("at the thaw, the lease ends at %d, and the gate is passable: %t (%v)", w.gate.Deadline(), w.gate.Passable(), err)
 	}
 }
