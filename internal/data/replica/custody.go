@@ -113,13 +113,14 @@ func (c *custody) maintain(s *store.Store, v capture.Version, shared bool) error
 		return err
 	}
 	first := c.recorded.Used == 0
-	if due || first {
-		err = errors.Join(err, s.NoteFilled())
-	}
 	index := c.tenure.source.Index()
+	lostFiles := s.HasMoreFiles(index)
+	if due || first || lostFiles {
+		err = errors.Join(err, s.NoteFilledIn(index))
+	}
 	stale := due && shared && (index.Len() != c.entries || time.Since(c.recordedAt) >= recordEvery)
 	// After a power cut, a file that the program has removed must not look like one that the card has lost.
-	if !first && !stale && !s.HasMoreFiles(index) {
+	if !first && !stale && !lostFiles {
 		return err
 	}
 	c.recorded = v

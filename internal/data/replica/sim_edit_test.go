@@ -563,3 +563,23 @@ func TestTouchIsNoEdit(t *testing.T) {
 		w.expectNoWarning()
 	})
 }
+
+func TestFolderThatTheProgramHasEmptiedStaysItsData(t *testing.T) {
+	for name, idle := range map[string]time.Duration{"seconds ago": 3 * time.Second, "long ago": time.Hour} {
+		t.Run(name, func(t *testing.T) {
+			scene(t, setup{devices: 2}, map[string]int{"queue": 10}, func(w *world, a, _ *device) {
+				run := w.judge.last
+				w.edit("remove", "queue", os.Remove)
+				w.sleep(idle)
+				w.suspend(a)
+				w.sleep(5 * time.Second)
+				w.resume(a)
+				w.settle()
+				if w.judge.last != run || !a.runs() {
+					w.fail("the program was moved")
+				}
+				w.expectNoWarning()
+			})
+		})
+	}
+}

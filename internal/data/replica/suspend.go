@@ -60,6 +60,9 @@ func (t *tenure) nextVersion(ctx context.Context) (capture.Version, error) {
 		return capture.Version{}, errHalted
 	}
 	err := t.visit(ctx, func(_ context.Context, s *store.Store) error {
+		if !t.suspension.held() {
+			_ = s.NoteFilledIn(t.source.Index()) // it counts also if a full card cannot store it
+		}
 		t.suspension.vacant = !s.Intact()
 		return nil
 	})
@@ -187,6 +190,7 @@ func (t *tenure) rebind(ctx context.Context, mayBeEmpty bool) error {
 	return t.visit(ctx, func(ctx context.Context, s *store.Store) error {
 		// Also after an error, the folders may have been opened anew.
 		defer t.source.Rewatch()
+		_ = s.NoteFilledIn(t.source.Index()) // it counts also if a full card cannot store it
 		return s.Rebind(ctx, started, mayBeEmpty)
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
@@ -54,8 +55,39 @@ func (s *Store) Filled() bool {
 // NoteFilled records which folders the running program has filled, so that an empty one counts as lost later.
 func (s *Store) NoteFilled() error {
 	marks, err := s.marks()
-	if err != nil || slices.Equal(marks, s.state.Folders) {
+	if err != nil {
 		return err
+	}
+	return s.noteMarks(marks)
+}
+
+// NoteFilledIn is NoteFilled for a version of the program. Unlike the folders, that cannot show the work of a person
+// who has just stopped it. An index without entries is no version.
+func (s *Store) NoteFilledIn(version *tree.Index) error {
+	roots := s.folders.Roots()
+	if version.Len() == 0 || len(roots) != len(s.state.Folders) {
+		return nil
+	}
+	filled := map[string]bool{}
+	for p, e := range version.All() {
+		if e.Kind != tree.Dir {
+			root, _, _ := strings.Cut(p, "/")
+			filled[root] = true
+		}
+		if len(filled) == len(roots) {
+			break
+		}
+	}
+	marks := slices.Clone(s.state.Folders)
+	for i, root := range roots {
+		marks[i].Filled = filled[root]
+	}
+	return s.noteMarks(marks)
+}
+
+func (s *Store) noteMarks(marks []folderMark) error {
+	if slices.Equal(marks, s.state.Folders) {
+		return nil
 	}
 	s.state.Folders = marks
 	return s.saveState()
