@@ -1,8 +1,6 @@
 package lease
 
 import (
-	"strings"
-
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -55,7 +53,7 @@ type failures struct {
 	failing bool
 	last    string // the cause of the last failure; "" before the first
 	lastRun raft.Time
-	// lackedData: that cause has since kept this device from calling for the lock, so it is over at the next call.
+	// lackedData: the data was not in place, and this device calls for the lock again only when it is.
 	lackedData bool
 }
 
@@ -127,13 +125,6 @@ func (h *history) noteData(id string) {
 		h.failures = failures{}
 	}
 	h.dataID = id
-}
-
-// noteLack takes a reason why the data of this device allows no start.
-func (h *history) noteLack(reason error) {
-	if strings.HasSuffix(h.failures.last, reason.Error()) {
-		h.failures.lackedData = true
-	}
 }
 
 // noteRevision forgets the failures of a program that has changed since its last run here, and reports that.

@@ -26,6 +26,8 @@ type restart struct {
 	pause raft.Time
 	// result ends the hold if the program does not start here again. nil stands for endReason.
 	result error
+	// unprepared: the files or the data could not be put in place.
+	unprepared bool
 }
 
 func (m *Machine) prepare() {
@@ -45,7 +47,7 @@ func (m *Machine) prepared(e Prepared) {
 		m.hold.yielded = true
 		m.handOver(e.Err)
 	case m.state == Preparing:
-		m.fail(Exited{}, 0, restart{why: e.Err.Error(), result: e.Err})
+		m.fail(Exited{}, 0, restart{why: e.Err.Error(), result: e.Err, unprepared: true})
 	case m.state == Paused:
 		m.freezeFailed(e.Err)
 	}
@@ -108,7 +110,7 @@ func (m *Machine) fail(e Exited, ran raft.Time, r restart) {
 	m.enter(Backoff)
 	m.hold.restart = r
 	if !here {
-		m.assessed(false)
+		m.resolveBackoff(false)
 		return
 	}
 	m.ask(Assess{})
@@ -121,6 +123,14 @@ func (m *Machine) hurry() {
 }
 
 func (m *Machine) assessed(fit bool) {
+	if m.state == Backoff && !fit && m.hold.restart.unprepared {
+		m.history.failures.lackedData = true
+	}
+	m.resolveBackoff(fit)
+}
+
+// resolveBackoff sets the pause before the restart, or leaves the program to another device.
+func (m *Machine) resolveBackoff(fit bool) {
 	r := m.hold.restart
 	switch {
 	case m.state != Backoff:

@@ -1,8 +1,6 @@
 package lease
 
 import (
-	"errors"
-	"fmt"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -129,15 +127,15 @@ func TestRecoveryOfTheHolderEndsTheFailuresOfStandbys(t *testing.T) {
 
 // A standby may get the lock before it has noticed that its folder is gone.
 func TestFailureForLackOfDataEndsWithThatLack(t *testing.T) {
-	for _, lack := range []error{errTest, errors.New("its copy of the data is not current")} {
-		s := newScene(t, Config{Restart: true})
-		unprepared := Prepared{Err: fmt.Errorf("the data is not in place: %w", errTest)}
-		s.send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, unprepared, Assessed{Fit: false}, Saved{}, Released{})
-		s.send(Surveyed{NoData: lack}).doesNo(Report{})
-		if s.send(Surveyed{}); errors.Is(lack, errTest) {
-			s.does(Report{State: api.ProgramStandby})
-		} else {
-			s.doesNo(Report{})
-		}
-	}
+	s := newScene(t, Config{Restart: true})
+	s.send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, Prepared{Err: errTest}, Assessed{Fit: false}, Saved{}, Released{})
+	s.send(Surveyed{NoData: errTest}).doesNo(Report{})
+	s.send(Surveyed{}).does(Report{State: api.ProgramStandby})
+}
+
+func TestFailureOfTheProgramOutlastsALackOfData(t *testing.T) {
+	s := newScene(t, Config{Restart: true})
+	s.send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, Prepared{}, Started{Err: errTest}, Assessed{Fit: false}, Saved{}, Released{})
+	s.send(Surveyed{NoData: errTest})
+	s.send(Surveyed{}).doesNo(Report{})
 }

@@ -79,7 +79,6 @@ func (m *Machine) surveyed(s Surveyed) {
 	case s.NoData != nil && (m.stopped != nil || m.waited() >= m.cfg.Wait):
 		m.giveUp(s.NoData)
 	case s.NoData != nil:
-		m.history.noteLack(s.NoData)
 		if m.wait.limit > 0 && !m.wait.told {
 			m.wait.told = true
 			m.log("this device cannot take over yet: %v", s.NoData)
