@@ -70,7 +70,7 @@ func (r *Replica) report(v view) (report api.DataReport) {
 		stuck = cmp.Or(stuck, v.stuck)
 	}
 	if dir := r.missingFolder(v.broken); dir != "" {
-		warn(api.WarningDataStuck, "the folder "+format.Printable(dir)+" is missing; mount its disk if it has one, or else make it anew for a fresh copy",
+		warn(api.WarningDataStuck, "a folder is missing, so mount its disk if it has one, or else make it anew for a fresh copy: "+v.broken.Error(),
 			cmp.Or(r.MakeFolders, format.Command("mkdir %s", dir)))
 	} else if stuck != nil && !errors.Is(stuck, errOpening) && !errors.Is(stuck, context.Canceled) && !errors.Is(stuck, errNotChosen) {
 		w := api.ServiceWarning{Code: api.WarningDataStuck, Text: "the data is not copied: " + stuck.Error(), Full: store.IsFull(stuck)}
