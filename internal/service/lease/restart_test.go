@@ -94,7 +94,7 @@ func TestRepairOrOtherDataEndsAFailure(t *testing.T) {
 	same := Surveyed{Revision: "7", DataID: "a"}
 	for _, changed := range []Surveyed{{Revision: "8", DataID: "a"}, {Revision: "7", DataID: "b"}} {
 		s := newScene(t, Config{Restart: true})
-		s.send(Begin{}, same, Acquired{Lock: boiler}, Renewed{}, Prepared{Err: errTest}, Assessed{Fit: false}, Saved{Revision: "7"}, Released{})
+		s.send(Begin{}, same, Acquired{Lock: boiler}, Renewed{}, Prepared{}, Started{Err: errTest}, Assessed{Fit: false}, Saved{Revision: "7"}, Released{})
 		s.does(Report{State: api.ServiceFailing, Detail: "it failed"})
 		s.send(same, held).doesNo(Report{})
 		s.send(changed).does(Report{State: api.ProgramStandby})
@@ -119,7 +119,7 @@ func TestRecoveryOfTheHolderEndsTheFailuresOfStandbys(t *testing.T) {
 	holder.send(Progressed{Up: true}).does(Recovered{Token: 7})
 
 	s := newScene(t, Config{Restart: true})
-	s.send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, Prepared{Err: errTest}, Assessed{Fit: false}, Saved{}, Released{})
+	s.send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, Prepared{}, Started{Err: errTest}, Assessed{Fit: false}, Saved{}, Released{})
 	s.does(Survey{Wait: MaxWait, Failed: true})
 	s.send(Surveyed{}, held).doesNo(Report{})
 	s.send(Surveyed{Recovered: true}).does(Report{State: api.ProgramStandby})
