@@ -2,6 +2,7 @@ package replica_test
 
 import (
 	"slices"
+	"testing"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -147,4 +148,18 @@ func (w *world) judgeLosses() {
 			w.fail("rule 5: %s had the newer %v at %.3f, which is overwritten, and no warning says so", d, l.version, l.at.Sub(w.began).Seconds())
 		}
 	}
+}
+
+// Redis saves as it is stopped, also after an hour without a write.
+func TestLastWriteOfAQuietProgramIsAUsualLoss(t *testing.T) {
+	scene(t, setup{}, ledger, func(w *world, a, b *device) {
+		w.devices[2].hinder(drained)
+		w.sleep(time.Hour)
+		w.isolate(a)
+		w.sleep(ttl / 4)
+		w.write("ledger", 0, 100)
+		w.awaitRun(b)
+		w.reconnect(a)
+		w.expectWarning(a, api.WarningDataUnsent)
+	})
 }

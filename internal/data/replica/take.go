@@ -218,6 +218,7 @@ func (t *tenure) leave(s *store.Store, last store.Commit, shared bool) error {
 		return err
 	}
 	if !shared {
+		s.NoteCopied(t.copied)
 		return s.NoteEnd(t.seen)
 	}
 	damaged := t.source.Damaged()

@@ -69,6 +69,7 @@ type tenure struct {
 	newest     capture.Version
 	emptyStart bool      // a person has allowed it for the end of this suspension
 	seen       time.Time // when the folders were last seen as in Source.Index, or zero
+	copied     time.Time // when they were last seen as in a version that all current standbys have, or zero
 	repeats    bool      // newest is from before a suspension
 	extent     store.Extent
 	suspicions []suspicion
@@ -201,6 +202,9 @@ func (t *tenure) noteCapture(v capture.Version, err error) {
 		t.captured = v.At
 		if !t.repeats {
 			t.seen = v.At
+		}
+		if !t.repeats && t.offer.Name(v) == t.tracker.Safe() {
+			t.copied = v.At
 		}
 		if v.Number > max(t.newest.Number, 1) {
 			t.extent.Changed = v.At

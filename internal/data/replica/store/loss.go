@@ -99,10 +99,14 @@ func (s *Store) lossBy(starts []Start) (_ Loss, lost bool) {
 		return Loss{}, false
 	}
 	loss.Unsent = true
-	loss.From = latest(loss.From, s.state.Started)
+	loss.From = latest(latest(loss.From, s.state.Started), s.state.Copied)
 	loss.To = latest(loss.From, written)
 	return loss, true
 }
+
+// NoteCopied takes the last instant at which all current standbys had every change of the program. A loss begins
+// no earlier, however old their version is. NoteEnd saves it.
+func (s *Store) NoteCopied(at time.Time) { s.state.Copied = at }
 
 // sumOfNames covers the changes that leave no new date on a file, such as a removal or a chmod.
 func sumOfNames(index *tree.Index) (sum uint64) {
