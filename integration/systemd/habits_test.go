@@ -59,6 +59,7 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	s.step("a backup is put back", s.downAndUp)
 	s.step("a change of .env", s.changeOfVariables)
 	s.step("an upgrade that migrates", s.upgradeByHand)
+	s.step("a crash after compose run", s.crashAfterMigration)
 	s.step("a variable of the shell", s.upgradeByVariable)
 	s.step("up -d after service stop", s.upgradeAtRest)
 	s.step("a crash loop is repaired", s.repairByHand)
@@ -135,6 +136,19 @@ func (s *site) upgradeByHand() {
 	two.says("cat /srv/wiki/.env.replaced-*", "TAG=1")
 	s.holder("wiki")
 	one.says("! grep -r PASSWORD /var/lib/edgeraft/")
+}
+
+// The next supervisor finds a container that a person has made with the older image.
+func (s *site) crashAfterMigration() {
+	const older = ": not ready: its image 10.77.0.1:5000/wiki (2) is older"
+	m := s.holder("wiki")
+	m.says(inWiki + "docker compose up -d")
+	m.soon("docker inspect -f '{{.HostConfig.RestartPolicy.Name}}' wiki-app-1", "no")
+	m.says(inWiki + "TAG=3 docker compose run --rm app sleep 1")
+	m.soon("edgeraft service status wiki", older)
+	m.says(signalMain + "KILL edgeraft-service@wiki")
+	m.soon("edgeraft service status wiki", m.name()+older)
+	m.says(inWiki + "docker compose up -d") // that is a rollback
 }
 
 func (s *site) upgradeByVariable() {

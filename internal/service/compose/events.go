@@ -17,6 +17,7 @@ type past struct {
 	stopped   bool // by `docker stop`
 	daemon    bool // it has ended before, and was no job then
 
+	created  bool // while Watch has listened
 	reported bool // by NewImages
 }
 
@@ -35,14 +36,17 @@ const actionRestarted = "restarted by edgeraft"
 func (e *events) note(id, action string) {
 	e.change(id, func(p *past) {
 		switch action {
+		case "create":
+			p.created = true
+			p.reported = false // it may have been listed before its event
 		case "kill":
 			p.signalled = true
 		case "stop":
 			p.stopped = true
 		case "start":
-			*p = past{daemon: p.daemon, reported: p.reported}
+			*p = past{daemon: p.daemon, created: p.created, reported: p.reported}
 		case actionRestarted:
-			*p = past{daemon: true, reported: p.reported}
+			*p = past{daemon: true, created: p.created, reported: p.reported}
 		}
 	})
 }

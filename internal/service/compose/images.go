@@ -25,7 +25,8 @@ func (p *Project) Images(ctx context.Context) (images []api.UsedImage, err error
 // NewImage is the image of a container.
 type NewImage struct {
 	api.UsedImage
-	// Chosen is true if a person has made the container to stay, so that an older image is meant.
+	// Chosen is true if a person has just made the container to stay, so that an older image is meant. One that is found
+	// after a boot may be from before the newer image.
 	Chosen bool
 }
 
@@ -41,7 +42,9 @@ func (p *Project) NewImages(ctx context.Context) (images []NewImage, err error) 
 		return leftOver || p.events.of(c.ID).reported
 	})
 	slices.SortStableFunc(all, func(a, b container) int { return cmp.Compare(a.Created, b.Created) })
+	created := map[string]bool{}
 	for _, c := range all {
+		created[c.ID] = p.events.of(c.ID).created
 		used, err := p.imageOf(ctx, c)
 		if errors.Is(err, errNotFound) {
 			continue // its image was removed
@@ -49,10 +52,10 @@ func (p *Project) NewImages(ctx context.Context) (images []NewImage, err error) 
 		if err != nil {
 			return nil, err
 		}
-		images = append(images, NewImage{used, p.stray(c) && c.Labels[labelOneOff] == "False"})
+		images = append(images, NewImage{used, created[c.ID] && p.stray(c) && c.Labels[labelOneOff] == "False"})
 	}
 	for _, c := range all {
-		p.events.change(c.ID, func(p *past) { p.reported = true })
+		p.events.change(c.ID, func(p *past) { p.reported = p.created == created[c.ID] })
 	}
 	return images, nil
 }
