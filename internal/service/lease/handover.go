@@ -84,6 +84,9 @@ func (m *Machine) settle() {
 func (m *Machine) startRelease() {
 	m.enter(Releasing)
 	result := m.hold.handover.result
+	if m.hold.dataFailure != nil { // the program may have failed on that data
+		m.history.failures.lackedData = true
+	}
 	if !m.hold.yielded {
 		m.history.lost(m.now-m.hold.began, errors.Is(result, ErrMoved))
 	}

@@ -139,3 +139,12 @@ func TestFailureOfTheProgramOutlastsALackOfData(t *testing.T) {
 	s.send(Surveyed{NoData: errTest})
 	s.send(Surveyed{}).doesNo(Report{})
 }
+
+// PostgreSQL does not start on an emptied folder, which the holder then fills again.
+func TestFailureOnBadDataEndsWithItsRepair(t *testing.T) {
+	s := newScene(t, Config{Restart: true})
+	s.send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, Prepared{}, Started{Err: errTest}, Assessed{Fit: true})
+	s.send(Beat{}, Renewed{DataFailure: errTest}, Saved{}, Released{})
+	s.send(Surveyed{NoData: errTest}).doesNo(Report{})
+	s.send(Surveyed{}).does(Report{State: api.ProgramStandby})
+}
