@@ -143,6 +143,9 @@ func (c Cluster) Stop(ctx context.Context, s api.Service) error {
 		return err
 	}
 	c.Say("%s is stopped on all devices, also after a reboot. To start it: sudo edgeraft service start %[1]s", s.Name)
+	if s.Device != "" && s.Spec != nil && (len(s.Spec.Data) > 0 || s.Spec.Compose != "") {
+		c.Say("Make any change to its files on %s, where it has run last.", s.DeviceName)
+	}
 	return nil
 }
 
