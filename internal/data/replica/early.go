@@ -40,12 +40,12 @@ func (r *Replica) admitStarted(ctx context.Context, s *store.Store) error {
 	if !r.hasProcess() {
 		return nil
 	}
-	err := s.Rebind(ctx, r.Started(), false)
+	err := s.Rebind(ctx, store.Restart{At: r.Started(), Emptied: r.emptiedAfter(r.handedAt)})
 	if !errors.Is(err, store.ErrVacant) {
 		return err
 	}
 	if v, _ := r.look(); v.set != nil && len(v.set.Current) < 2 {
 		return nil
 	}
-	return errors.Join(err, s.Disown())
+	return errors.Join(err, s.Disown(err))
 }

@@ -14,6 +14,8 @@ import (
 const (
 	// lostFor is the time for which a warning names a loss, unless its saved state is dropped sooner.
 	lostFor = 24 * time.Hour
+	// vacantFor is the time for which a warning names an empty folder that was not used, and has left no saved state.
+	vacantFor = time.Hour
 	// usualLoss bounds the last changes of a failed holder that any failover may cost. They raise no alarm.
 	usualLoss = 10 * time.Second
 )
@@ -66,8 +68,16 @@ func (v view) keptAfter(number uint64, reason store.Reason) uint64 {
 
 // losses returns the warnings about data that this device had, and that the service runs without.
 func (v view) losses(name string) (all []api.ServiceWarning) {
+	onPurpose := fmt.Sprintf("to start on an empty folder on purpose, type `%s` while that holder waits for you to start the program",
+		format.Command("sudo edgeraft data use %s HOLDER --force", name))
+	if swap := v.notes.Swap; time.Since(swap.Vacant) < vacantFor && v.keptAfter(swap.After, store.Edited) == 0 {
+		all = append(all, api.ServiceWarning{
+			Code: api.WarningDataLost,
+			Text: fmt.Sprintf("the folder %s was emptied, and edgeraft has undone that; %s", format.Printable(swap.Folder), onPurpose),
+		})
+	}
 	if v.tag == nil {
-		return nil
+		return all
 	}
 	if number := v.lostState(); number != 0 {
 		id := savedID(number, *v.tag)
@@ -95,9 +105,8 @@ func (v view) losses(name string) (all []api.ServiceWarning) {
 		id := savedID(number, *v.tag)
 		all = append(all, api.ServiceWarning{
 			Code: api.WarningDataLost,
-			Text: fmt.Sprintf("the folder %s was replaced, and edgeraft has undone that; the new folder is kept as state %d; "+
-				"to start on an empty folder on purpose, type `%s` while the holder waits for you to start the program",
-				format.Printable(v.notes.Swap.Folder), id, format.Command("sudo edgeraft data use %s HOLDER --force", name)),
+			Text: fmt.Sprintf("the folder %s was replaced, and edgeraft has undone that; the new folder is kept as state %d; %s",
+				format.Printable(v.notes.Swap.Folder), id, onPurpose),
 			Next: format.Command("sudo edgeraft data restore %s --id %d", name, id),
 		})
 	}

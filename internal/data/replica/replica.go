@@ -62,10 +62,10 @@ type Config struct {
 	// the program has started, or the present time if it does not run. Both may be nil.
 	Suspended func() bool
 	Started   func() time.Time
-	// Halted reports whether a person has stopped the program, and the lock is about to move for that. Restarted reports
-	// whether a person has started it after an instant. Both may be nil.
-	Halted    func() bool
-	Restarted func(after time.Time) bool
+	// Halted reports whether a person has stopped the program, and the lock is about to move for that. Emptied returns
+	// the folders that have lost their last file after an instant, while the program did not run. Both may be nil.
+	Halted  func() bool
+	Emptied func(after time.Time) (dirs []string)
 	// Move asks for a planned move of the lock to a device. It may be nil.
 	Move func(ctx context.Context, device string) error
 	// MakeFolders is the command that makes missing folders anew, or "" for mkdir.
@@ -100,8 +100,9 @@ type Replica struct {
 	store     *store.Store // nil while it cannot be opened
 	receiver  *stream.Receiver
 	wear      stream.Wear
-	worn      error  // an I/O error, after which the page cache may show what the card lacks
-	foundsAs  string // the ID of a founding whose outcome is unknown
+	worn      error     // an I/O error, after which the page cache may show what the card lacks
+	handedAt  time.Time // the end of the last tenure, or zero
+	foundsAs  string    // the ID of a founding whose outcome is unknown
 	turns     takeover.Turns
 	reading   *reading
 	importing importing

@@ -75,7 +75,7 @@ type device struct {
 	// isSuspended: a person has stopped the program under the lock. resumedAt is the real time of its next start.
 	isSuspended bool
 	resumedAt   time.Time
-	restartedAt time.Time // the same on the fake clock
+	emptiedAt   time.Time // when a person last removed all files
 	isHalted    bool      // a person has stopped the program, so that the service moves
 	afterLook   func()    // runs once, when the replica has just learned whether the program is suspended
 	tripwire    atomic.Pointer[tripwire]
@@ -220,7 +220,7 @@ func (a *agent) wrap() {
 		Suspended: a.suspended,
 		Started:   a.started,
 		Halted:    a.halted,
-		Restarted: a.restarted,
+		Emptied:   a.emptied,
 		Report:    func(report api.DataReport) { a.powered(func() { d.takeReport(report) }) },
 		Log:       func(format string, args ...any) { a.powered(func() { w.note(d.name+": log: "+format, args...) }) },
 	})

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -38,10 +39,13 @@ func (a *agent) halted() bool {
 	return a.isHalted
 }
 
-func (a *agent) restarted(after time.Time) bool {
+func (a *agent) emptied(after time.Time) []string {
 	a.w.mu.Lock()
 	defer a.w.mu.Unlock()
-	return !a.restartedAt.Before(after)
+	if a.emptiedAt.IsZero() || a.emptiedAt.Before(after) {
+		return nil
+	}
+	return []string{a.folder}
 }
 
 // nextFileTime returns an instant between the times that the kernel has given files so far, and those that it will give.
@@ -63,7 +67,6 @@ func (w *world) resume(d *device) {
 	w.note("%s: RESUME", d)
 	d.isSuspended = false
 	d.resumedAt = nextFileTime()
-	d.restartedAt = time.Now()
 }
 
 // meant makes the folder of the last holder the state that the service must go on with, and returns it.
@@ -81,6 +84,7 @@ func (w *world) clear(d *device) {
 		w.must(os.Remove(filepath.Join(d.folder, name)))
 	}
 	d.editedAt = time.Now()
+	d.emptiedAt = time.Now()
 }
 
 func (w *world) expectNoWarning() {
@@ -419,6 +423,12 @@ func TestProgramMayLoseAllOfItsFiles(t *testing.T) {
 			w.must(w.move(w.devices[1]))
 			w.awaitRun(w.devices[1])
 		},
+		"it empties the folder at a restart": func(w *world, a *device) {
+			w.suspend(a)
+			w.sleep(time.Minute)
+			w.resume(a)
+			w.edit("remove", "queue", os.Remove)
+		},
 		"it replaces its only file after a restart": func(w *world, a *device) {
 			w.suspend(a)
 			w.sleep(time.Minute)
@@ -548,6 +558,10 @@ func TestLaterEditIsNotTakenForAnEmptiedFolder(t *testing.T) {
 		w.settle()
 		w.editByHand(a, "notes")
 		w.expectWarning(a, api.WarningDataEdited)
+		if lost := a.report.Warnings[0]; !strings.Contains(lost.Text, a.folder+" was emptied") || lost.Next != "" {
+			w.fail("the warnings are %v", a.report.Warnings)
+		}
+		w.sleep(time.Hour)
 		if a.warns(api.WarningDataLost) {
 			w.fail("the warnings are %v", a.report.Warnings)
 		}

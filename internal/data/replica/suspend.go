@@ -17,7 +17,6 @@ import (
 // suspension is what a tenure knows of such a stop.
 type suspension struct {
 	since  time.Time // of the repetition of the last version, or zero
-	vacant bool      // the last look has found a folder missing, replaced or empty
 	lasted bool      // until the end of the tenure
 	// stale: the last version is from long before the stop. It is not repeated, or the standbys would count as current.
 	stale bool
@@ -59,16 +58,7 @@ func (t *tenure) nextVersion(ctx context.Context) (capture.Version, error) {
 	if !t.suspension.held() && !t.isSuspended() {
 		return capture.Version{}, errHalted
 	}
-	err := t.visit(ctx, func(_ context.Context, s *store.Store) error {
-		if !t.suspension.held() {
-			_ = s.NoteFilledIn(t.source.Index()) // it counts also if a full card cannot store it
-		}
-		t.suspension.vacant = !s.Intact()
-		return nil
-	})
-	if err != nil {
-		return capture.Version{}, err
-	}
+	t.emptiedAfter(t.accepted) // the look also finds a removal that is too deep for an event
 	if !t.suspension.held() {
 		t.hold()
 	}
@@ -117,7 +107,7 @@ func (t *tenure) captureAfterStop(ctx context.Context, next capturer, stopped fu
 	if t.touched {
 		t.settleStandbys()
 	}
-	if replaced := t.Started != nil && t.folders.InPlace() != nil; !replaced && !t.suspension.vacant {
+	if replaced := t.Started != nil && t.folders.InPlace() != nil; !replaced {
 		var emptied bool
 		v, err := next(ctx, func() bool {
 			if stopped() {
@@ -143,10 +133,18 @@ func (t *tenure) captureAfterStop(ctx context.Context, next capturer, stopped fu
 	return next(ctx, stopped)
 }
 
-// emptiedByHand reports whether a folder may have been empty during a stop by a person. A program that has emptied it
-// just before that stop looks the same, and to take it for the person loses nothing.
+func (c Config) emptiedAfter(instant time.Time) []string {
+	if c.Emptied == nil {
+		return nil
+	}
+	return c.Emptied(instant)
+}
+
+// emptiedByHand reports whether a folder was emptied during a stop by a person. In a stop by the lease loop, that is
+// the last thing that the program has done.
 func (t *tenure) emptiedByHand() bool {
-	return t.source.Emptied() && (t.touched || (t.Restarted != nil && t.Restarted(t.accepted)))
+	ends := t.finishing || (t.Stopping != nil && t.Stopping())
+	return len(t.emptiedAfter(t.accepted)) > 0 && (t.touched || !ends)
 }
 
 // accept records that the folders were the program's at an instant. asked is emptyStart from before that.
@@ -191,7 +189,7 @@ func (t *tenure) rebind(ctx context.Context, mayBeEmpty bool) error {
 		// Also after an error, the folders may have been opened anew.
 		defer t.source.Rewatch()
 		_ = s.NoteFilledIn(t.source.Index()) // it counts also if a full card cannot store it
-		return s.Rebind(ctx, started, mayBeEmpty)
+		return s.Rebind(ctx, store.Restart{At: started, Emptied: t.emptiedAfter(t.accepted), MayBeEmpty: mayBeEmpty})
 	})
 }
 

@@ -172,6 +172,7 @@ func (r *Replica) Hand(ctx context.Context) {
 	last, shared := t.finish(ctx)
 	r.lockFirst()
 	r.update(func(v *view) { v.tenure = nil })
+	r.handedAt = t.accepted
 	err := r.endRun(context.WithoutCancel(ctx), t, last, shared)
 	if err != nil {
 		r.Log("%v", err)
@@ -206,7 +207,7 @@ func (t *tenure) leave(s *store.Store, last store.Commit, shared bool) error {
 	case s.Folders() != t.folders:
 		return tree.ErrReplaced
 	case errors.Is(err, store.ErrVacant):
-		return s.Disown()
+		return s.Disown(err)
 	case isDiskFailure(err):
 		return err
 	}

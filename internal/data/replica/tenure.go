@@ -49,10 +49,11 @@ type tenure struct {
 	tasks       sync.WaitGroup
 	stopCapture func()
 	visit       func(context.Context, func(context.Context, *store.Store) error) error
-	// The next three belong to the goroutine that captures.
+	// The next four belong to the goroutine that captures.
 	suspension suspension
 	accepted   time.Time // when the folders last were the program's
 	touched    bool      // a person has stopped the program since then
+	finishing  bool
 
 	mu       sync.Mutex
 	tracker  *takeover.Tracker
@@ -291,11 +292,11 @@ func (t *tenure) finish(ctx context.Context) (last store.Commit, shared bool) {
 	})
 	if t.suspension.held() && t.failed() == nil {
 		t.suspension.lasted = true
-		t.suspension.vacant = true // the last look may be a second old
 	}
 	if ctx.Err() != nil || t.failed() != nil || alone {
 		return last, false
 	}
+	t.finishing = true
 	t.touched = t.touched || t.isHalted()
 	v, err := t.captureAfterStop(ctx, t.source.LastUnless, func() bool { return false })
 	if t.noteCapture(v, err); ctx.Err() != nil || t.failed() != nil {

@@ -43,10 +43,10 @@ type Config struct {
 	Newest  func() service.Spec
 	Store   store.Config
 	Program capture.Program
-	// The next four are those of replica.Config, and may be zero.
+	// The next three are those of replica.Config, and may be zero.
 	Suspended, Halted func() bool
-	Restarted         func(after time.Time) bool
 	MakeFolders       string
+	Vacancies         *Vacancies // may be nil
 	// Started returns the start that systemd or dockerd has recorded, or zero. Creations yields the periods in which
 	// dockerd has created the containers. Both may be nil.
 	Started   func() time.Time
@@ -66,7 +66,7 @@ func New(c Config) *replica.Replica {
 		OverMQTT:  func() bool { return c.Newest().DataOverMQTT },
 		Fitness:   func() takeover.Fitness { return fitnessOf(c.Reporter.State()) },
 		Stopping:  func() bool { return c.Reporter.State() == api.ServiceStopping },
-		Suspended: c.Suspended, Halted: c.Halted, Restarted: c.Restarted, Started: c.started, MakeFolders: c.MakeFolders,
+		Suspended: c.Suspended, Halted: c.Halted, Emptied: c.emptied, Started: c.started, MakeFolders: c.MakeFolders,
 		Move: func(ctx context.Context, device string) error {
 			_, err := c.Agent.MoveLock(ctx, c.Name, device)
 			return err
@@ -86,6 +86,13 @@ func (c Config) started() time.Time {
 		return recorded
 	}
 	return oldest
+}
+
+func (c Config) emptied(after time.Time) []string {
+	if c.Vacancies == nil {
+		return nil
+	}
+	return c.Vacancies.Between(after, c.started)
 }
 
 func (c Config) seeded() (periods []tree.Period) {

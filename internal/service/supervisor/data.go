@@ -29,11 +29,13 @@ func (s *supervisor) startData() (stop func()) {
 		return accepted
 	}
 	host, _ := os.Hostname() // it is only a label
+	layout := service.DataLayout(accepted)
+	vacancies := replication.WatchVacancies(layout, func() bool { return len(s.Processes()) > 0 })
 	data := replication.New(replication.Config{
 		Agent: s.agent, Name: s.name, Device: host, Spec: accepted, Newest: newest,
-		Store:   store.Config{Layout: service.DataLayout(accepted), Dir: service.DataStateDir(s.name)},
+		Store:   store.Config{Layout: layout, Dir: service.DataStateDir(s.name)},
 		Program: s.workload, Reporter: s.reporter, Log: logf,
-		Suspended: s.suspended, Halted: s.stoppedToMove, Restarted: s.restarted, Started: s.started, Creations: s.creations,
+		Suspended: s.suspended, Halted: s.stoppedToMove, Vacancies: vacancies, Started: s.started, Creations: s.creations,
 		MakeFolders: format.Command("sudo edgeraft service add %s", s.name),
 	})
 	data.Start()
@@ -44,6 +46,7 @@ func (s *supervisor) startData() (stop func()) {
 		extension := replication.MaxLinger + time.Minute
 		_, _ = daemon.SdNotify(false, fmt.Sprint("EXTEND_TIMEOUT_USEC=", extension.Microseconds()))
 		replication.Close(data, s.agent)
+		vacancies.Close()
 	}
 }
 
@@ -82,7 +85,6 @@ func (r *run) thawed(ctx context.Context, start func(context.Context) error) err
 	if r.awaitResume(ctx); ctx.Err() != nil {
 		return ctx.Err()
 	}
-	defer r.ownStarts.begin()()
 	return start(ctx)
 }
 

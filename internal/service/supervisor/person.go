@@ -3,7 +3,6 @@ package supervisor
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -69,11 +68,6 @@ func (w *workload) started() time.Time {
 	return slices.MinFunc(starts, time.Time.Compare)
 }
 
-// restarted reports whether a person has started the program after an instant.
-func (w *workload) restarted(after time.Time) bool {
-	return w.started().After(after) && !w.ownStarts.since(after)
-}
-
 // creations yields the periods in which dockerd has created the containers.
 func (w *workload) creations(yield func(from, to time.Time) bool) {
 	if w.project == nil {
@@ -82,29 +76,4 @@ func (w *workload) creations(yield func(from, to time.Time) bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
 	w.project.Load().Creations(ctx)(yield)
-}
-
-// ownStarts remembers the starts by the supervisor. It is safe for concurrent use.
-type ownStarts struct {
-	mu     sync.Mutex
-	active bool
-	ended  time.Time
-}
-
-func (o *ownStarts) begin() (end func()) {
-	o.note(true)
-	return func() { o.note(false) }
-}
-
-func (o *ownStarts) note(active bool) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.active = active
-	o.ended = time.Now()
-}
-
-func (o *ownStarts) since(instant time.Time) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.active || o.ended.After(instant)
 }

@@ -28,8 +28,6 @@ type workload struct {
 	units     []*systemd.Unit
 	project   *project // nil without a Compose file
 
-	ownStarts ownStarts
-
 	changed chan struct{} // a resource may have changed
 	// canMove reports whether a standby would take the service over.
 	canMove func(context.Context) bool

@@ -47,7 +47,6 @@ type scanner struct {
 	mapped    mapped
 	damage    damage
 	traces    traces
-	removals  removals
 	databases map[string]*database
 	group     sqlite.Group
 	followers sync.Map  // the Follower of each database, for other goroutines
@@ -125,7 +124,6 @@ func (s *scanner) drainEvents() {
 			s.excludedEvent(p, mask)
 			return
 		}
-		s.removals.note(p, mask)
 		if s.databaseEvent(p, mask) {
 			return
 		}
@@ -144,7 +142,6 @@ func (s *scanner) drainEvents() {
 	}
 	if !complete {
 		s.traces.lost = true
-		s.removals.lost = true
 		s.sweep()
 		s.markUntraced()
 	}

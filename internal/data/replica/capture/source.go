@@ -67,7 +67,7 @@ type Version struct {
 }
 
 // Source makes the versions of one run of a program. One goroutine calls Capture, CaptureUnless, Repeat,
-// Emptied, Rewatch, Rest, Last, LastUnless and Close. Any goroutine may call the other methods, except for Expect.
+// Rewatch, Rest, Last, LastUnless and Close. Any goroutine may call the other methods, except for Expect.
 type Source struct {
 	scanner
 	// Allowance is the amount that each Capture reads although its hashes are known. That finds damage early.
@@ -112,7 +112,6 @@ func New(folders *tree.Folders, key tree.Key, program Program, pauseAfter time.D
 			doubted:   map[string]bool{},
 			links:     links{paths: map[string]bool{}, inodes: map[uint64]use{}},
 			unflushed: tree.Unflushed{},
-			removals:  removals{paths: map[string]bool{}},
 			damage:    damage{holds: map[fileID]*hold{}, byPath: map[string]*hold{}},
 			databases: map[string]*database{},
 		},
@@ -169,7 +168,6 @@ func (s *Source) CaptureUnless(ctx context.Context, withhold func() bool) (Versi
 	var flushed int64
 	for {
 		if v, ok := s.publish(at, flushed); ok {
-			s.forgetRemovals()
 			return v, nil
 		}
 		flushed = flushBytes + int64(len(s.unflushed))*flushFileBytes

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -130,11 +131,20 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 // ErrVacant means that a folder which had files is missing, empty or not mounted, or was when the program started.
 var ErrVacant = errors.New("a folder of the data was empty or not mounted when the program started")
 
+// Restart is a start of the program after a stop by a person.
+type Restart struct {
+	At time.Time
+	// Emptied has the folders that were seen without a file during the stop. In any other that is still in place, the
+	// program may have removed its files since.
+	Emptied []string
+	// MayBeEmpty accepts an emptied folder, but none that is missing or not mounted.
+	MayBeEmpty bool
+}
+
 // Rebind continues the run of the program on the folders that a person has filled or put in place while it was stopped.
-// started is when the program has started again. mayBeEmpty accepts an emptied folder, but none that is missing or not
-// mounted. It may be called while the program runs.
-func (s *Store) Rebind(ctx context.Context, started time.Time, mayBeEmpty bool) error {
-	if !s.folders.LeftBefore(started) {
+// It may be called while the program runs.
+func (s *Store) Rebind(ctx context.Context, start Restart) error {
+	if !s.folders.LeftBefore(start.At) {
 		return s.folders.InPlace() // the program may have the earlier folder open
 	}
 	present, err := tree.Open(s.Layout)
@@ -151,15 +161,16 @@ func (s *Store) Rebind(ctx context.Context, started time.Time, mayBeEmpty bool) 
 		seeded = s.Seeded()
 	}
 	for i, root := range present.Roots() {
-		filled, err := present.FilledBefore(ctx, root, started, seeded...)
-		if err != nil {
+		inPlace := slices.ContainsFunc(s.state.Folders, func(old folderMark) bool { return old.Path == marks[i].Path && old.Inode == marks[i].Inode })
+		if start.MayBeEmpty || (inPlace && !slices.Contains(start.Emptied, present.Dirs[i])) {
+			marks[i].Filled = true
+		} else if marks[i].Filled, err = present.FilledBefore(ctx, root, start.At, seeded...); err != nil {
 			return err
 		}
-		marks[i].Filled = filled || mayBeEmpty
 	}
 	for _, old := range s.state.Folders {
 		if fate := s.state.fateOf(old, marks, true); fate != folderIntact && fate != folderSwapped {
-			return fmt.Errorf("%s: %w", old.Path, ErrVacant)
+			return &fs.PathError{Op: "use", Path: old.Path, Err: ErrVacant}
 		}
 	}
 	if err := s.folders.Reopen(); err != nil {
@@ -168,15 +179,12 @@ func (s *Store) Rebind(ctx context.Context, started time.Time, mayBeEmpty bool) 
 	return s.NoteFilled()
 }
 
-// Intact reports whether the folders are in place, and none of them has lost all of its files.
-func (s *Store) Intact() bool {
-	marks, err := s.marks()
-	return err == nil && !slices.ContainsFunc(s.state.Folders, func(old folderMark) bool { return s.state.fateOf(old, marks, true) != folderIntact })
-}
-
-// Disown records that the program has run on an emptied folder.
-func (s *Store) Disown() error {
-	s.state.Swap = Swap{Folder: asInJSON(strings.Join(s.Layout.Dirs, " or ")), After: s.state.LastNumber}
+// Disown records that the program has started on an emptied folder. cause is the error of Rebind.
+func (s *Store) Disown(cause error) error {
+	s.state.Swap = Swap{Folder: asInJSON(strings.Join(s.Layout.Dirs, " or ")), After: s.state.LastNumber, Vacant: time.Now()}
+	if named, ok := errors.AsType[*fs.PathError](cause); ok {
+		s.state.Swap.Folder = asInJSON(named.Path)
+	}
 	s.state.Edit = edit{Closed: true}
 	return s.disown(Edited, foreign)
 }

@@ -1,0 +1,67 @@
+package replication
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+func TestOnlyAFolderEmptiedWithoutAProcessIsVacant(t *testing.T) {
+	for what, c := range map[string]struct {
+		runs, startedBefore bool
+		empty               func(dir string) error
+		vacant              bool
+	}{
+		"rm during a stop":          {empty: func(dir string) error { return os.RemoveAll(dir + "/sub") }, vacant: true},
+		"mv during a stop":          {empty: func(dir string) error { return os.Rename(dir, dir+".bak") }, vacant: true},
+		"a spool":                   {runs: true, empty: func(dir string) error { return os.RemoveAll(dir + "/sub") }},
+		"a container not yet known": {startedBefore: true, empty: func(dir string) error { return os.RemoveAll(dir + "/sub") }},
+	} {
+		t.Run(what, func(t *testing.T) {
+			kept, emptied := filepath.Join(t.TempDir(), "kept"), filepath.Join(t.TempDir(), "emptied")
+			fill(t, kept+"/db", emptied+"/sub/job", emptied+"/x.log")
+			var runs atomic.Bool
+			runs.Store(c.runs)
+			asked := make(chan struct{}, 1)
+			v := WatchVacancies(tree.Layout{Dirs: []string{kept, emptied}, Exclude: []string{"*.log"}}, func() bool {
+				defer func() { asked <- struct{}{} }()
+				return runs.Load()
+			})
+			defer v.Close()
+			before := time.Now()
+			if err := c.empty(emptied); err != nil {
+				t.Fatal(err)
+			}
+			<-asked // an event has caused the look
+			runs.Store(true)
+			fill(t, emptied+"/fresh")
+			started := time.Now
+			if c.startedBefore {
+				started = func() time.Time { return before }
+			}
+			if got := v.Between(before, started); slices.Equal(got, []string{emptied}) != c.vacant || (!c.vacant && got != nil) {
+				t.Errorf("the vacant folders are %q", got)
+			}
+			if got := v.Between(time.Now(), time.Now); got != nil {
+				t.Errorf("later, the vacant folders are %q", got)
+			}
+		})
+	}
+}
+
+func fill(t *testing.T, files ...string) {
+	t.Helper()
+	for _, file := range files {
+		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(file, []byte("x"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
