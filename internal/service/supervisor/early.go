@@ -32,7 +32,7 @@ type earlyStart struct {
 	seen     time.Time
 	groups   []fence.Slice // of the frozen containers
 	admitted bool          // the data was checked under a process
-	ordered  bool          // the cluster knows that the service is to run
+	ordered  bool          // the cluster knows that the service is to run, so a later stop stands
 }
 
 // fate is what becomes of the containers that a person has made outside of a run.
@@ -110,8 +110,8 @@ func (s *supervisor) keepForRun(ctx context.Context, early earlyStart, o outside
 	}
 	if o.stopped && !early.ordered {
 		err = s.orderStart(ctx)
-		early.ordered = err == nil
 	}
+	early.ordered = err == nil
 	s.project.early.Store(&early)
 	wake(s.hurry)
 	wake(s.replan)

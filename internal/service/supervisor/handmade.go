@@ -89,7 +89,9 @@ func (w *workload) confine(ctx context.Context, why error) error {
 	}
 	if slices.ContainsFunc(made, compose.HandMade.Starts) {
 		logf("containers of %s were started without edgeraft, and are stopped: %v", project.Name(), why)
-		w.strayed.Store(&strayed{at: time.Now(), why: why})
+		if !errors.Is(why, errRunEnded) { // the cause of that end has its own finding
+			w.strayed.Store(&strayed{at: time.Now(), why: why})
+		}
 		// Frozen ones stay so until Docker kills them, because another device may run the service by now.
 		if err := project.Stop(ctx); err != nil {
 			return err
