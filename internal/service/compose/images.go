@@ -60,6 +60,17 @@ func (p *Project) NewImages(ctx context.Context) (images []NewImage, err error) 
 	return images, nil
 }
 
+// ContainerImage returns the image of the container with this ID. found is false if there is none.
+func (p *Project) ContainerImage(ctx context.Context, id string) (used api.UsedImage, found bool) {
+	all, _ := p.containers(ctx) // it returns none after an error
+	i := slices.IndexFunc(all, func(c container) bool { return c.ID == id })
+	if i < 0 {
+		return used, false
+	}
+	used, err := p.imageOf(ctx, all[i])
+	return used, err == nil
+}
+
 func (p *Project) imageOf(ctx context.Context, c container) (api.UsedImage, error) {
 	reference := c.Image
 	if d, err := c.details(ctx); err == nil { // the list has only an ID once the tag has moved on

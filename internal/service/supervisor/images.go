@@ -75,6 +75,14 @@ func (p *project) admit(ctx context.Context) error {
 	return nil
 }
 
+// admitRestart refuses a container that is older than one of `docker compose run` which has used the data beside it.
+func (p *project) admitRestart(ctx context.Context, part string) error {
+	if image, found := p.Load().ContainerImage(ctx, part); found {
+		return p.checkImages([]api.UsedImage{image})
+	}
+	return nil
+}
+
 // noteRunning records the images of the containers, which a person or an updater may have replaced.
 func (p *project) noteRunning(ctx context.Context) {
 	if len(service.Folders(p.Load().Spec())) == 0 {
