@@ -5,16 +5,22 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/service"
 )
+
+// maxSearches limits one look at a folder whose files keep going. The next event or capture goes on.
+const maxSearches = 1000
 
 // Vacancies tells who has emptied a folder. A program may do that as part of its work, as with a spool, so only a folder
 // that loses its last file while the program has no process counts. A script leaves just milliseconds to see that,
-// so each removal at the top of a folder causes a look. It is safe for concurrent use.
+// so it watches one file of each folder, and finds the next when that goes. It is safe for concurrent use.
 type Vacancies struct {
 	layout tree.Layout
 	runs   func() bool
@@ -27,6 +33,7 @@ type Vacancies struct {
 // vacancy is what is known of one folder.
 type vacancy struct {
 	witness string // a file in it, or ""
+	watches []int  // on the directories above it
 	empty   bool
 	emptied time.Time // the last time at which that happened without a process
 }
@@ -62,7 +69,7 @@ func (v *Vacancies) follow() {
 func (v *Vacancies) Between(after time.Time, started func() time.Time) (dirs []string) {
 	v.look()
 	v.mu.Lock()
-	folders := append([]vacancy(nil), v.folders...)
+	folders := slices.Clone(v.folders)
 	v.mu.Unlock()
 	for i, f := range folders {
 		if f.emptied.After(after) && f.emptied.Before(started()) {
@@ -76,25 +83,42 @@ func (v *Vacancies) look() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for i, dir := range v.layout.Dirs {
-		v.watch(dir) // it may be another folder by now
 		f := &v.folders[i]
-		if info, err := os.Lstat(f.witness); err == nil && !info.IsDir() {
-			continue
-		}
 		wasEmpty := f.empty
-		f.witness, f.empty = v.findFile(dir)
+		// The watch comes before the check, so that no removal falls between them.
+		for search := 0; search < maxSearches && !v.watchWitness(dir, f); search++ {
+			if f.witness, f.empty = v.findFile(dir); f.witness == "" {
+				break
+			}
+		}
 		if now := time.Now(); f.empty && !wasEmpty && !v.runs() {
 			f.emptied = now
 		}
 	}
 }
 
-func (v *Vacancies) watch(dir string) {
+// watchWitness reports whether the witness is still there. It renews the watches, because a directory may be another
+// one by now.
+func (v *Vacancies) watchWitness(dir string, f *vacancy) bool {
 	const removals = syscall.IN_DELETE | syscall.IN_MOVED_FROM | syscall.IN_MOVE_SELF | syscall.IN_ONLYDIR
 	if conn, err := v.events.SyscallConn(); err == nil {
-		// A folder may be missing, and the watch may be closed.
-		_ = conn.Control(func(fd uintptr) { _, _ = syscall.InotifyAddWatch(int(fd), dir, removals) })
+		_ = conn.Control(func(fd uintptr) { // it fails after Close
+			var watches []int
+			for above := filepath.Dir(f.witness); service.Within(above, dir); above = filepath.Dir(above) {
+				if watch, err := syscall.InotifyAddWatch(int(fd), above, removals); err == nil {
+					watches = append(watches, watch)
+				}
+			}
+			for _, old := range f.watches {
+				if !slices.Contains(watches, old) {
+					_, _ = syscall.InotifyRmWatch(int(fd), uint32(old)) // it ends with its directory
+				}
+			}
+			f.watches = watches
+		})
 	}
+	info, err := os.Lstat(f.witness)
+	return err == nil && !info.IsDir()
 }
 
 // findFile takes a missing folder for empty, but none that cannot be listed.

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,12 +20,13 @@ func TestOnlyAFolderEmptiedWithoutAProcessIsVacant(t *testing.T) {
 	}{
 		"rm during a stop":          {empty: func(dir string) error { return os.RemoveAll(dir + "/sub") }, vacant: true},
 		"mv during a stop":          {empty: func(dir string) error { return os.Rename(dir, dir+".bak") }, vacant: true},
+		"rm in a subfolder":         {empty: func(dir string) error { return errors.Join(os.Remove(dir+"/sub/a/job"), os.Remove(dir+"/sub/b/job")) }, vacant: true},
 		"a spool":                   {runs: true, empty: func(dir string) error { return os.RemoveAll(dir + "/sub") }},
 		"a container not yet known": {startedBefore: true, empty: func(dir string) error { return os.RemoveAll(dir + "/sub") }},
 	} {
 		t.Run(what, func(t *testing.T) {
 			kept, emptied := filepath.Join(t.TempDir(), "kept"), filepath.Join(t.TempDir(), "emptied")
-			fill(t, kept+"/db", emptied+"/sub/job", emptied+"/x.log")
+			fill(t, kept+"/db", emptied+"/sub/a/job", emptied+"/sub/b/job", emptied+"/x.log")
 			var runs atomic.Bool
 			runs.Store(c.runs)
 			asked := make(chan struct{}, 1)
