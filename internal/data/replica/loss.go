@@ -14,7 +14,7 @@ import (
 const (
 	// lostFor is the time for which a warning names a loss, unless its saved state is dropped sooner.
 	lostFor = 24 * time.Hour
-	// vacantFor is the time for which a warning names an empty folder that was not used, and has left no saved state.
+	// vacantFor is the time for which a warning names an empty folder that was not used.
 	vacantFor = time.Hour
 	// usualLoss bounds the last changes of a failed holder that any failover may cost. They raise no alarm.
 	usualLoss = 10 * time.Second
@@ -32,7 +32,7 @@ func (v view) lostState() uint64 {
 
 // swappedState returns the number of the saved state with a folder that replaced the program's own, or 0.
 func (v view) swappedState() uint64 {
-	if v.notes.Swap.Folder == "" {
+	if v.notes.Swap.Folder == "" || !v.notes.Swap.Vacant.IsZero() {
 		return 0
 	}
 	return v.keptAfter(v.notes.Swap.After, store.Edited)
@@ -70,7 +70,7 @@ func (v view) keptAfter(number uint64, reason store.Reason) uint64 {
 func (v view) losses(name string) (all []api.ServiceWarning) {
 	onPurpose := fmt.Sprintf("to start on an empty folder on purpose, type `%s` while that holder waits for you to start the program",
 		format.Command("sudo edgeraft data use %s HOLDER --force", name))
-	if swap := v.notes.Swap; time.Since(swap.Vacant) < vacantFor && v.keptAfter(swap.After, store.Edited) == 0 {
+	if swap := v.notes.Swap; time.Since(swap.Vacant) < vacantFor && v.copy.Whole {
 		all = append(all, api.ServiceWarning{
 			Code: api.WarningDataLost,
 			Text: fmt.Sprintf("the folder %s was emptied, and edgeraft has undone that; %s", format.Printable(swap.Folder), onPurpose),

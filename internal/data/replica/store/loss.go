@@ -40,7 +40,7 @@ type Swap struct {
 	Folder string `json:"folder"`
 	// After is the highest number of a saved state at that time. The folder becomes a later one.
 	After uint64 `json:"after"`
-	// Vacant is the time of a start on a folder without files, which may leave no state. It is zero for any other.
+	// Vacant is when a folder was found without files, so that nothing is to be brought back. It is zero for any other.
 	Vacant time.Time `json:"vacant,omitzero"`
 }
 

@@ -69,6 +69,7 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 	author := rests || (s.state.Phase.author() && s.journal.committed == 0)
 	fates := map[folderFate]int{}
 	var swapped string
+	var changed []string
 	for _, old := range s.state.Folders {
 		fate := s.state.fateOf(old, marks, author)
 		fates[fate]++
@@ -77,6 +78,9 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 			return fmt.Errorf("%s is not mounted; if it is gone for good, remove %s", old.Mount, s.path(stateName))
 		case folderSwapped:
 			swapped = old.Path
+		}
+		if fate == folderSwapped || fate == folderVacant {
+			changed = append(changed, old.Path)
 		}
 	}
 	missing := fates[folderVacant] + fates[folderRevealed]
@@ -99,8 +103,11 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 	}
 	switch {
 	case swapped != "" && author && !rests:
-		s.state.Swap = Swap{Folder: swapped, After: s.state.LastNumber}
+		s.state.Swap = Swap{Folder: strings.Join(changed, " and "), After: s.state.LastNumber}
 		s.state.Edit = edit{Closed: true} // it has a warning of its own
+	case len(changed) > 0 && author && !rests:
+		s.state.Swap = Swap{Folder: strings.Join(changed, " and "), After: s.state.LastNumber, Vacant: time.Now()}
+		s.state.Edit = edit{}
 	case swapped != "":
 		s.state.Edit = edit{Folder: swapped}
 	case missing > 0:
@@ -181,9 +188,13 @@ func (s *Store) Rebind(ctx context.Context, start Restart) error {
 
 // Disown records that the program has started on an emptied folder. cause is the error of Rebind.
 func (s *Store) Disown(cause error) error {
-	s.state.Swap = Swap{Folder: asInJSON(strings.Join(s.Layout.Dirs, " or ")), After: s.state.LastNumber, Vacant: time.Now()}
+	s.state.Swap = Swap{Folder: asInJSON(strings.Join(s.Layout.Dirs, " or ")), After: s.state.LastNumber}
 	if named, ok := errors.AsType[*fs.PathError](cause); ok {
 		s.state.Swap.Folder = asInJSON(named.Path)
+	}
+	marks, _ := s.marks() // without them, a saved state may have anything
+	if slices.ContainsFunc(marks, func(m folderMark) bool { return m.Path == s.state.Swap.Folder && !m.Filled }) {
+		s.state.Swap.Vacant = time.Now()
 	}
 	s.state.Edit = edit{Closed: true}
 	return s.disown(Edited, foreign)
