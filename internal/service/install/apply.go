@@ -139,6 +139,9 @@ func (d *Device) apply(ctx context.Context, draft *draft) (restarted bool, err e
 	if err := d.stopBefore(ctx, draft); err != nil {
 		return false, err
 	}
+	if err := d.reclaimData(ctx, draft); err != nil {
+		return false, err
+	}
 	if err := d.write(ctx, draft, files); err != nil {
 		return false, err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
@@ -173,6 +174,18 @@ func reviveLink(link string) error {
 	}
 	if err := os.Mkdir(target, 0o700); err != nil {
 		return fmt.Errorf("%s leads to a folder that cannot be made: %w; mount its disk, or remove the link", link, err)
+	}
+	return nil
+}
+
+// reclaimData lets the holder begin the copying again after `--data=`, also with other folders. Its supervisor has ended.
+func (d *Device) reclaimData(ctx context.Context, draft *draft) error {
+	if !draft.holds() || len(draft.Spec.Data) == 0 || len(draft.definedData().Data) > 0 {
+		return nil
+	}
+	c := store.Config{Layout: service.DataLayout(draft.Spec), Dir: d.Root.Path(service.DataStateDir(draft.Spec.Name))}
+	if err := store.Reclaim(ctx, c); err != nil {
+		return fmt.Errorf("take the folders of this device for the data: %w", err)
 	}
 	return nil
 }

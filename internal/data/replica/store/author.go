@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"path"
 	"slices"
@@ -194,6 +195,20 @@ func (s *Store) Adopt(ctx context.Context, id string) error {
 	s.state.Copy = takeover.Copy{ID: id, Version: takeover.Version{}.Live(), Time: s.state.Time}
 	s.state.Ended = !s.state.cutOff() // so the stored hashes remain as certain as they were
 	return s.becomeAuthor(ctx)
+}
+
+// Reclaim declares the present content to be whole, whatever an earlier time of replication has left in the private
+// directory. The saved states stay. It is for the device on which the program has run since without a copy.
+func Reclaim(ctx context.Context, c Config) error {
+	s, err := Open(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	if own := s.Copy(); own.ID == "" || own.Whole {
+		return nil
+	}
+	return s.Adopt(ctx, rand.Text())
 }
 
 // Own hands the folders to the program, whose run has this Live version. The caller has made a Checkpoint.

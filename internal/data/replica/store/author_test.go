@@ -270,3 +270,21 @@ func TestFileInUseAtAPowerCutIsNoDamage(t *testing.T) {
 		t.Errorf("the card is blamed: %+v", found)
 	}
 }
+
+func TestOtherFoldersAreWholeOnceReclaimed(t *testing.T) {
+	a := newAuthor(t, "cluster")
+	a.handOver()
+	a.Close()
+	c := a.Config
+	c.Layout.Dirs = []string{a.folder + "/cluster"}
+	a.open(c)
+	if a.Copy().Whole {
+		t.Fatal("another folder counts by itself")
+	}
+	a.Close()
+	check(t, Reclaim(t.Context(), c))
+	a.open(c)
+	if !a.Copy().Whole {
+		t.Error("the reclaimed folder is not whole")
+	}
+}
