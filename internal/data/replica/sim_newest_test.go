@@ -152,14 +152,28 @@ func (w *world) judgeLosses() {
 
 // Redis saves as it is stopped, also after an hour without a write.
 func TestLastWriteOfAQuietProgramIsAUsualLoss(t *testing.T) {
-	scene(t, setup{}, ledger, func(w *world, a, b *device) {
-		w.devices[2].hinder(drained)
-		w.sleep(time.Hour)
-		w.isolate(a)
-		w.sleep(ttl / 4)
-		w.write("ledger", 0, 100)
-		w.awaitRun(b)
-		w.reconnect(a)
-		w.expectWarning(a, api.WarningDataUnsent)
-	})
+	write := func(w *world) { w.write("ledger", 0, 100) }
+	for name, story := range map[string]func(w *world, a *device){
+		"the lease stops it": func(w *world, a *device) {
+			w.isolate(a)
+			write(w)
+		},
+		"dockerd has stopped it": func(w *world, a *device) {
+			write(w)
+			w.suspend(a)
+			w.sleep(3 * time.Second)
+			w.isolate(a)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			scene(t, setup{}, ledger, func(w *world, a, b *device) {
+				w.devices[2].hinder(drained)
+				w.sleep(10 * time.Minute)
+				story(w, a)
+				w.awaitRun(b)
+				w.reconnect(a)
+				w.expectWarning(a, api.WarningDataUnsent)
+			})
+		})
+	}
 }

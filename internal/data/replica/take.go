@@ -193,6 +193,9 @@ func (r *Replica) Hand(ctx context.Context) {
 
 // endRun is called with disk held. Folders that a person is still working on become those of a stopped service.
 func (r *Replica) endRun(ctx context.Context, t *tenure, last store.Commit, shared bool) error {
+	if r.store != nil {
+		r.store.NoteCopied(t.copied)
+	}
 	if !t.suspension.lasted || r.store == nil {
 		return r.useStore(ctx, func(s *store.Store) error { return t.leave(s, last, shared) })
 	}
@@ -219,7 +222,6 @@ func (t *tenure) leave(s *store.Store, last store.Commit, shared bool) error {
 		return err
 	}
 	if !shared {
-		s.NoteCopied(t.copied)
 		return s.NoteEnd(t.seen)
 	}
 	damaged := t.source.Damaged()

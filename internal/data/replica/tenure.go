@@ -70,8 +70,8 @@ type tenure struct {
 	newest     capture.Version
 	emptyStart bool      // a person has allowed it for the end of this suspension
 	seen       time.Time // when the folders were last seen as in Source.Index, or zero
-	copied     time.Time // when they were last seen as in a version that all current standbys have, or zero
-	repeats    bool      // newest is from before a suspension
+	copied     store.Copied
+	repeats    bool // newest is from before a suspension
 	extent     store.Extent
 	suspicions []suspicion
 	suspected  int               // how many of Source.Suspects are among them
@@ -204,8 +204,8 @@ func (t *tenure) noteCapture(v capture.Version, err error) {
 		if !t.repeats {
 			t.seen = v.At
 		}
-		if !t.repeats && t.offer.Name(v) == t.tracker.Safe() {
-			t.copied = v.At
+		if !t.repeats && slices.ContainsFunc(t.set.Current, func(device string) bool { return t.tracker.Has(device, t.offer.Name(v)) }) {
+			t.copied = store.Copied{Version: t.offer.Name(v), Until: v.At}
 		}
 		if v.Number > max(t.newest.Number, 1) {
 			t.extent.Changed = v.At

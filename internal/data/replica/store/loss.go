@@ -101,14 +101,23 @@ func (s *Store) lossBy(starts []Start) (_ Loss, lost bool) {
 		return Loss{}, false
 	}
 	loss.Unsent = true
-	loss.From = latest(latest(loss.From, s.state.Started), s.state.Copied)
+	loss.From = latest(loss.From, s.state.Started)
+	if copied := s.state.Copied; !starts[i].Base.Before(copied.Version) {
+		loss.From = latest(loss.From, copied.Until)
+	}
 	loss.To = latest(loss.From, written)
 	return loss, true
 }
 
-// NoteCopied takes the last instant at which all current standbys had every change of the program. A loss begins
-// no earlier, however old their version is. NoteEnd saves it.
-func (s *Store) NoteCopied(at time.Time) { s.state.Copied = at }
+// Copied is a version that a standby has confirmed, with the last instant at which the program had not changed it.
+// After a takeover on that version, the loss begins no earlier, however old the version is.
+type Copied struct {
+	Version takeover.Version `json:"version"`
+	Until   time.Time        `json:"until"`
+}
+
+// NoteCopied precedes NoteEnd, which saves it.
+func (s *Store) NoteCopied(c Copied) { s.state.Copied = c }
 
 // sumOfNames covers the changes that leave no new date on a file, such as a removal or a chmod.
 func sumOfNames(index *tree.Index) (sum uint64) {

@@ -57,8 +57,7 @@ type state struct {
 	// Stopped is the time after which the program or a person may have changed the folders without the stored hashes.
 	// If it is zero, that may have happened at any time since Started.
 	Stopped time.Time `json:"stopped,omitzero"`
-	// Copied is an instant at which all current standbys had every change of the program, or zero.
-	Copied time.Time `json:"copied,omitzero"`
+	Copied  Copied    `json:"copied,omitzero"`
 	// Vacated is true while foreign folders are those of such a run, but one of them is empty or not mounted.
 	Vacated bool `json:"vacated,omitempty"`
 	Edit    edit `json:"edit,omitzero"` // only valid with the Reason Edited
