@@ -58,7 +58,7 @@ func (t *tenure) nextVersion(ctx context.Context) (capture.Version, error) {
 	if !t.suspension.held() && !t.isSuspended() {
 		return capture.Version{}, errHalted
 	}
-	t.emptiedAfter(t.accepted) // the look also finds a removal that is too deep for an event
+	t.emptiedAfter(t.accepted) // without inotify, only such looks see an emptied folder
 	if !t.suspension.held() {
 		t.hold()
 	}
