@@ -68,12 +68,13 @@ func (v view) keptAfter(number uint64, reason store.Reason) uint64 {
 
 // losses returns the warnings about data that this device had, and that the service runs without.
 func (v view) losses(name string) (all []api.ServiceWarning) {
-	onPurpose := fmt.Sprintf("to start on an empty folder on purpose, type `%s` while that holder waits for you to start the program",
-		format.Command("sudo edgeraft data use %s HOLDER --force", name))
-	if swap := v.notes.Swap; time.Since(swap.Vacant) < vacantFor && v.copy.Whole {
+	// The folders come last, because a report cuts a long text.
+	onPurpose := fmt.Sprintf("An empty start needs `%s` before it. Affected: %s",
+		format.Command("sudo edgeraft data use %s HOLDER --force", name), format.Printable(v.notes.Swap.Folder))
+	if time.Since(v.notes.Swap.Vacant) < vacantFor && v.copy.Whole {
 		all = append(all, api.ServiceWarning{
 			Code: api.WarningDataLost,
-			Text: fmt.Sprintf("the folder %s was emptied, and edgeraft has undone that; %s", format.Printable(swap.Folder), onPurpose),
+			Text: "a folder was emptied, and edgeraft has undone that. " + onPurpose,
 		})
 	}
 	if v.tag == nil {
@@ -105,8 +106,8 @@ func (v view) losses(name string) (all []api.ServiceWarning) {
 		id := savedID(number, *v.tag)
 		all = append(all, api.ServiceWarning{
 			Code: api.WarningDataLost,
-			Text: fmt.Sprintf("the folder %s was replaced, and edgeraft has undone that; the new folder is kept as state %d; %s",
-				format.Printable(v.notes.Swap.Folder), id, onPurpose),
+			Text: fmt.Sprintf("a folder was replaced, and edgeraft has undone that. Restore state %d only to give up the old data for it, or else drop it. %s",
+				id, onPurpose),
 			Next: format.Command("sudo edgeraft data restore %s --id %d", name, id),
 		})
 	}

@@ -558,7 +558,7 @@ func TestLaterEditIsNotTakenForAnEmptiedFolder(t *testing.T) {
 		w.settle()
 		w.editByHand(a, "notes")
 		w.expectWarning(a, api.WarningDataEdited)
-		if lost := a.report.Warnings[0]; !strings.Contains(lost.Text, a.folder+" was emptied") || lost.Next != "" {
+		if lost := a.report.Warnings[0]; !strings.Contains(lost.Text, "was emptied") || !strings.HasSuffix(lost.Text, a.folder) || lost.Next != "" {
 			w.fail("the warnings are %v", a.report.Warnings)
 		}
 		w.sleep(time.Hour)

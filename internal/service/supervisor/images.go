@@ -55,7 +55,7 @@ func (p *project) checkImages(images []api.UsedImage) error {
 	if err := service.CheckImages(p.known(), images); !errors.As(err, &older) {
 		return err
 	}
-	return fmt.Errorf("%w; get the newer one by hand or with --fetch, and type: sudo edgeraft service add %s. If older ones may run, add: --accept %s",
+	return fmt.Errorf("%w; name and pull the newer one, or use --fetch, and type: sudo edgeraft service add %s. If older ones may run, add: --accept %s",
 		older, p.name, format.Word(older.Image.Name))
 }
 

@@ -103,10 +103,10 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 	}
 	switch {
 	case swapped != "" && author && !rests:
-		s.state.Swap = Swap{Folder: strings.Join(changed, " and "), After: s.state.LastNumber}
+		s.state.Swap = Swap{Folder: strings.Join(changed, ", "), After: s.state.LastNumber}
 		s.state.Edit = edit{Closed: true} // it has a warning of its own
 	case len(changed) > 0 && author && !rests:
-		s.state.Swap = Swap{Folder: strings.Join(changed, " and "), After: s.state.LastNumber, Vacant: time.Now()}
+		s.state.Swap = Swap{Folder: strings.Join(changed, ", "), After: s.state.LastNumber, Vacant: time.Now()}
 		s.state.Edit = edit{}
 	case swapped != "":
 		s.state.Edit = edit{Folder: swapped}
