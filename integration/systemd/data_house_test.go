@@ -117,7 +117,8 @@ func (s *site) expectNoLoss(among ...*machine) {
 }
 
 // bootBeforeRouter boots the machines without an IPv4 address. The slowest one boots last, and gets its address last.
-func (s *site) bootBeforeRouter(slowest *machine) {
+// The others boot within spread.
+func (s *site) bootBeforeRouter(slowest *machine, spread time.Duration) {
 	type step struct {
 		at time.Duration
 		do func()
@@ -126,7 +127,7 @@ func (s *site) bootBeforeRouter(slowest *machine) {
 	for _, m := range s.machines {
 		lab.Eventually(s.t, m.name()+" is off", siteTime, func() error { return s.removeGroups(m.i) })
 		s.net.Renumber(m.i)
-		boot := rand.N(bootSpread)
+		boot := rand.N(spread)
 		address := rand.N(dhcpSpread)
 		if m == slowest {
 			boot = bootSpread
@@ -159,7 +160,11 @@ func TestHouseLosesNoWrite(t *testing.T) {
 			for _, m := range s.machines {
 				s.cutPower(m)
 			}
-			s.bootBeforeRouter(s.machines[[]int{0, 1, 0, 2}[cut%4]])
+			spread := bootSpread
+			if cut%4 == 0 {
+				spread = time.Second // the standbys have a quorum, and the lock expires, before the last holder boots
+			}
+			s.bootBeforeRouter(s.machines[[]int{0, 1, 0, 2}[cut%4]], spread)
 			s.expectNoLoss()
 		})
 	}

@@ -12,8 +12,41 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/vip"
 )
 
-// addressPatience is the time for which a holder waits for its network before it warns, or hands the service over.
-const addressPatience = 15 * time.Second
+const (
+	// addressPatience is the time for which a holder waits for its network before it warns, or hands the service over.
+	addressPatience = 15 * time.Second
+	// routerPatience is the time for which a standby that starts without its network waits for the router.
+	routerPatience = 2 * time.Minute
+)
+
+var errAwaitsRouter = errors.New("it waits for the network of the virtual IP or for the last holder, for two minutes after its start")
+
+// comeback is what a device knows about the return of its house from a power cut.
+type comeback struct {
+	age       time.Duration // of the supervisor
+	noAddress bool
+	hasData   bool
+	heldLast  bool
+	served    bool // the supervisor has seen the service run, here or elsewhere
+}
+
+// problem keeps a standby from a start that no client would reach. The last holder may still be booting, with writes
+// that only it has.
+func (c comeback) problem() error {
+	if c.noAddress && c.hasData && !c.heldLast && !c.served && c.age < routerPatience {
+		return errAwaitsRouter
+	}
+	return nil
+}
+
+func (i *inspector) comeback(noAddress bool) comeback {
+	i.served = i.served || i.held || i.reference.holder != ""
+	heldLast := ranWellLast(i.name)
+	if order := i.order.Load(); order != nil {
+		heldLast = i.heldLast(order.Device)
+	}
+	return comeback{age: time.Since(i.began), noAddress: noAddress, hasData: i.data != nil, heldLast: heldLast, served: i.served}
+}
 
 // noteAddress implements runner.Options.WithoutAddress.
 func (s *supervisor) noteAddress(reason error) {
@@ -48,9 +81,10 @@ func (i *inspector) tendAddress(ctx context.Context) (reason error) {
 	return reason
 }
 
+// findAddress does not wait for the cluster, whose first answer may find the lock free.
 func (i *inspector) findAddress() error {
-	spec := i.spec()
-	if spec == nil || spec.Address == "" {
+	spec := cmp.Or(i.spec(), &i.accepted.Spec)
+	if spec.Address == "" {
 		return nil
 	}
 	address, err := vip.Find(i.accepted.Address(spec.Address))

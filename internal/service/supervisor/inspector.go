@@ -36,6 +36,8 @@ type inspector struct {
 	*supervisor
 	files     *conffile.Reader
 	reference *reference
+	began     time.Time
+	served    bool // as in comeback
 	// asked is the time of the last question to the holder.
 	asked time.Time
 	// held tells whether the device had the lock at the last inspection, and changedRole since when.
@@ -59,7 +61,7 @@ type inspector struct {
 
 func newInspector(s *supervisor) *inspector {
 	return &inspector{
-		supervisor: s, yields: s.accepted.Yields, lastFine: time.Now(), changedRole: time.Now(),
+		supervisor: s, yields: s.accepted.Yields, began: time.Now(), lastFine: time.Now(), changedRole: time.Now(),
 		files:     &conffile.Reader{Follows: service.Folders(s.accepted.Spec)},
 		reference: openReference(s.agent, s.accepted.Spec, service.ReferenceFile(s.name)),
 	}
@@ -103,8 +105,9 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 	i.reference.redefine(i.acceptedSpec())
 	o.problem = cmp.Or(untended, o.problem, i.yield(ctx))
 	o.address = i.tendAddress(ctx)
-	// A new standby is not ready before it has asked. Any other does not wait for a holder that may be dead.
-	if i.reference.theirs == nil {
+	// A new standby is not ready before it has asked, nor is one without its network. Any other does not wait for a
+	// holder that may be dead.
+	if i.reference.theirs == nil || i.comeback(o.address != nil).problem() != nil {
 		i.askHolder(ctx)
 	}
 	v := i.publish(ctx, o)
@@ -145,10 +148,10 @@ func (i *inspector) publish(ctx context.Context, o observation) readiness {
 		}
 	}
 	v := weigh(i.name, differences.Without(i.meant()), holds)
-	v.problem = cmp.Or(o.problem, v.problem)
+	v.noAddress = o.address != nil
+	v.problem = cmp.Or(o.problem, v.problem, i.comeback(v.noAddress).problem())
 	v.unfreezable = o.unfreezable
 	v.images = service.ImagesOf(o.profile)
-	v.noAddress = o.address != nil
 	if last := i.inspected.Load(); last != nil {
 		if last.problem != nil && v.problem == nil {
 			i.repairs++
