@@ -60,15 +60,22 @@ func (p *Project) NewImages(ctx context.Context) (images []NewImage, err error) 
 	return images, nil
 }
 
-// ContainerImage returns the image of the container with this ID. found is false if there is none.
-func (p *Project) ContainerImage(ctx context.Context, id string) (used api.UsedImage, found bool) {
-	all, _ := p.containers(ctx) // it returns none after an error
+// ContainerImage returns the image of the container with this ID. It is empty if that image was removed, which does
+// not keep the container from starting.
+func (p *Project) ContainerImage(ctx context.Context, id string) (api.UsedImage, error) {
+	all, err := p.containers(ctx)
+	if err != nil {
+		return api.UsedImage{}, err
+	}
 	i := slices.IndexFunc(all, func(c container) bool { return c.ID == id })
 	if i < 0 {
-		return used, false
+		return api.UsedImage{}, errNotFound
 	}
 	used, err := p.imageOf(ctx, all[i])
-	return used, err == nil
+	if errors.Is(err, errNotFound) {
+		return api.UsedImage{}, nil
+	}
+	return used, err
 }
 
 func (p *Project) imageOf(ctx context.Context, c container) (api.UsedImage, error) {

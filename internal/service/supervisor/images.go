@@ -76,11 +76,13 @@ func (p *project) admit(ctx context.Context) error {
 }
 
 // admitRestart refuses a container that is older than one of `docker compose run` which has used the data beside it.
-func (p *project) admitRestart(ctx context.Context, part string) error {
-	if image, found := p.Load().ContainerImage(ctx, part); found {
-		return p.checkImages([]api.UsedImage{image})
+// It also refuses one whose image dockerd does not tell.
+func (p *project) admitRestart(ctx context.Context, container string) error {
+	image, err := p.Load().ContainerImage(ctx, container)
+	if err != nil {
+		return fmt.Errorf("find the image of a container before its restart: %w", err)
 	}
-	return nil
+	return p.checkImages([]api.UsedImage{image})
 }
 
 // noteRunning records the images of the containers, which a person or an updater may have replaced.

@@ -58,7 +58,16 @@ func (p *project) Start(ctx context.Context) error {
 func (p *project) Stop(ctx context.Context) error { return p.Load().Stop(ctx) }
 
 func (p *project) Conditions(ctx context.Context) ([]service.Condition, error) {
-	return p.Load().Conditions(ctx)
+	all, err := p.Load().Conditions(ctx)
+	for i, c := range all {
+		all[i].Restart = func(ctx context.Context) error {
+			if err := p.admitRestart(ctx, c.Part); err != nil {
+				return err
+			}
+			return c.Restart(ctx)
+		}
+	}
+	return all, err
 }
 
 func (p *project) Watch(ctx context.Context, changed func()) { p.Load().Watch(ctx, changed) }

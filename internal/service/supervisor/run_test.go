@@ -41,6 +41,7 @@ type fakeResource struct {
 	phase            service.Phase
 	startsAs         service.Phase
 	err              error // of Start and Conditions
+	refusal          error // of a restart
 }
 
 func (f *fakeResource) call(what string, then service.Phase) error {
@@ -60,9 +61,15 @@ func (f *fakeResource) Stop(context.Context) error  { return f.call("stop", serv
 func (f *fakeResource) Conditions(context.Context) ([]service.Condition, error) {
 	f.rig.mu.Lock()
 	defer f.rig.mu.Unlock()
+	refusal := f.refusal
 	return []service.Condition{{
 		Part: f.name, Phase: f.phase, Detail: f.name + " ended", Policy: always,
-		Restart:   func(context.Context) error { return f.call("restart", f.startsAs) },
+		Restart: func(context.Context) error {
+			if refusal != nil {
+				return refusal
+			}
+			return f.call("restart", f.startsAs)
+		},
 		LastWords: func(context.Context) string { return "no room" },
 	}}, f.err
 }
@@ -267,6 +274,21 @@ func TestEndOfARun(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOnlyAnOlderImageMakesARefusedRestartFinal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		_, wait := r.start()
+		r.expect("start db, start app", isUp)
+		r.after(time.Second, func() { r.app.phase = service.Ended; r.app.refusal = errors.New("dockerd does not answer") })
+		r.after(time.Minute, func() { r.app.refusal = nil })
+		r.expect("restart app", isUp)
+		r.after(0, func() { r.app.phase = service.Ended; r.app.refusal = service.OlderImageError{} })
+		if exit := wait(); !errors.As(exit.Err, new(service.OlderImageError)) {
+			t.Errorf("%+v", exit)
+		}
+	})
 }
 
 func TestSilenceOfSystemdEndsNoLivingService(t *testing.T) {

@@ -161,13 +161,12 @@ func (w *watcher) tend(ctx context.Context, p *part, c service.Condition, m mome
 	v := p.judge(c, m)
 	switch v.action {
 	case restartPart:
-		if w.project != nil {
-			if err := w.project.admitRestart(ctx, c.Part); err != nil {
-				return v, err
-			}
-		}
 		logf("%s; it starts again", v.detail)
-		if err := w.thawed(ctx, c.Restart); err != nil && ctx.Err() == nil {
+		err := w.thawed(ctx, c.Restart)
+		if errors.As(err, new(service.OlderImageError)) {
+			return v, err
+		}
+		if err != nil && ctx.Err() == nil {
 			logf("%v", err) // the next look finds that it has ended again
 		}
 	case restartService:
