@@ -60,7 +60,7 @@ var reasonTexts = map[store.Reason]string{
 	store.Replaced: "before `data use`, `data restore` or `data import`",
 	store.Initial:  "the files that the device had before it became a standby",
 	store.OwnData:  "the device's own data",
-	store.Edited:   "files that were changed on a standby",
+	store.Edited:   "files that were changed by hand, and not used",
 	store.Suspect:  "before the holder lost or changed files, perhaps by a fault of its card",
 }
 
