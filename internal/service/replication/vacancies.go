@@ -15,8 +15,13 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
-// maxSearches limits one look at a folder whose files keep going. The next event or capture goes on.
-const maxSearches = 1000
+const (
+	// maxSearches limits one look at a folder whose files keep going. The next event or capture goes on.
+	maxSearches = 1000
+	// witnessAt is the place of the watched file in the order of names. With the first one, a spool that is worked
+	// off in that order would be listed anew for each file.
+	witnessAt = 256
+)
 
 // Vacancies tells who has emptied a folder. A program may do that as part of its work, as with a spool, so only a folder
 // that loses its last file while the program has no process counts. A script leaves just milliseconds to see that,
@@ -130,12 +135,16 @@ func (v *Vacancies) findFile(dir string) (file string, empty bool) {
 		return "", errors.Is(err, fs.ErrNotExist)
 	}
 	defer folder.Close()
+	var files int
 	err = folder.Walk(context.Background(), folder.Roots()[0], func(p string, e *tree.Entry) error {
 		if e.Kind == tree.Dir {
 			return nil
 		}
 		file = folder.Abs(p)
-		return fs.ErrExist
+		if files++; files == witnessAt {
+			return fs.SkipAll
+		}
+		return nil
 	})
-	return file, err == nil
+	return file, file == "" && err == nil
 }

@@ -2,6 +2,7 @@ package replication
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -53,6 +54,27 @@ func TestOnlyAFolderEmptiedWithoutAProcessIsVacant(t *testing.T) {
 				t.Errorf("later, the vacant folders are %q", got)
 			}
 		})
+	}
+}
+
+func TestSpoolIsNotListedForEachFile(t *testing.T) {
+	dir := t.TempDir()
+	var jobs []string
+	for i := range 2 * witnessAt {
+		jobs = append(jobs, fmt.Sprintf("%s/%04d", dir, i))
+	}
+	fill(t, jobs...)
+	v := &Vacancies{layout: tree.Layout{Dirs: []string{dir}}, runs: func() bool { return true }, folders: make([]vacancy, 1)}
+	witnesses := map[string]bool{}
+	for _, job := range jobs {
+		v.look()
+		witnesses[v.folders[0].witness] = true
+		if err := os.Remove(job); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(witnesses) != 2 {
+		t.Errorf("it was listed %d times", len(witnesses))
 	}
 }
 
