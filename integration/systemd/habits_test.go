@@ -149,11 +149,13 @@ func (s *site) crashAfterMigration() {
 	m.says(signalMain + "KILL edgeraft-service@wiki")
 	m.soon("edgeraft service status wiki", m.name()+older)
 	m.says(inWiki + "docker compose up -d") // that is a rollback
-	s.holder("wiki").says(inWiki + "TAG=3 docker compose run --rm app sleep 1")
+	m.soon("edgeraft service status wiki", "running on "+m.name())
+	m.says(inWiki + "TAG=3 docker compose run --rm app sleep 1")
 	m.soon("edgeraft service status wiki", older)
 	m.says(inWiki + ": >data/starts && kill -KILL $(docker inspect -f '{{.State.Pid}}' wiki-app-1)")
 	m.soon("edgeraft service status wiki", m.name()+older)
 	m.says(inWiki + "test ! -s data/starts && docker compose up -d")
+	m.soon("edgeraft service status wiki", "running on "+m.name())
 }
 
 func (s *site) upgradeByVariable() {

@@ -39,13 +39,12 @@ func (c comeback) problem() error {
 	return nil
 }
 
-func (i *inspector) comeback(noAddress bool) comeback {
-	i.served = i.served || i.held || i.reference.holder != ""
-	heldLast := ranWellLast(i.name)
-	if order := i.order.Load(); order != nil {
-		heldLast = i.heldLast(order.Device)
-	}
-	return comeback{age: time.Since(i.began), noAddress: noAddress, hasData: i.data != nil, heldLast: heldLast, served: i.served}
+// awaitRouter returns the problem of the comeback. It asks the agent only while the answer matters.
+func (i *inspector) awaitRouter(ctx context.Context, noAddress bool) error {
+	c := comeback{age: time.Since(i.began), noAddress: noAddress, hasData: i.data != nil, heldLast: i.heldLast(), served: i.served}
+	c.served = c.served || i.held || (c.problem() != nil && i.runsElsewhere(ctx))
+	i.served = c.served
+	return c.problem()
 }
 
 // noteAddress implements runner.Options.WithoutAddress.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"time"
@@ -29,7 +30,13 @@ func (p *project) decides(ctx context.Context) bool {
 		return err == nil && set.Holder == set.Device
 	}
 	defined := p.defined()
-	return ranWellLast(p.name) && defined != nil && defined.ComposeSum == p.Load().Spec().ComposeSum
+	return (p.heldLast() || ranWellLast(p.name)) && defined != nil && defined.ComposeSum == p.Load().Spec().ComposeSum
+}
+
+// ranWellLast stays true while the service fails on other devices: only that device keeps no profile of another one.
+func ranWellLast(name string) bool {
+	_, err := os.Stat(service.ReferenceFile(name))
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 // adopt has the effect of `service add` after a person has made containers on the holder, without the restart.

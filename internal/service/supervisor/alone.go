@@ -86,7 +86,7 @@ func (s *supervisor) moveLone(to lonePhase, from ...lonePhase) {
 
 // refuseAlone returns the reason why a device must not run a service alone. locks are those that its agent knows.
 func refuseAlone(last *lastHold, locks []api.Lock) error {
-	if last == nil {
+	if last == nil || last.Rests {
 		return errors.New("this device was not the last to run it, or it was stopped or drained")
 	}
 	for _, l := range locks {

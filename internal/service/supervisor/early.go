@@ -127,7 +127,7 @@ func (s *supervisor) obstacle(f facts) error {
 	}
 	resumes := f.order.Holder == f.order.Device && (waits || f.order.Token == s.ranUnder.Load())
 	switch {
-	case !resumes && (f.order.Holder != "" || !s.heldLast(f.order.Device)):
+	case !resumes && (f.order.Holder != "" || !s.heldLast()):
 		return errStandby
 	case !s.confined.Load():
 		return errUnseen

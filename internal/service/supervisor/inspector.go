@@ -105,9 +105,8 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 	i.reference.redefine(i.acceptedSpec())
 	o.problem = cmp.Or(untended, o.problem, i.yield(ctx))
 	o.address = i.tendAddress(ctx)
-	// A new standby is not ready before it has asked, nor is one without its network. Any other does not wait for a
-	// holder that may be dead.
-	if i.reference.theirs == nil || i.comeback(o.address != nil).problem() != nil {
+	// A new standby is not ready before it has asked. Any other does not wait for a holder that may be dead.
+	if i.reference.theirs == nil {
 		i.askHolder(ctx)
 	}
 	v := i.publish(ctx, o)
@@ -148,10 +147,10 @@ func (i *inspector) publish(ctx context.Context, o observation) readiness {
 		}
 	}
 	v := weigh(i.name, differences.Without(i.meant()), holds)
-	v.noAddress = o.address != nil
-	v.problem = cmp.Or(o.problem, v.problem, i.comeback(v.noAddress).problem())
+	v.problem = cmp.Or(o.problem, v.problem, i.awaitRouter(ctx, o.address != nil))
 	v.unfreezable = o.unfreezable
 	v.images = service.ImagesOf(o.profile)
+	v.noAddress = o.address != nil
 	if last := i.inspected.Load(); last != nil {
 		if last.problem != nil && v.problem == nil {
 			i.repairs++

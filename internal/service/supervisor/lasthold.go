@@ -13,29 +13,32 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/lock"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
-// lastHold has all that a start without the cluster needs, on the device that has held the lock last.
+// lastHold is kept on the device that has held the lock last. It has all that a start without the cluster needs.
 type lastHold struct {
 	storedPin
 	// Forced says that a person has confirmed that the other devices are off.
 	Forced bool `json:"forced,omitempty"`
+	// Rests says that the service was stopped or the device drained, so that it must not run alone.
+	Rests bool `json:"rests,omitempty"`
 }
 
-// after returns what a device knows after an order. nil stands for a device that must not run alone.
+// after returns what a device knows after an order. nil stands for one that is not the last holder.
 func (h *lastHold) after(order api.ServiceOrder) *lastHold {
+	holds := order.Holder == order.Device
+	rests := !mayHold(order)
 	switch {
 	case h != nil && h.Forced:
 		return h
-	case !mayHold(order):
+	case order.Spec == nil || (order.Holder != "" && !holds):
 		return nil
-	case order.Holder == order.Device:
+	case holds && (h == nil || h.Lock.Token != order.Token || h.Spec.Version != order.Spec.Version || h.Rests != rests):
 		held := api.Lock{Name: order.Spec.Name, Owner: order.Device, Token: order.Token, TTLMS: cmp.Or(order.Spec.TTLMS, int64(lock.DefaultTTL))}
-		if h == nil || h.Lock.Token != held.Token || h.Spec.Version != order.Spec.Version {
-			return &lastHold{storedPin: storedPin{held, *order.Spec}}
-		}
+		return &lastHold{storedPin: storedPin{held, *order.Spec}, Rests: rests}
+	case h != nil && rests && !h.Rests:
+		return &lastHold{storedPin: h.storedPin, Rests: true}
 	}
 	return h
 }
@@ -54,8 +57,8 @@ type lastHoldFile struct {
 }
 
 // load goes on without a file that it cannot read. The device then only runs the service with a quorum.
-func (f *lastHoldFile) load(name string) {
-	f.path = service.LastHoldFile(name)
+func (f *lastHoldFile) load(path string) {
+	f.path = path
 	var stored lastHold
 	text, err := smallfile.Read(f.path, maxPinBytes)
 	if err == nil {

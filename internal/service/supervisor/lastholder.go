@@ -2,43 +2,32 @@ package supervisor
 
 import (
 	"context"
-	"errors"
-	"io/fs"
-	"os"
 	"time"
-
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
-// headStart is the time for which the other devices leave a stopped service to its last holder, on which a person
-// may have changed its configuration.
+// headStart is the time for which the other devices leave a service that has rested to its last holder, on which a
+// person may have changed its configuration, or started it.
 const headStart = 5 * time.Second
 
-// ranWellLast outlasts a reboot: only that device keeps no profile of another one.
-func ranWellLast(name string) bool {
-	_, err := os.Stat(service.ReferenceFile(name))
-	return errors.Is(err, fs.ErrNotExist)
-}
-
-func (s *supervisor) heldLast(self string) bool {
-	if last := s.lastHolder.Load(); last != nil {
-		return *last == self
+// heldLast reports whether this device has the lock, or was the last to have it.
+func (s *supervisor) heldLast() bool {
+	if order := s.order.Load(); order != nil && order.Holder != "" { // the record may lag behind
+		return order.Holder == order.Device
 	}
-	return ranWellLast(s.name)
+	return s.last.hold.Load() != nil
 }
 
 // noteImagesAtRest records a migration with `docker compose run` on the last holder while no device has the lock.
 // It follows each event at once, because such a container may soon be gone.
 func (s *supervisor) noteImagesAtRest(ctx context.Context) {
-	if order := s.order.Load(); s.project != nil && order != nil && order.Holder == "" && s.heldLast(order.Device) {
+	if order := s.order.Load(); s.project != nil && order != nil && order.Holder == "" && s.heldLast() {
 		s.project.noteRunning(ctx)
 	}
 }
 
-// letLastHolderStart returns when this device may compete for a service that was stopped.
+// letLastHolderStart returns when this device may compete for a service that has rested.
 func (s *supervisor) letLastHolderStart(ctx context.Context) {
-	order := s.order.Load()
-	if order == nil || s.heldLast(order.Device) {
+	if s.order.Load() == nil || s.heldLast() {
 		return
 	}
 	for over := time.After(headStart); s.order.Load().Holder == ""; {

@@ -63,6 +63,12 @@ func competing(spec service.Spec) plan {
 	return plan{compete: true, ttl: service.TTL(spec), fast: spec.Fast, address: spec.Address, prefer: spec.Prefer, restarts: spec.Restarts}
 }
 
+// rests reports whether the service waits for a person, who may end that with a start on the last holder.
+func (f facts) rests() bool {
+	spec := f.spec()
+	return spec != nil && (spec.Stopped || f.older != nil)
+}
+
 // shutsDown reports whether the service only stops because the cluster does. It then returns to this device.
 func (f facts) shutsDown() bool { return f.order != nil && f.order.Shutdown && !f.order.Drained }
 

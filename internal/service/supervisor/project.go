@@ -20,10 +20,11 @@ type project struct {
 	name string // of the service
 
 	// Only a supervisor sets these. The command that ends a service needs none.
-	agent   *client.Client
-	order   func() *api.ServiceOrder
-	pinned  func() bool // to this device
-	changed func()      // the configuration may have new parts
+	agent    *client.Client
+	order    func() *api.ServiceOrder
+	pinned   func() bool // to this device
+	heldLast func() bool
+	changed  func() // the configuration may have new parts
 
 	// adopting is held during an adoption, and guards the next three fields.
 	adopting sync.Mutex

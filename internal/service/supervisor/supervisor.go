@@ -55,14 +55,13 @@ type supervisor struct {
 	// addressLack has the reason why the last run here lacks its virtual IP, or nil.
 	addressLack atomic.Pointer[error]
 
-	order      atomic.Pointer[api.ServiceOrder] // nil before the first answer of the cluster
-	inspected  atomic.Pointer[readiness]        // nil before the first inspection
-	reinspect  chan struct{}
-	replan     chan struct{}
-	hurry      chan struct{}          // the pause before a restart is to end
-	lastHolder atomic.Pointer[string] // its ID; nil if no device has had the lock since this process started
-	renote     chan struct{}          // the holder may have changed
-	forced     chan struct{}          // a forced pin has begun
+	order     atomic.Pointer[api.ServiceOrder] // nil before the first answer of the cluster
+	inspected atomic.Pointer[readiness]        // nil before the first inspection
+	reinspect chan struct{}
+	replan    chan struct{}
+	hurry     chan struct{} // the pause before a restart is to end
+	renote    chan struct{} // the holder may have changed
+	forced    chan struct{} // a forced pin has begun
 }
 
 func newSupervisor(w *workload) *supervisor {
@@ -80,6 +79,7 @@ func newSupervisor(w *workload) *supervisor {
 		w.project.agent = s.agent
 		w.project.order = s.order.Load
 		w.project.pinned = func() bool { return s.facts().pinned != nil }
+		w.project.heldLast = s.heldLast
 		w.project.changed = func() { wake(w.changed) }
 	}
 	return s
@@ -127,7 +127,7 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	s.reporter.Update(func(r *api.ProgramReport) { r.Generation = service.SupervisorGeneration })
 	defer s.reporter.Close()
 	defer s.startData()()
-	s.last.load(s.name)
+	s.last.load(service.LastHoldFile(s.name))
 	s.resumeAlone(survivor != nil)
 
 	defer s.thawEarly()
@@ -163,7 +163,7 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 		s.compete(ctx, s.survivor.Load().Spec, survivor)
 		s.survivor.Store(nil)
 	}
-	for stopped := false; ctx.Err() == nil; {
+	for rested := false; ctx.Err() == nil; {
 		if s.halted.Load() {
 			return errHalted
 		}
@@ -171,15 +171,16 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 			s.moveLone(notAlone, rejoined)
 		}
 		f := s.facts()
-		switch p := f.plan(); {
-		case p.compete && stopped:
+		p := f.plan()
+		switch {
+		case p.compete && rested:
 			s.letLastHolderStart(ctx)
 		case p.compete:
 			s.compete(ctx, *f.spec(), nil)
 		default:
 			s.idle(ctx, p)
 		}
-		stopped = f.spec() != nil && f.spec().Stopped
+		rested = !p.compete && f.rests()
 	}
 	return nil
 }
@@ -209,9 +210,6 @@ func (s *supervisor) followOrders(ctx context.Context) {
 		}
 		if order.Tag != tag {
 			tag = order.Tag
-			if order.Holder != "" {
-				s.lastHolder.Store(&order.Holder)
-			}
 			s.order.Store(&order)
 			s.reporter.RenewNow()
 			wake(s.renote)

@@ -53,6 +53,7 @@ func (w *workload) findSurvivor() *survivorRecord {
 func (w *workload) adopt(record *survivorRecord) (*runner.Survivor, error) {
 	r, alive, wanted := w.newRun(w.gate.Deadline())
 	r.opened = true
+	r.ranUnder.Store(record.Lock.Token)
 	r.freezing = freezing{allowed: true, lock: record.Lock}
 	w.competesAs.Store(&record.Spec)
 	if err := r.Pause(); err != nil {
