@@ -180,9 +180,9 @@ func (o *door) acquit() {
 	o.revoked = false
 }
 
-// doubt gives a newly watched device the time for two knocks.
+// doubt gives a newly watched device the time for two knocks. One that is off answers none, with or without a firewall.
 func (o *door) doubt(now time.Time, p Peer) Doubt {
-	if !p.watched() {
+	if !p.watched() || now.Sub(p.Heard) >= hiccupTime {
 		o.watchedSince = time.Time{}
 		return 0
 	}

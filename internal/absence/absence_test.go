@@ -91,12 +91,13 @@ func TestDoubtsAreTold(t *testing.T) {
 		phases []phase
 		want   Doubt
 	}{
-		"all is well":          {[]phase{calm}, 0},
-		"a firewall":           {[]phase{{time.Minute, walled, healthy}}, Walled},
-		"one lost knock":       {[]phase{{5 * time.Second, walled, healthy}}, 0},
-		"an opened firewall":   {[]phase{{time.Minute, walled, healthy}, calm}, 0},
-		"a hiccup":             {[]phase{calm, {5 * time.Second, off, healthy}, calm}, Wary},
-		"a return from a boot": {[]phase{calm, {time.Minute, off, healthy}, {time.Millisecond, healthy, healthy}}, 0},
+		"all is well":               {[]phase{calm}, 0},
+		"a firewall":                {[]phase{{time.Minute, walled, healthy}}, Walled},
+		"one lost knock":            {[]phase{{5 * time.Second, walled, healthy}}, 0},
+		"an opened firewall":        {[]phase{{time.Minute, walled, healthy}, calm}, 0},
+		"a hiccup":                  {[]phase{calm, {5 * time.Second, off, healthy}, calm}, Wary},
+		"it has been off all along": {[]phase{{time.Millisecond, walled, healthy}, {time.Minute, off, healthy}}, 0},
+		"a return from a boot":      {[]phase{calm, {time.Minute, off, healthy}, {time.Millisecond, healthy, healthy}}, 0},
 	} {
 		if _, _, doubt := play(c.phases...); doubt != c.want {
 			t.Errorf("%s: the doubt is %d", name, doubt)
