@@ -102,6 +102,9 @@ func serviceDown(f *Facts, s service.Status) []found {
 			detail: "No other device takes over. Unpin it only if that device is off.",
 			next:   "sudo edgeraft service unpin --force " + s.Name,
 		}}
+	case s.State == api.ServiceUnknown && service.WaitsForHolder(s.Service):
+		text := fmt.Sprintf("%s waits for %s, which does not answer.", s.Name, s.DeviceName)
+		return []found{{device: s.DeviceName, text: text, detail: whyNotReady(s), next: showService(s)}}
 	}
 	return []found{{device: s.DeviceName, text: fmt.Sprintf("%s is stuck on %s.", s.Name, s.DeviceName), detail: s.Detail, next: showService(s)}}
 }

@@ -47,6 +47,9 @@ func init() {
 		{"service_starting", redis(func(s *service.Status) { s.State, s.Down = api.ServiceStarting, time.Minute }), "redis is starting."},
 		{"service_down", redis(func(s *service.Status) { s.State, s.Down = api.ServiceStarting, time.Hour }), "redis is stuck on cellar."},
 		{"service_down", redis(func(s *service.Status) {
+			s.State, s.Spec, s.Down, s.Standbys = api.ServiceUnknown, &service.Spec{Freeze: true}, downFor, noImage
+		}), "redis waits for cellar, which does not answer. attic: no image."},
+		{"service_down", redis(func(s *service.Status) {
 			s.State, s.Device, s.Down, s.Standbys = api.ServiceStarting, "", downFor, noImage
 		}), "redis runs on no device. attic: no image."},
 		{"service_down", redis(func(s *service.Status) { s.State, s.Pinned, s.Down = api.ServiceUnknown, true, downFor }), "pinned to cellar, which does not answer"},
