@@ -12,7 +12,8 @@ import (
 // edit is what a person has changed in folders that were a version. The saved state that gets it names it.
 type edit struct {
 	Folder string `json:"folder,omitempty"` // was replaced as a whole
-	// Path is the first of Count entries that differ. A database counts as one. Paths are not always UTF-8.
+	// Path is the first of Count entries that differ. A database counts as one, and any entry but Path may count
+	// with each look. Paths are not always UTF-8.
 	Path  []byte `json:"path,omitempty"`
 	Count int    `json:"count,omitempty"`
 	// Closed is true once the stored hashes are no longer those from just before the edit.
@@ -108,7 +109,7 @@ func (s *Store) editName() string {
 	case d.Count == 1:
 		return asInJSON(s.folders.Abs(string(d.Path)))
 	case d.Count > 1:
-		return fmt.Sprintf("%s and %d more", asInJSON(s.folders.Abs(string(d.Path))), d.Count-1)
+		return asInJSON(s.folders.Abs(string(d.Path))) + " and other files"
 	}
 	return ""
 }
