@@ -16,6 +16,12 @@ const (
 	lookLimit = 30 * time.Second
 )
 
+// Asked reports whether a new holder has asked this device for its copy, and may be waiting for it to take over.
+func (r *Replica) Asked() bool {
+	v, _ := r.look()
+	return v.askedToLook != 0
+}
+
 // owesLook returns the token of a new holder for which this device has not looked at its folders yet, or 0.
 func (v view) owesLook() (token uint64) {
 	token = v.askedToLook

@@ -123,6 +123,26 @@ func TestWaitForNewerDataEnds(t *testing.T) {
 	}
 }
 
+// A device that waits for the router must learn that the takeover waits for it.
+func TestDeviceKnowsThatATakeoverHasAsked(t *testing.T) {
+	scene(t, setup{devices: 2}, logBook, func(w *world, a, b *device) {
+		w.cutHouse()
+		a.hinder(noAddress)
+		b.hinder(noAddress)
+		a.boot()
+		b.boot()
+		w.elect()
+		w.sleep(2 * ttl)
+		if a.agent.replica.Asked() {
+			w.fail("%s was asked without a takeover", a)
+		}
+		b.hinder(able)
+		w.await("the last holder is asked", a.agent.replica.Asked)
+		a.hinder(able)
+		w.awaitRun(a)
+	})
+}
+
 func TestNewerDataThatTurnsUpIsNamed(t *testing.T) {
 	scene(t, setup{allowedLoss: time.Minute}, logBook, func(w *world, a, b *device) {
 		c := w.devices[2]

@@ -25,15 +25,16 @@ var errAwaitsRouter = errors.New("it waits for the network of the virtual IP or 
 type comeback struct {
 	age       time.Duration // of the supervisor
 	noAddress bool
-	hasData   bool
 	heldLast  bool
 	served    bool // the supervisor has seen the service run, here or elsewhere
+	asked     bool // another device takes over, and would soon do without newer data that is here
 }
 
 // problem keeps a standby from a start that no client would reach. The last holder may still be booting, with writes
 // that only it has.
 func (c comeback) problem() error {
-	if c.noAddress && c.hasData && !c.heldLast && !c.served && c.age < routerPatience {
+	over := c.served || c.asked || c.age >= routerPatience
+	if c.noAddress && !c.heldLast && !over {
 		return errAwaitsRouter
 	}
 	return nil
@@ -41,7 +42,10 @@ func (c comeback) problem() error {
 
 // awaitRouter returns the problem of the comeback. It asks the agent only while the answer matters.
 func (i *inspector) awaitRouter(ctx context.Context, noAddress bool) error {
-	c := comeback{age: time.Since(i.began), noAddress: noAddress, hasData: i.data != nil, heldLast: i.heldLast(), served: i.served}
+	if i.data == nil {
+		return nil // there are no writes to lose
+	}
+	c := comeback{age: time.Since(i.began), noAddress: noAddress, heldLast: i.heldLast(), served: i.served, asked: i.data.Asked()}
 	c.served = c.served || i.held || (c.problem() != nil && i.runsElsewhere(ctx))
 	i.served = c.served
 	return c.problem()

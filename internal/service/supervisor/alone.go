@@ -26,6 +26,8 @@ type replicated interface {
 	Continues(token uint64) error
 	// AdmitStarted returns the reason why a program that a person has started cannot go on with the folders.
 	AdmitStarted(context.Context) error
+	// Asked reports whether a new holder has asked this device for its copy.
+	Asked() bool
 }
 
 // lonePhase is the state of a forced pin, which rests on the word of a person that the other devices are off.
