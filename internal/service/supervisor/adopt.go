@@ -26,8 +26,11 @@ func (p *project) decides(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	set, err := p.agent.Data(ctx, p.name, "")
-	if err != nil || set.Holder != "" {
-		return err == nil && set.Holder == set.Device
+	if err != nil || superseded(set) {
+		return false
+	}
+	if set.Holder == set.Device {
+		return true
 	}
 	defined := p.defined()
 	return (p.heldLast() || ranWellLast(p.name)) && defined != nil && defined.ComposeSum == p.Load().Spec().ComposeSum

@@ -48,6 +48,7 @@ const (
 type outsideRun struct {
 	made    []compose.HandMade
 	ours    bool // the next run may be on this device, and on the folders as they are
+	heard   bool // the cluster has answered since the start of the supervisor
 	stopped bool // by `edgeraft service stop`
 	waited  time.Duration
 }
@@ -83,7 +84,8 @@ func (s *supervisor) tendContainers(ctx context.Context) (err error) {
 	obstacle := s.obstacle(f)
 	o := outsideRun{ours: obstacle == nil, waited: time.Since(early.seen)}
 	if o.ours {
-		o.stopped = f.order.Spec.Stopped
+		o.heard = f.order != nil
+		o.stopped = o.heard && f.order.Spec.Stopped
 		if o.made, err = s.project.describedByHand(ctx); err != nil {
 			return err
 		}
@@ -111,7 +113,7 @@ func (s *supervisor) keepForRun(ctx context.Context, early earlyStart, o outside
 	if o.stopped && !early.ordered {
 		err = s.orderStart(ctx)
 	}
-	early.ordered = err == nil
+	early.ordered = o.heard && err == nil
 	s.project.early.Store(&early)
 	wake(s.hurry)
 	wake(s.replan)
@@ -120,17 +122,28 @@ func (s *supervisor) keepForRun(ctx context.Context, early earlyStart, o outside
 
 // obstacle returns the reason why no run here could continue containers that a person starts now.
 func (s *supervisor) obstacle(f facts) error {
-	waits := f.byHand
-	f.byHand = true
-	if err := cmp.Or(f.notReady(), s.slice.CheckFreeze()); err != nil {
+	if err := cmp.Or(f.outOfTurn(s.heldLast(), s.ranUnder.Load()), s.slice.CheckFreeze()); err != nil {
 		return err
 	}
-	resumes := f.order.Holder == f.order.Device && (waits || f.order.Token == s.ranUnder.Load())
-	switch {
-	case !resumes && (f.order.Holder != "" || !s.heldLast()):
-		return errStandby
-	case !s.confined.Load():
+	if !s.confined.Load() {
 		return errUnseen
+	}
+	return nil
+}
+
+// outOfTurn returns the reason why the next run is not that of this device. ranUnder is the token of its last one.
+func (f facts) outOfTurn(heldLast bool, ranUnder uint64) error {
+	if f.order == nil && heldLast {
+		return nil // the other devices may still be booting
+	}
+	waits := f.byHand
+	f.byHand = true
+	if err := f.notReady(); err != nil {
+		return err
+	}
+	resumes := f.order.Holder == f.order.Device && (waits || f.order.Token == ranUnder)
+	if !resumes && (f.order.Holder != "" || !heldLast) {
+		return errStandby
 	}
 	return nil
 }

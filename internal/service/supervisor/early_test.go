@@ -6,7 +6,9 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client/held"
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 )
 
@@ -27,6 +29,49 @@ func TestFateOfContainersOutsideOfARun(t *testing.T) {
 	} {
 		if got := c.fate(); got != c.want {
 			t.Errorf("%s: %d, want %d", what, got, c.want)
+		}
+	}
+}
+
+func TestWhoseTurnItIsAfterAStartByHand(t *testing.T) {
+	order := func(holder string) *api.ServiceOrder {
+		return &api.ServiceOrder{Spec: &service.Spec{}, Device: "kitchen", Holder: holder, Token: 7}
+	}
+	for what, c := range map[string]struct {
+		facts
+		heldLast bool
+		ranUnder uint64
+		want     error
+	}{
+		"the last holder":                  {facts: facts{order: order("")}, heldLast: true},
+		"a standby":                        {facts: facts{order: order("")}, want: errStandby},
+		"the last holder has booted alone": {heldLast: true},
+		"a standby has booted alone":       {want: errUnheard},
+		"the quorum returns to it":         {facts: facts{order: order("kitchen"), byHand: true}, heldLast: true},
+		"the quorum has gone on without":   {facts: facts{order: order("attic"), byHand: true}, want: errStandby},
+		"between two runs":                 {facts: facts{order: order("kitchen")}, heldLast: true, ranUnder: 7},
+		"in the middle of a takeover":      {facts: facts{order: order("kitchen")}, heldLast: true, want: errStandby},
+	} {
+		if got := c.outOfTurn(c.heldLast, c.ranUnder); !errors.Is(got, c.want) {
+			t.Errorf("%s: %v", what, got)
+		}
+	}
+}
+
+func TestDeviceThatWasOffDuringARunIsSuperseded(t *testing.T) {
+	for what, c := range map[string]struct {
+		api.DataSet
+		want bool
+	}{
+		"it holds the service":   {api.DataSet{ID: "x", Holder: "kitchen"}, false},
+		"another device does":    {api.DataSet{ID: "x", Holder: "attic", Current: []string{"attic", "kitchen"}}, true},
+		"it has missed no run":   {api.DataSet{ID: "x", Current: []string{"attic", "kitchen"}}, false},
+		"it has missed one":      {api.DataSet{ID: "x", Current: []string{"attic"}}, true},
+		"a service without data": {api.DataSet{}, false},
+	} {
+		c.Device = "kitchen"
+		if got := superseded(c.DataSet); got != c.want {
+			t.Errorf("%s: %t", what, got)
 		}
 	}
 }

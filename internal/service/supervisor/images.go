@@ -127,7 +127,17 @@ func (p *project) record(ctx context.Context, running []api.UsedImage) {
 	p.keep(ranHere{Images: images, Unsent: ran.Unsent})
 }
 
+// tellImages does nothing if another device has run the service meanwhile. Its data then replaces that of this device.
 func (p *project) tellImages(ctx context.Context, images []api.UsedImage) error {
+	if p.defined() == nil {
+		return errUnheard
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	set, err := p.agent.Data(ctx, p.name, "")
+	if err != nil || superseded(set) {
+		return err
+	}
 	return p.redefine(ctx, func(spec *service.Spec) (changed bool) {
 		spec.Images, changed = service.WithImages(spec.Images, images, p.Load().Parts())
 		return changed
@@ -146,8 +156,7 @@ func (p *project) keep(ran ranHere) {
 	}
 }
 
-// sendImages gives the cluster the images that it lacks, unless another device has run the service meanwhile.
-// Its data then replaces that of this device.
+// sendImages gives the cluster the images that it lacks.
 func (p *project) sendImages(ctx context.Context) (unsent error) {
 	p.recording.Lock()
 	defer p.recording.Unlock()
@@ -155,13 +164,7 @@ func (p *project) sendImages(ctx context.Context) (unsent error) {
 	if !ran.Unsent || p.defined() == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	set, err := p.agent.Data(ctx, p.name, "")
-	if err == nil && (set.Holder == "" || set.Holder == set.Device) {
-		err = p.tellImages(ctx, ran.Images)
-	}
-	if err != nil {
+	if err := p.tellImages(ctx, ran.Images); err != nil {
 		return fmt.Errorf("the standbys do not know which images use the data, and might start older ones: %w", err)
 	}
 	p.keep(ranHere{Images: ran.Images})

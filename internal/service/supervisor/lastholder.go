@@ -2,7 +2,10 @@ package supervisor
 
 import (
 	"context"
+	"slices"
 	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
 )
 
 // headStart is the time for which the other devices leave a service that has rested to its last holder, on which a
@@ -17,10 +20,18 @@ func (s *supervisor) heldLast() bool {
 	return s.last.hold.Load() != nil
 }
 
+// superseded reports whether another device runs the service, or has done so while this one was off.
+func superseded(set api.DataSet) bool {
+	if set.Holder != "" {
+		return set.Holder != set.Device
+	}
+	return set.ID != "" && !slices.Contains(set.Current, set.Device)
+}
+
 // noteImagesAtRest records a migration with `docker compose run` on the last holder while no device has the lock.
 // It follows each event at once, because such a container may soon be gone.
 func (s *supervisor) noteImagesAtRest(ctx context.Context) {
-	if order := s.order.Load(); s.project != nil && order != nil && order.Holder == "" && s.heldLast() {
+	if order := s.order.Load(); s.project != nil && (order == nil || order.Holder == "") && s.heldLast() {
 		s.project.noteRunning(ctx)
 	}
 }

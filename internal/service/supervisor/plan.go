@@ -11,6 +11,8 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
+var errUnheard = errors.New("it waits for the cluster")
+
 // facts has all that a supervisor knows when it decides.
 type facts struct {
 	accepted service.Spec
@@ -81,7 +83,7 @@ func (f facts) handsOver() bool {
 func (f facts) notReady() error {
 	switch {
 	case f.order == nil || f.lone == listening:
-		return errors.New("it waits for the cluster")
+		return errUnheard
 	case f.order.Spec == nil:
 		return fmt.Errorf("the cluster has no such service; if its failover was ended, type `sudo edgeraft service remove %s`, and otherwise: sudo edgeraft service add %[1]s", f.accepted.Name)
 	case f.order.Drained:
