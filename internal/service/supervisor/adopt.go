@@ -20,7 +20,7 @@ const adoptTimeout = 3 * time.Minute
 
 // decides reports whether this device holds the service, or was the last to run it while none does.
 func (p *project) decides(ctx context.Context) bool {
-	if p.pinned() { // the cluster may not answer
+	if p.pinned() || (p.order() == nil && p.heldLast()) { // the cluster may not answer
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
