@@ -62,6 +62,7 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	s.step("a crash after compose run", s.crashAfterMigration)
 	s.step("a variable of the shell", s.upgradeByVariable)
 	s.step("up -d after service stop", s.upgradeAtRest)
+	s.step("up -d beside edgeraft's Compose", s.upgradeInARace)
 	s.step("a crash loop is repaired", s.repairByHand)
 	s.step("the router restarts", s.lateLease)
 	s.step("a new router", s.newRouter)
@@ -160,7 +161,9 @@ func (s *site) crashAfterMigration() {
 
 func (s *site) upgradeByVariable() {
 	m := s.holder("wiki")
-	m.says(inWiki + "edgeraft service stop wiki && TAG=3 docker compose run --rm app sleep 1")
+	m.says("edgeraft service stop wiki")
+	// On a busy device, the container is gone before the supervisor can ask for it.
+	m.says(inWiki + signalMain + "STOP edgeraft-service@wiki && TAG=3 docker compose run --rm app true && " + signalMain + "CONT edgeraft-service@wiki")
 	m.soon("edgeraft service status wiki", m.name()+": not ready: its image 10.77.0.1:5000/wiki (2) is older")
 	m.says("edgeraft service add wiki --accept 10.77.0.1:5000/wiki && edgeraft service start wiki && edgeraft service add wiki --accept=")
 	m = s.holder("wiki")
@@ -182,9 +185,37 @@ func (s *site) upgradeAtRest() {
 	s.migrateOn(m, "sed -i /STEP/d .env")
 }
 
-// migrateOn types `docker compose up -d` after an edit, while no device holds the service.
-func (s *site) migrateOn(m *machine, edit string) {
+// slowCompose delays each `up` of edgeraft for as long as /run/slow exists.
+const slowCompose = `#!/bin/sh
+case "$*" in */etc/edgeraft/*" up "*) while [ -e /run/slow ]; do echo $$ >/run/composing; sleep 0.1; done ;; esac
+exec /usr/bin/docker "$@"
+`
+
+func (s *site) upgradeInARace() {
+	m := s.wikiHolder()
+	m.write("/usr/local/bin/docker", slowCompose)
+	m.says("chmod +x /usr/local/bin/docker")
+	const stop = "edgeraft service stop wiki && "
+	for _, race := range []struct{ name, before, trigger string }{
+		{"end", "", "edgeraft service restart wiki"},
+		{"start", stop, "edgeraft service start wiki"},
+		{"boot", stop + "systemctl stop edgeraft-service@wiki && echo RACE=0 >>.env && docker compose create && ", "systemctl start edgeraft-service@wiki"},
+	} {
+		m.says(inWiki + race.before + "rm -f /run/composing && touch /run/slow && systemd-run " + race.trigger)
+		m.soon("test -s /run/composing", "")
+		s.migrateOn(m, "echo RACE="+race.name+" >>.env")
+		m.says("! test -e /proc/$(cat /run/composing) && rm /run/slow")
+	}
+	m.says(stop + "rm /usr/local/bin/docker && systemctl stop edgeraft-service@wiki")
+	s.migrateOn(m, "sed -i /RACE/d .env", "systemctl start edgeraft-service@wiki")
+}
+
+// migrateOn types `docker compose up -d` after an edit, while the service does not run, and then further commands.
+func (s *site) migrateOn(m *machine, edit string, further ...string) {
 	m.says(inWiki + edit + " && rm data/go-on data/migrated data/starts && docker compose up -d")
+	for _, line := range further {
+		m.says(line)
+	}
 	m.soon("edgeraft service status wiki", "running on "+m.name())
 	m.says(inWiki + "touch data/go-on")
 	m.soon(inWiki+"test -e data/migrated", "")

@@ -32,6 +32,9 @@ func (c container) alive() bool {
 	return c.State == "running" || c.State == "paused" || c.State == "restarting"
 }
 
+// oneOff reports whether `docker compose run` has made the container.
+func (c container) oneOff() bool { return c.Labels[labelOneOff] != "False" }
+
 // filter selects the containers of the project, without those of `docker compose run`.
 func (p *Project) filter() string {
 	return encodeFilters(map[string][]string{"label": {labelProject + "=" + p.config.Name, labelOneOff + "=False"}})

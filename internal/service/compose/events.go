@@ -1,15 +1,34 @@
 package compose
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"slices"
 	"sync"
 	"time"
 )
 
 // maxRemembered limits the containers whose past is kept. When it is reached, all are forgotten.
 const maxRemembered = 1024
+
+// event is a line of the engine's log.
+type event struct {
+	Action string
+	Actor  struct {
+		ID         string
+		Attributes map[string]string // the labels of the container, and "image"
+	}
+	TimeNano int64
+}
+
+func (e event) container() container {
+	// The time is rounded up, so that it lies after that of each earlier container.
+	return container{ID: e.Actor.ID, Image: e.Actor.Attributes["image"], Labels: e.Actor.Attributes, Created: time.Unix(0, e.TimeNano).Unix() + 1}
+}
 
 // past is what dockerd does not tell about a container when it is asked.
 type past struct {
@@ -28,6 +47,8 @@ type events struct {
 	since time.Time // of the last forget
 	// done has the parts that were last seen as jobs that have ended. `docker system prune` removes those.
 	done map[string]bool
+	// oneOffs has the containers of `docker compose run` that NewImages has yet to report. With --rm, nothing else is left of them.
+	oneOffs []container
 }
 
 // actionRestarted is edgeraft's own event, beside those of dockerd.
@@ -49,6 +70,24 @@ func (e *events) note(id, action string) {
 			*p = past{daemon: true, created: p.created, reported: p.reported}
 		}
 	})
+}
+
+func (e *events) noteOneOff(c container) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.oneOffs = append(e.oneOffs[max(len(e.oneOffs)-maxRemembered+1, 0):], c)
+}
+
+func (e *events) unreportedOneOffs() []container {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.Clone(e.oneOffs)
+}
+
+func (e *events) dropOneOff(id string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.oneOffs = slices.DeleteFunc(e.oneOffs, func(c container) bool { return c.ID == id })
 }
 
 func (e *events) change(id string, do func(*past)) {
@@ -87,6 +126,7 @@ func (e *events) forget() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.past = nil
+	e.oneOffs = nil
 	e.since = time.Now()
 }
 
@@ -101,13 +141,10 @@ func (p *Project) Watch(ctx context.Context, changed func()) {
 	for ctx.Err() == nil {
 		if stream, err := open(ctx, "/events?"+p.wideFilter("create", "start", "kill", "die", "stop", "destroy", "pause", "unpause", "health_status")); err == nil {
 			changed() // events may have been missed
-			for lines := bufio.NewScanner(stream); lines.Scan(); {
-				var event struct {
-					Action string
-					Actor  struct{ ID string }
-				}
-				if json.Unmarshal(lines.Bytes(), &event) == nil {
-					p.events.note(event.Actor.ID, event.Action)
+			for e := range readEvents(stream) {
+				p.events.note(e.Actor.ID, e.Action)
+				if c := e.container(); e.Action == "start" && c.oneOff() && p.describes(c) {
+					p.events.noteOneOff(c)
 				}
 				changed()
 			}
@@ -118,6 +155,42 @@ func (p *Project) Watch(ctx context.Context, changed func()) {
 		select {
 		case <-time.After(engineTimeout):
 		case <-ctx.Done():
+		}
+	}
+}
+
+// ErrByHand is the cause with which the context of Yielding ends.
+var ErrByHand = errors.New("a person starts the containers")
+
+// Yielding returns a context that ends as soon as a person creates or starts a container. A run of Compose that went
+// on beside the person's would replace that container, perhaps in the middle of a migration.
+func (p *Project) Yielding(ctx context.Context) (yielding context.Context, release func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	since := eventTime(time.Now())
+	go func() {
+		stream, err := open(ctx, "/events?since="+since+"&"+p.wideFilter("create", "start"))
+		if err != nil {
+			return // Compose gets no answer either
+		}
+		defer stream.Close()
+		for e := range readEvents(stream) {
+			if c := e.container(); p.describes(c) && p.stray(c) && !c.oneOff() {
+				cancel(ErrByHand)
+			}
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
+func eventTime(t time.Time) string { return fmt.Sprintf("%d.%09d", t.Unix(), t.Nanosecond()) }
+
+func readEvents(stream io.Reader) iter.Seq[event] {
+	return func(yield func(event) bool) {
+		for lines := json.NewDecoder(stream); ; {
+			var e event
+			if lines.Decode(&e) != nil || !yield(e) {
+				return
+			}
 		}
 	}
 }

@@ -23,8 +23,11 @@ type HandMade struct {
 	Restarts bool
 }
 
+// Runs reports whether the container has a process.
+func (h HandMade) Runs() bool { return h.PID != 0 }
+
 // Starts reports whether the container runs, or is about to.
-func (h HandMade) Starts() bool { return h.PID != 0 || h.State == "created" }
+func (h HandMade) Starts() bool { return h.Runs() || h.State == "created" }
 
 // WasStarted is false after `docker compose create`.
 func (h HandMade) WasStarted() bool { return h.State != "created" }

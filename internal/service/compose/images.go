@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -28,35 +29,42 @@ type NewImage struct {
 	// Chosen is true if a person has just made the container to stay, so that an older image is meant. One that is found
 	// after a boot may be from before the newer image.
 	Chosen bool
+	made   time.Time
 }
 
 // NewImages returns the images of the containers that no earlier call has reported, the newest last. Those of
 // `docker compose run` count, because people migrate with it.
-func (p *Project) NewImages(ctx context.Context) (images []NewImage, err error) {
-	all, err := get[[]container](ctx, "/containers/json?all=true&"+p.wideFilter())
+func (p *Project) NewImages(ctx context.Context) ([]NewImage, error) {
+	oneOffs := p.events.unreportedOneOffs()
+	listed, err := get[[]container](ctx, "/containers/json?all=true&"+p.wideFilter())
 	if err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(p.described(all), func(c container) bool {
-		leftOver := c.Labels[labelOneOff] != "False" && !c.alive() && c.Created < p.events.began().Unix()
+	listed = slices.DeleteFunc(p.described(listed), func(c container) bool {
+		leftOver := c.oneOff() && !c.alive() && c.Created < p.events.began().Unix()
 		return leftOver || p.events.of(c.ID).reported
 	})
-	slices.SortStableFunc(all, func(a, b container) int { return cmp.Compare(a.Created, b.Created) })
+	var images []NewImage
 	created := map[string]bool{}
-	for _, c := range all {
+	for _, c := range slices.Concat(listed, oneOffs) {
 		created[c.ID] = p.events.of(c.ID).created
-		used, err := p.imageOf(ctx, c)
+		image, err := p.imageOf(ctx, c)
 		if errors.Is(err, errNotFound) {
 			continue // its image was removed
 		}
 		if err != nil {
 			return nil, err
 		}
-		images = append(images, NewImage{used, created[c.ID] && p.stray(c) && c.Labels[labelOneOff] == "False"})
+		image.Chosen = created[c.ID] && p.stray(c) && !c.oneOff()
+		images = append(images, image)
 	}
-	for _, c := range all {
+	for _, c := range listed {
 		p.events.change(c.ID, func(p *past) { p.reported = p.created == created[c.ID] })
 	}
+	for _, c := range oneOffs {
+		p.events.dropOneOff(c.ID)
+	}
+	slices.SortStableFunc(images, func(a, b NewImage) int { return a.made.Compare(b.made) })
 	return images, nil
 }
 
@@ -71,22 +79,25 @@ func (p *Project) ContainerImage(ctx context.Context, id string) (api.UsedImage,
 	if i < 0 {
 		return api.UsedImage{}, errNotFound
 	}
-	used, err := p.imageOf(ctx, all[i])
+	image, err := p.imageOf(ctx, all[i])
 	if errors.Is(err, errNotFound) {
 		return api.UsedImage{}, nil
 	}
-	return used, err
+	return image.UsedImage, err
 }
 
-func (p *Project) imageOf(ctx context.Context, c container) (api.UsedImage, error) {
+// imageOf also works for a container that has been removed.
+func (p *Project) imageOf(ctx context.Context, c container) (NewImage, error) {
 	reference := c.Image
-	if d, err := c.details(ctx); err == nil { // the list has only an ID once the tag has moved on
-		reference = d.Config.Image
+	made := time.Unix(c.Created, 0)
+	if d, err := c.details(ctx); err == nil {
+		reference = d.Config.Image // the list has only an ID once the tag has moved on
+		made = d.Created
 	}
-	found, err := get[image](ctx, "/images/"+c.ImageID+"/json")
+	found, err := get[image](ctx, "/images/"+cmp.Or(c.ImageID, reference)+"/json")
 	if err != nil {
-		return api.UsedImage{}, err
+		return NewImage{}, err
 	}
 	part := c.Labels[labelPart]
-	return service.ImageOf(part, p.programOf(part, found, reference)), nil
+	return NewImage{UsedImage: service.ImageOf(part, p.programOf(part, found, reference)), made: made}, nil
 }

@@ -2,8 +2,6 @@ package compose
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"io"
 	"iter"
 	"slices"
@@ -81,29 +79,18 @@ func (p *Project) JustStopped(ctx context.Context) bool {
 	})
 }
 
-// event is a line of the engine's log.
-type event struct {
-	Action   string
-	Actor    struct{ ID string }
-	TimeNano int64
-}
-
 // lastEvents returns the last event of these kinds for each container, or none after an error. dockerd keeps 256 events.
 func (p *Project) lastEvents(ctx context.Context, kinds ...string) map[string]event {
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
-	now := time.Now()
-	body, err := open(ctx, fmt.Sprintf("/events?since=1&until=%d.%09d&%s", now.Unix(), now.Nanosecond(), p.wideFilter(kinds...)))
+	body, err := open(ctx, "/events?since=1&until="+eventTime(time.Now())+"&"+p.wideFilter(kinds...))
 	if err != nil {
 		return nil
 	}
 	defer body.Close()
 	last := map[string]event{}
-	for lines := json.NewDecoder(io.LimitReader(body, maxAnswerBytes)); ; {
-		var e event
-		if lines.Decode(&e) != nil {
-			return last
-		}
+	for e := range readEvents(io.LimitReader(body, maxAnswerBytes)) {
 		last[e.Actor.ID] = e
 	}
+	return last
 }

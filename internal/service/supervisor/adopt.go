@@ -59,7 +59,7 @@ func (p *project) adopt(ctx context.Context) {
 	if !p.decides(ctx) {
 		return
 	}
-	p.noteRunning(ctx)
+	_ = p.noteRunning(ctx) // the next call finds them
 	if service.Changes.Held() {
 		return // the command may write the same files
 	}

@@ -21,10 +21,8 @@ const earlyFor = 10 * time.Minute
 
 // The reasons why such containers are stopped.
 var (
-	errStandby  = errors.New("this device is a standby")
-	errUnseen   = errors.New("they were made while the supervisor did not watch")
-	errRunEnded = errors.New("the service was just ending here")
-	errNoRun    = errors.New("this device has not got the lock in time")
+	errStandby = errors.New("this device is a standby")
+	errNoRun   = errors.New("this device has not got the lock in time")
 )
 
 // earlyStart is a start by a person outside of a run. It is replaced while busy is held, and never changed.
@@ -71,11 +69,21 @@ func (s *supervisor) catchContainers(ctx context.Context) {
 }
 
 // tendContainers carries out the fate of a person's containers, unless a run has them.
-func (s *supervisor) tendContainers(ctx context.Context) (err error) {
+func (s *supervisor) tendContainers(ctx context.Context) error {
 	if s.project == nil || !s.busy.TryLock() {
 		return nil
 	}
 	defer s.busy.Unlock()
+	return s.settleContainers(ctx)
+}
+
+// settleContainers is called with busy held.
+func (s *supervisor) settleContainers(ctx context.Context) (err error) {
+	if !s.confined.Load() && s.obstacle(s.facts()) == nil {
+		if err := s.replaceLeftovers(ctx); err != nil {
+			return err
+		}
+	}
 	early := earlyStart{seen: time.Now()}
 	if last := s.project.early.Load(); last != nil {
 		early = *last
@@ -122,27 +130,19 @@ func (s *supervisor) keepForRun(ctx context.Context, early earlyStart, o outside
 
 // obstacle returns the reason why no run here could continue containers that a person starts now.
 func (s *supervisor) obstacle(f facts) error {
-	if err := cmp.Or(f.outOfTurn(s.heldLast(), s.ranUnder.Load()), s.slice.CheckFreeze()); err != nil {
-		return err
-	}
-	if !s.confined.Load() {
-		return errUnseen
-	}
-	return nil
+	return cmp.Or(f.outOfTurn(s.ranLast()), s.slice.CheckFreeze())
 }
 
-// outOfTurn returns the reason why the next run is not that of this device. ranUnder is the token of its last one.
-func (f facts) outOfTurn(heldLast bool, ranUnder uint64) error {
-	if f.order == nil && heldLast {
+// outOfTurn returns the reason why the next run is not that of this device.
+func (f facts) outOfTurn(ranLast bool) error {
+	if f.order == nil && ranLast {
 		return nil // the other devices may still be booting
 	}
-	waits := f.byHand
 	f.byHand = true
 	if err := f.notReady(); err != nil {
 		return err
 	}
-	resumes := f.order.Holder == f.order.Device && (waits || f.order.Token == ranUnder)
-	if !resumes && (f.order.Holder != "" || !heldLast) {
+	if !ranLast || (f.order.Holder != "" && f.order.Holder != f.order.Device) {
 		return errStandby
 	}
 	return nil

@@ -39,20 +39,18 @@ func TestWhoseTurnItIsAfterAStartByHand(t *testing.T) {
 	}
 	for what, c := range map[string]struct {
 		facts
-		heldLast bool
-		ranUnder uint64
-		want     error
+		ranLast bool
+		want    error
 	}{
-		"the last holder":                  {facts: facts{order: order("")}, heldLast: true},
+		"the last holder":                  {facts: facts{order: order("")}, ranLast: true},
 		"a standby":                        {facts: facts{order: order("")}, want: errStandby},
-		"the last holder has booted alone": {heldLast: true},
+		"the last holder has booted alone": {ranLast: true},
 		"a standby has booted alone":       {want: errUnheard},
-		"the quorum returns to it":         {facts: facts{order: order("kitchen"), byHand: true}, heldLast: true},
-		"the quorum has gone on without":   {facts: facts{order: order("attic"), byHand: true}, want: errStandby},
-		"between two runs":                 {facts: facts{order: order("kitchen")}, heldLast: true, ranUnder: 7},
-		"in the middle of a takeover":      {facts: facts{order: order("kitchen")}, heldLast: true, want: errStandby},
+		"it has the lock again, or still":  {facts: facts{order: order("kitchen")}, ranLast: true},
+		"the quorum has gone on without":   {facts: facts{order: order("attic")}, ranLast: true, want: errStandby},
+		"in the middle of a takeover":      {facts: facts{order: order("kitchen")}, want: errStandby},
 	} {
-		if got := c.outOfTurn(c.heldLast, c.ranUnder); !errors.Is(got, c.want) {
+		if got := c.outOfTurn(c.ranLast); !errors.Is(got, c.want) {
 			t.Errorf("%s: %v", what, got)
 		}
 	}

@@ -46,7 +46,7 @@ func (r *run) annex(made []compose.HandMade) error {
 	var groups []fence.Slice
 	var errs []error
 	for _, h := range made {
-		if i := slices.IndexFunc(known, func(g fence.Slice) bool { return filepath.Base(string(g)) == h.Scope() }); i >= 0 {
+		if i := indexOfGroup(known, h); i >= 0 {
 			groups = append(groups, known[i])
 		} else if h.PID != 0 && h.Described {
 			group, err := r.slice.ScopeOf(h.PID, h.Scope())
@@ -74,40 +74,78 @@ type strayed struct {
 	why error
 }
 
-// confine ends the containers that a person has started outside of a run, and replaces those of a run that
-// has ended. The caller holds busy.
+// confine ends the containers that a person has started where no run can continue them. The caller holds busy.
 func (w *workload) confine(ctx context.Context, why error) error {
-	if w.project == nil {
-		return nil
-	}
-	w.confined.Store(false)
 	w.project.early.Store(nil)
-	project := w.project.Load()
 	made, err := w.project.describedByHand(ctx)
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(made, compose.HandMade.Starts) {
-		logf("containers of %s were started without edgeraft, and are stopped: %v", project.Name(), why)
-		if !errors.Is(why, errRunEnded) { // the cause of that end has its own finding
-			w.strayed.Store(&strayed{at: time.Now(), why: why})
-		}
+	if slices.ContainsFunc(outsideOf(w.slice.Annexed(), made), compose.HandMade.Starts) {
+		logf("containers of %s were started without edgeraft, and are stopped: %v", w.project.Load().Name(), why)
+		w.strayed.Store(&strayed{at: time.Now(), why: why})
 		// Frozen ones stay so until Docker kills them, because another device may run the service by now.
-		if err := project.Stop(ctx); err != nil {
+		if err := w.project.Stop(ctx); err != nil {
 			return err
 		}
 	}
+	w.confined.Store(false)
 	if len(made) > 0 {
 		w.project.adopt(ctx)
 	}
 	if _, err := w.project.Load().Confine(ctx); err != nil {
 		return err
 	}
+	return w.noteConfined()
+}
+
+// replaceLeftovers replaces the containers that a person has made for an earlier run, unless a person starts the
+// service meanwhile. The caller holds busy.
+func (w *workload) replaceLeftovers(ctx context.Context) error {
+	err := w.project.unlessStarted(ctx, w.slice.Annexed(), func(ctx context.Context) error {
+		w.project.adopt(ctx)
+		_, err := w.project.Load().Confine(ctx)
+		return err
+	})
+	if err != nil && !errors.Is(err, compose.ErrByHand) {
+		return err
+	}
+	return w.noteConfined()
+}
+
+func (w *workload) noteConfined() error {
 	if err := w.slice.Annex(nil); err != nil {
 		return err
 	}
 	w.confined.Store(true)
 	return nil
+}
+
+// unlessStarted calls change, which runs Compose. It returns compose.ErrByHand if a person's containers run, and as soon
+// as a person makes one. ended has the groups of the last run, whose end dockerd may not have noticed yet.
+func (p *project) unlessStarted(ctx context.Context, ended []fence.Slice, change func(context.Context) error) error {
+	ctx, release := p.Load().Yielding(ctx)
+	defer release()
+	made, err := p.describedByHand(ctx)
+	if slices.ContainsFunc(outsideOf(ended, made), compose.HandMade.Runs) {
+		return compose.ErrByHand
+	}
+	if err == nil {
+		err = change(ctx)
+	}
+	if cause := context.Cause(ctx); errors.Is(cause, compose.ErrByHand) {
+		return cause
+	}
+	return err
+}
+
+// outsideOf returns the containers that have none of these groups.
+func outsideOf(groups []fence.Slice, made []compose.HandMade) []compose.HandMade {
+	return slices.DeleteFunc(slices.Clone(made), func(h compose.HandMade) bool { return indexOfGroup(groups, h) >= 0 })
+}
+
+func indexOfGroup(groups []fence.Slice, h compose.HandMade) int {
+	return slices.IndexFunc(groups, func(g fence.Slice) bool { return filepath.Base(string(g)) == h.Scope() })
 }
 
 // describedByHand returns the containers that a person has made for the parts of the accepted configuration.

@@ -78,6 +78,9 @@ func (p *project) admit(ctx context.Context) error {
 // admitRestart refuses a container that is older than one of `docker compose run` which has used the data beside it.
 // It also refuses one whose image dockerd does not tell.
 func (p *project) admitRestart(ctx context.Context, container string) error {
+	if err := p.noteRunning(ctx); err != nil {
+		return err
+	}
 	image, err := p.Load().ContainerImage(ctx, container)
 	if err != nil {
 		return fmt.Errorf("find the image of a container before its restart: %w", err)
@@ -86,11 +89,15 @@ func (p *project) admitRestart(ctx context.Context, container string) error {
 }
 
 // noteRunning records the images of the containers, which a person or an updater may have replaced.
-func (p *project) noteRunning(ctx context.Context) {
+// After an error, the next call finds them.
+func (p *project) noteRunning(ctx context.Context) error {
 	if len(service.Folders(p.Load().Spec())) == 0 {
-		return
+		return nil
 	}
-	found, _ := p.Load().NewImages(ctx) // the inspection reports a silent dockerd
+	found, err := p.Load().NewImages(ctx)
+	if err != nil {
+		return fmt.Errorf("find the images that have used the data: %w", err)
+	}
 	used := p.known().Images
 	images := latestImages(used, found)
 	if len(used) == 0 { // an agent of an earlier release drops them from a definition that it changes
@@ -99,6 +106,7 @@ func (p *project) noteRunning(ctx context.Context) {
 	if len(images) > 0 {
 		p.record(ctx, images)
 	}
+	return nil
 }
 
 // latestImages returns the images of new containers that count as used. Only a person goes back to an older one.

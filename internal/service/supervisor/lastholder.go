@@ -28,11 +28,27 @@ func superseded(set api.DataSet) bool {
 	return set.ID != "" && !slices.Contains(set.Current, set.Device)
 }
 
+// ranLast reports whether the last run was on this device. Unlike heldLast, it is false in the middle of a takeover.
+func (s *supervisor) ranLast() bool {
+	if s.ranUnder.Load() != 0 {
+		return true
+	}
+	// Earlier releases keep no record of the last holder. The replica refuses a device that has only just been added.
+	order := s.order.Load()
+	return s.data != nil && order != nil && order.Holder == "" && ranWellLast(s.name)
+}
+
+// noteSuccessor is called with each order.
+func (s *supervisor) noteSuccessor(order api.ServiceOrder) {
+	if token := s.ranUnder.Load(); order.Holder != "" && order.Holder != order.Device && order.Token > token {
+		s.ranUnder.CompareAndSwap(token, 0)
+	}
+}
+
 // noteImagesAtRest records a migration with `docker compose run` on the last holder while no device has the lock.
-// It follows each event at once, because such a container may soon be gone.
 func (s *supervisor) noteImagesAtRest(ctx context.Context) {
 	if order := s.order.Load(); s.project != nil && (order == nil || order.Holder == "") && s.heldLast() {
-		s.project.noteRunning(ctx)
+		_ = s.project.noteRunning(ctx) // the next run repeats it
 	}
 }
 

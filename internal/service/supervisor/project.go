@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -53,7 +54,12 @@ func (p *project) Start(ctx context.Context) error {
 		p.Load().Continue(ctx)
 		return nil
 	}
-	return p.Load().Start(ctx)
+	err := p.unlessStarted(ctx, nil, p.Load().Start)
+	if errors.Is(err, compose.ErrByHand) {
+		p.Load().Continue(ctx)
+		return nil
+	}
+	return err
 }
 
 func (p *project) Stop(ctx context.Context) error { return p.Load().Stop(ctx) }

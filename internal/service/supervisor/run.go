@@ -100,10 +100,10 @@ func (r *run) open(token uint64) error {
 
 // serve starts the resources, and watches them until the whole service has to end.
 func (r *run) serve(ctx context.Context, token uint64) error {
-	r.ranUnder.Store(token)
+	returns := r.ranUnder.Swap(token) != 0
 	early := r.project != nil && r.project.early.Load() != nil
 	if r.project != nil && !early {
-		if err := r.project.admit(ctx); err != nil {
+		if err := r.admitProject(ctx, returns); err != nil {
 			return err
 		}
 	}
@@ -121,6 +121,20 @@ func (r *run) serve(ctx context.Context, token uint64) error {
 		return err
 	}
 	return r.watch(ctx)
+}
+
+// admitProject deals with what a person has done before the run. That counts only if the service returns to its last holder.
+func (r *run) admitProject(ctx context.Context, returns bool) error {
+	var err error
+	if returns {
+		err = r.project.noteRunning(ctx)
+	} else {
+		err = r.confine(ctx, errStandby)
+	}
+	if err != nil {
+		return err
+	}
+	return r.project.admit(ctx)
 }
 
 // start repeats a start that fails, beside the parts that run, if a restart of the whole service has not
@@ -182,8 +196,12 @@ func (r *run) tryClear() bool {
 		r.progress <- runner.Progress{Detail: "the lock is kept: " + err.Error()}
 		return false
 	}
-	// A dockerd that does not answer must not keep the lock here. The next inspection tries again.
-	_ = r.confine(ctx, errRunEnded)
+	if r.project != nil {
+		r.confined.Store(false)
+		r.project.early.Store(nil)
+		// A dockerd that does not answer must not keep the lock here. The next inspection tries again.
+		_ = r.settle(ctx)
+	}
 	return true
 }
 

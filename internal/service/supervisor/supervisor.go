@@ -71,6 +71,7 @@ func newSupervisor(w *workload) *supervisor {
 		renote: make(chan struct{}, 1), forced: make(chan struct{}, 1),
 	}
 	w.canMove = s.hasStandby
+	w.settle = s.settleContainers
 	w.waits = func() bool {
 		spec := s.facts().spec()
 		return spec != nil && spec.OnStop == api.OnStopWait
@@ -128,6 +129,9 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	defer s.reporter.Close()
 	defer s.startData()()
 	s.last.load(service.LastHoldFile(s.name))
+	if hold := s.last.hold.Load(); hold != nil {
+		s.ranUnder.CompareAndSwap(0, hold.Lock.Token)
+	}
 	s.resumeAlone(survivor != nil)
 
 	defer s.thawEarly()
@@ -210,6 +214,7 @@ func (s *supervisor) followOrders(ctx context.Context) {
 		}
 		if order.Tag != tag {
 			tag = order.Tag
+			s.noteSuccessor(order)
 			s.order.Store(&order)
 			s.reporter.RenewNow()
 			wake(s.renote)

@@ -86,7 +86,7 @@ func (r *run) watch(ctx context.Context) error {
 func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause time.Duration, err error) {
 	if w.project != nil {
 		w.enclose(ctx)
-		w.project.noteRunning(ctx)
+		_ = w.project.noteRunning(ctx) // no container is restarted before it has succeeded
 	}
 	all, err := w.conditions(ctx)
 	if err != nil {
