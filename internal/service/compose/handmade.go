@@ -67,7 +67,11 @@ func (p *Project) HandMade(ctx context.Context) (found []HandMade, err error) {
 func (p *Project) Continue(ctx context.Context) {
 	all, _ := p.containers(ctx) // without an answer, the events since the last start still count
 	for _, c := range all {
-		if !p.stray(c) && c.State == "exited" && !p.events.wasDone(c.Labels[labelPart]) {
+		switch {
+		case c.State != "exited" || p.events.wasDone(c.Labels[labelPart]):
+		case p.stray(c): // the person's command found it running, and the end of the last run has stopped it
+			p.events.change(c.ID, func(p *past) { p.stopped = false })
+		default:
 			p.events.note(c.ID, "stop")
 		}
 	}
