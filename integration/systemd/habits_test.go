@@ -63,6 +63,7 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	s.step("a variable of the shell", s.upgradeByVariable)
 	s.step("up -d after service stop", s.upgradeAtRest)
 	s.step("up -d beside edgeraft's Compose", s.upgradeInARace)
+	s.step("up -d right after a power cut", s.upgradeWithoutQuorum)
 	s.step("a crash loop is repaired", s.repairByHand)
 	s.step("the router restarts", s.lateLease)
 	s.step("a new router", s.newRouter)
@@ -177,7 +178,7 @@ func (s *site) upgradeByVariable() {
 
 func (s *site) upgradeAtRest() {
 	m := s.wikiHolder()
-	s.on(slices.DeleteFunc(slices.Clone(s.machines), func(other *machine) bool { return other == m }), "edgeraft service add wiki --fetch")
+	s.on(s.besides(m), "edgeraft service add wiki --fetch")
 	s.holder("wiki")
 	m.says(inWiki + "edgeraft service stop wiki && echo STEP=1 >>.env && docker compose create")
 	m.soon("cat /etc/edgeraft/services/wiki/compose.json", "STEP")
@@ -207,14 +208,31 @@ func (s *site) upgradeInARace() {
 		m.says("! test -e /proc/$(cat /run/composing) && rm /run/slow")
 	}
 	m.says(stop + "rm /usr/local/bin/docker && systemctl stop edgeraft-service@wiki")
-	s.migrateOn(m, "sed -i /RACE/d .env", "systemctl start edgeraft-service@wiki")
+	s.migrateOn(m, "sed -i /RACE/d .env", func() { m.says("systemctl start edgeraft-service@wiki") })
 }
 
-// migrateOn types `docker compose up -d` after an edit, while the service does not run, and then further commands.
-func (s *site) migrateOn(m *machine, edit string, further ...string) {
+func (s *site) upgradeWithoutQuorum() {
+	m := s.wikiHolder()
+	m.says("sync")
+	for _, each := range s.machines {
+		s.cutPower(each)
+	}
+	s.powerOn(m)
+	s.migrateOn(m, "echo ALONE=1 >>.env", func() {
+		m.soon("edgeraft service status wiki; true", "frozen until there is a quorum")
+		s.powerOn(s.besides(m)...)
+	})
+}
+
+func (s *site) besides(m *machine) []*machine {
+	return slices.DeleteFunc(slices.Clone(s.machines), func(other *machine) bool { return other == m })
+}
+
+// migrateOn types `docker compose up -d` after an edit, while the service does not run, and then takes further steps.
+func (s *site) migrateOn(m *machine, edit string, further ...func()) {
 	m.says(inWiki + edit + " && rm data/go-on data/migrated data/starts && docker compose up -d")
-	for _, line := range further {
-		m.says(line)
+	for _, step := range further {
+		step()
 	}
 	m.soon("edgeraft service status wiki", "running on "+m.name())
 	m.says(inWiki + "touch data/go-on")

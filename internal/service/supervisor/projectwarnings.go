@@ -43,6 +43,12 @@ func (i *inspector) projectWarnings(ctx context.Context, f facts) (all []api.Ser
 	accept := "sudo edgeraft service add " + i.name
 	sum, err := compose.Sum(spec)
 	switch why := i.project.unadopted.Load(); {
+	case f.byHand && f.order == nil && f.pinned == nil:
+		all = append(all, api.ServiceWarning{
+			Text: "its containers were started by hand, and are frozen until there is a quorum",
+			Next: "sudo edgeraft service pin --force " + i.name + "   (if the other devices are off)",
+		})
+	case f.byHand: // the next run adopts the files
 	case why != nil && f.holds:
 		all = append(all, api.ServiceWarning{
 			Text: "containers were started by hand, and their next start would differ: " + (*why).Error(),
