@@ -87,3 +87,23 @@ func TestLeaseIsWrittenBeforeTheThaw(t *testing.T) {
 		t.Errorf("at the thaw, the lease ends at %d, and the gate is passable: %t (%v)", w.gate.Deadline(), w.gate.Passable(), err)
 	}
 }
+
+func TestOnlyALaterHolderEndsTheTurnOfADevice(t *testing.T) {
+	for what, c := range map[string]struct {
+		holder  string
+		token   uint64
+		ranLast bool
+	}{
+		"the lock is free":            {ranLast: true},
+		"it has the lock again":       {holder: "kitchen", token: 8, ranLast: true},
+		"late news of an earlier one": {holder: "attic", token: 6, ranLast: true},
+		"another device has taken it": {holder: "attic", token: 8},
+	} {
+		s := &supervisor{workload: &workload{}}
+		s.ranUnder.Store(7)
+		s.noteSuccessor(api.ServiceOrder{Device: "kitchen", Holder: c.holder, Token: c.token})
+		if got := s.ranLast(); got != c.ranLast {
+			t.Errorf("%s: %t", what, got)
+		}
+	}
+}
