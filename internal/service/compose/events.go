@@ -3,7 +3,6 @@ package compose
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -157,29 +156,6 @@ func (p *Project) Watch(ctx context.Context, changed func()) {
 		case <-ctx.Done():
 		}
 	}
-}
-
-// ErrByHand is the cause with which the context of Yielding ends.
-var ErrByHand = errors.New("a person starts the containers")
-
-// Yielding returns a context that ends as soon as a person creates or starts a container. A run of Compose that went
-// on beside the person's would replace that container, perhaps in the middle of a migration.
-func (p *Project) Yielding(ctx context.Context) (yielding context.Context, release func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	since := eventTime(time.Now())
-	go func() {
-		stream, err := open(ctx, "/events?since="+since+"&"+p.wideFilter("create", "start"))
-		if err != nil {
-			return // Compose gets no answer either
-		}
-		defer stream.Close()
-		for e := range readEvents(stream) {
-			if c := e.container(); p.describes(c) && p.stray(c) && !c.oneOff() {
-				cancel(ErrByHand)
-			}
-		}
-	}()
-	return ctx, func() { cancel(nil) }
 }
 
 func eventTime(t time.Time) string { return fmt.Sprintf("%d.%09d", t.Unix(), t.Nanosecond()) }

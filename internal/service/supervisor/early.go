@@ -118,6 +118,8 @@ func (s *supervisor) keepForRun(ctx context.Context, early earlyStart, o outside
 		}
 		early.admitted = len(early.groups) > 0
 	}
+	// The end of a run may still hand the first writes of these containers to the standbys.
+	_ = s.project.noteRunning(ctx) // the next call finds them
 	if o.stopped && !early.ordered {
 		err = s.orderStart(ctx)
 	}

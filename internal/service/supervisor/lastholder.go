@@ -48,7 +48,7 @@ func (s *supervisor) noteSuccessor(order api.ServiceOrder) {
 // noteImagesAtRest records a migration with `docker compose run` on the last holder while no device has the lock.
 func (s *supervisor) noteImagesAtRest(ctx context.Context) {
 	if order := s.order.Load(); s.project != nil && (order == nil || order.Holder == "") && s.heldLast() {
-		_ = s.project.noteRunning(ctx) // the next run repeats it
+		_ = s.project.noteRunning(ctx) // the next inspection repeats it
 	}
 }
 
