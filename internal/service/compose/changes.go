@@ -97,10 +97,23 @@ var recreated = regexp.MustCompile(`Container "?([\w.-]+)"?\s+Recreate\b`)
 
 // Outdated returns the containers of these parts that Compose itself would make anew from the files. It knows
 // every option, but does not tell which one differs. Before version 2.18 it cannot be asked.
-func Outdated(ctx context.Context, spec service.Spec, parts []string) (names []string, err error) {
+func Outdated(ctx context.Context, spec service.Spec, parts []string) ([]string, error) {
+	alone, err := wouldRecreate(ctx, spec, parts, "--no-deps")
+	if err != nil || len(alone) == 0 {
+		return nil, err
+	}
+	// For some versions, such as 2.26, the dependencies that --no-deps leaves out are a changed option.
+	together, err := wouldRecreate(ctx, spec, parts)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(alone, func(name string) bool { return !slices.Contains(together, name) }), nil
+}
+
+func wouldRecreate(ctx context.Context, spec service.Spec, parts []string, flags ...string) (names []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	args := append([]string{"--ansi", "never", "--dry-run", "up", "--no-start", "--no-deps", "--no-build", "--pull", "never", "--"}, parts...)
+	args := slices.Concat([]string{"--ansi", "never", "--dry-run", "up", "--no-start", "--no-build", "--pull", "never"}, flags, []string{"--"}, parts)
 	output, progress, _ := original(ctx, spec, nil, args...)
 	if ctx.Err() != nil {
 		return nil, fmt.Errorf("ask Compose which containers differ from their files: %w", ctx.Err())
