@@ -2,6 +2,7 @@ package systemd
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -65,6 +66,7 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	s.step("up -d beside edgeraft's Compose", s.upgradeInARace)
 	s.step("up -d right after a power cut", s.upgradeWithoutQuorum)
 	s.step("a crash loop is repaired", s.repairByHand)
+	s.step("a job migrates", s.migrationJob)
 	s.step("the router restarts", s.lateLease)
 	s.step("a new router", s.newRouter)
 }
@@ -146,13 +148,13 @@ func (s *site) crashAfterMigration() {
 	m := s.holder("wiki")
 	m.says(inWiki + "docker compose up -d")
 	m.soon("docker inspect -f '{{.HostConfig.RestartPolicy.Name}}' wiki-app-1", "no")
-	m.says(inWiki + "TAG=3 docker compose run --rm app sleep 1")
+	m.says(inWiki + "TAG=3 docker compose run --rm app true")
 	m.soon("edgeraft service status wiki", older)
 	m.says(signalMain + "KILL edgeraft-service@wiki")
 	m.soon("edgeraft service status wiki", m.name()+older)
 	m.says(inWiki + "docker compose up -d") // that is a rollback
 	m.soon("edgeraft service status wiki", "running on "+m.name())
-	m.says(inWiki + "TAG=3 docker compose run --rm app sleep 1")
+	m.says(inWiki + "TAG=3 docker compose run --rm app true")
 	m.soon("edgeraft service status wiki", older)
 	m.says(inWiki + ": >data/starts && kill -KILL $(docker inspect -f '{{.State.Pid}}' wiki-app-1)")
 	m.soon("edgeraft service status wiki", m.name()+older)
@@ -162,9 +164,8 @@ func (s *site) crashAfterMigration() {
 
 func (s *site) upgradeByVariable() {
 	m := s.holder("wiki")
-	m.says("edgeraft service stop wiki")
-	// On a busy device, the container is gone before the supervisor can ask for it.
-	m.says(inWiki + signalMain + "STOP edgeraft-service@wiki && TAG=3 docker compose run --rm app true && " + signalMain + "CONT edgeraft-service@wiki")
+	m.says("edgeraft service stop wiki && systemctl stop edgeraft-service@wiki")
+	m.says(inWiki + "TAG=3 docker compose run --rm app true && systemctl start edgeraft-service@wiki")
 	m.soon("edgeraft service status wiki", m.name()+": not ready: its image 10.77.0.1:5000/wiki (2) is older")
 	m.says("edgeraft service add wiki --accept 10.77.0.1:5000/wiki && edgeraft service start wiki && edgeraft service add wiki --accept=")
 	m = s.holder("wiki")
@@ -219,7 +220,7 @@ func (s *site) upgradeWithoutQuorum() {
 	}
 	s.powerOn(m)
 	s.migrateOn(m, "echo ALONE=1 >>.env", func() {
-		m.soon("edgeraft service status wiki; true", "frozen until there is a quorum")
+		m.soon("edgeraft service status wiki; true", "frozen until this device has the lock")
 		s.powerOn(s.besides(m)...)
 	})
 }
@@ -255,6 +256,33 @@ func (s *site) repairByHand() {
 	made := m.says(inWiki + "sed -i /BROKEN/d .env && docker compose up -d 2>/dev/null && docker compose ps --quiet")
 	m.soon("edgeraft service status wiki", "wiki: running")
 	m.says(inWiki+"docker compose ps --quiet", made)
+}
+
+const jobProject = `services:
+  db: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL}
+  migrate: {image: "10.77.0.1:5000/wiki:${TAG}", command: "true", depends_on: [db]}
+  web:
+    image: 10.77.0.1:5000/wiki:${TAG}
+    volumes: [./data:/data]
+    depends_on: {migrate: {condition: service_completed_successfully}}
+`
+
+func (s *site) migrationJob() {
+	const inShop = "cd /srv/shop && "
+	m := s.machines[0]
+	m.write("/srv/shop/compose.yaml", jobProject)
+	m.says(inShop + "echo TAG=1 >.env && docker compose up -d && edgeraft service add shop --compose . --data data")
+	m.says(inShop + "echo TAG=2 >.env && docker compose run --detach --no-deps --name job migrate sleep 9999")
+	m.says("kill -KILL $(docker inspect -f '{{.State.Pid}}' shop-web-1)")
+	m.soon("edgeraft service status shop", "is older than one of `docker compose run`")
+	m.says("docker inspect -f '{{.State.Running}}' shop-db-1 && docker rm --force job", "true")
+	m.soon("edgeraft service status shop", m.name()+": not ready: its image 10.77.0.1:5000/wiki (1) is older")
+	m.says(inShop + "touch data/go-on && docker compose up -d")
+	m.soon("grep wiki:2 /etc/edgeraft/services/shop/compose.json && edgeraft service status shop", "shop: running")
+	if starts := m.says(inShop + "xargs <data/starts"); !strings.HasSuffix(starts, "1 2") || strings.Count(starts, "1") != 2 {
+		s.t.Errorf("these versions have started: %s", starts)
+	}
+	m.says("edgeraft service remove shop")
 }
 
 func (s *site) wikiHolder() *machine {

@@ -99,6 +99,8 @@ func (p *Project) phase(s sighting) (service.Phase, string) {
 	switch {
 	case state.Status == "created" || state.Status == "removing" || state.Status == "dead": // dead: half removed
 		return service.Removed, "waits for `docker compose up -d`"
+	case s.exited() && s.past.leftOut: // `docker start` would give it the image from before the person's change
+		return service.Suspended, "waits for `docker compose up -d`"
 	case s.exited() && s.past.stopped:
 		return service.Suspended, "was stopped, and waits for `docker start`"
 	case s.exited() && state.ExitCode == 0 && p.isJob(s):

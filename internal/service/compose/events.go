@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"slices"
 	"sync"
 	"time"
 )
@@ -33,6 +32,7 @@ func (e event) container() container {
 type past struct {
 	signalled bool // `docker kill` or `docker stop` has sent it a signal since its start
 	stopped   bool // by `docker stop`
+	leftOut   bool // of a start by a person
 	daemon    bool // it has ended before, and was no job then
 
 	created  bool // while Watch has listened
@@ -46,8 +46,10 @@ type events struct {
 	since time.Time // of the last forget
 	// done has the parts that were last seen as jobs that have ended. `docker system prune` removes those.
 	done map[string]bool
-	// oneOffs has the containers of `docker compose run` that NewImages has yet to report. With --rm, nothing else is left of them.
+	// oneOffs has the containers of `docker compose run` that NewImages has yet to report.
 	oneOffs []container
+	// caughtUp is false until oneOffs also has those from before the start of this process.
+	caughtUp bool
 }
 
 // actionRestarted is edgeraft's own event, beside those of dockerd.
@@ -69,24 +71,6 @@ func (e *events) note(id, action string) {
 			*p = past{daemon: true, created: p.created, reported: p.reported}
 		}
 	})
-}
-
-func (e *events) noteOneOff(c container) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.oneOffs = append(e.oneOffs[max(len(e.oneOffs)-maxRemembered+1, 0):], c)
-}
-
-func (e *events) unreportedOneOffs() []container {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return slices.Clone(e.oneOffs)
-}
-
-func (e *events) dropOneOff(id string) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.oneOffs = slices.DeleteFunc(e.oneOffs, func(c container) bool { return c.ID == id })
 }
 
 func (e *events) change(id string, do func(*past)) {
@@ -126,6 +110,7 @@ func (e *events) forget() {
 	defer e.mu.Unlock()
 	e.past = nil
 	e.oneOffs = nil
+	e.caughtUp = true
 	e.since = time.Now()
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -149,4 +150,14 @@ func absolute(dir, list, separator string) (paths []string) {
 		}
 	}
 	return paths
+}
+
+// CommandLine returns the command line with which the owner of the project runs Compose on it.
+func CommandLine(spec service.Spec, args string) string {
+	words := append([]string{"docker", "compose"}, Options(spec)...)
+	line := "cd " + format.Word(Directory(spec)) + " && "
+	if spec.Project == nil || spec.Project.Home == "" {
+		return line + "sudo " + format.Words(words) + " " + args
+	}
+	return line + format.Words(words) + " " + args + "   (as " + spec.Project.User + ")"
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -72,7 +73,7 @@ func (p *Project) Continue(ctx context.Context) {
 		case p.stray(c): // the person's command found it running, and the end of the last run has stopped it
 			p.events.change(c.ID, func(p *past) { p.stopped = false })
 		default:
-			p.events.note(c.ID, "stop")
+			p.events.change(c.ID, func(p *past) { p.leftOut = true })
 		}
 	}
 }
@@ -98,6 +99,28 @@ func (p *Project) Yielding(ctx context.Context) (yielding context.Context, relea
 		}
 	}()
 	return ctx, func() { cancel(nil) }
+}
+
+// interimName matches the name that Compose gives to a container until it has removed the one that this replaces.
+var interimName = regexp.MustCompile(`^[0-9a-f]{12}_`)
+
+// RemoveInterim removes what an interrupted run of edgeraft's Compose has left. That of a person would try to start it.
+func (p *Project) RemoveInterim(ctx context.Context) error {
+	all, err := p.containers(ctx)
+	if err != nil {
+		return err
+	}
+	for _, c := range all {
+		// The only container of a part may have inherited anonymous volumes.
+		doubled := slices.ContainsFunc(all, func(other container) bool { return other.ID != c.ID && other.Labels[labelPart] == c.Labels[labelPart] })
+		if p.stray(c) || c.State != "created" || !doubled || !interimName.MatchString(c.name()) {
+			continue
+		}
+		if _, err := command.Output(ctx, "docker", "--host", "unix://"+engineSocket, "rm", c.ID); err != nil {
+			return fmt.Errorf("remove the container %s: %w", c.name(), err)
+		}
+	}
+	return nil
 }
 
 // EndRestarts leaves the restarts of a container to the supervisor. It does not interrupt the container.

@@ -35,6 +35,9 @@ type NewImage struct {
 // NewImages returns the images of the containers that no earlier call has reported, the newest last. Those of
 // `docker compose run` count, because people migrate with it.
 func (p *Project) NewImages(ctx context.Context) ([]NewImage, error) {
+	if err := p.catchUp(ctx); err != nil {
+		return nil, err
+	}
 	oneOffs := p.events.unreportedOneOffs()
 	listed, err := get[[]container](ctx, "/containers/json?all=true&"+p.wideFilter())
 	if err != nil {
@@ -55,8 +58,15 @@ func (p *Project) NewImages(ctx context.Context) ([]NewImage, error) {
 		if err != nil {
 			return nil, err
 		}
-		image.Chosen = created[c.ID] && p.stray(c) && !c.oneOff()
-		images = append(images, image)
+		if !c.oneOff() {
+			image.Chosen = created[c.ID] && p.stray(c)
+			images = append(images, image)
+			continue
+		}
+		for _, part := range p.sharers(image.Part) {
+			image.Part = part
+			images = append(images, image)
+		}
 	}
 	for _, c := range listed {
 		p.events.change(c.ID, func(p *past) { p.reported = p.created == created[c.ID] })

@@ -79,18 +79,25 @@ func (p *Project) JustStopped(ctx context.Context) bool {
 	})
 }
 
-// lastEvents returns the last event of these kinds for each container, or none after an error. dockerd keeps 256 events.
+// lastEvents returns the last event of these kinds for each container, or none after an error.
 func (p *Project) lastEvents(ctx context.Context, kinds ...string) map[string]event {
+	log, _ := p.pastEvents(ctx, kinds...)
+	last := map[string]event{}
+	for _, e := range log {
+		last[e.Actor.ID] = e
+	}
+	return last
+}
+
+// pastEvents returns the events of these kinds in their order. dockerd keeps 256 events.
+func (p *Project) pastEvents(ctx context.Context, kinds ...string) ([]event, error) {
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
 	body, err := open(ctx, "/events?since=1&until="+eventTime(time.Now())+"&"+p.wideFilter(kinds...))
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	defer body.Close()
-	last := map[string]event{}
-	for e := range readEvents(io.LimitReader(body, maxAnswerBytes)) {
-		last[e.Actor.ID] = e
-	}
-	return last
+	log := slices.Collect(readEvents(io.LimitReader(body, maxAnswerBytes)))
+	return log, ctx.Err()
 }

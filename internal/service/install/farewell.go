@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/service/control"
 )
 
@@ -73,7 +74,7 @@ func startHint(spec service.Spec) string {
 		commands = append(commands, "sudo systemctl start "+strings.Join(spec.Units, " "))
 	}
 	if spec.Compose != "" {
-		commands = append(commands, composeCommand(spec, "up -d"))
+		commands = append(commands, compose.CommandLine(spec, "up -d"))
 	}
 	return "to run it here, type: " + strings.Join(commands, " && ")
 }

@@ -190,11 +190,14 @@ func TestDeletedSavedStatesLeaveNoDeadLink(t *testing.T) {
 	}
 }
 
-func TestStandbyIsNotToldToStartItsContainers(t *testing.T) {
-	d := &draft{defined: &service.Spec{}}
-	d.Spec.Compose = "/srv/a/compose.yaml"
-	if err := d.weigh(compose.Changes{Unknown: profile.Differences{{}}}); err == nil || !strings.HasSuffix(err.Error(), "docker compose down") {
-		t.Error(err)
+func TestOnlyTheHolderIsToldToStartItsContainers(t *testing.T) {
+	for holder, want := range map[string]string{"attic": "docker compose down", "kitchen": "docker compose up -d"} {
+		d := &draft{defined: &service.Spec{}, device: "kitchen"}
+		d.before.Device = holder
+		d.Spec.Compose = "/srv/a/compose.yaml"
+		if err := d.weigh(compose.Changes{Unknown: profile.Differences{{}}}); err == nil || !strings.HasSuffix(err.Error(), want) {
+			t.Error(err)
+		}
 	}
 }
 

@@ -77,9 +77,9 @@ func (d *draft) lookAtProject(ctx context.Context, root service.Root) error {
 
 // weigh refuses the changes that nobody has asked for, and notes the others.
 func (d *draft) weigh(changes compose.Changes) error {
-	cure := composeCommand(d.Spec, "up -d")
-	if d.defined != nil { // that would be a second copy
-		cure = composeCommand(d.Spec, "down")
+	cure := compose.CommandLine(d.Spec, "up -d")
+	if d.defined != nil && !d.holds() { // that would be a second copy
+		cure = compose.CommandLine(d.Spec, "down")
 	}
 	if outsiders := changes.Outsiders.Without(d.Spec.Meant); len(outsiders) > 0 {
 		return fmt.Errorf("%s. If it is to stay on this device without failover, add: --accept %s", outsiders[0].Text, format.Word(outsiders[0].Subject))
@@ -143,7 +143,7 @@ func (d *draft) weighImages(images []api.UsedImage, named func(part string) bool
 	switch {
 	case refused && d.holds():
 		return fmt.Errorf("the service could not start again here: %w. Write the newer one into its files. If you have restored older data, first type: %s",
-			unmeant, composeCommand(d.Spec, "up -d"))
+			unmeant, compose.CommandLine(d.Spec, "up -d"))
 	case !refused && older != nil && (d.holds() || d.before.Device == ""):
 		d.note("%v. Unless you have restored older data, it may fail or damage it.", older)
 		d.Spec.Images = images
@@ -186,17 +186,7 @@ func (d *draft) lookAtLayers(ctx context.Context, surveys []service.Survey) erro
 	}
 	cure := "Copy them out with `docker cp`, and give their folder a volume; if they can go, add: " + format.Words(accept)
 	if d.defined != nil { // --accept would also end the holder's warning about this folder
-		cure = "Copy out what you need with `docker cp`, then type: " + composeCommand(d.Spec, "down")
+		cure = "Copy out what you need with `docker cp`, then type: " + compose.CommandLine(d.Spec, "down")
 	}
 	return fmt.Errorf("the containers must be made anew, which deletes files outside of their volumes, such as %s. %s", strings.Join(files, ", "), cure)
-}
-
-// composeCommand returns the command line with which the owner of the project runs Compose on it.
-func composeCommand(spec service.Spec, args string) string {
-	words := append([]string{"docker", "compose"}, compose.Options(spec)...)
-	line := "cd " + format.Word(compose.Directory(spec)) + " && "
-	if spec.Project == nil || spec.Project.Home == "" {
-		return line + "sudo " + format.Words(words) + " " + args
-	}
-	return line + format.Words(words) + " " + args + "   (as " + spec.Project.User + ")"
 }

@@ -79,7 +79,11 @@ func (s *supervisor) tendContainers(ctx context.Context) error {
 
 // settleContainers is called with busy held.
 func (s *supervisor) settleContainers(ctx context.Context) (err error) {
-	if !s.confined.Load() && s.obstacle(s.facts()) == nil {
+	if f := s.facts(); !s.confined.Load() && s.obstacle(f) == nil {
+		// Right after a boot a person may be at work, and no run can begin yet.
+		if f.spec() == nil && s.project.checkUnstarted(ctx, s.slice.Annexed()) == nil {
+			return nil
+		}
 		if err := s.replaceLeftovers(ctx); err != nil {
 			return err
 		}
@@ -185,6 +189,14 @@ func (w *workload) frozenEarly() []fence.Slice {
 		return early.groups
 	}
 	return nil
+}
+
+// frozenFor returns the time for which containers have waited for a run, or 0.
+func (w *workload) frozenFor() time.Duration {
+	if early := w.project.early.Load(); early != nil && len(early.groups) > 0 {
+		return time.Since(early.seen)
+	}
+	return 0
 }
 
 // thawEarly leaves nothing frozen behind a supervisor that ends.

@@ -124,17 +124,25 @@ func (w *workload) noteConfined() error {
 // unlessStarted calls change, which runs Compose. It returns compose.ErrByHand if a person's containers run, and as soon
 // as a person makes one. ended has the groups of the last run, whose end dockerd may not have noticed yet.
 func (p *project) unlessStarted(ctx context.Context, ended []fence.Slice, change func(context.Context) error) error {
-	ctx, release := p.Load().Yielding(ctx)
+	yielding, release := p.Load().Yielding(ctx)
 	defer release()
+	err := p.checkUnstarted(yielding, ended)
+	if err == nil {
+		err = change(yielding)
+	}
+	if !errors.Is(context.Cause(yielding), compose.ErrByHand) {
+		return err
+	}
+	if err := p.Load().RemoveInterim(ctx); err != nil {
+		logf("%v", err) // the person's command may have removed it
+	}
+	return compose.ErrByHand
+}
+
+func (p *project) checkUnstarted(ctx context.Context, ended []fence.Slice) error {
 	made, err := p.describedByHand(ctx)
 	if slices.ContainsFunc(outsideOf(ended, made), compose.HandMade.Runs) {
 		return compose.ErrByHand
-	}
-	if err == nil {
-		err = change(ctx)
-	}
-	if cause := context.Cause(ctx); errors.Is(cause, compose.ErrByHand) {
-		return cause
 	}
 	return err
 }

@@ -67,6 +67,11 @@ func (p *project) Stop(ctx context.Context) error { return p.Load().Stop(ctx) }
 func (p *project) Conditions(ctx context.Context) ([]service.Condition, error) {
 	all, err := p.Load().Conditions(ctx)
 	for i, c := range all {
+		// A refused restart ends the service, whose database the migration may need.
+		if c.Phase == service.Ended && p.Load().RunsOneOff(ctx) && errors.As(p.admitRestart(ctx, c.Part), new(service.OlderImageError)) {
+			all[i].Phase = service.Removed
+			all[i].Detail += ", and is older than one of `docker compose run`"
+		}
 		all[i].Restart = func(ctx context.Context) error {
 			if err := p.admitRestart(ctx, c.Part); err != nil {
 				return err

@@ -41,12 +41,16 @@ func (w *variablesWatch) changed(ctx context.Context, spec service.Spec) bool {
 func (i *inspector) projectWarnings(ctx context.Context, f facts) (all []api.ServiceWarning) {
 	spec := i.acceptedSpec()
 	accept := "sudo edgeraft service add " + i.name
+	apply := accept
+	if f.holds {
+		apply = compose.CommandLine(spec, "up -d") + "   (if that changes nothing: " + accept + ")"
+	}
 	sum, err := compose.Sum(spec)
 	switch why := i.project.unadopted.Load(); {
-	case f.byHand && f.order == nil && f.pinned == nil:
+	case i.frozenFor() > warnAfter || (f.spec() == nil && i.frozenFor() > 0):
 		all = append(all, api.ServiceWarning{
-			Text: "its containers were started by hand, and are frozen until there is a quorum",
-			Next: "sudo edgeraft service pin --force " + i.name + "   (if the other devices are off)",
+			Text: "its containers were started by hand, and are frozen until this device has the lock",
+			Next: "edgeraft status",
 		})
 	case f.byHand: // the next run adopts the files
 	case why != nil && f.holds:
@@ -56,9 +60,9 @@ func (i *inspector) projectWarnings(ctx context.Context, f facts) (all []api.Ser
 		})
 	case err != nil:
 	case sum != spec.ComposeSum:
-		all = append(all, api.ServiceWarning{Text: spec.Compose + " was changed, and the change is not in use", Next: accept})
+		all = append(all, api.ServiceWarning{Text: spec.Compose + " was changed, and the change is not in use", Next: apply})
 	case i.variables.changed(ctx, spec):
-		all = append(all, api.ServiceWarning{Text: "an env file of " + spec.Compose + " was changed, and the change is not in use", Next: accept})
+		all = append(all, api.ServiceWarning{Text: "an env file of " + spec.Compose + " was changed, and the change is not in use", Next: apply})
 	}
 	if i.unsent != nil {
 		all = append(all, api.ServiceWarning{Text: i.unsent.Error()})
