@@ -77,7 +77,7 @@ var mayImport = map[string]row{
 	}},
 	"internal/service":            {ours: []string{"app/api", "app/lock", "internal/data/replica/tree", "internal/service/conffile", "internal/service/profile", "internal/sys/filelock", "internal/sys/format", "internal/sys/parse", "internal/sys/smallfile"}},
 	"internal/service/catalog":    {ours: []string{"app", "app/api", "app/lock", "internal/service", "raft"}},
-	"internal/service/compose":    {ours: []string{"app/api", "internal/service", "internal/service/conffile", "internal/service/profile", "internal/sys/command", "internal/sys/proctree", "internal/sys/smallfile"}},
+	"internal/service/compose":    {ours: []string{"app/api", "internal/service", "internal/service/conffile", "internal/service/profile", "internal/sys/command", "internal/sys/format", "internal/sys/proctree", "internal/sys/smallfile"}},
 	"internal/service/conffile":   {ours: []string{"internal/data/replica/tree", "internal/service/profile", "internal/sys/mounts", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},
 	"internal/absence":            {ours: []string{"raft"}},
 	"internal/sys/appstate":       {},
