@@ -150,6 +150,10 @@ func (s *site) crashAfterMigration() {
 	m.soon("docker inspect -f '{{.HostConfig.RestartPolicy.Name}}' wiki-app-1", "no")
 	m.says(inWiki + "TAG=3 docker compose run --rm app true")
 	m.soon("edgeraft service status wiki", older)
+	m.says(inWiki + "docker compose stop && docker compose up -d") // a rollback that makes no container
+	s.holder("wiki")
+	m.says(inWiki + "TAG=3 docker compose run --rm app true")
+	m.soon("edgeraft service status wiki", older)
 	m.says(signalMain + "KILL edgeraft-service@wiki")
 	m.soon("edgeraft service status wiki", m.name()+older)
 	m.says(inWiki + "docker compose up -d") // that is a rollback

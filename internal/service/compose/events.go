@@ -35,8 +35,8 @@ type past struct {
 	leftOut   bool // of a start by a person
 	daemon    bool // it has ended before, and was no job then
 
-	created  bool // while Watch has listened
-	reported bool // by NewImages
+	launches int  // its creation and its starts, while Watch has listened
+	reported bool // by NewImages, since the last of them
 }
 
 // events remembers the past of containers, by their ID. It is safe for concurrent use.
@@ -59,16 +59,16 @@ func (e *events) note(id, action string) {
 	e.change(id, func(p *past) {
 		switch action {
 		case "create":
-			p.created = true
+			p.launches++
 			p.reported = false // it may have been listed before its event
 		case "kill":
 			p.signalled = true
 		case "stop":
 			p.stopped = true
 		case "start":
-			*p = past{daemon: p.daemon, created: p.created, reported: p.reported}
+			*p = past{daemon: p.daemon, launches: p.launches + 1}
 		case actionRestarted:
-			*p = past{daemon: true, created: p.created, reported: p.reported}
+			*p = past{daemon: true, launches: p.launches, reported: p.reported}
 		}
 	})
 }

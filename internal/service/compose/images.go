@@ -26,10 +26,10 @@ func (p *Project) Images(ctx context.Context) (images []api.UsedImage, err error
 // NewImage is the image of a container.
 type NewImage struct {
 	api.UsedImage
-	// Chosen is true if a person has just made the container to stay, so that an older image is meant. One that is found
+	// Chosen is true if a person has just made or started the container, so that an older image is meant. One that is found
 	// after a boot may be from before the newer image.
-	Chosen bool
-	made   time.Time
+	Chosen   bool
+	launched time.Time
 }
 
 // NewImages returns the images of the containers that no earlier call has reported, the newest last. Those of
@@ -48,9 +48,9 @@ func (p *Project) NewImages(ctx context.Context) ([]NewImage, error) {
 		return leftOver || p.events.of(c.ID).reported
 	})
 	var images []NewImage
-	created := map[string]bool{}
+	launches := map[string]int{}
 	for _, c := range slices.Concat(listed, oneOffs) {
-		created[c.ID] = p.events.of(c.ID).created
+		launches[c.ID] = p.events.of(c.ID).launches
 		image, err := p.imageOf(ctx, c)
 		if errors.Is(err, errNotFound) {
 			continue // its image was removed
@@ -59,7 +59,7 @@ func (p *Project) NewImages(ctx context.Context) ([]NewImage, error) {
 			return nil, err
 		}
 		if !c.oneOff() {
-			image.Chosen = created[c.ID] && p.stray(c)
+			image.Chosen = launches[c.ID] > 0 && p.stray(c)
 			images = append(images, image)
 			continue
 		}
@@ -69,12 +69,12 @@ func (p *Project) NewImages(ctx context.Context) ([]NewImage, error) {
 		}
 	}
 	for _, c := range listed {
-		p.events.change(c.ID, func(p *past) { p.reported = p.created == created[c.ID] })
+		p.events.change(c.ID, func(p *past) { p.reported = p.launches == launches[c.ID] })
 	}
 	for _, c := range oneOffs {
 		p.events.dropOneOff(c.ID)
 	}
-	slices.SortStableFunc(images, func(a, b NewImage) int { return a.made.Compare(b.made) })
+	slices.SortStableFunc(images, func(a, b NewImage) int { return a.launched.Compare(b.launched) })
 	return images, nil
 }
 
@@ -99,15 +99,15 @@ func (p *Project) ContainerImage(ctx context.Context, id string) (api.UsedImage,
 // imageOf also works for a container that has been removed.
 func (p *Project) imageOf(ctx context.Context, c container) (NewImage, error) {
 	reference := c.Image
-	made := time.Unix(c.Created, 0)
+	launched := time.Unix(c.Created, 0)
 	if d, err := c.details(ctx); err == nil {
 		reference = d.Config.Image // the list has only an ID once the tag has moved on
-		made = d.Created
+		launched = slices.MaxFunc([]time.Time{d.Created, d.State.StartedAt}, time.Time.Compare)
 	}
 	found, err := get[image](ctx, "/images/"+cmp.Or(c.ImageID, reference)+"/json")
 	if err != nil {
 		return NewImage{}, err
 	}
 	part := c.Labels[labelPart]
-	return NewImage{UsedImage: service.ImageOf(part, p.programOf(part, found, reference)), made: made}, nil
+	return NewImage{UsedImage: service.ImageOf(part, p.programOf(part, found, reference)), launched: launched}, nil
 }

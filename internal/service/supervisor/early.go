@@ -61,7 +61,7 @@ func (o outsideRun) fate() fate {
 	return continued
 }
 
-// catchContainers follows each event at once, because an inspection may take seconds.
+// catchContainers follows each event at once, because an inspection may wait seconds for the cluster.
 func (s *supervisor) catchContainers(ctx context.Context) {
 	if s.project != nil && s.obstacle(s.facts()) == nil {
 		_ = s.tendContainers(ctx) // the inspection tries again, and reports the error
@@ -122,8 +122,6 @@ func (s *supervisor) keepForRun(ctx context.Context, early earlyStart, o outside
 		}
 		early.admitted = len(early.groups) > 0
 	}
-	// The end of a run may still hand the first writes of these containers to the standbys.
-	_ = s.project.noteRunning(ctx) // the next call finds them
 	if o.stopped && !early.ordered {
 		err = s.orderStart(ctx)
 	}

@@ -99,6 +99,17 @@ func (w *workload) confine(ctx context.Context, why error) error {
 	return w.noteConfined()
 }
 
+// leaveContainers follows the end of a run. A dockerd that does not answer must not keep the lock here, so the next
+// inspection repeats what fails.
+func (r *run) leaveContainers(ctx context.Context) {
+	r.confined.Store(false)
+	r.project.early.Store(nil)
+	_ = r.settle(ctx)
+	if r.project.early.Load() != nil { // the standbys are about to get the first writes of these containers
+		_ = r.project.noteRunning(ctx)
+	}
+}
+
 // replaceLeftovers replaces the containers that a person has made for an earlier run, unless a person starts the
 // service meanwhile. The caller holds busy.
 func (w *workload) replaceLeftovers(ctx context.Context) error {

@@ -197,10 +197,7 @@ func (r *run) tryClear() bool {
 		return false
 	}
 	if r.project != nil {
-		r.confined.Store(false)
-		r.project.early.Store(nil)
-		// A dockerd that does not answer must not keep the lock here. The next inspection tries again.
-		_ = r.settle(ctx)
+		r.leaveContainers(ctx)
 	}
 	return true
 }

@@ -157,7 +157,6 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 				wake(s.changed)
 				wake(s.reinspect)
 				s.catchContainers(ctx)
-				s.noteImagesAtRest(ctx)
 			})
 		})
 	}
