@@ -65,6 +65,7 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	s.step("up -d after service stop", s.upgradeAtRest)
 	s.step("up -d beside edgeraft's Compose", s.upgradeInARace)
 	s.step("up -d right after a power cut", s.upgradeWithoutQuorum)
+	s.step("a rollback after a failed restore", s.rollbackOnNothing)
 	s.step("a crash loop is repaired", s.repairByHand)
 	s.step("a job migrates", s.migrationJob)
 	s.step("the router restarts", s.lateLease)
@@ -227,6 +228,18 @@ func (s *site) upgradeWithoutQuorum() {
 		m.soon("edgeraft service status wiki; true", "frozen until this device has the lock")
 		s.powerOn(s.besides(m)...)
 	})
+}
+
+// The standbys still have the migrated data, and their files name the older image.
+func (s *site) rollbackOnNothing() {
+	m := s.wikiHolder()
+	others := s.besides(m)
+	s.on(others, inWiki+"sed -i s/TAG=3/TAG=2/ .env && edgeraft service add wiki")
+	m.says(inWiki + "docker compose stop && rm data/* && sed -i s/TAG=3/TAG=2/ .env && docker compose up -d; true")
+	m.soon(inWiki+`test -z "$(docker compose ps --quiet)" && journalctl --unit edgeraft-service@wiki`, "was empty or not mounted")
+	m.says("edgeraft service status wiki; true", others[0].name()+": not ready: its image", others[1].name()+": not ready: its image")
+	s.on(append(others, m), inWiki+"sed -i s/TAG=2/TAG=3/ .env && edgeraft service add wiki")
+	s.holder("wiki").says(inWiki + "test -e data/migrated && ! grep 2 data/starts")
 }
 
 func (s *site) besides(m *machine) []*machine {

@@ -254,3 +254,26 @@ func TestTouchIsNoEdit(t *testing.T) {
 		w.expectNoWarning()
 	})
 }
+
+func TestRestoreIsSettledOnceNoOlderCopyCanTakeOver(t *testing.T) {
+	scene(t, setup{}, ledger, func(w *world, a, b *device) {
+		w.suspend(a)
+		w.sleep(2 * time.Second)
+		w.isolate(b)
+		w.provide(a, map[string]int{"restored": 500})
+		w.meant(a)
+		began := time.Now()
+		settled := func() bool { return a.agent.replica.Settled(began) }
+		if w.within(2*time.Second, settled) {
+			w.fail("it is settled before the start")
+		}
+		w.resume(a)
+		if w.within(2*time.Second, settled) {
+			w.fail("it is settled while a current standby lacks the restore")
+		}
+		w.reconnect(b)
+		w.await("the restore is settled", settled)
+		w.settle()
+		w.expectEverywhere(w.judge.last.state)
+	})
+}

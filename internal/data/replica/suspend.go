@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
@@ -200,4 +201,24 @@ func (t *tenure) settleStandbys() {
 	for _, f := range t.feeds {
 		f.settle = true
 	}
+}
+
+// Settled reports whether the program has used the folders after an instant, and no copy from before it can take over.
+func (r *Replica) Settled(instant time.Time) bool {
+	v, _ := r.look()
+	return v.tenure != nil && v.tenure.settled(instant)
+}
+
+func (t *tenure) settled(instant time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	instant = slices.MaxFunc([]time.Time{instant, t.began, t.repeated}, time.Time.Compare)
+	if t.failure != nil || !t.seen.After(instant) {
+		return false
+	}
+	now := time.Now()
+	return t.set.Pinned || !slices.ContainsFunc(t.set.Current, func(device string) bool {
+		lag, _ := t.tracker.Behind(device, now) // without a version it is endless
+		return device != t.set.Device && lag >= now.Sub(instant)
+	})
 }

@@ -70,6 +70,7 @@ type tenure struct {
 	newest     capture.Version
 	emptyStart bool      // a person has allowed it for the end of this suspension
 	seen       time.Time // when the folders were last seen as in Source.Index, or zero
+	repeated   time.Time // when the version from before a suspension was last repeated
 	copied     store.Copied
 	repeats    bool // newest is from before a suspension
 	extent     store.Extent
@@ -201,7 +202,9 @@ func (t *tenure) noteCapture(v capture.Version, err error) {
 	t.trouble = err
 	if err == nil {
 		t.captured = v.At
-		if !t.repeats {
+		if t.repeats {
+			t.repeated = v.At
+		} else {
 			t.seen = v.At
 		}
 		if !t.repeats && slices.ContainsFunc(t.set.Current, func(device string) bool { return t.tracker.Has(device, t.offer.Name(v)) }) {

@@ -227,26 +227,15 @@ func TestContainerWithDataInItselfIsNotRemade(t *testing.T) {
 	}
 }
 
-func TestOnlyANewlyNamedImageIsARollback(t *testing.T) {
-	used := []api.UsedImage{{Part: "app", Name: "wiki", Tag: "3"}, {Part: "db", Name: "postgres", Tag: "17"}}
-	older := []api.UsedImage{{Part: "app", Name: "wiki", Tag: "2"}, used[1]}
-	for what, c := range map[string]struct {
-		holder, named   string
-		refused, counts bool
-	}{
-		"another option on the holder": {holder: "here", refused: true},
-		"another part on the holder":   {holder: "here", named: "db", refused: true},
-		"the tag on the holder":        {holder: "here", named: "app", counts: true},
-		"another option, no holder":    {},
-		"the tag, no holder":           {named: "app", counts: true},
-		"the tag on a standby":         {holder: "attic", named: "app"},
-	} {
+func TestServiceAddIsNoRollback(t *testing.T) {
+	used := []api.UsedImage{{Part: "app", Name: "wiki", Tag: "3"}}
+	for holder, refused := range map[string]bool{"here": true, "attic": false, "": false} {
 		d := &draft{device: "here"}
 		d.Spec = service.Spec{Compose: "/srv/a/a.yml", Images: used}
-		d.before.Device = c.holder
-		err := d.weighImages(older, func(part string) bool { return part == c.named })
-		if (err != nil) != c.refused || slices.Equal(d.Spec.Images, older) != c.counts {
-			t.Errorf("%s: %v, with %v", what, err, d.Spec.Images)
+		d.before.Device = holder
+		err := d.weighImages([]api.UsedImage{{Part: "app", Name: "wiki", Tag: "2"}})
+		if (err != nil) != refused || !slices.Equal(d.Spec.Images, used) {
+			t.Errorf("held by %q: %v, with %v", holder, err, d.Spec.Images)
 		}
 	}
 }

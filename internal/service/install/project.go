@@ -2,10 +2,8 @@ package install
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -127,26 +125,15 @@ func (d *draft) lookAtImages(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var before *compose.Project
-	if d.previous != nil {
-		before, _ = compose.New(d.previous.Spec, d.resolvedBefore) // nil unless it had a Compose file
-	}
-	return d.weighImages(images, func(part string) bool { return before != nil && before.Reference(part) != project.Reference(part) })
+	return d.weighImages(images)
 }
 
-// weighImages lets a person go back to an older image on the holder, or while the service runs nowhere, by naming
-// it anew in the files. A command about anything else is no such decision.
-func (d *draft) weighImages(images []api.UsedImage, named func(part string) bool) error {
-	unnamed := slices.DeleteFunc(slices.Clone(images), func(image api.UsedImage) bool { return named(image.Part) })
-	unmeant, refused := errors.AsType[service.OlderImageError](service.CheckImages(d.Spec, unnamed))
-	older := service.CheckImages(d.Spec, images)
-	switch {
-	case refused && d.holds():
+// weighImages leaves a rollback to `docker compose up -d`, after which the supervisor sees on which data it runs.
+func (d *draft) weighImages(images []api.UsedImage) error {
+	switch older := service.CheckImages(d.Spec, images); {
+	case older != nil && d.holds():
 		return fmt.Errorf("the service could not start again here: %w. Write the newer one into its files. If you have restored older data, first type: %s",
-			unmeant, compose.CommandLine(d.Spec, "up -d"))
-	case !refused && older != nil && (d.holds() || d.before.Device == ""):
-		d.note("%v. Unless you have restored older data, it may fail or damage it.", older)
-		d.Spec.Images = images
+			older, compose.CommandLine(d.Spec, "up -d"))
 	case d.holds() && service.Upgrades(d.Spec, images):
 		d.note("a newer image may migrate the data, so this change is not undone if the service fails.")
 		d.upgrades = true

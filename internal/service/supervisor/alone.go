@@ -26,6 +26,8 @@ type replicated interface {
 	Continues(token uint64) error
 	// AdmitStarted returns the reason why a program that a person has started cannot go on with the folders.
 	AdmitStarted(context.Context) error
+	// Settled reports whether the program has used the folders after an instant, and no copy from before it can take over.
+	Settled(instant time.Time) bool
 	// Asked reports whether a new holder has asked this device for its copy.
 	Asked() bool
 }

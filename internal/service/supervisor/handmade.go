@@ -93,6 +93,7 @@ func (w *workload) confine(ctx context.Context, why error) error {
 	if len(made) > 0 {
 		w.project.adopt(ctx)
 	}
+	w.project.rollback.drop()
 	if _, err := w.project.Load().Confine(ctx); err != nil {
 		return err
 	}
@@ -104,6 +105,7 @@ func (w *workload) confine(ctx context.Context, why error) error {
 func (r *run) leaveContainers(ctx context.Context) {
 	r.confined.Store(false)
 	r.project.early.Store(nil)
+	r.project.rollback.drop()
 	_ = r.settle(ctx)
 	if r.project.early.Load() != nil { // the standbys are about to get the first writes of these containers
 		_ = r.project.noteRunning(ctx)
@@ -115,6 +117,7 @@ func (r *run) leaveContainers(ctx context.Context) {
 func (w *workload) replaceLeftovers(ctx context.Context) error {
 	err := w.project.unlessStarted(ctx, w.slice.Annexed(), func(ctx context.Context) error {
 		w.project.adopt(ctx)
+		w.project.rollback.drop()
 		_, err := w.project.Load().Confine(ctx)
 		return err
 	})

@@ -85,6 +85,9 @@ func (p *project) admitRestart(ctx context.Context, container string) error {
 	if err != nil {
 		return fmt.Errorf("find the image of a container before its restart: %w", err)
 	}
+	if chosen, _ := p.rollback.pending(); slices.Contains(chosen, image) {
+		return nil
+	}
 	return p.checkImages([]api.UsedImage{image})
 }
 
@@ -94,12 +97,22 @@ func (p *project) noteRunning(ctx context.Context) error {
 	if len(service.Folders(p.Load().Spec())) == 0 {
 		return nil
 	}
+	p.noting.Lock()
+	defer p.noting.Unlock()
 	found, err := p.Load().NewImages(ctx)
 	if err != nil {
 		return fmt.Errorf("find the images that have used the data: %w", err)
 	}
 	used := p.known().Images
-	images := latestImages(used, found)
+	var older, images []api.UsedImage
+	for _, image := range latestImages(used, found) {
+		if p.checkImages([]api.UsedImage{image}) != nil {
+			older = append(older, image)
+		} else {
+			images = append(images, image)
+		}
+	}
+	p.rollback.note(older, images)
 	if len(used) == 0 { // an agent of an earlier release drops them from a definition that it changes
 		images, _ = service.WithImages(p.ran.Load().Images, images, p.Load().Parts())
 	}

@@ -99,6 +99,7 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 	if i.project != nil && (i.held || i.stopped()) {
 		i.project.adopt(ctx)
 	}
+	rollsBack := i.confirmRollback(ctx)
 	if i.project != nil && i.held {
 		i.project.adoptRemoval(ctx)
 	}
@@ -114,7 +115,7 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 	if i.askHolder(ctx) {
 		v = i.publish(ctx, o)
 	}
-	return v.problem == nil && o.address == nil && (i.reference.settled(i.held) || i.stopped() || time.Since(i.changedRole) > soonFor)
+	return v.problem == nil && o.address == nil && !rollsBack && (i.reference.settled(i.held) || i.stopped() || time.Since(i.changedRole) > soonFor)
 }
 
 func (i *inspector) stopped() bool {

@@ -37,6 +37,9 @@ type project struct {
 
 	early atomic.Pointer[earlyStart] // nil unless the next run is to continue what a person has started
 
+	noting   sync.Mutex // keeps the order in which images have run, up to their record
+	rollback rollback
+
 	recording sync.Mutex // is held while ran changes
 	ran       atomic.Pointer[ranHere]
 }
