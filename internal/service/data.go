@@ -105,8 +105,8 @@ func ReadyWithLag(s api.Service) (names []string) {
 }
 
 // assessData withdraws the readiness of the standbys without a current copy. It takes both the cluster's set
-// and the device's own word for a standby to be ready.
-func (s *Status) assessData(holder Device, devices []Device) {
+// and the device's own word for a standby to be ready. It returns a device that is on and has a current copy, or "".
+func (s *Status) assessData(holder Device, devices []Device) (atHand string) {
 	var progress map[string]api.DataProgress
 	if report := holder.Reports[s.Name]; holder.Alive && report.Token == s.Token && report.Data != nil {
 		progress = report.Data.Standbys
@@ -119,6 +119,9 @@ func (s *Status) assessData(holder Device, devices []Device) {
 		}
 		if current && d.Alive && d.Drained {
 			s.DrainedCopy = d.ID
+		}
+		if current && d.Alive && own != nil && own.NotReady == "" {
+			atHand = d.Name
 		}
 		i := slices.IndexFunc(s.Standbys, func(b api.Standby) bool { return b.Device == d.ID })
 		if i < 0 || (own == nil && !hasData) {
@@ -147,6 +150,7 @@ func (s *Status) assessData(holder Device, devices []Device) {
 		}
 		b.Ready = b.Reason == ""
 	}
+	return atHand
 }
 
 // UseCommand returns the command with which a person starts a service on an outdated copy, or "".

@@ -46,6 +46,19 @@ func TestDrainedCopyGoesBeforeAnOlderOne(t *testing.T) {
 	}
 }
 
+func TestCurrentCopyAtHandGoesBeforeAnEmptiedOne(t *testing.T) {
+	device := func(id, state string, own api.DataReport) Device {
+		report := api.ProgramReport{State: state, Restart: true, Data: &own}
+		return Device{ID: id, Name: id, Alive: true, Told: true, Current: map[string]bool{"ha": true}, Reports: map[string]api.ProgramReport{"ha": report}}
+	}
+	all := new(Assessor).Assess(time.Now(), nil, nil, []Device{
+		device("a", api.ProgramStandby, api.DataReport{NotReady: "no whole copy"}), device("b", api.ProgramNotReady, api.DataReport{}),
+	})
+	if want := "no device is ready; make b ready, which has the current data"; all[0].Detail != want {
+		t.Error(all[0].Detail)
+	}
+}
+
 func TestInvalidData(t *testing.T) {
 	for _, s := range []Spec{
 		{Data: []string{"relative"}},

@@ -194,7 +194,7 @@ func assess(spec *Spec, l api.Lock, devices []Device) Status {
 			s.Standbys[i].Differs = ""
 		}
 	}
-	s.assessData(holder, devices)
+	atHand := s.assessData(holder, devices)
 	switch {
 	case l.Owner != "":
 		s.State, s.Detail = heldState(l, holder, spec != nil)
@@ -211,6 +211,8 @@ func assess(spec *Spec, l api.Lock, devices []Device) Status {
 		s.Detail = "no device is ready"
 		if use := s.UseCommand(); use != "" && s.DrainedCopy != "" {
 			s.Detail += "; a drained device has the current data, so type: " + s.UndrainCommand()
+		} else if use != "" && atHand != "" {
+			s.Detail += "; make " + atHand + " ready, which has the current data"
 		} else if use != "" && len(s.CurrentOn) > 0 {
 			s.Detail += "; start " + s.CurrentOn[0] + ", which has the current data, or accept an older copy with: " + use
 		} else if use != "" {
