@@ -159,6 +159,7 @@ func (s *site) crashAfterMigration() {
 	m.soon("edgeraft service status wiki", m.name()+older)
 	m.says(inWiki + "docker compose up -d") // that is a rollback
 	m.soon("edgeraft service status wiki", "running on "+m.name())
+	s.holder("wiki")
 	m.says(inWiki + "TAG=3 docker compose run --rm app true")
 	m.soon("edgeraft service status wiki", older)
 	m.says(inWiki + ": >data/starts && kill -KILL $(docker inspect -f '{{.State.Pid}}' wiki-app-1)")
