@@ -2,6 +2,7 @@ package integration
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,7 +21,10 @@ const homeState = "edgeraft/default/home/state"
 // retained returns the retained messages of the broker by topic.
 func (b *broker) retained() map[string]string {
 	b.t.Helper()
-	out, _ := exec.Command("ip", "netns", "exec", b.net.Namespace(b.i), "mosquitto_sub", "-h", cmp.Or(b.host, "127.0.0.1"), "-t", "#",
+	// The client can deadlock if its second ends within a message (issue 3175 of Mosquitto). The caller asks again.
+	ctx, cancel := context.WithTimeout(b.t.Context(), 10*time.Second)
+	defer cancel()
+	out, _ := exec.CommandContext(ctx, "ip", "netns", "exec", b.net.Namespace(b.i), "mosquitto_sub", "-h", cmp.Or(b.host, "127.0.0.1"), "-t", "#",
 		"--retained-only", "-F", "%t %p", "-W", "1").Output() // it ends with an error after the second
 	all := map[string]string{}
 	for line := range strings.Lines(string(out)) {
