@@ -176,8 +176,12 @@ func (p *Project) WithSum(sum string) *Project {
 	return other
 }
 
+func filesChanged(spec service.Spec) time.Time {
+	return lastChange(slices.Concat(Sources(spec), VariableFiles(spec)))
+}
+
 func madeSinceChange(spec service.Spec, made []HandMade) bool {
-	changed := lastChange(slices.Concat(Sources(spec), VariableFiles(spec)))
+	changed := filesChanged(spec)
 	return slices.ContainsFunc(made, func(h HandMade) bool { return h.Created.After(changed) })
 }
 

@@ -45,7 +45,8 @@ func (p *Project) NewImages(ctx context.Context) ([]NewImage, error) {
 	}
 	listed = slices.DeleteFunc(p.described(listed), func(c container) bool {
 		leftOver := c.oneOff() && !c.alive() && c.Created < p.events.began().Unix()
-		return leftOver || p.events.of(c.ID).reported
+		unused := c.State == "created" && !p.stray(c) // the supervisor records its image before it starts it
+		return leftOver || unused || p.events.of(c.ID).reported
 	})
 	var images []NewImage
 	launches := map[string]int{}

@@ -14,22 +14,29 @@ import (
 // compose runs Compose on the accepted configuration. The user's .env must have no say, because it may
 // lie in a replicated folder.
 func (p *Project) compose(ctx context.Context, limit time.Duration, args ...string) ([]byte, error) {
+	return whileAnswered(ctx, limit, func(ctx context.Context) ([]byte, error) {
+		return command.With{Env: p.config.variables()}.Combined(ctx, "docker", append([]string{
+			"--host", "unix://" + engineSocket, "compose", "--ansi", "never", "--file", service.ComposeFile(p.spec.Name),
+			"--project-name", p.config.Name, "--project-directory", Directory(p.spec), "--env-file", "/dev/null",
+		}, args...)...)
+	})
+}
+
+// whileAnswered ends a run of Compose after limit, or when dockerd hangs. Compose itself would wait for ever.
+func whileAnswered(ctx context.Context, limit time.Duration, run func(context.Context) ([]byte, error)) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	go func() { giveUp(awaitSilence(ctx)) }()
-	output, err := command.With{Env: p.config.variables()}.Combined(ctx, "docker", append([]string{
-		"--host", "unix://" + engineSocket, "compose", "--ansi", "never", "--file", service.ComposeFile(p.spec.Name),
-		"--project-name", p.config.Name, "--project-directory", Directory(p.spec), "--env-file", "/dev/null",
-	}, args...)...)
+	output, err := run(ctx)
 	if errors.Is(err, context.Canceled) {
 		err = context.Cause(ctx)
 	}
 	return output, err
 }
 
-// awaitSilence returns when dockerd hangs, or ctx ends. Compose itself would wait for ever.
+// awaitSilence returns when dockerd hangs, or ctx ends.
 func awaitSilence(ctx context.Context) (err error) {
 	for silent := 0; silent < maxSilent; {
 		select {
@@ -47,8 +54,8 @@ func awaitSilence(ctx context.Context) (err error) {
 
 // up never builds or pulls: a failover must not depend on a registry. It leaves alone the containers that
 // other files have added to the project.
-func (p *Project) up(ctx context.Context, mode string) error {
-	_, err := p.compose(ctx, startTimeout, "up", mode, "--no-build", "--pull", "never")
+func (p *Project) up(ctx context.Context, limit time.Duration, flags ...string) error {
+	_, err := p.compose(ctx, limit, append([]string{"up", "--no-build", "--pull", "never"}, flags...)...)
 	return err
 }
 
@@ -67,7 +74,7 @@ func (p *Project) Confine(ctx context.Context) (found bool, err error) {
 	if err := p.Stop(ctx); err != nil {
 		return true, err
 	}
-	return true, p.up(ctx, "--no-start")
+	return true, p.up(ctx, startTimeout, "--no-start")
 }
 
 // removeFormerParts removes the stopped containers that this service has made from an earlier version of
@@ -86,9 +93,10 @@ func (p *Project) removeFormerParts(ctx context.Context, all []container) error 
 
 // Release makes the containers of a stopped project those of the user's file again.
 func Release(ctx context.Context, spec service.Spec) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	_, _, err := original(ctx, spec, nil, "up", "--no-start", "--no-build", "--pull", "never")
+	_, err := whileAnswered(ctx, startTimeout, func(ctx context.Context) ([]byte, error) {
+		output, _, err := original(ctx, spec, nil, "up", "--no-start", "--no-build", "--pull", "never")
+		return output, err
+	})
 	return err
 }
 

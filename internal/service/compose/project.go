@@ -65,11 +65,13 @@ func (p *Project) Name() string { return p.config.Name }
 func (p *Project) Parts() []string { return slices.Sorted(maps.Keys(p.config.Services)) }
 
 // Start implements service.Resource.
-func (p *Project) Start(ctx context.Context) error {
+func (p *Project) Start(ctx context.Context) error { return p.start(ctx, startTimeout, "--detach") }
+
+func (p *Project) start(ctx context.Context, limit time.Duration, flags ...string) error {
 	p.events.forget()
 	var wasHealthy bool
 	for began := time.Now(); ; {
-		err := p.up(ctx, "--detach")
+		err := p.up(ctx, limit, flags...)
 		if err == nil || time.Since(began) >= retryTime {
 			return err
 		}

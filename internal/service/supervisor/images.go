@@ -59,20 +59,22 @@ func (p *project) checkImages(images []api.UsedImage) error {
 		older, p.name, format.Word(older.Image.Name))
 }
 
-// admit checks and records the images before they start. A pinned service starts without the cluster.
-func (p *project) admit(ctx context.Context) error {
+// admit checks and records the images before they start, and reports whether one is newer than the data. A pinned service
+// starts without the cluster.
+func (p *project) admit(ctx context.Context) (upgrades bool, err error) {
 	if len(service.Folders(p.Load().Spec())) == 0 {
-		return nil
+		return false, nil
 	}
 	images, err := p.Load().Images(ctx)
 	if err != nil {
-		return err
+		return false, err
 	}
 	if err := p.checkImages(images); err != nil {
-		return err
+		return false, err
 	}
+	upgrades = service.Upgrades(p.known(), images)
 	p.record(ctx, images)
-	return nil
+	return upgrades, nil
 }
 
 // admitRestart refuses a container that is older than one of `docker compose run` which has used the data beside it.

@@ -27,6 +27,7 @@ type run struct {
 	ended    chan runner.Exit
 	stop     context.CancelFunc // asks for an orderly end
 	abandon  context.CancelFunc // ends the orderly end
+	upgrades bool               // prepareUpgrade has made its containers
 
 	// frozen is held while the slice is frozen for a version of the data, and while a part is restarted.
 	frozen sync.Mutex
@@ -134,7 +135,11 @@ func (r *run) admitProject(ctx context.Context, returns bool) error {
 	if err != nil {
 		return err
 	}
-	return r.project.admit(ctx)
+	upgrades, err := r.project.admit(ctx)
+	if upgrades {
+		r.upgrades, err = r.project.prepareUpgrade(ctx)
+	}
+	return err
 }
 
 // start repeats a start that fails, beside the parts that run, if a restart of the whole service has not
@@ -157,7 +162,11 @@ func (r *run) start(ctx context.Context) error {
 
 func (r *run) startInOrder(ctx context.Context) error {
 	for _, resource := range r.resources {
-		if err := resource.Start(ctx); err != nil {
+		start := resource.Start
+		if _, isProject := resource.(*project); isProject && r.upgrades {
+			start = r.startUpgrade
+		}
+		if err := start(ctx); err != nil {
 			return err
 		}
 	}
