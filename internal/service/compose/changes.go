@@ -30,7 +30,14 @@ type Changes struct {
 }
 
 // Changes compares the files of a project with its containers.
-func (p *Project) Changes(ctx context.Context) (Changes, error) {
+func (p *Project) Changes(ctx context.Context) (Changes, error) { return p.changes(ctx, p.stray) }
+
+// ChangesOnHolder is Changes for a project that runs under its service, which has taken over a person's containers, too.
+func (p *Project) ChangesOnHolder(ctx context.Context) (Changes, error) {
+	return p.changes(ctx, func(container) bool { return false })
+}
+
+func (p *Project) changes(ctx context.Context, foreign func(container) bool) (Changes, error) {
 	all, err := composeContainers(ctx)
 	if err == nil {
 		err = p.findDockerRoot(ctx)
@@ -41,14 +48,14 @@ func (p *Project) Changes(ctx context.Context) (Changes, error) {
 	changes := Changes{Outsiders: p.outsiders(all)}
 	all = p.described(all)
 	for _, name := range p.Parts() {
-		if err := p.compare(ctx, name, all, &changes); err != nil {
+		if err := p.compare(ctx, name, all, foreign, &changes); err != nil {
 			return Changes{}, fmt.Errorf("look at the container %s: %w", name, err)
 		}
 	}
 	return changes, nil
 }
 
-func (p *Project) compare(ctx context.Context, name string, all []container, changes *Changes) error {
+func (p *Project) compare(ctx context.Context, name string, all []container, foreign func(container) bool, changes *Changes) error {
 	file := p.config.Services[name]
 	would := p.describe(name)
 	installed, err := p.image(ctx, name)
@@ -69,7 +76,7 @@ func (p *Project) compare(ctx context.Context, name string, all []container, cha
 		}
 		is := describeRunning(c, d, installed.Config, file)
 		switch {
-		case !p.stray(c):
+		case !foreign(c):
 			changes.Remounts = append(changes.Remounts, profile.Remounts(would, is)...)
 			continue
 		case c.alive():

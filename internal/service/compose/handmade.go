@@ -169,6 +169,12 @@ func (p *Project) reread(ctx context.Context) (next *Project, resolved []byte, e
 	return next, resolved, nil
 }
 
+// RunsByHand reports whether a person's containers run, and would be adopted with the present files.
+func (p *Project) RunsByHand(ctx context.Context) bool {
+	made, _ := p.HandMade(ctx) // without an answer, none counts
+	return slices.ContainsFunc(made, HandMade.Runs) && p.checkMade(ctx, made) == nil
+}
+
 // WithSum returns the project under the checksum of other files.
 func (p *Project) WithSum(sum string) *Project {
 	other := &Project{spec: p.spec, config: p.config, events: p.events}

@@ -99,10 +99,15 @@ func (d *Device) changedFiles(draft *draft) ([]file, error) {
 	return slices.DeleteFunc(files, file.current), err
 }
 
-// restarts reports whether the supervisor must start anew. A service that runs here is left alone if it
-// only gets options that the supervisor follows while it runs.
+// restarts reports whether the supervisor must start anew. A service that runs here is left alone if it only gets
+// options that the supervisor follows while it runs, or the files of a person's containers, which may be migrating.
 func (d *draft) restarts(files []file) bool {
-	if !d.holds() || d.before.State != api.ServiceRunning || d.wrapped || d.previous == nil || len(files) > 1 {
+	runs := d.before.State == api.ServiceRunning
+	if d.byHand {
+		runs = runs || d.before.State == api.ServiceStarting
+		files = slices.DeleteFunc(slices.Clone(files), func(f file) bool { return bytes.Equal(f.text, d.resolved) })
+	}
+	if !d.holds() || !runs || d.wrapped || d.previous == nil || len(files) > 1 {
 		return true
 	}
 	if len(files) == 0 {
@@ -115,6 +120,9 @@ func (d *draft) restarts(files []file) bool {
 	followed.Spec.Freeze = d.Spec.Freeze
 	followed.Spec.MaxLossMS = d.Spec.MaxLossMS
 	followed.Spec.DataOverMQTT = d.Spec.DataOverMQTT
+	if d.byHand {
+		followed.Spec.ComposeSum = d.Spec.ComposeSum
+	}
 	text, err := followed.Encode()
 	return err != nil || !bytes.Equal(text, files[0].text)
 }
@@ -127,10 +135,12 @@ func (d *Device) apply(ctx context.Context, draft *draft) (restarted bool, err e
 		return false, err
 	}
 	if !draft.restarts(files) {
-		if len(files) > 0 {
-			err = files[0].write()
+		for _, f := range files {
+			if err := f.write(); err != nil {
+				return false, err
+			}
 		}
-		return false, err
+		return false, nil
 	}
 	draft.changesDevice = true
 	if err := d.prepareData(ctx, draft); err != nil {

@@ -39,6 +39,8 @@ type draft struct {
 	// resolvedBefore is the Compose configuration of previous.
 	resolvedBefore []byte
 	project        compose.Changes
+	// byHand is true if the service runs here in containers that `docker compose up -d` has made from the present files.
+	byHand bool
 	// upgrades is true if a newer image than before is to run on the data.
 	upgrades bool
 	chosen   []string // the folders of AutoData

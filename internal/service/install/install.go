@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client"
 )
 
 // Add defines a service for the cluster or accepts its definition, and starts its supervisor here.
@@ -30,13 +31,12 @@ func (d *Device) Add(ctx context.Context, name string, options Options) error {
 	var restarted bool
 	var failure error
 	err := d.changes().Hold(ctx, func() (err error) {
-		if draft, err = d.prepare(ctx, name, options); err != nil {
-			return fmt.Errorf("%w. Nothing was changed", err)
+		draft, err = d.define(ctx, name, options)
+		if client.Code(err) == api.CodeCompareFailed { // the supervisor may just have adopted a person's containers
+			draft, err = d.define(ctx, name, options)
 		}
-		if draft.redefines() {
-			if err := d.Agent.DefineService(ctx, draft.Spec); err != nil {
-				return err
-			}
+		if err != nil {
+			return err
 		}
 		d.describe(draft, "Defined for the cluster", "Changed for the cluster", "Accepted on this device")
 		// An interrupt must not leave the service stopped.
@@ -55,6 +55,18 @@ func (d *Device) Add(ctx context.Context, name string, options Options) error {
 		return err
 	}
 	return d.tellOutcome(ctx, draft, restarted)
+}
+
+// define changes only the cluster.
+func (d *Device) define(ctx context.Context, name string, options Options) (*draft, error) {
+	draft, err := d.prepare(ctx, name, options)
+	if err != nil {
+		return nil, fmt.Errorf("%w. Nothing was changed", err)
+	}
+	if !draft.redefines() {
+		return draft, nil
+	}
+	return draft, d.Agent.DefineService(ctx, draft.Spec)
 }
 
 // prepare changes nothing.

@@ -112,6 +112,30 @@ func TestAcceptedDifferenceRestartsNothing(t *testing.T) {
 	w.expect(w.said+strings.Join(w.calls, ", "), "for all devices, this ends --check=true", "start edgeraft-service@wiki")
 }
 
+func TestContainersOfAPersonAreNotRestarted(t *testing.T) {
+	for what, c := range map[string]struct {
+		byHand, restarts bool
+		state, check     string
+	}{
+		"made from the present files": {byHand: true, state: api.ServiceRunning},
+		"in a migration":              {byHand: true, state: api.ServiceStarting},
+		"in a crash loop":             {byHand: true, state: api.ServiceFailing, restarts: true},
+		"with a new option":           {byHand: true, state: api.ServiceRunning, check: "true", restarts: true},
+		"made from earlier files":     {state: api.ServiceRunning, restarts: true},
+	} {
+		d := &draft{device: "here", byHand: c.byHand, resolved: []byte("{}"), before: api.Service{Device: "here", State: c.state}}
+		d.previous = &service.Accepted{Spec: service.Spec{ComposeSum: "old"}}
+		d.Spec = service.Spec{ComposeSum: "new", Check: c.check}
+		accepted, err := d.Encode()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := d.restarts([]file{{text: d.resolved}, {text: accepted}}); got != c.restarts {
+			t.Errorf("%s: restarts is %v", what, got)
+		}
+	}
+}
+
 func TestChangesOfAProject(t *testing.T) {
 	other := profile.Differences{{Weight: profile.OtherData, Subject: "x", Text: "other data"}}
 	for what, c := range map[string]struct {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -61,7 +62,12 @@ func (d *draft) lookAtProject(ctx context.Context, root service.Root) error {
 	if err != nil {
 		return err
 	}
-	changes, err := project.Changes(ctx)
+	compare := project.Changes
+	if before, ok := d.projectBefore(); ok && d.holds() && before.Name() == project.Name() {
+		compare = project.ChangesOnHolder
+		d.byHand = slices.Equal(d.Spec.Meant, d.previous.Spec.Meant) && project.RunsByHand(ctx)
+	}
+	changes, err := compare(ctx)
 	if err != nil {
 		return err
 	}
@@ -71,6 +77,14 @@ func (d *draft) lookAtProject(ctx context.Context, root service.Root) error {
 		}
 	}
 	return d.weigh(changes)
+}
+
+func (d *draft) projectBefore() (*compose.Project, bool) {
+	if d.previous == nil {
+		return nil, false
+	}
+	before, err := compose.New(d.previous.Spec, d.resolvedBefore)
+	return before, err == nil
 }
 
 // weigh refuses the changes that nobody has asked for, and notes the others.
