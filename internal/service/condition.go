@@ -44,6 +44,7 @@ const (
 	Interrupted       // systemd has stopped it together with a unit that it needs, and no person has asked for that
 	Suspended         // `docker stop` has stopped it, as backup programs do
 	Removed           // a person has removed its container, or has made one and not started it yet
+	Aborted           // a job that a person has started has failed
 	Halted            // a person or a package has stopped it
 	Failed            // only a start of the whole service can help
 )

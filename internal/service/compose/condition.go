@@ -105,6 +105,8 @@ func (p *Project) phase(s sighting) (service.Phase, string) {
 		return service.Suspended, "was stopped, and waits for `docker start`"
 	case s.exited() && state.ExitCode == 0 && p.isJob(s):
 		return service.Done, ""
+	case s.exited() && p.stray(s.container) && p.awaited(s.Labels[labelPart]) && !s.policy().Restarts: // half a migration may not bear another
+		return service.Aborted, "waits for `docker compose up -d`, and has ended with exit code " + strconv.Itoa(state.ExitCode)
 	case s.exited():
 		return service.Ended, "ended with exit code " + strconv.Itoa(state.ExitCode)
 	case state.Status == "paused" || state.Status == "restarting":

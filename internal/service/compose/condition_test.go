@@ -107,6 +107,18 @@ func TestContainerMadeByHandHasThePolicyOfItsFile(t *testing.T) {
 	}
 }
 
+func TestFailedJobOfAPersonIsRepeatedOnlyByItsPolicy(t *testing.T) {
+	for settings, want := range map[string]service.Phase{"": service.Aborted, `"restart":"no"`: service.Aborted, `"restart":"on-failure"`: service.Ended} {
+		p, web, db := sightings(t, settings, `"depends_on":{"web":{"condition":"service_completed_successfully"}}`)
+		web.Labels = map[string]string{labelPart: "web"}
+		web.details.State.Status = "exited"
+		web.details.State.ExitCode = 1
+		if got := p.judge([]sighting{web, db})[0]; got.Phase != want {
+			t.Errorf("%s: %+v", settings, got)
+		}
+	}
+}
+
 func TestPolicyOfAContainer(t *testing.T) {
 	for settings, want := range map[string]service.RestartPolicy{
 		``:                   {Delay: minDelay},

@@ -77,13 +77,14 @@ type moment struct {
 
 // awaitsPerson reports whether a part stays as it is until a person starts it.
 func (m moment) awaitsPerson(phase service.Phase) bool {
-	return phase == service.Suspended || phase == service.Removed || (phase == service.Halted && m.waits)
+	return phase == service.Suspended || phase == service.Removed || phase == service.Aborted || (phase == service.Halted && m.waits)
 }
 
 // part is the history of one unit or container in one run of its service. It reads no clock and does no I/O.
 type part struct {
 	phase      service.Phase
 	phaseSince time.Time
+	firstWords string    // the detail of the first look in this phase
 	upSince    time.Time // zero if it has not been up since its last start
 	startSince time.Time // zero if it has been up since it last changed
 	upgrade    bool      // it was halted while packages changed
@@ -109,6 +110,7 @@ func newPart(now time.Time) *part {
 func (p *part) judge(c service.Condition, m moment) verdict {
 	if c.Phase != p.phase {
 		p.enter(c.Phase, m.now)
+		p.firstWords = c.Detail
 	}
 	lasted := m.now.Sub(p.phaseSince)
 	switch c.Phase {
@@ -128,6 +130,10 @@ func (p *part) judge(c service.Condition, m moment) verdict {
 	case service.Suspended:
 		if lasted >= backupGrace && !m.waits {
 			return p.restart(c, m.now)
+		}
+	case service.Aborted:
+		if lasted >= haltGrace { // the news that a person has stopped it may come late
+			return verdict{leave, failing, p.firstWords}
 		}
 	case service.Halted:
 		return p.judgeHalt(c, m)

@@ -142,6 +142,8 @@ func TestVerdictsOnAPart(t *testing.T) {
 			"escalate 8m3s", "starting failing"},
 		"healthy, then not": {story{program: once(service.Unhealthy, 5*s, forever), lasts: m},
 			"restart 6s", "serving failing serving"},
+		"a failed migration": {story{program: once(service.Aborted, m, forever), byHand: true, lasts: 2 * time.Hour},
+			"", "serving starting failing"},
 		"a backup": {story{program: once(service.Suspended, m, 50*m), lasts: 2 * time.Hour},
 			"", "serving starting serving"},
 		"a backup that forgets the start": {story{program: once(service.Suspended, m, forever), lasts: 2 * time.Hour},

@@ -153,7 +153,7 @@ func worksBeside(p *part, all map[string]*part) bool {
 // tend carries out the verdict on one part. An error ends the run.
 func (w *watcher) tend(ctx context.Context, p *part, c service.Condition, m moment) (verdict, error) {
 	m.now = time.Now()
-	if c.Phase == service.Ended && p.phase != service.Ended {
+	if c.Phase != p.phase && (c.Phase == service.Ended || c.Phase == service.Aborted) {
 		if line := c.LastWords(ctx); line != "" {
 			c.Detail += ": " + line
 		}
