@@ -102,9 +102,8 @@ func (d *Device) changedFiles(draft *draft) ([]file, error) {
 // restarts reports whether the supervisor must start anew. A service that runs here is left alone if it only gets
 // options that the supervisor follows while it runs, or the files of a person's containers, which may be migrating.
 func (d *draft) restarts(files []file) bool {
-	runs := d.before.State == api.ServiceRunning
+	runs := d.before.State == api.ServiceRunning || d.byHand
 	if d.byHand {
-		runs = runs || d.before.State == api.ServiceStarting
 		files = slices.DeleteFunc(slices.Clone(files), func(f file) bool { return bytes.Equal(f.text, d.resolved) })
 	}
 	if !d.holds() || !runs || d.wrapped || d.previous == nil || len(files) > 1 {

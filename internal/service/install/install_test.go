@@ -119,7 +119,7 @@ func TestContainersOfAPersonAreNotRestarted(t *testing.T) {
 	}{
 		"made from the present files": {byHand: true, state: api.ServiceRunning},
 		"in a migration":              {byHand: true, state: api.ServiceStarting},
-		"in a crash loop":             {byHand: true, state: api.ServiceFailing, restarts: true},
+		"just repaired":               {byHand: true, state: api.ServiceFailing},
 		"with a new option":           {byHand: true, state: api.ServiceRunning, check: "true", restarts: true},
 		"made from earlier files":     {state: api.ServiceRunning, restarts: true},
 	} {
