@@ -71,6 +71,7 @@ func supervise(name string) error {
 // passGate is the ExecCondition= of a unit.
 func passGate(name string) error {
 	if !fence.GateOf(name).Passable() {
+		unitWaitMark(name).set(false) // the next run here makes up for this start
 		return fmt.Errorf("this device does not hold %s; see: edgeraft service status %[1]s", name)
 	}
 	return nil

@@ -17,6 +17,9 @@ func (w *workload) suspended() bool {
 	if !w.slice.Empty() {
 		return false
 	}
+	if _, waits := w.waitMark.since(); waits {
+		return true
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
 	m := moment{waits: w.waits()}

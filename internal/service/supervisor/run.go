@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -28,6 +29,8 @@ type run struct {
 	stop     context.CancelFunc // asks for an orderly end
 	abandon  context.CancelFunc // ends the orderly end
 	upgrades bool               // prepareUpgrade has made its containers
+
+	lapsed atomic.Bool // it ends with its lease
 
 	// frozen is held while the slice is frozen for a version of the data, and while a part is restarted.
 	frozen sync.Mutex
@@ -66,6 +69,9 @@ func (r *run) live(alive, wanted context.Context, serve func(context.Context) er
 	if wanted.Err() != nil {
 		err = nil
 	}
+	if outage := r.lapsed.Load() || alive.Err() != nil || r.shutsDown(); !outage {
+		r.waitMark.set(false)
+	}
 	r.halted.Store(errors.Is(err, errHalted))
 	r.end(alive, err)
 	exit := runner.Exit{Err: err, Final: r.halted.Load()}
@@ -103,6 +109,10 @@ func (r *run) open(token uint64) error {
 func (r *run) serve(ctx context.Context, token uint64) error {
 	returns := r.ranUnder.Swap(token) != 0
 	early := r.project != nil && r.project.early.Load() != nil
+	if returns && !early && r.goesOnWaiting(ctx) {
+		return r.awaitPerson(ctx, token)
+	}
+	r.waitMark.set(false)
 	if r.project != nil && !early {
 		if err := r.admitProject(ctx, returns); err != nil {
 			return err
@@ -120,6 +130,18 @@ func (r *run) serve(ctx context.Context, token uint64) error {
 	r.misstarted = err != nil && ctx.Err() == nil
 	if err != nil {
 		return err
+	}
+	return r.watch(ctx)
+}
+
+// awaitPerson is serve without the start.
+func (r *run) awaitPerson(ctx context.Context, token uint64) error {
+	logf("the service still waits for the person who has stopped it")
+	if err := r.open(token); err != nil {
+		return err
+	}
+	if r.project != nil {
+		r.project.Load().Continue(ctx)
 	}
 	return r.watch(ctx)
 }
@@ -251,6 +273,7 @@ func (r *run) extend(until raft.Time) error {
 
 // Silence implements runner.Process.
 func (r *run) Silence(patience time.Duration) error {
+	r.lapsed.Store(true)
 	return silence.ResetAtClose(r.slice.Processes, patience)
 }
 

@@ -98,6 +98,7 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 	if m.attended || slices.ContainsFunc(all, func(c service.Condition) bool { return c.ByHand && known[c.Part] == nil }) {
 		w.attended = time.Now()
 	}
+	w.waitMark.set(m.attended && w.slice.Empty())
 	w.parts = map[string]*part{}
 	var worst verdict
 	pause = lookEvery
