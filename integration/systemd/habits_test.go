@@ -68,6 +68,7 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	s.step("a rollback after a failed restore", s.rollbackOnNothing)
 	s.step("a crash loop is repaired", s.repairByHand)
 	s.step("a job migrates", s.migrationJob)
+	s.step("service add starts a migration", s.upgradeByAdd)
 	s.step("the router restarts", s.lateLease)
 	s.step("a new router", s.newRouter)
 }
@@ -78,11 +79,24 @@ func (s *site) stopEditStart() {
 	token := s.tokens([]stock{{name: "redis-server"}})
 	one.says("systemctl stop redis-server")
 	s.machines[1].soon("edgeraft service status redis-server", "waits for `systemctl start`")
-	one.says("echo new >/var/lib/redis/note && systemctl start redis-server")
+	one.says("echo old >/var/lib/redis/note && systemctl start redis-server")
 	s.holder("redis-server")
 	if now := s.tokens([]stock{{name: "redis-server"}}); now != token {
 		s.t.Errorf("the service has moved: %s, %s", token, now)
 	}
+
+	// The switch fails in the middle of an edit.
+	one.says("systemctl stop redis-server")
+	one.soon("test -e /run/edgeraft-services/redis-server/waits", "")
+	one.says("echo half >/var/lib/redis/note")
+	s.unplugAll(true)
+	one.soon("journalctl --unit edgeraft-service@redis-server", "the lock was lost")
+	s.unplugAll(false)
+	one.soon("journalctl --unit edgeraft-service@redis-server", "still waits for the person")
+	one.soon("edgeraft service status redis-server", "waits for `systemctl start`")
+	s.machines[1].says("! grep half /var/lib/redis/note")
+	one.says("echo new >/var/lib/redis/note && systemctl start redis-server")
+	s.holder("redis-server")
 	one.says("edgeraft service move redis-server device-2")
 	s.machines[1].says("cat /var/lib/redis/note", "new")
 	one.says("edgeraft service stop redis-server && edgeraft service start redis-server && edgeraft service status redis-server", "running on device-2")
@@ -93,6 +107,12 @@ const inWiki = "cd /srv/wiki && "
 func (s *site) downAndUp() {
 	one := s.machines[0]
 	one.says(inWiki + "echo old >data/page && cp -a data /root/backup && echo new >data/page && docker compose down")
+	one.soon("edgeraft service status wiki", "waits for `docker compose up -d`")
+	one.says("systemctl restart edgeraft-service@wiki")
+	one.soon("journalctl --unit edgeraft-service@wiki", "still waits for the person")
+	one.says("edgeraft service restart wiki", "wiki runs on device-1")
+	s.holder("wiki")
+	one.says(inWiki + "docker compose down")
 	one.soon("edgeraft service status wiki", "waits for `docker compose up -d`")
 	one.says(inWiki + "mv data /root/data.bak && cp -a /root/backup data && docker compose up -d")
 	s.holder("wiki")
@@ -170,6 +190,13 @@ func (s *site) crashAfterMigration() {
 
 func (s *site) upgradeByVariable() {
 	m := s.holder("wiki")
+	// A supervisor that is too slow to see the container.
+	m.says("edgeraft service stop wiki && " + signalMain + "STOP edgeraft-service@wiki")
+	m.says(inWiki + "TAG=3 docker compose run --rm app true && " + signalMain + "CONT edgeraft-service@wiki")
+	m.soon("edgeraft service status wiki", m.name()+": not ready: its image 10.77.0.1:5000/wiki (2) is older")
+	m.says(inWiki + "docker compose up -d") // that is a rollback
+	m = s.holder("wiki")
+
 	m.says("edgeraft service stop wiki && systemctl stop edgeraft-service@wiki")
 	m.says(inWiki + "TAG=3 docker compose run --rm app true && systemctl start edgeraft-service@wiki")
 	m.soon("edgeraft service status wiki", m.name()+": not ready: its image 10.77.0.1:5000/wiki (2) is older")
@@ -285,8 +312,9 @@ const jobProject = `services:
     depends_on: {migrate: {condition: service_completed_successfully}}
 `
 
+const inShop = "cd /srv/shop && "
+
 func (s *site) migrationJob() {
-	const inShop = "cd /srv/shop && "
 	m := s.machines[0]
 	m.write("/srv/shop/compose.yaml", jobProject)
 	m.says(inShop + "echo TAG=1 >.env && docker compose up -d && edgeraft service add shop --compose . --data data")
@@ -299,6 +327,23 @@ func (s *site) migrationJob() {
 	m.soon("grep wiki:2 /etc/edgeraft/services/shop/compose.json && edgeraft service status shop", "shop: running")
 	if starts := m.says(inShop + "xargs <data/starts"); !strings.HasSuffix(starts, "1 2") || strings.Count(starts, "1") != 2 {
 		s.t.Errorf("these versions have started: %s", starts)
+	}
+}
+
+// The job runs for as long as the file hold exists, and then fails if the file fail does.
+func (s *site) upgradeByAdd() {
+	m := s.machines[0]
+	m.write("/srv/shop/compose.yaml", strings.Replace(jobProject, `command: "true"`,
+		`volumes: [./data:/data], command: "sh -c 'echo job >>/data/starts; while [ -e /data/hold ]; do sleep 0.1; done; test ! -e /data/fail'"`, 1))
+	m.says(inShop + "echo TAG=3 >.env && rm data/* && touch data/hold data/fail && systemd-run edgeraft service add shop")
+	m.soon(inShop+"grep job data/starts && grep -r $(docker inspect -f '{{.Id}}' shop-migrate-1) /run/edgeraft-services.annexed", "")
+	m.says(inShop + "docker compose up --no-start && rm data/hold")
+	m.soon("edgeraft service status shop", "shop: failing", "exit code 1")
+	m.says(inShop + "rm data/fail && echo '  new: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL}' >>compose.yaml")
+	m.says(inShop + "docker compose up -d && edgeraft service add shop; touch data/go-on")
+	m.soon(inShop+"test -e data/migrated && edgeraft service status shop", "shop: running")
+	if starts := m.says(inShop + "xargs <data/starts"); starts != "job job 3" {
+		s.t.Errorf("a migration was interrupted or repeated: %s", starts)
 	}
 	m.says("edgeraft service remove shop")
 }
