@@ -338,7 +338,7 @@ func (s *site) upgradeByAdd() {
 	m.says(inShop + "echo TAG=3 >.env && rm data/* && touch data/hold data/fail && systemd-run edgeraft service add shop")
 	m.soon(inShop+"grep job data/starts && grep -r $(docker inspect -f '{{.Id}}' shop-migrate-1) /run/edgeraft-services.annexed", "")
 	m.says(inShop + "docker compose up --no-start && rm data/hold")
-	m.soon("edgeraft service status shop", "shop: failing", "exit code 1")
+	m.soon("edgeraft service status shop", "shop: failing on device-1: the container migrate waits for `docker compose up -d`")
 	m.says(inShop + "rm data/fail && echo '  new: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL}' >>compose.yaml")
 	m.says(inShop + "docker compose up -d && edgeraft service add shop; touch data/go-on")
 	m.soon(inShop+"test -e data/migrated && edgeraft service status shop", "shop: running")
