@@ -215,10 +215,16 @@ func (s *Source) LastUnless(ctx context.Context, withhold func() bool) (Version,
 	s.yieldTill = time.Time{}
 	s.sweep()
 	v, err := s.CaptureUnless(ctx, withhold)
-	if err == nil {
-		err = s.folders.Flush(s.unflushed) // a standby may be current without a Cursor
+	if err != nil {
+		return v, err
 	}
-	return v, err
+	if err := s.folders.Flush(s.unflushed); err != nil { // a standby may be current without a Cursor, or ask for one later
+		return v, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.noteDurable()
+	return v, nil
 }
 
 // Repeat returns the last version as the present one, whatever the folders have now. It is for the time in which the
@@ -235,13 +241,18 @@ func (s *Source) Repeat() (Version, error) {
 	defer s.mu.Unlock()
 	s.version.At = s.succeeded
 	s.version.Flushed = 0
+	s.noteDurable()
+	return s.version, nil
+}
+
+// noteDurable lets each Cursor have the version. The caller holds mu.
+func (s *Source) noteDurable() {
 	if !s.durable {
 		for c := range s.cursors {
 			c.wake()
 		}
 	}
 	s.durable = true
-	return s.version, nil
 }
 
 // Rewatch makes the next Capture look at all files. It is called after Folders.Reopen.
