@@ -87,12 +87,12 @@ func (s *site) stopEditStart() {
 
 	// The switch fails in the middle of an edit.
 	one.says("systemctl stop redis-server")
-	one.soon("test -e /run/edgeraft-services/redis-server/waits", "")
+	one.soon("test -e /run/edgeraft-services/redis-server/wait.json", "")
 	one.says("echo half >/var/lib/redis/note")
 	s.unplugAll(true)
 	one.soon("journalctl --unit edgeraft-service@redis-server", "the lock was lost")
 	s.unplugAll(false)
-	one.soon("journalctl --unit edgeraft-service@redis-server", "still waits for the person")
+	one.soon("journalctl --unit edgeraft-service@redis-server", "still waits for a person")
 	one.soon("edgeraft service status redis-server", "waits for `systemctl start`")
 	s.machines[1].says("! grep half /var/lib/redis/note")
 	one.says("echo new >/var/lib/redis/note && systemctl start redis-server")
@@ -109,7 +109,7 @@ func (s *site) downAndUp() {
 	one.says(inWiki + "echo old >data/page && cp -a data /root/backup && echo new >data/page && docker compose down")
 	one.soon("edgeraft service status wiki", "waits for `docker compose up -d`")
 	one.says("systemctl restart edgeraft-service@wiki")
-	one.soon("journalctl --unit edgeraft-service@wiki", "still waits for the person")
+	one.soon("journalctl --unit edgeraft-service@wiki", "still waits for a person")
 	one.says("edgeraft service restart wiki", "wiki runs on device-1")
 	s.holder("wiki")
 	one.says(inWiki + "docker compose down")

@@ -51,9 +51,6 @@ func ReferenceFile(name string) string { return filepath.Join(AcceptedDir, name,
 // ImagesFile returns the path of the images that have last run here.
 func ImagesFile(name string) string { return filepath.Join(AcceptedDir, name, "images.json") }
 
-// WaitFile returns the path of the file that exists while a Compose project waits here for a person.
-func WaitFile(name string) string { return filepath.Join(AcceptedDir, name, "waits") }
-
 // AcceptedNames returns the names of this device's services. Every user may call it.
 func AcceptedNames() []string { return Root("").AcceptedNames() }
 

@@ -28,6 +28,7 @@ type Condition struct {
 type RestartPolicy struct {
 	Restarts bool
 	Always   bool // also after a success
+	AtBoot   bool // also after a person has stopped it
 	Delay    time.Duration
 }
 

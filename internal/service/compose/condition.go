@@ -15,6 +15,8 @@ import (
 // container that `docker stop` was the cause.
 const minDelay = time.Second
 
+const waitsForUp = service.WaitsFor + "docker compose up -d`"
+
 // sighting has all that decides the phase of a container.
 type sighting struct {
 	container
@@ -30,7 +32,10 @@ func (s sighting) exited() bool { return s.details.State.Status == "exited" }
 func (s sighting) policy() service.RestartPolicy {
 	policy := s.settings[labelRestart]
 	delay, _ := time.ParseDuration(s.settings[labelRestartDelay]) // 0 if it is not set
-	return service.RestartPolicy{Restarts: policy != "" && policy != "no", Always: policy == "always" || policy == "unless-stopped", Delay: max(delay, minDelay)}
+	return service.RestartPolicy{
+		Restarts: policy != "" && policy != "no", Always: policy == "always" || policy == "unless-stopped", AtBoot: policy == "always",
+		Delay: max(delay, minDelay),
+	}
 }
 
 // Conditions implements service.Resource.
@@ -43,6 +48,12 @@ func (p *Project) Conditions(ctx context.Context) ([]service.Condition, error) {
 		return nil, err
 	}
 	return p.judge(all), nil
+}
+
+// StartFailed reports whether dockerd could not start a container, as with `docker compose start` while this device had no lock.
+func (p *Project) StartFailed(ctx context.Context) bool {
+	all, _ := p.sight(ctx) // it returns none after an error
+	return slices.ContainsFunc(all, func(s sighting) bool { return s.details.State.Error != "" })
 }
 
 func (p *Project) sight(ctx context.Context) ([]sighting, error) {
@@ -84,7 +95,7 @@ func (p *Project) judge(all []sighting) (conditions []service.Condition) {
 		}
 		onlyJobs = false
 		conditions = append(conditions, service.Condition{
-			Part: name, Phase: service.Removed, Detail: "the container " + name + " was removed, and waits for `docker compose up -d`",
+			Part: name, Phase: service.Removed, Detail: "the container " + name + " was removed, and " + waitsForUp,
 		})
 	}
 	if onlyJobs {
@@ -98,15 +109,15 @@ func (p *Project) phase(s sighting) (service.Phase, string) {
 	state := s.details.State
 	switch {
 	case state.Status == "created" || state.Status == "removing" || state.Status == "dead": // dead: half removed
-		return service.Removed, "waits for `docker compose up -d`"
+		return service.Removed, waitsForUp
 	case s.exited() && s.past.leftOut: // `docker start` would give it the image from before the person's change
-		return service.Suspended, "waits for `docker compose up -d`"
+		return service.Suspended, waitsForUp
 	case s.exited() && s.past.stopped:
-		return service.Suspended, "was stopped, and waits for `docker start`"
+		return service.Suspended, "was stopped, and " + service.WaitsFor + "docker start`"
 	case s.exited() && state.ExitCode == 0 && p.isJob(s):
 		return service.Done, ""
 	case s.exited() && p.stray(s.container) && p.awaited(s.Labels[labelPart]) && !s.policy().Restarts: // half a migration may not bear another
-		return service.Aborted, "waits for `docker compose up -d`, and has ended with exit code " + strconv.Itoa(state.ExitCode)
+		return service.Aborted, waitsForUp + ", and has ended with exit code " + strconv.Itoa(state.ExitCode)
 	case s.exited():
 		return service.Ended, "ended with exit code " + strconv.Itoa(state.ExitCode)
 	case state.Status == "paused" || state.Status == "restarting":

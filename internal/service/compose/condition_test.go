@@ -123,8 +123,8 @@ func TestPolicyOfAContainer(t *testing.T) {
 	for settings, want := range map[string]service.RestartPolicy{
 		``:                   {Delay: minDelay},
 		`"restart":"no"`:     {Delay: minDelay},
-		`"restart":"always"`: {Restarts: true, Always: true, Delay: minDelay},
-		`"deploy":{"restart_policy":{"delay":"5s"}}`:                          {Restarts: true, Always: true, Delay: 5 * time.Second},
+		`"restart":"always"`: {Restarts: true, Always: true, AtBoot: true, Delay: minDelay},
+		`"deploy":{"restart_policy":{"delay":"5s"}}`:                          {Restarts: true, Always: true, AtBoot: true, Delay: 5 * time.Second},
 		`"restart":"always","deploy":{"restart_policy":{"condition":"none"}}`: {Delay: minDelay},
 	} {
 		if _, web, _ := sightings(t, settings, ""); web.policy() != want {

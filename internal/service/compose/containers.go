@@ -100,6 +100,7 @@ type details struct {
 	Created time.Time
 	State   struct {
 		Status                string
+		Error                 string // of its last start
 		ExitCode, Pid         int
 		StartedAt, FinishedAt time.Time
 		Health                struct{ Status string } // starting, healthy or unhealthy; "" without a check

@@ -52,6 +52,12 @@ func restore(c Cluster, ctx context.Context, s api.Service) error {
 	return c.ChangeData(ctx, s.Name, func() error { return nil })
 }
 
+func restoreTo(outcome func(*fakeAgent)) command {
+	return func(c Cluster, ctx context.Context, s api.Service) error {
+		return c.ChangeData(ctx, s.Name, func() error { outcome(c.Agent.(*fakeAgent)); return nil })
+	}
+}
+
 func removeKitchen(c Cluster, ctx context.Context, _ api.Service) error {
 	stranded, err := c.StrandedBy(ctx, "kitchen")
 	for _, k := range stranded {
@@ -122,8 +128,18 @@ func TestCommands(t *testing.T) {
 		"logs":                    {usual, logs, "30 logs of kitchen", "kitchen"},
 		"logs, no holder":         {func(a *fakeAgent) { stopped(a); a.wiki.Standbys[1].Ready = false }, logs, "30 logs of cellar", ""},
 		"restore, stopped":        {stopped, restore, "has that data now, and is stopped", ""},
-		"restore, failed":         {failed, restore, "runs on that data, on kitchen", "kitchen"},
-		"remove the only copy":    {func(a *fakeAgent) { a.wiki.Spec.Data = []string{"/srv"} }, removeKitchen, "does not start on attic or cellar", "kitchen"},
+		"restore, an older image": {usual, restoreTo(func(a *fakeAgent) {
+			a.runOn("")
+			a.noStandbyIsReady("its image is older")
+			a.set.Current = []string{"cellar"}
+		}), "error: wiki has that data now, but does not run on it: cellar is not ready: its image is older", ""},
+		"restore, after down": {usual, restoreTo(func(a *fakeAgent) {
+			a.runOn("kitchen")
+			a.wiki.State = api.ServiceStarting
+			a.wiki.Detail = service.WaitsFor + "up`"
+		}), "has that data now, on kitchen: waits for `up`", "kitchen"},
+		"restore, failed":      {failed, restore, "runs on that data, on kitchen", "kitchen"},
+		"remove the only copy": {func(a *fakeAgent) { a.wiki.Spec.Data = []string{"/srv"} }, removeKitchen, "does not start on attic or cellar", "kitchen"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -29,7 +29,13 @@ func (c Cluster) ChangeData(ctx context.Context, name string, change func() erro
 		if s.State == api.ServiceRunning && s.Token > before.Token && onChosen {
 			return true, nil
 		}
-		if (s.Device == "" && !service.HasStandby(s)) || s.Token > before.Token {
+		if s.Token > before.Token && service.AwaitsPerson(s) {
+			return true, nil
+		}
+		if s.Device == "" && !service.HasStandby(s) {
+			return false, notReady(s, set)
+		}
+		if s.Token > before.Token {
 			return false, Failure(s)
 		}
 		return false, nil // a failure is still that of the data from before
@@ -40,8 +46,22 @@ func (c Cluster) ChangeData(ctx context.Context, name string, change func() erro
 	if err != nil {
 		return fmt.Errorf("%s has that data now, but does not run on it: %w", name, err)
 	}
+	if s.State != api.ServiceRunning {
+		c.Say("%s has that data now, on %s: %s", name, s.DeviceName, s.Detail)
+		return nil
+	}
 	c.Say("%s runs on that data, on %s.", name, s.DeviceName)
 	return nil
+}
+
+// notReady returns the reason why the device with the chosen data does not take the service.
+func notReady(s api.Service, set api.DataSet) error {
+	for _, b := range s.Standbys {
+		if slices.Contains(set.Current, b.Device) {
+			return fmt.Errorf("%s is not ready: %s", b.DeviceName, b.Reason)
+		}
+	}
+	return Failure(s)
 }
 
 // ForgetFailures makes standbys of the devices on which the service has failed with the data from before.

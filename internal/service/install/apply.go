@@ -154,6 +154,7 @@ func (d *Device) apply(ctx context.Context, draft *draft) (restarted bool, err e
 	if err := d.write(ctx, draft, files); err != nil {
 		return false, err
 	}
+	d.Root.WaitFiles(name).End()
 	if draft.Spec.Compose != "" {
 		project, err := compose.Load(draft.Spec)
 		if err == nil {

@@ -200,7 +200,7 @@ func (p *part) judgeHalt(c service.Condition, m moment) verdict {
 	// A person may install a package between stop and start.
 	byPerson := m.waits && !p.upgrade && (m.now.After(p.phaseSince) || !m.packagesChanging())
 	if byPerson {
-		return verdict{leave, starting, c.Detail + ", and waits for `systemctl start`"}
+		return verdict{leave, starting, c.Detail + ", and " + service.WaitsFor + "systemctl start`"}
 	}
 	if m.packagesChanging() {
 		p.upgrade = true

@@ -17,7 +17,7 @@ func (w *workload) suspended() bool {
 	if !w.slice.Empty() {
 		return false
 	}
-	if _, waits := w.waitMark.since(); waits {
+	if wait := w.wait.Load(); wait != nil && !wait.Over {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)

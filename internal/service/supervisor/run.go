@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/fence"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/service/silence"
@@ -29,8 +29,6 @@ type run struct {
 	stop     context.CancelFunc // asks for an orderly end
 	abandon  context.CancelFunc // ends the orderly end
 	upgrades bool               // prepareUpgrade has made its containers
-
-	lapsed atomic.Bool // it ends with its lease
 
 	// frozen is held while the slice is frozen for a version of the data, and while a part is restarted.
 	frozen sync.Mutex
@@ -69,8 +67,8 @@ func (r *run) live(alive, wanted context.Context, serve func(context.Context) er
 	if wanted.Err() != nil {
 		err = nil
 	}
-	if outage := r.lapsed.Load() || alive.Err() != nil || r.shutsDown(); !outage {
-		r.waitMark.set(false)
+	if err != nil { // the parts may not have been stopped by a person, but by the end of dockerd
+		r.wait.End()
 	}
 	r.halted.Store(errors.Is(err, errHalted))
 	r.end(alive, err)
@@ -109,15 +107,23 @@ func (r *run) open(token uint64) error {
 func (r *run) serve(ctx context.Context, token uint64) error {
 	returns := r.ranUnder.Swap(token) != 0
 	early := r.project != nil && r.project.early.Load() != nil
-	if returns && !early && r.goesOnWaiting(ctx) {
+	how := startAll
+	if returns && !early {
+		how = r.openingOnLastHolder(ctx)
+	}
+	if how == startNothing {
 		return r.awaitPerson(ctx, token)
 	}
-	r.waitMark.set(false)
 	if r.project != nil && !early {
-		if err := r.admitProject(ctx, returns); err != nil {
+		if err := r.admitProject(ctx, returns, how); err != nil {
 			return err
 		}
 	}
+	var next *service.Wait
+	if r.upgrades {
+		next = &service.Wait{Unfinished: true, Lasts: true, Over: true}
+	}
+	r.wait.Store(next)
 	if err := r.open(token); err != nil {
 		return err
 	}
@@ -134,20 +140,8 @@ func (r *run) serve(ctx context.Context, token uint64) error {
 	return r.watch(ctx)
 }
 
-// awaitPerson is serve without the start.
-func (r *run) awaitPerson(ctx context.Context, token uint64) error {
-	logf("the service still waits for the person who has stopped it")
-	if err := r.open(token); err != nil {
-		return err
-	}
-	if r.project != nil {
-		r.project.Load().Continue(ctx)
-	}
-	return r.watch(ctx)
-}
-
 // admitProject deals with what a person has done before the run. That counts only if the service returns to its last holder.
-func (r *run) admitProject(ctx context.Context, returns bool) error {
+func (r *run) admitProject(ctx context.Context, returns bool, how opening) error {
 	var err error
 	if returns {
 		err = r.project.noteRunning(ctx)
@@ -158,7 +152,7 @@ func (r *run) admitProject(ctx context.Context, returns bool) error {
 		return err
 	}
 	upgrades, err := r.project.admit(ctx)
-	if upgrades {
+	if err == nil && (upgrades || how == startUpgrade) {
 		r.upgrades, err = r.project.prepareUpgrade(ctx)
 	}
 	return err
@@ -273,7 +267,6 @@ func (r *run) extend(until raft.Time) error {
 
 // Silence implements runner.Process.
 func (r *run) Silence(patience time.Duration) error {
-	r.lapsed.Store(true)
 	return silence.ResetAtClose(r.slice.Processes, patience)
 }
 

@@ -79,8 +79,7 @@ func newRig(t *testing.T) *rig {
 	r.db = &fakeResource{rig: r, name: "db"}
 	r.app = &fakeResource{rig: r, name: "app"}
 	r.resources = []service.Resource{r.db, r.app}
-	r.shutsDown = func() bool { return false }
-	r.waitMark = waitMark(t.TempDir() + "/waits")
+	r.wait = service.WaitFiles{UntilBoot: t.TempDir() + "/wait", Lasting: t.TempDir() + "/wait"}
 	r.waits = func() bool { return r.onStopWait }
 	r.canMove = func(context.Context) bool {
 		r.mu.Lock()

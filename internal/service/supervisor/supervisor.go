@@ -117,11 +117,6 @@ func pause(ctx context.Context, d time.Duration) {
 }
 
 func (s *supervisor) run(ctx context.Context) (err error) {
-	supervising := ctx
-	s.shutsDown = func() bool {
-		order := s.order.Load()
-		return (supervising.Err() != nil && !service.Changes.Held()) || (order != nil && (order.Shutdown || order.Drained))
-	}
 	survivor, err := s.adoptOrClear(ctx)
 	if err != nil {
 		return err
@@ -220,9 +215,6 @@ func (s *supervisor) followOrders(ctx context.Context) {
 			tag = order.Tag
 			s.noteSuccessor(order)
 			s.order.Store(&order)
-			if endsWait(order) {
-				s.waitMark.set(false)
-			}
 			s.reporter.RenewNow()
 			wake(s.renote)
 			wake(s.reinspect)

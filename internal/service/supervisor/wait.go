@@ -2,90 +2,81 @@ package supervisor
 
 import (
 	"context"
-	"errors"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
-	"syscall"
-	"time"
 
-	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/service/fence"
-	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
-// A person who has stopped all parts may be restoring the folders. If an outage ends that run, the next one on this
-// device goes on waiting. The program would otherwise start on half a backup.
+// A person who has stopped all parts, or whose migration has failed, may be restoring the folders. If that run ends, as
+// in an outage, the next one on this device goes on waiting. The program would otherwise start on half a backup.
 
-// waitMark is the path of a file that exists while all parts wait for a person. It has the time at which that began.
-type waitMark string
-
-// waitMarkOf lets a reboot end the wait of units, because it starts them on a plain device, too.
-func waitMarkOf(spec service.Spec) waitMark {
-	if spec.Compose == "" {
-		return unitWaitMark(spec.Name)
+// waitAfter returns nil unless the service as a whole waits. awaiting has the parts that wait for a person.
+func waitAfter(before *service.Wait, awaiting []service.Condition, hasProcess bool, restarts uint64) *service.Wait {
+	aborted := slices.ContainsFunc(awaiting, func(c service.Condition) bool { return c.Phase == service.Aborted })
+	unfinished := aborted || (before != nil && before.Unfinished)
+	if len(awaiting) == 0 || (hasProcess && !unfinished) {
+		return nil
 	}
-	return waitMark(service.WaitFile(spec.Name))
+	return &service.Wait{Restarts: restarts, Unfinished: unfinished, Lasts: unfinished || slices.ContainsFunc(awaiting, staysDownAtBoot)}
 }
 
-func unitWaitMark(name string) waitMark {
-	return waitMark(filepath.Join(string(fence.GateOf(name)), "waits"))
+// staysDownAtBoot tells what a plain device does with a part that waits.
+func staysDownAtBoot(c service.Condition) bool {
+	return c.Phase == service.Removed || (c.Phase == service.Suspended && !c.Policy.AtBoot)
 }
 
-func (m waitMark) since() (began time.Time, waits bool) {
-	info, err := os.Stat(string(m))
-	if err != nil {
-		return time.Time{}, false
+// opening is the way in which a run begins.
+type opening int
+
+const (
+	startAll     opening = iota
+	startUpgrade         // as in upgrade.go, so that a job that fails is not repeated
+	startNothing
+)
+
+// openingAfter is for a run on the last holder. tried is true if a person's start has failed meanwhile.
+func openingAfter(last *service.Wait, restarts uint64, tried bool) opening {
+	switch {
+	case last == nil:
+		return startAll
+	case !last.Over && last.Restarts == restarts && !tried:
+		return startNothing
+	case last.Unfinished:
+		return startUpgrade
 	}
-	return info.ModTime(), true
+	return startAll
 }
 
-// set does nothing about a full card, which stops no service. The next look tries again.
-func (m waitMark) set(waits bool) {
-	switch _, marked := m.since(); {
-	case waits && !marked:
-		_ = smallfile.Replace(string(m), nil)
-	case marked && !waits:
-		_ = removeDurably(string(m))
+func (w *workload) openingOnLastHolder(ctx context.Context) opening {
+	last := w.wait.Load()
+	tried := last != nil && w.project != nil && w.project.Load().StartFailed(ctx)
+	return openingAfter(last, w.restarts(), tried)
+}
+
+// restarts counts the commands that have asked for a start, up to the present run.
+func (w *workload) restarts() uint64 {
+	if spec := w.competesAs.Load(); spec != nil {
+		return spec.Restarts
 	}
+	return 0
 }
 
-// endsWait reports whether the next run has to start the service: it has moved, or `edgeraft service start` will ask for it.
-func endsWait(order api.ServiceOrder) bool {
-	return (order.Holder != "" && order.Holder != order.Device) || (order.Spec != nil && order.Spec.Stopped)
-}
-
-// goesOnWaiting reports whether a run that returns to this device leaves the start to a person. After a mere stop, as
-// for a backup, it does not: the start may have been typed during the outage.
-func (w *workload) goesOnWaiting(ctx context.Context) bool {
-	began, waits := w.waitMark.since()
-	if !waits {
-		return false
+// awaitPerson takes the place of a start.
+func (r *run) awaitPerson(ctx context.Context, token uint64) error {
+	logf("the service still waits for a person")
+	if err := r.open(token); err != nil {
+		return err
 	}
-	if w.project != nil && w.project.Load().IsDown(ctx) {
-		return true
+	if r.project != nil {
+		r.project.Load().Continue(ctx)
 	}
-	return slices.ContainsFunc(w.accepted.Spec.Data, func(dir string) bool { return changedAfter(ctx, dir, began) })
+	return r.watch(ctx)
 }
 
-// changedAfter takes what it cannot read for changed.
-func changedAfter(ctx context.Context, dir string, instant time.Time) bool {
-	errChanged := errors.New("changed")
-	err := filepath.WalkDir(dir+"/.", func(_ string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		info, err := entry.Info()
-		if err != nil {
-			return err
-		}
-		// A restore keeps the time of the last write, but not this one.
-		if time.Unix(info.Sys().(*syscall.Stat_t).Ctim.Unix()).After(instant) {
-			return errChanged
-		}
-		return ctx.Err()
+// noteWait follows a look at all parts. No person starts a unit that a package has stopped.
+func (w *watcher) noteWait(all []service.Condition, m moment) {
+	awaiting := slices.DeleteFunc(slices.Clone(all), func(c service.Condition) bool {
+		return !m.awaitsPerson(c.Phase) || w.parts[c.Part].upgrade
 	})
-	return err != nil
+	w.wait.Store(waitAfter(w.wait.Load(), awaiting, !w.slice.Empty(), w.restarts()))
 }

@@ -2,66 +2,56 @@ package supervisor
 
 import (
 	"os"
-	"path/filepath"
 	"testing"
-	"time"
 
-	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
-func TestWaitGoesOnOnlyForChangedFolders(t *testing.T) {
-	root := t.TempDir()
-	dir := filepath.Join(root, "data")
-	link := filepath.Join(root, "link")
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
+func TestOpeningAfterAWait(t *testing.T) {
+	atBoot := service.RestartPolicy{AtBoot: true}
+	for what, c := range map[string]struct {
+		awaiting                                 service.Condition
+		hasProcess, boots, restart, ended, tried bool
+		want                                     opening
+	}{
+		"a stopped unit":              {awaiting: service.Condition{Phase: service.Halted}, want: startNothing},
+		"a stopped unit, and a boot":  {awaiting: service.Condition{Phase: service.Halted}, boots: true, want: startAll},
+		"systemctl start in between":  {awaiting: service.Condition{Phase: service.Halted}, ended: true, want: startAll},
+		"down, and a boot":            {awaiting: service.Condition{Phase: service.Removed, Policy: atBoot}, boots: true, want: startNothing},
+		"down, and service restart":   {awaiting: service.Condition{Phase: service.Removed}, restart: true, want: startAll},
+		"stop, and a boot":            {awaiting: service.Condition{Phase: service.Suspended}, boots: true, want: startNothing},
+		"the same with always":        {awaiting: service.Condition{Phase: service.Suspended, Policy: atBoot}, boots: true, want: startAll},
+		"compose start in between":    {awaiting: service.Condition{Phase: service.Suspended}, tried: true, want: startAll},
+		"one part of several":         {awaiting: service.Condition{Phase: service.Suspended}, hasProcess: true, want: startAll},
+		"a failed job, and a boot":    {awaiting: service.Condition{Phase: service.Aborted}, hasProcess: true, boots: true, want: startNothing},
+		"a failed job, and a restart": {awaiting: service.Condition{Phase: service.Aborted}, restart: true, want: startUpgrade},
+		"a failed job, service add":   {awaiting: service.Condition{Phase: service.Aborted}, ended: true, boots: true, want: startUpgrade},
+	} {
+		files := service.WaitFiles{UntilBoot: t.TempDir() + "/wait", Lasting: t.TempDir() + "/wait"}
+		restarts := uint64(7)
+		files.Store(waitAfter(nil, []service.Condition{c.awaiting}, c.hasProcess, restarts))
+		if c.ended {
+			files.End()
+		}
+		if c.boots {
+			_ = os.Remove(files.UntilBoot)
+		}
+		if c.restart {
+			restarts++
+		}
+		if got := openingAfter(files.Load(), restarts, c.tried); got != c.want {
+			t.Errorf("%s: %d, want %d", what, got, c.want)
+		}
+		if files.Store(waitAfter(files.Load(), nil, true, restarts)); files.Load() != nil {
+			t.Errorf("%s: the wait outlasts a start", what)
 		}
 	}
-	must(os.MkdirAll(dir+"/deep", 0o700))
-	must(os.WriteFile(dir+"/deep/db", nil, 0o600))
-	must(os.Symlink(dir, link))
-	w := &workload{waitMark: waitMark(filepath.Join(root, "waits"))}
-	w.accepted.Spec.Data = []string{link}
-	expect := func(what string, want bool) {
-		t.Helper()
-		if got := w.goesOnWaiting(t.Context()); got != want {
-			t.Errorf("%s: %v", what, got)
-		}
-	}
-	expect("no stop", false)
-	w.waitMark.set(true)
-	expect("a backup", false)
-
-	began, _ := w.waitMark.since()
-	for now := began; !now.After(began); { // until the clock of the file system has ticked
-		must(os.WriteFile(root+"/clock", []byte("tick"), 0o600))
-		now, _ = waitMark(root + "/clock").since()
-	}
-	must(os.Chtimes(dir+"/deep/db", time.Unix(1, 0), time.Unix(1, 0)))
-	w.waitMark.set(true)
-	expect("a restored file with its old date", true)
-	must(os.RemoveAll(dir))
-	expect("a missing folder", true)
-	w.waitMark.set(false)
-	expect("after a start", false)
 }
 
-func TestOrdersThatEndAWait(t *testing.T) {
-	for what, c := range map[string]struct {
-		order api.ServiceOrder
-		ends  bool
-	}{
-		"this device holds it": {order: api.ServiceOrder{Holder: "here", Spec: &service.Spec{}}},
-		"no device holds it":   {order: api.ServiceOrder{Spec: &service.Spec{}}},
-		"a failover":           {order: api.ServiceOrder{Holder: "there", Spec: &service.Spec{}}, ends: true},
-		"a stop":               {order: api.ServiceOrder{Holder: "here", Spec: &service.Spec{Stopped: true}}, ends: true},
-	} {
-		c.order.Device = "here"
-		if got := endsWait(c.order); got != c.ends {
-			t.Errorf("%s: %v", what, got)
-		}
+func TestFailedJobIsRememberedAfterItsContainer(t *testing.T) {
+	failed := waitAfter(nil, []service.Condition{{Phase: service.Aborted}}, true, 0)
+	remade := waitAfter(failed, []service.Condition{{Phase: service.Removed}}, true, 0)
+	if got := openingAfter(remade, 1, false); got != startUpgrade {
+		t.Errorf("%d after %+v", got, remade)
 	}
 }

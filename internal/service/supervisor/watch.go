@@ -35,11 +35,12 @@ func (e loopError) Error() string { return e.cause }
 // watcher restarts the parts of one run. It belongs to the goroutine of that run.
 type watcher struct {
 	*run
-	parts   map[string]*part
-	last    [][]service.Condition // of each resource
-	settled time.Time             // the end of moment.settling
-	resumed time.Time             // the end of the last pause
-	retried bool                  // this run is the restart of the whole service after a crash loop
+	parts    map[string]*part
+	last     [][]service.Condition // of each resource
+	settled  time.Time             // the end of moment.settling
+	resumed  time.Time             // the end of the last pause
+	retried  bool                  // this run is the restart of the whole service after a crash loop
+	presumes bool                  // some of the last conditions are outdated ones
 	// attended is the last time at which a part waited for a person, or a person made one.
 	attended time.Time
 }
@@ -98,7 +99,6 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 	if m.attended || slices.ContainsFunc(all, func(c service.Condition) bool { return c.ByHand && known[c.Part] == nil }) {
 		w.attended = time.Now()
 	}
-	w.waitMark.set(m.attended && w.slice.Empty())
 	w.parts = map[string]*part{}
 	var worst verdict
 	pause = lookEvery
@@ -128,6 +128,9 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 		if p.phase == service.Changing || p.phase == service.Halted {
 			pausable = nil
 		}
+	}
+	if !w.presumes {
+		w.noteWait(all, m)
 	}
 	w.pausable.Store(pausable)
 	progress.Up = worst.standing == serving
@@ -184,6 +187,7 @@ func (w *watcher) tend(ctx context.Context, p *part, c service.Condition, m mome
 // end a service that still has processes, or needs none.
 func (w *watcher) conditions(ctx context.Context) (all []service.Condition, err error) {
 	needsProcess := func(c service.Condition) bool { return c.Phase != service.Done }
+	w.presumes = false
 	for i, r := range w.resources {
 		conditions, err := r.Conditions(ctx)
 		switch {
@@ -193,6 +197,7 @@ func (w *watcher) conditions(ctx context.Context) (all []service.Condition, err 
 			return nil, err
 		default:
 			conditions = presumed(w.last[i])
+			w.presumes = true
 		}
 		all = append(all, conditions...)
 	}

@@ -18,6 +18,7 @@ type workload struct {
 	gate     fence.Gate
 	slice    fence.Slice
 	packets  packets
+	wait     service.WaitFiles
 	ungated  error // why the slice has no packet gate
 
 	guard guardKeeper
@@ -33,9 +34,6 @@ type workload struct {
 	canMove func(context.Context) bool
 	// waits reports whether the service has --on-stop wait.
 	waits func() bool
-	// shutsDown reports whether a run ends because its supervisor or the cluster does.
-	shutsDown func() bool
-	waitMark  waitMark
 	// settle carries out the fate of the containers that a person has made. The caller holds busy.
 	settle func(context.Context) error
 	// busy is held by a run, and while containers are replaced.
@@ -60,7 +58,7 @@ func openWorkload(name string) (*workload, error) {
 		return nil, err
 	}
 	w := &workload{accepted: accepted, gate: fence.GateOf(name), slice: slice, changed: make(chan struct{}, 1)}
-	w.waitMark = waitMarkOf(accepted.Spec)
+	w.wait = service.Root("").WaitFiles(name)
 	w.packets.gate, w.ungated = silence.OpenGate(string(slice))
 	manager := new(systemd.Manager)
 	w.guard.name = name

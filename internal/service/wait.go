@@ -1,0 +1,76 @@
+package service
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+)
+
+const maxWaitBytes = 1 << 10
+
+// WaitsFor is in the detail of a service of which a part waits for a person. The command for that person follows.
+const WaitsFor = "waits for `"
+
+// AwaitsPerson reports whether the holder of a service leaves its start to a person.
+func AwaitsPerson(s api.Service) bool { return s.Device != "" && strings.Contains(s.Detail, WaitsFor) }
+
+// Wait is what the next run on a device must know of one that has waited for a person.
+type Wait struct {
+	Restarts uint64 `json:"restarts"` // of the definition
+	// Unfinished is true if a migration has begun, and not all parts have started after it.
+	Unfinished bool `json:"unfinished,omitempty"`
+	// Lasts is true if a plain device would not start the parts at a boot.
+	Lasts bool `json:"lasts,omitempty"`
+	// Over is true if the next run is to start the parts.
+	Over bool `json:"over,omitempty"`
+}
+
+// WaitFiles keep a Wait. A full card stops no service, so the Wait then only lasts until the next boot.
+type WaitFiles struct{ UntilBoot, Lasting string }
+
+// WaitFiles returns the files of a service.
+func (r Root) WaitFiles(name string) WaitFiles {
+	return WaitFiles{r.Path(filepath.Join(RuntimeDir, name, "wait.json")), r.Path(filepath.Join(AcceptedDir, name, "wait.json"))}
+}
+
+// Load returns nil if there is no Wait.
+func (f WaitFiles) Load() *Wait {
+	for _, path := range []string{f.UntilBoot, f.Lasting} {
+		var w Wait
+		if text, err := smallfile.Read(path, maxWaitBytes); err == nil && json.Unmarshal(text, &w) == nil {
+			return &w
+		}
+	}
+	return nil
+}
+
+// Store writes only a change. nil removes the Wait.
+func (f WaitFiles) Store(w *Wait) {
+	last := f.Load()
+	if last == w || (last != nil && w != nil && *last == *w) {
+		return
+	}
+	text, _ := json.Marshal(w) // numbers always encode
+	if w != nil && w.Lasts {
+		_ = smallfile.Replace(f.Lasting, text)
+	} else if os.Remove(f.Lasting) == nil {
+		_ = smallfile.SyncDir(filepath.Dir(f.Lasting))
+	}
+	if w != nil {
+		_ = smallfile.Replace(f.UntilBoot, text)
+	} else {
+		_ = os.Remove(f.UntilBoot)
+	}
+}
+
+// End lets the next run start the parts.
+func (f WaitFiles) End() {
+	if w := f.Load(); w != nil {
+		w.Over = true
+		f.Store(w)
+	}
+}
