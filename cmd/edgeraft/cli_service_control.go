@@ -46,12 +46,26 @@ func serviceVerb(verb, summary, details string, act serviceAction) command {
 
 var (
 	serviceStopCommand    = serviceVerb("stop", "stop a service on all devices", "It stays stopped, also after a reboot.", control.Cluster.Stop)
-	serviceStartCommand   = serviceVerb("start", "start a service that is stopped or failing", "", control.Cluster.Start)
 	serviceRestartCommand = serviceVerb("restart", "restart a service on the device that runs it",
 		"A Compose project then uses the images that were pulled meanwhile.", control.Cluster.Restart)
 	serviceTestCommand = serviceVerb("test", "rehearse the failover: move a service to each standby and back",
 		"Each move interrupts the service, and is timed.", control.Cluster.Test)
 )
+
+var serviceStartCommand = command{
+	name: "service start", args: "SERVICE", min: 1, max: 1, scope: scopeAgent, timeout: serviceTimeout,
+	summary: "start a service that is stopped or failing",
+	example: "sudo edgeraft service start redis-server",
+	define: func(fs *flag.FlagSet) action {
+		older := fs.Bool("older-images", false, "you have restored data from before the last upgrade: let a device start its older images on it")
+		return func(ctx context.Context, inv *invocation) error {
+			if *older {
+				return inv.withService(ctx, control.Cluster.StartOlder)
+			}
+			return inv.withService(ctx, control.Cluster.Start)
+		}
+	},
+}
 
 var servicePinCommand = command{
 	name: "service pin", args: "SERVICE", min: 1, max: 1, scope: scopeAgent, timeout: serviceTimeout,

@@ -66,6 +66,7 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	s.step("up -d beside edgeraft's Compose", s.upgradeInARace)
 	s.step("up -d right after a power cut", s.upgradeWithoutQuorum)
 	s.step("a rollback after a failed restore", s.rollbackOnNothing)
+	s.step("a restore on a standby with the older image", s.restoreOnStandby)
 	s.step("a crash loop is repaired", s.repairByHand)
 	s.step("a job migrates", s.migrationJob)
 	s.step("service add starts a migration", s.upgradeByAdd)
@@ -268,6 +269,19 @@ func (s *site) rollbackOnNothing() {
 	m.says("edgeraft service status wiki; true", others[0].name()+": not ready: its image", others[1].name()+": not ready: its image")
 	s.on(append(others, m), inWiki+"sed -i s/TAG=2/TAG=3/ .env && edgeraft service add wiki")
 	s.holder("wiki").says(inWiki + "test -e data/migrated && ! grep 2 data/starts")
+}
+
+func (s *site) restoreOnStandby() {
+	m := s.holder("wiki")
+	other := s.besides(m)[0]
+	m.says("edgeraft service stop wiki")
+	other.says(inWiki + "sed -i s/TAG=3/TAG=2/ .env && edgeraft service add wiki && edgeraft data use wiki " + other.name() + " --yes")
+	other.refuses("edgeraft service start wiki", "no device is ready")
+	other.soon("edgeraft service status wiki; true", "service start wiki --older-images")
+	other.says("edgeraft service start wiki --older-images", "wiki runs on "+other.name())
+	other.soon(inWiki+"tail -n 1 data/starts", "2")
+	other.says(inWiki + "sed -i s/TAG=2/TAG=3/ .env && edgeraft service add wiki")
+	s.holder("wiki")
 }
 
 func (s *site) besides(m *machine) []*machine {

@@ -63,6 +63,14 @@ func Upgrades(s Spec, images []api.UsedImage) bool {
 	})
 }
 
+// WithoutVersions returns images than which none is older. A record without images would be filled in again by the last holder.
+func WithoutVersions(used []api.UsedImage) (images []api.UsedImage) {
+	for _, image := range used {
+		images = append(images, api.UsedImage{Part: image.Part, Name: image.Name})
+	}
+	return images
+}
+
 // WithImages returns what is to be kept when these images run, and whether that is a change. parts has the
 // names of all parts, of which some may have no container.
 func WithImages(used, running []api.UsedImage, parts []string) (next []api.UsedImage, changed bool) {

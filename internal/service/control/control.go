@@ -22,6 +22,8 @@ const (
 	poll = 100 * time.Millisecond
 	// settleTime is the time for which a bad state may be that from before a command.
 	settleTime = 5 * time.Second
+	// readyTime is the time in which the standbys follow a change of the definition.
+	readyTime = 15 * time.Second
 	// maxConflicts limits the attempts to change a definition that others change too.
 	maxConflicts = 5
 )
@@ -156,6 +158,33 @@ func (c Cluster) Start(ctx context.Context, s api.Service) error {
 		return nil
 	}
 	return c.Restart(ctx, s)
+}
+
+// StartOlder starts a service on restored data, which its newest images have not used.
+func (c Cluster) StartOlder(ctx context.Context, s api.Service) error {
+	if s.Device != "" {
+		return fmt.Errorf("%s holds %s; to go back to an older image, write it into the files there, and type: docker compose up -d", s.DeviceName, s.Name)
+	}
+	err := c.Update(ctx, s.Name, func(spec *service.Spec) {
+		spec.Images = service.WithoutVersions(spec.Images)
+		spec.Stopped = false
+		spec.Restarts++
+	})
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	s, err = c.Await(ctx, s.Name, func(s api.Service) (bool, error) {
+		if s.Device == "" && time.Since(began) < readyTime {
+			return false, nil
+		}
+		return s.State == api.ServiceRunning, Failure(s)
+	})
+	if err != nil {
+		return err
+	}
+	c.Say("%s runs on %s.", s.Name, s.DeviceName)
+	return nil
 }
 
 // Restart restarts a service on its device. All devices forget its earlier failures.

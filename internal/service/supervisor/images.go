@@ -55,8 +55,11 @@ func (p *project) checkImages(images []api.UsedImage) error {
 	if err := service.CheckImages(p.known(), images); !errors.As(err, &older) {
 		return err
 	}
-	return fmt.Errorf("%w; name and pull the newer one, or use --fetch, and type: sudo edgeraft service add %s. If older ones may run, add: --accept %s",
-		older, p.name, format.Word(older.Image.Name))
+	otherwise := "If older ones may run, add: --accept " + format.Word(older.Image.Name)
+	if order := p.order(); order != nil && order.Holder == "" {
+		otherwise = "If you have restored data from before it, type instead: sudo edgeraft service start " + p.name + " --older-images"
+	}
+	return fmt.Errorf("%w; name and pull the newer one, or use --fetch, and type: sudo edgeraft service add %s. %s", older, p.name, otherwise)
 }
 
 // admit checks and records the images before they start, and reports whether one is newer than the data. A pinned service
