@@ -140,8 +140,9 @@ func TestCommands(t *testing.T) {
 			a.wiki.State = api.ServiceStarting
 			a.wiki.Detail = service.WaitsFor + "up`"
 		}), "has that data now, on kitchen: waits for `up`", "kitchen"},
-		"restore, failed":      {failed, restore, "runs on that data, on kitchen", "kitchen"},
-		"remove the only copy": {func(a *fakeAgent) { a.wiki.Spec.Data = []string{"/srv"} }, removeKitchen, "does not start on attic or cellar", "kitchen"},
+		"restore, waits beside failed ones": {func(a *fakeAgent) { failed(a); a.wiki.Detail = service.WaitsFor }, restoreTo(func(a *fakeAgent) { a.wiki.Token++; a.wiki.State = api.ServiceStarting }), "has that data now, on kitchen", "kitchen"},
+		"restore, failed":                   {failed, restore, "runs on that data, on kitchen", "kitchen"},
+		"remove the only copy":              {func(a *fakeAgent) { a.wiki.Spec.Data = []string{"/srv"} }, removeKitchen, "does not start on attic or cellar", "kitchen"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

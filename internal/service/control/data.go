@@ -20,8 +20,10 @@ func (c Cluster) ChangeData(ctx context.Context, name string, change func() erro
 		c.Say("%s has that data now, and is stopped. To start it, type: edgeraft service start %[1]s", name)
 		return nil
 	}
-	if err := c.ForgetFailures(ctx, name); err != nil {
-		return fmt.Errorf("%s has that data now, but its standbys still count as failed: %w; type: sudo edgeraft service restart %[1]s", name, err)
+	if !c.waitsOn(ctx, before) { // a restart would end that wait
+		if err := c.ForgetFailures(ctx, name); err != nil {
+			return fmt.Errorf("%s has that data now, but its standbys still count as failed: %w; type: sudo edgeraft service restart %[1]s", name, err)
+		}
 	}
 	s, err := c.Await(ctx, name, func(s api.Service) (bool, error) {
 		set, err := c.Agent.Data(ctx, name, "")
@@ -52,6 +54,15 @@ func (c Cluster) ChangeData(ctx context.Context, name string, change func() erro
 	}
 	c.Say("%s runs on that data, on %s.", name, s.DeviceName)
 	return nil
+}
+
+// waitsOn reports whether the chosen data is on the device that has waited for a person before the choice.
+func (c Cluster) waitsOn(ctx context.Context, before api.Service) bool {
+	if !service.AwaitsPerson(before) {
+		return false
+	}
+	set, err := c.Agent.Data(ctx, before.Name, "")
+	return err == nil && slices.Contains(set.Current, before.Device)
 }
 
 // notReady returns the reason why the device with the chosen data does not take the service.
