@@ -9,7 +9,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/fence"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/service/silence"
@@ -28,7 +27,7 @@ type run struct {
 	ended    chan runner.Exit
 	stop     context.CancelFunc // asks for an orderly end
 	abandon  context.CancelFunc // ends the orderly end
-	upgrades bool               // prepareUpgrade has made its containers
+	opening  opening
 
 	// frozen is held while the slice is frozen for a version of the data, and while a part is restarted.
 	frozen sync.Mutex
@@ -104,58 +103,18 @@ func (r *run) open(token uint64) error {
 }
 
 // serve starts the resources, and watches them until the whole service has to end.
-func (r *run) serve(ctx context.Context, token uint64) error {
+func (r *run) serve(ctx context.Context, token uint64) (err error) {
 	returns := r.ranUnder.Swap(token) != 0
-	early := r.project != nil && r.project.early.Load() != nil
-	how := startAll
-	if returns && !early {
-		how = r.openingOnLastHolder(ctx)
+	if r.opening, err = r.prepare(ctx, returns); err != nil {
+		return err
 	}
-	if how == startNothing {
-		return r.awaitPerson(ctx, token)
-	}
-	if r.project != nil && !early {
-		if err := r.admitProject(ctx, returns, how); err != nil {
-			return err
-		}
-	}
-	var next *service.Wait
-	if r.upgrades {
-		next = &service.Wait{Unfinished: true, Lasts: true, Over: true}
-	}
-	r.wait.Store(next)
 	if err := r.open(token); err != nil {
 		return err
 	}
-	if early {
-		if err := r.continueEarly(ctx); err != nil {
-			return err
-		}
-	}
-	err := r.start(ctx)
-	r.misstarted = err != nil && ctx.Err() == nil
-	if err != nil {
+	if err := r.begin(ctx); err != nil {
 		return err
 	}
 	return r.watch(ctx)
-}
-
-// admitProject deals with what a person has done before the run. That counts only if the service returns to its last holder.
-func (r *run) admitProject(ctx context.Context, returns bool, how opening) error {
-	var err error
-	if returns {
-		err = r.project.noteRunning(ctx)
-	} else {
-		err = r.confine(ctx, errStandby)
-	}
-	if err != nil {
-		return err
-	}
-	upgrades, err := r.project.admit(ctx)
-	if err == nil && (upgrades || how == startUpgrade) {
-		r.upgrades, err = r.project.prepareUpgrade(ctx)
-	}
-	return err
 }
 
 // start repeats a start that fails, beside the parts that run, if a restart of the whole service has not
@@ -179,8 +138,8 @@ func (r *run) start(ctx context.Context) error {
 func (r *run) startInOrder(ctx context.Context) error {
 	for _, resource := range r.resources {
 		start := resource.Start
-		if _, isProject := resource.(*project); isProject && r.upgrades {
-			start = r.startUpgrade
+		if _, isProject := resource.(*project); isProject && r.opening == startUpgrade {
+			start = r.startNewImages
 		}
 		if err := start(ctx); err != nil {
 			return err

@@ -14,13 +14,14 @@ import (
 // their files, so even an unchanged `docker compose up -d` would stop them. That start therefore gets the containers that
 // a person would make, and the run treats them as such (handmade.go).
 
-// prepareUpgrade reports whether it has made those containers. Otherwise the run starts like any other.
-func (p *project) prepareUpgrade(ctx context.Context) (made bool, err error) {
+// prepareUpgrade makes those containers. If it cannot, the run starts like any other.
+func (p *project) prepareUpgrade(ctx context.Context) (opening, error) {
 	if p.checkUnstarted(ctx, nil) != nil {
-		return false, nil
+		return startAll, nil
 	}
-	if err = p.makeFromFiles(ctx); err == nil {
-		return true, nil
+	err := p.makeFromFiles(ctx)
+	if err == nil {
+		return startUpgrade, nil
 	}
 	logf("`docker compose up -d` would interrupt the first run of the newer images: %v", err)
 	err = p.unlessStarted(ctx, nil, func(ctx context.Context) error {
@@ -28,9 +29,9 @@ func (p *project) prepareUpgrade(ctx context.Context) (made bool, err error) {
 		return err
 	})
 	if errors.Is(err, compose.ErrByHand) {
-		return false, nil
+		return startAll, nil
 	}
-	return false, err
+	return startAll, err
 }
 
 // makeFromFiles keeps adopt from taking these containers for root's consent to their files.
@@ -42,9 +43,9 @@ func (p *project) makeFromFiles(ctx context.Context) error {
 	return err
 }
 
-// startUpgrade fences each container as it starts. Once one has started, a failure has the effect that it has in a
+// startNewImages fences each container as it starts. Once one has started, a failure has the effect that it has in a
 // person's command: the others go on, and the rest waits for that person.
-func (r *run) startUpgrade(ctx context.Context) error {
+func (r *run) startNewImages(ctx context.Context) error {
 	starting, started := context.WithCancel(ctx)
 	var fencing sync.WaitGroup
 	defer fencing.Wait()

@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -25,15 +26,6 @@ func staysDownAtBoot(c service.Condition) bool {
 	return c.Phase == service.Removed || (c.Phase == service.Suspended && !c.Policy.AtBoot)
 }
 
-// opening is the way in which a run begins.
-type opening int
-
-const (
-	startAll     opening = iota
-	startUpgrade         // as in upgrade.go, so that a job that fails is not repeated
-	startNothing
-)
-
 // openingAfter is for a run on the last holder. tried is true if a person's start has failed meanwhile.
 func openingAfter(last *service.Wait, restarts uint64, tried bool) opening {
 	switch {
@@ -41,7 +33,7 @@ func openingAfter(last *service.Wait, restarts uint64, tried bool) opening {
 		return startAll
 	case !last.Over && last.Restarts == restarts && !tried:
 		return startNothing
-	case last.Unfinished:
+	case last.Unfinished: // a job that fails again must not be repeated
 		return startUpgrade
 	}
 	return startAll
@@ -61,16 +53,11 @@ func (w *workload) restarts() uint64 {
 	return 0
 }
 
-// awaitPerson takes the place of a start.
-func (r *run) awaitPerson(ctx context.Context, token uint64) error {
-	logf("the service still waits for a person")
-	if err := r.open(token); err != nil {
-		return err
-	}
-	if r.project != nil {
-		r.project.Load().Continue(ctx)
-	}
-	return r.watch(ctx)
+var errMissedStart = errors.New("a person has tried to start it while it was paused")
+
+// missedStart is called after a pause, in which the gate and the frozen slice have refused each start.
+func (w *watcher) missedStart(ctx context.Context) bool {
+	return w.waited && w.slice.Empty() && w.openingOnLastHolder(ctx) != startNothing
 }
 
 // noteWait follows a look at all parts. No person starts a unit that a package has stopped.
@@ -78,5 +65,7 @@ func (w *watcher) noteWait(all []service.Condition, m moment) {
 	awaiting := slices.DeleteFunc(slices.Clone(all), func(c service.Condition) bool {
 		return !m.awaitsPerson(c.Phase) || w.parts[c.Part].upgrade
 	})
-	w.wait.Store(waitAfter(w.wait.Load(), awaiting, !w.slice.Empty(), w.restarts()))
+	wait := waitAfter(w.wait.Load(), awaiting, !w.slice.Empty(), w.restarts())
+	w.waited = wait != nil
+	w.wait.Store(wait)
 }

@@ -1,10 +1,15 @@
 package supervisor
 
 import (
+	"errors"
 	"os"
+	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/runner"
 )
 
 func TestOpeningAfterAWait(t *testing.T) {
@@ -54,4 +59,40 @@ func TestFailedJobIsRememberedAfterItsContainer(t *testing.T) {
 	if got := openingAfter(remade, 1, false); got != startUpgrade {
 		t.Errorf("%d after %+v", got, remade)
 	}
+}
+
+func TestWaitAcrossRunsAndPauses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.onStopWait = true
+		waits := runner.Progress{Detail: "db ended, and waits for `systemctl start`"}
+		p, wait := r.start()
+		r.after(time.Minute, func() {
+			r.db.phase = service.Halted
+			r.app.phase = service.Halted
+			r.writeGroup("cgroup.events", "populated 0")
+		})
+		r.expect("start db, start app", waits)
+		p.Signal(syscall.SIGTERM)
+		wait()
+
+		p, wait = r.start()
+		outage := func(meanwhile func()) {
+			_ = p.(runner.Freezer).Pause()
+			r.after(time.Minute, meanwhile)
+			_ = p.(runner.Freezer).Resume()
+			r.after(time.Minute, func() {})
+		}
+		outage(func() {})
+		r.expect("stop app, stop db", waits)
+
+		outage(r.wait.End) // as the gate does with a start that it refuses
+		if exit := wait(); !errors.Is(exit.Err, errMissedStart) {
+			t.Errorf("the run has ended with: %v", exit.Err)
+		}
+		p, wait = r.start()
+		r.expect("stop app, stop db, start db, start app", isUp)
+		p.Signal(syscall.SIGTERM)
+		wait()
+	})
 }

@@ -41,6 +41,7 @@ type watcher struct {
 	resumed  time.Time             // the end of the last pause
 	retried  bool                  // this run is the restart of the whole service after a crash loop
 	presumes bool                  // some of the last conditions are outdated ones
+	waited   bool                  // the whole service, at the last look
 	// attended is the last time at which a part waited for a person, or a person made one.
 	attended time.Time
 }
@@ -58,9 +59,14 @@ func (r *run) watch(ctx context.Context) error {
 	defer r.watched.Store(false)
 	var told runner.Progress
 	for {
-		if w.resumed = r.awaitResume(ctx); ctx.Err() != nil {
+		resumed := r.awaitResume(ctx)
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+		if resumed.After(w.resumed) && w.missedStart(ctx) {
+			return errMissedStart
+		}
+		w.resumed = resumed
 		progress, pause, err := w.look(ctx)
 		if err != nil {
 			r.looped = !w.retried && errors.As(err, new(loopError))
