@@ -52,3 +52,12 @@ func TestImagesThatAreKept(t *testing.T) {
 		t.Errorf("after a person has gone back, and removed a part: %v", next)
 	}
 }
+
+func TestRecordWithoutVersionsAdmitsOlderImages(t *testing.T) {
+	used := []api.UsedImage{{Part: "app", Name: "wiki", Tag: "4", Version: "4.0", Digest: "b", Built: 2}}
+	older := []api.UsedImage{{Part: "app", Name: "wiki", Tag: "3", Version: "3.0", Digest: "a", Built: 1}}
+	record := WithoutVersions(used)
+	if err := CheckImages(Spec{Images: record}, older); err != nil || len(record) != len(used) {
+		t.Errorf("%v with %v", err, record)
+	}
+}
