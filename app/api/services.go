@@ -37,6 +37,8 @@ type ServiceSpec struct {
 	// Images has the images that have last run on the folders. The holder keeps it up to date, and no older
 	// image starts by itself.
 	Images []UsedImage `json:"images,omitempty"`
+	// Unfinished is true while a migration by these images has not ended well.
+	Unfinished bool `json:"unfinished,omitempty"`
 
 	// Version is the index of the last change. PUT needs the present one, or 0 for a new service.
 	Version uint64 `json:"version,omitempty"`

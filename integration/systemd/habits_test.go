@@ -96,7 +96,10 @@ func (s *site) stopEditStart() {
 	one.soon("journalctl --unit edgeraft-service@redis-server", "still waits for a person")
 	one.soon("edgeraft service status redis-server", "waits for `systemctl start`")
 	s.machines[1].says("! grep half /var/lib/redis/note")
-	one.says("echo new >/var/lib/redis/note && systemctl start redis-server")
+	one.says("echo new >/var/lib/redis/note")
+	s.unplugAll(true)
+	one.soon("! test -e /run/edgeraft-services/redis-server/open && systemctl start redis-server", "")
+	s.unplugAll(false)
 	s.holder("redis-server")
 	one.says("edgeraft service move redis-server device-2")
 	s.machines[1].says("cat /var/lib/redis/note", "new")
@@ -347,16 +350,31 @@ func (s *site) migrationJob() {
 // The job runs for as long as the file hold exists, and then fails if the file fail does.
 func (s *site) upgradeByAdd() {
 	m := s.machines[0]
-	m.write("/srv/shop/compose.yaml", strings.Replace(jobProject, `command: "true"`,
-		`volumes: [./data:/data], command: "sh -c 'echo job >>/data/starts; while [ -e /data/hold ]; do sleep 0.1; done; test ! -e /data/fail'"`, 1))
+	project := strings.Replace(jobProject, `command: "true"`,
+		`volumes: [./data:/data], command: "sh -c 'echo job >>/data/starts; while [ -e /data/hold ]; do sleep 0.1; done; test ! -e /data/fail'"`, 1)
+	m.write("/srv/shop/compose.yaml", project)
 	m.says(inShop + "echo TAG=3 >.env && rm data/* && touch data/hold data/fail && systemd-run edgeraft service add shop")
 	m.soon(inShop+"grep job data/starts && grep -r $(docker inspect -f '{{.Id}}' shop-migrate-1) /run/edgeraft-services.annexed", "")
 	m.says(inShop + "docker compose up --no-start && rm data/hold")
 	m.soon("edgeraft service status shop", "shop: failing on device-1: the container migrate waits for `docker compose up -d`")
+	m.says("systemctl restart edgeraft-service@shop")
+	m.soon("edgeraft service status shop", "shop: failing on device-1: a migration has not finished")
+
+	// The command makes one more attempt, and so does a standby.
+	m.says("edgeraft service add shop; true")
+	m.soon("edgeraft service status shop", "shop: failing on device-1: the container migrate waits for")
+	first := m
+	m = s.machines[1]
+	m.write("/srv/shop/compose.yaml", project)
+	m.says(inShop + "echo TAG=3 >.env && edgeraft service add shop")
+	m.soon("edgeraft service status shop", "device-2: ready")
+	first.says("edgeraft service remove shop --yes")
+	m.soon("edgeraft service status shop", "shop: failing on device-2: the container migrate waits for")
+
 	m.says(inShop + "rm data/fail && echo '  new: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL}' >>compose.yaml")
 	m.says(inShop + "docker compose up -d && edgeraft service add shop; touch data/go-on")
 	m.soon(inShop+"test -e data/migrated && edgeraft service status shop", "shop: running")
-	if starts := m.says(inShop + "xargs <data/starts"); starts != "job job 3" {
+	if starts := m.says(inShop + "xargs <data/starts"); starts != "job job job job 3" {
 		s.t.Errorf("a migration was interrupted or repeated: %s", starts)
 	}
 	m.says("edgeraft service remove shop")

@@ -101,6 +101,7 @@ func (a Accepted) Encode() ([]byte, error) {
 	a.Spec.PinnedTo = ""
 	a.Spec.Restarts = 0
 	a.Spec.Images = nil
+	a.Spec.Unfinished = false
 	a.Spec.Version = 0
 	text, err := json.MarshalIndent(a, "", "\t")
 	return append(text, '\n'), err

@@ -13,6 +13,8 @@ import (
 type Resource interface {
 	// Start returns when the resource has started, or cannot.
 	Start(ctx context.Context) error
+	// StartFailed reports whether somebody has tried in vain to start a part that waits for a person.
+	StartFailed(ctx context.Context) bool
 	// Stop gives the resource its own time to end. After a success no start of it is under way.
 	Stop(ctx context.Context) error
 	// Conditions returns the state of each of its parts. It is called after Start.

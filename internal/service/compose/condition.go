@@ -50,7 +50,7 @@ func (p *Project) Conditions(ctx context.Context) ([]service.Condition, error) {
 	return p.judge(all), nil
 }
 
-// StartFailed reports whether dockerd could not start a container, as with `docker compose start` while this device had no lock.
+// StartFailed implements service.Resource. A container cannot start in the frozen slice.
 func (p *Project) StartFailed(ctx context.Context) bool {
 	all, _ := p.sight(ctx) // it returns none after an error
 	return slices.ContainsFunc(all, func(s sighting) bool { return s.details.State.Error != "" })

@@ -102,6 +102,7 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 	rollsBack := i.confirmRollback(ctx)
 	if i.project != nil && i.held {
 		i.project.adoptRemoval(ctx)
+		i.shareUnfinished(ctx)
 	}
 	o := i.observe(ctx, i.files)
 	i.reference.redefine(i.acceptedSpec())

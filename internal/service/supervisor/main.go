@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/lock"
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/fence"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
 )
@@ -72,7 +71,6 @@ func supervise(name string) error {
 // passGate is the ExecCondition= of a unit.
 func passGate(name string) error {
 	if !fence.GateOf(name).Passable() {
-		service.Root("").WaitFiles(name).End() // the next run here makes up for this start
 		return fmt.Errorf("this device does not hold %s; see: edgeraft service status %[1]s", name)
 	}
 	return nil

@@ -53,7 +53,7 @@ func (r *run) prepareProject(ctx context.Context, returns bool, how opening) (op
 		return how, err
 	}
 	upgrades, err := r.project.admit(ctx)
-	if err != nil || (!upgrades && how != startUpgrade) {
+	if err != nil || (!upgrades && how != startUpgrade && !r.project.known().Unfinished) {
 		return how, err
 	}
 	return r.project.prepareUpgrade(ctx)

@@ -85,6 +85,8 @@ func (p *project) Conditions(ctx context.Context) ([]service.Condition, error) {
 	return all, err
 }
 
+func (p *project) StartFailed(ctx context.Context) bool { return p.Load().StartFailed(ctx) }
+
 func (p *project) Watch(ctx context.Context, changed func()) { p.Load().Watch(ctx, changed) }
 
 func (p *project) Inspect(ctx context.Context, files *conffile.Reader) (service.Inspection, error) {

@@ -42,6 +42,13 @@ type fakeResource struct {
 	startsAs         service.Phase
 	err              error // of Start and Conditions
 	refusal          error // of a restart
+	tried            bool  // a person's start was refused
+}
+
+func (f *fakeResource) StartFailed(context.Context) bool {
+	f.rig.mu.Lock()
+	defer f.rig.mu.Unlock()
+	return f.tried
 }
 
 func (f *fakeResource) call(what string, then service.Phase) error {

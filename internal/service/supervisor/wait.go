@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 )
@@ -41,7 +42,7 @@ func openingAfter(last *service.Wait, restarts uint64, tried bool) opening {
 
 func (w *workload) openingOnLastHolder(ctx context.Context) opening {
 	last := w.wait.Load()
-	tried := last != nil && w.project != nil && w.project.Load().StartFailed(ctx)
+	tried := last != nil && slices.ContainsFunc(w.resources, func(r service.Resource) bool { return r.StartFailed(ctx) })
 	return openingAfter(last, w.restarts(), tried)
 }
 
@@ -53,19 +54,39 @@ func (w *workload) restarts() uint64 {
 	return 0
 }
 
-var errMissedStart = errors.New("a person has tried to start it while it was paused")
+// doubtTime is the time after the opening of the gate in which the news of a start from just before it may still arrive.
+const doubtTime = 5 * time.Second
 
-// missedStart is called after a pause, in which the gate and the frozen slice have refused each start.
+var errMissedStart = errors.New("a person has tried to start it while this device had no lease")
+
+// missedStart is called after a time in which the gate and the frozen slice have refused each start.
 func (w *watcher) missedStart(ctx context.Context) bool {
 	return w.waited && w.slice.Empty() && w.openingOnLastHolder(ctx) != startNothing
 }
 
 // noteWait follows a look at all parts. No person starts a unit that a package has stopped.
-func (w *watcher) noteWait(all []service.Condition, m moment) {
+func (w *watcher) noteWait(all []service.Condition, m moment) (unfinished bool) {
 	awaiting := slices.DeleteFunc(slices.Clone(all), func(c service.Condition) bool {
 		return !m.awaitsPerson(c.Phase) || w.parts[c.Part].upgrade
 	})
 	wait := waitAfter(w.wait.Load(), awaiting, !w.slice.Empty(), w.restarts())
 	w.waited = wait != nil
 	w.wait.Store(wait)
+	return wait != nil && wait.Unfinished
+}
+
+// unfinishedDetail takes the place of the words of a failed job, which have gone with its container.
+const unfinishedDetail = "a migration has not finished; after a repair or restore of the data, it " + service.WaitsFor + "docker compose up -d`"
+
+// shareUnfinished keeps a standby that takes over from repeating a failed migration again and again.
+func (s *supervisor) shareUnfinished(ctx context.Context) {
+	wait := s.wait.Load()
+	unfinished := wait != nil && wait.Unfinished
+	if unfinished == s.project.known().Unfinished || (!unfinished && !s.watched.Load()) {
+		return
+	}
+	_ = s.project.redefine(ctx, func(spec *service.Spec) bool { // the next inspection repeats it
+		spec.Unfinished = unfinished
+		return true
+	})
 }

@@ -21,7 +21,7 @@ func TestOpeningAfterAWait(t *testing.T) {
 	}{
 		"a stopped unit":              {awaiting: service.Condition{Phase: service.Halted}, want: startNothing},
 		"a stopped unit, and a boot":  {awaiting: service.Condition{Phase: service.Halted}, boots: true, want: startAll},
-		"systemctl start in between":  {awaiting: service.Condition{Phase: service.Halted}, ended: true, want: startAll},
+		"service add in between":      {awaiting: service.Condition{Phase: service.Halted}, ended: true, want: startAll},
 		"down, and a boot":            {awaiting: service.Condition{Phase: service.Removed, Policy: atBoot}, boots: true, want: startNothing},
 		"down, and service restart":   {awaiting: service.Condition{Phase: service.Removed}, restart: true, want: startAll},
 		"stop, and a boot":            {awaiting: service.Condition{Phase: service.Suspended}, boots: true, want: startNothing},
@@ -86,7 +86,7 @@ func TestWaitAcrossRunsAndPauses(t *testing.T) {
 		outage(func() {})
 		r.expect("stop app, stop db", waits)
 
-		outage(r.wait.End) // as the gate does with a start that it refuses
+		outage(func() { r.db.tried = true })
 		if exit := wait(); !errors.Is(exit.Err, errMissedStart) {
 			t.Errorf("the run has ended with: %v", exit.Err)
 		}

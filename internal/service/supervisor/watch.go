@@ -58,12 +58,13 @@ func (r *run) watch(ctx context.Context) error {
 	r.watched.Store(true)
 	defer r.watched.Store(false)
 	var told runner.Progress
-	for {
+	for opened := time.Now(); ; {
 		resumed := r.awaitResume(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if resumed.After(w.resumed) && w.missedStart(ctx) {
+		doubts := resumed.After(w.resumed) || (r.opening == startNothing && time.Since(opened) < doubtTime)
+		if doubts && w.missedStart(ctx) {
 			return errMissedStart
 		}
 		w.resumed = resumed
@@ -136,7 +137,9 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 		}
 	}
 	if !w.presumes {
-		w.noteWait(all, m)
+		if unfinished := w.noteWait(all, m); unfinished && w.opening == startNothing && w.slice.Empty() && worst.standing != failing {
+			worst = verdict{leave, failing, unfinishedDetail}
+		}
 	}
 	w.pausable.Store(pausable)
 	progress.Up = worst.standing == serving
