@@ -22,8 +22,6 @@ const (
 	poll = 100 * time.Millisecond
 	// settleTime is the time for which a bad state may be that from before a command.
 	settleTime = 5 * time.Second
-	// readyTime is the time in which the standbys follow a change of the definition.
-	readyTime = 15 * time.Second
 	// maxConflicts limits the attempts to change a definition that others change too.
 	maxConflicts = 5
 )
@@ -173,14 +171,7 @@ func (c Cluster) StartOlder(ctx context.Context, s api.Service) error {
 	if err != nil {
 		return err
 	}
-	began := time.Now()
-	s, err = c.Await(ctx, s.Name, func(s api.Service) (bool, error) {
-		if s.Device == "" && time.Since(began) < readyTime {
-			return false, nil
-		}
-		return s.State == api.ServiceRunning, Failure(s)
-	})
-	if err != nil {
+	if s, err = c.awaitRun(ctx, s.Name, 0); err != nil {
 		return err
 	}
 	c.Say("%s runs on %s.", s.Name, s.DeviceName)

@@ -64,7 +64,7 @@ func (w *watcher) missedStart(ctx context.Context) bool {
 	return w.waited && w.slice.Empty() && w.openingOnLastHolder(ctx) != startNothing
 }
 
-// noteWait follows a look at all parts. No person starts a unit that a package has stopped.
+// noteWait follows a look at all parts. A unit that a package has stopped waits for no person.
 func (w *watcher) noteWait(all []service.Condition, m moment) (unfinished bool) {
 	awaiting := slices.DeleteFunc(slices.Clone(all), func(c service.Condition) bool {
 		return !m.awaitsPerson(c.Phase) || w.parts[c.Part].upgrade
