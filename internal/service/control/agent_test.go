@@ -14,13 +14,12 @@ import (
 type fakeAgent struct {
 	wiki      api.Service
 	set       api.DataSet
-	conflicts int               // the next changes of the definition fail so often
-	broken    string            // the device on which wiki fails
-	lags      bool              // the standbys fall behind during a move
-	drained   string            // another device than the holder
-	lone      bool              // there is no quorum
-	versions  map[string]string // by device
-	silent    bool              // the holder does not answer
+	conflicts int    // the next changes of the definition fail so often
+	broken    string // the device on which wiki fails
+	lags      bool   // the standbys fall behind during a move
+	drained   string // another device than the holder
+	lone      bool   // there is no quorum
+	silent    bool   // the holder does not answer
 }
 
 func newFakeAgent() *fakeAgent {
@@ -45,7 +44,7 @@ func (a *fakeAgent) runOn(device string) {
 	a.wiki.Standbys = nil
 	for _, name := range devices {
 		if name != device {
-			a.wiki.Standbys = append(a.wiki.Standbys, api.Standby{Device: name, DeviceName: name, Ready: true, Version: a.versions[name]})
+			a.wiki.Standbys = append(a.wiki.Standbys, api.Standby{Device: name, DeviceName: name, Ready: true})
 		}
 	}
 	a.set = api.DataSet{Token: a.wiki.Token, Holder: device, Current: []string{device}}

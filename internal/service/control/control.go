@@ -175,12 +175,7 @@ func (c Cluster) StartOlder(ctx context.Context, s api.Service) error {
 		return err
 	}
 	c.Say("%s runs on %s.", s.Name, s.DeviceName)
-	for _, b := range s.Standbys {
-		if b.Version != "" && b.Version != s.Version {
-			c.Say("%s has %s, which a failover would start on this data. To prevent that, give it the files of %s, and type there: sudo edgeraft service add %s",
-				b.DeviceName, b.Version, s.DeviceName, s.Name)
-		}
-	}
+	c.Say("After a failover, a device with the newer images would migrate this data again. Write the older ones into its files, and type there: sudo edgeraft service add %s", s.Name)
 	return nil
 }
 
