@@ -377,7 +377,14 @@ func (s *site) upgradeByAdd() {
 	if starts := m.says(inShop + "xargs <data/starts"); starts != "job job job job 3" {
 		s.t.Errorf("a migration was interrupted or repeated: %s", starts)
 	}
-	m.says("edgeraft service remove shop")
+	m.soon("edgeraft service status shop --json >/run/shop && ! grep unfinished /run/shop", "")
+
+	// A local build has no order.
+	m.says("docker tag 10.77.0.1:5000/wiki:3 pulled")
+	const build = "docker export shop-web-1 | docker import --change 'ENV VERSION=4' --change 'CMD [\"/entry\"]' - 10.77.0.1:5000/wiki:3"
+	made := m.says(inShop + build + " >/dev/null && edgeraft service restart shop >/dev/null && docker compose ps --quiet web")
+	m.says(inShop+"docker compose up -d && docker compose ps --quiet web && docker exec shop-web-1 env", made, "VERSION=4")
+	m.says("edgeraft service remove shop && docker tag pulled 10.77.0.1:5000/wiki:3")
 }
 
 func (s *site) wikiHolder() *machine {

@@ -23,9 +23,23 @@ func (p *Project) Images(ctx context.Context) (images []api.UsedImage, err error
 	return images, nil
 }
 
+// ImageIDs returns the IDs that these images have on this device, by the name of their part.
+func (p *Project) ImageIDs(ctx context.Context) (map[string]string, error) {
+	ids := map[string]string{}
+	for _, name := range p.Parts() {
+		installed, err := p.image(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		ids[name] = installed.ID
+	}
+	return ids, nil
+}
+
 // NewImage is the image of a container.
 type NewImage struct {
 	api.UsedImage
+	ID string // on this device
 	// Chosen is true if a person has just made or started the container, so that an older image is meant. One that is found
 	// after a boot may be from before the newer image.
 	Chosen   bool
@@ -110,5 +124,5 @@ func (p *Project) imageOf(ctx context.Context, c container) (NewImage, error) {
 		return NewImage{}, err
 	}
 	part := c.Labels[labelPart]
-	return NewImage{UsedImage: service.ImageOf(part, p.programOf(part, found, reference)), launched: launched}, nil
+	return NewImage{UsedImage: service.ImageOf(part, p.programOf(part, found, reference)), ID: found.ID, launched: launched}, nil
 }

@@ -1,11 +1,13 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -22,6 +24,8 @@ const maxImagesBytes = 64 << 10
 type ranHere struct {
 	Images []api.UsedImage `json:"images"`
 	Unsent bool            `json:"unsent,omitempty"` // the cluster does not have them yet
+	// IDs has the ID of each on this device, by its part. It alone tells two local builds apart.
+	IDs map[string]string `json:"ids,omitempty"`
 }
 
 func loadRanHere(name string) *ranHere {
@@ -62,9 +66,9 @@ func (p *project) checkImages(images []api.UsedImage) error {
 	return fmt.Errorf("%w; name and pull the newer one, or use --fetch, and type: sudo edgeraft service add %s. %s", older, p.name, otherwise)
 }
 
-// admit checks and records the images before they start, and reports whether one is newer than the data. A pinned service
-// starts without the cluster.
-func (p *project) admit(ctx context.Context) (upgrades bool, err error) {
+// admit checks and records the images before they start, and reports whether one may migrate the data. A pinned service
+// starts without the cluster. returns is true on the last holder.
+func (p *project) admit(ctx context.Context, returns bool) (upgrades bool, err error) {
 	if len(service.Folders(p.Load().Spec())) == 0 {
 		return false, nil
 	}
@@ -75,9 +79,23 @@ func (p *project) admit(ctx context.Context) (upgrades bool, err error) {
 	if err := p.checkImages(images); err != nil {
 		return false, err
 	}
-	upgrades = service.Upgrades(p.known(), images)
+	ids, err := p.Load().ImageIDs(ctx)
+	if err != nil {
+		return false, err
+	}
+	upgrades = service.Upgrades(p.known(), images) || (returns && replacesAny(p.ran.Load().IDs, ids))
 	p.record(ctx, images)
+	p.recordIDs(ids)
 	return upgrades, nil
+}
+
+func replacesAny(before, now map[string]string) bool {
+	for part, id := range now {
+		if before[part] != "" && before[part] != id {
+			return true
+		}
+	}
+	return false
 }
 
 // admitRestart refuses a container that is older than one of `docker compose run` which has used the data beside it.
@@ -108,6 +126,11 @@ func (p *project) noteRunning(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("find the images that have used the data: %w", err)
 	}
+	ids := map[string]string{}
+	for _, image := range found {
+		ids[image.Part] = image.ID
+	}
+	p.recordIDs(ids)
 	used := p.known().Images
 	var older, images []api.UsedImage
 	for _, image := range latestImages(used, found) {
@@ -150,7 +173,22 @@ func (p *project) record(ctx context.Context, running []api.UsedImage) {
 	if newToCluster || newHere {
 		ran.Unsent = p.tellImages(ctx, running) != nil || ran.Unsent
 	}
-	p.keep(ranHere{Images: images, Unsent: ran.Unsent})
+	p.keep(ranHere{Images: images, Unsent: ran.Unsent, IDs: ran.IDs})
+}
+
+// recordIDs keeps those of the other parts.
+func (p *project) recordIDs(running map[string]string) {
+	p.recording.Lock()
+	defer p.recording.Unlock()
+	ran := *p.ran.Load()
+	ids := map[string]string{}
+	for _, part := range p.Load().Parts() {
+		if id := cmp.Or(running[part], ran.IDs[part]); id != "" {
+			ids[part] = id
+		}
+	}
+	ran.IDs = ids
+	p.keep(ran)
 }
 
 // tellImages does nothing if another device has run the service meanwhile. Its data then replaces that of this device.
@@ -172,7 +210,7 @@ func (p *project) tellImages(ctx context.Context, images []api.UsedImage) error 
 
 // keep is called with recording held. A full card stops no service.
 func (p *project) keep(ran ranHere) {
-	if last := p.ran.Load(); last.Unsent == ran.Unsent && slices.Equal(last.Images, ran.Images) {
+	if last := p.ran.Load(); last.Unsent == ran.Unsent && slices.Equal(last.Images, ran.Images) && maps.Equal(last.IDs, ran.IDs) {
 		return
 	}
 	p.ran.Store(&ran)
@@ -193,6 +231,6 @@ func (p *project) sendImages(ctx context.Context) (unsent error) {
 	if err := p.tellImages(ctx, ran.Images); err != nil {
 		return fmt.Errorf("the standbys do not know which images use the data, and might start older ones: %w", err)
 	}
-	p.keep(ranHere{Images: ran.Images})
+	p.keep(ranHere{Images: ran.Images, IDs: ran.IDs})
 	return nil
 }

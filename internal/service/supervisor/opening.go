@@ -52,7 +52,7 @@ func (r *run) prepareProject(ctx context.Context, returns bool, how opening) (op
 	if err != nil {
 		return how, err
 	}
-	upgrades, err := r.project.admit(ctx)
+	upgrades, err := r.project.admit(ctx, returns)
 	if err != nil || (!upgrades && how != startUpgrade && !r.project.known().Unfinished) {
 		return how, err
 	}
