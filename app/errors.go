@@ -1,11 +1,14 @@
 package app
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
+	"strconv"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/backup"
@@ -152,16 +155,25 @@ func readFailure(err error) error {
 	return err
 }
 
-// writeFailure sends the error as api.Error.
+// writeFailure sends the error as api.Error. With its length, the answer is whole before the handler returns.
 func writeFailure(w http.ResponseWriter, err error) {
 	f := failureOf(err)
-	writeJSON(w, f.status, api.Error{Error: f.ErrorDetail})
+	var body bytes.Buffer
+	encodeJSON(&body, api.Error{Error: f.ErrorDetail})
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Content-Length", strconv.Itoa(body.Len()))
+	w.WriteHeader(f.status)
+	_, _ = body.WriteTo(w) // the caller has disconnected
 }
 
 // writeJSON sends v. An encoding error means that the caller has disconnected, so it is ignored.
 func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
+	encodeJSON(w, v)
+}
+
+func encodeJSON(w io.Writer, v any) {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
 	_ = enc.Encode(v)

@@ -1,9 +1,12 @@
 package app
 
 import (
+	"bufio"
 	"context"
+	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -146,6 +149,27 @@ func TestWhatNeverArrivesIsNotWaitedFor(t *testing.T) {
 			}
 			if took := time.Since(start); took > bodyTimeout+time.Second {
 				t.Errorf("%s: cut off after %v of simulated time", c.name, took)
+			}
+		})
+	}
+}
+
+// Many clients give up when they cannot send their whole body, and never read the reason.
+func TestARefusedBodyMayStillBeSent(t *testing.T) {
+	const size = 4 << 20
+	for _, connection := range []string{"close", "keep-alive"} {
+		inSimulatedTime(t, func(conn net.Conn, _ *Server, _ *History) {
+			fmt.Fprintf(conn, "PUT /v1/kv/a HTTP/1.1\r\nHost: x\r\nConnection: %s\r\nContent-Length: %d\r\n\r\n", connection, size)
+			answer, err := http.ReadResponse(bufio.NewReader(conn), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer answer.Body.Close()
+			if text, err := io.ReadAll(answer.Body); err != nil || !strings.Contains(string(text), "too_large") {
+				t.Errorf("%s: %q, %v", connection, text, err)
+			}
+			if _, err := conn.Write(make([]byte, size)); err != nil {
+				t.Errorf("%s: %v", connection, err)
 			}
 		})
 	}

@@ -27,6 +27,7 @@ type request struct {
 	name    string            // the key, lock name or member ID from the path
 	query   map[string]string // the given query parameters of the endpoint
 	body    []byte
+	refused bool // with a body that may be unread
 	timeout time.Duration
 	key     string     // the Idempotency-Key; "" for none
 	since   raft.Index // Edgeraft-Key-Since; 0 for none
@@ -36,7 +37,7 @@ type request struct {
 }
 
 // limitBody sets the deadline for the body. A refused request needs the deadline too, because
-// net/http reads the rest of its body.
+// the rest of its body is read.
 func (req *request) limitBody() error {
 	if req.r.Body == http.NoBody {
 		return nil
@@ -139,8 +140,17 @@ func bodyTooLarge(limit int) error {
 func (req *request) refuse(err error) error {
 	if req.r.Body != http.NoBody {
 		req.w.Header().Set("Connection", "close")
+		req.refused = true
 	}
 	return errors.Join(err, req.allowAnswer(bodyTimeout))
+}
+
+// discardBody lets a refused caller go on sending, until the deadline for the body. Many clients
+// would report the broken pipe, and not the answer.
+func (req *request) discardBody() {
+	if req.refused && req.control.Flush() == nil {
+		_, _ = io.Copy(io.Discard, req.r.Body) // the answer is out
+	}
 }
 
 // allowAnswer sets the deadline for writing the answer: the timeout of the call, plus d for the

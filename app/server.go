@@ -131,13 +131,15 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 // redirects, and so would change keys.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header()["Date"] = nil // the clock of a device may be wrong (RFC 9110, 6.6.1)
-	if err := s.answer(w, r); err != nil {
+	req := &request{w: w, r: r, control: http.NewResponseController(w)}
+	if err := s.answer(req); err != nil {
 		writeFailure(w, err)
+		req.discardBody()
 	}
 }
 
-func (s *Server) answer(w http.ResponseWriter, r *http.Request) error {
-	req := &request{w: w, r: r, control: http.NewResponseController(w)}
+func (s *Server) answer(req *request) error {
+	w, r := req.w, req.r
 	if err := req.limitBody(); err != nil {
 		return err
 	}
