@@ -65,6 +65,7 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	s.step("up -d after service stop", s.upgradeAtRest)
 	s.step("up -d beside edgeraft's Compose", s.upgradeInARace)
 	s.step("up -d right after a power cut", s.upgradeWithoutQuorum)
+	s.step("a restore begins in an outage", s.restoreInOutage)
 	s.step("a rollback after a failed restore", s.rollbackOnNothing)
 	s.step("a restore on a standby with the older image", s.restoreOnStandby)
 	s.step("a crash loop is repaired", s.repairByHand)
@@ -260,6 +261,23 @@ func (s *site) upgradeWithoutQuorum() {
 		m.soon("edgeraft service status wiki; true", "frozen until this device has the lock")
 		s.powerOn(s.besides(m)...)
 	})
+}
+
+// The programs have ended by the time of the stop.
+func (s *site) restoreInOutage() {
+	wiki, redis := s.wikiHolder(), s.holder("redis-server")
+	s.unplugAll(true)
+	redis.soon("systemctl is-active edgeraft-listener-redis-server", "")
+	redis.says("systemctl start redis-server && systemctl stop redis-server")
+	wiki.soon(inWiki+"docker inspect -f '{{.State.Status}}' wiki-app-1", "created")
+	wiki.says(inWiki + "! docker compose start && docker compose stop && : >data/starts")
+	s.unplugAll(false)
+	redis.soon("edgeraft service status redis-server", "waits for `systemctl start`")
+	wiki.soon("edgeraft service status wiki; true", "its files were changed while it was down")
+	wiki.says(inWiki + "test ! -s data/starts && docker compose up -d")
+	redis.says("! systemctl is-active edgeraft-listener-redis-server && systemctl start redis-server")
+	s.holder("redis-server")
+	s.holder("wiki")
 }
 
 // The standbys still have the migrated data, and their files name the older image.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service/conffile"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
@@ -13,8 +14,8 @@ import (
 type Resource interface {
 	// Start returns when the resource has started, or cannot.
 	Start(ctx context.Context) error
-	// StartFailed reports whether somebody has tried in vain to start a part that waits for a person.
-	StartFailed(ctx context.Context) bool
+	// RefusedStart returns when somebody has last tried in vain to start a part that is down, or the zero time.
+	RefusedStart(ctx context.Context) time.Time
 	// Stop gives the resource its own time to end. After a success no start of it is under way.
 	Stop(ctx context.Context) error
 	// Conditions returns the state of each of its parts. It is called after Start.

@@ -27,7 +27,16 @@ type Wait struct {
 	Lasts bool `json:"lasts,omitempty"`
 	// Over is true if the next run is to start the parts.
 	Over bool `json:"over,omitempty"`
+	// Since is the time of the last stop between two runs, in Unix nanoseconds. An earlier start does not count.
+	Since int64 `json:"since,omitempty"`
+	// Edited is true if only a change of the folders between two runs is the reason to wait.
+	Edited bool `json:"edited,omitempty"`
+	// UntilChoice is true if a state that a person chooses with `edgeraft data` ends the wait.
+	UntilChoice bool `json:"until_choice,omitempty"`
 }
+
+// Stands reports whether there is a Wait that no command of edgeraft has ended.
+func (w *Wait) Stands(restarts uint64) bool { return w != nil && !w.Over && w.Restarts == restarts }
 
 // WaitFiles keep a Wait. A full card stops no service, so the Wait then only lasts until the next boot.
 type WaitFiles struct{ UntilBoot, Lasting string }

@@ -203,6 +203,12 @@ func (t *tenure) settleStandbys() {
 	}
 }
 
+// BeganOnChoice reports whether the present run has begun on a state that no run has left, such as an imported one.
+func (r *Replica) BeganOnChoice() bool {
+	v, _ := r.look()
+	return v.tenure != nil && v.tenure.offer.Base.Token == 0
+}
+
 // Settled reports whether the program has used the folders after an instant, and no copy from before it can take over.
 func (r *Replica) Settled(instant time.Time) bool {
 	v, _ := r.look()

@@ -57,12 +57,14 @@ func copiesStuck(f *Facts, s service.Status) []found {
 }
 
 // explainsOutage reports whether a warning has the error with which a service fails, or for which its device does not
-// start a service that waits for its data.
+// start a service that waits for its data. A service that waits for a person has no new data to copy.
 func explainsOutage(f *Facts, s service.Status, w api.ServiceWarning) bool {
 	_, reason, ok := strings.Cut(w.Text, ": ")
 	switch {
 	case !ok:
 		return false
+	case service.AwaitsPerson(s.Service) && strings.HasPrefix(reason, "the program was stopped"):
+		return true
 	case s.State == api.ServiceFailing:
 		return strings.HasSuffix(s.Detail, reason)
 	}

@@ -173,6 +173,7 @@ func TestOneReasonThatStopsTheCopiesIsOneFinding(t *testing.T) {
 		reasons map[string]string // by the name of a standby
 		down    time.Duration
 		failure string
+		holder  string
 		want    string
 	}{
 		"one standby":  {reasons: map[string]string{"attic": "x"}, want: "data_stuck: redis on attic: the data is not copied: x."},
@@ -184,6 +185,10 @@ func TestOneReasonThatStopsTheCopiesIsOneFinding(t *testing.T) {
 		"all devices":        {reasons: everywhere, down: settlesFor, want: "data_outdated: redis waits for its current data."},
 		"all, and for long":  {reasons: everywhere, down: time.Hour, want: "data_outdated: redis waits for its current data."},
 		"a start has failed": {reasons: everywhere, down: time.Hour, failure: "the data is not in place: " + missing, want: "service_failing: redis is failing."},
+		"it waits for a person": {
+			reasons: map[string]string{"attic": "the program was stopped"}, down: time.Hour, failure: service.WaitsFor + "up`", holder: "a",
+			want: "service_failing: redis is failing.",
+		},
 		"another failure": {
 			reasons: map[string]string{"attic": "x"}, down: time.Hour, failure: "exit code 1",
 			want: "data_stuck: redis on attic: the data is not copied: x. service_failing: redis is failing.",
@@ -198,7 +203,7 @@ func TestOneReasonThatStopsTheCopiesIsOneFinding(t *testing.T) {
 			}
 			if s.Down = c.down; c.down > 0 {
 				s.State = api.ServiceStarting
-				s.Device = ""
+				s.Device = c.holder
 			}
 			if s.Detail = c.failure; c.failure != "" {
 				s.State = api.ServiceFailing
@@ -210,7 +215,7 @@ func TestOneReasonThatStopsTheCopiesIsOneFinding(t *testing.T) {
 				got = append(got, x.Code+": "+x.Text)
 			}
 		}
-		if strings.Join(got, " ") != c.want || !strings.Contains(all[0].Text+all[0].Detail, c.reasons["attic"]) {
+		if strings.Join(got, " ") != c.want || (c.holder == "" && !strings.Contains(all[0].Text+all[0].Detail, c.reasons["attic"])) {
 			t.Errorf("%s: %+v, want %q", name, all, c.want)
 		}
 	}

@@ -3,6 +3,7 @@ package compose
 import (
 	"context"
 	"errors"
+	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -50,10 +51,24 @@ func (p *Project) Conditions(ctx context.Context) ([]service.Condition, error) {
 	return p.judge(all), nil
 }
 
-// StartFailed implements service.Resource. A container cannot start in the frozen slice.
-func (p *Project) StartFailed(ctx context.Context) bool {
+// RefusedStart implements service.Resource. A container cannot start in the frozen slice.
+func (p *Project) RefusedStart(ctx context.Context) (last time.Time) {
 	all, _ := p.sight(ctx) // it returns none after an error
-	return slices.ContainsFunc(all, func(s sighting) bool { return s.details.State.Error != "" })
+	for _, s := range all {
+		if at := s.details.refusedAt(); at.After(last) {
+			last = at
+		}
+	}
+	return last
+}
+
+// refusedAt reads the time from a file that dockerd writes for each start, because it tells only that of a success.
+func (d details) refusedAt() time.Time {
+	info, err := os.Stat(d.HostnamePath)
+	if d.State.Error == "" || err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
 }
 
 func (p *Project) sight(ctx context.Context) ([]sighting, error) {

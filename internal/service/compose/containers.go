@@ -97,8 +97,9 @@ func (c container) madeFrom(file string) bool {
 
 // details is the engine's answer about one container.
 type details struct {
-	Created time.Time
-	State   struct {
+	Created      time.Time
+	HostnamePath string
+	State        struct {
 		Status                string
 		Error                 string // of its last start
 		ExitCode, Pid         int

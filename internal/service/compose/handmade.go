@@ -64,12 +64,13 @@ func (p *Project) HandMade(ctx context.Context) (found []HandMade, err error) {
 }
 
 // Continue takes the place of Start for containers that a person has started. The parts that the person has left out,
-// as with `docker compose up -d db`, then wait as after `docker compose stop`.
-func (p *Project) Continue(ctx context.Context) {
+// as with `docker compose up -d db`, then wait as after `docker compose stop`. started has the containers that have run
+// since the end of the last run, so that only a person can have stopped them.
+func (p *Project) Continue(ctx context.Context, started ...string) {
 	all, _ := p.containers(ctx) // without an answer, the events since the last start still count
 	for _, c := range all {
 		switch {
-		case c.State != "exited" || p.events.wasDone(c.Labels[labelPart]):
+		case c.State != "exited" || p.events.wasDone(c.Labels[labelPart]) || slices.Contains(started, c.ID):
 		case p.stray(c): // the person's command found it running, and the end of the last run has stopped it
 			p.events.change(c.ID, func(p *past) { p.stopped = false })
 		default:

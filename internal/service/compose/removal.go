@@ -21,6 +21,12 @@ func (p *Project) MissingParts(ctx context.Context) ([]string, error) {
 	}), err
 }
 
+// IsDown reports whether the project has no container, as after `docker compose down`. It is false without an answer.
+func (p *Project) IsDown(ctx context.Context) bool {
+	all, err := p.containers(ctx)
+	return err == nil && len(all) == 0
+}
+
 // Without is Reread for files that only leave out some of these parts. That needs no consent, because root then runs
 // less than it has accepted.
 func (p *Project) Without(ctx context.Context, missing []string) (next *Project, resolved []byte, err error) {

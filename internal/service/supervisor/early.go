@@ -29,6 +29,7 @@ var (
 type earlyStart struct {
 	seen     time.Time
 	groups   []fence.Slice // of the frozen containers
+	started  []string      // the IDs of all that were frozen
 	admitted bool          // the data was checked under a process
 	ordered  bool          // the cluster knows that the service is to run, so a later stop stands
 }
@@ -104,6 +105,9 @@ func (s *supervisor) settleContainers(ctx context.Context) (err error) {
 	}
 	switch o.fate() {
 	case replaced:
+		if o.ours && len(early.groups) > 0 { // the start still counts
+			defer s.renewGap()
+		}
 		return s.confine(ctx, cmp.Or(obstacle, errNoRun))
 	case untouched:
 		s.project.early.Store(nil)
@@ -115,6 +119,11 @@ func (s *supervisor) settleContainers(ctx context.Context) (err error) {
 // keepForRun freezes the containers, and has this device call for the lock. The caller holds busy.
 func (s *supervisor) keepForRun(ctx context.Context, early earlyStart, o outsideRun) (err error) {
 	early.groups = s.freezeContainers(o.made)
+	for _, h := range o.made {
+		if h.Runs() && !slices.Contains(early.started, h.ID) {
+			early.started = append(slices.Clip(early.started), h.ID)
+		}
+	}
 	s.project.early.Store(new(early))
 	if s.data != nil && !early.admitted {
 		if refusal := s.data.AdmitStarted(ctx); refusal != nil {

@@ -146,6 +146,12 @@ func repeat(ctx context.Context, every time.Duration, do func()) {
 	}
 }
 
+func (r *run) paused() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.freezing.pause != nil
+}
+
 // awaitResume waits until the run is not paused, or ctx ends. It returns the end of the last pause.
 func (r *run) awaitResume(ctx context.Context) (resumed time.Time) {
 	for {

@@ -95,6 +95,7 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 		i.unsent = i.project.sendImages(ctx)
 	}
 	untended := i.tendContainers(ctx)
+	i.tendGap(ctx)
 	i.noteImagesAtRest(ctx)
 	if i.project != nil && (i.held || i.stopped()) {
 		i.project.adopt(ctx)

@@ -18,12 +18,17 @@ const (
 
 // prepare chooses the opening, and does what it needs before the gate opens. returns is true on the last holder.
 func (r *run) prepare(ctx context.Context, returns bool) (how opening, err error) {
-	if r.project != nil && r.project.early.Load() != nil {
+	early := r.project != nil && r.project.early.Load() != nil
+	chosen := r.onChosenData != nil && r.onChosenData()
+	if err := r.closeGap(ctx, returns && !early && !chosen); err != nil {
+		return how, err
+	}
+	if early {
 		r.wait.Store(nil)
 		return goOnEarly, nil
 	}
 	if returns {
-		how = r.openingOnLastHolder(ctx)
+		how = r.openingOnLastHolder(ctx, chosen)
 	}
 	if how == startNothing {
 		return how, nil

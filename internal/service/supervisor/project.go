@@ -53,8 +53,8 @@ func newProject(loaded *compose.Project) *project {
 
 // Start leaves it to a person who has started containers which other ones run.
 func (p *project) Start(ctx context.Context) error {
-	if p.early.Swap(nil) != nil {
-		p.Load().Continue(ctx)
+	if early := p.early.Swap(nil); early != nil {
+		p.Load().Continue(ctx, early.started...)
 		return nil
 	}
 	err := p.unlessStarted(ctx, nil, p.Load().Start)
@@ -85,7 +85,7 @@ func (p *project) Conditions(ctx context.Context) ([]service.Condition, error) {
 	return all, err
 }
 
-func (p *project) StartFailed(ctx context.Context) bool { return p.Load().StartFailed(ctx) }
+func (p *project) RefusedStart(ctx context.Context) time.Time { return p.Load().RefusedStart(ctx) }
 
 func (p *project) Watch(ctx context.Context, changed func()) { p.Load().Watch(ctx, changed) }
 

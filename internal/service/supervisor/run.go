@@ -71,6 +71,7 @@ func (r *run) live(alive, wanted context.Context, serve func(context.Context) er
 	}
 	r.halted.Store(errors.Is(err, errHalted))
 	r.end(alive, err)
+	r.openGap(r.restarts())
 	exit := runner.Exit{Err: err, Final: r.halted.Load()}
 	if loop := (loopError{}); errors.As(err, &loop) {
 		exit.Restarts = restartsAlone

@@ -40,12 +40,12 @@ type fakeResource struct {
 	name             string
 	phase            service.Phase
 	startsAs         service.Phase
-	err              error // of Start and Conditions
-	refusal          error // of a restart
-	tried            bool  // a person's start was refused
+	err              error     // of Start and Conditions
+	refusal          error     // of a restart
+	tried            time.Time // a person's start was refused
 }
 
-func (f *fakeResource) StartFailed(context.Context) bool {
+func (f *fakeResource) RefusedStart(context.Context) time.Time {
 	f.rig.mu.Lock()
 	defer f.rig.mu.Unlock()
 	return f.tried

@@ -74,7 +74,7 @@ func newSupervisor(w *workload) *supervisor {
 	w.settle = s.settleContainers
 	w.waits = func() bool {
 		spec := s.facts().spec()
-		return spec != nil && spec.OnStop == api.OnStopWait
+		return (spec != nil && spec.OnStop == api.OnStopWait) || w.editedAfterStop()
 	}
 	if w.project != nil {
 		w.project.agent = s.agent
@@ -131,7 +131,11 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	s.last.load(service.LastHoldFile(s.name))
 	if hold := s.last.hold.Load(); hold != nil {
 		s.ranUnder.CompareAndSwap(0, hold.Lock.Token)
+		if survivor == nil {
+			s.openGap(hold.Spec.Restarts)
+		}
 	}
+	defer s.leaveGap()
 	s.resumeAlone(survivor != nil)
 
 	defer s.thawEarly()
@@ -157,6 +161,7 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 				wake(s.changed)
 				wake(s.reinspect)
 				s.catchContainers(ctx)
+				s.tendGap(ctx)
 			})
 		})
 	}

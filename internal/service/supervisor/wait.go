@@ -19,7 +19,55 @@ func waitAfter(before *service.Wait, awaiting []service.Condition, hasProcess bo
 	if len(awaiting) == 0 || (hasProcess && !unfinished) {
 		return nil
 	}
-	return &service.Wait{Restarts: restarts, Unfinished: unfinished, Lasts: unfinished || slices.ContainsFunc(awaiting, staysDownAtBoot)}
+	next := service.Wait{Restarts: restarts, Unfinished: unfinished, Lasts: unfinished || slices.ContainsFunc(awaiting, staysDownAtBoot)}
+	if before.Stands(restarts) {
+		next.Since = before.Since
+		next.Edited = before.Edited
+	}
+	// Scripts rely on `data import` to start a project after `docker compose stop`.
+	onlyStopped := !slices.ContainsFunc(awaiting, func(c service.Condition) bool { return c.Phase != service.Suspended })
+	next.UntilChoice = !unfinished && (onlyStopped || next.Edited)
+	return &next
+}
+
+// deed is what a person has done between two runs (gap.go).
+type deed int
+
+const (
+	unitStopped    deed = iota
+	unitEdited          // after its stop, which would otherwise hand half a backup to a standby
+	projectRemoved      // by `docker compose down`
+	projectEdited       // perhaps after a stop
+)
+
+// waitAfterDeed returns the Wait that follows a deed at an instant.
+func waitAfterDeed(before *service.Wait, restarts uint64, what deed, at time.Time) *service.Wait {
+	next := service.Wait{Restarts: restarts}
+	stands := before.Stands(restarts)
+	if stands {
+		next = *before
+	} else if before != nil {
+		next.Unfinished = before.Unfinished
+	}
+	switch what {
+	case unitStopped:
+		next.Since = at.UnixNano()
+	case unitEdited:
+		next.Edited = true
+		next.UntilChoice = true
+	case projectRemoved: // the containers have taken the traces of earlier starts along
+		next.Lasts = true
+		next.UntilChoice = false
+	case projectEdited:
+		next.Since = at.UnixNano()
+		if !stands {
+			next.Edited = true
+			next.Lasts = true
+			next.UntilChoice = !next.Unfinished
+		}
+	}
+	next.Lasts = next.Lasts || next.Unfinished
+	return &next
 }
 
 // staysDownAtBoot tells what a plain device does with a part that waits.
@@ -27,12 +75,13 @@ func staysDownAtBoot(c service.Condition) bool {
 	return c.Phase == service.Removed || (c.Phase == service.Suspended && !c.Policy.AtBoot)
 }
 
-// openingAfter is for a run on the last holder. tried is true if a person's start has failed meanwhile.
-func openingAfter(last *service.Wait, restarts uint64, tried bool) opening {
+// openingAfter is for a run on the last holder. tried is the time of the last start that was refused. chosen is true if
+// the run begins on a state that a person has chosen.
+func openingAfter(last *service.Wait, restarts uint64, tried time.Time, chosen bool) opening {
 	switch {
 	case last == nil:
 		return startAll
-	case !last.Over && last.Restarts == restarts && !tried:
+	case last.Stands(restarts) && tried.Before(time.Unix(0, last.Since)) && (!chosen || !last.UntilChoice):
 		return startNothing
 	case last.Unfinished: // a job that fails again must not be repeated
 		return startUpgrade
@@ -40,10 +89,18 @@ func openingAfter(last *service.Wait, restarts uint64, tried bool) opening {
 	return startAll
 }
 
-func (w *workload) openingOnLastHolder(ctx context.Context) opening {
+func (w *workload) openingOnLastHolder(ctx context.Context, chosen bool) opening {
 	last := w.wait.Load()
-	tried := last != nil && slices.ContainsFunc(w.resources, func(r service.Resource) bool { return r.StartFailed(ctx) })
-	return openingAfter(last, w.restarts(), tried)
+	if last == nil {
+		return startAll
+	}
+	var tried time.Time
+	for _, r := range w.resources {
+		if at := r.RefusedStart(ctx); at.After(tried) {
+			tried = at
+		}
+	}
+	return openingAfter(last, w.restarts(), tried, chosen)
 }
 
 // restarts counts the commands that have asked for a start, up to the present run.
@@ -61,22 +118,35 @@ var errMissedStart = errors.New("a person has tried to start it while this devic
 
 // missedStart is called after a time in which the gate and the frozen slice have refused each start.
 func (w *watcher) missedStart(ctx context.Context) bool {
-	return w.waited && w.slice.Empty() && w.openingOnLastHolder(ctx) != startNothing
+	return w.closeGap(ctx, true) == nil && w.waited && w.slice.Empty() && w.openingOnLastHolder(ctx, false) != startNothing
 }
 
 // noteWait follows a look at all parts. A unit that a package has stopped waits for no person.
-func (w *watcher) noteWait(all []service.Condition, m moment) (unfinished bool) {
+func (w *watcher) noteWait(all []service.Condition, m moment) *service.Wait {
 	awaiting := slices.DeleteFunc(slices.Clone(all), func(c service.Condition) bool {
 		return !m.awaitsPerson(c.Phase) || w.parts[c.Part].upgrade
 	})
 	wait := waitAfter(w.wait.Load(), awaiting, !w.slice.Empty(), w.restarts())
 	w.waited = wait != nil
 	w.wait.Store(wait)
-	return wait != nil && wait.Unfinished
+	return wait
 }
 
-// unfinishedDetail takes the place of the words of a failed job, which have gone with its container.
-const unfinishedDetail = "a migration has not finished; after a repair or restore of the data, it " + service.WaitsFor + "docker compose up -d`"
+// complaint returns the reason for a wait that a person may not expect, or "".
+func complaint(wait *service.Wait, isProject bool) string {
+	const edited = "its files were changed while it was down, perhaps by a restore; it " + service.WaitsFor
+	switch {
+	case wait == nil:
+		return ""
+	case wait.Unfinished: // the words of the failed job have gone with its container
+		return "a migration has not finished; after a repair or restore of the data, it " + service.WaitsFor + "docker compose up -d`"
+	case wait.Edited && isProject:
+		return edited + "docker compose up -d`"
+	case wait.Edited:
+		return edited + "systemctl start`"
+	}
+	return ""
+}
 
 // shareUnfinished keeps a standby that takes over from repeating a failed migration again and again.
 func (s *supervisor) shareUnfinished(ctx context.Context) {

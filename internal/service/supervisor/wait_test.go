@@ -15,9 +15,10 @@ import (
 func TestOpeningAfterAWait(t *testing.T) {
 	atBoot := service.RestartPolicy{AtBoot: true}
 	for what, c := range map[string]struct {
-		awaiting                                 service.Condition
-		hasProcess, boots, restart, ended, tried bool
-		want                                     opening
+		awaiting                                  service.Condition
+		hasProcess, boots, restart, ended, chosen bool
+		tried                                     time.Time
+		want                                      opening
 	}{
 		"a stopped unit":              {awaiting: service.Condition{Phase: service.Halted}, want: startNothing},
 		"a stopped unit, and a boot":  {awaiting: service.Condition{Phase: service.Halted}, boots: true, want: startAll},
@@ -26,7 +27,10 @@ func TestOpeningAfterAWait(t *testing.T) {
 		"down, and service restart":   {awaiting: service.Condition{Phase: service.Removed}, restart: true, want: startAll},
 		"stop, and a boot":            {awaiting: service.Condition{Phase: service.Suspended}, boots: true, want: startNothing},
 		"the same with always":        {awaiting: service.Condition{Phase: service.Suspended, Policy: atBoot}, boots: true, want: startAll},
-		"compose start in between":    {awaiting: service.Condition{Phase: service.Suspended}, tried: true, want: startAll},
+		"compose start in between":    {awaiting: service.Condition{Phase: service.Suspended}, tried: time.Now(), want: startAll},
+		"stop, and an import":         {awaiting: service.Condition{Phase: service.Suspended}, chosen: true, want: startAll},
+		"down, and an import":         {awaiting: service.Condition{Phase: service.Removed}, chosen: true, want: startNothing},
+		"a failed job, and an import": {awaiting: service.Condition{Phase: service.Aborted}, chosen: true, want: startNothing},
 		"one part of several":         {awaiting: service.Condition{Phase: service.Suspended}, hasProcess: true, want: startAll},
 		"a failed job, and a boot":    {awaiting: service.Condition{Phase: service.Aborted}, hasProcess: true, boots: true, want: startNothing},
 		"a failed job, and a restart": {awaiting: service.Condition{Phase: service.Aborted}, restart: true, want: startUpgrade},
@@ -44,7 +48,7 @@ func TestOpeningAfterAWait(t *testing.T) {
 		if c.restart {
 			restarts++
 		}
-		if got := openingAfter(files.Load(), restarts, c.tried); got != c.want {
+		if got := openingAfter(files.Load(), restarts, c.tried, c.chosen); got != c.want {
 			t.Errorf("%s: %d, want %d", what, got, c.want)
 		}
 		if files.Store(waitAfter(files.Load(), nil, true, restarts)); files.Load() != nil {
@@ -53,10 +57,59 @@ func TestOpeningAfterAWait(t *testing.T) {
 	}
 }
 
+func TestOpeningAfterDeedsBetweenRuns(t *testing.T) {
+	const start deed = -1
+	for what, c := range map[string]struct {
+		deeds           []deed
+		restart, chosen bool
+		want            opening
+		complains       bool
+	}{
+		"nothing":                  {want: startAll},
+		"stop":                     {deeds: []deed{unitStopped}, want: startNothing},
+		"stop, start":              {deeds: []deed{unitStopped, start}, want: startAll},
+		"start, stop":              {deeds: []deed{start, unitStopped}, want: startNothing},
+		"stop, edit":               {deeds: []deed{unitStopped, unitEdited}, want: startNothing, complains: true},
+		"stop, start, edit":        {deeds: []deed{unitStopped, start, unitEdited}, want: startAll, complains: true},
+		"down":                     {deeds: []deed{projectRemoved}, want: startNothing},
+		"down, restore":            {deeds: []deed{projectRemoved, projectEdited}, want: startNothing},
+		"restore":                  {deeds: []deed{projectEdited}, want: startNothing, complains: true},
+		"restore, start":           {deeds: []deed{projectEdited, start}, want: startAll, complains: true},
+		"start, restore":           {deeds: []deed{start, projectEdited}, want: startNothing, complains: true},
+		"restore, service restart": {deeds: []deed{projectEdited}, restart: true, want: startAll, complains: true},
+		"restore, data import":     {deeds: []deed{projectEdited}, chosen: true, want: startAll, complains: true},
+		"down, data import":        {deeds: []deed{projectRemoved}, chosen: true, want: startNothing},
+	} {
+		var wait *service.Wait
+		var tried time.Time
+		restarts := uint64(7)
+		for i, d := range c.deeds {
+			if at := time.Unix(int64(1000+i), 0); d == start {
+				tried = at
+			} else {
+				wait = waitAfterDeed(wait, restarts, d, at)
+			}
+		}
+		if c.restart {
+			restarts++
+		}
+		if got := openingAfter(wait, restarts, tried, c.chosen); got != c.want || (complaint(wait, true) != "") != c.complains {
+			t.Errorf("%s: %d after %+v, want %d", what, got, wait, c.want)
+		}
+		if c.want != startNothing {
+			continue
+		}
+		wait = waitAfter(wait, []service.Condition{{Phase: service.Suspended}}, false, restarts)
+		if openingAfter(wait, restarts, tried, false) != startNothing || (complaint(wait, true) != "") != c.complains {
+			t.Errorf("%s: the waiting run has changed it to %+v", what, wait)
+		}
+	}
+}
+
 func TestFailedJobIsRememberedAfterItsContainer(t *testing.T) {
 	failed := waitAfter(nil, []service.Condition{{Phase: service.Aborted}}, true, 0)
 	remade := waitAfter(failed, []service.Condition{{Phase: service.Removed}}, true, 0)
-	if got := openingAfter(remade, 1, false); got != startUpgrade {
+	if got := openingAfter(remade, 1, time.Time{}, false); got != startUpgrade {
 		t.Errorf("%d after %+v", got, remade)
 	}
 }
@@ -86,7 +139,7 @@ func TestWaitAcrossRunsAndPauses(t *testing.T) {
 		outage(func() {})
 		r.expect("stop app, stop db", waits)
 
-		outage(func() { r.db.tried = true })
+		outage(func() { r.db.tried = time.Now() })
 		if exit := wait(); !errors.Is(exit.Err, errMissedStart) {
 			t.Errorf("the run has ended with: %v", exit.Err)
 		}

@@ -59,6 +59,9 @@ func (r *run) watch(ctx context.Context) error {
 	defer r.watched.Store(false)
 	var told runner.Progress
 	for opened := time.Now(); ; {
+		if w.waited && r.paused() {
+			r.openGap(r.restarts())
+		}
 		resumed := r.awaitResume(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -137,8 +140,9 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 		}
 	}
 	if !w.presumes {
-		if unfinished := w.noteWait(all, m); unfinished && w.opening == startNothing && w.slice.Empty() && worst.standing != failing {
-			worst = verdict{leave, failing, unfinishedDetail}
+		why := complaint(w.noteWait(all, m), w.project != nil)
+		if why != "" && w.opening == startNothing && w.slice.Empty() && worst.standing != failing {
+			worst = verdict{leave, failing, why}
 		}
 	}
 	w.pausable.Store(pausable)

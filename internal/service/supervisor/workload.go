@@ -34,6 +34,8 @@ type workload struct {
 	canMove func(context.Context) bool
 	// waits reports whether the service has --on-stop wait.
 	waits func() bool
+	// onChosenData reports whether the run begins on a state that a person has chosen. It is nil without replicated folders.
+	onChosenData func() bool
 	// settle carries out the fate of the containers that a person has made. The caller holds busy.
 	settle func(context.Context) error
 	// busy is held by a run, and while containers are replaced.
@@ -46,6 +48,9 @@ type workload struct {
 	halted     atomic.Bool             // a person has stopped a unit
 	watched    atomic.Bool             // a run has started its parts, and has not begun to stop them
 	strayed    atomic.Pointer[strayed] // the last such event, or nil
+
+	gapMu sync.Mutex
+	gap   *gap // nil during a run, and on a standby
 }
 
 func openWorkload(name string) (*workload, error) {

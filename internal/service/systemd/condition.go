@@ -3,7 +3,6 @@ package systemd
 import (
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"syscall"
@@ -148,22 +147,6 @@ func (u *Unit) Idle(ctx context.Context) bool {
 	}
 	seen, err := u.sight(ctx, s)
 	return err == nil && !seen.hasProcess && seen.isJob()
-}
-
-// StartFailed implements service.Resource. systemd forgets a unit that is down, so only the journal tells that the gate has
-// refused its last start.
-func (u *Unit) StartFailed(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, journalTimeout)
-	defer cancel()
-	line, err := command.Output(ctx, "journalctl", "--quiet", "--boot", "--lines=1", "--output=json", "_PID=1", "UNIT="+u.Name, "JOB_TYPE=start", "JOB_TYPE=stop")
-	var last struct {
-		Job string `json:"JOB_TYPE"`
-	}
-	if err != nil || json.Unmarshal(line, &last) != nil || last.Job != "start" {
-		return false
-	}
-	s, err := u.Manager.state(ctx, u.Name)
-	return err == nil && s.down() && s.Job == 0
 }
 
 // lastWords returns "" without a journal.

@@ -38,13 +38,19 @@ func (m mark) set() {
 
 func (m mark) clear() { _ = os.Remove(string(m)) }
 
-func (m mark) isSet() bool {
-	_, err := os.Stat(string(m))
-	return err == nil
+// setAt returns the zero time for a mark that is not set.
+func (m mark) setAt() time.Time {
+	info, err := os.Stat(string(m))
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
 }
 
+func (m mark) isSet() bool { return !m.setAt().IsZero() }
+
 func (m mark) expire() {
-	if info, err := os.Stat(string(m)); err == nil && time.Since(info.ModTime()).Abs() > markLife {
+	if at := m.setAt(); !at.IsZero() && time.Since(at).Abs() > markLife {
 		m.clear()
 	}
 }
@@ -65,7 +71,7 @@ func (m *Manager) related(ctx context.Context, unit string, dependencies ...stri
 	for _, dependency := range dependencies {
 		units = append(units, property[[]string](p, "Unit", dependency)...)
 	}
-	return units
+	return slices.DeleteFunc(units, isListener)
 }
 
 // markDependents marks the units in these dependencies of the unit, and all that stop with them. It

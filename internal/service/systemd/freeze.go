@@ -85,19 +85,9 @@ type setting struct {
 
 // Shelter moves the guard of a service into a scope of its own, so that it outlasts its supervisor.
 func (m *Manager) Shelter(ctx context.Context, name string, guard int) error {
-	type auxiliary struct {
-		Name     string
-		Settings []setting
-	}
-	scope := fmt.Sprintf("edgeraft-guard-%d.scope", guard)
-	err := m.call(ctx, "StartTransientUnit", scope, "fail", []setting{
+	return m.startTransient(ctx, fmt.Sprintf("edgeraft-guard-%d.scope", guard), []setting{
 		{"Description", dbus.MakeVariant("edgeraft guard of " + name)},
 		{"PIDs", dbus.MakeVariant([]uint32{uint32(guard)})},
 		{"CPUWeight", dbus.MakeVariant(guardWeight)},
-		{"CollectMode", dbus.MakeVariant("inactive-or-failed")},
-	}, []auxiliary{}).Err
-	if err != nil {
-		return fmt.Errorf("start %s: %w", scope, err)
-	}
-	return nil
+	})
 }

@@ -77,7 +77,7 @@ func (m *Manager) Describe(ctx context.Context, name string) (Description, error
 	d.Helpers = m.helpers(ctx, p)
 	d.Bystanders = m.bystanders(ctx, m.related(ctx, s.Name, stopsWith...))
 	if d.Oneshot {
-		d.Parts = slices.DeleteFunc(property[[]string](p, "Unit", "ConsistsOf"), func(part string) bool { return !strings.HasSuffix(part, ".service") })
+		d.Parts = slices.DeleteFunc(m.related(ctx, s.Name, "ConsistsOf"), func(part string) bool { return !strings.HasSuffix(part, ".service") })
 		slices.Sort(d.Parts)
 	}
 	d.Survey = service.Survey{Active: !s.down(), Traces: m.traces(ctx, p, s, d.commands), Devices: devices(p, d.commands)}

@@ -110,6 +110,19 @@ func (m *Manager) Disable(ctx context.Context, unit string) error {
 	return m.call(ctx, "DisableUnitFiles", []string{unit}, false).Err
 }
 
+// startTransient starts a unit without a file, which systemd forgets when it has ended.
+func (m *Manager) startTransient(ctx context.Context, unit string, settings []setting) error {
+	type auxiliary struct {
+		Name     string
+		Settings []setting
+	}
+	settings = append(settings, setting{"CollectMode", dbus.MakeVariant("inactive-or-failed")})
+	if err := m.call(ctx, "StartTransientUnit", unit, "fail", settings, []auxiliary{}).Err; err != nil {
+		return fmt.Errorf("start %s: %w", unit, err)
+	}
+	return nil
+}
+
 // state is a row of ListUnitsByNames, which tells the state and the job of a unit at one instant.
 type state struct {
 	Name, Description string
