@@ -58,6 +58,7 @@ func (s *supervisor) letLastHolderStart(ctx context.Context) {
 	if s.order.Load() == nil || s.heldLast() {
 		return
 	}
+	s.reporter.Set(api.ProgramStandby, "", 0) // an older image no longer keeps it out
 	for over := time.After(headStart); s.order.Load().Holder == ""; {
 		select {
 		case <-s.replan:
