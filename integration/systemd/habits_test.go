@@ -267,6 +267,7 @@ func (s *site) upgradeWithoutQuorum() {
 func (s *site) restoreInOutage() {
 	wiki, redis := s.wikiHolder(), s.holder("redis-server")
 	s.unplugAll(true)
+	redis.soon("journalctl --boot --unit edgeraft-service@redis-server --lines 3", "the lock was lost")
 	redis.soon("systemctl is-active edgeraft-listener-redis-server", "")
 	redis.says("systemctl start redis-server && systemctl stop redis-server")
 	wiki.soon(inWiki+"docker inspect -f '{{.State.Status}}' wiki-app-1", "created")
