@@ -21,10 +21,10 @@ func (p *Project) MissingParts(ctx context.Context) ([]string, error) {
 	}), err
 }
 
-// IsDown reports whether the project has no container, as after `docker compose down`. It is false without an answer.
-func (p *Project) IsDown(ctx context.Context) bool {
+// HasContainers is false after `docker compose down`.
+func (p *Project) HasContainers(ctx context.Context) (bool, error) {
 	all, err := p.containers(ctx)
-	return err == nil && len(all) == 0
+	return len(all) > 0, err
 }
 
 // Without is Reread for files that only leave out some of these parts. That needs no consent, because root then runs

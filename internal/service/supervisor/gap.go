@@ -21,6 +21,8 @@ type gap struct {
 	restarts uint64 // of the definition at its beginning
 	// census returns the files that the program has left, or those that were seen so far.
 	census func() tree.Census
+	// hadContainers at the last look. A start that has failed may have made none.
+	hadContainers bool
 }
 
 func newGap(layout tree.Layout, restarts uint64) *gap {
@@ -31,7 +33,7 @@ func newGap(layout tree.Layout, restarts uint64) *gap {
 		defer close(counted)
 		census = tree.TakeCensus(counting, layout)
 	}()
-	return &gap{restarts, func() tree.Census {
+	return &gap{restarts: restarts, census: func() tree.Census {
 		stop()
 		<-counted
 		return census
@@ -72,9 +74,17 @@ func (w *workload) noteStops(ctx context.Context) {
 			w.noteDeed(unitStopped, at)
 		}
 	}
-	if w.project != nil && w.project.Load().IsDown(ctx) {
+	if w.project == nil {
+		return
+	}
+	has, err := w.project.Load().HasContainers(ctx)
+	if err != nil {
+		return // the inspection reports a silent dockerd
+	}
+	if w.gap.hadContainers && !has {
 		w.noteDeed(projectRemoved, time.Now())
 	}
+	w.gap.hadContainers = has
 }
 
 func (w *workload) noteDeed(what deed, at time.Time) {
