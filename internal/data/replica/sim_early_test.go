@@ -50,16 +50,25 @@ func TestStartByHandContinuesOnTheLastHolder(t *testing.T) {
 }
 
 func TestStartByHandOnAnEmptyFolderDoesNotCount(t *testing.T) {
-	scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
-		w.stopService()
-		w.clear(a)
-		if err := w.startByHand(a, map[string]int{"fresh": 10}); !errors.Is(err, store.ErrVacant) {
-			w.fail("the start is admitted: %v", err)
-		}
-		a.early.frozen.Store(false)
-		w.startService()
-		w.awaitRun(b) // the judge checks the state
-	})
+	for name, emptyFor := range map[string]time.Duration{"at once": 0, "after a look at the folder": time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
+				w.stopService()
+				w.clear(a)
+				w.sleep(emptyFor)
+				if _, lacks := a.agent.replica.LacksFolders(); emptyFor > 0 && !lacks {
+					w.fail("the device does not wait for a restore")
+				}
+				if err := w.startByHand(a, map[string]int{"fresh": 10}); !errors.Is(err, store.ErrVacant) {
+					w.fail("the start is admitted: %v", err)
+				}
+				a.early.frozen.Store(false)
+				w.sleep(emptyFor)
+				w.startService()
+				w.awaitRun(b) // the judge checks the state
+			})
+		})
+	}
 }
 
 func TestCopyDoesNotChangeUnderAProgram(t *testing.T) {

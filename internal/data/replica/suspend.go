@@ -203,6 +203,15 @@ func (t *tenure) settleStandbys() {
 	}
 }
 
+// LacksFolders reports whether only an empty or missing folder keeps this device from the data with that ID.
+func (r *Replica) LacksFolders() (id string, lacks bool) {
+	v, _ := r.look()
+	if v.set == nil || v.set.Recovered || !slices.Contains(v.set.Current, v.set.Device) {
+		return "", false
+	}
+	return v.set.ID, r.missingFolder(v.broken) != "" || (v.broken == nil && v.sealed && !v.copy.Whole)
+}
+
 // BeganOnChoice reports whether the present run has begun on a state that no run has left, such as an imported one.
 func (r *Replica) BeganOnChoice() bool {
 	v, _ := r.look()

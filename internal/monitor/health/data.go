@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -56,6 +57,9 @@ func copiesStuck(f *Facts, s service.Status) []found {
 	return all
 }
 
+// followsFromWait matches the warnings of a holder on which a person has stopped the service, and may restore it.
+var followsFromWait = regexp.MustCompile(`^a folder is missing|: the program was stopped`)
+
 // explainsOutage reports whether a warning has the error with which a service fails, or for which its device does not
 // start a service that waits for its data. A service that waits for a person has no new data to copy.
 func explainsOutage(f *Facts, s service.Status, w api.ServiceWarning) bool {
@@ -63,7 +67,7 @@ func explainsOutage(f *Facts, s service.Status, w api.ServiceWarning) bool {
 	switch {
 	case !ok:
 		return false
-	case service.AwaitsPerson(s.Service) && strings.HasPrefix(reason, "the program was stopped"):
+	case service.AwaitsPerson(s.Service) && w.DeviceName == s.DeviceName && followsFromWait.MatchString(w.Text):
 		return true
 	case s.State == api.ServiceFailing:
 		return strings.HasSuffix(s.Detail, reason)

@@ -186,7 +186,7 @@ func TestOneReasonThatStopsTheCopiesIsOneFinding(t *testing.T) {
 		"all, and for long":  {reasons: everywhere, down: time.Hour, want: "data_outdated: redis waits for its current data."},
 		"a start has failed": {reasons: everywhere, down: time.Hour, failure: "the data is not in place: " + missing, want: "service_failing: redis is failing."},
 		"it waits for a person": {
-			reasons: map[string]string{"attic": "the program was stopped"}, down: time.Hour, failure: service.WaitsFor + "up`", holder: "a",
+			reasons: map[string]string{"cellar": "the program was stopped"}, down: time.Hour, failure: service.WaitsFor + "up`", holder: "a",
 			want: "service_failing: redis is failing.",
 		},
 		"another failure": {

@@ -22,6 +22,10 @@ var errPassedOver = errors.New("the cluster has gone on without this device")
 // replicated are the folders of --data.
 type replicated interface {
 	runner.Data
+	// Resume is Take for folders that a paused program has open.
+	Resume(ctx context.Context, token uint64, pinned bool) error
+	// LacksFolders reports whether only an empty or missing folder keeps this device from the data with that ID.
+	LacksFolders() (id string, lacks bool)
 	// Continues returns the reason why the service could not start under this token without the cluster.
 	Continues(token uint64) error
 	// AdmitStarted returns the reason why a program that a person has started cannot go on with the folders.

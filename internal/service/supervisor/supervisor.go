@@ -347,12 +347,15 @@ func (s *supervisor) runUnderLock(ctx context.Context, p plan, survivor *runner.
 	cleaned := cleanings{full: map[string]bool{}}
 	disks := append([]string{"/var"}, service.Folders(s.accepted.Spec)...)
 	o := runner.Options{
-		Agent: s.agent, Name: s.name, Workload: s.workload, Reporter: s.reporter, Pin: s.pin, Alone: s.lone.held, Data: s.data, Log: logf,
+		Agent: s.agent, Name: s.name, Workload: s.workload, Reporter: s.reporter, Pin: s.pin, Alone: s.lone.held, Log: logf,
 		TTL: p.ttl, Prefer: p.prefer, Check: s.accepted.Spec.Check, Wait: -1, Restart: true, StopTimeout: noStopTimeout,
 		Survivor: survivor, Hurry: s.hurry, Freezes: s.freezes,
 		Eligible: func() error { return s.facts().notReady() },
 		Last:     func() bool { return s.readiness().differs != "" || s.readiness().noAddress },
 		Revision: func() string { return fmt.Sprint(s.readiness().revision, "/", cleaned.look(disks)) },
+	}
+	if s.data != nil {
+		o.Data = patientData{s.data, s}
 	}
 	if p.fast {
 		o.Lease = s.shortLease

@@ -132,18 +132,15 @@ func (w *watcher) noteWait(all []service.Condition, m moment) *service.Wait {
 	return wait
 }
 
-// complaint returns the reason for a wait that a person may not expect, or "".
-func complaint(wait *service.Wait, isProject bool) string {
-	const edited = "its files were changed while it was down, perhaps by a restore; it " + service.WaitsFor
+// complaint returns the reason for a wait that a person may not expect, or "". waitsFor ends the sentence.
+func complaint(wait *service.Wait) string {
 	switch {
 	case wait == nil:
 		return ""
 	case wait.Unfinished: // the words of the failed job have gone with its container
-		return "a migration has not finished; after a repair or restore of the data, it " + service.WaitsFor + "docker compose up -d`"
-	case wait.Edited && isProject:
-		return edited + "docker compose up -d`"
+		return "a migration has not finished; after a repair or restore of the data, it "
 	case wait.Edited:
-		return edited + "systemctl start`"
+		return "its files were changed while it was down, perhaps by a restore; it "
 	}
 	return ""
 }

@@ -93,14 +93,14 @@ func TestOpeningAfterDeedsBetweenRuns(t *testing.T) {
 		if c.restart {
 			restarts++
 		}
-		if got := openingAfter(wait, restarts, tried, c.chosen); got != c.want || (complaint(wait, true) != "") != c.complains {
+		if got := openingAfter(wait, restarts, tried, c.chosen); got != c.want || (complaint(wait) != "") != c.complains {
 			t.Errorf("%s: %d after %+v, want %d", what, got, wait, c.want)
 		}
 		if c.want != startNothing {
 			continue
 		}
 		wait = waitAfter(wait, []service.Condition{{Phase: service.Suspended}}, false, restarts)
-		if openingAfter(wait, restarts, tried, false) != startNothing || (complaint(wait, true) != "") != c.complains {
+		if openingAfter(wait, restarts, tried, false) != startNothing || (complaint(wait) != "") != c.complains {
 			t.Errorf("%s: the waiting run has changed it to %+v", what, wait)
 		}
 	}

@@ -140,9 +140,9 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 		}
 	}
 	if !w.presumes {
-		why := complaint(w.noteWait(all, m), w.project != nil)
+		why := complaint(w.noteWait(all, m))
 		if why != "" && w.opening == startNothing && w.slice.Empty() && worst.standing != failing {
-			worst = verdict{leave, failing, why}
+			worst = verdict{leave, failing, why + w.waitsFor()}
 		}
 	}
 	w.pausable.Store(pausable)

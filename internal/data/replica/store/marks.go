@@ -197,6 +197,7 @@ func (s *Store) Disown(cause error) error {
 		s.state.Swap.Vacant = time.Now()
 	}
 	s.state.Edit = edit{Closed: true}
+	s.state.Vacated = false // the files of that program are no restore
 	return s.disown(Edited, foreign)
 }
 

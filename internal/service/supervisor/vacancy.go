@@ -1,0 +1,69 @@
+package supervisor
+
+import (
+	"context"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// Each restore passes through an empty or missing folder, on which no run can begin. If the quorum returns in that
+// moment, the last holder takes the lock all the same. A standby would otherwise start, and overwrite the restore.
+
+// patientData is the data as the runner sees it.
+type patientData struct {
+	replicated
+	s *supervisor
+}
+
+// Admit implements runner.Data.
+func (d patientData) Admit(ctx context.Context, wait time.Duration) (string, error) {
+	if id, lacks := d.LacksFolders(); lacks && d.s.stoppedInGap(ctx) {
+		return id, nil
+	}
+	return d.replicated.Admit(ctx, wait)
+}
+
+// Take implements runner.Data. It goes on until the folders have files, or a person asks for a start.
+func (d patientData) Take(ctx context.Context, token uint64, pinned bool) error {
+	for {
+		stopped := d.s.stoppedInGap(ctx) // before the look at the folders, which a script fills before its start
+		err := d.replicated.Take(ctx, token, pinned)
+		if _, lacks := d.LacksFolders(); err == nil || !lacks || !stopped {
+			return err
+		}
+		d.s.reporter.Set(api.ServiceStarting, "it was stopped, and a folder is empty or missing; after the restore it "+d.s.waitsFor(), token)
+		if pause(ctx, lookLater); ctx.Err() != nil {
+			return ctx.Err()
+		}
+		d.s.judgeContainers(ctx)
+	}
+}
+
+// judgeContainers keeps the files of containers that a person has just started from counting as a restore.
+func (s *supervisor) judgeContainers(ctx context.Context) {
+	if s.project == nil {
+		return
+	}
+	s.busy.Lock()
+	defer s.busy.Unlock()
+	_ = s.settleContainers(ctx) // the inspection tries again, and reports the error
+}
+
+// stoppedInGap reports whether the next run on this device would leave the start to a person.
+func (w *workload) stoppedInGap(ctx context.Context) bool {
+	if w.ranUnder.Load() == 0 || (w.project != nil && w.project.early.Load() != nil) {
+		return false
+	}
+	w.tendGap(ctx)
+	return w.openingOnLastHolder(ctx, false) == startNothing
+}
+
+// waitsFor names the command with which a person starts the service.
+func (w *workload) waitsFor() string {
+	if w.project != nil {
+		return service.WaitsFor + "docker compose up -d`"
+	}
+	return service.WaitsFor + "systemctl start`"
+}
