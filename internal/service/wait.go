@@ -83,3 +83,14 @@ func (f WaitFiles) End() {
 		f.Store(w)
 	}
 }
+
+// WaitingUnits returns the units of the services that wait for a person on this device.
+func (r Root) WaitingUnits() (units []string) {
+	for _, name := range r.AcceptedNames() {
+		if w := r.WaitFiles(name).Load(); w != nil && !w.Over {
+			accepted, _ := r.LoadAccepted(name) // without it, no supervisor runs
+			units = append(units, accepted.Spec.Units...)
+		}
+	}
+	return units
+}

@@ -62,15 +62,13 @@ func (w *workload) tendGap(ctx context.Context) {
 		return
 	}
 	w.noteStops(ctx)
-	for _, unit := range w.units {
-		_ = unit.Listen(ctx) // the next inspection repeats it
-	}
 }
 
 // noteStops is called with gapMu held. A package that is upgraded stops its unit, and may not start it again.
 func (w *workload) noteStops(ctx context.Context) {
 	for _, unit := range w.units {
-		if at := unit.TakeStop(); !at.IsZero() && !dpkg.Changing() {
+		at, _ := unit.Listen(ctx) // the next inspection repeats it
+		if !at.IsZero() && !dpkg.Changing() {
 			w.noteDeed(unitStopped, at)
 		}
 	}

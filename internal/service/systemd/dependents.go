@@ -20,8 +20,9 @@ const (
 
 // These are variables for tests.
 var (
-	marksDir = service.RuntimeDir + ".interrupted"
-	changes  = service.Changes
+	marksDir     = service.RuntimeDir + ".interrupted"
+	changes      = service.Changes
+	waitingUnits = service.Root("").WaitingUnits
 )
 
 // mark is a file that says that a unit stops because of what edgeraft does to another one. systemd does not
@@ -72,6 +73,34 @@ func (m *Manager) related(ctx context.Context, unit string, dependencies ...stri
 		units = append(units, property[[]string](p, "Unit", dependency)...)
 	}
 	return slices.DeleteFunc(units, isListener)
+}
+
+// reach returns a unit, and the services and targets to which these dependencies lead from it. It leaves out those of
+// the early boot, which all services have.
+func (m *Manager) reach(ctx context.Context, unit string, dependencies ...string) []string {
+	found := []string{unit}
+	for i := 0; i < min(len(found), maxDependents); i++ {
+		for _, name := range m.related(ctx, found[i], dependencies...) {
+			kind := filepath.Ext(name)
+			if (kind == ".service" || kind == ".target") && name != "sysinit.target" && !slices.Contains(found, name) {
+				found = append(found, name)
+			}
+		}
+	}
+	return found
+}
+
+// startMode returns the mode of a job that starts the unit. "fail" cancels no stop that a person or a shutdown has queued.
+func (u *Unit) startMode(ctx context.Context) string {
+	waiting := slices.DeleteFunc(waitingUnits(), func(name string) bool { return name == u.Name })
+	if len(waiting) == 0 {
+		return "fail"
+	}
+	pulled := u.Manager.reach(ctx, u.Name, "Requires", "Wants", "BindsTo")
+	if slices.ContainsFunc(pulled, func(name string) bool { return slices.Contains(waiting, name) }) {
+		return "ignore-requirements" // a person may be restoring the data of that unit
+	}
+	return "fail"
 }
 
 // markDependents marks the units in these dependencies of the unit, and all that stop with them. It

@@ -30,6 +30,7 @@ type fakeSystemd map[string]*fakeUnit
 func newFakeSystemd(t *testing.T) (fakeSystemd, *Manager) {
 	marksDir = t.TempDir()
 	changes = service.ChangeLock(filepath.Join(t.TempDir(), "lock"))
+	waitingUnits = func() []string { return nil }
 	f := fakeSystemd{}
 	return f, &Manager{answer: f.answer}
 }
@@ -43,6 +44,7 @@ func (f fakeSystemd) unit(name string) *fakeUnit {
 			properties: map[string]any{
 				"Type": "simple", "Result": "success", "ExecMainCode": int32(0), "ExecMainStatus": int32(0), "InvocationID": []byte{0},
 				"ExecMainStartTimestampMonotonic": uint64(0), "ExecMainExitTimestampMonotonic": uint64(0), "FragmentPath": "", "DropInPaths": none,
+				"PartOf": none, "Wants": none, "Requisite": none,
 				"Requires": none, "BindsTo": none, "RequiredBy": none, "RequisiteOf": none, "BoundBy": none, "ConsistsOf": none,
 			},
 		}
@@ -63,6 +65,13 @@ func (f fakeSystemd) answer(path dbus.ObjectPath, method string, args []any) *db
 		return reply(make([]process, f.unit(args[0].(string)).processes))
 	case "StartUnit", "RestartUnit":
 		u := f.unit(args[0].(string))
+		u.become(u.startsAs)
+		return reply("job")
+	case "StartTransientUnit":
+		u := f.unit(args[0].(string))
+		for _, s := range args[2].([]setting) {
+			u.properties[s.Name] = s.Value.Value()
+		}
 		u.become(u.startsAs)
 		return reply("job")
 	case "StopUnit":

@@ -3,7 +3,6 @@ package systemd
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -17,34 +16,55 @@ import (
 // systemd records no stop of a unit that is down, but it passes that stop on to the parts of the unit. A listener is such a
 // part. It has no process, and sets a mark when it stops.
 
-const (
-	listenerPrefix = "edgeraft-listener-"
-	errUnitExists  = busName + ".UnitExists"
-)
+const listenerPrefix = "edgeraft-listener-"
 
 func (u *Unit) listener() string { return listenerPrefix + strings.ReplaceAll(u.Name, "@", ":") }
 
 func isListener(unit string) bool { return strings.HasPrefix(unit, listenerPrefix) }
 
-// Listen lets TakeStop see the next stop of a unit that is down. It has to be repeated after each stop.
-func (u *Unit) Listen(ctx context.Context) error {
+// Listen returns when a person has stopped the unit since the last call, or the zero time. The unit must be down.
+func (u *Unit) Listen(ctx context.Context) (stopped time.Time, err error) {
+	stop := markOf(u.listener())
+	marked := stop.isSet()
+	s, err := u.Manager.state(ctx, u.listener())
+	switch {
+	case err != nil || s.Job != 0:
+		return time.Time{}, err
+	case s.down():
+		return u.takeStop(), u.startListener(ctx)
+	case marked: // by a restart
+		stop.clear()
+	}
+	return time.Time{}, nil
+}
+
+func (u *Unit) takeStop() time.Time {
+	stop := markOf(u.listener())
+	at := stop.setAt()
+	stop.clear()
+	if at.IsZero() || at.Sub(markOf(u.Name).setAt()).Abs() < markLife { // edgeraft has stopped a unit that this one needs
+		return time.Time{}
+	}
+	markOf(u.Name).clear() // or the unit would start again with that one
+	return at
+}
+
+func (u *Unit) startListener(ctx context.Context) error {
 	if err := os.MkdirAll(marksDir, 0o755); err != nil {
 		return fmt.Errorf("listen for a stop of %s: %w", u.Name, err)
 	}
-	err := u.Manager.startTransient(ctx, u.listener(), []setting{
+	// A stop does not pass through a unit that is down, as that of postgresql.service would have to.
+	stoppers := u.Manager.reach(ctx, u.Name, "PartOf", "Requires", "Requisite", "BindsTo")
+	return u.Manager.startTransient(ctx, u.listener(), []setting{
 		{"Description", dbus.MakeVariant("edgeraft listener for a stop of " + u.Name)},
 		{"DefaultDependencies", dbus.MakeVariant(false)},
-		{"PartOf", dbus.MakeVariant([]string{u.Name})},
-		{"After", dbus.MakeVariant([]string{u.Name})}, // so `systemctl stop` returns after the mark is set
+		{"PartOf", dbus.MakeVariant(stoppers)},
+		{"After", dbus.MakeVariant(stoppers)}, // so `systemctl stop` returns after the mark is set
 		{"Type", dbus.MakeVariant("oneshot")},
 		{"RemainAfterExit", dbus.MakeVariant(true)},
 		{"ExecStart", commandSetting("/bin/true")},
 		{"ExecStop", commandSetting("/bin/touch", string(markOf(u.listener())))},
 	})
-	if refusal := (dbus.Error{}); errors.As(err, &refusal) && refusal.Name == errUnitExists {
-		return nil
-	}
-	return err
 }
 
 func commandSetting(args ...string) dbus.Variant {
@@ -54,20 +74,6 @@ func commandSetting(args ...string) dbus.Variant {
 		IgnoreFailure bool
 	}
 	return dbus.MakeVariant([]line{{Path: args[0], Args: args}})
-}
-
-// TakeStop returns when a person has stopped the unit since the last call, or the zero time.
-func (u *Unit) TakeStop() time.Time {
-	stop := markOf(u.listener())
-	at := stop.setAt()
-	if at.IsZero() {
-		return at
-	}
-	stop.clear()
-	if at.Sub(markOf(u.Name).setAt()).Abs() < markLife { // edgeraft has stopped a unit that this one needs
-		return time.Time{}
-	}
-	return at
 }
 
 // StopListening undoes Listen.

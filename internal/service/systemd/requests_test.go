@@ -1,28 +1,55 @@
 package systemd
 
 import (
+	"fmt"
 	"os"
 	"testing"
 	"time"
 )
 
 func TestStopOfAUnitThatIsDown(t *testing.T) {
-	_, manager := newFakeSystemd(t)
+	f, manager := newFakeSystemd(t)
 	u := &Unit{Manager: manager, Name: "db@main.service"}
-	stop := markOf(u.listener())
-	if stop.set(); u.TakeStop().IsZero() || !u.TakeStop().IsZero() {
-		t.Error("a stop does not count exactly once")
+	f.unit(u.Name).properties["PartOf"] = []string{"db.service"}
+	f.unit("db.service").properties["Requires"] = []string{"tunnel.service", "srv.mount", "sysinit.target"}
+	listener := f.unit(u.listener())
+	heard := func(state string) bool {
+		markOf(u.listener()).set()
+		listener.become(state)
+		at, err := u.Listen(t.Context())
+		if again, _ := u.Listen(t.Context()); err != nil || !again.IsZero() || listener.down() {
+			t.Errorf("the next call returns %v after %v, and the listener is %s", again, err, listener.Active)
+		}
+		return !at.IsZero()
 	}
-	markOf(u.Name).set()
-	if stop.set(); !u.TakeStop().IsZero() {
-		t.Error("the stop of a unit that it needs counts as that of a person")
+	if !heard("inactive/dead") || heard("active/exited") {
+		t.Error("a stop must count, and a restart must not")
+	}
+	if got := fmt.Sprint(listener.properties["PartOf"]); got != "[db@main.service db.service tunnel.service]" {
+		t.Errorf("it is a part of %s", got)
+	}
+	if markOf(u.Name).set(); heard("inactive/dead") {
+		t.Error("edgeraft's stop of a unit that it needs counts as that of a person")
 	}
 	long := time.Now().Add(-time.Minute)
 	if err := os.Chtimes(string(markOf(u.Name)), long, long); err != nil {
 		t.Fatal(err)
 	}
-	if stop.set(); u.TakeStop().IsZero() {
+	if !heard("inactive/dead") || markOf(u.Name).isSet() {
 		t.Error("a later stop does not count")
+	}
+}
+
+func TestStartPullsInNoUnitThatWaits(t *testing.T) {
+	f, manager := newFakeSystemd(t)
+	u := &Unit{Manager: manager, Name: "app.service"}
+	f.unit(u.Name).properties["Wants"] = []string{"db.service"}
+	f.unit("db.service").properties["Wants"] = []string{"db@main.service"}
+	for waiting, want := range map[string]string{"db@main.service": "ignore-requirements", "other.service": "fail", u.Name: "fail"} {
+		waitingUnits = func() []string { return []string{waiting} }
+		if got := u.startMode(t.Context()); got != want {
+			t.Errorf("%s waits: %s", waiting, got)
+		}
 	}
 }
 

@@ -65,8 +65,7 @@ func (u *Unit) enqueue(ctx context.Context, method string) error {
 	mark := markOf(u.Name)
 	marked := mark.isSet()
 	mark.clear()
-	// The mode "fail" cancels no stop that a person or a shutdown has queued.
-	if err := u.Manager.call(ctx, method, u.Name, "fail").Err; err != nil {
+	if err := u.Manager.call(ctx, method, u.Name, u.startMode(ctx)).Err; err != nil {
 		if marked {
 			mark.set()
 		}
