@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/data/sqlite"
 )
 
 // Census remembers the files of folders in which no program runs, to tell later whether somebody has worked on them.
@@ -13,25 +16,39 @@ import (
 type Census struct {
 	layout Layout
 	files  map[uint64]struct{}
+	// logged has the SQLite databases with a log that is not empty. The next reader moves that into the database.
+	logged map[string]string
 }
 
 var errAllFound = errors.New("all files are as they were")
 
 // TakeCensus returns the files that it has seen until ctx has ended, or an error has occurred.
 func TakeCensus(ctx context.Context, l Layout) Census {
-	c := Census{l, map[uint64]struct{}{}}
+	c := Census{l, map[uint64]struct{}{}, map[string]string{}}
 	folders, err := Open(l)
 	if err != nil {
 		return c
 	}
 	defer folders.Close()
 	_ = folders.WalkAll(ctx, func(p string, e *Entry) error {
-		if e.Kind == File {
-			c.files[censusKey(p, e)] = struct{}{}
+		database, isLog := cutLogSuffix(p)
+		if e.Kind != File || strings.HasSuffix(p, sqlite.IndexSuffix) || (isLog && e.Size == 0) {
+			return nil
+		}
+		c.files[censusKey(p, e)] = struct{}{}
+		if isLog {
+			c.logged[database] = p
 		}
 		return nil
 	})
 	return c
+}
+
+func cutLogSuffix(p string) (database string, isLog bool) {
+	if database, isLog = strings.CutSuffix(p, sqlite.WALSuffix); isLog {
+		return database, true
+	}
+	return strings.CutSuffix(p, sqlite.JournalSuffix)
 }
 
 func censusKey(p string, e *Entry) uint64 {
@@ -54,8 +71,10 @@ func (c Census) Altered(ctx context.Context) (time.Time, error) {
 	err = folders.WalkAll(ctx, func(p string, e *Entry) error {
 		if _, known := c.files[censusKey(p, e)]; known {
 			missing--
+		} else if log := c.logged[p]; log != "" && folders.hasAbsorbed(p, log) {
+			missing -= 2
 		}
-		if missing == 0 {
+		if missing <= 0 {
 			return errAllFound
 		}
 		if at := folders.changeOf(p, e); at.After(last) && !at.After(time.Now()) {
@@ -72,6 +91,19 @@ func (c Census) Altered(ctx context.Context) (time.Time, error) {
 		return time.Now(), nil // the rest may have changed at any time
 	}
 	return last, nil
+}
+
+// hasAbsorbed reports whether a database has no log any more, and is whole without it, as after a backup.
+func (f *Folders) hasAbsorbed(database, log string) bool {
+	if e, err := f.Stat(log); err != nil || (e != nil && e.Size > 0) {
+		return false
+	}
+	file, err := f.Read(database)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	return sqlite.HasAllPages(file)
 }
 
 // changeOf also covers a removal, which only the directory shows.
