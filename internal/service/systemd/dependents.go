@@ -2,6 +2,7 @@ package systemd
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -90,17 +91,18 @@ func (m *Manager) reach(ctx context.Context, unit string, dependencies ...string
 	return found
 }
 
-// startMode returns the mode of a job that starts the unit. "fail" cancels no stop that a person or a shutdown has queued.
-func (u *Unit) startMode(ctx context.Context) string {
-	waiting := slices.DeleteFunc(waitingUnits(), func(name string) bool { return name == u.Name })
+// checkPulls refuses a start that would pull in a unit of which a person may be restoring the data.
+func (u *Unit) checkPulls(ctx context.Context) error {
+	waiting := waitingUnits()
 	if len(waiting) == 0 {
-		return "fail"
+		return nil
 	}
-	pulled := u.Manager.reach(ctx, u.Name, "Requires", "Wants", "BindsTo")
-	if slices.ContainsFunc(pulled, func(name string) bool { return slices.Contains(waiting, name) }) {
-		return "ignore-requirements" // a person may be restoring the data of that unit
+	for _, name := range u.Manager.reach(ctx, u.Name, "Requires", "Wants", "BindsTo")[1:] {
+		if slices.Contains(waiting, name) {
+			return fmt.Errorf("%s would also start %s, which a person has stopped on this device", u.Name, name)
+		}
 	}
-	return "fail"
+	return nil
 }
 
 // markDependents marks the units in these dependencies of the unit, and all that stop with them. It

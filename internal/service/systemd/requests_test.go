@@ -45,10 +45,11 @@ func TestStartPullsInNoUnitThatWaits(t *testing.T) {
 	u := &Unit{Manager: manager, Name: "app.service"}
 	f.unit(u.Name).properties["Wants"] = []string{"db.service"}
 	f.unit("db.service").properties["Wants"] = []string{"db@main.service"}
-	for waiting, want := range map[string]string{"db@main.service": "ignore-requirements", "other.service": "fail", u.Name: "fail"} {
+	for waiting, refused := range map[string]bool{"db@main.service": true, "other.service": false, u.Name: false} {
 		waitingUnits = func() []string { return []string{waiting} }
-		if got := u.startMode(t.Context()); got != want {
-			t.Errorf("%s waits: %s", waiting, got)
+		f.unit(u.Name).become("inactive/dead")
+		if err := u.Start(t.Context()); (err != nil) != refused || f.unit(u.Name).down() != refused {
+			t.Errorf("%s waits: %v", waiting, err)
 		}
 	}
 }

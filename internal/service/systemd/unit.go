@@ -60,12 +60,16 @@ func (u *Unit) start(ctx context.Context, method string) error {
 }
 
 func (u *Unit) enqueue(ctx context.Context, method string) error {
+	if err := u.checkPulls(ctx); err != nil {
+		return err
+	}
 	u.resetFailed(ctx)
 	// A mark that is set after this moment is for the next stop.
 	mark := markOf(u.Name)
 	marked := mark.isSet()
 	mark.clear()
-	if err := u.Manager.call(ctx, method, u.Name, u.startMode(ctx)).Err; err != nil {
+	// The mode "fail" cancels no stop that a person or a shutdown has queued.
+	if err := u.Manager.call(ctx, method, u.Name, "fail").Err; err != nil {
 		if marked {
 			mark.set()
 		}
