@@ -69,6 +69,7 @@ func TestRefuseKeeping(t *testing.T) {
 	}
 	for want, err := range map[string]error{
 		"no service ha":            refuseKeeping(api.Service{Name: "ha"}, true, control.Keepers{}),
+		"half restored":            refuseKeeping(api.Service{Name: "ha", Spec: s.Spec, Device: "a", Detail: service.WaitsFor}, true, control.Keepers{Own: true}),
 		"runs on attic":            refuseKeeping(s, false, control.Keepers{Own: true, Holder: "attic"}),
 		"newest data is on cellar": refuseKeeping(s, false, control.Keepers{Current: []string{"cellar"}}),
 		"service start ha":         refuseKeeping(s, false, control.Keepers{Own: true}),

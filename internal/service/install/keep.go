@@ -60,6 +60,8 @@ func refuseKeeping(s api.Service, holds bool, k control.Keepers) error {
 	switch {
 	case s.Spec == nil:
 		return fmt.Errorf("the cluster has no service %s; see: edgeraft service status", s.Name)
+	case holds && service.AwaitsPerson(s):
+		return fmt.Errorf("%s does not run, so its folders may be half restored: %s", s.Name, s.Detail)
 	case holds:
 		return nil
 	case k.Holder != "":
