@@ -17,12 +17,20 @@ type patientData struct {
 	s *supervisor
 }
 
-// Admit implements runner.Data.
+// Admit implements runner.Data. The last holder looks again and again, because it has only seconds after the return of
+// the quorum, and may not know before that its copy is current.
 func (d patientData) Admit(ctx context.Context, wait time.Duration) (string, error) {
-	if id, lacks := d.LacksFolders(); lacks && d.s.stoppedInGap(ctx) {
-		return id, nil
+	deadline := time.Now().Add(wait)
+	for d.s.ranUnder.Load() != 0 {
+		if id, lacks := d.LacksFolders(); lacks && d.s.stoppedInGap(ctx) {
+			return id, nil
+		}
+		id, err := d.replicated.Admit(ctx, min(time.Until(deadline), retryPause))
+		if err == nil || ctx.Err() != nil || !time.Now().Before(deadline) {
+			return id, err
+		}
 	}
-	return d.replicated.Admit(ctx, wait)
+	return d.replicated.Admit(ctx, time.Until(deadline))
 }
 
 // Take implements runner.Data. It goes on until the folders have files, or a person asks for a start.
