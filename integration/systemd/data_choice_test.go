@@ -89,6 +89,8 @@ func TestWrongFirstDevice(t *testing.T) {
 			m.soon("edgeraft service", "the cluster has no such service")
 			m.says("systemctl start redis-server; ! redis-cli ping")
 		}
+		kitchen.soon("edgeraft service; true", "the cluster has no such service")
+		kitchen.refuses("edgeraft service add "+name+" --data /var/lib/redis", "would start on the older data of")
 		attic.says("systemctl disable redis-server && edgeraft service remove " + name + " && ! redis-cli ping")
 		kitchen.says("dpkg --purge edgeraft && test -d "+service.DataStateDir(name)+" && redis-cli dbsize", service.DataDir+" stays", "2002")
 	})

@@ -11,6 +11,9 @@ import (
 // SupervisorStarts is the reason why a standby is not ready before its first inspection.
 const SupervisorStarts = "its supervisor starts"
 
+// Undefined begins the reason why a standby is not ready while the cluster lacks the definition.
+const Undefined = "the cluster has no such service"
+
 // SupervisorGeneration grows with each release whose supervisor follows options or avoids faults that the one
 // before does not. The supervisors up to release 96b4109 report none.
 const SupervisorGeneration = 1

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -114,6 +115,11 @@ func (d *draft) lookAtData(ctx context.Context) error {
 	if changes && d.standby() {
 		return fmt.Errorf("%s has the newest data of %s, so change --data and --exclude there", d.before.DeviceName, d.Spec.Name)
 	}
+	if d.previous == nil && changes {
+		if err := refuseLeftovers(d.Spec.Name, d.before.Standbys); err != nil {
+			return err
+		}
+	}
 	present := service.DataLayout(d.Spec)
 	others := []string{d.before.Device}
 	for _, b := range d.before.Standbys { // a stopped service has no holder
@@ -151,6 +157,20 @@ func (d *draft) lookAtData(ctx context.Context) error {
 		d.note("the data of %s replaces the files of this device, unless this device has more. They stay as a saved state; see: sudo edgeraft data list %s", d.before.DeviceName, d.Spec.Name)
 	}
 	return err
+}
+
+// refuseLeftovers keeps the standbys from before --keep-running from getting the lock first, and founding the data anew.
+func refuseLeftovers(name string, standbys []api.Standby) error {
+	var devices []string
+	for _, b := range standbys {
+		if strings.HasPrefix(b.Reason, service.Undefined) {
+			devices = append(devices, b.DeviceName)
+		}
+	}
+	if len(devices) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s would start on the older data of %s; first type there: sudo edgeraft service remove %[1]s", name, strings.Join(devices, " or "))
 }
 
 // noteAddedFolders tells a standby of its own files in a folder that the definition has got since it was accepted.

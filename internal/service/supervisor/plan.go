@@ -85,7 +85,7 @@ func (f facts) notReady() error {
 	case f.order == nil || f.lone == listening:
 		return errUnheard
 	case f.order.Spec == nil:
-		return fmt.Errorf("the cluster has no such service; if its failover was ended, type `sudo edgeraft service remove %s`, and otherwise: sudo edgeraft service add %[1]s", f.accepted.Name)
+		return fmt.Errorf(service.Undefined+"; if its failover was ended, type `sudo edgeraft service remove %s`, and otherwise: sudo edgeraft service add %[1]s", f.accepted.Name)
 	case f.order.Drained:
 		return errors.New("the device is drained")
 	case f.order.Shutdown:
