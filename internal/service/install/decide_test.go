@@ -64,15 +64,15 @@ func TestOnlyNewFoldersAreRefused(t *testing.T) {
 
 func TestRefuseKeeping(t *testing.T) {
 	s := api.Service{Name: "ha", Spec: &service.Spec{}}
-	if err := refuseKeeping(s, true, control.Keepers{Own: true}); err != nil {
+	if err := refuseKeeping(s, true, nil, control.Keepers{Own: true}); err != nil {
 		t.Errorf("the holder is refused: %v", err)
 	}
 	for want, err := range map[string]error{
-		"no service ha":            refuseKeeping(api.Service{Name: "ha"}, true, control.Keepers{}),
-		"half restored":            refuseKeeping(api.Service{Name: "ha", Spec: s.Spec, Device: "a", Detail: service.WaitsFor}, true, control.Keepers{Own: true}),
-		"runs on attic":            refuseKeeping(s, false, control.Keepers{Own: true, Holder: "attic"}),
-		"newest data is on cellar": refuseKeeping(s, false, control.Keepers{Current: []string{"cellar"}}),
-		"service start ha":         refuseKeeping(s, false, control.Keepers{Own: true}),
+		"no service ha":            refuseKeeping(api.Service{Name: "ha"}, true, nil, control.Keepers{}),
+		"half restored":            refuseKeeping(s, true, &service.Wait{}, control.Keepers{Own: true}),
+		"runs on attic":            refuseKeeping(s, false, nil, control.Keepers{Own: true, Holder: "attic"}),
+		"newest data is on cellar": refuseKeeping(s, false, nil, control.Keepers{Current: []string{"cellar"}}),
+		"service start ha":         refuseKeeping(s, false, nil, control.Keepers{Own: true}),
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

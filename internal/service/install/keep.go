@@ -37,7 +37,7 @@ func (d *Device) KeepRunning(ctx context.Context, name string) error {
 		s, _ := service.Find(status.Services, name)
 		s.Name = name
 		keepers := control.KeepersOf(s, set, status.Members, set.Device)
-		if err := refuseKeeping(s, set.Holder == set.Device, keepers); err != nil {
+		if err := refuseKeeping(s, set.Holder == set.Device, d.Root.WaitFiles(name).Load(), keepers); err != nil {
 			return fmt.Errorf("%w. Nothing was changed", err)
 		}
 		accepted, err := d.Root.LoadAccepted(name)
@@ -56,12 +56,12 @@ func (d *Device) KeepRunning(ctx context.Context, name string) error {
 
 // refuseKeeping returns the reason why a service must not stay on this device. Only the holder is sure to
 // have the newest data.
-func refuseKeeping(s api.Service, holds bool, k control.Keepers) error {
+func refuseKeeping(s api.Service, holds bool, wait *service.Wait, k control.Keepers) error {
 	switch {
 	case s.Spec == nil:
 		return fmt.Errorf("the cluster has no service %s; see: edgeraft service status", s.Name)
-	case holds && service.AwaitsPerson(s):
-		return fmt.Errorf("%s does not run, so its folders may be half restored: %s", s.Name, s.Detail)
+	case holds && wait.Stands(s.Spec.Restarts):
+		return fmt.Errorf("%s waits for your start, so its folders may be half restored; see: edgeraft service status %[1]s", s.Name)
 	case holds:
 		return nil
 	case k.Holder != "":

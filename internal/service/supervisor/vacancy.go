@@ -59,12 +59,15 @@ func (s *supervisor) judgeContainers(ctx context.Context) {
 	_ = s.settleContainers(ctx) // the inspection tries again, and reports the error
 }
 
-// stoppedInGap reports whether the next run on this device would leave the start to a person.
+// stoppedInGap reports whether a person has stopped the service on this device, and has not asked for a start.
 func (w *workload) stoppedInGap(ctx context.Context) bool {
 	if w.ranUnder.Load() == 0 || (w.project != nil && w.project.early.Load() != nil) {
 		return false
 	}
 	w.tendGap(ctx)
+	if wait := w.wait.Load(); w.project != nil && wait != nil && wait.Edited { // the folder may have been lost
+		return false
+	}
 	return w.openingOnLastHolder(ctx, false) == startNothing
 }
 

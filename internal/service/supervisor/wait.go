@@ -57,6 +57,7 @@ func waitAfterDeed(before *service.Wait, restarts uint64, what deed, at time.Tim
 		next.UntilChoice = true
 	case projectRemoved: // the containers have taken the traces of earlier starts along
 		next.Lasts = true
+		next.Edited = false
 		next.UntilChoice = false
 	case projectEdited:
 		next.Since = at.UnixNano()

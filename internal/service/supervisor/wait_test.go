@@ -73,6 +73,7 @@ func TestOpeningAfterDeedsBetweenRuns(t *testing.T) {
 		"stop, start, edit":        {deeds: []deed{unitStopped, start, unitEdited}, want: startAll, complains: true},
 		"down":                     {deeds: []deed{projectRemoved}, want: startNothing},
 		"down, restore":            {deeds: []deed{projectRemoved, projectEdited}, want: startNothing},
+		"restore, down":            {deeds: []deed{projectEdited, projectRemoved}, want: startNothing},
 		"restore":                  {deeds: []deed{projectEdited}, want: startNothing, complains: true},
 		"restore, start":           {deeds: []deed{projectEdited, start}, want: startAll, complains: true},
 		"start, restore":           {deeds: []deed{start, projectEdited}, want: startNothing, complains: true},
