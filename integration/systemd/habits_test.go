@@ -65,6 +65,7 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	s.step("up -d after service stop", s.upgradeAtRest)
 	s.step("up -d beside edgeraft's Compose", s.upgradeInARace)
 	s.step("up -d right after a power cut", s.upgradeWithoutQuorum)
+	s.step("a stop after a crash", s.stopAfterCrash)
 	s.step("a restore begins in an outage", s.restoreInOutage)
 	s.step("a rollback after a failed restore", s.rollbackOnNothing)
 	s.step("a restore on a standby with the older image", s.restoreOnStandby)
@@ -264,18 +265,42 @@ func (s *site) upgradeWithoutQuorum() {
 }
 
 // The programs have ended by the time of the stop.
+// After a crash, the container stays down for the rest of the test.
+const memoProject = `services:
+  app: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL, deploy: {restart_policy: {delay: 1h}}}
+`
+
+const inMemo = "cd /srv/memo && "
+
+func (s *site) stopAfterCrash() {
+	m := s.machines[0]
+	m.write("/srv/memo/compose.yaml", memoProject)
+	m.says(inMemo + "edgeraft service add memo --compose .")
+	m.soon("edgeraft service status memo", "memo: running")
+	m.says("kill -KILL $(docker inspect -f '{{.State.Pid}}' memo-app-1)")
+	m.soon("edgeraft service status memo; true", "ended with exit code 137")
+	m.says(inMemo + "docker compose stop")
+	m.soon("cat /run/edgeraft-services/memo/wait.json", `"until_choice":true`)
+	m.says(inMemo + "docker compose start")
+	m.soon("! test -e /run/edgeraft-services/memo/wait.json", "")
+}
+
 func (s *site) restoreInOutage() {
-	wiki, redis := s.wikiHolder(), s.holder("redis-server")
+	wiki, redis, memo := s.wikiHolder(), s.holder("redis-server"), s.machines[0]
 	s.unplugAll(true)
 	redis.soon("journalctl --boot --unit edgeraft-service@redis-server --lines 3", "the lock was lost")
 	redis.soon("systemctl is-active edgeraft-listener-redis-server", "")
 	redis.says("systemctl start redis-server && systemctl stop redis-server && mkdir /root/dump && mv /var/lib/redis/* /root/dump")
 	wiki.soon(inWiki+"docker inspect -f '{{.State.Status}}' wiki-app-1", "created")
-	wiki.says(inWiki + "! docker compose start && docker compose stop && : >data/starts")
+	wiki.says(inWiki + "! docker compose start && : >data/starts")
+	memo.soon("journalctl --boot --unit edgeraft-service@memo --lines 3", "the lock was lost")
+	memo.says(inMemo + "! docker compose start && docker compose stop")
 	s.unplugAll(false)
 	redis.soon("edgeraft service status redis-server", "a folder is empty or missing; after the restore it waits for `systemctl start`")
 	wiki.soon("edgeraft service status wiki; true", "its files were changed while it was down")
 	wiki.says(inWiki + "test ! -s data/starts && docker compose up -d")
+	memo.soon("edgeraft service status memo; true", "the container app waits for `docker compose up -d`")
+	memo.says(inMemo + `test -z "$(docker compose ps --quiet)" && edgeraft service remove memo`)
 	redis.says("cp -a /root/dump/* /var/lib/redis && echo restored >/var/lib/redis/note")
 	redis.soon("edgeraft service status redis-server", "redis-server.service was stopped, and waits")
 	redis.says("! systemctl is-active edgeraft-listener-redis-server && systemctl start redis-server")

@@ -98,7 +98,7 @@ func newCustomSite(t testing.TB, suite, release string, prepare func(*machine)) 
 }
 
 // newMachine adds what Docker needs: cgroup v2, a writable /proc/sys/net, three system calls, and a data
-// folder that is no overlay. The reset of connections needs a fourth system call.
+// folder that is no overlay. The reset of connections and the listener for `docker stop` need the other calls.
 func (s *site) newMachine(i int) *machine {
 	s.t.Cleanup(func() { _ = s.removeGroups(i) }) // after the machine has ended
 	m := newMachine(s.t, s.net, s.root, i)
@@ -108,7 +108,7 @@ func (s *site) newMachine(i int) *machine {
 	}
 	m.command.Args = slices.Concat(
 		[]string{"env", "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1", "SYSTEMD_NSPAWN_API_VFS_WRITABLE=network"}, m.command.Args,
-		[]string{"--resolv-conf=off", "--system-call-filter=add_key keyctl bpf pidfd_getfd", "--bind=" + data + ":/var/lib/docker"})
+		[]string{"--resolv-conf=off", "--system-call-filter=add_key keyctl bpf pidfd_getfd fanotify_init fanotify_mark", "--bind=" + data + ":/var/lib/docker"})
 	return m
 }
 

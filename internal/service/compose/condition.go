@@ -16,7 +16,10 @@ import (
 // container that `docker stop` was the cause.
 const minDelay = time.Second
 
-const waitsForUp = service.WaitsFor + "docker compose up -d`"
+const (
+	waitsForUp    = service.WaitsFor + "docker compose up -d`"
+	waitsForStart = "was stopped, and " + service.WaitsFor + "docker start`"
+)
 
 // sighting has all that decides the phase of a container.
 type sighting struct {
@@ -25,14 +28,18 @@ type sighting struct {
 	past    past
 	// settings has the labels of its part in the accepted configuration, which a container made by hand lacks.
 	settings map[string]string
+	// stopTyped is the time of the last command that has stopped its part (stops.go).
+	stopTyped time.Time
 }
 
 func (s sighting) exited() bool { return s.details.State.Status == "exited" }
 
-// policy reads the labels in which confine keeps the user's settings.
-func (s sighting) policy() service.RestartPolicy {
-	policy := s.settings[labelRestart]
-	delay, _ := time.ParseDuration(s.settings[labelRestartDelay]) // 0 if it is not set
+func (s sighting) policy() service.RestartPolicy { return policyOf(s.settings) }
+
+// policyOf reads the labels in which confine keeps the user's settings.
+func policyOf(settings map[string]string) service.RestartPolicy {
+	policy := settings[labelRestart]
+	delay, _ := time.ParseDuration(settings[labelRestartDelay]) // 0 if it is not set
 	return service.RestartPolicy{
 		Restarts: policy != "" && policy != "no", Always: policy == "always" || policy == "unless-stopped", AtBoot: policy == "always",
 		Delay: max(delay, minDelay),
@@ -85,7 +92,8 @@ func (p *Project) sight(ctx context.Context) ([]sighting, error) {
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, sighting{c, d, p.events.of(c.ID), p.config.Services[c.Labels[labelPart]].Labels})
+		part := c.Labels[labelPart]
+		all = append(all, sighting{c, d, p.events.of(c.ID), p.config.Services[part].Labels, p.events.stops.of(part)})
 	}
 	return all, nil
 }
@@ -128,11 +136,13 @@ func (p *Project) phase(s sighting) (service.Phase, string) {
 	case s.exited() && s.past.leftOut: // `docker start` would give it the image from before the person's change
 		return service.Suspended, waitsForUp
 	case s.exited() && s.past.stopped:
-		return service.Suspended, "was stopped, and " + service.WaitsFor + "docker start`"
+		return service.Suspended, waitsForStart
 	case s.exited() && state.ExitCode == 0 && p.isJob(s):
 		return service.Done, ""
 	case s.exited() && p.stray(s.container) && p.awaited(s.Labels[labelPart]) && !s.policy().Restarts: // half a migration may not bear another
 		return service.Aborted, waitsForUp + ", and has ended with exit code " + strconv.Itoa(state.ExitCode)
+	case s.stoppedAfterEnd():
+		return service.Suspended, waitsForStart
 	case s.exited():
 		return service.Ended, "ended with exit code " + strconv.Itoa(state.ExitCode)
 	case state.Status == "paused" || state.Status == "restarting":

@@ -50,6 +50,8 @@ type events struct {
 	oneOffs []container
 	// caughtUp is false until oneOffs also has those from before the start of this process.
 	caughtUp bool
+
+	stops stops // outlast forget
 }
 
 // actionRestarted is edgeraft's own event, beside those of dockerd.
@@ -129,6 +131,8 @@ func (p *Project) Watch(ctx context.Context, changed func()) {
 				p.events.note(e.Actor.ID, e.Action)
 				if c := e.container(); e.Action == "start" && c.oneOff() && p.describes(c) {
 					p.events.noteOneOff(c)
+				} else if e.Action == "start" && !c.oneOff() {
+					p.events.stops.noteStart(time.Unix(0, e.TimeNano))
 				}
 				changed()
 			}

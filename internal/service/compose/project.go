@@ -67,8 +67,19 @@ func (p *Project) Parts() []string { return slices.Sorted(maps.Keys(p.config.Ser
 // Start implements service.Resource.
 func (p *Project) Start(ctx context.Context) error { return p.start(ctx, startTimeout, "--detach") }
 
+// start returns ErrStopped as soon as a person stops a part. Compose would start that part after its stop.
 func (p *Project) start(ctx context.Context, limit time.Duration, flags ...string) error {
 	p.events.forget()
+	ctx, release := p.events.stops.until(ctx)
+	defer release()
+	err := p.upWithRetries(ctx, limit, flags...)
+	if cause := context.Cause(ctx); err != nil && errors.Is(cause, ErrStopped) {
+		return cause
+	}
+	return err
+}
+
+func (p *Project) upWithRetries(ctx context.Context, limit time.Duration, flags ...string) error {
 	var wasHealthy bool
 	for began := time.Now(); ; {
 		err := p.up(ctx, limit, flags...)

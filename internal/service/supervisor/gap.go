@@ -10,8 +10,8 @@ import (
 )
 
 // A person may stop the service between two runs on its last holder, as in an outage, and begin a restore. The program has
-// ended by then, so the stop changes no state. Units get a listener for it. Docker has no such thing, so there a file that
-// was replaced or removed stands for the stop. Either becomes a Wait (wait.go).
+// ended by then, so the stop changes no state, and only a listener tells of it. Nobody can hear each way to stop a
+// container, so for those a file that was replaced or removed counts as well. Either becomes a Wait (wait.go).
 
 // gapExitTime fits into the time that systemd gives a supervisor for its stop.
 const gapExitTime = 3 * time.Second
@@ -74,6 +74,11 @@ func (w *workload) noteStops(ctx context.Context) {
 	}
 	if w.project == nil {
 		return
+	}
+	if stop, found := w.project.Load().TakeStop(); found && stop.Lasts {
+		w.noteDeed(projectStopped, stop.At)
+	} else if found {
+		w.noteDeed(projectStoppedUntilBoot, stop.At)
 	}
 	has, err := w.project.Load().HasContainers(ctx)
 	if err != nil {

@@ -136,7 +136,7 @@ func (w *workload) noteConfined() error {
 }
 
 // unlessStarted calls change, which runs Compose. It returns compose.ErrByHand if a person's containers run, and as soon
-// as a person makes one. ended has the groups of the last run, whose end dockerd may not have noticed yet.
+// as a person makes one or stops a start. ended has the groups of the last run, whose end dockerd may not have noticed yet.
 func (p *project) unlessStarted(ctx context.Context, ended []fence.Slice, change func(context.Context) error) error {
 	yielding, release := p.Load().Yielding(ctx)
 	defer release()
@@ -144,7 +144,7 @@ func (p *project) unlessStarted(ctx context.Context, ended []fence.Slice, change
 	if err == nil {
 		err = change(yielding)
 	}
-	if !errors.Is(context.Cause(yielding), compose.ErrByHand) {
+	if !errors.Is(context.Cause(yielding), compose.ErrByHand) && !errors.Is(err, compose.ErrStopped) {
 		return err
 	}
 	if err := p.Load().RemoveInterim(ctx); err != nil {

@@ -20,6 +20,9 @@ const (
 func (r *run) prepare(ctx context.Context, returns bool) (how opening, err error) {
 	early := r.project != nil && r.project.early.Load() != nil
 	chosen := r.onChosenData != nil && r.onChosenData()
+	if r.project != nil && !returns {
+		r.project.Load().TakeStop() // on a standby it was meant for no run
+	}
 	if err := r.closeGap(ctx, returns && !early && !chosen); err != nil {
 		return how, err
 	}

@@ -56,6 +56,9 @@ func (r *run) startNewImages(ctx context.Context) error {
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
+	if errors.Is(err, compose.ErrStopped) {
+		return nil
+	}
 	made, _ := r.project.describedByHand(ctx) // without an answer, the run ends
 	if !slices.ContainsFunc(made, compose.HandMade.WasStarted) {
 		return err
