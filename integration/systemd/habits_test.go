@@ -265,9 +265,10 @@ func (s *site) upgradeWithoutQuorum() {
 }
 
 // The programs have ended by the time of the stop.
-// After a crash, the container stays down for the rest of the test.
+// After a crash, the restart of app would come too late for the test.
 const memoProject = `services:
-  app: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL, deploy: {restart_policy: {delay: 1h}}}
+  db: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL}
+  app: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL, depends_on: [db], deploy: {restart_policy: {delay: 1h}}}
 `
 
 const inMemo = "cd /srv/memo && "
@@ -280,7 +281,9 @@ func (s *site) stopAfterCrash() {
 	m.says("kill -KILL $(docker inspect -f '{{.State.Pid}}' memo-app-1)")
 	m.soon("edgeraft service status memo; true", "ended with exit code 137")
 	m.says(inMemo + "docker compose stop")
-	m.soon("cat /run/edgeraft-services/memo/wait.json", `"until_choice":true`)
+	m.soon("edgeraft service status memo; true", "waits for `docker start`")
+	m.says(inMemo + "docker compose start db")
+	m.soon("edgeraft service status memo; true", "the container app was stopped")
 	m.says(inMemo + "docker compose start")
 	m.soon("! test -e /run/edgeraft-services/memo/wait.json", "")
 }
@@ -294,13 +297,13 @@ func (s *site) restoreInOutage() {
 	wiki.soon(inWiki+"docker inspect -f '{{.State.Status}}' wiki-app-1", "created")
 	wiki.says(inWiki + "! docker compose start && : >data/starts")
 	memo.soon("journalctl --boot --unit edgeraft-service@memo --lines 3", "the lock was lost")
-	memo.says(inMemo + "! docker compose start && docker compose stop")
+	memo.says(inMemo + "! docker compose start && docker compose stop && ! docker compose start db")
 	s.unplugAll(false)
 	redis.soon("edgeraft service status redis-server", "a folder is empty or missing; after the restore it waits for `systemctl start`")
 	wiki.soon("edgeraft service status wiki; true", "its files were changed while it was down")
 	wiki.says(inWiki + "test ! -s data/starts && docker compose up -d")
-	memo.soon("edgeraft service status memo; true", "the container app waits for `docker compose up -d`")
-	memo.says(inMemo + `test -z "$(docker compose ps --quiet)" && edgeraft service remove memo`)
+	memo.soon(inMemo+"docker compose ps --services && edgeraft service status memo | grep 'the container app waits'", "db")
+	memo.says(inMemo + `test "$(docker compose ps --services)" = db && edgeraft service remove memo`)
 	redis.says("cp -a /root/dump/* /var/lib/redis && echo restored >/var/lib/redis/note")
 	redis.soon("edgeraft service status redis-server", "redis-server.service was stopped, and waits")
 	redis.says("! systemctl is-active edgeraft-listener-redis-server && systemctl start redis-server")

@@ -42,7 +42,7 @@ const (
 	Changing          // it starts, restarts or stops
 	Unhealthy         // it runs, and fails its own health check
 	Ended             // by itself
-	Interrupted       // systemd has stopped it together with a unit that it needs, and no person has asked for that
+	Interrupted       // it is down only because another part was, and no person has asked for that
 	Suspended         // `docker stop` has stopped it, as backup programs do
 	Removed           // a person has removed its container, or has made one and not started it yet
 	Aborted           // a job that a person has started has failed

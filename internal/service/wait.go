@@ -10,7 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
-const maxWaitBytes = 1 << 10
+const maxWaitBytes = 64 << 10
 
 // WaitsFor is in the detail of a service of which a part waits for a person. The command for that person follows.
 const WaitsFor = "waits for `"
@@ -33,6 +33,9 @@ type Wait struct {
 	Edited bool `json:"edited,omitempty"`
 	// UntilChoice is true if a state that a person chooses with `edgeraft data` ends the wait.
 	UntilChoice bool `json:"until_choice,omitempty"`
+	// Stopped has the parts of a Compose project that a person has stopped, with spaces between them. They stay down
+	// even if Over is true.
+	Stopped string `json:"stopped,omitempty"`
 }
 
 // Stands reports whether there is a Wait that no command of edgeraft has ended.
@@ -63,7 +66,7 @@ func (f WaitFiles) Store(w *Wait) {
 	if last == w || (last != nil && w != nil && *last == *w) {
 		return
 	}
-	text, _ := json.Marshal(w) // numbers always encode
+	text, _ := json.Marshal(w) // numbers and texts always encode
 	if w != nil && w.Lasts {
 		_ = smallfile.Replace(f.Lasting, text)
 	} else if os.Remove(f.Lasting) == nil {
@@ -80,6 +83,7 @@ func (f WaitFiles) Store(w *Wait) {
 func (f WaitFiles) End() {
 	if w := f.Load(); w != nil {
 		w.Over = true
+		w.Stopped = ""
 		f.Store(w)
 	}
 }

@@ -28,7 +28,7 @@ type sighting struct {
 	past    past
 	// settings has the labels of its part in the accepted configuration, which a container made by hand lacks.
 	settings map[string]string
-	// stopTyped is the time of the last command that has stopped its part (stops.go).
+	// stopTyped is the time at which a person has stopped its part, or zero (stops.go).
 	stopTyped time.Time
 }
 
@@ -54,6 +54,11 @@ func (p *Project) Conditions(ctx context.Context) ([]service.Condition, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	for _, s := range all {
+		if s.details.State.Pid != 0 {
+			p.events.stops.expire(s.Labels[labelPart])
+		}
 	}
 	return p.judge(all), nil
 }
@@ -100,15 +105,20 @@ func (p *Project) sight(ctx context.Context) ([]sighting, error) {
 
 func (p *Project) judge(all []sighting) (conditions []service.Condition) {
 	onlyJobs := true
+	runnable := p.runnable(p.Stopped().Parts)
 	for _, s := range all {
 		phase, words := p.phase(s)
+		restart := func(ctx context.Context) error { return p.restartWithGuests(ctx, s.container, all) }
+		if s.isDue(runnable) {
+			phase, words = p.duePhase(s, all)
+			restart = func(ctx context.Context) error { return p.startPostponed(ctx, s.container) }
+		}
 		p.events.noteDone(s.Labels[labelPart], phase == service.Done)
 		onlyJobs = onlyJobs && phase == service.Done
 		conditions = append(conditions, service.Condition{
 			Part: s.ID, Phase: phase, Detail: "the container " + s.Labels[labelPart] + " " + words,
 			Clean: s.exited() && s.details.State.ExitCode == 0, Policy: s.policy(), ByHand: p.stray(s.container) && !s.past.daemon,
-			Restart:   func(ctx context.Context) error { return p.restartWithGuests(ctx, s.container, all) },
-			LastWords: s.container.lastWords,
+			Restart: restart, LastWords: s.container.lastWords,
 		})
 	}
 	for _, name := range p.Parts() {

@@ -33,6 +33,7 @@ type past struct {
 	signalled bool // `docker kill` or `docker stop` has sent it a signal since its start
 	stopped   bool // by `docker stop`
 	leftOut   bool // of a start by a person
+	postponed bool // its start, for a stop by a person
 	daemon    bool // it has ended before, and was no job then
 
 	launches int  // its creation and its starts, while Watch has listened
@@ -132,7 +133,7 @@ func (p *Project) Watch(ctx context.Context, changed func()) {
 				if c := e.container(); e.Action == "start" && c.oneOff() && p.describes(c) {
 					p.events.noteOneOff(c)
 				} else if e.Action == "start" && !c.oneOff() {
-					p.events.stops.noteStart(time.Unix(0, e.TimeNano))
+					p.events.stops.noteStartEvent(time.Unix(0, e.TimeNano), c.Labels[labelPart])
 				}
 				changed()
 			}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/sys/command"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -67,16 +66,22 @@ func (p *Project) Parts() []string { return slices.Sorted(maps.Keys(p.config.Ser
 // Start implements service.Resource.
 func (p *Project) Start(ctx context.Context) error { return p.start(ctx, startTimeout, "--detach") }
 
-// start returns ErrStopped as soon as a person stops a part. Compose would start that part after its stop.
+// start returns ErrStopped if a person has stopped a part, or does so meanwhile. The other parts are then postponed.
 func (p *Project) start(ctx context.Context, limit time.Duration, flags ...string) error {
 	p.events.forget()
-	ctx, release := p.events.stops.until(ctx)
-	defer release()
-	err := p.upWithRetries(ctx, limit, flags...)
-	if cause := context.Cause(ctx); err != nil && errors.Is(cause, ErrStopped) {
-		return cause
+	starting, done := p.events.stops.ownStart(ctx)
+	defer done()
+	if len(p.Stopped().Parts) == 0 {
+		err := p.upWithRetries(starting, limit, flags...)
+		if !errors.Is(context.Cause(starting), ErrStopped) {
+			return err
+		}
 	}
-	return err
+	if err := p.stopLate(ctx); err != nil {
+		return err
+	}
+	p.Postpone(ctx)
+	return ErrStopped
 }
 
 func (p *Project) upWithRetries(ctx context.Context, limit time.Duration, flags ...string) error {
@@ -127,14 +132,8 @@ func (p *Project) restartWithGuests(ctx context.Context, c container, all []sigh
 
 // restart starts one container again, whether it runs or not.
 func (p *Project) restart(ctx context.Context, c container) error {
-	name := c.Labels[labelPart]
-	ctx, cancel := context.WithTimeout(ctx, time.Minute+p.config.Services[name].grace())
-	defer cancel()
 	defer p.events.note(c.ID, actionRestarted)
-	if _, err := command.Output(ctx, "docker", "--host", "unix://"+engineSocket, "restart", c.ID); err != nil {
-		return fmt.Errorf("restart the container %s: %w", name, err)
-	}
-	return nil
+	return p.launch(ctx, "restart", c)
 }
 
 // grace returns the time that a part gets for its stop.

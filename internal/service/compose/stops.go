@@ -4,167 +4,180 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
+	"slices"
 	"sync"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/sys/execwatch"
+	"github.com/edgeraft/edgeraft/internal/sys/command"
 )
 
-// dockerd keeps no trace of the stop of a container that has ended. On a plain device that container would stay down, or
-// would be "restarting" and so get the stop. Here it may be about to start again, under the restore of a person who
-// believes it stopped. The only evidence is the command itself. An idle container under the labels of a part would get
-// the stop as well, but `docker compose ps` would show that part as running, and `exec` would enter the wrong container.
-
-const (
-	// stopTime is how long after its beginning a command may still stop containers.
-	stopTime = time.Minute
-	// maxStopLines limits the commands that wait for an answer of dockerd.
-	maxStopLines = 64
-)
+// stopTime is how long after its beginning a command may still stop containers.
+const stopTime = time.Minute
 
 // ErrStopped is the error of a start that has given way to a person's stop.
 var ErrStopped = errors.New("a person stops the containers")
 
-// StopListener hears the commands that stop containers on this device.
-type StopListener struct{ *execwatch.Watcher }
-
-// ListenForStops returns a listener that the caller must close.
-func ListenForStops() (StopListener, error) {
-	watcher, err := execwatch.Open()
-	if err != nil {
-		return StopListener{}, fmt.Errorf("listen for docker stop: %w", err)
-	}
-	l := StopListener{watcher}
-	l.Renew()
-	return l, nil
-}
-
-// Renew follows an upgrade of Docker's packages.
-func (l StopListener) Renew() {
-	for _, program := range []string{"docker", "docker-compose"} {
-		if path, err := exec.LookPath(program); err == nil {
-			_ = l.Add(path) // the next call repeats it
-		}
-	}
-}
-
-// Lines returns the commands of those who may use Docker. The channel ends with the listener.
-func (l StopListener) Lines() <-chan StopLine {
-	lines := make(chan StopLine, maxStopLines)
-	go func() {
-		defer close(lines)
-		for {
-			process, err := l.Next()
-			if err != nil {
-				return
-			}
-			if line, stops := parseStopLine(process); stops && mayUseDocker(process) {
-				lines <- line
-			}
-		}
-	}()
-	return lines
-}
-
-func mayUseDocker(process execwatch.Process) bool {
-	socket, err := os.Stat(engineSocket)
-	return err == nil && process.MayWrite(socket)
-}
-
-// Stop is a person's command to stop some or all parts.
-type Stop struct {
-	At time.Time
-	// Lasts is true if a plain device would not start one of these parts at a boot.
-	Lasts bool
-}
-
-// stops remembers those commands. It is safe for concurrent use.
+// stops remembers which parts a person has stopped, and not started since. The news of both may come in any order, so
+// it compares their times. It is safe for concurrent use.
 type stops struct {
-	mu     sync.Mutex
-	ofPart map[string]time.Time
-	// open is the last one, until a container starts or TakeStop returns it.
-	open Stop
-	// interrupt ends edgeraft's own start, or is nil.
+	mu               sync.Mutex
+	stopped, started map[string]time.Time
+	// ownUntil is the end of edgeraft's last start of containers. Such a start undoes no stop.
+	ownUntil time.Time
+	// interrupt ends the present one, or is nil.
 	interrupt context.CancelCauseFunc
 }
 
-// NoteStop reports whether a command stops a part of this project.
-func (p *Project) NoteStop(ctx context.Context, line StopLine) bool {
-	var all []container
-	if !line.compose { // the command waits as well for a dockerd that starts
-		listed, _ := getWithin[[]container](ctx, stopTime, "/containers/json?all=true&"+p.filter()) // without an answer, it has failed
-		all = p.described(listed)
-	}
-	parts := p.stoppedParts(line, all)
-	if len(parts) == 0 {
-		return false
-	}
-	stop := Stop{At: line.process.Seen}
-	for _, name := range parts {
-		stop.Lasts = stop.Lasts || !policyOf(p.config.Services[name].Labels).AtBoot
-	}
-	p.events.stops.note(stop, parts)
-	return true
-}
-
-func (s *stops) note(stop Stop, parts []string) {
+func (s *stops) noteStop(at time.Time, parts ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ofPart == nil {
-		s.ofPart = map[string]time.Time{}
-	}
-	for _, name := range parts {
-		s.ofPart[name] = stop.At
-	}
-	stop.Lasts = stop.Lasts || s.open.Lasts
-	s.open = stop
-	if s.interrupt != nil {
+	s.stopped = withLater(s.stopped, at, parts)
+	if s.interrupt != nil && len(parts) > 0 {
 		s.interrupt(ErrStopped)
 	}
 }
 
+func (s *stops) noteStart(at time.Time, parts ...string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.started = withLater(s.started, at, parts)
+}
+
+func withLater(times map[string]time.Time, at time.Time, parts []string) map[string]time.Time {
+	if times == nil {
+		times = map[string]time.Time{}
+	}
+	for _, name := range parts {
+		if at.After(times[name]) {
+			times[name] = at
+		}
+	}
+	return times
+}
+
+// noteStartEvent covers the starts that are not heard, such as that of `docker compose up`.
+func (s *stops) noteStartEvent(at time.Time, part string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.interrupt == nil && at.After(s.ownUntil) {
+		s.started = withLater(s.started, at, []string{part})
+	}
+}
+
+// of returns when a part was stopped, or the zero time.
 func (s *stops) of(part string) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.ofPart[part]
-}
-
-func (s *stops) noteStart(at time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if at.After(s.open.At) {
-		s.open = Stop{}
+	if s.started[part].After(s.stopped[part]) {
+		return time.Time{}
 	}
+	return s.stopped[part]
 }
 
-// TakeStop returns a command only once, and only while it may be at work. A run has seen the effect of an older one.
-func (p *Project) TakeStop() (stop Stop, found bool) {
-	s := &p.events.stops
+// expire forgets the stop of a part that runs or is to run, unless that command may still be at work.
+func (s *stops) expire(part string) { s.noteStart(time.Now().Add(-stopTime), part) }
+
+// ownStart returns a context that ends with ErrStopped at the next stop. The caller calls done after its start.
+func (s *stops) ownStart(ctx context.Context) (starting context.Context, done func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	stop = s.open
-	s.open = Stop{}
-	return stop, stop.atWork()
-}
-
-func (s Stop) atWork() bool { return time.Since(s.At) < stopTime }
-
-// until returns a context that ends with ErrStopped at a command that TakeStop has not returned.
-func (s *stops) until(ctx context.Context) (limited context.Context, release func()) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	limited, cancel := context.WithCancelCause(ctx)
+	starting, cancel := context.WithCancelCause(ctx)
 	s.interrupt = cancel
-	if s.open.atWork() {
-		cancel(ErrStopped)
+	return starting, func() {
+		cancel(nil)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.interrupt = nil
+		s.ownUntil = time.Now()
 	}
-	return limited, func() { cancel(nil) }
+}
+
+// NoteStop leaves out the jobs, which run only for the sake of other parts.
+func (p *Project) NoteStop(at time.Time, parts ...string) {
+	p.events.stops.noteStop(at, slices.DeleteFunc(slices.Clone(parts), func(name string) bool { return !p.isDaemon(name) })...)
+}
+
+func (p *Project) isDaemon(name string) bool {
+	part, known := p.config.Services[name]
+	return known && !part.idle() && !p.awaited(name) && !p.events.wasDone(name)
+}
+
+// ForgetStops has the effect of a start of all parts at an instant.
+func (p *Project) ForgetStops(at time.Time) { p.events.stops.noteStart(at, p.Parts()...) }
+
+// Stopped has the parts that a person has stopped, and not started since.
+type Stopped struct {
+	Parts []string
+	At    time.Time // of the last stop
+	// Whole is true if no other part can run without these.
+	Whole bool
+	// Lasts is true if a plain device would not start one of them at a boot.
+	Lasts bool
+}
+
+// Stopped returns no Parts unless a person has stopped some.
+func (p *Project) Stopped() (s Stopped) {
+	for _, name := range p.Parts() {
+		at := p.events.stops.of(name)
+		if at.IsZero() || !p.isDaemon(name) {
+			continue
+		}
+		s.Parts = append(s.Parts, name)
+		s.Lasts = s.Lasts || !policyOf(p.config.Services[name].Labels).AtBoot
+		if at.After(s.At) {
+			s.At = at
+		}
+	}
+	s.Whole = len(p.runnable(s.Parts)) == 0
+	return s
+}
+
+// stopLate stops the containers whose start by edgeraft was under way, so that a person's stop has come too early.
+func (p *Project) stopLate(ctx context.Context) error {
+	if len(p.Stopped().Parts) == 0 {
+		return nil
+	}
+	all, err := p.sight(ctx) // dockerd describes a container only after its start
+	if err != nil {
+		return err
+	}
+	for _, s := range all {
+		if s.stopTyped.IsZero() || s.details.State.Pid == 0 || s.details.State.StartedAt.Before(s.stopTyped) {
+			continue
+		}
+		if err := p.onContainer(ctx, "stop", s.container); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// launch carries out `docker start` or `docker restart`, unless a person has just stopped the part.
+func (p *Project) launch(ctx context.Context, verb string, c container) error {
+	_, done := p.events.stops.ownStart(ctx)
+	defer done()
+	name := c.Labels[labelPart]
+	p.events.stops.expire(name)
+	if !p.events.stops.of(name).IsZero() {
+		return nil
+	}
+	if err := p.onContainer(ctx, verb, c); err != nil {
+		return err
+	}
+	return p.stopLate(ctx)
+}
+
+func (p *Project) onContainer(ctx context.Context, verb string, c container) error {
+	name := c.Labels[labelPart]
+	ctx, cancel := context.WithTimeout(ctx, time.Minute+p.config.Services[name].grace())
+	defer cancel()
+	if _, err := command.Output(ctx, "docker", "--host", "unix://"+engineSocket, verb, c.ID); err != nil {
+		return fmt.Errorf("%s the container %s: %w", verb, name, err)
+	}
+	return nil
 }
 
 // stoppedAfterEnd reports whether a command has found the container ended, or was about to stop it when it ended.
 func (s sighting) stoppedAfterEnd() bool {
-	state := s.details.State
-	return s.exited() && s.stopTyped.After(state.StartedAt) && state.FinishedAt.Before(s.stopTyped.Add(stopTime))
+	return s.exited() && !s.stopTyped.IsZero() && s.details.State.FinishedAt.Before(s.stopTyped.Add(stopTime))
 }

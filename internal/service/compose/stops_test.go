@@ -3,151 +3,165 @@ package compose
 import (
 	"context"
 	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/sys/execwatch"
 )
 
-// typed returns the process of a command line, which may begin with variables.
-func typed(dir, line string) execwatch.Process {
-	p := execwatch.Process{Seen: time.Now(), Dir: dir, Args: strings.Fields(line)}
-	for strings.Contains(p.Args[0], "=") {
-		p.Env = append(p.Env, p.Args[0])
-		p.Args = p.Args[1:]
+// layered returns a project in which app needs db and a migration, and cache needs nothing.
+func layered(t *testing.T) *Project {
+	t.Helper()
+	confined, err := confine([]byte(`{"name":"shop","services":{
+		"db":{"restart":"unless-stopped"}, "cache":{"restart":"always"}, "spare":{"scale":0},
+		"migrate":{"depends_on":{"db":{"condition":"service_healthy"}}},
+		"app":{"restart":"always","depends_on":{"migrate":{"condition":"service_completed_successfully"},"db":{"condition":"service_started"}}}}}`), "shop")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := New(service.Spec{Name: "shop"}, confined)
+	if err != nil {
+		t.Fatal(err)
 	}
 	return p
 }
 
-func TestStoppedParts(t *testing.T) {
-	top := t.TempDir()
-	for _, file := range []string{"shop/compose.yaml", "shop/data/page", "shop/tools/docker-compose.yml", "other/compose.yaml"} {
-		path := filepath.Join(top, file)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600)); err != nil {
-			t.Fatal(err)
+// typeCommands takes commands of Compose with commas between them.
+func typeCommands(t *testing.T, p *Project, commands string) {
+	t.Helper()
+	for i, words := range strings.Split(commands, ",") {
+		command, _ := parseCommand(typed("/", "docker compose -p shop "+words))
+		command.process.Seen = time.Now().Add(time.Duration(i-10) * time.Second)
+		if !p.Note(t.Context(), command) {
+			t.Fatalf("%s was not noted", words)
 		}
 	}
-	if err := os.Symlink("shop", filepath.Join(top, "link")); err != nil {
-		t.Fatal(err)
-	}
-	p, web, db := sightings(t, "", "")
-	p.spec.Compose = filepath.Join(top, "link/compose.yaml")
-	web.ID = "db12345678"
-	web.Names = []string{"/shop-web-1"}
-	db.Names = []string{"/database"}
-	for _, c := range []struct{ dir, line, want string }{
-		{"shop", "docker compose stop", "db web"},
-		{"shop", "/usr/bin/docker-compose stop web", "web"},
-		{"shop", "/usr/libexec/docker/cli-plugins/docker-compose compose stop -t 30 db", "db"},
-		{"shop", "docker --log-level debug compose --profile all --env-file stop stop --timeout=3", "db web"},
-		{"shop", "docker compose stop unknown", ""},
-		{"shop", "docker compose --dry-run stop", ""},
-		{"shop", "docker compose stop --help", ""},
-		{"shop", "docker compose exec web stop", ""},
-		{"shop", "docker compose --profile stop ps", ""},
-		{"shop", "docker compose", ""},
-		{"shop", "docker", ""},
-		{"shop", "docker compose -p other stop", ""},
-		{"shop", "docker compose -f ../other/compose.yaml stop", ""},
-		{"shop", "docker compose --file " + service.ComposeFile("shop") + " --project-name shop stop", ""},
-		{"shop/data", "docker compose stop", "db web"},
-		{"shop/tools", "docker compose stop", ""},
-		{"other", "docker compose stop", ""},
-		{"", "docker compose stop", ""},
-		{"", "docker compose -pshop stop -t0", "db web"},
-		{"", "COMPOSE_PROJECT_NAME=shop docker compose stop", "db web"},
-		{"", "docker compose -f shop/compose.yaml -f=other/compose.yaml stop", "db web"},
-		{"", "COMPOSE_FILE=shop/compose.yaml:extra.yaml docker compose stop", "db web"},
-		{"", "docker compose --project-directory shop stop", "db web"},
-		{"", "docker stop shop-web-1 -t 5 database", "db web"},
-		{"", "docker container stop -s INT /database", "db"},
-		{"", "docker stop db12", "web"},
-		{"shop", "docker stop db", ""},
-		{"shop", "docker stop", ""},
-		{"", "docker start database", ""},
+}
+
+func TestWhatMayRunAfterCommands(t *testing.T) {
+	const all = "app cache db migrate spare"
+	for commands, want := range map[string]struct {
+		stopped, runnable string
+		lasts             bool
+	}{
+		"stop":                   {"app cache db", "", true},
+		"down":                   {"app cache db", "", true},
+		"stop, start":            {"", all, false},
+		"start, stop app":        {"app", "cache db", false},
+		"stop, start db":         {"app cache", "db", false},
+		"stop, start app":        {"cache", "app db migrate", false},
+		"stop db":                {"db", "cache", true},
+		"stop db, restart db":    {"", all, false},
+		"stop cache, stop db":    {"cache db", "", true},
+		"stop migrate":           {"", all, false},
+		"stop, start, stop app":  {"app", "cache db", false},
+		"stop db, stop, restart": {"", all, false},
 	} {
-		var parts []string
-		if line, stops := parseStopLine(typed(filepath.Join(top, c.dir), c.line)); stops {
-			parts = p.stoppedParts(line, []container{web.container, db.container})
+		p := layered(t)
+		typeCommands(t, p, commands)
+		got := p.Stopped()
+		runnable := strings.Join(p.runnable(got.Parts), " ")
+		if strings.Join(got.Parts, " ") != want.stopped || runnable != want.runnable || got.Whole != (runnable == "") || got.Lasts != want.lasts {
+			t.Errorf("after %s: %+v, and %q may run", commands, got, runnable)
 		}
-		if got := strings.Join(parts, " "); got != c.want {
-			t.Errorf("%s in %q stops %q, want %q", c.line, c.dir, got, c.want)
+	}
+}
+
+func TestWhatUndoesAStop(t *testing.T) {
+	for what, c := range map[string]struct {
+		ago    time.Duration
+		then   func(*stops)
+		undone bool
+	}{
+		"a later start":          {time.Second, func(s *stops) { s.noteStartEvent(time.Now(), "db") }, true},
+		"late news of a start":   {time.Second, func(s *stops) { s.noteStartEvent(time.Now().Add(-time.Hour), "db") }, false},
+		"the start of another":   {time.Second, func(s *stops) { s.noteStartEvent(time.Now(), "app") }, false},
+		"a part that still ends": {time.Second, func(s *stops) { s.expire("db") }, false},
+		"a part that runs on":    {2 * stopTime, func(s *stops) { s.expire("db") }, true},
+		"edgeraft's own start": {time.Second, func(s *stops) {
+			_, done := s.ownStart(t.Context())
+			at := time.Now()
+			s.noteStartEvent(at, "db")
+			done()
+			s.noteStartEvent(at, "db")
+		}, false},
+	} {
+		var s stops
+		s.noteStop(time.Now().Add(-c.ago), "db")
+		c.then(&s)
+		if got := s.of("db").IsZero(); got != c.undone {
+			t.Errorf("%s: undone is %v", what, got)
 		}
 	}
 }
 
 func TestStopOfAContainerThatHasEnded(t *testing.T) {
-	const started, day = time.Hour, 24 * time.Hour
 	for what, c := range map[string]struct {
-		settings     string
-		ended, typed time.Duration
-		want         service.Phase
+		policy string
+		ended  time.Duration // after the command
+		want   service.Phase
 	}{
-		"after its crash":             {`"restart":"always"`, 2 * started, day, service.Suspended},
-		"just before its crash":       {`"restart":"always"`, day + time.Second, day, service.Suspended},
-		"interrupted, long before it": {`"restart":"always"`, day, 2 * started, service.Ended},
-		"before its start":            {`"restart":"always"`, started + time.Second, started - time.Second, service.Ended},
-		"a job that is done":          {`"restart":"no"`, 2 * started, day, service.Done},
+		"after its crash":             {"always", -time.Hour, service.Suspended},
+		"just before its crash":       {"always", time.Second, service.Suspended},
+		"interrupted, long before it": {"always", time.Hour, service.Ended},
+		"a job that is done":          {"no", -time.Hour, service.Done},
 	} {
-		p, web, _ := sightings(t, c.settings, "")
-		zero := time.Now()
+		p, web, _ := sightings(t, `"restart":"`+c.policy+`"`, "")
+		web.stopTyped = time.Now()
 		web.details.State.Status = "exited"
-		web.details.State.StartedAt = zero.Add(started)
-		web.details.State.FinishedAt = zero.Add(c.ended)
-		web.stopTyped = zero.Add(c.typed)
+		web.details.State.FinishedAt = web.stopTyped.Add(c.ended)
 		if got, _ := p.phase(web); got != c.want {
 			t.Errorf("%s: phase %d, want %d", what, got, c.want)
 		}
 	}
 }
 
-func noteStop(t *testing.T, p *Project, part string, ago time.Duration) {
-	t.Helper()
-	line, _ := parseStopLine(typed("/", "docker compose -p shop stop "+part))
-	line.process.Seen = time.Now().Add(-ago)
-	if !p.NoteStop(t.Context(), line) {
-		t.Fatalf("the stop of %s was not noted", part)
-	}
-}
-
-func TestTakeStop(t *testing.T) {
-	p, _, _ := sightings(t, `"restart":"always"`, `"restart":"unless-stopped"`)
-	takes := func(when string, want, lasts bool) {
-		t.Helper()
-		if stop, found := p.TakeStop(); found != want || (found && stop.Lasts != lasts) {
-			t.Errorf("%s: %+v, %v", when, stop, found)
-		}
-	}
-	noteStop(t, p, "web", 0)
-	takes("a part that starts at boot", true, false)
-	takes("again", false, false)
-	noteStop(t, p, "db", 0)
-	noteStop(t, p, "web", 0)
-	p.events.stops.noteStart(time.Now().Add(-time.Second))
-	takes("two commands, and late news of a start", true, true)
-	noteStop(t, p, "db", time.Second)
-	p.events.stops.noteStart(time.Now())
-	takes("after a start", false, false)
-	noteStop(t, p, "db", stopTime)
-	takes("long after", false, false)
-}
-
 func TestStopEndsAStart(t *testing.T) {
-	p, _, _ := sightings(t, "", "")
-	starting, release := p.events.stops.until(t.Context())
-	defer release()
+	p := layered(t)
+	starting, done := p.events.stops.ownStart(t.Context())
+	defer done()
+	typeCommands(t, p, "start, stop migrate")
 	if starting.Err() != nil {
-		t.Fatal("the start has ended by itself")
+		t.Fatal("the start has ended for no reason")
 	}
-	noteStop(t, p, "db", 0)
+	typeCommands(t, p, "stop db")
 	if cause := context.Cause(starting); !errors.Is(cause, ErrStopped) {
-		t.Errorf("during a start: %v", cause)
+		t.Errorf("the cause is %v", cause)
 	}
-	if err := p.Start(t.Context()); !errors.Is(err, ErrStopped) {
-		t.Errorf("just before a start: %v", err)
+}
+
+func TestPostponedPartsStartInOrder(t *testing.T) {
+	const waits, later, now = service.Removed, service.Changing, service.Interrupted
+	for _, c := range []struct {
+		commands, db, migrate string
+		want                  [3]service.Phase // of db, migrate and app
+	}{
+		{"stop db", "created", "created", [3]service.Phase{waits, waits, waits}},
+		{"stop, start db", "created", "created", [3]service.Phase{now, waits, waits}},
+		{"stop, start db", "healthy", "created", [3]service.Phase{service.Up, waits, waits}},
+		{"stop db, start db", "starting", "created", [3]service.Phase{service.Changing, later, later}},
+		{"stop db, start db", "healthy", "created", [3]service.Phase{service.Up, now, later}},
+		{"stop db, start db", "healthy", "running", [3]service.Phase{service.Up, service.Up, later}},
+		{"stop db, start db", "healthy", "exited", [3]service.Phase{service.Up, service.Done, now}},
+	} {
+		p := layered(t)
+		typeCommands(t, p, c.commands)
+		sighted := func(name, state string) (s sighting) {
+			s.settings = p.config.Services[name].Labels
+			s.Labels = map[string]string{labelPart: name, labelService: "shop"}
+			s.past.postponed = state == "created"
+			s.details.State.Status = state
+			if state != "created" && state != "exited" {
+				s.details.State.Status = "running"
+				s.details.State.Pid = 1
+				s.details.State.Health.Status = state
+			}
+			return s
+		}
+		got := p.judge([]sighting{sighted("db", c.db), sighted("migrate", c.migrate), sighted("app", "created")})
+		if phases := [3]service.Phase{got[0].Phase, got[1].Phase, got[2].Phase}; phases != c.want {
+			t.Errorf("%+v: %v", c, phases)
+		}
 	}
 }

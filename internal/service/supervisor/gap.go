@@ -69,16 +69,16 @@ func (w *workload) noteStops(ctx context.Context) {
 	for _, unit := range w.units {
 		at, _ := unit.Listen(ctx) // the next inspection repeats it
 		if !at.IsZero() && !dpkg.Changing() {
-			w.noteDeed(unitStopped, at)
+			w.noteStop(unitStopped, at)
 		}
 	}
 	if w.project == nil {
 		return
 	}
-	if stop, found := w.project.Load().TakeStop(); found && stop.Lasts {
-		w.noteDeed(projectStopped, stop.At)
-	} else if found {
-		w.noteDeed(projectStoppedUntilBoot, stop.At)
+	if stopped := w.project.Load().Stopped(); stopped.Whole {
+		w.noteStop(projectStopped, stopped.At)
+	} else {
+		w.storeWait(w.wait.Load(), w.gap.restarts)
 	}
 	has, err := w.project.Load().HasContainers(ctx)
 	if err != nil {
@@ -90,8 +90,16 @@ func (w *workload) noteStops(ctx context.Context) {
 	w.gap.hadContainers = has
 }
 
+// noteStop lets a stop outweigh an `edgeraft service start` from before it, whose run has yet to begin.
+func (w *workload) noteStop(what deed, at time.Time) {
+	if asked := w.asked.Load(); asked != nil && at.After(asked.at) {
+		w.gap.restarts = asked.restarts
+	}
+	w.noteDeed(what, at)
+}
+
 func (w *workload) noteDeed(what deed, at time.Time) {
-	w.wait.Store(waitAfterDeed(w.wait.Load(), w.gap.restarts, what, at))
+	w.storeWait(waitAfterDeed(w.wait.Load(), w.gap.restarts, what, at), w.gap.restarts)
 }
 
 // closeGap records what a person has done in it. ours is false if the folders are no longer those that the program has
@@ -142,6 +150,7 @@ func (w *workload) renewGap() {
 	if w.gap != nil {
 		w.gap.census()
 		w.gap = newGap(service.DataLayout(w.accepted.Spec), w.gap.restarts)
+		w.forgetStops()
 		w.wait.End()
 	}
 }

@@ -20,14 +20,14 @@ const (
 func (r *run) prepare(ctx context.Context, returns bool) (how opening, err error) {
 	early := r.project != nil && r.project.early.Load() != nil
 	chosen := r.onChosenData != nil && r.onChosenData()
-	if r.project != nil && !returns {
-		r.project.Load().TakeStop() // on a standby it was meant for no run
-	}
 	if err := r.closeGap(ctx, returns && !early && !chosen); err != nil {
 		return how, err
 	}
+	if !returns || chosen {
+		r.forgetStops()
+	}
 	if early {
-		r.wait.Store(nil)
+		r.storeWait(nil, r.restarts())
 		return goOnEarly, nil
 	}
 	if returns {
@@ -45,7 +45,7 @@ func (r *run) prepare(ctx context.Context, returns bool) (how opening, err error
 	if how == startUpgrade {
 		next = &service.Wait{Unfinished: true, Lasts: true, Over: true}
 	}
-	r.wait.Store(next)
+	r.storeWait(next, r.restarts())
 	return how, nil
 }
 
@@ -74,6 +74,7 @@ func (r *run) begin(ctx context.Context) error {
 		logf("the service still waits for a person")
 		if r.project != nil {
 			r.project.Load().Continue(ctx)
+			r.postpone(ctx)
 		}
 		return nil
 	case goOnEarly:

@@ -163,6 +163,9 @@ func (p *part) wait(c service.Condition) verdict {
 	if p.resting {
 		return verdict{}
 	}
+	if p.trouble == failing && (c.Phase == service.Suspended || c.Phase == service.Removed) { // its crash loop has ended with the stop
+		return verdict{leave, failing, c.Detail}
+	}
 	if p.trouble == failing {
 		return verdict{leave, failing, p.cause}
 	}

@@ -186,3 +186,13 @@ func TestVerdictsOnAPart(t *testing.T) {
 		}
 	}
 }
+
+func TestStopInACrashLoopIsNamed(t *testing.T) {
+	m := moment{now: time.Now()}
+	p := newPart(m.now)
+	p.trouble = failing
+	p.cause = "it has crashed"
+	if v := p.judge(service.Condition{Phase: service.Suspended, Detail: "it waits"}, m); v.detail != "it waits" || v.action != leave {
+		t.Errorf("%+v", v)
+	}
+}

@@ -87,30 +87,6 @@ func (p *project) Conditions(ctx context.Context) ([]service.Condition, error) {
 
 func (p *project) RefusedStart(ctx context.Context) time.Time { return p.Load().RefusedStart(ctx) }
 
-// Watch also hears the stops for which dockerd has no event.
-func (p *project) Watch(ctx context.Context, changed func()) {
-	listener, err := compose.ListenForStops()
-	if err != nil {
-		logf("a stop of containers that have ended will go unnoticed: %v", err)
-		p.Load().Watch(ctx, changed)
-		return
-	}
-	var listening sync.WaitGroup
-	defer listening.Wait()
-	defer listener.Close()
-	listening.Go(func() {
-		for line := range listener.Lines() {
-			if p.Load().NoteStop(ctx, line) {
-				changed()
-			}
-		}
-	})
-	p.Load().Watch(ctx, func() {
-		listener.Renew()
-		changed()
-	})
-}
-
 func (p *project) Inspect(ctx context.Context, files *conffile.Reader) (service.Inspection, error) {
 	return p.Load().Inspect(ctx, files)
 }

@@ -131,6 +131,7 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	s.last.load(service.LastHoldFile(s.name))
 	if hold := s.last.hold.Load(); hold != nil {
 		s.ranUnder.CompareAndSwap(0, hold.Lock.Token)
+		s.recallStops(hold.Spec.Restarts)
 		if survivor == nil {
 			s.openGap(hold.Spec.Restarts)
 		}
@@ -219,6 +220,7 @@ func (s *supervisor) followOrders(ctx context.Context) {
 		if order.Tag != tag {
 			tag = order.Tag
 			s.noteSuccessor(order)
+			s.noteStartOrder(order.Spec)
 			s.order.Store(&order)
 			s.reporter.RenewNow()
 			wake(s.renote)

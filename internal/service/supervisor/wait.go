@@ -34,12 +34,11 @@ func waitAfter(before *service.Wait, awaiting []service.Condition, hasProcess bo
 type deed int
 
 const (
-	unitStopped             deed = iota
-	unitEdited                   // after its stop, which would otherwise hand half a backup to a standby
-	projectStopped               // or one of its parts
-	projectStoppedUntilBoot      // with `restart: always`
-	projectRemoved               // by `docker compose down`
-	projectEdited                // perhaps after a stop
+	unitStopped    deed = iota
+	unitEdited          // after its stop, which would otherwise hand half a backup to a standby
+	projectStopped      // so that none of its parts can run
+	projectRemoved      // by `docker compose down`
+	projectEdited       // perhaps after a stop
 )
 
 // waitAfterDeed returns the Wait that follows a deed at an instant.
@@ -57,10 +56,9 @@ func waitAfterDeed(before *service.Wait, restarts uint64, what deed, at time.Tim
 	case unitEdited:
 		next.Edited = true
 		next.UntilChoice = true
-	case projectStopped, projectStoppedUntilBoot:
+	case projectStopped:
 		next.Since = at.UnixNano()
 		next.Edited = false
-		next.Lasts = next.Lasts || what == projectStopped
 		next.UntilChoice = next.UntilChoice || (!stands && !next.Unfinished)
 	case projectRemoved: // the containers have taken the traces of earlier starts along
 		next.Lasts = true
@@ -136,7 +134,7 @@ func (w *watcher) noteWait(all []service.Condition, m moment) *service.Wait {
 	})
 	wait := waitAfter(w.wait.Load(), awaiting, !w.slice.Empty(), w.restarts())
 	w.waited = wait != nil
-	w.wait.Store(wait)
+	w.storeWait(wait, w.restarts())
 	return wait
 }
 

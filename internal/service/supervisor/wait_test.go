@@ -73,7 +73,7 @@ func TestOpeningAfterDeedsBetweenRuns(t *testing.T) {
 		"stop, start, edit":         {deeds: []deed{unitStopped, start, unitEdited}, want: startAll, complains: true},
 		"compose stop":              {deeds: []deed{projectStopped}, want: startNothing},
 		"compose stop, start":       {deeds: []deed{projectStopped, start}, want: startAll},
-		"start, compose stop":       {deeds: []deed{start, projectStoppedUntilBoot}, want: startNothing},
+		"start, compose stop":       {deeds: []deed{start, projectStopped}, want: startNothing},
 		"compose stop, restore":     {deeds: []deed{projectStopped, projectEdited}, want: startNothing},
 		"compose stop, data import": {deeds: []deed{projectStopped}, chosen: true, want: startAll},
 		"down, stop, data import":   {deeds: []deed{projectRemoved, projectStopped}, chosen: true, want: startNothing},

@@ -40,14 +40,15 @@ type workload struct {
 	settle func(context.Context) error
 	// busy is held by a run, and while containers are replaced.
 	busy       sync.Mutex
-	looped     bool                    // the last run was the first of a crash loop; guarded by busy
-	misstarted bool                    // the start of the last run has failed; guarded by busy
-	confined   atomic.Bool             // no container that a person has made is left from an earlier run
-	pausable   atomic.Pointer[run]     // the run in which no part starts, or nil
-	ranUnder   atomic.Uint64           // the token of the last run; 0 if another device has had the lock since
-	halted     atomic.Bool             // a person has stopped a unit
-	watched    atomic.Bool             // a run has started its parts, and has not begun to stop them
-	strayed    atomic.Pointer[strayed] // the last such event, or nil
+	looped     bool                       // the last run was the first of a crash loop; guarded by busy
+	misstarted bool                       // the start of the last run has failed; guarded by busy
+	confined   atomic.Bool                // no container that a person has made is left from an earlier run
+	pausable   atomic.Pointer[run]        // the run in which no part starts, or nil
+	ranUnder   atomic.Uint64              // the token of the last run; 0 if another device has had the lock since
+	halted     atomic.Bool                // a person has stopped a unit
+	watched    atomic.Bool                // a run has started its parts, and has not begun to stop them
+	strayed    atomic.Pointer[strayed]    // the last such event, or nil
+	asked      atomic.Pointer[startOrder] // nil before the first definition
 
 	gapMu sync.Mutex
 	gap   *gap // nil during a run, and on a standby

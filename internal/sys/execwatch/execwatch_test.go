@@ -67,8 +67,8 @@ func TestWatcherReportsStarts(t *testing.T) {
 		if err != nil || !slices.Equal(p.Args, []string{program, "-", "two words", ""}) || p.Dir != dir || p.Getenv("COLOUR") != "red" {
 			t.Errorf("%+v, %v", p, err)
 		}
-		if p.User != int(user) || !slices.Equal(p.Groups, []int{5, 6, 7}) {
-			t.Errorf("the user is %d in %v, want %d", p.User, p.Groups, user)
+		if p.Parent != os.Getpid() || p.User != int(user) || !slices.Equal(p.Groups, []int{5, 6, 7}) {
+			t.Errorf("for user %d: %+v", user, p)
 		}
 	}
 	if err := w.Close(); err != nil {

@@ -24,6 +24,7 @@ type Process struct {
 	Seen      time.Time
 	Args, Env []string
 	Dir       string
+	Parent    int
 	User      int   // the real ID
 	Groups    []int // the real ID, and the supplementary ones
 }
@@ -72,7 +73,7 @@ func describe(pid int, program fs.FileInfo) (p Process, err error) {
 	if p.Dir, err = os.Readlink(dir + "/cwd"); err != nil {
 		return p, err
 	}
-	if p.User, p.Groups, err = readIDs(dir + "/status"); err != nil {
+	if err := p.readIDs(dir + "/status"); err != nil {
 		return p, err
 	}
 	return p, checkRuns(dir, program)
@@ -95,10 +96,10 @@ func readList(path string) ([]string, error) {
 }
 
 // readIDs reads a file status of proc(5).
-func readIDs(path string) (user int, groups []int, err error) {
+func (p *Process) readIDs(path string) error {
 	text, err := smallfile.Read(path, maxListBytes)
 	if err != nil {
-		return 0, nil, err
+		return err
 	}
 	ids := map[string][]int{}
 	for line := range strings.Lines(string(text)) {
@@ -109,8 +110,11 @@ func readIDs(path string) (user int, groups []int, err error) {
 			}
 		}
 	}
-	if len(ids["Uid"]) != 4 || len(ids["Gid"]) != 4 {
-		return 0, nil, fmt.Errorf("%s names no user", path)
+	if len(ids["Uid"]) != 4 || len(ids["Gid"]) != 4 || len(ids["PPid"]) != 1 {
+		return fmt.Errorf("%s lacks an ID", path)
 	}
-	return ids["Uid"][0], append(ids["Groups"], ids["Gid"][0]), nil
+	p.Parent = ids["PPid"][0]
+	p.User = ids["Uid"][0]
+	p.Groups = append(ids["Groups"], ids["Gid"][0])
+	return nil
 }

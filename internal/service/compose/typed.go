@@ -11,37 +11,42 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/execwatch"
 )
 
-// valuedOptions has the options of docker, of Compose and of their command stop that take a value, with their short forms.
+// valuedOptions has the options of docker, of Compose and of these commands that take a value, with their short forms.
 var valuedOptions = map[string]string{
 	"--config": "", "--context": "-c", "--host": "-H", "--log-level": "-l", "--tlscacert": "", "--tlscert": "", "--tlskey": "",
 	"--ansi": "", "--env-file": "", "--file": "-f", "--parallel": "", "--profile": "", "--progress": "",
 	"--project-directory": "", "--project-name": "-p",
-	"--signal": "-s", "--time": "", "--timeout": "-t",
+	"--rmi": "", "--signal": "-s", "--time": "", "--timeout": "-t",
 }
 
-// StopLine is a command line `docker stop` or `docker compose stop`.
-type StopLine struct {
+// Command is a command line that stops or starts containers.
+type Command struct {
 	process execwatch.Process
 	compose bool
+	verb    string
 	// names are those of containers, or for Compose those of parts.
 	names   []string
 	options map[string][]string // by their long name
 }
 
-// parseStopLine returns false for each other command.
-func parseStopLine(process execwatch.Process) (line StopLine, stops bool) {
+func (c Command) stops() bool { return c.verb == "stop" || c.verb == "down" }
+
+// parseCommand returns false for each other command. `up` is among those, because it may pull images for a long time,
+// and its containers tell of it.
+func parseCommand(process execwatch.Process) (c Command, matters bool) {
 	words, options := splitOptions(process.Args[1:])
-	line = StopLine{process: process, compose: filepath.Base(process.Args[0]) == "docker-compose", options: options}
+	c = Command{process: process, compose: filepath.Base(process.Args[0]) == "docker-compose", options: options}
 	if len(words) > 0 && (words[0] == "compose" || words[0] == "container") {
-		line.compose = words[0] == "compose"
+		c.compose = words[0] == "compose"
 		words = words[1:]
 	}
 	pretends := options["--dry-run"] != nil || options["--help"] != nil || options["-h"] != nil
-	if len(words) == 0 || words[0] != "stop" || pretends {
-		return line, false
+	if len(words) == 0 || pretends {
+		return c, false
 	}
-	line.names = words[1:]
-	return line, true
+	c.verb = words[0]
+	c.names = words[1:]
+	return c, c.stops() || c.verb == "start" || c.verb == "restart"
 }
 
 // splitOptions knows the forms --file X, --file=X, -f X, -f=X and -fX.
@@ -75,27 +80,32 @@ func longForm(option string) string {
 }
 
 // option returns the last value of an option, or "".
-func (l StopLine) option(name string) string {
-	if values := l.options[name]; len(values) > 0 {
+func (c Command) option(name string) string {
+	if values := c.options[name]; len(values) > 0 {
 		return values[len(values)-1]
 	}
 	return ""
 }
 
-// stoppedParts returns the parts that a command line stops, unless it is edgeraft's own. all has the containers of the project.
-func (p *Project) stoppedParts(line StopLine, all []container) []string {
-	stops := func(part string) bool {
-		return slices.ContainsFunc(all, func(c container) bool {
-			return c.Labels[labelPart] == part && slices.ContainsFunc(line.names, c.isCalled)
-		})
-	}
-	if line.compose {
-		if isOurs := line.option("--file") == service.ComposeFile(p.spec.Name); isOurs || !p.isMeantBy(line) {
-			return nil
+// partsOf returns the parts that a command concerns, unless it is edgeraft's own. all has the containers of the project.
+func (p *Project) partsOf(typed Command, all []container) (parts []string) {
+	switch {
+	case !typed.compose:
+		for _, c := range all {
+			if slices.ContainsFunc(typed.names, c.isCalled) {
+				parts = append(parts, c.Labels[labelPart])
+			}
 		}
-		stops = func(part string) bool { return len(line.names) == 0 || slices.Contains(line.names, part) }
+	case typed.option("--file") == service.ComposeFile(p.spec.Name) || !p.isMeantBy(typed):
+		return nil
+	case len(typed.names) == 0:
+		return p.Parts()
+	case typed.verb == "start":
+		parts = p.withDependencies(typed.names...)
+	default:
+		parts = typed.names
 	}
-	return slices.DeleteFunc(p.Parts(), func(part string) bool { return !stops(part) })
+	return slices.DeleteFunc(p.Parts(), func(name string) bool { return !slices.Contains(parts, name) })
 }
 
 // minIDLength keeps the name of another container, such as "db", from passing for the beginning of an ID.
@@ -106,19 +116,19 @@ func (c container) isCalled(name string) bool {
 }
 
 // isMeantBy finds the project as Compose does: by its name, by its files, or in the nearest folder that has such a file.
-func (p *Project) isMeantBy(line StopLine) bool {
-	if name := cmp.Or(line.option("--project-name"), line.process.Getenv(nameVariable)); name != "" {
+func (p *Project) isMeantBy(typed Command) bool {
+	if name := cmp.Or(typed.option("--project-name"), typed.process.Getenv(nameVariable)); name != "" {
 		return name == p.Name()
 	}
-	dir := line.process.Dir
-	files := absolute(dir, strings.Join(line.options["--file"], "\n"), "\n")
+	dir := typed.process.Dir
+	files := absolute(dir, strings.Join(typed.options["--file"], "\n"), "\n")
 	if len(files) == 0 {
-		files = absolute(dir, line.process.Getenv("COMPOSE_FILE"), ":")
+		files = absolute(dir, typed.process.Getenv("COMPOSE_FILE"), ":")
 	}
-	if len(files) > 0 {
+	if fromInput := typed.option("--file") == "-"; len(files) > 0 && !fromInput {
 		return slices.ContainsFunc(files, func(file string) bool { return conffile.Resolve(file) == conffile.Resolve(Sources(p.spec)[0]) })
 	}
-	if named := absolute(dir, line.option("--project-directory"), "\n"); len(named) > 0 {
+	if named := absolute(dir, typed.option("--project-directory"), "\n"); len(named) > 0 {
 		dir = named[0]
 	}
 	for ; conffile.Resolve(dir) != conffile.Resolve(Directory(p.spec)); dir = filepath.Dir(dir) {

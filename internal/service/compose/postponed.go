@@ -1,0 +1,86 @@
+package compose
+
+import (
+	"context"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// `docker compose up` would also start the parts that a person has stopped. While there are such parts, the start of all
+// containers is therefore postponed, and each one starts by itself as soon as the parts that it needs are up.
+
+// Postpone takes the place of Start. It leaves alone the containers that a person has made.
+func (p *Project) Postpone(ctx context.Context) {
+	all, _ := p.containers(ctx) // without an answer, they wait for a person
+	for _, c := range all {
+		if done := c.State == "exited" && p.events.wasDone(c.Labels[labelPart]); !done && !c.alive() && !p.stray(c) {
+			p.events.change(c.ID, func(p *past) { p.postponed = true })
+		}
+	}
+}
+
+// runnable returns the parts that need none of the stopped ones. A job runs only for a part that needs it, because a
+// migration must not precede a restore.
+func (p *Project) runnable(stopped []string) (parts []string) {
+	if len(stopped) == 0 {
+		return p.Parts()
+	}
+	for _, name := range p.Parts() {
+		needs := p.withDependencies(name)
+		if p.isDaemon(name) && !slices.ContainsFunc(needs, func(other string) bool { return slices.Contains(stopped, other) }) {
+			parts = append(parts, needs...)
+		}
+	}
+	slices.Sort(parts)
+	return slices.Compact(parts)
+}
+
+func (p *Project) withDependencies(parts ...string) []string {
+	parts = slices.Clone(parts)
+	for i := 0; i < len(parts); i++ {
+		for name := range p.config.Services[parts[i]].DependsOn {
+			if !slices.Contains(parts, name) {
+				parts = append(parts, name)
+			}
+		}
+	}
+	return parts
+}
+
+// isDue reports whether a postponed container is to start when the parts that it needs are up.
+func (s sighting) isDue(runnable []string) bool {
+	return s.past.postponed && (s.exited() || s.details.State.Status == "created") && slices.Contains(runnable, s.Labels[labelPart])
+}
+
+// duePhase is phase for such a container.
+func (p *Project) duePhase(s sighting, all []sighting) (service.Phase, string) {
+	for _, other := range all {
+		need, needed := p.config.Services[s.Labels[labelPart]].DependsOn[other.Labels[labelPart]]
+		if needed && !p.fulfils(other, need.Condition) {
+			return service.Changing, "starts after " + other.Labels[labelPart]
+		}
+	}
+	return service.Interrupted, "was left out for a stop by a person"
+}
+
+// fulfils knows the conditions of depends_on.
+func (p *Project) fulfils(s sighting, condition string) bool {
+	phase, _ := p.phase(s)
+	switch condition {
+	case "service_completed_successfully":
+		return phase == service.Done
+	case "service_healthy":
+		return phase == service.Up
+	}
+	return phase == service.Done || s.details.State.Pid != 0
+}
+
+// startPostponed tries it once. After a failure, the container is judged like any other.
+func (p *Project) startPostponed(ctx context.Context, c container) error {
+	err := p.launch(ctx, "start", c)
+	if err != nil {
+		p.events.change(c.ID, func(p *past) { *p = past{daemon: p.daemon, launches: p.launches, reported: p.reported} })
+	}
+	return err
+}

@@ -1,0 +1,100 @@
+package supervisor
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/compose"
+)
+
+// The parts of a project that a person has stopped stay down for as long as the service stays on this device. The project
+// knows them, and the Wait hands them to the next supervisor.
+
+// Watch also hears the commands for which dockerd has no event.
+func (p *project) Watch(ctx context.Context, changed func()) {
+	listener, err := compose.Listen()
+	if err != nil {
+		logf("a stop of containers that have ended will go unnoticed: %v", err)
+		p.Load().Watch(ctx, changed)
+		return
+	}
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	defer listener.Close()
+	heard := make(chan struct{}, 1)
+	tasks.Go(func() {
+		defer close(heard)
+		for typed := range listener.Commands() {
+			if p.Load().Note(ctx, typed) {
+				wake(heard)
+			}
+		}
+	})
+	tasks.Go(func() { // changed may take seconds, in which the next command must count
+		for range heard {
+			changed()
+		}
+	})
+	p.Load().Watch(ctx, func() {
+		listener.Renew()
+		changed()
+	})
+}
+
+// storeWait adds the stopped parts. wait is nil unless the service as a whole waits.
+func (w *workload) storeWait(wait *service.Wait, restarts uint64) {
+	if w.project != nil {
+		wait = withStopped(wait, w.project.Load().Stopped(), restarts)
+	}
+	w.wait.Store(wait)
+}
+
+func withStopped(wait *service.Wait, stopped compose.Stopped, restarts uint64) *service.Wait {
+	if wait == nil && len(stopped.Parts) == 0 {
+		return nil
+	}
+	next := service.Wait{Restarts: restarts, Over: true}
+	if wait != nil {
+		next = *wait
+	}
+	next.Stopped = strings.Join(stopped.Parts, " ")
+	next.Lasts = next.Lasts || stopped.Lasts
+	return &next
+}
+
+// recallStops is for the start of the supervisor. restarts is that of the last run.
+func (w *workload) recallStops(restarts uint64) {
+	w.asked.Store(&startOrder{restarts: restarts})
+	if wait := w.wait.Load(); w.project != nil && wait != nil && wait.Restarts == restarts {
+		w.project.Load().NoteStop(time.Now(), strings.Fields(wait.Stopped)...)
+	}
+}
+
+func (w *workload) forgetStops() {
+	if w.project != nil {
+		w.project.Load().ForgetStops(time.Now())
+	}
+}
+
+// startOrder is the last command of edgeraft that has asked for a start.
+type startOrder struct {
+	restarts uint64
+	at       time.Time // when this device has heard of it
+}
+
+func (w *workload) noteStartOrder(spec *service.Spec) {
+	if last := w.asked.Load(); spec != nil && (last == nil || last.restarts != spec.Restarts) {
+		w.forgetStops()
+		w.asked.Store(&startOrder{spec.Restarts, time.Now()})
+	}
+}
+
+// postpone lets the parts that nobody has stopped follow the start of the others, unless the wait has a further reason.
+func (r *run) postpone(ctx context.Context) {
+	if len(r.project.Load().Stopped().Parts) > 0 && complaint(r.wait.Load()) == "" {
+		r.project.Load().Postpone(ctx)
+	}
+}

@@ -1,0 +1,59 @@
+package supervisor
+
+import (
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/compose"
+)
+
+// supervised returns the workload of a new supervisor, whose last run had a count of restarts.
+func supervised(t *testing.T, dir string, restarts uint64) *workload {
+	t.Helper()
+	loaded, err := compose.New(service.Spec{Name: "shop"}, []byte(`{"name":"shop","services":{"app":{},"db":{}}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := &workload{project: newProject(loaded), wait: service.WaitFiles{UntilBoot: filepath.Join(dir, "run"), Lasting: filepath.Join(dir, "etc")}}
+	w.recallStops(restarts)
+	return w
+}
+
+func TestStoppedPartOutlastsItsSupervisor(t *testing.T) {
+	for what, c := range map[string]struct {
+		then func(*workload)
+		want []string
+	}{
+		"nothing":               {func(*workload) {}, []string{"app"}},
+		"service add":           {func(w *workload) { w.wait.End() }, nil},
+		"the same definition":   {func(w *workload) { w.noteStartOrder(&service.Spec{Restarts: 7}); w.storeWait(nil, 7) }, []string{"app"}},
+		"edgeraft has to start": {func(w *workload) { w.noteStartOrder(&service.Spec{Restarts: 8}); w.storeWait(nil, 7) }, nil},
+	} {
+		dir := t.TempDir()
+		w := supervised(t, dir, 7)
+		w.project.Load().NoteStop(time.Now().Add(-time.Second), "app")
+		w.storeWait(nil, 7)
+		if wait := w.wait.Load(); wait.Stands(7) || !wait.Lasts {
+			t.Fatalf("db is to run, and app to stay down after a boot: %+v", wait)
+		}
+		c.then(w)
+		if got := supervised(t, dir, 7).project.Load().Stopped().Parts; !slices.Equal(got, c.want) {
+			t.Errorf("after %s: %v", what, got)
+		}
+	}
+}
+
+func TestLaterOfStopAndServiceStartCounts(t *testing.T) {
+	for after, want := range map[time.Duration]opening{-time.Second: startAll, time.Second: startNothing} {
+		w := supervised(t, t.TempDir(), 7)
+		w.gap = &gap{restarts: 7}
+		w.noteStartOrder(&service.Spec{Restarts: 8})
+		w.noteStop(unitStopped, time.Now().Add(after))
+		if got := openingAfter(w.wait.Load(), 8, time.Time{}, false); got != want {
+			t.Errorf("a stop %v after the start: %d, want %d", after, got, want)
+		}
+	}
+}
