@@ -105,15 +105,16 @@ func (p *Project) sight(ctx context.Context) ([]sighting, error) {
 
 func (p *Project) judge(all []sighting) (conditions []service.Condition) {
 	onlyJobs := true
-	runnable := p.runnable(p.Stopped().Parts)
 	for _, s := range all {
 		phase, words := p.phase(s)
 		restart := func(ctx context.Context) error { return p.restartWithGuests(ctx, s.container, all) }
-		if s.isDue(runnable) {
-			phase, words = p.duePhase(s, all)
+		if s.isPostponed() {
+			phase, words = p.postponedPhase(s, all)
 			restart = func(ctx context.Context) error { return p.startPostponed(ctx, s.container) }
 		}
-		p.events.noteDone(s.Labels[labelPart], phase == service.Done)
+		if s.details.State.Status != "created" { // a job that was made anew is still a job
+			p.events.noteDone(s.Labels[labelPart], phase == service.Done)
+		}
 		onlyJobs = onlyJobs && phase == service.Done
 		conditions = append(conditions, service.Condition{
 			Part: s.ID, Phase: phase, Detail: "the container " + s.Labels[labelPart] + " " + words,

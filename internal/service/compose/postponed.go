@@ -3,6 +3,7 @@ package compose
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 )
@@ -28,7 +29,8 @@ func (p *Project) runnable(stopped []string) (parts []string) {
 	}
 	for _, name := range p.Parts() {
 		needs := p.withDependencies(name)
-		if p.isDaemon(name) && !slices.ContainsFunc(needs, func(other string) bool { return slices.Contains(stopped, other) }) {
+		serves := p.standsAlone(name) && !p.events.wasDone(name)
+		if serves && !slices.ContainsFunc(needs, func(other string) bool { return slices.Contains(stopped, other) }) {
 			parts = append(parts, needs...)
 		}
 	}
@@ -48,13 +50,17 @@ func (p *Project) withDependencies(parts ...string) []string {
 	return parts
 }
 
-// isDue reports whether a postponed container is to start when the parts that it needs are up.
-func (s sighting) isDue(runnable []string) bool {
-	return s.past.postponed && (s.exited() || s.details.State.Status == "created") && slices.Contains(runnable, s.Labels[labelPart])
+// isPostponed is false for a part that is itself stopped.
+func (s sighting) isPostponed() bool {
+	return s.past.postponed && s.stopTyped.IsZero() && (s.exited() || s.details.State.Status == "created")
 }
 
-// duePhase is phase for such a container.
-func (p *Project) duePhase(s sighting, all []sighting) (service.Phase, string) {
+// postponedPhase is phase for such a container.
+func (p *Project) postponedPhase(s sighting, all []sighting) (service.Phase, string) {
+	if stopped := p.Stopped().Parts; !slices.Contains(p.runnable(stopped), s.Labels[labelPart]) {
+		phase, _ := p.phase(s)
+		return phase, "stays down with the stopped " + strings.Join(stopped, ", ") + ", and " + waitsForUp
+	}
 	for _, other := range all {
 		need, needed := p.config.Services[s.Labels[labelPart]].DependsOn[other.Labels[labelPart]]
 		if needed && !p.fulfils(other, need.Condition) {

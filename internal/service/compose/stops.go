@@ -92,14 +92,14 @@ func (s *stops) ownStart(ctx context.Context) (starting context.Context, done fu
 	}
 }
 
-// NoteStop leaves out the jobs, which run only for the sake of other parts.
+// NoteStop leaves out the jobs that other parts await, which run only for the sake of those.
 func (p *Project) NoteStop(at time.Time, parts ...string) {
-	p.events.stops.noteStop(at, slices.DeleteFunc(slices.Clone(parts), func(name string) bool { return !p.isDaemon(name) })...)
+	p.events.stops.noteStop(at, slices.DeleteFunc(slices.Clone(parts), func(name string) bool { return !p.standsAlone(name) })...)
 }
 
-func (p *Project) isDaemon(name string) bool {
+func (p *Project) standsAlone(name string) bool {
 	part, known := p.config.Services[name]
-	return known && !part.idle() && !p.awaited(name) && !p.events.wasDone(name)
+	return known && !part.idle() && !p.awaited(name)
 }
 
 // ForgetStops has the effect of a start of all parts at an instant.
@@ -119,7 +119,7 @@ type Stopped struct {
 func (p *Project) Stopped() (s Stopped) {
 	for _, name := range p.Parts() {
 		at := p.events.stops.of(name)
-		if at.IsZero() || !p.isDaemon(name) {
+		if at.IsZero() || !p.standsAlone(name) {
 			continue
 		}
 		s.Parts = append(s.Parts, name)

@@ -151,6 +151,7 @@ func TestPostponedPartsStartInOrder(t *testing.T) {
 			s.settings = p.config.Services[name].Labels
 			s.Labels = map[string]string{labelPart: name, labelService: "shop"}
 			s.past.postponed = state == "created"
+			s.stopTyped = p.events.stops.of(name)
 			s.details.State.Status = state
 			if state != "created" && state != "exited" {
 				s.details.State.Status = "running"
@@ -162,6 +163,26 @@ func TestPostponedPartsStartInOrder(t *testing.T) {
 		got := p.judge([]sighting{sighted("db", c.db), sighted("migrate", c.migrate), sighted("app", "created")})
 		if phases := [3]service.Phase{got[0].Phase, got[1].Phase, got[2].Phase}; phases != c.want {
 			t.Errorf("%+v: %v", c, phases)
+		}
+	}
+}
+
+// Nothing awaits this job, so only its end tells that it is one.
+func TestLoneJobStaysDownInARestore(t *testing.T) {
+	for _, commands := range []string{"down, start db", "stop cache"} {
+		p := layered(t)
+		p.config.Services["seed"] = part{}
+		seed := sighting{container: container{Labels: map[string]string{labelPart: "seed"}}}
+		seed.details.State.Status = "exited"
+		p.judge([]sighting{seed})
+		typeCommands(t, p, commands)
+		seed.details.State.Status = "created"
+		seed.past.postponed = true
+		seed.stopTyped = p.events.stops.of("seed")
+		for look := range 2 {
+			if got := p.judge([]sighting{seed})[0]; got.Phase != service.Removed {
+				t.Errorf("look %d after %s: %+v", look, commands, got)
+			}
 		}
 	}
 }

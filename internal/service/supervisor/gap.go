@@ -124,10 +124,10 @@ func (w *workload) closeGap(ctx context.Context, ours bool) error {
 	return nil
 }
 
-// editAs returns the meaning of an edit. Units have told whether they were stopped.
+// editAs returns the meaning of an edit. Units have told whether they were stopped, and so has a project with a stopped part.
 func (w *workload) editAs() (what deed, matters bool) {
 	if w.project != nil {
-		return projectEdited, true
+		return projectEdited, len(w.project.Load().Stopped().Parts) == 0
 	}
 	return unitEdited, w.wait.Load().Stands(w.gap.restarts) && !w.waits()
 }

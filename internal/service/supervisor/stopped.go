@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -63,6 +64,14 @@ func withStopped(wait *service.Wait, stopped compose.Stopped, restarts uint64) *
 	next.Stopped = strings.Join(stopped.Parts, " ")
 	next.Lasts = next.Lasts || stopped.Lasts
 	return &next
+}
+
+// partialWait keeps the stopped parts over a boot if one of them was removed, whatever its restart policy.
+func partialWait(awaiting []service.Condition, restarts uint64) *service.Wait {
+	if !slices.ContainsFunc(awaiting, func(c service.Condition) bool { return c.Phase == service.Removed }) {
+		return nil
+	}
+	return &service.Wait{Restarts: restarts, Over: true, Lasts: true}
 }
 
 // recallStops is for the start of the supervisor. restarts is that of the last run.

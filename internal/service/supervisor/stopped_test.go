@@ -57,3 +57,12 @@ func TestLaterOfStopAndServiceStartCounts(t *testing.T) {
 		}
 	}
 }
+
+func TestRemovedPartOutlastsABoot(t *testing.T) {
+	for phase, want := range map[service.Phase]bool{service.Removed: true, service.Suspended: false} {
+		awaiting := []service.Condition{{Phase: phase, Policy: service.RestartPolicy{AtBoot: true}}}
+		if got := partialWait(awaiting, 7); (got != nil && got.Lasts) != want || got.Stands(7) {
+			t.Errorf("in phase %d: %+v", phase, got)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -134,7 +135,7 @@ func (w *watcher) noteWait(all []service.Condition, m moment) *service.Wait {
 	})
 	wait := waitAfter(w.wait.Load(), awaiting, !w.slice.Empty(), w.restarts())
 	w.waited = wait != nil
-	w.storeWait(wait, w.restarts())
+	w.storeWait(cmp.Or(wait, partialWait(awaiting, w.restarts())), w.restarts())
 	return wait
 }
 
