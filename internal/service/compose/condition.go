@@ -48,6 +48,7 @@ func policyOf(settings map[string]string) service.RestartPolicy {
 
 // Conditions implements service.Resource.
 func (p *Project) Conditions(ctx context.Context) ([]service.Condition, error) {
+	settled := p.events.stops.settled()
 	all, err := p.sight(ctx)
 	if errors.Is(err, errRefused) { // a container may have been stopped and half removed since the list was made
 		all, err = p.sight(ctx)
@@ -57,7 +58,7 @@ func (p *Project) Conditions(ctx context.Context) ([]service.Condition, error) {
 	}
 	for _, s := range all {
 		if s.details.State.Pid != 0 {
-			p.events.stops.expire(s.Labels[labelPart])
+			p.events.stops.noteStart(settled, s.Labels[labelPart])
 		}
 	}
 	return p.judge(all), nil

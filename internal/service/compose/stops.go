@@ -22,6 +22,8 @@ var ErrStopped = errors.New("a person stops the containers")
 type stops struct {
 	mu               sync.Mutex
 	stopped, started map[string]time.Time
+	// lastStart is that of any part by a person.
+	lastStart time.Time
 	// ownUntil is the end of edgeraft's last start of containers. Such a start undoes no stop.
 	ownUntil time.Time
 	// interrupt ends the present one, or is nil.
@@ -40,7 +42,15 @@ func (s *stops) noteStop(at time.Time, parts ...string) {
 func (s *stops) noteStart(at time.Time, parts ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.addStart(at, parts...)
+}
+
+// addStart is called with mu held.
+func (s *stops) addStart(at time.Time, parts ...string) {
 	s.started = withLater(s.started, at, parts)
+	if len(parts) > 0 && at.After(s.lastStart) {
+		s.lastStart = at
+	}
 }
 
 func withLater(times map[string]time.Time, at time.Time, parts []string) map[string]time.Time {
@@ -60,7 +70,7 @@ func (s *stops) noteStartEvent(at time.Time, part string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.interrupt == nil && at.After(s.ownUntil) {
-		s.started = withLater(s.started, at, []string{part})
+		s.addStart(at, part)
 	}
 }
 
@@ -74,8 +84,16 @@ func (s *stops) of(part string) time.Time {
 	return s.stopped[part]
 }
 
-// expire forgets the stop of a part that runs or is to run, unless that command may still be at work.
+// expire forgets the stop of a part that is to run, unless that command may still be at work.
 func (s *stops) expire(part string) { s.noteStart(time.Now().Add(-stopTime), part) }
+
+// settled returns the instant before which all stops have done their work. A part that runs after it was left out by
+// them, as one of another profile is.
+func (s *stops) settled() time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.MaxFunc([]time.Time{s.lastStart, time.Now().Add(-stopTime)}, time.Time.Compare)
+}
 
 // ownStart returns a context that ends with ErrStopped at the next stop. The caller calls done after its start.
 func (s *stops) ownStart(ctx context.Context) (starting context.Context, done func()) {

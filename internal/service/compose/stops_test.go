@@ -77,8 +77,12 @@ func TestWhatUndoesAStop(t *testing.T) {
 		"a later start":          {time.Second, func(s *stops) { s.noteStartEvent(time.Now(), "db") }, true},
 		"late news of a start":   {time.Second, func(s *stops) { s.noteStartEvent(time.Now().Add(-time.Hour), "db") }, false},
 		"the start of another":   {time.Second, func(s *stops) { s.noteStartEvent(time.Now(), "app") }, false},
-		"a part that still ends": {time.Second, func(s *stops) { s.expire("db") }, false},
-		"a part that runs on":    {2 * stopTime, func(s *stops) { s.expire("db") }, true},
+		"a part that still ends": {time.Second, func(s *stops) { s.noteStart(s.settled(), "db") }, false},
+		"a part that runs on":    {2 * stopTime, func(s *stops) { s.noteStart(s.settled(), "db") }, true},
+		"a part that was left running": {time.Second, func(s *stops) {
+			s.noteStartEvent(time.Now(), "app")
+			s.noteStart(s.settled(), "db")
+		}, true},
 		"edgeraft's own start": {time.Second, func(s *stops) {
 			_, done := s.ownStart(t.Context())
 			at := time.Now()

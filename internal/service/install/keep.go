@@ -62,6 +62,8 @@ func refuseKeeping(s api.Service, holds bool, wait *service.Wait, k control.Keep
 		return fmt.Errorf("the cluster has no service %s; see: edgeraft service status", s.Name)
 	case holds && wait.Stands(s.Spec.Restarts):
 		return fmt.Errorf("%s waits for your start, so its folders may be half restored; see: edgeraft service status %[1]s", s.Name)
+	case holds && wait != nil && wait.Stopped != "":
+		return fmt.Errorf("%s waits for your start of %s, so its data may be half restored; see: edgeraft service status %[1]s", s.Name, wait.Stopped)
 	case holds:
 		return nil
 	case k.Holder != "":
