@@ -29,7 +29,19 @@ type Command struct {
 	options map[string][]string // by their long name
 }
 
-func (c Command) stops() bool { return c.verb == "stop" || c.verb == "down" }
+func (c Command) stops() bool {
+	switch {
+	case c.verb == "rm" && c.compose:
+		return c.has("--stop", "-s")
+	case c.verb == "rm":
+		return c.has("--force", "-f")
+	}
+	return c.verb == "stop" || c.verb == "down"
+}
+
+func (c Command) has(options ...string) bool {
+	return slices.ContainsFunc(options, func(name string) bool { return c.options[name] != nil })
+}
 
 // parseCommand returns false for each other command. `up` is among those, because it may pull images for a long time,
 // and its containers tell of it.
@@ -40,8 +52,7 @@ func parseCommand(process execwatch.Process) (c Command, matters bool) {
 		c.compose = words[0] == "compose"
 		words = words[1:]
 	}
-	pretends := options["--dry-run"] != nil || options["--help"] != nil || options["-h"] != nil
-	if len(words) == 0 || pretends {
+	if len(words) == 0 || c.has("--dry-run", "--help", "-h") {
 		return c, false
 	}
 	c.verb = words[0]
@@ -55,6 +66,12 @@ func splitOptions(args []string) (words []string, options map[string][]string) {
 	for i := 0; i < len(args); i++ {
 		if !strings.HasPrefix(args[i], "-") {
 			words = append(words, args[i])
+			continue
+		}
+		if slices.Contains(words, "rm") && !strings.HasPrefix(args[i], "--") { // its -s and -f take no value, and may be joined
+			for _, letter := range args[i][1:] {
+				options["-"+string(letter)] = []string{""}
+			}
 			continue
 		}
 		name, value, hasValue := strings.Cut(longForm(args[i]), "=")

@@ -74,6 +74,12 @@ func TestPartsOfACommand(t *testing.T) {
 		{"shop", "docker compose start web", "db web"},
 		{"shop", "docker compose restart web", "web"},
 		{"shop", "docker compose up -d", ""},
+		{"", "docker compose -f shop/compose.yaml rm -sf web", "web"},
+		{"shop", "docker compose rm -f --stop", "db web"},
+		{"shop", "docker compose rm -f", ""},
+		{"", "docker rm -f database", "db"},
+		{"", "docker rm database", ""},
+		{"", "docker volume rm -f database", ""},
 	} {
 		var parts []string
 		if command, matters := parseCommand(typed(filepath.Join(top, c.dir), c.line)); matters {
