@@ -87,8 +87,8 @@ func (s *stops) of(part string) time.Time {
 // expire forgets the stop of a part that is to run, unless that command may still be at work.
 func (s *stops) expire(part string) { s.noteStart(time.Now().Add(-stopTime), part) }
 
-// settled returns the instant before which all stops have done their work. A part that runs after it was left out by
-// them, as one of another profile is.
+// settled returns the instant before which all stops have done their work. If a part still runs, they did not apply to
+// it. That happens to a part of another profile.
 func (s *stops) settled() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
