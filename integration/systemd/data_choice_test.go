@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -89,7 +90,9 @@ func TestWrongFirstDevice(t *testing.T) {
 			m.soon("edgeraft service", "the cluster has no such service")
 			m.says("systemctl start redis-server; ! redis-cli ping")
 		}
-		kitchen.soon("edgeraft service; true", "the cluster has no such service")
+		s.awaitState(kitchen, name, "has former standbys", func(found api.Service) bool {
+			return slices.ContainsFunc(found.Standbys, func(b api.Standby) bool { return strings.HasPrefix(b.Reason, service.Undefined) })
+		})
 		kitchen.refuses("edgeraft service add "+name+" --data /var/lib/redis", "would start on the older data of")
 		attic.says("systemctl disable redis-server && edgeraft service remove " + name + " && ! redis-cli ping")
 		kitchen.says("dpkg --purge edgeraft && test -d "+service.DataStateDir(name)+" && redis-cli dbsize", service.DataDir+" stays", "2002")
