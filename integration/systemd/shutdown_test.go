@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -13,8 +14,8 @@ import (
 // With the file /run/slow, that takes longer than its lease.
 const diaryProgram = `#!/bin/bash
 n=$(cat /var/lib/diary/count)
-echo "start $n" >>/var/log/diary
 trap '[ ! -e /run/slow ] || sleep 9; echo $n >/var/lib/diary/count; echo "end $n" >>/var/log/diary; exit' TERM
+echo "start $n" >>/var/log/diary
 while :; do ((n++)); sleep 0.1; done
 `
 
@@ -35,6 +36,7 @@ func newDiarySite(t *testing.T) *site {
 // expectWholeDiary checks that the diary has started so often, and each time on the count of an orderly end.
 func (m *machine) expectWholeDiary(starts int) {
 	m.t.Helper()
+	m.soon(fmt.Sprintf("test $(grep -c start /var/log/diary) -ge %d", starts), "") // a unit runs before its first line does
 	log := m.says("cat /var/log/diary")
 	words := strings.Fields(log)
 	whole := len(words) == 4*starts-2
@@ -78,6 +80,7 @@ func TestShutdownAndLoneHolder(t *testing.T) {
 		holder.refuses("edgeraft service remove diary --keep-running", "service pin --force diary")
 		holder.refuses("edgeraft service pin --force diary", "two copies")
 		holder.says("edgeraft service pin --force --yes diary", "runs on device-1")
+		holder.expectWholeDiary(2)
 		holder.powerOff()
 		s.powerOn(holder)
 		holder.soon("edgeraft service status diary", "running on device-1")
