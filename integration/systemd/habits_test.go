@@ -269,6 +269,7 @@ func (s *site) upgradeWithoutQuorum() {
 const memoProject = `services:
   db: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL}
   app: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL, depends_on: [db], deploy: {restart_policy: {delay: 1h}}}
+  seed: {image: lab/busybox, command: echo seeded, restart: "no"}
 `
 
 const inMemo = "cd /srv/memo && "
@@ -284,6 +285,11 @@ func (s *site) stopAfterCrash() {
 	m.soon("edgeraft service status memo; true", "waits for `docker start`")
 	m.says(inMemo + "docker compose start db")
 	m.soon("edgeraft service status memo; true", "the container app was stopped")
+	const lastSeed = "docker inspect -f '{{.State.StartedAt}}' memo-seed-1"
+	seeded := m.says(lastSeed)
+	m.says("systemctl restart edgeraft-service@memo")
+	m.soon(inMemo+"edgeraft service status memo | grep 'the container app' && docker compose ps --services", "db")
+	m.says(lastSeed, seeded)
 	m.says(inMemo + "docker compose start")
 	m.soon("! test -e /run/edgeraft-services/memo/wait.json", "")
 }

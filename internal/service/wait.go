@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -50,42 +51,49 @@ func (r Root) WaitFiles(name string) WaitFiles {
 }
 
 // Load returns nil if there is no Wait.
-func (f WaitFiles) Load() *Wait {
-	for _, path := range []string{f.UntilBoot, f.Lasting} {
-		var w Wait
-		if text, err := smallfile.Read(path, maxWaitBytes); err == nil && json.Unmarshal(text, &w) == nil {
-			return &w
-		}
+func (f WaitFiles) Load() *Wait { return cmp.Or(readWait(f.UntilBoot), readWait(f.Lasting)) }
+
+func readWait(path string) *Wait {
+	var w Wait
+	if text, err := smallfile.Read(path, maxWaitBytes); err != nil || json.Unmarshal(text, &w) != nil {
+		return nil
 	}
-	return nil
+	return &w
 }
 
-// Store writes only a change. nil removes the Wait.
-func (f WaitFiles) Store(w *Wait) {
-	last := f.Load()
-	if last == w || (last != nil && w != nil && *last == *w) {
-		return
-	}
-	text, _ := json.Marshal(w) // numbers and texts always encode
+// Store writes only the files that differ, so a call after an error completes it. nil removes the Wait.
+func (f WaitFiles) Store(w *Wait) error {
+	var lasting *Wait
 	if w != nil && w.Lasts {
-		_ = smallfile.Replace(f.Lasting, text)
-	} else if os.Remove(f.Lasting) == nil {
-		_ = smallfile.SyncDir(filepath.Dir(f.Lasting))
+		lasting = w
+	}
+	return cmp.Or(writeWait(f.Lasting, lasting), writeWait(f.UntilBoot, w)) // it tries both
+}
+
+func writeWait(path string, w *Wait) error {
+	last := readWait(path)
+	if last == w || (last != nil && w != nil && *last == *w) {
+		return nil
 	}
 	if w != nil {
-		_ = smallfile.Replace(f.UntilBoot, text)
-	} else {
-		_ = os.Remove(f.UntilBoot)
+		text, _ := json.Marshal(w) // numbers and texts always encode
+		return smallfile.Replace(path, text)
 	}
+	if err := os.Remove(path); err != nil {
+		return err
+	}
+	return smallfile.SyncDir(filepath.Dir(path))
 }
 
 // End lets the next run start the parts.
-func (f WaitFiles) End() {
-	if w := f.Load(); w != nil {
-		w.Over = true
-		w.Stopped = ""
-		f.Store(w)
+func (f WaitFiles) End() error {
+	w := f.Load()
+	if w == nil {
+		return nil
 	}
+	w.Over = true
+	w.Stopped = ""
+	return f.Store(w)
 }
 
 // WaitingUnits returns the units of the services that wait for a person on this device.

@@ -113,7 +113,7 @@ func (p *Project) judge(all []sighting) (conditions []service.Condition) {
 			phase, words = p.postponedPhase(s, all)
 			restart = func(ctx context.Context) error { return p.startPostponed(ctx, s.container) }
 		}
-		if s.details.State.Status != "created" { // a job that was made anew is still a job
+		if s.exited() || s.details.State.Pid != 0 { // a job that is made anew or removed is still a job
 			p.events.noteDone(s.Labels[labelPart], phase == service.Done)
 		}
 		onlyJobs = onlyJobs && phase == service.Done

@@ -1,10 +1,12 @@
 package compose
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"os"
 	"os/exec"
+	"sync"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/sys/execwatch"
 )
@@ -14,56 +16,96 @@ import (
 // believes it stopped. The only evidence is the command itself. An idle container under the labels of a part would get
 // the stop as well, but `docker compose ps` would show that part as running, and `exec` would enter the wrong container.
 
-// maxCommands limits those that wait for an answer of dockerd.
-const maxCommands = 64
+const (
+	// maxCommands limits those that wait for an answer of dockerd.
+	maxCommands = 64
+	// listenPause follows a failure, such as a lack of file descriptors.
+	listenPause = 5 * time.Second
+)
 
-// Listener hears the commands that stop and start containers on this device.
-type Listener struct{ programs *execwatch.Watcher }
-
-// Listen returns a Listener that the caller must close.
-func Listen() (Listener, error) {
-	programs, err := execwatch.Open()
-	if err != nil {
-		return Listener{}, fmt.Errorf("listen for docker stop: %w", err)
-	}
-	l := Listener{programs}
-	l.Renew()
-	return l, nil
+// programWatcher is an execwatch.Watcher.
+type programWatcher interface {
+	Add(path string) error
+	Next() (execwatch.Process, error)
+	Close() error
 }
 
-// Renew follows an upgrade of Docker's packages.
-func (l Listener) Renew() {
-	for _, program := range []string{"docker", "docker-compose"} {
-		if path, err := exec.LookPath(program); err == nil {
-			_ = l.programs.Add(path) // the next call repeats it
-		}
-	}
+// Listener hears the commands that stop and start containers on this device. It is safe for concurrent use.
+type Listener struct {
+	mu       sync.Mutex
+	programs programWatcher // nil while it does not listen
+	failure  error          // the reason for that
 }
 
-// Close ends the channel of Commands.
-func (l Listener) Close() error { return l.programs.Close() }
+// Commands returns those of people who may use Docker, until ctx ends.
+func (l *Listener) Commands(ctx context.Context) <-chan Command {
+	return l.commandsOf(ctx, func() (programWatcher, error) { return execwatch.Open() }, listenPause)
+}
 
-// Commands returns those of people who may use Docker.
-func (l Listener) Commands() <-chan Command {
+func (l *Listener) commandsOf(ctx context.Context, open func() (programWatcher, error), pause time.Duration) <-chan Command {
 	commands := make(chan Command, maxCommands)
 	go func() {
 		defer close(commands)
-		for {
-			process, err := l.programs.Next()
-			if err != nil {
-				return
+		for ctx.Err() == nil {
+			programs, err := open()
+			if err == nil {
+				err = l.listen(ctx, programs, commands)
 			}
-			if typed, matters := parseCommand(process); matters && process.Parent != os.Getpid() && mayUseDocker(process) {
-				commands <- typed
+			l.set(nil, err)
+			select {
+			case <-time.After(pause):
+			case <-ctx.Done():
 			}
 		}
 	}()
 	return commands
 }
 
-func mayUseDocker(process execwatch.Process) bool {
-	socket, err := os.Stat(engineSocket)
-	return err == nil && process.MayWrite(socket)
+// listen closes programs.
+func (l *Listener) listen(ctx context.Context, programs programWatcher, commands chan<- Command) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	context.AfterFunc(ctx, func() { _ = programs.Close() }) // it was only read
+	l.set(programs, nil)
+	_ = l.Renew() // the next call repeats it
+	for {
+		process, err := programs.Next()
+		if err != nil {
+			return err
+		}
+		if typed, matters := parseCommand(process); matters && typedByPerson(process, engineSocket) {
+			commands <- typed
+		}
+	}
+}
+
+func (l *Listener) set(programs programWatcher, failure error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.programs = programs
+	l.failure = failure
+}
+
+// Renew follows an upgrade of Docker's packages. It returns the reason why commands go unheard.
+func (l *Listener) Renew() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.programs == nil {
+		return l.failure
+	}
+	var failure error
+	for _, program := range []string{"docker", "docker-compose"} {
+		if path, err := exec.LookPath(program); err == nil {
+			failure = cmp.Or(failure, l.programs.Add(path))
+		}
+	}
+	return failure
+}
+
+// typedByPerson is false for a command of edgeraft, and for one that dockerd will refuse.
+func typedByPerson(process execwatch.Process, socketPath string) bool {
+	socket, err := os.Stat(socketPath)
+	return err == nil && process.MayWrite(socket) && process.Parent != os.Getpid()
 }
 
 // Note reports whether a command concerns this project.

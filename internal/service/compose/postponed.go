@@ -21,8 +21,20 @@ func (p *Project) Postpone(ctx context.Context) {
 	}
 }
 
-// runnable returns the parts that need none of the stopped ones. A job runs only for a part that needs it, because a
-// migration must not precede a restore.
+// DoneJobs returns the parts that were last seen as jobs that have ended. A container that was made anew does not tell that.
+func (p *Project) DoneJobs() []string {
+	return slices.DeleteFunc(p.Parts(), func(name string) bool { return !p.events.wasDone(name) })
+}
+
+// RecallJobs takes the DoneJobs of an earlier process.
+func (p *Project) RecallJobs(names []string) {
+	for _, name := range names {
+		p.events.noteDone(name, true)
+	}
+}
+
+// runnable returns the parts that need none of the stopped ones. A job runs only for a part that needs it, and only if it
+// is not done, because a migration must not meet half a restore.
 func (p *Project) runnable(stopped []string) (parts []string) {
 	if len(stopped) == 0 {
 		return p.Parts()
@@ -35,7 +47,7 @@ func (p *Project) runnable(stopped []string) (parts []string) {
 		}
 	}
 	slices.Sort(parts)
-	return slices.Compact(parts)
+	return slices.DeleteFunc(slices.Compact(parts), p.events.wasDone)
 }
 
 func (p *Project) withDependencies(parts ...string) []string {
@@ -57,13 +69,15 @@ func (s sighting) isPostponed() bool {
 
 // postponedPhase is phase for such a container.
 func (p *Project) postponedPhase(s sighting, all []sighting) (service.Phase, string) {
-	if stopped := p.Stopped().Parts; !slices.Contains(p.runnable(stopped), s.Labels[labelPart]) {
+	stopped := p.Stopped().Parts
+	runnable := p.runnable(stopped)
+	if !slices.Contains(runnable, s.Labels[labelPart]) {
 		phase, _ := p.phase(s)
 		return phase, "stays down with the stopped " + strings.Join(stopped, ", ") + ", and " + waitsForUp
 	}
 	for _, other := range all {
 		need, needed := p.config.Services[s.Labels[labelPart]].DependsOn[other.Labels[labelPart]]
-		if needed && !p.fulfils(other, need.Condition) {
+		if needed && slices.Contains(runnable, other.Labels[labelPart]) && !p.fulfils(other, need.Condition) {
 			return service.Changing, "starts after " + other.Labels[labelPart]
 		}
 	}

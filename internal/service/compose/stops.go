@@ -160,7 +160,7 @@ func (p *Project) stopLate(ctx context.Context) error {
 		return err
 	}
 	for _, s := range all {
-		if s.stopTyped.IsZero() || s.details.State.Pid == 0 || s.details.State.StartedAt.Before(s.stopTyped) {
+		if !s.escapedStop() {
 			continue
 		}
 		if err := p.onContainer(ctx, "stop", s.container); err != nil {
@@ -198,4 +198,9 @@ func (p *Project) onContainer(ctx context.Context, verb string, c container) err
 // stoppedAfterEnd reports whether a command has found the container ended, or was about to stop it when it ended.
 func (s sighting) stoppedAfterEnd() bool {
 	return s.exited() && !s.stopTyped.IsZero() && s.details.State.FinishedAt.Before(s.stopTyped.Add(stopTime))
+}
+
+// escapedStop reports whether the container runs because it has started after the command that was to stop it.
+func (s sighting) escapedStop() bool {
+	return !s.stopTyped.IsZero() && s.details.State.Pid != 0 && !s.details.State.StartedAt.Before(s.stopTyped)
 }

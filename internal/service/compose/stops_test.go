@@ -190,3 +190,45 @@ func TestLoneJobStaysDownInARestore(t *testing.T) {
 		}
 	}
 }
+
+// The containers of a person are made anew at the end of a run, so dockerd knows nothing of their work.
+func TestDoneJobIsNotRepeatedForThePartThatAwaitsIt(t *testing.T) {
+	for commands, want := range map[string][2]service.Phase{ // of migrate and app
+		"stop cache":              {service.Removed, service.Interrupted},
+		"stop cache, start cache": {service.Interrupted, service.Changing},
+	} {
+		p := layered(t)
+		p.RecallJobs([]string{"migrate"})
+		typeCommands(t, p, commands)
+		anew := func(name string) (s sighting) {
+			s.Labels = map[string]string{labelPart: name}
+			s.details.State.Status = "created"
+			s.past.postponed = true
+			return s
+		}
+		if got := p.judge([]sighting{anew("migrate"), anew("app")}); got[0].Phase != want[0] || got[1].Phase != want[1] {
+			t.Errorf("after %s: %+v", commands, got[:2])
+		}
+	}
+}
+
+func TestContainerThatHasStartedAfterItsStop(t *testing.T) {
+	now := time.Now()
+	for what, c := range map[string]struct {
+		typed, started time.Time
+		pid            int
+		want           bool
+	}{
+		"it has":                {now, now.Add(time.Second), 1, true},
+		"the stop has found it": {now, now.Add(-time.Second), 1, false},
+		"it has ended since":    {now, now.Add(time.Second), 0, false},
+		"nobody has stopped it": {time.Time{}, now, 1, false},
+	} {
+		s := sighting{stopTyped: c.typed}
+		s.details.State.StartedAt = c.started
+		s.details.State.Pid = c.pid
+		if got := s.escapedStop(); got != c.want {
+			t.Errorf("%s: %v", what, got)
+		}
+	}
+}

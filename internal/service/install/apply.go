@@ -154,7 +154,9 @@ func (d *Device) apply(ctx context.Context, draft *draft) (restarted bool, err e
 	if err := d.write(ctx, draft, files); err != nil {
 		return false, err
 	}
-	d.Root.WaitFiles(name).End()
+	if err := d.Root.WaitFiles(name).End(); err != nil {
+		return false, fmt.Errorf("end the wait for your start: %w", err)
+	}
 	if draft.Spec.Compose != "" {
 		project, err := compose.Load(draft.Spec)
 		if err == nil {

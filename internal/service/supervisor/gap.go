@@ -151,7 +151,7 @@ func (w *workload) renewGap() {
 		w.gap.census()
 		w.gap = newGap(service.DataLayout(w.accepted.Spec), w.gap.restarts)
 		w.forgetStops()
-		w.wait.End()
+		w.noteStored(w.wait.End())
 	}
 }
 

@@ -3,42 +3,15 @@ package supervisor
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
-	"maps"
 	"slices"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
-	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
-
-const maxImagesBytes = 64 << 10
-
-// ranHere has the images that have last run on this device. It counts while the cluster does not answer, as for
-// a pinned service.
-type ranHere struct {
-	Images []api.UsedImage `json:"images"`
-	Unsent bool            `json:"unsent,omitempty"` // the cluster does not have them yet
-	// IDs has the ID of each on this device, by its part. It alone tells two local builds apart.
-	IDs map[string]string `json:"ids,omitempty"`
-}
-
-func loadRanHere(name string) *ranHere {
-	var ran ranHere
-	text, err := smallfile.Read(service.ImagesFile(name), maxImagesBytes)
-	if err == nil {
-		err = json.Unmarshal(text, &ran)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		logf("only the cluster knows which images have run: read %s: %v", service.ImagesFile(name), err)
-	}
-	return &ran
-}
 
 // known returns the definition with the images that have last run on the data, as far as this device knows.
 func (p *project) known() service.Spec {
@@ -173,7 +146,8 @@ func (p *project) record(ctx context.Context, running []api.UsedImage) {
 	if newToCluster || newHere {
 		ran.Unsent = p.tellImages(ctx, running) != nil || ran.Unsent
 	}
-	p.keep(ranHere{Images: images, Unsent: ran.Unsent, IDs: ran.IDs})
+	ran.Images = images
+	p.keep(ran)
 }
 
 // recordIDs keeps those of the other parts.
@@ -208,18 +182,6 @@ func (p *project) tellImages(ctx context.Context, images []api.UsedImage) error 
 	})
 }
 
-// keep is called with recording held. A full card stops no service.
-func (p *project) keep(ran ranHere) {
-	if last := p.ran.Load(); last.Unsent == ran.Unsent && slices.Equal(last.Images, ran.Images) && maps.Equal(last.IDs, ran.IDs) {
-		return
-	}
-	p.ran.Store(&ran)
-	text, _ := json.Marshal(ran) // texts and numbers always encode
-	if err := smallfile.Replace(service.ImagesFile(p.name), text); err != nil {
-		logf("store the images that use the data: %v", err)
-	}
-}
-
 // sendImages gives the cluster the images that it lacks.
 func (p *project) sendImages(ctx context.Context) (unsent error) {
 	p.recording.Lock()
@@ -231,6 +193,7 @@ func (p *project) sendImages(ctx context.Context) (unsent error) {
 	if err := p.tellImages(ctx, ran.Images); err != nil {
 		return fmt.Errorf("the standbys do not know which images use the data, and might start older ones: %w", err)
 	}
-	p.keep(ranHere{Images: ran.Images, IDs: ran.IDs})
+	ran.Unsent = false
+	p.keep(ran)
 	return nil
 }

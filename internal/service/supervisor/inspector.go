@@ -235,7 +235,9 @@ func (i *inspector) warnings(ctx context.Context) (all []api.ServiceWarning) {
 	if i.runsDocker() {
 		all = append(all, api.ServiceWarning{Text: systemd.ErrEscapes.Error()})
 	}
-	return all
+	state := i.reporter.State()
+	down := i.ranUnder.Load() != 0 && !i.stopped() && (!f.holds || state == api.ServiceFailing)
+	return append(all, i.stopWarnings(down)...)
 }
 
 // follow accepts a changed definition for --follow. The command restarts this supervisor, so it runs in a

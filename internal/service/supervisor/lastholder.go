@@ -42,7 +42,7 @@ func (s *supervisor) ranLast() bool {
 func (s *supervisor) noteSuccessor(order api.ServiceOrder) {
 	if token := s.ranUnder.Load(); order.Holder != "" && order.Holder != order.Device && order.Token > token {
 		s.ranUnder.CompareAndSwap(token, 0)
-		s.wait.Store(nil)
+		s.noteStored(s.wait.Store(nil))
 	}
 }
 

@@ -42,12 +42,17 @@ type project struct {
 
 	recording sync.Mutex // is held while ran changes
 	ran       atomic.Pointer[ranHere]
+	ranFile   string
+	unkept    error // why that file is outdated; guarded by recording
+
+	listener compose.Listener
 }
 
-func newProject(loaded *compose.Project) *project {
-	p := &project{name: loaded.Spec().Name}
+func newProject(loaded *compose.Project, ranFile string) *project {
+	p := &project{name: loaded.Spec().Name, ranFile: ranFile}
 	p.Store(loaded)
-	p.ran.Store(loadRanHere(p.name))
+	p.ran.Store(loadRanHere(ranFile))
+	loaded.RecallJobs(p.ran.Load().Jobs)
 	return p
 }
 
@@ -69,6 +74,7 @@ func (p *project) Stop(ctx context.Context) error { return p.Load().Stop(ctx) }
 
 func (p *project) Conditions(ctx context.Context) ([]service.Condition, error) {
 	all, err := p.Load().Conditions(ctx)
+	_ = p.recordJobs() // the inspection repeats it, and warns
 	for i, c := range all {
 		// A refused restart ends the service, whose database the migration may need.
 		if c.Phase == service.Ended && p.Load().RunsOneOff(ctx) && errors.As(p.admitRestart(ctx, c.Part), new(service.OlderImageError)) {

@@ -67,7 +67,7 @@ func (r *run) live(alive, wanted context.Context, serve func(context.Context) er
 		err = nil
 	}
 	if err != nil { // the parts may not have been stopped by a person, but by the end of dockerd
-		r.wait.End()
+		r.noteStored(r.wait.End())
 	}
 	r.halted.Store(errors.Is(err, errHalted))
 	r.end(alive, err)

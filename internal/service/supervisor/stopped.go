@@ -1,12 +1,14 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 )
@@ -16,19 +18,13 @@ import (
 
 // Watch also hears the commands for which dockerd has no event.
 func (p *project) Watch(ctx context.Context, changed func()) {
-	listener, err := compose.Listen()
-	if err != nil {
-		logf("a stop of containers that have ended will go unnoticed: %v", err)
-		p.Load().Watch(ctx, changed)
-		return
-	}
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
-	defer listener.Close()
+	commands := p.listener.Commands(ctx)
 	heard := make(chan struct{}, 1)
 	tasks.Go(func() {
 		defer close(heard)
-		for typed := range listener.Commands() {
+		for typed := range commands {
 			if p.Load().Note(ctx, typed) {
 				wake(heard)
 			}
@@ -39,10 +35,7 @@ func (p *project) Watch(ctx context.Context, changed func()) {
 			changed()
 		}
 	})
-	p.Load().Watch(ctx, func() {
-		listener.Renew()
-		changed()
-	})
+	p.Load().Watch(ctx, changed)
 }
 
 // storeWait adds the stopped parts. wait is nil unless the service as a whole waits.
@@ -50,7 +43,36 @@ func (w *workload) storeWait(wait *service.Wait, restarts uint64) {
 	if w.project != nil {
 		wait = withStopped(wait, w.project.Load().Stopped(), restarts)
 	}
-	w.wait.Store(wait)
+	w.noteStored(w.wait.Store(wait))
+}
+
+// noteStored leaves an error to the inspection. The next look at the parts stores the Wait again.
+func (w *workload) noteStored(err error) { w.unstored.Store(&err) }
+
+// stopWarnings tells where a stop would not be honoured. down is true if this device is the last holder, and a program has
+// ended there. At other times dockerd tells of each stop, so a kernel without fanotify needs no person.
+func (w *workload) stopWarnings(down bool) (all []api.ServiceWarning) {
+	var unstored, unheard error
+	if last := w.unstored.Load(); last != nil {
+		unstored = *last
+	}
+	if w.project != nil {
+		unstored = cmp.Or(unstored, w.project.recordJobs())
+		unheard = w.project.listener.Renew()
+	}
+	if wait := w.wait.Load(); unstored != nil && wait != nil && wait.Lasts {
+		all = append(all, api.ServiceWarning{
+			Text: "a reboot may start what you have stopped: " + unstored.Error(),
+			Next: "df -h " + service.AcceptedDir,
+		})
+	}
+	if unheard != nil && down {
+		all = append(all, api.ServiceWarning{
+			Text: "`docker stop` does not keep a container down that has ended already: " + unheard.Error(),
+			Next: compose.CommandLine(w.acceptedSpec(), "down") + "   (before a restore)",
+		})
+	}
+	return all
 }
 
 func withStopped(wait *service.Wait, stopped compose.Stopped, restarts uint64) *service.Wait {

@@ -1,8 +1,10 @@
 package supervisor
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,11 +15,11 @@ import (
 // supervised returns the workload of a new supervisor, whose last run had a count of restarts.
 func supervised(t *testing.T, dir string, restarts uint64) *workload {
 	t.Helper()
-	loaded, err := compose.New(service.Spec{Name: "shop"}, []byte(`{"name":"shop","services":{"app":{},"db":{}}}`))
+	loaded, err := compose.New(service.Spec{Name: "shop"}, []byte(`{"name":"shop","services":{"app":{},"db":{},"seed":{}}}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &workload{project: newProject(loaded), wait: service.WaitFiles{UntilBoot: filepath.Join(dir, "run"), Lasting: filepath.Join(dir, "etc")}}
+	w := &workload{project: newProject(loaded, filepath.Join(dir, "ran")), wait: service.WaitFiles{UntilBoot: filepath.Join(dir, "run"), Lasting: filepath.Join(dir, "etc")}}
 	w.recallStops(restarts)
 	return w
 }
@@ -63,6 +65,54 @@ func TestRemovedPartOutlastsABoot(t *testing.T) {
 		awaiting := []service.Condition{{Phase: phase, Policy: service.RestartPolicy{AtBoot: true}}}
 		if got := partialWait(awaiting, 7); (got != nil && got.Lasts) != want || got.Stands(7) {
 			t.Errorf("in phase %d: %+v", phase, got)
+		}
+	}
+}
+
+func TestDoneJobOutlastsItsSupervisor(t *testing.T) {
+	dir := t.TempDir()
+	w := supervised(t, dir, 7)
+	w.project.Load().RecallJobs([]string{"seed"})
+	if err := w.project.recordJobs(); err != nil {
+		t.Fatal(err)
+	}
+	next := supervised(t, dir, 7).project.Load()
+	next.NoteStop(time.Now(), "app", "db")
+	if stopped := next.Stopped(); !stopped.Whole {
+		t.Errorf("the job would run beside %v", stopped.Parts)
+	}
+}
+
+func TestStopThatTheCardRefusesIsAWarningUntilItIsStored(t *testing.T) {
+	for _, file := range []string{"etc", "ran"} {
+		dir := t.TempDir()
+		obstacle := filepath.Join(dir, file)
+		if err := os.Mkdir(obstacle, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		w := supervised(t, dir, 7)
+		w.project.Load().RecallJobs([]string{"seed"})
+		if got := w.stopWarnings(false); len(got) != 0 {
+			t.Errorf("%s, without a stop: %+v", file, got)
+		}
+		w.project.Load().NoteStop(time.Now(), "app")
+		w.storeWait(nil, 7)
+		if got := w.stopWarnings(false); len(got) != 1 || !strings.Contains(got[0].Text, obstacle) {
+			t.Errorf("%s: %+v", file, got)
+		}
+		if err := os.Remove(obstacle); err != nil {
+			t.Fatal(err)
+		}
+		w.storeWait(nil, 7)
+		if got := w.stopWarnings(false); len(got) != 0 {
+			t.Errorf("%s, after the repair: %+v", file, got)
+		}
+		if err := os.Remove(w.wait.UntilBoot); err != nil {
+			t.Fatal(err)
+		}
+		booted := supervised(t, dir, 7).project.Load()
+		if !slices.Equal(booted.Stopped().Parts, []string{"app"}) || !slices.Equal(booted.DoneJobs(), []string{"seed"}) {
+			t.Errorf("%s, after a boot: %+v, %v", file, booted.Stopped(), booted.DoneJobs())
 		}
 	}
 }

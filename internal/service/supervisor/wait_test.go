@@ -38,9 +38,12 @@ func TestOpeningAfterAWait(t *testing.T) {
 	} {
 		files := service.WaitFiles{UntilBoot: t.TempDir() + "/wait", Lasting: t.TempDir() + "/wait"}
 		restarts := uint64(7)
-		files.Store(waitAfter(nil, []service.Condition{c.awaiting}, c.hasProcess, restarts))
-		if c.ended {
-			files.End()
+		err := files.Store(waitAfter(nil, []service.Condition{c.awaiting}, c.hasProcess, restarts))
+		if err == nil && c.ended {
+			err = files.End()
+		}
+		if err != nil {
+			t.Fatal(err)
 		}
 		if c.boots {
 			_ = os.Remove(files.UntilBoot)
@@ -51,8 +54,8 @@ func TestOpeningAfterAWait(t *testing.T) {
 		if got := openingAfter(files.Load(), restarts, c.tried, c.chosen); got != c.want {
 			t.Errorf("%s: %d, want %d", what, got, c.want)
 		}
-		if files.Store(waitAfter(files.Load(), nil, true, restarts)); files.Load() != nil {
-			t.Errorf("%s: the wait outlasts a start", what)
+		if err := files.Store(waitAfter(files.Load(), nil, true, restarts)); err != nil || files.Load() != nil {
+			t.Errorf("%s: the wait outlasts a start: %v", what, err)
 		}
 	}
 }

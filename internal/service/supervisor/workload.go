@@ -49,6 +49,7 @@ type workload struct {
 	watched    atomic.Bool                // a run has started its parts, and has not begun to stop them
 	strayed    atomic.Pointer[strayed]    // the last such event, or nil
 	asked      atomic.Pointer[startOrder] // nil before the first definition
+	unstored   atomic.Pointer[error]      // the result of the last change of the Wait
 
 	gapMu sync.Mutex
 	gap   *gap // nil during a run, and on a standby
@@ -79,7 +80,7 @@ func openWorkload(name string) (*workload, error) {
 		if err != nil {
 			return nil, err
 		}
-		w.project = newProject(loaded)
+		w.project = newProject(loaded, service.ImagesFile(name))
 		w.resources = append(w.resources, w.project)
 	}
 	return w, nil
