@@ -179,6 +179,8 @@ func TestLoneJobStaysDownInARestore(t *testing.T) {
 		seed := sighting{container: container{Labels: map[string]string{labelPart: "seed"}}}
 		seed.details.State.Status = "exited"
 		p.judge([]sighting{seed})
+		seed.details.State.Status = "removing"
+		p.judge([]sighting{seed})
 		typeCommands(t, p, commands)
 		seed.details.State.Status = "created"
 		seed.past.postponed = true
