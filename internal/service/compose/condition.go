@@ -113,7 +113,7 @@ func (p *Project) judge(all []sighting) (conditions []service.Condition) {
 			phase, words = p.postponedPhase(s, all)
 			restart = func(ctx context.Context) error { return p.startPostponed(ctx, s.container) }
 		}
-		if s.exited() || s.details.State.Pid != 0 { // a job that is made anew or removed is still a job
+		if s.details.State.Pid != 0 || p.sawEnd(s) { // a job that is made anew or removed is still a job
 			p.events.noteDone(s.Labels[labelPart], phase == service.Done)
 		}
 		onlyJobs = onlyJobs && phase == service.Done
@@ -179,10 +179,17 @@ func (p *Project) isJob(s sighting) bool {
 		return true
 	case policy == "always" || policy == "unless-stopped" || serves || s.past.signalled:
 		return false
+	case !s.stopTyped.IsZero() && !p.sawEnd(s):
+		return p.events.wasDone(s.Labels[labelPart])
 	case policy != "": // the user has chosen "no" or "on-failure"
 		return true
 	}
 	return !s.past.daemon && state.FinishedAt.Sub(state.StartedAt) < service.JobTime
+}
+
+// sawEnd is false for a container whose events are unknown. A server that was stopped may then look like a job.
+func (p *Project) sawEnd(s sighting) bool {
+	return s.exited() && !s.details.State.FinishedAt.Before(p.events.began())
 }
 
 // awaited reports whether another part starts only after this one has ended.

@@ -92,6 +92,8 @@ func TestRemovedContainerWaitsUnlessItWasAJob(t *testing.T) {
 		t.Errorf("after docker compose down: %+v", got)
 	}
 	db.details.State.Status = "exited"
+	db.details.State.StartedAt = time.Now()
+	db.details.State.FinishedAt = time.Now()
 	p.judge([]sighting{web, db})
 	if got := p.judge([]sighting{web}); len(got) != 1 || got[0].Phase != service.Up {
 		t.Errorf("after docker system prune: %+v", got)

@@ -36,6 +36,17 @@ func (p *Project) ImageIDs(ctx context.Context) (map[string]string, error) {
 	return ids, nil
 }
 
+// WithOtherImages returns the parts that have a container whose image is not the one in ids, which may lack parts.
+func (p *Project) WithOtherImages(ctx context.Context, ids map[string]string) (parts []string, err error) {
+	all, err := p.containers(ctx)
+	for _, c := range all {
+		if part := c.Labels[labelPart]; ids[part] != "" && ids[part] != c.ImageID {
+			parts = append(parts, part)
+		}
+	}
+	return parts, err
+}
+
 // NewImage is the image of a container.
 type NewImage struct {
 	api.UsedImage

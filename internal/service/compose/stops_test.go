@@ -112,6 +112,7 @@ func TestStopOfAContainerThatHasEnded(t *testing.T) {
 		"a job that is done":          {"no", -time.Hour, service.Done},
 	} {
 		p, web, _ := sightings(t, `"restart":"`+c.policy+`"`, "")
+		p.RecallJobs([]string{web.Labels[labelPart]})
 		web.stopTyped = time.Now()
 		web.details.State.Status = "exited"
 		web.details.State.FinishedAt = web.stopTyped.Add(c.ended)
@@ -178,6 +179,8 @@ func TestLoneJobStaysDownInARestore(t *testing.T) {
 		p.config.Services["seed"] = part{}
 		seed := sighting{container: container{Labels: map[string]string{labelPart: "seed"}}}
 		seed.details.State.Status = "exited"
+		seed.details.State.StartedAt = time.Now()
+		seed.details.State.FinishedAt = time.Now()
 		p.judge([]sighting{seed})
 		seed.details.State.Status = "removing"
 		p.judge([]sighting{seed})
@@ -232,5 +235,39 @@ func TestContainerThatHasStartedAfterItsStop(t *testing.T) {
 		if got := s.escapedStop(); got != c.want {
 			t.Errorf("%s: %v", what, got)
 		}
+	}
+}
+
+// The signal with which an earlier supervisor has stopped it is unknown.
+func TestServerThatHasEndedWellIsNoJobToTheNextSupervisor(t *testing.T) {
+	p := layered(t)
+	ended := func(name string) (s sighting) {
+		s.Labels = map[string]string{labelPart: name}
+		s.settings = map[string]string{labelRestart: "on-failure"}
+		s.details.State.Status = "exited"
+		s.details.State.FinishedAt = time.Now().Add(-time.Minute)
+		s.stopTyped = p.events.stops.of(name)
+		return s
+	}
+	typeCommands(t, p, "stop app")
+	got := p.judge([]sighting{ended("app"), ended("cache")})
+	if jobs := p.DoneJobs(); got[0].Phase != service.Suspended || len(jobs) > 0 {
+		t.Errorf("the jobs are %v, and app is %+v", jobs, got[0])
+	}
+}
+
+func TestMigrationEndsWithItsJobs(t *testing.T) {
+	p := layered(t)
+	p.RecallJobs([]string{"cache"})
+	if p.Migrated() {
+		t.Error("nothing awaits that job")
+	}
+	p.RecallJobs([]string{"migrate"})
+	if !p.Migrated() {
+		t.Error("the job is done")
+	}
+	delete(p.config.Services, "app")
+	if p.Migrated() {
+		t.Error("without a job, nothing tells of the end")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -22,6 +23,9 @@ func (p *Project) MakeFromFiles(ctx context.Context) error {
 	began := time.Now()
 	if err := p.checkAccepted(ctx); err != nil {
 		return err
+	}
+	for _, name := range p.awaitedJobs() { // their work was for the images from before
+		p.events.noteDone(name, false)
 	}
 	if err := Release(ctx, p.spec); err != nil {
 		return fmt.Errorf("make the containers: %w", err)
@@ -62,4 +66,14 @@ func (p *Project) checkAccepted(ctx context.Context) error {
 // StartUpgrade takes the place of Start after MakeFromFiles.
 func (p *Project) StartUpgrade(ctx context.Context) error {
 	return p.start(ctx, upgradeTimeout, "--detach", "--no-recreate")
+}
+
+// Migrated reports whether the project has jobs that other parts await, and all of them have done their work.
+func (p *Project) Migrated() bool {
+	jobs := p.awaitedJobs()
+	return len(jobs) > 0 && len(slices.DeleteFunc(jobs, p.events.wasDone)) == 0
+}
+
+func (p *Project) awaitedJobs() []string {
+	return slices.DeleteFunc(p.Parts(), func(name string) bool { return !p.awaited(name) })
 }

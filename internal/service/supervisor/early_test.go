@@ -101,9 +101,33 @@ func TestOnlyALaterHolderEndsTheTurnOfADevice(t *testing.T) {
 	} {
 		s := &supervisor{workload: &workload{}}
 		s.ranUnder.Store(7)
-		s.noteSuccessor(api.ServiceOrder{Device: "kitchen", Holder: c.holder, Token: c.token})
+		s.followLock(api.ServiceOrder{Device: "kitchen", Holder: c.holder, Token: c.token})
 		if got := s.ranLast(); got != c.ranLast {
 			t.Errorf("%s: %t", what, got)
 		}
+	}
+}
+
+func TestStandbyThatGivesTheLockBackHasNotTakenOver(t *testing.T) {
+	for what, c := range map[string]struct {
+		api.DataSet
+		want bool
+	}{
+		"the lock is free":       {api.DataSet{ID: "a", Revision: 9}, false},
+		"it has the lock again":  {api.DataSet{ID: "a", Revision: 9, Holder: "kitchen", Token: 8}, false},
+		"a standby has the lock": {api.DataSet{ID: "a", Revision: 7, Holder: "attic", Token: 8}, false},
+		"and writes the set":     {api.DataSet{ID: "a", Revision: 9, Holder: "attic", Token: 8}, true},
+		"the copying has ended":  {api.DataSet{Holder: "attic", Token: 8}, true},
+	} {
+		c.Device = "kitchen"
+		if got := claimedByOther(c.DataSet); got != c.want {
+			t.Errorf("%s: %t", what, got)
+		}
+	}
+	s := &supervisor{workload: &workload{}, data: struct{ replicated }{}}
+	s.ranUnder.Store(7)
+	s.followLock(api.ServiceOrder{Device: "kitchen", Holder: "attic", Token: 8})
+	if !s.ranLast() {
+		t.Error("the lock alone has ended its turn")
 	}
 }

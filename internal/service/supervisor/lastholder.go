@@ -38,11 +38,41 @@ func (s *supervisor) ranLast() bool {
 	return s.data != nil && order != nil && order.Holder == "" && ranWellLast(s.name)
 }
 
-// noteSuccessor is called with each order.
-func (s *supervisor) noteSuccessor(order api.ServiceOrder) {
-	if token := s.ranUnder.Load(); order.Holder != "" && order.Holder != order.Device && order.Token > token {
-		s.ranUnder.CompareAndSwap(token, 0)
+// followLock is called with each order. With replicated folders the lock alone tells nothing, because a standby gives it
+// back unused if this device has newer data.
+func (s *supervisor) followLock(order api.ServiceOrder) {
+	if s.data == nil && order.Holder != "" && order.Holder != order.Device {
+		s.noteSuccessor(order.Token)
+	}
+}
+
+// followClaims takes the place of followLock for replicated folders.
+func (s *supervisor) followClaims(ctx context.Context) {
+	for tag := ""; ctx.Err() == nil; {
+		set, err := s.agent.Data(ctx, s.name, tag)
+		if err != nil {
+			pause(ctx, retryPause)
+			continue
+		}
+		tag = set.Tag
+		if claimedByOther(set) {
+			s.noteSuccessor(set.Token)
+		}
+	}
+}
+
+// claimedByOther reports whether another device has the lock, and keeps it. A holder writes the set before it starts the
+// program, and a token and a revision are both indexes of the log.
+func claimedByOther(set api.DataSet) bool {
+	return set.Holder != "" && set.Holder != set.Device && (set.ID == "" || set.Revision > set.Token)
+}
+
+// noteSuccessor ends the turn of this device, unless it has run the service after that token of another one.
+func (s *supervisor) noteSuccessor(token uint64) {
+	if own := s.ranUnder.Load(); token > own {
+		s.ranUnder.CompareAndSwap(own, 0)
 		s.noteStored(s.wait.Store(nil))
+		wake(s.reinspect)
 	}
 }
 

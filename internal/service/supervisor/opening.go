@@ -30,6 +30,11 @@ func (r *run) prepare(ctx context.Context, returns bool) (how opening, err error
 		r.storeWait(nil, r.restarts())
 		return goOnEarly, nil
 	}
+	if r.project != nil {
+		if err := r.project.holdNewImages(ctx); err != nil {
+			return how, err
+		}
+	}
 	if returns {
 		how = r.openingOnLastHolder(ctx, chosen)
 	}

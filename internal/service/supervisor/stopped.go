@@ -3,6 +3,7 @@ package supervisor
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -121,6 +122,23 @@ func (w *workload) noteStartOrder(spec *service.Spec) {
 		w.forgetStops()
 		w.asked.Store(&startOrder{spec.Restarts, time.Now()})
 	}
+}
+
+// holdNewImages counts a part as stopped beside the others if its container was made anew from another image. That might
+// migrate half a restore.
+func (p *project) holdNewImages(ctx context.Context) error {
+	if len(p.Load().Stopped().Parts) == 0 {
+		return nil
+	}
+	if err := p.noteRunning(ctx); err != nil {
+		return err
+	}
+	changed, err := p.Load().WithOtherImages(ctx, p.ran.Load().IDs)
+	if err != nil {
+		return fmt.Errorf("compare the images of the containers: %w", err)
+	}
+	p.Load().NoteStop(time.Now(), changed...)
+	return nil
 }
 
 // postpone lets the parts that nobody has stopped follow the start of the others, unless the wait has a further reason.

@@ -145,6 +145,9 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	tasks.Go(func() { s.followOrders(ctx) })
+	if s.data != nil {
+		tasks.Go(func() { s.followClaims(ctx) })
+	}
 	tasks.Go(func() { s.noteHolders(ctx) })
 	tasks.Go(func() { s.rejoin(ctx) })
 	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, service.TopicForcePin, s.serveForcePin) })
@@ -219,7 +222,7 @@ func (s *supervisor) followOrders(ctx context.Context) {
 		}
 		if order.Tag != tag {
 			tag = order.Tag
-			s.noteSuccessor(order)
+			s.followLock(order)
 			s.noteStartOrder(order.Spec)
 			s.order.Store(&order)
 			s.reporter.RenewNow()

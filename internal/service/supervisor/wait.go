@@ -133,7 +133,11 @@ func (w *watcher) noteWait(all []service.Condition, m moment) *service.Wait {
 	awaiting := slices.DeleteFunc(slices.Clone(all), func(c service.Condition) bool {
 		return !m.awaitsPerson(c.Phase) || w.parts[c.Part].upgrade
 	})
-	wait := waitAfter(w.wait.Load(), awaiting, !w.slice.Empty(), w.restarts())
+	before := w.wait.Load()
+	if before != nil && w.project != nil && w.project.Load().Migrated() {
+		before.Unfinished = false // a part may stay stopped for good
+	}
+	wait := waitAfter(before, awaiting, !w.slice.Empty(), w.restarts())
 	w.waited = wait != nil
 	w.storeWait(cmp.Or(wait, partialWait(awaiting, w.restarts())), w.restarts())
 	return wait

@@ -44,7 +44,7 @@ type workload struct {
 	misstarted bool                       // the start of the last run has failed; guarded by busy
 	confined   atomic.Bool                // no container that a person has made is left from an earlier run
 	pausable   atomic.Pointer[run]        // the run in which no part starts, or nil
-	ranUnder   atomic.Uint64              // the token of the last run; 0 if another device has had the lock since
+	ranUnder   atomic.Uint64              // the token of the last run; 0 if another device has taken over since
 	halted     atomic.Bool                // a person has stopped a unit
 	watched    atomic.Bool                // a run has started its parts, and has not begun to stop them
 	strayed    atomic.Pointer[strayed]    // the last such event, or nil
