@@ -440,12 +440,12 @@ func (s *site) upgradeByAdd() {
 	made := m.says(inShop + build + " >/dev/null && edgeraft service restart shop >/dev/null && docker compose ps --quiet web")
 	m.says(inShop+"docker compose up -d && docker compose ps --quiet web && docker exec shop-web-1 env", made, "VERSION=4")
 
-	// Beside a stopped part, the database returns, and a new image waits.
+	// Beside a stopped part, the others return with the images that they had.
 	m.says(inShop + "docker compose stop new && " + strings.Replace(build, "VERSION=4", "VERSION=5", 1))
 	m.soon("cat /run/edgeraft-services/shop/wait.json", "new")
 	m.says("systemctl restart edgeraft-service@shop")
-	m.soon(inShop+"edgeraft service status shop | grep 'waits for' && docker compose ps --services | grep -x db", "")
-	m.says(inShop + `test "$(docker compose ps --services)" = db && ! grep 5 data/starts`)
+	m.soon("edgeraft service status shop | grep 'the container new' && docker exec shop-web-1 env", "VERSION=4")
+	m.says(inShop + "! grep 5 data/starts")
 	m.says("edgeraft service remove shop && docker tag pulled 10.77.0.1:5000/wiki:3")
 }
 

@@ -143,6 +143,8 @@ func (p *Project) judge(all []sighting) (conditions []service.Condition) {
 func (p *Project) phase(s sighting) (service.Phase, string) {
 	state := s.details.State
 	switch {
+	case state.Status == "created" && !p.stray(s.container) && p.events.wasDone(s.Labels[labelPart]):
+		return service.Done, ""
 	case state.Status == "created" || state.Status == "removing" || state.Status == "dead": // dead: half removed
 		return service.Removed, waitsForUp
 	case s.exited() && s.past.leftOut: // `docker start` would give it the image from before the person's change

@@ -36,17 +36,6 @@ func (p *Project) ImageIDs(ctx context.Context) (map[string]string, error) {
 	return ids, nil
 }
 
-// WithOtherImages returns the parts that have a container whose image is not the one in ids, which may lack parts.
-func (p *Project) WithOtherImages(ctx context.Context, ids map[string]string) (parts []string, err error) {
-	all, err := p.containers(ctx)
-	for _, c := range all {
-		if part := c.Labels[labelPart]; ids[part] != "" && ids[part] != c.ImageID {
-			parts = append(parts, part)
-		}
-	}
-	return parts, err
-}
-
 // NewImage is the image of a container.
 type NewImage struct {
 	api.UsedImage
@@ -127,7 +116,7 @@ func (p *Project) imageOf(ctx context.Context, c container) (NewImage, error) {
 	reference := c.Image
 	launched := time.Unix(c.Created, 0)
 	if d, err := c.details(ctx); err == nil {
-		reference = d.Config.Image // the list has only an ID once the tag has moved on
+		reference = c.reference(d)
 		launched = slices.MaxFunc([]time.Time{d.Created, d.State.StartedAt}, time.Time.Compare)
 	}
 	found, err := get[image](ctx, "/images/"+cmp.Or(c.ImageID, reference)+"/json")

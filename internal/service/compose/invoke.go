@@ -74,7 +74,7 @@ func (p *Project) Confine(ctx context.Context) (found bool, err error) {
 	if err := p.Stop(ctx); err != nil {
 		return true, err
 	}
-	return true, p.up(ctx, startTimeout, "--no-start")
+	return true, p.remake(ctx, p.described(all))
 }
 
 // removeFormerParts removes the stopped containers that this service has made from an earlier version of

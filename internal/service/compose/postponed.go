@@ -11,11 +11,11 @@ import (
 // `docker compose up` would also start the parts that a person has stopped. While there are such parts, the start of all
 // containers is therefore postponed, and each one starts by itself as soon as the parts that it needs are up.
 
-// Postpone takes the place of Start. It leaves alone the containers that a person has made.
+// Postpone takes the place of Start. It leaves alone the containers that a person has made, and the jobs that are done.
 func (p *Project) Postpone(ctx context.Context) {
 	all, _ := p.containers(ctx) // without an answer, they wait for a person
 	for _, c := range all {
-		if done := c.State == "exited" && p.events.wasDone(c.Labels[labelPart]); !done && !c.alive() && !p.stray(c) {
+		if !p.events.wasDone(c.Labels[labelPart]) && !c.alive() && !p.stray(c) {
 			p.events.change(c.ID, func(p *past) { p.postponed = true })
 		}
 	}
@@ -33,8 +33,8 @@ func (p *Project) RecallJobs(names []string) {
 	}
 }
 
-// runnable returns the parts that need none of the stopped ones. A job runs only for a part that needs it, and only if it
-// is not done, because a migration must not meet half a restore.
+// runnable returns the parts that need none of the stopped ones. A job runs only for a part that needs it, because a
+// migration must not precede a restore.
 func (p *Project) runnable(stopped []string) (parts []string) {
 	if len(stopped) == 0 {
 		return p.Parts()
@@ -47,7 +47,7 @@ func (p *Project) runnable(stopped []string) (parts []string) {
 		}
 	}
 	slices.Sort(parts)
-	return slices.DeleteFunc(slices.Compact(parts), p.events.wasDone)
+	return slices.Compact(parts)
 }
 
 func (p *Project) withDependencies(parts ...string) []string {
@@ -69,15 +69,13 @@ func (s sighting) isPostponed() bool {
 
 // postponedPhase is phase for such a container.
 func (p *Project) postponedPhase(s sighting, all []sighting) (service.Phase, string) {
-	stopped := p.Stopped().Parts
-	runnable := p.runnable(stopped)
-	if !slices.Contains(runnable, s.Labels[labelPart]) {
+	if stopped := p.Stopped().Parts; !slices.Contains(p.runnable(stopped), s.Labels[labelPart]) {
 		phase, _ := p.phase(s)
 		return phase, "stays down with the stopped " + strings.Join(stopped, ", ") + ", and " + waitsForUp
 	}
 	for _, other := range all {
 		need, needed := p.config.Services[s.Labels[labelPart]].DependsOn[other.Labels[labelPart]]
-		if needed && slices.Contains(runnable, other.Labels[labelPart]) && !p.fulfils(other, need.Condition) {
+		if needed && !p.fulfils(other, need.Condition) {
 			return service.Changing, "starts after " + other.Labels[labelPart]
 		}
 	}

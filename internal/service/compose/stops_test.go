@@ -177,7 +177,7 @@ func TestLoneJobStaysDownInARestore(t *testing.T) {
 	for _, commands := range []string{"down, start db", "stop cache"} {
 		p := layered(t)
 		p.config.Services["seed"] = part{}
-		seed := sighting{container: container{Labels: map[string]string{labelPart: "seed"}}}
+		seed := sighting{container: container{Labels: map[string]string{labelPart: "seed", labelService: "shop"}}}
 		seed.details.State.Status = "exited"
 		seed.details.State.StartedAt = time.Now()
 		seed.details.State.FinishedAt = time.Now()
@@ -186,10 +186,9 @@ func TestLoneJobStaysDownInARestore(t *testing.T) {
 		p.judge([]sighting{seed})
 		typeCommands(t, p, commands)
 		seed.details.State.Status = "created"
-		seed.past.postponed = true
 		seed.stopTyped = p.events.stops.of("seed")
 		for look := range 2 {
-			if got := p.judge([]sighting{seed})[0]; got.Phase != service.Removed {
+			if got := p.judge([]sighting{seed})[0]; got.Phase != service.Done {
 				t.Errorf("look %d after %s: %+v", look, commands, got)
 			}
 		}
@@ -198,20 +197,19 @@ func TestLoneJobStaysDownInARestore(t *testing.T) {
 
 // The containers of a person are made anew at the end of a run, so dockerd knows nothing of their work.
 func TestDoneJobIsNotRepeatedForThePartThatAwaitsIt(t *testing.T) {
-	for commands, want := range map[string][2]service.Phase{ // of migrate and app
-		"stop cache":              {service.Removed, service.Interrupted},
-		"stop cache, start cache": {service.Interrupted, service.Changing},
-	} {
+	listContainers(t, "app", "migrate")
+	for _, commands := range []string{"stop cache", "stop cache, start cache"} {
 		p := layered(t)
 		p.RecallJobs([]string{"migrate"})
 		typeCommands(t, p, commands)
+		p.Postpone(t.Context())
 		anew := func(name string) (s sighting) {
-			s.Labels = map[string]string{labelPart: name}
+			s.Labels = map[string]string{labelPart: name, labelService: "shop"}
 			s.details.State.Status = "created"
-			s.past.postponed = true
+			s.past = p.events.of(name)
 			return s
 		}
-		if got := p.judge([]sighting{anew("migrate"), anew("app")}); got[0].Phase != want[0] || got[1].Phase != want[1] {
+		if got := p.judge([]sighting{anew("migrate"), anew("app")}); got[0].Phase != service.Done || got[1].Phase != service.Interrupted {
 			t.Errorf("after %s: %+v", commands, got[:2])
 		}
 	}

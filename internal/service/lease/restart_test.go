@@ -148,3 +148,11 @@ func TestFailureOnBadDataEndsWithItsRepair(t *testing.T) {
 	s.send(Surveyed{NoData: errTest}).doesNo(Report{})
 	s.send(Surveyed{}).does(Report{State: api.ProgramStandby})
 }
+
+func TestRepairEndsAFailureWhileAnotherPartIsStopped(t *testing.T) {
+	failing := Progressed{Failing: true, Detail: "migrate ended"}
+	s := running(t, Config{Restart: true})
+	s.send(failing, Exited{}).is(Backoff)
+	s.passRenewed(8*second).send(Prepared{}, Started{}, failing)
+	s.send(Progressed{Detail: "worker waits"}).does(Report{api.ServiceStarting, "worker waits", 7})
+}

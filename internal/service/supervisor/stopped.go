@@ -3,7 +3,6 @@ package supervisor
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -124,8 +123,7 @@ func (w *workload) noteStartOrder(spec *service.Spec) {
 	}
 }
 
-// holdNewImages counts a part as stopped beside the others if its container was made anew from another image. That might
-// migrate half a restore.
+// holdNewImages keeps an image that has never run here from starting beside a stopped part. It might migrate half a restore.
 func (p *project) holdNewImages(ctx context.Context) error {
 	if len(p.Load().Stopped().Parts) == 0 {
 		return nil
@@ -133,12 +131,7 @@ func (p *project) holdNewImages(ctx context.Context) error {
 	if err := p.noteRunning(ctx); err != nil {
 		return err
 	}
-	changed, err := p.Load().WithOtherImages(ctx, p.ran.Load().IDs)
-	if err != nil {
-		return fmt.Errorf("compare the images of the containers: %w", err)
-	}
-	p.Load().NoteStop(time.Now(), changed...)
-	return nil
+	return p.Load().HoldOtherImages(ctx, p.ran.Load().IDs)
 }
 
 // postpone lets the parts that nobody has stopped follow the start of the others, unless the wait has a further reason.
