@@ -30,6 +30,8 @@ type sighting struct {
 	settings map[string]string
 	// stopTyped is the time at which a person has stopped its part, or zero (stops.go).
 	stopTyped time.Time
+	// asked is true if a person's command starts its part, or has done so.
+	asked bool
 }
 
 func (s sighting) exited() bool { return s.details.State.Status == "exited" }
@@ -99,7 +101,7 @@ func (p *Project) sight(ctx context.Context) ([]sighting, error) {
 			return nil, err
 		}
 		part := c.Labels[labelPart]
-		all = append(all, sighting{c, d, p.events.of(c.ID), p.config.Services[part].Labels, p.events.stops.of(part)})
+		all = append(all, sighting{c, d, p.events.of(c.ID), p.config.Services[part].Labels, p.events.stops.of(part), p.events.wasAsked(part)})
 	}
 	return all, nil
 }
@@ -153,7 +155,7 @@ func (p *Project) phase(s sighting) (service.Phase, string) {
 		return service.Suspended, waitsForStart
 	case s.exited() && state.ExitCode == 0 && p.isJob(s):
 		return service.Done, ""
-	case s.exited() && p.stray(s.container) && p.awaited(s.Labels[labelPart]) && !s.policy().Restarts: // half a migration may not bear another
+	case s.exited() && (p.stray(s.container) || s.asked) && p.awaited(s.Labels[labelPart]) && !s.policy().Restarts: // half a migration may not bear another
 		return service.Aborted, waitsForUp + ", and has ended with exit code " + strconv.Itoa(state.ExitCode)
 	case s.stoppedAfterEnd():
 		return service.Suspended, waitsForStart

@@ -47,6 +47,8 @@ type events struct {
 	since time.Time // of the last forget
 	// done has the parts that were last seen as jobs that have ended. `docker system prune` removes those.
 	done map[string]bool
+	// asked has the parts that a person's command has set out to start in this run. That command keeps their order.
+	asked map[string]bool
 	// oneOffs has the containers of `docker compose run` that NewImages has yet to report.
 	oneOffs []container
 	// caughtUp is false until oneOffs also has those from before the start of this process.
@@ -108,10 +110,28 @@ func (e *events) wasDone(part string) bool {
 	return e.done[part]
 }
 
+func (e *events) noteAsked(asked bool, parts ...string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.asked == nil {
+		e.asked = map[string]bool{}
+	}
+	for _, name := range parts {
+		e.asked[name] = asked
+	}
+}
+
+func (e *events) wasAsked(part string) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.asked[part]
+}
+
 func (e *events) forget() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.past = nil
+	e.asked = nil
 	e.oneOffs = nil
 	e.caughtUp = true
 	e.since = time.Now()

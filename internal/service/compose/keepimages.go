@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 )
 
@@ -62,16 +63,33 @@ func (p *Project) remakeWith(ctx context.Context, kept map[string]keptImage) err
 	return err
 }
 
-// HoldOtherImages counts a part as stopped if its container has another image than the one in ids, which may lack parts.
+// HoldOtherImages counts a part as stopped if its container has an image that has never run, or one that a migration has
+// left behind. ids has the image that has last run for each part, as far as it is known.
 func (p *Project) HoldOtherImages(ctx context.Context, ids map[string]string) error {
 	all, err := p.containers(ctx)
 	if err != nil {
 		return fmt.Errorf("compare the images of the containers: %w", err)
 	}
 	for _, c := range all {
-		if part := c.Labels[labelPart]; ids[part] != "" && ids[part] != c.ImageID {
+		if part := c.Labels[labelPart]; (ids[part] != "" && ids[part] != c.ImageID) || p.leftBehind(ctx, c, ids) {
 			p.NoteStop(time.Now(), part)
 		}
 	}
 	return nil
+}
+
+// LeftBehind reports whether a migration has left behind the container with this ID. ids is as in HoldOtherImages.
+func (p *Project) LeftBehind(ctx context.Context, id string, ids map[string]string) bool {
+	all, _ := p.containers(ctx) // without an answer, its restart fails as well
+	return slices.ContainsFunc(all, func(c container) bool { return c.ID == id && p.leftBehind(ctx, c, ids) })
+}
+
+func (p *Project) leftBehind(ctx context.Context, c container, ids map[string]string) bool {
+	tagged, err := p.image(ctx, c.Labels[labelPart])
+	return err == nil && tagged.ID != c.ImageID && p.migratedBy(c.Labels[labelPart], tagged.ID, ids)
+}
+
+// migratedBy reports whether a job that a part awaits has last run with the image that has this ID.
+func (p *Project) migratedBy(part, id string, ids map[string]string) bool {
+	return slices.ContainsFunc(p.withDependencies(part), func(job string) bool { return job != part && p.awaited(job) && ids[job] == id })
 }

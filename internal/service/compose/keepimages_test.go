@@ -9,33 +9,48 @@ import (
 	"testing"
 )
 
-// fixedAnswer is an engine that gives the same answer to each question.
-type fixedAnswer string
+// containerList is an engine with these containers, on which each tag has the image "tagged".
+type containerList string
 
-func (a fixedAnswer) RoundTrip(*http.Request) (*http.Response, error) {
-	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(string(a)))}, nil
+func (l containerList) RoundTrip(r *http.Request) (*http.Response, error) {
+	body := string(l)
+	if strings.HasPrefix(r.URL.Path, "/images/") {
+		body = `{"Id": "tagged"}`
+	}
+	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(body))}, nil
 }
 
-// listContainers has the engine list a new container of edgeraft for each part, with the image "new".
+// listContainers has the engine list a new container of edgeraft for each part, with the image "own".
 func listContainers(t *testing.T, parts ...string) {
 	usual := engine.Transport
 	t.Cleanup(func() { engine.Transport = usual })
 	var all []container
 	for _, part := range parts {
-		all = append(all, container{ID: part, State: "created", ImageID: "new", Labels: map[string]string{labelProject: "shop", labelService: "shop", labelPart: part}})
+		all = append(all, container{ID: part, State: "created", ImageID: "own", Labels: map[string]string{labelProject: "shop", labelService: "shop", labelPart: part}})
 	}
 	text, err := json.Marshal(all)
 	if err != nil {
 		t.Fatal(err)
 	}
-	engine.Transport = fixedAnswer(text)
+	engine.Transport = containerList(text)
 }
 
-func TestImageThatHasNeverRunIsHeld(t *testing.T) {
+func TestWhichImagesAreHeld(t *testing.T) {
 	listContainers(t, "app", "cache", "db")
-	p := layered(t)
-	err := p.HoldOtherImages(t.Context(), map[string]string{"app": "old", "db": "new"})
-	if held := p.Stopped().Parts; err != nil || !slices.Equal(held, []string{"app"}) {
-		t.Errorf("%v, %v", held, err)
+	for what, c := range map[string]struct {
+		ran    map[string]string
+		held   []string
+		behind bool // app
+	}{
+		"only a pull":                   {ran: map[string]string{"app": "own", "migrate": "own"}},
+		"an image that has never run":   {ran: map[string]string{"app": "other", "db": "own"}, held: []string{"app"}},
+		"a migration with the new one":  {ran: map[string]string{"app": "own", "migrate": "tagged"}, held: []string{"app"}, behind: true},
+		"a migration with a second one": {ran: map[string]string{"app": "own", "migrate": "flyway"}},
+	} {
+		p := layered(t)
+		err := p.HoldOtherImages(t.Context(), c.ran)
+		if held := p.Stopped().Parts; err != nil || !slices.Equal(held, c.held) || p.LeftBehind(t.Context(), "app", c.ran) != c.behind {
+			t.Errorf("%s: %v, %v", what, held, err)
+		}
 	}
 }

@@ -119,6 +119,7 @@ func (p *Project) Note(ctx context.Context, typed Command) bool {
 	if typed.stops() {
 		p.NoteStop(typed.process.Seen, parts...)
 	} else {
+		p.events.noteAsked(true, parts...)
 		p.events.stops.noteStart(typed.process.Seen, parts...)
 	}
 	return len(parts) > 0

@@ -13,7 +13,8 @@ import (
 
 // Postpone takes the place of Start. It leaves alone the containers that a person has made, and the jobs that are done.
 func (p *Project) Postpone(ctx context.Context) {
-	all, _ := p.containers(ctx) // without an answer, they wait for a person
+	p.events.noteAsked(false, p.Parts()...) // a command from before the run has been refused
+	all, _ := p.containers(ctx)             // without an answer, they wait for a person
 	for _, c := range all {
 		if !p.events.wasDone(c.Labels[labelPart]) && !c.alive() && !p.stray(c) {
 			p.events.change(c.ID, func(p *past) { p.postponed = true })
@@ -62,9 +63,9 @@ func (p *Project) withDependencies(parts ...string) []string {
 	return parts
 }
 
-// isPostponed is false for a part that is itself stopped.
+// isPostponed is false for a part that is itself stopped, and for one that a person starts.
 func (s sighting) isPostponed() bool {
-	return s.past.postponed && s.stopTyped.IsZero() && (s.exited() || s.details.State.Status == "created")
+	return s.past.postponed && s.stopTyped.IsZero() && !s.asked && (s.exited() || s.details.State.Status == "created")
 }
 
 // postponedPhase is phase for such a container.

@@ -269,3 +269,28 @@ func TestMigrationEndsWithItsJobs(t *testing.T) {
 		t.Error("without a job, nothing tells of the end")
 	}
 }
+
+func TestStartByAPersonKeepsItsOrderAndItsFailure(t *testing.T) {
+	listContainers(t, "app", "migrate")
+	p := layered(t)
+	p.RecallJobs([]string{"migrate"})
+	p.Postpone(t.Context())
+	typeCommands(t, p, "stop, start")
+	sighted := func(name, status string, code int) (s sighting) {
+		s.Labels = map[string]string{labelPart: name, labelService: "shop"}
+		s.details.State.Status = status
+		s.details.State.ExitCode = code
+		s.past = p.events.of(name)
+		s.asked = p.events.wasAsked(name)
+		return s
+	}
+	if got := p.judge([]sighting{sighted("app", "created", 0), sighted("migrate", "created", 0)}); got[0].Phase != service.Removed {
+		t.Errorf("before Compose has begun the migration: %+v", got[0])
+	}
+	if got := p.judge([]sighting{sighted("migrate", "exited", 1)}); got[0].Phase != service.Aborted {
+		t.Errorf("after its failure: %+v", got[0])
+	}
+	if p.Postpone(t.Context()); !sighted("app", "created", 0).isPostponed() {
+		t.Error("the command counts in the next run")
+	}
+}

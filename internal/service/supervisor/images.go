@@ -52,7 +52,7 @@ func (p *project) admit(ctx context.Context, returns bool) (upgrades bool, err e
 	if err := p.checkImages(images); err != nil {
 		return false, err
 	}
-	if len(p.Load().Stopped().Parts) > 0 { // only containers with the images from before will start (holdNewImages)
+	if len(p.Load().Stopped().Parts) > 0 { // only containers with the images from before will start (holdOtherImages)
 		return false, nil
 	}
 	ids, err := p.Load().ImageIDs(ctx)

@@ -31,7 +31,7 @@ func (r *run) prepare(ctx context.Context, returns bool) (how opening, err error
 		return goOnEarly, nil
 	}
 	if r.project != nil {
-		if err := r.project.holdNewImages(ctx); err != nil {
+		if err := r.project.holdOtherImages(ctx); err != nil {
 			return how, err
 		}
 	}

@@ -123,8 +123,8 @@ func (w *workload) noteStartOrder(spec *service.Spec) {
 	}
 }
 
-// holdNewImages keeps an image that has never run here from starting beside a stopped part. It might migrate half a restore.
-func (p *project) holdNewImages(ctx context.Context) error {
+// holdOtherImages is for a start beside a stopped part, which applies no tag. A new image might migrate half a restore.
+func (p *project) holdOtherImages(ctx context.Context) error {
 	if len(p.Load().Stopped().Parts) == 0 {
 		return nil
 	}
