@@ -376,7 +376,7 @@ func (s *site) repairByHand() {
 }
 
 const jobProject = `services:
-  db: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL}
+  db: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL, healthcheck: {test: [CMD, "true"], interval: 500ms}}
   migrate: {image: "10.77.0.1:5000/wiki:${TAG}", command: "true", depends_on: [db]}
   web:
     image: 10.77.0.1:5000/wiki:${TAG}

@@ -9,6 +9,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // A container that edgeraft makes anew keeps its image, even if the tag has moved on. `docker start` would otherwise run
@@ -78,10 +80,18 @@ func (p *Project) HoldOtherImages(ctx context.Context, ids map[string]string) er
 	return nil
 }
 
-// LeftBehind reports whether a migration has left behind the container with this ID. ids is as in HoldOtherImages.
-func (p *Project) LeftBehind(ctx context.Context, id string, ids map[string]string) bool {
+// HoldLeftBehind has a container that is down wait for `up -d` if a migration has left it behind. ids is as in HoldOtherImages.
+func (p *Project) HoldLeftBehind(ctx context.Context, c service.Condition, ids map[string]string) service.Condition {
+	if c.Phase != service.Ended && c.Phase != service.Suspended {
+		return c
+	}
 	all, _ := p.containers(ctx) // without an answer, its restart fails as well
-	return slices.ContainsFunc(all, func(c container) bool { return c.ID == id && p.leftBehind(ctx, c, ids) })
+	i := slices.IndexFunc(all, func(listed container) bool { return listed.ID == c.Part })
+	if i >= 0 && p.leftBehind(ctx, all[i], ids) {
+		c.Phase = service.Removed
+		c.Detail = "the container " + all[i].Labels[labelPart] + " is older than its migration, and " + waitsForUp
+	}
+	return c
 }
 
 func (p *Project) leftBehind(ctx context.Context, c container, ids map[string]string) bool {

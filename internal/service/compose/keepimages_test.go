@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // containerList is an engine with these containers, on which each tag has the image "tagged".
@@ -49,8 +51,14 @@ func TestWhichImagesAreHeld(t *testing.T) {
 	} {
 		p := layered(t)
 		err := p.HoldOtherImages(t.Context(), c.ran)
-		if held := p.Stopped().Parts; err != nil || !slices.Equal(held, c.held) || p.LeftBehind(t.Context(), "app", c.ran) != c.behind {
+		if held := p.Stopped().Parts; err != nil || !slices.Equal(held, c.held) {
 			t.Errorf("%s: %v, %v", what, held, err)
+		}
+		for _, phase := range []service.Phase{service.Up, service.Ended, service.Suspended} {
+			got := p.HoldLeftBehind(t.Context(), service.Condition{Part: "app", Phase: phase}, c.ran)
+			if (got.Phase == service.Removed) != (c.behind && phase != service.Up) {
+				t.Errorf("%s, in phase %d: %+v", what, phase, got)
+			}
 		}
 	}
 }

@@ -92,6 +92,9 @@ func (p *Project) upWithRetries(ctx context.Context, limit time.Duration, flags 
 			return err
 		}
 		all, _ := p.sight(ctx) // without an answer, no container gives hope
+		if slices.ContainsFunc(all, p.aborted) {
+			return err
+		}
 		if !slices.ContainsFunc(all, func(s sighting) bool { return s.mayComeUp(began) }) {
 			// A container may have become healthy just after Compose gave up on it.
 			if wasHealthy || !slices.ContainsFunc(all, sighting.healthy) {
@@ -105,6 +108,12 @@ func (p *Project) upWithRetries(ctx context.Context, limit time.Duration, flags 
 			return err
 		}
 	}
+}
+
+// aborted reports whether a migration has failed that must not be repeated.
+func (p *Project) aborted(s sighting) bool {
+	phase, _ := p.phase(s)
+	return phase == service.Aborted
 }
 
 // mayComeUp reports whether a container is slow, or waits for another one by ending. Compose gives up on both

@@ -81,10 +81,7 @@ func (p *project) Conditions(ctx context.Context) ([]service.Condition, error) {
 			all[i].Phase = service.Removed
 			all[i].Detail += ", and is older than one of `docker compose run`"
 		}
-		if c.Phase == service.Ended && p.Load().LeftBehind(ctx, c.Part, p.ran.Load().IDs) {
-			all[i].Phase = service.Removed
-			all[i].Detail = c.Detail + ", is older than its migration, and " + service.WaitsFor + "docker compose up -d`"
-		}
+		all[i] = p.Load().HoldLeftBehind(ctx, all[i], p.ran.Load().IDs)
 		all[i].Restart = func(ctx context.Context) error {
 			if err := p.admitRestart(ctx, c.Part); err != nil {
 				return err
