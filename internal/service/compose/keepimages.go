@@ -73,7 +73,11 @@ func (p *Project) HoldOtherImages(ctx context.Context, ids map[string]string) er
 		return fmt.Errorf("compare the images of the containers: %w", err)
 	}
 	for _, c := range all {
-		if part := c.Labels[labelPart]; (ids[part] != "" && ids[part] != c.ImageID) || p.leftBehind(ctx, c, ids) {
+		behind, err := p.leftBehind(ctx, c, ids)
+		if err != nil {
+			return err
+		}
+		if part := c.Labels[labelPart]; behind || (ids[part] != "" && ids[part] != c.ImageID) {
 			p.NoteStop(time.Now(), part)
 		}
 	}
@@ -81,22 +85,37 @@ func (p *Project) HoldOtherImages(ctx context.Context, ids map[string]string) er
 }
 
 // HoldLeftBehind has a container that is down wait for `up -d` if a migration has left it behind. ids is as in HoldOtherImages.
-func (p *Project) HoldLeftBehind(ctx context.Context, c service.Condition, ids map[string]string) service.Condition {
+func (p *Project) HoldLeftBehind(ctx context.Context, c service.Condition, ids map[string]string) (service.Condition, error) {
 	if c.Phase != service.Ended && c.Phase != service.Suspended {
-		return c
+		return c, nil
 	}
-	all, _ := p.containers(ctx) // without an answer, its restart fails as well
+	all, err := p.containers(ctx)
+	if err != nil {
+		return c, fmt.Errorf("find a container that is down: %w", err)
+	}
 	i := slices.IndexFunc(all, func(listed container) bool { return listed.ID == c.Part })
-	if i >= 0 && p.leftBehind(ctx, all[i], ids) {
+	if i < 0 {
+		return c, nil
+	}
+	behind, err := p.leftBehind(ctx, all[i], ids)
+	if behind {
 		c.Phase = service.Removed
 		c.Detail = "the container " + all[i].Labels[labelPart] + " is older than its migration, and " + waitsForUp
 	}
-	return c
+	return c, err
 }
 
-func (p *Project) leftBehind(ctx context.Context, c container, ids map[string]string) bool {
-	tagged, err := p.image(ctx, c.Labels[labelPart])
-	return err == nil && tagged.ID != c.ImageID && p.migratedBy(c.Labels[labelPart], tagged.ID, ids)
+// leftBehind reports whether the tag of a container has moved on to an image with which its migration has run.
+func (p *Project) leftBehind(ctx context.Context, c container, ids map[string]string) (bool, error) {
+	part := c.Labels[labelPart]
+	tagged, err := get[image](ctx, "/images/"+p.Reference(part)+"/json")
+	if errors.Is(err, errNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, fmt.Errorf("compare the image of %s with that of its migration: %w", part, err)
+	}
+	return tagged.ID != c.ImageID && p.migratedBy(part, tagged.ID, ids), nil
 }
 
 // migratedBy reports whether a job that a part awaits has last run with the image that has this ID.

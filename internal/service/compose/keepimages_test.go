@@ -55,10 +55,45 @@ func TestWhichImagesAreHeld(t *testing.T) {
 			t.Errorf("%s: %v, %v", what, held, err)
 		}
 		for _, phase := range []service.Phase{service.Up, service.Ended, service.Suspended} {
-			got := p.HoldLeftBehind(t.Context(), service.Condition{Part: "app", Phase: phase}, c.ran)
-			if (got.Phase == service.Removed) != (c.behind && phase != service.Up) {
-				t.Errorf("%s, in phase %d: %+v", what, phase, got)
+			got, err := p.HoldLeftBehind(t.Context(), service.Condition{Part: "app", Phase: phase}, c.ran)
+			if err != nil || (got.Phase == service.Removed) != (c.behind && phase != service.Up) {
+				t.Errorf("%s, in phase %d: %+v, %v", what, phase, got, err)
 			}
+		}
+	}
+}
+
+// failingEngine answers the questions under one path with a status, and leaves the others to another engine.
+type failingEngine struct {
+	http.RoundTripper
+	path   string
+	status int
+}
+
+func (e failingEngine) RoundTrip(r *http.Request) (*http.Response, error) {
+	if strings.HasPrefix(r.URL.Path, e.path) {
+		return &http.Response{StatusCode: e.status, Body: http.NoBody}, nil
+	}
+	return e.RoundTripper.RoundTrip(r)
+}
+
+func TestNoAnswerLetsNoOldImageStart(t *testing.T) {
+	listContainers(t, "app")
+	working := engine.Transport
+	ran := map[string]string{"app": "own", "migrate": "tagged"}
+	for _, failing := range []failingEngine{
+		{working, "/containers/", http.StatusInternalServerError},
+		{working, "/images/", http.StatusInternalServerError},
+		{working, "/images/", http.StatusNotFound}, // a removed tag is an answer
+	} {
+		engine.Transport = failing
+		refuses := failing.status != http.StatusNotFound
+		p := layered(t)
+		if err := p.HoldOtherImages(t.Context(), ran); (err != nil) != refuses {
+			t.Errorf("a start after %d for %s: %v", failing.status, failing.path, err)
+		}
+		if _, err := p.HoldLeftBehind(t.Context(), service.Condition{Part: "app", Phase: service.Ended}, ran); (err != nil) != refuses {
+			t.Errorf("a restart after %d for %s: %v", failing.status, failing.path, err)
 		}
 	}
 }

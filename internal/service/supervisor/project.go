@@ -81,7 +81,11 @@ func (p *project) Conditions(ctx context.Context) ([]service.Condition, error) {
 			all[i].Phase = service.Removed
 			all[i].Detail += ", and is older than one of `docker compose run`"
 		}
-		all[i] = p.Load().HoldLeftBehind(ctx, all[i], p.ran.Load().IDs)
+		held, err := p.Load().HoldLeftBehind(ctx, all[i], p.ran.Load().IDs)
+		if err != nil {
+			return nil, err
+		}
+		all[i] = held
 		all[i].Restart = func(ctx context.Context) error {
 			if err := p.admitRestart(ctx, c.Part); err != nil {
 				return err
