@@ -75,3 +75,19 @@ func (s *site) upgradeByAdd() {
 	m.says(inShop + "! grep 5 data/starts")
 	m.says("edgeraft service remove shop && docker tag pulled 10.77.0.1:5000/wiki:3")
 }
+
+// The container of web is a person's, so the files with the newer tag do not become the accepted ones.
+func (s *site) upgradeOfTheJobAlone() {
+	const inTill = "cd /srv/till && "
+	m := s.machines[0]
+	m.write("/srv/till/compose.yaml", jobProject)
+	m.says(inTill + "mkdir data && touch data/go-on && echo TAG=1 >.env && edgeraft service add till --compose . --data data")
+	m.says(inTill + "echo TAG=2 >.env && docker compose up -d")
+	m.soon("grep wiki:2 /etc/edgeraft/services/till/compose.json && edgeraft service status till", "till: running")
+	m.says(inTill + "echo TAG=3 >.env && docker compose up -d migrate && : >data/starts")
+	m.says("kill -KILL $(docker inspect -f '{{.State.Pid}}' till-web-1)")
+	m.soon("edgeraft service status till; true", "the container web is older than its migration")
+	m.says(inTill + "test ! -s data/starts && docker compose up -d")
+	m.soon("grep wiki:3 /etc/edgeraft/services/till/compose.json && edgeraft service status till", "till: running")
+	m.says("edgeraft service remove till")
+}

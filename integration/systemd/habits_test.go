@@ -71,6 +71,7 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	s.step("a crash loop is repaired", s.repairByHand)
 	s.step("a job migrates", s.migrationJob)
 	s.step("service add starts a migration", s.upgradeByAdd)
+	s.step("up -d for the job alone", s.upgradeOfTheJobAlone)
 	s.step("the router restarts", s.lateLease)
 	s.step("a new router", s.newRouter)
 }

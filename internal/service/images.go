@@ -55,6 +55,13 @@ func CheckImages(s Spec, images []api.UsedImage) error {
 	return nil
 }
 
+// Trails reports whether the image that one part has used is too old for data that another part has used.
+func Trails(s Spec, part, other string) bool {
+	image, _ := imageIn(s.Images, part)
+	image.Part = other
+	return CheckImages(s, []api.UsedImage{image}) != nil
+}
+
 // Upgrades reports whether one of the images is newer than the one that has used the data.
 func Upgrades(s Spec, images []api.UsedImage) bool {
 	return slices.ContainsFunc(images, func(image api.UsedImage) bool {

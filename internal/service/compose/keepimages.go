@@ -5,12 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
-	"slices"
-	"time"
-
-	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // A container that edgeraft makes anew keeps its image, even if the tag has moved on. `docker start` would otherwise run
@@ -63,62 +58,4 @@ func (p *Project) remakeWith(ctx context.Context, kept map[string]keptImage) err
 	}
 	_, err = p.compose(ctx, startTimeout, "--file", file.Name(), "up", "--no-build", "--pull", "never", "--no-start")
 	return err
-}
-
-// HoldOtherImages counts a part as stopped if its container has an image that has never run, or one that a migration has
-// left behind. ids has the image that has last run for each part, as far as it is known.
-func (p *Project) HoldOtherImages(ctx context.Context, ids map[string]string) error {
-	all, err := p.containers(ctx)
-	if err != nil {
-		return fmt.Errorf("compare the images of the containers: %w", err)
-	}
-	for _, c := range all {
-		behind, err := p.leftBehind(ctx, c, ids)
-		if err != nil {
-			return err
-		}
-		if part := c.Labels[labelPart]; behind || (ids[part] != "" && ids[part] != c.ImageID) {
-			p.NoteStop(time.Now(), part)
-		}
-	}
-	return nil
-}
-
-// HoldLeftBehind has a container that is down wait for `up -d` if a migration has left it behind. ids is as in HoldOtherImages.
-func (p *Project) HoldLeftBehind(ctx context.Context, c service.Condition, ids map[string]string) (service.Condition, error) {
-	if c.Phase != service.Ended && c.Phase != service.Suspended {
-		return c, nil
-	}
-	all, err := p.containers(ctx)
-	if err != nil {
-		return c, fmt.Errorf("find a container that is down: %w", err)
-	}
-	i := slices.IndexFunc(all, func(listed container) bool { return listed.ID == c.Part })
-	if i < 0 {
-		return c, nil
-	}
-	behind, err := p.leftBehind(ctx, all[i], ids)
-	if behind {
-		c.Phase = service.Removed
-		c.Detail = "the container " + all[i].Labels[labelPart] + " is older than its migration, and " + waitsForUp
-	}
-	return c, err
-}
-
-// leftBehind reports whether the tag of a container has moved on to an image with which its migration has run.
-func (p *Project) leftBehind(ctx context.Context, c container, ids map[string]string) (bool, error) {
-	part := c.Labels[labelPart]
-	tagged, err := get[image](ctx, "/images/"+p.Reference(part)+"/json")
-	if errors.Is(err, errNotFound) {
-		return false, nil
-	}
-	if err != nil {
-		return false, fmt.Errorf("compare the image of %s with that of its migration: %w", part, err)
-	}
-	return tagged.ID != c.ImageID && p.migratedBy(part, tagged.ID, ids), nil
-}
-
-// migratedBy reports whether a job that a part awaits has last run with the image that has this ID.
-func (p *Project) migratedBy(part, id string, ids map[string]string) bool {
-	return slices.ContainsFunc(p.withDependencies(part), func(job string) bool { return job != part && p.awaited(job) && ids[job] == id })
 }

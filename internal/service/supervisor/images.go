@@ -90,6 +90,21 @@ func (p *project) admitRestart(ctx context.Context, container string) error {
 	return p.checkImages([]api.UsedImage{image})
 }
 
+// holdLeftBehind looks for new images before a restart, because the first step of a migration may crash the old app.
+func (p *project) holdLeftBehind(ctx context.Context, c service.Condition) (service.Condition, error) {
+	if c.Phase == service.Ended {
+		if err := p.noteRunning(ctx); err != nil {
+			return c, err
+		}
+	}
+	return p.Load().HoldLeftBehind(ctx, c, p.lastRun())
+}
+
+func (p *project) lastRun() compose.LastRun {
+	ran := p.ran.Load()
+	return compose.LastRun{Images: ran.Images, IDs: ran.IDs}
+}
+
 // noteRunning records the images of the containers, which a person or an updater may have replaced.
 // After an error, the next call finds them.
 func (p *project) noteRunning(ctx context.Context) error {

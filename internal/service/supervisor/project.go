@@ -81,7 +81,7 @@ func (p *project) Conditions(ctx context.Context) ([]service.Condition, error) {
 			all[i].Phase = service.Removed
 			all[i].Detail += ", and is older than one of `docker compose run`"
 		}
-		held, err := p.Load().HoldLeftBehind(ctx, all[i], p.ran.Load().IDs)
+		held, err := p.holdLeftBehind(ctx, all[i])
 		if err != nil {
 			return nil, err
 		}

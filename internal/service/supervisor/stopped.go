@@ -131,7 +131,7 @@ func (p *project) holdOtherImages(ctx context.Context) error {
 	if err := p.noteRunning(ctx); err != nil {
 		return err
 	}
-	return p.Load().HoldOtherImages(ctx, p.ran.Load().IDs)
+	return p.Load().HoldOtherImages(ctx, p.lastRun())
 }
 
 // postpone lets the parts that nobody has stopped follow the start of the others, unless the wait has a further reason.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -50,15 +51,42 @@ func TestWhichImagesAreHeld(t *testing.T) {
 		"a migration with a second one": {ran: map[string]string{"app": "own", "migrate": "flyway"}},
 	} {
 		p := layered(t)
-		err := p.HoldOtherImages(t.Context(), c.ran)
+		err := p.HoldOtherImages(t.Context(), LastRun{IDs: c.ran})
 		if held := p.Stopped().Parts; err != nil || !slices.Equal(held, c.held) {
 			t.Errorf("%s: %v, %v", what, held, err)
 		}
 		for _, phase := range []service.Phase{service.Up, service.Ended, service.Suspended} {
-			got, err := p.HoldLeftBehind(t.Context(), service.Condition{Part: "app", Phase: phase}, c.ran)
+			got, err := p.HoldLeftBehind(t.Context(), service.Condition{Part: "app", Phase: phase}, LastRun{IDs: c.ran})
 			if err != nil || (got.Phase == service.Removed) != (c.behind && phase != service.Up) {
 				t.Errorf("%s, in phase %d: %+v, %v", what, phase, got, err)
 			}
+		}
+	}
+}
+
+func TestTagsTellWhoIsLeftBehind(t *testing.T) {
+	listContainers(t, "app")
+	for what, c := range map[string]struct {
+		accepted, app, job, jobID string // accepted is the job's image in the configuration
+		behind                    bool
+	}{
+		"up -d migrate with a new tag":  {"shop:3", "3", "4", "other", true},
+		"up -d --no-deps app":           {"shop:3", "4", "3", "tagged", false},
+		"up -d for both":                {"shop:3", "4", "4", "own", false},
+		"a job that is meant to differ": {"shop:4", "3", "4", "other", false},
+	} {
+		p := layered(t)
+		for name, reference := range map[string]string{"app": "shop:3", "migrate": c.accepted} {
+			part := p.config.Services[name]
+			part.Image = reference
+			p.config.Services[name] = part
+		}
+		got, err := p.HoldLeftBehind(t.Context(), service.Condition{Part: "app", Phase: service.Ended}, LastRun{
+			Images: []api.UsedImage{{Part: "app", Name: "shop", Tag: c.app}, {Part: "migrate", Name: "shop", Tag: c.job}},
+			IDs:    map[string]string{"app": "own", "migrate": c.jobID},
+		})
+		if err != nil || (got.Phase == service.Removed) != c.behind {
+			t.Errorf("%s: %+v, %v", what, got, err)
 		}
 	}
 }
@@ -80,7 +108,7 @@ func (e failingEngine) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestNoAnswerLetsNoOldImageStart(t *testing.T) {
 	listContainers(t, "app")
 	working := engine.Transport
-	ran := map[string]string{"app": "own", "migrate": "tagged"}
+	ran := LastRun{IDs: map[string]string{"app": "own", "migrate": "tagged"}}
 	for _, failing := range []failingEngine{
 		{working, "/containers/", http.StatusInternalServerError},
 		{working, "/images/", http.StatusInternalServerError},
