@@ -87,6 +87,8 @@ func (s *site) upgradeOfTheJobAlone() {
 	m.says(inTill + "echo TAG=3 >.env && docker compose up -d migrate && : >data/starts")
 	m.says("kill -KILL $(docker inspect -f '{{.State.Pid}}' till-web-1)")
 	m.soon("edgeraft service status till; true", "the container web is older than its migration")
+	m.says(inTill + "TAG=2 docker compose create migrate && systemctl restart edgeraft-service@till") // that is no rollback
+	m.soon("edgeraft service status till; true", "(2) is older than the one that has used the data (3)")
 	m.says(inTill + "test ! -s data/starts && docker compose up -d")
 	m.soon("grep wiki:3 /etc/edgeraft/services/till/compose.json && edgeraft service status till", "till: running")
 	m.says("edgeraft service remove till")

@@ -40,8 +40,8 @@ func (p *Project) ImageIDs(ctx context.Context) (map[string]string, error) {
 type NewImage struct {
 	api.UsedImage
 	ID string // on this device
-	// Chosen is true if a person has just made or started the container, so that an older image is meant. One that is found
-	// after a boot may be from before the newer image.
+	// Chosen is true if a person has just started the container, so that an older image is meant. One that is found
+	// after a boot may be from before the newer image, and `docker compose create` says nothing about the data.
 	Chosen   bool
 	launched time.Time
 }
@@ -74,7 +74,7 @@ func (p *Project) NewImages(ctx context.Context) ([]NewImage, error) {
 			return nil, err
 		}
 		if !c.oneOff() {
-			image.Chosen = launches[c.ID] > 0 && p.stray(c)
+			image.Chosen = launches[c.ID] > 0 && p.stray(c) && c.State != "created"
 			images = append(images, image)
 			continue
 		}
