@@ -158,12 +158,21 @@ func (c Cluster) Start(ctx context.Context, s api.Service) error {
 	return c.Restart(ctx, s)
 }
 
-// StartOlder starts a service on restored data, which its newest images have not used.
+// StartOlder starts a service on restored data, which its newest images have not used. This device must have the only
+// current copy, because another one might start first, on the migrated data.
 func (c Cluster) StartOlder(ctx context.Context, s api.Service) error {
 	if s.Device != "" {
 		return fmt.Errorf("%s holds %s; to go back to an older image, write it into the files there, and type: docker compose up -d", s.DeviceName, s.Name)
 	}
-	err := c.Update(ctx, s.Name, func(spec *service.Spec) {
+	set, err := c.Agent.Data(ctx, s.Name, "")
+	if err != nil {
+		return fmt.Errorf("find the data of %s: %w", s.Name, err)
+	}
+	if set.ID != "" && !slices.Equal(set.Current, []string{set.Device}) {
+		return fmt.Errorf("%s might start on the migrated data of another device; restore with `edgeraft data import` or `data restore`, "+
+			"and type this command on the device that has got the data", s.Name)
+	}
+	err = c.Update(ctx, s.Name, func(spec *service.Spec) {
 		spec.Images = service.WithoutVersions(spec.Images)
 		spec.Stopped = false
 		spec.Restarts++

@@ -80,6 +80,9 @@ func TestCommands(t *testing.T) {
 		stopped setUp = func(a *fakeAgent) { a.wiki.Spec.Stopped = true; a.runOn("") }
 	)
 	breaks := func(device string) setUp { return func(a *fakeAgent) { a.broken = device } }
+	copiesOn := func(devices ...string) setUp {
+		return func(a *fakeAgent) { stopped(a); a.set = api.DataSet{ID: "set", Device: "kitchen", Current: devices} }
+	}
 	conflicts := func(n int) setUp { return func(a *fakeAgent) { a.conflicts = n } }
 	for what, c := range map[string]struct {
 		setUp
@@ -96,7 +99,9 @@ func TestCommands(t *testing.T) {
 		"stop, a few conflicts":    {conflicts(maxConflicts - 1), Cluster.Stop, "is stopped", ""},
 		"stop, endless conflicts":  {conflicts(maxConflicts), Cluster.Stop, "error: it has changed", "kitchen"},
 		"start":                    {stopped, Cluster.Start, "wiki runs on kitchen.", "kitchen"},
-		"start, older images":      {stopped, Cluster.StartOlder, "would migrate this data again", "kitchen"},
+		"start, older images":      {copiesOn("kitchen"), Cluster.StartOlder, "would migrate this data again", "kitchen"},
+		"older images, two copies": {copiesOn("attic", "kitchen"), Cluster.StartOlder, "error: wiki might start on the migrated data", ""},
+		"older images, elsewhere":  {copiesOn("attic"), Cluster.StartOlder, "error: wiki might start on the migrated data", ""},
 		"older images on a holder": {usual, Cluster.StartOlder, "error: kitchen holds wiki", "kitchen"},
 		"start, running":           {usual, Cluster.Start, "already", "kitchen"},
 		"restart, failing":         {breaks("kitchen"), Cluster.Restart, "error: wiki is failing: exit code 7", "kitchen"},

@@ -34,7 +34,7 @@ func (p *project) checkImages(images []api.UsedImage) error {
 	}
 	otherwise := "If older ones may run, add: --accept " + format.Word(older.Image.Name)
 	if order := p.order(); order != nil && order.Holder == "" {
-		otherwise = "If you have restored data from before it, type instead: sudo edgeraft service start " + p.name + " --older-images"
+		otherwise = "If it has got restored data from before that, type there instead: sudo edgeraft service start " + p.name + " --older-images"
 	}
 	return fmt.Errorf("%w; name and pull the newer one, or use --fetch, and type: sudo edgeraft service add %s. %s", older, p.name, otherwise)
 }
