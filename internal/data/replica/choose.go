@@ -121,11 +121,6 @@ func (r *Replica) carryOut(ctx context.Context, c choosing) error {
 			return err
 		}
 	}
-	if c.Point != 0 {
-		if err := r.gather(ctx); err != nil {
-			return err
-		}
-	}
 	return r.putInPlace(ctx, c, set)
 }
 
@@ -225,20 +220,6 @@ func (r *Replica) stopFor(ctx context.Context, t *tenure, number uint64) (resume
 		pause(ctx, retryPause, changed)
 	}
 	return resume, ctx.Err()
-}
-
-// gather fetches the blocks that the restore points still need.
-func (r *Replica) gather(ctx context.Context) error {
-	err := r.seize(ctx, func(s *store.Store) error {
-		if s.AnchorID() == "" {
-			return nil
-		}
-		return s.Know(ctx, s.AnchorID())
-	})
-	if err != nil {
-		return err
-	}
-	return (&mender{Replica: r}).mend(ctx, (*store.Store).Present)
 }
 
 func (r *Replica) commitChoice(ctx context.Context, c choosing) error {

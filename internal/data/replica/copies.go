@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -36,6 +37,11 @@ type Description struct {
 	// Started tells one process of that device from the next.
 	Started time.Time `json:"started,omitzero"`
 
+	// Tag ends the IDs of the points, or is nil.
+	Tag *uint64 `json:"tag,omitempty"`
+	// Broken says why the device can tell of nothing but its points.
+	Broken string `json:"broken,omitempty"`
+
 	// These fields only answer the question of a takeover.
 	Fitness  takeover.Fitness `json:"fitness,omitempty"`
 	Opening  bool             `json:"opening,omitempty"`  // the device has not read its state yet
@@ -47,6 +53,8 @@ type Description struct {
 
 type question struct {
 	Points bool `json:"points,omitempty"`
+	// Broken asks for the points also of a device whose store cannot be opened.
+	Broken bool `json:"broken,omitempty"`
 	// Takeover asks for an answer also from a device whose store is not open.
 	Takeover bool `json:"takeover,omitempty"`
 	// Room asks for a look at the disk, which may hang.
@@ -55,11 +63,12 @@ type question struct {
 	Token uint64 `json:"token,omitempty"`
 }
 
-// Describe asks a device for its copy and its saved states.
+// Describe asks a device for its copy and its saved states. Those may come with an error about the copy.
 func Describe(ctx context.Context, agent Agent, name, device string) (Description, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	return call[Description](ctx, agent, name, topicDescribe, device, question{Points: true})
+	d, err := call[Description](ctx, agent, name, topicDescribe, device, question{Points: true, Broken: true})
+	return d, cmp.Or(err, outcome{d.Broken}.err())
 }
 
 func usable(c takeover.Copy, filled bool) bool { return c.Whole || (c.ID == "" && filled) }
@@ -83,6 +92,7 @@ func (r *Replica) describe(ctx context.Context, _ string, q question) (Descripti
 	if q.Points {
 		d.Points = v.points
 		d.Kept = v.keptSets
+		d.Tag = v.notes.Tag
 	}
 	if q.Takeover {
 		d.Fitness = r.fitness(v)
@@ -93,7 +103,16 @@ func (r *Replica) describe(ctx context.Context, _ string, q question) (Descripti
 		d.Stopping = r.Stopping != nil && r.Stopping()
 		return d, nil
 	}
-	return d, v.broken
+	if !q.Broken || v.broken == nil || v.opening() {
+		return d, v.broken
+	}
+	d = Description{Format: describeFormat, Folders: d.Folders, Broken: v.broken.Error()}
+	_ = r.visitSaved(ctx, func(_ context.Context, s store.Saved) error { // Broken has the error
+		d.Points = s.Points()
+		d.Tag = s.Notes().Tag
+		return nil
+	})
+	return d, nil
 }
 
 // DeviceCopy is the copy of one device, as people see it.

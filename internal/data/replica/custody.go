@@ -8,7 +8,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
-	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
 const (
@@ -25,7 +24,7 @@ var errDamagedHere = errors.New("the card of this device has damaged a file, and
 // custody looks after the store while the program runs: its hashes, its restore points, and damage. It
 // belongs to one goroutine.
 type custody struct {
-	mender
+	*Replica
 	tenure     *tenure
 	recorded   capture.Version
 	recordedAt time.Time
@@ -33,8 +32,7 @@ type custody struct {
 	seen       uint64 // the number of a version
 	maintained time.Time
 	damaged    string
-	damagedAt  time.Time // of the store, at the last mend
-	failure    string    // that was logged last
+	failure    string // that was logged last
 }
 
 func (c *custody) run(ctx context.Context) {
@@ -45,10 +43,10 @@ func (c *custody) run(ctx context.Context) {
 			c.failure = err.Error()
 			c.Log("the program and its copies go on: %v", err)
 		}
-		if rest := min(custodyShare*time.Since(began), mendFor); rest > custodyEvery {
-			pause(ctx, rest, c.tenure.missed)
+		if rest := min(custodyShare*time.Since(began), time.Minute); rest > custodyEvery {
+			pause(ctx, rest, nil)
 		} else {
-			idle(ctx, custodyEvery, c.tenure.missed)
+			idle(ctx, custodyEvery, nil)
 		}
 	}
 }
@@ -67,20 +65,9 @@ func (c *custody) pass(ctx context.Context) error {
 		return nil
 	}
 	c.seen = v.Number
-	err := c.visit(ctx, func(_ context.Context, s *store.Store) error {
-		return errors.Join(c.noteDamage(s), c.maintain(s, v, shared)) // neither needs the other
+	return c.visit(ctx, func(ctx context.Context, s *store.Store) error {
+		return errors.Join(c.noteDamage(s), c.maintain(ctx, s, v, shared)) // neither needs the other
 	})
-	seen, _ := c.look()
-	if !changed && !c.missing && seen.notes.DamagedAt.Equal(c.damagedAt) {
-		return err
-	}
-	c.damagedAt = seen.notes.DamagedAt
-	return errors.Join(err, c.mend(ctx, func(_ *store.Store, lineage string) *tree.Index {
-		if lineage != tree.Lineage(t.offer.ID) {
-			return nil
-		}
-		return t.source.Index()
-	}))
 }
 
 // noteDamage has the program leave as soon as a standby has confirmed a version with the good content.
@@ -102,12 +89,12 @@ func (c *custody) noteDamage(s *store.Store) error {
 	return s.NoteDamage(c.damaged)
 }
 
-func (c *custody) maintain(s *store.Store, v capture.Version, shared bool) error {
+func (c *custody) maintain(ctx context.Context, s *store.Store, v capture.Version, shared bool) error {
 	var err error
 	due := time.Since(c.maintained) >= maintainEvery
 	if due {
 		c.maintained = time.Now()
-		err = s.Expire()
+		err = s.Expire(ctx)
 	}
 	if v.Number == c.recorded.Number {
 		return err

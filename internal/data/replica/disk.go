@@ -70,6 +70,32 @@ func (r *Replica) visit(ctx context.Context, use func(context.Context, *store.St
 	return use(ctx, r.store)
 }
 
+// visitSaved is visit for the saved states. It also works while the store cannot be opened.
+func (r *Replica) visitSaved(ctx context.Context, use func(context.Context, store.Saved) error) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	r.lockShared(cancel)
+	defer r.disk.Unlock()
+	if r.store != nil {
+		defer r.publish()
+		return use(ctx, r.store)
+	}
+	if r.saved == nil {
+		if r.saved, err = store.OpenSaved(r.Config.Config); err != nil {
+			return err
+		}
+	}
+	return use(ctx, r.saved)
+}
+
+func (r *Replica) closeSaved() {
+	if r.saved != nil {
+		r.endReading()
+		r.saved.Close()
+		r.saved = nil
+	}
+}
+
 // useStore recovers the store after an error, so that this device can still take over. The caller holds disk.
 func (r *Replica) useStore(ctx context.Context, use func(*store.Store) error) error {
 	if v, _ := r.look(); v.tenure != nil {
@@ -96,6 +122,7 @@ func (r *Replica) openStore(ctx context.Context) (err error) {
 	if r.store != nil || r.worn != nil {
 		return r.worn
 	}
+	r.closeSaved()
 	if r.store, err = store.Open(ctx, r.Config.Config); err != nil {
 		r.closeStore(err)
 		return err
@@ -134,6 +161,7 @@ func (r *Replica) publish() {
 	points := r.store.Points()
 	obstacle := r.store.Obstacle()
 	full := r.store.Space() == store.Full
+	migration := r.store.MigrationNeeds()
 	r.endIdleTransfers()
 	r.update(func(v *view) {
 		v.broken = nil
@@ -149,7 +177,8 @@ func (r *Replica) publish() {
 		v.keptSets = r.store.KeptSets()
 		v.storage = r.store.Storage()
 		v.scanned = v.set != nil && r.store.Scanned(v.set.ID)
-		v.scrubbing = r.store.Scrubbing()
+		v.scrubbing = r.store.Scrubbing() || r.store.Packing()
+		v.migration = migration
 		v.wear = r.wear
 		if r.wear.Busiest != "" {
 			v.busiest = r.store.Folders().Abs(r.wear.Busiest)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/archive"
+	"github.com/edgeraft/edgeraft/internal/data/replica/history"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
@@ -17,7 +18,7 @@ import (
 const (
 	// pageBytes keeps a page below api.MaxRelayBytes, also in JSON.
 	pageBytes = 128 << 10
-	// A block that the program has just overwritten is back from a standby within pageRetries seconds.
+	// A page is asked for so often, once a second, while a takeover or a repair interrupts it.
 	pageRetries = 30
 	maxLeftOut  = 10
 	// transferIdle is the time after which a device forgets an export or an import.
@@ -38,6 +39,7 @@ type page struct {
 	// Outline is the same in all pages of a state.
 	Outline uint64   `json:"outline"`
 	LeftOut []string `json:"left_out,omitempty"` // in the last page
+	Folders []string `json:"folders,omitempty"`  // of the state; release 96b4109 has none
 	// Later is true if the folders have changed under the reader. The same request may then succeed.
 	Later bool `json:"later,omitempty"`
 }
@@ -46,13 +48,13 @@ type page struct {
 // files that it has left out, because they lack blocks.
 func ExportSaved(ctx context.Context, agent Agent, name string, s Saved, out io.Writer) (leftOut []string, err error) {
 	d, err := Describe(ctx, agent, name, s.Device)
-	if err != nil {
+	if err != nil && d.Broken == "" {
 		return nil, err
 	}
 	if d.Format == 0 {
 		return nil, errOldRelease(s.DeviceName)
 	}
-	w := archive.NewWriter(out, d.Folders, s.Time)
+	var w *archive.Writer
 	var last page
 	for next := (&paging{Point: s.Number}); next != nil; next = last.Next {
 		p, err := fetchPage(ctx, agent, name, s.Device, *next)
@@ -61,6 +63,12 @@ func ExportSaved(ctx context.Context, agent Agent, name string, s Saved, out io.
 		}
 		if err != nil {
 			return nil, fmt.Errorf("read state %d on %s: %w", s.ID, s.DeviceName, err)
+		}
+		if p.Folders != nil {
+			d.Folders = p.Folders
+		}
+		if w == nil {
+			w = archive.NewWriter(out, d.Folders, s.Time)
 		}
 		if err := writePage(w, p); err != nil {
 			return nil, err
@@ -113,34 +121,28 @@ func (r *Replica) endReading() {
 }
 
 func (r *Replica) readPage(ctx context.Context, _ string, request paging) (p page, _ error) {
-	err := r.visit(ctx, func(ctx context.Context, s *store.Store) (err error) {
+	err := r.visitSaved(ctx, func(ctx context.Context, s store.Saved) (err error) {
 		if r.reading == nil || r.reading.Number != request.Point || request.Path == nil {
 			r.endReading()
 			past, err := s.Past(ctx, request.Point)
 			if err != nil {
 				return err
 			}
-			r.reading = &reading{Past: past, paths: past.Paths()}
+			r.reading = &reading{Past: past, paths: past.Index.SortedPaths()}
 		}
 		r.reading.used = time.Now()
 		p, err = r.reading.page(request)
-		if v, _ := r.look(); v.tenure != nil && errors.Is(err, store.ErrMissingBlock) {
-			missed := r.reading.Missed
-			v.tenure.source.Doubt(string(missed.Path), missed.Block, missed.Hash) // unless it was overwritten, it is damaged
-		}
+		p.Folders, _ = r.reading.Dirs()
 		if err != nil || p.Next == nil {
 			for _, name := range r.reading.Incomplete[:min(len(r.reading.Incomplete), maxLeftOut)] {
-				p.LeftOut = append(p.LeftOut, s.Folders().Abs(name))
+				p.LeftOut = append(p.LeftOut, r.reading.Abs(name))
 			}
 			r.endReading()
 		}
 		return err
 	})
-	if v, _ := r.look(); v.tenure != nil && errors.Is(err, store.ErrMissingBlock) {
-		signal(v.tenure.missed)
-	}
 	p.outcome = outcomeOf(err)
-	p.Later = errors.Is(err, store.ErrMissingBlock) || errors.Is(err, context.Canceled)
+	p.Later = errors.Is(err, history.ErrMissingBlock) || errors.Is(err, context.Canceled)
 	return p, nil
 }
 

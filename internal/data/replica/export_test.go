@@ -13,3 +13,5 @@ func (r *Replica) Copy() (own takeover.Copy, open bool) {
 	v, _ := r.look()
 	return v.copy, v.broken == nil
 }
+
+const MaxLeftOut = maxLeftOut

@@ -63,11 +63,6 @@ func displaces(c choosing, set api.DataSet) bool {
 
 // checkChoice returns the refusals that are known beforehand, for which the program must not stop.
 func (r *Replica) checkChoice(ctx context.Context, c choosing) error {
-	if c.Point != 0 {
-		if err := r.gather(ctx); err != nil {
-			return err
-		}
-	}
 	var refusal error
 	err := r.seize(ctx, func(s *store.Store) (err error) {
 		switch {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/compat/undochain"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
@@ -31,7 +32,7 @@ func savedID(number, tag uint64) uint64 { return number*deviceTags + tag }
 func History(copies []DeviceCopy) (all []Saved) {
 	for _, c := range copies {
 		for _, p := range c.Points {
-			all = append(all, Saved{ID: savedID(p.Number, c.tag), Device: c.Device, DeviceName: c.DeviceName, Point: p})
+			all = append(all, Saved{ID: savedID(p.Number, c.idTag()), Device: c.Device, DeviceName: c.DeviceName, Point: p})
 		}
 	}
 	sort.Slice(all, func(i, j int) bool {
@@ -57,6 +58,44 @@ func tagsOf(members []api.Member) map[string]uint64 {
 		tags[member] = tag
 	}
 	return tags
+}
+
+// idTag is the tag that a device has stored, or else the one of its member.
+func (c DeviceCopy) idTag() uint64 { return *cmp.Or(c.Tag, &c.tag) }
+
+// freeTag returns the tag of a device, or the next one that no other device uses.
+func freeTag(device string, copies []DeviceCopy) (tag uint64, listed bool) {
+	taken := map[uint64]bool{}
+	for _, c := range copies {
+		if c.Device == device {
+			tag = c.tag
+			listed = true
+		} else {
+			taken[c.idTag()] = true
+		}
+	}
+	for taken[tag] && len(taken) < deviceTags {
+		tag = (tag + 1) % deviceTags
+	}
+	return tag, listed
+}
+
+// keepTag stores the tag of this device, so that no change of the members changes the ID of a saved state.
+func (r *Replica) keepTag(ctx context.Context) {
+	for ctx.Err() == nil {
+		v, changed := r.look()
+		if v.notes.Tag != nil || v.broken != nil || v.set == nil || len(v.points) == 0 {
+			await(ctx, nil, changed)
+			continue
+		}
+		asking, cancel := context.WithTimeout(ctx, 2*callTimeout)
+		copies, _ := Copies(asking, r.Agent, r.Name) // after an error this device is not listed
+		cancel()
+		if tag, listed := freeTag(v.set.Device, copies); listed {
+			_ = r.visit(ctx, func(_ context.Context, s *store.Store) error { return s.SetTag(tag) }) // or a later write stores it
+		}
+		pause(ctx, heartbeat, nil)
+	}
 }
 
 // SavedAt returns the newest whole state of the service that is not after a time, to the second.
@@ -116,10 +155,17 @@ func Yield(ctx context.Context, agent Agent, name, device string) error {
 }
 
 func (r *Replica) obey(ctx context.Context, _ string, o order) (outcome, error) {
-	return outcomeOf(r.visit(ctx, func(_ context.Context, s *store.Store) error {
-		if o.Yield != "" {
-			return s.Yield(o.Yield)
-		}
-		return s.Drop(o.Drop)
-	})), nil
+	if o.Yield != "" {
+		return outcomeOf(r.visit(ctx, func(_ context.Context, s *store.Store) error { return s.Yield(o.Yield) })), nil
+	}
+	return outcomeOf(r.visitSaved(ctx, func(ctx context.Context, s store.Saved) error { return s.Drop(ctx, o.Drop) })), nil
+}
+
+// findBlocks serves the holders of release 96b4109.
+func (r *Replica) findBlocks(ctx context.Context, _ string, wants undochain.Wants) (blocks [][]byte, err error) {
+	err = r.visit(ctx, func(ctx context.Context, s *store.Store) error {
+		blocks, err = s.Find(ctx, wants)
+		return err
+	})
+	return blocks, err
 }

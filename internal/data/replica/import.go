@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/archive"
+	"github.com/edgeraft/edgeraft/internal/data/replica/history"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
@@ -75,7 +76,7 @@ func Import(ctx context.Context, agent Agent, name, device string, in io.ReadSee
 	}
 	err = Choose(ctx, agent, name, device, Choice{Point: number})
 	// The person has the archive. If this fails, `data list` shows the state, and `data drop` removes it.
-	_ = Drop(ctx, agent, name, Saved{Device: device, Point: store.Point{Number: number}})
+	_ = Drop(ctx, agent, name, Saved{Device: device, Point: store.Point{Summary: history.Summary{Number: number}}})
 	return err
 }
 

@@ -85,11 +85,6 @@ func (r *Replica) finishChoice(ctx context.Context, intent store.Intent) error {
 }
 
 func (r *Replica) applyCommitted(ctx context.Context, intent store.Intent) error {
-	if intent.Point != 0 {
-		if err := r.gather(ctx); err != nil {
-			return err
-		}
-	}
 	return r.seize(ctx, func(s *store.Store) error {
 		if s.Copy().ID == intent.ID { // the command itself has done it meanwhile
 			return nil

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -77,11 +76,11 @@ func (v view) losses(name string) (all []api.ServiceWarning) {
 			Text: "a folder was emptied, and edgeraft has undone that. " + onPurpose,
 		})
 	}
-	if v.tag == nil {
+	if v.notes.Tag == nil {
 		return all
 	}
 	if number := v.lostState(); number != 0 {
-		id := savedID(number, *v.tag)
+		id := savedID(number, *v.notes.Tag)
 		loss := v.notes.Loss
 		w := api.ServiceWarning{
 			Code: api.WarningDataLost,
@@ -94,7 +93,7 @@ func (v view) losses(name string) (all []api.ServiceWarning) {
 		all = append(all, w)
 	}
 	if p, replaced := v.replacedEdit(); replaced {
-		id := savedID(p.Number, *v.tag)
+		id := savedID(p.Number, *v.notes.Tag)
 		all = append(all, api.ServiceWarning{
 			Code: api.WarningDataEdited,
 			Text: fmt.Sprintf("an edit of %s was replaced by the data of the holder; restore it, or dismiss it with `%s`",
@@ -103,7 +102,7 @@ func (v view) losses(name string) (all []api.ServiceWarning) {
 		})
 	}
 	if number := v.swappedState(); number != 0 {
-		id := savedID(number, *v.tag)
+		id := savedID(number, *v.notes.Tag)
 		all = append(all, api.ServiceWarning{
 			Code: api.WarningDataLost,
 			Text: fmt.Sprintf("a folder was replaced, and edgeraft has undone that. Restore state %d only to give up the old data for it, or else drop it. %s",
@@ -112,7 +111,7 @@ func (v view) losses(name string) (all []api.ServiceWarning) {
 		})
 	}
 	if number := v.missedState(); number != 0 {
-		id := savedID(number, *v.tag)
+		id := savedID(number, *v.notes.Tag)
 		all = append(all, api.ServiceWarning{
 			Code: api.WarningDataLost,
 			Text: fmt.Sprintf("an earlier release has missed a write to %s, so the service may run on a corrupt copy; the file of this device is kept as state %d",
@@ -128,20 +127,4 @@ func period(from, to time.Time) string {
 		return "of one second at " + from.Format(time.DateTime)
 	}
 	return "from " + from.Format(time.DateTime) + " to " + to.Format(time.DateTime)
-}
-
-// learnTag finds out how the IDs of this device's saved states end, once a warning has to name one.
-func (r *Replica) learnTag(ctx context.Context, v view) {
-	_, edited := v.replacedEdit()
-	if v.tag != nil || v.set == nil || (!edited && v.lostState() == 0 && v.swappedState() == 0 && v.missedState() == 0) {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	members, err := r.Agent.Members(ctx)
-	if err != nil {
-		return // the next report asks again
-	}
-	tag := tagsOf(members.Members)[v.set.Device]
-	r.update(func(v *view) { v.tag = &tag })
 }

@@ -8,7 +8,10 @@
 //	tree       entries, hashes and operations
 //	capture    on the holder: versions of the live folders
 //	stream     the protocol between the holder and one standby
-//	store      on each device: journal, hashes and saved states
+//	store      on each device: the folders, their hashes, and the order of all writes
+//	journal    the versions that the folders of a standby do not have yet
+//	history    the saved states, as lists of blocks in packs
+//	retention  which of them end, without I/O
 //	archive    tar files for export and import
 //
 // A standby asks the holder for a stream (standby.go), and the holder runs one sender for each (tenure.go).
@@ -99,6 +102,7 @@ type Replica struct {
 	// disk guards the fields below it. It may be held for minutes, so seize interrupts its holder.
 	disk      diskLock
 	store     *store.Store // nil while it cannot be opened
+	saved     store.Saved  // stands in for it meanwhile, or is nil
 	receiver  *stream.Receiver
 	wear      stream.Wear
 	worn      error     // an I/O error, after which the page cache may show what the card lacks
@@ -122,7 +126,7 @@ type view struct {
 	copy        takeover.Copy
 	filled      bool  // the folders have a file; only known while the copy is not whole
 	scanned     bool  // for the ID of set
-	scrubbing   bool  // some files have not been compared with their hashes yet
+	scrubbing   bool  // some files have not been packed, or compared with their hashes
 	broken      error // why the store is not open
 	stuck       error // why the standby does not follow
 	stuckAt     time.Time
@@ -138,7 +142,7 @@ type view struct {
 	notes       store.Notes
 	points      []store.Point
 	intents     []store.Intent
-	tag         *uint64  // of the IDs of points; nil until a warning needs it
+	migration   int64    // as Store.MigrationNeeds
 	setAside    []string // directories with excluded files
 	keptSets    string
 	storage     []storage.Verdict
@@ -179,8 +183,9 @@ func (r *Replica) Start() {
 	tasks.Go(func() {
 		r.watchSet(ctx, func(set api.DataSet) { r.update(func(v *view) { v.set = &set }) })
 	})
-	tasks.Go(func() { (&standby{mender: mender{Replica: r}}).run(ctx) })
+	tasks.Go(func() { (&standby{Replica: r}).run(ctx) })
 	tasks.Go(func() { r.keepReporting(ctx) })
+	tasks.Go(func() { r.keepTag(ctx) })
 	tasks.Go(func() { r.Agent.ServeProgram(ctx, r.Name, stream.Topic, r.serveStream) })
 	tasks.Go(func() { serve(ctx, r, topicDescribe, r.describe) })
 	tasks.Go(func() { serve(ctx, r, topicFollow, r.follow) })
@@ -198,6 +203,7 @@ func (r *Replica) Close() {
 	r.disk.Lock()
 	defer r.disk.Unlock()
 	if r.store == nil {
+		r.closeSaved()
 		return
 	}
 	if err := r.store.Checkpoint(context.Background()); err != nil {

@@ -36,7 +36,6 @@ func (r *Replica) keepReporting(ctx context.Context) {
 	var logged []api.ServiceWarning
 	for ctx.Err() == nil {
 		v, changed := r.look()
-		r.learnTag(ctx, v)
 		report := r.report(v)
 		r.Report(report)
 		for _, w := range report.Warnings {
@@ -91,8 +90,8 @@ func (r *Replica) report(v view) (report api.DataReport) {
 		warn(api.WarningDataDamaged, text, list)
 	}
 	report.Warnings = append(report.Warnings, v.losses(r.Name)...)
-	if time.Since(v.notes.ShortenedAt) < shortenedFor {
-		warn(api.WarningDataHistory, "restore points have ended early, because the disk had too little room", list)
+	if text := v.historyTrouble(); text != "" {
+		warn(api.WarningDataHistory, text, list)
 	}
 	report.WrittenPerDay = v.wear.PerDay
 	if v.tenure != nil && v.wear.Excessive() {
@@ -107,6 +106,22 @@ func (r *Replica) report(v view) (report api.DataReport) {
 		warn(api.WarningDataLeftOut, strings.Join(notes, "; "), "")
 	}
 	return report
+}
+
+// historyTrouble tells why a person finds fewer saved states than expected, or what those wait for.
+func (v view) historyTrouble() string {
+	const step = 16 << 20 // keeps the text steady
+	lacking := slices.IndexFunc(v.points, func(p store.Point) bool { return p.Lacks != "" })
+	switch {
+	case v.migration > 0:
+		return fmt.Sprintf("the restore points of an earlier release need %s more to be converted; free that, or drop the oldest ones",
+			format.Size(uint64(v.migration/step+1)*step))
+	case time.Since(v.notes.ShortenedAt) < shortenedFor:
+		return "restore points have ended early, because the device had too little room"
+	case lacking >= 0:
+		return "a saved state is only for export, because it has lost a part of " + format.Printable(v.points[lacking].Lacks)
+	}
+	return ""
 }
 
 // storageWarnings takes the result of Store.Storage. No file system stops a service that has run on it so far.

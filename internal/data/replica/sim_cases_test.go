@@ -92,7 +92,6 @@ func TestRestoreOfLargeDeletion(t *testing.T) {
 	})
 }
 
-// A new holder saves only the first megabytes of its files, and needs the others' help for the rest.
 func TestPointOfHolderOutlastsLargeRewrite(t *testing.T) {
 	const size = 6 << 20
 	scene(t, setup{devices: 2}, map[string]int{flows: 300, "db": size}, func(w *world, _, b *device) {
@@ -176,7 +175,7 @@ func TestDamagedJournalIsNotCurrent(t *testing.T) {
 }
 
 func TestExportThatMeetsDamageLeadsToRepair(t *testing.T) {
-	scene(t, setup{devices: 2}, ledger, func(w *world, _, b *device) {
+	scene(t, setup{devices: 2, copyBytes: block}, ledger, func(w *world, _, b *device) {
 		good := w.judge.last.state
 		w.empty("notes")
 		w.settle()

@@ -6,10 +6,13 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/internal/data/replica/history"
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -122,14 +125,17 @@ func (w *world) restore(y *way, meanwhile func()) error {
 		return replica.Choose(ctx, a, lockName, y.Device, replica.Choice{Point: y.Number})
 	}, meanwhile)
 	switch {
-	case err == nil && y.Lacks != "":
-		w.fail("rule 2: %v was restored", y)
 	case err == nil && w.set("").ID == before:
 		w.fail("rule 2: the restore of %v reports a success, but the data has its old ID", y)
-	case err != nil && y.Lacks == "" && meanwhile == nil && !w.hindered(y.device):
+	case err != nil && lostBlocks(err) && w.mayLoseBlocks(y):
+	case err != nil && meanwhile == nil && !w.hindered(y.device, err):
 		w.fail("rule 2: %v is listed, but cannot be restored: %v", y, err)
 	}
 	return err
+}
+
+func lostBlocks(err error) bool {
+	return strings.Contains(err.Error(), "has lost a part of") || strings.Contains(err.Error(), history.ErrMissingBlock.Error())
 }
 
 // export types `data export` for the running program. It returns nil after a failure that has a reason.
@@ -170,7 +176,7 @@ func (w *world) importOn(d *device, archive []byte, meanwhile func()) error {
 	err = w.choose(fmt.Sprintf("import %s on %s", s.key, d), d, exactly(s), func(ctx context.Context, a *agent) error {
 		return replica.Import(ctx, a, lockName, d.id, bytes.NewReader(archive))
 	}, meanwhile)
-	if err != nil && meanwhile == nil && !w.hindered(d) {
+	if err != nil && meanwhile == nil && !w.hindered(d, err) {
 		w.fail("the import on %s has failed: %v", d, err)
 	}
 	return err
@@ -179,12 +185,12 @@ func (w *world) importOn(d *device, archive []byte, meanwhile func()) error {
 // drop types `data drop`. All other saved states must stay.
 func (w *world) drop(y *way) {
 	w.t.Helper()
-	y.dropped = true
 	err := w.command(pick(w, w.where((*device).on)), func(ctx context.Context, a *agent) error {
 		return replica.Drop(ctx, a, lockName, y.Saved)
 	}, nil)
 	w.note("DATA drop %v: %v", y, err)
-	if err != nil && !w.hindered(y.device) {
+	y.dropped = err == nil
+	if err != nil && !strings.Contains(err.Error(), store.ErrNoPoint.Error()) {
 		w.fail("%v cannot be dropped: %v", y, err)
 	}
 	for _, other := range w.look() {

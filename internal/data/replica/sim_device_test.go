@@ -68,6 +68,9 @@ type device struct {
 	drainedAt        time.Time // the end of the last drain
 
 	flipped    bool       // the card has damaged a file at some time
+	badHistory bool       // one of them was a pack or a saved state
+	refusals   int        // of commands that the flips may still cause: one each
+	ranUntil   time.Time  // the end of the last run here
 	flips      []*os.File // see flipBits
 	tight      bool       // the card is short of room
 	tightSince time.Time  // zero if it never was
@@ -209,7 +212,7 @@ func (a *agent) wrap() {
 	d := a.device
 	w := a.w
 	r := replica.New(replica.Config{
-		Config: store.Config{Layout: tree.Layout{Dirs: []string{d.folder}}, Dir: d.private, JournalBytes: w.journalBytes, Reserve: reserve},
+		Config: store.Config{Layout: tree.Layout{Dirs: []string{d.folder}}, Dir: d.private, CopyBytes: w.copyBytes, JournalBytes: w.journalBytes, Reserve: reserve},
 		Agent:  a, Name: lockName, Program: &d.early, Former: noFormer{},
 		Allowance: int64(w.seed % 2), // one byte makes small files take the shortcuts of large ones
 		MaxLoss:   func() time.Duration { return w.allowedLoss },

@@ -74,6 +74,8 @@ func (w *world) flip(d *device, abs string, from int, mask byte) int {
 	file, err := flipBits(abs, from+i, mask)
 	d.flips = append(d.flips, file)
 	d.flipped = true
+	d.refusals++
+	d.badHistory = d.badHistory || filepath.Dir(abs) == filepath.Join(d.private, "history")
 	if d.off() || w.set("").Holder != d.id {
 		d.closeFlips()
 	}

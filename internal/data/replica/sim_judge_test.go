@@ -207,7 +207,8 @@ func (w *world) judgeStart(d *device) {
 	case damage == "":
 	case !d.flipped:
 		w.violate("rule 1: damage has spread to %s: %s", d, damage)
-	case d.unsealed: // a write cannot be ruled out
+	case d.unsealed: // nothing tells it from a write whose date the power cut has taken
+		w.oweSoundCopies(d, s)
 	case len(j.claimed.Current) > 1:
 		w.violate("rule 1: the program starts on %s, although another device is current and %s", d, damage)
 	case j.claimed.ID == j.last.dataID:
@@ -227,6 +228,7 @@ func (w *world) judgeStart(d *device) {
 func (w *world) judgeStop(d *device, why string) {
 	w.note("%s: STOP on %s, by %s", d, w.judge.last.state.key, why)
 	w.judge.last.ended = time.Now()
+	d.ranUntil = time.Now()
 	if !d.tightSince.IsZero() {
 		w.judge.likeFsck = true
 	}
@@ -305,7 +307,8 @@ func (w *world) judgeWarning(d *device, warning api.ServiceWarning) {
 	if strings.HasPrefix(warning.Text, "the holder") {
 		damaged = w.judge.likeFsck || len(w.where(func(other *device) bool { return other.flipped })) > 0
 	}
-	if (warning.Code == api.WarningDataDamaged && !damaged) || (warning.Code == api.WarningDataHistory && d.tightSince.IsZero()) {
+	short := !d.tightSince.IsZero() || (strings.Contains(warning.Text, "only for export") && d.mayBorrow())
+	if (warning.Code == api.WarningDataDamaged && !damaged) || (warning.Code == api.WarningDataHistory && !short) {
 		w.violate("false alarm on %s: %s: %s", d, warning.Code, warning.Text)
 	}
 }

@@ -23,7 +23,8 @@ const stepsPerSeed = 20
 //
 //  1. Damage never spreads, and a warning names the card.
 //  2. A saved state has existed, can be restored, and ends only for a reason. A failed restore changes nothing.
-//     An export names each file that it lacks.
+//     One that borrows nothing keeps its ID and its bytes, unless the card damages the history itself. Any other loses
+//     only what the local program, a person or the card has changed. An export names each file that it lacks.
 //  3. A standby that is shown as ready can take over.
 //  4. A failover loses no more than the bound, and a planned move nothing.
 //  5. No program starts while a reachable, able, current device has newer data. A dead device adds no wait. If newer
@@ -43,6 +44,9 @@ func TestSimulation(t *testing.T) {
 			s := setup{seed: seed, devices: 3, journalBytes: []int64{32 << 10, 128 << 10, 0}[seed%3], ext4: seed%5 < 2}
 			if seed%4 == 0 {
 				s.devices = 2
+			}
+			if seed%7 == 3 {
+				s.copyBytes = 8 * block
 			}
 			simulate(t, s, func(w *world) { (&campaign{world: w}).run() })
 		})
@@ -189,7 +193,7 @@ func (c *campaign) restoreAny() {
 	if y == nil {
 		return
 	}
-	if c.examine(y); y.state != nil && !y.missed {
+	if c.examine(y); y.complete && !y.missed {
 		c.maybeInterrupt(y.device, func(meanwhile func()) error { return c.restore(y, meanwhile) })
 		c.mendFlows()
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -17,7 +18,8 @@ import (
 // ways is the judge of rule 2. It follows each saved state from its first listing to its end.
 type ways struct {
 	known  map[string]*way // by name
-	listed []*way          // by the last look, oldest first
+	owed   []soundCopy
+	listed []*way // by the last look, oldest first
 }
 
 // way is a saved state that `data list` has shown.
@@ -26,6 +28,8 @@ type way struct {
 	device   *device
 	state    *state // nil until an export has succeeded
 	lastSeen time.Time
+	alone    bool // a listing has shown that it borrows nothing
+	complete bool // state has all of its files
 	dropped  bool // by a person
 	missed   bool // it has ended between a listing and its export, so no later listing may have it
 }
@@ -44,7 +48,7 @@ func (y *way) String() string {
 }
 
 // whole reports whether the way leads to a state of all files.
-func (y *way) whole() bool { return y.state != nil && !y.Partial && y.Lacks == "" }
+func (y *way) whole() bool { return y.complete && !y.Partial && y.Lacks == "" }
 
 // without returns the state of the way without the files that an export has named as left out.
 func (y *way) without(lacking []string) *state {
@@ -71,7 +75,7 @@ func (w *world) look() []*way {
 	w.must(w.command(on, list, nil))
 	now := time.Now()
 	for _, saved := range replica.History(copies) {
-		name := fmt.Sprint(saved.DeviceName, saved.Number, saved.Time.Sub(w.began), saved.Lacks)
+		name := fmt.Sprint(saved.DeviceName, saved.Number, saved.Time.Sub(w.began))
 		y := w.ways.known[name]
 		isNew := y == nil
 		if isNew {
@@ -81,7 +85,17 @@ func (w *world) look() []*way {
 		if y.missed {
 			w.fail("rule 2: %v is listed, but its device says that it no longer exists", y)
 		}
+		if !isNew && saved.ID != y.ID {
+			w.fail("rule 2: the ID of %v has changed from %d to %d", y, y.ID, saved.ID)
+		}
 		y.Saved = saved
+		y.alone = y.alone || saved.StandsAlone()
+		if !saved.StandsAlone() && !y.device.badHistory && (y.alone || !y.device.mayBorrow()) {
+			w.fail("rule 2: %v borrows %d bytes", y, y.Borrowed)
+		}
+		if y.Lacks != "" && !w.mayLoseBlocks(y) {
+			w.fail("rule 2: %v is only for export", y)
+		}
 		y.lastSeen = now
 		w.ways.listed = append(w.ways.listed, y)
 		if isNew {
@@ -90,12 +104,13 @@ func (w *world) look() []*way {
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.ways.known)) {
 		y := w.ways.known[name]
-		answered := slices.ContainsFunc(copies, func(c replica.DeviceCopy) bool { return c.Device == y.Device && c.Error == "" })
+		answered := slices.ContainsFunc(copies, func(c replica.DeviceCopy) bool { return c.Device == y.Device && (c.Error == "" || c.Broken != "") })
 		if answered && y.lastSeen.Before(now) {
 			delete(w.ways.known, name)
 			w.judgeEnd(y)
 		}
 	}
+	w.judgeSoundCopies()
 	return w.ways.listed
 }
 
@@ -107,58 +122,99 @@ func (w *world) examine(y *way) {
 		lacking, err = replica.ExportSaved(ctx, a, lockName, y.Saved, &archive)
 		return err
 	}, nil)
-	if err == nil && len(lacking) > 0 && y.Lacks == "" {
-		err = fmt.Errorf("the archive lacks %q", lacking)
+	if len(lacking) > 0 && !w.mayLoseBlocks(y) {
+		w.fail("rule 2: the archive of %v lacks %q", y, lacking)
 	}
 	if err != nil {
 		w.note("%v cannot be exported: %v", y, err)
 		y.missed = strings.Contains(err.Error(), store.ErrNoPoint.Error())
-		if !y.missed && !w.admitsDamage(y.device) {
+		if !y.missed && !w.mayLoseBlocks(y) {
 			w.fail("rule 2: %v is listed, but cannot be exported: %v", y, err)
 		}
 		return
 	}
 	s, err := readArchive(archive.Bytes())
 	w.must(err)
-	if y.state == nil {
+	if !y.complete {
 		w.note("%v has %s", y, s.key)
-	} else if wrong := exactly(y.without(lacking))(s); wrong != "" {
+	} else if wrong := exactly(y.without(lacking))(s); wrong != "" && len(lacking) < replica.MaxLeftOut {
 		w.fail("rule 2: %v has changed: %s", y, wrong)
 	}
-	y.state = s
+	if !y.complete {
+		y.state = s
+		y.complete = len(lacking) == 0
+	}
 	// What a repair replaces is saved as it is, and so are the files of a holder that did not hand over.
 	asFound := y.device.flipped && slices.Contains([]store.Reason{store.Damaged, store.Failover, store.Replaced, store.OwnData}, y.Reason)
 	if damage := w.judge.inexcusable(s); damage != "" && !asFound {
 		w.fail("rule 1: in %v, %s", y, damage)
 	}
-	if wrong := w.judge.unknown(s); wrong != "" && y.whole() {
+	if wrong := w.judge.unknown(y.state); wrong != "" && y.whole() {
 		w.fail("rule 2: %v is wrong: %s", y, wrong)
 	}
 }
 
-// hindered reports whether its card is a reason why a device cannot carry out a command.
-func (w *world) hindered(d *device) bool { return d.tight || w.admitsDamage(d) }
+// mayBorrow reports whether anything keeps a device from having all blocks of its saved states in packs.
+func (d *device) mayBorrow() bool { return d.w.copyBytes > 0 || !d.tightSince.IsZero() || d.badHistory }
 
-func (w *world) admitsDamage(d *device) bool {
-	return d.flipped && w.warnsSince(d, api.WarningDataDamaged, w.began)
+// mayLoseBlocks reports whether something that the product cannot prevent has hit the places on which a state relies.
+func (w *world) mayLoseBlocks(y *way) bool {
+	d := y.device
+	changed := d.runs() || d.ranUntil.After(y.Time) || d.editedAt.After(y.Time) || d.flipped
+	return (!y.alone && changed) || (d.badHistory && w.warnsSince(d, api.WarningDataDamaged, w.began))
+}
+
+// hindered reports whether a device has refused a command because of its card, and has said so.
+func (w *world) hindered(d *device, refusal error) bool {
+	says := func(text string) bool { return strings.Contains(refusal.Error(), text) }
+	if d.tight && (says(store.ErrFull.Error()) || says(syscall.ENOSPC.Error())) {
+		return true
+	}
+	d.refusals--
+	return d.refusals >= 0 && says("damaged") && w.warnsSince(d, api.WarningDataDamaged, w.began)
 }
 
 // judgeEnd checks the reason why a saved state is no longer listed.
 func (w *world) judgeEnd(y *way) {
 	w.note("%v is gone", y)
-	if y.dropped || y.state == nil || y.Lacks != "" || y.state.key == w.judge.last.state.key {
-		return
-	}
-	for _, other := range w.ways.known {
-		if other.state != nil && other.state.key == y.state.key && other.Lacks == "" {
-			return
-		}
-	}
 	d := y.device
 	switch {
-	case !d.tightSince.IsZero() && w.warnsSince(d, api.WarningDataHistory, y.lastSeen):
-	case d.flipped && w.warnsSince(d, api.WarningDataDamaged, y.lastSeen):
+	case y.dropped || y.Reason == store.Imported: // the import drops its own state
+	case !y.Kept && !d.tightSince.IsZero() && w.warnsSince(d, api.WarningDataHistory, y.lastSeen):
+	case d.badHistory && w.warnsSince(d, api.WarningDataDamaged, y.lastSeen):
 	default:
-		w.fail("rule 2: %v with the state %s is gone, and no warning tells why", y, y.state.key)
+		w.fail("rule 2: %v is gone, and no warning tells why", y)
+	}
+	w.ways.owed = slices.DeleteFunc(w.ways.owed, func(c soundCopy) bool { return c.device == d })
+}
+
+// soundCopy is a file that a standby had when the program started on a damaged copy of it.
+type soundCopy struct {
+	device *device
+	name   string
+	offset int
+}
+
+func (w *world) oweSoundCopies(holder *device, damaged *state) {
+	for _, d := range w.where(func(d *device) bool { return d != holder && d.open() && slices.Contains(w.judge.claimed.Current, d.id) }) {
+		s, _ := readFolder(d.folder, nil) // a replay may be under way
+		for name, offsets := range damaged.damage {
+			if s != nil && s.entries[name] == damaged.entries[name] && s.damage[name] == nil {
+				w.ways.owed = append(w.ways.owed, soundCopy{d, name, offsets[0]})
+			}
+		}
+	}
+}
+
+// judgeSoundCopies checks that such damage replaces no file before that is in a saved state.
+func (w *world) judgeSoundCopies() {
+	for _, c := range w.ways.owed {
+		has := func(s *state) bool {
+			return s != nil && s.entries[c.name].size > c.offset && !slices.Contains(s.damage[c.name], c.offset)
+		}
+		saved := slices.ContainsFunc(w.ways.listed, func(y *way) bool { return y.device == c.device && has(y.state) })
+		if s, _ := readFolder(c.device.folder, nil); c.device.ready() && !c.device.mayBorrow() && !saved && !has(s) {
+			w.fail("rule 1: %s has lost its sound copy of %q", c.device, c.name)
+		}
 	}
 }

@@ -37,6 +37,7 @@ type setup struct {
 	seed         uint64
 	devices      int
 	journalBytes int64  // 0 stands for the product's default
+	copyBytes    int64  // the same; a small one makes the saved states borrow
 	folderPrefix string // of the last name of each folder
 	// ext4 gives cards that lose unflushed writes. Those of tmpfs can be filled and damaged instead.
 	ext4 bool

@@ -43,7 +43,7 @@ var (
 
 // standby keeps this device in a stream while another one holds the lock. It belongs to one goroutine.
 type standby struct {
-	mender
+	*Replica
 	session      uint64 // changes with each scan
 	scannedID    string
 	scannedAt    time.Time
@@ -205,9 +205,6 @@ func (s *standby) maintain(ctx context.Context, v view) error {
 		})
 		return nil
 	})
-	if err == nil {
-		err = s.mend(ctx, (*store.Store).Present)
-	}
 	s.nextMaintain = time.Now().Add(max(maintainEvery, maintainShare*took))
 	return err
 }
@@ -236,20 +233,14 @@ func (s *standby) scan(ctx context.Context, v view) error {
 	s.scannedID = id
 	s.session = rand.Uint64()
 	s.askedToken = 0
-	err := s.share(ctx, func(ctx context.Context, st *store.Store) error {
+	return s.share(ctx, func(ctx context.Context, st *store.Store) error {
 		began := time.Now()
 		defer func() { s.scanTook = time.Since(began) }()
 		return st.Scan(ctx, id)
 	})
-	if err != nil {
-		return err
-	}
-	// The first replay ends the chance to fetch what the restore points lack.
-	s.mender = mender{Replica: s.Replica}
-	return s.mend(ctx, (*store.Store).Present)
 }
 
-// scrub goes on with the search for damage, in half of the time at most.
+// scrub goes on with the packing and the search for damage, in half of the time at most.
 func (s *standby) scrub(ctx context.Context, v view) error {
 	if !v.scrubbing || time.Now().Before(s.nextScrub) || s.serving.Load() {
 		return nil
@@ -257,6 +248,9 @@ func (s *standby) scrub(ctx context.Context, v view) error {
 	return s.share(ctx, func(ctx context.Context, st *store.Store) error {
 		began := time.Now()
 		defer func() { s.nextScrub = time.Now().Add(time.Since(began)) }()
+		if st.Packing() {
+			return st.Pack(ctx)
+		}
 		return st.Scrub(ctx)
 	})
 }

@@ -40,7 +40,6 @@ type tenure struct {
 	began   time.Time
 	source  *capture.Source
 	folders *tree.Folders
-	missed  chan struct{} // an export waits for blocks
 	revise  chan struct{} // the set may need a change
 	hurry   chan struct{} // somebody waits for the next version
 
@@ -85,8 +84,8 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 	now := time.Now()
 	t := &tenure{
 		Config: r.Config, began: now, accepted: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: make(chan struct{}, 1),
-		offer:  stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape(), Starts: s.AddStart(token)},
-		missed: make(chan struct{}, 1), hurry: make(chan struct{}, 1), folders: s.Folders(), extent: s.Extent(), confirmed: map[string]uint64{},
+		offer: stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape(), Starts: s.AddStart(token)},
+		hurry: make(chan struct{}, 1), folders: s.Folders(), extent: s.Extent(), confirmed: map[string]uint64{},
 		visit: r.visit,
 	}
 	for _, p := range found.Lost {
@@ -111,7 +110,7 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 		captures.Wait()
 	}
 	captures.Go(func() { t.keepCapturing(capturing) })
-	t.tasks.Go(func() { (&custody{mender: mender{Replica: r}, tenure: t}).run(t.ctx) })
+	t.tasks.Go(func() { (&custody{Replica: r, tenure: t}).run(t.ctx) })
 	t.tasks.Go(t.keepScrubbing)
 	t.tasks.Go(func() { r.watchSet(t.ctx, t.observe) })
 	t.tasks.Go(t.keepSet)

@@ -120,6 +120,3 @@ func (s *Source) resolveDoubts() {
 	}
 	s.doubts = nil
 }
-
-// Doubt has a block read again that did not have this hash. Any goroutine may call it.
-func (s *Source) Doubt(p string, n int64, hash uint64) { s.doubt(doubt{p, n, hash}) }

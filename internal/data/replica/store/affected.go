@@ -32,16 +32,10 @@ func (e *effect) overwrites(block int64) bool {
 	return e.replaced || e.writes(block) || (e.cut < e.old.Size && block >= e.cut/tree.BlockSize)
 }
 
-// fills reports whether an undo must write zeros to a block that was a hole. Any other is a hole again after
-// the file has got its old size.
-func (e *effect) fills(block int64) bool {
-	return !e.replaced && (e.writes(block) || block == e.cut/tree.BlockSize)
-}
-
 // affected reads the journal. It does not need the index, so it also works in a recovery.
 func (s *Store) affected() (effects, error) {
 	all := effects{}
-	err := s.journal.replay(func(op tree.Op) error {
+	err := s.journal.Replay(func(op tree.Op) error {
 		e, err := s.effectAt(all, op.Path)
 		if err != nil {
 			return err

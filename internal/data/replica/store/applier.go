@@ -8,6 +8,7 @@ import (
 	"path"
 	"syscall"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
@@ -44,7 +45,7 @@ func (a *applier) apply(op tree.Op) error {
 	} else if err = a.closeFile(); err == nil {
 		err = a.applyToName(op)
 	}
-	if err != nil || a.pending < flushBytes {
+	if err != nil || a.pending < journal.FlushBytes {
 		return a.folders.Explain(op.Path, err)
 	}
 	a.pending = 0
@@ -239,14 +240,14 @@ func copyFile(folders *tree.Folders, p string, root *os.Root, name string) error
 	}
 	defer to.Close()
 	for {
-		n, err := io.Copy(to, io.LimitReader(from, flushBytes))
+		n, err := io.Copy(to, io.LimitReader(from, journal.FlushBytes))
 		if err != nil {
 			return err
 		}
 		if err := to.Sync(); err != nil {
 			return err
 		}
-		if n < flushBytes {
+		if n < journal.FlushBytes {
 			return nil
 		}
 	}

@@ -17,8 +17,6 @@ const (
 	// inspectBytes, for up to inspectFor. The holder compares the others while the program runs.
 	inspectBytes = 32 << 20
 	inspectFor   = time.Second
-	// firstHashesBytes is the size up to which a takeover reads a copy without hashes.
-	firstHashesBytes = 256 << 20
 	// inUseFor is the time after its last write for which a file counts as in use.
 	inUseFor = time.Minute
 	// maxLost limits Inspection.Lost.
@@ -96,16 +94,9 @@ func (s *Store) isExplained(p string) bool {
 	}
 }
 
-// ensureHashes reads small folders whose hashes are missing or damaged. Without hashes there is no anchor, and
-// the restore points would end. The sum of the version still shows damage.
+// ensureHashes reads small folders whose hashes are missing or damaged. The sum of the version still shows damage.
 func (s *Store) ensureHashes(ctx context.Context) error {
-	limit := int64(inspectBytes)
-	if len(s.chain) > 0 && s.state.Anchor == nil {
-		limit = firstHashesBytes
-	} else if s.state.Phase.unique() { // there is no sum to compare with either
-		return nil
-	}
-	if s.hashesFit() || !s.state.Whole || s.extent.Size > limit {
+	if s.state.Phase.unique() || s.hashesFit() || !s.state.Whole || s.extent.Size > inspectBytes {
 		return nil
 	}
 	return s.Scan(ctx, s.state.ID)
@@ -156,11 +147,11 @@ func sameOutline(p string, a, b *tree.Entry) bool {
 func (s *Store) findDamage(ctx context.Context, baseline *tree.Index) string {
 	ctx, cancel := context.WithTimeout(ctx, inspectFor)
 	defer cancel()
-	paths, _ := newestFiles(baseline, inspectBytes)
+	paths := newestFiles(baseline, inspectBytes)
 	key := tree.KeyOf(s.hashes.id)
 	for _, p := range paths {
 		e := baseline.Get(p).Clone()
-		if err := hashFile(ctx, s.folders, key, p, e); err == nil && e.Hashes.Sum() != baseline.Get(p).Hashes.Sum() {
+		if err := s.folders.HashFile(ctx, key, p, e); err == nil && e.Hashes.Sum() != baseline.Get(p).Hashes.Sum() {
 			return p
 		}
 	}
@@ -182,9 +173,6 @@ func (s *Store) Adopt(ctx context.Context, id string) error {
 		return err
 	}
 	if !s.state.Whole { // the person accepts the files as they are
-		if err := s.openAnchor(Routine); err != nil {
-			return fmt.Errorf("preserve the restore points: %w", err)
-		}
 		if err := s.forgetHashes(); err != nil {
 			return fmt.Errorf("remove the stored hashes: %w", err)
 		}
@@ -222,13 +210,9 @@ func (s *Store) Own(ctx context.Context, live takeover.Version) error {
 
 func (s *Store) becomeAuthor(ctx context.Context) (err error) {
 	s.Unscan()
-	if s.state.Anchor == nil || s.state.Reason == Edited { // an edit has opened the anchor, and has spared nothing
-		s.state.Whole = s.state.Phase.whole()
-		if err := s.openAnchor(Takeover); err != nil {
-			return err
-		}
-		_ = s.spare(ctx) // the program starts also on a full disk
-	}
+	s.saveBeforeChange(ctx, Takeover)
+	s.backlog = backlog{}
+	s.state.forgetUnsavedLoss()
 	s.state.enter(authoring)
 	s.state.Reason = Routine
 	s.state.Edit = edit{}
@@ -266,18 +250,4 @@ func (s *Store) Seal(c Commit) error {
 func (s *Store) Distrust() error {
 	s.state.enter(foreign)
 	return s.saveState()
-}
-
-// Expire ends the restore points that are too old or damaged. It may be called while the program runs.
-func (s *Store) Expire() error {
-	if s.found != nil && time.Since(s.found.used) >= findFor {
-		s.found = nil
-	}
-	if err := s.loadKeptSets(); err != nil {
-		return err
-	}
-	if err := s.auditSome(); err != nil {
-		return fmt.Errorf("check the saved states: %w", err)
-	}
-	return s.trim()
 }

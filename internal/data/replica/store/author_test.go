@@ -2,11 +2,13 @@ package store
 
 import (
 	"bytes"
+	"encoding/json"
 	"os"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
@@ -68,12 +70,14 @@ func (a *author) dropMark() {
 	file, err := os.Create(a.path(hashesName))
 	check(a.T, err)
 	defer file.Close()
-	w := hashWriter{opWriter: opWriter{file: file, salt: hashesSalt}}
+	w := hashWriter{Writer: journal.Writer{File: file, Salt: hashesSalt}}
 	for p, e := range a.hashes.All() {
 		check(a.T, w.change(p, nil, e))
 	}
 	check(a.T, w.endRecords())
-	check(a.T, w.writeCommit(commitOf(0, a.hashes.Sums())))
+	commit, err := json.Marshal(commitOf(0, a.hashes.Sums()))
+	check(a.T, err)
+	check(a.T, w.Append(journal.KindCommit, commit))
 }
 
 // writeUnseen changes a file, and keeps its size and date.

@@ -46,14 +46,14 @@ func (d *deletions) worthAPoint(op tree.Op, old *tree.Entry, now time.Time) bool
 
 // saveBeforeDeletion looks at the first batch of a version, which has the removals.
 func (s *Store) saveBeforeDeletion(ctx context.Context, ops []tree.Op) error {
-	if s.journal.midVersion() || s.state.Phase.unique() || s.state.Phase == filling {
+	if s.journal.MidVersion() || s.state.Phase.unique() || s.state.Phase == filling {
 		return nil
 	}
 	for _, op := range ops {
 		if !s.deleted.worthAPoint(op, s.index.Get(op.Path), time.Now()) {
 			continue
 		}
-		if s.journal.committed > 0 {
+		if s.Behind() {
 			if err := s.Checkpoint(ctx); err != nil {
 				return err
 			}

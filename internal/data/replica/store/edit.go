@@ -139,30 +139,24 @@ func (s *Store) editedFile() (files map[string]*tree.Entry, err error) {
 
 // keepEdit is keep for the replay of a repair. It saves one edited file by itself, so that its restore leaves the
 // newer data of the service alone. named reports whether the edit needs no other saved state.
-func (s *Store) keepEdit(ctx context.Context, affected effects, reserved int64) (whole, named bool, err error) {
+func (s *Store) keepEdit(ctx context.Context, affected effects) (named bool, err error) {
 	lost := affected.losses()
 	files, err := s.editedFile()
 	if err != nil {
-		return false, false, err
+		return false, err
 	}
 	if files == nil {
-		whole, err = s.keep(ctx, lost, reserved)
-		return whole, len(lost) > 0, err
+		err = s.keep(ctx, lost)
+		return len(lost) > 0, err
 	}
 	replaced := false
 	for p, e := range files {
 		replaced = replaced || lost[p] != nil || (affected[p] != nil && affected[p].new.Kind != 0 && affected[p].new.Mode != e.Mode)
 	}
-	n := len(s.kept)
-	switch {
-	case !replaced: // the holder has got the same edit
-		return false, true, nil
-	case n > 0 && s.kept[n-1].Edit != "" && s.kept[n-1].Commit.Sums == s.state.Sums: // an interrupted attempt has done it
-		return false, true, nil
-	case n >= maxKept:
-		return false, false, errTooManyKept
+	if !replaced { // the holder has got the same edit
+		return true, nil
 	}
-	return false, true, s.keepPart(files, Edited, reserved)
+	return true, s.keepPart(ctx, files, Edited)
 }
 
 // noteRecalled ends the warning about the edit in a saved state, which is being restored.

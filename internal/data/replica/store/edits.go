@@ -120,7 +120,7 @@ func (s *Store) hasStoredContent(ctx context.Context, p string, found *tree.Entr
 		return false
 	}
 	read := found.Clone()
-	err := hashFile(ctx, s.folders, tree.KeyOf(s.hashes.id), p, read)
+	err := s.folders.HashFile(ctx, tree.KeyOf(s.hashes.id), p, read)
 	return err == nil && read.Hashes.Sum() == known.Hashes.Sum()
 }
 
@@ -149,7 +149,7 @@ func (s *Store) replayUnedited(visit func(tree.Op) error) error {
 	for _, p := range s.state.Edited {
 		edited[string(p)] = true
 	}
-	return s.journal.replay(func(op tree.Op) error {
+	return s.journal.Replay(func(op tree.Op) error {
 		if len(edited) > 0 && (edited[op.Path] || tree.Below(op.Path, edited)) {
 			return nil
 		}

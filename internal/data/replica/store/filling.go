@@ -27,7 +27,7 @@ func (s *Store) markFilling(ahead time.Duration) error {
 
 // filledUntil returns the time after which a change is not one of the first copy.
 func (s *Store) filledUntil() (time.Time, error) {
-	info, err := s.journal.file.Stat()
+	info, err := s.journalFile.Stat()
 	if err != nil {
 		return time.Time{}, err
 	}

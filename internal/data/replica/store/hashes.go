@@ -10,6 +10,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
@@ -17,7 +18,7 @@ import (
 // The file of hashes has each entry of the folders with the hashes of its blocks. A change appends the
 // differences and a commit, so the file up to any commit is an earlier state.
 //
-// A frame of the kind frameHashes has records. A record is one operation (Put or Remove) after its length,
+// A frame of the kind journal.KindHashes has records. A record is one operation (Put or Remove) after its length,
 // the number of a block, a count, and that many hashes from this block on.
 const (
 	hashesSalt = 0x686173686573
@@ -55,21 +56,21 @@ func loadHashes(name string, limit int64) (h hashes, err error) {
 	}
 	defer file.Close()
 	index := new(tree.Index)
-	_, err = readFrames(file, hashesSalt, 0, limit, func(f frame) error {
-		if f.kind == frameHashes {
-			return applyRecords(index, f.body)
+	_, err = journal.ReadFrames(file, hashesSalt, 0, limit, func(f journal.Frame) error {
+		if f.Kind == journal.KindHashes {
+			return applyRecords(index, f.Body)
 		}
 		var c hashesCommit
-		if err := json.Unmarshal(f.body, &c); err != nil {
-			return errDamaged
+		if err := json.Unmarshal(f.Body, &c); err != nil {
+			return journal.ErrDamaged
 		}
 		if h.Index == nil {
-			h.first = f.end
+			h.first = f.End
 		}
-		h = hashes{Index: index.Clone(), id: c.ID, at: c.Time, first: h.first, end: f.end, proven: c.Proven}
+		h = hashes{Index: index.Clone(), id: c.ID, at: c.Time, first: h.first, end: f.End, proven: c.Proven}
 		return nil
 	})
-	if errors.Is(err, errDamaged) {
+	if errors.Is(err, journal.ErrDamaged) {
 		return hashes{}, nil // the next Scan makes them again
 	}
 	return h, err
@@ -77,22 +78,22 @@ func loadHashes(name string, limit int64) (h hashes, err error) {
 
 func applyRecords(index *tree.Index, records []byte) error {
 	const lengthBytes, placeBytes, hashBytes = 4, 8, 8
-	edit := editor{index: index}
-	defer edit.end()
+	edit := tree.Editor{Index: index}
+	defer edit.End()
 	for len(records) >= lengthBytes {
 		length := uint64(binary.BigEndian.Uint32(records))
 		records = records[lengthBytes:]
 		if length+placeBytes > uint64(len(records)) {
-			return errDamaged
+			return journal.ErrDamaged
 		}
 		ops, err := tree.Decode(records[:length])
 		first := int64(binary.BigEndian.Uint32(records[length:]))
 		count := int64(binary.BigEndian.Uint32(records[length+4:]))
 		records = records[length+placeBytes:]
 		if err != nil || len(ops) != 1 || count*hashBytes > int64(len(records)) || first+count > tree.Blocks(ops[0].Meta.Size) {
-			return errDamaged
+			return journal.ErrDamaged
 		}
-		e := edit.apply(ops[0])
+		e := edit.Apply(ops[0])
 		for n := range count {
 			e.Hashes.Set(first+n, binary.BigEndian.Uint64(records))
 			records = records[hashBytes:]
@@ -103,7 +104,7 @@ func applyRecords(index *tree.Index, records []byte) error {
 
 // hashWriter appends records.
 type hashWriter struct {
-	opWriter
+	journal.Writer
 	records []byte
 }
 
@@ -115,7 +116,7 @@ func (w *hashWriter) record(op tree.Op, first int64, run []uint64) error {
 	for _, hash := range run {
 		w.records = binary.BigEndian.AppendUint64(w.records, hash)
 	}
-	if len(w.records) < batchBytes {
+	if len(w.records) < journal.BatchBytes {
 		return nil
 	}
 	return w.endRecords()
@@ -124,7 +125,7 @@ func (w *hashWriter) record(op tree.Op, first int64, run []uint64) error {
 func (w *hashWriter) endRecords() error {
 	records := w.records
 	w.records = records[:0]
-	return w.write(frameHashes, records)
+	return w.Append(journal.KindHashes, records)
 }
 
 // change records the step from one entry to the next.
@@ -174,10 +175,14 @@ func (w *hashWriter) append(old hashes, index *tree.Index, id string) error {
 	c.Sums = index.Sums()
 	c.ID = id
 	c.Time = time.Now()
-	if err := w.writeCommit(c); err != nil {
+	body, err := json.Marshal(c)
+	if err != nil {
 		return err
 	}
-	return w.flush()
+	if err := w.Append(journal.KindCommit, body); err != nil {
+		return err
+	}
+	return w.Flush()
 }
 
 // Record stores the hashes of the folders. They belong to the data with this ID, and reads have proven them. The
@@ -187,7 +192,7 @@ func (s *Store) Record(index *tree.Index, id string) error {
 	name := s.path(hashesName)
 	anew := !old.keyed(id) || old.end > 2*old.first+spareHashBytes
 	if info, err := os.Stat(name); err != nil || info.Size() != old.end {
-		anew = true // its tail is torn or damaged, and the anchor may share the file
+		anew = true // its tail is torn or damaged
 	}
 	if anew {
 		old = hashes{Index: new(tree.Index)}
@@ -200,12 +205,12 @@ func (s *Store) Record(index *tree.Index, id string) error {
 		return fmt.Errorf("store the hashes: %w", err)
 	}
 	defer file.Close()
-	w := hashWriter{opWriter: opWriter{file: file, salt: hashesSalt, end: old.end, flushed: old.end}}
+	w := hashWriter{Writer: journal.Writer{File: file, Salt: hashesSalt, End: old.end}}
 	if err := w.append(old, index, id); err != nil {
 		return fmt.Errorf("store the hashes: %w", err)
 	}
 	if anew {
-		old.first = w.end
+		old.first = w.End
 		if err := os.Rename(name, s.path(hashesName)); err != nil {
 			return fmt.Errorf("replace the file of hashes: %w", err)
 		}
@@ -213,8 +218,8 @@ func (s *Store) Record(index *tree.Index, id string) error {
 			return fmt.Errorf("flush the name of the file of hashes: %w", err)
 		}
 	}
-	s.written += w.end - old.end
-	s.hashes = hashes{Index: index, id: id, at: time.Now(), first: old.first, end: w.end, proven: true}
+	s.written += w.End - old.end
+	s.hashes = hashes{Index: index, id: id, at: time.Now(), first: old.first, end: w.End, proven: true}
 	if s.state.cutOff() && !s.state.Stopped.IsZero() { // the hashes now have all changes from before this run
 		s.state.Stopped = time.Time{}
 		if err := s.saveState(); err != nil {
@@ -245,12 +250,12 @@ func sameFiles(a, b tree.Sums) bool { return a.Outline == b.Outline && a.Content
 // replayedIndex returns the stored hashes with the changes of the journal. It reads those blocks from the
 // folders, so a patch that has met a damaged block shows in the sums.
 func (s *Store) replayedIndex(ctx context.Context) (*tree.Index, error) {
-	edit := editor{index: s.hashes.Clone()}
-	err := s.journal.replay(func(op tree.Op) error {
+	edit := tree.Editor{Index: s.hashes.Clone()}
+	err := s.journal.Replay(func(op tree.Op) error {
 		if op.Verb == tree.Move && s.hashes.Get(op.Path) != nil {
 			return nil // an interrupted replay has stored its hashes already
 		}
-		if e := edit.apply(op); op.Verb == tree.Write {
+		if e := edit.Apply(op); op.Verb == tree.Write {
 			e.Hashes.Set(op.Offset/tree.BlockSize, tree.Unknown)
 		}
 		return nil
@@ -258,17 +263,17 @@ func (s *Store) replayedIndex(ctx context.Context) (*tree.Index, error) {
 	if err != nil {
 		return nil, err
 	}
-	edit.end()
-	for _, p := range edit.index.Changed(s.hashes.Index) {
-		if e := edit.index.Get(p); e != nil {
+	edit.End()
+	for _, p := range edit.Index.Changed(s.hashes.Index) {
+		if e := edit.Index.Get(p); e != nil {
 			e = e.Clone()
 			if err := s.hashUnknown(ctx, p, e); err != nil {
 				return nil, err
 			}
-			edit.index.Set(p, e)
+			edit.Index.Set(p, e)
 		}
 	}
-	return edit.index, nil
+	return edit.Index, nil
 }
 
 func (s *Store) hashUnknown(ctx context.Context, p string, e *tree.Entry) (err error) {

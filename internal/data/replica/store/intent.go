@@ -37,8 +37,8 @@ func (s *Store) Intents() []Intent { return s.state.Intents }
 
 // isStaged reports whether the journal has a restore whose replay has not begun. Its ID may never have committed.
 func (s *Store) isStaged() bool {
-	if s.journal.committed == 0 || s.state.Replaying > 0 || s.journal.last.ID == s.state.ID {
+	if !s.Behind() || s.state.Replaying > 0 || s.journal.Last().ID == s.state.ID {
 		return false
 	}
-	return slices.ContainsFunc(s.state.Intents, func(i Intent) bool { return i.ID == s.journal.last.ID })
+	return slices.ContainsFunc(s.state.Intents, func(i Intent) bool { return i.ID == s.journal.Last().ID })
 }

@@ -27,12 +27,29 @@ type Start struct {
 // Loss has the changes of this device that a takeover on an older copy has left behind. Its times are only shown
 // to people.
 type Loss struct {
-	Point uint64    `json:"point"` // the saved state that has them
+	Point uint64    `json:"point"` // the saved state that has them, or 0 until there is one
 	From  time.Time `json:"from"`
 	To    time.Time `json:"to"`
 	// Unsent is true if the program made them here, and no standby had confirmed them.
 	Unsent bool      `json:"unsent,omitempty"`
 	Found  time.Time `json:"found"`
+}
+
+func (l Loss) unsaved() bool { return l.Point == 0 && !l.Found.IsZero() }
+
+// noteSaved records that a saved state has the content of the folders.
+func (s *state) noteSaved(number uint64) {
+	s.Saved = true
+	if s.Loss.unsaved() {
+		s.Loss.Point = number
+	}
+}
+
+// forgetUnsavedLoss is called when the folders get other content.
+func (s *state) forgetUnsavedLoss() {
+	if s.Loss.unsaved() {
+		s.Loss = Loss{}
+	}
 }
 
 // Swap is a folder that somebody has put in the place of the program's own.
@@ -75,7 +92,6 @@ func (s *Store) TakeStarts(ctx context.Context, starts []Start) error {
 	if err := s.setApart(ctx, Failover); err != nil {
 		return err
 	}
-	loss.Point = s.state.Generation
 	s.state.Loss = loss
 	return s.saveState()
 }

@@ -49,7 +49,7 @@ func (s *state) fateOf(old folderMark, marks []folderMark, knowsFilled bool) fol
 // rests reports whether the program has ended here in order, and no other data has arrived since. What a person
 // then does to the folders is meant.
 func (s *Store) rests() bool {
-	return s.journal.committed == 0 && (s.state.Vacated || (s.state.Phase.author() && !s.state.cutOff()))
+	return !s.Behind() && (s.state.Vacated || (s.state.Phase.author() && !s.state.cutOff()))
 }
 
 // Sealed reports whether the folders are the last version of a program that ran here, or wait to be filled again.
@@ -66,7 +66,7 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 		return err
 	}
 	rests := s.rests()
-	author := rests || (s.state.Phase.author() && s.journal.committed == 0)
+	author := rests || (s.state.Phase.author() && !s.Behind())
 	fates := map[folderFate]int{}
 	var swapped string
 	var changed []string
@@ -113,14 +113,9 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 	case missing > 0:
 		s.state.Edit = edit{}
 	}
-	if err := s.leave(reason, next); err != nil {
-		return err
-	}
-	// A saved state names its folders by their places in the list, so only folders at the end may be new.
+	s.leave(reason, next)
+	// The hashes name the folders by their places in the list, so only folders at the end may be new.
 	if n := len(s.state.Folders); n > len(marks) || !slices.EqualFunc(marks[:n], s.state.Folders, sameBase) {
-		if err := s.dropChain(); err != nil {
-			return err
-		}
 		if err := s.forgetHashes(); err != nil {
 			return err
 		}

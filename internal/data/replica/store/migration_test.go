@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -128,7 +127,9 @@ func (*scene) maintain(t *testing.T, s *Store) { check(t, s.Maintain(t.Context()
 
 // compare checks the version, the folder and all saved states. It accepts further states, but none that was dropped.
 func (sc *scene) compare(t *testing.T, s *Store) {
-	assessAnchor(t, s)
+	if s.state.Phase == authoring { // a holder stores its hashes, by which a renamed file is found
+		check(t, s.Scan(t.Context(), s.Copy().ID))
+	}
 	if got := s.Copy(); got.ID != sc.Copy.ID || got.Version != sc.Copy.Version || got.Whole != sc.Copy.Whole || s.Notes().DamagedFile != "" {
 		t.Errorf("the copy is %+v with %+v, want %+v", got, s.Notes(), sc.Copy)
 	}
@@ -154,20 +155,6 @@ func (sc *scene) compare(t *testing.T, s *Store) {
 		if number < sc.States[len(sc.States)-1].Point.Number {
 			t.Errorf("the list has gained the old state %s", pointSummary(p))
 		}
-	}
-}
-
-// assessAnchor shows the folders to a Store that has anchors, as the replica does. Only then does it find renamed
-// files and missing blocks.
-func assessAnchor(t *testing.T, s *Store) {
-	anchored, ok := any(s).(interface {
-		AnchorID() string
-		Present(id string) *tree.Index
-		Assess(context.Context, *tree.Index) error
-	})
-	if id := s.Copy().ID; ok && anchored.AnchorID() == id {
-		check(t, s.Scan(t.Context(), id))
-		check(t, anchored.Assess(t.Context(), anchored.Present(id)))
 	}
 }
 

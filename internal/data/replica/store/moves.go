@@ -23,7 +23,7 @@ const (
 
 // MovesFrom returns the size from which renamed files are worth a Move, or 0 if the Store takes none now.
 func (s *Store) MovesFrom() int64 {
-	if !s.takesMoves() || s.journal.midVersion() {
+	if !s.takesMoves() || s.journal.MidVersion() {
 		return 0
 	}
 	return s.JournalBytes/moveShare + int64(s.index.Len())*moveEntryBytes
@@ -35,7 +35,7 @@ func (s *Store) takesMoves() bool {
 
 // Settle is a Checkpoint that does not end the stream.
 func (s *Store) Settle(ctx context.Context) error {
-	if !s.Behind() || s.journal.midVersion() {
+	if !s.Behind() || s.journal.MidVersion() {
 		return nil
 	}
 	if err := s.Checkpoint(ctx); err != nil || s.index != nil {
@@ -51,8 +51,8 @@ func (s *Store) receiveMove(op tree.Op) error {
 	}
 	s.index.Set(op.Path, e)
 	s.index.Set(op.From, nil)
-	s.journal.moves = true
-	return s.journal.add(op)
+	s.urgent = true
+	return s.journal.Add(op)
 }
 
 func (s *Store) noteMove(all effects, op tree.Op) error {
@@ -117,55 +117,4 @@ func (a *applier) rename(from, to string) error {
 	return a.within(path.Dir(from), func() error {
 		return a.within(path.Dir(to), func() error { return root.Rename(old, name) })
 	})
-}
-
-// findRenamed returns the present paths of files of an anchor that have got other ones. differing has the
-// paths of the anchor whose entries have changed. A file is recognized also after some writes.
-func findRenamed(anchor, present *tree.Index, differing []string) map[string]string {
-	renamed := map[string]string{}
-	if len(differing) == 0 {
-		return renamed
-	}
-	added := map[uint64]string{}
-	for _, p := range present.Differing(anchor) {
-		if anchor.Get(p) == nil {
-			for _, mark := range fingerprints(present.Get(p)) {
-				added[mark] = p
-			}
-		}
-	}
-	for _, p := range differing {
-		for _, mark := range fingerprints(anchor.Get(p)) {
-			if to, ok := added[mark]; ok {
-				renamed[p] = to
-				break
-			}
-		}
-	}
-	return renamed
-}
-
-// fingerprints returns the sum of a file, and the hashes of a few of its blocks.
-func fingerprints(e *tree.Entry) []uint64 {
-	marks := []uint64{e.Hashes.Sum()}
-	for n := int64(1); n < tree.Blocks(e.Size); n *= 4 {
-		marks = append(marks, e.Hashes.At(n-1))
-	}
-	return slices.DeleteFunc(marks, func(mark uint64) bool { return mark == tree.Zero })
-}
-
-// moveBack emits a Move for each renamed file of an anchor, and returns the state after them.
-func moveBack(present *tree.Index, a *anchor, emit func(tree.Op) error) (*tree.Index, error) {
-	edit := editor{index: present.Clone()}
-	for _, p := range slices.Sorted(maps.Keys(a.renamed)) {
-		op := tree.Op{Verb: tree.Move, Path: p, From: a.renamed[p]}
-		if edit.index.Get(op.From) == nil || present.Get(p) != nil || tree.RootOf(p) != tree.RootOf(op.From) || present.BelowFile(p) {
-			continue
-		}
-		edit.apply(op)
-		if err := emit(op); err != nil {
-			return nil, err
-		}
-	}
-	return edit.index, nil
 }

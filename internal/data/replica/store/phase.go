@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/history"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
@@ -64,7 +65,7 @@ func (f flags) phase() phase {
 }
 
 // Reason says why a state was saved. The values are stored, and shown by `data list --json`.
-type Reason string
+type Reason = history.Reason
 
 // The reasons. The last four stay until a person drops them.
 const (

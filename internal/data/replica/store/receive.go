@@ -44,7 +44,7 @@ func (s *Store) Begin(ctx context.Context, used int64, isDiverged bool) error {
 		}
 	}
 	// Files that are much like the holder's are repaired through the journal, which saves only what differs.
-	if s.Copy().Whole || s.journal.midVersion() || s.index.Used() > used/2 {
+	if s.Copy().Whole || s.journal.MidVersion() || s.index.Used() > used/2 {
 		return nil
 	}
 	return s.beginFilling(ctx)
@@ -69,7 +69,7 @@ func (s *Store) reasonToYield() Reason {
 
 // setApart makes the present version a state that is saved before the next one is confirmed.
 func (s *Store) setApart(ctx context.Context, reason Reason) error {
-	if s.journal.committed > 0 {
+	if s.Behind() {
 		if err := s.Checkpoint(ctx); err != nil {
 			return err
 		}
@@ -110,16 +110,13 @@ func (s *Store) beginFilling(ctx context.Context) error {
 			present[p] = e
 		}
 	}
-	if _, err := s.keep(ctx, present, 0); err != nil {
-		return err
-	}
-	if err := s.openAnchor(Routine); err != nil {
+	if err := s.keep(ctx, present); err != nil {
 		return err
 	}
 	if err := s.markFilling(0); err != nil {
 		return err
 	}
-	if err := s.journal.file.Sync(); err != nil {
+	if err := s.journalFile.Sync(); err != nil {
 		return fmt.Errorf("flush the time of the first copy: %w", err)
 	}
 	s.state.Commit = Commit{}
@@ -143,7 +140,7 @@ func (s *Store) Receive(ctx context.Context, ops []tree.Op) error {
 	if err := s.receiveEntries(ops); err != nil {
 		return err
 	}
-	if s.journal.end-s.journal.committed > 2*s.index.Used()+spareJournals*defaultJournalBytes {
+	if s.journal.Uncommitted() > 2*s.index.Used()+spareJournals*defaultJournalBytes {
 		return errors.New("the data changes faster than it arrives")
 	}
 	return nil
@@ -193,7 +190,7 @@ func (s *Store) record(op tree.Op) error {
 		s.applier.behind = true
 		return s.applier.apply(op)
 	}
-	return s.journal.add(op)
+	return s.journal.Add(op)
 }
 
 func (s *Store) grow(inodes int64) {
@@ -230,7 +227,7 @@ func (s *Store) receiveEntry(op tree.Op, writes []tree.Op) error {
 		return s.receiveMove(op)
 	}
 	if op.Verb == tree.Remove && isCompanion(op.Path) && s.hashes.Index != nil && s.hashes.Get(op.Path) != nil {
-		s.journal.endsLog = true
+		s.urgent = true
 	}
 	if err := s.record(op); err != nil || op.Verb == tree.Remove {
 		s.index.Set(op.Path, nil)
@@ -332,17 +329,23 @@ func (s *Store) endFilling(ctx context.Context, c Commit) error {
 }
 
 func (s *Store) commitJournal(ctx context.Context, c Commit) error {
-	before := s.journal.committed
+	before := s.journal.Committed()
 	if before == 0 {
 		s.oldest = time.Now()
 	}
-	if err := s.journal.commit(c); err != nil {
+	if err := s.journal.Commit(c); err != nil {
 		return err
 	}
-	s.written += s.journal.committed - before
+	s.written += s.journal.Committed() - before
 	// Unique content may turn out to have no room to be kept, and then the version must not be confirmed.
-	urgent := s.state.Phase.unique() || s.journal.moves || s.journal.endsLog
-	if urgent || max(s.journal.end, s.journal.plain/2) >= s.JournalBytes || time.Since(s.oldest) >= pointEvery {
+	if s.state.Phase.unique() || s.urgent || s.journal.Reaches(s.JournalBytes) || time.Since(s.oldest) >= pointEvery {
+		return s.Checkpoint(ctx)
+	}
+	if !s.owesPoint() || !s.hashesFit() {
+		return nil
+	}
+	// After an error the checkpoint tries again. It can tell an edit from damage, and can make room.
+	if err := s.savePoint(ctx, s.newState(s.state.Reason), beforeReplay); err != nil && !IsFull(err) && ctx.Err() == nil {
 		return s.Checkpoint(ctx)
 	}
 	return nil

@@ -69,7 +69,7 @@ func TestCopiesOfReleaseOpenWhole(t *testing.T) {
 			check(t, err)
 			want := archivedFiles(t, fmt.Sprintf("%s/%d.tar", root, saved.ID))
 			if got := savedFiles(t, past); !maps.Equal(got, want) || past.Kept != saved.Kept || past.Reason != saved.Reason {
-				t.Errorf("the state %+v is %+v with %.200q, want %.200q", saved, past.Point, got, want)
+				t.Errorf("the state %+v is %+v with %.200q, want %.200q", saved, past.Summary, got, want)
 			}
 			past.Close()
 		}

@@ -2,7 +2,9 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"path"
 	"strings"
 	"time"
 
@@ -14,9 +16,24 @@ import (
 // becomes a saved state itself. The caller has stored an Intent, and Restore calls commit, once or twice, before
 // the device gives up any of its copy. After an error up to there, the folders and the saved state are as they were.
 func (s *Store) Restore(ctx context.Context, number uint64, id string, commit func() error) error {
-	if _, err := s.point(number); err != nil {
+	if !s.hasPoint(number) {
+		return ErrNoPoint
+	}
+	s.chosen = number
+	defer func() { s.chosen = 0 }()
+	err := s.restore(ctx, number, id, commit)
+	damage, met := errors.AsType[damageError](err)
+	if !met {
 		return err
 	}
+	// The person may have asked for the restore because of that damage, so the folders are saved as they are.
+	if err := s.Spoil(damage.path); err != nil {
+		return err
+	}
+	return s.restore(ctx, number, id, commit)
+}
+
+func (s *Store) restore(ctx context.Context, number uint64, id string, commit func() error) error {
 	skipsJournal, err := s.prepareRestore(ctx, id)
 	if err != nil {
 		return err
@@ -35,7 +52,11 @@ func (s *Store) Restore(ctx context.Context, number uint64, id string, commit fu
 		}
 		return past.Read(p, n, b)
 	}
-	result, err := s.rehearse(past, read)
+	target, err := past.keyed(id, read)
+	if err != nil {
+		return err
+	}
+	result, err := s.rehearse(target, past.Partial, read)
 	if err != nil {
 		return err
 	}
@@ -56,11 +77,11 @@ func (s *Store) Restore(ctx context.Context, number uint64, id string, commit fu
 	if err := s.emptyJournal(); err != nil {
 		return err
 	}
-	if err := s.emitRestore(past, read, s.journal.add); err != nil {
+	if err := s.emitRestore(target, past.Partial, read, s.journal.Add); err != nil {
 		return err
 	}
 	restored := Commit{Copy: takeover.Copy{ID: id, Whole: true, Time: time.Now()}, Sums: result.Sums()}
-	if err := s.journal.commit(restored); err != nil {
+	if err := s.journal.Commit(restored); err != nil {
 		return err
 	}
 	if err := s.replayRestore(context.WithoutCancel(ctx), commit); err != nil {
@@ -96,27 +117,23 @@ func (s *Store) prepareRestore(ctx context.Context, id string) (skipsJournal boo
 	if err := s.Verify(ctx); err != nil {
 		return false, err
 	}
-	if s.pending() && s.hashesFit() && s.hashes.keyed(id) {
+	if s.Behind() && s.state.Whole && s.state.Replaying == 0 && s.hashesFit() && s.hashes.keyed(id) {
 		affected, err := s.affected()
 		if err != nil {
 			return false, err
 		}
-		room, err := s.room(s.Dir)
 		// The blocks go to a point, from there to the journal, and into the folders.
-		if err != nil || 3*affected.overwritten()+affected.growth().bytes+s.chainSize() > room {
-			return true, err
+		if 3*affected.overwritten()+affected.growth().bytes+s.pointBytes() > s.room() {
+			return true, nil
 		}
 	}
 	if err := s.Checkpoint(ctx); err != nil {
 		return false, err
 	}
-	if err := s.Know(ctx, id); err != nil {
-		return false, err
+	if s.Present(id) != nil {
+		return false, nil
 	}
-	if s.state.Anchor != nil && s.AnchorID() != tree.Lineage(id) {
-		return false, s.closeAnchor(ctx, 0)
-	}
-	return false, s.Assess(ctx, s.hashes.Index)
+	return false, s.Scan(ctx, id)
 }
 
 // Restorable returns the reason why a saved state cannot be restored, as far as the running program lets it tell.
@@ -126,38 +143,60 @@ func (s *Store) Restorable(ctx context.Context, number uint64) error {
 		return err
 	}
 	defer past.Close()
-	if err := past.complete(); err != nil || !s.hashes.keyed(s.state.ID) {
+	if err := past.complete(); err != nil {
 		return err
 	}
+	if !s.hashes.keyed(past.Lineage) {
+		return nil
+	}
 	// The stored hashes are some minutes old, which will do for the room.
-	_, err = s.rehearse(past, func(string, int64, *tree.Block) error { return ctx.Err() })
+	_, err = s.rehearse(past.Index, past.Partial, func(string, int64, *tree.Block) error { return ctx.Err() })
 	return err
 }
 
 func (p *Past) complete() error {
-	if len(p.Incomplete) > 0 {
-		return fmt.Errorf("no device has all of %s from that time; `data export` saves the other files", p.folders.Abs(p.Incomplete[0]))
+	if p.Lacks != "" {
+		return fmt.Errorf("the state has lost a part of %s; `data export` saves its other files, and `data list` shows the states of other devices", p.Lacks)
 	}
-	return nil
+	if dirs, fits := p.Dirs(); !fits {
+		return fmt.Errorf("the state has other folders than the service has now: %s; `data export` saves its files", strings.Join(dirs, ", "))
+	}
+	for name := range p.Index.Paths() {
+		if !p.store.folders.Covers(name) || (!tree.IsRoot(name) && !p.Index.Get(path.Dir(name)).Is(tree.Dir)) {
+			return fmt.Errorf("%.80q has no place in the present folders", name)
+		}
+	}
+	return tree.CheckSize(p.Index.Len(), p.Index.Size())
 }
 
-// Know reads the folders, unless the stored hashes describe them with the key of this ID.
-func (s *Store) Know(ctx context.Context, id string) error {
-	if s.hashesFit() && s.hashes.keyed(id) {
-		return nil
+// keyed returns the Index with the key of an ID.
+func (p *Past) keyed(id string, read readBlock) (*tree.Index, error) {
+	if p.Lineage == tree.Lineage(id) {
+		return p.Index, nil
 	}
-	return s.Scan(ctx, id)
+	index := new(tree.Index)
+	key := tree.KeyOf(id)
+	var block tree.Block
+	for _, name := range p.Index.SortedPaths() {
+		saved := p.Index.Get(name)
+		e := &tree.Entry{Meta: saved.Meta}
+		for n := range saved.Blocks() {
+			if err := read(name, n, &block); err != nil {
+				return nil, err
+			}
+			e.Hashes.Set(n, key.Hash(&block))
+		}
+		index.Set(name, e)
+	}
+	return index, nil
 }
-
-// readBlock fills b with block n of a file of a saved state.
-type readBlock func(p string, n int64, b *tree.Block) error
 
 // rehearse reads all that a restore needs, checks the room, and returns the result.
-func (s *Store) rehearse(past *Past, read readBlock) (*tree.Index, error) {
+func (s *Store) rehearse(saved *tree.Index, partial bool, read readBlock) (*tree.Index, error) {
 	result := s.hashes.Clone()
 	var journaled int64
 	var inodes int64
-	err := s.emitRestore(past, read, func(op tree.Op) error {
+	err := s.emitRestore(saved, partial, read, func(op tree.Op) error {
 		journaled += int64(len(op.Data))
 		switch op.Verb {
 		case tree.Remove:
@@ -166,7 +205,7 @@ func (s *Store) rehearse(past *Past, read readBlock) (*tree.Index, error) {
 			if result.Get(op.Path) == nil {
 				inodes++
 			}
-			result.Set(op.Path, past.Index.Get(op.Path))
+			result.Set(op.Path, saved.Get(op.Path))
 			return s.folders.CheckMeta(op.Path, op.Meta)
 		}
 		return nil
@@ -182,23 +221,23 @@ func (s *Store) rehearse(past *Past, read readBlock) (*tree.Index, error) {
 	return result, s.fitReplay(need, errNeeds)
 }
 
-func (s *Store) emitRestore(past *Past, read readBlock, emit func(tree.Op) error) error {
-	target := past.Index.Clone()
-	for p := range past.Index.All() {
+func (s *Store) emitRestore(saved *tree.Index, partial bool, read readBlock, emit func(tree.Op) error) error {
+	target := saved.Clone()
+	for p := range saved.All() {
 		if s.excluded(p) {
 			target.Set(p, nil)
 		}
 	}
 	for p, e := range s.hashes.All() {
-		if root, _, _ := strings.Cut(p, "/"); past.Index.Get(root) == nil { // a folder that the state does not have stays as it is
+		if root, _, _ := strings.Cut(p, "/"); saved.Get(root) == nil { // a folder that the state does not have stays as it is
 			target.Set(p, e)
 		}
 	}
 	var block tree.Block
-	return differences(s.hashes.Index, target, past.Partial, emit, func(p string, e *tree.Entry, n int64) error {
+	return differences(s.hashes.Index, target, partial, emit, func(p string, e *tree.Entry, n int64) error {
 		if err := read(p, n, &block); err != nil {
 			return err
 		}
-		return emit(writeOf(p, e.Meta, n, &block))
+		return emit(tree.Op{Verb: tree.Write, Path: p, Meta: e.Meta, Offset: n * tree.BlockSize, Data: block.Within(n, e.Size)})
 	})
 }

@@ -2,13 +2,17 @@ package store
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"math"
 	"os"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/history"
+	"github.com/edgeraft/edgeraft/internal/data/replica/retention"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
@@ -19,7 +23,7 @@ var ErrFull = errors.New("the disk is full")
 const (
 	// reserveInodes are left to other programs, and to the private directory.
 	reserveInodes = 64
-	// A takeover needs this much besides the replay, for the state, the hashes, a point and the anchor.
+	// A takeover needs this much besides the replay, for the state, the hashes and a restore point.
 	takeoverBytes  = 64 << 10
 	takeoverInodes = 8
 )
@@ -47,10 +51,10 @@ func free(dir string) (all demand, forUsers int64, err error) {
 	return all, forUsers, nil
 }
 
-// room returns the bytes that the Store may still use on the disk of a directory. It may be negative.
-func (s *Store) room(dir string) (int64, error) {
-	_, forUsers, err := free(dir)
-	return forUsers - s.Reserve, err
+// room returns the bytes that the private directory may still take. It may be negative.
+func (s *Store) room() int64 {
+	_, forUsers, _ := free(s.path()) // after an error there is none
+	return forUsers - s.Reserve
 }
 
 func errNeeds(dir string, missing int64) error {
@@ -79,18 +83,27 @@ func (s *Store) makeRoom(dir string, need demand) error {
 }
 
 func (s *Store) freeBytes(dir string, missing int64) error {
-	if size := s.freeable(dir); size >= missing && !s.restoring {
-		return s.prune(size - missing)
+	if s.freeable(dir) < missing || s.restoring {
+		return errNeeds(dir, missing)
 	}
-	return errNeeds(dir, missing)
+	goal := s.history.Usage().Bytes - missing
+	// An eighth at least, or each batch would have all lists read again.
+	short := retention.Shortage{Bytes: max(missing, s.pointBytes()/8), Urgent: true}
+	if err := s.shrink(context.Background(), history.Lender{Index: new(tree.Index)}, short); err != nil {
+		return err
+	}
+	if left := s.history.Usage().Bytes - goal; left > 0 {
+		return errNeeds(dir, left)
+	}
+	return nil
 }
 
 // freeable returns the bytes that the restore points take on the disk of a directory.
 func (s *Store) freeable(dir string) int64 {
-	if tree.MountOf(dir) != tree.MountOf(s.Dir) {
+	if tree.MountOf(dir) != tree.MountOf(s.Dir) || s.migrating() {
 		return 0
 	}
-	return s.chainSize()
+	return s.pointBytes()
 }
 
 // fitReplay checks that a replay, which must not stop halfway, finds its room. It may use the reserve.
@@ -167,4 +180,9 @@ func (c Config) Space() Space {
 		}
 	}
 	return space
+}
+
+// IsFull reports whether an error is a lack of room.
+func IsFull(err error) bool {
+	return errors.Is(err, ErrFull) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }

@@ -28,7 +28,6 @@ func (s *Store) Present(id string) *tree.Index {
 // a version whose hashes are stored. Scrub then has to go on with the search for damage.
 func (s *Store) Scan(ctx context.Context, id string) error {
 	s.Unscan()
-	s.anchor = nil // its pool is read again too
 	if err := s.Checkpoint(ctx); err != nil {
 		return err
 	}
@@ -37,7 +36,7 @@ func (s *Store) Scan(ctx context.Context, id string) error {
 	}
 	s.scrub = scrub{}
 	if s.hasVersion(id) {
-		s.scrub.paths = sortedPaths(s.hashes.Index)
+		s.scrub.paths = s.hashes.SortedPaths()
 		if err := s.Scrub(ctx); err != nil {
 			return err
 		}
@@ -100,7 +99,7 @@ func (s *Store) readAll(ctx context.Context, key tree.Key, known *tree.Index) (i
 		if e.Kind != tree.Link {
 			s.applier.unflushed.Add(p) // a killed process may have left it in the page cache
 		}
-		err := hashFile(ctx, s.folders, key, p, e)
+		err := s.folders.HashFile(ctx, key, p, e)
 		index.Set(p, e)
 		return err
 	})
@@ -149,20 +148,4 @@ func (s *Store) judgeAuthored(id string, found *tree.Index) error {
 		return s.NoteDamage(differing[0])
 	}
 	return s.Spoil(differing[0])
-}
-
-func hashFile(ctx context.Context, folders *tree.Folders, key tree.Key, p string, e *tree.Entry) error {
-	if e.Size == 0 {
-		return nil
-	}
-	return hashBlocks(ctx, folders, key, p, e, 0, tree.Blocks(e.Size))
-}
-
-func hashBlocks(ctx context.Context, folders *tree.Folders, key tree.Key, p string, e *tree.Entry, first, end int64) error {
-	file, err := folders.Read(p)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	return folders.Explain(p, key.Rehash(ctx, e, file, first, end, nil))
 }

@@ -52,9 +52,7 @@ func (s *Store) scrubSegment(ctx context.Context, p string) (blocks int64, damag
 	first := s.scrub.block
 	end := min(first+tree.SegmentBlocks, tree.Blocks(stored.Size))
 	found := stored.Clone()
-	if first < end {
-		err = hashBlocks(ctx, s.folders, tree.KeyOf(s.hashes.id), p, found, first, end)
-	}
+	err = s.folders.HashBlocks(ctx, tree.KeyOf(s.hashes.id), p, found, first, end)
 	if err != nil && !tree.IsGone(err) { // Maintain notices a file that is gone
 		return 0, false, err
 	}
@@ -68,4 +66,19 @@ func (s *Store) scrubSegment(ctx context.Context, p string) (blocks int64, damag
 		return blocks, s.isDamaged(p, n), nil // and not edited
 	}
 	return blocks, false, nil
+}
+
+// isDamaged reports whether a block of the folders lacks its stored hash, although the file looks unchanged.
+func (s *Store) isDamaged(p string, n int64) bool {
+	if !s.folders.Covers(p) {
+		return false
+	}
+	found, _ := s.folders.Stat(p) // an error is like no file
+	known := s.expected(p, found.Clone())
+	if known == nil {
+		return false
+	}
+	read := known.Clone()
+	err := s.folders.HashBlocks(context.Background(), tree.KeyOf(s.hashes.id), p, read, n, n+1)
+	return err != nil || read.Hashes.At(n) != known.Hashes.At(n)
 }

@@ -23,7 +23,7 @@ func (a *author) edit(names ...string) {
 
 // backdateJournal moves the last sign of life of a first copy, or the last version of a standby, into the past.
 func (a *author) backdateJournal(by time.Duration) {
-	info, err := a.journal.file.Stat()
+	info, err := a.journalFile.Stat()
 	check(a.T, err)
 	check(a.T, os.Chtimes(a.path(journalName), time.Time{}, info.ModTime().Add(-by)))
 }

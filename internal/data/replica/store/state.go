@@ -11,37 +11,31 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
-	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/compat/undochain"
+	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
 // The names in the private directory.
 const (
-	stateName        = "state.json"
-	journalName      = "journal"
-	hashesName       = "hashes"
-	anchorHashesName = "anchor-hashes"
-	anchorBlocksName = "anchor-blocks"
-	pointsName       = "points"
-	keptName         = "kept"       // format 1 kept plain files there
-	unfinishedName   = "unfinished" // any file until it is durable
-	importName       = "import"     // an import until it is complete
+	stateName      = "state.json"
+	journalName    = "journal"
+	hashesName     = "hashes"
+	historyName    = "history"
+	unfinishedName = "unfinished" // any file until it is durable
+	importName     = "import"     // format 2 may have left an import there
 )
 
 const (
 	// stateFormat also stands for the formats of the other files.
-	stateFormat   = 2
+	stateFormat   = 3
 	maxStateBytes = 1 << 20
 	// The state ends with this field: the CRC-32 of all that precedes it.
 	checksumField = `,"checksum":`
 )
 
 // Commit ends a version.
-type Commit struct {
-	takeover.Copy
-	Sums tree.Sums `json:"sums"`
-}
+type Commit = journal.Commit
 
 // state describes the folders without the journal.
 type state struct {
@@ -66,11 +60,15 @@ type state struct {
 	Boot     string            `json:"boot,omitempty"`
 	InMemory map[string]string `json:"in_memory,omitempty"`
 
-	// Generation is the number of the restore point that the content will become. LastNumber is the highest
-	// number so far.
-	Generation uint64 `json:"generation"`
+	// LastNumber is the highest number of a saved state so far. Saved is true if the content has got one.
 	LastNumber uint64 `json:"last_number"`
-	Salt       uint64 `json:"salt"` // of the journal
+	Saved      bool   `json:"saved,omitempty"`
+	// Runtime is the clock of the saved states (upkeep.runtime), and Cleaned its reading when their room was last freed.
+	Runtime   time.Duration `json:"runtime,omitempty"`
+	Cleaned   time.Duration `json:"cleaned,omitempty"`
+	KeptBytes int64         `json:"kept_bytes,omitempty"` // the room of the kept states, or more
+
+	Salt uint64 `json:"salt"` // of the journal
 	// Replaying is the end of the journal of which the folders may have any part, or 0.
 	Replaying int64 `json:"replaying,omitempty"`
 	// Moves is true until that replay has carried out the Move operations of the journal.
@@ -84,9 +82,7 @@ type state struct {
 	Intents []Intent `json:"intents,omitempty"`
 	Starts  []Start  `json:"starts,omitempty"`
 
-	Anchor *anchorMark `json:"anchor,omitempty"`
-	// KeptSets has a number for each directory in keptName.
-	KeptSets map[string]uint64 `json:"kept_sets,omitempty"`
+	undochain.Marks
 	Notes
 }
 
@@ -107,6 +103,8 @@ type Notes struct {
 	Missed   Missed `json:"missed,omitzero"`
 	// Recalled has the numbers of the saved states with an edit that a person has restored.
 	Recalled []uint64 `json:"recalled,omitempty"`
+	// Tag ends the IDs of the saved states, or is nil until the device has chosen one.
+	Tag *uint64 `json:"tag,omitempty"`
 }
 
 // folderMark tells a folder from one that has taken its place.
@@ -123,6 +121,7 @@ func asInJSON(text string) string { return string([]rune(text)) }
 
 func (s *state) enter(p phase) {
 	s.Phase = p
+	s.Saved = false
 	s.Whole = p.whole()
 	s.Vacated = s.Vacated && p == foreign
 	if p == following {
@@ -130,8 +129,15 @@ func (s *state) enter(p phase) {
 	}
 }
 
+func (s *state) dirs() (dirs []string) {
+	for _, mark := range s.Folders {
+		dirs = append(dirs, mark.Path)
+	}
+	return dirs
+}
+
 func (s *state) nextNumber() uint64 {
-	s.LastNumber = max(s.LastNumber, s.Generation) + 1
+	s.LastNumber++
 	return s.LastNumber
 }
 
@@ -148,14 +154,14 @@ func withChecksum(fields []byte) []byte {
 func decodeState(text []byte) (s state, err error) {
 	end := bytes.LastIndex(text, []byte(checksumField))
 	if json.Unmarshal(text, &s) != nil || (end >= 0 && !bytes.Equal(text, withChecksum(text[:end]))) {
-		return state{}, errDamaged
+		return state{}, journal.ErrDamaged
 	}
 	if end >= 0 || s.Format > stateFormat {
 		return s, nil
 	}
 	var old flags
 	if s.Format != 1 || s.Phase != "" || json.Unmarshal(text, &old) != nil {
-		return state{}, errDamaged
+		return state{}, journal.ErrDamaged
 	}
 	s.enter(old.phase())
 	return s, nil
@@ -191,6 +197,10 @@ func (s *Store) loadState() error {
 }
 
 func (s *Store) saveState() error {
+	if s.onlySaved {
+		return nil
+	}
+	s.state.Runtime = s.upkeep.runtime()
 	text, err := encodeState(s.state)
 	if err == nil {
 		err = smallfile.Replace(s.path(stateName), text)
@@ -211,10 +221,11 @@ func (s *Store) emptyJournal() error {
 		s.state.enter(foreign)
 	}
 	s.growth = demand{}
+	s.urgent = false
 	if err := s.saveState(); err != nil {
 		return err
 	}
-	return s.journal.reset(s.state.Salt, s.JournalBytes)
+	return s.journal.Reset(s.state.Salt, s.JournalBytes)
 }
 
 // Notes returns the present notes.
@@ -240,5 +251,11 @@ func (s *Store) Contest(id string) error {
 // Yield records that the data with this ID may replace the content of the folders.
 func (s *Store) Yield(id string) error {
 	s.state.YieldsTo = id
+	return s.saveState()
+}
+
+// SetTag records the Tag of the notes.
+func (s *Store) SetTag(tag uint64) error {
+	s.state.Tag = &tag
 	return s.saveState()
 }

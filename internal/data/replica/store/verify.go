@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
@@ -116,7 +117,7 @@ func (x *Extent) Add(e *tree.Entry) {
 // Extent returns that of the last version, or else what the last look at the folders has found.
 func (s *Store) Extent() Extent {
 	x := s.extent
-	if s.index != nil && s.state.Phase == following && !s.journal.midVersion() {
+	if s.index != nil && s.state.Phase == following && !s.journal.MidVersion() {
 		x.Size = s.index.Size()
 		x.Entries = s.index.Len()
 		if s.Behind() {
@@ -187,9 +188,7 @@ func (s *Store) takeEdit(ctx context.Context, outline uint64) error {
 	if s.state.Phase == authoring || !s.state.Whole {
 		reason = s.state.Reason
 	}
-	if err := s.leave(reason, next); err != nil {
-		return err
-	}
+	s.leave(reason, next)
 	s.state.Edited = edited
 	s.state.Sums = tree.Sums{Outline: outline}
 	s.state.Time = s.state.lastChange(s.extent.Changed, time.Now())
@@ -207,7 +206,7 @@ func (s *Store) removeStaleCompanions(ctx context.Context) (removed bool, err er
 		return false, err
 	}
 	paths := slices.Collect(maps.Keys(stale))
-	if err := s.keepPart(stale, Failover, 0); err != nil {
+	if err := s.keepPart(ctx, stale, Failover); err != nil {
 		return false, err
 	}
 	for _, p := range paths {
@@ -237,24 +236,22 @@ func (s *state) lastChange(newestFile, now time.Time) time.Time {
 func (s *Store) phaseAfterEdit(ctx context.Context) (_ phase, edited [][]byte, err error) {
 	confirmed := s.state.Phase == tainted || (s.hashesFit() && !s.state.Phase.unique())
 	switch {
-	case s.journal.committed == 0 && s.state.Phase.author():
+	case !s.Behind() && s.state.Phase.author():
 		return authoring, nil, nil
-	case s.journal.committed == 0 || !confirmed || s.hashes.Index == nil:
+	case !s.Behind() || !confirmed || s.hashes.Index == nil:
 		return foreign, nil, nil
 	}
 	edited, err = s.editedInJournal(ctx)
-	if errors.Is(err, errDamaged) {
+	if errors.Is(err, journal.ErrDamaged) {
 		return foreign, nil, nil
 	}
 	return tainted, edited, err
 }
 
 // leave records that the folders are no longer what the state describes. The caller then calls settle.
-func (s *Store) leave(reason Reason, next phase) error {
+func (s *Store) leave(reason Reason, next phase) {
 	s.Unscan()
-	if err := s.openAnchor(Routine); err != nil {
-		return err
-	}
+	s.saveBeforeChange(context.Background(), Routine)
 	s.state.Ended = s.state.Ended || s.state.Phase == handedOver
 	s.state.enter(next)
 	if !s.state.stays() {
@@ -264,7 +261,6 @@ func (s *Store) leave(reason Reason, next phase) error {
 	if next == authoring {
 		s.state.Version = s.state.Version.Live()
 	}
-	return nil
 }
 
 // settle saves the state. Only tainted folders keep their journal.
@@ -276,9 +272,7 @@ func (s *Store) settle() error {
 }
 
 func (s *Store) disown(reason Reason, next phase) error {
-	if err := s.leave(reason, next); err != nil {
-		return err
-	}
+	s.leave(reason, next)
 	return s.settle()
 }
 

@@ -49,6 +49,8 @@ func (p *pair) cheapBeyond(reads int64, what string, work func()) {
 
 func newLargePair(t *testing.T, name string) *pair {
 	p := newPair(t, lab.NewCard(t, t.TempDir(), 256).Dir)
+	p.config.CopyBytes = 1 // the large file is borrowed
+	p.reopen()
 	p.from = lab.NewCard(t, t.TempDir(), 256).Dir + "/data"
 	check(t, os.MkdirAll(p.from+"/dir", 0o755))
 	p.capture([]string{p.from})
@@ -95,7 +97,7 @@ func TestRenameCostsNoContent(t *testing.T) {
 }
 
 // The device on which the program renames a file keeps its restore points without a second copy of it.
-func TestAnchorFollowsARename(t *testing.T) {
+func TestBorrowedFileFollowsARename(t *testing.T) {
 	p := newLargePair(t, "dir/big")
 	first := describe(t, p.from)
 	p.sh("echo more >dir/small")
@@ -104,9 +106,6 @@ func TestAnchorFollowsARename(t *testing.T) {
 	check(t, errors.Join(os.Rename(p.to+"/dir", p.to+"/other"), os.Rename(p.from+"/dir", p.from+"/other")))
 	p.reopen()
 	p.connect()
-	if wants, err := p.store.Wanted(t.Context(), p.store.Present(dataID)); err != nil || len(wants.Blocks) > 0 {
-		t.Fatalf("%d blocks are wanted: %v", len(wants.Blocks), err)
-	}
 	p.sender.Offer.Run = takeover.Version{}.Next(8)
 	p.sh("echo again >other/small")
 	p.cheap("the first replay", p.send)

@@ -110,7 +110,7 @@ func TestStandbyOfReleaseOpensWhole(t *testing.T) {
 	if own, err := os.ReadFile(p.to + "/own"); string(own) != "only here" {
 		t.Errorf("the kept file has %q: %v", own, err)
 	}
-	check(t, p.store.Drop(points[kept].Number))
+	check(t, p.store.Drop(t.Context(), points[kept].Number))
 	if p.store.KeptSets() != "" {
 		t.Error("the kept files outlast their drop")
 	}

@@ -105,7 +105,7 @@ func (p *pair) saved(reason store.Reason, pattern string) string {
 		}
 		past, err := p.store.Past(p.Context(), point.Number)
 		check(p, err)
-		for _, name := range past.Paths() {
+		for _, name := range past.Index.SortedPaths() {
 			size := past.Index.Get(name).Size
 			for n := range tree.Blocks(size) {
 				var block tree.Block

@@ -77,6 +77,9 @@ func (k Key) Hash(b *Block) uint64 {
 	return max(siphash.Hash(k.k0, k.k1, b[:]), Unknown+1)
 }
 
+// HashBytes is Hash for anything but a block.
+func (k Key) HashBytes(b []byte) uint64 { return max(siphash.Hash(k.k1, k.k0, b), Unknown+1) }
+
 const readBlocks = 32
 
 var readBuffers = sync.Pool{New: func() any { return new([readBlocks * BlockSize]byte) }}
@@ -235,6 +238,20 @@ func (h *Hashes) Filled(first, end int64) iter.Seq[int64] {
 		}
 	}
 }
+
+// Blocks yields the number and the hash of each block that is not Zero.
+func (e *Entry) Blocks() iter.Seq2[int64, uint64] {
+	return func(yield func(int64, uint64) bool) {
+		for n := range e.Hashes.Filled(0, Blocks(e.Size)) {
+			if !yield(n, e.Hashes.At(n)) {
+				return
+			}
+		}
+	}
+}
+
+// Used returns the bytes of those blocks.
+func (e *Entry) Used() int64 { return e.Hashes.used * BlockSize }
 
 func (h *Hashes) clear(first, end int64) {
 	for n := range h.Filled(first, end) {

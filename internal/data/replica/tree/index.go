@@ -168,6 +168,13 @@ func (x *Index) Paths() iter.Seq[string] {
 	}
 }
 
+// SortedPaths returns the paths of all entries in order.
+func (x *Index) SortedPaths() []string {
+	paths := slices.AppendSeq(make([]string, 0, x.Len()), x.Paths())
+	slices.Sort(paths)
+	return paths
+}
+
 // Inodes is All with only the inode of each entry.
 func (x *Index) Inodes() iter.Seq2[string, uint64] {
 	return func(yield func(string, uint64) bool) {

@@ -1,0 +1,9 @@
+// Package undochain reads the saved states in a private directory of format 1 or 2 (releases c403432 and 96b4109).
+//
+// A restore point is a file in "points": a header, and the operations that lead back to it from the next point.
+// The newest one leads back from an Anchor: a state in the file "anchor-hashes", whose blocks are in "anchor-blocks" or
+// still in the folders. A kept state is such a file whose operations begin with nothing. Format 1 kept plain files
+// in "kept" instead.
+//
+// Package store converts the restore points, and leaves the kept states where they are.
+package undochain

@@ -1,0 +1,229 @@
+package history
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+)
+
+const (
+	packSuffix  = ".pack"
+	stateSuffix = ".state"
+	// unfinishedSuffix is also that of smallfile.Replace.
+	unfinishedSuffix = ".new"
+)
+
+// ErrNoState means that a saved state has expired or was dropped.
+var ErrNoState = errors.New("the saved state no longer exists")
+
+// Reason says why a state was saved.
+type Reason string
+
+// Summary is what people see of a saved state.
+type Summary struct {
+	Number uint64    `json:"number"`
+	Time   time.Time `json:"time"`
+	Reason Reason    `json:"reason,omitempty"`
+	Size   int64     `json:"size"` // that it has added to the earlier states; of a kept state, all that it takes
+	// Kept is true if the state stays until a person drops it.
+	Kept bool `json:"kept,omitempty"`
+	// Partial is true if it has only some files. A restore lays them over the present data.
+	Partial bool `json:"partial,omitempty"`
+	// Borrowed is the number of bytes for which it relies on the folders.
+	Borrowed int64 `json:"borrowed,omitempty"`
+	// Lacks names a file of which it has lost blocks. The other files can be exported.
+	Lacks string `json:"lacks,omitempty"`
+	// Edit names what a person had changed on this device, and what the data of the holder has replaced.
+	Edit string `json:"edit,omitempty"`
+}
+
+// StandsAlone reports whether the packs have all of the state.
+func (s Summary) StandsAlone() bool { return s.Borrowed == 0 && s.Lacks == "" }
+
+// State describes a saved state. Only Borrowed and Lacks change after Save.
+type State struct {
+	Summary
+	Made    time.Time     `json:"made"`
+	Runtime time.Duration `json:"runtime"` // of the device when it was saved
+	Lineage string        `json:"lineage"` // for the key of its hashes
+	Folders []string      `json:"folders"`
+
+	// Save sets these.
+	Sums     tree.Sums `json:"sums"`
+	Root     uint64    `json:"root"`
+	LastPack uint32    `json:"last_pack"`
+}
+
+// History is one directory of saved states. It is not safe for concurrent use, and stays usable after an error.
+type History struct {
+	dir      string
+	onDamage func(name string)
+	states   []State          // by number
+	packs    map[uint32]int64 // the size of each
+	lastPack uint32
+	usage    Usage
+	catalog  *catalog // nil until it is needed
+	draft    draft
+	damaged  map[place]bool
+	checked  map[place]bool // frames that Add has read since the last Flush
+}
+
+// Usage is what a History takes.
+type Usage struct {
+	Bytes   int64 // on the card
+	Blobs   int64 // in the catalog, when that was last in memory
+	Written int64 // bytes since Open
+}
+
+// Open lists a directory, which need not exist. onDamage gets the name of each file that turns out to be damaged.
+func Open(dir string, onDamage func(name string)) (*History, error) {
+	h := &History{dir: dir, onDamage: onDamage, packs: map[uint32]int64{}, damaged: map[place]bool{}, checked: map[place]bool{}}
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return h, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, entry := range entries {
+		if err := h.load(entry); err != nil {
+			return nil, err
+		}
+	}
+	return h, nil
+}
+
+func (h *History) load(entry fs.DirEntry) error {
+	suffix := filepath.Ext(entry.Name())
+	number, err := strconv.ParseUint(strings.TrimSuffix(entry.Name(), suffix), 10, 64)
+	switch {
+	case suffix == unfinishedSuffix:
+		_ = os.Remove(filepath.Join(h.dir, entry.Name())) // the card may be read-only
+	case err != nil: // somebody else's file
+	case suffix == stateSuffix:
+		return h.loadState(number)
+	case suffix == packSuffix:
+		info, err := entry.Info()
+		if err != nil {
+			return err
+		}
+		h.notePack(uint32(number), info.Size())
+	}
+	return nil
+}
+
+func (h *History) loadState(number uint64) error {
+	name := h.path(number, stateSuffix)
+	content, err := smallfile.Read(name, tree.MaxBatch)
+	if err != nil {
+		return err
+	}
+	frame, err := journal.ReadFrame(bytes.NewReader(content), number, 0)
+	if err != nil {
+		h.onDamage(filepath.Base(name))
+		_ = os.Remove(name) // or it is reported again
+		return nil
+	}
+	var s State
+	if err := json.Unmarshal(frame.Body, &s); err != nil {
+		return fmt.Errorf("decode %s: %w", name, err)
+	}
+	h.states = append(h.states, s)
+	h.lastPack = max(h.lastPack, s.LastPack)
+	return nil
+}
+
+func (h *History) path(number uint64, suffix string) string {
+	return filepath.Join(h.dir, fmt.Sprintf("%016d%s", number, suffix))
+}
+
+func (h *History) find(number uint64) (int, bool) {
+	return slices.BinarySearchFunc(h.states, number, func(s State, n uint64) int { return cmp.Compare(s.Number, n) })
+}
+
+// List returns the states in the order of their numbers.
+func (h *History) List() []State { return slices.Clone(h.states) }
+
+// Usage includes the blocks that are not flushed yet.
+func (h *History) Usage() Usage {
+	u := h.usage
+	u.Bytes += h.draft.out.End + int64(len(h.states))*tree.BlockSize
+	return u
+}
+
+// Save makes a state durable. It borrows the blocks that were not added, and the files that the folders lend.
+func (h *History) Save(s State, index *tree.Index, lent map[string]bool) error {
+	at, exists := h.find(s.Number)
+	if exists {
+		return fmt.Errorf("state %d exists already", s.Number)
+	}
+	root, err := h.writeList(s, index)
+	if err != nil {
+		return fmt.Errorf("write the list of a saved state: %w", err)
+	}
+	if err := h.Flush(); err != nil {
+		return err
+	}
+	s.Sums = index.Sums()
+	s.Root = root
+	s.LastPack = h.lastPack
+	var counted uint32 // the last pack of the previous state
+	if at > 0 && !s.Kept {
+		counted = h.states[at-1].LastPack
+	}
+	size, borrowed := h.catalog.measure(index, lent, counted)
+	s.Size = cmp.Or(s.Size, size+tree.BlockSize)
+	s.Borrowed = borrowed
+	if s.Kept && borrowed > 0 {
+		return fmt.Errorf("keep a state: %w", ErrMissingBlock)
+	}
+	if err := h.writeState(s); err != nil {
+		return fmt.Errorf("write a saved state: %w", err)
+	}
+	h.states = slices.Insert(h.states, at, s)
+	return nil
+}
+
+func (h *History) writeState(s State) error {
+	body, err := json.Marshal(s)
+	if err != nil {
+		return err
+	}
+	if err := smallfile.SyncDir(h.dir); err != nil { // a killed process may have left the name of a pack in the page cache
+		return err
+	}
+	h.usage.Written += tree.BlockSize
+	return smallfile.Replace(h.path(s.Number, stateSuffix), journal.Encode(s.Number, 0, journal.KindCommit, body))
+}
+
+// Drop removes a state, if it exists. Clean frees its room.
+func (h *History) Drop(number uint64) error {
+	at, exists := h.find(number)
+	if !exists {
+		return nil
+	}
+	if err := os.RemoveAll(h.path(number, stateSuffix)); err != nil {
+		return err
+	}
+	h.states = slices.Delete(h.states, at, at+1)
+	return smallfile.SyncDir(h.dir)
+}
+
+// Release frees the memory, and forgets the blocks that are not flushed. The History may be used again.
+func (h *History) Release() {
+	h.discardDraft()
+	h.catalog = nil
+}

@@ -1,0 +1,88 @@
+package retention
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// MaxAge is the life of a restore point.
+	MaxAge = 7 * 24 * time.Hour
+	// Beyond MaxPoints, the points are thinned out, except for the oldest one and the newest recentPoints.
+	MaxPoints    = 1000
+	recentPoints = 100
+)
+
+// State is what the decision needs of a saved state.
+type State struct {
+	Number  uint64
+	Age     time.Duration
+	Size    int64 // that its end frees, once the older points have ended
+	Kept    bool
+	Routine bool // nothing but time or volume was its occasion
+	Flawed  bool // it has damaged content, or lacks a file
+}
+
+// Shortage is the room that the restore points must give up. It is Urgent if the data itself needs the room.
+type Shortage struct {
+	Bytes  int64
+	Urgent bool
+}
+
+// Cause says why a state ends.
+type Cause int
+
+// The causes.
+const (
+	Expired Cause = iota + 1
+	Thinned
+	NoRoom
+)
+
+// Decide takes the states, oldest first, and returns those that end by their numbers.
+func Decide(states []State, short Shortage) map[uint64]Cause {
+	points := slices.DeleteFunc(slices.Clone(states), func(s State) bool { return s.Kept })
+	var newestSound uint64
+	for _, p := range points {
+		if !p.Flawed {
+			newestSound = p.Number
+		}
+	}
+	ends := map[uint64]Cause{}
+	var rest []State
+	for i, p := range points {
+		newest := i == len(points)-1 || p.Number == newestSound
+		switch {
+		case p.Age > MaxAge && !newest:
+			ends[p.Number] = Expired
+		case short.Bytes > 0 && (short.Urgent || !newest):
+			ends[p.Number] = NoRoom
+		default:
+			rest = append(rest, p)
+			continue
+		}
+		short.Bytes -= p.Size
+	}
+	for len(rest) > MaxPoints {
+		i := leastMissed(rest, newestSound)
+		ends[rest[i].Number] = Thinned
+		rest = slices.Delete(rest, i, i+1)
+	}
+	return ends
+}
+
+// leastMissed returns the place of the point whose end leaves the smallest gap. Routine points go first.
+func leastMissed(points []State, spared uint64) (least int) {
+	var smallest time.Duration
+	for i := 1; i < len(points)-recentPoints; i++ {
+		gap := points[i-1].Age - points[i+1].Age
+		if !points[i].Routine {
+			gap += MaxAge
+		}
+		if points[i].Number != spared && (least == 0 || gap < smallest) {
+			least = i
+			smallest = gap
+		}
+	}
+	return least
+}

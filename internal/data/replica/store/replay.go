@@ -1,0 +1,174 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+// Behind reports whether the folders lack a version that is in the journal.
+func (s *Store) Behind() bool { return s.journal.Committed() > 0 }
+
+// Checkpoint gives the folders the last version, and drops the beginning of the next one.
+func (s *Store) Checkpoint(ctx context.Context) error {
+	if err := s.Verify(ctx); err != nil {
+		return err
+	}
+	return s.replay(ctx)
+}
+
+func (s *Store) replay(ctx context.Context) error {
+	if s.waitsForEdits() {
+		return nil
+	}
+	return s.replayJournal(ctx)
+}
+
+// replayJournal is not interrupted: the takeover that would do so needs it too.
+func (s *Store) replayJournal(ctx context.Context) error {
+	ctx = context.WithoutCancel(ctx)
+	if s.journal.MidVersion() {
+		s.Unscan()
+	}
+	if !s.Behind() {
+		return s.emptyJournal()
+	}
+	err := s.applyJournal(ctx)
+	if errors.Is(err, journal.ErrDamaged) {
+		return s.loseJournal()
+	}
+	if err != nil {
+		return fmt.Errorf("replay the journal: %w", err)
+	}
+	return s.endReplay(ctx)
+}
+
+func (s *Store) applyJournal(ctx context.Context) error {
+	if s.state.Replaying == 0 {
+		affected, err := s.prepareReplay(ctx)
+		if err != nil {
+			return err
+		}
+		if err := s.beginReplay(affected); err != nil {
+			return err
+		}
+	}
+	if s.state.Moves {
+		if err := s.replayMoves(); err != nil {
+			return err
+		}
+	}
+	if err := s.replayUnedited(s.applier.apply); err != nil {
+		return err
+	}
+	return s.applier.finish()
+}
+
+// prepareReplay saves what the replay will overwrite, and checks that it can be finished.
+func (s *Store) prepareReplay(ctx context.Context) (effects, error) {
+	affected, err := s.affected()
+	if err == nil {
+		s.growth = affected.growth()
+		s.replayed = affected.overwritten() + s.growth.bytes
+		err = s.fitReplay(s.growth, s.freeBytes)
+	}
+	if err == nil && s.state.Phase != tainted {
+		err = s.preserve(ctx, affected)
+	}
+	if damage, ok := errors.AsType[damageError](err); ok && !s.state.Phase.unique() && !s.restoring {
+		s.noteDamage(s.folders.Abs(damage.path))
+		err = s.disown(Damaged, tainted)
+	}
+	if err == nil && s.state.Phase == tainted {
+		for lineage := range s.borrowedKeys() {
+			_ = s.packOverwritten(ctx, affected, lineage) // or those states lack a file, and a finding says so
+		}
+	}
+	if err != nil && (s.state.Phase.unique() || s.restoring) && s.state.Phase != tainted {
+		// No version in this journal was confirmed, and the old content must remain usable.
+		s.Unscan()
+		return nil, errors.Join(err, s.emptyJournal())
+	}
+	return affected, err
+}
+
+// beginReplay is the step after which there is no way back to the version in the folders.
+func (s *Store) beginReplay(affected effects) error {
+	if err := s.clearTraces(affected); err != nil {
+		return err
+	}
+	s.state.Replaying = s.journal.Committed()
+	s.state.Moves = affected.hasMoves()
+	return s.saveState()
+}
+
+func (s *Store) endReplay(ctx context.Context) error {
+	last := s.journal.Last()
+	intact := s.state.Phase != tainted
+	if intact && s.hashes.keyed(last.ID) && (s.hashesFit() || sameFiles(s.hashes.Sums(), last.Sums)) {
+		index, err := s.replayedIndex(ctx)
+		if err != nil {
+			return err
+		}
+		intact = index.Sums().Content == last.Sums.Content
+		if intact {
+			err = s.Record(index, last.ID)
+		} else {
+			err = s.spoilReplay(index)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	s.state.Commit = last
+	s.extent.Changed = last.Time
+	s.state.forgetUnsavedLoss()
+	if s.needsAnchor() {
+		s.state.Generation = s.state.nextNumber()
+	}
+	if intact {
+		s.state.enter(following)
+		s.state.Reason = Routine
+	} else {
+		s.state.enter(foreign)
+		s.state.Edit.Closed = true
+	}
+	if err := s.emptyJournal(); err != nil {
+		return err
+	}
+	return s.limitHistory(ctx)
+}
+
+// spoilReplay handles a replay whose patches have met damaged blocks.
+func (s *Store) spoilReplay(found *tree.Index) error {
+	name := s.folders.Roots()[0]
+	for p, e := range found.All() {
+		if s.index != nil && s.index.Get(p) != nil && s.index.Get(p).Hashes.Sum() != e.Hashes.Sum() {
+			name = p
+		}
+	}
+	s.noteDamage(s.folders.Abs(name))
+	return s.disown(Damaged, tainted)
+}
+
+// loseJournal gives up the versions in a damaged journal. The device has confirmed them, so it must not
+// count as current any more.
+func (s *Store) loseJournal() error {
+	s.noteDamage(s.shown(journalName))
+	if s.state.Replaying > 0 || !s.hashesFit() { // nothing can vouch for the folders either
+		if err := s.disown(Damaged, foreign); err != nil {
+			return err
+		}
+	}
+	s.Unscan()
+	s.state.enter(foreign)
+	return s.emptyJournal()
+}
+
+// awaitsRepair reports whether foreign folders have stored hashes, as after loseJournal.
+func (s *Store) awaitsRepair() bool {
+	return s.state.Phase == foreign && s.state.ID != "" && s.state.Sums.Content != tree.Unknown && !s.state.stays()
+}
