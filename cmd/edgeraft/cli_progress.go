@@ -2,7 +2,9 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"strings"
+	"time"
 )
 
 // progressBar returns a function that draws a bar on a terminal, and a version of say that erases it first.
@@ -19,4 +21,39 @@ func (inv *invocation) progressBar(say func(string, ...any)) (draw func(percent 
 		fmt.Fprint(inv.stderr, eraseLine)
 		say(format, args...)
 	}
+}
+
+// meter is a progress bar for a transfer. It draws only on a terminal.
+type meter struct {
+	draw  func(percent int, text string)
+	erase func()
+	drawn time.Time
+}
+
+func (inv *invocation) newMeter() *meter {
+	draw, erasing := inv.progressBar(func(string, ...any) {})
+	return &meter{draw: draw, erase: func() { erasing("") }}
+}
+
+// show is cheap enough to be called for each block. total is 0 if it is unknown.
+func (m *meter) show(done, total int64, text func() string) {
+	const redrawEvery = 200 * time.Millisecond
+	if m.draw != nil && time.Since(m.drawn) >= redrawEvery {
+		m.drawn = time.Now()
+		m.draw(int(100*min(done, total)/max(total, 1)), text())
+	}
+}
+
+// meteredWriter reports the bytes so far after each write.
+type meteredWriter struct {
+	w       io.Writer
+	counted func(total int64)
+	total   int64
+}
+
+func (c *meteredWriter) Write(b []byte) (int, error) {
+	n, err := c.w.Write(b)
+	c.total += int64(n)
+	c.counted(c.total)
+	return n, err
 }

@@ -31,6 +31,7 @@ const (
 	topicBlocks   = "data-blocks"
 	topicPage     = "data-page"
 	topicImport   = "data-import"
+	topicSurvey   = "data-survey"
 )
 
 func call[Answer any](ctx context.Context, agent Agent, name, topic, device string, request any) (answer Answer, err error) {

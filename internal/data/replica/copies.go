@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/intake"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
@@ -36,6 +37,8 @@ type Description struct {
 	Chosen time.Time `json:"chosen,omitzero"`
 	// Started tells one process of that device from the next.
 	Started time.Time `json:"started,omitzero"`
+	// Surveys is true if the device answers topicSurvey.
+	Surveys bool `json:"surveys,omitempty"`
 
 	// Tag ends the IDs of the points, or is nil.
 	Tag *uint64 `json:"tag,omitempty"`
@@ -81,7 +84,7 @@ func (r *Replica) describe(ctx context.Context, _ string, q question) (Descripti
 	}
 	d := Description{
 		Copy: v.copy, Format: describeFormat, Usable: usable(v.copy, v.filled), Running: v.tenure != nil, AwaitsChoice: v.awaitsChoice(),
-		Extent: v.extent, Folders: r.Layout.Dirs, Owners: r.Layout.Owners, Started: r.created,
+		Extent: v.extent, Folders: r.Layout.Dirs, Owners: r.Layout.Owners, Started: r.created, Surveys: true,
 	}
 	if t := v.tenure; t != nil {
 		t.locked(func() { d.Extent = t.extent })
@@ -113,6 +116,10 @@ func (r *Replica) describe(ctx context.Context, _ string, q question) (Descripti
 		return nil
 	})
 	return d, nil
+}
+
+func (r *Replica) survey(ctx context.Context, _ string, _ struct{}) (intake.Survey, error) {
+	return intake.TakeSurvey(ctx, r.Layout, r.Dir, r.Reserved())
 }
 
 // DeviceCopy is the copy of one device, as people see it.

@@ -35,6 +35,10 @@ func (f following) topic() string {
 	return stream.Topic
 }
 
+type followed struct {
+	Trouble string `json:"trouble,omitempty"` // why the holder makes no versions
+}
+
 type feedID struct {
 	device string
 	guest  bool
@@ -52,7 +56,7 @@ type feed struct {
 	hurry           chan struct{}
 }
 
-func (r *Replica) follow(_ context.Context, from string, request following) (struct{}, error) {
+func (r *Replica) follow(_ context.Context, from string, request following) (followed, error) {
 	v, _ := r.look()
 	if v.tenure == nil {
 		// A standby hears of a new holder a moment before that one is ready.
@@ -61,14 +65,24 @@ func (r *Replica) follow(_ context.Context, from string, request following) (str
 		r.disk.Unlock()
 	}
 	if v.tenure == nil {
-		return struct{}{}, errors.New("the program does not run on that device")
+		return followed{}, errors.New("the program does not run on that device")
 	}
 	if v.set != nil {
 		if err := r.Layout.Mark(v.set.Device); err != nil {
-			return struct{}{}, err
+			return followed{}, err
 		}
 	}
-	return struct{}{}, v.tenure.feed(feedID{from, request.Guest}, request)
+	return followed{Trouble: v.tenure.lastingTrouble()}, v.tenure.feed(feedID{from, request.Guest}, request)
+}
+
+func (t *tenure) lastingTrouble() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	// During a suspension, an export has a source of its own.
+	if t.trouble == nil || errors.Is(t.trouble, errNoRecentVersion) || time.Since(t.captured) < troubleFor {
+		return ""
+	}
+	return t.trouble.Error()
 }
 
 func (t *tenure) feed(id feedID, request following) error {
@@ -144,6 +158,9 @@ func (t *tenure) send(ctx context.Context, device string, f *feed) {
 	select {
 	case <-sender.Cursor.Ready():
 	case <-ctx.Done():
+	}
+	for f.Guest && source == t.source && t.lastingTrouble() != "" && ctx.Err() == nil {
+		pause(ctx, retryPause, nil) // a stale version must not pass for a backup
 	}
 	for number := uint64(0); ctx.Err() == nil; {
 		var safe takeover.Version

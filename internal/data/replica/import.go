@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/data/replica/archive"
+	"github.com/edgeraft/edgeraft/internal/data/intake"
 	"github.com/edgeraft/edgeraft/internal/data/replica/history"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
@@ -37,8 +37,12 @@ func ImportTarget(copies []DeviceCopy) DeviceCopy {
 	return slices.MinFunc(copies, func(a, b DeviceCopy) int { return cmp.Compare(rank(a), rank(b)) })
 }
 
-// OpenArchive checks a tar archive for an import on a device. It may have the paths of any copy.
-func OpenArchive(in io.ReadSeeker, device string, copies []DeviceCopy) (*archive.Reader, error) {
+// PlanImport checks a tar archive against the data, the memory and the room of a device. It may have the paths of any copy.
+func PlanImport(ctx context.Context, agent Agent, name, device string, in *io.SectionReader) (*intake.Plan, error) {
+	copies, err := Copies(ctx, agent, name)
+	if err != nil {
+		return nil, err
+	}
 	i := slices.IndexFunc(copies, func(c DeviceCopy) bool { return c.Device == device })
 	switch {
 	case i < 0:
@@ -54,23 +58,25 @@ func OpenArchive(in io.ReadSeeker, device string, copies []DeviceCopy) (*archive
 			places = append(places, c.Folders)
 		}
 	}
-	return archive.Open(in, places, copies[i].Owners)
+	target := intake.Device{Name: copies[i].DeviceName, Places: places, Owners: copies[i].Owners}
+	if copies[i].Surveys {
+		if target.Survey, err = call[*intake.Survey](ctx, agent, name, topicSurvey, device, struct{}{}); err != nil {
+			return nil, fmt.Errorf("examine the present data on %s: %w", target.Name, err)
+		}
+	}
+	return intake.NewPlan(in, target)
 }
 
 // Import replaces the data of a service by the content of a tar archive. The archive first becomes a saved
 // state of a device, and the program then starts there.
-func Import(ctx context.Context, agent Agent, name, device string, in io.ReadSeeker) error {
+func Import(ctx context.Context, agent Agent, name, device string, plan *intake.Plan) error {
 	copies, err := Copies(ctx, agent, name)
-	if err != nil {
-		return err
-	}
-	r, err := OpenArchive(in, device, copies)
 	if err != nil {
 		return err
 	}
 	sending, cancel := untilRestart(ctx, agent, name, device, copies)
 	defer cancel()
-	number, err := uploadAll(sending, agent, name, device, r)
+	number, err := uploadAll(sending, agent, name, device, plan)
 	if err != nil {
 		return fmt.Errorf("send the archive: %w; the data of %s is unchanged", cmp.Or(context.Cause(sending), err), name)
 	}
@@ -80,7 +86,7 @@ func Import(ctx context.Context, agent Agent, name, device string, in io.ReadSee
 	return err
 }
 
-func uploadAll(ctx context.Context, agent Agent, name, device string, r *archive.Reader) (number uint64, err error) {
+func uploadAll(ctx context.Context, agent Agent, name, device string, plan *intake.Plan) (number uint64, err error) {
 	part := upload{Session: rand.Uint64()}
 	var batch tree.Batch
 	send := func() error {
@@ -91,7 +97,7 @@ func uploadAll(ctx context.Context, agent Agent, name, device string, r *archive
 		number = answer.Point
 		return cmp.Or(err, answer.err())
 	}
-	err = r.Each(func(op tree.Op) error {
+	err = plan.Each(func(op tree.Op) error {
 		if batch.Add(op); len(batch.Bytes) < pageBytes {
 			return nil
 		}

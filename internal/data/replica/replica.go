@@ -195,6 +195,7 @@ func (r *Replica) Start() {
 	tasks.Go(func() { serve(ctx, r, topicBlocks, r.findBlocks) })
 	tasks.Go(func() { serve(ctx, r, topicPage, r.readPage) })
 	tasks.Go(func() { serve(ctx, r, topicImport, r.takeUpload) })
+	tasks.Go(func() { serve(ctx, r, topicSurvey, r.survey) })
 }
 
 // Close leaves the last version in the folders. The lock must have been handed over.

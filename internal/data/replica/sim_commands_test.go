@@ -5,14 +5,17 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/export"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
 	"github.com/edgeraft/edgeraft/internal/data/replica/history"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/sys/spool"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -149,7 +152,7 @@ func (w *world) export() []byte {
 	defer os.RemoveAll(scratch)
 	var archive bytes.Buffer
 	err := w.command(pick(w, w.where((*device).on)), func(ctx context.Context, a *agent) error {
-		return replica.Export(ctx, a, lockName, scratch, &archive)
+		return replica.Export(ctx, a, lockName, &archive, export.Options{Spool: []spool.Place{{Dir: scratch}}})
 	}, nil)
 	if w.judge.last != run || !run.ended.IsZero() || (err != nil && len(run.state.damage) > 0) {
 		return nil
@@ -174,7 +177,11 @@ func (w *world) importOn(d *device, archive []byte, meanwhile func()) error {
 	archive, err = relocate(archive, d.folder)
 	w.must(err)
 	err = w.choose(fmt.Sprintf("import %s on %s", s.key, d), d, exactly(s), func(ctx context.Context, a *agent) error {
-		return replica.Import(ctx, a, lockName, d.id, bytes.NewReader(archive))
+		plan, err := replica.PlanImport(ctx, a, lockName, d.id, io.NewSectionReader(bytes.NewReader(archive), 0, int64(len(archive))))
+		if err != nil {
+			return err
+		}
+		return replica.Import(ctx, a, lockName, d.id, plan)
 	}, meanwhile)
 	if err != nil && meanwhile == nil && !w.hindered(d, err) {
 		w.fail("the import on %s has failed: %v", d, err)

@@ -41,6 +41,7 @@ var mayImport = map[string]row{
 	"boltlog":       {ours: []string{"internal/identity", "internal/sys/filelock", "internal/sys/smallfile", "raft", "raft/wire"}, modules: []string{"go.etcd.io/bbolt", "golang.org/x/sys"}},
 	"cmd/edgeraft": {ours: []string{
 		"internal/sys/safepath", "internal/data/replica", "internal/data/replica/store",
+		"internal/data/export", "internal/data/intake", "internal/sys/spool",
 		"internal/sys/executable", "internal/sys/parse", "app/api", "app/backup", "app/client", "app/envelope", "app/kv", "app/lock", "app/object", "boltlog", "discovery",
 		"internal/agent",
 		"internal/config",
@@ -139,6 +140,10 @@ var mayImport = map[string]row{
 	"raft/wire":            {ours: []string{"raft"}, modules: []string{"github.com/fxamacker/cbor/v2"}},
 	"udpcomms":             {ours: []string{"raft"}, modules: []string{"golang.org/x/sys"}},
 
+	"internal/data/export": {ours: []string{"internal/data/replica/archive", "internal/data/replica/tree", "internal/sys/spool"}},
+	"internal/data/intake": {ours: []string{"internal/data/replica/archive", "internal/data/replica/tree", "internal/sys/format", "internal/sys/memory", "internal/sys/storage"}, modules: []string{"golang.org/x/sys"}},
+	"internal/sys/spool":   {ours: []string{"internal/sys/format", "internal/sys/memory", "internal/sys/safepath", "internal/sys/storage"}, modules: []string{"golang.org/x/sys"}},
+
 	"internal/service/replication": {ours: []string{"internal/sys/storage", "internal/sys/safepath", "app/api", "app/client", "internal/data/filesync", "internal/data/replica", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/service", "internal/service/runner", "internal/sys/command", "internal/sys/parse", "internal/sys/proctree"}},
 
 	"internal/test/clustertest": {ours: []string{"app/api", "app/client", "integration/lab"}}, // for tests only
@@ -148,7 +153,7 @@ var mayImport = map[string]row{
 	// Diagnosis opens the log only to inspect it.
 	"internal/monitor/diagnosis": {ours: []string{"app/api", "app/client", "boltlog", "internal/config", "internal/monitor/card", "internal/monitor/doctor", "internal/monitor/health", "internal/seal", "internal/service/systemd", "internal/sys/smallfile"}},
 
-	"internal/data/replica":          {ours: []string{"internal/sys/storage", "internal/sys/safepath", "app/api", "app/client", "app/lock", "internal/data/replica/archive", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/stream", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/sys/format", "internal/sys/tick"}, tests: []string{"golang.org/x/sys"}},
+	"internal/data/replica":          {ours: []string{"internal/sys/storage", "internal/sys/safepath", "app/api", "app/client", "app/lock", "internal/data/export", "internal/data/intake", "internal/data/replica/archive", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/stream", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/sys/format", "internal/sys/tick"}, tests: []string{"golang.org/x/sys"}},
 	"internal/data/replica/archive":  {ours: []string{"internal/data/replica/tree"}},
 	"internal/data/replica/capture":  {ours: []string{"internal/data/replica/tree", "internal/data/sqlite"}, modules: []string{"golang.org/x/sys"}},
 	"internal/data/replica/store":    {ours: []string{"internal/sys/storage", "internal/sys/safepath", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/data/sqlite", "internal/sys/filelock", "internal/sys/format", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path"
@@ -42,8 +43,12 @@ func pack(t testing.TB, headers ...tar.Header) []byte {
 	return out.Bytes()
 }
 
+func open(archive []byte, target Target) (*Reader, error) {
+	return Open(io.NewSectionReader(bytes.NewReader(archive), 0, int64(len(archive))), target)
+}
+
 func unpack(archive []byte, places [][]string) (ops []tree.Op, err error) {
-	r, err := Open(bytes.NewReader(archive), places, tree.ByNumber)
+	r, err := open(archive, Target{Places: places, Owners: tree.ByNumber})
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +104,7 @@ func cases(t testing.TB) map[string]struct {
 		"no file":         {pack(t, dir("srv/app/")), "no file"},
 		"cut in a file":   {whole[:515], "incomplete"},
 		"cut at a header": {whole[:1024], "incomplete"},
-		"compressed":      {[]byte("\x1f\x8b\x08"), "gunzip"},
+		"compressed":      {[]byte("\x1f\x8b\x08"), "incomplete"},
 	}
 }
 
@@ -118,10 +123,15 @@ func FuzzImport(f *testing.F) {
 		f.Add(c.archive)
 	}
 	f.Fuzz(func(t *testing.T, archive []byte) {
-		r, err := Open(bytes.NewReader(archive), folders, tree.ByName)
+		r, err := open(archive, Target{Places: folders, Owners: tree.ByName})
 		const sparseLimit = 1 << 20
-		if err != nil || r.Size > sparseLimit {
+		if err != nil {
 			return
+		}
+		for _, m := range r.All() {
+			if m.Size > sparseLimit {
+				return
+			}
 		}
 		kinds := map[string]tree.Kind{}
 		// An error is fine here: only this pass reads the content.

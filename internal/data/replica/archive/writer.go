@@ -16,7 +16,8 @@ import (
 
 var tarTypes = map[tree.Kind]byte{tree.File: tar.TypeReg, tree.Dir: tar.TypeDir, tree.Link: tar.TypeSymlink}
 
-// Writer writes an archive that `tar -x -C /` would put into the folders.
+// Writer writes an archive that `tar -x -C /` would put into the folders. Open recognizes it by its first
+// entry, a folder without a slash at the end.
 type Writer struct {
 	tar     *tar.Writer
 	folders []string

@@ -18,9 +18,25 @@ type StoreError struct{ error }
 
 func (e StoreError) Unwrap() error { return e.error }
 
+func asStoreError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return StoreError{err}
+}
+
+// Sink takes versions without keeping a copy of the folders. It gets no tree.Move.
+type Sink interface {
+	Begin(used int64) error
+	Index() *tree.Index
+	Receive(ops []tree.Op) error
+	Commit(sums tree.Sums) error
+}
+
 // Receiver answers the calls of senders. A new stream ends the last one. It is not safe for concurrent use.
 type Receiver struct {
 	Store *store.Store
+	Sink  Sink // in place of a Store; its errors are StoreErrors, too
 	// Accept returns an error unless the device may send this stream.
 	Accept func(ctx context.Context, from string, o Offer) error
 	// Unpaced, if not nil, reports whether nothing paces the link to a device. It then gets a window of one call.
@@ -48,7 +64,7 @@ func (r *Receiver) Serve(ctx context.Context, from string, message []byte) ([]by
 	}
 	known := from == r.from && req.Stream == r.stream
 	switch {
-	case known && (r.index == nil || r.index != r.Store.Index()):
+	case known && (r.index == nil || r.index != r.present()):
 		return nil, errNoStream
 	case known && req.Seq == r.seq:
 		return r.answered, nil
@@ -92,7 +108,7 @@ func (r *Receiver) serveInOrder(ctx context.Context, req request, compressed []b
 }
 
 func (r *Receiver) answer(req request, a answer, body []byte) (_ []byte, err error) {
-	if r.window > 0 {
+	if r.window > 0 && r.Sink == nil {
 		a.MovesFrom = r.Store.MovesFrom()
 	}
 	r.seq = req.Seq
@@ -105,25 +121,10 @@ func (r *Receiver) begin(ctx context.Context, from string, req request) (answer,
 	if err := r.Accept(ctx, from, o); err != nil {
 		return answer{}, err
 	}
-	// The version on which a holder has started becomes a restore point: that device's own points need its blocks.
-	if r.Store.Behind() && r.Store.Copy().Version.Live() != o.Run {
-		if err := r.Store.Checkpoint(ctx); err != nil {
-			return answer{}, StoreError{err}
-		}
+	if err := r.prepare(ctx, o); err != nil {
+		return answer{}, err
 	}
-	if !r.Store.Scanned(o.ID) {
-		return answer{}, errNoStream
-	}
-	if err := r.Store.TakeStarts(ctx, o.Starts); err != nil {
-		return answer{}, StoreError{err}
-	}
-	if !r.Store.Scanned(o.ID) {
-		return answer{}, errNoStream
-	}
-	if err := r.Store.Begin(ctx, o.Used, takeover.Diverged(r.Store.Copy(), o.ID, o.Run.Token, o.Base)); err != nil {
-		return answer{}, StoreError{err}
-	}
-	*r = Receiver{Store: r.Store, Accept: r.Accept, Unpaced: r.Unpaced, Wear: r.Wear, from: from, offer: o, stream: req.Stream, index: r.Store.Index()}
+	*r = Receiver{Store: r.Store, Sink: r.Sink, Accept: r.Accept, Unpaced: r.Unpaced, Wear: r.Wear, from: from, offer: o, stream: req.Stream, index: r.present()}
 	if r.index == nil {
 		return answer{}, errNoStream
 	}
@@ -133,6 +134,38 @@ func (r *Receiver) begin(ctx context.Context, from string, req request) (answer,
 	}
 	r.early = map[uint64][]byte{}
 	return answer{Sums: r.index.Sums(), Window: r.window}, nil
+}
+
+func (r *Receiver) present() *tree.Index {
+	if r.Sink != nil {
+		return r.Sink.Index()
+	}
+	return r.Store.Index()
+}
+
+func (r *Receiver) prepare(ctx context.Context, o Offer) error {
+	if r.Sink != nil {
+		return asStoreError(r.Sink.Begin(o.Used))
+	}
+	// The version on which a holder has started becomes a restore point: that device's own points need its blocks.
+	if r.Store.Behind() && r.Store.Copy().Version.Live() != o.Run {
+		if err := r.Store.Checkpoint(ctx); err != nil {
+			return StoreError{err}
+		}
+	}
+	if !r.Store.Scanned(o.ID) {
+		return errNoStream
+	}
+	if err := r.Store.TakeStarts(ctx, o.Starts); err != nil {
+		return StoreError{err}
+	}
+	if !r.Store.Scanned(o.ID) {
+		return errNoStream
+	}
+	if err := r.Store.Begin(ctx, o.Used, takeover.Diverged(r.Store.Copy(), o.ID, o.Run.Token, o.Base)); err != nil {
+		return StoreError{err}
+	}
+	return nil
 }
 
 func (r *Receiver) handle(ctx context.Context, req request, body []byte) (a answer, _ []byte, err error) {
@@ -207,6 +240,9 @@ func (r *Receiver) receive(ctx context.Context, req request, batch []byte) error
 	if err != nil {
 		return err
 	}
+	if r.Sink != nil {
+		return asStoreError(r.feedSink(ops, req.Commit))
+	}
 	if c := req.Commit; c != nil {
 		own := r.Store.Copy()
 		if c.Version.Live() != r.offer.Run || (own.Whole && own.ID == c.ID && c.Version.Before(own.Version)) {
@@ -236,6 +272,16 @@ func (r *Receiver) receive(ctx context.Context, req request, batch []byte) error
 		r.safe = req.Safe
 	}
 	return nil
+}
+
+func (r *Receiver) feedSink(ops []tree.Op, c *store.Commit) error {
+	if err := r.Sink.Receive(ops); err != nil {
+		return err
+	}
+	if c == nil {
+		return nil
+	}
+	return r.Sink.Commit(c.Sums)
 }
 
 // Safe returns the last safe version of which a sender of the data with this ID has told.

@@ -62,9 +62,6 @@ func (f *Folders) SetMeta(file *os.File, m Meta) error {
 // wantedAttributes returns the attributes of m as the kernel takes them.
 func (f *Folders) wantedAttributes(m Meta) (wanted map[string]string, err error) {
 	wanted = map[string]string{}
-	if f.Scratch {
-		return wanted, nil
-	}
 	for name, value := range m.Attributes.All() {
 		if isACL(name) {
 			if value, err = f.owners.storedACL(value); err != nil {
@@ -105,9 +102,7 @@ func replaceAttributes(fd int, stored, wanted map[string]string) error {
 
 func (f *Folders) setMode(fd int, m Meta) error {
 	mode := m.Mode
-	if m.Kind == Dir && f.Scratch {
-		mode |= 0o700 // it must be removable
-	} else if m.Kind == Dir && os.Geteuid() != 0 {
+	if m.Kind == Dir && os.Geteuid() != 0 {
 		mode |= 0o500 // a standby must be able to walk it
 	}
 	var st unix.Stat_t

@@ -28,6 +28,9 @@ type Budget struct {
 	unchecked int64
 }
 
+// MemoryShare returns the bytes that a Budget allows on a device with this much memory.
+func MemoryShare(limit uint64) uint64 { return (max(limit, baseMemory) - baseMemory) / memoryShare }
+
 // Take returns an error if the memory has no room for one more entry. It counts all memory of this process.
 func (b *Budget) Take(e *Entry) error {
 	if b.unchecked += 1 + e.Size/(BlockSize*8); b.unchecked < checkEvery { // eight hashes take what an entry does
@@ -37,7 +40,7 @@ func (b *Budget) Take(e *Entry) error {
 	if limit == 0 {
 		limit = memory.Limit()
 	}
-	share := (max(limit, baseMemory) - baseMemory) / memoryShare
+	share := MemoryShare(limit)
 	if memory.Live() > share {
 		runtime.GC() // the figure may be old
 	}

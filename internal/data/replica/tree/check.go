@@ -24,7 +24,7 @@ type tried struct {
 // leaves the folders as they are.
 func (f *Folders) CheckMeta(p string, m Meta) error {
 	_, _, err := f.OwnerIDs(m.Owner)
-	if err == nil && !f.Scratch {
+	if err == nil {
 		err = errors.Join(f.checkForeign(p, m), f.checkStorable(p, m))
 	}
 	return f.Explain(p, err)

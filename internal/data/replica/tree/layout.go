@@ -17,9 +17,6 @@ type Layout struct {
 	// the last name.
 	Exclude []string
 	Owners  Ownership
-	// Scratch folders only hold content, as for an export. They store no Attributes, and need no users. So
-	// their modes may be too wide, and the directory above them must be closed to others.
-	Scratch bool
 }
 
 // alwaysExcluded has the directories of fsck and of edgeraft.

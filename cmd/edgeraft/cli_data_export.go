@@ -1,0 +1,134 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"fmt"
+	"io"
+
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/data/export"
+	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/spool"
+)
+
+// tarEntryBytes allows for the headers and the padding of one entry.
+const tarEntryBytes = 2048
+
+var dataExportCommand = command{
+	name: "data export", args: "SERVICE FILE|-", min: 2, max: 2, scope: scopeAgent, timeout: dataTimeout,
+	summary: "write a running service's data, or a saved state, to a tar file",
+	details: "It works on any device. An existing FILE is replaced, once the archive is complete. A name that ends in .gz or .tgz is\n" +
+		"compressed, and - is standard output. Running data passes through a temporary file in TMPDIR or /var/tmp, as far as it fits.",
+	example: "sudo edgeraft data export ha /media/usb/ha.tar.gz\nsudo edgeraft data export ha --id 742 old.tar\n" +
+		"sudo edgeraft data export ha - | ssh nas 'cat > ha.tar'",
+	define: func(fs *flag.FlagSet) action {
+		state := defineStateFlags(fs)
+		return func(ctx context.Context, inv *invocation) error {
+			if state.given() {
+				if err := state.check(); err != nil {
+					return err
+				}
+			}
+			target, err := inv.openExportTarget(ctx, inv.args[1])
+			if err != nil {
+				return err
+			}
+			defer target.close()
+			if target.isStdout {
+				inv.stdout = &checkedWriter{w: inv.stderr}
+			}
+			return inv.withCopies(ctx, func(ctx context.Context, agent *client.Client, copies []replica.DeviceCopy) error {
+				if err := inv.checkOutsideData(ctx, agent, copies, target); err != nil {
+					return err
+				}
+				if state.given() {
+					return inv.exportSaved(ctx, agent, copies, state, target)
+				}
+				return inv.exportLive(ctx, agent, copies, target)
+			})
+		}
+	},
+}
+
+func (inv *invocation) checkOutsideData(ctx context.Context, agent *client.Client, copies []replica.DeviceCopy, target *exportTarget) error {
+	set, err := agent.Data(ctx, inv.args[0], "")
+	if err != nil {
+		return err
+	}
+	for _, c := range copies {
+		for _, folder := range c.Folders {
+			if c.Device == set.Device && target.liesIn(folder) {
+				return fmt.Errorf("the archive would be a part of the data; write it outside of %s", folder)
+			}
+		}
+	}
+	return nil
+}
+
+// spoolPlaces avoids /tmp, which is often in memory.
+func (inv *invocation) spoolPlaces() []spool.Place {
+	return []spool.Place{{Dir: cmp.Or(inv.from.Host.Env["TMPDIR"], "/var/tmp")}}
+}
+
+func (inv *invocation) exportLive(ctx context.Context, agent *client.Client, copies []replica.DeviceCopy, target *exportTarget) error {
+	name := inv.args[0]
+	extent := replica.ImportTarget(copies).Extent
+	meter := inv.newMeter()
+	var received, written, used int64
+	draw := func() {
+		meter.show(received+written, used+extent.Size, func() string {
+			return fmt.Sprintf("%s read, %s written", format.Size(uint64(received)), format.Size(uint64(written)))
+		})
+	}
+	options := export.Options{Spool: inv.spoolPlaces(), Received: func(done, total int64) {
+		received = done
+		used = total
+		draw()
+	}}
+	if target.dir != nil {
+		options.Spool = append(options.Spool, spool.Place{Dir: target.dir.Name(), Promised: extent.Size + int64(extent.Entries)*tarEntryBytes})
+	}
+	draw()
+	err := target.write(ctx, func(out io.Writer) error {
+		return replica.Export(ctx, agent, name, &meteredWriter{w: out, counted: func(total int64) {
+			written = total
+			draw()
+		}}, options)
+	})
+	meter.erase()
+	if err != nil {
+		return err
+	}
+	inv.say("The data of %s is in %s.", name, format.Printable(target.name))
+	return nil
+}
+
+func (inv *invocation) exportSaved(ctx context.Context, agent *client.Client, copies []replica.DeviceCopy, state stateFlags, target *exportTarget) error {
+	name := inv.args[0]
+	s, err := state.find(name, copies)
+	if err != nil {
+		return err
+	}
+	meter := inv.newMeter()
+	estimate := replica.ImportTarget(copies).Extent.Size // a state only lists the space that it takes
+	draw := func(written int64) {
+		meter.show(written, estimate, func() string { return format.Size(uint64(written)) + " written" })
+	}
+	var leftOut []string
+	err = target.write(ctx, func(out io.Writer) (err error) {
+		leftOut, err = replica.ExportSaved(ctx, agent, name, s, &meteredWriter{w: out, counted: draw})
+		return err
+	})
+	meter.erase()
+	if err != nil {
+		return err
+	}
+	inv.say("State %d of %s is in %s: %s.", s.ID, dateTime(s.Time), format.Printable(target.name), describeReason(s))
+	for _, file := range leftOut {
+		inv.say("It lacks %s.", format.Printable(file))
+	}
+	return nil
+}

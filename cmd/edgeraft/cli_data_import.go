@@ -1,0 +1,152 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/data/intake"
+	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/safepath"
+	"github.com/edgeraft/edgeraft/internal/sys/spool"
+)
+
+// maxTopNames limits the names in the question of an import.
+const maxTopNames = 8
+
+type importFlags struct{ yes, keepOwners bool }
+
+var dataImportCommand = command{
+	name: "data import", args: "SERVICE FILE|-", min: 2, max: 2, scope: scopeAgent, timeout: dataTimeout,
+	summary: "replace the data of a service by the content of a tar file",
+	details: "It works on any device, asks first, and returns when the service runs on that content. The data from before becomes a\n" +
+		"saved state. FILE is an export, or a tar archive of the folder or of its content, plain or with gzip; - is standard input.\n" +
+		"An export comes back exactly. The files of other archives get the owners of the present data.",
+	example: "sudo edgeraft data import ha ha.tar.gz\nxzcat ha.tar.xz | sudo edgeraft data import --yes ha -",
+	define: func(fs *flag.FlagSet) action {
+		var flags importFlags
+		fs.BoolVar(&flags.yes, "yes", false, "do not ask")
+		fs.BoolVar(&flags.keepOwners, "keep-owners", false, "take all owners, and the mode of the folder, from the archive")
+		return func(ctx context.Context, inv *invocation) error {
+			source, err := inv.openImportSource(ctx, flags.yes)
+			if err != nil {
+				return err
+			}
+			return inv.withCopies(ctx, func(ctx context.Context, agent *client.Client, copies []replica.DeviceCopy) error {
+				return inv.importData(ctx, agent, replica.ImportTarget(copies), source, flags)
+			})
+		}
+	},
+}
+
+// openImportSource opens the archive until the end of the process. If that takes standard input, the question moves to /dev/tty.
+func (inv *invocation) openImportSource(ctx context.Context, yes bool) (io.Reader, error) {
+	if name := inv.args[1]; name != "-" && name != "/dev/stdin" {
+		info, err := os.Stat(name)
+		if err != nil {
+			return nil, usageError{fmt.Sprintf("read %s: %v", name, errors.Unwrap(err))}
+		}
+		if !info.Mode().IsRegular() && info.Mode().Type() != os.ModeNamedPipe {
+			return nil, usageError{name + " is not a regular file; `tar -C FOLDER -cf FILE .` packs a folder"}
+		}
+		return await(ctx, func() (io.Reader, error) { return safepath.Open(name, os.O_RDONLY) }) // a FIFO waits for its writer
+	}
+	source := inv.stdin
+	if isTerminal(source) {
+		return nil, usageError{"standard input is a terminal; give a file, or pipe the archive in"}
+	}
+	inv.args[1] = "standard input"
+	if !yes {
+		terminal, err := os.Open("/dev/tty")
+		if err != nil {
+			return nil, usageError{"this asks first, and there is no terminal, so nothing was changed; --yes does without"}
+		}
+		inv.stdin = terminal
+	}
+	return source, nil
+}
+
+// rereadable copies a pipe to a temporary file, which lasts until the end of the process. An archive is read once
+// before the question, and once after it.
+func (inv *invocation) rereadable(source io.Reader, meter *meter) (*io.SectionReader, error) {
+	if file, ok := source.(*os.File); ok {
+		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+			return io.NewSectionReader(file, 0, info.Size()), nil
+		}
+	}
+	file, err := spool.Create(inv.spoolPlaces(), 0)
+	if err != nil {
+		return nil, err
+	}
+	size, err := io.Copy(&meteredWriter{w: io.NewOffsetWriter(file, 0), counted: func(total int64) {
+		meter.show(0, 0, func() string { return format.Size(uint64(total)) + " read" })
+	}}, source)
+	return io.NewSectionReader(file, 0, size), err
+}
+
+func (inv *invocation) importData(ctx context.Context, agent *client.Client, target replica.DeviceCopy, source io.Reader, flags importFlags) error {
+	name := inv.args[0]
+	meter := inv.newMeter()
+	plan, err := await(ctx, func() (*intake.Plan, error) {
+		archive, err := inv.rereadable(source, meter)
+		if err != nil {
+			return nil, err
+		}
+		meter.show(0, 0, func() string { return "checking the archive" })
+		return replica.PlanImport(ctx, agent, name, target.Device, archive)
+	})
+	meter.erase()
+	if err != nil {
+		return fmt.Errorf("%s is refused, and nothing was changed: %w", inv.args[1], err)
+	}
+	plan.KeepOwners = plan.KeepOwners || flags.keepOwners
+	inv.describeImport(plan, target)
+	if err := inv.confirmData(ctx, flags.yes); err != nil {
+		return err
+	}
+	plan.Progress = func(done, total int64) {
+		meter.show(done, total, func() string { return format.Size(uint64(done)) + " sent" })
+	}
+	return inv.cluster(agent).ChangeData(ctx, name, func() error {
+		defer meter.erase()
+		return replica.Import(ctx, agent, name, target.Device, plan)
+	})
+}
+
+func (inv *invocation) describeImport(plan *intake.Plan, target replica.DeviceCopy) {
+	device := format.Printable(target.DeviceName)
+	inv.say("%s", describeCopy(target))
+	inv.say("%s will lose that data, and get %s in %d files.", inv.args[0], format.Size(uint64(plan.Size)), plan.Files)
+	names := strings.Join(plan.Top[:min(len(plan.Top), maxTopNames)], ", ")
+	if more := len(plan.Top) - maxTopNames; more > 0 {
+		names += fmt.Sprintf(" and %d more", more)
+	}
+	inv.say("%s will contain: %s", format.Printable(strings.Join(target.Folders, ", ")), format.Printable(names))
+	if plan.Unfamiliar {
+		inv.say("Warning: none of these names exists there today. The archive may be of another folder, or packed one level too high.")
+	}
+	if plan.Tight {
+		inv.say("Warning: %s may lack the room to save the present data. The import then fails, and changes nothing.", device)
+	}
+	if plan.AppleDoubles > 0 {
+		inv.say("Files with macOS metadata (._*) are left out: %d.", plan.AppleDoubles)
+	}
+	owners := plan.NewOwners()
+	for _, owner := range slices.Sorted(maps.Keys(owners)) {
+		inv.say("The present owner %s gets %d of the entries.", format.Printable(owner), owners[owner])
+	}
+	if !plan.KeepOwners {
+		inv.say("Each folder keeps its owner and mode. For those of the archive, add --keep-owners.")
+	}
+	if !target.Surveys {
+		inv.say("%s has an earlier release of edgeraft, so the archive's owners and modes apply, and memory and room are unchecked.", device)
+	}
+}
