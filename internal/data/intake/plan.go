@@ -69,21 +69,18 @@ func NewPlan(in *io.SectionReader, device Device) (*Plan, error) {
 	if err := tree.CheckSize(plan.Files, plan.Size); err != nil {
 		return nil, err
 	}
+	s := device.Survey
+	if s != nil {
+		if err := plan.checkCapacity(device, usage); err != nil {
+			return nil, err
+		}
+	}
 	top := r.Top()
 	for _, p := range top {
 		plan.Top = append(plan.Top, path.Base(p))
 	}
-	s := device.Survey
 	if s == nil {
 		return plan, nil
-	}
-	if s.check(usage) != nil { // only now is it worth reading all content
-		if err := plan.discountZeros(usage); err != nil {
-			return nil, err
-		}
-	}
-	if err := s.check(usage); err != nil {
-		return nil, fmt.Errorf("on %s, %w", device.Name, err)
 	}
 	plan.Tight = s.checkRoom(usage, sum(s.Usage).Bytes) != nil
 	familiar := slices.ContainsFunc(top, func(p string) bool { return present[p].Kind != 0 })
@@ -111,6 +108,24 @@ func (d Device) landmarks() (map[string]tree.Meta, error) {
 func folderOf(p string) int {
 	number, _ := strconv.Atoi(tree.RootOf(p))
 	return number
+}
+
+// checkCapacity reads the content of the archive only if its holes could decide.
+func (plan *Plan) checkCapacity(device Device, usage []Usage) error {
+	s := device.Survey
+	allHoles := make([]Usage, len(usage))
+	for i, u := range usage {
+		allHoles[i] = Usage{Entries: u.Entries, PathBytes: u.PathBytes}
+	}
+	if s.check(usage) != nil && s.check(allHoles) == nil {
+		if err := plan.discountZeros(usage); err != nil {
+			return err
+		}
+	}
+	if err := s.check(usage); err != nil {
+		return fmt.Errorf("on %s, %w", device.Name, err)
+	}
+	return nil
 }
 
 // discountZeros takes off the blocks that become holes.
