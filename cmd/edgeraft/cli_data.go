@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
@@ -17,17 +19,43 @@ const dataTimeout = 6 * time.Hour
 // withCopies finds the service as `service status` does, and makes its name the first argument.
 func (inv *invocation) withCopies(ctx context.Context, do func(context.Context, *client.Client, []replica.DeviceCopy) error) error {
 	return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
-		asking, cancel := context.WithTimeout(ctx, 20*time.Second)
-		defer cancel()
-		if s, err := inv.cluster(agent).Find(asking, inv.args[0]); err == nil { // a lock that nobody waits for is no service
-			inv.args[0] = s.Name
-		}
-		copies, err := replica.Copies(asking, agent, inv.args[0])
+		copies, err := inv.findCopies(ctx, agent)
 		if err != nil {
 			return err
 		}
 		return do(ctx, agent, copies)
 	})
+}
+
+// withSaved is withCopies for a command that only needs saved states. Without a quorum it takes those of this device.
+func (inv *invocation) withSaved(ctx context.Context, do func(context.Context, *client.Client, []replica.DeviceCopy) error) error {
+	return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
+		copies, err := inv.findCopies(ctx, agent)
+		if err == nil {
+			return do(ctx, agent, copies)
+		}
+		if client.Code(err) != api.CodeNoLeader {
+			return err
+		}
+		own, ownErr := replica.OwnCopy(ctx, agent, inv.args[0])
+		if ownErr != nil {
+			return err
+		}
+		own.Error = cmp.Or(own.Error, noQuorumText)
+		fmt.Fprintln(inv.stderr, "There is no quorum, so only the saved states of this device are available.")
+		return do(ctx, agent, []replica.DeviceCopy{own})
+	})
+}
+
+const noQuorumText = "unknown without a quorum"
+
+func (inv *invocation) findCopies(ctx context.Context, agent *client.Client) ([]replica.DeviceCopy, error) {
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	defer cancel()
+	if s, err := inv.cluster(agent).Find(ctx, inv.args[0]); err == nil { // a lock that nobody waits for is no service
+		inv.args[0] = s.Name
+	}
+	return replica.Copies(ctx, agent, inv.args[0])
 }
 
 func dateTime(t time.Time) string { return t.Local().Format(time.DateTime) }
@@ -38,6 +66,8 @@ func describeCopy(c replica.DeviceCopy) string {
 		state = "current"
 	}
 	switch {
+	case c.Error == noQuorumText:
+		state = c.Error
 	case c.Error != "":
 		state += "; " + c.Error
 	case c.Running:

@@ -40,7 +40,11 @@ var dataExportCommand = command{
 			if target.isStdout {
 				inv.stdout = &checkedWriter{w: inv.stderr}
 			}
-			return inv.withCopies(ctx, func(ctx context.Context, agent *client.Client, copies []replica.DeviceCopy) error {
+			with := inv.withCopies
+			if state.given() {
+				with = inv.withSaved
+			}
+			return with(ctx, func(ctx context.Context, agent *client.Client, copies []replica.DeviceCopy) error {
 				if err := inv.checkOutsideData(ctx, agent, copies, target); err != nil {
 					return err
 				}
@@ -54,13 +58,13 @@ var dataExportCommand = command{
 }
 
 func (inv *invocation) checkOutsideData(ctx context.Context, agent *client.Client, copies []replica.DeviceCopy, target *exportTarget) error {
-	set, err := agent.Data(ctx, inv.args[0], "")
+	status, err := agent.Status(ctx)
 	if err != nil {
 		return err
 	}
 	for _, c := range copies {
 		for _, folder := range c.Folders {
-			if c.Device == set.Device && target.liesIn(folder) {
+			if c.Device == status.Node.ID && target.liesIn(folder) {
 				return fmt.Errorf("the archive would be a part of the data; write it outside of %s", folder)
 			}
 		}

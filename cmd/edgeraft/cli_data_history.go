@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -21,7 +22,7 @@ var dataListCommand = command{
 	summary: "list the copies of a service's data, and the saved states on all devices",
 	example: "sudo edgeraft data list ha",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
-		return inv.withCopies(ctx, func(_ context.Context, _ *client.Client, copies []replica.DeviceCopy) error {
+		return inv.withSaved(ctx, func(_ context.Context, _ *client.Client, copies []replica.DeviceCopy) error {
 			history := replica.History(copies)
 			return inv.show(map[string]any{"copies": copies, "history": append([]replica.Saved{}, history...)}, func() {
 				for _, c := range copies {
@@ -74,6 +75,8 @@ func describeReason(s replica.Saved) string {
 	}
 	if s.Lacks != "" {
 		text += " (only for export: it lacks " + format.Printable(s.Lacks) + ")"
+	} else if s.Borrowed > 0 {
+		text += " (borrows " + format.Size(uint64(s.Borrowed)) + " from the folders)"
 	}
 	return text
 }
@@ -124,15 +127,18 @@ func (f stateFlags) find(name string, copies []replica.DeviceCopy) (replica.Save
 }
 
 func findSaved(name string, copies []replica.DeviceCopy, id uint64) (replica.Saved, error) {
-	history := replica.History(copies)
-	if i := slices.IndexFunc(history, func(s replica.Saved) bool { return s.ID == id }); i >= 0 {
-		return history[i], nil
+	found := slices.DeleteFunc(replica.History(copies), func(s replica.Saved) bool { return s.ID != id })
+	if len(found) == 1 {
+		return found[0], nil
+	}
+	if len(found) > 1 { // one device was off while the other chose its tag
+		return replica.Saved{}, fmt.Errorf("%s and %s both have a state with the ID %d; use --at, or switch one of them off", found[0].DeviceName, found[1].DeviceName, id)
 	}
 	return replica.Saved{}, fmt.Errorf("no device has a saved state with the ID %d%s; see: edgeraft data list %s", id, unheard(copies), name)
 }
 
 func unheard(copies []replica.DeviceCopy) string {
-	if i := slices.IndexFunc(copies, func(c replica.DeviceCopy) bool { return c.Error != "" }); i >= 0 {
+	if i := slices.IndexFunc(copies, func(c replica.DeviceCopy) bool { return c.Error != "" && c.Format == 0 }); i >= 0 {
 		return ", but " + copies[i].DeviceName + " has not answered"
 	}
 	return ""
@@ -179,21 +185,31 @@ var dataRestoreCommand = command{
 				if err != nil {
 					return err
 				}
+				if s.Lacks != "" {
+					return errLacking(inv.args[0], s, replica.History(copies))
+				}
 				return inv.restoreSaved(ctx, agent, s, *yes)
 			})
 		}
 	},
 }
 
+// errLacking names the whole state that is nearest in time.
+func errLacking(name string, s replica.Saved, history []replica.Saved) error {
+	text := fmt.Sprintf("state %d has lost a part of %s", s.ID, format.Printable(s.Lacks))
+	if whole := slices.DeleteFunc(history, func(other replica.Saved) bool { return !other.OfService() }); len(whole) > 0 {
+		near := slices.MinFunc(whole, func(a, b replica.Saved) int { return cmp.Compare(a.Time.Sub(s.Time).Abs(), b.Time.Sub(s.Time).Abs()) })
+		text += fmt.Sprintf("; the nearest whole state is %d of %s on %s", near.ID, dateTime(near.Time), format.Printable(near.DeviceName))
+	}
+	return fmt.Errorf("%s; to get the other files, type: sudo edgeraft data export %s --id %d FILE", text, name, s.ID)
+}
+
 func (inv *invocation) restoreSaved(ctx context.Context, agent *client.Client, s replica.Saved, yes bool) error {
 	name := inv.args[0]
 	inv.say("State %d on %s: %s.", s.ID, format.Printable(s.DeviceName), describeReason(s))
-	switch {
-	case s.Lacks != "":
-		return fmt.Errorf("no device has all of %s from that time; to get the other files, type: sudo edgeraft data export %s --id %d FILE", s.Lacks, name, s.ID)
-	case s.Partial:
+	if s.Partial {
 		inv.say("The files of %s replace those of %s with the same names. All others stay.", dateTime(s.Time), name)
-	default:
+	} else {
 		inv.say("%s will lose all changes since %s (%s ago).", name, dateTime(s.Time), format.Duration(time.Since(s.Time)))
 	}
 	if err := inv.confirmData(ctx, yes); err != nil {
@@ -207,8 +223,7 @@ func (inv *invocation) restoreSaved(ctx context.Context, agent *client.Client, s
 var dataDropCommand = command{
 	name: "data drop", args: "SERVICE", min: 1, max: 1, scope: scopeAgent, timeout: serviceTimeout,
 	summary: "remove a saved state",
-	details: "It does not ask: look first with `data export`. The space of a restore point is freed when the older ones on its\n" +
-		"device have expired.",
+	details: "It does not ask: look first with `data export`. The space that no other state shares returns within a minute.",
 	example: "sudo edgeraft data drop ha --id 742",
 	define: func(fs *flag.FlagSet) action {
 		id := fs.Uint64("id", 0, "the `ID` of a saved state, as data list shows it")
@@ -217,7 +232,7 @@ var dataDropCommand = command{
 			if *id == 0 {
 				return usageError{"name the state with --id; see: edgeraft data list " + inv.args[0]}
 			}
-			return inv.withCopies(ctx, func(ctx context.Context, agent *client.Client, copies []replica.DeviceCopy) error {
+			return inv.withSaved(ctx, func(ctx context.Context, agent *client.Client, copies []replica.DeviceCopy) error {
 				s, err := findSaved(inv.args[0], copies, *id)
 				if err != nil {
 					return err

@@ -65,6 +65,8 @@ type Marks struct {
 	// Generation is the number of the point that the folders were to become. It is 0 once the chain has an Anchor.
 	Generation uint64  `json:"generation,omitempty"`
 	Anchor     *Anchor `json:"anchor,omitempty"`
+	// LastOlder is the number of the Anchor, and outlasts the conversion.
+	LastOlder uint64 `json:"last_older,omitempty"`
 	// KeptSets has a number for each directory in SetsName.
 	KeptSets map[string]uint64 `json:"kept_sets,omitempty"`
 }

@@ -151,6 +151,20 @@ func Copies(ctx context.Context, agent Agent, name string) ([]DeviceCopy, error)
 	return all, err
 }
 
+// OwnCopy is Copies for this device alone. It needs no quorum, and so cannot tell whether the copy is current.
+func OwnCopy(ctx context.Context, agent Agent, name string) (DeviceCopy, error) {
+	status, err := agent.Status(ctx)
+	if err != nil {
+		return DeviceCopy{}, err
+	}
+	c := DeviceCopy{Device: status.Node.ID, DeviceName: status.Node.Name, tag: tagsOf(status.Members)[status.Node.ID]}
+	c.Description, err = Describe(ctx, agent, name, c.Device)
+	if c.Error = c.Broken; c.Error != "" {
+		return c, nil
+	}
+	return c, err
+}
+
 // devicesOf is Copies without the descriptions.
 func devicesOf(ctx context.Context, agent Agent, name string) (all []DeviceCopy, err error) {
 	set, err := agent.Data(ctx, name, "")

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/internal/compat/undochain"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
@@ -98,11 +97,16 @@ func (r *Replica) keepTag(ctx context.Context) {
 	}
 }
 
+// OfService reports whether the service has had all of a state.
+func (s Saved) OfService() bool {
+	foreign := []store.Reason{store.Initial, store.OwnData, store.Edited, store.Damaged, store.Imported}
+	return !s.Partial && s.Lacks == "" && !slices.Contains(foreign, s.Reason)
+}
+
 // SavedAt returns the newest whole state of the service that is not after a time, to the second.
 func SavedAt(history []Saved, at time.Time) (Saved, bool) {
-	foreign := []store.Reason{store.Initial, store.OwnData, store.Edited, store.Damaged, store.Imported}
 	for _, s := range slices.Backward(history) {
-		if !s.Time.Truncate(time.Second).After(at) && !s.Partial && s.Lacks == "" && !slices.Contains(foreign, s.Reason) {
+		if !s.Time.Truncate(time.Second).After(at) && s.OfService() {
 			return s, true
 		}
 	}
@@ -159,13 +163,4 @@ func (r *Replica) obey(ctx context.Context, _ string, o order) (outcome, error) 
 		return outcomeOf(r.visit(ctx, func(_ context.Context, s *store.Store) error { return s.Yield(o.Yield) })), nil
 	}
 	return outcomeOf(r.visitSaved(ctx, func(ctx context.Context, s store.Saved) error { return s.Drop(ctx, o.Drop) })), nil
-}
-
-// findBlocks serves the holders of release 96b4109.
-func (r *Replica) findBlocks(ctx context.Context, _ string, wants undochain.Wants) (blocks [][]byte, err error) {
-	err = r.visit(ctx, func(ctx context.Context, s *store.Store) error {
-		blocks, err = s.Find(ctx, wants)
-		return err
-	})
-	return blocks, err
 }

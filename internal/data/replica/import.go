@@ -142,9 +142,7 @@ func (i *importing) take(s *store.Store, part upload) (err error) {
 	case !known && part.Seq == 1:
 		i.end()
 		*i = importing{session: part.Session}
-		if i.Import, err = s.BeginImport(); err != nil {
-			return err
-		}
+		i.Import = s.BeginImport()
 	case !known || part.Seq != i.seq+1 || i.Import == nil:
 		return errors.New("another import or a restart has interrupted this one")
 	}

@@ -186,6 +186,7 @@ func (r *Replica) Start() {
 	tasks.Go(func() { (&standby{Replica: r}).run(ctx) })
 	tasks.Go(func() { r.keepReporting(ctx) })
 	tasks.Go(func() { r.keepTag(ctx) })
+	tasks.Go(func() { r.completeOlder(ctx) })
 	tasks.Go(func() { r.Agent.ServeProgram(ctx, r.Name, stream.Topic, r.serveStream) })
 	tasks.Go(func() { serve(ctx, r, topicDescribe, r.describe) })
 	tasks.Go(func() { serve(ctx, r, topicFollow, r.follow) })

@@ -130,6 +130,8 @@ func (s *standby) step(ctx context.Context, v view) error {
 		return s.finishChoice(ctx, intent)
 	case v.set != nil && v.set.Holder == "" && s.settled != v.copy.Version:
 		return s.settle(ctx, v)
+	case !v.hasOtherHolder() && !v.sealed:
+		return s.scrub(ctx, v)
 	case !v.hasOtherHolder() || v.awaitsChoice():
 		return nil
 	case v.hasOwnData():
@@ -193,8 +195,9 @@ func (s *standby) maintain(ctx context.Context, v view) error {
 			s.receiver.End()
 		}
 		began := time.Now()
-		defer func() { took = time.Since(began) }()
-		if err := st.Maintain(ctx); err != nil {
+		err := st.Maintain(ctx)
+		took = time.Since(began)
+		if err != nil {
 			return err
 		}
 		unwatchable := capture.Probe(st.Extent().Dirs)
@@ -203,7 +206,7 @@ func (s *standby) maintain(ctx context.Context, v view) error {
 			v.unwatchable = unwatchable
 			v.setAside = setAside
 		})
-		return nil
+		return st.Expire(ctx)
 	})
 	s.nextMaintain = time.Now().Add(max(maintainEvery, maintainShare*took))
 	return err

@@ -82,7 +82,7 @@ func dataKept(f *Facts) []found {
 }
 
 func dataHistory(f *Facts) []found {
-	return merged(warnings(api.WarningDataHistory)(f), "Data has lost restore points early, because a disk had too little room.")
+	return merged(warnings(api.WarningDataHistory)(f), "Restore points have ended early, lack a file, or wait for room.")
 }
 
 // merged returns one finding for all services and devices.

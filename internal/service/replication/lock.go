@@ -48,7 +48,7 @@ func (l Lock) Start(ctx context.Context, o *runner.Options) (stop func(), err er
 		o.Reporter.Close()
 		Close(data, o.Agent)
 	}
-	if err := data.Open(ctx); err != nil {
+	if err := data.Open(ctx); err != nil && !store.IsFull(err) { // a full card still serves its saved states
 		stop()
 		return nil, err
 	}

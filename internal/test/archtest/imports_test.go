@@ -153,15 +153,19 @@ var mayImport = map[string]row{
 	// Diagnosis opens the log only to inspect it.
 	"internal/monitor/diagnosis": {ours: []string{"app/api", "app/client", "boltlog", "internal/config", "internal/monitor/card", "internal/monitor/doctor", "internal/monitor/health", "internal/seal", "internal/service/systemd", "internal/sys/smallfile"}},
 
-	"internal/data/replica":          {ours: []string{"internal/sys/storage", "internal/sys/safepath", "app/api", "app/client", "app/lock", "internal/data/export", "internal/data/intake", "internal/data/replica/archive", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/stream", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/sys/format", "internal/sys/tick"}, tests: []string{"golang.org/x/sys"}},
-	"internal/data/replica/archive":  {ours: []string{"internal/data/replica/tree"}},
-	"internal/data/replica/capture":  {ours: []string{"internal/data/replica/tree", "internal/data/sqlite"}, modules: []string{"golang.org/x/sys"}},
-	"internal/data/replica/store":    {ours: []string{"internal/sys/storage", "internal/sys/safepath", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/data/sqlite", "internal/sys/filelock", "internal/sys/format", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},
-	"internal/data/replica/stream":   {ours: []string{"internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/takeover", "internal/data/replica/tree"}, tests: []string{"golang.org/x/sys"}},
-	"internal/data/replica/takeover": {ours: []string{"app/api"}},
-	"internal/data/replica/tree":     {ours: []string{"internal/sys/storage", "internal/sys/safepath", "internal/data/sqlite", "internal/sys/format", "internal/sys/memory", "internal/sys/mounts"}, modules: []string{"github.com/dchest/siphash", "golang.org/x/sys"}},
-	"internal/sys/memory":            {modules: []string{"golang.org/x/sys"}},
-	"internal/data/sqlite":           {modules: []string{"golang.org/x/sys"}},
+	"internal/data/replica":           {ours: []string{"internal/compat/undochain", "internal/data/replica/history", "internal/sys/storage", "internal/sys/safepath", "app/api", "app/client", "app/lock", "internal/data/export", "internal/data/intake", "internal/data/replica/archive", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/stream", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/sys/format", "internal/sys/tick"}, tests: []string{"golang.org/x/sys"}},
+	"internal/data/replica/archive":   {ours: []string{"internal/data/replica/tree"}},
+	"internal/data/replica/capture":   {ours: []string{"internal/data/replica/tree", "internal/data/sqlite"}, modules: []string{"golang.org/x/sys"}},
+	"internal/compat/undochain":       {ours: []string{"internal/data/replica/history", "internal/data/replica/journal", "internal/data/replica/tree", "internal/sys/safepath", "internal/sys/smallfile"}},
+	"internal/data/replica/history":   {ours: []string{"internal/data/replica/journal", "internal/data/replica/tree", "internal/sys/smallfile"}},
+	"internal/data/replica/journal":   {ours: []string{"internal/data/replica/takeover", "internal/data/replica/tree"}, modules: []string{"golang.org/x/sys"}},
+	"internal/data/replica/retention": {},
+	"internal/data/replica/store":     {ours: []string{"internal/compat/undochain", "internal/data/replica/history", "internal/data/replica/journal", "internal/data/replica/retention", "internal/sys/memory", "internal/sys/storage", "internal/sys/safepath", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/data/sqlite", "internal/sys/filelock", "internal/sys/format", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},
+	"internal/data/replica/stream":    {ours: []string{"internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/takeover", "internal/data/replica/tree"}, tests: []string{"golang.org/x/sys"}},
+	"internal/data/replica/takeover":  {ours: []string{"app/api"}},
+	"internal/data/replica/tree":      {ours: []string{"internal/sys/storage", "internal/sys/safepath", "internal/data/sqlite", "internal/sys/format", "internal/sys/memory", "internal/sys/mounts"}, modules: []string{"github.com/dchest/siphash", "golang.org/x/sys"}},
+	"internal/sys/memory":             {modules: []string{"golang.org/x/sys"}},
+	"internal/data/sqlite":            {modules: []string{"golang.org/x/sys"}},
 }
 
 // testModules are allowed in every test. A test may also import every package of this module.

@@ -17,6 +17,9 @@ import (
 // maxCandidates limits the files that are tried as the new name of a borrowed one.
 const maxCandidates = 8
 
+// maxLacksRunes lets the summaries of all states fit into one message.
+const maxLacksRunes = 60
+
 // ErrMissingBlock means that neither the packs nor the folders have a block. A new Snapshot may find it under
 // another name, or else leaves its file out.
 var ErrMissingBlock = errors.New("a block of the saved state is missing")
@@ -37,8 +40,8 @@ type Lender struct {
 // Snapshot reads a saved state. The caller must close it.
 type Snapshot struct {
 	State
-	Index *tree.Index
-	// Incomplete has the files that lack blocks, in order. They are not in Index.
+	List, Index *tree.Index
+	// Incomplete has the files that lack blocks, in order. They are in List, but not in Index.
 	Incomplete []string
 
 	lender  Lender
@@ -83,7 +86,7 @@ func (h *History) Resolve(ctx context.Context, state State, index *tree.Index, l
 		return nil, err
 	}
 	s := &Snapshot{
-		State: state, Index: index.Clone(), lender: lender, renamed: map[string]string{},
+		State: state, List: index, Index: index.Clone(), lender: lender, renamed: map[string]string{},
 		packs: h.newReader(state.Lineage), files: tree.BlockReader{Folders: lender.Folders},
 	}
 	defer s.files.Close()
@@ -112,7 +115,10 @@ func (h *History) Resolve(ctx context.Context, state State, index *tree.Index, l
 	slices.Sort(s.Incomplete)
 	for _, p := range s.Incomplete {
 		s.Index.Set(p, nil)
-		s.Lacks = cmp.Or(s.Lacks, s.Abs(p))
+	}
+	if len(s.Incomplete) > 0 {
+		name := []rune(s.Abs(s.Incomplete[0]))
+		s.Lacks = string(name[max(0, len(name)-maxLacksRunes):])
 	}
 	return s, ctx.Err()
 }
@@ -184,7 +190,7 @@ func (s *Snapshot) findRenamed(ctx context.Context, astray map[string]uint64) {
 
 // Read fills b with block n of a file.
 func (s *Snapshot) Read(p string, n int64, b *tree.Block) error {
-	e := s.Index.Get(p)
+	e := s.List.Get(p)
 	return s.Find(p, n, e.Size, e.Hashes.At(n), b)
 }
 

@@ -21,13 +21,13 @@ type Import struct {
 }
 
 // BeginImport replaces an unfinished import. The caller must call Close.
-func (s *Store) BeginImport() (*Import, error) {
+func (s *Store) BeginImport() *Import {
 	i := &Import{store: s, state: s.newState(Imported), edit: tree.Editor{Index: new(tree.Index)}}
 	i.state.Time = i.state.Made
 	i.state.Kept = true
 	i.state.Lineage = tree.Lineage(cmp.Or(s.state.ID, rand.Text()))
 	s.importing = i
-	return i, nil
+	return i
 }
 
 // Add takes the next operations: a Put for each entry, and whole blocks. A later entry replaces an earlier one.

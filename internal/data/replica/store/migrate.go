@@ -62,8 +62,8 @@ func (s *Store) anchorChain(ctx context.Context) error {
 			return err
 		}
 	}
-	a := s.state.Anchor
-	if a != nil {
+	if a := s.state.Anchor; a != nil {
+		s.state.LastOlder = a.Number
 		a.Folders = s.state.dirs()
 	}
 	if s.state.Loss.Point == s.state.Generation && !s.hasPoint(s.state.Generation) {
@@ -152,10 +152,7 @@ func (s *Store) convert(ctx context.Context, state history.State) error {
 		defer past.Close()
 		k := packer{history: s.history, index: content.Index, paths: content.Index.SortedPaths()}
 		k.skip = func(_ string, _ int64, hash uint64) bool { return !content.Blocks.Has(hash) || s.history.Has(hash) }
-		read := func(p string, n int64, b *tree.Block) error {
-			return past.Find(p, n, 0, content.Index.Get(p).Hashes.At(n), b)
-		}
-		if err := k.run(ctx, read, s.room()-s.growth.bytes, toTheEnd); err != nil {
+		if err := k.run(ctx, past.Snapshot.Read, s.room()-s.growth.bytes, toTheEnd); err != nil {
 			return err
 		}
 		past.Runtime = s.upkeep.runtime() // its date may be wrong, so it gets a whole life
@@ -166,15 +163,20 @@ func (s *Store) convert(ctx context.Context, state history.State) error {
 	return s.older.Drop(state.Number)
 }
 
-// packBorrowed packs the newest files of an old point, because no other device returns them any more.
+// packBorrowed packs the newest files of an old point, so that it stands alone.
 func (s *Store) packBorrowed(ctx context.Context, state history.State) error {
 	past, content, err := s.readOlder(ctx, state)
 	if err != nil {
 		return err
 	}
 	defer past.Close()
-	k := packer{history: s.history, index: past.Index, paths: newestFiles(past.Index, min(upgradeBytes, s.limits().Copy))}
-	k.skip = func(_ string, _ int64, hash uint64) bool { return content.Blocks.Has(hash) || s.history.Has(hash) }
+	k := packer{history: s.history, index: past.List, paths: newestFiles(past.List, min(upgradeBytes, s.limits().Copy))}
+	k.skip = func(p string, n int64, hash uint64) bool {
+		if content.Blocks.Has(hash) || s.history.Has(hash) {
+			return true
+		}
+		return past.Index.Get(p) == nil && past.Snapshot.Read(p, n, new(tree.Block)) != nil // see Wanted
+	}
 	return k.run(ctx, past.Snapshot.Read, s.room(), toTheEnd)
 }
 
@@ -221,4 +223,38 @@ func (s *Store) Find(ctx context.Context, wants undochain.Wants) ([][]byte, erro
 	}
 	defer blocks.Close()
 	return wants.Answer(blocks)
+}
+
+// Wanted returns the blocks that the newest point of format 2 lacks. The older ones borrow no others. The result
+// has no Lineage if that point stands alone, or if there is none.
+func (s *Store) Wanted(ctx context.Context) (undochain.Wants, error) {
+	points := slices.DeleteFunc(s.Points(), func(p Point) bool { return p.Kept || p.Number > s.state.LastOlder })
+	if len(points) == 0 {
+		return undochain.Wants{}, nil
+	}
+	past, err := s.Past(ctx, points[len(points)-1].Number)
+	if err != nil {
+		return undochain.Wants{}, err
+	}
+	defer past.Close()
+	if past.StandsAlone() {
+		return undochain.Wants{}, nil
+	}
+	return undochain.WantsOf(ctx, past.Snapshot)
+}
+
+// Supply stores the blocks that another device has found.
+func (s *Store) Supply(lineage string, blocks [][]byte) error {
+	if s.roomForPoint() <= 0 {
+		return ErrFull
+	}
+	for _, data := range blocks {
+		var block tree.Block
+		copy(block[:], data)
+		if err := s.history.Add(tree.KeyOf(lineage).Hash(&block), &block); err != nil {
+			return err
+		}
+	}
+	s.reviewSoon()
+	return s.history.Flush()
 }

@@ -123,12 +123,16 @@ func (sc *scene) visit(t *testing.T, use func(*testing.T, *Store)) {
 	})
 }
 
-func (*scene) maintain(t *testing.T, s *Store) { check(t, s.Maintain(t.Context())) }
+func (*scene) maintain(t *testing.T, s *Store) {
+	check(t, s.Maintain(t.Context()))
+	check(t, s.Expire(t.Context()))
+}
 
 // compare checks the version, the folder and all saved states. It accepts further states, but none that was dropped.
 func (sc *scene) compare(t *testing.T, s *Store) {
 	if s.state.Phase == authoring { // a holder stores its hashes, by which a renamed file is found
 		check(t, s.Scan(t.Context(), s.Copy().ID))
+		check(t, s.review(t.Context()))
 	}
 	if got := s.Copy(); got.ID != sc.Copy.ID || got.Version != sc.Copy.Version || got.Whole != sc.Copy.Whole || s.Notes().DamagedFile != "" {
 		t.Errorf("the copy is %+v with %+v, want %+v", got, s.Notes(), sc.Copy)

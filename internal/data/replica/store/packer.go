@@ -144,10 +144,10 @@ func (s *Store) Pack(ctx context.Context) error {
 		return nil
 	case err != nil:
 		return err
-	case s.Packing():
+	case s.Packing() || len(s.backlog.lent) > 0:
 		return nil
 	}
-	s.upkeep.nextReview = time.Time{}
+	s.reviewSoon()
 	return s.review(ctx)
 }
 

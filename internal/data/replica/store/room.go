@@ -167,7 +167,7 @@ const fullShare = 128
 
 // Space returns that of the fullest disk with a folder. It leaves out what only root may use, and may be called at any time.
 func (c Config) Space() Space {
-	reserve := cmp.Or(c.Reserve, defaultReserve)
+	reserve := c.Reserved()
 	space := Roomy
 	for _, dir := range c.Layout.Dirs {
 		switch all, forUsers, err := free(dir); {
@@ -186,3 +186,6 @@ func (c Config) Space() Space {
 func IsFull(err error) bool {
 	return errors.Is(err, ErrFull) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
+
+// Reserved returns the bytes of a disk that are left to other programs.
+func (c Config) Reserved() int64 { return cmp.Or(c.Reserve, defaultReserve) }

@@ -104,7 +104,7 @@ type Store struct {
 // Open opens a Store, and recovers its last version.
 func Open(ctx context.Context, c Config) (*Store, error) {
 	c.JournalBytes = cmp.Or(c.JournalBytes, defaultJournalBytes)
-	c.Reserve = cmp.Or(c.Reserve, defaultReserve)
+	c.Reserve = c.Reserved()
 	folders, err := tree.Open(c.Layout)
 	if err != nil {
 		return nil, err
@@ -236,20 +236,13 @@ func (s *Store) TakeWritten() int64 {
 	return n
 }
 
-// Maintain looks for changes from outside, makes the hourly restore point, and ends old ones.
+// Maintain looks for changes from outside, and makes the hourly checkpoint.
 func (s *Store) Maintain(ctx context.Context) error {
 	if err := s.Verify(ctx); err != nil {
 		return err
 	}
 	if s.state.Phase == tainted || (s.Behind() && !s.journal.MidVersion() && time.Since(s.oldest) >= pointEvery) {
-		if err := s.replay(ctx); err != nil {
-			return err
-		}
+		return s.replay(ctx)
 	}
-	if s.state.Phase == following {
-		if err := s.Pack(ctx); err != nil {
-			return err
-		}
-	}
-	return s.Expire(ctx)
+	return nil
 }

@@ -21,7 +21,7 @@ const (
 	cleanEvery = 24 * time.Hour
 	// The packs are read after a start, and then after auditEvery.
 	auditEvery = 7 * 24 * time.Hour
-	// One Expire converts or reviews states for upkeepFor, and gives a review up after reviewLimit. The reviews take
+	// One Expire converts or reviews states for upkeepFor, and gives a review up after reviewLimit. Routine reviews take
 	// one part in reviewShare of the time at most.
 	upkeepFor   = time.Second
 	reviewLimit = 20 * time.Second
@@ -40,6 +40,7 @@ type upkeep struct {
 	damaged    bool      // and the states have yet to learn of it
 	unreviewed []uint64
 	nextReview time.Time
+	hurries    bool // and does not wait for that
 	audited    time.Time
 	nextPack   uint32
 	converting bool
@@ -84,23 +85,22 @@ func (s *Store) Expire(ctx context.Context) (err error) {
 // review updates what the list says about the states that borrow, and after damage about all.
 func (s *Store) review(ctx context.Context) error {
 	u := &s.upkeep
-	if u.damaged || (len(u.unreviewed) == 0 && !time.Now().Before(u.nextReview)) {
-		u.unreviewed = nil
-		u.nextReview = time.Now()
-		for _, state := range slices.Backward(s.history.List()) {
-			if u.damaged || !state.StandsAlone() {
-				u.unreviewed = append(u.unreviewed, state.Number)
-			}
-		}
-	}
 	if u.damaged {
+		s.reviewSoon()
 		u.damaged = false
 		s.backlog = backlog{} // the folders may have what is lost
 		s.state.Cleaned = -cleanEvery
 		_ = s.saveState() // or the next audit finds it again
 	}
+	if len(u.unreviewed) == 0 {
+		s.reviewSoon()
+		u.hurries = false
+	}
 	began := time.Now()
-	defer func() { u.nextReview = u.nextReview.Add(reviewShare * time.Since(began)) }()
+	if !u.hurries && began.Before(u.nextReview) {
+		return nil
+	}
+	defer func() { u.nextReview = time.Now().Add(reviewShare * time.Since(began)) }()
 	limited, cancel := context.WithTimeout(ctx, reviewLimit)
 	defer cancel()
 	for len(u.unreviewed) > 0 && time.Since(began) < upkeepFor {
@@ -111,6 +111,17 @@ func (s *Store) review(ctx context.Context) error {
 		u.unreviewed = u.unreviewed[1:]
 	}
 	return nil
+}
+
+// reviewSoon is called when the list is likely to be out of date.
+func (s *Store) reviewSoon() {
+	u := &s.upkeep
+	u.hurries = true
+	for _, state := range slices.Backward(s.history.List()) {
+		if (u.damaged || !state.StandsAlone()) && !slices.Contains(u.unreviewed, state.Number) {
+			u.unreviewed = append(u.unreviewed, state.Number)
+		}
+	}
 }
 
 // pointBytes returns the room that the history takes without the kept states.

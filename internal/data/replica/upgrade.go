@@ -1,0 +1,48 @@
+package replica
+
+import (
+	"context"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/compat/undochain"
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+)
+
+// A holder of release 96b4109 relies on the other devices for the blocks of its restore points that its program has
+// overwritten. So this device answers such holders, and fetches what its own points from that time still lack.
+
+// The pause between two attempts doubles up to lastFetchPause.
+const lastFetchPause = time.Hour
+
+func (r *Replica) findBlocks(ctx context.Context, _ string, wants undochain.Wants) (blocks [][]byte, err error) {
+	err = r.visit(ctx, func(ctx context.Context, s *store.Store) error {
+		blocks, err = s.Find(ctx, wants)
+		return err
+	})
+	return blocks, err
+}
+
+// completeOlder ends when those points stand alone, or have expired.
+func (r *Replica) completeOlder(ctx context.Context) {
+	for rest := time.Second; ctx.Err() == nil; rest = min(2*rest, lastFetchPause) {
+		pause(ctx, rest, nil)
+		var wants undochain.Wants
+		err := r.visit(ctx, func(ctx context.Context, s *store.Store) (err error) {
+			wants, err = s.Wanted(ctx)
+			return err
+		})
+		if err == nil && wants.Lineage == "" {
+			return
+		}
+		copies, _ := devicesOf(ctx, r.Agent, r.Name) // after any error, the next attempt asks again
+		for _, c := range copies {
+			if c.Error == "" {
+				_ = wants.Fetch(func(part undochain.Wants) ([][]byte, error) {
+					return call[[][]byte](ctx, r.Agent, r.Name, topicBlocks, c.Device, part)
+				}, func(blocks [][]byte) error {
+					return r.visit(ctx, func(_ context.Context, s *store.Store) error { return s.Supply(wants.Lineage, blocks) })
+				})
+			}
+		}
+	}
+}
