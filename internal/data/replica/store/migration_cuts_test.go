@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
@@ -18,19 +19,39 @@ var migrationCuts = flag.Int("migration-cuts", 24, "power cuts for each scene of
 // could leave is mounted, and must have all saved states.
 func TestMigrationSurvivesPowerCuts(t *testing.T) {
 	for _, name := range []string{"standby", "replaying", "holder"} {
-		t.Run(name, func(t *testing.T) { cutMigration(t, name) })
+		t.Run(name, func(t *testing.T) { cutScene(t, name, func(*scene) {}) })
 	}
 }
 
-func cutMigration(t *testing.T, name string) {
+// The newer points go, so the packs that they share with the oldest one are rewritten.
+func TestCleaningSurvivesPowerCuts(t *testing.T) {
+	cutScene(t, "standby", func(sc *scene) {
+		sc.visit(t, func(t *testing.T, s *Store) {
+			sc.maintain(t, s)
+			oldest := slices.IndexFunc(sc.States, func(state sceneState) bool { return !state.Point.Kept })
+			for _, state := range sc.States[oldest+1:] {
+				check(t, s.Drop(t.Context(), state.Point.Number))
+			}
+			sc.States = sc.States[:oldest+1]
+		})
+	})
+}
+
+func cutScene(t *testing.T, name string, prepare func(*scene)) {
 	recorded := filepath.Join(t.TempDir(), "disk")
 	disk := lab.Disk(t, recorded)
 	card := lab.NewCard(t, recorded, 48)
 	sc := unpackScene(t, lab.FourthRelease, name, card.Dir)
+	prepare(sc)
 	check(t, smallfile.SyncDir(recorded))
 	card.Written()
 	first := disk.Len()
-	sc.visit(t, sc.maintain)
+	sc.visit(t, func(t *testing.T, s *Store) {
+		sc.maintain(t, s)
+		if s.history.Usage().Written == 0 {
+			t.Fatal("no pack was written")
+		}
+	})
 	card.Written() // the cuts also cover what the Store has left unflushed
 	recording := powercut.NewHistory(disk.Recording(), powercut.Faults{})
 
@@ -48,7 +69,11 @@ func cutMigration(t *testing.T, name string) {
 		check(t, os.RemoveAll(image))
 		check(t, recording.State(at, mode, uint64(at)).Materialise(image))
 		card.Mount(image)
-		if !t.Run(fmt.Sprint(at-first, "-", mode), func(t *testing.T) { sc.visit(t, sc.compare) }) {
+		if !t.Run(fmt.Sprint(at-first, "-", mode), func(t *testing.T) {
+			sc.visit(t, sc.compare)
+			sc.visit(t, sc.maintain)
+			sc.visit(t, sc.compare)
+		}) {
 			return
 		}
 	}

@@ -1,0 +1,60 @@
+package retention
+
+import (
+	"maps"
+	"testing"
+	"time"
+)
+
+func TestDecide(t *testing.T) {
+	const old = MaxAge + 1
+	three := []State{{Size: 10}, {Size: 10}, {Size: 10}}
+	for name, c := range map[string]struct {
+		states []State
+		short  Shortage
+		want   map[uint64]Cause
+	}{
+		"age":                      {states: []State{{Age: old}, {Age: MaxAge}, {}}, want: map[uint64]Cause{1: Expired}},
+		"age spares the newest":    {states: []State{{Age: old}, {Age: old}, {Kept: true}}, want: map[uint64]Cause{1: Expired}},
+		"and the newest sound one": {states: []State{{Age: old}, {Age: old, Flawed: true}, {Age: old, Flawed: true}}, want: map[uint64]Cause{2: Expired}},
+		"kept":                     {states: []State{{Age: old, Kept: true}}, short: Shortage{99, true}},
+		"no more than needed":      {three, Shortage{10, true}, map[uint64]Cause{1: NoRoom}},
+		"room spares the newest":   {three, Shortage{99, false}, map[uint64]Cause{1: NoRoom, 2: NoRoom}},
+		"unless it is urgent":      {three, Shortage{99, true}, map[uint64]Cause{1: NoRoom, 2: NoRoom, 3: NoRoom}},
+		"expired room counts":      {[]State{{Age: old, Size: 10}, {}, {}}, Shortage{10, true}, map[uint64]Cause{1: Expired}},
+	} {
+		for i := range c.states {
+			c.states[i].Number = uint64(i + 1)
+		}
+		if got := Decide(c.states, c.short); !maps.Equal(got, c.want) {
+			t.Errorf("%s: %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestThinningTakesRoutineAndClosePoints(t *testing.T) {
+	var states []State
+	age := MaxAge
+	for n := range uint64(MaxPoints + 2) {
+		if n != 300 && n != 301 {
+			age -= time.Minute
+		}
+		states = append(states, State{Number: n, Age: age, Routine: n == 0 || n == 500 || n == MaxPoints})
+	}
+	if got := Decide(states, Shortage{}); !maps.Equal(got, map[uint64]Cause{300: Thinned, 500: Thinned}) {
+		t.Error(got)
+	}
+}
+
+func TestLimits(t *testing.T) {
+	for d, want := range map[Device]Limits{
+		{Free: 1600, Capacity: 9000}:                           {800, 700, 600},
+		{Free: 600, Points: 1000, Capacity: 9000}:              {800, 700, 600},
+		{Free: -50, Points: 10, Capacity: 9000}:                {},
+		{Free: 9000, Points: 160, Capacity: 400, Content: 800}: {80, 70, 300},
+	} {
+		if got := LimitsOf(d); got != want {
+			t.Errorf("%+v: %+v, want %+v", d, got, want)
+		}
+	}
+}

@@ -1,0 +1,163 @@
+package store
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/data/replica/retention"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+// newStandby has a restore point for each of the contents 'o', 'a' and 'b' of its file.
+func newStandby(t *testing.T) *author {
+	a := newAuthor(t, "db")
+	a.handOver()
+	for _, b := range []byte("abc") {
+		a.follow("db", b)
+	}
+	check(t, a.Checkpoint(t.Context()))
+	return a
+}
+
+// firstBytes returns the first byte of that file in each saved state.
+func firstBytes(t *testing.T, s Saved) (all string) {
+	t.Helper()
+	for _, p := range s.Points() {
+		past, err := s.Past(t.Context(), p.Number)
+		check(t, err)
+		var block tree.Block
+		check(t, past.Read("0/db/file", 0, &block))
+		past.Close()
+		all += string(block[:1])
+	}
+	return all
+}
+
+// Each bubble is one boot, whose clock begins in the year 2000.
+func TestOnlyRuntimeExpiresPoints(t *testing.T) {
+	const day = 24 * time.Hour
+	a := newStandby(t)
+	for _, boot := range []struct {
+		clock, runs time.Duration
+		want        string
+	}{{90 * 365 * day, time.Hour, "oab"}, {0, 4 * day, "oab"}, {0, 3 * day, "b"}, {0, 100 * day, "b"}} {
+		a.Close()
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(boot.clock)
+			s, err := Open(t.Context(), a.Config)
+			check(t, err)
+			defer s.Close()
+			time.Sleep(boot.runs)
+			check(t, s.Expire(t.Context()))
+			check(t, s.Checkpoint(t.Context()))
+			if got := firstBytes(t, s); got != boot.want {
+				t.Errorf("after %+v, the points have %q", boot, got)
+			}
+		})
+		a.open(a.Config)
+	}
+}
+
+func TestStatesNeedNothingButTheHistory(t *testing.T) {
+	a := newStandby(t)
+	a.Close()
+	for _, name := range []string{a.folder, a.Dir + "/" + hashesName, a.Dir + "/" + stateName} {
+		check(t, os.RemoveAll(name))
+	}
+	s, err := OpenSaved(a.Config)
+	check(t, err)
+	defer s.Close()
+	check(t, s.Drop(t.Context(), s.Points()[1].Number))
+	if got := firstBytes(t, s); got != "ob" {
+		t.Errorf("the points have %q", got)
+	}
+}
+
+func TestDroppedPointDoesNotReturn(t *testing.T) {
+	a := newStandby(t)
+	a.follow("db", 'd')
+	dropped := a.Points()[3].Number
+	check(t, a.Drop(t.Context(), dropped))
+	a.reopen()
+	a.follow("db", 'e')
+	if got := firstBytes(t, a); got != "oabd" || a.hasPoint(dropped) {
+		t.Errorf("%+v have %q", a.Points(), got)
+	}
+}
+
+func TestReplayPacksWhatIsBorrowed(t *testing.T) {
+	a := newStandby(t)
+	a.CopyBytes = 1
+	a.follow("db", 'd')
+	if p := a.Points()[3]; p.Borrowed != tree.BlockSize {
+		t.Fatalf("the point is %+v", p)
+	}
+	a.reopen()
+	if got := firstBytes(t, a); got != "oabc" || !a.Points()[3].StandsAlone() {
+		t.Errorf("%+v have %q", a.Points(), got)
+	}
+}
+
+func TestStateOfOtherFoldersIsOnlyExported(t *testing.T) {
+	a := newStandby(t)
+	a.Layout.Dirs = []string{t.TempDir(), a.folder}
+	a.reopen()
+	err := a.Restorable(t.Context(), a.Points()[0].Number)
+	if got := firstBytes(t, a); !strings.HasPrefix(got, "oab") || !strings.Contains(fmt.Sprint(err), "other folders") {
+		t.Errorf("the points have %q, and a restore says: %v", got, err)
+	}
+}
+
+func TestMigrationWaitsForRoom(t *testing.T) {
+	for _, name := range []string{"standby", "holder"} {
+		t.Run(name, func(t *testing.T) {
+			card := lab.NewCard(t, t.TempDir(), 96)
+			sc := unpackScene(t, lab.FourthRelease, name, card.Dir)
+			_, sc.config.Reserve, _ = free(card.Dir)
+			sc.visit(t, func(t *testing.T, s *Store) {
+				time.Sleep(2 * retention.MaxAge)
+				sc.maintain(t, s)
+				if err := s.makeRoom(s.Dir, demand{bytes: 1}); !IsFull(err) || s.MigrationNeeds() == 0 {
+					t.Errorf("the migration needs %d bytes, and new data gets %v", s.MigrationNeeds(), err)
+				}
+			})
+			sc.visit(t, sc.compare)
+			sc.config.Reserve = 1
+			sc.visit(t, sc.maintain)
+			sc.visit(t, sc.compare)
+			sc.expectAlone(t)
+		})
+	}
+}
+
+// expectAlone checks that the migration is over, and reads all states without the folder.
+func (sc *scene) expectAlone(t *testing.T) {
+	check(t, os.RemoveAll(sc.config.Layout.Dirs[0]))
+	saved, err := OpenSaved(sc.config)
+	check(t, err)
+	defer saved.Close()
+	s := saved.(*Store)
+	if s.migrating() || s.older.ChainSize() > 0 {
+		t.Error("the old restore points remain")
+	}
+	for _, want := range sc.States {
+		want.compare(t, s)
+	}
+}
+
+func TestOlderStatesOpenWithoutAWrite(t *testing.T) {
+	for _, name := range []string{"standby", "replaying"} {
+		sc := unpackScene(t, lab.FourthRelease, name, t.TempDir())
+		saved, err := OpenSaved(sc.config)
+		check(t, err)
+		for _, want := range sc.States {
+			want.compare(t, saved.(*Store))
+		}
+		saved.Close()
+	}
+}
