@@ -17,7 +17,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
-	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -116,7 +116,7 @@ func (c *ledger) losses() map[uint64]time.Duration {
 		committed time.Duration
 	}
 	text, _ := os.ReadFile(c.record)
-	history := []row{{}}
+	states := []row{{}}
 	losses := map[uint64]time.Duration{}
 	var lastCommit time.Duration
 	var lastToken uint64
@@ -130,19 +130,19 @@ func (c *ledger) losses() map[uint64]time.Duration {
 		}
 		switch {
 		case event == "begin" && token == lastToken:
-			history = append(history, row{total: r.total})
+			states = append(states, row{total: r.total})
 		case event == "commit" && token == lastToken:
-			history[rows] = r
+			states[rows] = r
 			lastCommit = r.committed
-		case event == "start" && rows < len(history) && history[rows].total == r.total:
+		case event == "start" && rows < len(states) && states[rows].total == r.total:
 			losses[lastToken] += 0
-			if i := slices.IndexFunc(history[rows+1:], func(r row) bool { return r.committed != 0 }); i >= 0 {
-				losses[lastToken] = max(lastCommit-history[rows+1+i].committed, 1)
+			if i := slices.IndexFunc(states[rows+1:], func(r row) bool { return r.committed != 0 }); i >= 0 {
+				losses[lastToken] = max(lastCommit-states[rows+1+i].committed, 1)
 			}
-			history = history[:rows+1]
+			states = states[:rows+1]
 			lastToken = token
 		default:
-			c.t.Fatalf("after %d rows of token %d: %s", len(history)-1, lastToken, line)
+			c.t.Fatalf("after %d rows of token %d: %s", len(states)-1, lastToken, line)
 		}
 	}
 	return losses
@@ -268,14 +268,14 @@ func TestDataHistory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	find := func(reason store.Reason) (id string) {
+	find := func(reason history.Reason) (id string) {
 		lab.Eventually(t, "a state is saved", time.Minute, func() error {
-			history := voter.savedStates("flows")
-			i := slices.IndexFunc(history, func(s replica.Saved) bool { return s.Reason == reason })
+			states := voter.savedStates("flows")
+			i := slices.IndexFunc(states, func(s replica.Saved) bool { return s.Reason == reason })
 			if i < 0 {
-				return fmt.Errorf("%+v", history)
+				return fmt.Errorf("%+v", states)
 			}
-			id = fmt.Sprint(history[i].ID)
+			id = fmt.Sprint(states[i].ID)
 			return nil
 		})
 		return id
@@ -287,7 +287,7 @@ func TestDataHistory(t *testing.T) {
 	_, token := c.awaitHolder("flows", 0, c.agents[:2]...)
 	write("")
 	archive := t.TempDir() + "/x.tar"
-	voter.must("data", "export", "FLOWS", "--id", find(store.Deletion), archive)
+	voter.must("data", "export", "FLOWS", "--id", find(history.Deletion), archive)
 	voter.prints("before a file was removed or emptied", "data", "list", "flows")
 
 	write("the wrong thing")
@@ -352,12 +352,12 @@ func TestDataCommands(t *testing.T) {
 	// A mistake is undone.
 	var earlier replica.Saved
 	lab.Eventually(t, "the new standby has a restore point of its own", time.Minute, func() error {
-		history := voter.savedStates("ledger")
-		i := slices.IndexFunc(history, func(s replica.Saved) bool { return s.DeviceName == holder.name() && s.Reason == store.Routine })
+		states := voter.savedStates("ledger")
+		i := slices.IndexFunc(states, func(s replica.Saved) bool { return s.DeviceName == holder.name() && s.Reason == history.Routine })
 		if i < 0 {
-			return fmt.Errorf("%+v", history)
+			return fmt.Errorf("%+v", states)
 		}
-		earlier = history[i]
+		earlier = states[i]
 		return nil
 	})
 	if err := os.WriteFile(c.dirs[standby]+"/mistake", nil, 0o644); err != nil {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
-	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/parse"
 )
@@ -51,23 +51,23 @@ func (inv *invocation) printHistory(history []replica.Saved) {
 	_ = table.Flush() // like any other line that cannot be printed
 }
 
-var reasonTexts = map[store.Reason]string{
-	store.Routine:  "restore point",
-	store.Deletion: "restore point, before a file was removed or emptied",
-	store.Takeover: "restore point, before the service started there",
-	store.Failover: "last state before a failover",
-	store.Damaged:  "damaged by the card, before its repair",
-	store.Imported: "imported archive",
-	store.Replaced: "before `data use`, `data restore` or `data import`",
-	store.Initial:  "the files that the device had before it became a standby",
-	store.OwnData:  "the device's own data",
-	store.Edited:   "files that were changed by hand, and not used",
-	store.Suspect:  "before the holder lost or changed files, perhaps by a fault of its card",
+var reasonTexts = map[history.Reason]string{
+	history.Routine:  "restore point",
+	history.Deletion: "restore point, before a file was removed or emptied",
+	history.Takeover: "restore point, before the service started there",
+	history.Failover: "last state before a failover",
+	history.Damaged:  "damaged by the card, before its repair",
+	history.Imported: "imported archive",
+	history.Replaced: "before `data use`, `data restore` or `data import`",
+	history.Initial:  "the files that the device had before it became a standby",
+	history.OwnData:  "the device's own data",
+	history.Edited:   "files that were changed by hand, and not used",
+	history.Suspect:  "before the holder lost or changed files, perhaps by a fault of its card",
 }
 
 func describeReason(s replica.Saved) string {
 	text := reasonTexts[s.Reason]
-	if s.Kept && s.Reason != store.Initial {
+	if s.Kept && s.Reason != history.Initial {
 		text = "KEPT: " + text
 	}
 	if s.Partial {

@@ -9,12 +9,12 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
-	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // history returns the saved states of a service on all devices.
-func (m *machine) history(name string) []replica.Saved {
+func (m *machine) states(name string) []replica.Saved {
 	m.t.Helper()
 	var list struct{ History []replica.Saved }
 	if err := json.Unmarshal([]byte(m.must("edgeraft", "data", "list", name, "--json")), &list); err != nil {
@@ -57,15 +57,15 @@ func TestWrongFirstDevice(t *testing.T) {
 	s.step("the wrong answer, and back", func() {
 		kitchen.says(answering("service", add), "ready standby")
 		cellar.says("test \"$(" + keys + ")\" = '0 keys'")
-		history := cellar.history(name)
-		i := slices.IndexFunc(history, func(saved replica.Saved) bool {
-			return saved.Kept && saved.Reason == store.OwnData && saved.DeviceName == kitchen.name()
+		states := cellar.states(name)
+		i := slices.IndexFunc(states, func(saved replica.Saved) bool {
+			return saved.Kept && saved.Reason == history.OwnData && saved.DeviceName == kitchen.name()
 		})
 		if t.Log(cellar.says("edgeraft data list "+name, "KEPT")); i < 0 {
 			t.Fatal("the keys are no kept state")
 		}
 		attic.says("redis-cli set unsaved-word 1")
-		cellar.says(fmt.Sprintf("edgeraft data restore %s --yes --id %d && %s", name, history[i].ID, keys), "2000 keys")
+		cellar.says(fmt.Sprintf("edgeraft data restore %s --yes --id %d && %s", name, states[i].ID, keys), "2000 keys")
 		kitchen.says("grep -r unsaved-word " + service.DataStateDir(name)) // Redis has saved it, and the restoring device has got that
 		s.holder(name)
 	})

@@ -9,7 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -53,7 +53,7 @@ func (s *site) logRoom(name, folder string) (data, most int) {
 	}
 	list := s.machines[0].says("edgeraft data list " + name)
 	s.t.Logf("%d bytes of data; %d saved states, of which %d are kept and %d only for export:\n%s",
-		data, len(s.machines[0].history(name)), strings.Count(list, "KEPT"), strings.Count(list, "only for export"), list)
+		data, len(s.machines[0].states(name)), strings.Count(list, "KEPT"), strings.Count(list, "only for export"), list)
 	return data, most
 }
 
@@ -74,8 +74,8 @@ func TestDatabaseThroughPowerCuts(t *testing.T) {
 	s.on(s.machines[1:], "edgeraft service add mariadb")
 
 	s.holder(name)
-	for _, saved := range first.history(name) {
-		if saved.Reason == store.Initial { // the standbys' files from apt
+	for _, saved := range first.states(name) {
+		if saved.Reason == history.Initial { // the standbys' files from apt
 			first.says(fmt.Sprint("edgeraft data drop mariadb --id ", saved.ID))
 		}
 	}

@@ -5,5 +5,5 @@
 // still in the folders. A kept state is such a file whose operations begin with nothing. Format 1 kept plain files
 // in "kept" instead.
 //
-// Package store converts the restore points, and leaves the kept states where they are.
+// Package saved converts the restore points, and leaves the kept states where they are.
 package undochain

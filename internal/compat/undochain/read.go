@@ -8,9 +8,9 @@ import (
 	"os"
 	"slices"
 
-	"github.com/edgeraft/edgeraft/internal/data/replica/history"
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // Content is a state that has been read. Its other blocks are in the folders of the service, or lost.
@@ -87,7 +87,7 @@ func (d *Dir) readAnchor(ctx context.Context) (*walk, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the hashes of the restore points: %w", err)
 	}
-	if index == nil || index.Sums().Outline != a.Sums.Outline || index.Sums().Content != a.Sums.Content {
+	if index == nil || !index.Sums().SameFiles(a.Sums) {
 		d.OnDamage(HashesName)
 		return nil, journal.ErrDamaged
 	}

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/data/replica/history"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 )
 
@@ -20,7 +20,6 @@ import (
 // SetsName that is named by the time. They count as partial states of the device's own data.
 const (
 	setLayout = "2006-01-02T150405.000Z"
-	setReason = "own"
 )
 
 // ListSets notices the sets that a person has removed. It measures only those that are new to it.
@@ -36,7 +35,7 @@ func (d *Dir) ListSets() error {
 		if err != nil {
 			continue
 		}
-		s := history.Summary{Number: d.Marks.KeptSets[entry.Name()], Time: at, Reason: setReason, Kept: true, Partial: true}
+		s := history.Summary{Number: d.Marks.KeptSets[entry.Name()], Time: at, Reason: history.OwnData, Kept: true, Partial: true}
 		if s.Number == 0 {
 			s.Number = d.NextNumber()
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -50,7 +51,7 @@ func (s *Survey) check(archive []Usage) error {
 }
 
 func (s *Survey) checkMemory(archive Usage) error {
-	lists := sum(s.Usage).indexBytes() + archive.indexBytes()
+	lists := sum(s.Usage).indexBytes() + archive.indexBytes() + archive.Blocks*history.BlobMemory
 	peak := lists + archive.indexBytes() + archive.Entries*changeBytes
 	// Both lists must pass a tree.Budget. The peak comes while the program is stopped, and may take half as much again.
 	share := int64(tree.MemoryShare(s.Memory))

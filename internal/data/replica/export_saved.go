@@ -10,9 +10,10 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/archive"
-	"github.com/edgeraft/edgeraft/internal/data/replica/history"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 const (
@@ -108,7 +109,7 @@ func writePage(w *archive.Writer, p page) error {
 
 // reading is the state that is being exported. Replica.disk guards it.
 type reading struct {
-	*store.Past
+	*saved.Past
 	paths []string
 	used  time.Time
 }

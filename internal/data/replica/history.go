@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // The last two digits of the ID of a saved state stand for its device.
@@ -99,7 +100,7 @@ func (r *Replica) keepTag(ctx context.Context) {
 
 // OfService reports whether the service has had all of a state.
 func (s Saved) OfService() bool {
-	foreign := []store.Reason{store.Initial, store.OwnData, store.Edited, store.Damaged, store.Imported}
+	foreign := []history.Reason{history.Initial, history.OwnData, history.Edited, history.Damaged, history.Imported}
 	return !s.Partial && s.Lacks == "" && !slices.Contains(foreign, s.Reason)
 }
 

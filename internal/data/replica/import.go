@@ -11,9 +11,10 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/intake"
-	"github.com/edgeraft/edgeraft/internal/data/replica/history"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // upload is one part of an import. A repeated one has no effect.
@@ -113,7 +114,7 @@ func uploadAll(ctx context.Context, agent Agent, name, device string, plan *inta
 
 // importing is the import that is under way, or was the last. Replica.disk guards it.
 type importing struct {
-	*store.Import // nil when it has ended
+	*saved.Import // nil when it has ended
 	session, seq  uint64
 	point         uint64
 	used          time.Time
@@ -147,7 +148,7 @@ func (i *importing) take(s *store.Store, part upload) (err error) {
 		return errors.New("another import or a restart has interrupted this one")
 	}
 	i.used = time.Now()
-	if err = i.add(s, part); err != nil || part.Last {
+	if err = i.add(part); err != nil || part.Last {
 		i.end()
 	}
 	if err == nil {
@@ -156,14 +157,14 @@ func (i *importing) take(s *store.Store, part upload) (err error) {
 	return err
 }
 
-func (i *importing) add(s *store.Store, part upload) error {
+func (i *importing) add(part upload) error {
 	batch, err := tree.Expand(part.Batch)
 	if err != nil {
 		return err
 	}
 	ops, err := tree.Decode(batch)
 	if err == nil {
-		err = i.Add(s, ops)
+		err = i.Add(ops)
 	}
 	if err == nil && part.Last {
 		i.point, err = i.Finish()

@@ -10,9 +10,9 @@
 //	stream     the protocol between the holder and one standby
 //	store      on each device: the folders, their hashes, and the order of all writes
 //	journal    the versions that the folders of a standby do not have yet
-//	history    the saved states, as lists of blocks in packs
-//	retention  which of them end, without I/O
 //	archive    tar files for export and import
+//
+// Package saved, beside this one, holds the saved states.
 //
 // A standby asks the holder for a stream (standby.go), and the holder runs one sender for each (tenure.go).
 package replica

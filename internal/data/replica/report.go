@@ -13,6 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/storage"
 )
@@ -151,7 +152,7 @@ func (r *Replica) missingFolder(broken error) string {
 
 // needsReminder is false for old stock files, so that the data of a person stands out. An edit has a warning of its own.
 func needsReminder(p store.Point) bool {
-	return p.Kept && p.Edit == "" && (p.Reason != store.Initial || time.Since(p.Made) < initialFor)
+	return p.Kept && p.Edit == "" && (p.Reason != history.Initial || time.Since(p.Made) < initialFor)
 }
 
 func (v view) leftOut() (notes []string) {
@@ -177,7 +178,7 @@ func (v view) damage() string {
 		return "its card has changed " + file + " without a write; the copy waits for a repair, and the card should be replaced"
 	case time.Since(v.notes.DamagedAt) < damagedFor:
 		return "its card has changed " + file + " without a write; the copy is in use again, but the card should be replaced"
-	case slices.ContainsFunc(v.points, func(p store.Point) bool { return p.Reason == store.Suspect && p.Kept }):
+	case slices.ContainsFunc(v.points, func(p store.Point) bool { return p.Reason == history.Suspect && p.Kept }):
 		return "the holder has lost or changed files, perhaps by a fault of its card: " + format.Printable(v.notes.Suspect) + "; this device keeps them as they were"
 	}
 	return ""

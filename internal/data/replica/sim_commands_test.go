@@ -13,8 +13,8 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/export"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
-	"github.com/edgeraft/edgeraft/internal/data/replica/history"
-	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/spool"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -197,7 +197,7 @@ func (w *world) drop(y *way) {
 	}, nil)
 	w.note("DATA drop %v: %v", y, err)
 	y.dropped = err == nil
-	if err != nil && !strings.Contains(err.Error(), store.ErrNoPoint.Error()) {
+	if err != nil && !strings.Contains(err.Error(), saved.ErrNoPoint.Error()) {
 		w.fail("%v cannot be dropped: %v", y, err)
 	}
 	for _, other := range w.look() {

@@ -2,7 +2,7 @@ package replica_test
 
 import (
 	"fmt"
-	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -83,9 +83,18 @@ func TestSmallCardBorrowsTheOldFiles(t *testing.T) {
 		if y.Borrowed == 0 || len(w.ways.listed) < 5 {
 			w.fail("of the states %v, the last borrows %d bytes", w.ways.listed, y.Borrowed)
 		}
-		w.write("photo0", 0, 100)
-		w.await("a finding names the lost file", func() bool {
-			return slices.ContainsFunc(w.look(), func(y *way) bool { return y.Lacks != "" }) && b.warns(api.WarningDataHistory)
-		})
+	})
+}
+
+func TestOverwrittenLoanIsAFinding(t *testing.T) {
+	scene(t, setup{devices: 2, copyBytes: block}, ledger, func(w *world, a, b *device) {
+		a.cutPower()
+		w.awaitRun(b)
+		y := w.wayTo(w.judge.last.state, "ledger")
+		w.write("ledger", 0, 100)
+		w.expectWarning(b, api.WarningDataHistory)
+		if err := w.restore(y, nil); !strings.Contains(fmt.Sprint(err), "ledger") {
+			w.fail("the restore says: %v", err)
+		}
 	})
 }

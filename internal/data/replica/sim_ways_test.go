@@ -13,6 +13,8 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // ways is the judge of rule 2. It follows each saved state from its first listing to its end.
@@ -127,7 +129,7 @@ func (w *world) examine(y *way) {
 	}
 	if err != nil {
 		w.note("%v cannot be exported: %v", y, err)
-		y.missed = strings.Contains(err.Error(), store.ErrNoPoint.Error())
+		y.missed = strings.Contains(err.Error(), saved.ErrNoPoint.Error())
 		if !y.missed && !w.mayLoseBlocks(y) {
 			w.fail("rule 2: %v is listed, but cannot be exported: %v", y, err)
 		}
@@ -145,7 +147,7 @@ func (w *world) examine(y *way) {
 		y.complete = len(lacking) == 0
 	}
 	// What a repair replaces is saved as it is, and so are the files of a holder that did not hand over.
-	asFound := y.device.flipped && slices.Contains([]store.Reason{store.Damaged, store.Failover, store.Replaced, store.OwnData}, y.Reason)
+	asFound := y.device.flipped && slices.Contains([]history.Reason{history.Damaged, history.Failover, history.Replaced, history.OwnData}, y.Reason)
 	if damage := w.judge.inexcusable(s); damage != "" && !asFound {
 		w.fail("rule 1: in %v, %s", y, damage)
 	}
@@ -167,7 +169,7 @@ func (w *world) mayLoseBlocks(y *way) bool {
 // hindered reports whether a device has refused a command because of its card, and has said so.
 func (w *world) hindered(d *device, refusal error) bool {
 	says := func(text string) bool { return strings.Contains(refusal.Error(), text) }
-	if d.tight && (says(store.ErrFull.Error()) || says(syscall.ENOSPC.Error())) {
+	if d.tight && (says(store.ErrFull.Error()) || says("and the import needs") || says(syscall.ENOSPC.Error())) {
 		return true
 	}
 	d.refusals--
@@ -179,7 +181,7 @@ func (w *world) judgeEnd(y *way) {
 	w.note("%v is gone", y)
 	d := y.device
 	switch {
-	case y.dropped || y.Reason == store.Imported: // the import drops its own state
+	case y.dropped || y.Reason == history.Imported: // the import drops its own state
 	case !y.Kept && !d.tightSince.IsZero() && w.warnsSince(d, api.WarningDataHistory, y.lastSeen):
 	case d.badHistory && w.warnsSince(d, api.WarningDataDamaged, y.lastSeen):
 	default:

@@ -40,7 +40,7 @@ var mayImport = map[string]row{
 	"bench/storage": {modules: []string{"github.com/hashicorp", "go.etcd.io/etcd/server/v3", "go.etcd.io/raft/v3", "go.uber.org/zap", "golang.org/x/sys"}},
 	"boltlog":       {ours: []string{"internal/identity", "internal/sys/filelock", "internal/sys/smallfile", "raft", "raft/wire"}, modules: []string{"go.etcd.io/bbolt", "golang.org/x/sys"}},
 	"cmd/edgeraft": {ours: []string{
-		"internal/sys/safepath", "internal/data/replica", "internal/data/replica/store",
+		"internal/sys/safepath", "internal/data/replica", "internal/data/saved/history",
 		"internal/data/export", "internal/data/intake", "internal/sys/spool",
 		"internal/sys/executable", "internal/sys/parse", "app/api", "app/backup", "app/client", "app/envelope", "app/kv", "app/lock", "app/object", "boltlog", "discovery",
 		"internal/agent",
@@ -141,7 +141,7 @@ var mayImport = map[string]row{
 	"udpcomms":             {ours: []string{"raft"}, modules: []string{"golang.org/x/sys"}},
 
 	"internal/data/export": {ours: []string{"internal/data/replica/archive", "internal/data/replica/tree", "internal/sys/spool"}},
-	"internal/data/intake": {ours: []string{"internal/data/replica/archive", "internal/data/replica/tree", "internal/sys/format", "internal/sys/memory", "internal/sys/storage"}, modules: []string{"golang.org/x/sys"}},
+	"internal/data/intake": {ours: []string{"internal/data/saved/history", "internal/data/replica/archive", "internal/data/replica/tree", "internal/sys/format", "internal/sys/memory", "internal/sys/storage"}, modules: []string{"golang.org/x/sys"}},
 	"internal/sys/spool":   {ours: []string{"internal/sys/format", "internal/sys/memory", "internal/sys/safepath", "internal/sys/storage"}, modules: []string{"golang.org/x/sys"}},
 
 	"internal/service/replication": {ours: []string{"internal/sys/storage", "internal/sys/safepath", "app/api", "app/client", "internal/data/filesync", "internal/data/replica", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/service", "internal/service/runner", "internal/sys/command", "internal/sys/parse", "internal/sys/proctree"}},
@@ -153,19 +153,20 @@ var mayImport = map[string]row{
 	// Diagnosis opens the log only to inspect it.
 	"internal/monitor/diagnosis": {ours: []string{"app/api", "app/client", "boltlog", "internal/config", "internal/monitor/card", "internal/monitor/doctor", "internal/monitor/health", "internal/seal", "internal/service/systemd", "internal/sys/smallfile"}},
 
-	"internal/data/replica":           {ours: []string{"internal/compat/undochain", "internal/data/replica/history", "internal/sys/storage", "internal/sys/safepath", "app/api", "app/client", "app/lock", "internal/data/export", "internal/data/intake", "internal/data/replica/archive", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/stream", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/sys/format", "internal/sys/tick"}, tests: []string{"golang.org/x/sys"}},
-	"internal/data/replica/archive":   {ours: []string{"internal/data/replica/tree"}},
-	"internal/data/replica/capture":   {ours: []string{"internal/data/replica/tree", "internal/data/sqlite"}, modules: []string{"golang.org/x/sys"}},
-	"internal/compat/undochain":       {ours: []string{"internal/data/replica/history", "internal/data/replica/journal", "internal/data/replica/tree", "internal/sys/safepath", "internal/sys/smallfile"}},
-	"internal/data/replica/history":   {ours: []string{"internal/data/replica/journal", "internal/data/replica/tree", "internal/sys/smallfile"}},
-	"internal/data/replica/journal":   {ours: []string{"internal/data/replica/takeover", "internal/data/replica/tree"}, modules: []string{"golang.org/x/sys"}},
-	"internal/data/replica/retention": {},
-	"internal/data/replica/store":     {ours: []string{"internal/compat/undochain", "internal/data/replica/history", "internal/data/replica/journal", "internal/data/replica/retention", "internal/sys/memory", "internal/sys/storage", "internal/sys/safepath", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/data/sqlite", "internal/sys/filelock", "internal/sys/format", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},
-	"internal/data/replica/stream":    {ours: []string{"internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/takeover", "internal/data/replica/tree"}, tests: []string{"golang.org/x/sys"}},
-	"internal/data/replica/takeover":  {ours: []string{"app/api"}},
-	"internal/data/replica/tree":      {ours: []string{"internal/sys/storage", "internal/sys/safepath", "internal/data/sqlite", "internal/sys/format", "internal/sys/memory", "internal/sys/mounts"}, modules: []string{"github.com/dchest/siphash", "golang.org/x/sys"}},
-	"internal/sys/memory":             {modules: []string{"golang.org/x/sys"}},
-	"internal/data/sqlite":            {modules: []string{"golang.org/x/sys"}},
+	"internal/data/replica":          {ours: []string{"internal/data/saved", "internal/compat/undochain", "internal/data/saved/history", "internal/sys/storage", "internal/sys/safepath", "app/api", "app/client", "app/lock", "internal/data/export", "internal/data/intake", "internal/data/replica/archive", "internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/stream", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/sys/format", "internal/sys/tick"}, tests: []string{"golang.org/x/sys"}},
+	"internal/data/replica/archive":  {ours: []string{"internal/data/replica/tree"}},
+	"internal/data/replica/capture":  {ours: []string{"internal/data/replica/tree", "internal/data/sqlite"}, modules: []string{"golang.org/x/sys"}},
+	"internal/data/saved":            {ours: []string{"internal/compat/undochain", "internal/data/replica/tree", "internal/data/saved/history", "internal/data/saved/retention", "internal/sys/memory"}},
+	"internal/compat/undochain":      {ours: []string{"internal/data/saved/history", "internal/data/replica/journal", "internal/data/replica/tree", "internal/sys/safepath", "internal/sys/smallfile"}},
+	"internal/data/saved/history":    {ours: []string{"internal/data/replica/journal", "internal/data/replica/tree", "internal/sys/smallfile"}},
+	"internal/data/replica/journal":  {ours: []string{"internal/data/replica/takeover", "internal/data/replica/tree"}, modules: []string{"golang.org/x/sys"}},
+	"internal/data/saved/retention":  {},
+	"internal/data/replica/store":    {ours: []string{"internal/compat/undochain", "internal/data/saved/history", "internal/data/replica/journal", "internal/data/saved", "internal/sys/storage", "internal/sys/safepath", "internal/data/replica/takeover", "internal/data/replica/tree", "internal/data/sqlite", "internal/sys/filelock", "internal/sys/format", "internal/sys/smallfile"}, modules: []string{"golang.org/x/sys"}},
+	"internal/data/replica/stream":   {ours: []string{"internal/data/replica/capture", "internal/data/replica/store", "internal/data/replica/takeover", "internal/data/replica/tree"}, tests: []string{"golang.org/x/sys"}},
+	"internal/data/replica/takeover": {ours: []string{"app/api"}},
+	"internal/data/replica/tree":     {ours: []string{"internal/sys/storage", "internal/sys/safepath", "internal/data/sqlite", "internal/sys/format", "internal/sys/memory", "internal/sys/mounts"}, modules: []string{"github.com/dchest/siphash", "golang.org/x/sys"}},
+	"internal/sys/memory":            {modules: []string{"golang.org/x/sys"}},
+	"internal/data/sqlite":           {modules: []string{"golang.org/x/sys"}},
 }
 
 // testModules are allowed in every test. A test may also import every package of this module.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 const (
@@ -147,7 +148,7 @@ func sameOutline(p string, a, b *tree.Entry) bool {
 func (s *Store) findDamage(ctx context.Context, baseline *tree.Index) string {
 	ctx, cancel := context.WithTimeout(ctx, inspectFor)
 	defer cancel()
-	paths := newestFiles(baseline, inspectBytes)
+	paths := baseline.NewestFiles(inspectBytes)
 	key := tree.KeyOf(s.hashes.id)
 	for _, p := range paths {
 		e := baseline.Get(p).Clone()
@@ -162,9 +163,9 @@ func (s *Store) findDamage(ctx context.Context, baseline *tree.Index) string {
 func (s *Store) Spoil(p string) error {
 	s.noteDamage(s.folders.Abs(p))
 	if s.Behind() {
-		return s.disown(Damaged, tainted)
+		return s.disown(history.Damaged, tainted)
 	}
-	return s.disown(Damaged, foreign)
+	return s.disown(history.Damaged, foreign)
 }
 
 // Adopt declares the present content to be the data with a new ID. The caller has made a Checkpoint.
@@ -210,11 +211,10 @@ func (s *Store) Own(ctx context.Context, live takeover.Version) error {
 
 func (s *Store) becomeAuthor(ctx context.Context) (err error) {
 	s.Unscan()
-	s.saveBeforeChange(ctx, Takeover)
-	s.backlog = backlog{}
+	s.saveBeforeChange(ctx, history.Takeover)
 	s.state.forgetUnsavedLoss()
 	s.state.enter(authoring)
-	s.state.Reason = Routine
+	s.state.Reason = history.Routine
 	s.state.Edit = edit{}
 	s.state.Spoiled = nil
 	s.state.Sums = tree.Sums{}

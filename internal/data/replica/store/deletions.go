@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // A version that removes a file, or half of one, is the typical mistake. So the version before it gets a
@@ -61,7 +62,7 @@ func (s *Store) saveBeforeDeletion(ctx context.Context, ops []tree.Op) error {
 		if s.index == nil {
 			return errChangedOutside
 		}
-		s.state.Reason = Deletion
+		s.state.Reason = history.Deletion
 		return s.saveState()
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // edit is what a person has changed in folders that were a version. The saved state that gets it names it.
@@ -68,7 +69,7 @@ func (s *Store) undoTouches(ctx context.Context, paths []string) (undone bool, e
 // noteEdit takes the result of differingPaths, before the state learns of the change.
 func (s *Store) noteEdit(paths []string) {
 	d := &s.state.Edit
-	if s.state.Reason != Edited {
+	if s.state.Reason != history.Edited {
 		*d = edit{}
 	}
 	var names []string
@@ -82,7 +83,7 @@ func (s *Store) noteEdit(paths []string) {
 	case d.Count > 0 && fit: // a Scan has stored the earlier edit
 		d.Count += len(slices.DeleteFunc(names, func(p string) bool { return p == string(d.Path) }))
 		d.Closed = true
-	case fit || s.state.Reason == Edited:
+	case fit || s.state.Reason == history.Edited:
 		d.Path = []byte(names[0])
 		d.Count = len(names)
 	}
@@ -102,7 +103,7 @@ func (s *Store) outsideEmptyFolders(paths []string) []string {
 // editName names for people what a person has changed, or returns "".
 func (s *Store) editName() string {
 	switch d := s.state.Edit; {
-	case s.state.Reason != Edited:
+	case s.state.Reason != history.Edited:
 		return ""
 	case d.Folder != "":
 		return d.Folder
@@ -156,7 +157,7 @@ func (s *Store) keepEdit(ctx context.Context, affected effects) (named bool, err
 	if !replaced { // the holder has got the same edit
 		return true, nil
 	}
-	return true, s.keepPart(ctx, files, Edited)
+	return true, s.keepPart(ctx, files, history.Edited)
 }
 
 // noteRecalled ends the warning about the edit in a saved state, which is being restored.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/data/sqlite"
 )
 
@@ -129,7 +130,7 @@ func (s *Store) waitsForEdits() bool { return len(s.state.Edited) > 0 && s.state
 
 // undoesEdits reports whether folders with this outline are again those for which the journal waits.
 func (s *Store) undoesEdits(outline uint64) bool {
-	return s.waitsForEdits() && s.state.Reason == Edited && outline == s.hashes.Sums().Outline
+	return s.waitsForEdits() && s.state.Reason == history.Edited && outline == s.hashes.Sums().Outline
 }
 
 // MergeEdits ends the wait of the journal. The edited files stay as they are, and all others get the last version.

@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/compat/undochain"
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 )
 
@@ -34,7 +35,8 @@ func privateDir(t *testing.T, dir string) *Store {
 }
 
 func goldenState() state {
-	s := state{Format: 2, Reason: Deletion, LastNumber: 9, Salt: 5, Started: noon}
+	s := state{Format: 2, Reason: history.Deletion, Salt: 5, Started: noon}
+	s.LastNumber = 9
 	s.ID = "lineage.choice"
 	s.enter(handedOver)
 	header := undochain.Header{Made: noon, Gap: undochain.Gap{File: "/db", From: 7}}

@@ -231,7 +231,7 @@ func (s *Store) Record(index *tree.Index, id string) error {
 
 // hashesFit reports whether the stored hashes describe the folders, as far as the state knows.
 func (s *Store) hashesFit() bool {
-	return s.hashes.Index != nil && s.state.Phase != filling && sameFiles(s.hashes.Sums(), s.state.Sums)
+	return s.hashes.Index != nil && s.state.Phase != filling && s.hashes.Sums().SameFiles(s.state.Sums)
 }
 
 // hashesDamaged reports whether the file of hashes lacks a version that it has had.
@@ -243,9 +243,6 @@ func (s *Store) hashesDamaged() bool {
 	info, err := os.Stat(s.path(hashesName))
 	return err == nil && info.Size() > s.hashes.end
 }
-
-// sameFiles ignores the owners, which a device may store in another way than it got them.
-func sameFiles(a, b tree.Sums) bool { return a.Outline == b.Outline && a.Content == b.Content }
 
 // replayedIndex returns the stored hashes with the changes of the journal. It reads those blocks from the
 // folders, so a patch that has met a damaged block shows in the sums.

@@ -4,19 +4,15 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/edgeraft/edgeraft/internal/data/replica/history"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 const (
 	// A kept state also has the files that stay as they are, unless those take more than this, and more than
 	// the others.
 	wholeBytes = 64 << 20
-	// maxKept limits the kept states. Beyond it nothing that would have to be kept is overwritten.
-	maxKept = 200
 )
-
-var errTooManyKept = fmt.Errorf("%d states are kept on this device, which is the limit; remove some with: edgeraft data drop", maxKept)
 
 // keep saves files until a person drops them, if possible with all others. It removes from lost what it leaves out.
 func (s *Store) keep(ctx context.Context, lost map[string]*tree.Entry) error {
@@ -25,14 +21,11 @@ func (s *Store) keep(ctx context.Context, lost map[string]*tree.Entry) error {
 		return nil
 	}
 	if mixed {
-		return s.keepPart(ctx, lost, Edited)
+		return s.keepPart(ctx, lost, history.Edited)
 	}
 	reason := s.state.reasonForAll()
 	if rest := s.hashes.Size() - bytesOf(lost); rest <= max(wholeBytes, bytesOf(lost)) {
 		if err := s.saveKept(ctx, s.hashes.Index, reason, false); !IsFull(err) {
-			return err
-		}
-		if _, err := s.clean(ctx, history.Lender{Index: new(tree.Index)}, 0); err != nil { // what that attempt has packed
 			return err
 		}
 	}
@@ -40,14 +33,13 @@ func (s *Store) keep(ctx context.Context, lost map[string]*tree.Entry) error {
 }
 
 // keepPart saves some files as a partial state.
-func (s *Store) keepPart(ctx context.Context, files map[string]*tree.Entry, reason Reason) error {
+func (s *Store) keepPart(ctx context.Context, files map[string]*tree.Entry, reason history.Reason) error {
 	index, err := s.hashed(ctx, files, s.hashes.id)
 	if err != nil {
 		return err
 	}
-	s.addMissingDirs(index)
 	err = s.saveKept(ctx, index, reason, true)
-	if IsFull(err) && reason != Replaced { // which has a restore point to fall back on
+	if IsFull(err) && reason != history.Replaced { // which has a restore point to fall back on
 		if err = s.makeRoom(s.Dir, demand{bytes: index.Used() + s.growth.bytes + tree.MaxBatch}); err == nil {
 			err = s.saveKept(ctx, index, reason, true)
 		}
@@ -65,19 +57,13 @@ func bytesOf(entries map[string]*tree.Entry) (size int64) {
 	return size
 }
 
-// saveKept borrows nothing, and relies on no pack that it has not checked.
-func (s *Store) saveKept(ctx context.Context, index *tree.Index, reason Reason, partial bool) error {
+func (s *Store) saveKept(ctx context.Context, index *tree.Index, reason history.Reason, partial bool) error {
 	state := s.newState(reason)
-	state.Kept = true
 	state.Partial = partial
 	if !s.restoring { // a person has asked for that
 		state.Edit = s.editName()
 	}
-	k := packer{history: s.history, index: index, paths: index.SortedPaths(), skip: func(string, int64, uint64) bool { return false }}
-	if err := s.packFolders(ctx, &k, state.Lineage, s.room()-s.growth.bytes, toTheEnd); err != nil {
-		return err
-	}
-	number, err := s.save(state, index, nil)
+	number, err := s.SaveKept(ctx, state, index)
 	if err == nil && !partial {
 		s.state.noteSaved(number)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/data/sqlite"
 )
 
@@ -89,7 +90,7 @@ func (s *Store) TakeStarts(ctx context.Context, starts []Start) error {
 	if !lost {
 		return s.saveState()
 	}
-	if err := s.setApart(ctx, Failover); err != nil {
+	if err := s.setApart(ctx, history.Failover); err != nil {
 		return err
 	}
 	s.state.Loss = loss

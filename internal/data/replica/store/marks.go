@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // folderFate is what has become of a folder since its mark was stored.
@@ -97,9 +98,9 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 	}
 	reason := s.state.Reason
 	if missing > 0 || swapped != "" {
-		reason = Edited
+		reason = history.Edited
 	} else if s.state.gainsFiles(marks) || (!sameExclude && s.hasFormerlyExcluded(ctx)) {
-		reason = OwnData // unless the program starts on them
+		reason = history.OwnData // unless the program starts on them
 	}
 	switch {
 	case swapped != "" && author && !rests:
@@ -193,7 +194,7 @@ func (s *Store) Disown(cause error) error {
 	}
 	s.state.Edit = edit{Closed: true}
 	s.state.Vacated = false // the files of that program are no restore
-	return s.disown(Edited, foreign)
+	return s.disown(history.Edited, foreign)
 }
 
 // awaited returns the marks with which the same folders remain vacant or revealed.

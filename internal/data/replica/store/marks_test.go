@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 func TestFateOfFolder(t *testing.T) {
@@ -41,7 +43,7 @@ func TestEmptiedFolderIsNoEdit(t *testing.T) {
 	}
 	check(t, os.WriteFile(a.folder+"/mine", nil, 0o644))
 	check(t, a.Verify(t.Context()))
-	if a.state.Reason != Edited {
+	if a.state.Reason != history.Edited {
 		t.Errorf("a new file would be saved as %q", a.state.Reason)
 	}
 }

@@ -48,7 +48,7 @@ func cutScene(t *testing.T, name string, prepare func(*scene)) {
 	first := disk.Len()
 	sc.visit(t, func(t *testing.T, s *Store) {
 		sc.maintain(t, s)
-		if s.history.Usage().Written == 0 {
+		if s.Usage().Written == 0 {
 			t.Fatal("no pack was written")
 		}
 	})

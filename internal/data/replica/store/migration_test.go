@@ -21,6 +21,7 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
 )
 
 // The code of these revisions has written the scenes in format 2: scripts/make-histories.sh.
@@ -132,7 +133,7 @@ func (*scene) maintain(t *testing.T, s *Store) {
 func (sc *scene) compare(t *testing.T, s *Store) {
 	if s.state.Phase == authoring { // a holder stores its hashes, by which a renamed file is found
 		check(t, s.Scan(t.Context(), s.Copy().ID))
-		check(t, s.review(t.Context()))
+		check(t, s.Review(t.Context()))
 	}
 	if got := s.Copy(); got.ID != sc.Copy.ID || got.Version != sc.Copy.Version || got.Whole != sc.Copy.Whole || s.Notes().DamagedFile != "" {
 		t.Errorf("the copy is %+v with %+v, want %+v", got, s.Notes(), sc.Copy)
@@ -192,7 +193,7 @@ func (want sceneState) compare(t *testing.T, s *Store) {
 	}
 }
 
-func readSceneEntry(past *Past, name string, e *tree.Entry) (sceneEntry, error) {
+func readSceneEntry(past *saved.Past, name string, e *tree.Entry) (sceneEntry, error) {
 	sum := sha256.New()
 	var block tree.Block
 	for n := range tree.Blocks(e.Size) {

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/data/replica/history"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // phase says where the content of the folders comes from, and whether other devices have it.
@@ -64,28 +64,9 @@ func (f flags) phase() phase {
 	return following
 }
 
-// Reason says why a state was saved. The values are stored, and shown by `data list --json`.
-type Reason = history.Reason
-
-// The reasons. The last four stay until a person drops them.
-const (
-	Routine  Reason = ""         // the journal was full, an hour had passed, or the program had stopped
-	Deletion Reason = "deletion" // the next version removed or emptied a file
-	Takeover Reason = "takeover" // the program started on it
-	Failover Reason = "failover" // the old holder had changes that had reached no standby
-	Damaged  Reason = "damaged"  // the card had changed it, and it was repaired
-	Imported Reason = "imported"
-	Replaced Reason = "replaced" // a person chose other data; it stays if the program made it here
-
-	Initial Reason = "initial" // the device had it before it became a standby; usually a package's stock files
-	OwnData Reason = "own"     // the same, but it was more than the service had, belonged to an earlier service, or was not replicated until now
-	Edited  Reason = "edited"  // somebody changed the files of a standby
-	Suspect Reason = "suspect" // the holder lost or changed these files, perhaps without a write
-)
-
 // stays reports whether the content of the folders must be kept until a person drops it.
 func (s *state) stays() bool {
-	return slices.Contains([]Reason{Initial, OwnData, Edited, Suspect}, s.Reason) || (s.Reason == Replaced && s.Phase.author())
+	return slices.Contains([]history.Reason{history.Initial, history.OwnData, history.Edited, history.Suspect}, s.Reason) || (s.Reason == history.Replaced && s.Phase.author())
 }
 
 // cutOff reports whether the program ran here until the device or this process stopped.

@@ -3,63 +3,30 @@ package store
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/data/replica/history"
-	"github.com/edgeraft/edgeraft/internal/data/replica/retention"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // The content of the folders becomes a restore point when the journal gets a version that differs from it, or at
 // the latest before a replay, the program or a person changes it.
 
 // newState describes the content of the folders.
-func (s *Store) newState(reason Reason) history.State {
+func (s *Store) newState(reason history.Reason) history.State {
 	return history.State{
 		Summary: history.Summary{Time: cmp.Or(s.state.Time, time.Now()), Reason: reason},
-		Made:    time.Now(), Runtime: s.upkeep.runtime(), Lineage: tree.Lineage(s.hashes.id), Folders: s.state.dirs(),
+		Lineage: tree.Lineage(s.hashes.id), Folders: s.state.dirs(),
 	}
-}
-
-// save stores a state under a new number, unless it repeats the last one of its kind, as after an interruption or
-// in a crash loop.
-func (s *Store) save(state history.State, index *tree.Index, lent map[string]bool) (number uint64, err error) {
-	alike := slices.DeleteFunc(s.history.List(), func(other history.State) bool { return other.Kept != state.Kept })
-	if n := len(alike); n > 0 && repeats(alike[n-1], state, index) {
-		return alike[n-1].Number, nil
-	}
-	if state.Kept && len(alike) >= maxKept {
-		return 0, errTooManyKept
-	}
-	state.Number = s.state.nextNumber()
-	if err := s.history.Save(state, index, lent); err != nil {
-		return 0, err
-	}
-	if state.Kept {
-		s.state.KeptBytes += index.Used()
-		s.state.Cleaned = -cleanEvery // which measures that
-	}
-	return state.Number, nil
-}
-
-func repeats(earlier, state history.State, index *tree.Index) bool {
-	ordinary := state.Reason == Routine || state.Reason == Takeover
-	if earlier.Lacks != "" || !sameFiles(earlier.Sums, index.Sums()) {
-		return false
-	}
-	return ordinary || (earlier.Reason == state.Reason && earlier.Edit == state.Edit && earlier.Time.Equal(state.Time))
 }
 
 // savePoint makes the folders a restore point. What it cannot pack within the limit is borrowed.
-func (s *Store) savePoint(ctx context.Context, state history.State, limit effort) error {
+func (s *Store) savePoint(ctx context.Context, state history.State, limit saved.Effort) error {
 	if s.roomForPoint() <= 0 {
 		return ErrFull
 	}
-	if err := s.packAhead(ctx, limit); err != nil {
-		return err
-	}
-	number, err := s.save(state, s.hashes.Index, s.backlog.lent)
+	number, err := s.SavePoint(ctx, state, limit)
 	if err != nil {
 		return err
 	}
@@ -77,22 +44,21 @@ func (s *Store) roomForPoint() int64 {
 
 // owesPoint reports whether the next replay would overwrite content that has no saved state.
 func (s *Store) owesPoint() bool {
-	differs := s.state.Loss.unsaved() || !sameFiles(s.journal.Last().Sums, s.state.Sums)
+	differs := s.state.Loss.unsaved() || !s.journal.Last().Sums.SameFiles(s.state.Sums)
 	return s.Behind() && differs && !s.state.Saved && !s.state.Time.IsZero()
 }
 
 // saveBeforeChange is called before the folders leave the Store's control. Nothing must prevent that, so a version
 // that cannot be saved gets no point.
-func (s *Store) saveBeforeChange(ctx context.Context, reason Reason) {
+func (s *Store) saveBeforeChange(ctx context.Context, reason history.Reason) {
 	if !s.hashesFit() || s.state.Replaying > 0 || !s.state.Phase.whole() {
 		return
 	}
 	state := s.newState(cmp.Or(s.state.reasonForAll(), reason))
-	known := slices.ContainsFunc(s.history.List(), func(other history.State) bool { return !other.Kept && repeats(other, state, s.hashes.Index) })
-	if !known && !s.state.Phase.author() && !s.state.Saved {
-		_ = s.savePoint(ctx, state, beforeStart)
-	} else if len(s.borrowedKeys()) > 0 {
-		_ = s.packAhead(ctx, beforeStart)
+	if !s.Repeats(state) && !s.state.Phase.author() && !s.state.Saved {
+		_ = s.savePoint(ctx, state, saved.BeforeStart)
+	} else if len(s.BorrowedKeys()) > 0 {
+		_ = s.PackAhead(ctx, saved.BeforeStart)
 	}
 }
 
@@ -105,7 +71,7 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 	if s.state.stays() {
 		var err error
 		named, err = s.keepEdit(ctx, affected)
-		if err != nil && (s.state.Reason != Replaced || !IsFull(err)) {
+		if err != nil && (s.state.Reason != history.Replaced || !IsFull(err)) {
 			return err
 		}
 	}
@@ -115,15 +81,15 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 	}
 	for {
 		err := s.saveOverwritten(ctx, state, affected)
-		if !IsFull(err) || s.restoring || s.migrating() {
+		if !IsFull(err) || s.restoring || s.Migrating() {
 			return err
 		}
-		points := len(s.history.List())
-		if err := s.shrink(ctx, history.Lender{Index: s.hashes.Index}, retention.Shortage{Bytes: s.pointBytes() / 2, Urgent: true}); err != nil {
+		points := len(s.Points())
+		if err := s.Free(ctx, s.PointBytes()/2, s.hashes.Index); err != nil {
 			return err
 		}
 		switch {
-		case len(s.history.List()) < points:
+		case len(s.Points()) < points:
 		case s.state.Phase.unique() && !s.state.Saved:
 			return err
 		default:
@@ -135,7 +101,7 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 
 func (s *Store) saveOverwritten(ctx context.Context, state history.State, affected effects) error {
 	owed := s.owesPoint() && len(affected) > 0
-	lineages := s.borrowedKeys()
+	lineages := s.BorrowedKeys()
 	if owed {
 		lineages[state.Lineage] = true
 	}
@@ -147,21 +113,7 @@ func (s *Store) saveOverwritten(ctx context.Context, state history.State, affect
 	if !owed {
 		return nil
 	}
-	return s.savePoint(ctx, state, beforeReplay)
-}
-
-// borrowedKeys returns the lineages of the states that may need blocks of the folders.
-func (s *Store) borrowedKeys() map[string]bool {
-	lineages := map[string]bool{}
-	for _, state := range s.history.List() {
-		if !state.StandsAlone() {
-			lineages[state.Lineage] = true
-		}
-	}
-	if s.migrating() {
-		lineages[tree.Lineage(s.state.Anchor.HashesID)] = true
-	}
-	return lineages
+	return s.savePoint(ctx, state, saved.BeforeReplay)
 }
 
 // packOverwritten adds the blocks that a replay destroys, with the key of a lineage.
@@ -176,11 +128,8 @@ func (s *Store) packOverwritten(ctx context.Context, affected effects, lineage s
 	if err != nil {
 		return err
 	}
-	k := packer{history: s.history, index: index, paths: index.SortedPaths(), skip: func(p string, n int64, hash uint64) bool {
-		// The only copy of a block must not rely on a pack that nobody has checked. Add does that.
-		return !affected[p].overwrites(n) || (!s.state.Phase.unique() && s.history.Has(hash))
-	}}
-	return s.packFolders(ctx, &k, lineage, s.roomForPoint(), toTheEnd)
+	overwritten := func(p string, n int64) bool { return affected[p].overwrites(n) }
+	return s.PackBlocks(ctx, saved.Blocks{Index: index, Lineage: lineage, Wanted: overwritten, Unique: s.state.Phase.unique()}, s.roomForPoint())
 }
 
 // hashed returns some entries of the folders with their hashes. It reads the files unless the stored ones fit.
@@ -212,8 +161,8 @@ func (s *Store) recoverHashes(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	if !sameFiles(found.Sums(), s.state.Sums) {
-		return damageError{path: s.folders.Roots()[0]}
+	if !found.Sums().SameFiles(s.state.Sums) {
+		return saved.DamageError{Path: s.folders.Roots()[0]}
 	}
 	return s.Record(found, id)
 }

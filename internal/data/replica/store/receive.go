@@ -10,6 +10,8 @@ import (
 	"unique"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 const (
@@ -51,24 +53,24 @@ func (s *Store) Begin(ctx context.Context, used int64, isDiverged bool) error {
 }
 
 // reasonToYield names content that the data of the next stream never had.
-func (s *Store) reasonToYield() Reason {
+func (s *Store) reasonToYield() history.Reason {
 	switch own := s.Copy().ID; {
-	case !s.state.Whole && s.state.Reason != Routine && (own == "" || tree.Lineage(own) == tree.Lineage(s.scanned)):
+	case !s.state.Whole && s.state.Reason != history.Routine && (own == "" || tree.Lineage(own) == tree.Lineage(s.scanned)):
 		return s.state.Reason
 	case own == s.scanned:
-		return Failover
+		return history.Failover
 	case own == "" && s.state.Contests == "":
-		return Initial
+		return history.Initial
 	case s.state.Whole && tree.Lineage(own) == tree.Lineage(s.scanned):
-		return Replaced
+		return history.Replaced
 	case !s.state.Whole || s.state.Phase.author():
-		return OwnData
+		return history.OwnData
 	}
-	return Replaced
+	return history.Replaced
 }
 
 // setApart makes the present version a state that is saved before the next one is confirmed.
-func (s *Store) setApart(ctx context.Context, reason Reason) error {
+func (s *Store) setApart(ctx context.Context, reason history.Reason) error {
 	if s.Behind() {
 		if err := s.Checkpoint(ctx); err != nil {
 			return err
@@ -94,7 +96,7 @@ func (s *Store) KeepSuspect(ctx context.Context, which string) error {
 		return nil
 	}
 	s.state.Suspect = fmt.Sprintf("%.200s", which)
-	if err := s.setApart(ctx, Suspect); err != nil || s.index != nil {
+	if err := s.setApart(ctx, history.Suspect); err != nil || s.index != nil {
 		return err
 	}
 	return errInterrupted
@@ -122,7 +124,7 @@ func (s *Store) beginFilling(ctx context.Context) error {
 	s.state.Commit = Commit{}
 	s.state.ID = s.scanned
 	s.state.enter(filling)
-	s.state.Reason = Routine
+	s.state.Reason = history.Routine
 	return s.emptyJournal()
 }
 
@@ -345,7 +347,7 @@ func (s *Store) commitJournal(ctx context.Context, c Commit) error {
 		return nil
 	}
 	// After an error the checkpoint tries again. It can tell an edit from damage, and can make room.
-	if err := s.savePoint(ctx, s.newState(s.state.Reason), beforeReplay); err != nil && !IsFull(err) && ctx.Err() == nil {
+	if err := s.savePoint(ctx, s.newState(s.state.Reason), saved.BeforeReplay); err != nil && !IsFull(err) && ctx.Err() == nil {
 		return s.Checkpoint(ctx)
 	}
 	return nil

@@ -20,6 +20,7 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
@@ -96,7 +97,7 @@ func openMoved(t *testing.T, dir string) *Store {
 }
 
 // savedFiles and archivedFiles return the content of each file and link, by its last name.
-func savedFiles(t *testing.T, past *Past) map[string]string {
+func savedFiles(t *testing.T, past *saved.Past) map[string]string {
 	files := map[string]string{}
 	for p, e := range past.Index.All() {
 		var content strings.Builder

@@ -7,6 +7,8 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // Behind reports whether the folders lack a version that is in the journal.
@@ -78,12 +80,12 @@ func (s *Store) prepareReplay(ctx context.Context) (effects, error) {
 	if err == nil && s.state.Phase != tainted {
 		err = s.preserve(ctx, affected)
 	}
-	if damage, ok := errors.AsType[damageError](err); ok && !s.state.Phase.unique() && !s.restoring {
-		s.noteDamage(s.folders.Abs(damage.path))
-		err = s.disown(Damaged, tainted)
+	if damage, ok := errors.AsType[saved.DamageError](err); ok && !s.state.Phase.unique() && !s.restoring {
+		s.noteDamage(s.folders.Abs(damage.Path))
+		err = s.disown(history.Damaged, tainted)
 	}
 	if err == nil && s.state.Phase == tainted {
-		for lineage := range s.borrowedKeys() {
+		for lineage := range s.BorrowedKeys() {
 			_ = s.packOverwritten(ctx, affected, lineage) // or those states lack a file, and a finding says so
 		}
 	}
@@ -108,7 +110,7 @@ func (s *Store) beginReplay(affected effects) error {
 func (s *Store) endReplay(ctx context.Context) error {
 	last := s.journal.Last()
 	intact := s.state.Phase != tainted
-	if intact && s.hashes.keyed(last.ID) && (s.hashesFit() || sameFiles(s.hashes.Sums(), last.Sums)) {
+	if intact && s.hashes.keyed(last.ID) && (s.hashesFit() || s.hashes.Sums().SameFiles(last.Sums)) {
 		index, err := s.replayedIndex(ctx)
 		if err != nil {
 			return err
@@ -127,19 +129,16 @@ func (s *Store) endReplay(ctx context.Context) error {
 	s.extent.Changed = last.Time
 	s.state.forgetUnsavedLoss()
 	if s.needsAnchor() {
-		s.state.Generation = s.state.nextNumber()
+		s.state.Generation = s.state.NextNumber()
 	}
 	if intact {
 		s.state.enter(following)
-		s.state.Reason = Routine
+		s.state.Reason = history.Routine
 	} else {
 		s.state.enter(foreign)
 		s.state.Edit.Closed = true
 	}
-	if err := s.emptyJournal(); err != nil {
-		return err
-	}
-	return s.limitHistory(ctx)
+	return s.emptyJournal()
 }
 
 // spoilReplay handles a replay whose patches have met damaged blocks.
@@ -151,7 +150,7 @@ func (s *Store) spoilReplay(found *tree.Index) error {
 		}
 	}
 	s.noteDamage(s.folders.Abs(name))
-	return s.disown(Damaged, tainted)
+	return s.disown(history.Damaged, tainted)
 }
 
 // loseJournal gives up the versions in a damaged journal. The device has confirmed them, so it must not
@@ -159,7 +158,7 @@ func (s *Store) spoilReplay(found *tree.Index) error {
 func (s *Store) loseJournal() error {
 	s.noteDamage(s.shown(journalName))
 	if s.state.Replaying > 0 || !s.hashesFit() { // nothing can vouch for the folders either
-		if err := s.disown(Damaged, foreign); err != nil {
+		if err := s.disown(history.Damaged, foreign); err != nil {
 			return err
 		}
 	}

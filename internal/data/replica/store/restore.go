@@ -4,30 +4,31 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // Restore takes the folders to a saved state in one step, as the data with a new ID. The content from before
 // becomes a saved state itself. The caller has stored an Intent, and Restore calls commit, once or twice, before
 // the device gives up any of its copy. After an error up to there, the folders and the saved state are as they were.
 func (s *Store) Restore(ctx context.Context, number uint64, id string, commit func() error) error {
-	if !s.hasPoint(number) {
-		return ErrNoPoint
+	if !s.HasPoint(number) {
+		return saved.ErrNoPoint
 	}
-	s.chosen = number
-	defer func() { s.chosen = 0 }()
+	s.Spared = number
+	defer func() { s.Spared = 0 }()
 	err := s.restore(ctx, number, id, commit)
-	damage, met := errors.AsType[damageError](err)
+	damage, met := errors.AsType[saved.DamageError](err)
 	if !met {
 		return err
 	}
 	// The person may have asked for the restore because of that damage, so the folders are saved as they are.
-	if err := s.Spoil(damage.path); err != nil {
+	if err := s.Spoil(damage.Path); err != nil {
 		return err
 	}
 	return s.restore(ctx, number, id, commit)
@@ -43,7 +44,7 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 		return err
 	}
 	defer past.Close()
-	if err := past.complete(); err != nil {
+	if err := past.Restorable(); err != nil {
 		return err
 	}
 	read := func(p string, n int64, b *tree.Block) error {
@@ -52,7 +53,7 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 		}
 		return past.Read(p, n, b)
 	}
-	target, err := past.keyed(id, read)
+	target, err := past.Keyed(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -67,7 +68,7 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 	}
 	s.Unscan()
 	if !s.state.stays() {
-		s.state.Reason = Replaced
+		s.state.Reason = history.Replaced
 	}
 	if skipsJournal {
 		s.state.enter(foreign) // it gives up versions that it has confirmed
@@ -123,7 +124,7 @@ func (s *Store) prepareRestore(ctx context.Context, id string) (skipsJournal boo
 			return false, err
 		}
 		// The blocks go to a point, from there to the journal, and into the folders.
-		if 3*affected.overwritten()+affected.growth().bytes+s.pointBytes() > s.room() {
+		if 3*affected.overwritten()+affected.growth().bytes+s.PointBytes() > s.room() {
 			return true, nil
 		}
 	}
@@ -143,7 +144,7 @@ func (s *Store) Restorable(ctx context.Context, number uint64) error {
 		return err
 	}
 	defer past.Close()
-	if err := past.complete(); err != nil {
+	if err := past.Restorable(); err != nil {
 		return err
 	}
 	if !s.hashes.keyed(past.Lineage) {
@@ -154,49 +155,15 @@ func (s *Store) Restorable(ctx context.Context, number uint64) error {
 	return err
 }
 
-func (p *Past) complete() error {
-	if p.Lacks != "" {
-		return fmt.Errorf("the state has lost a part of %s; `data export` saves its other files, and `data list` shows the states of other devices", p.Lacks)
-	}
-	if dirs, fits := p.Dirs(); !fits {
-		return fmt.Errorf("the state has other folders than the service has now: %s; `data export` saves its files", strings.Join(dirs, ", "))
-	}
-	for name := range p.Index.Paths() {
-		if !p.store.folders.Covers(name) || (!tree.IsRoot(name) && !p.Index.Get(path.Dir(name)).Is(tree.Dir)) {
-			return fmt.Errorf("%.80q has no place in the present folders", name)
-		}
-	}
-	return tree.CheckSize(p.Index.Len(), p.Index.Size())
-}
-
-// keyed returns the Index with the key of an ID.
-func (p *Past) keyed(id string, read readBlock) (*tree.Index, error) {
-	if p.Lineage == tree.Lineage(id) {
-		return p.Index, nil
-	}
-	index := new(tree.Index)
-	key := tree.KeyOf(id)
-	var block tree.Block
-	for _, name := range p.Index.SortedPaths() {
-		saved := p.Index.Get(name)
-		e := &tree.Entry{Meta: saved.Meta}
-		for n := range saved.Blocks() {
-			if err := read(name, n, &block); err != nil {
-				return nil, err
-			}
-			e.Hashes.Set(n, key.Hash(&block))
-		}
-		index.Set(name, e)
-	}
-	return index, nil
-}
+// readBlock fills b with block n of a file of a saved state.
+type readBlock func(p string, n int64, b *tree.Block) error
 
 // rehearse reads all that a restore needs, checks the room, and returns the result.
-func (s *Store) rehearse(saved *tree.Index, partial bool, read readBlock) (*tree.Index, error) {
+func (s *Store) rehearse(index *tree.Index, partial bool, read readBlock) (*tree.Index, error) {
 	result := s.hashes.Clone()
 	var journaled int64
 	var inodes int64
-	err := s.emitRestore(saved, partial, read, func(op tree.Op) error {
+	err := s.emitRestore(index, partial, read, func(op tree.Op) error {
 		journaled += int64(len(op.Data))
 		switch op.Verb {
 		case tree.Remove:
@@ -205,7 +172,7 @@ func (s *Store) rehearse(saved *tree.Index, partial bool, read readBlock) (*tree
 			if result.Get(op.Path) == nil {
 				inodes++
 			}
-			result.Set(op.Path, saved.Get(op.Path))
+			result.Set(op.Path, index.Get(op.Path))
 			return s.folders.CheckMeta(op.Path, op.Meta)
 		}
 		return nil
@@ -221,15 +188,15 @@ func (s *Store) rehearse(saved *tree.Index, partial bool, read readBlock) (*tree
 	return result, s.fitReplay(need, errNeeds)
 }
 
-func (s *Store) emitRestore(saved *tree.Index, partial bool, read readBlock, emit func(tree.Op) error) error {
-	target := saved.Clone()
-	for p := range saved.All() {
+func (s *Store) emitRestore(index *tree.Index, partial bool, read readBlock, emit func(tree.Op) error) error {
+	target := index.Clone()
+	for p := range index.All() {
 		if s.excluded(p) {
 			target.Set(p, nil)
 		}
 	}
 	for p, e := range s.hashes.All() {
-		if root, _, _ := strings.Cut(p, "/"); saved.Get(root) == nil { // a folder that the state does not have stays as it is
+		if root, _, _ := strings.Cut(p, "/"); index.Get(root) == nil { // a folder that the state does not have stays as it is
 			target.Set(p, e)
 		}
 	}

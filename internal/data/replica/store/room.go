@@ -3,22 +3,19 @@ package store
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"os"
-	"syscall"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/edgeraft/edgeraft/internal/data/replica/history"
-	"github.com/edgeraft/edgeraft/internal/data/replica/retention"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // ErrFull means that the Store has refused data. It still has its last version.
-var ErrFull = errors.New("the disk is full")
+var ErrFull = saved.ErrFull
 
 const (
 	// reserveInodes are left to other programs, and to the private directory.
@@ -86,13 +83,12 @@ func (s *Store) freeBytes(dir string, missing int64) error {
 	if s.freeable(dir) < missing || s.restoring {
 		return errNeeds(dir, missing)
 	}
-	goal := s.history.Usage().Bytes - missing
+	goal := s.Usage().Bytes - missing
 	// An eighth at least, or each batch would have all lists read again.
-	short := retention.Shortage{Bytes: max(missing, s.pointBytes()/8), Urgent: true}
-	if err := s.shrink(context.Background(), history.Lender{Index: new(tree.Index)}, short); err != nil {
+	if err := s.Free(context.Background(), max(missing, s.PointBytes()/8), nil); err != nil {
 		return err
 	}
-	if left := s.history.Usage().Bytes - goal; left > 0 {
+	if left := s.Usage().Bytes - goal; left > 0 {
 		return errNeeds(dir, left)
 	}
 	return nil
@@ -100,10 +96,10 @@ func (s *Store) freeBytes(dir string, missing int64) error {
 
 // freeable returns the bytes that the restore points take on the disk of a directory.
 func (s *Store) freeable(dir string) int64 {
-	if tree.MountOf(dir) != tree.MountOf(s.Dir) || s.migrating() {
+	if tree.MountOf(dir) != tree.MountOf(s.Dir) || s.Migrating() {
 		return 0
 	}
-	return s.pointBytes()
+	return s.PointBytes()
 }
 
 // fitReplay checks that a replay, which must not stop halfway, finds its room. It may use the reserve.
@@ -183,9 +179,7 @@ func (c Config) Space() Space {
 }
 
 // IsFull reports whether an error is a lack of room.
-func IsFull(err error) bool {
-	return errors.Is(err, ErrFull) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-}
+func IsFull(err error) bool { return saved.IsFull(err) }
 
 // Reserved returns the bytes of a disk that are left to other programs.
 func (c Config) Reserved() int64 { return cmp.Or(c.Reserve, defaultReserve) }

@@ -4,28 +4,19 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"path"
-	"slices"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/data/replica/history"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
 )
 
-// ErrNoPoint means that a saved state has expired or was dropped.
-var ErrNoPoint = history.ErrNoState
-
 // Point is a saved state of the folders.
-type Point struct {
-	history.Summary
-	Made time.Time `json:"-"` // when it was saved
-}
+type Point = saved.Point
 
 // Saved is the part of a Store that needs neither the folders nor any room.
 type Saved interface {
 	Points() []Point
-	Past(ctx context.Context, number uint64) (*Past, error)
+	Past(ctx context.Context, number uint64) (*saved.Past, error)
 	Drop(ctx context.Context, number uint64) error
 	Notes() Notes
 	Close()
@@ -46,109 +37,61 @@ func OpenSaved(c Config) (Saved, error) {
 	return s, nil
 }
 
-func (s *Store) openHistory() (err error) {
-	s.history, err = history.Open(s.path(historyName), func(name string) {
-		s.noteDamage(s.shown(historyName + "/" + name))
-		s.upkeep.damaged = true
+func (s *Store) openKeeper() (err error) {
+	s.Keeper, err = saved.Open(saved.Config{
+		Path: s.path(), Layout: s.Layout, Folders: s.folders, Ledger: &s.state.Ledger, CopyBytes: s.CopyBytes, Host: host{s},
+		LoadAnchor: s.loadAnchor,
 	})
-	if err != nil {
-		return err
-	}
-	for _, saved := range s.history.List() {
-		s.state.LastNumber = max(s.state.LastNumber, saved.Number)
-		s.state.Runtime = max(s.state.Runtime, saved.Runtime)
-	}
-	s.upkeep.zero = time.Now().Add(-s.state.Runtime)
-	return s.openOlder()
+	return err
 }
 
-// Points returns the saved states in the order of their numbers.
-func (s *Store) Points() (points []Point) {
-	for _, saved := range append(s.history.List(), s.older.List()...) {
-		points = append(points, Point{saved.Summary, saved.Made})
+// host is the Store as its saved states see it.
+type host struct{ *Store }
+
+func (h host) Room() int64         { return h.room() - h.growth.bytes }
+func (h host) SaveLedger() error   { return h.saveState() }
+func (h host) Damaged(name string) { h.noteDamage(h.shown(name)) }
+func (h host) Shortened()          { h.state.ShortenedAt = time.Now() }
+
+func (h host) Content() saved.Content {
+	c := saved.Content{Index: cmp.Or(h.hashes.Index, new(tree.Index)), Lineage: tree.Lineage(h.hashes.id)}
+	switch {
+	case h.onlySaved:
+		c.Role = saved.Broken
+	case h.state.Phase == authoring:
+		c.Role = saved.Holder
+	case h.state.Phase == following && h.hasVersion(h.state.ID):
+		c.Role = saved.Standby
 	}
-	slices.SortStableFunc(points, func(a, b Point) int { return cmp.Compare(a.Number, b.Number) })
-	return slices.CompactFunc(points, func(a, b Point) bool { return a.Number == b.Number }) // one may be half converted
+	return c
 }
 
-func (s *Store) hasPoint(number uint64) bool {
-	return slices.ContainsFunc(s.Points(), func(p Point) bool { return p.Number == number })
-}
-
-// Drop removes a saved state. Its room returns with the next Expire.
-func (s *Store) Drop(ctx context.Context, number uint64) error {
-	if !s.hasPoint(number) {
-		return ErrNoPoint
-	}
-	s.state.Cleaned = -cleanEvery
-	if err := s.saveState(); err != nil && !IsFull(err) { // the number must not return for another state
-		return err
-	}
-	if err := s.older.Drop(number); err != nil {
-		return err
-	}
-	if err := s.history.Drop(number); err != nil {
-		return err
-	}
-	if !s.onlySaved {
+func (h host) Suspect(p string, n int64) error {
+	if h.onlySaved || !h.hashesFit() || !h.isDamaged(p, n) {
 		return nil
 	}
-	_, err := s.clean(ctx, history.Lender{Index: new(tree.Index)}, 0)
-	return err
+	return cmp.Or(h.Spoil(p), errors.New("the card has damaged it; try again after the repair"))
 }
 
-// Past gives access to a saved state. The caller must close it.
-type Past struct {
-	*history.Snapshot
-	store *Store
-	set   *tree.Folders // of format 1, or nil
+// Packing reports whether Pack has work.
+func (s *Store) Packing() bool {
+	return s.hasVersion(s.state.ID) && !s.journal.MidVersion() && s.HasBacklog()
 }
 
-// Past opens a saved state. It changes no file of the folders.
-func (s *Store) Past(ctx context.Context, number uint64) (*Past, error) {
-	older := s.older.List()
-	if i := slices.IndexFunc(older, func(saved history.State) bool { return saved.Number == number }); i >= 0 {
-		past, _, err := s.readOlder(ctx, older[i])
-		return past, err
+// Pack copies some more of the folders to the packs, the newest files first.
+func (s *Store) Pack(ctx context.Context) error {
+	if !s.Packing() {
+		return nil
 	}
-	snapshot, err := s.history.Read(ctx, number, s.lender())
-	if err != nil {
-		return nil, err
+	err := s.PackAhead(ctx, saved.InBackground)
+	damage, differs := errors.AsType[saved.DamageError](err)
+	switch {
+	case differs && s.isDamaged(damage.Path, damage.Block):
+		return s.Spoil(damage.Path)
+	case differs || tree.IsGone(err): // Maintain notices the edit
+		return nil
+	case err != nil:
+		return err
 	}
-	return &Past{Snapshot: snapshot, store: s}, nil
-}
-
-func (s *Store) lender() history.Lender {
-	index := cmp.Or(s.hashes.Index, new(tree.Index))
-	return history.Lender{Folders: s.folders, Index: index, Lent: lentFiles(index, s.limits().Copy)}
-}
-
-// Dirs returns the present folders, or those of the state if it does not fit them. A state names its folders by their
-// places in the list, so only folders at the end may be new.
-func (p *Past) Dirs() (dirs []string, fits bool) {
-	present := p.store.Layout.Dirs
-	same := func(a, b string) bool { return asInJSON(path.Base(a)) == asInJSON(path.Base(b)) }
-	if n := len(p.Folders); n > len(present) || !slices.EqualFunc(p.Folders, present[:n], same) {
-		return p.Folders, false
-	}
-	return present, true
-}
-
-// Read fills b with block n of a file. If it meets a damaged block of the folders, the Store waits for a repair.
-func (p *Past) Read(name string, n int64, b *tree.Block) error {
-	s := p.store
-	s.upkeep.used = time.Now()
-	err := p.Snapshot.Read(name, n, b)
-	if errors.Is(err, history.ErrMissingBlock) && !s.onlySaved && s.hashesFit() && s.isDamaged(name, n) {
-		return errors.Join(fmt.Errorf("the card has damaged %w; try again after the repair", err), s.Spoil(name))
-	}
-	return err
-}
-
-// Close closes the files.
-func (p *Past) Close() {
-	p.Snapshot.Close()
-	if p.set != nil {
-		p.set.Close()
-	}
+	return s.Review(ctx)
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/data/replica/retention"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/retention"
 )
 
 // newStandby has a restore point for each of the contents 'o', 'a' and 'b' of its file.
@@ -85,7 +85,7 @@ func TestDroppedPointDoesNotReturn(t *testing.T) {
 	check(t, a.Drop(t.Context(), dropped))
 	a.reopen()
 	a.follow("db", 'e')
-	if got := firstBytes(t, a); got != "oabd" || a.hasPoint(dropped) {
+	if got := firstBytes(t, a); got != "oabd" || a.HasPoint(dropped) {
 		t.Errorf("%+v have %q", a.Points(), got)
 	}
 }
@@ -93,6 +93,7 @@ func TestDroppedPointDoesNotReturn(t *testing.T) {
 func TestReplayPacksWhatIsBorrowed(t *testing.T) {
 	a := newStandby(t)
 	a.CopyBytes = 1
+	a.reopen()
 	a.follow("db", 'd')
 	if p := a.Points()[3]; p.Borrowed != tree.BlockSize {
 		t.Fatalf("the point is %+v", p)
@@ -135,14 +136,16 @@ func TestMigrationWaitsForRoom(t *testing.T) {
 	}
 }
 
-// expectAlone checks that the migration is over, and reads all states without the folder.
+// expectAlone checks that the migration is over, and reads all states without the files.
 func (sc *scene) expectAlone(t *testing.T) {
 	check(t, os.RemoveAll(sc.config.Layout.Dirs[0]))
+	check(t, os.Mkdir(sc.config.Layout.Dirs[0], 0o700))
+	check(t, os.Chmod(sc.config.Layout.Dirs[0], 0o755)) // an old import takes the modes of its directories from here
 	saved, err := OpenSaved(sc.config)
 	check(t, err)
 	defer saved.Close()
 	s := saved.(*Store)
-	if s.migrating() || s.older.ChainSize() > 0 {
+	if s.Migrating() || s.HasOlder() {
 		t.Error("the old restore points remain")
 	}
 	for _, want := range sc.States {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // Scanned reports whether the Store can receive the data with this ID.
@@ -118,7 +119,7 @@ func (s *Store) judge(id string, found *tree.Index, lastChange time.Time) error 
 			return err
 		}
 		s.state.Time = lastChange
-		return s.disown(Edited, foreign)
+		return s.disown(history.Edited, foreign)
 	case found.Sums().Outline != s.state.Sums.Outline:
 		return errChangedOutside // during the Scan
 	case s.Present(id) != nil:

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // A Scan stores the hashes of the folders as it finds them, so that the holder repairs what differs. Then nothing tells a
@@ -68,9 +69,9 @@ func (s *state) listsSpoiled(p string) bool {
 }
 
 // reasonForAll returns the reason of a saved state that may have any file of the folders.
-func (s *state) reasonForAll() Reason {
-	if s.Reason == Edited && len(s.Spoiled) > 0 {
-		return Damaged
+func (s *state) reasonForAll() history.Reason {
+	if s.Reason == history.Edited && len(s.Spoiled) > 0 {
+		return history.Damaged
 	}
 	return s.Reason
 }

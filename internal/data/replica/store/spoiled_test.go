@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // damage changes a file as a bad card does. The stored hashes are then dated after its ctime, which no test can keep.
@@ -65,8 +66,8 @@ func (a *author) repair(names ...string) {
 }
 
 // reasonsOf returns the reasons of the saved states in which a file is filled with b.
-func (a *author) reasonsOf(name string, b byte) map[Reason]bool {
-	reasons := map[Reason]bool{}
+func (a *author) reasonsOf(name string, b byte) map[history.Reason]bool {
+	reasons := map[history.Reason]bool{}
 	for _, point := range a.Points() {
 		past, err := a.Past(a.Context(), point.Number)
 		check(a.T, err)
@@ -108,7 +109,7 @@ func TestInterruptedFirstCopyIsNoEdit(t *testing.T) {
 			interrupt(a)
 			a.reopen()
 			a.beginFirstCopy()
-			if points := a.Points(); len(points) != 1 || points[0].Reason != Damaged {
+			if points := a.Points(); len(points) != 1 || points[0].Reason != history.Damaged {
 				t.Errorf("the saved states are %+v", points)
 			}
 		})
@@ -167,10 +168,10 @@ func TestDamageIsNoPartOfAnEdit(t *testing.T) {
 			a.handOver()
 			story(a)
 			reasons := a.reasonsOf("db", 'n')
-			if delete(reasons, Damaged); len(reasons) > 0 {
+			if delete(reasons, history.Damaged); len(reasons) > 0 {
 				t.Errorf("the damage is saved as %v", reasons)
 			}
-			if !bytes.Equal(a.kept("one"), blockOf('e')) || !a.reasonsOf("one", 'e')[Edited] {
+			if !bytes.Equal(a.kept("one"), blockOf('e')) || !a.reasonsOf("one", 'e')[history.Edited] {
 				t.Errorf("the edit is not kept: %+v", a.Points())
 			}
 			if file := a.Notes().DamagedFile; file != a.folder+"/db/file" {

@@ -11,8 +11,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/compat/undochain"
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -21,7 +22,6 @@ const (
 	stateName      = "state.json"
 	journalName    = "journal"
 	hashesName     = "hashes"
-	historyName    = "history"
 	unfinishedName = "unfinished" // any file until it is durable
 	importName     = "import"     // format 2 may have left an import there
 )
@@ -41,10 +41,10 @@ type Commit = journal.Commit
 type state struct {
 	Format int `json:"format"`
 	Commit
-	Phase   phase        `json:"phase"`
-	Reason  Reason       `json:"reason,omitempty"` // for which the content will be saved
-	Folders []folderMark `json:"folders"`
-	Exclude []string     `json:"exclude,omitempty"`
+	Phase   phase          `json:"phase"`
+	Reason  history.Reason `json:"reason,omitempty"` // for which the content will be saved
+	Folders []folderMark   `json:"folders"`
+	Exclude []string       `json:"exclude,omitempty"`
 
 	Started time.Time `json:"started,omitzero"` // the last start of the program here
 	Ended   bool      `json:"ended,omitempty"`  // that run has ended in order, and its writes are flushed
@@ -60,15 +60,8 @@ type state struct {
 	Boot     string            `json:"boot,omitempty"`
 	InMemory map[string]string `json:"in_memory,omitempty"`
 
-	// LastNumber is the highest number of a saved state so far. Saved is true if the content has got one.
-	LastNumber uint64 `json:"last_number"`
-	Saved      bool   `json:"saved,omitempty"`
-	// Runtime is the clock of the saved states (upkeep.runtime), and Cleaned its reading when their room was last freed.
-	Runtime   time.Duration `json:"runtime,omitempty"`
-	Cleaned   time.Duration `json:"cleaned,omitempty"`
-	KeptBytes int64         `json:"kept_bytes,omitempty"` // the room of the kept states, or more
-
-	Salt uint64 `json:"salt"` // of the journal
+	Saved bool   `json:"saved,omitempty"` // the content has got its saved state
+	Salt  uint64 `json:"salt"`            // of the journal
 	// Replaying is the end of the journal of which the folders may have any part, or 0.
 	Replaying int64 `json:"replaying,omitempty"`
 	// Moves is true until that replay has carried out the Move operations of the journal.
@@ -82,7 +75,7 @@ type state struct {
 	Intents []Intent `json:"intents,omitempty"`
 	Starts  []Start  `json:"starts,omitempty"`
 
-	undochain.Marks
+	saved.Ledger
 	Notes
 }
 
@@ -136,11 +129,6 @@ func (s *state) dirs() (dirs []string) {
 	return dirs
 }
 
-func (s *state) nextNumber() uint64 {
-	s.LastNumber++
-	return s.LastNumber
-}
-
 func encodeState(s state) ([]byte, error) {
 	s.Format = stateFormat
 	text, err := json.Marshal(s)
@@ -186,7 +174,7 @@ func (s *Store) loadState() error {
 	loaded, err := decodeState(text)
 	switch {
 	case err != nil:
-		s.state.Reason = Damaged
+		s.state.Reason = history.Damaged
 		s.noteDamage(s.shown(stateName))
 	case loaded.Format > stateFormat:
 		return fmt.Errorf("%s has format %d; install the newest edgeraft on this device", s.Dir, loaded.Format)
@@ -200,7 +188,9 @@ func (s *Store) saveState() error {
 	if s.onlySaved {
 		return nil
 	}
-	s.state.Runtime = s.upkeep.runtime()
+	if s.Keeper != nil { // or it is being opened
+		s.state.Runtime = s.Runtime()
+	}
 	text, err := encodeState(s.state)
 	if err == nil {
 		err = smallfile.Replace(s.path(stateName), text)

@@ -9,9 +9,8 @@
 // The hashes of all blocks are stored with the version (hashes.go). They tell damage from a write, and spare
 // a standby the read of its files before it follows; it checks those afterwards (scrub.go).
 //
-// Package history holds the saved states. The Store decides when the folders become one (preserve.go, kept.go), packs
-// their blocks ahead of that (packer.go), and carries out what package retention decides (upkeep.go). migrate.go
-// converts those of earlier formats.
+// Package saved holds the saved states. The Store decides when the folders become one (preserve.go, kept.go), and
+// takes them back to one (restore.go).
 package store
 
 import (
@@ -23,11 +22,11 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/compat/undochain"
-	"github.com/edgeraft/edgeraft/internal/data/replica/history"
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/filelock"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
@@ -64,6 +63,7 @@ type Config struct {
 // context, the caller must close it, and may open it again.
 type Store struct {
 	Config
+	*saved.Keeper
 	private     *safepath.Dir
 	folders     *tree.Folders
 	state       state
@@ -74,13 +74,7 @@ type Store struct {
 	extent      Extent
 	verdicts    []storage.Verdict // on the folders, and last on the private directory
 
-	history   *history.History
-	older     *undochain.Dir
-	backlog   backlog
-	upkeep    upkeep
-	importing *Import
-	onlySaved bool   // see OpenSaved
-	chosen    uint64 // the state that is being restored, or 0
+	onlySaved bool // see OpenSaved
 	deleted   deletions
 	scrub     scrub
 	budget    tree.Budget
@@ -159,7 +153,7 @@ func (s *Store) openPrivate() (err error) {
 	if s.hashes, err = loadHashes(s.path(hashesName), journal.NoLimit); err != nil {
 		return err
 	}
-	if err := s.openHistory(); err != nil {
+	if err := s.openKeeper(); err != nil {
 		return fmt.Errorf("list the saved states: %w", err)
 	}
 	return nil
@@ -178,7 +172,7 @@ func (s *Store) loadJournal() error {
 		return err
 	}
 	if unverifiable && s.awaitsRepair() {
-		s.state.Reason = Damaged // nothing can vouch for the blocks that the replay saves
+		s.state.Reason = history.Damaged // nothing can vouch for the blocks that the replay saves
 	}
 	if s.isStaged() {
 		return s.emptyJournal()
@@ -202,8 +196,8 @@ func (s *Store) tidyPrivate() error {
 // Close closes the files. It loses no confirmed version.
 func (s *Store) Close() {
 	_ = errors.Join(s.applier.closeFile(), s.applier.awaitFlush())
-	if s.history != nil {
-		s.history.Release()
+	if s.Keeper != nil {
+		s.Release()
 	}
 	_ = filelock.Close(s.journalFile)
 	if s.folders != nil {
@@ -227,7 +221,7 @@ func (s *Store) Copy() takeover.Copy {
 
 // TakeWritten returns about the bytes that versions have written to the disk since the last call.
 func (s *Store) TakeWritten() int64 {
-	packed := s.history.Usage().Written
+	packed := s.Usage().Written
 	followed := min(packed-s.packed, s.replayed) // the first copy in the packs does not recur
 	s.packed = packed
 	s.replayed -= followed

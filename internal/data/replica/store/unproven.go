@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // A holder of release 96b4109 or earlier could miss a write. Its stored hashes, and the copies of its standbys,
@@ -70,7 +71,7 @@ func (s *Store) proveHashes(ctx context.Context) error {
 	for _, p := range paths {
 		s.state.Edited = append(s.state.Edited, []byte(p))
 	}
-	return s.disown(OwnData, tainted)
+	return s.disown(history.OwnData, tainted)
 }
 
 // unexpected returns the sorted paths of the files that differ from their stored hashes without a sign of a write.
@@ -87,7 +88,7 @@ func (s *Store) unexpected(found *tree.Index) (paths []string) {
 // keepUnsent makes the content of the folders stay until a person drops it.
 func (s *Store) keepUnsent() error {
 	if !s.state.stays() {
-		s.state.Reason = OwnData
+		s.state.Reason = history.OwnData
 	}
 	return s.saveState()
 }

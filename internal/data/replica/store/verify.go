@@ -14,6 +14,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 func (s *Store) marks() ([]folderMark, error) { return marksOf(s.folders) }
@@ -158,7 +159,7 @@ func (s *Store) Verify(ctx context.Context) error {
 	}
 	if s.undoesEdits(outline) {
 		s.state.Sums = s.hashes.Sums()
-		s.state.Reason = Routine
+		s.state.Reason = history.Routine
 		s.state.Edited = nil
 		s.state.enter(following)
 		return s.saveState()
@@ -168,7 +169,7 @@ func (s *Store) Verify(ctx context.Context) error {
 
 // takeEdit records that the folders have changed from outside, and now have this outline.
 func (s *Store) takeEdit(ctx context.Context, outline uint64) error {
-	if s.hashes.Index != nil && (s.hashesFit() || s.state.Reason == Edited) {
+	if s.hashes.Index != nil && (s.hashesFit() || s.state.Reason == history.Edited) {
 		paths, err := s.differingPaths(ctx)
 		if err != nil && (!s.state.Phase.author() || ctx.Err() != nil) {
 			return err
@@ -184,7 +185,7 @@ func (s *Store) takeEdit(ctx context.Context, outline uint64) error {
 	if err != nil {
 		return err
 	}
-	reason := Edited
+	reason := history.Edited
 	if s.state.Phase == authoring || !s.state.Whole {
 		reason = s.state.Reason
 	}
@@ -206,7 +207,7 @@ func (s *Store) removeStaleCompanions(ctx context.Context) (removed bool, err er
 		return false, err
 	}
 	paths := slices.Collect(maps.Keys(stale))
-	if err := s.keepPart(ctx, stale, Failover); err != nil {
+	if err := s.keepPart(ctx, stale, history.Failover); err != nil {
 		return false, err
 	}
 	for _, p := range paths {
@@ -249,9 +250,9 @@ func (s *Store) phaseAfterEdit(ctx context.Context) (_ phase, edited [][]byte, e
 }
 
 // leave records that the folders are no longer what the state describes. The caller then calls settle.
-func (s *Store) leave(reason Reason, next phase) {
+func (s *Store) leave(reason history.Reason, next phase) {
 	s.Unscan()
-	s.saveBeforeChange(context.Background(), Routine)
+	s.saveBeforeChange(context.Background(), history.Routine)
 	s.state.Ended = s.state.Ended || s.state.Phase == handedOver
 	s.state.enter(next)
 	if !s.state.stays() {
@@ -271,7 +272,7 @@ func (s *Store) settle() error {
 	return s.emptyJournal()
 }
 
-func (s *Store) disown(reason Reason, next phase) error {
+func (s *Store) disown(reason history.Reason, next phase) error {
 	s.leave(reason, next)
 	return s.settle()
 }

@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // These tests count the bytes of the whole process, so they do not run in parallel.
@@ -299,7 +299,7 @@ func TestDamageIsFoundAfterTheStandbyFollows(t *testing.T) {
 	}
 	p.connect()
 	p.converge()
-	if p.saved(store.Damaged, "big") == "" {
+	if p.saved(history.Damaged, "big") == "" {
 		t.Error("the damaged state is not saved")
 	}
 }

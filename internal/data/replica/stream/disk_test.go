@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 	"github.com/edgeraft/edgeraft/internal/test/powercut"
 )
@@ -46,7 +47,7 @@ func TestPowerCuts(t *testing.T) {
 		confirmedAt = append(confirmedAt, disk.Len())
 		versions = append(versions, describe(t, p.from))
 	}
-	history := powercut.NewHistory(disk.Recording(), powercut.Faults{})
+	recording := powercut.NewHistory(disk.Recording(), powercut.Faults{})
 	modes := []powercut.Mode{powercut.Nothing, powercut.Sectors, powercut.Blocks, powercut.Everything}
 	image := filepath.Join(t.TempDir(), "image")
 	var confirmed, cuts int
@@ -60,7 +61,7 @@ func TestPowerCuts(t *testing.T) {
 		}
 		p.close()
 		card.Unmount()
-		check(t, errors.Join(os.RemoveAll(image), history.State(min(at, history.Len()-1), mode, uint64(at)).Materialise(image)))
+		check(t, errors.Join(os.RemoveAll(image), recording.State(min(at, recording.Len()-1), mode, uint64(at)).Materialise(image)))
 		card.Mount(image)
 		p.reopen()
 		has := 0
@@ -71,7 +72,7 @@ func TestPowerCuts(t *testing.T) {
 		if has != confirmed && has != confirmed+1 {
 			t.Fatalf("cut at %d (%v): the standby has version %d, and has confirmed %d", at, mode, has, confirmed)
 		}
-		if own, _ := os.ReadFile(p.to + "/own"); string(own) != "only here" && p.saved(store.Initial, "own") != "only here" {
+		if own, _ := os.ReadFile(p.to + "/own"); string(own) != "only here" && p.saved(history.Initial, "own") != "only here" {
 			t.Fatalf("cut at %d (%v): the standby's own file is lost", at, mode)
 		}
 		cuts++

@@ -7,6 +7,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 func TestOwnFilesInAnAddedFolderAreKept(t *testing.T) {
@@ -69,5 +70,5 @@ func TestOwnFilesAreKeptWhenTheirExclusionEnds(t *testing.T) {
 }
 
 func (p *pair) keepsOwnData() bool {
-	return slices.ContainsFunc(p.store.Points(), func(point store.Point) bool { return point.Kept && point.Reason == store.OwnData })
+	return slices.ContainsFunc(p.store.Points(), func(point store.Point) bool { return point.Kept && point.Reason == history.OwnData })
 }

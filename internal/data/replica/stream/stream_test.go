@@ -17,6 +17,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 var (
@@ -97,7 +98,7 @@ func TestFirstCopyResumesAndFollowsAWriter(t *testing.T) {
 }
 
 // saved returns the content of the matching files in all states that were saved for a reason.
-func (p *pair) saved(reason store.Reason, pattern string) string {
+func (p *pair) saved(reason history.Reason, pattern string) string {
 	var all []byte
 	for _, point := range p.store.Points() {
 		if point.Reason != reason {
@@ -123,17 +124,17 @@ func (p *pair) saved(reason store.Reason, pattern string) string {
 func TestChangesFromOutside(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(p *pair) error
-		reason store.Reason
+		reason history.Reason
 		kept   string
 	}{
-		"edit":     {func(p *pair) error { return writeAt(p.to+"/db", 0, []byte("edited by hand")) }, store.Edited, "edited by hand"},
-		"emptied":  {func(p *pair) error { return os.Remove(p.to + "/db") }, store.Edited, ""},
-		"replaced": {func(p *pair) error { return errors.Join(os.Rename(p.to, p.to+".old"), os.Mkdir(p.to, 0o755)) }, store.Edited, ""},
-		"state":    {func(p *pair) error { return os.Truncate(p.config.Dir+"/state.json", 9) }, store.Damaged, "one"},
+		"edit":     {func(p *pair) error { return writeAt(p.to+"/db", 0, []byte("edited by hand")) }, history.Edited, "edited by hand"},
+		"emptied":  {func(p *pair) error { return os.Remove(p.to + "/db") }, history.Edited, ""},
+		"replaced": {func(p *pair) error { return errors.Join(os.Rename(p.to, p.to+".old"), os.Mkdir(p.to, 0o755)) }, history.Edited, ""},
+		"state":    {func(p *pair) error { return os.Truncate(p.config.Dir+"/state.json", 9) }, history.Damaged, "one"},
 		"bit rot": {func(p *pair) error {
 			info, _ := os.Stat(p.to + "/db")
 			return errors.Join(writeAt(p.to+"/db", 0, []byte("O")), os.Chtimes(p.to+"/db", time.Time{}, info.ModTime()))
-		}, store.Damaged, "One two"},
+		}, history.Damaged, "One two"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -173,7 +174,7 @@ func TestOldHolderReturns(t *testing.T) {
 	}
 	p.connect()
 	p.converge()
-	if got := p.saved(store.Failover, "*"); got != "pageslast commitsame" {
+	if got := p.saved(history.Failover, "*"); got != "pageslast commitsame" {
 		t.Errorf("%q is kept, want all files, with the WAL", got)
 	}
 }

@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"cmp"
 	"hash/maphash"
 	"iter"
 	"path"
@@ -19,6 +20,11 @@ type Sums struct {
 	// Owners is apart, because a device may store owners in another way than it got them. It also
 	// covers what Meta.Plain leaves out, so that a stored Outline is valid whichever release has stored it.
 	Owners uint64 `json:"owners"`
+}
+
+// SameFiles ignores the owners, which a device may store in another way than it got them.
+func (s Sums) SameFiles(other Sums) bool {
+	return s.Outline == other.Outline && s.Content == other.Content
 }
 
 // HashText returns an unkeyed hash.
@@ -239,4 +245,26 @@ func (x *Index) BelowFile(p string) bool {
 		}
 	}
 	return false
+}
+
+// NewestFiles returns the files that have changed last, without those that do not fit into the budget.
+func (x *Index) NewestFiles(budget int64) (paths []string) {
+	type file struct {
+		path          string
+		modTime, size int64
+	}
+	all := make([]file, 0, x.Len())
+	for p, e := range x.All() {
+		if e.Size > 0 && e.Used() <= budget {
+			all = append(all, file{p, e.ModTime, e.Used()})
+		}
+	}
+	slices.SortFunc(all, func(a, b file) int { return cmp.Or(cmp.Compare(b.modTime, a.modTime), cmp.Compare(a.path, b.path)) })
+	for _, f := range all {
+		if f.size <= budget {
+			budget -= f.size
+			paths = append(paths, f.path)
+		}
+	}
+	return paths
 }

@@ -29,9 +29,6 @@ const (
 // ErrNoState means that a saved state has expired or was dropped.
 var ErrNoState = errors.New("the saved state no longer exists")
 
-// Reason says why a state was saved.
-type Reason string
-
 // Summary is what people see of a saved state.
 type Summary struct {
 	Number uint64    `json:"number"`
@@ -69,16 +66,17 @@ type State struct {
 
 // History is one directory of saved states. It is not safe for concurrent use, and stays usable after an error.
 type History struct {
-	dir      string
-	onDamage func(name string)
-	states   []State          // by number
-	packs    map[uint32]int64 // the size of each
-	lastPack uint32
-	usage    Usage
-	catalog  *catalog // nil until it is needed
-	draft    draft
-	damaged  map[place]bool
-	checked  map[place]bool // frames that Add has read since the last Flush
+	dir        string
+	onDamage   func(name string)
+	states     []State          // by number
+	unreadable []uint64         // numbers of states; their files stay until Clean, so that a restart loses no report
+	packs      map[uint32]int64 // the size of each
+	lastPack   uint32
+	usage      Usage
+	catalog    *catalog // nil until it is needed
+	draft      draft
+	damaged    map[place]bool
+	checked    map[place]bool // frames that Add has read since the last Flush
 }
 
 // Usage is what a History takes.
@@ -134,7 +132,7 @@ func (h *History) loadState(number uint64) error {
 	frame, err := journal.ReadFrame(bytes.NewReader(content), number, 0)
 	if err != nil {
 		h.onDamage(filepath.Base(name))
-		_ = os.Remove(name) // or it is reported again
+		h.unreadable = append(h.unreadable, number)
 		return nil
 	}
 	var s State

@@ -17,8 +17,8 @@ const (
 	// Packs below smallPackBytes are merged when there are more than maxSmallPacks.
 	smallPackBytes = packBytes / 16
 	maxSmallPacks  = 256
-	// rewriteBytes limits what one Clean copies beyond that for its Goal, because the stream waits meanwhile.
-	rewriteBytes = 64 << 20
+	// rewriteBytes limits what one Clean copies, because the stream waits meanwhile.
+	rewriteBytes = 16 << 20
 )
 
 // Cleaning says what Clean must keep besides the states.
@@ -27,7 +27,8 @@ type Cleaning struct {
 	Lender
 	Pinned []*tree.Index
 	// Goal is the size to reach, for which packs are rewritten from an eighth of dead blobs on. Others need half.
-	Goal int64
+	Goal   int64
+	Urgent bool // lifts the limit of rewriteBytes
 }
 
 // Cleaned is the result of Clean.
@@ -72,6 +73,11 @@ func (s *survey) markIndex(index *tree.Index, except map[string]bool) {
 
 // Clean frees the room of the blobs that nothing uses. Frees is valid also if a pack could not be rewritten.
 func (h *History) Clean(ctx context.Context, c Cleaning) (result Cleaned, err error) {
+	for _, number := range h.unreadable {
+		if _, reused := h.find(number); !reused {
+			_ = os.Remove(h.path(number, stateSuffix)) // or it is reported again
+		}
+	}
 	if len(h.packs) == 0 {
 		return result, nil
 	}
@@ -96,7 +102,7 @@ func (h *History) Clean(ctx context.Context, c Cleaning) (result Cleaned, err er
 	}
 	defer h.forgetRemoved()
 	var victims []uint32
-	victims, result.More = h.chooseVictims(used, c.Goal)
+	victims, result.More = h.chooseVictims(used, c)
 	var done []uint32
 	for i, pack := range victims {
 		if err := h.copyLive(ctx, pack, used); err != nil {
@@ -144,7 +150,7 @@ func (h *History) markStates(ctx context.Context, used *survey, states []State, 
 }
 
 // chooseVictims returns the packs to remove, the emptiest first.
-func (h *History) chooseVictims(used *survey, goal int64) (victims []uint32, more bool) {
+func (h *History) chooseVictims(used *survey, c Cleaning) (victims []uint32, more bool) {
 	liveShare := func(pack uint32) float64 { return float64(used.bytes[pack]) / float64(h.packs[pack]+1) }
 	packs := slices.Sorted(maps.Keys(h.packs))
 	slices.SortStableFunc(packs, func(a, b uint32) int { return cmp.Compare(liveShare(a), liveShare(b)) })
@@ -156,13 +162,13 @@ func (h *History) chooseVictims(used *survey, goal int64) (victims []uint32, mor
 	size := h.Usage().Bytes
 	var copied int64
 	for _, pack := range packs {
-		needed := damaged[pack] || (size > goal && liveShare(pack) < 7.0/8)
+		needed := damaged[pack] || (size > c.Goal && liveShare(pack) < 7.0/8)
 		worthIt := liveShare(pack) < 0.5 || (small > maxSmallPacks && h.packs[pack] < smallPackBytes)
-		if needed || (worthIt && copied < rewriteBytes) {
+		if (needed && c.Urgent) || ((needed || worthIt) && copied < rewriteBytes) {
 			victims = append(victims, pack)
 			copied += used.bytes[pack]
 			size -= h.packs[pack] - used.bytes[pack]
-		} else if worthIt {
+		} else if !c.Urgent && (needed || worthIt) {
 			more = true
 		}
 	}

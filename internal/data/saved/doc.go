@@ -1,0 +1,10 @@
+// Package saved looks after the saved states of one copy of a service's data. It knows nothing of replication: its
+// Host says when the folders become a state, and packs borrowed blocks before it overwrites them.
+//
+//	history     stores the states
+//	retention   decides which of them end
+//	undochain   reads those of earlier formats (in internal/compat)
+//
+// A Keeper packs the folders ahead of their next state (packer.go), saves (save.go, import.go) and reads (past.go).
+// Expire does all periodic work (upkeep.go): it checks the packs, frees room (room.go), and converts (migrate.go).
+package saved

@@ -1,0 +1,168 @@
+package saved
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+)
+
+// Effort limits the packing for which somebody waits. It ends when both limits are reached.
+type Effort struct {
+	bytes int64
+	time  time.Duration
+}
+
+// The efforts.
+var (
+	InBackground = Effort{4 << 20, 500 * time.Millisecond}
+	BeforeReplay = Effort{32 << 20, time.Second}
+	BeforeStart  = Effort{32 << 20, 2 * time.Second}
+	toTheEnd     = Effort{bytes: math.MaxInt64}
+)
+
+// DamageError names a block that does not have its stored hash.
+type DamageError struct {
+	Path  string
+	Block int64
+}
+
+func (e DamageError) Error() string { return fmt.Sprintf("%.200q has changed without a write", e.Path) }
+
+// readBlock fills b with block n of a file.
+type readBlock func(p string, n int64, b *tree.Block) error
+
+// packer adds the blocks of some files to the history, in one or several steps.
+type packer struct {
+	history *history.History
+	index   *tree.Index
+	paths   []string // that are left
+	block   int64    // in the first of them
+	skip    func(p string, n int64, hash uint64) bool
+}
+
+// run fails with ErrFull when the history has grown by room. What it has added is durable, also after an error of read.
+func (job *packer) run(ctx context.Context, read readBlock, room int64, limit Effort) (err error) {
+	defer func() { err = cmp.Or(job.history.Flush(), err) }()
+	ceiling := job.history.Usage().Bytes + room
+	began := time.Now()
+	var block tree.Block
+	for len(job.paths) > 0 {
+		p := job.paths[0]
+		e := job.index.Get(p)
+		for job.block = range e.Hashes.Filled(job.block, tree.Blocks(e.Size)) {
+			hash := e.Hashes.At(job.block)
+			switch {
+			case job.skip(p, job.block, hash):
+				continue
+			case ctx.Err() != nil:
+				return ctx.Err()
+			case limit.bytes <= 0 && time.Since(began) >= limit.time:
+				return nil
+			case job.history.Usage().Bytes >= ceiling:
+				return ErrFull
+			}
+			if err := read(p, job.block, &block); err != nil {
+				return err
+			}
+			if err := job.history.Add(hash, &block); err != nil {
+				return err
+			}
+			limit.bytes -= tree.BlockSize
+		}
+		job.paths = job.paths[1:]
+		job.block = 0
+	}
+	job.paths = nil
+	return nil
+}
+
+// packFolders runs a packer whose index describes the folders, with the key of this ID.
+func (k *Keeper) packFolders(ctx context.Context, job *packer, id string, room int64, limit Effort) error {
+	files := tree.BlockReader{Folders: k.config.Folders}
+	defer files.Close()
+	key := tree.KeyOf(id)
+	return job.run(ctx, func(p string, n int64, b *tree.Block) error {
+		e := job.index.Get(p)
+		if err := files.Read(p, n, e.Size, b); err != nil {
+			return fmt.Errorf("read a block for a saved state: %w", err)
+		}
+		if key.Hash(b) != e.Hashes.At(n) {
+			return DamageError{p, n}
+		}
+		return nil
+	}, room, limit)
+}
+
+// Blocks names some blocks of the folders.
+type Blocks struct {
+	Index   *tree.Index
+	Lineage string
+	Wanted  func(p string, n int64) bool
+	// Unique blocks are on no other device, so they must not rely on a pack that nobody has checked.
+	Unique bool
+}
+
+// PackBlocks packs blocks that are about to be overwritten. It fails with ErrFull beyond room.
+func (k *Keeper) PackBlocks(ctx context.Context, b Blocks, room int64) error {
+	k.upkeep.grown = true
+	job := packer{history: k.history, index: b.Index, paths: b.Index.SortedPaths(), skip: func(p string, n int64, hash uint64) bool {
+		return !b.Wanted(p, n) || (!b.Unique && k.history.Has(hash))
+	}}
+	return k.packFolders(ctx, &job, b.Lineage, room, toTheEnd)
+}
+
+// backlog is the work of giving the folders a copy in the packs, so that their next saved state stands alone.
+type backlog struct {
+	packer
+	lent    map[string]bool
+	quota   int64 // for which lent was chosen
+	stalled bool  // it waits for room, or for the next version
+}
+
+// PackAhead goes on with the backlog, as far as the room goes. The Content must be up to date.
+func (k *Keeper) PackAhead(ctx context.Context, limit Effort) error {
+	b := &k.backlog
+	content := k.host.Content()
+	if index := content.Index; b.index != index {
+		*b = backlog{quota: k.limits().Copy}
+		b.lent = lentFiles(index, b.quota)
+		b.packer = packer{history: k.history, index: index, paths: index.NewestFiles(b.quota)}
+		b.skip = func(_ string, _ int64, hash uint64) bool { return k.history.Has(hash) }
+	}
+	hadWork := len(b.paths) > 0
+	err := k.packFolders(ctx, &b.packer, content.Lineage, k.host.Room(), limit)
+	b.stalled = err != nil && ctx.Err() == nil
+	if hadWork && len(b.paths) == 0 && len(b.lent) == 0 { // the states that borrow may stand alone now
+		k.reviewSoon()
+	}
+	if IsFull(err) {
+		return nil
+	}
+	return err
+}
+
+// HasBacklog reports whether PackAhead has work that it can do.
+func (k *Keeper) HasBacklog() bool {
+	b := &k.backlog
+	return b.index != k.host.Content().Index || (len(b.paths) > 0 && !b.stalled)
+}
+
+// lentFiles returns the files that NewestFiles leaves out.
+func lentFiles(index *tree.Index, budget int64) map[string]bool {
+	if index.Used() <= budget {
+		return nil
+	}
+	lent := map[string]bool{}
+	for p := range index.Paths() {
+		lent[p] = true
+	}
+	for _, p := range index.NewestFiles(budget) {
+		delete(lent, p)
+	}
+	return lent
+}

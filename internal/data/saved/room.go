@@ -1,0 +1,127 @@
+package saved
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/data/saved/retention"
+)
+
+// PointBytes returns the room that the history takes without the kept states.
+func (k *Keeper) PointBytes() int64 { return max(k.history.Usage().Bytes-k.ledger.KeptBytes, 0) }
+
+func (k *Keeper) limits() retention.Limits {
+	usage := k.history.Usage()
+	share := float64(k.PointBytes()) / float64(usage.Bytes+1)
+	limits := retention.LimitsOf(retention.Device{
+		Free: k.host.Room(), Points: k.PointBytes(), Content: int64(share*float64(usage.Blobs)) * tree.BlockSize,
+		Capacity: int64(min(memoryLimit()/catalogShare/history.BlobMemory, math.MaxInt32)) * tree.BlockSize,
+	})
+	limits.Copy = cmp.Or(k.config.CopyBytes, limits.Copy)
+	return limits
+}
+
+// tidy keeps the restore points within their share of the room, and frees that of dead blocks daily.
+func (k *Keeper) tidy(ctx context.Context) error {
+	grown := k.upkeep.grown && k.importing == nil // its blocks are about to be a kept state
+	exceeds := func() bool { return grown && k.PointBytes() > k.limits().Most }
+	k.upkeep.grown = false
+	if k.Runtime()-k.ledger.Cleaned < cleanEvery && !exceeds() {
+		return nil
+	}
+	c := history.Cleaning{Lender: k.lender(), Goal: math.MaxInt64}
+	if k.host.Content().Role != Standby { // only then can the folders be relied on
+		c.Lent = nil
+	}
+	if _, err := k.clean(ctx, c); err != nil { // it also measures the kept states
+		return err
+	}
+	if !exceeds() {
+		return nil
+	}
+	c.Goal = k.ledger.KeptBytes + k.limits().Goal
+	return k.shrink(ctx, c)
+}
+
+// Free gives up so many bytes, as far as it can, for the data itself. The blocks of spared stay; it may be nil.
+func (k *Keeper) Free(ctx context.Context, bytes int64, spared *tree.Index) error {
+	return k.shrink(ctx, history.Cleaning{Lender: history.Lender{Index: spared}, Goal: k.Usage().Bytes - bytes, Urgent: true})
+}
+
+// shrink first frees the room of dead blocks, and then that of the oldest restore points.
+func (k *Keeper) shrink(ctx context.Context, c history.Cleaning) error {
+	for before := -1; before != len(k.history.List()); {
+		before = len(k.history.List())
+		cleaned, err := k.clean(ctx, c)
+		if err != nil {
+			return err
+		}
+		if cleaned.More { // the next Expire goes on
+			k.upkeep.grown = true
+			return nil
+		}
+		if err := k.endStates(cleaned.Frees, retention.Shortage{Bytes: max(k.Usage().Bytes-c.Goal, 0), Urgent: c.Urgent}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (k *Keeper) clean(ctx context.Context, c history.Cleaning) (history.Cleaned, error) {
+	c.Index = cmp.Or(c.Index, new(tree.Index))
+	if k.importing != nil {
+		c.Pinned = append(c.Pinned, k.importing.edit.Index)
+	}
+	if k.Migrating() {
+		base, err := k.config.LoadAnchor(k.ledger.Anchor.HashesEnd)
+		if err != nil {
+			return history.Cleaned{}, err
+		}
+		c.Pinned = append(c.Pinned, cmp.Or(base, new(tree.Index)))
+	}
+	k.backlog = backlog{}
+	cleaned, err := k.history.Clean(ctx, c)
+	if err != nil && !IsFull(err) {
+		return history.Cleaned{}, fmt.Errorf("free the room of saved states: %w", err)
+	}
+	k.ledger.KeptBytes = cleaned.Kept
+	cleaned.More = cleaned.More && err == nil
+	if !cleaned.More {
+		k.ledger.Cleaned = k.Runtime()
+	}
+	return cleaned, nil
+}
+
+// endStates carries out the decision of package retention.
+func (k *Keeper) endStates(frees map[uint64]int64, short retention.Shortage) error {
+	var states []retention.State
+	for _, state := range k.history.List() {
+		spared := state.Number == k.Spared || (k.Migrating() && state.Number <= k.ledger.Anchor.Number)
+		states = append(states, retention.State{
+			Number: state.Number, Age: k.Runtime() - state.Runtime, Size: frees[state.Number], Kept: state.Kept || spared,
+			Routine: state.Reason == history.Routine, Flawed: state.Lacks != "" || state.Reason == history.Damaged,
+		})
+	}
+	ends := retention.Decide(states, short)
+	for _, number := range slices.Sorted(maps.Keys(ends)) {
+		if ends[number] == retention.NoRoom {
+			k.host.Shortened()
+		}
+		if err := k.history.Drop(number); err != nil {
+			return fmt.Errorf("end a restore point: %w", err)
+		}
+	}
+	if len(ends) == 0 {
+		return nil
+	}
+	if err := k.host.SaveLedger(); err != nil && !IsFull(err) {
+		return err
+	}
+	return nil
+}
