@@ -171,7 +171,10 @@ func (plan *Plan) fit(p string, m tree.Meta) tree.Meta {
 		return m
 	case tree.IsRoot(p):
 		return today
-	case plan.trusted[m.Owner] || m.Owner == today.Owner:
+	case !plan.archive.Writable && m.Kind != tree.Link: // somebody has protected the backup, not the files
+		m.Mode |= 0o200
+	}
+	if plan.trusted[m.Owner] || m.Owner == today.Owner {
 		return m
 	}
 	m.Owner = today.Owner

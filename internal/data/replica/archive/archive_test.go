@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -104,6 +105,9 @@ func cases(t testing.TB) map[string]struct {
 		"no file":         {pack(t, dir("srv/app/")), "no file"},
 		"cut in a file":   {whole[:515], "incomplete"},
 		"cut at a header": {whole[:1024], "incomplete"},
+		"two archives":    {slices.Concat(whole, whole), "several archives"},
+		"empty tail":      {slices.Concat(whole[:515], make([]byte, 3<<20)), "damaged"},
+		"label":           {pack(t, tar.Header{Name: "Monday", Typeflag: typeVolumeLabel}, file), "0/a:755 srv/app/a"},
 		"compressed":      {[]byte("\x1f\x8b\x08"), "incomplete"},
 	}
 }
@@ -187,5 +191,22 @@ func TestACLsPassThroughGNUTar(t *testing.T) {
 	ops, err := unpack(run("tar -xp --acls --xattrs; tar -c --acls --xattrs -C srv/app ."), folders)
 	if err != nil || len(ops) != 5 || ops[1].Meta != meta || !bytes.HasPrefix(ops[3].Data, write.Data) {
 		t.Errorf("%.400s, %v", fmt.Sprintf("%+v", ops), err)
+	}
+}
+
+func TestExportWithAnEmptyTailIsRefused(t *testing.T) {
+	var out bytes.Buffer
+	w := NewWriter(&out, folders[0], time.Now())
+	folder := tree.Op{Verb: tree.Put, Path: "0", Meta: tree.Meta{Kind: tree.Dir}}
+	file := tree.Op{Verb: tree.Put, Path: "0/db", Meta: tree.Meta{Kind: tree.File, Size: 50_000}}
+	if err := errors.Join(w.Add(folder), w.Add(file), w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := unpack(out.Bytes(), folders); err != nil {
+		t.Fatal(err)
+	}
+	clear(out.Bytes()[20_000:])
+	if _, err := unpack(out.Bytes(), folders); !strings.Contains(fmt.Sprint(err), "incomplete") {
+		t.Errorf("the import says: %v", err)
 	}
 }

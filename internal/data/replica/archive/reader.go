@@ -40,6 +40,8 @@ type Reader struct {
 	Exported bool
 	// AppleDoubles counts the files with macOS metadata, which are left out.
 	AppleDoubles int
+	// Writable is true if any file may be written by its owner.
+	Writable bool
 
 	in      *io.SectionReader
 	target  Target
@@ -172,6 +174,7 @@ func (r *Reader) list() error {
 			return err
 		}
 		hasFile = hasFile || e.kind == tree.File
+		r.Writable = r.Writable || (e.kind == tree.File && h.Mode&0o200 != 0)
 		return r.place(p, e)
 	})
 	if err == nil && !hasFile {
@@ -314,6 +317,8 @@ func (r *Reader) metaOf(h *tar.Header) (m tree.Meta, err error) {
 		m = tree.Meta{Kind: tree.Dir, Mode: uint32(h.Mode & (permissions | setGroup))}
 	case tar.TypeSymlink:
 		m = tree.Meta{Kind: tree.Link, Target: h.Linkname}
+	case 'D':
+		return m, errors.New("it belongs to an incremental archive; unpack all of its levels, and pack the result")
 	default:
 		return m, errors.New("it is not a file, a directory or a link")
 	}

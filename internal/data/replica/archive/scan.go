@@ -2,6 +2,7 @@ package archive
 
 import (
 	"archive/tar"
+	"bytes"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -9,7 +10,12 @@ import (
 	"strings"
 )
 
-const gzipMagic = "\x1f\x8b\x08"
+const (
+	gzipMagic       = "\x1f\x8b\x08"
+	typeVolumeLabel = 'V' // of GNU tar
+	// maxPadding is more than a tar program adds after the end.
+	maxPadding = 2 << 20
+)
 
 // otherFormats has the advice for a file that is not a tar archive, by its first bytes.
 var otherFormats = map[string]string{
@@ -28,6 +34,7 @@ var errStop = errors.New("stop")
 type input struct {
 	io.Reader
 	exhausted bool
+	awaitsEnd bool // of a Writer
 }
 
 func (in *input) Read(b []byte) (int, error) {
@@ -64,7 +71,12 @@ func scan(file *io.SectionReader, visit func(number int, h *tar.Header, content 
 			return in.checkEnd()
 		case err != nil:
 			return errDamaged(err)
-		case h.Typeflag == tar.TypeXGlobalHeader:
+		case h.Typeflag == tar.TypeXGlobalHeader || h.Typeflag == typeVolumeLabel:
+			continue
+		case h.PAXRecords[commentRecord] == firstComment:
+			in.awaitsEnd = true
+		case h.PAXRecords[commentRecord] == lastComment:
+			in.awaitsEnd = false
 			continue
 		}
 		if err := visit(number, h, archive); errors.Is(err, errStop) {
@@ -76,12 +88,16 @@ func scan(file *io.SectionReader, visit func(number int, h *tar.Header, content 
 }
 
 func (in *input) checkEnd() error {
-	if in.exhausted {
+	if in.exhausted || in.awaitsEnd {
 		return errors.New("the archive is incomplete: it lacks its end")
 	}
 	// gzip has its checksum at the end. ErrHeader stands for padding after that.
-	if _, err := io.Copy(io.Discard, in); err != nil && !errors.Is(err, gzip.ErrHeader) {
+	rest, err := io.ReadAll(io.LimitReader(in, maxPadding))
+	if err != nil && !errors.Is(err, gzip.ErrHeader) {
 		return errDamaged(err)
+	}
+	if len(rest) == maxPadding || len(bytes.TrimLeft(rest, "\x00")) > 0 {
+		return errors.New("the file goes on after the end of the archive, so it is damaged or has several archives")
 	}
 	return nil
 }

@@ -16,6 +16,14 @@ import (
 
 var tarTypes = map[tree.Kind]byte{tree.File: tar.TypeReg, tree.Dir: tar.TypeDir, tree.Link: tar.TypeSymlink}
 
+// Zeros end a tar archive, so one whose tail an interrupted copy has left empty looks whole. A Writer therefore repeats
+// its first entry at the end, and gives both a comment, which tar programs ignore.
+const (
+	commentRecord = "comment"
+	firstComment  = "edgeraft export"
+	lastComment   = "end of edgeraft export"
+)
+
 // Writer writes an archive that `tar -x -C /` would put into the folders. Open recognizes it by its first
 // entry, a folder without a slash at the end.
 type Writer struct {
@@ -23,6 +31,7 @@ type Writer struct {
 	folders []string
 	made    time.Time // the time of directories and links
 
+	first         *tar.Header // nil unless it is a directory
 	path          string
 	written, size int64
 }
@@ -54,6 +63,10 @@ func (w *Writer) Add(op tree.Op) error {
 	h, err := w.headerOf(op.Path, op.Meta)
 	if err != nil {
 		return err
+	}
+	if w.path == "" && op.Meta.Kind == tree.Dir {
+		w.first = h
+		setComment(h, firstComment)
 	}
 	w.path = op.Path
 	w.written = 0
@@ -94,6 +107,13 @@ func (w *Writer) headerOf(p string, m tree.Meta) (*tar.Header, error) {
 	return h, nil
 }
 
+func setComment(h *tar.Header, text string) {
+	if h.PAXRecords == nil {
+		h.PAXRecords = map[string]string{}
+	}
+	h.PAXRecords[commentRecord] = text
+}
+
 func setOwner(text string, id *int, name *string) {
 	if number, err := strconv.Atoi(text); err == nil {
 		*id = number
@@ -106,6 +126,12 @@ func setOwner(text string, id *int, name *string) {
 func (w *Writer) Close() error {
 	if err := w.fillTo(w.size); err != nil {
 		return err
+	}
+	if w.first != nil {
+		setComment(w.first, lastComment)
+		if err := w.tar.WriteHeader(w.first); err != nil {
+			return err
+		}
 	}
 	return w.tar.Close()
 }
