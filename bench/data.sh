@@ -74,7 +74,10 @@ planted)
 	plant "no WAL locks" internal/data/sqlite/group.go 's/Store(locking)/Store(false)/' capture NothingIsLocked
 	plant "an unconfirmed log" $replica/capture/appends.go 's/if confirmed {/if confirmed || true {/' capture Appender
 	plant "no second look" $replica/capture/scanner.go 's/if len(s.dirty) == 0 {/if true {/' stream OneInstant -versions 40
-	plant "confirm before the flush" $replica/store/journal.go 's/if err := j.flush(); err/if err := error(nil); err/' stream PowerCuts
+	plant "confirm before the flush" $replica/journal/journal.go 's/if err := j.out.Flush(); err/if err := error(nil); err/' stream PowerCuts
+	plant "a pack without its flush" internal/data/saved/history/pack.go 's/return d.out.Flush()/return nil/' store 'SurvivesPowerCuts' -migration-cuts 0
+	plant "no packing ahead" internal/data/saved/packer.go 's/paths: index.NewestFiles(b.quota)/paths: nil/' . PointsOutlast
+	plant "age by the time of day" internal/data/saved/room.go 's/k.Runtime() - state.Runtime/time.Since(state.Made)/; s/"slices"/&; "time"/' store OnlyRuntime
 	plant "a stale -wal" $replica/store/applier.go 's/return a.remove(op.Path)$/return nil/' stream OldHolder
 	plant "no wait for a joining standby" $replica/takeover/tracker.go '/t.bind(current)/d' takeover Simulation
 	plant "losses add up" $replica/takeover/takeover.go 's/ && peer.Version == own.Version//' takeover Simulation

@@ -39,6 +39,7 @@ func (inv *invocation) withSaved(ctx context.Context, do func(context.Context, *
 		}
 		own, ownErr := replica.OwnCopy(ctx, agent, inv.args[0])
 		if ownErr != nil {
+			fmt.Fprintln(inv.stderr, "Without a quorum, only the saved states of this device are available. Start its supervisor or `edgeraft lock` first.")
 			return err
 		}
 		own.Error = cmp.Or(own.Error, noQuorumText)

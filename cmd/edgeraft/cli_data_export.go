@@ -6,6 +6,8 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"os/signal"
+	"syscall"
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/data/export"
@@ -31,6 +33,11 @@ var dataExportCommand = command{
 				if err := state.check(); err != nil {
 					return err
 				}
+			}
+			if !signal.Ignored(syscall.SIGHUP) { // a lost terminal must leave no unfinished file, unless nohup is used
+				var stop context.CancelFunc
+				ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+				defer stop()
 			}
 			target, err := inv.openExportTarget(ctx, inv.args[1])
 			if err != nil {
@@ -133,6 +140,9 @@ func (inv *invocation) exportSaved(ctx context.Context, agent *client.Client, co
 	inv.say("State %d of %s is in %s: %s.", s.ID, dateTime(s.Time), format.Printable(target.name), describeReason(s))
 	for _, file := range leftOut {
 		inv.say("It lacks %s.", format.Printable(file))
+	}
+	if len(leftOut) > 0 && s.Lacks == "" {
+		return fmt.Errorf("state %d was listed as whole, but its archive is not", s.ID)
 	}
 	return nil
 }

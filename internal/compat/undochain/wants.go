@@ -40,7 +40,7 @@ func WantsOf(ctx context.Context, s *history.Snapshot) (Wants, error) {
 			if ctx.Err() != nil || len(w.Blocks) == maxMissing {
 				return w, ctx.Err()
 			}
-			if hash != tree.Unknown && s.Read(p, n, &block) != nil {
+			if hash != tree.Unknown && !s.Stored(hash) && s.Read(p, n, &block) != nil {
 				w.Blocks = append(w.Blocks, Want{Path: name, Block: n, Size: e.Size, Hash: hash})
 			}
 		}

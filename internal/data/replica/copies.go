@@ -51,6 +51,7 @@ type Description struct {
 	Waiting  bool             `json:"waiting,omitempty"`  // it leaves the lock to another device
 	Stopping bool             `json:"stopping,omitempty"` // the program is being stopped there
 	Roomy    bool             `json:"roomy,omitempty"`    // its disk has room for the program
+	Full     bool             `json:"full,omitempty"`     // it cannot open its copy for lack of room
 	Looking  bool             `json:"looking,omitempty"`  // it still compares its folders, so the question should be repeated
 }
 
@@ -101,6 +102,7 @@ func (r *Replica) describe(ctx context.Context, _ string, q question) (Descripti
 		d.Fitness = r.fitness(v)
 		d.Opening = v.opening()
 		d.Looking = looking
+		d.Full = store.IsFull(v.broken)
 		d.Roomy = q.Room && r.Space() == store.Roomy
 		d.Waiting = v.yielding.goesOn(v.set, time.Now())
 		d.Stopping = r.Stopping != nil && r.Stopping()

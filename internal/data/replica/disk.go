@@ -85,6 +85,11 @@ func (r *Replica) visitSaved(ctx context.Context, use func(context.Context, stor
 			return err
 		}
 	}
+	defer r.update(func(v *view) {
+		if notes := r.saved.Notes(); notes.DamagedAt.After(v.notes.DamagedAt) {
+			v.notes = notes
+		}
+	})
 	return use(ctx, r.saved)
 }
 

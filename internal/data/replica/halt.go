@@ -32,6 +32,8 @@ type halted struct {
 
 // chooseInOrder is choose, after the orderly end of a program that runs on another device.
 func (r *Replica) chooseInOrder(ctx context.Context, from string, c choosing) (outcome, error) {
+	r.chosen.Store(c.Point)
+	defer r.chosen.Store(0)
 	set, err := r.Agent.Data(ctx, r.Name, "")
 	if err != nil {
 		return outcomeOf(err), nil

@@ -85,6 +85,8 @@ func (r *Replica) finishChoice(ctx context.Context, intent store.Intent) error {
 }
 
 func (r *Replica) applyCommitted(ctx context.Context, intent store.Intent) error {
+	r.chosen.Store(intent.Point)
+	defer r.chosen.Store(0)
 	return r.seize(ctx, func(s *store.Store) error {
 		if s.Copy().ID == intent.ID { // the command itself has done it meanwhile
 			return nil

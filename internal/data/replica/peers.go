@@ -77,7 +77,7 @@ func (r *Replica) askPeer(ctx context.Context, device string, token uint64, time
 	for began := time.Now(); answered && d.Looking && time.Since(began) < lookLimit; {
 		d, answered = r.askOnce(ctx, device, token, peerTimeout)
 	}
-	return takeover.Peer{Copy: d.Copy, Fitness: d.Fitness, Starting: d.Opening, Waiting: d.Waiting}, answered
+	return takeover.Peer{Copy: d.Copy, Fitness: d.Fitness, Starting: d.Opening, Waiting: d.Waiting, Full: d.Full}, answered
 }
 
 // askOnce also asks the agent of the device, which knows why its wrapper is silent. One that has ended is Unfit,

@@ -96,8 +96,9 @@ type Replica struct {
 	Config
 	stop    func()
 	created time.Time
-	serving atomic.Bool // a call of a stream is under way
-	lapse   *time.Timer // ends the last halt; it belongs to the goroutine that serves topicHalt
+	serving atomic.Bool   // a call of a stream is under way
+	chosen  atomic.Uint64 // the saved state that is being restored, or 0
+	lapse   *time.Timer   // ends the last halt; it belongs to the goroutine that serves topicHalt
 
 	// disk guards the fields below it. It may be held for minutes, so seize interrupts its holder.
 	disk      diskLock
@@ -161,7 +162,9 @@ func (v view) opening() bool { return errors.Is(v.broken, errOpening) }
 
 // New returns a Replica. The caller must call Close.
 func New(c Config) *Replica {
-	return &Replica{Config: c, disk: make(diskLock, 1), stop: func() {}, created: time.Now(), view: view{broken: errOpening}, changed: make(chan struct{}), interrupt: func() {}}
+	r := &Replica{Config: c, disk: make(diskLock, 1), stop: func() {}, created: time.Now(), view: view{broken: errOpening}, changed: make(chan struct{}), interrupt: func() {}}
+	r.Chosen = r.chosen.Load
+	return r
 }
 
 // Open returns the reason why this device cannot keep a copy. Without this call, the Replica reports the

@@ -83,7 +83,7 @@ func (w *world) judgeChange(by *device, before, after api.DataSet) {
 		j.losses = nil
 		j.chosen = append(j.chosen, after.ID)
 	}
-	if byHolder := before.Holder == by.id && (before.ID == after.ID || before.ID == ""); byHolder && j.claimed.Token != before.Token {
+	if byHolder := before.Holder == by.id && (before.ID == after.ID || before.ID == ""); byHolder && (j.claimed.Token != before.Token || j.claimed.ID != after.ID) {
 		j.claimed = before
 		j.claimed.ID = after.ID
 	}

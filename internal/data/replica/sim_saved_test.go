@@ -98,3 +98,30 @@ func TestOverwrittenLoanIsAFinding(t *testing.T) {
 		}
 	})
 }
+
+func TestFullCardReportsADamagedState(t *testing.T) {
+	scene(t, setup{devices: 2}, ledger, func(w *world, _, b *device) {
+		w.write("ledger", 0, 100)
+		w.settle()
+		w.look()
+		b.cutPower()
+		w.squeeze(b, 0, 0)
+		w.flip(b, b.private+"/history/0000000000000001.state", 50, 1)
+		b.boot()
+		w.sleep(noticeWithin)
+		w.look()
+		w.expectWarning(b, api.WarningDataDamaged)
+	})
+}
+
+func TestDamagedCopyWaitsForAFullOne(t *testing.T) {
+	scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
+		good := w.judge.last.state
+		w.flipData(b, "ledger", 10*block)
+		w.squeeze(a, cardBytes, 0)
+		w.expectWarning(a, api.WarningDataStuck)
+		w.sleep(time.Minute)
+		w.must(a.card.leave(cardBytes, cardInodes))
+		w.expectEverywhere(good)
+	})
+}

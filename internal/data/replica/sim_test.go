@@ -316,6 +316,7 @@ func (c *campaign) heal() {
 			c.relieve(d)
 		}
 	}
+	c.await("all edits are noticed", func() bool { return len(c.where((*device).edited)) == 0 })
 	c.mendFlows()
 	if !c.within(patience/2, c.calm) && c.damageLeftNoCopy() {
 		sound := pick(c.world, c.where(func(d *device) bool { return !d.flipped }))

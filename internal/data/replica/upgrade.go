@@ -11,8 +11,11 @@ import (
 // A holder of release 96b4109 relies on the other devices for the blocks of its restore points that its program has
 // overwritten. So this device answers such holders, and fetches what its own points from that time still lack.
 
-// The pause between two attempts doubles up to lastFetchPause.
-const lastFetchPause = time.Hour
+// The pause between two attempts doubles up to lastFetchPause. They take one part in fetchShare of the time at most.
+const (
+	lastFetchPause = 30 * time.Second
+	fetchShare     = 20
+)
 
 func (r *Replica) findBlocks(ctx context.Context, _ string, wants undochain.Wants) (blocks [][]byte, err error) {
 	err = r.visit(ctx, func(ctx context.Context, s *store.Store) error {
@@ -24,8 +27,10 @@ func (r *Replica) findBlocks(ctx context.Context, _ string, wants undochain.Want
 
 // completeOlder ends when those points stand alone, or have expired.
 func (r *Replica) completeOlder(ctx context.Context) {
+	began := time.Now()
 	for rest := time.Second; ctx.Err() == nil; rest = min(2*rest, lastFetchPause) {
-		pause(ctx, rest, nil)
+		pause(ctx, max(rest, fetchShare*time.Since(began)), nil)
+		began = time.Now()
 		var wants undochain.Wants
 		err := r.visit(ctx, func(ctx context.Context, s *store.Store) (err error) {
 			wants, err = s.Wanted(ctx)
@@ -38,6 +43,8 @@ func (r *Replica) completeOlder(ctx context.Context) {
 		for _, c := range copies {
 			if c.Error == "" {
 				_ = wants.Fetch(func(part undochain.Wants) ([][]byte, error) {
+					ctx, cancel := context.WithTimeout(ctx, callTimeout)
+					defer cancel()
 					return call[[][]byte](ctx, r.Agent, r.Name, topicBlocks, c.Device, part)
 				}, func(blocks [][]byte) error {
 					return r.visit(ctx, func(_ context.Context, s *store.Store) error { return s.Supply(wants.Lineage, blocks) })

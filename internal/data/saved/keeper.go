@@ -92,18 +92,18 @@ type Config struct {
 	Ledger     *Ledger
 	CopyBytes  int64                                // replaces retention.Limits.Copy, unless it is 0
 	LoadAnchor func(end int64) (*tree.Index, error) // as undochain.Config.LoadHashes
+	// Chosen returns the number of a state that must not end, because it is being restored, or 0. It may be nil.
+	Chosen func() uint64
 }
 
 // Keeper has the saved states of one copy. It is not safe for concurrent use.
 type Keeper struct {
-	// Spared is the number of a state that must not end, because it is being restored, or 0.
-	Spared uint64
-
 	config    Config
 	host      Host
 	ledger    *Ledger
 	history   *history.History
 	older     *undochain.Dir
+	olderSeen map[uint64]history.Summary // what the last read of each has found
 	backlog   backlog
 	upkeep    upkeep
 	importing *Import
@@ -111,7 +111,7 @@ type Keeper struct {
 
 // Open lists the saved states. The caller must call Release.
 func Open(c Config) (_ *Keeper, err error) {
-	k := &Keeper{config: c, host: c.Host, ledger: c.Ledger}
+	k := &Keeper{config: c, host: c.Host, ledger: c.Ledger, olderSeen: map[uint64]history.Summary{}}
 	k.history, err = history.Open(filepath.Join(c.Path, historyName), func(name string) {
 		c.Host.Damaged(filepath.Join(historyName, name))
 		k.upkeep.damaged = true
@@ -146,8 +146,11 @@ func (k *Keeper) Usage() history.Usage { return k.history.Usage() }
 
 // Points returns the saved states in the order of their numbers.
 func (k *Keeper) Points() (points []Point) {
-	for _, state := range append(k.history.List(), k.older.List()...) {
+	for _, state := range k.history.List() {
 		points = append(points, Point{state.Summary, state.Made})
+	}
+	for _, state := range k.older.List() {
+		points = append(points, Point{cmp.Or(k.olderSeen[state.Number], state.Summary), state.Made})
 	}
 	slices.SortStableFunc(points, func(a, b Point) int { return cmp.Compare(a.Number, b.Number) })
 	return slices.CompactFunc(points, func(a, b Point) bool { return a.Number == b.Number }) // one may be half converted

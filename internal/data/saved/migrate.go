@@ -14,21 +14,21 @@ import (
 // The restore points of formats 1 and 2 are converted one by one, when there is room for all.
 // Each leaves its old list only after it is durable in the new one.
 
-// upgradeBytes limits the files that are packed for those points before the program may overwrite them.
-const upgradeBytes = 1 << 30
-
 // HasOlder reports whether there are files of such points.
 func (k *Keeper) HasOlder() bool { return k.older.HasChain() }
 
-// SecureOlder follows Open, once those points have their anchor.
+// SecureOlder follows Open, once those points have their anchor. It packs what they borrow.
 func (k *Keeper) SecureOlder(ctx context.Context) error {
-	if points := k.older.Points(); len(points) > 0 {
-		err := k.packBorrowed(ctx, points[0])
-		if err != nil && !IsFull(err) && !errors.Is(err, ErrNoPoint) && !errors.Is(err, history.ErrMissingBlock) {
-			return err
-		}
+	if err := k.older.Tidy(); err != nil {
+		return err
 	}
-	return k.older.Tidy()
+	if !k.Migrating() {
+		return nil
+	}
+	if _, err := k.Wanted(ctx); err != nil && !errors.Is(err, ErrNoPoint) {
+		return err
+	}
+	return nil
 }
 
 // Migrating reports whether some are not converted yet. None of them ends for age or room meanwhile.
@@ -84,23 +84,6 @@ func (k *Keeper) convert(ctx context.Context, state history.State) error {
 	return k.older.Drop(state.Number)
 }
 
-// packBorrowed packs the newest files of an old point, so that it stands alone.
-func (k *Keeper) packBorrowed(ctx context.Context, state history.State) error {
-	past, content, err := k.readOlder(ctx, state)
-	if err != nil {
-		return err
-	}
-	defer past.Close()
-	job := packer{history: k.history, index: past.List, paths: past.List.NewestFiles(min(upgradeBytes, k.limits().Copy))}
-	job.skip = func(p string, n int64, hash uint64) bool {
-		if content.Blocks.Has(hash) || k.history.Has(hash) {
-			return true
-		}
-		return past.Index.Get(p) == nil && past.Snapshot.Read(p, n, new(tree.Block)) != nil // see Wanted
-	}
-	return job.run(ctx, past.Snapshot.Read, k.host.Room(), toTheEnd)
-}
-
 func (k *Keeper) readOlder(ctx context.Context, state history.State) (*Past, undochain.Content, error) {
 	if state.Kept {
 		state.Lineage = k.host.Content().Lineage
@@ -125,5 +108,8 @@ func (k *Keeper) readOlder(ctx context.Context, state history.State) (*Past, und
 		return nil, content, err
 	}
 	past.Snapshot = snapshot
+	if !state.Kept {
+		k.olderSeen[state.Number] = snapshot.Summary
+	}
 	return past, content, nil
 }

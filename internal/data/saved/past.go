@@ -32,6 +32,9 @@ func (k *Keeper) Past(ctx context.Context, number uint64) (*Past, error) {
 	if err != nil {
 		return nil, err
 	}
+	if snapshot.Lacks != "" && number > k.ledger.LastOlder { // others probably lack that file too
+		k.reviewSoon()
+	}
 	return &Past{Snapshot: snapshot, keeper: k}, nil
 }
 

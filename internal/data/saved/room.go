@@ -36,7 +36,11 @@ func (k *Keeper) tidy(ctx context.Context) error {
 		return nil
 	}
 	c := history.Cleaning{Lender: k.lender(), Goal: math.MaxInt64}
-	if k.host.Content().Role != Standby { // only then can the folders be relied on
+	switch k.host.Content().Role {
+	case Standby:
+	case Holder: // it packs nothing ahead
+		c.Lender = history.Lender{}
+	default: // the folders cannot be relied on
 		c.Lent = nil
 	}
 	if _, err := k.clean(ctx, c); err != nil { // it also measures the kept states
@@ -102,7 +106,8 @@ func (k *Keeper) clean(ctx context.Context, c history.Cleaning) (history.Cleaned
 func (k *Keeper) endStates(frees map[uint64]int64, short retention.Shortage) error {
 	var states []retention.State
 	for _, state := range k.history.List() {
-		spared := state.Number == k.Spared || (k.Migrating() && state.Number <= k.ledger.Anchor.Number)
+		chosen := k.config.Chosen != nil && state.Number == k.config.Chosen()
+		spared := chosen || (k.Migrating() && state.Number <= k.ledger.Anchor.Number)
 		states = append(states, retention.State{
 			Number: state.Number, Age: k.Runtime() - state.Runtime, Size: frees[state.Number], Kept: state.Kept || spared,
 			Routine: state.Reason == history.Routine, Flawed: state.Lacks != "" || state.Reason == history.Damaged,

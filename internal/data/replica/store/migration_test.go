@@ -133,6 +133,8 @@ func (*scene) maintain(t *testing.T, s *Store) {
 func (sc *scene) compare(t *testing.T, s *Store) {
 	if s.state.Phase == authoring { // a holder stores its hashes, by which a renamed file is found
 		check(t, s.Scan(t.Context(), s.Copy().ID))
+		_, err := s.Wanted(t.Context())
+		check(t, err)
 		check(t, s.Review(t.Context()))
 	}
 	if got := s.Copy(); got.ID != sc.Copy.ID || got.Version != sc.Copy.Version || got.Whole != sc.Copy.Whole || s.Notes().DamagedFile != "" {

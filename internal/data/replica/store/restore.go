@@ -20,8 +20,6 @@ func (s *Store) Restore(ctx context.Context, number uint64, id string, commit fu
 	if !s.HasPoint(number) {
 		return saved.ErrNoPoint
 	}
-	s.Spared = number
-	defer func() { s.Spared = 0 }()
 	err := s.restore(ctx, number, id, commit)
 	damage, met := errors.AsType[saved.DamageError](err)
 	if !met {

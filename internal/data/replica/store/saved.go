@@ -40,7 +40,7 @@ func OpenSaved(c Config) (Saved, error) {
 func (s *Store) openKeeper() (err error) {
 	s.Keeper, err = saved.Open(saved.Config{
 		Path: s.path(), Layout: s.Layout, Folders: s.folders, Ledger: &s.state.Ledger, CopyBytes: s.CopyBytes, Host: host{s},
-		LoadAnchor: s.loadAnchor,
+		LoadAnchor: s.loadAnchor, Chosen: s.Chosen,
 	})
 	return err
 }

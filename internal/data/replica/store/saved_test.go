@@ -164,3 +164,29 @@ func TestOlderStatesOpenWithoutAWrite(t *testing.T) {
 		saved.Close()
 	}
 }
+
+func TestHolderGetsAllRoomBack(t *testing.T) {
+	a := newStandby(t)
+	a.start()
+	for _, p := range a.Points() {
+		check(t, a.Drop(t.Context(), p.Number))
+	}
+	check(t, a.Expire(t.Context()))
+	if usage := a.Usage(); usage.Bytes > 0 {
+		t.Errorf("the history takes %+v", usage)
+	}
+}
+
+// Without that, each further write of the program would need another fetch.
+func TestChangingFileOfAnOlderPointIsPacked(t *testing.T) {
+	sc := unpackScene(t, lab.FourthRelease, "gap", t.TempDir())
+	sc.config.CopyBytes = 1
+	sc.visit(t, func(t *testing.T, s *Store) {
+		before, err := s.Wanted(t.Context())
+		check(t, err)
+		check(t, os.WriteFile(s.Folders().Abs(string(before.Blocks[0].Path)), nil, 0o600))
+		if after, err := s.Wanted(t.Context()); len(after.Blocks) != len(before.Blocks) {
+			t.Errorf("%d blocks are wanted instead of %d: %v", len(after.Blocks), len(before.Blocks), err)
+		}
+	})
+}

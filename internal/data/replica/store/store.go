@@ -50,8 +50,9 @@ type Config struct {
 	// JournalBytes is the size at which the journal is replayed. Reserve is the room that is left to other
 	// programs. 0 stands for the default.
 	JournalBytes, Reserve int64
-	// CopyBytes replaces retention.Limits.Copy, unless it is 0.
+	// These two are those of saved.Config.
 	CopyBytes int64
+	Chosen    func() uint64
 	// Seeded returns the periods in which Docker may have copied the files of an image into an empty folder. It may be nil.
 	Seeded func() []tree.Period
 	// Judge judges the file systems, and Boot identifies this boot of the device. Without them, all counts as a disk.

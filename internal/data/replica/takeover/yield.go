@@ -23,6 +23,7 @@ type Peer struct {
 	Starting bool
 	// Waiting is true while a device leaves the lock to a third one. Its own turns limit that, so it uses none here.
 	Waiting bool
+	Full    bool // it cannot open its Copy, which may be whole
 }
 
 // Turn is the time for which a device that has yielded leaves the lock to the others.

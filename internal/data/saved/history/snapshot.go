@@ -85,6 +85,7 @@ func (h *History) Resolve(ctx context.Context, state State, index *tree.Index, l
 	if err := h.loadCatalog(); err != nil {
 		return nil, err
 	}
+	_ = h.Flush() // of an import, which notices their absence; only durable blocks may count
 	s := &Snapshot{
 		State: state, List: index, Index: index.Clone(), lender: lender, renamed: map[string]string{},
 		packs: h.newReader(state.Lineage), files: tree.BlockReader{Folders: lender.Folders},
@@ -100,7 +101,7 @@ func (h *History) Resolve(ctx context.Context, state State, index *tree.Index, l
 		}
 		unpacked := tree.Zero
 		for n, hash := range e.Blocks() {
-			if !s.stored(hash) {
+			if !s.Stored(hash) {
 				unpacked = hash
 			}
 			if hash == unpacked || hash == lent.Hashes.At(n) {
@@ -123,9 +124,9 @@ func (h *History) Resolve(ctx context.Context, state State, index *tree.Index, l
 	return s, ctx.Err()
 }
 
-func (s *Snapshot) stored(hash uint64) bool {
-	_, packed := s.packs.history.catalog.locate(hash)
-	return packed || (s.lender.Older != nil && s.lender.Older.Has(hash))
+// Stored reports whether a block needs no folders.
+func (s *Snapshot) Stored(hash uint64) bool {
+	return s.packs.history.Has(hash) || (s.lender.Older != nil && s.lender.Older.Has(hash))
 }
 
 // lends reports whether a file of the folders has all blocks of an entry that are not stored. It reads those for
@@ -139,7 +140,7 @@ func (s *Snapshot) lends(ctx context.Context, name string, e *tree.Entry) bool {
 	unchanged := found != nil && known != nil && found.Size == known.Size && found.ModTime == known.ModTime
 	var block tree.Block
 	for n, hash := range e.Blocks() {
-		if (unchanged && known.Hashes.At(n) == hash) || s.stored(hash) {
+		if (unchanged && known.Hashes.At(n) == hash) || s.Stored(hash) {
 			continue
 		}
 		if ctx.Err() != nil || !s.borrow(name, n, e.Size, hash, &block) {

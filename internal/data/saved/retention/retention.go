@@ -11,6 +11,8 @@ const (
 	// Beyond MaxPoints, the points are thinned out, except for the oldest one and the newest recentPoints.
 	MaxPoints    = 1000
 	recentPoints = 100
+	// Unless a shortage is urgent, no point ends if all together would free less than one part in leastGainShare of it.
+	leastGainShare = 8
 )
 
 // State is what the decision needs of a saved state.
@@ -47,6 +49,13 @@ func Decide(states []State, short Shortage) map[uint64]Cause {
 		if !p.Flawed {
 			newestSound = p.Number
 		}
+	}
+	var gain int64
+	for _, p := range points[:max(len(points)-1, 0)] {
+		gain += p.Size
+	}
+	if !short.Urgent && gain < short.Bytes/leastGainShare {
+		short = Shortage{}
 	}
 	ends := map[uint64]Cause{}
 	var rest []State

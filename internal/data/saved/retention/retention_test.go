@@ -20,6 +20,7 @@ func TestDecide(t *testing.T) {
 		"kept":                     {states: []State{{Age: old, Kept: true}}, short: Shortage{99, true}},
 		"no more than needed":      {three, Shortage{10, true}, map[uint64]Cause{1: NoRoom}},
 		"room spares the newest":   {three, Shortage{99, false}, map[uint64]Cause{1: NoRoom, 2: NoRoom}},
+		"no loss without a gain":   {three, Shortage{999, false}, nil},
 		"unless it is urgent":      {three, Shortage{99, true}, map[uint64]Cause{1: NoRoom, 2: NoRoom, 3: NoRoom}},
 		"expired room counts":      {[]State{{Age: old, Size: 10}, {}, {}}, Shortage{10, true}, map[uint64]Cause{1: Expired}},
 	} {
