@@ -14,6 +14,9 @@ import (
 // maxKept limits the kept states. Beyond it nothing that would have to be kept is overwritten.
 const maxKept = 200
 
+// repeatWithin is the age up to which a restore point stands for a new one with the same files.
+const repeatWithin = time.Hour
+
 var errTooManyKept = fmt.Errorf("%d states are kept on this device, which is the limit; remove some with: edgeraft data drop", maxKept)
 
 // SavePoint makes the Content a restore point. What it cannot pack within the limit is borrowed.
@@ -45,14 +48,14 @@ func (k *Keeper) SaveKept(ctx context.Context, state history.State, index *tree.
 // Repeats reports whether any restore point has what the Content would have as this state.
 func (k *Keeper) Repeats(state history.State) bool {
 	index := k.host.Content().Index
-	return slices.ContainsFunc(k.history.List(), func(other history.State) bool { return !other.Kept && repeats(other, state, index) })
+	return slices.ContainsFunc(k.history.List(), func(other history.State) bool { return !other.Kept && k.repeats(other, state, index) })
 }
 
 // save stores a state under a new number, unless it repeats the last one of its kind, as after an interruption or
 // in a crash loop.
 func (k *Keeper) save(state history.State, index *tree.Index, lent map[string]bool) (number uint64, err error) {
 	alike := slices.DeleteFunc(k.history.List(), func(other history.State) bool { return other.Kept != state.Kept })
-	if n := len(alike); n > 0 && repeats(alike[n-1], state, index) {
+	if n := len(alike); n > 0 && k.repeats(alike[n-1], state, index) {
 		return alike[n-1].Number, nil
 	}
 	if state.Kept && len(alike) >= maxKept {
@@ -71,9 +74,10 @@ func (k *Keeper) save(state history.State, index *tree.Index, lent map[string]bo
 	return state.Number, nil
 }
 
-func repeats(earlier, state history.State, index *tree.Index) bool {
+func (k *Keeper) repeats(earlier, state history.State, index *tree.Index) bool {
 	ordinary := state.Reason == history.Routine || state.Reason == history.Takeover
-	if earlier.Lacks != "" || !earlier.Sums.SameFiles(index.Sums()) {
+	endsSooner := !earlier.Kept && k.Runtime()-earlier.Runtime > repeatWithin
+	if endsSooner || earlier.Lacks != "" || !earlier.Sums.SameFiles(index.Sums()) {
 		return false
 	}
 	return ordinary || (earlier.Reason == state.Reason && earlier.Edit == state.Edit && earlier.Time.Equal(state.Time))

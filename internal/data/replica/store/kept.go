@@ -8,11 +8,8 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
-const (
-	// A kept state also has the files that stay as they are, unless those take more than this, and more than
-	// the others.
-	wholeBytes = 64 << 20
-)
+// A kept state also has the files that stay as they are, unless those take more than this, and more than the others.
+const wholeBytes = 64 << 20
 
 // keep saves files until a person drops them, if possible with all others. It removes from lost what it leaves out.
 func (s *Store) keep(ctx context.Context, lost map[string]*tree.Entry) error {

@@ -34,9 +34,10 @@ func (s *Store) savePoint(ctx context.Context, state history.State, limit saved.
 	return nil
 }
 
-// roomForPoint includes half of the reserve, so that a nearly full disk can still go on. A restore gets all of it.
+// roomForPoint includes half of the reserve, so that a nearly full disk can still go on. A restore and a
+// migration get all of it, because they may end no point.
 func (s *Store) roomForPoint() int64 {
-	if s.restoring {
+	if s.restoring || s.Migrating() {
 		return s.room() - s.growth.bytes + s.Reserve - takeoverBytes
 	}
 	return s.room() - s.growth.bytes + s.Reserve/2
@@ -67,6 +68,9 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 	if err := s.recoverHashes(ctx, s.journal.Last().ID); err != nil {
 		return err
 	}
+	if s.state.Phase.unique() { // the state of an earlier attempt may have ended since
+		s.state.Saved = false
+	}
 	var named bool
 	if s.state.stays() {
 		var err error
@@ -85,8 +89,10 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 			return err
 		}
 		points := len(s.Points())
-		if err := s.Free(ctx, s.PointBytes()/2, s.hashes.Index); err != nil {
-			return err
+		if mayHelp := s.roomForPoint()+s.PointBytes() > 0; mayHelp || len(s.BorrowedKeys()) > 0 {
+			if err := s.Free(ctx, s.PointBytes()/2, s.hashes.Index); err != nil {
+				return err
+			}
 		}
 		switch {
 		case len(s.Points()) < points:

@@ -190,3 +190,33 @@ func TestChangingFileOfAnOlderPointIsPacked(t *testing.T) {
 		}
 	})
 }
+
+// The point of a takeover is the newest one while the data rests, so it outlives its week.
+func TestContentOfAnOldPointGetsANewOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newStandby(t)
+		a.start()
+		a.handOver()
+		time.Sleep(2 * retention.MaxAge)
+		a.follow("db", 'd')
+		a.follow("db", 'e')
+		check(t, a.Expire(t.Context()))
+		if got := firstBytes(t, a); got != "cd" {
+			t.Errorf("the points have %q", got)
+		}
+	})
+}
+
+func TestUniqueContentIsSavedAgainAfterADrop(t *testing.T) {
+	a := newStandby(t)
+	first := a.Points()[0].Number
+	if err := a.Restore(t.Context(), first, authoredID+".1", func() error { return os.ErrDeadlineExceeded }); err == nil {
+		t.Fatal("the restore has ignored its commit")
+	}
+	check(t, a.emptyJournal())
+	check(t, a.Drop(t.Context(), a.Points()[3].Number))
+	check(t, a.Restore(t.Context(), first, authoredID+".2", func() error { return nil }))
+	if got := firstBytes(t, a); got != "oabc" {
+		t.Errorf("the points have %q", got)
+	}
+}
