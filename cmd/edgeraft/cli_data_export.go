@@ -141,8 +141,5 @@ func (inv *invocation) exportSaved(ctx context.Context, agent *client.Client, co
 	for _, file := range leftOut {
 		inv.say("It lacks %s.", format.Printable(file))
 	}
-	if len(leftOut) > 0 && s.Lacks == "" {
-		return fmt.Errorf("state %d was listed as whole, but its archive is not", s.ID)
-	}
 	return nil
 }

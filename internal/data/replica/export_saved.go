@@ -14,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 const (
@@ -75,6 +76,9 @@ func ExportSaved(ctx context.Context, agent Agent, name string, s Saved, out io.
 			return nil, err
 		}
 		last = p
+	}
+	if len(last.LeftOut) > 0 && s.Lacks == "" {
+		return nil, fmt.Errorf("state %d has just lost a part of %s; repeat the command to get its other files", s.ID, format.Printable(last.LeftOut[0]))
 	}
 	return last.LeftOut, w.Close()
 }

@@ -202,8 +202,8 @@ func TestExportWithAnEmptyTailIsRefused(t *testing.T) {
 	if err := errors.Join(w.Add(folder), w.Add(file), w.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := unpack(out.Bytes(), folders); err != nil {
-		t.Fatal(err)
+	if _, err := unpack(out.Bytes(), folders); err != nil || out.Len()%recordBytes != 0 {
+		t.Fatal(out.Len(), err)
 	}
 	clear(out.Bytes()[20_000:])
 	if _, err := unpack(out.Bytes(), folders); !strings.Contains(fmt.Sprint(err), "incomplete") {

@@ -27,6 +27,7 @@ const (
 // Writer writes an archive that `tar -x -C /` would put into the folders. Open recognizes it by its first
 // entry, a folder without a slash at the end.
 type Writer struct {
+	out     *counter
 	tar     *tar.Writer
 	folders []string
 	made    time.Time // the time of directories and links
@@ -38,7 +39,8 @@ type Writer struct {
 
 // NewWriter returns a Writer. The caller must call Close.
 func NewWriter(out io.Writer, folders []string, made time.Time) *Writer {
-	return &Writer{tar: tar.NewWriter(out), folders: folders, made: made}
+	counted := &counter{Writer: out}
+	return &Writer{out: counted, tar: tar.NewWriter(counted), folders: folders, made: made}
 }
 
 // Add takes the next operation. The writes of a file come in order, and leave out zeros if they like. Its
@@ -133,5 +135,23 @@ func (w *Writer) Close() error {
 			return err
 		}
 	}
-	return w.tar.Close()
+	if err := w.tar.Close(); err != nil {
+		return err
+	}
+	_, err := w.out.Write(make([]byte, (recordBytes-w.out.bytes%recordBytes)%recordBytes))
+	return err
+}
+
+// recordBytes is the unit in which GNU tar reads. Its --delete loses a last record that is shorter.
+const recordBytes = 10240
+
+type counter struct {
+	io.Writer
+	bytes int64
+}
+
+func (c *counter) Write(b []byte) (int, error) {
+	n, err := c.Writer.Write(b)
+	c.bytes += int64(n)
+	return n, err
 }
