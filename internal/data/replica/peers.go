@@ -23,7 +23,7 @@ const (
 	busyTimeout = 2 * time.Second
 )
 
-// askPeers returns what the other current devices tell of their copies.
+// askPeers returns what the other current devices tell of their copies. The caller holds disk.
 func (r *Replica) askPeers(ctx context.Context, set api.DataSet) (map[string]takeover.Peer, error) {
 	listing, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -50,7 +50,7 @@ func (r *Replica) askPeers(ctx context.Context, set api.DataSet) (map[string]tak
 			if m.Drained {
 				peer.Fitness = takeover.Unfit
 			}
-			if !answered && m.State == api.MemberAlive && v.comesBack() {
+			if !answered && m.State == api.MemberAlive && v.comesBack() && r.handedAt.IsZero() {
 				peer.Starting = true
 				answered = true
 			}

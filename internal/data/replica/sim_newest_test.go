@@ -177,3 +177,17 @@ func TestLastWriteOfAQuietProgramIsAUsualLoss(t *testing.T) {
 		})
 	}
 }
+
+func TestLastHolderDoesNotWaitForACutOffStandby(t *testing.T) {
+	scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
+		b.hinder(noAddress)
+		w.stopService()
+		w.sleep(ttl)
+		w.startService()
+		for w.set("").Holder == "" {
+			w.sleep(time.Millisecond)
+		}
+		w.isolate(b)
+		w.awaitRun(a) // the judge refuses a wait
+	})
+}
