@@ -19,7 +19,7 @@ type approach struct {
 type standing struct {
 	waited    time.Duration // since the move was asked for
 	lag       time.Duration
-	settled   bool // it has replayed its journal meanwhile
+	settled   bool // it has replayed its journal meanwhile, and has packed its files
 	reachable bool // its stream goes on
 	captured  bool // the holder has versions
 }

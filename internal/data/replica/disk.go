@@ -86,7 +86,7 @@ func (r *Replica) visitSaved(ctx context.Context, use func(context.Context, stor
 		}
 	}
 	defer r.update(func(v *view) {
-		if notes := r.saved.Notes(); notes.DamagedAt.After(v.notes.DamagedAt) {
+		if notes := r.saved.Notes(); notes.DamagedAt.After(v.notes.DamagedAt) || notes.ShortenedAt.After(v.notes.ShortenedAt) {
 			v.notes = notes
 		}
 	})

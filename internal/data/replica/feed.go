@@ -181,7 +181,7 @@ func (t *tenure) send(ctx context.Context, device string, f *feed) {
 			if confirmed && ctx.Err() == nil {
 				t.tracker.Confirmed(device, t.offer.Name(v), v.At, time.Now())
 				t.confirmed[device] = v.Number
-				f.settled = !f.settle && !sender.Settle
+				f.settled = !f.settle && !sender.Settle && !sender.Packing
 				t.wake()
 			}
 		})

@@ -44,6 +44,7 @@ func (k *Keeper) Wanted(ctx context.Context) (undochain.Wants, error) {
 	defer past.Close()
 	if past.StandsAlone() {
 		clear(k.olderSeen)
+		k.reviewSoon()
 		return undochain.Wants{}, nil
 	}
 	if err := k.packBorrowed(ctx, past.Snapshot); err != nil && !IsFull(err) {

@@ -22,6 +22,7 @@ var (
 	InBackground = Effort{4 << 20, 500 * time.Millisecond}
 	BeforeReplay = Effort{32 << 20, time.Second}
 	BeforeStart  = Effort{32 << 20, 2 * time.Second}
+	BeforeJoin   = Effort{bytes: 1 << 30}
 	toTheEnd     = Effort{bytes: math.MaxInt64}
 )
 
@@ -150,6 +151,11 @@ func (k *Keeper) PackAhead(ctx context.Context, limit Effort) error {
 func (k *Keeper) HasBacklog() bool {
 	b := &k.backlog
 	return b.index != k.host.Content().Index || (len(b.paths) > 0 && !b.stalled)
+}
+
+// Interrupted reports whether the last PackAhead has ended at its limit.
+func (k *Keeper) Interrupted() bool {
+	return k.backlog.index == k.host.Content().Index && k.HasBacklog()
 }
 
 // lentFiles returns the files that NewestFiles leaves out.

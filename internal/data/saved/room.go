@@ -110,7 +110,9 @@ func (k *Keeper) endStates(frees map[uint64]int64, short retention.Shortage) err
 		spared := chosen || (k.Migrating() && state.Number <= k.ledger.Anchor.Number)
 		states = append(states, retention.State{
 			Number: state.Number, Age: k.Runtime() - state.Runtime, Size: frees[state.Number], Kept: state.Kept || spared,
-			Routine: state.Reason == history.Routine, Flawed: state.Lacks != "" || state.Reason == history.Damaged,
+			Routine: state.Reason == history.Routine,
+			Weak:    state.Lacks != "" || state.Reason == history.Damaged || state.Reason == history.Takeover,
+			Unique:  state.Reason == history.Replaced || state.Reason == history.Failover,
 		})
 	}
 	ends := retention.Decide(states, short)

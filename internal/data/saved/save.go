@@ -29,12 +29,12 @@ func (k *Keeper) SavePoint(ctx context.Context, state history.State, limit Effor
 }
 
 // SaveKept keeps some or all files of the folders. It borrows nothing, and relies on no pack that it has not checked.
-func (k *Keeper) SaveKept(ctx context.Context, state history.State, index *tree.Index) (number uint64, err error) {
+func (k *Keeper) SaveKept(ctx context.Context, state history.State, index *tree.Index, room int64) (number uint64, err error) {
 	state.Kept = true
 	if state.Partial {
 		k.addMissingDirs(index)
 	}
-	err = k.PackBlocks(ctx, Blocks{Index: index, Lineage: state.Lineage, Wanted: func(string, int64) bool { return true }, Unique: true}, k.host.Room())
+	err = k.PackBlocks(ctx, Blocks{Index: index, Lineage: state.Lineage, Wanted: func(string, int64) bool { return true }, Unique: true}, room)
 	if IsFull(err) {
 		_, cleanErr := k.clean(ctx, history.Cleaning{Urgent: true}) // what the attempt has packed
 		return 0, cmp.Or(cleanErr, err)

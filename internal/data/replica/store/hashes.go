@@ -237,7 +237,12 @@ func (s *Store) hashesFit() bool {
 // hashesDamaged reports whether the file of hashes lacks a version that it has had.
 func (s *Store) hashesDamaged() bool {
 	hashed := s.state.Phase == following || s.state.Phase == handedOver || s.awaitsRepair()
-	if !hashed || s.state.Replaying > 0 || s.hashesFit() {
+	return hashed && s.hashesCutShort()
+}
+
+// hashesCutShort reports whether the hashes do not fit, and their file goes on after its last valid commit.
+func (s *Store) hashesCutShort() bool {
+	if s.state.Replaying > 0 || s.hashesFit() {
 		return false
 	}
 	info, err := os.Stat(s.path(hashesName))

@@ -60,7 +60,11 @@ func (s *Store) saveKept(ctx context.Context, index *tree.Index, reason history.
 	if !s.restoring { // a person has asked for that
 		state.Edit = s.editName()
 	}
-	number, err := s.SaveKept(ctx, state, index)
+	room := s.room() - s.growth.bytes
+	if reason == history.Replaced && partial { // a restore point would borrow the rest of those files from the program
+		room += s.Reserve / 2
+	}
+	number, err := s.SaveKept(ctx, state, index, room)
 	if err == nil && !partial {
 		s.state.noteSaved(number)
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
 )
 
 // A Move renames a file of the folders, so its content is neither sent nor written nor saved. It could not be
@@ -38,10 +39,14 @@ func (s *Store) Settle(ctx context.Context) error {
 	if !s.Behind() || s.journal.MidVersion() {
 		return nil
 	}
-	if err := s.Checkpoint(ctx); err != nil || s.index != nil {
+	if err := s.Checkpoint(ctx); err != nil {
 		return err
 	}
-	return errChangedOutside
+	if s.index == nil {
+		return errChangedOutside
+	}
+	s.packBeforeReady(ctx, saved.InBackground)
+	return nil
 }
 
 func (s *Store) receiveMove(op tree.Op) error {

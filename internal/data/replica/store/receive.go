@@ -307,15 +307,22 @@ func (s *Store) Commit(ctx context.Context, c Commit) (err error) {
 	if c.ID != s.scanned || !c.Whole || c.Sums != s.index.Sums() {
 		return fmt.Errorf("%w: the operations do not lead to the version", tree.ErrMalformed)
 	}
+	joins := s.state.Phase == filling || s.state.Phase.unique()
 	if s.state.Phase == filling {
 		err = s.endFilling(ctx, c)
 	} else {
 		err = s.commitJournal(ctx, c)
 	}
-	if err == nil && s.index == nil {
+	if err != nil {
+		return err
+	}
+	if s.index == nil {
 		return errChangedOutside
 	}
-	return err
+	if joins {
+		s.packBeforeReady(ctx, saved.BeforeJoin)
+	}
+	return nil
 }
 
 func (s *Store) endFilling(ctx context.Context, c Commit) error {

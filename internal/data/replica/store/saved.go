@@ -78,6 +78,14 @@ func (s *Store) Packing() bool {
 	return s.hasVersion(s.state.ID) && !s.journal.MidVersion() && s.HasBacklog()
 }
 
+// packBeforeReady is called before a takeover becomes likely, whose program would overwrite borrowed blocks. The next
+// saved state meets any error again.
+func (s *Store) packBeforeReady(ctx context.Context, limit saved.Effort) {
+	if s.hashesFit() && s.state.Whole {
+		_ = s.PackAhead(ctx, limit)
+	}
+}
+
 // Pack copies some more of the folders to the packs, the newest files first.
 func (s *Store) Pack(ctx context.Context) error {
 	if !s.Packing() {

@@ -14,6 +14,13 @@ import (
 
 // noteSpoiled takes the result of a Scan, before it replaces the stored hashes.
 func (s *Store) noteSpoiled(id string, found *tree.Index) error {
+	// Hashes that were durable, or that lie on a bad card, were not torn by a power cut.
+	badCard := s.state.Sums.Content > tree.Unknown || s.state.DamagedFile != ""
+	if s.state.Reason == history.Edited && badCard && s.hashesCutShort() {
+		s.state.Spoiled = make([][]byte, maxEdited+1) // any file may be damaged
+		s.noteDamage(s.shown(hashesName))
+		return s.saveState()
+	}
 	if err := s.unlistWritten(found); err != nil {
 		return err
 	}

@@ -209,3 +209,19 @@ func TestEditOfADamagedFileIsKept(t *testing.T) {
 		t.Errorf("the edit is not kept: %+v", a.Points())
 	}
 }
+
+func TestEditWithDamagedHashesIsKeptAsDamaged(t *testing.T) {
+	a := newAuthor(t, "db", "one", "two")
+	a.handOver()
+	a.follow("two", 'j')
+	check(t, a.Checkpoint(t.Context()))
+	a.edit("one", "two")
+	check(t, a.Scan(t.Context(), authoredID))
+	a.damage("db")
+	check(t, os.WriteFile(a.path(hashesName), blockOf('x'), 0o600))
+	a.reopen()
+	a.repair("db", "one", "two")
+	if reasons := a.reasonsOf("db", 'n'); len(reasons) != 1 || !reasons[history.Damaged] || !bytes.Equal(a.kept("one"), blockOf('e')) {
+		t.Errorf("the saved states are %+v", a.Points())
+	}
+}

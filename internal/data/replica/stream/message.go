@@ -86,6 +86,8 @@ type answer struct {
 	Contents []byte    `json:"contents,omitempty"` // the sum of the hashes of each listed entry
 	Worn     bool      `json:"worn,omitempty"`     // the receiver asks for fewer versions
 	Window   int       `json:"window,omitempty"`   // that the receiver grants
+	// Packing asks that a planned move wait, because the saved states of the receiver do not stand alone yet.
+	Packing bool `json:"packing,omitempty"`
 	// MovesFrom is the size from which renamed files are worth a tree.Move. It is 0 while the receiver takes none.
 	MovesFrom int64 `json:"moves_from,omitempty"`
 }

@@ -113,6 +113,7 @@ func (s *Sender) flush(ctx context.Context, req request) error {
 	a, _, err := s.call(ctx, req, s.batch.Bytes)
 	s.batch.Reset()
 	s.Worn = a.Worn
+	s.Packing = a.Packing
 	return err
 }
 

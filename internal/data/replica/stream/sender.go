@@ -24,6 +24,8 @@ type Sender struct {
 	Describe func(path string) string
 	// Worn is true while the receiver asks for fewer versions.
 	Worn bool
+	// Packing is true while the receiver asks a planned move to wait.
+	Packing bool
 	// Window is the number of calls that Call may get at the same time, up to MaxWindow.
 	Window int
 	// Settle makes the next Round begin with a checkpoint on the receiver, so that a takeover has little to do.

@@ -312,3 +312,13 @@ func TestChoiceKeepsTheHashesCertain(t *testing.T) {
 		t.Errorf("%+v, %v", found, err)
 	}
 }
+
+func TestFirstCopyIsPackedBeforeItIsConfirmed(t *testing.T) {
+	p := newPair(t, t.TempDir())
+	check(t, writeAt(p.from+"/db", 0, noise(1, 100_000)))
+	p.connect()
+	p.send()
+	if usage := p.store.Usage(); usage.Bytes < 100_000 || p.sender.Packing {
+		t.Errorf("the packs have %+v", usage)
+	}
+}

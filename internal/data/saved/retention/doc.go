@@ -5,7 +5,7 @@
 //  1. A kept state never ends.
 //  2. Age is the time for which the device has run since it saved the state. No time of day takes part, so a step
 //     of the clock expires nothing.
-//  3. Neither age nor number takes the newest restore point, or the newest one without a flaw. Only an urgent
-//     shortage does.
+//  3. Neither age nor number takes the newest restore point, or the newest one that is not weak. Only an urgent
+//     shortage takes those, or the newest unique one.
 //  4. A shortage takes the oldest points first, and no more than it needs.
 package retention

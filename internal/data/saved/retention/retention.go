@@ -22,7 +22,9 @@ type State struct {
 	Size    int64 // that its end frees, once the older points have ended
 	Kept    bool
 	Routine bool // nothing but time or volume was its occasion
-	Flawed  bool // it has damaged content, or lacks a file
+	// Weak is true if it is no way back: it has damaged content, lacks a file, or is what the program has started on.
+	Weak   bool
+	Unique bool // it may have content that no other device has had
 }
 
 // Shortage is the room that the restore points must give up. It is Urgent if the data itself needs the room.
@@ -44,10 +46,13 @@ const (
 // Decide takes the states, oldest first, and returns those that end by their numbers.
 func Decide(states []State, short Shortage) map[uint64]Cause {
 	points := slices.DeleteFunc(slices.Clone(states), func(s State) bool { return s.Kept })
-	var newestSound uint64
+	var newestSound, newestUnique uint64
 	for _, p := range points {
-		if !p.Flawed {
+		if !p.Weak {
 			newestSound = p.Number
+		}
+		if p.Unique {
+			newestUnique = p.Number
 		}
 	}
 	var gain int64
@@ -64,7 +69,7 @@ func Decide(states []State, short Shortage) map[uint64]Cause {
 		switch {
 		case p.Age > MaxAge && !newest:
 			ends[p.Number] = Expired
-		case short.Bytes > 0 && (short.Urgent || !newest):
+		case short.Bytes > 0 && (short.Urgent || (!newest && p.Number != newestUnique)):
 			ends[p.Number] = NoRoom
 		default:
 			rest = append(rest, p)
