@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -31,6 +32,8 @@ type judge struct {
 	claimed api.DataSet
 	// likeFsck: a run has ended on a card that has lacked the room to record its removals.
 	likeFsck bool
+	// torn has the paths of files to which a power cut has given a content that the program never wrote.
+	torn []string
 	// owed is the device that has met damage at a takeover, and must say so.
 	owed   *device
 	owedAt time.Time
@@ -252,6 +255,7 @@ func (w *world) judgeRemains(d *device) {
 	}
 	s, err := readFolder(d.folder, nil)
 	w.must(err)
+	j.noteTorn(d, s)
 	j.existed[s.key] = s
 	if j.last.device != d || s.key == j.last.state.key {
 		return
@@ -266,6 +270,17 @@ func (w *world) judgeRemains(d *device) {
 	}
 	j.last.replaced[j.last.state.key] = j.last.ended
 	j.last.state = s
+}
+
+// noteTorn finds the truncations of which only the zeros in the last block have lasted. Such a file has its old size
+// and date, and is damaged.
+func (j *judge) noteTorn(d *device, left *state) {
+	for name, e := range left.entries {
+		written := slices.ContainsFunc(slices.Collect(maps.Values(j.existed)), func(s *state) bool { return s.entries[name] == e })
+		if !written && e.size > j.last.state.entries[name].size {
+			j.torn = append(j.torn, d.folder+"/"+name)
+		}
+	}
 }
 
 func (w *world) judgeHandover(d *device, inTime bool) {
@@ -305,7 +320,8 @@ func (w *world) judgeTake(d *device, err error, cancelled bool) {
 func (w *world) judgeWarning(d *device, warning api.ServiceWarning) {
 	damaged := d.flipped
 	if strings.HasPrefix(warning.Text, "the holder") {
-		damaged = w.judge.likeFsck || len(w.where(func(other *device) bool { return other.flipped })) > 0
+		torn := slices.ContainsFunc(w.judge.torn, func(abs string) bool { return strings.Contains(warning.Text, abs+" on ") })
+		damaged = torn || w.judge.likeFsck || len(w.where(func(other *device) bool { return other.flipped })) > 0
 	}
 	short := !d.tightSince.IsZero() || (strings.Contains(warning.Text, "only for export") && d.mayBorrow())
 	if (warning.Code == api.WarningDataDamaged && !damaged) || (warning.Code == api.WarningDataHistory && !short) {
