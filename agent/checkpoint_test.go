@@ -64,6 +64,8 @@ func (p *process) through(intercept func(http.ResponseWriter, *http.Request) boo
 	toAgent := &httputil.ReverseProxy{
 		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", "edgeraft" },
 		Transport: p.transport(),
+		// An agent that is away gives no answer. The usual 502 would be a refusal for good.
+		ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) },
 	}
 	path := filepath.Join(p.t.TempDir(), "s")
 	l, err := net.Listen("unix", path)
