@@ -115,10 +115,7 @@ func (b *backlog[T]) read(from uint64) (batch[T], error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if from < b.floor {
-		f := fail(http.StatusGone, api.CodeCompacted,
-			"the changes from index %d on are not kept any more, or a restore has replaced them; those from index %d on are; read the present keys anew, or keep commands in a replicated object", from, b.floor)
-		f.ResumeFrom = b.floor
-		return batch[T]{}, f
+		return batch[T]{}, compacted(from, b.floor)
 	}
 	i, _ := slices.BinarySearchFunc(b.changes, from, func(c change[T], from uint64) int { return cmp.Compare(c.index, from) })
 	if i == len(b.changes) {
@@ -133,4 +130,11 @@ func (b *backlog[T]) read(from uint64) (batch[T], error) {
 		out.changes, out.size, out.next = append(out.changes, c.value), out.size+c.size, c.index+1
 	}
 	return out, nil
+}
+
+func compacted(from, floor uint64) error {
+	f := fail(http.StatusGone, api.CodeCompacted,
+		"the changes from index %d on are not kept any more, or a restore has replaced them; those from index %d on are; read the present keys anew, or use a queue for commands that must arrive", from, floor)
+	f.ResumeFrom = floor
+	return f
 }

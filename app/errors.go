@@ -14,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/backup"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/app/queue"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -113,6 +114,7 @@ var known = []struct {
 	{lock.ErrNoWaiter, http.StatusConflict, api.CodeNoWaiter, 0, ""},
 	{lock.ErrTooMany, http.StatusInsufficientStorage, api.CodeStateFull, 0, "surely not applied; see edgeraft locks"},
 	{lock.ErrBadCommand, http.StatusBadRequest, api.CodeBadRequest, 0, ""},
+	{queue.ErrBadCommand, http.StatusBadRequest, api.CodeBadRequest, 0, ""},
 	{backup.ErrNoBackup, http.StatusBadRequest, api.CodeBadRequest, 0,
 		"nothing was changed; send a file that edgeraft backup made"},
 	{backup.ErrVersion, http.StatusBadRequest, api.CodeBadRequest, 0, "nothing was changed"},

@@ -155,6 +155,10 @@ func (s *Server) changeKey(ctx context.Context, req *request, encode func(ifInde
 
 // commit proposes a command on keys. Outcomes that all such commands share are returned as errors.
 func (s *Server) commit(ctx context.Context, req *request, command []byte) (envelope.Result, kv.Result, error) {
+	command, err := s.fenced(ctx, req, command)
+	if err != nil {
+		return envelope.Result{}, kv.Result{}, err
+	}
 	applied, err := s.submit(ctx, req, command)
 	if err != nil {
 		return envelope.Result{}, kv.Result{}, err
@@ -171,6 +175,9 @@ func (s *Server) commit(ctx context.Context, req *request, command []byte) (enve
 		}
 		return envelope.Result{}, kv.Result{}, fail(http.StatusInsufficientStorage, api.CodeStateFull,
 			"the key/value state would exceed its limit of %d bytes; nothing was changed; %s", kv.MaxStateBytes, next)
+	case kv.LockLost:
+		held, _ := req.heldLock(req.query["lock"]) // fenced has checked it
+		return envelope.Result{}, kv.Result{}, lockLost(held)
 	case kv.Malformed:
 		return envelope.Result{}, kv.Result{}, errors.New("this device could not read the command it proposed")
 	}

@@ -67,6 +67,11 @@ func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 	// Without this, an agent that restarts would be silent until its callers have waited.
 	ctx, cancel := s.untilStop(ctx)
 	defer cancel()
+	if lock.IsSession(req.name) {
+		if err := s.useLevel(ctx, lock.LevelQueues); err != nil {
+			return nil, err
+		}
+	}
 	if err := s.awaitUnbarred(ctx, req.name, wanted.Wait); err != nil {
 		return nil, err
 	}
@@ -103,7 +108,7 @@ type LeaseJudge interface {
 
 func (s *Server) renewLock(ctx context.Context, req *request) (any, error) {
 	renew := s.Locks.Renew
-	if req.flag("late") {
+	if req.flag("late") || lock.IsSession(req.name) {
 		renew = s.Locks.RenewLate
 	}
 	held, err := req.held()
@@ -142,10 +147,4 @@ func (s *Server) moveLock(ctx context.Context, req *request) (any, error) {
 }
 
 // held reads the name of the lock and its token.
-func (req *request) held() (lock.Held, error) {
-	token, given := req.uint("token")
-	if req.invalid == nil && !given {
-		return lock.Held{}, badRequest("token is missing: give the one that came with the lock")
-	}
-	return lock.Held{Name: req.name, Token: raft.Index(token)}, errors.Join(req.invalid, lock.CheckName(req.name))
-}
+func (req *request) held() (lock.Held, error) { return req.heldLock(req.name) }

@@ -1,6 +1,8 @@
 package app
 
 import (
+	"slices"
+
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -36,4 +38,21 @@ func (h *History) Restored(i raft.Index) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.restart(uint64(i) + 1)
+}
+
+// readCommands is History.read without the changes of keys. Where those have pushed commands out of the History, or a
+// snapshot has replaced it, the Store has the newest ones.
+func (s *Server) readCommands(from uint64) (batch[kv.Change], error) {
+	b, err := s.History.read(from)
+	if err == nil {
+		for i, c := range b.changes {
+			b.changes[i].Events = slices.DeleteFunc(slices.Clone(c.Events), func(e kv.Event) bool { return e.Kind != kv.EventCommand })
+		}
+		return b, nil
+	}
+	kept := s.Store.Commands(raft.Index(from), batchBytes)
+	if from < uint64(kept.Floor) {
+		return batch[kv.Change]{}, compacted(from, min(uint64(kept.Floor), failureOf(err).ResumeFrom))
+	}
+	return batch[kv.Change]{changes: kept.Changes, size: kept.Bytes, next: uint64(kept.Next), changed: always}, nil
 }

@@ -77,6 +77,10 @@ func (r *restorer) run(body io.Reader) (restored api.Restored, err error) {
 		r.abort()
 		return restored, err
 	}
+	if err := r.useLevel(); err != nil {
+		r.abort()
+		return restored, err
+	}
 	applied, err := r.commit(r.plan.Commit(sum))
 	if err != nil {
 		return restored, err
@@ -109,6 +113,17 @@ func (r *restorer) stage() (sum [sha256.Size]byte, err error) {
 		return sum, err
 	}
 	return [sha256.Size]byte(hash.Sum(nil)), nil
+}
+
+// useLevel makes sure that all members can read the staged state.
+func (r *restorer) useLevel() error {
+	node, ok := r.server.Node.(leveledNode)
+	if !ok {
+		return nil
+	}
+	ctx, cancel := r.req.context()
+	defer cancel()
+	return node.UseLevelOfRestore(ctx)
 }
 
 // commit applies one command of the restore within the request's timeout.

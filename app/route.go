@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/queue"
 )
 
 // endpoint is one call of the socket.
@@ -53,13 +54,13 @@ func smallBody(*Server) int   { return maxSmallBody }
 // fixedPaths has the calls with a fixed path.
 var fixedPaths = map[string][]endpoint{
 	"/v1/propose": {{method: http.MethodPost, params: []string{"timeout"}, body: valueBody, keyed: true, serve: (*Server).propose}},
-	"/v1/txn":     {{method: http.MethodPost, params: []string{"timeout"}, body: (*Server).maxTxnBody, keyed: true, serve: withJSON((*Server).txn)}},
+	"/v1/txn":     {{method: http.MethodPost, params: []string{"lock", "token", "ephemeral", "timeout"}, body: (*Server).maxTxnBody, keyed: true, serve: withJSON((*Server).txn)}},
 	"/v1/kv": {{method: http.MethodGet, params: []string{"prefix", "after", "limit", "consistency", "timeout"},
 		serve: (*Server).list}},
 	"/v1/backup":  {{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: (*Server).backup}},
 	"/v1/recover": {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, serve: withJSON((*Server).recoverCluster)}},
 	"/v1/restore": {{method: http.MethodPost, params: []string{"timeout"}, stream: true, serve: (*Server).restore}},
-	"/v1/watch":   {{method: http.MethodGet, params: []string{"from", "cluster", "prefix", "current", "progress", "consistency", "timeout"}, exempt: true, serve: (*Server).watch}},
+	"/v1/watch":   {{method: http.MethodGet, params: []string{"from", "cluster", "prefix", "commands", "current", "progress", "consistency", "timeout"}, exempt: true, serve: (*Server).watch}},
 	"/v1/events":  {{method: http.MethodGet, params: []string{"from"}, exempt: true, serve: (*Server).events}},
 	"/v1/status":  {{method: http.MethodGet, exempt: true, serve: (*Server).status}},
 	"/v1/members": {
@@ -69,6 +70,7 @@ var fixedPaths = map[string][]endpoint{
 	"/v1/probe":      {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).probe}},
 	"/v1/locks":      {{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: (*Server).listLocks}},
 	"/v1/objects":    {{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: (*Server).listObjects}},
+	"/v1/queues":     {{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: (*Server).listQueues}},
 	"/v1/transfer":   {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).transfer}},
 	"/v1/init":       {{method: http.MethodPost, params: []string{"timeout"}, repeatable: true, serve: (*Server).found}},
 	"/v1/join":       {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, repeatable: true, serve: withJSON((*Server).join)}},
@@ -87,13 +89,14 @@ const (
 	lockPath    = "/v1/locks/"
 	servicePath = "/v1/services/"
 	objectPath  = "/v1/objects/"
+	queuePath   = "/v1/queues/"
 )
 
 // keyCalls has the calls on one key. The key is the rest of the path.
 var keyCalls = []endpoint{
 	{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: (*Server).get},
-	{method: http.MethodPut, params: []string{"if_index", "ttl", "timeout"}, body: valueBody, keyed: true, serve: (*Server).put},
-	{method: http.MethodDelete, params: []string{"if_index", "timeout"}, keyed: true, serve: (*Server).delete},
+	{method: http.MethodPut, params: []string{"if_index", "ttl", "lock", "token", "ephemeral", "timeout"}, body: valueBody, keyed: true, serve: (*Server).put},
+	{method: http.MethodDelete, params: []string{"if_index", "lock", "token", "timeout"}, keyed: true, serve: (*Server).delete},
 }
 
 // memberCalls has the calls on one member, by the part of the path after the ID.
@@ -160,6 +163,18 @@ var objectCalls = map[string][]endpoint{
 	},
 }
 
+// queueCalls has the calls on one queue, by the part of the path after the name.
+var queueCalls = map[string][]endpoint{
+	"":       {{method: http.MethodGet, params: []string{"state", "after", "limit", "consistency", "timeout"}, serve: onQueue((*Server).listJobs)}},
+	"put":    {{method: http.MethodPost, params: []string{"attempts", "timeout"}, body: valueBody, keyed: true, serve: onQueue((*Server).putJob)}},
+	"take":   {{method: http.MethodPost, params: []string{"lock", "token", "wait", "timeout"}, serve: onQueue((*Server).takeJob)}},
+	"done":   {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, serve: onQueue(endAttempt(queue.Done))}},
+	"fail":   {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, body: smallBody, serve: onQueue(endAttempt(queue.Fail))}},
+	"return": {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, serve: onQueue(endAttempt(queue.Return))}},
+	"retry":  {{method: http.MethodPost, params: []string{"id", "state", "timeout"}, keyed: true, serve: onQueue(changeJobs(queue.Retry))}},
+	"drop":   {{method: http.MethodPost, params: []string{"id", "state", "timeout"}, keyed: true, serve: onQueue(changeJobs(queue.Drop))}},
+}
+
 // route finds the endpoint, and sets req.name from the path. It uses the path as sent, because a
 // key may have slashes, dots and escaped slashes.
 func (req *request) route() (endpoint, error) {
@@ -178,6 +193,9 @@ func (req *request) route() (endpoint, error) {
 	} else if rest, ok := strings.CutPrefix(path, objectPath); ok {
 		name, action, _ := strings.Cut(rest, "/")
 		calls, req.name = objectCalls[action], name
+	} else if rest, ok := strings.CutPrefix(path, queuePath); ok {
+		name, action, _ := strings.Cut(rest, "/")
+		calls, req.name = queueCalls[action], name
 	}
 	if calls == nil {
 		return endpoint{}, fail(http.StatusNotFound, api.CodeNotFound, "there is no call %s", path)

@@ -16,9 +16,10 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/app/queue"
 )
 
-// Config has the parts of a Server. Log, Services, Objects and LeaderSilence are optional.
+// Config has the parts of a Server. Log, Services, Objects, Queues and LeaderSilence are optional.
 type Config struct {
 	Node     Node
 	Store    *kv.Store
@@ -27,6 +28,7 @@ type Config struct {
 	Events   *Events
 	Services *Services
 	Objects  *Objects
+	Queues   *queue.App
 	// LeaderSilence is the time without a leader after which streams report that.
 	LeaderSilence time.Duration
 	// MaxValueBytes is the size of a value or an opaque command, at most kv.MaxValueBytes. A larger
@@ -56,6 +58,8 @@ type Server struct {
 	keyedInit keyedInit
 	cluster   atomic.Pointer[string] // its ID, once it is known
 
+	commandsRead chan struct{} // one slot, taken by the first watch of commands
+
 	stopping    context.Context // ends the watchers
 	endWatchers context.CancelFunc
 }
@@ -80,6 +84,8 @@ func New(c Config) *Server {
 		held:        newHeldStates(),
 		stopping:    stopping,
 		endWatchers: endWatchers,
+
+		commandsRead: make(chan struct{}, 1),
 	}
 }
 
@@ -106,6 +112,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 	defer s.endWatchers()
 	tasks.Go(func() { s.storeWhenDue(s.stopping) })
 	tasks.Go(func() { s.timeJobs(s.stopping) })
+	tasks.Go(func() { s.keepCommandsOnDemand(s.stopping) })
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(netutil.LimitListener(peerListener{l}, maxConnections)) }()
 	select {

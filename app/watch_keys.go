@@ -21,6 +21,7 @@ type keyWatcher struct {
 	cluster  string // whose index from is; "" if the caller does not say
 	current  bool   // the present keys come first
 	progress bool   // the caller knows the lines that are no changes
+	commands bool   // the caller wants no changes of keys
 	stale    bool   // no leader has to confirm the start
 
 	news     <-chan leaderNews
@@ -37,6 +38,7 @@ func (s *Server) watch(ctx context.Context, req *request) (any, error) {
 	}
 	from, given := req.streamStart()
 	w.from = from
+	w.commands = req.flag("commands")
 	w.current = req.flag("current") && !req.resumesSSE() // a caller that resumes has the present keys
 	switch c := req.query["consistency"]; {
 	case req.invalid != nil:
@@ -45,8 +47,13 @@ func (s *Server) watch(ctx context.Context, req *request) (any, error) {
 		return nil, badRequest("from=0: the first index is 1; leave from out for only what is new")
 	case w.current && given:
 		return nil, badRequest("current=true begins with the present state; leave from out")
+	case w.commands && (w.current || w.prefix != ""):
+		return nil, badRequest("commands=true shows no keys; leave prefix and current out")
 	case c != "" && c != "linearizable" && !w.stale:
 		return nil, badRequest("consistency=%s: give stale or linearizable", c)
+	}
+	if w.commands {
+		acquire(s.commandsRead)
 	}
 	if w.stale {
 		if err := s.prepareRead(ctx, req); err != nil {
@@ -133,7 +140,7 @@ func (w *keyWatcher) unknownPosition(format string, args ...any) error {
 // follow sends the changes, and the marks between them.
 func (w *keyWatcher) follow(ctx context.Context) error {
 	for {
-		b, err := w.server.History.read(w.next)
+		b, err := w.read()
 		if err != nil {
 			return err
 		}
@@ -172,6 +179,13 @@ func (w *keyWatcher) follow(ctx context.Context) error {
 			}
 		}
 	}
+}
+
+func (w *keyWatcher) read() (batch[kv.Change], error) {
+	if w.commands {
+		return w.server.readCommands(w.next)
+	}
+	return w.server.History.read(w.next)
 }
 
 func (w *keyWatcher) takeNews(n leaderNews) error {

@@ -178,3 +178,15 @@ func (a *App) adopt(s *staged, e raft.Entry) error {
 	}
 	return nil
 }
+
+// Staged returns the inner App's part of a restore whose pieces have all arrived, or nil.
+func (a *App) Staged() []byte {
+	if a.staged == nil {
+		return nil
+	}
+	from, err := decodeSnapshot(a.staged.data, a.table.limits)
+	if err != nil {
+		return nil
+	}
+	return from.inner
+}

@@ -22,7 +22,7 @@ const agentBytes = 64 << 10
 //     another log. An old compare-and-set could still succeed with it.
 //   - A key with a TTL keeps the time that was left at taken, the cluster time of the snapshot. A
 //     key without time left expires with the next entry.
-//   - The expiring keys of the agents (agentKeys) stay as they are.
+//   - The expiring keys of the agents (agentKeys) stay as they are. So do ephemeral keys, like their locks.
 //   - Watchers are notified as after Restore, without the single changes.
 //
 // An error is ErrBadSnapshot and leaves the state unchanged. The new state shares memory with data.
@@ -31,7 +31,7 @@ func (s *Store) Adopt(data []byte, taken raft.Time, e raft.Entry) error {
 	if err := fresh.decode(data); err != nil {
 		return err
 	}
-	for key := range fresh.expiringAgentKeys() {
+	for key := range fresh.transientKeys() {
 		fresh.remove(key)
 	}
 	if fresh.bytes > MaxStateBytes+agentBytes && fresh.bytes > s.bytes {
@@ -47,19 +47,20 @@ func (s *Store) Adopt(data []byte, taken raft.Time, e raft.Entry) error {
 		fresh.items[key] = it
 		fresh.deadlines.insert(it.deadline, key)
 	}
-	for key, it := range s.expiringAgentKeys() {
+	for key, it := range s.transientKeys() {
 		fresh.set(key, it)
 	}
 	fresh.applied = e.Index
+	fresh.recent = recent{floor: e.Index + 1}
 	s.replace(fresh)
 	return nil
 }
 
-// expiringAgentKeys returns the keys of the agents that have a TTL.
-func (s *Store) expiringAgentKeys() map[string]item {
+// transientKeys returns the ephemeral keys, and those of the agents that have a TTL.
+func (s *Store) transientKeys() map[string]item {
 	found := map[string]item{}
 	for key, it := range s.items {
-		if it.deadline != 0 && strings.HasPrefix(key, agentKeys) {
+		if it.lock != 0 || (it.deadline != 0 && strings.HasPrefix(key, agentKeys)) {
 			found[key] = it
 		}
 	}

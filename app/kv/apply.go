@@ -15,6 +15,7 @@ func (s *Store) Apply(e raft.Entry) []byte {
 	s.mu.Lock()
 	s.applied = e.Index
 	change.Events = s.expireBefore(e.Time)
+	change.Events = append(change.Events, s.expireEphemeral()...)
 	if e.Kind == raft.EntryCommand && len(e.Data) > 0 {
 		var events []Event
 		events, result = s.applyCommand(e)
@@ -27,19 +28,23 @@ func (s *Store) Apply(e raft.Entry) []byte {
 
 // applyCommand applies a command. The caller holds mu.
 func (s *Store) applyCommand(e raft.Entry) ([]Event, []byte) {
-	opaque, t, ok := decode(e.Data)
+	fence, command := cutFence(e.Data)
+	opaque, t, ok := decode(command)
 	switch {
-	case !ok:
+	case !ok, fence != nil && !s.knowsFences():
 		// The command is committed, so every device must treat it alike. Every device ignores it.
 		return nil, Result{Outcome: Malformed}.json()
+	case fence != nil && !s.locks.Holds(fence.Lock, fence.Token):
+		return nil, Result{Outcome: LockLost}.json()
 	case opaque != nil:
+		s.recent.add(recentCommand{e.Index, e.Term, opaque})
 		return []Event{{Kind: EventCommand, Value: opaque}}, nil
 	}
-	events, result := s.applyTxn(&t, e)
+	events, result := s.applyTxn(&t, e, fence.binds())
 	return events, result.json()
 }
 
-func (s *Store) applyTxn(t *Transaction, e raft.Entry) ([]Event, Result) {
+func (s *Store) applyTxn(t *Transaction, e raft.Entry, lock raft.Index) ([]Event, Result) {
 	ops, result := t.Then, Result{Outcome: Done}
 	for _, c := range t.Compare {
 		if index := uint64(s.items[c.Key].index); index != c.Index {
@@ -47,10 +52,10 @@ func (s *Store) applyTxn(t *Transaction, e raft.Entry) ([]Event, Result) {
 			break
 		}
 	}
-	if !s.fits(ops) {
+	if !s.fits(ops, lock != 0) {
 		return nil, Result{Outcome: StateFull}
 	}
-	events := s.perform(ops, e)
+	events := s.perform(ops, e, lock)
 	if result.Outcome == Done && len(events) == 0 && len(ops) > 0 {
 		result.Outcome = Absent
 	}
@@ -59,7 +64,7 @@ func (s *Store) applyTxn(t *Transaction, e raft.Entry) ([]Event, Result) {
 
 // fits reports whether the state stays below MaxStateBytes after ops. Operations that do not
 // enlarge the state always fit. The keys of the agents may have agentBytes more.
-func (s *Store) fits(ops []Operation) bool {
+func (s *Store) fits(ops []Operation, ephemeral bool) bool {
 	limit := MaxStateBytes + agentBytes
 	after := make(map[string]int, len(ops)) // the size of each key after all operations
 	for i := range ops {
@@ -68,7 +73,7 @@ func (s *Store) fits(ops []Operation) bool {
 			limit = MaxStateBytes - s.reserved
 		}
 		if ops[i].Kind == OpPut {
-			after[ops[i].Key] = cost(ops[i].Key, ops[i].Value, ops[i].TTL != 0)
+			after[ops[i].Key] = cost(ops[i].Key, ops[i].Value, ops[i].TTL != 0 || ephemeral)
 		}
 	}
 	total := s.bytes
@@ -82,13 +87,13 @@ func (s *Store) fits(ops []Operation) bool {
 }
 
 // perform applies ops in order and returns the changes. Removing an absent key changes nothing.
-func (s *Store) perform(ops []Operation, e raft.Entry) []Event {
+func (s *Store) perform(ops []Operation, e raft.Entry, lock raft.Index) []Event {
 	events := make([]Event, 0, len(ops))
 	for i := range ops {
 		op := &ops[i]
 		switch _, there := s.items[op.Key]; {
 		case op.Kind == OpPut:
-			s.set(op.Key, item{value: op.Value, index: e.Index, deadline: deadlineOf(e.Time, op.TTL)})
+			s.set(op.Key, item{value: op.Value, index: e.Index, deadline: deadlineOf(e.Time, op.TTL), lock: lock})
 			events = append(events, Event{Kind: EventPut, Key: op.Key, Value: op.Value})
 		case there:
 			s.remove(op.Key)
@@ -103,12 +108,14 @@ func (s *Store) set(key string, it item) {
 	if old, there := s.items[key]; there {
 		s.bytes -= old.cost(key)
 		s.deadlines.remove(old.deadline, key)
+		s.ephemeral.remove(old.lock, key)
 	} else {
 		s.order.insert(key)
 	}
 	s.items[key] = it
 	s.bytes += it.cost(key)
 	s.deadlines.insert(it.deadline, key)
+	s.ephemeral.insert(it.lock, key)
 }
 
 // remove deletes an existing key.
@@ -116,6 +123,7 @@ func (s *Store) remove(key string) {
 	old := s.items[key]
 	s.bytes -= old.cost(key)
 	s.deadlines.remove(old.deadline, key)
+	s.ephemeral.remove(old.lock, key)
 	s.order.remove(key)
 	delete(s.items, key)
 }

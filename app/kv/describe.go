@@ -12,6 +12,7 @@ type Description struct {
 
 // Describe describes a stored command. ok is false for a malformed command, which has no effect.
 func Describe(command []byte) (Description, bool) {
+	_, command = cutFence(command)
 	opaque, t, ok := decode(command)
 	switch {
 	case !ok:

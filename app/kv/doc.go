@@ -7,8 +7,10 @@
 //
 // The first byte of a command is its format:
 //
-//	1  opaque command: the remaining bytes belong to the program that proposed it
-//	2  operation on keys: a Transaction in CBOR
+//	 1  opaque command: the remaining bytes belong to the program that proposed it
+//	 2  operation on keys: a Transaction in CBOR
+//	20  a Fence: a byte that is 1 for Ephemeral, the token and the length of the lock's name as
+//	    uvarints, that name, and then a command of format 2
 //
 // A key with a TTL expires by the cluster time in the entries (raft.Time). Each entry first removes
 // the keys whose deadline is before the time of the entry. So all devices remove the same keys at

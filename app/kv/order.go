@@ -70,3 +70,12 @@ func (o *order) from(start string) iter.Seq[string] {
 		}
 	}
 }
+
+// before returns the number of keys that sort before key.
+func (o *order) before(key string) int {
+	c, n, _ := o.locate(key)
+	for _, chunk := range o.chunks[:c] {
+		n += len(chunk)
+	}
+	return n
+}

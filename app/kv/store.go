@@ -73,11 +73,15 @@ type Options struct {
 type Store struct {
 	observe  func(Change)
 	restored func(raft.Index)
+	locks    Locks        // may be nil
+	ended    []raft.Index // the tokens of the locks that the next entry frees
 
 	mu        sync.RWMutex
 	items     map[string]item
 	order     order
 	deadlines deadlines
+	ephemeral ephemeral
+	recent    recent
 	bytes     int // limited by MaxStateBytes
 	reserved  int // the part of MaxStateBytes that other state takes
 	applied   raft.Index
@@ -87,6 +91,7 @@ type item struct {
 	value    []byte
 	index    raft.Index // of the last change
 	deadline raft.Time  // the key expires after this cluster time; 0: never
+	lock     raft.Index // the key expires with the lock of this token; 0: with none
 }
 
 // cost returns the bytes of a key that count for MaxStateBytes.
@@ -98,7 +103,7 @@ func cost(key string, value []byte, expires bool) int {
 	return n
 }
 
-func (it *item) cost(key string) int { return cost(key, it.value, it.deadline != 0) }
+func (it *item) cost(key string) int { return cost(key, it.value, it.deadline != 0 || it.lock != 0) }
 
 // New returns an empty Store.
 func New(o Options) *Store {
@@ -143,7 +148,7 @@ type Stats struct {
 func (s *Store) Stats() Stats {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return Stats{Keys: len(s.items), Expiring: s.deadlines.n, Bytes: s.bytes}
+	return Stats{Keys: s.order.before(privatePrefix), Expiring: s.deadlines.n, Bytes: s.bytes}
 }
 
 // Reserve sets the part of MaxStateBytes that other replicated state takes. It runs on the goroutine of
@@ -219,7 +224,7 @@ func (s *Store) list(q ListQuery, limit, maxBytes int) List {
 	list := List{Applied: s.applied}
 	size := 0
 	for key := range s.order.from(max(q.Prefix, q.After)) {
-		if !strings.HasPrefix(key, q.Prefix) {
+		if !strings.HasPrefix(key, q.Prefix) || isPrivate(key) {
 			break
 		}
 		if key == q.After || !Matches(key, q.Prefix) {

@@ -67,6 +67,9 @@ func (a *Agent) Acquire(ctx context.Context, r Request) (l Lock, err error) {
 	if err := a.CheckTTL(r.TTL); err != nil {
 		return Lock{}, err
 	}
+	if IsSession(r.Name) {
+		r.Priority = High // nobody else knows the name
+	}
 	if r.Refuse == nil {
 		r.Refuse = func() error { return nil }
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -105,10 +106,9 @@ func (a *Agent) releaseUnclaimed(ctx context.Context) (next raft.Time) {
 	a.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
-	unclaimed = unclaimed[:min(len(unclaimed), MaxRelease)]
-	if len(unclaimed) > 0 {
+	for some := range slices.Chunk(unclaimed, MaxRelease) {
 		// After an error, Unclaimed returns these locks again.
-		_ = a.release(ctx, unclaimed...)
+		_ = a.release(ctx, some...)
 	}
 	if due {
 		a.expire(ctx, step)

@@ -1,10 +1,12 @@
 package lock
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/raft"
+	"github.com/edgeraft/edgeraft/raft/wire"
 )
 
 // Inner is the App beside the locks.
@@ -20,6 +22,7 @@ type Inner interface {
 type App struct {
 	State
 	inner Inner
+	onEnd []func(token raft.Index)
 }
 
 // New returns an App without locks.
@@ -34,7 +37,9 @@ func (a *App) Apply(e raft.Entry) []byte {
 	if e.Kind != raft.EntryCommand || !isCommand(e.Data) {
 		return a.inner.Apply(e)
 	}
+	before := a.Locks()
 	outcome := a.apply(e)
+	a.reportEnded(before)
 	e.Kind, e.Data = raft.EntryNoOp, nil
 	a.inner.Apply(e)
 	return []byte{byte(outcome)}
@@ -75,9 +80,12 @@ func (a *App) Restore(data []byte) error {
 // Adopt replaces the state of the inner App by the state in a backup. The locks are unchanged,
 // because the locks in the backup name old owners. So are the settings, which only root may change.
 func (a *App) Adopt(data []byte, taken raft.Time, e raft.Entry) error {
-	_, inner, err := split(data)
+	own, inner, err := split(data)
 	if err != nil {
 		return err
+	}
+	if level := own.levelToAdopt(); level > a.Level() {
+		return fmt.Errorf("the backup needs level %d: %w", level, wire.ErrVersion) // as a member below that level decides
 	}
 	return a.inner.Adopt(inner, taken, e)
 }

@@ -141,7 +141,7 @@ func (r *record) check() error {
 		return r.Setting.check()
 	}
 	if r.Kind == kindLevel {
-		if r.Level < LevelObjects || r.Level > NewestLevel {
+		if r.Level < LevelObjects || r.Level > KnownLevel() {
 			return fmt.Errorf("%w: there is no level %d", ErrBadCommand, r.Level)
 		}
 		return nil
@@ -152,10 +152,12 @@ func (r *record) check() error {
 		}
 		return nil
 	}
-	if err := CheckName(r.Name); err != nil {
+	if err := CheckNameOrSession(r.Name); err != nil {
 		return err
 	}
 	switch {
+	case IsSession(r.Name) && (r.Kind != kindAcquire || r.Address != "" || r.Lease != 0):
+		return fmt.Errorf("%w: a session has no address or short lease, and stays on its device", ErrBadCommand)
 	case !r.Device.Valid():
 		return fmt.Errorf("%w: %.40q is not the ID of a device", ErrBadCommand, r.Device)
 	case r.Kind == kindAcquire && (r.TTL < MinTTL || r.TTL > MaxTTL):

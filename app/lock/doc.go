@@ -88,6 +88,12 @@
 // (Lessor.Gone). The owner's agent goes by the TTL in all cases. An agent of a lower level would not tell the
 // wrapper of the Lease, so a lock gets one only from LevelLeases on.
 //
+// # Sessions
+//
+// A session is a lock that only shows that its program is alive (SessionPrefix). Jobs and ephemeral keys end with
+// it (App.OnEnd). Each of its renewals counts as late, so it lasts through an outage of any length, if its program
+// reports back within a TTL after the election.
+//
 // # Pins
 //
 // The state machine refuses every release of a pinned lock, so its owner needs no renewals, and may

@@ -41,7 +41,7 @@ func (a *Agent) starved(held Held) bool {
 // release frees locks of this device. It first reserves those whose programs an outage has stopped.
 func (a *Agent) release(ctx context.Context, locks ...Held) error {
 	for _, held := range locks {
-		if !a.starved(held) {
+		if IsSession(held.Name) || !a.starved(held) {
 			continue
 		}
 		err := a.propose(ctx, record{Kind: kindMove, Name: held.Name, Token: held.Token, Device: a.self})

@@ -127,7 +127,9 @@ func (l *Lessor) count(lead raft.Term, locks []Lock, ledBefore, now raft.Time) {
 	for i := range locks {
 		k := &locks[i]
 		at, known := l.since[k.Token]
-		if !known {
+		if !known && IsSession(k.Name) {
+			at = now // no failover waits for a session, so it gets a whole TTL after an outage
+		} else if !known {
 			// After an outage of the whole cluster, the owner gets a moment to report back.
 			at = max(first, now-min(now, k.TTL-k.TTL/graceShare))
 		} else if stopped > k.TTL/4 {

@@ -17,13 +17,19 @@ const (
 	LevelServices = 2 // settings, pins and data
 	LevelObjects  = 3 // replicated objects, versions of a program, and idempotency keys that expire out of order
 	LevelLeases   = 4 // short leases
+	LevelQueues   = 5 // sessions, fenced writes, queues, and snapshots with the newest commands
 	// Level is the level that release c403432 has.
 	//
-	// Deprecated: Use NewestLevel.
+	// Deprecated: Use KnownLevel.
 	Level = LevelServices
-	// NewestLevel is the level of this version.
+	// NewestLevel is the level that release 96b4109 has.
+	//
+	// Deprecated: Use KnownLevel.
 	NewestLevel = LevelLeases
 )
+
+// KnownLevel returns the level of this version. It is a function, because a released constant keeps its value.
+func KnownLevel() int { return LevelQueues }
 
 // Limits of settings. All of them together fit into one record of package wire.
 const (

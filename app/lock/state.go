@@ -187,7 +187,7 @@ func (s *State) acquire(r record, e raft.Entry) Outcome {
 		return NotFree
 	case !s.data(r.Name).Admits(r.Device, r.DataID):
 		return NotFree
-	case !there && len(locks) >= MaxLocks:
+	case !there && !hasRoom(locks, r.Name):
 		return TooMany
 	case !there:
 		locks = slices.Insert(locks, i, Lock{})
@@ -216,6 +216,7 @@ func (s *State) release(r record, e raft.Entry) Outcome {
 			continue
 		}
 		switch {
+		case IsSession(l.Name): // nobody else wants it, so it is not reserved
 		case r.Term != 0:
 			s.notePrecedence(l, e.Time)
 			l.Lost, l.Successor, l.Until = l.Owner, "", e.Time+l.TTL/othersFirst

@@ -12,6 +12,9 @@ const waitsOn = 3 * time.Second
 
 // waits notes that a program of this device waits for a lock for a time from now on. 0 ends the wait.
 func (a *Agent) waits(name string, d time.Duration) {
+	if IsSession(name) {
+		return
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	_, known := a.waitsUntil[name]

@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/object"
+	"github.com/edgeraft/edgeraft/app/queue"
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/agent"
 	"github.com/edgeraft/edgeraft/raft"
@@ -195,13 +196,11 @@ func (d *dumpedEntry) describe(stored []byte) {
 		b := api.BytesOf(enveloped.Key)
 		d.IdempotencyKey = &b
 	}
-	if op, name, text, ok := lock.Describe(enveloped.Data); ok {
-		d.Op, d.Key, d.Text = op, name, text
-		return
-	}
-	if op, name, text, ok := object.Describe(enveloped.Data); ok {
-		d.Op, d.Key, d.Text = op, name, text
-		return
+	for _, describe := range []func([]byte) (op, name, text string, ok bool){lock.Describe, object.Describe, queue.Describe} {
+		if op, name, text, ok := describe(enveloped.Data); ok {
+			d.Op, d.Key, d.Text = op, name, text
+			return
+		}
 	}
 	if version, ok := agent.VersionSwitch(enveloped.Data); ok {
 		d.Op, d.Text = "version", fmt.Sprintf("the program switches to version %d", version)

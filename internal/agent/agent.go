@@ -94,9 +94,10 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.socket = app.New(app.Config{
 		Node: a, Store: a.store, Locks: a.locks, History: a.watchers, Events: a.events, Log: logger,
 		MaxValueBytes: cfg.Limits.CommandBytes, Services: a.services.forSocket(), LeaderSilence: 2 * cfg.Timing.Election,
+		Queues: a.app.queues,
 		Objects: &app.Objects{
 			State: a.app.objects, Self: opened.Identity.ID,
-			Prepare: func(ctx context.Context) error { return a.useLevel(ctx, lock.LevelObjects) },
+			Prepare: func(ctx context.Context) error { return a.UseLevel(ctx, lock.LevelObjects) },
 		},
 	})
 	a.web = web.New(a, a.socket, logger)

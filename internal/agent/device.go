@@ -200,7 +200,7 @@ func (a *agent) serverConfig(d *device) server.Config {
 		Tick:           tick,
 		Name:           a.cfg.Name,
 		Version:        release.Version(),
-		Level:          lock.NewestLevel,
+		Level:          lock.KnownLevel(),
 		UsedLevel:      a.locks.State().Level,
 		SnapshotLevel:  lock.LevelLeases,
 		AppVersion:     a.program.appVersion(),

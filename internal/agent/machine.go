@@ -7,6 +7,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/object"
+	"github.com/edgeraft/edgeraft/app/queue"
 )
 
 // machine is the replicated state machine. It encodes its layers into one buffer, whereas each layer by
@@ -14,14 +15,15 @@ import (
 type machine struct {
 	*envelope.App
 	locks   *lock.App
+	queues  *queue.App
 	objects *object.App
 	store   *kv.Store // nil if the state of a program lies between the objects and the keys
 }
 
 func newMachine(store *kv.Store, program *Program) *machine {
 	objects := object.New(program.beside(store), store)
-	locks := lock.New(objects)
-	m := &machine{App: envelope.New(locks), locks: locks, objects: objects}
+	locks, queues := queue.WithLocks(objects, store)
+	m := &machine{App: envelope.New(locks), locks: locks, queues: queues, objects: objects}
 	if program == nil {
 		m.store = store
 	}

@@ -57,7 +57,7 @@ func (a *agent) Propose(ctx context.Context, command []byte) (envelope.Result, e
 	level := a.locks.State().Level() // before the commit, because another caller may raise it meanwhile
 	result, err := a.commit(ctx, command)
 	// At the higher level the table may have keys to forget. If a member lacks it, the refusal stands.
-	if err == nil && result.Status == envelope.TooManyKeys && level < lock.LevelObjects && a.useLevel(ctx, lock.LevelObjects) == nil {
+	if err == nil && result.Status == envelope.TooManyKeys && level < lock.LevelObjects && a.UseLevel(ctx, lock.LevelObjects) == nil {
 		result, err = a.commit(ctx, command)
 	}
 	if err == nil && result.Status == envelope.KeyReused {

@@ -36,7 +36,7 @@ func (a *agent) setNotices(ctx context.Context, f health.Facts) {
 
 // traits returns the facts about this device that all devices show.
 func (a *agent) traits(s api.Status) health.Traits {
-	t := health.Traits{Device: s.Node.ID, Waits: a.locks.Waiting(), Level: lock.NewestLevel, Programs: a.services.reports()}
+	t := health.Traits{Device: s.Node.ID, Waits: a.locks.Waiting(), Level: lock.KnownLevel(), Programs: a.services.reports()}
 	a.absence.addDoubts(t.Programs)
 	t.App = a.program.traits()
 	t.Bridge = a.brokers.bridgeSum()

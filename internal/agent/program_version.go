@@ -81,7 +81,7 @@ func (a *agent) switchVersion(ctx context.Context) (silent []string, err error) 
 	if len(silent) > 0 || version <= a.program.app.inForce() {
 		return silent, nil
 	}
-	if err := a.useLevel(ctx, lock.LevelObjects); err != nil {
+	if err := a.UseLevel(ctx, lock.LevelObjects); err != nil {
 		return nil, err
 	}
 	command, err := envelope.Command("", 0, encodeVersion(version))

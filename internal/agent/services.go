@@ -2,9 +2,6 @@ package agent
 
 import (
 	"context"
-	"fmt"
-	"strings"
-	"time"
 
 	"github.com/edgeraft/edgeraft/app"
 	"github.com/edgeraft/edgeraft/app/api"
@@ -13,9 +10,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/catalog"
 	"github.com/edgeraft/edgeraft/raft"
 )
-
-// levelTimeout is the time in which the levels of all living members arrive after a join or an election.
-const levelTimeout = 5 * time.Second
 
 // services has the agent's part of supervised services.
 type services struct {
@@ -28,7 +22,7 @@ type services struct {
 
 func newServices(a *agent) *services {
 	s := &services{
-		catalog:  catalog.Catalog{Locks: a.locks, Require: a.requireLevel, Use: a.useLevel},
+		catalog:  catalog.Catalog{Locks: a.locks, Require: a.requireLevel, Use: a.UseLevel},
 		programs: catalog.Programs{Changed: func() { a.health.changed.wake() }},
 		relay:    catalog.Relay{Self: a.opened.Identity.ID, Send: a.relayTo},
 	}
@@ -77,47 +71,4 @@ func (a *agent) callMember(ctx context.Context, to raft.NodeID, topic string, ca
 		return nil, a.errNotUp("call another device")
 	}
 	return d.calls.Call(ctx, to, topic, call)
-}
-
-// requireLevel returns an error unless every member can apply commands of this level. Once the cluster
-// has used a level, it admits no device below it, so members that are off need not be asked again.
-func (a *agent) requireLevel(ctx context.Context, level int) error {
-	if err := a.Barrier(ctx); err != nil || a.locks.State().Level() >= level {
-		return err
-	}
-	timeout := time.After(levelTimeout)
-	for {
-		f, err := a.facts(ctx)
-		if err != nil {
-			return err
-		}
-		if len(f.Status.Members) == 0 { // its cluster may appear before the caller proposes
-			return a.errNoMembers()
-		}
-		older, unknown := f.Below(level)
-		if len(older)+len(unknown) == 0 {
-			return nil
-		}
-		select {
-		case <-time.After(judgeOften):
-			continue
-		case <-timeout:
-		case <-ctx.Done():
-		}
-		if len(older) > 0 {
-			return fmt.Errorf("%w: upgrade edgeraft on %s", app.ErrUpgradeNeeded, strings.Join(older, ", "))
-		}
-		return fmt.Errorf("%w: no word from %s; start it, or type: edgeraft members remove NAME", app.ErrUpgradeNeeded, strings.Join(unknown, ", "))
-	}
-}
-
-// useLevel raises the level of the cluster, so that commands of this level may follow.
-func (a *agent) useLevel(ctx context.Context, level int) error {
-	if a.locks.State().Level() >= level {
-		return nil
-	}
-	if err := a.requireLevel(ctx, level); err != nil || a.locks.State().Level() >= level {
-		return err
-	}
-	return a.locks.Raise(ctx, level)
 }

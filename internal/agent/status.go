@@ -9,6 +9,7 @@ import (
 	"github.com/edgeraft/edgeraft/app"
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/comms"
 	"github.com/edgeraft/edgeraft/internal/data/filestatus"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
@@ -63,6 +64,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 		s.Objects = append(s.Objects, app.DescribeObject(s.Cluster.ID, o, a.store))
 		s.State.Bytes += uint64(o.Bytes())
 	}
+	s.Queues = app.DescribeQueues(a.app.queues)
 	s.Founding = apiFounding(st.Founding, s.Node)
 	if ago, ok := d.server.LeaderContact(); ok {
 		ms := ago.Milliseconds()
@@ -165,6 +167,9 @@ func (d *device) members(st server.Status) []api.Member {
 func (a *agent) fillLocks(f *health.Facts, members *raft.Configuration, traits []health.Traits) {
 	s, now := &f.Status, a.ClusterTime()
 	for _, l := range a.locks.State().Locks() {
+		if lock.IsSession(l.Name) {
+			continue
+		}
 		shown := app.ShowLock(l, now)
 		shown.OwnerName, shown.LostBy = nameOf(members, l.Owner), nameOf(members, l.Lost)
 		if contact := s.Cluster.LeaderContactMS; s.Cluster.Leader == "" && l.Owner != "" && contact != nil {

@@ -100,7 +100,7 @@ type Config struct {
 	// nil, returns the highest level that the cluster has used. A leader admits no device below it.
 	Level     int
 	UsedLevel func() int
-	// SnapshotLevel, if not 0, is the UsedLevel at which the Server takes a snapshot at once. A release of a
+	// SnapshotLevel, if not 0, is the UsedLevel from which each new level causes a snapshot at once. A release of a
 	// lower level would skip the commands that it does not know, but it stops at such a snapshot.
 	SnapshotLevel int
 	// AppVersion is for raft.Join. Refuse, if not nil, returns why a leader does not admit a device, or "".

@@ -31,23 +31,23 @@ type Server struct {
 	// commitSaved: SaveCommit was called.
 	commitSaved bool
 	// sinceSnapshot is the size of the entries applied since the last snapshot.
-	sinceSnapshot    int
-	snapshotEarly    int   // bytes by which the next snapshot comes before Config.SnapshotBytes
-	snapshotDelayed  bool  // the last result of Config.DelaySnapshot
-	snapshotHasLevel bool  // the last snapshot was of Config.SnapshotLevel or a higher one
-	tooLarge         bool  // the App's state was too large for the last snapshot
-	unstored         bool  // the last snapshot has failed in the App
-	failed           error // final error; nil while the device may continue
-	join             joiner
-	hello            hello
-	notices          notices
-	drops            Drops
-	outsiders        outsiders
-	peers            map[raft.NodeID]*PeerInfo // at most maxPeers
-	telling          bool                      // some discovered devices need further introductions
-	clock            clock
-	due              due
-	contact          contact
+	sinceSnapshot   int
+	snapshotEarly   int   // bytes by which the next snapshot comes before Config.SnapshotBytes
+	snapshotDelayed bool  // the last result of Config.DelaySnapshot
+	snapshotLevel   int   // levelToSnapshot at the last snapshot
+	tooLarge        bool  // the App's state was too large for the last snapshot
+	unstored        bool  // the last snapshot has failed in the App
+	failed          error // final error; nil while the device may continue
+	join            joiner
+	hello           hello
+	notices         notices
+	drops           Drops
+	outsiders       outsiders
+	peers           map[raft.NodeID]*PeerInfo // at most maxPeers
+	telling         bool                      // some discovered devices need further introductions
+	clock           clock
+	due             due
+	contact         contact
 }
 
 // New creates a Server from its parts and the stored content of the log.

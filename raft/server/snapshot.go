@@ -21,7 +21,7 @@ func (s *Server) restore(snap *raft.Snapshot) {
 		return
 	}
 	s.applied, s.sinceSnapshot = snap.Index, 0
-	s.snapshotHasLevel = s.usesSnapshotLevel()
+	s.snapshotLevel = s.levelToSnapshot()
 	s.releaseReaders()
 }
 
@@ -62,7 +62,7 @@ func (s *Server) snapshotAfter() int {
 		return min(usual/shortShare, s.cfg.Core.MaxUnsavedBytes/2)
 	case s.disk.compaction.Load() != nil:
 		return math.MaxInt // a newer snapshot would start the work again
-	case !s.snapshotHasLevel && s.usesSnapshotLevel():
+	case s.snapshotLevel < s.levelToSnapshot():
 		return 0
 	case s.snapshotLossy():
 		return maxDelay * usual
@@ -76,8 +76,12 @@ func (s *Server) snapshotAfter() int {
 
 func (s *Server) snapshotLossy() bool { return s.cfg.SnapshotLossy != nil && s.cfg.SnapshotLossy() }
 
-func (s *Server) usesSnapshotLevel() bool {
-	return s.cfg.SnapshotLevel != 0 && s.cfg.UsedLevel != nil && s.cfg.UsedLevel() >= s.cfg.SnapshotLevel
+// levelToSnapshot returns the used level, or 0 below Config.SnapshotLevel.
+func (s *Server) levelToSnapshot() int {
+	if s.cfg.SnapshotLevel == 0 || s.cfg.UsedLevel == nil || s.cfg.UsedLevel() < s.cfg.SnapshotLevel {
+		return 0
+	}
+	return s.cfg.UsedLevel()
 }
 
 // staggerSnapshot moves the next snapshot forward by up to a quarter of its interval.
@@ -96,7 +100,7 @@ func (s *Server) storeSnapshot(data []byte) error {
 	s.sinceSnapshot = 0
 	if !errors.Is(err, raft.ErrBusy) {
 		s.tooLarge = errors.Is(err, raft.ErrTooLarge)
-		s.snapshotHasLevel = s.usesSnapshotLevel()
+		s.snapshotLevel = s.levelToSnapshot()
 	}
 	return err
 }

@@ -15,7 +15,7 @@ type Traits struct {
 	// unknown.
 	CardYears float64  `json:"y,omitempty"`
 	Waits     []string `json:"w,omitempty"` // names of the locks for which programs on the device wait
-	Level     int      `json:"l,omitempty"` // of the replicated format (lock.NewestLevel); 0 stands for 1
+	Level     int      `json:"l,omitempty"` // of the replicated format (lock.KnownLevel()); 0 stands for 1
 	// Programs has the state of the device's programs, by the name of their lock.
 	Programs map[string]api.ProgramReport `json:"p,omitempty"`
 	App      *App                         `json:"a,omitempty"`

@@ -18,7 +18,7 @@ type row struct {
 // Only the agent and the example connect them.
 var mayImport = map[string]row{
 	"agent":                 {ours: []string{"app/api", "app/client", "app/envelope", "internal/agent", "internal/config", "internal/seal", "internal/sys/appstate", "internal/sys/jsonstate", "raft"}},
-	"app":                   {ours: []string{"app/api", "app/backup", "app/envelope", "app/kv", "app/lock", "app/object", "internal/sys/filelock", "raft"}, modules: []string{"golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys"}},
+	"app":                   {ours: []string{"app/api", "app/backup", "app/envelope", "app/kv", "app/lock", "app/object", "app/queue", "internal/sys/filelock", "raft"}, modules: []string{"golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys"}},
 	"app/api":               {ours: []string{"internal/sys/parse"}},
 	"app/backup":            {},
 	"app/client":            {ours: []string{"app/api"}},
@@ -28,6 +28,7 @@ var mayImport = map[string]row{
 	"app/kv":                {ours: []string{"raft", "raft/wire"}},
 	"app/lock":              {ours: []string{"app/envelope", "raft", "raft/wire"}},
 	"app/object":            {ours: []string{"app/kv", "app/lock", "raft", "raft/wire"}},
+	"app/queue":             {ours: []string{"app/kv", "app/lock", "raft", "raft/wire"}},
 	"app/once":              {ours: []string{"app/envelope", "raft"}},
 	"app/restore":           {ours: []string{"app/envelope"}},
 	"app/kv/kvtest":         {ours: []string{"app/kv", "raft"}, modules: []string{"github.com/anishathalye/porcupine"}}, // for tests only
@@ -42,7 +43,7 @@ var mayImport = map[string]row{
 	"cmd/edgeraft": {ours: []string{
 		"internal/sys/safepath", "internal/data/replica", "internal/data/saved/history",
 		"internal/data/export", "internal/data/intake", "internal/sys/spool",
-		"internal/sys/executable", "internal/sys/parse", "app/api", "app/backup", "app/client", "app/envelope", "app/kv", "app/lock", "app/object", "boltlog", "discovery",
+		"internal/sys/executable", "internal/sys/parse", "app/api", "app/backup", "app/client", "app/envelope", "app/kv", "app/lock", "app/object", "app/queue", "boltlog", "discovery",
 		"internal/agent",
 		"internal/config",
 		"internal/monitor/diagnosis", "internal/monitor/doctor",
@@ -134,7 +135,7 @@ var mayImport = map[string]row{
 	"raft": {notStd: []string{
 		"context", "crypto/rand", "io", "log", "math/rand", "net", "os", "sync", "syscall", "time",
 	}},
-	"raft/rafttest":        {ours: []string{"app/envelope", "app/kv", "app/kv/kvtest", "app/lock", "app/object", "app/api", "internal/service/lease", "raft"}}, // for tests only
+	"raft/rafttest":        {ours: []string{"app/envelope", "app/kv", "app/kv/kvtest", "app/lock", "app/object", "app/queue", "app/api", "internal/service/lease", "raft"}}, // for tests only
 	"raft/server":          {ours: []string{"raft"}},
 	"raft/rafttest/memory": {ours: []string{"raft"}}, // for tests only
 	"raft/wire":            {ours: []string{"raft"}, modules: []string{"github.com/fxamacker/cbor/v2"}},

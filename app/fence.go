@@ -1,0 +1,48 @@
+package app
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// fenced adds the condition of ?lock= and ?token= to a command on keys, if the request has one.
+func (s *Server) fenced(ctx context.Context, req *request, command []byte) ([]byte, error) {
+	name, hasLock := req.query["lock"]
+	_, hasToken := req.query["token"]
+	ephemeral := req.flag("ephemeral")
+	if !hasLock && !hasToken && !ephemeral {
+		return command, req.invalid
+	}
+	held, err := req.heldLock(name)
+	if err != nil {
+		return nil, err
+	}
+	command, err = kv.Fenced(command, kv.Fence{Lock: held.Name, Token: held.Token, Ephemeral: ephemeral})
+	if err != nil {
+		return nil, err
+	}
+	return command, s.useLevel(ctx, lock.LevelQueues)
+}
+
+// heldLock reads the token of the lock or session with this name.
+func (req *request) heldLock(name string) (lock.Held, error) {
+	token, given := req.uint("token")
+	switch {
+	case req.invalid != nil:
+		return lock.Held{}, req.invalid
+	case name == "":
+		return lock.Held{}, badRequest("lock is missing: give the name of a lock that you hold, and its token")
+	case !given:
+		return lock.Held{}, badRequest("token is missing: give the one that came with the lock")
+	}
+	return lock.Held{Name: name, Token: raft.Index(token)}, lock.CheckNameOrSession(name)
+}
+
+func lockLost(held lock.Held) error {
+	return fail(http.StatusConflict, api.CodeLockLost, "the lock %s is not held with the token %d; nothing was changed; acquire it anew", held.Name, held.Token)
+}

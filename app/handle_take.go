@@ -1,0 +1,103 @@
+package app
+
+import (
+	"context"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/app/queue"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+const (
+	// turnTime is how long a worker leaves a job to each idle worker that is ahead of it, up to maxTurns of them.
+	// It covers a commit on a usual card. On a slower one, a second worker proposes in vain.
+	turnTime = 250 * time.Millisecond
+	maxTurns = 4
+	// clockSlack is added to the pause of a job, in milliseconds. This device only estimates the leader's clock,
+	// and a take before the end of the pause would be a write in vain.
+	clockSlack = raft.Time(50)
+)
+
+// takeJob answers with the job of the caller's lock, and waits for one if the lock has none.
+func (s *Server) takeJob(ctx context.Context, req *request) (any, error) {
+	wait := time.Duration(req.milliseconds("wait", "0s")) * time.Millisecond
+	held, err := req.heldLock(req.query["lock"])
+	if err != nil {
+		return nil, err
+	}
+	if wait > maxCallTimeout {
+		return nil, badRequest("wait=%v: give at most %v, and then ask again", wait, maxCallTimeout)
+	}
+	// An old state could show a job that is done.
+	if err := s.Node.Barrier(ctx); err != nil {
+		return nil, readFailure(err)
+	}
+	if err := req.allowAnswer(wait + writeTimeout); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(req.r.Context(), wait+req.timeout)
+	defer cancel()
+	return s.awaitJob(ctx, req, held, time.Now().Add(wait))
+}
+
+func (s *Server) awaitJob(ctx context.Context, req *request, held lock.Held, until time.Time) (api.Taken, error) {
+	var readySince time.Time
+	for {
+		now := max(s.Node.ClusterTime(), clockSlack) - clockSlack
+		p := s.Queues.Prospect(req.name, held.Token, now)
+		if !s.Locks.State().Holds(held.Name, held.Token) {
+			return api.Taken{}, lockLost(held)
+		}
+		if p.Job != nil {
+			job := describeJob(*p.Job)
+			job.Receipt = uint64(p.Job.Receipt)
+			return api.Taken{Job: &job}, nil
+		}
+		if p.Ready == 0 {
+			readySince = time.Time{}
+		} else if readySince.IsZero() {
+			readySince = time.Now()
+		}
+		wait := min(untilTurn(p, now, time.Since(readySince)), time.Until(until))
+		var err error
+		switch {
+		case wait > 0:
+			err = s.awaitChange(ctx, p.Changed, wait)
+		case p.Ready == 0:
+			return api.Taken{}, nil
+		default:
+			_, err = s.changeQueue(ctx, req, queue.Command{Kind: queue.Take, Lock: held.Name, Token: held.Token})
+		}
+		if err != nil {
+			return api.Taken{}, err
+		}
+	}
+}
+
+// untilTurn returns how long a worker waits before it proposes a take, or looks again.
+func untilTurn(p queue.Prospect, now raft.Time, readyFor time.Duration) time.Duration {
+	switch {
+	case p.Ready > p.Ahead:
+		return 0
+	case p.Ready > 0:
+		return time.Duration(min(p.Ahead, maxTurns))*turnTime - readyFor
+	case p.NextDue != 0:
+		// The lower bound spares the processor while cluster time stands still.
+		return time.Duration(max(p.NextDue-now, clockSlack)) * time.Millisecond
+	}
+	return maxCallTimeout
+}
+
+// awaitChange returns nil after a change, or after the time.
+func (s *Server) awaitChange(ctx context.Context, changed <-chan struct{}, atMost time.Duration) error {
+	select {
+	case <-changed:
+	case <-time.After(atMost):
+	case <-ctx.Done():
+	case <-s.stopping.Done():
+		return raft.ErrStopped
+	}
+	return readFailure(ctx.Err())
+}

@@ -1,0 +1,61 @@
+package lock
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// SessionPrefix begins the name of a session: a lock with a random name, which only shows that its program is
+// alive. The prefix sorts after all other names, so the locks of a silent device are revoked before its sessions.
+// Sessions need LevelQueues.
+const SessionPrefix = "~"
+
+// MaxSessions is apart from MaxLocks, so that sessions cannot keep a service from its lock. It is a constant of
+// the format.
+const MaxSessions = 512
+
+var sessionNames = regexp.MustCompile(`^` + SessionPrefix + `[A-Za-z0-9_-]{1,63}$`)
+
+// IsSession reports whether a valid name is that of a session.
+func IsSession(name string) bool { return strings.HasPrefix(name, SessionPrefix) }
+
+// CheckNameOrSession is CheckName for a name that may be that of a session.
+func CheckNameOrSession(name string) error {
+	if sessionNames.MatchString(name) {
+		return nil
+	}
+	return CheckName(name)
+}
+
+// hasRoom reports whether a lock or session of this name may be added.
+func hasRoom(locks []Lock, name string) bool {
+	firstSession, _ := find(locks, SessionPrefix)
+	if IsSession(name) {
+		return len(locks)-firstSession < MaxSessions
+	}
+	return firstSession < MaxLocks
+}
+
+// Holds reports whether a lock is held with this token.
+func (s *State) Holds(name string, token raft.Index) bool {
+	l := s.Lock(name)
+	return l.Owner != "" && l.Token == token
+}
+
+// OnEnd adds a function that gets the token of each lock that an entry frees, before the inner App gets that
+// entry. It must be called before the first Apply.
+func (a *App) OnEnd(ended func(token raft.Index)) { a.onEnd = append(a.onEnd, ended) }
+
+func (a *App) reportEnded(before []Lock) {
+	for i := range before {
+		l := &before[i]
+		if l.Owner == "" || a.Holds(l.Name, l.Token) {
+			continue
+		}
+		for _, ended := range a.onEnd {
+			ended(l.Token)
+		}
+	}
+}

@@ -1,0 +1,166 @@
+package queue
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/raft"
+	"github.com/edgeraft/edgeraft/raft/wire"
+)
+
+// format is the first byte of every command of this package. A Command in CBOR follows.
+const format = 19
+
+// Limits of the format.
+const (
+	MaxQueues      = 256 // with jobs
+	MaxAttempts    = 1000
+	MaxReasonBytes = 200
+	// ReservedBytes is the room in the state that queues leave to keys and objects.
+	ReservedBytes = 2 << 20
+	// maxBatch bounds the jobs that one entry looks at, so that a long queue does not block the main loop.
+	maxBatch = 512
+)
+
+// ErrBadCommand means that the caller's input breaks the format.
+var ErrBadCommand = errors.New("invalid call for a queue")
+
+// Kind is the kind of a Command. The numbers are stored.
+type Kind uint8
+
+// The kinds, with the fields that they use.
+const (
+	Put    Kind = 1 // Value, Attempts
+	Take   Kind = 2 // Lock, Token
+	Done   Kind = 3 // ID, Receipt
+	Fail   Kind = 4 // ID, Receipt, Reason
+	Return Kind = 5 // ID, Receipt
+	Retry  Kind = 6 // the jobs from ID to Last in State
+	Drop   Kind = 7 // the same
+)
+
+var kindNames = [...]string{Put: "put", Take: "take", Done: "done", Fail: "fail", Return: "return", Retry: "retry", Drop: "drop"}
+
+// Command is a change of one queue.
+type Command struct {
+	Kind     Kind       `cbor:"1,keyasint"`
+	Queue    string     `cbor:"2,keyasint"`
+	Value    []byte     `cbor:"3,keyasint,omitempty"`
+	Attempts uint64     `cbor:"4,keyasint,omitempty"` // the job is set aside after so many failures
+	Lock     string     `cbor:"5,keyasint,omitempty"`
+	Token    raft.Index `cbor:"6,keyasint,omitempty"`
+	ID       uint64     `cbor:"7,keyasint,omitempty"`
+	Receipt  raft.Index `cbor:"8,keyasint,omitempty"`
+	Reason   string     `cbor:"9,keyasint,omitempty"`
+	Last     uint64     `cbor:"10,keyasint,omitempty"` // 0: the newest job
+	State    State      `cbor:"11,keyasint,omitempty"` // 0: any
+}
+
+// CheckName returns an error that wraps ErrBadCommand if name is not a valid name of a queue.
+func CheckName(name string) error {
+	if lock.CheckName(name) != nil {
+		return fmt.Errorf("%w: the name %.80q must have 1 to %d letters, digits, or one of _ . @ -", ErrBadCommand, name, lock.MaxNameBytes)
+	}
+	return nil
+}
+
+// Encode returns the stored form.
+func (c Command) Encode() ([]byte, error) {
+	if err := c.check(); err != nil {
+		return nil, err
+	}
+	b, err := wire.Marshal(c)
+	if err != nil {
+		return nil, fmt.Errorf("encode a command for a queue: %w", err)
+	}
+	return append([]byte{format}, b...), nil
+}
+
+func isCommand(data []byte) bool { return len(data) > 0 && data[0] == format }
+
+func decode(data []byte) (c Command, ok bool) {
+	if !isCommand(data) {
+		return Command{}, false
+	}
+	if err := wire.Unmarshal(data[1:], &c); err != nil {
+		return Command{}, false
+	}
+	return c, c.check() == nil
+}
+
+func (c Command) endsAttempt() bool { return c.Kind == Done || c.Kind == Fail || c.Kind == Return }
+
+// check validates a command before encoding and after decoding.
+func (c Command) check() error {
+	switch {
+	case c.Kind < Put || c.Kind > Drop:
+		return fmt.Errorf("%w: unknown kind of command %d", ErrBadCommand, c.Kind)
+	case c.Kind == Put && (c.Attempts < 1 || c.Attempts > MaxAttempts):
+		return fmt.Errorf("%w: a job gets 1 to %d attempts, not %d", ErrBadCommand, MaxAttempts, c.Attempts)
+	case c.endsAttempt() && (c.ID == 0 || c.Receipt == 0):
+		return fmt.Errorf("%w: give the id and the receipt that came with the job", ErrBadCommand)
+	case len(c.Value) > kv.MaxValueBytes || len(c.Reason) > MaxReasonBytes:
+		return fmt.Errorf("%w: the value or the reason is too long", ErrBadCommand)
+	}
+	return CheckName(c.Queue)
+}
+
+// Describe describes a stored command for people. It reports false for a command of another package.
+func Describe(data []byte) (op, name, text string, ok bool) {
+	c, ok := decode(data)
+	switch {
+	case !ok:
+		return "", "", "", false
+	case c.Kind == Put:
+		text = fmt.Sprintf("%.200q", c.Value)
+	case c.Kind == Take:
+		text = fmt.Sprintf("under the lock %s (token %d)", c.Lock, c.Token)
+	case c.State != 0:
+		text = "all jobs of one state"
+	default:
+		text = fmt.Sprintf("job %d", c.ID)
+	}
+	return "queue " + kindNames[c.Kind], c.Queue, text, true
+}
+
+// Outcome tells why a command had no effect. The numbers are stored with idempotency keys.
+type Outcome uint8
+
+// The outcomes.
+const (
+	OK        Outcome = 0
+	Malformed Outcome = 1
+	Full      Outcome = 2
+	TooMany   Outcome = 3 // MaxQueues is reached
+	LockLost  Outcome = 4
+	JobLost   Outcome = 5 // the job has another receipt
+)
+
+// Result is the result of a Command.
+type Result struct {
+	Outcome Outcome
+	// ID is the job of a Put or Take; 0 if none was waiting. After Retry or Drop it is 0, or else a further
+	// command has to go on from ID to Last.
+	ID    uint64
+	Last  uint64
+	Count uint64 // of the jobs that Retry or Drop has changed
+}
+
+func (r Result) encode() []byte {
+	b := binary.AppendUvarint([]byte{byte(r.Outcome)}, r.ID)
+	b = binary.AppendUvarint(b, r.Last)
+	return binary.AppendUvarint(b, r.Count)
+}
+
+// ParseResult decodes the result of Apply. Other bytes give the outcome Malformed.
+func ParseResult(b []byte) Result {
+	in := wire.Reader{Rest: b}
+	r := Result{Outcome: Outcome(in.Byte()), ID: in.Number(), Last: in.Number(), Count: in.Number()}
+	if !in.End() {
+		return Result{Outcome: Malformed}
+	}
+	return r
+}

@@ -1,0 +1,71 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app"
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/raft/server"
+)
+
+// levelTimeout is the time in which the levels of all living members arrive after a join or an election.
+const levelTimeout = 5 * time.Second
+
+// requireLevel returns an error unless every member can apply commands of this level. Once the cluster
+// has used a level, it admits no device below it, so members that are off need not be asked again.
+func (a *agent) requireLevel(ctx context.Context, level int) error {
+	if err := a.Barrier(ctx); err != nil || a.locks.State().Level() >= level {
+		return err
+	}
+	timeout := time.After(levelTimeout)
+	for {
+		f, err := a.facts(ctx)
+		if err != nil {
+			return err
+		}
+		if len(f.Status.Members) == 0 { // its cluster may appear before the caller proposes
+			return a.errNoMembers()
+		}
+		older, unknown := f.Below(level)
+		if len(older)+len(unknown) == 0 {
+			return nil
+		}
+		select {
+		case <-time.After(judgeOften):
+			continue
+		case <-timeout:
+		case <-ctx.Done():
+		}
+		if len(older) > 0 {
+			return fmt.Errorf("%w: upgrade edgeraft on %s", app.ErrUpgradeNeeded, strings.Join(older, ", "))
+		}
+		return fmt.Errorf("%w: no word from %s; start it, or type: edgeraft members remove NAME", app.ErrUpgradeNeeded, strings.Join(unknown, ", "))
+	}
+}
+
+// UseLevel raises the level of the cluster, so that commands of this level may follow.
+func (a *agent) UseLevel(ctx context.Context, level int) error {
+	if a.locks.State().Level() >= level {
+		return nil
+	}
+	if err := a.requireLevel(ctx, level); err != nil || a.locks.State().Level() >= level {
+		return err
+	}
+	return a.locks.Raise(ctx, level)
+}
+
+// UseLevelOfRestore raises the level of the cluster to the one that the staged backup needs.
+func (a *agent) UseLevelOfRestore(ctx context.Context) error {
+	d := a.current()
+	if d == nil {
+		return a.errNotUp("restore")
+	}
+	var level int
+	if err := d.server.Look(ctx, func(server.At) { level = lock.LevelToAdopt(a.app.Staged()) }); err != nil {
+		return fmt.Errorf("read the level of the backup: %w", err)
+	}
+	return a.UseLevel(ctx, level)
+}
