@@ -83,6 +83,7 @@ func exposition(s api.Status) []byte {
 	x.locks(s.Locks)
 	x.services(s)
 	x.data(s.Services)
+	x.queues(s.Queues)
 	x.traffic(s.Traffic)
 	x.bridge(s.Bridge)
 	x.storage(s.Storage)
@@ -111,6 +112,17 @@ func (x *exposed) findings(s api.Status) {
 			seen[key] = true
 			x.sample("edgeraft_finding", 1, "code", f.Code, "level", f.Level, "device", f.Device)
 		}
+	}
+}
+
+func (x *exposed) queues(queues []api.Queue) {
+	const name = "edgeraft_queue_jobs"
+	x.family(name, gauge, "Jobs of each queue that has any, by state.")
+	for _, q := range queues {
+		x.sample(name, float64(q.Waiting), "queue", q.Name, "state", api.JobWaiting)
+		x.sample(name, float64(q.Running), "queue", q.Name, "state", api.JobRunning)
+		x.sample(name, float64(q.Paused), "queue", q.Name, "state", api.JobPaused)
+		x.sample(name, float64(q.Failed), "queue", q.Name, "state", api.JobFailed)
 	}
 }
 

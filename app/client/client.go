@@ -34,7 +34,8 @@ const (
 type Client struct {
 	socket string
 	http   *http.Client
-	key    Key // sent with changes of the state; an empty Text means no key
+	key    Key    // sent with changes of the state; an empty Text means no key
+	fence  *Fence // sent with changes of keys; may be nil
 }
 
 // New returns a client for the agent that serves socketPath. New does not connect. The first call

@@ -152,7 +152,7 @@ type position struct {
 // options prepares the next connection, and returns its options.
 func (p *position) options(wanted WatchOptions, oldAgent bool) WatchOptions {
 	p.events = nil
-	opts := WatchOptions{Prefix: wanted.Prefix, Current: p.present}
+	opts := WatchOptions{Prefix: wanted.Prefix, Current: p.present, Commands: wanted.Commands}
 	if !p.present {
 		opts.From = p.next
 	}

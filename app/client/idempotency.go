@@ -129,7 +129,8 @@ func IsTransient(err error) bool { _, again := retryAfter(err); return again }
 // settled reports whether an error is the final outcome of the change.
 func settled(err error) bool {
 	switch Code(err) {
-	case api.CodeCompareFailed, api.CodeNotFound, api.CodeStateFull, api.CodeConflict, api.CodeKeyReused, api.CodeKeyForgotten, api.CodeRanLately:
+	case api.CodeCompareFailed, api.CodeNotFound, api.CodeStateFull, api.CodeConflict, api.CodeKeyReused, api.CodeKeyForgotten, api.CodeRanLately,
+		api.CodeQueueFull, api.CodeLockLost:
 		return true
 	}
 	return false

@@ -77,7 +77,7 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, opts PutOpti
 	if opts.TTL != "" {
 		q.Set("ttl", opts.TTL)
 	}
-	r := keyCall(http.MethodPut, key, q)
+	r := keyCall(http.MethodPut, key, c.fenced(q))
 	r.body = bytes.NewReader(value)
 	applied, err := ask[api.Applied](ctx, c, r)
 	return applied.Index, err
@@ -94,6 +94,8 @@ type DeleteOptions struct {
 func (c *Client) Delete(ctx context.Context, key string, opts DeleteOptions) (uint64, error) {
 	q := url.Values{}
 	setIfIndex(q, opts.IfIndex)
+	q = c.fenced(q)
+	q.Del("ephemeral")
 	applied, err := ask[api.Applied](ctx, c, keyCall(http.MethodDelete, key, q))
 	return applied.Index, err
 }
@@ -160,7 +162,7 @@ func (c *Client) ListAll(ctx context.Context, prefix string, opts ListOptions) (
 
 // Txn commits a transaction. Then is applied if every compare holds, and Else otherwise.
 func (c *Client) Txn(ctx context.Context, txn api.Txn) (api.TxnResult, error) {
-	return ask[api.TxnResult](ctx, c, call{method: http.MethodPost, path: "/v1/txn", json: txn, keyed: true})
+	return ask[api.TxnResult](ctx, c, call{method: http.MethodPost, path: "/v1/txn", query: c.fenced(url.Values{}), json: txn, keyed: true})
 }
 
 // Propose commits an opaque command.

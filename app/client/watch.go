@@ -37,6 +37,9 @@ type WatchOptions struct {
 	Stale bool
 	// Progress adds events of the kinds api.KindCurrent, api.KindProgress and api.KindNoLeader.
 	Progress bool
+	// Commands leaves out the changes of keys. The agent keeps the newest commands apart from those, so From reaches
+	// further back. Prefix and Current must not be set.
+	Commands bool
 }
 
 // Watch calls each for every event, in order of index, without gap or repeat. It ends when the
@@ -71,6 +74,9 @@ func (opts WatchOptions) query() url.Values {
 	}
 	if opts.Progress {
 		q.Set("progress", "true")
+	}
+	if opts.Commands {
+		q.Set("commands", "true")
 	}
 	return q
 }

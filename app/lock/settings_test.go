@@ -41,7 +41,7 @@ func TestSnapshotLevels(t *testing.T) {
 	if got := hex.EncodeToString(snapshot); !strings.HasPrefix(got, "00020ca10281a301616b0241760302") {
 		t.Errorf("the format has changed: %s", got)
 	}
-	snapshot[1] = KnownLevel() + 1
+	snapshot[1] = byte(KnownLevel() + 1)
 	if err := l.app.Restore(snapshot); !errors.Is(err, wire.ErrVersion) {
 		t.Errorf("a snapshot of a later release: %v", err)
 	}

@@ -24,7 +24,8 @@ var tasks = []task{
 	}},
 	{"Run on one device", []command{lockCommand, onceCommand, locksCommand, locksMoveCommand}},
 	{"Share state", []command{
-		getCommand, putCommand, deleteCommand, listCommand, watchCommand, proposeCommand, syncCommand,
+		getCommand, putCommand, deleteCommand, listCommand, watchCommand, proposeCommand, presentCommand, syncCommand,
+		queuePutCommand, queueWorkCommand, queueListCommand, queueRetryCommand, queueDropCommand,
 		objectsListCommand, objectsDismissCommand, objectsDeleteCommand,
 	}},
 	{"Maintain devices", []command{

@@ -94,9 +94,11 @@ var putCommand = command{
 	name: "put", args: "KEY VALUE|-", min: 2, max: 2, scope: scopeAgent, json: true,
 	summary: "set a key and print the index of the change",
 	details: "With - the value comes from standard input, byte for byte.",
-	example: "edgeraft put door/front open\nedgeraft put temp/outside -5\nedgeraft put photo - < photo.jpg\nedgeraft put --if-index 0 lock mine      # only if there is no such key\nedgeraft put --ttl 30 alive/attic yes    # gone in 30 s unless put again",
+	example: "edgeraft put door/front open\nedgeraft put temp/outside -5\nedgeraft put photo - < photo.jpg\nedgeraft put --if-index 0 lock mine      # only if there is no such key\nedgeraft put --ttl 30 motion/attic yes   # gone in 30 s unless put again",
 	define: func(fs *flag.FlagSet) action {
 		ifIndex, key := ifIndexFlag(fs), keyFlags(fs)
+		fence := defineFenceFlags(fs)
+		fs.BoolVar(&fence.Ephemeral, "ephemeral", false, "the key expires when --lock ends")
 		ttl := fs.String("ttl", "", "the key expires after this `TIME`, such as 60 (seconds), 12h or 1d")
 		return func(ctx context.Context, inv *invocation) error {
 			if ifGiven(fs, "ttl", ttl) != nil && *ttl == "" {
@@ -107,7 +109,7 @@ var putCommand = command{
 				return err
 			}
 			return inv.changeKey(ctx, key, func(ctx context.Context, agent *client.Client) (uint64, error) {
-				return agent.Put(ctx, inv.args[0], value, client.PutOptions{IfIndex: *ifIndex, TTL: *ttl})
+				return fence.on(agent).Put(ctx, inv.args[0], value, client.PutOptions{IfIndex: *ifIndex, TTL: *ttl})
 			})
 		}
 	},
@@ -120,6 +122,7 @@ var deleteCommand = command{
 	example: "edgeraft delete door/front\nedgeraft delete --prefix door/\nedgeraft delete --if-index 17 lock     # only if it has not changed since",
 	define: func(fs *flag.FlagSet) action {
 		ifIndex, key := ifIndexFlag(fs), keyFlags(fs)
+		fence := defineFenceFlags(fs)
 		prefix := fs.String("prefix", "", "remove all keys that begin with this `PREFIX`")
 		return func(ctx context.Context, inv *invocation) error {
 			if (len(inv.args) == 0) == (*prefix == "") {
@@ -129,10 +132,10 @@ var deleteCommand = command{
 				if *ifIndex != nil || key.key.Text != "" {
 					return usageError{"--if-index and --idempotency-key are for a single KEY"}
 				}
-				return inv.deletePrefix(ctx, *prefix)
+				return inv.deletePrefix(ctx, *prefix, fence)
 			}
 			return inv.changeKey(ctx, key, func(ctx context.Context, agent *client.Client) (uint64, error) {
-				return agent.Delete(ctx, inv.args[0], client.DeleteOptions{IfIndex: *ifIndex})
+				return fence.on(agent).Delete(ctx, inv.args[0], client.DeleteOptions{IfIndex: *ifIndex})
 			})
 		}
 	},
@@ -150,7 +153,7 @@ func (inv *invocation) prefix(flag *string) string { return strings.Join(append(
 const deletedAtOnce = 50
 
 // deletePrefix removes all keys that begin with the prefix, and prints how many.
-func (inv *invocation) deletePrefix(ctx context.Context, prefix string) error {
+func (inv *invocation) deletePrefix(ctx context.Context, prefix string, fence *fenceFlags) error {
 	var keys []api.Operation
 	all, err := inv.list(ctx, prefix, false)
 	for _, item := range all.Items {
@@ -165,7 +168,7 @@ func (inv *invocation) deletePrefix(ctx context.Context, prefix string) error {
 	}
 	err = inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
 		for some := range slices.Chunk(keys, deletedAtOnce) {
-			if _, err := agent.Txn(ctx, api.Txn{Then: some}); err != nil {
+			if _, err := fence.on(agent).Txn(ctx, api.Txn{Then: some}); err != nil {
 				return err
 			}
 		}

@@ -77,6 +77,10 @@ func printStatus(out io.Writer, s api.Status, now time.Time, width int) {
 		fmt.Fprintln(out)
 		printLocks(out, s.Locks, now)
 	}
+	if len(s.Queues) > 0 {
+		fmt.Fprintln(out)
+		printQueues(out, s.Queues)
+	}
 	if len(s.Objects) > 0 {
 		fmt.Fprintln(out)
 		printObjects(out, s.Objects)

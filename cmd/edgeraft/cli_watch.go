@@ -24,6 +24,7 @@ var watchCommand = command{
 		cluster := fs.String("cluster-id", "", "refuse --from unless the cluster still has this `UUID`, which a recover changes")
 		prefix := prefixFlag(fs)
 		current := fs.Bool("current", false, "first the present keys, then every change")
+		commands := fs.Bool("commands", false, "only commands, which are kept longer than changes of keys")
 		stale := fs.Bool("stale", false, "begin at the state of this device, also without a leader")
 		giveUp := giveUpFlag(fs)
 		return func(ctx context.Context, inv *invocation) error {
@@ -33,7 +34,7 @@ var watchCommand = command{
 			if *cluster != "" && *from == 0 {
 				return usageError{"--cluster-id says whose index --from is; give both"}
 			}
-			opts := client.WatchOptions{From: *from, Cluster: strings.ToLower(*cluster), Prefix: inv.prefix(prefix), Current: *current, Stale: *stale}
+			opts := client.WatchOptions{From: *from, Cluster: strings.ToLower(*cluster), Prefix: inv.prefix(prefix), Current: *current, Stale: *stale, Commands: *commands}
 			return inv.follow(ctx, *giveUp, func(agent *client.Client, r client.Reconnect) error {
 				return agent.Follow(ctx, opts, r, func(e api.Event) error {
 					if e.Kind == api.KindCurrent && !inv.json {

@@ -1,4 +1,5 @@
-// Package held runs a function while this program holds a lock of the cluster.
+// Package held does what lasts only while this program holds a lock of the cluster: it runs a function, works on a
+// queue, or keeps a key present.
 package held
 
 import (

@@ -136,6 +136,8 @@ var cases = []struct {
 	}), "version 2 of the object bank"},
 	{"state_full", facts(status(func(s *api.Status) { s.State = api.State{Bytes: 15 << 20, LimitBytes: 16 << 20} })), "15 MiB of 16 MiB"},
 	{"idempotency_full", facts(func(f *Facts) { f.KeysRefusedFor = 90 * time.Second }), "room again in 1m30s"},
+	{"queue_failed", facts(func(f *Facts) { f.Status.Queues = []api.Queue{{Name: "water", Failed: 1}} }), "water has set jobs aside"},
+	{"queue_full", facts(func(f *Facts) { f.Status.Queues = []api.Queue{{Name: "water", Full: true}} }), "water is full"},
 	{"job_failed", facts(func(f *Facts) { f.FailedJobs = []FailedJob{{api.KeyJobFailed + "backup/cccccccccccccccc", "x"}} }), "backup could not start on shed"},
 	{"alarm_failed", facts(device(func(d *Device) { d.AlarmError = "no such file" })), "on_alarm: no such file"},
 	{"password_exposed", facts(device(func(d *Device) { d.PasswordExposedBy = []string{"bridge.broker"} })), "bridge.broker has no TLS"},

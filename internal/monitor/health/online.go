@@ -63,6 +63,8 @@ var online = []entry{
 	{"no_equal_standby", api.LevelLook, ofCluster, perService(noEqualStandby)},
 	{"backup_limit", api.LevelLook, ofCluster, nearBackupLimit},
 	{"job_failed", api.LevelLook, ofCluster, jobFailed},
+	{"queue_failed", api.LevelLook, ofCluster, queueFailed},
+	{"queue_full", api.LevelLook, ofCluster, queueFull},
 	{"object_stopped", api.LevelLook, ofCluster, objectStopped},
 	{"object_unsure", api.LevelLook, ofCluster, objectUnsure},
 	{"object_differs", api.LevelLook, ofCluster, objectDiffers},

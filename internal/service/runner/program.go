@@ -52,6 +52,11 @@ func takeTerminal() {
 
 // startProgram starts the guard, which starts the program unless startBy has passed.
 func (o Options) startProgram(token uint64, startBy raft.Time) (*program, error) {
+	return o.startWithInput(token, startBy, os.Stdin)
+}
+
+// startWithInput is startProgram with a standard input and further variables.
+func (o Options) startWithInput(token uint64, startBy raft.Time, input *os.File, env ...string) (*program, error) {
 	deadlinesIn, deadlines, err := os.Pipe()
 	if err != nil {
 		return nil, fmt.Errorf("make a pipe: %w", err)
@@ -63,14 +68,14 @@ func (o Options) startProgram(token uint64, startBy raft.Time) (*program, error)
 		return nil, fmt.Errorf("make a pipe: %w", err)
 	}
 	defer resultOut.Close()
-	p := &program{deadlines: deadlines, ended: make(chan Exit, 1), terminal: hasTerminal()}
+	p := &program{deadlines: deadlines, ended: make(chan Exit, 1), terminal: input == os.Stdin && hasTerminal()}
 	address := ""
 	if o.Address != nil {
 		address = o.Address.String()
 	}
 	p.guard = &exec.Cmd{
 		Path: "/proc/self/exe", Args: append([]string{guardName, strconv.FormatUint(uint64(startBy), 10), o.Agent.Socket(), address}, o.Command...),
-		Env: programEnv(o.env(token)...), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
+		Env: programEnv(append(o.env(token), env...)...), Stdin: input, Stdout: os.Stdout, Stderr: os.Stderr,
 		ExtraFiles:  []*os.File{deadlinesIn, resultOut},
 		SysProcAttr: &syscall.SysProcAttr{Setpgid: true, Foreground: p.terminal, Ctty: stdin},
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/service/lease"
 	"github.com/edgeraft/edgeraft/internal/service/vip"
 	"github.com/edgeraft/edgeraft/internal/sys/proctree"
@@ -119,6 +120,9 @@ type Files interface {
 // Run waits for the lock, runs the command and frees the lock. It returns the exit code of
 // the command. When ctx ends, the command gets SIGTERM.
 func Run(ctx context.Context, o Options) (code int, err error) {
+	if lock.IsSession(o.Name) { // the agent would take it, and no status would show it
+		return 0, lock.CheckName(o.Name)
+	}
 	if o.Workload == nil {
 		if err := checkRights(o.Command[0], os.Geteuid()); err != nil {
 			return 0, err

@@ -43,7 +43,7 @@ var mayImport = map[string]row{
 	"cmd/edgeraft": {ours: []string{
 		"internal/sys/safepath", "internal/data/replica", "internal/data/saved/history",
 		"internal/data/export", "internal/data/intake", "internal/sys/spool",
-		"internal/sys/executable", "internal/sys/parse", "app/api", "app/backup", "app/client", "app/envelope", "app/kv", "app/lock", "app/object", "app/queue", "boltlog", "discovery",
+		"internal/sys/executable", "internal/sys/parse", "app/api", "app/backup", "app/client", "app/client/held", "app/envelope", "app/kv", "app/lock", "app/object", "app/queue", "boltlog", "discovery",
 		"internal/agent",
 		"internal/config",
 		"internal/monitor/diagnosis", "internal/monitor/doctor",

@@ -1,0 +1,129 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/app/client/held"
+	"github.com/edgeraft/edgeraft/internal/sys/proctree"
+)
+
+// allowEvery is how often a worker passes the deadline of its job on to the guard.
+const allowEvery = 200 * time.Millisecond
+
+// Worker runs a command for each job of a queue. The guard ends the command before another worker can get the job.
+type Worker struct {
+	Agent   *client.Client
+	Queue   string
+	Command []string
+	TTL     time.Duration // 0: the agent's default
+	MaxTime time.Duration // of one attempt; 0: no limit
+	Log     func(format string, args ...any)
+}
+
+// Run works until ctx ends. It also ends if the command cannot start, because all jobs would fail.
+func (w Worker) Run(ctx context.Context) error {
+	if err := checkRights(w.Command[0], os.Geteuid()); err != nil {
+		return err
+	}
+	proctree.AdoptOrphans()
+	working, stop := context.WithCancel(ctx)
+	defer stop()
+	var unstarted error
+	opts := held.Options{TTL: w.TTL, Report: func(err error) { w.Log("%v", err) }}
+	err := held.Work(working, w.Agent, w.Queue, opts, func(ctx context.Context, job held.Job) error {
+		err := w.attempt(ctx, job)
+		if _, ok := errors.AsType[StartError](err); ok {
+			unstarted = err
+			stop()
+		} else if err != nil {
+			w.Log("job %d, attempt %d: %v", job.ID, job.Attempts, err)
+		}
+		return err
+	})
+	return cmp.Or(unstarted, err)
+}
+
+func (w Worker) attempt(ctx context.Context, job held.Job) error {
+	input, err := memoryFile(job.Value)
+	if err != nil {
+		return StartError(err.Error())
+	}
+	defer input.Close()
+	guarded := Options{Agent: w.Agent, Name: job.Fence.Lock, Command: w.Command}
+	p, err := guarded.startWithInput(job.Fence.Token, job.Deadline(), input,
+		"EDGERAFT_QUEUE="+w.Queue, "EDGERAFT_JOB="+strconv.FormatUint(job.ID, 10), "EDGERAFT_ATTEMPT="+strconv.Itoa(job.Attempts))
+	if err != nil {
+		return StartError(err.Error())
+	}
+	defer reapGroup(p.guard.Process.Pid)
+	if w.MaxTime > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, w.MaxTime)
+		defer cancel()
+	}
+	exit := awaitExit(ctx, p, job)
+	return w.result(exit, context.Cause(ctx))
+}
+
+// result does not trust the exit code of a command that was stopped. Many programs answer SIGTERM with 0.
+func (w Worker) result(exit Exit, stopped error) error {
+	switch {
+	case exit.Err != nil:
+		return exit.Err
+	case errors.Is(stopped, context.DeadlineExceeded):
+		return fmt.Errorf("stopped after --max-time %v", w.MaxTime)
+	case errors.Is(stopped, held.ErrLost):
+		return errors.New("stopped, because the cluster does not answer; the job returns to the queue")
+	case stopped != nil:
+		return errors.New("stopped; the job returns to the queue")
+	case exit.Code != 0:
+		return fmt.Errorf("exit code %d", exit.Code)
+	}
+	return nil
+}
+
+// awaitExit stops the program when ctx ends.
+func awaitExit(ctx context.Context, p *program, job held.Job) Exit {
+	allow := time.NewTicker(allowEvery)
+	defer allow.Stop()
+	stop := ctx.Done()
+	var kill <-chan time.Time
+	for {
+		select {
+		case exit := <-p.Ended():
+			return exit
+		case <-allow.C:
+			p.Allow(job.Deadline())
+		case <-stop:
+			stop = nil
+			kill = time.After(DefaultStopTimeout)
+			p.Signal(syscall.SIGTERM)
+		case <-kill:
+			p.Allow(0)
+		}
+	}
+}
+
+// memoryFile returns a file with this content that is on no card. Unlike a pipe, it needs no reader.
+func memoryFile(content []byte) (*os.File, error) {
+	fd, err := unix.MemfdCreate("job", unix.MFD_CLOEXEC)
+	if err != nil {
+		return nil, fmt.Errorf("create the input of the command: %w", err)
+	}
+	f := os.NewFile(uintptr(fd), "job")
+	if _, err := f.WriteAt(content, 0); err != nil {
+		_ = f.Close()
+		return nil, fmt.Errorf("write the input of the command: %w", err)
+	}
+	return f, nil
+}
