@@ -17,7 +17,7 @@ mkdir -p "$state"
 
 go test -c -o "$state/rafttest.test" ./raft/rafttest
 
-for kind in Sim Founding Rescue Locks Objects; do
+for kind in Sim Founding Rescue Locks Objects Queues; do
 	next=$(cat "$state/$kind-$first" 2>/dev/null || echo "$first")
 	while [ "$next" -lt $((first + seeds)) ]; do
 		"$state/rafttest.test" -test.run "$kind\$" -test.v -test.timeout 0 -seeds $block -first "$next" >"$state/$kind.log" 2>&1 || {

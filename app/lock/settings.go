@@ -118,6 +118,9 @@ func (a *Agent) Set(ctx context.Context, next Setting) error {
 	return a.propose(ctx, record{Kind: kindSet, Setting: &next})
 }
 
+// Raise encodes the command of Agent.Raise.
+func Raise(level int) ([]byte, error) { return encode(record{Kind: kindLevel, Level: level}) }
+
 // Raise makes level the lowest level of the cluster. All members must have that level.
 func (a *Agent) Raise(ctx context.Context, level int) error {
 	return a.propose(ctx, record{Kind: kindLevel, Level: level})

@@ -3,6 +3,7 @@ package lock
 import (
 	"encoding/hex"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -78,5 +79,21 @@ func TestRaisedLevelLasts(t *testing.T) {
 	restored := newLog(t).app
 	if err := restored.Restore(l.app.Snapshot()); err != nil || restored.Level() != LevelObjects {
 		t.Errorf("%v, level %d", err, restored.Level())
+	}
+}
+
+func TestLargestStateFitsOneRecord(t *testing.T) {
+	const most = 1 << 62
+	device := raft.NodeID(strings.Repeat("a", raft.NodeIDLen))
+	session := Lock{Name: strings.Repeat("n", MaxNameBytes), Owner: device, Token: most, TTL: MaxTTL, Since: most, Boot: most, Agent: most}
+	full := Lock{session.Name, device, most, MaxTTL, strings.Repeat("a", MaxAddressBytes), most, device, device, most, device, most, most, most, most, MaxTTL}
+	setting := Setting{strings.Repeat("k", MaxSettingKeyBytes), make([]byte, MaxSettingBytes), most}
+	largest := stored{
+		Level:    KnownLevel(),
+		Locks:    slices.Concat(slices.Repeat([]Lock{full}, MaxLocks), slices.Repeat([]Lock{session}, MaxSessions)),
+		Settings: slices.Repeat([]Setting{setting}, MaxSettings),
+	}
+	if _, _, err := split(largest.encode()); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -36,6 +36,7 @@ type Result struct {
 	Recovery                             int // ticks from the end of the faults to convergence
 	Locks                                LockStats
 	Objects                              ObjectStats
+	Queues                               QueueStats
 	Violation                            *Violation
 }
 

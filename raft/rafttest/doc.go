@@ -23,7 +23,8 @@
 //	go test ./raft/rafttest -run Scripts [-update]
 //
 // There are other campaigns for foundings (founding_campaign.go), for locks
-// (locks_campaign.go), for replicated objects (objects_campaign.go), and for
+// (locks_campaign.go), for replicated objects (objects_campaign.go), for queues
+// (queues_campaign.go), and for
 // recoveries from a lost majority (rescue_campaign.go). The last one has two
 // clusters on one network, each with its own invariants.
 //

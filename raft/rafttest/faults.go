@@ -24,6 +24,8 @@ type profile struct {
 	damage        int  // damaged pieces per thousand
 	shop          bool // the App is the key/value state, with clients
 	full          bool // disks are sometimes full, and some entries are large
+
+	queues bool // a run with locks also has a queue
 }
 
 func newProfile(r *Rand) profile {

@@ -7,6 +7,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/app/queue"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -77,6 +78,8 @@ func (s *LockStats) add(o LockStats) {
 type lockDevice struct {
 	*envelope.App
 	locks     *lock.App
+	keys      *kv.Store
+	queues    *queue.App // only in runs with a queue
 	lessor    *lock.Lessor
 	holder    *lock.Holder
 	start     lock.Start
@@ -86,9 +89,14 @@ type lockDevice struct {
 }
 
 func (w *lockWorld) open(n *Node) App {
-	locks, start := lock.New(kv.New(kv.Options{})), lock.Start{Boot: w.boots[n], Agent: n.boot}
+	keys := kv.New(kv.Options{})
+	locks, start := lock.New(keys), lock.Start{Boot: w.boots[n], Agent: n.boot}
+	var queues *queue.App
+	if w.profile.queues {
+		locks, queues = w.stackQueues(keys)
+	}
 	d := &lockDevice{
-		App: envelope.New(locks), locks: locks, start: start, acquiring: map[string]bool{}, stats: &w.stats,
+		App: envelope.New(locks), locks: locks, keys: keys, queues: queues, start: start, acquiring: map[string]bool{}, stats: &w.stats,
 		lessor: lock.NewLessor(&locks.State, n.ID), holder: lock.NewHolder(&locks.State, n.ID, start),
 	}
 	d.lessor.Gone = w.seemsGone
@@ -194,7 +202,7 @@ func (w *lockWorld) releaseUnclaimed() {
 		if locks := d.holder.Unclaimed(n.now()); len(locks) > 0 {
 			w.stats.Unclaimed += len(locks)
 			w.tracef("%v frees %v, for which no wrapper asks", n, locks)
-			command, err := lock.Release(0, locks...)
+			command, err := lock.Release(0, locks[:min(len(locks), lock.MaxRelease)]...)
 			d.releasing = w.proposeLock(n, command, err)
 		} else if step, due := d.holder.Expire(n.now()); due {
 			d.releasing = w.expire(n, step)

@@ -117,29 +117,6 @@ func (w *objectWorld) addReplicas() {
 	}
 }
 
-// call proposes a command on a node, and cancels it after a while. then gets nil
-// if the command is not known to be committed. It may send input to a node.
-func (w *objectWorld) call(n *Node, command []byte, then func(*envelope.Result)) {
-	op := w.Propose(n.Index, command)
-	answer := func() {
-		if op.Outcome != Committed {
-			w.clock.after(w.rng.Between(Tick, 3*Tick), func() { then(nil) })
-			return
-		}
-		r, err := envelope.ParseResult(op.Result)
-		if err != nil {
-			w.violate("results can be read", "%v: %v", n, err)
-		}
-		w.clock.after(1, func() { then(&r) })
-	}
-	if op.Outcome != Open {
-		answer()
-		return
-	}
-	op.Then = answer
-	w.clock.after(w.rng.Between(1, timeout*Tick), func() { w.Cancel(op) })
-}
-
 // objectAnswer is the result of a committed command of package object.
 type objectAnswer struct {
 	object.Result
@@ -147,14 +124,14 @@ type objectAnswer struct {
 	repeated bool
 }
 
-// change is call for a command of package object. An empty key means none.
+// change is callWith for a command of package object. An empty key means none.
 func (w *objectWorld) change(n *Node, key string, command []byte, then func(*objectAnswer)) {
 	wrapped, err := envelope.Command(key, 0, command)
 	if err != nil {
 		w.violate("commands can be encoded", "key %q: %v", key, err)
 		return
 	}
-	w.call(n, wrapped, func(r *envelope.Result) {
+	w.callWith(w.rng, n, wrapped, func(r *envelope.Result) {
 		if r == nil {
 			then(nil)
 			return

@@ -55,7 +55,7 @@ func (w *objectWorld) restore(b objectBackup) {
 
 // sendRestore repeats each command of a restore until it is committed.
 func (w *objectWorld) sendRestore(commands [][]byte) {
-	w.call(w.anyNode(), commands[0], func(r *envelope.Result) {
+	w.callWith(w.rng, w.anyNode(), commands[0], func(r *envelope.Result) {
 		switch {
 		case w.ending:
 		case r == nil:

@@ -33,6 +33,8 @@ type bug struct {
 	locks bool
 	// objects: the campaign of replicated objects must find the bug.
 	objects bool
+	// queues: the campaign of queues must find the bug.
+	queues bool
 }
 
 // hunk replaces lines of one file.
@@ -116,6 +118,10 @@ func (b *bug) read(line string) (err error) {
 		return err
 	case key == "objects":
 		b.objects = true
+		b.seeds, err = strconv.ParseUint(rest, 10, 32)
+		return err
+	case key == "queues":
+		b.queues = true
 		b.seeds, err = strconv.ParseUint(rest, 10, 32)
 		return err
 	case key == "scene":

@@ -11,6 +11,7 @@ const (
 	defaultFoundings = 100
 	defaultRescues   = 40
 	defaultLocks     = 20
+	defaultQueues    = 4
 	defaultObjects   = 15
 	directedRuns     = 12 // per situation with locks
 )

@@ -9,6 +9,7 @@ const (
 	defaultFoundings = 2000
 	defaultRescues   = 150
 	defaultLocks     = 150
+	defaultQueues    = 40
 	defaultObjects   = 100
 	directedRuns     = 60 // per situation with locks
 )

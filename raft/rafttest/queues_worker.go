@@ -1,0 +1,146 @@
+package rafttest
+
+import (
+	"fmt"
+
+	"github.com/edgeraft/edgeraft/app/envelope"
+	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/app/queue"
+)
+
+// queueWorker is a program that follows the rules of the socket for workers. It outlasts restarts of its agent.
+type queueWorker struct {
+	w *queueWorld
+	n *Node
+
+	session  lock.Held // without a token while the worker has none
+	leaseEnd Time
+	job      *queue.Job
+	verdict  queue.Kind // on the job, once the work has ended
+	calling  bool       // a change is under way
+	reported Time       // when the last attempt was settled
+}
+
+func (w *queueWorld) addWorker(n *Node) {
+	p := &queueWorker{w: w, n: n}
+	w.workers = append(w.workers, p)
+	p.step()
+}
+
+func (p *queueWorker) works() bool {
+	return p.job != nil && p.verdict == 0 && p.w.clock.now < p.leaseEnd
+}
+
+// mishap is true by chance, in thousandths, while there are faults.
+func (p *queueWorker) mishap(chance int) bool { return !p.w.ending && p.w.rng.Chance(chance) }
+
+func (p *queueWorker) step() {
+	w := p.w
+	pause := p.n.real(w.ttl / lock.SteadyRenewalsPerTTL)
+	if p.mishap(15) {
+		pause *= 30 // the process stalls
+	}
+	w.clock.after(w.rng.Between(pause/2, pause), p.step)
+	if p.n.core == nil || p.n.paused > w.clock.now {
+		return
+	}
+	w.keysHaveSessions(locksOf(p.n))
+	if p.session.Token != 0 {
+		p.renew()
+	}
+	switch {
+	case p.calling || p.n.core == nil:
+	case p.mishap(10): // the process dies, and a new one starts
+		*p = queueWorker{w: w, n: p.n}
+	case p.job != nil:
+		p.work()
+	case p.session.Token == 0:
+		p.open()
+	case locksOf(p.n).queues.Prospect(queueName, p.session.Token, p.n.core.ClusterTime()).Ready > 0:
+		p.change(queue.Command{Kind: queue.Take, Lock: p.session.Name, Token: p.session.Token}, func(queue.Result) {})
+	}
+}
+
+// open takes a session, and puts an ephemeral key at any later time.
+func (p *queueWorker) open() {
+	w := p.w
+	w.sessions++
+	name := fmt.Sprint(lock.SessionPrefix, w.sessions)
+	p.calling = true
+	w.submit(p.n, "", w.encoded(lock.Acquire(name, p.n.ID, w.ttl, "", locksOf(p.n).start)), func(r *envelope.Result) {
+		p.calling = false
+		if r == nil {
+			return
+		}
+		p.session = lock.Held{Name: name, Token: r.Index}
+		put := w.encoded(kv.Fenced(w.encoded(kv.Put(name, nil, nil)), kv.Fence{Lock: name, Token: r.Index, Ephemeral: true}))
+		w.After(1+w.rng.Intn(3*w.ttlTicks()), func() {
+			w.submit(p.n, "", put, func(*envelope.Result) { w.counts.Present++ })
+		})
+	})
+}
+
+// renew also looks for the job of the session, as a take does after its read.
+func (p *queueWorker) renew() {
+	w := p.w
+	asked := w.clock.now
+	session := p.session
+	w.renewLate(&wrapper{w: w.lockWorld, n: p.n}, session, func(holds bool) {
+		if p.session != session {
+			return
+		}
+		if !holds {
+			p.session = lock.Held{}
+			return
+		}
+		p.leaseEnd = max(p.leaseEnd, asked+p.n.real(w.ttl*8/10))
+		if job := locksOf(p.n).queues.Prospect(queueName, session.Token, 0).Job; job != nil && p.job == nil && asked > p.reported {
+			p.job = job
+			w.handedOut(job, asked)
+		}
+		w.worksAlone(p)
+	})
+}
+
+// work ends the attempt after a while, and reports that until it has an answer.
+func (p *queueWorker) work() {
+	record := p.w.recordOf(p.job)
+	switch {
+	case p.verdict != 0:
+	case p.mishap(700):
+		return
+	case p.mishap(250):
+		p.verdict = queue.Fail
+	case p.mishap(250):
+		p.verdict = queue.Return
+	default:
+		p.verdict = queue.Done
+		record.worked = true
+	}
+	p.change(queue.Command{Kind: p.verdict, ID: p.job.ID, Receipt: p.job.Receipt}, func(r queue.Result) {
+		if r.Outcome == queue.JobLost {
+			p.w.counts.Overtaken++
+		} else if p.verdict == queue.Done && record.doneAt == 0 {
+			record.doneAt = p.w.clock.now
+		}
+		p.job = nil
+		p.verdict = 0
+		p.reported = p.w.clock.now
+	})
+}
+
+// change calls answered if the command is known to be committed. Sometimes a copy of it arrives much later.
+func (p *queueWorker) change(c queue.Command, answered func(queue.Result)) {
+	w := p.w
+	p.calling = true
+	w.change(p.n, "", c, func(r *queue.Result) {
+		p.calling = false
+		if r != nil {
+			answered(*r)
+		}
+	})
+	if p.mishap(200) {
+		w.After(1+w.rng.Intn(2*w.ttlTicks()), func() { w.change(p.n, "", c, func(*queue.Result) {}) })
+	}
+}
