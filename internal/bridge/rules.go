@@ -4,13 +4,9 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
-	"strings"
 
-	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/access"
 )
-
-// ownPrefixes begin the keys of edgeraft itself. They hold the files of services, and admit devices.
-var ownPrefixes = []string{kv.HiddenPrefix, "edgeraft/"}
 
 // Rules say what the clients of the broker may do.
 type Rules struct {
@@ -31,22 +27,5 @@ func (r Rules) Sum() uint32 {
 	return max(crc32.ChecksumIEEE([]byte(text)), 1)
 }
 
-func (r Rules) reads(key string) bool  { return below(key, r.Read) && !below(key, ownPrefixes) }
-func (r Rules) writes(key string) bool { return below(key, r.Write) && !below(key, ownPrefixes) }
-
-func below(key string, prefixes []string) bool {
-	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(key, p) })
-}
-
-// CheckPrefix returns why a prefix of Rules cannot mean what its author wants.
-func CheckPrefix(prefix string) error {
-	switch {
-	case below(prefix, ownPrefixes):
-		return fmt.Errorf("the keys below %q belong to edgeraft and are never shared; give the beginning of a key, as \"house/\"", prefix)
-	case slices.ContainsFunc(strings.Split(prefix, "/"), isWildcard) || strings.HasSuffix(prefix, "*"):
-		return fmt.Errorf("%q is a pattern; give the beginning of a key, as \"house/\"", prefix)
-	}
-	return kv.CheckKey(prefix)
-}
-
-func isWildcard(level string) bool { return level == "+" || level == "#" || level == "*" }
+func (r Rules) reads(key string) bool  { return access.Covers(r.Read, key) }
+func (r Rules) writes(key string) bool { return access.Covers(r.Write, key) }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/app/access"
 	"github.com/edgeraft/edgeraft/internal/bridge"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
@@ -43,7 +44,7 @@ func checkNothing(*Config) error       { return nil }
 func checkPrefixes(prefixes []string) error {
 	var errs []error
 	for _, prefix := range prefixes {
-		errs = append(errs, bridge.CheckPrefix(prefix))
+		errs = append(errs, access.CheckPrefix(prefix))
 	}
 	return errors.Join(errs...)
 }

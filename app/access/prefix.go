@@ -1,0 +1,62 @@
+package access
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/app/kv"
+)
+
+// ownPrefixes begin the keys of edgeraft itself. They hold the files of services, and admit devices.
+var ownPrefixes = []string{kv.HiddenPrefix, "edgeraft/"}
+
+// NoKeys is a prefix that no key has.
+const NoKeys = "\x00"
+
+// Covers reports whether a key begins with one of the prefixes. No prefix covers edgeraft's own keys.
+func Covers(prefixes []string, key string) bool { return below(key, prefixes) && !Reserved(key) }
+
+// Reserved reports whether a key belongs to edgeraft itself.
+func Reserved(key string) bool { return below(key, ownPrefixes) }
+
+func below(key string, prefixes []string) bool {
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(key, p) })
+}
+
+// Narrow returns a prefix of all covered keys that begin with wanted. If exact is false, it also has keys
+// that are not covered.
+func Narrow(prefixes []string, wanted string) (prefix string, exact bool) {
+	if !below(wanted, prefixes) {
+		switch inner := within(prefixes, wanted); len(inner) {
+		case 0:
+			return NoKeys, true
+		case 1:
+			wanted = inner[0]
+		default:
+			return wanted, false
+		}
+	}
+	if Reserved(wanted) {
+		return NoKeys, true
+	}
+	return wanted, len(within(ownPrefixes, wanted)) == 0
+}
+
+// within returns the prefixes that begin with outer.
+func within(prefixes []string, outer string) []string {
+	return slices.DeleteFunc(slices.Clone(prefixes), func(p string) bool { return !strings.HasPrefix(p, outer) })
+}
+
+// CheckPrefix returns why a prefix cannot mean what its author wants.
+func CheckPrefix(prefix string) error {
+	switch {
+	case Reserved(prefix):
+		return fmt.Errorf("the keys below %q belong to edgeraft and are never shared; give the beginning of a key, as \"house/\"", prefix)
+	case slices.ContainsFunc(strings.Split(prefix, "/"), isWildcard) || strings.HasSuffix(prefix, "*"):
+		return fmt.Errorf("%q is a pattern; give the beginning of a key, as \"house/\"", prefix)
+	}
+	return kv.CheckKey(prefix)
+}
+
+func isWildcard(level string) bool { return level == "+" || level == "#" || level == "*" }
