@@ -22,7 +22,7 @@ func (s *Server) nodeStatus(req *request) (api.Status, error) {
 		return api.Status{}, fail(http.StatusServiceUnavailable, api.CodeInternal,
 			"the agent did not tell its status within %v; it is overloaded or stuck, see its log", statusTimeout)
 	}
-	return status, err
+	return req.visibleStatus(status), err
 }
 
 func (s *Server) status(_ context.Context, req *request) (any, error) { return s.nodeStatus(req) }

@@ -81,12 +81,12 @@ func (s *Server) list(ctx context.Context, req *request) (any, error) {
 	if err := s.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
-	found := s.Store.List(kv.ListQuery{Prefix: prefix, After: after, Limit: int(limit)})
+	found := s.readablePage(req, kv.ListQuery{Prefix: prefix, After: after, Limit: int(limit)})
 	size := 0
 	for _, it := range found.Items {
 		size += eventOverhead + len(it.Key) + len(it.Value)
 	}
-	release, err := req.takeRoom(s.answers, sentFactor*size)
+	release, err := req.takeRoom(s.capacityFor(req.r).answers, sentFactor*size)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/edgeraft/edgeraft/app/access"
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
@@ -55,7 +56,9 @@ func (s *Server) listObjects(ctx context.Context, req *request) (any, error) {
 	answer := api.Objects{Objects: []api.Object{}}
 	if s.Objects != nil {
 		for _, o := range s.Objects.State.List() {
-			answer.Objects = append(answer.Objects, DescribeObject(cluster, o, s.Store))
+			if req.allows(access.Object, o.Name) {
+				answer.Objects = append(answer.Objects, DescribeObject(cluster, o, s.Store))
+			}
 		}
 	}
 	return answer, err

@@ -166,7 +166,7 @@ func (s *Server) reportProgram(ctx context.Context, req *request, report api.Pro
 	if err := errors.Join(req.invalid, lock.CheckName(req.name)); err != nil {
 		return nil, err
 	}
-	ended, err := s.Services.Programs.Report(req.name, wrapper, seq, report)
+	ended, err := s.Services.Programs.Report(req.name, wrapper, seq, req.permittedReport(report))
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,9 @@ func (s *Server) txn(ctx context.Context, req *request, body txnBody) (any, erro
 	if err != nil {
 		return nil, err
 	}
+	if err := req.mayTransact(txn); err != nil {
+		return nil, err
+	}
 	command, err := kv.Txn(txn)
 	if err != nil {
 		return nil, err

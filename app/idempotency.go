@@ -29,7 +29,7 @@ func (req *request) readKey(e endpoint) error {
 	case !e.keyed && !e.repeatable:
 		return badRequest("this call takes no %s, since a repetition could do it once more", api.HeaderKey)
 	}
-	req.key = keys[0]
+	req.key = req.scopedKey(keys[0])
 	if len(sinces) == 0 {
 		return nil
 	}

@@ -32,14 +32,14 @@ var ErrInUse = errors.New("another agent is serving this socket")
 // socket of a dead agent. It never removes a socket that a process serves, or a file of another
 // type.
 func Listen(path, group string) (net.Listener, error) {
-	l, err := listen(path, group)
+	l, err := listen(path, func(path string) error { return share(path, group) })
 	if err != nil {
 		return nil, fmt.Errorf("making the socket %s: %w", path, err)
 	}
 	return l, nil
 }
 
-func listen(path, group string) (net.Listener, error) {
+func listen(path string, setMode func(path string) error) (net.Listener, error) {
 	path, err := filepath.Abs(path) // a path that begins with @ would be an abstract socket instead of a file
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func listen(path, group string) (net.Listener, error) {
 	if err != nil {
 		return nil, errors.Join(err, filelock.Close(lock))
 	}
-	if err := share(path, group); err != nil {
+	if err := setMode(path); err != nil {
 		return nil, errors.Join(err, l.Close(), filelock.Close(lock))
 	}
 	return &lockedListener{l, lock}, nil

@@ -8,9 +8,10 @@ import (
 )
 
 // fromRoot reports whether the caller is root, or the user of the agent, who owns all its data anyway.
+// At a limited socket nobody is.
 func (req *request) fromRoot() bool {
 	peer, ok := req.r.Context().Value(http.LocalAddrContextKey).(peerAddr)
-	return ok && (peer.uid == 0 || int(peer.uid) == os.Geteuid())
+	return ok && req.grant() == nil && (peer.uid == 0 || int(peer.uid) == os.Geteuid())
 }
 
 // process returns the ID of the caller's process, or 0 if the agent cannot see it.

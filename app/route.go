@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/app/access"
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
@@ -21,6 +22,7 @@ type endpoint struct {
 	keyed      bool              // a repetition with the same Idempotency-Key has no effect
 	repeatable bool              // it asks for a state, so it accepts an Idempotency-Key without storing it
 	exempt     bool              // not counted in maxRequests
+	right      right             // what a limited socket needs for the call; nil: only the main socket has it
 	// serve returns the answer, which is sent as JSON, or nil if it has sent the answer itself. ctx
 	// ends after the timeout of the call, or when the caller disconnects.
 	serve handler
@@ -52,23 +54,27 @@ func smallBody(*Server) int   { return maxSmallBody }
 
 // fixedPaths has the calls with a fixed path.
 var fixedPaths = map[string][]endpoint{
-	"/v1/propose": {{method: http.MethodPost, params: []string{"timeout"}, body: valueBody, keyed: true, serve: (*Server).propose}},
-	"/v1/txn":     {{method: http.MethodPost, params: []string{"timeout"}, body: (*Server).maxTxnBody, keyed: true, serve: withJSON((*Server).txn)}},
+	"/v1/propose": {{method: http.MethodPost, params: []string{"timeout"}, body: valueBody, keyed: true, right: toPropose, serve: (*Server).propose}},
+	"/v1/txn":     {{method: http.MethodPost, params: []string{"timeout"}, body: (*Server).maxTxnBody, keyed: true, right: anyGrant, serve: withJSON((*Server).txn)}},
 	"/v1/kv": {{method: http.MethodGet, params: []string{"prefix", "after", "limit", "consistency", "timeout"},
-		serve: (*Server).list}},
+		right: anyGrant, serve: (*Server).list}},
 	"/v1/backup":  {{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: (*Server).backup}},
 	"/v1/recover": {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, serve: withJSON((*Server).recoverCluster)}},
 	"/v1/restore": {{method: http.MethodPost, params: []string{"timeout"}, stream: true, serve: (*Server).restore}},
-	"/v1/watch":   {{method: http.MethodGet, params: []string{"from", "cluster", "prefix", "current", "progress", "consistency", "timeout"}, exempt: true, serve: (*Server).watch}},
+	"/v1/watch":   {{method: http.MethodGet, params: []string{"from", "cluster", "prefix", "current", "progress", "consistency", "timeout"}, exempt: true, right: anyGrant, serve: (*Server).watch}},
 	"/v1/events":  {{method: http.MethodGet, params: []string{"from"}, exempt: true, serve: (*Server).events}},
-	"/v1/status":  {{method: http.MethodGet, exempt: true, serve: (*Server).status}},
+	"/v1/status":  {{method: http.MethodGet, exempt: true, right: anyGrant, serve: (*Server).status}},
 	"/v1/members": {
 		{method: http.MethodGet, serve: (*Server).members},
 		{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, repeatable: true, serve: withJSON((*Server).addMember)},
 	},
+	"/v1/access": {
+		{method: http.MethodGet, exempt: true, serve: (*Server).limitedSockets},
+		{method: http.MethodPost, exempt: true, serve: (*Server).limitedSockets},
+	},
 	"/v1/probe":      {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).probe}},
-	"/v1/locks":      {{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: (*Server).listLocks}},
-	"/v1/objects":    {{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: (*Server).listObjects}},
+	"/v1/locks":      {{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: anyGrant, serve: (*Server).listLocks}},
+	"/v1/objects":    {{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: anyGrant, serve: (*Server).listObjects}},
 	"/v1/transfer":   {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).transfer}},
 	"/v1/init":       {{method: http.MethodPost, params: []string{"timeout"}, repeatable: true, serve: (*Server).found}},
 	"/v1/join":       {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, repeatable: true, serve: withJSON((*Server).join)}},
@@ -76,8 +82,8 @@ var fixedPaths = map[string][]endpoint{
 	"/v1/keys":       {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, serve: withJSON((*Server).changeKeys)}},
 	"/v1/web":        {{method: http.MethodPost, params: []string{"port", "timeout"}, serve: (*Server).openPage}},
 	"/v1/shutdown":   {{method: http.MethodPost, params: []string{"timeout"}, serve: withServices(forRoot((*Server).announceShutdown))}},
-	"/healthz":       {{method: http.MethodGet, exempt: true, serve: (*Server).healthz}},
-	"/readyz":        {{method: http.MethodGet, exempt: true, serve: (*Server).readyz}},
+	"/healthz":       {{method: http.MethodGet, exempt: true, right: anyGrant, serve: (*Server).healthz}},
+	"/readyz":        {{method: http.MethodGet, exempt: true, right: anyGrant, serve: (*Server).readyz}},
 	"/metrics":       {{method: http.MethodGet, exempt: true, serve: (*Server).metrics}},
 }
 
@@ -91,9 +97,9 @@ const (
 
 // keyCalls has the calls on one key. The key is the rest of the path.
 var keyCalls = []endpoint{
-	{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: (*Server).get},
-	{method: http.MethodPut, params: []string{"if_index", "ttl", "timeout"}, body: valueBody, keyed: true, serve: (*Server).put},
-	{method: http.MethodDelete, params: []string{"if_index", "timeout"}, keyed: true, serve: (*Server).delete},
+	{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: named(access.Read), serve: (*Server).get},
+	{method: http.MethodPut, params: []string{"if_index", "ttl", "timeout"}, body: valueBody, keyed: true, right: toChangeKey, serve: (*Server).put},
+	{method: http.MethodDelete, params: []string{"if_index", "timeout"}, keyed: true, right: toChangeKey, serve: (*Server).delete},
 }
 
 // memberCalls has the calls on one member, by the part of the path after the ID.
@@ -111,16 +117,16 @@ var memberCalls = map[string][]endpoint{
 
 // lockCalls has the calls on one lock, by the part of the path after the name.
 var lockCalls = map[string][]endpoint{
-	"acquire": {{method: http.MethodPost, params: []string{"ttl", "lease", "wait", "address", "priority", "every", "data", "timeout"}, serve: guarded((*Server).acquireLock)}},
-	"renew":   {{method: http.MethodPost, params: []string{"token", "late", "timeout"}, serve: guarded((*Server).renewLock)}},
-	"release": {{method: http.MethodPost, params: []string{"token", "timeout"}, serve: guarded((*Server).releaseLock)}},
+	"acquire": {{method: http.MethodPost, params: []string{"ttl", "lease", "wait", "address", "priority", "every", "data", "timeout"}, right: toUseLock, serve: guarded((*Server).acquireLock)}},
+	"renew":   {{method: http.MethodPost, params: []string{"token", "late", "timeout"}, right: toUseLock, serve: guarded((*Server).renewLock)}},
+	"release": {{method: http.MethodPost, params: []string{"token", "timeout"}, right: toUseLock, serve: guarded((*Server).releaseLock)}},
 	"move":    {{method: http.MethodPost, params: []string{"to", "timeout"}, serve: (*Server).moveLock}},
-	"once":    {{method: http.MethodPost, params: []string{"every", "timeout"}, keyed: true, serve: (*Server).startOnce}},
+	"once":    {{method: http.MethodPost, params: []string{"every", "timeout"}, keyed: true, right: toUseLock, serve: (*Server).startOnce}},
 
 	"pin":   {{method: http.MethodPost, params: []string{"token", "timeout"}, serve: forRoot((*Server).pinLock)}},
 	"unpin": {{method: http.MethodPost, params: []string{"pin", "force", "timeout"}, serve: forRoot((*Server).unpinLock)}},
 	"report": {{method: http.MethodPost, params: []string{"wrapper", "seq", "timeout"}, body: reportBody,
-		serve: withServices(guarded(withJSON((*Server).reportProgram)))}},
+		right: toUseLock, serve: withServices(guarded(withJSON((*Server).reportProgram)))}},
 	"data": {
 		{method: http.MethodGet, params: []string{"after", "timeout"}, serve: withServices(guarded((*Server).getData))},
 		{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, serve: withServices(guarded(withJSON((*Server).changeData)))},
@@ -140,23 +146,23 @@ var serviceCalls = []endpoint{
 // objectCalls has the calls on one replicated object, by the part of the path after the name.
 var objectCalls = map[string][]endpoint{
 	"": {
-		{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: onObject((*Server).getObject)},
-		{method: http.MethodPut, params: []string{"version", "encoding", "timeout"}, serve: onObject((*Server).openObject)},
-		{method: http.MethodDelete, params: []string{"timeout"}, keyed: true, serve: onObject((*Server).deleteObject)},
+		{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: named(access.Object), serve: onObject((*Server).getObject)},
+		{method: http.MethodPut, params: []string{"version", "encoding", "timeout"}, right: named(access.Object), serve: onObject((*Server).openObject)},
+		{method: http.MethodDelete, params: []string{"timeout"}, keyed: true, right: named(access.Object), serve: onObject((*Server).deleteObject)},
 	},
-	"append": {{method: http.MethodPost, params: []string{"version", "timeout"}, body: valueBody, keyed: true, serve: onObject((*Server).appendToObject)}},
-	"follow": {{method: http.MethodGet, params: []string{"lineage", "after", "stored", "build", "consistency", "timeout"}, exempt: true, serve: onObject((*Server).followObject)}},
+	"append": {{method: http.MethodPost, params: []string{"version", "timeout"}, body: valueBody, keyed: true, right: named(access.Object), serve: onObject((*Server).appendToObject)}},
+	"follow": {{method: http.MethodGet, params: []string{"lineage", "after", "stored", "build", "consistency", "timeout"}, exempt: true, right: named(access.Object), serve: onObject((*Server).followObject)}},
 	"checkpoint": {{method: http.MethodPut, params: []string{"lineage", "number", "later", "timeout"}, body: checkpointBody, upload: true,
-		serve: onObject((*Server).storeCheckpoint)}},
-	"seal": {{method: http.MethodPut, params: []string{"lineage", "number", "timeout"}, body: smallBody, serve: onObject((*Server).holdSeal)}},
+		right: named(access.Object), serve: onObject((*Server).storeCheckpoint)}},
+	"seal": {{method: http.MethodPut, params: []string{"lineage", "number", "timeout"}, body: smallBody, right: named(access.Object), serve: onObject((*Server).holdSeal)}},
 	"writer": {{method: http.MethodPut, params: []string{"lineage", "number", "build", "has", "first", "now", "timeout"}, body: handoverBody,
-		serve: onObject((*Server).handOver)}},
-	"writers": {{method: http.MethodGet, params: []string{"consistency", "timeout"}, serve: onObject((*Server).listWriters)}},
-	"wanted":  {{method: http.MethodPut, params: []string{"number", "whole", "timeout"}, serve: onObject((*Server).want)}},
-	"unsure":  {{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, serve: onObject((*Server).reportUnsure)}},
+		right: named(access.Object), serve: onObject((*Server).handOver)}},
+	"writers": {{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: named(access.Object), serve: onObject((*Server).listWriters)}},
+	"wanted":  {{method: http.MethodPut, params: []string{"number", "whole", "timeout"}, right: named(access.Object), serve: onObject((*Server).want)}},
+	"unsure":  {{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, right: named(access.Object), serve: onObject((*Server).reportUnsure)}},
 	"stopped": {
-		{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, serve: onObject((*Server).reportStopped)},
-		{method: http.MethodDelete, params: []string{"all", "timeout"}, serve: onObject((*Server).clearStopped)},
+		{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, right: named(access.Object), serve: onObject((*Server).reportStopped)},
+		{method: http.MethodDelete, params: []string{"all", "timeout"}, right: named(access.Object), serve: onObject((*Server).clearStopped)},
 	},
 }
 
@@ -197,5 +203,5 @@ func (req *request) route() (endpoint, error) {
 		req.w.Header().Set("Allow", allow)
 		return endpoint{}, fail(http.StatusMethodNotAllowed, api.CodeBadRequest, "%s takes %s, not %s", path, allow, req.r.Method)
 	}
-	return calls[i], nil
+	return req.restrict(calls[i])
 }

@@ -91,16 +91,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error { return s.ser
 func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler) error {
 	base, abandon := context.WithCancel(context.WithoutCancel(ctx))
 	defer abandon()
-	server := &http.Server{
-		Handler:           handler,
-		ReadHeaderTimeout: headerTimeout,
-		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    maxHeaderBytes,
-		ErrorLog:          slog.NewLogLogger(s.Log.Handler(), slog.LevelWarn),
-		// Answer OPTIONS * with an api.Error too.
-		DisableGeneralOptionsHandler: true,
-		BaseContext:                  func(net.Listener) context.Context { return base },
-	}
+	server := s.httpServer(base, handler)
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	defer s.endWatchers()
@@ -127,6 +118,19 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 	return nil
 }
 
+func (s *Server) httpServer(base context.Context, handler http.Handler) *http.Server {
+	return &http.Server{
+		Handler:           handler,
+		ReadHeaderTimeout: headerTimeout,
+		IdleTimeout:       idleTimeout,
+		MaxHeaderBytes:    maxHeaderBytes,
+		ErrorLog:          slog.NewLogLogger(s.Log.Handler(), slog.LevelWarn),
+		// Answer OPTIONS * with an api.Error too.
+		DisableGeneralOptionsHandler: true,
+		BaseContext:                  func(net.Listener) context.Context { return base },
+	}
+}
+
 // ServeHTTP answers one request. It does not use http.ServeMux, because ServeMux cleans paths and
 // redirects, and so would change keys.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -151,10 +155,11 @@ func (s *Server) answer(req *request) error {
 		return req.refuse(err)
 	}
 	if !e.exempt {
-		if !acquire(s.requests) {
-			return req.refuse(tooMany("%d requests are in flight, which is the limit; try again, more slowly", cap(s.requests)))
+		slots := s.capacityFor(r).requests
+		if !acquire(slots) {
+			return req.refuse(tooMany("%d requests are in flight, which is the limit; try again, more slowly", cap(slots)))
 		}
-		defer release(s.requests)
+		defer release(slots)
 	}
 	if err := req.readHead(e); err != nil {
 		return req.refuse(err)
@@ -185,11 +190,11 @@ func (s *Server) answer(req *request) error {
 func (s *Server) roomFor(e endpoint, r *http.Request) budget {
 	switch {
 	case e.upload:
-		return s.uploads
+		return s.capacityFor(r).uploads
 	case e.relayed && (r.ContentLength < 0 || r.ContentLength > maxSmallBody):
-		return s.relayed
+		return s.capacityFor(r).relayed
 	}
-	return s.bodies
+	return s.capacityFor(r).bodies
 }
 
 // acquire takes a slot if one is free.

@@ -36,10 +36,11 @@ type watcher struct {
 // error is the status of the answer, or its last line once the header is sent.
 func (w *watcher) serve(run func(context.Context) error) error {
 	s := w.server
-	if !acquire(s.watchers) {
-		return tooMany("%d watchers are connected, which is the limit; end one first", cap(s.watchers))
+	slots := s.capacityFor(w.req.r).watchers
+	if !acquire(slots) {
+		return tooMany("%d watchers are connected, which is the limit; end one first", cap(slots))
 	}
-	defer release(s.watchers)
+	defer release(slots)
 	ctx, cancel := context.WithCancel(w.req.r.Context())
 	defer cancel()
 	defer context.AfterFunc(s.stopping, cancel)()
@@ -122,7 +123,7 @@ func (w *watcher) send(size int, encode func(*bytes.Buffer)) (err error) {
 }
 
 func (w *watcher) sendPiece(size, offset int, encode func(*bytes.Buffer)) (last bool, err error) {
-	release, err := w.server.answers.take(w.req.r.Context(), sentFactor*size)
+	release, err := w.server.capacityFor(w.req.r).answers.take(w.req.r.Context(), sentFactor*size)
 	if err != nil {
 		return false, err
 	}

@@ -139,7 +139,7 @@ func (w *keyWatcher) follow(ctx context.Context) error {
 		}
 		if err := w.send(b.size, func(out *bytes.Buffer) {
 			for _, c := range b.changes {
-				if encodeChange(out, w.prefix, c) {
+				if encodeChange(out, w.prefix, w.req.visibleChange(c)) {
 					w.told = uint64(c.Index) + 1
 				}
 			}
@@ -207,7 +207,7 @@ func (w *keyWatcher) sendMark(kind string) error {
 // sendPresent sends the present keys, and then an event with their index. The stream continues with
 // the next index.
 func (w *keyWatcher) sendPresent() error {
-	present := w.server.Store.Present(w.prefix)
+	present := w.server.readableKeys(w.req, w.prefix)
 	w.applied = uint64(present.Applied)
 	for items := present.Items; len(items) > 0; {
 		// A large batch is encoded several times, so the clock is read here.

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"net"
 	"net/http"
+	"strings"
 	"syscall"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -80,6 +81,9 @@ func (e *dialError) Error() string {
 	case errors.Is(e.err, fs.ErrPermission):
 		why = "permission denied"
 		next = "join the group edgeraft (sudo usermod -aG edgeraft $USER, then log in again), or use sudo"
+		if strings.HasPrefix(e.socket, "/run/edgeraft-access/") {
+			next = "join the group of its grant, which `sudo edgeraft access list` shows, then log in again"
+		}
 	case errors.Is(e.err, syscall.EAGAIN):
 		why = "its queue of connections is full"
 		next = "the agent is overloaded or stuck; try again, and see its log"

@@ -1,0 +1,8 @@
+package api
+
+// Access is the answer to GET and POST /v1/access: the state of this device's limited sockets.
+type Access struct {
+	Folder   string            `json:"folder"`             // in which the agent looks for grants
+	Open     []string          `json:"open"`               // the grants whose sockets answer, sorted
+	Problems map[string]string `json:"problems,omitempty"` // why a grant has no socket, by its name; "" stands for all
+}

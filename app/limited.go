@@ -1,0 +1,142 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+
+	"golang.org/x/net/netutil"
+	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/app/access"
+	"github.com/edgeraft/edgeraft/app/api"
+)
+
+// The limits of one limited socket. They act like those in limits.go, and take nothing from them. A body or an
+// answer that exceeds its budget is served alone.
+const (
+	// limitedRequests leaves the main socket half of the proposals and reads that may wait in package raft.
+	limitedRequests    = maxRequests / 2 / access.MaxGrants
+	limitedWatchers    = 32
+	limitedConnections = 128
+	limitedBodyBytes   = 128 << 10
+	limitedUploadBytes = 512 << 10
+	limitedAnswerBytes = 512 << 10
+)
+
+// capacity has the slots and the budgets of one socket.
+type capacity struct {
+	requests, watchers                chan struct{}
+	bodies, uploads, relayed, answers budget
+}
+
+// limitedSocket travels in the context of each request at a limited socket.
+type limitedSocket struct {
+	grant    access.Grant
+	capacity capacity
+}
+
+type limitedSocketKey struct{}
+
+func newLimitedSocket(grant access.Grant) *limitedSocket {
+	bodies := newBudget(limitedBodyBytes)
+	return &limitedSocket{grant, capacity{
+		requests: make(chan struct{}, limitedRequests),
+		watchers: make(chan struct{}, limitedWatchers),
+		bodies:   bodies,
+		relayed:  bodies,
+		uploads:  newBudget(limitedUploadBytes),
+		answers:  newBudget(limitedAnswerBytes),
+	}}
+}
+
+// grant returns nil at the main socket.
+func (req *request) grant() *access.Grant {
+	if socket, ok := req.r.Context().Value(limitedSocketKey{}).(*limitedSocket); ok {
+		return &socket.grant
+	}
+	return nil
+}
+
+// capacityFor returns the capacity of the socket at which a request has arrived.
+func (s *Server) capacityFor(r *http.Request) capacity {
+	if socket, ok := r.Context().Value(limitedSocketKey{}).(*limitedSocket); ok {
+		return socket.capacity
+	}
+	return capacity{requests: s.requests, watchers: s.watchers, bodies: s.bodies, uploads: s.uploads, relayed: s.relayed, answers: s.answers}
+}
+
+// ServeLimited answers the requests on l that a grant allows, whoever sends them. It runs beside Serve, and
+// ends with it in the same orderly way. The end of ctx revokes the grant: l and all its connections are
+// closed at once.
+func (s *Server) ServeLimited(ctx context.Context, l net.Listener, grant access.Grant) error {
+	base, abandon := context.WithCancel(context.WithoutCancel(ctx))
+	defer abandon()
+	server := s.httpServer(context.WithValue(base, limitedSocketKey{}, newLimitedSocket(grant)), s)
+	served := make(chan error, 1)
+	go func() { served <- server.Serve(netutil.LimitListener(peerListener{l}, limitedConnections)) }()
+	select {
+	case err := <-served:
+		return fmt.Errorf("serve the socket %s: %w", l.Addr(), errors.Join(err, server.Close()))
+	case <-ctx.Done():
+	case <-s.stopping.Done():
+		grace, cancel := context.WithTimeout(ctx, shutdownGrace)
+		defer cancel()
+		_ = server.Shutdown(grace) // Close ends what is left
+	}
+	err := server.Close()
+	<-served
+	if err != nil {
+		return fmt.Errorf("close the socket %s: %w", l.Addr(), err)
+	}
+	return nil
+}
+
+// ListenLimited is Listen for a socket with mode 0666. Its directory decides who may connect.
+func ListenLimited(path string) (net.Listener, error) {
+	l, err := listen(path, openToAll)
+	if err != nil {
+		return nil, fmt.Errorf("make the socket %s: %w", path, err)
+	}
+	return l, nil
+}
+
+// openToAll follows no link, because root in a container that mounts the directory can replace the socket by one.
+func openToAll(path string) error {
+	f, err := os.OpenFile(path, unix.O_PATH|unix.O_NOFOLLOW, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if info.Mode().Type() != fs.ModeSocket {
+		return errors.New("another program has replaced it")
+	}
+	return os.Chmod(fmt.Sprintf("/proc/self/fd/%d", f.Fd()), 0o666) // fchmod refuses O_PATH
+}
+
+// grantingNode is a Node that serves limited sockets.
+type grantingNode interface {
+	Access() api.Access
+	// ReloadAccess returns when the sockets match the stored grants.
+	ReloadAccess()
+}
+
+// limitedSockets tells the state of the limited sockets. A POST first applies the stored grants.
+func (s *Server) limitedSockets(_ context.Context, req *request) (any, error) {
+	node, ok := s.Node.(grantingNode)
+	if !ok {
+		return nil, fail(http.StatusNotFound, api.CodeNotFound, "this agent has no limited sockets")
+	}
+	if req.r.Method == http.MethodPost {
+		node.ReloadAccess()
+	}
+	return node.Access(), nil
+}

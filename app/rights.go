@@ -1,0 +1,136 @@
+package app
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"net/http"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/app/access"
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+// right returns the refusal of a request at a limited socket, or nil. It runs just before the handler, and
+// never for the main socket.
+type right func(s *Server, ctx context.Context, req *request) error
+
+// restrict returns the endpoint as the socket of the request offers it.
+func (req *request) restrict(e endpoint) (endpoint, error) {
+	if req.grant() == nil {
+		return e, nil
+	}
+	if e.right == nil {
+		return endpoint{}, req.neverGranted(req.r.Method + " " + req.r.URL.EscapedPath())
+	}
+	restricted := e
+	restricted.serve = func(s *Server, ctx context.Context, req *request) (any, error) {
+		if err := e.right(s, ctx, req); err != nil {
+			return nil, err
+		}
+		return e.serve(s, ctx, req)
+	}
+	return restricted, nil
+}
+
+// anyGrant is the right of a call that reveals nothing, or whose handler applies the grant itself.
+func anyGrant(*Server, context.Context, *request) error { return nil }
+
+// named returns the right on the key or name in the path.
+func named(r access.Right) right {
+	return func(_ *Server, _ context.Context, req *request) error { return req.may(r, req.name) }
+}
+
+// toChangeKey treats if_index like the comparison of a transaction.
+func toChangeKey(_ *Server, _ context.Context, req *request) error {
+	if err := req.may(access.Write, req.name); err != nil {
+		return err
+	}
+	if _, compares := req.query["if_index"]; compares {
+		return req.may(access.Read, req.name)
+	}
+	return nil
+}
+
+func toPropose(_ *Server, _ context.Context, req *request) error {
+	if !req.grant().Propose {
+		return req.notGranted("--propose")
+	}
+	return nil
+}
+
+func toUseLock(s *Server, ctx context.Context, req *request) error {
+	if req.query["address"] != "" || req.query["data"] != "" {
+		return req.neverGranted("a lock with a virtual IP or with data")
+	}
+	return s.mayUseLock(ctx, req, req.name)
+}
+
+// allows reports whether the request has a right on a key or a name. The main socket has all rights.
+func (req *request) allows(r access.Right, subject string) bool {
+	grant := req.grant()
+	return grant == nil || grant.Allows(r, subject)
+}
+
+// may is allows with the refusal. For a lock, use mayUseLock.
+func (req *request) may(r access.Right, subject string) error {
+	switch {
+	case req.allows(r, subject):
+		return nil
+	case r.OnKeys() && access.Reserved(subject):
+		return req.neverGranted("edgeraft's own keys")
+	}
+	return req.notGranted("--" + string(r) + " " + format.Word(subject))
+}
+
+// mayUseLock is may for a lock. No grant covers the lock of a service.
+func (s *Server) mayUseLock(ctx context.Context, req *request, name string) error {
+	if req.grant() != nil && s.Services != nil {
+		// An agent that has just started knows no service yet.
+		if err := s.awaitReplay(ctx); err != nil {
+			return err
+		}
+		if s.Services.Catalog.Order(name).Spec != nil {
+			return req.neverGranted("the lock of the service " + name)
+		}
+	}
+	return req.may(access.Lock, name)
+}
+
+// mayTransact checks both branches, because only the log decides which one applies.
+func (req *request) mayTransact(txn kv.Transaction) error {
+	for _, c := range txn.Compare {
+		if err := req.may(access.Read, c.Key); err != nil {
+			return err
+		}
+	}
+	for _, op := range slices.Concat(txn.Then, txn.Else) {
+		if err := req.may(access.Write, op.Key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (req *request) notGranted(option string) error {
+	return fail(http.StatusForbidden, api.CodeForbidden,
+		"the grant %s does not allow this call; to allow it, type: sudo edgeraft access add %[1]s %s", req.grant().Name, option)
+}
+
+func (req *request) neverGranted(what string) error {
+	return fail(http.StatusForbidden, api.CodeForbidden,
+		"this socket is limited to the grant %s, and no grant covers %s; use the main socket, as `sudo edgeraft` does", req.grant().Name, what)
+}
+
+// scopedKey returns the stored form of an idempotency key. It is the same for a grant of this name on every
+// device, and hashed so that the name takes none of the key's length.
+func (req *request) scopedKey(key string) string {
+	grant := req.grant()
+	if grant == nil {
+		return key
+	}
+	sum := sha256.Sum256([]byte(grant.Name + "\x00" + key))
+	return base64.RawURLEncoding.EncodeToString(sum[:])
+}
