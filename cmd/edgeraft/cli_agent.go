@@ -6,6 +6,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/agent"
 	"github.com/edgeraft/edgeraft/internal/config"
+	"github.com/edgeraft/edgeraft/internal/grants"
 	"github.com/edgeraft/edgeraft/internal/sys/release"
 )
 
@@ -35,6 +36,10 @@ var runCommand = command{
 		case err != nil:
 			return configError{err}
 		}
-		return agent.Run(ctx, c, inv.stderr, inv.from.Host.Env)
+		store, err := grants.For(inv.from.Path(), c.Socket)
+		if err != nil {
+			return err
+		}
+		return agent.Run(ctx, c, store, inv.stderr, inv.from.Host.Env)
 	}),
 }

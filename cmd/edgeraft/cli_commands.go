@@ -27,6 +27,7 @@ var tasks = []task{
 		getCommand, putCommand, deleteCommand, listCommand, watchCommand, proposeCommand, syncCommand,
 		objectsListCommand, objectsDismissCommand, objectsDeleteCommand,
 	}},
+	{"Limit a program", []command{accessAddCommand, accessListCommand, accessRemoveCommand}},
 	{"Maintain devices", []command{
 		drainCommand, undrainCommand,
 		membersListCommand, membersAddCommand, membersRemoveCommand, membersPromoteCommand, membersDemoteCommand,

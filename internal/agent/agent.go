@@ -67,6 +67,7 @@ type agent struct {
 	brokers brokerTasks
 	paths   *pathTask
 	absence *absenceTask
+	access  *accessTask
 	manager *managerTask
 	reopen  wakeup // ends the agent with errReopen
 }
@@ -108,6 +109,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.history = &historyTask{agent: a, members: make(chan []api.Member)}
 	a.alarms = alarm.New(cfg.OnAlarm, filepath.Join(cfg.DataDir, "alarms.json"), logger)
 	a.brokers = newBrokerTasks(a)
+	a.access = newAccessTask(a, o.grants)
 	a.paths = newPathTask(a)
 	a.manager = newManagerTask(a.progress, logger)
 	a.reopen = newWakeup()
@@ -127,8 +129,10 @@ func (a *agent) keysChanged(c kv.Change) {
 func (a *agent) run(ctx context.Context, socket net.Listener) error {
 	running, stop := a.afterWindDown(ctx)
 	defer stop()
+	a.access.reload() // before the service manager hears that the agent is ready
 	err := runTasks(running,
 		func(ctx context.Context) error { return a.socket.Serve(ctx, socket) },
+		a.access.run,
 		a.device.run,
 		func(ctx context.Context) error { return a.program.begin(ctx, a) },
 		a.locks.Run,

@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/app"
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/config"
+	"github.com/edgeraft/edgeraft/internal/grants"
 	"github.com/edgeraft/edgeraft/internal/sys/release"
 )
 
@@ -19,6 +20,7 @@ const socketGroup = "edgeraft"
 // options say how to run an agent.
 type options struct {
 	config  config.Config
+	grants  grants.Store
 	stderr  io.Writer
 	env     map[string]string
 	program *Program // the program that contains the agent, or nil
@@ -28,13 +30,13 @@ type options struct {
 
 // Run runs the agent until ctx ends, and then returns nil. Any other end is an error that only a
 // new process can repair.
-func Run(ctx context.Context, cfg config.Config, stderr io.Writer, env map[string]string) error {
+func Run(ctx context.Context, cfg config.Config, store grants.Store, stderr io.Writer, env map[string]string) error {
 	ended := pauseAfterCrash(ctx, env)
 	if err := ActAsOwner(cfg.DataDir, filepath.Dir(cfg.Socket)); err != nil {
 		return fmt.Errorf("start the agent: %w", err)
 	}
 	setRuntime()
-	err := runAgents(ctx, options{config: cfg, stderr: stderr, env: env})
+	err := runAgents(ctx, options{config: cfg, grants: store, stderr: stderr, env: env})
 	if err == nil {
 		ended()
 	}

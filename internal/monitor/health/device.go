@@ -29,6 +29,8 @@ type Device struct {
 	BehindFor time.Duration
 	// Streams counts the open watches and objects at the socket, of at most StreamLimit.
 	Streams, StreamLimit int
+	// AccessProblems says why a grant has no socket, by its name.
+	AccessProblems map[string]string
 
 	// Looking is how long a device without a cluster has searched for one. LookingBy describes the
 	// search.

@@ -75,6 +75,7 @@ var online = []entry{
 	{"log_full", api.LevelLook, ofDevice, logFull},
 	{"snapshot_too_large", api.LevelLook, ofDevice, snapshotTooLarge},
 	{"streams_full", api.LevelLook, ofDevice, streamsFull},
+	{"access_failed", api.LevelLook, ofDevice, accessFailed},
 	{"mqtt_refused", api.LevelLook, ofDevice, mqttRefused},
 	{"mqtt_disconnected", api.LevelLook, ofDevice, mqttDisconnected},
 	{"alarm_failed", api.LevelLook, ofDevice, alarmFailed},

@@ -76,6 +76,9 @@ func (o Options) preference(ctx context.Context) (lease.Preference, error) {
 		return lease.Anywhere, nil
 	}
 	members, err := o.Agent.Members(ctx)
+	if client.Code(err) == api.CodeForbidden { // a limited socket
+		return lease.Anywhere, err
+	}
 	if err != nil {
 		return lease.Anywhere, nil // the call for the lock reports an agent that is away
 	}

@@ -1,0 +1,184 @@
+package integration
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	library "github.com/edgeraft/edgeraft/agent"
+	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/app/client/replicated"
+	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// grant adds rights, and returns the device as the program of that grant sees it.
+func (a *agent) grant(name, options string) *agent {
+	a.t.Helper()
+	socket := a.path("s-access/" + name + "/edgeraft.sock")
+	a.answersWith("access add "+name+" "+options, "EDGERAFT_SOCKET="+socket)
+	limited := *a
+	limited.env = append(slices.Clone(a.env), "EDGERAFT_SOCKET="+socket)
+	limited.client = client.New(socket)
+	a.t.Cleanup(limited.client.Close)
+	return &limited
+}
+
+func (a *agent) answersWith(line string, texts ...string) {
+	a.t.Helper()
+	out := a.must(strings.Fields(line)...)
+	for _, text := range texts {
+		if !strings.Contains(out, text) {
+			a.t.Errorf("%s: want %q in: %s", line, text, out)
+		}
+	}
+}
+
+// connection returns a function that reports whether a connection, which is made now, is still served.
+func (a *agent) connection() (served func() bool) {
+	conn, err := net.Dial("unix", a.client.Socket())
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	return func() bool {
+		defer conn.Close()
+		fmt.Fprint(conn, "GET /healthz HTTP/1.0\r\n\r\n")
+		answer, _ := io.ReadAll(conn)
+		return len(answer) > 0
+	}
+}
+
+func TestAccessCommands(t *testing.T) {
+	t.Parallel()
+	a := newLoneAgent(t)
+	a.answersWith("access add pump --read house/", "The agent is off.")
+	a.startAlone()
+	a.must("init")
+	pump := a.grant("pump", "--queue water --enqueue mail")
+	other := a.grant("other", "--propose")
+	pump.fails(strings.Fields("put house/pump on"), 1, "sudo edgeraft access add pump --write house/pump")
+	pump.fails(strings.Fields("access add pump --propose"), 1, "main socket")
+	a.fails(strings.Fields("access add pump --read house/*"), 2, "is a pattern")
+	a.fails(strings.Fields("access add pump --group no-such-group"), 1, "groupadd")
+	a.fails([]string{"access", "add", "pump", "--config", newLoneAgent(t).path("edgeraft.toml")}, 1, "reads its grants from")
+
+	changed := pump.connection()
+	unchanged := other.connection()
+	a.grant("pump", "--write house/pump")
+	if changed() || !unchanged() {
+		t.Error("a change must close the connections of its grant, and no others")
+	}
+	pump.must("put", "house/pump", "on")
+	a.answersWith("access list", "--read=house/ --write=house/pump --queue=water --enqueue=mail")
+
+	a.grant("blocked", "")
+	a.proc.Kill()
+	for _, name := range []string{"access/other.toml", "s-access/blocked/edgeraft.sock"} {
+		if err := os.Remove(a.path(name)); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(a.path(name), []byte("reed = []"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	a.startAlone()
+	a.awaitFinding("access_failed", "not a socket")
+	a.answersWith("access list", `unknown key "reed"`, "not a socket")
+	a.fails(strings.Fields("access add blocked"), 1, "has no socket")
+	pump.answersWith("get house/pump", "on")
+
+	removed := pump.connection()
+	for _, name := range []string{"pump", "other", "blocked"} {
+		a.must("access", "remove", name)
+	}
+	if removed() {
+		t.Error("a connection has outlasted its grant")
+	}
+	a.answersWith("access list --json", `{"grants":[]}`)
+	if out, _ := a.cli("", "status", "--json"); strings.Contains(out, "access_failed") {
+		t.Errorf("the finding stays: %s", out)
+	}
+}
+
+const programUnderGrant = `
+import edgeraft
+er = edgeraft.connect()
+er["house/pump"] = "on"
+er.modify("house/pump", str.upper)
+assert [item.key for item in er.list()] == ["house/pump"]
+assert next(iter(er.watch())).key == "house/pump"
+before = er.propose("one")
+er.propose("two")
+assert next(iter(er.commands(before))).value in ("one", "two")
+with er.lock("pump"):
+    pass
+class Counter:
+    n = 0
+    @edgeraft.command
+    def add(self):
+        self.n += 1
+        return self.n
+assert er.replicate("counter", Counter()).add() > 0
+try:
+    er["alarm/code"]
+except edgeraft.Error as error:
+    print(error)
+`
+
+func TestAccessForUnchangedPrograms(t *testing.T) {
+	t.Parallel()
+	lab.NeedCommand(t, "python3", "python3")
+	const release = "96b4109"
+	a := newLoneAgent(t)
+	a.startAlone()
+	a.must("init")
+	a.must("put", "alarm/code", "1234")
+
+	bank := a.grant("bank", "--object bank")
+	for _, want := range []string{"5", "10"} {
+		teller := startTeller(bank, firstBank)
+		if got, err := teller.ask("deposit ann 5"); got != want {
+			t.Errorf("the balance is %q, want %s: %v", got, want, err)
+		}
+		teller.kill()
+	}
+
+	pump := a.grant("pump", "--read house/ --write house/pump --lock pump --lock job --propose --object counter --object notes")
+	for _, module := range []string{lab.ReleaseModule(t, release), "../python"} {
+		python := exec.CommandContext(t.Context(), "python3", "-B", "-c", programUnderGrant)
+		python.Env = append([]string{"PYTHONPATH=" + module}, pump.env...)
+		if out, err := python.CombinedOutput(); err != nil || !strings.Contains(string(out), "--read alarm/code") {
+			t.Errorf("%s: %v: %s", module, err, out)
+		}
+	}
+
+	var notes int
+	counter := library.JSON(&notes, func(raft.Entry) []byte { notes++; return nil })
+	object, err := replicated.Open(t.Context(), pump.client, "notes", counter, replicated.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer object.Close()
+	if _, err := object.Propose(t.Context(), []byte("x")); err != nil {
+		t.Error(err)
+	}
+	if out := bank.must("objects", "list"); strings.Contains(out, "notes") || !strings.Contains(out, "bank") {
+		t.Errorf("the bank sees these objects: %s", out)
+	}
+
+	pump.answersWith("once --every 1h job -- echo ran", "ran")
+	for _, binary := range []string{"", lab.ReleaseBinary(t, release)} {
+		pump.release = binary
+		pump.answersWith("lock pump -- printenv EDGERAFT_LOCK", "pump")
+		pump.fails(strings.Fields("lock boiler -- true"), 1, "access add pump --lock boiler")
+		pump.must("put", "house/pump", "off")
+		pump.must("propose", "x")
+		pump.answersWith("list", "house/pump")
+		pump.answersWith("status", "limited to the grant pump")
+	}
+}

@@ -1,0 +1,155 @@
+package agent
+
+import (
+	"context"
+	"maps"
+	"os"
+	"reflect"
+	"slices"
+	"sync"
+
+	"github.com/edgeraft/edgeraft/app"
+	"github.com/edgeraft/edgeraft/app/access"
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/grants"
+)
+
+// accessTask serves a limited socket for each grant. It reads the grants at the start, and when a command
+// asks for it.
+type accessTask struct {
+	agent *agent
+	store grants.Store
+
+	reloading sync.Mutex // guards sockets and stopped
+	sockets   map[string]*limitedSocket
+	stopped   bool
+
+	mu       sync.Mutex       // guards outcomes, so that the status never waits for a reload
+	outcomes map[string]error // by the name of the grant; nil while its socket is open
+}
+
+type limitedSocket struct {
+	grant  access.Grant
+	revoke context.CancelFunc
+	closed chan struct{}
+}
+
+func newAccessTask(a *agent, store grants.Store) *accessTask {
+	return &accessTask{agent: a, store: store, sockets: map[string]*limitedSocket{}, outcomes: map[string]error{}}
+}
+
+// run waits for the sockets, which close together with the main one.
+func (t *accessTask) run(ctx context.Context) error {
+	<-ctx.Done()
+	t.reloading.Lock()
+	defer t.reloading.Unlock()
+	t.stopped = true
+	for _, socket := range t.sockets {
+		<-socket.closed
+	}
+	return nil
+}
+
+// reload makes the sockets match the files. The socket of an unchanged grant keeps its connections.
+func (t *accessTask) reload() {
+	t.reloading.Lock()
+	defer t.reloading.Unlock()
+	if t.stopped {
+		return
+	}
+	outcomes := map[string]error{}
+	names, err := t.store.Names()
+	if err != nil {
+		outcomes[""] = err
+	}
+	for name := range t.sockets {
+		if !slices.Contains(names, name) {
+			t.close(name)
+		}
+	}
+	for _, name := range names {
+		outcomes[name] = t.apply(name)
+		if outcomes[name] != nil {
+			t.close(name)
+		}
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.outcomes = outcomes
+	t.agent.health.changed.wake()
+}
+
+func (t *accessTask) apply(name string) error {
+	grant, err := t.store.Load(name)
+	if err != nil {
+		return err
+	}
+	if err := t.store.Prepare(grant); err != nil {
+		return err
+	}
+	if t.serves(grant) {
+		return nil
+	}
+	t.close(name)
+	if len(t.sockets) >= access.MaxGrants {
+		return grants.ErrTooMany
+	}
+	return t.open(grant)
+}
+
+func (t *accessTask) serves(grant access.Grant) bool {
+	socket, ok := t.sockets[grant.Name]
+	if !ok || !reflect.DeepEqual(socket.grant, grant) {
+		return false
+	}
+	info, err := os.Lstat(t.store.Socket(grant.Name)) // a listener that has failed removes its file, too
+	return err == nil && info.Mode().Type() == os.ModeSocket
+}
+
+func (t *accessTask) open(grant access.Grant) error {
+	listener, err := app.ListenLimited(t.store.Socket(grant.Name))
+	if err != nil {
+		return err
+	}
+	ctx, revoke := context.WithCancel(context.Background())
+	socket := &limitedSocket{grant: grant, revoke: revoke, closed: make(chan struct{})}
+	t.sockets[grant.Name] = socket
+	t.agent.log.Info("limited socket opened", "grant", grant.Name, "rights", grant.Flags())
+	go func() {
+		defer close(socket.closed)
+		if err := t.agent.socket.ServeLimited(ctx, listener, grant); err != nil {
+			t.mu.Lock()
+			defer t.mu.Unlock()
+			t.outcomes[grant.Name] = err
+		}
+	}()
+	return nil
+}
+
+func (t *accessTask) close(name string) {
+	if socket, ok := t.sockets[name]; ok {
+		socket.revoke()
+		<-socket.closed
+		delete(t.sockets, name)
+		t.agent.log.Info("limited socket closed", "grant", name)
+	}
+}
+
+// ReloadAccess serves POST /v1/access.
+func (a *agent) ReloadAccess() { a.access.reload() }
+
+// Access serves GET /v1/access.
+func (a *agent) Access() api.Access {
+	t := a.access
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	state := api.Access{Folder: t.store.Dir, Open: []string{}, Problems: map[string]string{}}
+	for _, name := range slices.Sorted(maps.Keys(t.outcomes)) {
+		if err := t.outcomes[name]; err != nil {
+			state.Problems[name] = err.Error()
+		} else {
+			state.Open = append(state.Open, name)
+		}
+	}
+	return state
+}

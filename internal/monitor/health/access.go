@@ -1,0 +1,19 @@
+package health
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+// accessFailed explains the first problem. Its command lists all of them.
+func accessFailed(f *Facts) []found {
+	problems := f.Device.AccessProblems
+	if len(problems) == 0 {
+		return nil
+	}
+	first := slices.Min(slices.Collect(maps.Keys(problems)))
+	return f.when(true, "A program on "+f.self()+" is without its limited socket.",
+		"The agent cannot apply its grant: "+format.Printable(problems[first])+".", "sudo edgeraft access list   (on "+f.self()+")")
+}
