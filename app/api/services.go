@@ -13,6 +13,7 @@ type ServiceSpec struct {
 	Exclude    []string `json:"exclude,omitempty"`     // patterns for the files that Data leaves out
 	Check      string   `json:"check,omitempty"`       // health check: a URL or a shell command
 	Socket     bool     `json:"socket,omitempty"`      // the units may use the agent's socket
+	Access     string   `json:"access,omitempty"`      // the grant whose limited socket they use
 
 	// Project is absent if a plain `docker compose up` by root starts the project. ComposeSum covers it.
 	Project *ComposeProject `json:"project,omitempty"`

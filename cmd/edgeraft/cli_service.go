@@ -63,6 +63,9 @@ var serviceAddCommand = command{
 				device.ChooseSide = func(ctx context.Context) (install.Side, error) { return inv.chooseSide(ctx, *side) }
 				device.Agree = inv.agree
 				device.AgentFolders = inv.agentFolders()
+				if device.Grants, err = inv.grantStore(); err != nil {
+					return err
+				}
 				if *all {
 					return device.AddAll(ctx, o)
 				}
@@ -86,6 +89,7 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 	data := defineDataFlags(fs, "; auto: those in which the running program keeps data")
 	check := fs.String("check", "", checkHelp)
 	socket := fs.Bool("allow-socket", false, "let the units use the agent's socket, with all rights of the group edgeraft")
+	grant := fs.String("access", "", "let the units use the limited socket of the grant `NAME`, which each device needs with equal rights")
 	address := fs.String("ip", "", "a virtual IP `ADDRESS`, such as 192.168.1.5, that moves with the service")
 	ttl := durationFlag(fs, "ttl", 0, ttlHelp)
 	prefer := fs.String("prefer", "", preferHelp)
@@ -106,6 +110,7 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 			Files:   ifGiven(fs, "files", files),
 			Check:   ifGiven(fs, "check", check),
 			Socket:  ifGiven(fs, "allow-socket", socket),
+			Access:  ifGiven(fs, "access", grant),
 			Address: ifGiven(fs, "ip", address),
 			TTL:     ifGiven(fs, "ttl", ttl),
 			Prefer:  ifGiven(fs, "prefer", prefer),

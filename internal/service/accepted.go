@@ -24,6 +24,8 @@ type Accepted struct {
 	Agent  string `json:"agent"` // path of the socket
 	// Interface is the network interface of the virtual IP, or "" for the one with its network.
 	Interface string `json:"interface,omitempty"`
+	// Access is zero without --access.
+	Access LocalAccess `json:"access,omitzero"`
 	// Follow accepts later definitions without a person.
 	Follow bool `json:"follow,omitempty"`
 	// AllowFetch lets root on any member get the Compose files and env files of this device.

@@ -90,6 +90,9 @@ func Validate(s Spec) error {
 	if _, err := netip.ParsePrefix(s.Address); s.Address != "" && err != nil {
 		return fmt.Errorf("invalid address %q: write it like 192.168.1.5/24", s.Address)
 	}
+	if err := validateAccess(s); err != nil {
+		return err
+	}
 	return ValidateData(s)
 }
 
@@ -155,7 +158,7 @@ func Unaccepted(s, accepted Spec) (parts []string) {
 	differs("folders", slices.Equal(s.Files, accepted.Files))
 	differs("data", slices.Equal(s.Data, accepted.Data) && slices.Equal(s.Exclude, accepted.Exclude))
 	differs("check", s.Check == accepted.Check)
-	differs("socket access", s.Socket == accepted.Socket)
+	differs("socket access", s.Socket == accepted.Socket && s.Access == accepted.Access)
 	return parts
 }
 
@@ -170,6 +173,7 @@ func WithAccepted(s, accepted Spec) Spec {
 	s.Exclude = accepted.Exclude
 	s.Check = accepted.Check
 	s.Socket = accepted.Socket
+	s.Access = accepted.Access
 	return s
 }
 
@@ -201,6 +205,7 @@ func Flags(s Spec) (flags []string) {
 		flags = append(flags, "--data-over-mqtt")
 	}
 	flag("accept", s.Meant...)
+	flag("access", s.Access)
 	flag("ip", s.Address)
 	flag("prefer", s.Prefer)
 	flag("on-stop", s.OnStop)

@@ -21,6 +21,10 @@ const (
 	drainPrefix   = "drain/"   // and the ID of the device
 )
 
+// accessLevel is the level that --access needs. A member below it would run the service without its socket,
+// and drop the option whenever it changes the definition.
+const accessLevel = lock.NewestLevel
+
 // Catalog implements app.Catalog with the settings of package lock.
 type Catalog struct {
 	Locks *lock.Agent
@@ -90,6 +94,11 @@ func (c *Catalog) Define(ctx context.Context, spec service.Spec) error {
 	if spec.Fast {
 		if err := c.Use(ctx, lock.LevelLeases); err != nil {
 			return fmt.Errorf("--fast: %w", err)
+		}
+	}
+	if spec.Access != "" {
+		if err := c.Use(ctx, accessLevel); err != nil {
+			return fmt.Errorf("--access: %w", err)
 		}
 	}
 	next := lock.Setting{Key: servicePrefix + spec.Name, Version: raft.Index(spec.Version)}

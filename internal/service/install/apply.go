@@ -58,7 +58,7 @@ func (d *draft) files() ([]file, error) {
 	if err != nil {
 		return nil, err
 	}
-	texts := systemd.Files{Spec: d.Spec, Program: program, Group: socket.Sys().(*syscall.Stat_t).Gid}
+	texts := systemd.Files{Spec: d.Spec, Access: d.Access, Program: program, Group: socket.Sys().(*syscall.Stat_t).Gid}
 	var all []file
 	for _, u := range d.units {
 		all = append(all, file{service.GateDropIn(u.Name), []byte(texts.Gate(u)), 0o644})

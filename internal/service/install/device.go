@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/internal/grants"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/control"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
@@ -29,6 +30,8 @@ type Device struct {
 	Agree func(ctx context.Context, question string) (bool, error)
 	// AgentFolders has the folders with the agent's database and key.
 	AgentFolders []string
+	// Grants has the grants that --access may name.
+	Grants grants.Store
 	// Confirm returns an error unless the person agrees to strand this service. Remove needs it.
 	Confirm func(ctx context.Context, name string) error
 }

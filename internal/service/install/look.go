@@ -28,6 +28,9 @@ func (d *Device) look(ctx context.Context, draft *draft) error {
 	if err := cmp.Or(service.Validate(draft.Spec), runner.ValidateCheck(draft.Spec.Check), draft.lookAtUnits(), draft.lookAtFolders()); err != nil {
 		return err
 	}
+	if err := draft.lookAtAccess(d.Grants); err != nil {
+		return err
+	}
 	if err := draft.lookAtData(ctx); err != nil {
 		return err
 	}

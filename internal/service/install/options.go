@@ -25,6 +25,7 @@ type Options struct {
 	Files      *[]string
 	Check      *string
 	Socket     *bool
+	Access     *string
 	Address    *string
 	TTL        *time.Duration
 	Prefer     *string
@@ -56,6 +57,7 @@ func (o Options) applyTo(a *service.Accepted) (err error) {
 	spec := &a.Spec
 	set(&spec.Check, o.Check)
 	set(&spec.Socket, o.Socket)
+	set(&spec.Access, o.Access)
 	set(&spec.Prefer, o.Prefer)
 	if set(&spec.OnStop, o.OnStop); spec.OnStop == api.OnStopMove {
 		spec.OnStop = ""

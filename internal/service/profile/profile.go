@@ -95,6 +95,7 @@ const (
 	Path     SettingKind = ""
 	Variable SettingKind = "variable"
 	Option   SettingKind = "option"
+	Grant    SettingKind = "grant" // the rights of --access
 )
 
 // Lack is a file, a user or a group that a part needs.

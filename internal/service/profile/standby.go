@@ -139,6 +139,8 @@ func (c *comparison) settings(ours, theirs Part, settled []string) {
 		case !ok:
 			c.found.add(Unequal, want.Name, "it lacks %s, which %s has", want.label(ours), c.holder)
 		case got.Sum == want.Sum || got.Arch != want.Arch:
+		case want.Kind == Grant:
+			c.found.add(CannotStart, "grant:"+want.Name, "the grant %s has other rights than on %s (see: sudo edgeraft access list)", want.Name, c.holder)
 		case got.Modified > want.Modified: // as on a former holder, whose file may be the right one
 			c.found.addChange(want.Name, "%s differs from that on %s, and is newer", want.label(ours), c.holder)
 		default:

@@ -37,7 +37,7 @@ func (w *workload) observe(ctx context.Context, files *conffile.Reader) observat
 		o.problem = cmp.Or(o.problem, err)
 		o.unfreezable = cmp.Or(o.unfreezable, found.Unfreezable)
 	}
-	o.problem = cmp.Or(o.problem, service.Missing(w.accepted.Spec.Files))
+	o.problem = cmp.Or(o.problem, service.Missing(w.accepted.Spec.Files), observeGrant(w.accepted, &o.profile))
 	return o
 }
 

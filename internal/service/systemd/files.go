@@ -18,17 +18,22 @@ const (
 // ExitHalted is the exit code of a supervisor whose service was stopped with systemctl.
 const ExitHalted = 3
 
-// Files makes the unit files of one service. They contain only its name, which service.Validate has
-// checked, and no other text of a user.
+// Files makes the unit files of one service. They contain only validated names and quoted paths, and no
+// other text of a user.
 type Files struct {
 	Spec    service.Spec
+	Access  service.LocalAccess
 	Program string // path of edgeraft
 	Group   uint32 // that may use the agent's socket
 }
 
+// quoted returns a text as one word of a unit file, without specifiers.
+func quoted(text string) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%", "\n", `\n`, "\r", `\r`).Replace(text) + `"`
+}
+
 func (f Files) command(name string) string {
-	program := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%", "\n", `\n`, "\r", `\r`).Replace(f.Program)
-	return fmt.Sprintf(`"%s" %s %s`, program, name, f.Spec.Name)
+	return fmt.Sprintf("%s %s %s", quoted(f.Program), name, f.Spec.Name)
 }
 
 func (f Files) header() string {
@@ -51,6 +56,9 @@ EnvironmentFile=-%s
 `, service.SupervisorUnit(name), gate.OpenFile(), service.Slice(name), f.command(CommandGate), name, gate.EnvironmentFile())
 	if f.Spec.Socket {
 		text += fmt.Sprintf("SupplementaryGroups=%d\n", f.Group)
+	}
+	if f.Spec.Access != "" {
+		text += fmt.Sprintf("SupplementaryGroups=%s\nEnvironment=%s\n", f.Access.Group, quoted("EDGERAFT_SOCKET="+f.Access.Socket(f.Spec.Access)))
 	}
 	if !unit.Oneshot {
 		text += `# The supervisor restarts the unit, here or on another device. A unit that waits for
