@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/app/access"
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
@@ -54,7 +55,7 @@ func (s *Server) listQueues(ctx context.Context, req *request) (any, error) {
 	if err := s.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
-	return api.Queues{Queues: DescribeQueues(s.Queues)}, nil
+	return api.Queues{Queues: only(DescribeQueues(s.Queues), func(q api.Queue) bool { return req.allows(access.Queue, q.Name) })}, nil
 }
 
 func (s *Server) listJobs(ctx context.Context, req *request) (any, error) {
@@ -78,7 +79,7 @@ func (s *Server) listJobs(ctx context.Context, req *request) (any, error) {
 	for _, j := range jobs {
 		size += eventOverhead + len(j.Value) + len(j.Reason)
 	}
-	release, err := req.takeRoom(s.answers, sentFactor*size)
+	release, err := req.takeRoom(s.capacityFor(req.r).answers, sentFactor*size)
 	if err != nil {
 		return nil, err
 	}

@@ -156,8 +156,8 @@ func (r *record) check() error {
 		return err
 	}
 	switch {
-	case IsSession(r.Name) && (r.Kind != kindAcquire || r.Address != "" || r.Lease != 0):
-		return fmt.Errorf("%w: a session has no address or short lease, and stays on its device", ErrBadCommand)
+	case IsSession(r.Name) && (r.Kind != kindAcquire || r.Address != "" || r.DataID != "" || r.Lease != 0):
+		return fmt.Errorf("%w: a session has no address, data or short lease, and stays on its device", ErrBadCommand)
 	case !r.Device.Valid():
 		return fmt.Errorf("%w: %.40q is not the ID of a device", ErrBadCommand, r.Device)
 	case r.Kind == kindAcquire && (r.TTL < MinTTL || r.TTL > MaxTTL):

@@ -28,6 +28,7 @@ var tasks = []task{
 		queuePutCommand, queueWorkCommand, queueListCommand, queueRetryCommand, queueDropCommand,
 		objectsListCommand, objectsDismissCommand, objectsDeleteCommand,
 	}},
+	{"Limit a program", []command{accessAddCommand, accessListCommand, accessRemoveCommand}},
 	{"Maintain devices", []command{
 		drainCommand, undrainCommand,
 		membersListCommand, membersAddCommand, membersRemoveCommand, membersPromoteCommand, membersDemoteCommand,

@@ -41,6 +41,9 @@ func printOverview(out io.Writer) {
 		"Exit codes: 0 done, 1 the answer is no, 2 wrong usage, 3 the agent cannot be reached.\n")
 }
 
+// shortLine is the width up to which subcommands share the first line of their task.
+const shortLine = 50
+
 // overview returns a line with the task's plain commands, and one for each parent with its subcommands.
 func (t task) overview() []string {
 	var plain, parents []string
@@ -64,7 +67,12 @@ func (t task) overview() []string {
 		lines = append(lines, strings.Join(plain, ", "))
 	}
 	for _, parent := range parents {
-		lines = append(lines, parent+" "+strings.Join(subcommands[parent], "|"))
+		group := parent + " " + strings.Join(subcommands[parent], "|")
+		if len(lines) == 1 && len(lines[0])+len(group) <= shortLine {
+			lines[0] += ", " + group
+		} else {
+			lines = append(lines, group)
+		}
 	}
 	return lines
 }

@@ -32,7 +32,7 @@ func TestOverviewNamesEveryCommandOnOneScreen(t *testing.T) {
 	for _, c := range commands {
 		listed := `(?m)(  |, )` + c.name + `(,|$)`
 		if parent, word, ok := strings.Cut(c.name, " "); ok {
-			listed = `(?m)  ` + parent + ` ([a-z]+\|)*` + word + `(\||$)`
+			listed = `(?m)(  |, )` + parent + ` ([a-z]+\|)*` + word + `(\||$)`
 		}
 		if c.name != "service" && !regexp.MustCompile(listed).MatchString(overview) {
 			t.Errorf("%s is not in the overview", c.name)
