@@ -19,11 +19,13 @@ QUIET_SECONDS = 10  # for which an agent may be away without a line in the log, 
 class Stream:
     """The events after a position, or after the present keys, over any number of connections."""
 
-    def __init__(self, agent: Agent, prefix: str, stale: bool, deadline: float | None = None) -> None:
+    def __init__(self, agent: Agent, prefix: str, stale: bool, deadline: float | None = None, *, commands: bool = False) -> None:
         self._agent = agent
         self._prefix = prefix
         self._stale = stale
         self._deadline = deadline
+        self._wants_commands = commands
+        self._asks_commands = commands  # an older agent refuses that, and has the commands among the changes
         self._modern = True  # agents up to c403432 refuse some parameters
         self._answer: Answer | None = None
         self._pause = FIRST_PAUSE
@@ -60,6 +62,8 @@ class Stream:
     async def _connected(self, position: Position) -> AsyncGenerator[Item, None]:
         agent = self._agent
         query = position.query(self._prefix)
+        if self._asks_commands:
+            query.update(commands="true", prefix=None)
         if self._modern:
             query.update(consistency(self._stale), progress="true", cluster=position.cluster or None)
         self._answer = answer = await agent.open("GET", "/v1/watch", query, self._deadline or clock() + agent.timeout)
@@ -79,6 +83,9 @@ class Stream:
 
     def _recover(self, position: Position, error: Error) -> bool:
         """Prepares the next connection, or raises the error. Returns whether the agent has just gone."""
+        if error.code == "bad_request" and self._asks_commands:
+            self._asks_commands = False
+            return False
         if error.code == "bad_request" and self._modern:
             self._modern = False
             return False
@@ -89,6 +96,7 @@ class Stream:
         position.interrupted(error)
         if not is_away:
             return False
+        self._asks_commands = self._wants_commands  # the agent may return upgraded
         if self._away_since is None:
             self._away_since = clock()
             return True
@@ -237,7 +245,8 @@ def read_commands(agent: Agent, since: Callable[[], Awaitable[int | str]], progr
     async def start() -> Position:
         return Position(await since())
 
-    return _read(agent, Stream(agent, "", stale=False), start, lambda kind: progress if kind in MARKS else kind == "command")
+    stream = Stream(agent, "", stale=False, commands=True)
+    return _read(agent, stream, start, lambda kind: progress if kind in MARKS else kind == "command")
 
 
 def _read(agent: Agent, stream: Stream, start: Callable[[], Awaitable[Position]], wanted: Callable[[str], bool]) -> Reader:
