@@ -11,21 +11,26 @@ A call is repeated until its outcome is known, for `timeout` seconds at most. A 
 from __future__ import annotations
 
 import os
-from typing import Any, Callable, Dict, Iterable, Iterator, Mapping, Optional, TypeVar, Union, cast
+from typing import Any, Callable, Dict, Iterable, Iterator, List, Mapping, Optional, TypeVar, Union, cast
 
 from ._calls import AsyncEdgeraft
 from ._commands import command, time_ms, upgrade
-from ._http import Blocking, run
+from ._http import Blocking, iterate, run
 from ._item import Error, Index, Item, NotFound, StateError, Value
+from ._job import AsyncJob, Job, JobInfo
 from ._listener import Applied, Listener
-from ._lock import AsyncLock, Lock
+from ._lock import AsyncLock, Fence, Lock
+from ._presence import AsyncPresence, Presence
 from ._proxy import Proxy, stale, wait
+from ._queues import AsyncQueue, Queue, QueueInfo
 from ._replica import Replica
 from ._txn import Delete, Put, Step
 from ._watch import AsyncWatch, Watch, read_commands, read_keys
+from ._worker import AsyncWorker, Worker
 
-__all__ = ["Applied", "AsyncEdgeraft", "AsyncLock", "AsyncWatch", "Delete", "Edgeraft", "Error", "Index", "Item", "Lock", "NotFound",
-           "Put", "StateError", "Watch", "command", "connect", "connect_async", "stale", "time_ms", "upgrade", "wait"]
+__all__ = ["Applied", "AsyncEdgeraft", "AsyncJob", "AsyncLock", "AsyncPresence", "AsyncQueue", "AsyncWatch", "AsyncWorker", "Delete",
+           "Edgeraft", "Error", "Index", "Item", "Job", "JobInfo", "Lock", "NotFound", "Presence", "Put", "Queue", "QueueInfo",
+           "StateError", "Watch", "Worker", "command", "connect", "connect_async", "stale", "time_ms", "upgrade", "wait"]
 
 _Object = TypeVar("_Object")
 
@@ -77,28 +82,31 @@ class Edgeraft:
 
     def list(self, prefix: str = "", *, stale: bool = False) -> Iterator[Item]:
         """Yields all keys that begin with the prefix, as they were at one moment."""
-        return _iterate(self._calls.list(prefix, stale=stale))
+        return iterate(self._calls.list(prefix, stale=stale))
 
     def put(self, key: str, value: Value, *, ttl: Optional[float] = None, if_index: Optional[int] = None,
-            idempotency_key: str = "") -> int:
+            lock: Optional[Fence] = None, ephemeral: bool = False, idempotency_key: str = "") -> int:
         """Sets a key and returns the index of the change. The key expires after `ttl` seconds. With `if_index`
-        the key must have last changed there (0: be absent). Otherwise the error has the code compare_failed."""
-        return run(self._calls.put(key, value, ttl=ttl, if_index=if_index, idempotency_key=idempotency_key))
+        the key must have last changed there (0: be absent). Otherwise the error has the code compare_failed.
+        With `lock`, the code is lock_lost unless that lock is still held. An `ephemeral` key goes when the lock does."""
+        return run(self._calls.put(key, value, ttl=ttl, if_index=if_index, lock=lock, ephemeral=ephemeral, idempotency_key=idempotency_key))
 
-    def delete(self, key: str, *, if_index: Optional[int] = None, idempotency_key: str = "") -> int:
+    def delete(self, key: str, *, if_index: Optional[int] = None, lock: Optional[Fence] = None, idempotency_key: str = "") -> int:
         """Removes a key and returns the index of the change. Raises NotFound."""
-        return run(self._calls.delete(key, if_index=if_index, idempotency_key=idempotency_key))
+        return run(self._calls.delete(key, if_index=if_index, lock=lock, idempotency_key=idempotency_key))
 
-    def modify(self, key: str, change: Callable[[Optional[str]], Value], *, ttl: Optional[float] = None) -> str:
+    def modify(self, key: str, change: Callable[[Optional[str]], Value], *, ttl: Optional[float] = None,
+               lock: Optional[Fence] = None) -> str:
         """Sets a key to change(present value, None if absent) and returns the new value. If another program
         changes the key meanwhile, it begins anew with the newer value. Without `ttl`, the key keeps its expiry."""
-        return run(self._calls.modify(key, change, ttl=ttl))
+        return run(self._calls.modify(key, change, ttl=ttl, lock=lock))
 
     def transaction(self, *then: Step, compare: Optional[Mapping[str, int]] = None, otherwise: Iterable[Step] = (),
-                    idempotency_key: str = "") -> bool:
+                    lock: Optional[Fence] = None, ephemeral: bool = False, idempotency_key: str = "") -> bool:
         """Makes all steps at once if each key of `compare` last changed at its index (0: is absent), and returns
         True. If not, it makes the steps of `otherwise` and returns False."""
-        return run(self._calls.transaction(*then, compare=compare, otherwise=otherwise, idempotency_key=idempotency_key))
+        return run(self._calls.transaction(*then, compare=compare, otherwise=otherwise, lock=lock, ephemeral=ephemeral,
+                                           idempotency_key=idempotency_key))
 
     def propose(self, command: Value, *, idempotency_key: str = "") -> Index:
         """Commits a command, which all devices see in the same order, and returns its index."""
@@ -136,15 +144,17 @@ class Edgeraft:
         """Returns a lock for `with`, which waits until no other program has it, or `wait` seconds."""
         return Lock(self._agent, name, ttl, wait)
 
+    def present(self, key: str, value: Value, *, ttl: Optional[float] = None) -> Presence:
+        """Keeps a key during a `with` block, without further writes. It expires about `ttl` seconds after the program dies."""
+        return Presence(self._calls.present(key, value, ttl=ttl))
 
-def _iterate(items: Any) -> Iterator[Item]:
-    try:
-        while True:
-            yield run(items.__anext__())
-    except StopAsyncIteration:
-        pass
-    finally:
-        run(items.aclose())
+    def queue(self, name: str, *, ttl: Optional[float] = None) -> Queue:
+        """Returns a queue. The job of a worker that dies goes back to it after about `ttl` seconds."""
+        return Queue(self._calls.queue(name, ttl=ttl))
+
+    def queues(self, *, stale: bool = False) -> List[QueueInfo]:
+        """Returns the queues that have jobs."""
+        return run(self._calls.queues(stale=stale))
 
 
 def _default_socket() -> str:

@@ -16,7 +16,7 @@ AGENT_TIMEOUT = 10  # seconds for which the agent waits for the cluster, unless 
 TRANSIENT = {"no_leader", "stopping", "too_many_requests", "too_many_keys", "outcome_unknown"}
 # These codes are the outcome of a change, also after an earlier try with an unknown outcome.
 SETTLED = {"compare_failed", "not_found", "state_full", "conflict", "key_reused", "key_forgotten", "wrong_version",
-           "checkpoint_needed"}
+           "checkpoint_needed", "queue_full", "lock_lost"}
 
 Query = dict[str, Any]
 

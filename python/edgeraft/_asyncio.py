@@ -102,6 +102,9 @@ class Asyncio:
             raise
         return task.result()
 
+    def waker(self, event: asyncio.Event) -> Callable[[], None]:
+        return self.deferred(event.set)
+
     def deferred(self, function: Callable[[], object]) -> Callable[[], None]:
         loop = asyncio.get_running_loop()
 

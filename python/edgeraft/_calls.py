@@ -2,16 +2,18 @@
 from __future__ import annotations
 
 import json
-from typing import Any, AsyncIterator, Callable, Dict, Iterable, Mapping, Optional, Union
+from typing import Any, AsyncIterator, Callable, Dict, Iterable, List, Mapping, Optional, Union
 
 from . import _txn
 from ._agent import Agent, consistency, milliseconds, route
 from ._item import Error, Index, Item, NotFound, Value, aged, to_bytes, to_index, to_item, to_text
 from ._lease import clock
 from ._listener import GapHook, Hook, Listener
-from ._lock import AsyncLock
+from ._lock import AsyncLock, Fence, fenced
 from ._position import Position
+from ._presence import AsyncPresence
 from ._proxy import Starting
+from ._queues import AsyncQueue, QueueInfo, list_queues
 from ._replica import Replica
 from ._watch import AsyncWatch, Stream, read_commands, read_keys
 
@@ -52,19 +54,22 @@ class AsyncEdgeraft:
             yield aged(item, headers)
 
     async def put(self, key: str, value: Value, *, ttl: Optional[float] = None, if_index: Optional[int] = None,
-                  idempotency_key: str = "") -> int:
-        query = {"ttl": milliseconds(ttl), "if_index": if_index}
+                  lock: Optional[Fence] = None, ephemeral: bool = False, idempotency_key: str = "") -> int:
+        query = {"ttl": milliseconds(ttl), "if_index": if_index, **fenced(lock, ephemeral)}
         return int((await self._agent.change("PUT", route("kv", key), query, to_bytes(value), idempotency_key))["index"])
 
-    async def delete(self, key: str, *, if_index: Optional[int] = None, idempotency_key: str = "") -> int:
-        return int((await self._agent.change("DELETE", route("kv", key), {"if_index": if_index}, b"", idempotency_key))["index"])
+    async def delete(self, key: str, *, if_index: Optional[int] = None, lock: Optional[Fence] = None, idempotency_key: str = "") -> int:
+        query = {"if_index": if_index, **fenced(lock)}
+        return int((await self._agent.change("DELETE", route("kv", key), query, b"", idempotency_key))["index"])
 
     async def transaction(self, *then: _txn.Step, compare: Optional[Mapping[str, int]] = None,
-                          otherwise: Iterable[_txn.Step] = (), idempotency_key: str = "") -> bool:
+                          otherwise: Iterable[_txn.Step] = (), lock: Optional[Fence] = None, ephemeral: bool = False,
+                          idempotency_key: str = "") -> bool:
         body = _txn.encode(compare or {}, then, otherwise)
-        return bool((await self._agent.change("POST", "/v1/txn", {}, body, idempotency_key))["succeeded"])
+        return bool((await self._agent.change("POST", "/v1/txn", fenced(lock, ephemeral), body, idempotency_key))["succeeded"])
 
-    async def modify(self, key: str, change: Callable[[Optional[str]], Value], *, ttl: Optional[float] = None) -> str:
+    async def modify(self, key: str, change: Callable[[Optional[str]], Value], *, ttl: Optional[float] = None,
+                     lock: Optional[Fence] = None) -> str:
         while True:
             try:
                 old = await self.read(key)
@@ -72,7 +77,7 @@ class AsyncEdgeraft:
                 old = Item(key, "", 0)
             value = change(old.value if old.index else None)
             try:
-                await self.put(key, value, ttl=old.expires_in if ttl is None else ttl, if_index=old.index)
+                await self.put(key, value, ttl=old.expires_in if ttl is None else ttl, if_index=old.index, lock=lock)
                 return to_text(to_bytes(value))
             except Error as error:
                 if error.code != "compare_failed":
@@ -103,3 +108,12 @@ class AsyncEdgeraft:
 
     def lock(self, name: str, *, ttl: Optional[float] = None, wait: Optional[float] = None) -> AsyncLock:
         return AsyncLock(self._agent, name, ttl, wait)
+
+    def present(self, key: str, value: Value, *, ttl: Optional[float] = None) -> AsyncPresence:
+        return AsyncPresence(self._agent, key, value, ttl)
+
+    def queue(self, name: str, *, ttl: Optional[float] = None) -> AsyncQueue:
+        return AsyncQueue(self._agent, name, ttl)
+
+    async def queues(self, *, stale: bool = False) -> List[QueueInfo]:
+        return await list_queues(self._agent, stale)

@@ -10,7 +10,7 @@ import socket
 import threading
 import time
 import weakref
-from typing import Any, AsyncIterator, Callable, Coroutine, Dict, Optional, TypeVar, cast
+from typing import Any, AsyncIterator, Callable, Coroutine, Dict, Iterator, Optional, TypeVar, cast
 
 from ._item import Error, to_error
 from ._lease import Lost, clock
@@ -168,6 +168,10 @@ class Blocking:
         """Finishes a call even if its caller is cancelled. `unclaimed` then gets the result."""
         return await call
 
+    def waker(self, event: threading.Event) -> Callable[[], None]:
+        """Returns a function with which another thread sets the event."""
+        return event.set
+
     def deferred(self, function: Callable[[], object]) -> Callable[[], None]:
         """Returns a function for the garbage collector, which may interrupt a thread that holds any lock."""
         def defer() -> None:
@@ -202,3 +206,14 @@ def run(task: Coroutine[Any, Any, T]) -> T:
     except StopIteration as end:
         return cast(T, end.value)
     raise RuntimeError("a blocking call was suspended")
+
+
+def iterate(items: Any) -> Iterator[Any]:
+    """Is `run` for a generator."""
+    try:
+        while True:
+            yield run(items.__anext__())
+    except StopAsyncIteration:
+        pass
+    finally:
+        run(items.aclose())

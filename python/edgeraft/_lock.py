@@ -5,9 +5,9 @@ import contextlib
 import copy
 import json
 import threading
-from typing import Any, Callable
+from typing import Any, Callable, Union
 
-from ._agent import Agent, milliseconds, route
+from ._agent import Agent, Query, milliseconds, route
 from ._http import FIRST_PAUSE, Blocking, run
 from ._item import Error
 from ._lease import LONGEST_WAIT, Lease, clock
@@ -217,3 +217,17 @@ class Lock:
 
     def __exit__(self, *error: object) -> None:
         run(self._lock.__aexit__(*error))
+
+
+Fence = Union[Lock, AsyncLock]
+
+
+def fenced(lock: Fence | None, ephemeral: bool = False) -> Query:
+    """Returns the parameters of a write that succeeds only while the lock is held."""
+    if lock is None:
+        if ephemeral:
+            raise ValueError("an ephemeral key goes with a lock: give lock=, or use present()")
+        return {}
+    if not getattr(lock, "token", 0):
+        raise ValueError("lock= takes a lock that was acquired, as in `with er.lock(NAME) as lock`")
+    return {"lock": lock.name, "token": lock.token, "ephemeral": "true" if ephemeral else None}

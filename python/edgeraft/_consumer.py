@@ -1,0 +1,173 @@
+"""The requests of one worker: it takes a job under a session, and reports the outcome."""
+from __future__ import annotations
+
+import contextlib
+import json
+import math
+import socket
+import threading
+from typing import Any, NamedTuple
+
+from ._agent import Agent, milliseconds, route
+from ._background import Background
+from ._http import Blocking, run
+from ._item import Error
+from ._lease import Lease, clock
+from ._session import TRY_SECONDS, Backoff, Session, ask, blocking, is_passing, log
+
+LONGEST_TAKE = 60.0  # seconds; the agent's limit
+
+
+class Wait(Blocking):
+    """The input and output of one wait for a job, which another thread can abort."""
+
+    def __init__(self, timeout: float | None) -> None:
+        self._deadline = math.inf if timeout is None else clock() + timeout
+        self._connection: socket.socket | None = None
+        self.aborted = threading.Event()
+
+    def left(self) -> float:
+        return 0 if self.aborted.is_set() else max(self._deadline - clock(), 0)
+
+    def abort(self) -> None:
+        self.aborted.set()
+        if self._connection:
+            self.interrupt(self._connection)
+
+    async def connect(self, path: str, deadline: float | None) -> socket.socket:
+        self._connection = await super().connect(path, deadline)
+        if self.aborted.is_set():
+            self.interrupt(self._connection)
+        return self._connection
+
+
+class Delivery(NamedTuple):
+    job: dict[str, Any]
+    lease: Lease
+
+
+class Consumer:
+    """Any thread may call `close`. The other methods run in `background`."""
+
+    def __init__(self, agent: Agent, queue: str, ttl: float | None) -> None:
+        self._agent = blocking(agent)
+        self._queue = queue
+        self._ttl = ttl
+        self._session: Session | None = None
+        self._job: dict[str, Any] | None = None  # which the session has
+        self._backoff = Backoff(f"a worker of the queue {queue!r}")
+        self._has_worked = False
+        self._give_up = math.inf  # when the tries to report an outcome end
+        self.wait = Wait(0)
+        self.closed = False
+        self.is_tried = False  # the program has had its chance at the job, so leaving it counts as a failure
+        self.background = Background(self._at_exit)
+
+    def close(self, patience: float = math.inf) -> None:
+        """Takes no further job. The session ends as soon as it has none."""
+        if self.background.is_inherited():
+            return
+        self._give_up = min(self._give_up, clock() + patience)
+        if not self.closed:
+            self.closed = True
+            self.wait.abort()
+            self.background.post(self._end_if_closed)
+
+    def take(self, wait: Wait) -> Delivery | None:
+        while not self.closed and not wait.aborted.is_set():
+            try:
+                delivery = self._take_once(wait)
+            except Error as error:
+                if wait.aborted.is_set():
+                    self._recover_answer()
+                    break
+                if self._session:
+                    self._session.note(error)
+                if not self._outlasts(error):
+                    raise
+                wait.aborted.wait(min(self._backoff.after(error), wait.left()))
+                if not wait.left():
+                    break
+                continue
+            self._backoff.reset()
+            self._has_worked = True
+            if delivery or not wait.left():
+                return delivery
+        self.abandon()  # the session may have got a job, whose answer did not arrive
+        return None
+
+    def finish(self, delivery: Delivery, outcome: str, reason: bytes, patience: float) -> None:
+        """Reports done, fail or return. If that is impossible, the end of the session brings the job back."""
+        self._job = None
+        try:
+            self._report_with_retry(delivery.job, outcome, reason, clock() + patience)
+        except Error as error:
+            if error.code in ("job_lost", "not_found"):
+                delivery.lease.end()
+                log.warning("job %d of the queue %r is no longer this worker's: %s", delivery.job["id"], self._queue, error)
+                return
+            self.abandon()
+            if outcome == "done":  # otherwise the block's own exception is on its way
+                raise
+        finally:
+            delivery.lease.release()
+            self._end_if_closed()
+
+    def abandon(self) -> None:
+        """Gives up the session and its job. The next take begins a new one."""
+        if self._job and not self.is_tried:
+            with contextlib.suppress(Error):
+                self._report(self._job, "return", b"")
+        self._job = None
+        if self._session:
+            self._session.release()
+        if self.closed:
+            self.background.stop()
+
+    def _at_exit(self) -> None:
+        self.close()
+        self.background.post(self.abandon)
+
+    def _end_if_closed(self) -> None:
+        if self.closed and self._job is None:
+            self.abandon()
+
+    def _outlasts(self, error: Error) -> bool:
+        """A worker that has begun also waits for a free session, and for the permissions of a new socket."""
+        return is_passing(error) or (self._has_worked and error.code in ("state_full", "unreachable", "internal"))
+
+    def _take_once(self, wait: Wait) -> Delivery | None:
+        if self._session is None or self._session.ended.is_set():
+            self._job = None
+            self._session = Session(self._agent, self._ttl)
+        self._ask_for_job(self._session, wait)
+        return Delivery(self._job, self._session.lease()) if self._job else None
+
+    def _recover_answer(self) -> None:
+        """Finds the job that an aborted take may have got. The end of the session would count as its failure."""
+        if self._session and not self._session.ended.is_set():
+            with contextlib.suppress(Error):
+                self._ask_for_job(self._session, Wait(0))
+
+    def _ask_for_job(self, session: Session, wait: Wait) -> None:
+        seconds = min(wait.left(), LONGEST_TAKE)
+        query = {**session.fence, "wait": milliseconds(seconds), "timeout": milliseconds(0.9 * TRY_SECONDS)}
+        agent = Agent(wait, self._agent.path, self._agent.timeout)
+        _, answer = run(agent.attempt("POST", route("queues", self._queue, "take"), query, clock() + seconds + TRY_SECONDS))
+        self.is_tried = False
+        self._job = json.loads(answer).get("job")
+
+    def _report(self, job: dict[str, Any], outcome: str, reason: bytes) -> None:
+        ask(self._agent, "POST", route("queues", self._queue, outcome), {"id": job["id"], "receipt": job["receipt"]}, reason)
+
+    def _report_with_retry(self, job: dict[str, Any], outcome: str, reason: bytes, deadline: float) -> None:
+        while True:
+            try:
+                self._report(job, outcome, reason)
+            except Error as error:
+                if not self._outlasts(error) or clock() >= min(deadline, self._give_up):
+                    raise
+                run(self._agent.io.sleep(self._backoff.after(error)))
+                continue
+            self._backoff.reset()
+            return

@@ -1,0 +1,120 @@
+"""Jobs and their values."""
+from __future__ import annotations
+
+import json
+import math
+import threading
+import traceback
+from functools import partial
+from typing import Any
+
+from . import _json
+from ._agent import Agent
+from ._background import PARTING_SECONDS
+from ._consumer import Consumer, Delivery
+from ._http import run, when_dropped
+from ._item import Value, data_of
+
+REASON_CHARACTERS = 1000  # the agent accepts 4 KiB
+
+
+def encode(value: Value) -> bytes:
+    """Text gets quotes only where it would pass for JSON, so that a shell script reads it as it was put."""
+    if isinstance(value, (bytes, bytearray, memoryview)):
+        return bytes(value)
+    if type(value) is str:
+        plain = value.encode(errors="replace")
+        if decode(plain) == value:
+            return plain
+    return _json.encode(value)
+
+
+def decode(data: bytes) -> Any:
+    """Returns the value of JSON, or else text, or else the bytes."""
+    try:
+        text = data.decode()
+    except UnicodeDecodeError:
+        return data
+    try:
+        return json.loads(text, parse_constant=_refuse)
+    except (ValueError, RecursionError):
+        return text
+
+
+def _refuse(constant: str) -> None:
+    raise ValueError(f"{constant} is not JSON")
+
+
+class JobInfo:
+    """A job in a queue. `data` has the stored bytes of `value`."""
+
+    def __init__(self, job: dict[str, Any]) -> None:
+        self.queue: str = job["queue"]
+        self.id: int = job["id"]
+        self.state: str = job["state"]  # waiting, running, paused or failed
+        self.attempts: int = job.get("attempts", 0)
+        self.device: str = job.get("device", "")
+        self.error: str = job.get("error", "")  # of the last attempt that failed
+        self.data = data_of(job)
+        self.value: Any = decode(self.data)
+
+    def __repr__(self) -> str:
+        return f"<job {self.id} of {self.queue}, {self.state}: {self.value!r:.80}>"
+
+
+class TakenJob(JobInfo):
+    def __init__(self, agent: Agent, consumer: Consumer, delivery: Delivery) -> None:
+        super().__init__(delivery.job)
+        self._agent = agent
+        self._consumer = consumer
+        self._delivery = delivery
+        self._entered = False
+        self._unfinished = when_dropped(self, partial(consumer.background.post, consumer.abandon))
+        self.lost = agent.io.Lost(delivery.lease)
+
+    def _enter(self) -> None:
+        if self._entered:
+            raise RuntimeError(f"job {self.id} has had its with block; the queue hands it out again if it failed")
+        if self._consumer.background.is_inherited():
+            raise RuntimeError(f"job {self.id} belongs to the parent process; fork inside its with block")
+        self._entered = True
+        self._consumer.is_tried = True
+
+    async def _exit(self, error: BaseException | None) -> None:
+        background = self._consumer.background
+        if background.is_inherited() or not self._unfinished.detach():
+            return
+        finish = partial(self._consumer.finish, self._delivery)
+        if error is None:
+            await background.call(self._agent.io, partial(finish, "done", b"", math.inf))
+        elif isinstance(error, Exception):
+            text = "".join(traceback.format_exception_only(type(error), error)).strip()
+            reason = text[:REASON_CHARACTERS].encode(errors="replace")
+            await background.call(self._agent.io, partial(finish, "fail", reason, self._agent.timeout))
+        else:
+            await background.call(self._agent.io, partial(finish, "return", b"", self._agent.timeout), PARTING_SECONDS)
+
+
+class Job(TakenJob):
+    """A job for `with`. It is done when the block ends, and fails with an Exception. KeyboardInterrupt and SystemExit
+    return it to the queue. `lost` is set when another worker may soon get it."""
+
+    lost: threading.Event
+
+    def __enter__(self) -> Job:  # noqa: PYI034 - Python 3.9 has no Self
+        self._enter()
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
+        run(self._exit(error))
+
+
+class AsyncJob(TakenJob):
+    """`Job` for `async with`. A cancellation returns it to the queue."""
+
+    async def __aenter__(self) -> AsyncJob:  # noqa: PYI034 - Python 3.9 has no Self
+        self._enter()
+        return self
+
+    async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
+        await self._exit(error)

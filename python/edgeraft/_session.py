@@ -1,0 +1,127 @@
+"""Sessions: hidden locks that last as long as their program. All of this blocks, and runs in the background."""
+from __future__ import annotations
+
+import contextlib
+import json
+import logging
+import os
+import random
+import threading
+from typing import Any
+
+from ._agent import TRANSIENT, Agent, Query, milliseconds, route
+from ._http import FIRST_PAUSE, Blocking, run
+from ._item import Error
+from ._lease import Lease, clock
+
+log = logging.getLogger("edgeraft")
+
+TRY_SECONDS = 5.0  # for one request, apart from its wait for a job
+LONGEST_PAUSE = 2.0  # seconds between two tries
+RENEWALS_PER_TTL = 5  # the agent demands 4
+SAFE_SHARE = 0.8  # of the TTL, counted from just before a renewal was asked for
+# These end without the program's help. A drained device answers lock_held.
+PASSING = TRANSIENT | {"unreachable", "not_founded", "upgrade_needed", "old_member", "lock_held", "lock_lost", "log_full", "disk_full"}
+
+
+def blocking(agent: Agent) -> Agent:
+    return Agent(Blocking(), agent.path, agent.timeout)
+
+
+def ask(agent: Agent, method: str, path: str, query: Query, body: bytes = b"", seconds: float = TRY_SECONDS) -> bytes:
+    """Makes one request. The agent gives up first, because it knows the reason."""
+    return run(agent.attempt(method, path, {**query, "timeout": milliseconds(0.9 * seconds)}, clock() + seconds, body))[1]
+
+
+def is_passing(error: Error) -> bool:
+    return error.code in PASSING and not isinstance(error.__cause__, PermissionError)
+
+
+class Backoff:
+    """The pauses during one outage, which gets one line in the log."""
+
+    def __init__(self, who: str) -> None:
+        self._who = who
+        self._pause = 0.0
+
+    def after(self, error: Error) -> float:
+        if not self._pause:
+            log.warning("%s waits and tries again: %s", self._who, error)
+        self._pause = min(max(2 * self._pause, FIRST_PAUSE), LONGEST_PAUSE)
+        return self._pause * random.uniform(0.5, 1)
+
+    def reset(self) -> None:
+        self._pause = 0
+
+
+class Session:
+    """One session, which a thread of its own renews until it is released or lost."""
+
+    def __init__(self, agent: Agent, ttl: float | None) -> None:
+        self._agent = agent
+        self._name = "~" + os.urandom(12).hex()
+        granted = self._acquire(ttl)
+        self._token = granted["token"]
+        self._ttl: float = granted["ttl_ms"] / 1000
+        self._guard = threading.Lock()
+        self._safe_until = 0.0
+        self._lease: Lease | None = None
+        self.interval = self._ttl / RENEWALS_PER_TTL
+        self.fence: Query = {"lock": self._name, "token": self._token}
+        self.ended = threading.Event()
+        threading.Thread(target=self._keep, name="edgeraft session", daemon=True).start()
+
+    def lease(self) -> Lease:
+        """Returns a lease that a recent renewal confirms. Further renewals extend it, in place of the last one."""
+        if self._safe_until - clock() < self._ttl / 2:
+            self._renew()
+        with self._guard:
+            self._lease = Lease(self._safe_until)
+            if self.ended.is_set():
+                self._lease.end()
+            return self._lease
+
+    def note(self, error: Error) -> None:
+        """Ends the session if the error says that it is lost."""
+        if error.code == "lock_lost":
+            self._end()
+
+    def release(self) -> None:
+        if self.ended.is_set():
+            return
+        self._end()
+        with contextlib.suppress(Error):  # the agent frees it after its TTL
+            ask(self._agent, "POST", route("locks", self._name, "release"), {"token": self._token})
+
+    def _acquire(self, ttl: float | None) -> Any:
+        try:
+            return json.loads(ask(self._agent, "POST", route("locks", self._name, "acquire"), {"ttl": milliseconds(ttl)}))
+        except Error as error:
+            if error.code == "bad_request" and self._name in error.message:  # an older agent refuses the tilde
+                raise Error("upgrade_needed", "the agent of this device is too old for queues and presence; upgrade it") from error
+            raise
+
+    def _end(self) -> None:
+        with self._guard:
+            self.ended.set()
+            if self._lease:
+                self._lease.end()
+
+    def _renew(self) -> None:
+        asked = clock()
+        ask(self._agent, "POST", route("locks", self._name, "renew"), {"token": self._token}, seconds=min(self.interval, TRY_SECONDS))
+        with self._guard:
+            self._safe_until = max(self._safe_until, asked + SAFE_SHARE * self._ttl)
+            if self._lease:
+                self._lease.extend(self._safe_until)
+
+    def _keep(self) -> None:
+        ask_at = 0.0
+        while not self.ended.wait(max(ask_at - clock(), 0)):
+            asked = clock()
+            try:
+                self._renew()
+                ask_at = asked + self.interval
+            except Error as error:
+                self.note(error)
+                ask_at = asked + min(self.interval / 4, LONGEST_PAUSE)

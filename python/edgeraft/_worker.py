@@ -1,0 +1,125 @@
+"""Loops over the jobs of a queue."""
+from __future__ import annotations
+
+import threading
+from functools import partial
+from typing import Generic, TypeVar
+
+from ._agent import Agent
+from ._consumer import Consumer, Wait
+from ._http import run, when_dropped
+from ._item import Error
+from ._job import AsyncJob, Job, TakenJob
+
+J = TypeVar("J", bound=TakenJob)
+
+
+class _Working(Generic[J]):
+    """Neither the consumer nor a job refers to this object, so `break` drops it and thereby ends the session."""
+
+    _job_type: type[J]
+
+    def __init__(self, agent: Agent, queue: str, ttl: float | None) -> None:
+        self._agent = agent
+        self._consumer = Consumer(agent, queue, ttl)
+        self._asking = threading.Lock()
+        self._last: J | None = None
+        when_dropped(self, self._consumer.close)
+
+    def close(self) -> None:
+        """Ends the loop, also from another thread or a signal handler. A job in hand can still be finished."""
+        self._consumer.close(self._agent.timeout)
+        self._last = None
+
+    async def _get(self, timeout: float) -> J | None:
+        job = await self._next(timeout)
+        if job is None and self._consumer.closed:
+            raise Error("closed", "this worker has ended")
+        return job
+
+    async def _next(self, timeout: float | None) -> J | None:
+        if self._consumer.background.is_inherited():
+            raise RuntimeError("this worker belongs to the parent process; begin a new loop over the queue")
+        if not self._asking.acquire(blocking=False):
+            raise RuntimeError("another thread or task waits on this worker; give each one its own loop over the queue")
+        try:
+            last = self._last
+            if self._consumer.closed:
+                return None
+            if last and last._unfinished.alive:
+                self._consumer.is_tried = last._entered  # a missing `with` is not the job's fault
+                raise RuntimeError(f"job {last.id} is unfinished: use `with job:` before you ask for the next one. "
+                                   "To work on several at once, run several loops over the queue")
+            self._last = job = await self._take(timeout)
+            return job
+        finally:
+            self._asking.release()
+
+    async def _take(self, timeout: float | None) -> J | None:
+        consumer = self._consumer
+        consumer.wait = wait = Wait(timeout)
+        try:
+            while delivery := await consumer.background.call(self._agent.io, partial(consumer.take, wait)):
+                if consumer.closed:
+                    consumer.background.post(consumer.abandon)
+                    break
+                if not delivery.lease.is_lost():  # a busy event loop gets here late
+                    consumer.is_tried = True
+                    return self._job_type(self._agent, consumer, delivery)
+        except BaseException:
+            wait.abort()
+            consumer.background.post(consumer.abandon)
+            raise
+        return None
+
+
+class Worker(_Working[Job]):
+    """An iterator that has one job at a time, and goes on after every outage."""
+
+    _job_type = Job
+
+    def __iter__(self) -> Worker:
+        return self
+
+    def __next__(self) -> Job:
+        job = run(self._next(None))
+        if job is None:
+            raise StopIteration
+        return job
+
+    def get(self, timeout: float) -> Job | None:
+        """Returns the next job, or None if there is none within `timeout` seconds."""
+        return run(self._get(timeout))
+
+    def __enter__(self) -> Worker:  # noqa: PYI034 - Python 3.9 has no Self
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self.close()
+
+
+class AsyncWorker(_Working[AsyncJob]):
+    """`Worker` for asyncio. It goes on after a wait for a job was cancelled."""
+
+    _job_type = AsyncJob
+
+    def __aiter__(self) -> AsyncWorker:
+        return self
+
+    async def __anext__(self) -> AsyncJob:
+        job = await self._next(None)
+        if job is None:
+            raise StopAsyncIteration
+        return job
+
+    async def get(self, timeout: float) -> AsyncJob | None:
+        return await self._get(timeout)
+
+    async def aclose(self) -> None:
+        self.close()
+
+    async def __aenter__(self) -> AsyncWorker:  # noqa: PYI034 - Python 3.9 has no Self
+        return self
+
+    async def __aexit__(self, *error: object) -> None:
+        self.close()
