@@ -1,0 +1,146 @@
+// A watch that resumes and a queue worker, on the agent's socket. docs/openapi.yaml describes the calls.
+import { randomBytes } from 'node:crypto';
+import { request } from 'node:http';
+import { json } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const socketPath = process.env.EDGERAFT_SOCKET ?? '/run/edgeraft/edgeraft.sock';
+const PAUSE_MS = 500; // between two tries
+const CALL_MS = 12_000; // the agent gives up after 10 s
+const WAIT_MS = 60_000; // for a job, in one request
+
+// Repeating a request does not help against these.
+const isFinal = (error) => ['bad_request', 'forbidden', 'not_found', 'removed', 'lock_lost', 'job_lost'].includes(error.code);
+const toError = ({ code, message }) => Object.assign(new Error(message), { code });
+const bytesOf = (item) => (item.value_base64 ? Buffer.from(item.value_base64, 'base64') : Buffer.from(item.value ?? ''));
+
+async function open(method, path, query, { body, signal, timeout } = {}) {
+  const answer = await new Promise((resolve, reject) => {
+    const call = request({ socketPath, method, path: `${path}?${new URLSearchParams(query)}`, signal, timeout, agent: false }, resolve);
+    call.on('timeout', () => call.destroy(new Error('the agent did not answer in time')));
+    call.on('error', reject).end(body);
+  });
+  if (answer.statusCode !== 200) throw toError((await json(answer)).error);
+  return answer;
+}
+
+const post = async (path, query, options) => json(await open('POST', path, query, { timeout: CALL_MS, ...options }));
+
+// Repeats a call through any outage, until the signal aborts.
+async function retry(call, signal) {
+  for (let warned = false; ; warned = true) {
+    try {
+      return await call();
+    } catch (error) {
+      if (isFinal(error) || signal.aborted) throw error;
+      if (!warned) console.error(`trying again: ${error.message}`);
+    }
+    await sleep(PAUSE_MS);
+  }
+}
+
+async function* events(answer) {
+  let rest = '';
+  for await (const piece of answer.setEncoding('utf8')) {
+    const lines = (rest + piece).split('\n');
+    rest = lines.pop();
+    yield* lines.map((line) => JSON.parse(line));
+  }
+}
+
+// Yields {kind, key, data} for the present keys, and then for each change, without gap or repeat. The kind `reset`
+// comes before the present keys: at the start, and again if the agent no longer has the changes that were missed.
+export async function* watch(prefix, signal) {
+  let position;
+  while (!signal.aborted) {
+    let cluster = position?.cluster;
+    let batch = position ? [] : [{ kind: 'reset' }];
+    try {
+      const query = { prefix, progress: true, ...(position ?? { current: true }) };
+      for await (const event of events(await open('GET', '/v1/watch', query, { signal }))) {
+        if (event.error) throw toError(event.error);
+        if (event.key) batch.push({ kind: event.kind, key: event.key, data: bytesOf(event) });
+        // A watch cannot resume within a transaction or the present keys, so these wait until they are complete.
+        if (event.more || event.kind === 'present' || event.kind === 'no_leader') continue;
+        cluster = event.cluster ?? cluster;
+        position = { from: event.index + 1, cluster };
+        yield* batch;
+        batch = [];
+      }
+    } catch (error) {
+      if (signal.aborted) return;
+      if (isFinal(error)) throw error;
+      if (error.code === 'compacted' || error.code === 'unknown_position') position = undefined;
+    }
+    await sleep(PAUSE_MS);
+  }
+}
+
+// A hidden lock. When it ends, its job goes back to the queue.
+class Session {
+  #safeUntil = 0;
+
+  static async open() {
+    const lock = `~${randomBytes(12).toString('hex')}`;
+    return new Session(lock, await post(`/v1/locks/${lock}/acquire`, {}));
+  }
+
+  constructor(lock, { token, ttl_ms }) {
+    this.lock = lock;
+    this.token = token;
+    this.ttl = ttl_ms;
+    // The next take reports a lost session.
+    this.timer = setInterval(() => this.renew().catch(() => {}), this.ttl / 5);
+  }
+
+  async renew() {
+    const asked = performance.now();
+    await post(`/v1/locks/${this.lock}/renew`, { token: this.token }, { timeout: this.ttl / 5 });
+    this.#safeUntil = Math.max(this.#safeUntil, asked + 0.8 * this.ttl);
+  }
+
+  isLost() {
+    return performance.now() >= this.#safeUntil;
+  }
+
+  async release() {
+    clearInterval(this.timer);
+    await post(`/v1/locks/${this.lock}/release`, { token: this.token }).catch(() => {}); // or its TTL ends it
+  }
+}
+
+async function workOnce(path, session, handle, signal) {
+  // After a break, take returns the same job again.
+  const query = { lock: session.lock, token: session.token, wait: `${WAIT_MS}ms` };
+  const { job } = await retry(() => post(`${path}/take`, query, { signal, timeout: WAIT_MS + CALL_MS }), signal);
+  if (!job) return;
+  while (session.isLost()) await retry(() => session.renew(), signal);
+
+  let outcome = 'done';
+  let body;
+  try {
+    await handle({ id: job.id, attempts: job.attempts, data: bytesOf(job), isLost: () => session.isLost() });
+  } catch (error) {
+    outcome = 'fail';
+    body = String(error).slice(0, 200);
+  }
+  await retry(() => post(`${path}/${outcome}`, { id: job.id, receipt: job.receipt }, { body }), signal);
+}
+
+// Calls handle({id, attempts, data, isLost}) for one job at a time. The job fails if handle throws. A long job has to
+// stop once isLost() is true, and must not block the event loop. After the signal, the job in hand is finished.
+export async function work(queue, handle, signal) {
+  while (!signal.aborted) {
+    let session;
+    try {
+      session = await retry(Session.open, signal);
+      while (!signal.aborted) await workOnce(`/v1/queues/${encodeURIComponent(queue)}`, session, handle, signal);
+    } catch (error) {
+      if (signal.aborted) return;
+      if (error.code !== 'lock_lost' && error.code !== 'job_lost') throw error;
+      console.error(`beginning a new session: ${error.message}`);
+    } finally {
+      await session?.release();
+    }
+  }
+}
