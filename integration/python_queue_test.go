@@ -1,0 +1,87 @@
+package integration
+
+import (
+	"fmt"
+	"maps"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/lab"
+)
+
+// TestPythonQueues runs the Python tests that start agents of their own, with each version of Python.
+func TestPythonQueues(t *testing.T) {
+	t.Parallel()
+	env := []string{
+		"PYTHONPATH=../python:../python/tests",
+		envBinary + "=" + program[len(program)-1],
+		"EDGERAFT_TEST_OLDER=" + lab.ReleaseBinary(t, lab.FourthRelease),
+	}
+	for name, python := range pythons(t) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			tests := lab.New(t, 1).Start(1, lab.Command{Name: "the Python " + name, Env: env,
+				Args: append(python, "-B", "-X", "dev", "-W", "error", "-m", "unittest", "-f", "test_queues", "test_presence", "test_outages")})
+			if err := tests.Wait(10 * time.Minute); err != nil {
+				t.Errorf("%v\n%s", err, tests.Log())
+			}
+		})
+	}
+}
+
+// TestPythonThroughNetworkOutage separates all devices for longer than the TTL of the programs' sessions.
+func TestPythonThroughNetworkOutage(t *testing.T) {
+	t.Parallel()
+	lab.NeedCommand(t, "python3", "python3")
+	c := &cluster{t: t, net: lab.New(t, 3)}
+	for i := range 3 {
+		c.agents = append(c.agents, newAgent(t, c.net, i+1, peersOf(3)...))
+	}
+	c.form()
+	outputs := make([]collector, len(c.agents))
+	var programs []*lab.Process
+	for i, a := range c.agents {
+		programs = append(programs, lab.Start(t, lab.Command{Name: "the gardener of " + a.name(), Stdout: &outputs[i],
+			Env: append([]string{"PYTHONPATH=../python"}, a.env...), Args: []string{"python3", "-Bu", "testdata/gardener.py", a.name()}}))
+	}
+	allPrint := func(lines ...string) {
+		for i := range outputs {
+			awaitExactLines(t, &outputs[i], lines...)
+		}
+	}
+	one := c.agents[0]
+	alive := func() map[string]uint64 { // the index of each key's last change
+		indexes := map[string]uint64{}
+		for _, item := range askSocket[api.List](one, "GET /v1/kv?prefix=alive/", "").Items {
+			indexes[item.Key] = item.Index
+		}
+		return indexes
+	}
+	allPrint("attempt 1")
+	want := alive()
+
+	c.net.Partition([]int{1}, []int{2})
+	allPrint("attempt 1", "lost")
+	lab.Eventually(t, "the outage has lasted two TTLs", time.Minute, func() error {
+		status, err := one.status()
+		if err != nil {
+			return err
+		}
+		if ago := status.Cluster.LeaderContactMS; ago == nil || *ago < 10_000 {
+			return fmt.Errorf("the cluster is %+v", status.Cluster)
+		}
+		return nil
+	})
+	c.net.Heal()
+	allPrint("attempt 1", "lost", "done")
+
+	programs[0].Kill()
+	delete(want, "alive/"+one.name())
+	lab.Eventually(t, "the key of the dead program goes, and the others were never put again", time.Minute, func() error {
+		if got := alive(); !maps.Equal(got, want) {
+			return fmt.Errorf("the keys are %v, want %v", got, want)
+		}
+		return nil
+	})
+}

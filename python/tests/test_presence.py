@@ -1,0 +1,47 @@
+"""Presence and fenced writes, against a real agent."""
+import edgeraft
+from own_agent import FOREVER, SHORT, OwnAgentTest
+
+
+class TestPresence(OwnAgentTest):
+    def test_the_key_lasts_for_the_block(self):
+        presence = self.er.present("here", {"port": 80}, ttl=FOREVER)
+        for _ in range(2):
+            with presence:
+                self.assertEqual(self.er["here"], '{"port":80}')
+                self.assertRaises(RuntimeError, presence.__enter__)
+                status = self.er.status()
+                self.assertEqual((status["locks"], status["services"]), ([], []))
+                change = self.watch("here")
+            self.assertEqual(change(), "expire")
+
+    def test_a_refused_key_is_an_error(self):
+        self.assertRaisesRegex(edgeraft.Error, "too_large", self.er.present("here", "x" * 70_000).__enter__)
+
+    def test_the_key_returns(self):
+        with self.er.present("here", "first", ttl=SHORT):
+            change = self.watch("here")
+            self.revoke(self.session())
+            self.assertEqual([change(), change()], ["expire", "put"])
+            with self.er.present("here", "second", ttl=FOREVER):
+                self.assertEqual(change(), "put")
+            self.assertEqual([change(), change(), self.er["here"]], ["expire", "put", "first"])
+
+    def test_fenced_writes(self):
+        er = self.er
+        writes = [
+            lambda: er.put("a", 1, lock=lock),
+            lambda: er.delete("a", lock=lock),
+            lambda: er.modify("a", lambda old: 2, lock=lock),
+            lambda: er.put("b", 1, lock=lock, ephemeral=True),
+            lambda: er.transaction(edgeraft.Put("c", 1), lock=lock, ephemeral=True),
+        ]
+        with er.lock("pump", ttl=FOREVER) as lock:
+            for write in writes:
+                write()
+            self.assertEqual(list(er), ["a", "b", "c"])
+        for write in writes:
+            self.assertRaisesRegex(edgeraft.Error, "lock_lost", write)
+        self.assertEqual(list(er), ["a"])
+        self.assertRaises(ValueError, er.put, "a", 1, ephemeral=True)
+        self.assertRaises(ValueError, er.put, "a", 1, lock=er.lock("pump"))

@@ -1,0 +1,219 @@
+"""Queues, against a real agent that keeps running."""
+import asyncio
+import atexit
+import os
+import signal
+import threading
+import warnings
+from unittest import mock
+
+import edgeraft
+from edgeraft._consumer import Wait
+from own_agent import FOREVER, PATIENCE, SHORT, OwnAgentTest, aside
+
+
+def fork():
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore", DeprecationWarning)  # about threads
+        return os.fork()
+
+
+def end_program():
+    atexit._run_exitfuncs()
+    os._exit(0)
+
+
+class TestQueues(OwnAgentTest):
+    def take(self):
+        return self.queue.worker().get(PATIENCE)
+
+    def test_values_come_back_in_order(self):
+        values = [{"bed": 3}, "3", 3, 2.5, None, True, "true", "", "bed ä", '"', "NaN", "\udcff", [], b"\xff\0", "[" * 5000]
+        ids = [self.queue.put(value) for value in values]
+        with self.queue.worker() as worker:
+            for id, value in zip(ids, values):
+                with next(worker) as job:
+                    self.assertEqual((job.id, job.value, type(job.value), job.attempts), (id, value, type(value), 1))
+                self.assertFalse(job.lost.is_set())
+            self.assertIsNone(worker.get(0))
+            self.assertIsNone(worker.get(0.01))
+        self.assertEqual((self.er.queues(), self.sessions.qsize()), ([], 1))
+
+    def test_values_of_other_programs(self):
+        for value in b"bed 3", b"3", "plain":
+            self.queue.put(value)
+        self.assertEqual([(job.value, job.data) for job in self.queue.jobs()], [("bed 3", b"bed 3"), (3, b"3"), ("plain", b"plain")])
+        self.assertRaises(TypeError, self.queue.put, {1: 2})
+
+    def test_failure_retry_and_drop(self):
+        id = self.queue.put("x", attempts=1)
+        with self.assertRaises(ValueError), self.take():
+            raise ValueError("dry \udcff" + "🌱" * 5000)
+        [failed] = self.queue.jobs("failed")
+        self.assertIn("ValueError: dry", failed.error)
+        self.assertEqual(self.er.queues()[0][:5], (self.name, 0, 0, 0, 1))
+        self.assertEqual((self.queue.retry(), self.states()), (1, ["waiting"]))
+        self.assertRaises(TypeError, self.queue.drop)
+        self.assertEqual(self.queue.drop(id), 1)
+        self.assertRaises(edgeraft.NotFound, self.queue.retry, id)
+
+    def test_jobs_come_from_all_pages(self):
+        ids = [self.queue.put("x" * 60_000) for _ in range(25)]
+        self.assertEqual([job.id for job in self.queue.jobs()], ids)
+        self.assertEqual(self.queue.drop(state="waiting"), 25)
+
+    def test_mistakes_are_not_retried(self):
+        for queue in self.er.queue("no such name"), self.er.queue("x", ttl=0.001):
+            self.assertRaisesRegex(edgeraft.Error, "bad_request", queue.worker().get, PATIENCE)
+
+    def test_interruptions_are_no_failures(self):
+        self.queue.put("x", attempts=1)
+        for interruption in KeyboardInterrupt, SystemExit:
+            with self.assertRaises(interruption), self.take():
+                raise interruption
+        with self.take():
+            pass
+
+    def test_next_job_before_the_last_is_finished(self):
+        self.queue.put("x", attempts=1)
+        self.assertRaisesRegex(RuntimeError, "unfinished", list, self.queue)
+        with self.queue.worker() as worker:
+            job = worker.get(PATIENCE)
+            self.assertRaisesRegex(RuntimeError, "unfinished", next, worker)
+            with job:
+                pass
+            self.assertRaises(RuntimeError, job.__enter__)
+        self.assertEqual(self.states(), [])
+
+    def test_break_ends_the_session(self):
+        self.queue.put("x")
+        for job in self.queue:
+            with job:
+                await_end = self.mark(self.session())
+            break
+        await_end()
+
+    def test_a_job_outlives_its_iterator(self):
+        self.queue.put("x")
+        job = next(iter(self.queue))
+        await_end = self.mark(self.session())
+        with job:
+            self.assertEqual((self.states(), job.lost.is_set()), (["running"], False))
+        await_end()
+        self.assertEqual(self.states(), [])
+
+    def test_a_dropped_job_has_failed(self):
+        self.queue.put("x", attempts=1)
+        job = self.take()
+        await_end = self.mark(self.session())
+        del job
+        await_end()
+        self.assertEqual(self.states(), ["failed"])
+
+    def test_close_from_another_thread(self):
+        worker = self.queue.worker()
+        jobs = aside(list, worker)
+        await_end = self.mark(self.session())
+        self.assertRaisesRegex(RuntimeError, "another thread", worker.get, 0)
+        worker.close()
+        self.assertEqual(jobs.result(PATIENCE), [])
+        await_end()
+        self.assertRaisesRegex(edgeraft.Error, "closed", worker.get, 0)
+
+    def test_close_while_a_job_is_on_its_way(self):
+        async def lose_first_answer(wait, connection, deadline):
+            connection.recv(1)
+            patch.stop()
+            worker.close()
+            return b""
+
+        self.queue.put("x", attempts=1)
+        worker = self.queue.worker()
+        patch = mock.patch.object(Wait, "receive", lose_first_answer)
+        patch.start()
+        self.addCleanup(patch.stop)
+        self.assertEqual((list(worker), self.states()), ([], ["waiting"]))
+
+    def test_ctrl_c_while_waiting(self):
+        def interrupt():
+            await_end = self.mark(self.session())
+            signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
+            await_end()
+
+        self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
+        ended = aside(interrupt)
+        with self.queue.worker() as worker:
+            self.assertRaises(KeyboardInterrupt, worker.get, PATIENCE)
+            ended.result(PATIENCE)
+
+    def test_threads_work_in_parallel(self):
+        together = threading.Barrier(3, timeout=PATIENCE)
+
+        def work():
+            with self.take() as job:
+                together.wait()
+            return job.id
+
+        workers = [aside(work) for _ in range(3)]
+        ids = [self.queue.put(n) for n in range(3)]
+        self.assertCountEqual([worker.result(PATIENCE) for worker in workers], ids)
+
+    def test_the_end_of_a_child_releases_only_its_own_session(self):
+        self.queue.put("parent's")
+        self.queue.put("child's")
+        presence = self.er.present("parent", 1, ttl=FOREVER)
+        with presence, self.queue.worker() as worker, next(worker) as job:
+            child = fork()
+            if not child:
+                try:
+                    for inherited in job, worker, presence:
+                        inherited.__exit__(None, None, None)
+                    self.unfinished = self.take()
+                finally:
+                    end_program()
+            os.waitpid(child, 0)
+            with self.take() as returned:
+                self.assertEqual((returned.value, returned.attempts), ("child's", 2))
+            self.assertEqual((self.states(), job.lost.is_set(), self.er["parent"]), (["running"], False, "1"))
+
+    def test_asyncio_cancellation(self):
+        async def main():
+            queue = self.aer.queue(self.name, ttl=FOREVER)
+            inside = asyncio.Event()
+
+            async def work(worker):
+                async for job in worker:
+                    async with job:
+                        inside.set()
+                        await job.lost.wait()
+
+            async with queue.worker() as worker:
+                waiting = asyncio.create_task(work(worker))
+                await_end = self.mark(await asyncio.to_thread(self.session))
+                waiting.cancel()
+                await asyncio.wait([waiting])
+                working = asyncio.create_task(work(worker))
+                await asyncio.to_thread(await_end)
+                await queue.put("x", attempts=1)
+                await asyncio.wait_for(inside.wait(), PATIENCE)
+                self.assertEqual([job.state async for job in queue.jobs()], ["running"])
+                working.cancel()
+                await asyncio.wait([working])
+                async with await worker.get(PATIENCE):
+                    pass
+            self.assertEqual(await self.aer.queues(), [])
+
+        asyncio.run(main())
+
+    def test_a_blocked_event_loop_keeps_job_and_presence(self):
+        async def main():
+            async for job in self.aer.queue(self.name, ttl=SHORT):
+                async with job, self.aer.present("here", 1, ttl=SHORT):
+                    before = self.er.read("here")
+                    self.outlast_a_session()
+                    self.assertEqual((self.states(), self.er.read("here")), (["running"], before))
+                break
+
+        self.queue.put("x")
+        asyncio.run(main())
+        self.assertEqual(self.states(), [])
