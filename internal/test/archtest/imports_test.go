@@ -18,7 +18,7 @@ type row struct {
 // Only the agent and the example connect them.
 var mayImport = map[string]row{
 	"agent":                 {ours: []string{"app/api", "app/client", "app/envelope", "internal/agent", "internal/config", "internal/seal", "internal/sys/appstate", "internal/sys/jsonstate", "raft"}},
-	"app":                   {ours: []string{"app/access", "internal/sys/format", "app/api", "app/backup", "app/envelope", "app/kv", "app/lock", "app/object", "app/queue", "internal/sys/filelock", "raft"}, modules: []string{"golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys"}},
+	"app":                   {ours: []string{"app/access", "internal/sys/format", "app/api", "app/backup", "app/envelope", "app/kv", "app/lock", "app/object", "app/queue", "internal/sys/filelock", "raft"}, modules: []string{"golang.org/x/net", "golang.org/x/sync", "golang.org/x/sys"}, tests: []string{"github.com/getkin/kin-openapi"}},
 	"app/access":            {ours: []string{"app/kv", "app/lock"}},
 	"app/api":               {ours: []string{"internal/sys/parse"}},
 	"app/backup":            {},
@@ -66,10 +66,10 @@ var mayImport = map[string]row{
 	"examples/bankteller":        {ours: []string{"*"}},
 	"examples/bankteller/client": {ours: []string{"app/api", "app/client"}},
 	"examples/bankteller/teller": {ours: []string{"raft"}},
-	"examples/embed":             {ours: []string{"agent", "raft"}},                                                                                                      // a module of its own
-	"integration":                {modules: []string{"github.com/miekg/dns", "go.etcd.io/bbolt", "golang.org/x/sys"}, tests: []string{"github.com/eclipse/paho.golang"}}, // tests only
-	"integration/browser":        {ours: []string{"internal/test/testenv"}},                                                                                              // for tests only
-	"integration/guest":          {},                                                                                                                                     // tests only
+	"examples/embed":             {ours: []string{"agent", "raft"}},                                                                                                                                       // a module of its own
+	"integration":                {modules: []string{"github.com/miekg/dns", "go.etcd.io/bbolt", "golang.org/x/sys"}, tests: []string{"github.com/eclipse/paho.golang", "github.com/getkin/kin-openapi"}}, // tests only
+	"integration/browser":        {ours: []string{"internal/test/testenv"}},                                                                                                                               // for tests only
+	"integration/guest":          {},                                                                                                                                                                      // tests only
 	"integration/lab":            {ours: []string{"internal/test/powercut", "internal/test/testenv"}, modules: []string{"golang.org/x/sys"}},
 	"integration/runs":           {modules: []string{"golang.org/x/sys"}}, // for tests only
 	"integration/systemd":        {},                                      // tests only
