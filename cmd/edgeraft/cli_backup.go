@@ -198,11 +198,15 @@ func (inv *invocation) agreeToRestore(ctx context.Context, status api.Status, h 
 	if h.Stale {
 		fmt.Fprintf(out, "It was taken with --stale, on a device that %s.\n", lastWord(h.LeaderContactMS))
 	}
-	if status.State.Keys == 0 {
+	if status.State.Keys == 0 && len(status.Queues) == 0 {
 		return nil
 	}
 	fmt.Fprintf(out, "It replaces all keys (%d) that the cluster %s has at index %d, on all its devices. They are lost\nunless you take a backup first.\n",
 		status.State.Keys, format.Printable(status.Cluster.Name), status.Node.Applied)
+	if len(status.Queues) > 0 {
+		fmt.Fprintln(out, "The same goes for these jobs:")
+		printQueues(out, status.Queues)
+	}
 	if len(status.Locks) > 0 {
 		fmt.Fprintln(out, "If a service uses --files, restart it afterwards: it then gets the files of the backup, and its own are moved aside.")
 	}
