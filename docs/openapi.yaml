@@ -424,7 +424,7 @@ paths:
     parameters: [{$ref: "#/components/parameters/name"}]
     post:
       operationId: returnJob
-      summary: Give a job back without counting a failure
+      summary: Give a job back without counting a failure, up to ten times
       description: Safe to repeat.
       parameters:
         - $ref: "#/components/parameters/jobID"

@@ -49,6 +49,16 @@ func TestFailingJobPausesAndIsSetAside(t *testing.T) {
 	d.has("bad paused 4")
 }
 
+func TestJobThatAlwaysInterruptsItsWorkerIsSetAside(t *testing.T) {
+	d := newDevice(t)
+	d.put("reboot")
+	for range freeReturns + 2 {
+		d.end(Return, d.take(d.session()))
+		d.now += firstPause
+	}
+	d.has("reboot failed 12")
+}
+
 func TestLateReportCountsUntilTheNextAttempt(t *testing.T) {
 	d := newDevice(t)
 	d.put("a")

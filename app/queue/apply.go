@@ -7,8 +7,11 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// workerGone is the reason of an attempt whose lock has ended.
-const workerGone = "the worker ended, or lost contact with the cluster"
+// The reasons of failures that no worker has reported.
+const (
+	workerGone    = "the worker ended, or lost contact with the cluster"
+	oftenReturned = "its workers were interrupted again and again"
+)
 
 // apply carries out a command. The caller of each method in this file holds mu.
 func (a *App) apply(e raft.Entry) Result {
@@ -83,9 +86,13 @@ func (a *App) endAttempt(c Command, now raft.Time) Result {
 	case c.Kind == Done:
 		a.jobs.remove(j)
 	case j.State != Running: // the attempt has ended before
-	case c.Kind == Return:
+	case c.Kind == Return && j.Returns < freeReturns:
+		j.Returns++
 		a.jobs.store(j.waiting())
 	default:
+		if c.Kind == Return {
+			c.Reason = oftenReturned
+		}
 		j.Due = now + j.pause()
 		a.jobs.store(j.failed(Paused, a.ifRoom(c.Reason)))
 	}
@@ -132,6 +139,7 @@ func (a *App) retryOrDrop(c Command) Result {
 			result.Count++
 		case j.State == Failed || j.State == Paused:
 			j.Failures = 0
+			j.Returns = 0
 			a.jobs.store(j.waiting())
 			result.Count++
 		}

@@ -39,6 +39,10 @@ const (
 	maxDoublings = 8
 )
 
+// freeReturns is how often a job is given back before that counts as a failure. A job that reboots its device, or
+// has its worker cancelled, would otherwise stay first in its queue for ever.
+const freeReturns = 10
+
 // Job is one job of a queue.
 type Job struct {
 	Queue string
@@ -54,6 +58,7 @@ type Progress struct {
 	Attempts    uint32 // how often the job was handed out
 	Failures    uint16 // since the put or the last retry
 	MaxFailures uint16
+	Returns     uint8                // since the put or the last retry, up to freeReturns
 	Token       raft.Index           // of the last worker's lock
 	Receipt     raft.Index           // of the last attempt
 	Due         raft.Time            // the end of the pause

@@ -87,7 +87,7 @@ class TakenJob(JobInfo):
         finish = partial(self._consumer.finish, self._delivery)
         if error is None:
             await background.call(self._agent.io, partial(finish, "done", b"", math.inf))
-        elif isinstance(error, Exception):
+        elif isinstance(error, Exception) or (isinstance(error, SystemExit) and error.code):
             text = "".join(traceback.format_exception_only(type(error), error)).strip()
             reason = text[:REASON_CHARACTERS].encode(errors="replace")
             await background.call(self._agent.io, partial(finish, "fail", reason, self._agent.timeout))
@@ -96,8 +96,8 @@ class TakenJob(JobInfo):
 
 
 class Job(TakenJob):
-    """A job for `with`. It is done when the block ends, and fails with an Exception. KeyboardInterrupt and SystemExit
-    return it to the queue. `lost` is set when another worker may soon get it."""
+    """A job for `with`. It is done when the block ends, and fails with an Exception or sys.exit(1). KeyboardInterrupt
+    and sys.exit(0) return it to the queue. `lost` is set when another worker may soon get it."""
 
     lost: threading.Event
 

@@ -20,7 +20,7 @@ TRY_SECONDS = 5.0  # for one request, apart from its wait for a job
 LONGEST_PAUSE = 2.0  # seconds between two tries
 RENEWALS_PER_TTL = 5  # the agent demands 4
 SAFE_SHARE = 0.8  # of the TTL, counted from just before a renewal was asked for
-# These end without the program's help. A drained device answers lock_held.
+# These end without the program's help.
 PASSING = TRANSIENT | {"unreachable", "not_founded", "upgrade_needed", "old_member", "lock_held", "lock_lost", "log_full", "disk_full"}
 
 

@@ -74,6 +74,12 @@ class TestQueues(OwnAgentTest):
         with self.take():
             pass
 
+    def test_exit_with_an_error_is_a_failure(self):
+        self.queue.put("x", attempts=1)
+        with self.assertRaises(SystemExit), self.take():
+            raise SystemExit("no such bed")
+        self.assertEqual([job.error for job in self.queue.jobs("failed")], ["SystemExit: no such bed"])
+
     def test_next_job_before_the_last_is_finished(self):
         self.queue.put("x", attempts=1)
         self.assertRaisesRegex(RuntimeError, "unfinished", list, self.queue)
