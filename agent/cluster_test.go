@@ -18,6 +18,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/client"
 	internal "github.com/edgeraft/edgeraft/internal/agent"
 	"github.com/edgeraft/edgeraft/internal/config"
+	"github.com/edgeraft/edgeraft/internal/grants"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -96,7 +97,7 @@ func (s *site) startPackaged(device int) *process {
 	s.check(err)
 	cfg.Peers, cfg.Discovery = c.Peers, config.DiscoveryOff
 	return s.launch(&process{socket: client.New(cfg.Socket)}, func(ctx context.Context) error {
-		return internal.Run(ctx, cfg, c.Log, nil)
+		return internal.Run(ctx, cfg, grants.Store{}, c.Log, nil)
 	})
 }
 
