@@ -32,6 +32,10 @@ func TestMain(m *testing.M) {
 	case roleDiscover:
 		discover(os.Args[1:])
 		return
+	case roleQueueWorkers:
+		workers := queueWorkers{device: os.Args[1], journal: jobJournal(os.Args[2]), holdFile: os.Args[3]}
+		fmt.Fprintln(os.Stderr, workers.run())
+		os.Exit(1)
 	case roleWorker:
 		if err := runs.Work(os.Args[1:]); err != nil {
 			fmt.Fprintln(os.Stderr, err)
