@@ -39,6 +39,7 @@ var mayImport = map[string]row{
 	"bench/core":    {modules: []string{"go.etcd.io/raft/v3"}},
 	"bench/figures": {},
 	"bench/locks":   {modules: []string{"golang.org/x/sys"}},
+	"bench/queue":   {modules: []string{"github.com/nats-io/nats.go", "golang.org/x/sys"}},
 	"bench/storage": {modules: []string{"github.com/hashicorp", "go.etcd.io/etcd/server/v3", "go.etcd.io/raft/v3", "go.uber.org/zap", "golang.org/x/sys"}},
 	"boltlog":       {ours: []string{"internal/identity", "internal/sys/filelock", "internal/sys/smallfile", "raft", "raft/wire"}, modules: []string{"go.etcd.io/bbolt", "golang.org/x/sys"}},
 	"cmd/edgeraft": {ours: []string{
