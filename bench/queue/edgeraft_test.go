@@ -40,8 +40,9 @@ func (e edgeraft) put(ctx context.Context, device int, value []byte) error {
 func (e edgeraft) work(ctx context.Context, device int, do func()) error {
 	agent := client.New(e.Agents[device].Socket())
 	defer agent.Close()
-	return held.Work(ctx, agent, queueName, held.Options{}, func(context.Context, held.Job) error {
+	return held.Work(ctx, agent, queueName, held.Options{}, func(_ context.Context, job held.Job) error {
 		do()
+		job.Complete()
 		return nil
 	})
 }

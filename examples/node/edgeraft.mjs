@@ -118,8 +118,12 @@ async function workOnce(path, session, handle, signal) {
 
   let outcome = 'done';
   let body;
+  const isLost = () => {
+    if (session.isLost()) outcome = 'return'; // handle will stop early
+    return outcome === 'return';
+  };
   try {
-    await handle({ id: job.id, attempts: job.attempts, data: bytesOf(job), isLost: () => session.isLost() });
+    await handle({ id: job.id, attempts: job.attempts, data: bytesOf(job), isLost });
   } catch (error) {
     outcome = 'fail';
     body = String(error).slice(0, 200);
@@ -128,7 +132,8 @@ async function workOnce(path, session, handle, signal) {
 }
 
 // Calls handle({id, attempts, data, isLost}) for one job at a time. The job fails if handle throws. A long job has to
-// stop once isLost() is true, and must not block the event loop. After the signal, the job in hand is finished.
+// stop once isLost() is true, which gives it back. It must not block the event loop.
+// After the signal, the job in hand is finished.
 export async function work(queue, handle, signal) {
   while (!signal.aborted) {
     let session;

@@ -25,7 +25,7 @@ class Lost(asyncio.Event):
         self._lease = lease
 
     def is_set(self) -> bool:
-        return super().is_set() or self._lease.is_lost()
+        return self._lease.tell(super().is_set())
 
     async def wait(self, timeout: float | None = None) -> bool:  # type: ignore[override]
         deadline = None if timeout is None else clock() + timeout

@@ -85,7 +85,9 @@ class TakenJob(JobInfo):
         if background.is_inherited() or not self._unfinished.detach():
             return
         finish = partial(self._consumer.finish, self._delivery)
-        if error is None:
+        if error is None and self._delivery.lease.was_seen_lost():  # the block has probably stopped early
+            await background.call(self._agent.io, partial(finish, "return", b"", math.inf))
+        elif error is None:
             await background.call(self._agent.io, partial(finish, "done", b"", math.inf))
         elif isinstance(error, Exception) or (isinstance(error, SystemExit) and error.code):
             text = "".join(traceback.format_exception_only(type(error), error)).strip()
@@ -97,7 +99,8 @@ class TakenJob(JobInfo):
 
 class Job(TakenJob):
     """A job for `with`. It is done when the block ends, and fails with an Exception or sys.exit(1). KeyboardInterrupt
-    and sys.exit(0) return it to the queue. `lost` is set when another worker may soon get it."""
+    and sys.exit(0) return it to the queue. `lost` is set when another worker may soon get it. A block that has seen
+    that also returns the job."""
 
     lost: threading.Event
 

@@ -19,7 +19,8 @@ class Lease:
 
     def __init__(self, until: float) -> None:
         self._first_until = until
-        self._cells = memoryview(mmap.mmap(-1, 8)).cast("I")  # the ticks that renewals have added, and 1 after the end
+        # The ticks that renewals have added, 1 after the end, and 1 once the program has seen the loss.
+        self._cells = memoryview(mmap.mmap(-1, 12)).cast("I")
         self._ran_out = False
         self._released = False
 
@@ -45,6 +46,16 @@ class Lease:
             self._ran_out = True
         return self._ran_out
 
+    def tell(self, is_set: bool) -> bool:
+        """Answers the program's question whether `lost` is set."""
+        is_lost = is_set or self.is_lost()
+        if is_lost:
+            self._cells[2] = 1
+        return is_lost
+
+    def was_seen_lost(self) -> bool:
+        return bool(self._cells[2])
+
     def next_look(self, deadline: float | None) -> float | None:
         """Returns how long a wait for the loss may sleep, or None if that wait is over."""
         pause = LONGEST_WAIT if self._released else min(self.left(), LONGEST_WAIT)
@@ -62,7 +73,7 @@ class Lost(threading.Event):
         self._lease = lease
 
     def is_set(self) -> bool:
-        return super().is_set() or self._lease.is_lost()
+        return self._lease.tell(super().is_set())
 
     def wait(self, timeout: float | None = None) -> bool:
         deadline = None if timeout is None else clock() + timeout

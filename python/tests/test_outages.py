@@ -12,13 +12,16 @@ class TestOutages(OwnAgentTest):
         with self.er.present("here", 1, ttl=SHORT), self.er.queue(self.name, ttl=SHORT).worker() as worker:
             before = self.er.read("here")
             job = next(worker).__enter__()
+            self.queue.put("stopped early")
+            other = self.er.queue(self.name, ttl=SHORT).worker().get(PATIENCE).__enter__()
             self.agent.kill()
-            self.assertTrue(job.lost.wait(PATIENCE))
+            self.assertTrue(other.lost.wait(PATIENCE))
             done = aside(job.__exit__, None, None, None)
             self.warning()
             self.agent.start()
             done.result(PATIENCE)
-            self.assertEqual(self.states(), [])
+            other.__exit__(None, None, None)
+            self.assertEqual([(left.value, left.state) for left in self.queue.jobs()], [("stopped early", "waiting")])
             self.outlast_a_session()
             self.assertEqual(self.er.read("here"), before)
 

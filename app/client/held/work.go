@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -33,8 +34,12 @@ type Job struct {
 	// Fence holds while the worker's session does. Pass it to client.WithFence to store results.
 	Fence client.Fence
 
-	session *session
+	session  *session
+	complete *atomic.Bool
 }
+
+// Complete says that all work on the job is done, so it counts even if the context has ended.
+func (j Job) Complete() { j.complete.Store(true) }
 
 // Deadline returns the time of Now by which the work must have ended. Each renewal moves it.
 func (j Job) Deadline() raft.Time { return j.session.until(endBy) }
@@ -43,7 +48,8 @@ func (j Job) Deadline() raft.Time { return j.session.until(endBy) }
 // outages, and restarts of the agent.
 //
 // A job is done if do returns nil, and has failed otherwise. The context of do ends with ctx, or after half of the TTL
-// without contact with the cluster. do must then return by the Deadline, and its error only gives the job back.
+// without contact with the cluster. do must then return by the Deadline, and the job is given back whatever it returns,
+// because many functions answer the end of their context with nil. Job.Complete prevents that.
 func Work(ctx context.Context, agent *client.Client, queue string, opts Options, do func(context.Context, Job) error) error {
 	return opts.inSessions(ctx, agent, func(alive context.Context, s *session) error {
 		for alive.Err() == nil {
@@ -81,9 +87,13 @@ func (s *session) attempt(ctx context.Context, job api.Job, do func(context.Cont
 		s.awaitLapse(work)
 		stop(ErrLost)
 	}()
-	err = do(work, Job{ID: job.ID, Value: value, Attempts: job.Attempts, Fence: client.Fence{Lock: s.Name, Token: s.Token}, session: s})
-	interrupted := work.Err() != nil || now() >= s.until(stopAt)
-	if err != nil && interrupted {
+	var complete atomic.Bool
+	fence := client.Fence{Lock: s.Name, Token: s.Token}
+	err = do(work, Job{ID: job.ID, Value: value, Attempts: job.Attempts, Fence: fence, session: s, complete: &complete})
+	if complete.Load() {
+		return nil
+	}
+	if work.Err() != nil || now() >= s.until(stopAt) {
 		return errInterrupted
 	}
 	return err

@@ -1,0 +1,31 @@
+package integration
+
+import (
+	"context"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client/held"
+)
+
+func TestQueueKeepsJobOfCancelledFunction(t *testing.T) {
+	t.Parallel()
+	a := loneAgent(t)
+	a.putFragile("bed 1")
+	workOnce := func(last func(held.Job)) {
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		err := held.Work(ctx, a.client, testQueue, held.Options{}, func(_ context.Context, job held.Job) error {
+			stop()
+			last(job)
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	workOnce(func(held.Job) {})
+	a.answersWith("queue list water waiting", "bed 1")
+	workOnce(held.Job.Complete)
+	a.awaitQueue(api.Queue{})
+}
