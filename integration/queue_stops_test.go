@@ -29,3 +29,13 @@ func TestQueueKeepsJobOfCancelledFunction(t *testing.T) {
 	workOnce(held.Job.Complete)
 	a.awaitQueue(api.Queue{})
 }
+
+// A prompt in the background of a terminal stops the whole group like this.
+func TestQueueEndsCommandThatIsStopped(t *testing.T) {
+	t.Parallel()
+	a := loneAgent(t)
+	a.putFragile("bed 1")
+	worker := a.work(`test "$(cut -d" " -f6 /proc/$$/stat)" = $PPID && echo own session; kill -STOP 0`, "--max-time", "3s")
+	awaitOutput(t, worker, "own session")
+	a.awaitQueue(api.Queue{Failed: 1})
+}

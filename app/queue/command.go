@@ -62,7 +62,7 @@ type Command struct {
 // CheckName returns an error that wraps ErrBadCommand if name is not a valid name of a queue.
 func CheckName(name string) error {
 	if lock.CheckName(name) != nil {
-		return fmt.Errorf("%w: the name %.80q must have 1 to %d letters, digits, or one of _ . @ -", ErrBadCommand, name, lock.MaxNameBytes)
+		return fmt.Errorf("%w: the name %.80q must have 1 to %d letters, digits, or one of _ . @ -, and not begin with . @ or -", ErrBadCommand, name, lock.MaxNameBytes)
 	}
 	return nil
 }

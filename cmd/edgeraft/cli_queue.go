@@ -91,17 +91,11 @@ var queueListCommand = command{
 		if len(inv.args) == 0 {
 			return ask((*client.Client).Queues, func(inv *invocation, q api.Queues) { printQueues(inv.stdout, q.Queues) })(ctx, inv)
 		}
-		state := strings.Join(inv.args[1:], "")
-		jobs, err := call(ctx, inv, func(agent *client.Client, ctx context.Context) ([]api.Job, error) {
-			return agent.Jobs(ctx, inv.args[0], state)
-		})
+		jobs, err := inv.jobs(ctx, strings.Join(inv.args[1:], ""))
 		if err != nil {
 			return err
 		}
-		return inv.show(api.Jobs{Jobs: jobs}, func() {
-			members, _ := call(ctx, inv, (*client.Client).Members) // without them, devices are shown by their IDs
-			printJobs(inv.stdout, jobs, members.Members)
-		})
+		return inv.show(api.Jobs{Jobs: jobs}, func() { printJobs(inv.stdout, jobs, inv.knownMembers(ctx)) })
 	}),
 }
 
@@ -118,7 +112,31 @@ var queueDropCommand = command{
 	summary: "remove a job, or all jobs of a state, and print how many",
 	details: "STATE is waiting, running, paused or failed. A command that runs is not stopped.",
 	example: "edgeraft queue drop water 17\nedgeraft queue drop water failed",
-	define:  withoutFlags(changeJobs((*client.Client).DropJobs)),
+	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
+		running, _ := inv.jobs(ctx, api.JobRunning) // the drop reports an agent that does not answer
+		if err := changeJobs((*client.Client).DropJobs)(ctx, inv); err != nil {
+			return err
+		}
+		for _, j := range running {
+			if inv.args[1] == api.JobRunning || inv.args[1] == strconv.FormatUint(j.ID, 10) {
+				inv.note("job %d may still run on %s; to end it, restart its worker there", j.ID, health.Label(inv.knownMembers(ctx), j.Device))
+			}
+		}
+		return nil
+	}),
+}
+
+// jobs lists the queue that the first argument names.
+func (inv *invocation) jobs(ctx context.Context, state string) ([]api.Job, error) {
+	return call(ctx, inv, func(agent *client.Client, ctx context.Context) ([]api.Job, error) {
+		return agent.Jobs(ctx, inv.args[0], state)
+	})
+}
+
+// knownMembers returns none at a limited socket. Devices are then shown by their IDs.
+func (inv *invocation) knownMembers(ctx context.Context) []api.Member {
+	members, _ := call(ctx, inv, (*client.Client).Members)
+	return members.Members
 }
 
 func changeJobs(do func(*client.Client, context.Context, string, client.JobSelection) (api.JobCount, error)) action {

@@ -79,6 +79,10 @@ func (o Options) startWithInput(token uint64, startBy raft.Time, input *os.File,
 		ExtraFiles:  []*os.File{deadlinesIn, resultOut},
 		SysProcAttr: &syscall.SysProcAttr{Setpgid: true, Foreground: p.terminal, Ctty: stdin},
 	}
+	if input != os.Stdin {
+		// Without a terminal, a prompt fails. In the background of one, it would stop the program and its guard.
+		p.guard.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	}
 	if err := p.guard.Start(); err != nil {
 		_, _ = deadlines.Close(), result.Close()
 		return nil, fmt.Errorf("start the guard of the program: %w", err)

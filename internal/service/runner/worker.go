@@ -83,9 +83,9 @@ func (w Worker) result(exit Exit, stopped error) error {
 	case errors.Is(stopped, context.DeadlineExceeded):
 		return fmt.Errorf("stopped after --max-time %v", w.MaxTime)
 	case errors.Is(stopped, held.ErrLost):
-		return errors.New("stopped, because the cluster does not answer; the job returns to the queue")
+		return errors.New("stopped, because the cluster does not answer; the job is not done")
 	case stopped != nil:
-		return errors.New("stopped; the job returns to the queue")
+		return errors.New("stopped; the job is not done")
 	case exit.Code != 0:
 		return fmt.Errorf("exit code %d", exit.Code)
 	}
@@ -108,6 +108,7 @@ func awaitExit(ctx context.Context, p *program, job held.Job) Exit {
 			stop = nil
 			kill = time.After(DefaultStopTimeout)
 			p.Signal(syscall.SIGTERM)
+			p.Signal(syscall.SIGCONT) // a stopped guard kills nothing
 		case <-kill:
 			p.Allow(0)
 		}
