@@ -6,6 +6,7 @@ import json
 import math
 import socket
 import threading
+from functools import partial
 from typing import Any, NamedTuple
 
 from ._agent import Agent, milliseconds, route
@@ -16,6 +17,7 @@ from ._lease import Lease, clock
 from ._session import TRY_SECONDS, Backoff, Session, ask, blocking, is_passing, log
 
 LONGEST_TAKE = 60.0  # seconds; the agent's limit
+ASK_AGAIN_SECONDS = 5.0  # for which a job that came after a cancelled wait is kept for the next one
 
 
 class Wait(Blocking):
@@ -57,6 +59,8 @@ class Consumer:
         self._job: dict[str, Any] | None = None  # which the session has
         self._backoff = Backoff(f"a worker of the queue {queue!r}")
         self._has_worked = False
+        self._is_answered = True  # by the last take, so the session has no job that this object does not know
+        self._is_spare = False  # the program has not got the job, because its wait was cancelled
         self._give_up = math.inf  # when the tries to report an outcome end
         self.wait = Wait(0)
         self.closed = False
@@ -74,6 +78,7 @@ class Consumer:
             self.background.post(self._end_if_closed)
 
     def take(self, wait: Wait) -> Delivery | None:
+        self._is_spare = False
         while not self.closed and not wait.aborted.is_set():
             try:
                 delivery = self._take_once(wait)
@@ -93,8 +98,22 @@ class Consumer:
             self._has_worked = True
             if delivery or not wait.left():
                 return delivery
-        self.abandon()  # the session may have got a job, whose answer did not arrive
+        if self.closed or not wait.aborted.is_set():
+            self.abandon()  # the session may have got a job, whose answer did not arrive
         return None
+
+    def rest(self, cancelled: Wait) -> None:
+        """Keeps the session after a cancelled wait. A loop around `wait_for` would otherwise write twice in each pass."""
+        self._is_spare = True
+        self._end_if_closed()
+        if self.wait is cancelled and (self._job or not self._is_answered):
+            timer = threading.Timer(ASK_AGAIN_SECONDS, self.background.post, [partial(self._abandon_if_last, cancelled)])
+            timer.daemon = True
+            timer.start()
+
+    def _abandon_if_last(self, cancelled: Wait) -> None:
+        if self.wait is cancelled:
+            self.abandon()
 
     def finish(self, delivery: Delivery, outcome: str, reason: bytes, patience: float) -> None:
         """Reports done, fail or return. If that is impossible, the end of the session brings the job back."""
@@ -129,7 +148,7 @@ class Consumer:
         self.background.post(self.abandon)
 
     def _end_if_closed(self) -> None:
-        if self.closed and self._job is None:
+        if self.closed and (self._job is None or self._is_spare):
             self.abandon()
 
     def _outlasts(self, error: Error) -> bool:
@@ -153,7 +172,9 @@ class Consumer:
         seconds = min(wait.left(), LONGEST_TAKE)
         query = {**session.fence, "wait": milliseconds(seconds), "timeout": milliseconds(0.9 * TRY_SECONDS)}
         agent = Agent(wait, self._agent.path, self._agent.timeout)
+        self._is_answered = False
         _, answer = run(agent.attempt("POST", route("queues", self._queue, "take"), query, clock() + seconds + TRY_SECONDS))
+        self._is_answered = True
         self.is_tried = False
         self._job = json.loads(answer).get("job")
 

@@ -66,9 +66,13 @@ class _Working(Generic[J]):
                 if not delivery.lease.is_lost():  # a busy event loop gets here late
                     consumer.is_tried = True
                     return self._job_type(self._agent, consumer, delivery)
-        except BaseException:
+        except (Exception, KeyboardInterrupt, SystemExit):
             wait.abort()
             consumer.background.post(consumer.abandon)
+            raise
+        except BaseException:  # a cancellation
+            wait.abort()
+            consumer.background.post(partial(consumer.rest, wait))
             raise
         return None
 

@@ -195,11 +195,10 @@ class TestQueues(OwnAgentTest):
 
             async with queue.worker() as worker:
                 waiting = asyncio.create_task(work(worker))
-                await_end = self.mark(await asyncio.to_thread(self.session))
+                await asyncio.to_thread(self.session)
                 waiting.cancel()
                 await asyncio.wait([waiting])
                 working = asyncio.create_task(work(worker))
-                await asyncio.to_thread(await_end)
                 await queue.put("x", attempts=1)
                 await asyncio.wait_for(inside.wait(), PATIENCE)
                 self.assertEqual([job.state async for job in queue.jobs()], ["running"])
@@ -208,6 +207,28 @@ class TestQueues(OwnAgentTest):
                 async with await worker.get(PATIENCE):
                     pass
             self.assertEqual(await self.aer.queues(), [])
+
+        asyncio.run(main())
+
+    def test_cancelled_waits_write_nothing_and_cost_no_attempt(self):
+        async def main():
+            async with self.aer.queue(self.name, ttl=FOREVER).worker() as worker:
+                await worker.get(0)
+                before = self.er.put("mark", 1)
+                for _ in range(5):
+                    with self.assertRaises(asyncio.TimeoutError):
+                        await asyncio.wait_for(worker.__anext__(), 0.01)
+                self.assertEqual(self.er.put("mark", 2), before + 1)
+
+                self.queue.put("x")
+                waiting = asyncio.ensure_future(worker.__anext__())
+                await asyncio.sleep(0)
+                while self.states() != ["running"]:  # blocks the loop, so the task cannot get the job
+                    pass
+                waiting.cancel()
+                await asyncio.wait([waiting])
+                async with await worker.get(PATIENCE) as job:
+                    self.assertEqual(job.attempts, 1)
 
         asyncio.run(main())
 
