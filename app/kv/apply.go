@@ -52,7 +52,7 @@ func (s *Store) applyTxn(t *Transaction, e raft.Entry, lock raft.Index) ([]Event
 			break
 		}
 	}
-	if !s.fits(ops, lock != 0) {
+	if !s.fits(ops, lock) {
 		return nil, Result{Outcome: StateFull}
 	}
 	events := s.perform(ops, e, lock)
@@ -64,7 +64,7 @@ func (s *Store) applyTxn(t *Transaction, e raft.Entry, lock raft.Index) ([]Event
 
 // fits reports whether the state stays below MaxStateBytes after ops. Operations that do not
 // enlarge the state always fit. The keys of the agents may have agentBytes more.
-func (s *Store) fits(ops []Operation, ephemeral bool) bool {
+func (s *Store) fits(ops []Operation, lock raft.Index) bool {
 	limit := MaxStateBytes + agentBytes
 	after := make(map[string]int, len(ops)) // the size of each key after all operations
 	for i := range ops {
@@ -73,7 +73,7 @@ func (s *Store) fits(ops []Operation, ephemeral bool) bool {
 			limit = MaxStateBytes - s.reserved
 		}
 		if ops[i].Kind == OpPut {
-			after[ops[i].Key] = cost(ops[i].Key, ops[i].Value, ops[i].TTL != 0 || ephemeral)
+			after[ops[i].Key] = cost(ops[i].Key, ops[i].Value, ops[i].TTL != 0 || s.lockAfter(&ops[i], lock) != 0)
 		}
 	}
 	total := s.bytes
@@ -93,7 +93,7 @@ func (s *Store) perform(ops []Operation, e raft.Entry, lock raft.Index) []Event 
 		op := &ops[i]
 		switch _, there := s.items[op.Key]; {
 		case op.Kind == OpPut:
-			s.set(op.Key, item{value: op.Value, index: e.Index, deadline: deadlineOf(e.Time, op.TTL), lock: lock})
+			s.set(op.Key, item{value: op.Value, index: e.Index, deadline: deadlineOf(e.Time, op.TTL), lock: s.lockAfter(op, lock)})
 			events = append(events, Event{Kind: EventPut, Key: op.Key, Value: op.Value})
 		case there:
 			s.remove(op.Key)

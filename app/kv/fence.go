@@ -64,6 +64,15 @@ func (f *Fence) binds() raft.Index {
 	return f.Token
 }
 
+// lockAfter returns the token with which a key ends after a put, or 0. A plain put leaves a key ephemeral, or a program
+// that updates its presence would seem alive for ever. The caller holds mu.
+func (s *Store) lockAfter(put *Operation, binds raft.Index) raft.Index {
+	if binds != 0 || put.TTL != 0 {
+		return binds
+	}
+	return s.items[put.Key].lock
+}
+
 // UseLocks must be called before the first Apply. The caller then reports the end of each lock with LockEnded.
 func (s *Store) UseLocks(locks Locks) { s.locks = locks }
 

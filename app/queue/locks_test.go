@@ -11,10 +11,11 @@ import (
 func TestFencedAndEphemeralKeys(t *testing.T) {
 	d := newDevice(t)
 	old := d.acquire("pump")
-	for _, key := range []string{"goes", "made permanent", "taken over"} {
+	for _, key := range []string{"goes", "gets a TTL", "taken over"} {
 		d.equal(d.putKey(key, old, true), kv.Done)
 	}
-	d.putKey("made permanent", old, false)
+	d.apply(kv.Put("goes", []byte("changed"), nil))
+	d.apply(kv.PutTTL("gets a TTL", nil, 1000, nil))
 	d.putKey("taken over", d.session(), true)
 	d = d.restarted()
 	d.release(old)
@@ -22,7 +23,7 @@ func TestFencedAndEphemeralKeys(t *testing.T) {
 	d.equal(d.putKey("late", old, false), kv.LockLost)
 	d.acquire("pump")
 	d.equal(d.putKey("late", old, false), kv.LockLost)
-	d.hasKeys("made permanent", "taken over")
+	d.hasKeys("gets a TTL", "taken over")
 }
 
 func TestRestoreKeepsThePresentEphemeralKeys(t *testing.T) {
