@@ -76,6 +76,10 @@ func TestAccessCommands(t *testing.T) {
 	pump.must("put", "house/pump", "on")
 	a.answersWith("access list", "--read=house/ --write=house/pump --queue=water --enqueue=mail")
 
+	shellIn(t, a.dir, "echo propose=true >>access/pump.toml")
+	a.awaitFinding("access_failed", "has changed")
+	a.answersWith("access list", "still has the rights")
+
 	a.grant("blocked", "")
 	a.proc.Kill()
 	for _, name := range []string{"access/other.toml", "s-access/blocked/edgeraft.sock"} {

@@ -4,5 +4,5 @@ package api
 type Access struct {
 	Folder   string            `json:"folder"`             // in which the agent looks for grants
 	Open     []string          `json:"open"`               // the grants whose sockets answer, sorted
-	Problems map[string]string `json:"problems,omitempty"` // why a grant has no socket, by its name; "" stands for all
+	Problems map[string]string `json:"problems,omitempty"` // why a grant is not in force, by its name; "" stands for all
 }

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 	"text/tabwriter"
 
@@ -133,8 +134,8 @@ var accessListCommand = command{
 			grant, err := store.Load(name)
 			grant.Name = name
 			row := listedGrant{Grant: grant, Socket: store.Socket(name), Problem: socketProblem(state, name)}
-			if err != nil {
-				row.Problem = err.Error()
+			if err != nil && !strings.Contains(row.Problem, err.Error()) {
+				row.Problem = err.Error() + "; " + row.Problem
 			}
 			rows = append(rows, row)
 		}
@@ -164,16 +165,16 @@ func rightsText(g access.Grant) string {
 	return cmp.Or(format.Printable(format.Words(g.Flags())), "nothing")
 }
 
-// socketProblem returns why the socket of a grant does not answer, or "".
+// socketProblem returns why a stored grant is not in force, or "".
 func socketProblem(state *api.Access, name string) string {
 	switch {
 	case state == nil:
 		return "the agent is off"
-	case slices.Contains(state.Open, name):
+	case slices.Contains(state.Open, name) && state.Problems[name] == "":
 		return ""
 	}
 	reason := cmp.Or(state.Problems[name], state.Problems[""], "the agent has not read it")
-	return reason + format.Command("; to try again, type: sudo edgeraft access add %s", name)
+	return reason + format.Command("; to apply it, type: sudo edgeraft access add %s", name)
 }
 
 // grantStore returns the place of the grants that the configuration implies.

@@ -88,7 +88,9 @@ func printStatus(out io.Writer, s api.Status, now time.Time, width int) {
 	if s.Bridge != nil {
 		fmt.Fprintf(out, "\n%s\n", fold(bridgeSummary(*s.Bridge), "", width))
 	}
-	fmt.Fprintf(out, "\n%s\n", fold(storageSummary(s), "", width))
+	if s.Answer.Level != "" { // a limited socket tells neither
+		fmt.Fprintf(out, "\n%s\n", fold(storageSummary(s), "", width))
+	}
 }
 
 // bridgeSummary describes the bridge to MQTT clients. Only the leader knows how it works.

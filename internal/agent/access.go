@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"os"
 	"reflect"
@@ -24,8 +25,9 @@ type accessTask struct {
 	sockets   map[string]*limitedSocket
 	stopped   bool
 
-	mu       sync.Mutex       // guards outcomes, so that the status never waits for a reload
-	outcomes map[string]error // by the name of the grant; nil while its socket is open
+	mu       sync.Mutex                // guards outcomes and served, so that the status never waits for a reload
+	outcomes map[string]error          // by the name of the grant; nil while its socket is open
+	served   map[string]*limitedSocket // a copy of sockets
 }
 
 type limitedSocket struct {
@@ -76,6 +78,7 @@ func (t *accessTask) reload() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.outcomes = outcomes
+	t.served = maps.Clone(t.sockets)
 	t.agent.health.changed.wake()
 }
 
@@ -99,10 +102,23 @@ func (t *accessTask) apply(name string) error {
 
 func (t *accessTask) serves(grant access.Grant) bool {
 	socket, ok := t.sockets[grant.Name]
-	if !ok || !reflect.DeepEqual(socket.grant, grant) {
-		return false
+	return ok && reflect.DeepEqual(socket.grant, grant) && t.hasSocket(grant.Name)
+}
+
+// drift returns what a person has done to the files of a grant since it came into force.
+func (t *accessTask) drift(inForce access.Grant) error {
+	if !t.hasSocket(inForce.Name) {
+		return fmt.Errorf("%s was deleted", t.store.Socket(inForce.Name))
 	}
-	info, err := os.Lstat(t.store.Socket(grant.Name)) // a listener that has failed removes its file, too
+	stored, _ := t.store.Load(inForce.Name) // a broken file differs, too
+	if !reflect.DeepEqual(stored, inForce) {
+		return fmt.Errorf("%s has changed, and the socket still has the rights %q", t.store.File(inForce.Name), inForce.Flags())
+	}
+	return nil
+}
+
+func (t *accessTask) hasSocket(name string) bool {
+	info, err := os.Lstat(t.store.Socket(name)) // a listener that has failed removes its file, too
 	return err == nil && info.Mode().Type() == os.ModeSocket
 }
 
@@ -147,8 +163,11 @@ func (a *agent) Access() api.Access {
 	for _, name := range slices.Sorted(maps.Keys(t.outcomes)) {
 		if err := t.outcomes[name]; err != nil {
 			state.Problems[name] = err.Error()
-		} else {
-			state.Open = append(state.Open, name)
+			continue
+		}
+		state.Open = append(state.Open, name)
+		if err := t.drift(t.served[name].grant); err != nil {
+			state.Problems[name] = err.Error()
 		}
 	}
 	return state

@@ -14,6 +14,6 @@ func accessFailed(f *Facts) []found {
 		return nil
 	}
 	first := slices.Min(slices.Collect(maps.Keys(problems)))
-	return f.when(true, "A program on "+f.self()+" is without its limited socket.",
-		"The agent cannot apply its grant: "+format.Printable(problems[first])+".", "sudo edgeraft access list   (on "+f.self()+")")
+	return f.when(true, "A grant on "+f.self()+" is not in force.",
+		"The reason: "+format.Printable(problems[first])+".", "sudo edgeraft access list   (on "+f.self()+")")
 }
