@@ -26,7 +26,7 @@ func (s *Server) fenced(ctx context.Context, req *request, command []byte) ([]by
 	if err != nil {
 		return nil, err
 	}
-	return command, s.useLevel(ctx, lock.LevelQueues)
+	return command, s.needQueueLevel(ctx)
 }
 
 // heldLock reads the token of the lock or session with this name.

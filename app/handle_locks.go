@@ -68,9 +68,7 @@ func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 	ctx, cancel := s.untilStop(ctx)
 	defer cancel()
 	if lock.IsSession(req.name) {
-		if err := s.useLevel(ctx, lock.LevelQueues); err != nil {
-			return nil, err
-		}
+		return s.openSession(ctx, wanted)
 	}
 	if err := s.awaitUnbarred(ctx, req.name, wanted.Wait); err != nil {
 		return nil, err
@@ -98,6 +96,25 @@ func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 		shown.NoLease = obstacle
 	}
 	return shown, nil
+}
+
+// openSession looks for room before it proposes, because a program without a session asks again and again.
+func (s *Server) openSession(ctx context.Context, wanted lock.Request) (any, error) {
+	const subject = "session"
+	if err := s.needQueueLevel(ctx); err != nil {
+		return nil, err
+	}
+	if s.Locks.State().HasRoom(wanted.Name) {
+		wanted.Refuse = nil // a drain is for services
+		l, err := s.Locks.Acquire(ctx, wanted)
+		if !errors.Is(err, lock.ErrTooMany) {
+			s.refused.note(subject, nil)
+			return s.showLock(l), err
+		}
+	}
+	err := tooMany("the cluster has %d workers and present programs, which is the limit; end some of them", lock.MaxSessions)
+	s.refused.note(subject, err)
+	return nil, err
 }
 
 // LeaseJudge is an optional interface of a Node.

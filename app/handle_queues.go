@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -114,7 +115,18 @@ func (s *Server) putJob(ctx context.Context, req *request) (any, error) {
 		attempts = api.DefaultAttempts
 	}
 	result, err := s.changeQueue(ctx, req, queue.Command{Kind: queue.Put, Value: req.body, Attempts: attempts})
+	if err == nil || s.isUnreported(req.name, result.Outcome) {
+		s.refused.note("queue "+req.name, err)
+	}
 	return api.Queued{ID: result.ID}, err
+}
+
+// isUnreported reports whether a put has found no room, although the status shows no such full queue.
+func (s *Server) isUnreported(name string, outcome queue.Outcome) bool {
+	if outcome != queue.Full && outcome != queue.TooMany {
+		return false
+	}
+	return !slices.ContainsFunc(s.Queues.Summaries(), func(q queue.Summary) bool { return q.Name == name && q.Full })
 }
 
 // endAttempt returns the handler of done, fail or return.
@@ -186,7 +198,7 @@ func (s *Server) changeQueue(ctx context.Context, req *request, c queue.Command)
 	if err != nil {
 		return queue.Result{}, err
 	}
-	if err := s.useLevel(ctx, lock.LevelQueues); err != nil {
+	if err := s.needQueueLevel(ctx); err != nil {
 		return queue.Result{}, err
 	}
 	applied, err := s.submit(ctx, req, command)
@@ -204,7 +216,7 @@ func queueRefusal(c queue.Command, outcome queue.Outcome) error {
 		return nil
 	case queue.Full:
 		return fail(http.StatusInsufficientStorage, api.CodeQueueFull,
-			"the queue %s is full, so the job was not stored; the rest of the state is for keys; start a worker, or drop jobs or keys: edgeraft queue list", c.Queue)
+			"the queue %s is full, or keys have taken its room, so the job was not stored; start a worker, or remove jobs or keys; see edgeraft status", c.Queue)
 	case queue.TooMany:
 		return fail(http.StatusInsufficientStorage, api.CodeQueueFull,
 			"%d queues have jobs, which is the limit, so the job was not stored; see edgeraft queue list", queue.MaxQueues)

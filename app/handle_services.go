@@ -100,7 +100,7 @@ func (s *Server) announceShutdown(ctx context.Context, _ *request) (any, error) 
 
 // barred returns the reason why no program of this device may acquire a lock now, or nil.
 func (s *Server) barred(name string) error {
-	if s.Services == nil || lock.IsSession(name) {
+	if s.Services == nil {
 		return nil
 	}
 	switch order := s.Services.Catalog.Order(name); {

@@ -28,6 +28,15 @@ func (s *Server) useLevel(ctx context.Context, level int) error {
 	return fmt.Errorf("%w: this agent cannot ask the members for their versions", ErrUpgradeNeeded)
 }
 
+// needQueueLevel is useLevel for a call that fails without the level.
+func (s *Server) needQueueLevel(ctx context.Context) error {
+	err := s.useLevel(ctx, lock.LevelQueues)
+	if err == nil || errors.Is(err, ErrUpgradeNeeded) {
+		s.refused.note("level", err)
+	}
+	return err
+}
+
 // keepCommandsOnDemand has snapshots include the newest commands, once a program has read commands. Earlier releases
 // cannot read such snapshots, so a cluster without such a program stays free to go back.
 func (s *Server) keepCommandsOnDemand(ctx context.Context) {

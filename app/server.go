@@ -58,6 +58,7 @@ type Server struct {
 	keyedInit keyedInit
 	cluster   atomic.Pointer[string] // its ID, once it is known
 
+	refused      lastRefusal
 	commandsRead chan struct{} // one slot, taken by the first watch of commands
 
 	stopping    context.Context // ends the watchers

@@ -916,8 +916,8 @@ components:
       description: Any bytes. Values, jobs and commands have up to 64 KiB by default.
       content: {application/octet-stream: {schema: {type: string, format: binary}}}
     Reason:
-      description: Up to 4 KiB of text for people.
-      content: {text/plain: {schema: {type: string}}}
+      description: Up to 4 KiB of UTF-8 text for people.
+      content: {application/octet-stream: {schema: {type: string, format: binary}}}
     Txn:
       required: true
       content: {application/json: {schema: {$ref: "#/components/schemas/Txn"}}}

@@ -29,7 +29,9 @@ func CheckNameOrSession(name string) error {
 	return CheckName(name)
 }
 
-// hasRoom reports whether a lock or session of this name may be added.
+// HasRoom reports whether a lock or session of this name may be added.
+func (s *State) HasRoom(name string) bool { return hasRoom(s.Locks(), name) }
+
 func hasRoom(locks []Lock, name string) bool {
 	firstSession, _ := find(locks, SessionPrefix)
 	if IsSession(name) {

@@ -152,8 +152,8 @@ class Consumer:
             self.abandon()
 
     def _outlasts(self, error: Error) -> bool:
-        """A worker that has begun also waits for a free session, and for the permissions of a new socket."""
-        return is_passing(error) or (self._has_worked and error.code in ("state_full", "unreachable", "internal"))
+        """A worker that has begun also waits for the permissions of a new socket."""
+        return is_passing(error) or (self._has_worked and error.code in ("unreachable", "internal"))
 
     def _take_once(self, wait: Wait) -> Delivery | None:
         if self._session is None or self._session.ended.is_set():

@@ -83,7 +83,7 @@ class Session:
 
     def note(self, error: Error) -> None:
         """Ends the session if the error says that it is lost."""
-        if error.code == "lock_lost":
+        if error.code in ("lock_lost", "removed", "forbidden"):
             self._end()
 
     def release(self) -> None:

@@ -116,13 +116,19 @@ func (s *session) renew(ctx context.Context) {
 		switch {
 		case err == nil:
 			s.setAsked(asked)
-		case client.Code(err) == api.CodeLockLost:
+		case endsSession(err):
 			s.setAsked(0)
 			return
 		default:
 			wait = min(wait, retryAfter)
 		}
 	}
+}
+
+// endsSession reports whether no later renewal can succeed. The try for the next session then gives the reason.
+func endsSession(err error) bool {
+	code := client.Code(err)
+	return code == api.CodeLockLost || code == api.CodeRemoved || code == api.CodeForbidden
 }
 
 func (s *session) setAsked(asked raft.Time) {

@@ -29,7 +29,9 @@ type Device struct {
 	BehindFor time.Duration
 	// Streams counts the open watches and objects at the socket, of at most StreamLimit.
 	Streams, StreamLimit int
-	// AccessProblems says why a grant has no socket, by its name.
+	// ProgramRefusal says why a program has lately got no job stored, no session or no fenced write.
+	ProgramRefusal string
+	// AccessProblems says why a grant is not in force, by its name.
 	AccessProblems map[string]string
 
 	// Looking is how long a device without a cluster has searched for one. LookingBy describes the

@@ -101,6 +101,7 @@ var cases = []struct {
 	{"snapshot_too_large", facts(device(func(d *Device) { d.TooLarge = true })), "too large"},
 	{"link_lossy", facts(device(func(d *Device) { d.Lossy = []LossyLink{{"cellar", 20}} })), "from cellar to attic. Up to 20 %"},
 	{"fine", facts(device(func(d *Device) { d.BehindFor = 3 * time.Second })), "Everything is fine."},
+	{"program_refused", facts(device(func(d *Device) { d.ProgramRefusal = "full" })), "A program on attic cannot use a queue"},
 	{"access_failed", facts(device(func(d *Device) { d.AccessProblems = map[string]string{"pump": "unknown key"} })), "A grant on attic is not in force."},
 	{"streams_full", facts(device(func(d *Device) { d.Streams, d.StreamLimit = 1024, 1024 })), "The agent of attic refuses further watches and objects."},
 	{"catching_up", facts(device(func(d *Device) { d.BehindFor = 5 * time.Second })), "attic catches up with the others."},

@@ -77,6 +77,7 @@ var online = []entry{
 	{"log_full", api.LevelLook, ofDevice, logFull},
 	{"snapshot_too_large", api.LevelLook, ofDevice, snapshotTooLarge},
 	{"streams_full", api.LevelLook, ofDevice, streamsFull},
+	{"program_refused", api.LevelLook, ofDevice, programRefused},
 	{"access_failed", api.LevelLook, ofDevice, accessFailed},
 	{"mqtt_refused", api.LevelLook, ofDevice, mqttRefused},
 	{"mqtt_disconnected", api.LevelLook, ofDevice, mqttDisconnected},

@@ -33,3 +33,8 @@ func queueFull(f *Facts) (all []found) {
 	}
 	return all[:min(len(all), maxFailedJobs)]
 }
+
+func programRefused(f *Facts) []found {
+	return f.when(f.Device.ProgramRefusal != "", "A program on "+f.self()+" cannot use a queue, presence or a fenced write.",
+		"The agent has answered: "+format.Printable(f.Device.ProgramRefusal)+".", "edgeraft why   (on "+f.self()+")")
+}

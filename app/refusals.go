@@ -1,0 +1,41 @@
+package app
+
+import (
+	"sync"
+	"time"
+)
+
+// refusalShownFor is how long the status shows a refusal, unless the same call succeeds before.
+const refusalShownFor = 5 * time.Minute
+
+// lastRefusal has the last job, session or fenced write that was refused for a reason that needs a person. Workers
+// and presence wait after such an answer, so nobody would see it.
+type lastRefusal struct {
+	mu      sync.Mutex
+	subject string
+	reason  string
+	at      time.Time
+}
+
+// note records the outcome of a call. nil ends a refusal with the same subject.
+func (r *lastRefusal) note(subject string, refusal error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if refusal != nil {
+		r.subject = subject
+		r.reason = refusal.Error()
+		r.at = time.Now()
+	} else if r.subject == subject {
+		r.reason = ""
+	}
+}
+
+// Refusal returns why a program has lately got no job stored, no session or no fenced write, or "".
+func (s *Server) Refusal() string {
+	s.refused.mu.Lock()
+	defer s.refused.mu.Unlock()
+	if time.Since(s.refused.at) > refusalShownFor {
+		return ""
+	}
+	return s.refused.reason
+}
