@@ -74,7 +74,7 @@ func TestPythonThroughNetworkOutage(t *testing.T) {
 		return nil
 	})
 	c.net.Heal()
-	allPrint("attempt 1", "lost", "done")
+	allPrint("attempt 1", "lost", "given back", "attempt 2")
 
 	programs[0].Kill()
 	delete(want, "alive/"+one.name())

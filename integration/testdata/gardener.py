@@ -1,4 +1,4 @@
-"""Is present, and keeps its first job until the lease of that job has run out."""
+"""Is present, and keeps each job until the lease of that job has run out."""
 import sys
 
 import edgeraft
@@ -11,4 +11,4 @@ with er.present("alive/" + sys.argv[1], "yes", ttl=5):
             print("attempt", job.attempts)
             job.lost.wait()
             print("lost")
-        print("done")
+        print("given back")
