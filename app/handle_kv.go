@@ -53,6 +53,9 @@ func (s *Server) get(ctx context.Context, req *request) (any, error) {
 	if it.Deadline != 0 {
 		header.Set(api.HeaderExpiresIn, strconv.FormatInt(s.expiresIn(it), 10))
 	}
+	if it.Ephemeral {
+		header.Set(api.HeaderEphemeral, "true")
+	}
 	header.Set("Content-Type", "application/octet-stream")
 	header.Set("Content-Length", strconv.Itoa(len(it.Value)))
 	// An error means that the caller has disconnected.

@@ -50,6 +50,7 @@ paths:
           description: The value.
           headers:
             Edgeraft-Index: {$ref: "#/components/headers/Index"}
+            Edgeraft-Ephemeral: {description: The key ends with a lock., schema: {type: boolean}}
             Edgeraft-Expires-In-Ms: {$ref: "#/components/headers/ExpiresInMs"}
             Edgeraft-Applied: {$ref: "#/components/headers/Applied"}
             Edgeraft-Leader-Contact-Ms: {$ref: "#/components/headers/LeaderContactMs"}

@@ -165,3 +165,22 @@ func TestFencedWrites(t *testing.T) {
 	acquire()
 	allRefused()
 }
+
+func TestPresenceTakesOverAKeyThatWasMadeAnew(t *testing.T) {
+	t.Parallel()
+	a := loneAgent(t)
+	const script = "import edgeraft, signal\nwith edgeraft.connect().present('python', 'idle'): signal.pause()"
+	lab.Start(t, lab.Command{Name: "python", Args: []string{"python3", "-Bc", script}, Env: append([]string{"PYTHONPATH=../python"}, a.env...)})
+	a.run("present", "go", "idle")
+	for _, key := range []string{"python", "go"} {
+		a.awaitCLI("get", key)
+		anew := []api.Operation{{Op: "delete", Key: key}, {Op: "put", Key: key, Bytes: api.BytesOf([]byte("busy"))}}
+		if _, err := a.client.Txn(t.Context(), api.Txn{Then: anew}); err != nil {
+			t.Fatal(err)
+		}
+		lab.Eventually(t, key+" is ephemeral again", time.Minute, func() error {
+			got, err := a.client.Get(t.Context(), key, client.GetOptions{})
+			return errors.Join(err, lacking(fmt.Sprintf("%s %v", got.Value, got.Ephemeral), "busy true"))
+		})
+	}
+}

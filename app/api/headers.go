@@ -30,3 +30,6 @@ const (
 	// HeaderRepeated is "true" in the answer to a repeated change. The repetition had no effect.
 	HeaderRepeated = "Edgeraft-Repeated"
 )
+
+// HeaderEphemeral is "true" in the answer to a read of a key that ends with a lock.
+const HeaderEphemeral = "Edgeraft-Ephemeral"

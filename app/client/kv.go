@@ -37,6 +37,7 @@ type GetResult struct {
 	// ExpiresIn is the approximate remaining life of the key; 0: the key does not expire.
 	ExpiresIn time.Duration
 	Staleness
+	Ephemeral bool // the key expires with a lock
 }
 
 // Get reads one key. An absent key returns an *Error with code "not_found".
@@ -54,7 +55,7 @@ func (c *Client) Get(ctx context.Context, key string, opts GetOptions) (GetResul
 	if err != nil {
 		return GetResult{}, fmt.Errorf("%v: header %s of the answer: %w", r, api.HeaderIndex, err)
 	}
-	result := GetResult{Value: body, Index: index, Staleness: stalenessOf(header)}
+	result := GetResult{Value: body, Index: index, Staleness: stalenessOf(header), Ephemeral: header.Get(api.HeaderEphemeral) == "true"}
 	if ms, err := strconv.ParseInt(header.Get(api.HeaderExpiresIn), 10, 64); err == nil {
 		result.ExpiresIn = time.Duration(ms) * time.Millisecond
 	}

@@ -134,7 +134,7 @@ func (s *Store) Lookup(key string) (Item, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	it, ok := s.items[key]
-	return Item{Key: key, Value: it.value, Index: it.index, Deadline: it.deadline}, ok
+	return Item{Key: key, Value: it.value, Index: it.index, Deadline: it.deadline, Ephemeral: it.lock != 0}, ok
 }
 
 // Stats is the size of the state.
@@ -174,6 +174,8 @@ type Item struct {
 	// Deadline is the cluster time after which the key expires; 0: never. It may already have
 	// passed, until the next entry removes the key.
 	Deadline raft.Time
+	// Ephemeral means that the key expires with a lock.
+	Ephemeral bool
 }
 
 // List is a part of the state at one index.
@@ -236,7 +238,7 @@ func (s *Store) list(q ListQuery, limit, maxBytes int) List {
 			list.More = true
 			break
 		}
-		list.Items = append(list.Items, Item{Key: key, Value: it.value, Index: it.index, Deadline: it.deadline})
+		list.Items = append(list.Items, Item{Key: key, Value: it.value, Index: it.index, Deadline: it.deadline, Ephemeral: it.lock != 0})
 	}
 	return list
 }

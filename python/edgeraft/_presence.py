@@ -7,7 +7,8 @@ from ._agent import Agent, consistency, route
 from ._background import PARTING_SECONDS, Background
 from ._http import run
 from ._item import Error, Value, to_bytes
-from ._session import Backoff, Session, ask, blocking, is_passing
+from ._lease import clock
+from ._session import TRY_SECONDS, Backoff, Session, ask, blocking, is_passing
 
 
 class Keeper:
@@ -56,18 +57,23 @@ class Keeper:
         if self._session is None or self._session.ended.is_set():
             self._is_put = False
             self._session = Session(self._agent, self._ttl)
-        if not self._is_put or self._is_missing():
-            ask(self._agent, "PUT", self._path, {**self._session.fence, "ephemeral": "true"}, self._data)
+        bound = {**self._session.fence, "ephemeral": "true"}
+        if not self._is_put:
+            ask(self._agent, "PUT", self._path, bound, self._data)
             self._is_put = True
+        elif unbound := self._find_unbound():
+            index, data = unbound
+            ask(self._agent, "PUT", self._path, {**bound, "if_index": index}, data)
         self._backoff.reset()
         return self._session
 
-    def _is_missing(self) -> bool:
+    def _find_unbound(self) -> tuple[int, bytes] | None:
+        """Returns the index and the value for a key that is missing, or that a plain put has made anew since."""
         try:
-            ask(self._agent, "GET", self._path, consistency(stale=True))
+            headers, data = run(self._agent.attempt("GET", self._path, consistency(stale=True), clock() + TRY_SECONDS))
         except Error as error:  # also `forbidden`, for a program that may only write the key
-            return error.code == "not_found"
-        return False
+            return (0, self._data) if error.code == "not_found" else None
+        return None if headers.get("edgeraft-ephemeral") else (int(headers["edgeraft-index"]), data)
 
 
 class AsyncPresence:

@@ -13,31 +13,37 @@ import (
 func Present(ctx context.Context, agent *client.Client, key string, value []byte, opts Options) error {
 	return opts.inSessions(ctx, agent, func(ctx context.Context, s *session) error {
 		bound := agent.WithFence(client.Fence{Lock: s.Name, Token: s.Token, Ephemeral: true})
-		for ctx.Err() == nil {
-			err := opts.persist(ctx, func() error {
-				_, err := bound.Put(ctx, key, value, client.PutOptions{})
-				return err
-			})
-			if err != nil {
-				return fmt.Errorf("put the key: %w", err)
+		err := opts.persist(ctx, func() error {
+			_, err := bound.Put(ctx, key, value, client.PutOptions{})
+			return err
+		})
+		for err == nil {
+			select {
+			case <-s.nextRenewal(): // the state of this device is new now
+				err = opts.persist(ctx, func() error { return reclaim(ctx, bound, key, value) })
+			case <-ctx.Done():
+				return nil
 			}
-			s.awaitMissing(ctx, key)
 		}
-		return nil
+		return fmt.Errorf("put the key: %w", err)
 	})
 }
 
-// awaitMissing looks after each renewal, when the state of this device is new. A second copy of the program takes
-// the key over, and then takes it along when it ends.
-func (s *session) awaitMissing(ctx context.Context, key string) {
-	for {
-		select {
-		case <-s.nextRenewal():
-		case <-ctx.Done():
-			return
-		}
-		if _, err := s.agent.Get(ctx, key, client.GetOptions{Stale: true}); client.Code(err) == api.CodeNotFound {
-			return
-		}
+// reclaim makes a key ephemeral again. A second copy of the program takes the key along when it ends, and the next
+// plain put would leave a permanent one.
+func reclaim(ctx context.Context, bound *client.Client, key string, first []byte) error {
+	got, err := bound.Get(ctx, key, client.GetOptions{Stale: true})
+	switch {
+	case client.Code(err) == api.CodeNotFound:
+		got.Value = first
+	case client.Code(err) == api.CodeForbidden, got.Ephemeral:
+		return nil
+	case err != nil:
+		return err
 	}
+	_, err = bound.Put(ctx, key, got.Value, client.PutOptions{IfIndex: &got.Index})
+	if client.Code(err) == api.CodeCompareFailed {
+		return nil // the next renewal looks at the newer value
+	}
+	return err
 }
