@@ -39,3 +39,10 @@ func TestQueueEndsCommandThatIsStopped(t *testing.T) {
 	awaitOutput(t, worker, "own session")
 	a.awaitQueue(api.Queue{Failed: 1})
 }
+
+func TestQueueWarnsOfWorkInTheBackground(t *testing.T) {
+	t.Parallel()
+	a := loneAgent(t)
+	id := a.putFragile("bed 1")
+	awaitOutput(t, a.work("sleep 600 &"), "job "+id+" has left processes behind")
+}

@@ -128,12 +128,14 @@ async function workOnce(path, session, handle, signal) {
     outcome = 'fail';
     body = String(error).slice(0, 200);
   }
+  if (signal.aborted) outcome = 'return'; // handle may have stopped early
+  if (outcome !== 'fail') body = undefined;
   await retry(() => post(`${path}/${outcome}`, { id: job.id, receipt: job.receipt }, { body }), signal);
 }
 
 // Calls handle({id, attempts, data, isLost}) for one job at a time. The job fails if handle throws. A long job has to
 // stop once isLost() is true, which gives it back. It must not block the event loop.
-// After the signal, the job in hand is finished.
+// After the signal, the job in hand is given back when handle ends.
 export async function work(queue, handle, signal) {
   while (!signal.aborted) {
     let session;

@@ -27,6 +27,8 @@ class Lost(asyncio.Event):
     def is_set(self) -> bool:
         return self._lease.tell(super().is_set())
 
+    __bool__ = is_set  # or `if job.lost` would always be true
+
     async def wait(self, timeout: float | None = None) -> bool:  # type: ignore[override]
         deadline = None if timeout is None else clock() + timeout
         while not self.is_set() and (pause := self._lease.next_look(deadline)) is not None:

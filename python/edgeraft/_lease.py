@@ -75,6 +75,8 @@ class Lost(threading.Event):
     def is_set(self) -> bool:
         return self._lease.tell(super().is_set())
 
+    __bool__ = is_set  # or `if job.lost` would always be true
+
     def wait(self, timeout: float | None = None) -> bool:
         deadline = None if timeout is None else clock() + timeout
         while (pause := self._lease.next_look(deadline)) is not None:

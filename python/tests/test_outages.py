@@ -35,7 +35,7 @@ class TestOutages(OwnAgentTest):
         self.revoke(session)
         self.queue.put("x")
         with taken.result(PATIENCE) as job:
-            self.assertEqual((job.attempts, job.lost.is_set()), (1, False))
+            self.assertEqual((job.attempts, job.lost.is_set(), bool(job.lost)), (1, False, False))
 
     def test_the_loop_goes_on_after_another_worker_got_the_job(self):
         self.queue.put("first")

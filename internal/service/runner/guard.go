@@ -80,6 +80,9 @@ func Guard(args []string) {
 	if err != nil && code < exitSignal {
 		result = append(result, err.Error()...)
 	}
+	if code == 0 {
+		warnOfLeftovers()
+	}
 	go keepLock(args[argSocket])
 	_ = silence.ResetAtClose(func() []int { return proctree.QuickDescendants(os.Getpid()) }, silence.BeforeKill) // the wrapper reports such errors
 	killAll()

@@ -20,6 +20,9 @@ import (
 // allowEvery is how often a worker passes the deadline of its job on to the guard.
 const allowEvery = 200 * time.Millisecond
 
+// envJob has the ID of the job.
+const envJob = "EDGERAFT_JOB"
+
 // Worker runs a command for each job of a queue. The guard ends the command before another worker can get the job.
 type Worker struct {
 	Agent   *client.Client
@@ -61,7 +64,7 @@ func (w Worker) attempt(ctx context.Context, job held.Job) error {
 	defer input.Close()
 	guarded := Options{Agent: w.Agent, Name: job.Fence.Lock, Command: w.Command}
 	p, err := guarded.startWithInput(job.Fence.Token, job.Deadline(), input,
-		"EDGERAFT_QUEUE="+w.Queue, "EDGERAFT_JOB="+strconv.FormatUint(job.ID, 10), "EDGERAFT_ATTEMPT="+strconv.Itoa(job.Attempts))
+		"EDGERAFT_QUEUE="+w.Queue, envJob+"="+strconv.FormatUint(job.ID, 10), "EDGERAFT_ATTEMPT="+strconv.Itoa(job.Attempts))
 	if err != nil {
 		return StartError(err.Error())
 	}
@@ -112,6 +115,13 @@ func awaitExit(ctx context.Context, p *program, job held.Job) Exit {
 		case <-kill:
 			p.Allow(0)
 		}
+	}
+}
+
+// warnOfLeftovers runs in the guard. It is no failure, because ssh and gpg leave helpers behind.
+func warnOfLeftovers() {
+	if job := os.Getenv(envJob); job != "" && len(proctree.QuickDescendants(os.Getpid())) > 0 {
+		fmt.Fprintf(os.Stderr, "edgeraft queue work: job %s has left processes behind, which are killed; if they do its work, end the script with: wait\n", job)
 	}
 }
 
