@@ -108,12 +108,12 @@ func (s *Server) openSession(ctx context.Context, wanted lock.Request) (any, err
 		wanted.Refuse = nil // a drain is for services
 		l, err := s.Locks.Acquire(ctx, wanted)
 		if !errors.Is(err, lock.ErrTooMany) {
-			s.refused.note(subject, nil)
+			s.refused.note(subject, nil, "")
 			return s.showLock(l), err
 		}
 	}
 	err := tooMany("the cluster has %d workers and present programs, which is the limit; end some of them", lock.MaxSessions)
-	s.refused.note(subject, err)
+	s.refused.note(subject, err, "sudo ss -xp   (on each device, to find the programs)")
 	return nil, err
 }
 

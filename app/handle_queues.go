@@ -116,7 +116,7 @@ func (s *Server) putJob(ctx context.Context, req *request) (any, error) {
 	}
 	result, err := s.changeQueue(ctx, req, queue.Command{Kind: queue.Put, Value: req.body, Attempts: attempts})
 	if err == nil || s.isUnreported(req.name, result.Outcome) {
-		s.refused.note("queue "+req.name, err)
+		s.refused.note("queue "+req.name, err, "edgeraft queue list")
 	}
 	return api.Queued{ID: result.ID}, err
 }
@@ -216,7 +216,7 @@ func queueRefusal(c queue.Command, outcome queue.Outcome) error {
 		return nil
 	case queue.Full:
 		return fail(http.StatusInsufficientStorage, api.CodeQueueFull,
-			"the queue %s is full, or keys have taken its room, so the job was not stored; start a worker, or remove jobs or keys; see edgeraft status", c.Queue)
+			"the queue %s is full, or keys have taken its room, so the job was not stored; start a worker, or remove jobs or keys", c.Queue)
 	case queue.TooMany:
 		return fail(http.StatusInsufficientStorage, api.CodeQueueFull,
 			"%d queues have jobs, which is the limit, so the job was not stored; see edgeraft queue list", queue.MaxQueues)

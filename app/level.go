@@ -32,7 +32,7 @@ func (s *Server) useLevel(ctx context.Context, level int) error {
 func (s *Server) needQueueLevel(ctx context.Context) error {
 	err := s.useLevel(ctx, lock.LevelQueues)
 	if err == nil || errors.Is(err, ErrUpgradeNeeded) {
-		s.refused.note("level", err)
+		s.refused.note("level", err, "edgeraft members list")
 	}
 	return err
 }

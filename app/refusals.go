@@ -14,16 +14,18 @@ type lastRefusal struct {
 	mu      sync.Mutex
 	subject string
 	reason  string
+	next    string
 	at      time.Time
 }
 
-// note records the outcome of a call. nil ends a refusal with the same subject.
-func (r *lastRefusal) note(subject string, refusal error) {
+// note records the outcome of a call. nil ends a refusal with the same subject. next is the command that tells more.
+func (r *lastRefusal) note(subject string, refusal error, next string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if refusal != nil {
 		r.subject = subject
 		r.reason = refusal.Error()
+		r.next = next
 		r.at = time.Now()
 	} else if r.subject == subject {
 		r.reason = ""
@@ -31,11 +33,11 @@ func (r *lastRefusal) note(subject string, refusal error) {
 }
 
 // Refusal returns why a program has lately got no job stored, no session or no fenced write, or "".
-func (s *Server) Refusal() string {
+func (s *Server) Refusal() (reason, next string) {
 	s.refused.mu.Lock()
 	defer s.refused.mu.Unlock()
 	if time.Since(s.refused.at) > refusalShownFor {
-		return ""
+		return "", ""
 	}
-	return s.refused.reason
+	return s.refused.reason, s.refused.next
 }

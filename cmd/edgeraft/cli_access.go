@@ -134,7 +134,9 @@ var accessListCommand = command{
 			grant, err := store.Load(name)
 			grant.Name = name
 			row := listedGrant{Grant: grant, Socket: store.Socket(name), Problem: socketProblem(state, name)}
-			if err != nil && !strings.Contains(row.Problem, err.Error()) {
+			if errors.Is(err, fs.ErrNotExist) {
+				row.Problem = format.Command("its file was deleted, but its socket is open; type: sudo edgeraft access remove %s", name)
+			} else if err != nil && !strings.Contains(row.Problem, err.Error()) {
 				row.Problem = err.Error() + "; " + row.Problem
 			}
 			rows = append(rows, row)

@@ -83,7 +83,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	f.FailedJobs = health.ReadFailedJobs(a.nextKey)
 	f.KeysRefusedFor = a.keysRefusedFor()
 	f.Device.Streams, f.Device.StreamLimit = a.socket.Streams()
-	f.Device.ProgramRefusal = a.socket.Refusal()
+	f.Device.ProgramRefusal, f.Device.RefusalNext = a.socket.Refusal()
 	f.Device.AccessProblems = a.Access().Problems
 	f.Device.AlarmError = a.alarms.Problem()
 	a.brokers.fill(&f, st.Role == raft.Leader)

@@ -30,7 +30,7 @@ type Device struct {
 	// Streams counts the open watches and objects at the socket, of at most StreamLimit.
 	Streams, StreamLimit int
 	// ProgramRefusal says why a program has lately got no job stored, no session or no fenced write.
-	ProgramRefusal string
+	ProgramRefusal, RefusalNext string
 	// AccessProblems says why a grant is not in force, by its name.
 	AccessProblems map[string]string
 

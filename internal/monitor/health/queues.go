@@ -35,6 +35,6 @@ func queueFull(f *Facts) (all []found) {
 }
 
 func programRefused(f *Facts) []found {
-	return f.when(f.Device.ProgramRefusal != "", "A program on "+f.self()+" cannot use a queue, presence or a fenced write.",
-		"The agent has answered: "+format.Printable(f.Device.ProgramRefusal)+".", "edgeraft why   (on "+f.self()+")")
+	return f.when(f.Device.ProgramRefusal != "", "A program on "+f.self()+" was lately refused a queue, presence or a fenced write.",
+		"The agent has answered: "+format.Printable(f.Device.ProgramRefusal)+".", f.Device.RefusalNext)
 }
