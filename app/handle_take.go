@@ -30,12 +30,6 @@ func (s *Server) takeJob(ctx context.Context, req *request) (any, error) {
 	if wait > maxCallTimeout {
 		return nil, badRequest("wait=%v: give at most %v, and then ask again", wait, maxCallTimeout)
 	}
-	// Waiting workers count as streams, or they would take the slots of their own renewals.
-	streams := s.capacityFor(req.r).watchers
-	if !acquire(streams) {
-		return nil, tooMany("%d watchers and workers are waiting, which is the limit; end one first", cap(streams))
-	}
-	defer release(streams)
 	// An old state could show a job that is done.
 	if err := s.Node.Barrier(ctx); err != nil {
 		return nil, readFailure(err)

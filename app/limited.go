@@ -19,10 +19,11 @@ import (
 // The limits of one limited socket. They act like those in limits.go, and take nothing from them. A body or an
 // answer that exceeds its budget is served alone.
 const (
-	// limitedRequests leaves the main socket half of the proposals and reads that may wait in package raft.
-	limitedRequests    = maxRequests / 2 / access.MaxGrants
-	limitedWatchers    = 32
-	limitedConnections = 128
+	// limitedSlots is the size of each lane. The requests of all grants together take half of the proposals and
+	// reads that may wait in package raft.
+	limitedSlots = maxRequests / 2 / access.MaxGrants
+	// limitedConnections leaves room for status, health and refusals beside full lanes.
+	limitedConnections = (int(lanes) + 1) * limitedSlots
 	limitedBodyBytes   = 128 << 10
 	limitedUploadBytes = 512 << 10
 	limitedAnswerBytes = 512 << 10
@@ -30,7 +31,7 @@ const (
 
 // capacity has the slots and the budgets of one socket.
 type capacity struct {
-	requests, watchers                chan struct{}
+	slots                             [lanes]chan struct{}
 	bodies, uploads, relayed, answers budget
 }
 
@@ -44,14 +45,11 @@ type limitedSocketKey struct{}
 
 func newLimitedSocket(grant access.Grant) *limitedSocket {
 	bodies := newBudget(limitedBodyBytes)
-	return &limitedSocket{grant, capacity{
-		requests: make(chan struct{}, limitedRequests),
-		watchers: make(chan struct{}, limitedWatchers),
-		bodies:   bodies,
-		relayed:  bodies,
-		uploads:  newBudget(limitedUploadBytes),
-		answers:  newBudget(limitedAnswerBytes),
-	}}
+	c := capacity{bodies: bodies, relayed: bodies, uploads: newBudget(limitedUploadBytes), answers: newBudget(limitedAnswerBytes)}
+	for l := range lanes {
+		c.slots[l] = make(chan struct{}, limitedSlots)
+	}
+	return &limitedSocket{grant, c}
 }
 
 // grant returns nil at the main socket.
@@ -67,7 +65,8 @@ func (s *Server) capacityFor(r *http.Request) capacity {
 	if socket, ok := r.Context().Value(limitedSocketKey{}).(*limitedSocket); ok {
 		return socket.capacity
 	}
-	return capacity{requests: s.requests, watchers: s.watchers, bodies: s.bodies, uploads: s.uploads, relayed: s.relayed, answers: s.answers}
+	slots := [lanes]chan struct{}{requestLane: s.requests, renewalLane: s.requests, waiterLane: s.requests, streamLane: s.watchers}
+	return capacity{slots: slots, bodies: s.bodies, uploads: s.uploads, relayed: s.relayed, answers: s.answers}
 }
 
 // ServeLimited answers the requests on l that a grant allows, whoever sends them. It runs beside Serve, and
@@ -77,6 +76,7 @@ func (s *Server) ServeLimited(ctx context.Context, l net.Listener, grant access.
 	base, abandon := context.WithCancel(context.WithoutCancel(ctx))
 	defer abandon()
 	server := s.httpServer(context.WithValue(base, limitedSocketKey{}, newLimitedSocket(grant)), s)
+	server.SetKeepAlivesEnabled(false) // idle connections would leave none for a renewal
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(netutil.LimitListener(peerListener{l}, limitedConnections)) }()
 	select {

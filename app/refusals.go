@@ -8,7 +8,7 @@ import (
 // refusalShownFor is how long the status shows a refusal, unless the same call succeeds before.
 const refusalShownFor = 5 * time.Minute
 
-// lastRefusal has the last job, session or fenced write that was refused for a reason that needs a person. Workers
+// lastRefusal has the last call of a program that was refused for a reason that needs a person. Workers, watches
 // and presence wait after such an answer, so nobody would see it.
 type lastRefusal struct {
 	mu      sync.Mutex
@@ -32,7 +32,7 @@ func (r *lastRefusal) note(subject string, refusal error, next string) {
 	}
 }
 
-// Refusal returns why a program has lately got no job stored, no session or no fenced write, or "".
+// Refusal returns why a program has lately got no job stored, no session, no fenced write or no slot, or "".
 func (s *Server) Refusal() (reason, next string) {
 	s.refused.mu.Lock()
 	defer s.refused.mu.Unlock()

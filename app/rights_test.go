@@ -259,14 +259,20 @@ func TestGrantHasOwnIdempotencyKeys(t *testing.T) {
 func TestGrantHasOwnCapacity(t *testing.T) {
 	main := serve(t, limits{requests: 1, watchers: 1, bodyBytes: 1}, historyBytes)
 	greedy := main.limit(access.Grant{Name: "greedy", Propose: true})
-	for range limitedWatchers {
+	for range limitedSlots {
+		greedy.stallUpload(limitedBodyBytes / limitedSlots)
+	}
+	greedy.expect("GET /v1/kv", 429, "greedy has 32 requests")
+	if reason, _ := main.server.Refusal(); reason != "" {
+		t.Errorf("a burst is a finding: %s", reason)
+	}
+	for range limitedSlots {
 		greedy.lines("/v1/watch")
 	}
-	greedy.expect("GET /v1/watch", 429, "32 watchers")
-	for range limitedRequests {
-		greedy.stallUpload(limitedBodyBytes / limitedRequests)
+	greedy.expect("GET /v1/watch", 429, "greedy has 32 watchers")
+	if reason, _ := main.server.Refusal(); !strings.Contains(reason, "greedy") {
+		t.Errorf("the finding of the full streams is %q", reason)
 	}
-	greedy.expect("GET /v1/kv", 429, "32 requests")
 	for _, s := range []*socket{main, main.limit(access.Grant{Name: "other", Propose: true})} {
 		s.expect("POST /v1/propose x", 200, "")
 		if got, _ := s.lines("/v1/watch"); got.status != 200 {

@@ -23,6 +23,7 @@ type endpoint struct {
 	keyed      bool              // a repetition with the same Idempotency-Key has no effect
 	repeatable bool              // it asks for a state, so it accepts an Idempotency-Key without storing it
 	exempt     bool              // not counted in maxRequests
+	lane       lane              // the kind of its slot, unless it is exempt
 	right      right             // what a limited socket needs for the call; nil: only the main socket has it
 	// serve returns the answer, which is sent as JSON, or nil if it has sent the answer itself. ctx
 	// ends after the timeout of the call, or when the caller disconnects.
@@ -120,9 +121,9 @@ var memberCalls = map[string][]endpoint{
 
 // lockCalls has the calls on one lock, by the part of the path after the name.
 var lockCalls = map[string][]endpoint{
-	"acquire": {{method: http.MethodPost, params: []string{"ttl", "lease", "wait", "address", "priority", "every", "data", "timeout"}, right: toHold, serve: guarded((*Server).acquireLock)}},
-	"renew":   {{method: http.MethodPost, params: []string{"token", "late", "timeout"}, right: toHold, serve: guarded((*Server).renewLock)}},
-	"release": {{method: http.MethodPost, params: []string{"token", "timeout"}, right: toHold, serve: guarded((*Server).releaseLock)}},
+	"acquire": {{method: http.MethodPost, params: []string{"ttl", "lease", "wait", "address", "priority", "every", "data", "timeout"}, lane: waiterLane, right: toHold, serve: guarded((*Server).acquireLock)}},
+	"renew":   {{method: http.MethodPost, params: []string{"token", "late", "timeout"}, lane: renewalLane, right: toHold, serve: guarded((*Server).renewLock)}},
+	"release": {{method: http.MethodPost, params: []string{"token", "timeout"}, lane: renewalLane, right: toHold, serve: guarded((*Server).releaseLock)}},
 	"move":    {{method: http.MethodPost, params: []string{"to", "timeout"}, serve: (*Server).moveLock}},
 	"once":    {{method: http.MethodPost, params: []string{"every", "timeout"}, keyed: true, right: toUseLock, serve: (*Server).startOnce}},
 
@@ -173,7 +174,7 @@ var objectCalls = map[string][]endpoint{
 var queueCalls = map[string][]endpoint{
 	"":       {{method: http.MethodGet, params: []string{"state", "after", "limit", "consistency", "timeout"}, right: named(access.Queue), serve: onQueue((*Server).listJobs)}},
 	"put":    {{method: http.MethodPost, params: []string{"attempts", "timeout"}, body: valueBody, keyed: true, right: named(access.Enqueue), serve: onQueue((*Server).putJob)}},
-	"take":   {{method: http.MethodPost, params: []string{"lock", "token", "wait", "timeout"}, exempt: true, right: named(access.Queue), serve: onQueue((*Server).takeJob)}},
+	"take":   {{method: http.MethodPost, params: []string{"lock", "token", "wait", "timeout"}, lane: streamLane, right: named(access.Queue), serve: onQueue((*Server).takeJob)}},
 	"done":   {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, right: named(access.Queue), serve: onQueue(endAttempt(queue.Done))}},
 	"fail":   {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, body: smallBody, right: named(access.Queue), serve: onQueue(endAttempt(queue.Fail))}},
 	"return": {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, right: named(access.Queue), serve: onQueue(endAttempt(queue.Return))}},

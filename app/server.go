@@ -163,11 +163,11 @@ func (s *Server) answer(req *request) error {
 		return req.refuse(err)
 	}
 	if !e.exempt {
-		slots := s.capacityFor(r).requests
-		if !acquire(slots) {
-			return req.refuse(tooMany("%d requests are in flight, which is the limit; try again, more slowly", cap(slots)))
+		free, err := s.takeSlot(req, e.lane)
+		if err != nil {
+			return req.refuse(err)
 		}
-		defer release(slots)
+		defer free()
 	}
 	if err := req.readHead(e); err != nil {
 		return req.refuse(err)
@@ -204,15 +204,3 @@ func (s *Server) roomFor(e endpoint, r *http.Request) budget {
 	}
 	return s.capacityFor(r).bodies
 }
-
-// acquire takes a slot if one is free.
-func acquire(slots chan struct{}) bool {
-	select {
-	case slots <- struct{}{}:
-		return true
-	default:
-		return false
-	}
-}
-
-func release(slots chan struct{}) { <-slots }

@@ -36,15 +36,15 @@ type watcher struct {
 // error is the status of the answer, or its last line once the header is sent.
 func (w *watcher) serve(run func(context.Context) error) error {
 	s := w.server
-	slots := s.capacityFor(w.req.r).watchers
-	if !acquire(slots) {
-		return tooMany("%d watchers are connected, which is the limit; end one first", cap(slots))
+	free, err := s.takeSlot(w.req, streamLane)
+	if err != nil {
+		return err
 	}
-	defer release(slots)
+	defer free()
 	ctx, cancel := context.WithCancel(w.req.r.Context())
 	defer cancel()
 	defer context.AfterFunc(s.stopping, cancel)()
-	err := run(ctx)
+	err = run(ctx)
 	if w.broken || w.req.r.Context().Err() != nil {
 		return nil
 	}

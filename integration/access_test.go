@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -9,8 +10,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	library "github.com/edgeraft/edgeraft/agent"
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/client/replicated"
 	"github.com/edgeraft/edgeraft/integration/lab"
@@ -185,4 +188,43 @@ func TestAccessForUnchangedPrograms(t *testing.T) {
 		pump.answersWith("list", "house/pump")
 		pump.answersWith("status", "limited to the grant pump")
 	}
+}
+
+// Each waiter has a client, and so a connection, of its own. There are more of them than a limited socket accepts.
+func TestAccessKeepsLockBesideWaiters(t *testing.T) {
+	t.Parallel()
+	a := loneAgent(t)
+	pump := a.grant("pump", "--lock pump --lock busy --write house/")
+	long := client.AcquireOptions{TTL: 5 * time.Minute}
+	held, err := pump.client.AcquireLock(t.Context(), "pump", long)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := a.client.AcquireLock(t.Context(), "busy", long); err != nil {
+		t.Fatal(err)
+	}
+
+	const waiters, slots = 200, 32
+	ended := make(chan error, waiters)
+	for range waiters {
+		waiter := client.New(pump.client.Socket())
+		t.Cleanup(waiter.Close)
+		go func() {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			_, err := waiter.AcquireLock(ctx, "busy", client.AcquireOptions{TTL: long.TTL, Wait: time.Minute})
+			ended <- err
+		}()
+	}
+	for range waiters - slots {
+		if err := <-ended; client.Code(err) != api.CodeTooMany {
+			t.Fatalf("a waiter beyond the limit: %v", err)
+		}
+	}
+
+	pump.must("put", "house/pump", "on")
+	if _, err := pump.client.RenewLock(t.Context(), "pump", held.Token); err != nil {
+		t.Error(err)
+	}
+	a.awaitFinding("program_refused", "pump has 32 calls that wait for a lock")
 }

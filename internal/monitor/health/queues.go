@@ -35,6 +35,6 @@ func queueFull(f *Facts) (all []found) {
 }
 
 func programRefused(f *Facts) []found {
-	return f.when(f.Device.ProgramRefusal != "", "A program on "+f.self()+" was lately refused a queue, presence or a fenced write.",
+	return f.when(f.Device.ProgramRefusal != "", "A program on "+f.self()+" was lately refused a call.",
 		"The agent has answered: "+format.Printable(f.Device.ProgramRefusal)+".", f.Device.RefusalNext)
 }
