@@ -19,6 +19,7 @@ type keyWatcher struct {
 	prefix   string
 	from     uint64 // 0: only new changes
 	cluster  string // whose index from is; "" if the caller does not say
+	view     string // in which the caller has got the present keys; see viewOf
 	current  bool   // the present keys come first
 	progress bool   // the caller knows the lines that are no changes
 	commands bool   // the caller wants no changes of keys
@@ -33,9 +34,10 @@ type keyWatcher struct {
 // watch streams the changes from ?from= on, or the new ones. With ?current=true, the present keys come first.
 func (s *Server) watch(ctx context.Context, req *request) (any, error) {
 	w := &keyWatcher{
-		watcher: &watcher{server: s, req: req}, prefix: req.text("prefix"), cluster: req.streamCluster(),
+		watcher: &watcher{server: s, req: req}, prefix: req.text("prefix"),
 		progress: req.flag("progress"), stale: req.query["consistency"] == "stale",
 	}
+	w.cluster, w.view = cutView(req.streamCluster())
 	from, given := req.streamStart()
 	w.from = from
 	w.commands = req.flag("commands")
@@ -94,20 +96,26 @@ func (w *keyWatcher) begin(ctx context.Context, confirmed bool) error {
 		return err
 	}
 	w.applied = w.server.History.newest()
+	view := viewOf(w.req.grant(), w.prefix)
 	switch {
 	case w.from != 0 && w.cluster != "" && cluster != "" && w.cluster != cluster:
 		return w.unknownPosition("index %d belongs to the cluster %s, and this device to %s", w.from, w.cluster, cluster)
+	case w.from != 0 && w.view != "" && w.view != view && !w.commands:
+		return w.unknownPosition("this socket lets the watch see other keys than before index %d", w.from)
 	case w.req.resumesSSE() && w.cluster == "" && wasRecovered(cluster):
 		return w.unknownPosition("the event before index %d may belong to the time before a recover", w.from)
 	case confirmed && w.from > w.applied+1:
 		return w.unknownPosition("the log ends at index %d, so index %d belongs to another cluster, or to the time before a recover", w.applied, w.from)
 	}
-	w.cluster = cluster
-	// Clients may read an id as a number, so it stays one unless they ask, or an index has had two meanings.
-	if cluster != "" && (w.progress || wasRecovered(cluster)) {
-		w.idSuffix = idSeparator + cluster
+	if w.current {
+		w.view = view
 	}
-	w.req.w.Header().Set(api.HeaderCluster, cluster)
+	w.cluster = withView(cluster, w.view)
+	// Clients may read an id as a number, so it stays one unless they ask, or an index has had two meanings.
+	if cluster != "" && (w.progress || w.view != "" || wasRecovered(cluster)) {
+		w.idSuffix = idSeparator + w.cluster
+	}
+	w.req.w.Header().Set(api.HeaderCluster, w.cluster)
 	if w.current {
 		return w.sendPresent()
 	}

@@ -900,7 +900,7 @@ components:
       description: The applied index of this device.
       schema: {type: integer, format: int64}
     Cluster:
-      description: The ID of the cluster to which the indexes belong.
+      description: The ID of the cluster to which the indexes belong. A watch at a limited socket may add a suffix; give it back unchanged.
       schema: {type: string}
     LeaderContactMs:
       description: In a stale read, the time since a leader was heard, or `unknown`.

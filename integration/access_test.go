@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -227,4 +228,50 @@ func TestAccessKeepsLockBesideWaiters(t *testing.T) {
 		t.Error(err)
 	}
 	a.awaitFinding("program_refused", "pump has 32 calls that wait for a lock")
+}
+
+const mirrorUnderGrant = `
+import edgeraft
+for item in edgeraft.connect().watch("garden/"):
+    print(item.kind, item.key, flush=True)
+`
+
+func TestAccessChangeRenewsMirrors(t *testing.T) {
+	t.Parallel()
+	lab.NeedCommand(t, "python3", "python3")
+	a := loneAgent(t)
+	a.must("put", "garden/bed", "wet")
+	a.must("put", "garden/pond", "full")
+	gardener := a.grant("gardener", "--read garden/bed")
+	mirrors := []*lab.Process{gardener.run("watch", "--current", "garden/")}
+	for _, module := range []string{lab.ReleaseModule(t, "96b4109"), "../python"} {
+		env := append([]string{"PYTHONPATH=" + module}, gardener.env...)
+		mirrors = append(mirrors, lab.Start(t, lab.Command{Name: module, Args: []string{"python3", "-Bc", mirrorUnderGrant}, Env: env}))
+	}
+	allShow := func(pattern string) {
+		t.Helper()
+		for _, mirror := range mirrors {
+			lab.Eventually(t, "a mirror shows "+pattern, time.Minute, func() error {
+				if !regexp.MustCompile(pattern).MatchString(mirror.Log()) {
+					return fmt.Errorf("it shows: %s", mirror.Log())
+				}
+				return nil
+			})
+		}
+	}
+	allShow(`present\s+garden/bed`)
+
+	a.grant("gardener", "--read house/")
+	a.must("put", "garden/bed", "dry")
+	allShow(`put\s+garden/bed`)
+	for _, mirror := range mirrors {
+		if strings.Count(mirror.Log(), "present") != 1 {
+			t.Errorf("a right on other keys has repeated the present ones: %s", mirror.Log())
+		}
+	}
+
+	a.grant("gardener", "--read garden/")
+	allShow(`present\s+garden/pond`)
+	a.grant("gardener", "--read= --read garden/bed")
+	allShow(`delete\s+garden/pond`)
 }

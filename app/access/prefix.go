@@ -43,6 +43,14 @@ func Narrow(prefixes []string, wanted string) (prefix string, exact bool) {
 	return wanted, len(within(ownPrefixes, wanted)) == 0
 }
 
+// Below returns, in order, the prefixes that cover the same keys among those that begin with outer.
+func Below(prefixes []string, outer string) []string {
+	if below(outer, prefixes) {
+		return []string{outer}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(within(prefixes, outer))))
+}
+
 // within returns the prefixes that begin with outer.
 func within(prefixes []string, outer string) []string {
 	return slices.DeleteFunc(slices.Clone(prefixes), func(p string) bool { return !strings.HasPrefix(p, outer) })

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -187,8 +188,9 @@ func (p *position) locate(ctx context.Context, c *Client) error {
 		return err
 	}
 	now := status.Cluster.ID
+	before, _, _ := strings.Cut(p.cluster, api.ViewSeparator)
 	switch {
-	case now == "" || now == p.cluster:
+	case now == "" || now == before:
 	case p.cluster != "" && !p.sync:
 		return fmt.Errorf("the agent belongs to another cluster now (%s, before: %s); start again to watch that one", now, p.cluster)
 	case p.cluster != "":
