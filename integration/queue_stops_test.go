@@ -40,9 +40,17 @@ func TestQueueEndsCommandThatIsStopped(t *testing.T) {
 	a.awaitQueue(api.Queue{Failed: 1})
 }
 
-func TestQueueWarnsOfWorkInTheBackground(t *testing.T) {
+func TestQueueWaitsForWorkInTheBackground(t *testing.T) {
 	t.Parallel()
 	a := loneAgent(t)
-	id := a.putFragile("bed 1")
-	awaitOutput(t, a.work("sleep 600 &"), "job "+id+" has left processes behind")
+	// The first process ends after the command, and the second one is a daemon.
+	const late = `(while kill -0 $$ 2>/dev/null; do :; done; echo late work) & setsid sleep 600 &`
+	worker := a.work(`if test "$(cat)" = endless; then sleep 600 & else ` + late + ` fi`)
+	a.putFragile("bed 1")
+	awaitOutput(t, worker, "late work")
+	a.awaitQueue(api.Queue{})
+
+	a.putFragile("endless")
+	a.awaitQueue(api.Queue{Failed: 1})
+	a.answersWith("queue list water failed", "left processes behind")
 }

@@ -39,7 +39,7 @@ const (
 // File descriptors of a guard.
 const (
 	deadlinesFD = 3 // the wrapper sends times until which the program may run, in 8 bytes each
-	resultFD    = 4 // the guard sends the exit code of the program in 1 byte, and then why it did not start
+	resultFD    = 4 // the guard sends the exit code of the program in 1 byte, and then why it did not start; after 0, why its job has failed
 )
 
 // maxResult is the size of the guard's result. It is below PIPE_BUF, so one read gets all.
@@ -73,15 +73,13 @@ func Guard(args []string) {
 	signal.Notify(make(chan os.Signal, 1), forwarded...)
 	proctree.AdoptOrphans()
 	code, alone, err := guard(args)
-	if err != nil {
+	reported := err != nil && code < exitSignal
+	if err != nil && (!reported || !guardsJob()) { // a Worker prints what the guard reports
 		fmt.Fprintf(os.Stderr, "edgeraft lock: %v\n", err)
 	}
 	result := []byte{byte(code)}
-	if err != nil && code < exitSignal {
+	if reported {
 		result = append(result, err.Error()...)
-	}
-	if code == 0 {
-		warnOfLeftovers()
 	}
 	go keepLock(args[argSocket])
 	_ = silence.ResetAtClose(func() []int { return proctree.QuickDescendants(os.Getpid()) }, silence.BeforeKill) // the wrapper reports such errors
@@ -154,14 +152,20 @@ func guard(args []string) (code int, alone bool, err error) {
 		}
 		return exitNotExecutable, false, err
 	}
-	ended := make(chan int, 1)
-	go func() { ended <- awaitProgram(program.Process.Pid) }()
+	ended := make(chan Exit, 1)
+	go func() {
+		exit := Exit{Code: awaitProgram(program.Process.Pid)}
+		if exit.Code == 0 && guardsJob() {
+			exit.Err = awaitLeftovers()
+		}
+		ended <- exit
+	}()
 	deadlines := make(chan raft.Time)
 	go readDeadlines(deadlines)
 	for {
 		select {
-		case code := <-ended:
-			return code, false, nil
+		case exit := <-ended:
+			return exit.Code, false, exit.Err
 		case <-timer.C:
 			return killed, true, nil
 		case at, ok := <-deadlines:

@@ -134,7 +134,9 @@ func (p *program) wait(result *os.File) {
 		takeTerminal()
 	}
 	var failure error
-	if n > 1 {
+	if n > 1 && code[0] == 0 {
+		failure = errors.New(string(code[1:n]))
+	} else if n > 1 {
 		failure = StartError(code[1:n])
 	}
 	p.ended <- Exit{Code: int(code[0]), Err: failure, Final: p.terminal && code[0] == exitSignal+byte(syscall.SIGINT)}

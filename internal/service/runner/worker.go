@@ -20,9 +20,6 @@ import (
 // allowEvery is how often a worker passes the deadline of its job on to the guard.
 const allowEvery = 200 * time.Millisecond
 
-// envJob has the ID of the job.
-const envJob = "EDGERAFT_JOB"
-
 // Worker runs a command for each job of a queue. The guard ends the command before another worker can get the job.
 type Worker struct {
 	Agent   *client.Client
@@ -64,7 +61,7 @@ func (w Worker) attempt(ctx context.Context, job held.Job) error {
 	defer input.Close()
 	guarded := Options{Agent: w.Agent, Name: job.Fence.Lock, Command: w.Command}
 	p, err := guarded.startWithInput(job.Fence.Token, job.Deadline(), input,
-		"EDGERAFT_QUEUE="+w.Queue, envJob+"="+strconv.FormatUint(job.ID, 10), "EDGERAFT_ATTEMPT="+strconv.Itoa(job.Attempts))
+		"EDGERAFT_QUEUE="+w.Queue, "EDGERAFT_JOB="+strconv.FormatUint(job.ID, 10), "EDGERAFT_ATTEMPT="+strconv.Itoa(job.Attempts))
 	if err != nil {
 		return StartError(err.Error())
 	}
@@ -86,7 +83,7 @@ func (w Worker) result(exit Exit, stopped error) error {
 	case errors.Is(stopped, context.DeadlineExceeded):
 		return fmt.Errorf("stopped after --max-time %v", w.MaxTime)
 	case errors.Is(stopped, held.ErrLost):
-		return errors.New("stopped, because the cluster does not answer; the job is not done")
+		return errors.New("stopped, because the cluster does not answer this worker, or refuses it; the job is not done")
 	case stopped != nil:
 		return errors.New("stopped; the job is not done")
 	case exit.Code != 0:
@@ -115,13 +112,6 @@ func awaitExit(ctx context.Context, p *program, job held.Job) Exit {
 		case <-kill:
 			p.Allow(0)
 		}
-	}
-}
-
-// warnOfLeftovers runs in the guard. It is no failure, because ssh and gpg leave helpers behind.
-func warnOfLeftovers() {
-	if job := os.Getenv(envJob); job != "" && len(proctree.QuickDescendants(os.Getpid())) > 0 {
-		fmt.Fprintf(os.Stderr, "edgeraft queue work: job %s has left processes behind, which are killed; if they do its work, end the script with: wait\n", job)
 	}
 }
 
