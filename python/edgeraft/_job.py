@@ -84,6 +84,8 @@ class TakenJob(JobInfo):
         background = self._consumer.background
         if background.is_inherited() or not self._unfinished.detach():
             return
+        if error is not None:  # a thread of the block may still work, and another worker gets the job
+            self._delivery.lease.end()
         finish = partial(self._consumer.finish, self._delivery)
         if error is None and self._delivery.lease.was_seen_lost():  # the block has probably stopped early
             await background.call(self._agent.io, partial(finish, "return", b"", math.inf))

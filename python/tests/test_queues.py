@@ -210,6 +210,18 @@ class TestQueues(OwnAgentTest):
 
         asyncio.run(main())
 
+    def test_a_thread_that_outlives_its_block_sees_lost(self):
+        self.queue.put("x")
+        with self.queue.worker() as worker:
+            for ending in asyncio.CancelledError, TimeoutError:
+                job = worker.get(PATIENCE)
+                with self.assertRaises(ending), job:
+                    raise ending
+                self.assertTrue(job.lost.is_set())
+            with worker.get(PATIENCE) as job:
+                pass
+            self.assertFalse(job.lost.is_set())
+
     def test_cancelled_waits_write_nothing_and_cost_no_attempt(self):
         async def main():
             async with self.aer.queue(self.name, ttl=FOREVER).worker() as worker:
