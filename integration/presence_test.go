@@ -184,3 +184,15 @@ func TestPresenceTakesOverAKeyThatWasMadeAnew(t *testing.T) {
 		})
 	}
 }
+
+func TestPresenceRemovesAKeyThatWasMadeAnew(t *testing.T) {
+	t.Parallel()
+	a := loneAgent(t)
+	a.fails(strings.Fields("present here -- true"), 2, "runs no command")
+	present := a.run("present", "--ttl", "15m", "here", "idle")
+	a.awaitCLI("get", "here")
+	a.must("delete", "here")
+	a.must("put", "here", "busy")
+	present.Terminate(time.Minute)
+	a.lacksKey("here")
+}

@@ -37,6 +37,8 @@ type command struct {
 	json    bool // whether it has --json
 	// timeout, if not 0, replaces defaultTimeout.
 	timeout time.Duration
+	// checkWords, if not nil, refuses a command line before its "--" is removed.
+	checkWords func([]string) error
 	// define adds the command's own flags and returns its action.
 	define func(*flag.FlagSet) action
 }
@@ -117,6 +119,9 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	}
 	if err == nil && strings.HasSuffix(c.args, "-- COMMAND...") {
 		err = checkProgramWords(fs, rest)
+	}
+	if err == nil && c.checkWords != nil {
+		err = c.checkWords(rest)
 	}
 	if err == nil {
 		err = inv.checkArgs()

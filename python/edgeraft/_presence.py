@@ -1,6 +1,7 @@
 """A key that exists for as long as a program runs."""
 from __future__ import annotations
 
+import contextlib
 import threading
 
 from ._agent import Agent, consistency, route
@@ -49,9 +50,18 @@ class Keeper:
         self.background.post(self._release)
 
     def _release(self) -> None:
+        if self._is_put:
+            self._remove_unbound()
         if self._session:
             self._session.release()
         self.background.stop()
+
+    def _remove_unbound(self) -> None:
+        """A key that a plain put has made since the last look would outlast the session."""
+        index, _ = self._find_unbound() or (0, b"")
+        if index:
+            with contextlib.suppress(Error):
+                ask(self._agent, "DELETE", self._path, {"if_index": index})
 
     def _ensure(self) -> Session:
         if self._session is None or self._session.ended.is_set():

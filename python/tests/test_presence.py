@@ -27,6 +27,12 @@ class TestPresence(OwnAgentTest):
                 self.assertEqual(change(), "put")
             self.assertEqual([change(), change(), self.er["here"]], ["expire", "put", "first"])
 
+    def test_a_key_that_was_made_anew_goes_with_the_block(self):
+        with self.er.present("here", "first", ttl=FOREVER):
+            self.er.transaction(edgeraft.Delete("here"), edgeraft.Put("here", "anew"))
+            change = self.watch("here")
+        self.assertIn(change(), ("delete", "expire"))  # the second if the first look came late
+
     def test_fenced_writes(self):
         er = self.er
         writes = [

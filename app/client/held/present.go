@@ -11,12 +11,21 @@ import (
 // Present keeps a key in the cluster until ctx ends, and then returns nil. The key expires when this program dies, or
 // is cut off from the quorum for a TTL. Present puts it again whenever it is missing, and otherwise writes nothing.
 func Present(ctx context.Context, agent *client.Client, key string, value []byte, opts Options) error {
+	leaving := ctx
 	return opts.inSessions(ctx, agent, func(ctx context.Context, s *session) error {
 		bound := agent.WithFence(client.Fence{Lock: s.Name, Token: s.Token, Ephemeral: true})
 		err := opts.persist(ctx, func() error {
 			_, err := bound.Put(ctx, key, value, client.PutOptions{})
 			return err
 		})
+		if err != nil {
+			return fmt.Errorf("put the key: %w", err)
+		}
+		defer func() {
+			if leaving.Err() != nil {
+				removeUnbound(context.WithoutCancel(ctx), agent, key)
+			}
+		}()
 		for err == nil {
 			select {
 			case <-s.nextRenewal(): // the state of this device is new now
@@ -25,7 +34,7 @@ func Present(ctx context.Context, agent *client.Client, key string, value []byte
 				return nil
 			}
 		}
-		return fmt.Errorf("put the key: %w", err)
+		return fmt.Errorf("put the key again: %w", err)
 	})
 }
 
@@ -46,4 +55,15 @@ func reclaim(ctx context.Context, bound *client.Client, key string, first []byte
 		return nil // the next renewal looks at the newer value
 	}
 	return err
+}
+
+// removeUnbound removes a key that a plain put has made since the last look, because it would outlast the session.
+func removeUnbound(ctx context.Context, agent *client.Client, key string) {
+	ctx, cancel := context.WithTimeout(ctx, lastWord)
+	defer cancel()
+	got, err := agent.Get(ctx, key, client.GetOptions{Stale: true})
+	if err != nil || got.Ephemeral {
+		return
+	}
+	_, _ = agent.Delete(ctx, key, client.DeleteOptions{IfIndex: &got.Index}) // a program that leaves cannot wait for more
 }
