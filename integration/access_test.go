@@ -80,6 +80,11 @@ func TestAccessCommands(t *testing.T) {
 	pump.must("put", "house/pump", "on")
 	a.answersWith("access list", "--read=house/ --write=house/pump --queue=water --enqueue=mail")
 
+	for _, path := range []string{"s-access/pump", "access/pump.toml"} {
+		shellIn(t, a.dir, "chmod o+rwx "+path)
+		a.awaitFinding("access_failed", path+" has mode")
+		a.grant("pump", "")
+	}
 	shellIn(t, a.dir, "echo propose=true >>access/pump.toml")
 	a.awaitFinding("access_failed", "has changed")
 	a.answersWith("access list", "still has the rights")

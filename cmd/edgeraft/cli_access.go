@@ -170,6 +170,8 @@ func rightsText(g access.Grant) string {
 // socketProblem returns why a stored grant is not in force, or "".
 func socketProblem(state *api.Access, name string) string {
 	switch {
+	case access.CheckName(name) != nil:
+		return "this is no name of a grant; rename or delete its file"
 	case state == nil:
 		return "the agent is off"
 	case slices.Contains(state.Open, name) && state.Problems[name] == "":

@@ -114,7 +114,7 @@ func (t *accessTask) drift(inForce access.Grant) error {
 	if !reflect.DeepEqual(stored, inForce) {
 		return fmt.Errorf("%s has changed, and the socket still has the rights %q", t.store.File(inForce.Name), inForce.Flags())
 	}
-	return nil
+	return t.store.CheckModes(inForce.Name)
 }
 
 func (t *accessTask) hasSocket(name string) bool {

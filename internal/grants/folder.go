@@ -81,17 +81,32 @@ func (s Store) Prepare(grant access.Grant) error {
 	if err := makePublicDir(s.Sockets); err != nil {
 		return fmt.Errorf("make the folder of the sockets: %w", err)
 	}
-	for _, path := range []string{s.Dir, s.File(grant.Name), s.Sockets} {
-		if err := checkProtected(path, 0o022); err != nil {
-			return err
-		}
+	if err := s.checkUnwritable(grant.Name); err != nil {
+		return err
 	}
 	if !s.usesTmpfiles() {
 		if err := s.makeFolder(grant); err != nil {
 			return fmt.Errorf("make the folder of the socket: %w", err)
 		}
 	}
-	return checkProtected(s.Folder(grant.Name), 0o027)
+	return s.CheckModes(grant.Name)
+}
+
+// CheckModes returns an error if other users could change a grant, or enter the folder of its socket.
+func (s Store) CheckModes(name string) error {
+	if err := s.checkUnwritable(name); err != nil {
+		return err
+	}
+	return checkProtected(s.Folder(name), 0o027)
+}
+
+func (s Store) checkUnwritable(name string) error {
+	for _, path := range []string{s.Dir, s.File(name), s.Sockets} {
+		if err := checkProtected(path, 0o022); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s Store) makeFolder(grant access.Grant) error {

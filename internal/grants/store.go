@@ -3,11 +3,13 @@
 package grants
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"syscall"
@@ -114,6 +116,24 @@ func decode(name string, text []byte) (access.Grant, error) {
 	return f.Grant, f.Validate()
 }
 
+// encode returns the text before if that has the same rights. Otherwise it keeps the lines that are comments.
+func encode(grant access.Grant, before []byte) ([]byte, error) {
+	if stored, err := decode(grant.Name, before); err == nil && len(before) > 0 && reflect.DeepEqual(stored, grant) {
+		return before, nil
+	}
+	text, err := toml.Marshal(file{fileFormat, grant})
+	if err != nil {
+		return nil, err
+	}
+	var comments []byte
+	for line := range bytes.Lines(bytes.TrimPrefix(before, []byte("\ufeff"))) {
+		if line = bytes.TrimSpace(line); bytes.HasPrefix(line, []byte("#")) {
+			comments = fmt.Appendf(comments, "%s\n", line)
+		}
+	}
+	return append(comments, text...), nil
+}
+
 // Update creates or changes a grant, and returns the result.
 func (s Store) Update(name string, change func(*access.Grant)) (access.Grant, error) {
 	if err := s.checkName(name); err != nil {
@@ -161,7 +181,8 @@ func (s Store) save(grant access.Grant) error {
 	if _, err := groupID(grant.Group); err != nil {
 		return err
 	}
-	text, err := toml.Marshal(file{fileFormat, grant})
+	before, _ := smallfile.Read(s.File(grant.Name), maxFileBytes) // a new grant has no file
+	text, err := encode(grant, before)
 	if err != nil {
 		return fmt.Errorf("encode the grant: %w", err)
 	}

@@ -98,3 +98,16 @@ func TestInterruptedRemovalCanBeRepeated(t *testing.T) {
 		}
 	}
 }
+
+func TestEncodeKeepsComments(t *testing.T) {
+	const edited = "\ufeff# for the pump\r\nread = ['house/'] # all rooms\r\n  # ask Ann\r\n"
+	grant := access.Grant{Name: "pump", Read: []string{"house/"}}
+	if got, err := encode(grant, []byte(edited)); err != nil || string(got) != edited {
+		t.Errorf("the same rights give %q, %v", got, err)
+	}
+	grant.Propose = true
+	const want = "# for the pump\n# ask Ann\nformat = 1\nread = [\"house/\"]\npropose = true\n"
+	if got, err := encode(grant, []byte(edited)); err != nil || string(got) != want {
+		t.Errorf("other rights give %q, %v", got, err)
+	}
+}
