@@ -223,7 +223,7 @@ func queueRefusal(c queue.Command, outcome queue.Outcome) error {
 	case queue.LockLost:
 		return lockLost(lock.Held{Name: c.Lock, Token: c.Token})
 	case queue.JobLost:
-		return fail(http.StatusConflict, api.CodeJobLost, "job %d of the queue %s was handed out again; go on with the next one", c.ID, c.Queue)
+		return fail(http.StatusConflict, api.CodeJobLost, "job %d of the queue %s was handed out again, or the receipt is wrong; go on with the next one", c.ID, c.Queue)
 	}
 	return errors.New("this device could not read the command it proposed")
 }

@@ -103,6 +103,9 @@ func (req *request) may(r access.Right, subject string) error {
 	case r.OnKeys() && access.Reserved(subject):
 		return req.neverGranted("edgeraft's own keys")
 	}
+	if r.OnKeys() && access.CheckPrefix(subject) != nil { // it looks like a pattern, so only a beginning can be granted
+		subject = "PREFIX"
+	}
 	return req.notGranted("--" + string(r) + " " + format.Word(subject))
 }
 

@@ -76,6 +76,7 @@ func (req *request) visibleStatus(whole api.Status) api.Status {
 		return whole
 	}
 	part := api.Status{
+		Grant:  grant.Name,
 		Answer: api.Answer{Text: "This socket is limited to the grant " + grant.Name + ".", Detail: "For the health of the cluster, type: sudo edgeraft status"},
 		Node:   whole.Node, Cluster: whole.Cluster,
 		Locks:    only(whole.Locks, func(l api.Lock) bool { return grant.Allows(access.Lock, l.Name) }),

@@ -137,6 +137,7 @@ func TestGrantRefusals(t *testing.T) {
 	for line, text := range map[string]string{
 		"GET /v1/kv/w":               "sudo edgeraft access add pump --read w",
 		"PUT /v1/kv/r%3B%20x":        "sudo edgeraft access add pump --write 'r; x'",
+		"PUT /v1/kv/r*":              "--write PREFIX",
 		"PUT /v1/kv/w?if_index=0":    "--read w",
 		"PUT /v1/kv/edgeraft%2Fopen": "own keys",
 		"GET /v1/kv/.edgeraft/x":     "own keys",

@@ -271,7 +271,7 @@ paths:
         - $ref: "#/components/parameters/timeout"
       responses:
         "200":
-          description: It is free.
+          description: This token does not hold it now, even if it never did. Another program may.
           content: {application/json: {schema: {$ref: "#/components/schemas/Lock"}}}
         default: {$ref: "#/components/responses/Error"}
 
@@ -793,13 +793,13 @@ components:
       name: name
       in: path
       required: true
-      description: 1 to 64 letters, digits and `_.@-`.
+      description: 1 to 64 letters, digits and `_.@-`, beginning with a letter, a digit or `_`.
       schema: {type: string}
     lockOrSession:
       name: name
       in: path
       required: true
-      description: 1 to 64 letters, digits and `_.@-`. A session has `~` and 1 to 63 random letters or digits, new for each try to acquire.
+      description: 1 to 64 letters, digits and `_.@-`, beginning with a letter, a digit or `_`. A session has `~` and 1 to 63 random letters or digits, new for each try to acquire.
       schema: {type: string}
     timeout:
       name: timeout
@@ -1185,6 +1185,7 @@ components:
       additionalProperties: true
       required: [answer, findings, version, uptime_ms, node, cluster, members, locks]
       properties:
+        grant: {type: string, description: Only at a limited socket. The fields that it may not show are empty or 0.}
         answer: {$ref: "#/components/schemas/Answer"}
         findings: {type: array, items: {$ref: "#/components/schemas/Finding"}}
         version: {type: string}
@@ -1199,7 +1200,7 @@ components:
       type: object
       required: [level, text]
       properties:
-        level: {type: string, description: "One of fine, wait, new, look and down."}
+        level: {type: string, description: "One of fine, wait, new, look and down; empty at a limited socket."}
         text: {type: string}
         detail: {type: string}
     Finding:

@@ -185,6 +185,9 @@ func TestAccessForUnchangedPrograms(t *testing.T) {
 	}
 
 	pump.answersWith("once --every 1h job -- echo ran", "ran")
+	pump.fails(strings.Fields("once --until-healthy job -- true"), 1, "main socket")
+	pump.fails(strings.Fields("service status"), 1, "main socket")
+	pump.fails(strings.Fields("service status wiki"), 1, "main socket")
 	for _, binary := range []string{"", lab.ReleaseBinary(t, release)} {
 		pump.release = binary
 		pump.answersWith("lock pump -- printenv EDGERAFT_LOCK", "pump")

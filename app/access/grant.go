@@ -57,7 +57,7 @@ func (r Right) Check(entry string) error {
 		return CheckPrefix(entry)
 	}
 	if lock.CheckName(entry) != nil {
-		return fmt.Errorf("the name %.80q must have 1 to %d letters, digits, or one of _ . @ -", entry, lock.MaxNameBytes)
+		return fmt.Errorf("the name %.80q must have 1 to %d letters, digits, or one of _ . @ -, and not begin with . @ or -", entry, lock.MaxNameBytes)
 	}
 	return nil
 }

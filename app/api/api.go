@@ -153,6 +153,9 @@ type TxnResult struct {
 
 // Status is the answer to GET /v1/status. `edgeraft status` displays it.
 type Status struct {
+	// Grant is set at a limited socket. The fields that it may not show are empty.
+	Grant string `json:"grant,omitempty"`
+
 	Answer   Answer    `json:"answer"`
 	Findings []Finding `json:"findings"` // most urgent first
 	Version  string    `json:"version"`

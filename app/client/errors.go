@@ -9,7 +9,7 @@ import (
 	"io/fs"
 	"net"
 	"net/http"
-	"strings"
+	"os"
 	"syscall"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -81,14 +81,21 @@ func (e *dialError) Error() string {
 	case errors.Is(e.err, fs.ErrPermission):
 		why = "permission denied"
 		next = "join the group edgeraft (sudo usermod -aG edgeraft $USER, then log in again), or use sudo"
-		if strings.HasPrefix(e.socket, "/run/edgeraft-access/") {
-			next = "join the group of its grant, which `sudo edgeraft access list` shows, then log in again"
+		if IsFolderClosed(e.socket) {
+			next = "its folder is closed to this user; join the group of its grant, which `sudo edgeraft access list` shows, then log in again"
 		}
 	case errors.Is(e.err, syscall.EAGAIN):
 		why = "its queue of connections is full"
 		next = "the agent is overloaded or stuck; try again, and see its log"
 	}
 	return fmt.Sprintf("%v at %s: %s; %s", ErrUnreachable, e.socket, why, next)
+}
+
+// IsFolderClosed reports whether this user may not enter the folder of a socket. That is how a limited socket
+// refuses, under any path. The group edgeraft would be no help there, and gives an administrator's rights.
+func IsFolderClosed(socket string) bool {
+	_, err := os.Stat(socket)
+	return errors.Is(err, fs.ErrPermission)
 }
 
 // Unwrap lets errors.Is find both ErrUnreachable and the cause.

@@ -38,7 +38,7 @@ var names = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@-]{0,63}$`)
 // CheckName returns an error that wraps ErrBadCommand if name is not a valid name of a lock.
 func CheckName(name string) error {
 	if !names.MatchString(name) {
-		return fmt.Errorf("%w: the name %.80q must have 1 to %d letters, digits, or one of _ . @ -", ErrBadCommand, name, MaxNameBytes)
+		return fmt.Errorf("%w: the name %.80q must have 1 to %d letters, digits, or one of _ . @ -, and not begin with . @ or -", ErrBadCommand, name, MaxNameBytes)
 	}
 	return nil
 }

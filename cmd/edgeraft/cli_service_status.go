@@ -25,7 +25,7 @@ var serviceStatusCommand = command{
 			})
 		}
 		status, err := call(ctx, inv, func(agent *client.Client, ctx context.Context) (api.Status, error) {
-			status, err := agent.Status(ctx)
+			status, err := inv.cluster(agent).Status(ctx)
 			for i, s := range status.Services {
 				status.Services[i] = inv.cluster(agent).Quoted(ctx, s)
 			}

@@ -195,8 +195,8 @@ def advice(error: OSError, path: str) -> str:
         if os.stat(path).st_nlink == 0:  # only a mount keeps the name of a deleted file
             return "the socket is a mount point, and the agent has made a new one since. Mount its folder instead"
     if error.errno in (errno.EACCES, errno.EPERM):
-        if path.startswith("/run/edgeraft-access/"):
-            return "permission denied. Join the group that `sudo edgeraft access list` shows, and log in again"
+        if not os.path.lexists(path):  # the folder is closed, as that of a limited socket is
+            return "permission denied at its folder. Join the group of its grant, which `sudo edgeraft access list` shows, and log in again"
         return "permission denied. Type: sudo usermod -aG edgeraft $USER, and log in again"
     return "start it (sudo systemctl start edgeraft), or set EDGERAFT_SOCKET to its socket"
 

@@ -64,6 +64,7 @@ func (d Device) Diagnose(ctx context.Context) Result {
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		o.Reach = health.Denied
+		o.FolderClosed = client.IsFolderClosed(o.Socket)
 		return judgeOffline(o)
 	case errors.Is(err, fs.ErrNotExist):
 		o.Reach = health.Absent

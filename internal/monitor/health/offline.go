@@ -27,6 +27,8 @@ type Offline struct {
 	Unmounted string // the mount point of a required disk that systemd could not mount; "": none
 	FreeBytes *uint64
 	Stopped   string // why the App of a Go program could not go on
+
+	FolderClosed bool // Reach is Denied by the folder of the socket, as at a limited socket
 }
 
 // Reach is the result of a request to the agent.
@@ -70,6 +72,10 @@ var offline = []entry{
 			"free -m   (then stop what needs the most: ps aux --sort=-rss | head)")
 	}},
 	{"socket_denied", api.LevelLook, ofDevice, func(f *Facts) []found {
+		if f.Offline.FolderClosed {
+			return f.when(true, "This user may not enter the folder of the socket "+f.Offline.Socket+".", "The user is not in the group of its grant.",
+				"sudo edgeraft access list   (then join that group, and log in again)")
+		}
 		return f.when(f.Offline.Reach == Denied, "This user may not use the agent's socket "+f.Offline.Socket+".", "The user is not in the group edgeraft.",
 			"sudo usermod -aG edgeraft $USER   (then log in again), or put sudo before the command")
 	}},

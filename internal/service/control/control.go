@@ -33,9 +33,21 @@ type Cluster struct {
 	Say func(format string, args ...any)
 }
 
+// Status refuses the status of a limited socket, whose list of services is always empty.
+func (c Cluster) Status(ctx context.Context) (api.Status, error) {
+	status, err := c.Agent.Status(ctx)
+	if err != nil {
+		return api.Status{}, err
+	}
+	if status.Grant != "" {
+		return api.Status{}, fmt.Errorf("this socket is limited to the grant %s, and shows no services; use the main socket, as `sudo edgeraft` does", status.Grant)
+	}
+	return status, nil
+}
+
 // Find returns the state of a service, or of a program under a plain lock. name may be one of its units.
 func (c Cluster) Find(ctx context.Context, name string) (api.Service, error) {
-	status, err := c.Agent.Status(ctx)
+	status, err := c.Status(ctx)
 	if err != nil {
 		return api.Service{}, err
 	}

@@ -104,6 +104,8 @@ func (o Options) awaitMembers(ctx context.Context) error {
 	for told := ""; ; {
 		away, err := o.absentMember(ctx)
 		switch {
+		case client.Code(err) == api.CodeForbidden: // a limited socket
+			return err
 		case err != nil:
 			away = err.Error()
 		case away == "":
