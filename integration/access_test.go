@@ -283,3 +283,21 @@ func TestAccessChangeRenewsMirrors(t *testing.T) {
 	a.grant("gardener", "--read= --read garden/bed")
 	allShow(`delete\s+garden/pond`)
 }
+
+func TestAccessNamesTheGroupOfItsGrant(t *testing.T) {
+	t.Parallel()
+	lab.NeedCommand(t, "python3", "python3")
+	a := loneAgent(t)
+	pump := a.grant("pump", "--group 4711 --read house/")
+	stranger := pump.asNobody(t, 65534)
+	listed, _ := stranger("", "list")
+	why, _ := stranger("", "why")
+	python := exec.CommandContext(t.Context(), "python3", "-Bc", "import edgeraft, os; os.seteuid(65534); edgeraft.connect().status()")
+	python.Env = append([]string{"PYTHONPATH=../python"}, pump.env...)
+	raised, _ := python.CombinedOutput()
+	for _, advice := range []string{listed, why, string(raised)} {
+		if !strings.Contains(advice, "group of its grant") || strings.Contains(advice, "usermod") {
+			t.Errorf("the advice is: %s", advice)
+		}
+	}
+}
