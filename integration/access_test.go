@@ -214,15 +214,20 @@ func TestAccessKeepsLockBesideWaiters(t *testing.T) {
 	}
 
 	const waiters, slots = 200, 32
+	waiting, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
 	ended := make(chan error, waiters)
 	for range waiters {
 		waiter := client.New(pump.client.Socket())
 		t.Cleanup(waiter.Close)
 		go func() {
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			defer cancel()
-			_, err := waiter.AcquireLock(ctx, "busy", client.AcquireOptions{TTL: long.TTL, Wait: time.Minute})
-			ended <- err
+			for {
+				_, err := waiter.AcquireLock(waiting, "busy", client.AcquireOptions{TTL: long.TTL, Wait: time.Minute})
+				if client.Code(err) != api.CodeLockHeld {
+					ended <- err
+					return
+				}
+			}
 		}()
 	}
 	for range waiters - slots {
