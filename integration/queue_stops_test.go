@@ -2,6 +2,7 @@ package integration
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -53,4 +54,13 @@ func TestQueueWaitsForWorkInTheBackground(t *testing.T) {
 	a.putFragile("endless")
 	a.awaitQueue(api.Queue{Failed: 1})
 	a.answersWith("queue list water failed", "left processes behind")
+}
+
+func TestQueueJobUsesTheCommandLine(t *testing.T) {
+	t.Parallel()
+	a := loneAgent(t)
+	a.putFragile("bed 1")
+	a.work(strings.Join(program, " ") + ` put --lock "$EDGERAFT_LOCK" --token "$EDGERAFT_TOKEN" watered -`)
+	a.awaitQueue(api.Queue{})
+	a.answersWith("get watered", "bed 1")
 }

@@ -22,9 +22,13 @@ const (
 	envTest = envPrefix + "TEST_"
 )
 
-// programEnv are variables that `edgeraft lock` sets for its program. The program may use the
+// programEnv are variables that edgeraft sets for the programs that it starts. Those may use the
 // command line too.
-var programEnv = []string{envPrefix + "LOCK", envPrefix + "TOKEN"}
+var programEnv = []string{
+	envPrefix + "LOCK", envPrefix + "TOKEN", // of a lock
+	envPrefix + "QUEUE", envPrefix + "JOB", envPrefix + "ATTEMPT", // of a job
+	envPrefix + "CODE", envPrefix + "DEVICE", envPrefix + "SERVICE", envPrefix + "NEXT", // of an alarm
+}
 
 // Source has the sources of a configuration other than the defaults.
 type Source struct {
