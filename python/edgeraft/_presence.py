@@ -57,8 +57,8 @@ class Keeper:
         self.background.stop()
 
     def _remove_unbound(self) -> None:
-        """A key that a plain put has made since the last look would outlast the session."""
-        index, _ = self._find_unbound() or (0, b"")
+        """A key that a plain put has made since the last look would outlast the session. It may come from any device."""
+        index, _ = self._find_unbound(stale=False) or (0, b"")
         if index:
             with contextlib.suppress(Error):
                 ask(self._agent, "DELETE", self._path, {"if_index": index})
@@ -71,16 +71,16 @@ class Keeper:
         if not self._is_put:
             ask(self._agent, "PUT", self._path, bound, self._data)
             self._is_put = True
-        elif unbound := self._find_unbound():
+        elif unbound := self._find_unbound(stale=True):
             index, data = unbound
             ask(self._agent, "PUT", self._path, {**bound, "if_index": index}, data)
         self._backoff.reset()
         return self._session
 
-    def _find_unbound(self) -> tuple[int, bytes] | None:
+    def _find_unbound(self, *, stale: bool) -> tuple[int, bytes] | None:
         """Returns the index and the value for a key that is missing, or that a plain put has made anew since."""
         try:
-            headers, data = run(self._agent.attempt("GET", self._path, consistency(stale=True), clock() + TRY_SECONDS))
+            headers, data = run(self._agent.attempt("GET", self._path, consistency(stale), clock() + TRY_SECONDS))
         except Error as error:  # also `forbidden`, for a program that may only write the key
             return (0, self._data) if error.code == "not_found" else None
         return None if headers.get("edgeraft-ephemeral") else (int(headers["edgeraft-index"]), data)

@@ -58,10 +58,11 @@ func reclaim(ctx context.Context, bound *client.Client, key string, first []byte
 }
 
 // removeUnbound removes a key that a plain put has made since the last look, because it would outlast the session.
+// The put may have come through another device, so the read is not stale.
 func removeUnbound(ctx context.Context, agent *client.Client, key string) {
 	ctx, cancel := context.WithTimeout(ctx, lastWord)
 	defer cancel()
-	got, err := agent.Get(ctx, key, client.GetOptions{Stale: true})
+	got, err := agent.Get(ctx, key, client.GetOptions{})
 	if err != nil || got.Ephemeral {
 		return
 	}
