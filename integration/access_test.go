@@ -85,6 +85,9 @@ func TestAccessCommands(t *testing.T) {
 		a.awaitFinding("access_failed", path+" has mode")
 		a.grant("pump", "")
 	}
+	shellIn(t, a.dir, "chmod 600 s-access/pump/edgeraft.sock")
+	a.awaitFinding("access_failed", "its mode was changed")
+	a.grant("pump", "")
 	shellIn(t, a.dir, "echo propose=true >>access/pump.toml")
 	a.awaitFinding("access_failed", "has changed")
 	a.answersWith("access list", "still has the rights")

@@ -108,7 +108,7 @@ func (t *accessTask) serves(grant access.Grant) bool {
 // drift returns what a person has done to the files of a grant since it came into force.
 func (t *accessTask) drift(inForce access.Grant) error {
 	if !t.hasSocket(inForce.Name) {
-		return fmt.Errorf("%s was deleted", t.store.Socket(inForce.Name))
+		return fmt.Errorf("%s was deleted, or its mode was changed", t.store.Socket(inForce.Name))
 	}
 	stored, _ := t.store.Load(inForce.Name) // a broken file differs, too
 	if !reflect.DeepEqual(stored, inForce) {
@@ -119,7 +119,7 @@ func (t *accessTask) drift(inForce access.Grant) error {
 
 func (t *accessTask) hasSocket(name string) bool {
 	info, err := os.Lstat(t.store.Socket(name)) // a listener that has failed removes its file, too
-	return err == nil && info.Mode().Type() == os.ModeSocket
+	return err == nil && info.Mode() == os.ModeSocket|0o666
 }
 
 func (t *accessTask) open(grant access.Grant) error {
