@@ -19,8 +19,9 @@ func TestAlarmsWithoutMajority(t *testing.T) {
 	c := &cluster{t: t, net: net}
 	alarms := map[*agent]string{}
 	for i := range 3 {
+		usesCLI := strings.Join(program, " ") + " list --stale >/dev/null || exit\n"
 		program, told := filepath.Join(t.TempDir(), "alarm"), filepath.Join(t.TempDir(), "told")
-		if err := os.WriteFile(program, []byte("#!/bin/sh\necho \"$1 $EDGERAFT_CODE\" >> "+told+"\n"), 0o700); err != nil {
+		if err := os.WriteFile(program, []byte("#!/bin/sh\n"+usesCLI+"echo \"$1 $EDGERAFT_CODE\" >> "+told+"\n"), 0o700); err != nil {
 			t.Fatal(err)
 		}
 		a := newAgent(t, net, i+1, "EDGERAFT_ON_ALARM="+program)
