@@ -297,6 +297,11 @@ func TestAccessNamesTheGroupOfItsGrant(t *testing.T) {
 	lab.NeedCommand(t, "python3", "python3")
 	a := loneAgent(t)
 	pump := a.grant("pump", "--group 4711 --read house/")
+	for change, text := range map[string]string{"chmod 700": "keeps the group 4711 out", "chgrp 4712": "instead of 4711"} {
+		shellIn(t, a.dir, change+" s-access/pump")
+		a.awaitFinding("access_failed", text)
+		a.grant("pump", "")
+	}
 	stranger := pump.asNobody(t, 65534)
 	listed, _ := stranger("", "list")
 	why, _ := stranger("", "why")

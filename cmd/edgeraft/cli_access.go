@@ -138,6 +138,8 @@ var accessListCommand = command{
 				row.Problem = format.Command("its file was deleted, but its socket is open; type: sudo edgeraft access remove %s", name)
 			} else if err != nil && !strings.Contains(row.Problem, err.Error()) {
 				row.Problem = err.Error() + "; " + row.Problem
+			} else if err := store.CheckGroup(grant); err != nil && row.Problem == "" {
+				row.Problem = err.Error() + format.Command("; type: sudo edgeraft access add %s", name)
 			}
 			rows = append(rows, row)
 		}

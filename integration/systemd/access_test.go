@@ -39,6 +39,9 @@ func (s *site) grantForGroup() {
 	m.refuses("edgeraft access add pump --group edgeraft", "a group of its own")
 	m.keeps("systemctl show -p MainPID edgeraft", func() { m.says("umask 077; "+addPumpGrant, pumpSocket) })
 	m.says("stat -c '%U %G %a' /run/edgeraft-access/pump", "edgeraft pump 750")
+	m.says("! edgeraft status --json | grep access_failed")
+	m.says("chgrp users /run/edgeraft-access/pump && edgeraft access list", "instead of pump")
+	m.says("edgeraft access add pump")
 	const put = " --reuid nobody --clear-groups env EDGERAFT_CONFIG=/dev/null edgeraft put --socket " + pumpSocket + " house/pump on"
 	m.says("setpriv --regid pump" + put)
 	m.refuses("setpriv --regid nogroup"+put, "its grant")

@@ -114,7 +114,10 @@ func (t *accessTask) drift(inForce access.Grant) error {
 	if !reflect.DeepEqual(stored, inForce) {
 		return fmt.Errorf("%s has changed, and the socket still has the rights %q", t.store.File(inForce.Name), inForce.Flags())
 	}
-	return t.store.CheckModes(inForce.Name)
+	if err := t.store.CheckModes(inForce.Name); err != nil {
+		return err
+	}
+	return t.store.CheckGroup(inForce)
 }
 
 func (t *accessTask) hasSocket(name string) bool {

@@ -27,6 +27,9 @@ const (
 
 const tmpfilesTimeout = 30 * time.Second
 
+// unmappedGID is how a process under PrivateUsers= sees other groups (user_namespaces(7)).
+const unmappedGID = 65534
+
 // Folder returns the folder of a grant's socket. Whoever can enter it has the grant.
 func (s Store) Folder(name string) string { return filepath.Join(s.Sockets, name) }
 
@@ -98,6 +101,30 @@ func (s Store) CheckModes(name string) error {
 		return err
 	}
 	return checkProtected(s.Folder(name), 0o027)
+}
+
+// CheckGroup returns an error if the folder of a grant does not admit the grant's group. The packaged agent sees
+// every such group as unmappedGID, so there only a command can find another one.
+func (s Store) CheckGroup(grant access.Grant) error {
+	if grant.Group == "" {
+		return nil
+	}
+	info, err := os.Stat(s.Folder(grant.Name))
+	if err != nil {
+		return err
+	}
+	wanted, err := groupID(grant.Group)
+	if err != nil {
+		return err
+	}
+	gid := info.Sys().(*syscall.Stat_t).Gid
+	if gid != unmappedGID && int(gid) != wanted {
+		return fmt.Errorf("%s has the group %d instead of %s", s.Folder(grant.Name), gid, grant.Group)
+	}
+	if mode := info.Mode().Perm(); mode&0o010 == 0 {
+		return fmt.Errorf("%s has mode %04o, which keeps the group %s out", s.Folder(grant.Name), mode, grant.Group)
+	}
+	return nil
 }
 
 func (s Store) checkUnwritable(name string) error {
