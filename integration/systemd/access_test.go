@@ -69,6 +69,8 @@ func (s *site) grantForService() {
 	holder := s.machines[0]
 	standby := s.machines[1]
 	holder.refuses("edgeraft service add pump --access pump --allow-socket", "would limit nothing")
+	holder.write("/etc/systemd/system/boss.service", "[Service]\nExecStart=/bin/sleep infinity\n")
+	holder.says("edgeraft service add boss --access pump --dry-run", "boss.service runs as root")
 	holder.says("edgeraft service add pump --access pump")
 	holder.soon("edgeraft get house/pump", holder.name())
 	standby.refuses("edgeraft service add pump", "the grant pump is missing")

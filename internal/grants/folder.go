@@ -17,13 +17,15 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 )
 
-// The paths and the account of the packaged agent.
+// The paths of the packaged agent.
 const (
 	systemSocket  = "/run/edgeraft/edgeraft.sock"
 	systemSockets = "/run/edgeraft-access"
 	tmpfilesDir   = "/etc/tmpfiles.d"
-	account       = "edgeraft"
 )
+
+// Account is the user of the packaged agent, and the group of its main socket.
+const Account = "edgeraft"
 
 const tmpfilesTimeout = 30 * time.Second
 
@@ -42,7 +44,7 @@ func (s Store) usesTmpfiles() bool {
 	if s.Sockets != systemSockets || missing(tmpfilesDir) {
 		return false
 	}
-	_, err := user.Lookup(account)
+	_, err := user.Lookup(Account)
 	return err == nil
 }
 
@@ -56,7 +58,7 @@ func (s Store) installFolder(grant access.Grant) error {
 		return nil
 	}
 	text := fmt.Sprintf("# To undo it: sudo edgeraft access remove %s\nd %s 0750 %s %s\n",
-		grant.Name, s.Folder(grant.Name), account, cmp.Or(grant.Group, "root"))
+		grant.Name, s.Folder(grant.Name), Account, cmp.Or(grant.Group, "root"))
 	if err := writePublic(tmpfilesFile(grant.Name), []byte(text)); err != nil {
 		return err
 	}
@@ -179,8 +181,8 @@ func groupID(group string) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("there is no group %s; type: sudo groupadd --system %[1]s", group)
 	}
-	if admins, err := user.LookupGroup(account); err == nil && admins.Gid == strconv.FormatUint(gid, 10) {
-		return 0, fmt.Errorf("the group %s has all rights at the main socket; give the program a group of its own", account)
+	if admins, err := user.LookupGroup(Account); err == nil && admins.Gid == strconv.FormatUint(gid, 10) {
+		return 0, fmt.Errorf("the group %s has all rights at the main socket; give the program a group of its own", Account)
 	}
 	return int(gid), nil
 }

@@ -1,6 +1,8 @@
 package install
 
 import (
+	"slices"
+
 	"github.com/edgeraft/edgeraft/internal/grants"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
@@ -20,8 +22,22 @@ func (d *draft) lookAtAccess(store grants.Store) error {
 		return err
 	}
 	d.Access.Group = grant.Group
+	d.noteWiderAccess()
 	if d.Spec.Compose != "" {
 		d.note("--access changes no container. The Compose file must mount %s, and set EDGERAFT_SOCKET.", d.Access.Folder(grant.Name))
 	}
 	return nil
+}
+
+// noteWiderAccess names the units that --access does not limit.
+func (d *draft) noteWiderAccess() {
+	for _, unit := range d.units {
+		for _, trace := range unit.Survey.Traces {
+			if slices.Contains([]string{"", "root", "0"}, trace.User) {
+				d.note("%s runs as root, and so can also use the main socket. To limit it, give it User= or DynamicUser=yes.", trace.Unit)
+			} else if slices.Contains(trace.Groups, grants.Account) {
+				d.note("%s has the group %s, and so can also use the main socket. To limit it, remove that group.", trace.Unit, grants.Account)
+			}
+		}
+	}
 }
