@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -17,15 +18,13 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 )
 
-// The paths of the packaged agent.
+// The paths and the account of the packaged agent.
 const (
 	systemSocket  = "/run/edgeraft/edgeraft.sock"
 	systemSockets = "/run/edgeraft-access"
 	tmpfilesDir   = "/etc/tmpfiles.d"
+	account       = "edgeraft"
 )
-
-// Account is the user of the packaged agent, and the group of its main socket.
-const Account = "edgeraft"
 
 const tmpfilesTimeout = 30 * time.Second
 
@@ -44,7 +43,7 @@ func (s Store) usesTmpfiles() bool {
 	if s.Sockets != systemSockets || missing(tmpfilesDir) {
 		return false
 	}
-	_, err := user.Lookup(Account)
+	_, err := user.Lookup(account)
 	return err == nil
 }
 
@@ -58,7 +57,7 @@ func (s Store) installFolder(grant access.Grant) error {
 		return nil
 	}
 	text := fmt.Sprintf("# To undo it: sudo edgeraft access remove %s\nd %s 0750 %s %s\n",
-		grant.Name, s.Folder(grant.Name), Account, cmp.Or(grant.Group, "root"))
+		grant.Name, s.Folder(grant.Name), account, cmp.Or(grant.Group, "root"))
 	if err := writePublic(tmpfilesFile(grant.Name), []byte(text)); err != nil {
 		return err
 	}
@@ -105,13 +104,11 @@ func (s Store) CheckModes(name string) error {
 	return checkProtected(s.Folder(name), 0o027)
 }
 
-// CheckGroup returns an error if the folder of a grant does not admit the grant's group. The packaged agent sees
-// every such group as unmappedGID, so there only a command can find another one.
+// CheckGroup returns an error unless the folder of a grant admits just the grant's group. The packaged agent sees
+// all groups but root's as unmappedGID, so there only a command can tell two of them apart.
 func (s Store) CheckGroup(grant access.Grant) error {
-	if grant.Group == "" {
-		return nil
-	}
-	info, err := os.Stat(s.Folder(grant.Name))
+	folder := s.Folder(grant.Name)
+	info, err := os.Stat(folder)
 	if err != nil {
 		return err
 	}
@@ -119,12 +116,17 @@ func (s Store) CheckGroup(grant access.Grant) error {
 	if err != nil {
 		return err
 	}
-	gid := info.Sys().(*syscall.Stat_t).Gid
-	if gid != unmappedGID && int(gid) != wanted {
-		return fmt.Errorf("%s has the group %d instead of %s", s.Folder(grant.Name), gid, grant.Group)
-	}
-	if mode := info.Mode().Perm(); mode&0o010 == 0 {
-		return fmt.Errorf("%s has mode %04o, which keeps the group %s out", s.Folder(grant.Name), mode, grant.Group)
+	gid := int(info.Sys().(*syscall.Stat_t).Gid)
+	admits := info.Mode()&0o010 != 0
+	switch {
+	case grant.Group == "" && admits && gid != 0:
+		return fmt.Errorf("%s is open to a group, and the grant has none", folder)
+	case grant.Group == "":
+		return nil
+	case gid != wanted && gid != unmappedGID:
+		return fmt.Errorf("%s has the group %d instead of %s", folder, gid, grant.Group)
+	case !admits:
+		return fmt.Errorf("%s has mode %04o, which keeps the group %s out", folder, info.Mode().Perm(), grant.Group)
 	}
 	return nil
 }
@@ -181,8 +183,22 @@ func groupID(group string) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("there is no group %s; type: sudo groupadd --system %[1]s", group)
 	}
-	if admins, err := user.LookupGroup(Account); err == nil && admins.Gid == strconv.FormatUint(gid, 10) {
-		return 0, fmt.Errorf("the group %s has all rights at the main socket; give the program a group of its own", Account)
+	if admins, err := user.LookupGroup(account); err == nil && admins.Gid == strconv.FormatUint(gid, 10) {
+		return 0, fmt.Errorf("the group %s has all rights at the main socket; give the program a group of its own", account)
 	}
 	return int(gid), nil
+}
+
+// InMainGroup reports whether a user with these further groups may use the packaged agent's main socket.
+func InMainGroup(name string, further []string) bool {
+	main, err := user.LookupGroup(account)
+	if err != nil {
+		return false
+	}
+	var own []string
+	if found, err := user.Lookup(name); err == nil { // a user of DynamicUser= has no entry
+		own, _ = found.GroupIds() // LookupGroup has just read that file
+	}
+	groups := slices.Concat(own, further)
+	return slices.Contains(groups, main.Name) || slices.Contains(groups, main.Gid)
 }

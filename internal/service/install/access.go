@@ -35,8 +35,8 @@ func (d *draft) noteWiderAccess() {
 		for _, trace := range unit.Survey.Traces {
 			if slices.Contains([]string{"", "root", "0"}, trace.User) {
 				d.note("%s runs as root, and so can also use the main socket. To limit it, give it User= or DynamicUser=yes.", trace.Unit)
-			} else if slices.Contains(trace.Groups, grants.Account) {
-				d.note("%s has the group %s, and so can also use the main socket. To limit it, remove that group.", trace.Unit, grants.Account)
+			} else if grants.InMainGroup(trace.User, trace.Groups) {
+				d.note("%s has the group edgeraft, and so can also use the main socket. To limit it, give it a user without that group.", trace.Unit)
 			}
 		}
 	}
