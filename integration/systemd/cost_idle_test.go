@@ -3,10 +3,6 @@ package systemd
 import (
 	"flag"
 	"fmt"
-	"maps"
-	"os"
-	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -21,115 +17,132 @@ var (
 	costLasts        = flag.Duration("cost-lasts", 20*time.Second, "how long BenchmarkCost* watches a steady state")
 )
 
-const idleUnit = `[Service]
-ExecStart=/bin/sleep infinity
-StateDirectory=%s
-`
+const (
+	idleServices = 10
+	idleFiles    = 200 // of each service
+	// idleFactor multiplies the processes of the device, and later the files.
+	idleFactor = 10
+)
 
 // eachRelease runs a benchmark for the present code, with the release "", and for the last release.
 func eachRelease(b *testing.B, run func(b *testing.B, release string)) {
 	b.Run("present", func(b *testing.B) { run(b, "") })
-	b.Run(lab.ThirdRelease, func(b *testing.B) { run(b, lab.ThirdRelease) })
+	b.Run(lab.FourthRelease, func(b *testing.B) { run(b, lab.FourthRelease) })
 }
 
-// BenchmarkCostIdle measures 15 idle services with --data, or 2 at a tenth of the scale. Device 1 runs all of
-// them, and the others are standbys. A third of the services are Compose projects.
+// idleForm is a way to run a program with --data.
+type idleForm struct {
+	name string
+	// prepare runs on each device, first on the holder, and join on the standbys. They get $name and $folder.
+	prepare, first, join string
+}
+
+const idleWrapper = `systemd-run --quiet --unit edgeraft-lock-$name edgeraft lock --restart --data $folder $name -- sleep infinity`
+
+var idleForms = []idleForm{
+	{name: "lock", prepare: "true", first: idleWrapper, join: idleWrapper},
+	{
+		name:    "unit",
+		prepare: `printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/$name.service`,
+		first:   `edgeraft service add $name --data $folder`,
+		join:    `edgeraft service add $name`,
+	},
+	{
+		name: "compose",
+		prepare: `mkdir /srv/$name && printf 'services:\n  idle:\n    image: lab/busybox\n    command: [sleep, 1d]\n    stop_signal: SIGKILL\n` +
+			`    network_mode: none\n    volumes: ["%s:/data"]\n' $folder >/srv/$name/compose.yaml`,
+		first: `edgeraft service add $name --data $folder --compose /srv/$name/compose.yaml`,
+		join:  `edgeraft service add $name`,
+	},
+}
+
+// BenchmarkCostIdle measures ten idle services with --data. Device 1 runs all of them, and the others are
+// standbys. The cluster of the last release runs at the same time, so other load affects both alike.
 func BenchmarkCostIdle(b *testing.B) {
-	eachRelease(b, func(b *testing.B, release string) {
-		s := newCustomSite(b, newest, release, func(*machine) {})
-		var names []string
-		for n := range max(2, int(15**costScale)) {
-			names = append(names, s.addIdle(n))
-		}
-		s.on(s.machines[1:], "for name in "+strings.Join(names, " ")+"; do edgeraft service add $name || exit; done")
-		for _, name := range names {
-			s.holder(name)
-		}
-		time.Sleep(*costLasts) // the looks that follow a start are over
-		holder := s.machines[0]
-		standby := s.machines[1]
-		before := map[*machine]map[string]time.Duration{holder: holder.usedCPU(), standby: standby.usedCPU()}
-		time.Sleep(*costLasts)
-		for role, m := range map[string]*machine{"holder": holder, "standby": standby} {
-			used := m.usedCPU()
-			var parts []string
-			for _, part := range slices.Sorted(maps.Keys(used)) {
-				rate := (used[part] - before[m][part]).Seconds() * 1e3 / costLasts.Seconds()
-				parts = append(parts, fmt.Sprintf("%s %.1f", part, rate))
-				if part == "edgeraft" || part == "device" {
-					b.ReportMetric(rate, "CPU-ms/s-"+part+"-"+role)
+	for _, form := range idleForms {
+		b.Run(form.name, func(b *testing.B) {
+			b.ReportMetric(0, "ns/op")
+			sites := []*site{newCustomSite(b, newest, "", bindDisk), newCustomSite(b, newest, lab.FourthRelease, bindDisk)}
+			holders := []*machine{sites[0].machines[0], sites[1].machines[0]}
+			onHolders := func(line string) { sites[0].on(holders, line) }
+			settle := func() {
+				for _, s := range sites {
+					s.awaitIdle()
 				}
+				time.Sleep(*costLasts) // the looks that follow a change are over
 			}
-			b.Logf("CPU ms/s on the %s: %s", role, strings.Join(parts, ", "))
-			b.ReportMetric(float64(m.sumOver("^[^ ]*edgeraft ", "status", "RssAnon"))/1024, "MiB-"+role)
-		}
-		b.ReportMetric(0, "ns/op")
-		for _, name := range names {
-			if s.holder(name) != holder {
-				b.Errorf("%s has moved", name)
+			printUsage("no service", sites)
+
+			for _, s := range sites {
+				s.addIdle(form)
 			}
-		}
-	})
+			settle()
+			printUsage(form.name, sites)
+
+			onHolders(fmt.Sprintf(`systemd-run --quiet --unit crowd -p TasksMax=infinity sh -c "for i in \$(seq $(($(ls -d /proc/[0-9]* | wc -l) * %d))); do sleep 1d & done; wait"`, idleFactor-1))
+			time.Sleep(*costLasts / 10)
+			printUsage("more processes", sites)
+			onHolders("systemctl stop crowd")
+
+			onHolders(forEachIdle(fmt.Sprintf("seq %d | split --lines 1 - $folder/more", (idleFactor-1)*idleFiles)))
+			settle()
+			printUsage("more files", sites)
+			for _, s := range sites {
+				s.awaitIdle()
+			}
+		})
+	}
 }
 
-// addIdle installs a service with a few files, and starts it on device 1.
-func (s *site) addIdle(n int) (name string) {
-	name = fmt.Sprint("idle", n)
-	folder := "/var/lib/" + name
-	var options string
-	for _, m := range s.machines {
-		if n%3 == 1 {
-			options = "--compose /srv/" + name + "/compose.yaml"
-			m.write("/srv/"+name+"/compose.yaml", fmt.Sprintf("services:\n  idle:\n    image: lab/busybox\n    command: [sleep, 1d]\n"+
-				"    stop_signal: SIGKILL\n    network_mode: none\n    volumes: [%q]\n", folder+":/data"))
-		} else {
-			m.write("/etc/systemd/system/"+name+".service", fmt.Sprintf(idleUnit, name))
-		}
+// bindDisk puts /mnt on the disk of the test machine. An overlay would make the folders cost more than those of a card.
+func bindDisk(m *machine) { m.command.Args = append(m.command.Args, "--bind="+m.t.TempDir()+":/mnt") }
+
+func idleName(n int) string { return fmt.Sprint("idle", n) }
+
+// forEachIdle returns a command line that runs another one for each service.
+func forEachIdle(line string) string {
+	var names []string
+	for n := range idleServices {
+		names = append(names, idleName(n))
 	}
-	s.onAll("mkdir " + folder)
-	s.machines[0].says(fmt.Sprintf("seq 20 | split --lines 1 - %s/ && edgeraft service add %s --data %[1]s %[3]s", folder, name, options))
-	return name
+	return fmt.Sprintf("for name in %s; do folder=/mnt/$name; %s || exit; done", strings.Join(names, " "), line)
 }
 
-// usedCPU returns the processor time of the whole device; of edgeraft's units, with the commands that they
-// have run; and of edgeraft's processes by their subcommand.
-func (m *machine) usedCPU() map[string]time.Duration {
-	m.t.Helper()
-	used := map[string]time.Duration{}
-	groups := m.says(`cd /sys/fs/cgroup; awk '/^usage_usec/ { print FILENAME, $2 }' cpu.stat system.slice/edgeraft.service/cpu.stat \
-		$(find . -path '*/edgeraft-service@*.service/cpu.stat')`)
-	for line := range strings.Lines(groups) {
-		var file string
-		var microseconds int64
-		if _, err := fmt.Sscan(line, &file, &microseconds); err != nil {
-			m.t.Fatalf("read the control groups: %v: %s", err, line)
-		}
-		part := "edgeraft"
-		if file == "cpu.stat" {
-			part = "device"
-		}
-		used[part] += time.Duration(microseconds) * time.Microsecond
+// addIdle starts the services on device 1, and makes the others their standbys.
+func (s *site) addIdle(form idleForm) {
+	s.onAll(forEachIdle("mkdir $folder && " + form.prepare))
+	s.machines[0].says(forEachIdle(fmt.Sprintf("seq %d | split --lines 1 - $folder/ && %s", idleFiles, form.first)))
+	for n := range idleServices {
+		s.holder(idleName(n), s.machines[0])
 	}
-	for _, pid := range descendants(m.pid) {
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)) // it may have ended
-		if args := strings.Split(string(text), "\x00"); len(args) > 1 && strings.HasSuffix(args[0], "edgeraft") {
-			cpu, _ := lab.CPU(pid)
-			used["edgeraft "+args[1]] += cpu
-		}
-	}
-	return used
+	s.on(s.machines[1:], forEachIdle(form.join))
 }
 
-// descendants returns the IDs that the test machine has for all processes below one.
-func descendants(pid int) (all []int) {
-	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid)) // it may have ended
-	for _, thread := range threads {
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%s/children", pid, thread.Name()))
-		for word := range strings.FieldsSeq(string(text)) {
-			if child, err := strconv.Atoi(word); err == nil {
-				all = append(append(all, child), descendants(child)...)
-			}
+// awaitIdle waits until each service has ready standbys. It fails if one has moved.
+func (s *site) awaitIdle() {
+	for n := range idleServices {
+		if s.holder(idleName(n)) != s.machines[0] {
+			s.t.Errorf("%s has moved", idleName(n))
 		}
 	}
-	return all
+}
+
+// printUsage watches the holder and a standby of the present code, and those of the last release.
+func printUsage(title string, sites []*site) {
+	var watched []*machine
+	for device := range 2 {
+		for _, s := range sites {
+			watched = append(watched, s.machines[device])
+		}
+	}
+	var before []usage
+	for _, m := range watched {
+		before = append(before, m.usage())
+	}
+	time.Sleep(*costLasts)
+	for i, m := range watched {
+		role := []string{"holder", "standby"}[i/len(sites)]
+		release := []string{"present", lab.FourthRelease}[i%len(sites)]
+		fmt.Printf("%-14s %-7s %s: %s\n", title, role, release, m.usage().since(before[i]))
+	}
 }
