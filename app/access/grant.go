@@ -116,11 +116,13 @@ func (g *Grant) Flags() (flags []string) {
 }
 
 // plainName matches what needs no quotes in a path, a unit, or a line of tmpfiles.d.
-var plainName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]{0,31}$`)
+var plainName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
+
+const maxNameBytes = 32
 
 // CheckName returns why a text cannot name a grant or its group.
 func CheckName(name string) error {
-	if !plainName.MatchString(name) {
+	if len(name) > maxNameBytes || !plainName.MatchString(name) {
 		return fmt.Errorf("the name %.80q must have 1 to 32 letters, digits, or one of _ . -, and not begin with . or -", name)
 	}
 	return nil

@@ -52,8 +52,6 @@ func digestOf(key []byte) digest {
 	return digest(sum[:len(digest{})])
 }
 
-var crcTable = crc64.MakeTable(crc64.ECMA)
-
 // record is the table entry of one key.
 type record struct {
 	key     digest
@@ -122,7 +120,7 @@ func (t *table) find(key digest) *record {
 // recordOf returns the record of a command with a key, without its result.
 func recordOf(c command, e raft.Entry) record {
 	return record{
-		key: digestOf(c.key), sum: crc64.Checksum(c.data, crcTable), guarded: c.since != 0,
+		key: digestOf(c.key), sum: crc64.Checksum(c.data, crc64.MakeTable(crc64.ECMA)), guarded: c.since != 0,
 		index: e.Index, term: e.Term, time: e.Time,
 	}
 }

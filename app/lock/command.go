@@ -33,11 +33,11 @@ const (
 var ErrBadCommand = errors.New("this is not possible with a lock")
 
 // names matches names that are also valid in file names, units and environment variables.
-var names = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@-]{0,63}$`)
+var names = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@-]*$`)
 
 // CheckName returns an error that wraps ErrBadCommand if name is not a valid name of a lock.
 func CheckName(name string) error {
-	if !names.MatchString(name) {
+	if len(name) > MaxNameBytes || !names.MatchString(name) {
 		return fmt.Errorf("%w: the name %.80q must have 1 to %d letters, digits, or one of _ . @ -, and not begin with . @ or -", ErrBadCommand, name, MaxNameBytes)
 	}
 	return nil

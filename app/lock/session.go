@@ -16,14 +16,14 @@ const SessionPrefix = "~"
 // the format.
 const MaxSessions = 512
 
-var sessionNames = regexp.MustCompile(`^` + SessionPrefix + `[A-Za-z0-9_-]{1,63}$`)
+var sessionNames = regexp.MustCompile(`^` + SessionPrefix + `[A-Za-z0-9_-]+$`)
 
 // IsSession reports whether a valid name is that of a session.
 func IsSession(name string) bool { return strings.HasPrefix(name, SessionPrefix) }
 
 // CheckNameOrSession is CheckName for a name that may be that of a session.
 func CheckNameOrSession(name string) error {
-	if sessionNames.MatchString(name) {
+	if len(name) <= MaxNameBytes && sessionNames.MatchString(name) {
 		return nil
 	}
 	return CheckName(name)

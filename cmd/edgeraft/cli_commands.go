@@ -1,7 +1,6 @@
 package main
 
 import (
-	"slices"
 	"strings"
 )
 
@@ -43,7 +42,7 @@ var tasks = []task{
 var commands = func() []command {
 	var all []command
 	for _, t := range tasks {
-		all = slices.Concat(all, t.commands)
+		all = append(all, t.commands...)
 	}
 	return all
 }()

@@ -53,7 +53,8 @@ func clipWarnings(all []api.ServiceWarning) []api.ServiceWarning {
 
 func clip(text string) string {
 	const more = "..."
-	text = strings.NewReplacer("\n", " ", "\r", "").Replace(strings.TrimSpace(text))
+	text = strings.ReplaceAll(strings.TrimSpace(text), "\n", " ")
+	text = strings.ReplaceAll(text, "\r", "")
 	if len(text) > maxTextBytes {
 		text = text[:maxTextBytes-len(more)] + more
 	}

@@ -16,7 +16,6 @@ import (
 	"fmt"
 	"net/netip"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +23,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
 // Spec is the definition of a service. It is also the form in which the socket carries one.
@@ -38,7 +38,7 @@ const (
 )
 
 // unitName matches the name of a service of systemd that is no template (systemd.unit(5)).
-var unitName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9:_.\\-]*(@[A-Za-z0-9:_.@\\-]+)?\.service$`)
+var unitName = lazy.Regexp(`^[A-Za-z0-9_][A-Za-z0-9:_.\\-]*(@[A-Za-z0-9:_.@\\-]+)?\.service$`)
 
 // Validate checks all that is true or false on every device alike. A definition may come from a stolen
 // member, and parts of it end up in paths and in unit files.
@@ -64,7 +64,7 @@ func Validate(s Spec) error {
 	}
 	for i, unit := range s.Units {
 		switch {
-		case !unitName.MatchString(unit):
+		case !unitName().MatchString(unit):
 			return fmt.Errorf("%q is not the name of a systemd service; of a template, name one instance", unit)
 		case unit == "edgeraft.service" || strings.HasPrefix(unit, supervisorPrefix):
 			return fmt.Errorf("%s belongs to edgeraft itself", unit)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/fxamacker/cbor/v2"
 
@@ -48,7 +49,7 @@ type decoder func(cbor.RawMessage) (raft.Body, error)
 func decodes[B raft.Body](b cbor.RawMessage) (raft.Body, error) { return decodeLenient[B](b) }
 
 // kinds has the kind of each type of body.
-var kinds = func() map[reflect.Type]kind {
+var kinds = sync.OnceValue(func() map[reflect.Type]kind {
 	all := map[reflect.Type]kind{}
 	for k, decode := range bodies {
 		zero, err := decode(cbor.RawMessage{emptyMap})
@@ -58,13 +59,13 @@ var kinds = func() map[reflect.Type]kind {
 		all[reflect.TypeOf(zero)] = k
 	}
 	return all
-}()
+})
 
 const emptyMap = 0xa0
 
 // fromBody returns the kind of b and the value to encode.
 func fromBody(b raft.Body) (kind, any, error) {
-	k, ok := kinds[reflect.TypeOf(b)]
+	k, ok := kinds()[reflect.TypeOf(b)]
 	if !ok {
 		return 0, nil, fmt.Errorf("%w: a body of type %T", ErrMalformed, b)
 	}

@@ -2,7 +2,6 @@ package alarm
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
 const (
@@ -31,13 +31,13 @@ type choice struct{ known map[cause]*knownFinding }
 type cause string
 
 // quantity matches a number that stands by itself, with its unit. The digits in a name do not match.
-var quantity = regexp.MustCompile(`(^|[ (])\d[\d.:-]*( ?(%|([KMGT]i)?B\b|bytes?\b|(ms|s|min|m|h|d|days?)\b))?`)
+var quantity = lazy.Regexp(`(^|[ (])\d[\d.:-]*( ?(%|([KMGT]i)?B\b|bytes?\b|(ms|s|min|m|h|d|days?)\b))?`)
 
 func causeOf(x api.Finding) cause {
 	if isOutage(x) && x.Device == "" { // it changes its code with the reasons of the standbys
 		return cause("no holder\n" + x.Service)
 	}
-	text := quantity.ReplaceAllString(strings.ReplaceAll(x.Text, "nearly full", "full"), " #")
+	text := quantity().ReplaceAllString(strings.ReplaceAll(x.Text, "nearly full", "full"), " #")
 	if _, reason, ok := strings.Cut(text, ": "); ok && x.Code == "data_stuck" { // the devices meet it one after the other
 		return cause(reason + "\n" + x.Service)
 	}

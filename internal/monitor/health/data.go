@@ -2,7 +2,6 @@ package health
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
 // lagFor is the lag from which a standby is a finding, although it may still take over.
@@ -58,7 +58,7 @@ func copiesStuck(f *Facts, s service.Status) []found {
 }
 
 // followsFromWait matches the warnings of a holder on which a person has stopped the service, and may restore it.
-var followsFromWait = regexp.MustCompile(`^a folder is missing|: the program was stopped`)
+var followsFromWait = lazy.Regexp(`^a folder is missing|: the program was stopped`)
 
 // explainsOutage reports whether a warning has the error with which a service fails, or for which its device does not
 // start a service that waits for its data. A service that waits for a person has no new data to copy.
@@ -67,7 +67,7 @@ func explainsOutage(f *Facts, s service.Status, w api.ServiceWarning) bool {
 	switch {
 	case !ok:
 		return false
-	case service.AwaitsPerson(s.Service) && w.DeviceName == s.DeviceName && followsFromWait.MatchString(w.Text):
+	case service.AwaitsPerson(s.Service) && w.DeviceName == s.DeviceName && followsFromWait().MatchString(w.Text):
 		return true
 	case s.State == api.ServiceFailing:
 		return strings.HasSuffix(s.Detail, reason)

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
 // Changes says what a start from the files would change in the containers of this device.
@@ -100,7 +100,7 @@ func (p *Project) compare(ctx context.Context, name string, all []container, for
 }
 
 // recreated matches a line of the progress of Compose.
-var recreated = regexp.MustCompile(`Container "?([\w.-]+)"?\s+Recreate\b`)
+var recreated = lazy.Regexp(`Container "?([\w.-]+)"?\s+Recreate\b`)
 
 // Outdated returns the containers of these parts that Compose itself would make anew from the files. It knows
 // every option, but does not tell which one differs. Before version 2.18 it cannot be asked.
@@ -125,7 +125,7 @@ func wouldRecreate(ctx context.Context, spec service.Spec, parts []string, flags
 	if ctx.Err() != nil {
 		return nil, fmt.Errorf("ask Compose which containers differ from their files: %w", ctx.Err())
 	}
-	for _, match := range recreated.FindAllSubmatch(append(output, progress...), -1) {
+	for _, match := range recreated().FindAllSubmatch(append(output, progress...), -1) {
 		names = append(names, string(match[1]))
 	}
 	slices.Sort(names)

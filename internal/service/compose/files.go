@@ -10,13 +10,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -123,13 +123,13 @@ func options(l api.ComposeProject) (words []string) {
 }
 
 // composeFileVariable matches the line of .env that replaces the default files.
-var composeFileVariable = regexp.MustCompile(`(?m)^\s*(?:export\s+)?COMPOSE_FILE\s*=\s*["']?([^"'#\r\n]+)`)
+var composeFileVariable = lazy.Regexp(`(?m)^\s*(?:export\s+)?COMPOSE_FILE\s*=\s*["']?([^"'#\r\n]+)`)
 
 // filesOfEnv returns the files that .env names, if the given file is among them or is the default one.
 func filesOfEnv(file string) []string {
 	dir := filepath.Dir(file)
 	text, _ := smallfile.Read(filepath.Join(dir, ".env"), maxConfigBytes) // most projects have none
-	line := composeFileVariable.FindSubmatch(text)
+	line := composeFileVariable().FindSubmatch(text)
 	if line == nil {
 		return nil
 	}

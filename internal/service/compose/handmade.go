@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
+	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
 // HandMade is a container of the project that a person has made, as with `docker compose up -d`.
@@ -103,7 +103,7 @@ func (p *Project) Yielding(ctx context.Context) (yielding context.Context, relea
 }
 
 // interimName matches the name that Compose gives to a container until it has removed the one that this replaces.
-var interimName = regexp.MustCompile(`^[0-9a-f]{12}_`)
+var interimName = lazy.Regexp(`^[0-9a-f]{12}_`)
 
 // RemoveInterim removes what an interrupted run of edgeraft's Compose has left. That of a person would try to start it.
 func (p *Project) RemoveInterim(ctx context.Context) error {
@@ -114,7 +114,7 @@ func (p *Project) RemoveInterim(ctx context.Context) error {
 	for _, c := range all {
 		// The only container of a part may have inherited anonymous volumes.
 		doubled := slices.ContainsFunc(all, func(other container) bool { return other.ID != c.ID && other.Labels[labelPart] == c.Labels[labelPart] })
-		if p.stray(c) || c.State != "created" || !doubled || !interimName.MatchString(c.name()) {
+		if p.stray(c) || c.State != "created" || !doubled || !interimName().MatchString(c.name()) {
 			continue
 		}
 		if _, err := command.Output(ctx, "docker", "--host", "unix://"+engineSocket, "rm", c.ID); err != nil {

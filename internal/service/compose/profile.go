@@ -5,17 +5,17 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/conffile"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
 // madeUpName matches the names that Docker gives to anonymous volumes. Compose hands those on to a new container.
-var madeUpName = regexp.MustCompile(`^[0-9a-f]{64}$`)
+var madeUpName = lazy.Regexp(`^[0-9a-f]{64}$`)
 
 // describe returns a part as its files define it.
 func (p *Project) describe(name string) profile.Part {
@@ -122,7 +122,7 @@ func describeRunning(c container, d details, base runConfig, file part) profile.
 		}
 		if m.Type == "bind" {
 			found.Mounts = append(found.Mounts, bindMount(m.Source, m.Destination, !m.RW))
-		} else if m.Type == "volume" && (!madeUpName.MatchString(m.Name) || file.mountsAt(m.Destination)) {
+		} else if m.Type == "volume" && (!madeUpName().MatchString(m.Name) || file.mountsAt(m.Destination)) {
 			found.Mounts = append(found.Mounts, volumeMount(m.Name, m.Source, m.Destination, !m.RW))
 		}
 	}

@@ -9,16 +9,16 @@ import (
 	"os"
 	"os/exec"
 	"os/user"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
+	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
 // unsetVariable matches the warning of Compose, in both forms of its log.
-var unsetVariable = regexp.MustCompile(`The \\?"(\w+)\\?" variable is not set`)
+var unsetVariable = lazy.Regexp(`The \\?"(\w+)\\?" variable is not set`)
 
 // original runs Compose on the user's files, with the variables of their owner. extra, if not nil, is a
 // further file.
@@ -54,7 +54,7 @@ func resolve(ctx context.Context, spec service.Spec, extra []byte) (r resolution
 		// Compose quotes the line of an env file that it cannot read.
 		return r, cmp.Or[error](missingDocker(ctx), ctx.Err(), service.QuotedError{Failure: "Compose cannot read " + spec.Compose, Quote: err.Error()})
 	}
-	for _, match := range unsetVariable.FindAllSubmatch(warnings, -1) {
+	for _, match := range unsetVariable().FindAllSubmatch(warnings, -1) {
 		r.unset = append(r.unset, string(match[1]))
 	}
 	slices.Sort(r.unset)

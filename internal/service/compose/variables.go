@@ -2,25 +2,25 @@ package compose
 
 import (
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
 // envFileKey matches the key env_file of a Compose file with its value, which may be a list on further lines.
-var envFileKey = regexp.MustCompile(`env_file:(.*(?:\n\s*(?:-|path:|required:|format:).*)*)`)
+var envFileKey = lazy.Regexp(`env_file:(.*(?:\n\s*(?:-|path:|required:|format:).*)*)`)
 
-var comment = regexp.MustCompile(`(?m)(^|[ \t])#.*`)
+var comment = lazy.Regexp(`(?m)(^|[ \t])#.*`)
 
 // envFileWords returns words among which are the paths of all env files that a Compose file names literally.
 // The resolved configuration has their variables, and not their names.
 func envFileWords(text string) (words []string) {
-	for _, match := range envFileKey.FindAllStringSubmatch(comment.ReplaceAllString(text, ""), -1) {
+	for _, match := range envFileKey().FindAllStringSubmatch(comment().ReplaceAllString(text, ""), -1) {
 		words = append(words, strings.FieldsFunc(match[1], func(r rune) bool { return strings.ContainsRune(" \t\r\n\"'[]{},", r) })...)
 	}
 	return words

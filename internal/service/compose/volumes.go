@@ -67,7 +67,7 @@ func (p *Project) traces(ctx context.Context, all []container, dockerRoot string
 			t.Volumes = withAnonymous(t.Volumes, c)
 			// The processes of `docker exec` are no descendants, and do not count.
 			if found, err := c.details(ctx); err == nil && found.State.Pid > 0 {
-				t.Processes = append(append(t.Processes, found.State.Pid), proctree.Descendants(found.State.Pid)...)
+				t.Processes = append(append(t.Processes, found.State.Pid), proctree.CheckedDescendants(found.State.Pid)...)
 			}
 		}
 		traces = append(traces, t)

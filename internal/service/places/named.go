@@ -3,18 +3,18 @@ package places
 import (
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
 // maxSettingFiles is the number of configuration files that are read for one unit.
 const maxSettingFiles = 200
 
 // absolutePath matches a path up to its first variable or wildcard, but no part of a URL or of a longer word.
-var absolutePath = regexp.MustCompile(`(?:^|[\s="'>,\[(]|:)(/[^\s"'<>,;:()\[\]{}$%*?\\/][^\s"'<>,;:()\[\]{}$%*?\\]*)`)
+var absolutePath = lazy.Regexp(`(?:^|[\s="'>,\[(]|:)(/[^\s"'<>,;:()\[\]{}$%*?\\/][^\s"'<>,;:()\[\]{}$%*?\\]*)`)
 
 // namedPaths returns the absolute paths in a text, without those in comments.
 func namedPaths(text string) (paths []string) {
@@ -23,7 +23,7 @@ func namedPaths(text string) (paths []string) {
 		if strings.HasPrefix(line, ";") || strings.HasPrefix(line, "//") {
 			continue
 		}
-		for _, match := range absolutePath.FindAllStringSubmatchIndex(line, -1) {
+		for _, match := range absolutePath().FindAllStringSubmatchIndex(line, -1) {
 			first := line[match[2]:match[3]]
 			paths = append(paths, path.Clean(first))
 			// Some formats allow spaces without quotes.

@@ -2,9 +2,10 @@ package profile
 
 import (
 	"cmp"
-	"regexp"
 	"strings"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
 // shownDigits is the length to which Docker shortens a digest.
@@ -45,12 +46,12 @@ func (p Program) Against(other Program) string {
 
 // tagNumber matches the version in a tag such as "17.2-alpine". The hash of a commit may consist of digits, too,
 // but is longer than a year and shorter than a date.
-var tagNumber = regexp.MustCompile(`^v?((?:\d{1,6}|20\d{6})(?:\.\d+)*)(?:$|[-_])`)
+var tagNumber = lazy.Regexp(`^v?((?:\d{1,6}|20\d{6})(?:\.\d+)*)(?:$|[-_])`)
 
 // compareTags returns 0 if the tags do not tell the order. The tag "17" may stand for any version 17.x.
 func compareTags(a, b string) int {
-	x := tagNumber.FindStringSubmatch(a)
-	y := tagNumber.FindStringSubmatch(b)
+	x := tagNumber().FindStringSubmatch(a)
+	y := tagNumber().FindStringSubmatch(b)
 	if x == nil || y == nil || strings.HasPrefix(x[1]+".", y[1]+".") || strings.HasPrefix(y[1]+".", x[1]+".") {
 		return 0
 	}

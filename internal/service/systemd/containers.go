@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -17,12 +18,12 @@ const maxScriptBytes = 256 << 10
 
 var (
 	// docker matches commands that make a daemon start containers outside of the unit.
-	docker = regexp.MustCompile(`(^|[/\s"';&|(])(docker|docker-compose|nerdctl|podman-compose)"?\s(.*\s)?(run|up|start|restart)\b|\bdocker[ -]compose\s(.*\s)?"?\$\{?[@*1]`)
+	docker = lazy.Regexp(`(^|[/\s"';&|(])(docker|docker-compose|nerdctl|podman-compose)"?\s(.*\s)?(run|up|start|restart)\b|\bdocker[ -]compose\s(.*\s)?"?\$\{?[@*1]`)
 	// mentionsDocker also matches a command that a script puts together from variables.
-	mentionsDocker = regexp.MustCompile(`(^|[/\s"';&|(=])(docker|docker-compose|nerdctl|podman-compose)["'\s]`)
-	podman         = regexp.MustCompile(`(^|[/\s"';&|(])podman\s(.*\s)?(run|start|play)\s`)
+	mentionsDocker = lazy.Regexp(`(^|[/\s"';&|(=])(docker|docker-compose|nerdctl|podman-compose)["'\s]`)
+	podman         = lazy.Regexp(`(^|[/\s"';&|(])podman\s(.*\s)?(run|start|play)\s`)
 	// inCgroup matches the flags with which Podman keeps a container in the control group of the unit.
-	inCgroup = regexp.MustCompile(`\s--cgroups[= ](split|disabled)\s`)
+	inCgroup = lazy.Regexp(`\s--cgroups[= ](split|disabled)\s`)
 )
 
 // ErrEscapes is the refusal of a unit whose containers a kill of its slice would miss.
@@ -54,7 +55,7 @@ func checkContainers(c execCommand) error {
 		switch {
 		case StartsContainers(line):
 			return ErrEscapes
-		case podman.MatchString(line) && !inCgroup.MatchString(line):
+		case podman().MatchString(line) && !inCgroup().MatchString(line):
 			return errors.New("its container would run on after it; add --cgroups=split to podman run")
 		}
 	}
@@ -62,7 +63,7 @@ func checkContainers(c execCommand) error {
 }
 
 // StartsContainers reports whether a command line makes a daemon start containers.
-func StartsContainers(line string) bool { return docker.MatchString(line) }
+func StartsContainers(line string) bool { return docker().MatchString(line) }
 
 // ComposeStarter returns an enabled unit below a root folder that starts the Compose project in a folder, or "".
 func ComposeStarter(root service.Root, dir string) string {

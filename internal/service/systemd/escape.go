@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 	"github.com/edgeraft/edgeraft/internal/sys/proctree"
 )
 
@@ -21,12 +22,12 @@ const (
 
 // logins has the commands that open a session, with the name of their file in /etc/pam.d.
 var logins = []struct {
-	command *regexp.Regexp
+	command func() *regexp.Regexp
 	pam     string
 }{
-	{regexp.MustCompile(`(^|[\s"';&|(]|/bin/)su\s`), "su"},
-	{regexp.MustCompile(`(^|[/\s"';&|(])runuser\s+(\S+\s+)?(-|-l|--login)\s`), "runuser-l"},
-	{regexp.MustCompile(`(^|[/\s"';&|(])sudo\s+(-\S+\s+\S+\s+)?(-iu?|--login)\s`), "sudo-i"},
+	{lazy.Regexp(`(^|[\s"';&|(]|/bin/)su\s`), "su"},
+	{lazy.Regexp(`(^|[/\s"';&|(])runuser\s+(\S+\s+)?(-|-l|--login)\s`), "runuser-l"},
+	{lazy.Regexp(`(^|[/\s"';&|(])sudo\s+(-\S+\s+\S+\s+)?(-iu?|--login)\s`), "sudo-i"},
 }
 
 // fenceable has the facts that tell whether the kill of a unit's control group ends all of its processes.
@@ -57,7 +58,7 @@ func readFenceable(p *properties, name string) fenceable {
 // family returns a process and its descendants.
 func family(main int) (all []profile.Process) {
 	_, notUnified := os.Stat("/sys/fs/cgroup/cgroup.controllers")
-	pids := append([]int{main}, proctree.Descendants(main)...)
+	pids := append([]int{main}, proctree.CheckedDescendants(main)...)
 	for _, pid := range pids[:min(len(pids), maxProcesses)] {
 		groups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
 		name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
@@ -91,11 +92,11 @@ func (f fenceable) escape(root string) error {
 	for _, c := range f.start {
 		lines := c.lines()
 		// No client of Docker stays behind that would give such a unit away.
-		if f.oneshot && (f.afterDocker || slices.ContainsFunc(lines, mentionsDocker.MatchString)) {
+		if f.oneshot && (f.afterDocker || slices.ContainsFunc(lines, mentionsDocker().MatchString)) {
 			return fmt.Errorf("%s uses Docker, and its containers would run on after it; disable it, and use --compose. If it starts none, add: --accept %[1]s", name)
 		}
 		for _, login := range logins {
-			if slices.ContainsFunc(lines, login.command.MatchString) && opensSession(root, login.pam, maxPAMDepth) {
+			if slices.ContainsFunc(lines, login.command().MatchString) && opensSession(root, login.pam, maxPAMDepth) {
 				program, _, _ := strings.Cut(login.pam, "-")
 				return fmt.Errorf("%s opens a login session with %s, %s; use User= or `setpriv --reuid` in its place. "+
 					"If that command leaves no process behind, add: --accept %[1]s", name, program, outside)

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
 // execCommand is one command of a property such as ExecStart.
@@ -50,7 +50,7 @@ type Description struct {
 }
 
 // serialDevice matches the device files of USB sticks and of the ports of a board.
-var serialDevice = regexp.MustCompile(`/dev/(serial/by-[a-z]+/[\w.:+-]+|tty(USB|ACM|AMA)\d+|hidraw\d+|video\d+)`)
+var serialDevice = lazy.Regexp(`/dev/(serial/by-[a-z]+/[\w.:+-]+|tty(USB|ACM|AMA)\d+|hidraw\d+|video\d+)`)
 
 // Describe asks systemd for a unit.
 func (m *Manager) Describe(ctx context.Context, name string) (Description, error) {
@@ -123,7 +123,7 @@ func devices(p *properties, commands []execCommand) []string {
 			words = append(words, path)
 		}
 	}
-	found := serialDevice.FindAllString(strings.Join(words, " "), -1)
+	found := serialDevice().FindAllString(strings.Join(words, " "), -1)
 	slices.Sort(found)
 	return slices.Compact(found)
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // askEvery is the time for which the settings of a unit are kept while it has the same main process. systemd
-// loads an inactive unit anew for each property, and the search for its processes reads all of /proc.
+// loads an inactive unit anew for each property.
 const askEvery = time.Minute
 
 // installed has what Inspect keeps between its calls.

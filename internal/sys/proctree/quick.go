@@ -3,6 +3,7 @@ package proctree
 import (
 	"bytes"
 	"os"
+	"slices"
 	"strconv"
 )
 
@@ -26,6 +27,23 @@ func QuickDescendantsOfChild(parent, child int) []int {
 		return nil
 	}
 	return QuickDescendants(child)
+}
+
+// CheckedDescendants is Descendants for callers that ask often. A quick list misses a process only while another
+// one ends, and then the next list differs. So it reads all processes only if two quick lists differ.
+func CheckedDescendants(of int) []int {
+	if first := QuickDescendants(of); slices.Equal(first, QuickDescendants(of)) {
+		return first
+	}
+	return Descendants(of)
+}
+
+// CheckedDescendantsOfChild is CheckedDescendants for a process that may have ended, and whose number may be reused.
+func CheckedDescendantsOfChild(parent, child int) []int {
+	if found, ok := parentOf(child); !ok || found != parent {
+		return nil
+	}
+	return CheckedDescendants(child)
 }
 
 // listedChildren returns the children of all threads of a process, or none if it has ended.
