@@ -16,6 +16,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/service/vip"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/idle"
 )
 
 // Exit codes of `edgeraft lock`, in addition to those of the program.
@@ -102,6 +103,7 @@ var lockCommand = command{
 			if *try {
 				lock.Wait = 0
 			}
+			idle.Tune()
 			stopData, err := lock.startData(ctx, inv.from.Host.Name)
 			if err != nil {
 				return err

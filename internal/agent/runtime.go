@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/internal/sys/idle"
 )
 
 // processors is how many threads may run Go code at a time. It is 2 even on a board with one processor:
@@ -21,6 +23,7 @@ const maxMemoryGoal = 192 << 20
 
 // setRuntime adapts the Go runtime to the device, unless the environment does.
 func setRuntime() {
+	idle.Relax()
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(processors)
 	}

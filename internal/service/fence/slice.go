@@ -102,10 +102,23 @@ func (s Slice) Empty() bool {
 }
 
 func (s Slice) unpopulated() bool {
-	if events, err := os.ReadFile(s.file("cgroup.events")); err == nil {
-		return strings.Contains(string(events), "populated 0")
+	if events, err := s.readEvents(); err == nil {
+		return strings.Contains(events, "populated 0")
 	}
 	return len(appendProcesses(nil, string(s))) == 0
+}
+
+// readEvents returns the two lines of cgroup.events. It is called every second, and os.ReadFile would need three
+// times as many system calls.
+func (s Slice) readEvents() (string, error) {
+	fd, err := syscall.Open(s.file("cgroup.events"), syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+	if err != nil {
+		return "", err
+	}
+	defer syscall.Close(fd)
+	var text [64]byte
+	n, err := syscall.Read(fd, text[:])
+	return string(text[:max(n, 0)]), err
 }
 
 // Kill sends SIGKILL to all processes, and resets their connections. Without cgroup.kill (Linux 5.14, cgroup

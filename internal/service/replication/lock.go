@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
@@ -17,9 +16,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 	"github.com/edgeraft/edgeraft/internal/sys/storage"
 )
-
-// gcPercent keeps the garbage small beside the lists of files.
-const gcPercent = 25
 
 // FolderError says that the user has to name another folder.
 type FolderError struct{ error }
@@ -37,7 +33,6 @@ func (l Lock) Start(ctx context.Context, o *runner.Options) (stop func(), err er
 	if err != nil {
 		return nil, err
 	}
-	debug.SetGCPercent(gcPercent)
 	o.Reporter = runner.NewReporter(o.Agent, o.Name, o.Restart)
 	o.Running = new(runner.Command)
 	data := New(Config{

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"time"
@@ -23,24 +24,49 @@ func until(at raft.Time) time.Duration {
 func milliseconds(d time.Duration) raft.Time { return raft.Time(d.Milliseconds()) }
 func duration(t raft.Time) time.Duration     { return time.Duration(t) * time.Millisecond }
 
-// bootTimer is a timer on CLOCK_BOOTTIME. Timers of Go do not count the time of a suspend, so they
-// would expire too late.
+// bootDeadline is a timer of the kernel on CLOCK_BOOTTIME, which is readable after its time. Timers of Go do
+// not count the time of a suspend, so they would expire too late. Processes can share it.
+type bootDeadline struct{ *os.File }
+
+func newBootDeadline() (bootDeadline, error) {
+	fd, err := unix.TimerfdCreate(unix.CLOCK_BOOTTIME, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
+	if err != nil {
+		return bootDeadline{}, fmt.Errorf("make a timer: %w", err)
+	}
+	return bootDeadline{os.NewFile(uintptr(fd), "timer")}, nil
+}
+
+// set makes the timer expire at a time. If that time is past, it expires at once.
+func (d bootDeadline) set(at raft.Time) error {
+	conn, err := d.SyscallConn()
+	if err != nil {
+		return fmt.Errorf("set a timer: %w", err)
+	}
+	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(max(at, 1)) * int64(time.Millisecond))}
+	var refused error
+	closed := conn.Control(func(fd uintptr) { refused = unix.TimerfdSettime(int(fd), unix.TFD_TIMER_ABSTIME, &spec, nil) })
+	if err := cmp.Or(closed, refused); err != nil {
+		return fmt.Errorf("set a timer: %w", err)
+	}
+	return nil
+}
+
+// bootTimer is a bootDeadline with a channel.
 type bootTimer struct {
-	C  chan struct{} // buffer of 1
-	fd int
-	f  *os.File
+	bootDeadline
+	C chan struct{} // buffer of 1
 }
 
 func newBootTimer() (*bootTimer, error) {
-	fd, err := unix.TimerfdCreate(unix.CLOCK_BOOTTIME, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
+	deadline, err := newBootDeadline()
 	if err != nil {
-		return nil, fmt.Errorf("make a timer: %w", err)
+		return nil, err
 	}
-	t := &bootTimer{C: make(chan struct{}, 1), fd: fd, f: os.NewFile(uintptr(fd), "timer")}
+	t := &bootTimer{bootDeadline: deadline, C: make(chan struct{}, 1)}
 	go func() {
 		var expirations [8]byte
 		for {
-			if _, err := t.f.Read(expirations[:]); err != nil {
+			if _, err := t.Read(expirations[:]); err != nil {
 				return // closed
 			}
 			select {
@@ -52,13 +78,4 @@ func newBootTimer() (*bootTimer, error) {
 	return t, nil
 }
 
-// set makes the timer expire at a time. If that time is past, it expires at once.
-func (t *bootTimer) set(at raft.Time) error {
-	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(max(at, 1)) * int64(time.Millisecond))}
-	if err := unix.TimerfdSettime(t.fd, unix.TFD_TIMER_ABSTIME, &spec, nil); err != nil {
-		return fmt.Errorf("set a timer: %w", err)
-	}
-	return nil
-}
-
-func (t *bootTimer) close() { _ = t.f.Close() }
+func (t *bootTimer) close() { _ = t.Close() }

@@ -77,12 +77,12 @@ type Command struct{ guard atomic.Int64 }
 
 // Processes returns parents before their children. The guard is not among them, so it can always end them.
 func (c *Command) Processes() []int {
-	return proctree.DescendantsOfChild(os.Getpid(), int(c.guard.Load()))
+	return proctree.CheckedDescendantsOfChild(os.Getpid(), int(c.guard.Load()))
 }
 
 // Pause stops the processes. Parents stop first and continue last, so no shell sees a stopped job.
 func (c *Command) Pause() (resume func()) {
-	pids := c.Processes()
+	pids := proctree.DescendantsOfChild(os.Getpid(), int(c.guard.Load()))
 	for _, pid := range pids {
 		_ = syscall.Kill(pid, syscall.SIGSTOP) // it may have ended
 	}

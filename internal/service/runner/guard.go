@@ -2,10 +2,8 @@ package runner
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -30,7 +28,7 @@ const guardName = "edgeraft-lock-guard"
 
 // The other arguments of a guard. The program follows them.
 const (
-	argStartBy = 1 + iota // time until which the program may start and run
+	argStartBy = 1 + iota // time until which the program may start
 	argSocket             // socket of the agent
 	argAddress            // floating address, or ""
 	argProgram
@@ -38,8 +36,9 @@ const (
 
 // File descriptors of a guard.
 const (
-	deadlinesFD = 3 // the wrapper sends times until which the program may run, in 8 bytes each
-	resultFD    = 4 // the guard sends the exit code of the program in 1 byte, and then why it did not start; after 0, why its job has failed
+	lifelineFD = 3 // a pipe that the wrapper closes by its death, or to have the program killed
+	resultFD   = 4 // the guard sends the exit code of the program in 1 byte, and then why it did not start; after 0, why its job has failed
+	deadlineFD = 5 // a timer that the wrapper sets, so that a renewal does not wake the guard
 )
 
 // maxResult is the size of the guard's result. It is below PIPE_BUF, so one read gets all.
@@ -66,8 +65,9 @@ func IsGuard(args []string) bool { return len(args) > argProgram && args[0] == g
 func Guard(args []string) {
 	// The kernel kills the program when the thread that started it ends.
 	runtime.LockOSThread()
-	unix.CloseOnExec(deadlinesFD)
+	unix.CloseOnExec(lifelineFD)
 	unix.CloseOnExec(resultFD)
+	unix.CloseOnExec(deadlineFD)
 	// Signals for the program go to the whole group. The guard must not ignore them, because the
 	// program would inherit that.
 	signal.Notify(make(chan os.Signal, 1), forwarded...)
@@ -128,15 +128,8 @@ func guard(args []string) (code int, alone bool, err error) {
 	if err != nil {
 		return exitNotExecutable, false, fmt.Errorf("read the deadline: %w", err)
 	}
-	timer, err := newBootTimer()
-	if err != nil {
-		return exitNotExecutable, false, err
-	}
 	if now() >= raft.Time(startBy) {
 		return killed, false, nil
-	}
-	if err := timer.set(raft.Time(startBy)); err != nil {
-		return exitNotExecutable, false, err
 	}
 	var program *exec.Cmd
 	err = executable.Start(args[argProgram:], func(path string, argv []string) error {
@@ -160,35 +153,23 @@ func guard(args []string) (code int, alone bool, err error) {
 		}
 		ended <- exit
 	}()
-	deadlines := make(chan raft.Time)
-	go readDeadlines(deadlines)
-	for {
-		select {
-		case exit := <-ended:
-			return exit.Code, false, exit.Err
-		case <-timer.C:
-			return killed, true, nil
-		case at, ok := <-deadlines:
-			if !ok || at == 0 { // the wrapper is dead, or asks for the end
-				return killed, false, nil
-			}
-			if err := timer.set(at); err != nil {
-				return killed, false, err
-			}
-		}
+	over := make(chan bool, 1)
+	go func() { over <- awaitDeadline() }()
+	select {
+	case exit := <-ended:
+		return exit.Code, false, exit.Err
+	case expired := <-over:
+		return killed, expired, nil
 	}
 }
 
-// readDeadlines closes the channel when the wrapper has ended.
-func readDeadlines(to chan<- raft.Time) {
-	defer close(to)
-	from := os.NewFile(deadlinesFD, "deadlines")
-	var b [8]byte
+// awaitDeadline returns when the program must end. expired is false if the wrapper is dead, or asks for the end.
+func awaitDeadline() (expired bool) {
+	watched := []unix.PollFd{{Fd: lifelineFD, Events: unix.POLLIN}, {Fd: deadlineFD, Events: unix.POLLIN}}
 	for {
-		if _, err := io.ReadFull(from, b[:]); err != nil {
-			return
+		if _, err := unix.Poll(watched, -1); !errors.Is(err, unix.EINTR) {
+			return watched[0].Revents == 0 && watched[1].Revents != 0
 		}
-		to <- raft.Time(binary.NativeEndian.Uint64(b[:]))
 	}
 }
 

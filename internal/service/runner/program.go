@@ -2,7 +2,6 @@ package runner
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
@@ -15,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/internal/service/silence"
+	"github.com/edgeraft/edgeraft/internal/sys/idle"
 	"github.com/edgeraft/edgeraft/internal/sys/proctree"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -24,9 +24,10 @@ var forwarded = []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, sys
 
 // program is a running program with its guard.
 type program struct {
-	guard     *exec.Cmd
-	deadlines *os.File
-	ended     chan Exit // gets the result after the end of the program and all its descendants
+	guard    *exec.Cmd
+	lifeline *os.File
+	deadline bootDeadline
+	ended    chan Exit // gets the result after the end of the program and all its descendants
 	// terminal: the program is in the foreground of the terminal, as without the wrapper. So it can
 	// read from the terminal and gets Ctrl-C itself.
 	terminal bool
@@ -56,19 +57,28 @@ func (o Options) startProgram(token uint64, startBy raft.Time) (*program, error)
 }
 
 // startWithInput is startProgram with a standard input and further variables.
-func (o Options) startWithInput(token uint64, startBy raft.Time, input *os.File, env ...string) (*program, error) {
-	deadlinesIn, deadlines, err := os.Pipe()
+func (o Options) startWithInput(token uint64, startBy raft.Time, input *os.File, env ...string) (_ *program, err error) {
+	lifelineIn, lifeline, err := os.Pipe()
 	if err != nil {
 		return nil, fmt.Errorf("make a pipe: %w", err)
 	}
-	defer deadlinesIn.Close()
+	defer lifelineIn.Close()
+	defer closeAfter(&err, lifeline)
 	result, resultOut, err := os.Pipe()
 	if err != nil {
-		_ = deadlines.Close()
 		return nil, fmt.Errorf("make a pipe: %w", err)
 	}
 	defer resultOut.Close()
-	p := &program{deadlines: deadlines, ended: make(chan Exit, 1), terminal: input == os.Stdin && hasTerminal()}
+	defer closeAfter(&err, result)
+	deadline, err := newBootDeadline()
+	if err != nil {
+		return nil, err
+	}
+	defer closeAfter(&err, deadline.File)
+	if err := deadline.set(startBy); err != nil {
+		return nil, err
+	}
+	p := &program{lifeline: lifeline, deadline: deadline, ended: make(chan Exit, 1), terminal: input == os.Stdin && hasTerminal()}
 	address := ""
 	if o.Address != nil {
 		address = o.Address.String()
@@ -76,15 +86,14 @@ func (o Options) startWithInput(token uint64, startBy raft.Time, input *os.File,
 	p.guard = &exec.Cmd{
 		Path: "/proc/self/exe", Args: append([]string{guardName, strconv.FormatUint(uint64(startBy), 10), o.Agent.Socket(), address}, o.Command...),
 		Env: programEnv(append(o.env(token), env...)...), Stdin: input, Stdout: os.Stdout, Stderr: os.Stderr,
-		ExtraFiles:  []*os.File{deadlinesIn, resultOut},
+		ExtraFiles:  []*os.File{lifelineIn, resultOut, deadline.File},
 		SysProcAttr: &syscall.SysProcAttr{Setpgid: true, Foreground: p.terminal, Ctty: stdin},
 	}
 	if input != os.Stdin {
 		// Without a terminal, a prompt fails. In the background of one, it would stop the program and its guard.
 		p.guard.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	}
-	if err := p.guard.Start(); err != nil {
-		_, _ = deadlines.Close(), result.Close()
+	if err := idle.Exactly(p.guard.Start); err != nil {
 		return nil, fmt.Errorf("start the guard of the program: %w", err)
 	}
 	if o.Running != nil {
@@ -92,6 +101,13 @@ func (o Options) startWithInput(token uint64, startBy raft.Time, input *os.File,
 	}
 	go p.wait(result)
 	return p, nil
+}
+
+// closeAfter closes a file if there is an error.
+func closeAfter(err *error, f *os.File) {
+	if *err != nil {
+		_ = f.Close()
+	}
 }
 
 // checkRights refuses a program that runs with the rights of another user, such as sudo. Without
@@ -129,7 +145,8 @@ func (p *program) wait(result *os.File) {
 	if n == 0 {
 		killAll()
 	}
-	_ = p.deadlines.Close()
+	_ = p.lifeline.Close()
+	_ = p.deadline.Close()
 	if p.terminal {
 		takeTerminal()
 	}
@@ -175,8 +192,9 @@ func reapGroup(leader int) {
 
 // Allow tells the guard until when the program may run. With 0 the guard kills it at once.
 func (p *program) Allow(until raft.Time) {
-	// After an error the guard has ended.
-	_, _ = p.deadlines.Write(binary.NativeEndian.AppendUint64(nil, uint64(until)))
+	if until == 0 || p.deadline.set(until) != nil {
+		_ = p.lifeline.Close() // it may be closed already
+	}
 }
 
 // Silence implements Process.

@@ -25,6 +25,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/service/vip"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/idle"
 )
 
 const (
@@ -151,7 +152,7 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	tasks.Go(func() { s.noteHolders(ctx) })
 	tasks.Go(func() { s.rejoin(ctx) })
 	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, service.TopicForcePin, s.serveForcePin) })
-	tasks.Go(func() { s.adaptProcessors(ctx) })
+	tasks.Go(func() { idle.Adapt(ctx, s.reporter.Holds) })
 	inspector := newInspector(s)
 	tasks.Go(func() { inspector.run(ctx) })
 	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, topicProfile, inspector.reference.serve) })

@@ -1,8 +1,11 @@
-package supervisor
+// Package idle keeps the cost of a process low that has little to do for most of its life. A device may have a
+// hundred supervisors and wrappers.
+package idle
 
 import (
 	"context"
 	"runtime"
+	"runtime/debug"
 	"syscall"
 	"time"
 
@@ -10,14 +13,21 @@ import (
 )
 
 const (
-	// gcPercent keeps the heap small. A device may have a hundred supervisors, and each is mostly idle.
+	// gcPercent keeps the garbage small beside the lists of files.
 	gcPercent = 25
 	// maxProcessors is the most threads that may run Go code at a time.
 	maxProcessors = 2
-	// A supervisor is busy if it has used busyCPU within adaptEvery.
+	// A process is busy if it has used busyCPU within adaptEvery.
 	adaptEvery = 2 * time.Second
 	busyCPU    = 50 * time.Millisecond
 )
+
+// Tune sets up the process of a supervisor or a wrapper. It is called once, at the start.
+func Tune() {
+	Relax()
+	debug.SetGCPercent(gcPercent)
+	runtime.GOMAXPROCS(min(runtime.NumCPU(), maxProcessors))
+}
 
 // processors returns the number of threads that may run Go code. With two, each wake-up also wakes the other
 // thread, which is a quarter of the cost of an idle standby. A holder keeps two, so that its renewals go on
@@ -29,8 +39,8 @@ func processors(holds bool, used time.Duration) int {
 	return 1
 }
 
-// adaptProcessors follows the role and the load of this supervisor until ctx ends.
-func (s *supervisor) adaptProcessors(ctx context.Context) {
+// Adapt follows the role and the load of this process until ctx ends. holds reports whether it has its lock.
+func Adapt(ctx context.Context, holds func() bool) {
 	for before := usedCPU(); ; {
 		select {
 		case <-tick.After(adaptEvery):
@@ -38,7 +48,7 @@ func (s *supervisor) adaptProcessors(ctx context.Context) {
 			return
 		}
 		used := usedCPU()
-		if n := processors(s.reporter.Holds(), used-before); n != runtime.GOMAXPROCS(0) {
+		if n := processors(holds(), used-before); n != runtime.GOMAXPROCS(0) {
 			runtime.GOMAXPROCS(n)
 		}
 		before = used
