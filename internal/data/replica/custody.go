@@ -46,7 +46,7 @@ func (c *custody) run(ctx context.Context) {
 		if rest := min(custodyShare*time.Since(began), time.Minute); rest > custodyEvery {
 			pause(ctx, rest, nil)
 		} else {
-			idle(ctx, custodyEvery, nil)
+			c.tenure.rest(ctx, custodyEvery, nil)
 		}
 	}
 }

@@ -47,7 +47,7 @@ func (r *Replica) keepReporting(ctx context.Context) {
 		logged = report.Warnings
 		reported := time.Now()
 		if v.tenure != nil {
-			idle(ctx, reportEvery, changed)
+			v.tenure.rest(ctx, reportEvery, changed)
 		} else {
 			idle(ctx, standbyReportEvery, changed)
 		}

@@ -23,6 +23,8 @@ const (
 	pauseAfter = 3 * time.Second
 	// No wait of the holder takes more than one part in lossShare of the allowed loss.
 	lossShare = 4
+	// In quiet folders, a change without an event may stay unseen for one part in searchShare of it.
+	searchShare = 2
 	// A handover waits for a current standby until it has been silent for silentFor, which a slow card may
 	// need for one flush. It waits joinFor for any other.
 	silentFor = 10 * time.Second
@@ -64,6 +66,8 @@ type tenure struct {
 	leaving  error           // the reason for a planned stop
 	restored <-chan struct{} // closed at the end of the choice for which the program stops, or nil
 
+	stirred    chan struct{} // closed after each capture that finds the tenure not calm
+	renumbered time.Time     // when newest has got its number
 	approach   approach
 	wear       stream.Wear // of this device's card
 	newest     capture.Version
@@ -86,7 +90,7 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 		Config: r.Config, began: now, accepted: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: make(chan struct{}, 1),
 		offer: stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape(), Starts: s.AddStart(token)},
 		hurry: make(chan struct{}, 1), folders: s.Folders(), extent: s.Extent(), confirmed: map[string]uint64{},
-		visit: r.visit,
+		visit: r.visit, stirred: make(chan struct{}),
 	}
 	for _, p := range found.Lost {
 		t.suspicions = append(t.suspicions, suspicion{p, 1})
@@ -166,11 +170,13 @@ func (t *tenure) keepCapturing(ctx context.Context) {
 	var number uint64
 	for ctx.Err() == nil && t.failed() == nil {
 		began := time.Now()
+		t.source.Patience = t.MaxLoss() / searchShare
 		v, err := t.nextVersion(ctx)
 		if ctx.Err() != nil {
 			return
 		}
 		t.noteCapture(v, err)
+		t.stir()
 		rest := t.source.Rest(t.MaxLoss() / lossShare)
 		if err == nil && v.Number == number && rest == 0 {
 			idle(ctx, capture.Interval, t.hurry)
@@ -211,6 +217,9 @@ func (t *tenure) noteCapture(v capture.Version, err error) {
 		}
 		if v.Number > max(t.newest.Number, 1) {
 			t.extent.Changed = v.At
+		}
+		if v.Number != t.newest.Number {
+			t.renumbered = v.At
 		}
 		t.extent.Size = v.Size
 		t.newest = v

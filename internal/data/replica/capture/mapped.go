@@ -8,9 +8,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
-// listMappedEvery is the pause between two searches for mapped files while nothing else changes.
-const listMappedEvery = 2 * time.Second
-
 // mapped has the files that the program may write through mmap. Such a write causes no event, but the
 // first one after a writeback changes the stamp.
 type mapped struct {
@@ -23,18 +20,45 @@ type mapped struct {
 
 // checkMapped marks the mapped files whose stamps have changed.
 func (s *scanner) checkMapped() {
-	m := &s.mapped
-	paths := m.paths
-	if s.staged || !s.stampsTell() || time.Since(m.listed) >= listMappedEvery {
-		m.listed = time.Now()
-		if uses := s.listUses(); m.outdated || !maps.Equal(uses, m.uses) {
-			m.uses = uses
-			m.paths = s.pathsOf(uses)
-			m.outdated = false
-			paths = slices.Concat(paths, m.paths)
-		}
+	if s.staged || s.listIsDue() {
+		s.checkStamps(s.relist())
+	} else {
+		s.checkStamps(s.mapped.paths)
 	}
-	s.checkStamps(paths)
+}
+
+func (s *scanner) listIsDue() bool {
+	age := time.Since(s.mapped.listed)
+	if age < listEvery && s.stampsTell() {
+		return false
+	}
+	return !s.pace.quiet || s.opens.lately(s.directories) || age >= s.pace.list
+}
+
+// relist finds the files that the program can write to. It returns them together with those of the last list.
+func (s *scanner) relist() []string {
+	m := &s.mapped
+	former := m.paths
+	m.listed = time.Now()
+	uses := s.listUses()
+	if !m.outdated && maps.Equal(uses, m.uses) {
+		return former
+	}
+	m.uses = uses
+	m.paths = s.pathsOf(uses)
+	m.outdated = false
+	return slices.Concat(former, m.paths)
+}
+
+// directories returns the absolute paths of all watched directories, or nil if they are too many for opens.
+func (s *scanner) directories() (dirs []string) {
+	if len(s.watcher.watches) > maxOpensDirs {
+		return nil
+	}
+	for p := range s.watcher.watches {
+		dirs = append(dirs, s.folders.Abs(p))
+	}
+	return dirs
 }
 
 func (s *scanner) stampsTell() bool {

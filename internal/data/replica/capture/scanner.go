@@ -45,6 +45,8 @@ type scanner struct {
 	links     links
 	unflushed tree.Unflushed
 	mapped    mapped
+	opens     opens
+	pace      pace
 	damage    damage
 	traces    traces
 	databases map[string]*database
@@ -90,6 +92,7 @@ func (s *scanner) stage(p string, e *tree.Entry) {
 	s.links.note(p, e)
 	s.index.Set(p, e)
 	s.staged = true
+	s.opens.close()
 	if s.damage.baseline != nil {
 		s.damage.baseline.Set(p, nil) // frees its memory
 	}
@@ -190,6 +193,9 @@ func (s *scanner) attempt(ctx context.Context) (time.Time, error) {
 	}
 	s.appends.writers = nil
 	s.drainEvents()
+	if len(s.dirty) > 0 && s.pace.quiet && time.Since(s.mapped.listed) >= listEvery {
+		s.checkStamps(s.relist()) // how a file is read depends on how it is in use
+	}
 	s.between("after the events")
 	if err := s.refresh(ctx); err != nil {
 		return time.Time{}, err

@@ -34,10 +34,6 @@ const (
 	MaxPause = time.Second
 	// Pauses take one part in timeShare of the time at most, and so do rereads beyond a burst of one Interval.
 	timeShare = 20
-	// A sweep finds the changes that cause no event, such as one through a hard link outside of the folders.
-	// The time between two is sweepEvery, and sweepPerEntry for each entry.
-	sweepEvery    = 30 * time.Second
-	sweepPerEntry = 5 * time.Millisecond
 	// defaultAllowance is read from a card within half a second.
 	defaultAllowance = 8 << 20
 	// flushBytes is what ext4 writes to its journal for one flush, and flushFileBytes the least for each file.
@@ -72,6 +68,9 @@ type Source struct {
 	scanner
 	// Allowance is the amount that each Capture reads although its hashes are known. That finds damage early.
 	Allowance int64
+	// Patience is the time for which a change without an event may stay unseen in quiet folders, such as one
+	// through a hard link from outside. With 0, no search slows down. It belongs to the goroutine of Capture.
+	Patience time.Duration
 
 	pauseAfter  time.Duration
 	succeeded   time.Time
@@ -79,6 +78,7 @@ type Source struct {
 	pauseFailed bool          // the last pause was too short
 	lastAttempt time.Duration // its duration
 	swept       time.Time
+	changed     time.Time // when the last version with a change was made
 	paidUntil   time.Time // when the rereads so far are within their share
 
 	mu        sync.Mutex
@@ -122,6 +122,7 @@ func New(folders *tree.Folders, key tree.Key, program Program, pauseAfter time.D
 func (s *Source) Close() {
 	s.unfollowAll()
 	s.group.Close()
+	s.opens.close()
 	s.watcher.close()
 }
 
@@ -140,15 +141,11 @@ func (s *Source) Capture(ctx context.Context) (Version, error) {
 // CaptureUnless is Capture, but asks withhold after it has read changes and before any Cursor can see them. Withheld
 // changes become part of the next version.
 func (s *Source) CaptureUnless(ctx context.Context, withhold func() bool) (Version, error) {
-	if time.Since(s.swept) >= sweepEvery+time.Duration(s.index.Len())*sweepPerEntry {
-		s.swept = time.Now()
-		s.sweep()
-	}
 	s.allowance = s.Allowance
 	s.alone = !s.followed()
 	s.acceptDamage()
 	s.resolveDoubts()
-	s.patrol()
+	s.search()
 	s.markBlind(false)
 	at, err := s.confirmedInstant(ctx)
 	s.settleDamage(err == nil)
@@ -260,6 +257,7 @@ func (s *Source) Rewatch() {
 	s.unfollowAll()
 	s.watcher.close()
 	s.watcher = newWatcher()
+	s.opens.close()
 	s.traces.lost = true
 	s.mapped.outdated = true
 	s.sweep()
@@ -332,6 +330,7 @@ func (s *Source) publish(at time.Time, flushed int64) (_ Version, ok bool) {
 		}
 		s.published = s.index.Clone()
 		s.staged = false
+		s.changed = at
 	}
 	s.version = Version{Number: s.version.Number, At: at, Sums: s.index.Sums(), Size: s.index.Size(), Used: s.index.Used(), Flushed: flushed}
 	if changed {

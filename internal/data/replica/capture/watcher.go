@@ -17,19 +17,21 @@ import (
 const (
 	nameEvents = unix.IN_CREATE | unix.IN_DELETE | unix.IN_MOVE
 	// IN_CLOSE_WRITE is the only trace of a file that was mapped, written and closed.
-	watchMask = nameEvents | unix.IN_MODIFY | unix.IN_ATTRIB | unix.IN_CLOSE_WRITE | unix.IN_ONLYDIR | unix.IN_DONT_FOLLOW | unix.IN_EXCL_UNLINK
+	changeEvents = nameEvents | unix.IN_MODIFY | unix.IN_ATTRIB | unix.IN_CLOSE_WRITE
+	watchFlags   = unix.IN_ONLYDIR | unix.IN_DONT_FOLLOW | unix.IN_EXCL_UNLINK
 )
 
 // watcher reads inotify without a goroutine, so that "no event so far" is an exact statement.
 type watcher struct {
 	fd      int
+	mask    uint32
 	paths   map[int]string
 	watches map[string]int
 	buffer  [16 << 10]byte
 }
 
 func newWatcher() *watcher {
-	return &watcher{fd: -1, paths: map[int]string{}, watches: map[string]int{}}
+	return &watcher{fd: -1, mask: changeEvents, paths: map[int]string{}, watches: map[string]int{}}
 }
 
 // open gets an inotify instance, unless the watcher has one.
@@ -70,7 +72,7 @@ func Probe(directories int) error {
 }
 
 func (w *watcher) add(p, abs string) error {
-	watch, err := unix.InotifyAddWatch(w.fd, abs, watchMask)
+	watch, err := unix.InotifyAddWatch(w.fd, abs, w.mask|watchFlags)
 	switch {
 	case tree.IsGone(err):
 		return nil // its parent has an event

@@ -61,3 +61,13 @@ func (c *Cache) Get(hash uint64, b *Block) bool {
 	}
 	return slot != nil
 }
+
+// Clear frees the memory of all blocks.
+func (c *Cache) Clear() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byHash != nil {
+		c.byHash = nil
+		clear(c.ring[:])
+	}
+}

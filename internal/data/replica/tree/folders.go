@@ -219,10 +219,15 @@ func (f *Folders) Stat(p string) (*Entry, error) {
 	return f.stat(directory{Root: root}, name, p)
 }
 
-// IsLinked reports whether p is a file with several names. It is cheaper than Stat.
-func (f *Folders) IsLinked(p string) bool {
+// Restamped reports whether the file p has changed since it had a stamp, or has got another name. It is cheaper
+// than Stat.
+func (f *Folders) Restamped(p string, stamp Stamp) bool {
+	root, within := f.Locate(p)
 	var st unix.Stat_t
-	return unix.Lstat(f.Abs(p), &st) == nil && st.Mode&unix.S_IFMT == unix.S_IFREG && st.Nlink > 1
+	if unix.Lstat(root.Name()+"/"+within, &st) != nil || st.Mode&unix.S_IFMT != unix.S_IFREG {
+		return false
+	}
+	return st.Ctim.Nano() != stamp.Changed || (st.Nlink > 1) != stamp.Linked
 }
 
 func modeBitsOf(kind Kind) uint32 {

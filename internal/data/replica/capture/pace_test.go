@@ -1,0 +1,135 @@
+package capture
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+)
+
+// A round of the patrol takes no longer than the patience, or than it takes at full speed.
+func TestQuietPatrolKeepsThePatience(t *testing.T) {
+	for _, patience := range []time.Duration{2500 * time.Millisecond, 30 * time.Second, time.Hour} {
+		for entries := 1; entries < 1e6; entries += entries/3 + 1 {
+			p := paceOf(entries, quietAfter, patience)
+			steps := time.Duration((entries + patrolFiles - 1) / patrolFiles)
+			step := p.patrol.Truncate(Interval) + Interval
+			if round := steps * step; round > max(patience, steps*Interval) {
+				t.Errorf("with a patience of %v, a round of %d entries takes %v", patience, entries, round)
+			}
+		}
+	}
+}
+
+func TestOnlyQuietFoldersAreSearchedSlowly(t *testing.T) {
+	busy := pace{sweep: 31 * time.Second, list: listEvery}
+	if got := paceOf(200, quietAfter-1, time.Minute); got != busy {
+		t.Errorf("after a change, the pace is %+v", got)
+	}
+	if got := paceOf(200, time.Hour, 0); got != busy {
+		t.Errorf("without patience, the pace is %+v", got)
+	}
+	if got := paceOf(200, quietAfter, time.Minute); got.patrol < 29*time.Second || got.sweep < 5*time.Minute || got.list != time.Minute {
+		t.Errorf("in quiet folders, the pace is %+v", got)
+	}
+}
+
+// countingProgram counts how often its processes are listed.
+type countingProgram struct {
+	Program
+	lists int
+}
+
+func (p *countingProgram) Processes() []int {
+	p.lists++
+	return p.Program.Processes()
+}
+
+// newQuietHolder returns a holder whose file "d/f" has not changed for long. No slow search is due within a test.
+func newQuietHolder(t *testing.T, dir string) *holder {
+	h := newHolder(t, dir)
+	check(t, os.Mkdir(h.path("d"), 0o755))
+	h.write("d/f", 1, 'a')
+	h.Patience = 24 * time.Hour
+	h.capture()
+	h.rest()
+	return h
+}
+
+// rest lets the last change and the last list age, and makes as many versions as follow the start of a watch.
+func (h *holder) rest() {
+	for range 4 {
+		h.age()
+		h.capture()
+	}
+	h.age()
+}
+
+func (h *holder) age() {
+	h.changed = time.Now().Add(-quietAfter)
+	h.mapped.listed = time.Now().Add(-listEvery)
+}
+
+func TestQuietFoldersNeedNoListOfOpenFiles(t *testing.T) {
+	h := newQuietHolder(t, t.TempDir())
+	program := &countingProgram{Program: h}
+	h.program = program
+	if h.rest(); program.lists > 0 {
+		t.Errorf("the processes were listed %d times", program.lists)
+	}
+}
+
+func TestFileThatIsMappedInQuietFolders(t *testing.T) {
+	for name, dir := range map[string]string{"disk": t.TempDir(), "tmpfs": inMemory(t)} {
+		t.Run(name, func(t *testing.T) {
+			h := newQuietHolder(t, dir)
+			h.mapAndExpect("d/f")
+		})
+	}
+}
+
+func TestFileThatIsMappedInALaterDirectory(t *testing.T) {
+	h := newQuietHolder(t, t.TempDir())
+	check(t, os.Mkdir(h.path("later"), 0o755))
+	h.write("later/f", 1, 'a')
+	h.capture()
+	h.rest()
+	h.mapAndExpect("later/f")
+}
+
+// mapAndExpect writes to a file without an event, and expects that in the next version.
+func (h *holder) mapAndExpect(name string) {
+	h.Helper()
+	memory := h.mapFile(h.open(name, os.O_RDWR))
+	defer unix.Munmap(memory)
+	copy(memory[tree.BlockSize:], filled('b'))
+	h.expect(name, 1, hashOf('b'))
+}
+
+func TestPatrolFindsAWriteThroughANameThatIsGone(t *testing.T) {
+	h := newQuietHolder(t, t.TempDir())
+	outside := &holder{T: t, dir: t.TempDir()}
+	check(t, os.Link(h.path("d/f"), outside.path("f")))
+	outside.write("f", 1, 'b')
+	check(t, os.Remove(outside.path("f")))
+	h.links.patrolled = time.Now().Add(-h.Patience)
+	h.expect("d/f", 1, hashOf('b'))
+}
+
+func TestQuietFoldersKeepNoBlocks(t *testing.T) {
+	h := newHolder(t, t.TempDir())
+	h.Patience = time.Hour
+	defer h.Subscribe().Close()
+	h.write("f", 0, 'a')
+	h.capture()
+	var block tree.Block
+	if h.capture(); !h.cache.Get(hashOf('a'), &block) {
+		t.Error("a new block is not in the cache")
+	}
+	if h.rest(); h.cache.Get(hashOf('a'), &block) {
+		t.Error("an old block is in the cache")
+	}
+}
