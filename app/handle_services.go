@@ -210,6 +210,28 @@ func (s *Server) serveProgram(ctx context.Context, req *request) (any, error) {
 	return nil, nil
 }
 
+// streamArrivals sends a line with the topic of each call that waits for serveProgram.
+func (s *Server) streamArrivals(ctx context.Context, req *request) (any, error) {
+	relay, able := s.Services.Relay.(Arrivals)
+	if !able {
+		return nil, fail(http.StatusNotFound, api.CodeNotFound, "this agent does not announce calls")
+	}
+	ctx, cancel := s.untilStop(ctx)
+	defer cancel()
+	req.w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	// It fails only if the caller has disconnected.
+	_ = relay.Arrivals(ctx, req.name, func(topics []string) error {
+		for _, topic := range topics {
+			if err := req.write([]byte(topic + "\n")); err != nil {
+				return err
+			}
+		}
+		return req.control.Flush()
+	})
+	_ = req.allowAnswer(writeTimeout) // for the end of the body
+	return nil, nil
+}
+
 func (s *Server) answerProgram(_ context.Context, req *request) (any, error) {
 	call, _ := req.uint("call")
 	if req.invalid != nil {

@@ -135,9 +135,10 @@ var lockCalls = map[string][]endpoint{
 		{method: http.MethodGet, params: []string{"after", "timeout"}, serve: withServices(guarded((*Server).getData))},
 		{method: http.MethodPut, params: []string{"timeout"}, body: smallBody, serve: withServices(guarded(withJSON((*Server).changeData)))},
 	},
-	"call":   {{method: http.MethodPost, params: []string{"topic", "to", "timeout"}, body: relayBody, relayed: true, serve: withServices(guarded((*Server).callProgram))}},
-	"serve":  {{method: http.MethodPost, params: []string{"topic", "timeout"}, serve: withServices(guarded((*Server).serveProgram))}},
-	"answer": {{method: http.MethodPost, params: []string{"call", "failed"}, body: relayBody, serve: withServices(guarded((*Server).answerProgram))}},
+	"call":     {{method: http.MethodPost, params: []string{"topic", "to", "timeout"}, body: relayBody, relayed: true, serve: withServices(guarded((*Server).callProgram))}},
+	"serve":    {{method: http.MethodPost, params: []string{"topic", "timeout"}, serve: withServices(guarded((*Server).serveProgram))}},
+	"arrivals": {{method: http.MethodGet, params: []string{"timeout"}, serve: withServices(guarded((*Server).streamArrivals))}},
+	"answer":   {{method: http.MethodPost, params: []string{"call", "failed"}, body: relayBody, serve: withServices(guarded((*Server).answerProgram))}},
 }
 
 // serviceCalls has the calls on the definition of one service.

@@ -45,6 +45,13 @@ type Relay interface {
 	Answer(name string, call uint64, answer []byte, failed bool)
 }
 
+// Arrivals is a Relay that can tell a wrapper of calls, so that it need not wait for each topic.
+type Arrivals interface {
+	// Arrivals calls tell at once, and whenever calls wait for a Next with their topics. It returns when ctx ends,
+	// or with the error of tell.
+	Arrivals(ctx context.Context, name string, tell func(topics []string) error) error
+}
+
 // Shutdowns lets the services stop in order before a shutdown ends the quorum.
 type Shutdowns interface {
 	// Announce tells the cluster that this device shuts down, and returns when no service needs its vote.

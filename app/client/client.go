@@ -36,6 +36,8 @@ type Client struct {
 	http   *http.Client
 	key    Key    // sent with changes of the state; an empty Text means no key
 	fence  *Fence // sent with changes of keys; may be nil
+
+	arrivals *arrivals
 }
 
 // New returns a client for the agent that serves socketPath. New does not connect. The first call
@@ -43,7 +45,8 @@ type Client struct {
 func New(socketPath string) *Client {
 	dialer := &net.Dialer{Timeout: dialTimeout}
 	return &Client{
-		socket: socketPath,
+		socket:   socketPath,
+		arrivals: &arrivals{locks: map[string]*subscribers{}},
 		http: &http.Client{
 			Transport: &http.Transport{
 				DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {

@@ -10,8 +10,12 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// servePause is the pause of ServeProgram after an error of the agent.
-const servePause = 500 * time.Millisecond
+const (
+	// servePause is the pause of ServeProgram after an error of the agent.
+	servePause = 500 * time.Millisecond
+	// firstPoll is the timeout with which ServeProgram asks for the calls from before its start.
+	firstPoll = "1s"
+)
 
 // CallProgram sends a request to the wrapper or supervisor of a lock on the device with the ID to, and
 // returns its answer. The request may arrive more than once.
@@ -26,19 +30,22 @@ func (c *Client) CallProgram(ctx context.Context, name, topic, to string, reques
 // ServeProgram answers the calls of CallProgram for one topic, one at a time, until ctx ends. from is
 // the ID of the calling device. It outlasts restarts of the agent.
 func (c *Client) ServeProgram(ctx context.Context, name, topic string, serve func(ctx context.Context, from string, request []byte) ([]byte, error)) {
-	for ctx.Err() == nil {
+	arrived, unsubscribe := c.subscribe(name, topic)
+	defer unsubscribe()
+	for wait := firstPoll; ctx.Err() == nil; wait = longPoll {
 		request, header, err := c.read(ctx, call{
-			method: http.MethodPost, path: lockPath(name, "serve"), query: url.Values{"topic": {topic}, "timeout": {longPoll}}, reads: true,
+			method: http.MethodPost, path: lockPath(name, "serve"), query: url.Values{"topic": {topic}, "timeout": {wait}}, reads: true,
 		})
 		if err != nil {
+			pause(ctx, servePause)
+			continue
+		}
+		if header.Get(api.HeaderCall) == "" { // no call came
 			select {
-			case <-time.After(servePause):
+			case <-arrived:
 			case <-ctx.Done():
 			}
 			continue
-		}
-		if header.Get(api.HeaderCall) == "" {
-			continue // no call came
 		}
 		query := url.Values{"call": {header.Get(api.HeaderCall)}}
 		answer, err := serve(ctx, header.Get(api.HeaderFrom), request)
@@ -48,5 +55,12 @@ func (c *Client) ServeProgram(ctx context.Context, name, topic string, serve fun
 		}
 		// After an error the caller's own timeout ends its call.
 		_, _, _ = c.read(ctx, call{method: http.MethodPost, path: lockPath(name, "answer"), query: query, body: bytes.NewReader(answer)})
+	}
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
 	}
 }

@@ -37,7 +37,17 @@ type Relay struct {
 // server is a call of Next. Each service has several, so a call wakes only those for its topic.
 type server struct {
 	name, topic string
+	listens     bool // it is a call of Arrivals, and has no topic
 	arrived     chan struct{}
+}
+
+func (s *server) serves(c *call) bool { return !s.listens && s.name == c.name && s.topic == c.topic }
+
+func (s *server) wake() {
+	select {
+	case s.arrived <- struct{}{}:
+	default:
+	}
 }
 
 type call struct {
@@ -115,13 +125,11 @@ func (r *Relay) add(c *call) {
 	c.attended = slices.ContainsFunc(r.calls, func(other *call) bool { return other.fetched && other.name == c.name && other.topic == c.topic })
 	r.calls = append(r.calls, c)
 	for s := range r.servers {
-		if s.name == c.name && s.topic == c.topic {
-			select {
-			case s.arrived <- struct{}{}:
-			default:
-			}
+		if s.serves(c) {
+			s.wake()
 		}
 	}
+	r.announce(c.name, c.topic)
 }
 
 func (r *Relay) remove(c *call) {
@@ -161,6 +169,7 @@ func (r *Relay) register(s *server) (unregister func()) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		delete(r.servers, s)
+		r.announce(s.name, s.topic) // a call may have come at the last moment
 	}
 }
 
