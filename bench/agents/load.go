@@ -2,6 +2,7 @@ package agents
 
 import (
 	"context"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"testing"
@@ -23,10 +24,25 @@ type Call struct {
 func Offer(t testing.TB, perSecond, n int, do func(ctx context.Context, i int) error) []Call {
 	tick := time.NewTicker(time.Second / time.Duration(perSecond))
 	defer tick.Stop()
+	return offer(t, n, func() { <-tick.C }, do)
+}
+
+// OfferAtRandom is Offer with calls at random times (a Poisson process). Equal seeds give equal times.
+func OfferAtRandom(t testing.TB, seed uint64, perSecond, n int, do func(ctx context.Context, i int) error) []Call {
+	random := rand.New(rand.NewPCG(seed, 0))
+	next := time.Now()
+	return offer(t, n, func() {
+		next = next.Add(time.Duration(random.ExpFloat64() * float64(time.Second) / float64(perSecond)))
+		<-time.After(time.Until(next))
+	}, do)
+}
+
+// offer starts each of n calls when wait returns.
+func offer(t testing.TB, n int, wait func(), do func(ctx context.Context, i int) error) []Call {
 	calls := make([]Call, n)
 	var running sync.WaitGroup
 	for i := range calls {
-		<-tick.C
+		wait()
 		running.Go(func() {
 			ctx, cancel := context.WithTimeout(t.Context(), callTimeout)
 			defer cancel()

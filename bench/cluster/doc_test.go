@@ -6,4 +6,8 @@
 // settings. Clients write values of 64 bytes, a third of them through each device. The two systems
 // run alternately, so that other load on the machine affects both. scripts/compare-cluster.sh runs
 // it.
+//
+// With -flush each device of both systems has an emulated disk of its own (internal/test/powercut),
+// on which a flush takes that time, as on an SD card. A client that waits for each answer can then
+// make at most one write per flush, and the rates are also given as a share of that limit.
 package cluster

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os/exec"
 	"path/filepath"
@@ -40,12 +41,48 @@ func (s *system) used(t *testing.T) (sum time.Duration) {
 	return sum
 }
 
+// leader waits until a device leads, and returns it.
+func (s *system) leader(t *testing.T) (leader int) {
+	t.Helper()
+	lab.Eventually(t, s.name+" has a leader", time.Minute, func() error {
+		for leader = range devices {
+			if s.leads(t.Context(), leader) {
+				return nil
+			}
+		}
+		return errors.New("no device leads")
+	})
+	return leader
+}
+
+// devicesAt returns the devices at a place of the flag -at.
+func (s *system) devicesAt(t *testing.T, place string) []int {
+	t.Helper()
+	leader := s.leader(t)
+	all := []int{leader, (leader + 1) % devices, (leader + 2) % devices}
+	switch place {
+	case "all":
+		return all
+	case "leader":
+		return all[:1]
+	case "followers":
+		return all[1:]
+	}
+	t.Fatalf("invalid place %q: give all, leader or followers", place)
+	return nil
+}
+
 // startEdgeraft starts a revision. "" stands for the working tree.
 func startEdgeraft(t *testing.T, revision string) *system {
 	t.Helper()
 	c := agents.New(t, nil, devices)
 	if revision != "" {
 		c.Use(lab.ReleaseBinary(t, revision))
+	}
+	if *flush > 0 {
+		for _, a := range c.Agents {
+			slowDown(a.Disk())
+		}
 	}
 	c.Found()
 	s := &system{
@@ -99,8 +136,12 @@ func startEtcd(t *testing.T, program string) *system {
 		},
 	}
 	for i := range devices {
+		data := filepath.Join(dir, fmt.Sprint(i))
+		if *flush > 0 {
+			slowDown(lab.Disk(t, data))
+		}
 		s.commands[i] = lab.Command{Name: fmt.Sprint("etcd ", i), Args: []string{
-			program, "--name", fmt.Sprint("m", i), "--data-dir", filepath.Join(dir, fmt.Sprint(i)),
+			program, "--name", fmt.Sprint("m", i), "--data-dir", data,
 			"--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i],
 			"--listen-client-urls", users[i], "--advertise-client-urls", users[i],
 			"--initial-cluster", strings.Join(all[:], ","), "--log-level", "error",
