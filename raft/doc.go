@@ -28,6 +28,9 @@
 // reads, while stalled disks and dead voters leave no quorum that could elect
 // another one (stall.go).
 //
+// The caller may have a leader hold back new commands for a moment, so that every
+// member stores them with one flush (Core.Gather).
+//
 // # Full disks
 //
 // A device without room for commands reports it (AppendResponse.Short). A leader

@@ -26,6 +26,9 @@ type leaderState struct {
 
 	delayed      []delayedCommand // wait for a member that catches up, the oldest first
 	delayedBytes int
+
+	gathering   bool // the entries after gatherAfter are neither saved nor sent (gather.go)
+	gatherAfter Index
 }
 
 // leader appends proposals, replicates and commits them (§3.5, §3.6).
@@ -173,6 +176,7 @@ func (c *Core) appendAsLeader(e Entry) {
 	c.lead.pending += e.Size()
 	c.appendLog(e)
 	if e.Kind == EntryConfig {
+		c.Release()
 		c.syncPeers()
 	}
 }

@@ -92,7 +92,7 @@ func (c *Core) replicate(to NodeID, p *progress, announce bool) {
 		// A probe has entries only once. Until the member answers, it gets only
 		// heartbeats after that, because it may be off.
 		if !p.probing && p.hasRoom(c.cfg.MaxInflightBytes) || p.probing && !p.waiting {
-			es = c.log.slice(p.next, c.log.last(), c.cfg.MaxAppendBytes)
+			es = c.log.slice(p.next, c.released(), c.cfg.MaxAppendBytes)
 		}
 		if len(es) == 0 && !announce {
 			if p.commitSent < c.commit && !p.probing {

@@ -82,6 +82,9 @@ func (c *Core) takeSave() *Save {
 	if !s.dirty || len(s.pending) >= maxPendingSaves && !c.urgent() {
 		return nil
 	}
+	if c.released() < c.log.last() {
+		return nil
+	}
 	s.dirty = false
 	s.seq++
 	c.hard.Commit = c.commit
@@ -108,6 +111,7 @@ func (c *Core) takeSave() *Save {
 // last Save. It returns the number of the Save that makes it durable. Call it
 // before a stop: on its own, the commit index is not worth a write.
 func (c *Core) SaveCommit() uint64 {
+	c.Release()
 	if c.hard.Commit < c.commit {
 		c.store.dirty = true
 	}

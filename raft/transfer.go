@@ -19,6 +19,7 @@ func (c *Core) Transfer(to NodeID) error {
 		return fmt.Errorf("hand over leadership to %q: %w", to, ErrNoSuccessor)
 	}
 	c.lead.successor, c.lead.sinceTransfer = to, 0
+	c.Release()
 	c.lead.announce = true // the answers show how much of the log the successor has
 	c.handOver()
 	return nil

@@ -37,6 +37,8 @@ type result struct {
 	state uint64 // the hard state of this save is durable; 0: no news
 	short bool   // there is no room for further commands
 	err   error
+
+	took time.Duration // of the write that made seq durable
 }
 
 // roomEvery is the interval between checks for free space on a full disk. A
@@ -141,6 +143,7 @@ func (d *disk) write() (r result, tell bool) {
 			d.putBack(*s)
 		case r.err == nil:
 			r.seq, d.state, d.full = s.Seq, s.State, false
+			r.took = time.Since(began)
 		}
 	}
 	r.short = d.log.Short()

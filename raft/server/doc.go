@@ -9,6 +9,14 @@
 // what is really stored. A failed fsync must never be retried (Rebello et al.,
 // ATC 2020).
 //
+// # Group commit
+//
+// Saves that arrive during a write share the next one. If flushes are slow and
+// clients write again as soon as they have their answer, the leader also waits
+// for them after a commit, for at most half a flush and at most 20 ms. Each write
+// then takes one flush instead of two. Votes never wait, and neither does a
+// client that writes alone (gather.go).
+//
 // # Time
 //
 // Time is counted in ticks of the monotonic clock. The loop sleeps until the

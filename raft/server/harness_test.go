@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -40,6 +41,8 @@ type lan struct {
 	// While loseNotices is set, about half of them are lost.
 	notices     atomic.Int64
 	loseNotices atomic.Bool
+	// delay is the time that a message takes. 0: one millisecond.
+	delay time.Duration
 }
 
 type port struct {
@@ -79,7 +82,7 @@ func (p *port) Send(m raft.Message) {
 	if m.To == "" {
 		p.lan.joins.Add(1)
 	}
-	delay := time.Millisecond
+	delay := cmp.Or(p.lan.delay, time.Millisecond)
 	if _, late := m.Body.(raft.JoinAnswer); late {
 		delay += p.lan.answersLate
 	}
@@ -231,6 +234,7 @@ type world struct {
 	// now on.
 	snapshotBytes, trailBytes, unsavedBytes int
 	logBytes                                int // raft.Config.MaxLogBytes
+	appendBytes                             int // raft.Config.MaxAppendBytes; 0: 1 KiB
 	manualJoin                              bool
 	lan                                     *lan
 	devices                                 []*device
@@ -281,7 +285,7 @@ func (w *world) boot(d *device, m Monitor) {
 	s, err := New(Config{
 		Core: raft.Config{
 			ID: d.id, ElectionTicks: 30, HeartbeatTicks: 10, StallTicks: 200,
-			Random: rng.Intn, Boot: d.boot, ProposalBase: h.Sum64(), MaxTrailBytes: w.trailBytes, MaxUnsavedBytes: w.unsavedBytes, MaxAppendBytes: 1 << 10,
+			Random: rng.Intn, Boot: d.boot, ProposalBase: h.Sum64(), MaxTrailBytes: w.trailBytes, MaxUnsavedBytes: w.unsavedBytes, MaxAppendBytes: cmp.Or(w.appendBytes, 1<<10),
 			MaxLogBytes: w.logBytes,
 			Founding:    raft.FoundingConfig{Expect: d.expect, Name: "device", MaxVoters: 5},
 		},

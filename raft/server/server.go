@@ -48,6 +48,10 @@ type Server struct {
 	clock           clock
 	due             due
 	contact         contact
+
+	gatherer    gatherer
+	gatherAgain time.Duration // as in gatherPlan, since clock.began
+	flush       time.Duration // duration of the last write to the log
 }
 
 // New creates a Server from its parts and the stored content of the log.
@@ -220,6 +224,7 @@ func (s *Server) saved(r result) error {
 	if r.seq != 0 {
 		s.core.Saved(r.seq)
 		s.durable = r.seq
+		s.flush = r.took
 	}
 	s.core.SetShort(r.short)
 	return nil
@@ -313,6 +318,9 @@ func (s *Server) sleep() time.Duration {
 	if wait, ok := s.untilDue(); ok {
 		sleep = min(sleep, time.Duration(min(wait, math.MaxInt32))*time.Millisecond)
 	}
+	if s.gatherAgain != 0 {
+		sleep = min(sleep, s.gatherAgain-time.Since(s.clock.began))
+	}
 	return sleep
 }
 
@@ -324,9 +332,32 @@ func (s *Server) settle() {
 	s.core.TrimFullLog()
 	s.proposeDue()
 	s.proposeRevocation()
+	s.gather()
 	s.publishClusterTime()
 	s.noteLeads()
 	s.changes.look(s.core)
+}
+
+// gather carries out the plan of the gatherer.
+func (s *Server) gather() {
+	backlog, leads := s.core.Backlog()
+	if !leads {
+		s.gatherer = gatherer{}
+		s.gatherAgain = 0
+		return
+	}
+	plan := s.gatherer.step(time.Since(s.clock.began), backlog, s.flush)
+	s.gatherAgain = plan.again
+	if plan.overdue {
+		s.core.Heartbeat()
+	}
+	if !plan.hold {
+		s.core.Release()
+		s.drain()
+	}
+	if plan.gather {
+		s.core.Gather()
+	}
 }
 
 // drain does the work that Core.Ready returns, until there is none.
