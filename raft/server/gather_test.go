@@ -1,7 +1,6 @@
 package server
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -138,15 +137,26 @@ func TestCommandsThatNeverWait(t *testing.T) {
 }
 
 func TestRandomWritesSeldomWait(t *testing.T) {
-	for perSecond, writes := range map[float64]int64{5: 500, 50: 1000, 500: 4000} {
-		t.Run(fmt.Sprint(perSecond), func(t *testing.T) {
-			withCards(t, ms, slowCards, func(t *testing.T, c slowCluster) {
+	for name, row := range map[string]struct {
+		perSecond float64
+		writes    int64
+		delay     time.Duration
+		cards     [3]time.Duration
+	}{
+		"rare":             {5, 500, ms, slowCards},
+		"one per flush":    {50, 1000, ms, slowCards},
+		"ten per flush":    {500, 4000, ms, slowCards},
+		"a slow leader":    {200, 2000, ms, [3]time.Duration{100 * ms, slowFlush, slowFlush}},
+		"a distant quorum": {200, 2000, 20 * ms, [3]time.Duration{6 * ms, 6 * ms, 6 * ms}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCards(t, row.delay, row.cards, func(t *testing.T, c slowCluster) {
 				c.train(1) // the leader needs a few flushes to notice the other load
 				random := rand.New(rand.NewPCG(1, 2))
 				var waits atomic.Int64
 				var running sync.WaitGroup
-				for range writes {
-					<-time.After(time.Duration(random.ExpFloat64() * float64(time.Second) / perSecond))
+				for range row.writes {
+					<-time.After(time.Duration(random.ExpFloat64() * float64(time.Second) / row.perSecond))
 					running.Go(func() {
 						if c.write(c.all[0], 1) > 0 {
 							waits.Add(1)
@@ -154,8 +164,8 @@ func TestRandomWritesSeldomWait(t *testing.T) {
 					})
 				}
 				running.Wait()
-				if n := waits.Load(); n > writes/20 {
-					t.Errorf("%d of %d commands have waited", n, writes)
+				if n := waits.Load(); n > row.writes/20 {
+					t.Errorf("%d of %d commands have waited", n, row.writes)
 				}
 			})
 		})
