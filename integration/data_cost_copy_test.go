@@ -22,7 +22,7 @@ type copyCase struct {
 }
 
 // BenchmarkCostFirstCopy measures the time from the standby's start until its copy is whole. The processor
-// time includes the holder's first read.
+// time runs from the holder's first read until the standby is ready, so it includes the packs for restore points.
 func BenchmarkCostFirstCopy(b *testing.B) {
 	size := scaled(150 * megabyte)
 	for _, k := range []copyCase{
@@ -74,9 +74,15 @@ func (k copyCase) edgeraft(c *costBench) {
 	c.wrap(c.holder, idleProgram...)
 	c.awaitRunning(c.holder)
 	seconds := c.firstCopy(idleProgram...)
+	c.awaitReady(c.standby)
 	used := map[string]time.Duration{"agents": agents() - before, "holder": c.holder.wrapper.CPU(), "standby": c.standby.wrapper.CPU()}
 	used["all"] = used["agents"] + used["holder"] + used["standby"]
 	k.report(c, seconds)
+	if k.bytes > 0 {
+		c.report(float64(c.standby.wrapper.BytesWritten())/float64(k.bytes), "written/size")
+	}
+	peak := c.holder.proc.PeakMemory() + c.holder.wrapper.PeakMemory() + c.standby.proc.PeakMemory() + c.standby.wrapper.PeakMemory()
+	c.report(float64(peak)/(1<<20), "peak-MiB-all")
 	for who, cpu := range used {
 		if k.bytes > 0 {
 			c.report(cpu.Seconds()*1e3/(float64(k.bytes)/megabyte), "CPU-ms/MB-"+who)

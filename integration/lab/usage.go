@@ -34,6 +34,9 @@ func (p *Process) PeakMemory() int64 { p.t.Helper(); return p.number("status", "
 // BytesRead returns what the running process has got from read calls, also from the page cache and from sockets.
 func (p *Process) BytesRead() int64 { p.t.Helper(); return p.number("io", "rchar") }
 
+// BytesWritten is BytesRead for write calls.
+func (p *Process) BytesWritten() int64 { p.t.Helper(); return p.number("io", "wchar") }
+
 func (p *Process) number(file, name string) int64 {
 	p.t.Helper()
 	values := Numbers(p.t, fmt.Sprintf("/proc/%d/%s", p.PID(), file))[name]
