@@ -48,7 +48,7 @@ var packages = []string{
 var recipe embed.FS
 
 // imageName changes with each input of the image, except for Debian's updates.
-func (s system) imageName(t *testing.T) string {
+func (s system) imageName(t testing.TB) string {
 	t.Helper()
 	files, err := recipe.ReadDir("image")
 	must(t, err)
@@ -62,7 +62,7 @@ func (s system) imageName(t *testing.T) string {
 }
 
 // image returns a cached folder with vmlinuz, initrd and card.img.
-func (s system) image(t *testing.T) string {
+func (s system) image(t testing.TB) string {
 	t.Helper()
 	lab.NeedNetwork(t)
 	for command, pkg := range map[string]string{"mmdebstrap": "mmdebstrap", "depmod": "kmod", "cpio": "cpio", "xz": "xz-utils", "mkfs.ext4": "e2fsprogs"} {
@@ -93,14 +93,14 @@ func TestImage(t *testing.T) {
 	execute(t, exec.Command("e2fsck", "-fn", card))
 }
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-func execute(t *testing.T, cmd *exec.Cmd) {
+func execute(t testing.TB, cmd *exec.Cmd) {
 	t.Helper()
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v\n%s", cmd, err, out)

@@ -30,7 +30,7 @@ var emulators = map[string]string{
 
 // machine is the guest.
 type machine struct {
-	t      *testing.T
+	t      testing.TB
 	system system
 	net    *lab.Network
 	device int
@@ -39,16 +39,22 @@ type machine struct {
 	dir    string // has the card and the socket of the console
 	share  string // the guest reads it as /share
 	qemu   *lab.Process
+	// emulator is the start of the command line.
+	emulator string
+	// commandLimit is the time for the answer to a command.
+	commandLimit time.Duration
 
 	mu      sync.Mutex // held during a command
 	console net.Conn
 	answers *bufio.Reader
 }
 
-func newMachine(t *testing.T, s system, network *lab.Network, device int) *machine {
+func newMachine(t testing.TB, s system, network *lab.Network, device int) *machine {
 	t.Helper()
 	lab.NeedCommand(t, strings.Fields(emulators[s.arch])[0], "qemu-system-arm")
 	m := &machine{t: t, system: s, net: network, device: device, tap: network.Tap(device), image: s.image(t), dir: t.TempDir(), share: t.TempDir()}
+	m.emulator = emulators[s.arch]
+	m.commandLimit = patience
 	execute(t, exec.Command("cp", "--sparse=always", filepath.Join(m.image, "card.img"), m.dir))
 	return m
 }
@@ -62,7 +68,7 @@ func (m *machine) boot() {
 	defer listener.Close()
 	// Raspberry Pi OS also disables the memory controller.
 	cmdline := "console=ttyAMA0 quiet mitigations=off cryptomgr.notests cgroup_disable=memory address=" + m.net.Addr(m.device) + "/24"
-	m.qemu = m.net.Start(m.device, lab.Command{Name: "qemu", Args: append(strings.Fields(emulators[m.system.arch]),
+	m.qemu = m.net.Start(m.device, lab.Command{Name: "qemu", Args: append(strings.Fields(m.emulator),
 		"-m", "512", "-smp", "1", "-nodefaults", "-display", "none", "-serial", "file:/dev/stdout",
 		"-kernel", filepath.Join(m.image, "vmlinuz"), "-initrd", filepath.Join(m.image, "initrd"), "-append", cmdline,
 		"-drive", "if=none,id=card,format=raw,cache=unsafe,file="+filepath.Join(m.dir, "card.img"), "-device", "virtio-blk-device,drive=card",
@@ -103,7 +109,7 @@ func (m *machine) try(command string) (string, error) {
 
 // answer reads one line of image/console.sh.
 func (m *machine) answer() (string, error) {
-	if err := m.console.SetReadDeadline(time.Now().Add(patience)); err != nil {
+	if err := m.console.SetReadDeadline(time.Now().Add(m.commandLimit)); err != nil {
 		return "", err
 	}
 	line, err := m.answers.ReadString('\n')

@@ -25,6 +25,12 @@ func ReleaseBinary(t testing.TB, revision string) string {
 	return buildRelease(t, revision, "edgeraft", `CGO_ENABLED=0 go build -trimpath -o "$1" ./cmd/edgeraft`)
 }
 
+// ReleaseBinaryARMv6 is ReleaseBinary for an emulator.
+func ReleaseBinaryARMv6(t testing.TB, revision string) string {
+	t.Helper()
+	return buildRelease(t, revision, "edgeraft-armv6", `CGO_ENABLED=0 GOARCH=arm GOARM=6 go build -trimpath -o "$1" ./cmd/edgeraft`)
+}
+
 // ReleasePackage is like ReleaseBinary for the Debian package. Its version sorts before that of
 // any package of the working tree.
 func ReleasePackage(t testing.TB, revision string) string {
