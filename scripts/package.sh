@@ -61,11 +61,14 @@ edgeraft ($DEB_VERSION) unstable; urgency=medium
  -- The edgeraft authors <edgeraft@users.noreply.github.com>  $date
 EOF
 # The licences of what is linked in demand that their notices go with it.
-go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/edgeraft | sort -u |
+# The ARMv6 binary has all modules of the others, and the cipher of CRYPTOGAMS, whose notice heads its source.
+GOARCH=arm GOARM=6 go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/edgeraft | sort -u |
 	while read -r module version dir; do
 		for notice in "$dir"/LICENSE* "$dir"/LICENCE* "$dir"/COPYING* "$dir"/NOTICE*; do
 			[ ! -f "$notice" ] || { printf '== %s %s, %s\n\n' "$module" "$version" "${notice##*/}"; cat "$notice"; printf '\n'; }
 		done
+		cipher=$dir/tsasm/arm/chacha20/chacha20_arm.s
+		[ ! -f "$cipher" ] || { printf '== %s %s, CRYPTOGAMS\n\n' "$module" "$version"; sed -n '/Copyright/,/-----/s,^// *,,p' "$cipher"; printf '\n'; }
 	done | gzip -9n >"$STAGE/NOTICES.gz"
 mkdir "$STAGE/docs"
 cp -r README.md ARCHITECTURE.md docs "$STAGE/docs/"

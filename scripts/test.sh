@@ -104,13 +104,18 @@ step_release() {
 step_systemd() { EDGERAFT_TEST_RELEASE=$PWD/dist go_test -parallel 4 ./integration/systemd/...; }
 
 step_arm() {
-	local target qemu status=0
+	local target qemu cpu status=0
 	for target in armv6:arm arm64:aarch64; do
 		qemu=qemu-${target#*:}-static
 		have "$qemu" || continue
 		EDGERAFT_TEST_BINARY=$PWD/dist/edgeraft-linux-${target%:*} EDGERAFT_TEST_RUNNER=$qemu \
 			go_test_only ThreeDevicesConfigured ./integration || status=1
 	done
+	if have qemu-arm-static; then
+		for cpu in arm1176 cortex-a7; do # the cipher has code without and with NEON
+			GODEBUG=asyncpreemptoff=1 GOARCH=arm GOARM=6 go_test -exec "qemu-arm-static -cpu $cpu" ./internal/seal -run AssemblyCipher || status=1
+		done
+	fi
 	return "$status"
 }
 

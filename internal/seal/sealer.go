@@ -38,7 +38,7 @@ type pendingBroadcast struct {
 	sentTo map[deviceID]bool
 }
 
-var suite = noise.NewCipherSuite(noise.DH25519, noise.CipherChaChaPoly, noise.HashSHA256)
+var suite = noise.NewCipherSuite(noise.DH25519, chaChaPoly, noise.HashSHA256)
 
 // New creates a Sealer. boot must grow with every start of the device, and must be on stable
 // storage before the call.

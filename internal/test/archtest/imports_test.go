@@ -127,7 +127,7 @@ var mayImport = map[string]row{
 	"internal/test/testenv":    {},                                                  // for tests only
 	"internal/test/powercut":   {modules: []string{"github.com/hanwen/go-fuse/v2"}}, // for tests only
 	"internal/sys/smallfile":   {},
-	"internal/seal":            {ours: []string{"internal/sys/parse", "internal/identity", "internal/sys/smallfile", "raft"}, modules: []string{"github.com/flynn/noise"}},
+	"internal/seal":            {ours: []string{"internal/sys/parse", "internal/identity", "internal/sys/smallfile", "raft"}, modules: []string{"github.com/flynn/noise", "github.com/tailscale/wireguard-go/tsasm"}},
 	"mqttcomms": {ours: []string{"internal/sys/parse", "internal/sys/smallfile", "raft"}, modules: []string{"github.com/eclipse/paho.golang", "golang.org/x/net"},
 		tests: []string{"github.com/mochi-mqtt/server/v2"}},
 	"internal/bridge":          {ours: []string{"app/access", "app/api", "app/client", "app/kv", "internal/monitor/health", "internal/service", "internal/sys/release", "mqttcomms"}, modules: []string{"golang.org/x/sync"}, tests: []string{"github.com/mochi-mqtt/server/v2"}},
