@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/sys/bulk"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -189,6 +190,7 @@ func (s *Server) callProgram(ctx context.Context, req *request) (any, error) {
 	ctx, cancel := s.untilStop(ctx)
 	defer cancel()
 	answer, err := s.Services.Relay.Call(ctx, to, req.name, req.query["topic"], req.body)
+	bulk.Put(req.body)
 	if err != nil {
 		return nil, fail(http.StatusBadGateway, api.CodeNoAnswer, "%v", err)
 	}
@@ -207,6 +209,7 @@ func (s *Server) serveProgram(ctx context.Context, req *request) (any, error) {
 	req.w.Header().Set(api.HeaderCall, strconv.FormatUint(call, 10))
 	req.w.Header().Set(api.HeaderFrom, string(from))
 	req.writeBytes(body)
+	bulk.Put(body)
 	return nil, nil
 }
 

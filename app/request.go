@@ -16,6 +16,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/internal/sys/bulk"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -110,9 +111,9 @@ func (req *request) readBody(limit int, room budget) (release func(), err error)
 }
 
 func (req *request) receiveBody(limit int) error {
-	var body bytes.Buffer
+	body := new(bytes.Buffer)
 	if n := req.r.ContentLength; n > 0 {
-		body.Grow(int(n) + bytes.MinRead)
+		body = bytes.NewBuffer(bulk.Get(int(n) + bytes.MinRead)[:0])
 	}
 	_, err := body.ReadFrom(http.MaxBytesReader(req.w, req.r.Body, int64(limit)))
 	var tooLarge *http.MaxBytesError

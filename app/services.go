@@ -39,8 +39,9 @@ type Programs interface {
 
 // Relay carries calls to the wrappers of a lock on any member.
 type Relay interface {
+	// Call must not use request after it has returned.
 	Call(ctx context.Context, to raft.NodeID, name, topic string, request []byte) ([]byte, error)
-	// Next waits for a call to this device. It fails only when ctx ends.
+	// Next waits for a call to this device. It fails only when ctx ends. The caller owns the request.
 	Next(ctx context.Context, name, topic string) (call uint64, from raft.NodeID, request []byte, err error)
 	Answer(name string, call uint64, answer []byte, failed bool)
 }

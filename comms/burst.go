@@ -12,7 +12,7 @@ import (
 // batch has the packets of one burst.
 type batch struct {
 	pieces []outPiece
-	plain  []byte
+	plain  []byte // the pieces with their headers, one after the other
 	sealed []byte // the packets, one after the other
 	size   int    // the length of each packet except the last
 	sent   int    // bytes of sealed
@@ -27,6 +27,14 @@ func (b *batch) release() {
 	batches.Put(b)
 }
 
+// copyPieces fills plain. The caller holds mu, because an ack returns a message to its owner, who may overwrite it.
+func (b *batch) copyPieces() {
+	b.plain = b.plain[:0]
+	for _, x := range b.pieces {
+		b.plain = x.appendTo(b.plain)
+	}
+}
+
 // sendBurst sends the next burst of the flow to a device, or sets the timer. It never waits, so other
 // packets to the device wait for one burst at most. The caller holds mu, and sendBurst unlocks it.
 func (c *Comms) sendBurst(p *peer, s *scratch, now time.Time) {
@@ -37,6 +45,7 @@ func (c *Comms) sendBurst(p *peer, s *scratch, now time.Time) {
 	if fresh {
 		b = batches.Get().(*batch)
 		b.pieces = p.out.next(b.pieces[:0], now)
+		b.copyPieces()
 		b.singly = !p.out.batches.allowed(now)
 	}
 	if len(b.pieces) == 0 {
@@ -74,17 +83,19 @@ func (c *Comms) sealBurst(b *batch, to raft.NodeID, targets []netip.AddrPort) {
 	}
 	b.to = targets[0]
 	b.size = seal.Overhead + pieceHeader + b.pieces[0].size
+	rest := b.plain
 	for _, x := range b.pieces {
 		start := len(b.sealed)
-		b.plain = x.appendTo(b.plain[:0])
+		plain := rest[:min(len(rest), pieceHeader+x.size)] // only the last piece may be short
+		rest = rest[len(plain):]
 		var err error
-		if b.sealed, err = l.sealer.Seal(b.sealed, to, b.plain); err != nil {
+		if b.sealed, err = l.sealer.Seal(b.sealed, to, plain); err != nil {
 			c.dropInvalid(err, time.Now())
 			return
 		}
 		packet := b.sealed[start:]
 		var singly []netip.AddrPort
-		if len(packet) != seal.Overhead+len(b.plain) { // the piece waits for a session, to which this packet leads
+		if len(packet) != seal.Overhead+len(plain) { // the piece waits for a session, to which this packet leads
 			b.sealed = b.sealed[:start]
 			singly = targets
 		} else if x.wantsAck {

@@ -3,6 +3,8 @@ package comms
 import (
 	"slices"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/sys/bulk"
 )
 
 // maxLateness is the number of messages by which a late piece may lag behind its lane. A piece that
@@ -80,7 +82,7 @@ func (f *inflow) store(l *inLane, p piece, data []byte, hasRoom func(urgent bool
 			l.open = append(l.open, nil)
 		}
 		count := fragmentCount(p.total, p.size)
-		l.open[place] = &partial{data: make([]byte, p.total), size: p.size, have: make([]bool, count), missing: count}
+		l.open[place] = &partial{data: bulk.Get(p.total), size: p.size, have: make([]bool, count), missing: count}
 		f.bytes += p.total
 	}
 	m := l.open[place]

@@ -31,7 +31,7 @@ type outLane struct {
 	lost  []part    // to be repeated, oldest first; they were in flight, so the window limits them
 }
 
-// transfer is one message, which consists of head and body. Both are immutable.
+// transfer is one message, which consists of head and body. Neither changes before the receipt.
 type transfer struct {
 	head, body []byte
 	size       int         // the data of each piece except the last, in bytes
@@ -302,8 +302,7 @@ func (f *outflow) removeSettled(now time.Time) {
 	for settled < len(f.flight) && f.flight[settled].settled {
 		settled++
 	}
-	clear(f.flight[:settled])
-	f.flight = f.flight[settled:]
+	f.flight = slices.Delete(f.flight, 0, settled)
 	f.firstNumber += uint32(settled)
 	for i := range f.lanes {
 		for l := &f.lanes[i]; len(l.queue) > 0 && l.queue[0].missing == 0; {

@@ -36,7 +36,7 @@ type post struct {
 func (c *Comms) Post(to raft.NodeID, data []byte) { c.post(to, nil, bytes.Clone(data), nil) }
 
 // PostWithReceipt posts head and body as one piece of data. It keeps body, so the caller must not change
-// it afterwards. The channel gets one value when the post is no longer queued or under way: true if the
+// it before the receipt. The channel gets one value when the post is no longer queued or under way: true if the
 // device has acknowledged it, and false if it was dropped or nothing is known about it. After Close
 // the value may never come.
 func (c *Comms) PostWithReceipt(to raft.NodeID, head, body []byte) <-chan bool {

@@ -2,7 +2,9 @@ package comms
 
 import (
 	"bytes"
+	"net/netip"
 	"testing"
+	"time"
 
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -32,5 +34,29 @@ func TestPostsArriveOnlyFromMembers(t *testing.T) {
 		if got := <-posts; !bytes.Equal(got, want) {
 			t.Errorf("a post of %d bytes arrived with %d", size, len(got))
 		}
+	}
+}
+
+// The owner of a post may overwrite it after the ack, while a burst with a repeated piece is being encrypted.
+func TestBurstKeepsItsPiecesAfterTheAck(t *testing.T) {
+	a := listen(t, alice)
+	d := newDevice(t, bob)
+	d.connect(a)
+	want := bytes.Repeat([]byte{7}, minFragment+1)
+	post := &transfer{body: bytes.Clone(want), size: minFragment}
+	flow := newOutflow(0)
+	flow.add(laneLargePosts, post, time.Now())
+	b := &batch{pieces: flow.next(nil, time.Now()), singly: true}
+	b.copyPieces()
+	clear(post.body)
+	a.sealBurst(b, bob, []netip.AddrPort{d.addr()})
+	a.writeBatch(b, bob)
+	var got []byte
+	for range b.pieces {
+		_, data, _ := parsePiece(d.receiveKind(kindPiece))
+		got = append(got, data...)
+	}
+	if !bytes.Equal(got, want) {
+		t.Errorf("the pieces have %v", got)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/bulk"
 )
 
 // Limits of the client.
@@ -54,7 +55,10 @@ func New(socketPath string) *Client {
 					if err != nil && ctx.Err() == nil {
 						return nil, &dialError{socket: socketPath, err: err}
 					}
-					return conn, err
+					if err != nil {
+						return nil, err
+					}
+					return bulkConn{conn}, nil
 				},
 				// All calls go to one host. With the default of 2 idle connections, parallel calls
 				// would dial again.
@@ -154,7 +158,7 @@ func readAnswer(resp *http.Response) ([]byte, error) {
 	if resp.ContentLength < 0 || resp.ContentLength > maxAnswerBytes {
 		return io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes+1))
 	}
-	body := make([]byte, resp.ContentLength)
+	body := bulk.Get(int(resp.ContentLength))
 	_, err := io.ReadFull(resp.Body, body)
 	return body, err
 }

@@ -28,7 +28,7 @@ func (c *Client) CallProgram(ctx context.Context, name, topic, to string, reques
 }
 
 // ServeProgram answers the calls of CallProgram for one topic, one at a time, until ctx ends. from is
-// the ID of the calling device. It outlasts restarts of the agent.
+// the ID of the calling device. serve owns the request. ServeProgram outlasts restarts of the agent.
 func (c *Client) ServeProgram(ctx context.Context, name, topic string, serve func(ctx context.Context, from string, request []byte) ([]byte, error)) {
 	arrived, unsubscribe := c.subscribe(name, topic)
 	defer unsubscribe()

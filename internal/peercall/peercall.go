@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/sys/bulk"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -38,11 +39,11 @@ const (
 	maxPause   = 4 * time.Second
 )
 
-// Handler answers a request of the member from.
+// Handler answers a request of the member from. It owns the request.
 type Handler func(ctx context.Context, from raft.NodeID, request []byte) ([]byte, error)
 
-// Post sends head and body as one post, and may keep body. The channel gets a value when the post is no
-// longer queued or under way: true if the device has acknowledged it.
+// Post sends head and body as one post, and may keep body until the channel gets a value. That happens when the
+// post is no longer queued or under way: true if the device has acknowledged it.
 type Post func(to raft.NodeID, head, body []byte) <-chan bool
 
 // Endpoint makes the calls of one device, and answers those of the others.
@@ -86,7 +87,7 @@ func New(post Post, handlers map[string]Handler) *Endpoint {
 }
 
 // Call returns the answer of another device. It waits until ctx ends if that device is off, or runs a
-// release without calls. The caller must not change body afterwards.
+// release without calls. Call owns body, so the caller must not use it afterwards.
 func (e *Endpoint) Call(ctx context.Context, to raft.NodeID, topic string, body []byte) ([]byte, error) {
 	if len(body) > MaxBody {
 		return nil, fmt.Errorf("the request has %d bytes, and the limit is %d", len(body), MaxBody)
@@ -121,6 +122,9 @@ func (e *Endpoint) await(ctx context.Context, to raft.NodeID, c *call, request f
 	for {
 		select {
 		case answer := <-c.answers:
+			if receipt == nil || len(receipt) > 0 { // no post has the body any more
+				bulk.Put(request.body)
+			}
 			if answer.kind == kindFailure {
 				return nil, errors.New(string(answer.body))
 			}

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/sys/bulk"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -162,4 +163,25 @@ func TestFrameFormat(t *testing.T) {
 			t.Errorf("the first %d bytes pass for a frame", n)
 		}
 	}
+}
+
+// The answer to a request may arrive before its ack, and the request may then be sent once more.
+func TestRequestUnderWayIsNotRecycled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const length = 100 << 10
+		a, _ := connectBy(t, echo, func(f frame, deliver func()) bool {
+			deliver()
+			if f.kind == kindRequest {
+				<-t.Context().Done()
+			}
+			return true
+		})
+		body := make([]byte, length)
+		if _, err := a.Call(t.Context(), "b", "echo", body); err != nil {
+			t.Fatal(err)
+		}
+		if next := bulk.Get(length); &next[0] == &body[0] {
+			t.Error("the next call gets the buffer of a post that is under way")
+		}
+	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+	"github.com/edgeraft/edgeraft/internal/sys/bulk"
 )
 
 const (
@@ -299,6 +300,7 @@ func (r *Replica) accept(ctx context.Context, from string, o stream.Offer) error
 }
 
 func (r *Replica) serveStream(ctx context.Context, from string, message []byte) (answer []byte, err error) {
+	defer bulk.Put(message)
 	r.serving.Store(true)
 	defer r.serving.Store(false)
 	defer r.showLife(ctx, from)()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/bulk"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -25,7 +26,7 @@ const pickUpTimeout = 5 * time.Second
 // have limits.
 type Relay struct {
 	Self raft.NodeID
-	// Send calls Receive on another member.
+	// Send calls Receive on another member. It owns call.
 	Send func(ctx context.Context, to raft.NodeID, call []byte) ([]byte, error)
 
 	mu      sync.Mutex
@@ -67,14 +68,17 @@ type result struct {
 
 // Call implements app.Relay.
 func (r *Relay) Call(ctx context.Context, to raft.NodeID, name, topic string, request []byte) ([]byte, error) {
-	encoded := append([]byte(name+"/"+topic+"\n"), request...)
+	head := name + "/" + topic + "\n"
+	encoded := bulk.Get(len(head) + len(request))
+	copy(encoded, head)
+	copy(encoded[len(head):], request)
 	if to == r.Self {
 		return r.Receive(ctx, to, encoded)
 	}
 	return r.Send(ctx, to, encoded)
 }
 
-// Receive passes a call to the wrapper on this device, and returns its answer.
+// Receive passes a call to the wrapper on this device, and returns its answer. It owns encoded.
 func (r *Relay) Receive(ctx context.Context, from raft.NodeID, encoded []byte) ([]byte, error) {
 	head, request, ok := bytes.Cut(encoded, []byte("\n"))
 	if !ok || len(request) > api.MaxRelayBytes {

@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/sys/bulk"
 )
 
 var errNoStream = errors.New("the stream has ended")
@@ -55,7 +55,7 @@ type Receiver struct {
 	buffer      []byte            // for the body of a request
 }
 
-// Serve answers one call.
+// Serve answers one call. It keeps no part of message.
 func (r *Receiver) Serve(ctx context.Context, from string, message []byte) ([]byte, error) {
 	var req request
 	compressed, err := decodeHead(message, &req)
@@ -72,7 +72,7 @@ func (r *Receiver) Serve(ctx context.Context, from string, message []byte) ([]by
 		return r.serveInOrder(ctx, req, compressed)
 	case known && req.onlyOps() && req.Seq <= r.seq+uint64(r.window):
 		if req.Seq > r.seq {
-			r.early[req.Seq] = bytes.Clone(compressed)
+			r.early[req.Seq] = append(bulk.Get(len(compressed))[:0], compressed...)
 		}
 		return encode(answer{}, nil)
 	case known || req.Kind != kindOffer:
@@ -87,24 +87,30 @@ func (r *Receiver) Serve(ctx context.Context, from string, message []byte) ([]by
 
 // serveInOrder handles the next request, and then the batches that have waited for it.
 func (r *Receiver) serveInOrder(ctx context.Context, req request, compressed []byte) (answered []byte, err error) {
-	for waiting := true; waiting; {
-		var a answer
-		var body []byte
-		if r.buffer, err = tree.ExpandInto(r.buffer, compressed); err == nil {
-			a, body, err = r.handle(ctx, req, r.buffer)
+	answered, err = r.serveNext(ctx, req, compressed)
+	for err == nil {
+		seq := r.seq + 1
+		batch, waiting := r.early[seq]
+		if !waiting {
+			return answered, nil
 		}
-		if err == nil {
-			answered, err = r.answer(req, a, body)
-		}
-		if err != nil {
-			r.End()
-			return nil, err
-		}
-		req = request{Kind: kindOps, Seq: req.Seq + 1}
-		compressed, waiting = r.early[req.Seq]
-		delete(r.early, req.Seq)
+		delete(r.early, seq)
+		answered, err = r.serveNext(ctx, request{Kind: kindOps, Seq: seq}, batch)
+		bulk.Put(batch)
 	}
-	return answered, nil
+	r.End()
+	return nil, err
+}
+
+func (r *Receiver) serveNext(ctx context.Context, req request, compressed []byte) (_ []byte, err error) {
+	if r.buffer, err = tree.ExpandInto(r.buffer, compressed); err != nil {
+		return nil, err
+	}
+	a, body, err := r.handle(ctx, req, r.buffer)
+	if err != nil {
+		return nil, err
+	}
+	return r.answer(req, a, body)
 }
 
 func (r *Receiver) answer(req request, a answer, body []byte) (_ []byte, err error) {
