@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
+	"sync"
 
 	"golang.org/x/sys/unix"
 
@@ -48,8 +49,13 @@ func padding(kind byte, end int64) int {
 
 // Encode returns a frame for the offset at.
 func Encode(salt uint64, at int64, kind byte, body []byte) []byte {
-	frame := binary.BigEndian.AppendUint32(make([]byte, 4), uint32(len(body)))
-	frame = append(append(frame, kind), body...)
+	return finishFrame(salt, at, kind, append(make([]byte, frameHeaderBytes), body...))
+}
+
+// finishFrame fills in the header in front of a body, and appends the padding.
+func finishFrame(salt uint64, at int64, kind byte, frame []byte) []byte {
+	binary.BigEndian.PutUint32(frame[4:], uint32(len(frame)-frameHeaderBytes))
+	frame[8] = kind
 	binary.BigEndian.PutUint32(frame, checksum(salt, frame[4:]))
 	return append(frame, make([]byte, padding(kind, at+int64(len(frame))))...)
 }
@@ -129,7 +135,22 @@ type Writer struct {
 
 // Append writes a frame.
 func (w *Writer) Append(kind byte, body []byte) error {
-	n, err := w.File.WriteAt(Encode(w.Salt, w.End, kind, body), w.End)
+	return w.write(Encode(w.Salt, w.End, kind, body))
+}
+
+// frameBuffers spares AppendBatch its garbage.
+var frameBuffers = sync.Pool{New: func() any { return new(make([]byte, frameHeaderBytes)) }}
+
+// AppendBatch compresses a batch, and writes it as a frame.
+func (w *Writer) AppendBatch(batch []byte) error {
+	frame := frameBuffers.Get().(*[]byte)
+	defer frameBuffers.Put(frame)
+	*frame = tree.Compress((*frame)[:frameHeaderBytes], batch)
+	return w.write(finishFrame(w.Salt, w.End, KindBatch, *frame))
+}
+
+func (w *Writer) write(frame []byte) error {
+	n, err := w.File.WriteAt(frame, w.End)
 	w.End += int64(n)
 	w.unflushed += n
 	if err != nil {

@@ -83,7 +83,7 @@ func (j *Journal) endBatch() error {
 	}
 	defer j.batch.Reset()
 	j.plain += int64(len(j.batch.Bytes))
-	return j.out.Append(KindBatch, tree.Compress(nil, j.batch.Bytes))
+	return j.out.AppendBatch(j.batch.Bytes)
 }
 
 // Commit ends a version, and makes it durable.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -91,6 +92,7 @@ func (m Meta) append(b []byte) []byte {
 // Decode returns the operations of a batch. Their Data points into it.
 func Decode(batch []byte) (ops []Op, err error) {
 	d := decoder{rest: batch}
+	ops = slices.Grow(ops, len(batch)/BlockSize+1) // for a Put and whole blocks
 	var last Op
 	for len(d.rest) > 0 {
 		op := Op{Verb: Verb(d.rest[0])}

@@ -22,9 +22,11 @@ const (
 	packBytes = 4 << 20
 	packBlobs = 16 << 10
 	// frameBytes is the window of deflate. A larger frame would cost more to read for one block, and save little.
-	frameBytes  = 32 << 10
-	hashBytes   = 8
-	numberBytes = 4
+	frameBytes = 32 << 10
+	// maxFrameBytes has room for the block that fills a frame.
+	maxFrameBytes = frameBytes + 2*tree.BlockSize
+	hashBytes     = 8
+	numberBytes   = 4
 )
 
 type blob struct {
@@ -106,7 +108,7 @@ func (h *History) beginDraft() error {
 	if err != nil {
 		return err
 	}
-	h.draft = draft{out: journal.Writer{File: file, Salt: number}, has: map[uint64]bool{}}
+	h.draft = draft{out: journal.Writer{File: file, Salt: number}, has: map[uint64]bool{}, frame: make([]byte, 0, maxFrameBytes)}
 	return nil
 }
 
@@ -116,7 +118,7 @@ func (h *History) endFrame() error {
 		return nil
 	}
 	at := d.out.End
-	if err := d.out.Append(journal.KindBatch, tree.Compress(nil, d.frame)); err != nil {
+	if err := d.out.AppendBatch(d.frame); err != nil {
 		h.discardDraft()
 		return fmt.Errorf("write a pack: %w", err)
 	}
@@ -217,7 +219,7 @@ func blobsOf(frame journal.Frame) (blobs []blob, err error) {
 	if frame.Kind != journal.KindBatch {
 		return nil, nil
 	}
-	plain, err := tree.ExpandInto(make([]byte, 0, frameBytes+2*tree.BlockSize), frame.Body)
+	plain, err := tree.ExpandInto(make([]byte, 0, maxFrameBytes), frame.Body)
 	d := decoder{rest: plain, err: err}
 	for d.more() {
 		blobs = append(blobs, blob{d.hash(), d.bytes()})
