@@ -123,6 +123,29 @@ type backlog struct {
 	lent    map[string]bool
 	quota   int64 // for which lent was chosen
 	stalled bool  // it waits for room, or for the next version
+	// expected is the number of bytes that PackArrival still takes. Whatever resets the backlog, such as a lack of room, ends that.
+	expected int64
+}
+
+// ExpectCopy announces a first copy of so many bytes, of which the folders still lack some. If PackAhead would take all
+// of it before the device is ready, PackArrival takes the blocks, and nothing has to read and hash them again.
+func (k *Keeper) ExpectCopy(bytes, missing int64) {
+	k.backlog = backlog{}
+	if bytes <= min(BeforeJoin.bytes, k.limitsWith(k.host.Room()-missing).Copy) {
+		k.backlog.expected = missing
+	}
+}
+
+// PackArrival takes a block of a first copy. It leaves any error, and the flush, to the next PackAhead.
+func (k *Keeper) PackArrival(hash uint64, block *tree.Block) {
+	b := &k.backlog
+	if b.expected <= 0 || hash == tree.Zero || k.history.Has(hash) {
+		return
+	}
+	b.expected -= tree.BlockSize
+	if err := k.history.Add(hash, block); err != nil {
+		b.expected = 0
+	}
 }
 
 // PackAhead goes on with the backlog, as far as the room goes. The Content must be up to date.

@@ -16,11 +16,13 @@ import (
 // PointBytes returns the room that the history takes without the kept states.
 func (k *Keeper) PointBytes() int64 { return max(k.history.Usage().Bytes-k.ledger.KeptBytes, 0) }
 
-func (k *Keeper) limits() retention.Limits {
+func (k *Keeper) limits() retention.Limits { return k.limitsWith(k.host.Room()) }
+
+func (k *Keeper) limitsWith(free int64) retention.Limits {
 	usage := k.history.Usage()
 	share := float64(k.PointBytes()) / float64(usage.Bytes+1)
 	limits := retention.LimitsOf(retention.Device{
-		Free: k.host.Room(), Points: k.PointBytes(), Content: int64(share*float64(usage.Blobs)) * tree.BlockSize,
+		Free: free, Points: k.PointBytes(), Content: int64(share*float64(usage.Blobs)) * tree.BlockSize,
 		Capacity: int64(min(memoryLimit()/catalogShare/history.BlobMemory, math.MaxInt32)) * tree.BlockSize,
 	})
 	limits.Copy = cmp.Or(k.config.CopyBytes, limits.Copy)

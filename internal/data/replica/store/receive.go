@@ -37,6 +37,17 @@ func (s *Store) Begin(ctx context.Context, used int64, isDiverged bool) error {
 			return err
 		}
 	}
+	if err := s.choosePhase(ctx, used, isDiverged); err != nil || s.index == nil {
+		return err
+	}
+	if s.state.Phase == filling {
+		s.ExpectCopy(used, max(used-s.index.Used(), 0))
+	}
+	return nil
+}
+
+// choosePhase decides whether the next version goes to the journal, or straight to the folders.
+func (s *Store) choosePhase(ctx context.Context, used int64, isDiverged bool) error {
 	if s.state.Phase == filling {
 		return nil
 	}
@@ -271,6 +282,7 @@ func (s *Store) receiveBlock(e *tree.Entry, file *os.File, op tree.Op) error {
 	hash := s.key.Hash(block)
 	e.Hashes.Set(n, hash)
 	if s.state.Phase == filling {
+		s.PackArrival(hash, block)
 		return s.record(op)
 	}
 	if oldHash == tree.Zero {

@@ -379,3 +379,34 @@ func TestCallsUnderWayMayArriveInAnyOrder(t *testing.T) {
 		t.Error("no call has overtaken another")
 	}
 }
+
+func TestFirstCopyIsPackedWithoutARead(t *testing.T) {
+	p := newPair(t, t.TempDir())
+	check(t, writeAt(p.from+"/big", 0, noise(1, largeFile)))
+	first := describe(t, p.from)
+	p.connect()
+	read := func() int64 { return lab.Numbers(p, "/proc/self/io")["rchar"][0] }
+	before := read()
+	p.send()
+	if got, holder := read()-before, int64(2*largeFile); got > holder+little { // for the hashes, and to send it
+		t.Errorf("the standby has read %d bytes", got-holder)
+	}
+	if p.store.Packing() || p.store.Usage().Written < largeFile {
+		t.Fatalf("only %d bytes are in finished packs", p.store.Usage().Written)
+	}
+	check(t, writeAt(p.from+"/big", 0, noise(2, largeFile)))
+	p.converge()
+	check(t, p.store.Restore(t.Context(), p.store.Points()[0].Number, "restored", committed))
+	p.expect(first)
+}
+
+func TestFirstCopyBeyondTheQuotaIsNotPacked(t *testing.T) {
+	p := newPair(t, t.TempDir())
+	p.config.CopyBytes = little
+	check(t, writeAt(p.from+"/big", 0, noise(1, 2*little)))
+	p.connect()
+	p.send()
+	if packed := p.store.Usage().Bytes; packed >= little {
+		t.Errorf("the packs have %d bytes of a file that is borrowed", packed)
+	}
+}
