@@ -4,12 +4,13 @@
 #   bench/guest.sh                   Debian 13 for arm64 with pages of 16 KiB, as on a Pi 5
 #   bench/guest.sh bullseye          Debian 11 for armhf, with Linux 5.10
 #   bench/guest.sh bookworm-mixed    the ARMv6 package on Debian 12 for arm64
-#   bench/guest.sh first-copy [MIB]  the processor time of a first copy as ARMv6 code, beside 96b4109; any load will do
+#   bench/guest.sh first-copy [-copy-neon] [-copy-mib N]
+#                                    the processor time of a first copy as ARMv6 code, beside 96b4109; any load will do
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 scripts/test-deps.sh
 if [[ ${1:-} == first-copy ]]; then
-	exec go test ./integration/guest -run '^$' -timeout 30m -benchtime 1x -bench FirstCopy -copy-mib "${2:-32}"
+	exec go test ./integration/guest -run '^$' -timeout 30m -benchtime 1x -bench FirstCopy "${@:2}"
 fi
 go test ./integration/guest -count=1 -v -timeout 30m -run '^TestGuest$' -system "${1:-trixie-16k}"

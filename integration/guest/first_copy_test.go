@@ -12,17 +12,20 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-var copyMiB = flag.Int("copy-mib", 32, "the size of the data of BenchmarkFirstCopy")
+var (
+	copyMiB  = flag.Int("copy-mib", 32, "the size of the data of BenchmarkFirstCopy")
+	copyNEON = flag.Bool("copy-neon", false, "the processor of BenchmarkFirstCopy has NEON, as from the Pi 2 on")
+)
 
 // countingEmulator has a clock that advances by 2 ns with each instruction, so the load of this machine changes no
-// figure. It lacks NEON, as an ARMv6 processor does.
-const countingEmulator = "qemu-system-arm -M virt,highmem=off -cpu cortex-a7,neon=off -icount shift=1,sleep=off"
+// figure.
+const countingEmulator = "qemu-system-arm -M virt,highmem=off -cpu cortex-a7,neon=%t -icount shift=1,sleep=off"
 
 // BenchmarkFirstCopy measures the processor time of a first copy as ARMv6 code at 500 million instructions a second.
 // Holder and standby both run in the guest, because its clock is not that of this machine.
 func BenchmarkFirstCopy(b *testing.B) {
 	guest := newMachine(b, systems["bookworm"], lab.New(b, 1), 1)
-	guest.emulator = countingEmulator
+	guest.emulator = fmt.Sprintf(countingEmulator, *copyNEON)
 	guest.commandLimit = 5 * patience
 	build := exec.Command("go", "build", "-trimpath", "-o", filepath.Join(guest.share, "present"), "../../cmd/edgeraft")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOARCH=arm", "GOARM=6")
