@@ -78,7 +78,8 @@ func run(seed uint64, trace int) Result {
 		p.largePieces() // a full device may need a snapshot to continue
 	}
 	opts := Options{
-		Seed: seed, Voters: p.voters, Blank: p.blank, Config: p.config, Sleepy: p.sleepy, Trace: trace, SnapshotBytes: p.every,
+		Gathers: gathers(seed),
+		Seed:    seed, Voters: p.voters, Blank: p.blank, Config: p.config, Sleepy: p.sleepy, Trace: trace, SnapshotBytes: p.every,
 	}
 	if p.shop {
 		c.shop = newShop(c, c.rng.Fork())

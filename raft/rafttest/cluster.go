@@ -25,6 +25,8 @@ type Options struct {
 	// Sleepy nodes wake only when TicksUntilWork requires it, as real devices do.
 	// Other nodes wake at every tick.
 	Sleepy bool
+	// Gathers makes leaders hold back commands at random (Core.Gather).
+	Gathers bool
 	// Trace is the number of recent events that are kept for the report of a
 	// failure.
 	Trace int

@@ -71,7 +71,8 @@ func newTimedLockWorld(seed uint64, trace int, p profile, config func(*raft.Conf
 		ttl: raft.Time(Tick) * raft.Time(10+rng.Intn(50)), spread: []Time{Tick / 10, Tick}[rng.Intn(2)],
 	}
 	c.Cluster = New(Options{
-		Seed: seed, Voters: p.voters, Blank: p.blank, Config: config, Trace: trace, SnapshotBytes: p.every, App: w.open, Sleepy: p.sleepy,
+		Gathers: gathers(seed),
+		Seed:    seed, Voters: p.voters, Blank: p.blank, Config: config, Trace: trace, SnapshotBytes: p.every, App: w.open, Sleepy: p.sleepy,
 	})
 	w.tracef("profile %+v, TTL %d", p, w.ttl)
 	if p.voters == 0 {

@@ -37,6 +37,8 @@ type Node struct {
 	plan    int       // distinguishes outdated wake-ups
 	paused  Time      // the node processes no input before this time
 
+	gathering *raft.Core // the Core that gathers until a planned release, or nil
+
 	app     App             // nil: a digest of the applied entries
 	due     raft.ProposalID // current command for due changes, 0 for none
 	dueNext raft.Time       // earliest time of the next one, on the node's clock
@@ -261,6 +263,7 @@ func (c *Cluster) settle(n *Node) {
 		c.settle(n)
 		return
 	}
+	c.gather(n)
 	c.check.node(n)
 	c.check.time(n)
 	c.serveReads(n)
