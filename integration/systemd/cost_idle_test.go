@@ -30,16 +30,21 @@ func eachRelease(b *testing.B, run func(b *testing.B, release string)) {
 	b.Run(lab.FourthRelease, func(b *testing.B) { run(b, lab.FourthRelease) })
 }
 
-// idleForm is a way to run a program with --data.
+// idleForm is a way to run a program.
 type idleForm struct {
 	name string
-	// prepare runs on each device, first on the holder, and join on the standbys. They get $name and $folder.
+	// These command lines get $name and $folder. All devices run prepare; then the holder runs first, and the others join.
 	prepare, first, join string
 }
 
-const idleWrapper = `systemd-run --quiet --unit edgeraft-lock-$name edgeraft lock --restart --data $folder $name -- sleep infinity`
+const (
+	idleWrapper = `systemd-run --quiet --unit edgeraft-lock-$name edgeraft lock --restart --data $folder $name -- sleep infinity`
+	// plainWrapper shows the cost of the leases alone.
+	plainWrapper = `systemd-run --quiet --unit edgeraft-lock-$name edgeraft lock --restart $name -- sleep infinity`
+)
 
 var idleForms = []idleForm{
+	{name: "plain", prepare: "true", first: plainWrapper, join: plainWrapper},
 	{name: "lock", prepare: "true", first: idleWrapper, join: idleWrapper},
 	{
 		name:    "unit",
@@ -56,7 +61,7 @@ var idleForms = []idleForm{
 	},
 }
 
-// BenchmarkCostIdle measures ten idle services with --data. Device 1 runs all of them, and the others are
+// BenchmarkCostIdle measures ten idle services with 200 files each. Device 1 runs all of them, and the others are
 // standbys. The cluster of the last release runs at the same time, so other load affects both alike.
 func BenchmarkCostIdle(b *testing.B) {
 	for _, form := range idleForms {

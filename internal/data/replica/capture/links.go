@@ -8,7 +8,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
-// patrolFiles is the number of files that one step of the patrol checks.
+// patrolFiles is the number of files that each Capture checks for a new name.
 const patrolFiles = 128
 
 // links has the files with several names. A write through a name outside of the folders causes no event,
@@ -17,8 +17,6 @@ type links struct {
 	paths  map[string]bool
 	inodes map[uint64]use // of those that have changed; their other names may not be in paths yet
 	patrol []string       // the files that the present round has yet to check
-	// patrolled is the time of the last step.
-	patrolled time.Time
 }
 
 func (l *links) note(p string, e *tree.Entry) {
@@ -37,10 +35,9 @@ func (s *scanner) checkLinked() {
 	s.rereading += time.Since(began)
 }
 
-// patrol finds a new name, or a write without an event, sooner than a sweep does, at a fixed cost.
+// patrol finds a new name sooner than a sweep does, at a fixed cost.
 func (s *scanner) patrol() {
 	l := &s.links
-	l.patrolled = time.Now()
 	if len(l.patrol) == 0 {
 		l.patrol = make([]string, 0, s.index.Len())
 		for p, e := range s.index.All() {
@@ -51,7 +48,7 @@ func (s *scanner) patrol() {
 	}
 	n := min(patrolFiles, len(l.patrol))
 	for _, p := range l.patrol[:n] {
-		if e := s.get(p); e.Is(tree.File) && s.databases[p] == nil && s.folders.Restamped(p, e.Stamp) {
+		if s.databases[p] == nil && s.folders.IsLinked(p) {
 			s.mark(p, false)
 		}
 	}
