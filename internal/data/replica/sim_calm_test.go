@@ -1,6 +1,8 @@
 package replica_test
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 )
@@ -19,4 +21,18 @@ func TestLagIsReportedAfterACalm(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A change that is found late counts from the time at which it may have happened.
+func TestOverlookedChangeKeepsTheAllowedLoss(t *testing.T) {
+	scene(t, setup{devices: 3, allowedLoss: time.Minute}, ledger, func(w *world, a, b *device) {
+		w.sleep(time.Minute)
+		w.isolate(b)
+		outside := filepath.Join(filepath.Dir(a.folder), "outside")
+		w.must(os.Link(filepath.Join(a.folder, "ledger"), outside))
+		w.edit("write from outside", "ledger", func(string) error { return writeAt(outside, 0, w.text(100)) })
+		if !w.within(time.Minute+time.Second, func() bool { return !b.current() }) {
+			w.fail("the standby could still take over")
+		}
+	})
 }

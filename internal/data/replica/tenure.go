@@ -103,6 +103,7 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 		return err
 	}
 	t.source.Allowance = cmp.Or(r.Allowance, t.source.Allowance)
+	t.source.Overlooked = t.backdate
 	if found.ID == tree.Lineage(set.ID) {
 		t.source.Expect(found.Baseline, found.Certain)
 	}
@@ -229,6 +230,12 @@ func (t *tenure) noteCapture(v capture.Version, err error) {
 	} else if isDiskFailure(err) && len(t.set.Current) > 1 { // without a standby, the program is best left running
 		t.failure = err
 	}
+}
+
+// backdate keeps a change that was found late from adding to the allowed loss.
+func (t *tenure) backdate(since time.Time) {
+	defer t.wake()
+	t.locked(func() { t.tracker.Backdate(since) })
 }
 
 func (t *tenure) observe(set api.DataSet) {

@@ -8,7 +8,7 @@
 //	guard     starts the program, and kills it if the wrapper is silent or dead
 //	program   has any number of descendants
 //
-// The guard runs the same executable as the wrapper. After each renewal, the wrapper sends it the
+// The guard runs the same executable as the wrapper. After each renewal, the wrapper sets its timer to the
 // time until which the program may run. So the program ends in time even if the wrapper is stopped
 // or killed. The guard then also frees the lock, so that the other devices need not wait for the
 // TTL. If the wrapper and the guard are both stopped, the watchdog of systemd ends the program.

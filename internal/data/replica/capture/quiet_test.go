@@ -2,22 +2,24 @@ package capture
 
 import (
 	"os"
+	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
-// A round of the patrol takes no longer than the patience, or than it takes at full speed.
-func TestQuietPatrolKeepsThePatience(t *testing.T) {
+// A round takes no longer than the patience. Where it cannot, it is as fast as the patrol, and sweeps keep their pace.
+func TestRoundKeepsThePatience(t *testing.T) {
 	for _, patience := range []time.Duration{2500 * time.Millisecond, 30 * time.Second, time.Hour} {
 		for entries := 1; entries < 1e6; entries += entries/3 + 1 {
 			p := paceOf(entries, quietAfter, patience)
-			steps := time.Duration((entries + patrolFiles - 1) / patrolFiles)
-			step := p.patrol.Truncate(Interval) + Interval
-			if round := steps * step; round > max(patience, steps*Interval) {
+			round := time.Duration((entries+p.batch-1)/p.batch) * p.step
+			patrol := time.Duration(entries/patrolFiles) * Interval
+			if round > max(patience, patrol+p.step) || (round > patience && p.sweep > paceOf(entries, 0, 0).sweep) {
 				t.Errorf("with a patience of %v, a round of %d entries takes %v", patience, entries, round)
 			}
 		}
@@ -32,7 +34,7 @@ func TestOnlyQuietFoldersAreSearchedSlowly(t *testing.T) {
 	if got := paceOf(200, time.Hour, 0); got != busy {
 		t.Errorf("without patience, the pace is %+v", got)
 	}
-	if got := paceOf(200, quietAfter, time.Minute); got.patrol < 29*time.Second || got.sweep < 5*time.Minute || got.list != time.Minute {
+	if got := paceOf(200, quietAfter, time.Minute); got.step != stepEvery || got.batch > 20 || got.sweep < 5*time.Minute || got.list != time.Minute {
 		t.Errorf("in quiet folders, the pace is %+v", got)
 	}
 }
@@ -109,14 +111,52 @@ func (h *holder) mapAndExpect(name string) {
 	h.expect(name, 1, hashOf('b'))
 }
 
-func TestPatrolFindsAWriteThroughANameThatIsGone(t *testing.T) {
+// roundSoon makes a whole round due, and returns the times that are reported as overlooked.
+func (h *holder) roundSoon() *[]time.Time {
+	var overlooked []time.Time
+	h.Overlooked = func(since time.Time) { overlooked = append(overlooked, since) }
+	h.round = round{}
+	h.Patience = stepEvery
+	return &overlooked
+}
+
+func TestRoundFindsAWriteThroughANameThatIsGone(t *testing.T) {
 	h := newQuietHolder(t, t.TempDir())
 	outside := &holder{T: t, dir: t.TempDir()}
 	check(t, os.Link(h.path("d/f"), outside.path("f")))
+	before := time.Now()
 	outside.write("f", 1, 'b')
 	check(t, os.Remove(outside.path("f")))
-	h.links.patrolled = time.Now().Add(-h.Patience)
+	overlooked := h.roundSoon()
 	h.expect("d/f", 1, hashOf('b'))
+	if len(*overlooked) != 1 || (*overlooked)[0].After(before) {
+		t.Errorf("the write at %v was overlooked since %v", before, *overlooked)
+	}
+}
+
+func TestChangeWithAnEventWasNotOverlooked(t *testing.T) {
+	for name, change := range map[string]func(h *holder){
+		"write":  func(h *holder) { h.write("d/f", 1, 'b') },
+		"rename": func(h *holder) { check(h, os.Rename(h.path("d"), h.path("e"))) },
+	} {
+		h := newQuietHolder(t, t.TempDir())
+		change(h)
+		overlooked := h.roundSoon()
+		if h.capture(); len(*overlooked) > 0 {
+			t.Errorf("a %s counts as overlooked", name)
+		}
+	}
+}
+
+func TestRoundFindsAMount(t *testing.T) {
+	testenv.Root(t)
+	h := newQuietHolder(t, t.TempDir())
+	check(t, unix.Mount("none", h.path("d"), "tmpfs", 0, ""))
+	defer unix.Unmount(h.path("d"), unix.MNT_DETACH)
+	h.roundSoon()
+	if _, err := h.Capture(t.Context()); err == nil || !strings.Contains(err.Error(), "mounted there") {
+		t.Errorf("the capture gives %v", err)
+	}
 }
 
 func TestQuietFoldersKeepNoBlocks(t *testing.T) {

@@ -71,6 +71,8 @@ type Source struct {
 	// Patience is the time for which a change without an event may stay unseen in quiet folders, such as one
 	// through a hard link from outside. With 0, no search slows down. It belongs to the goroutine of Capture.
 	Patience time.Duration
+	// Overlooked is called with the earliest time of such a change, as soon as it is found.
+	Overlooked func(since time.Time)
 
 	pauseAfter  time.Duration
 	succeeded   time.Time
@@ -78,6 +80,7 @@ type Source struct {
 	pauseFailed bool          // the last pause was too short
 	lastAttempt time.Duration // its duration
 	swept       time.Time
+	round       round
 	changed     time.Time // when the last version with a change was made
 	paidUntil   time.Time // when the rereads so far are within their share
 
@@ -95,6 +98,7 @@ type Source struct {
 func New(folders *tree.Folders, key tree.Key, program Program, pauseAfter time.Duration) (*Source, error) {
 	return &Source{
 		Allowance:  defaultAllowance,
+		Overlooked: func(time.Time) {},
 		pauseAfter: pauseAfter,
 		published:  new(tree.Index),
 		succeeded:  time.Now(),

@@ -72,6 +72,18 @@ func (t *Tracker) Captured(v Version, at time.Time) {
 	}
 }
 
+// Backdate notes that the folders may have changed unseen from an instant on.
+func (t *Tracker) Backdate(since time.Time) {
+	if t.newest.at.After(since) {
+		t.newest.at = since
+	}
+	for device, has := range t.standbys {
+		if has.at.After(since) {
+			t.standbys[device] = mark{has.version, since}
+		}
+	}
+}
+
 // End notes that the program has ended. A standby falls no further behind, however long the last read takes.
 func (t *Tracker) End(now time.Time) { t.ended = now }
 

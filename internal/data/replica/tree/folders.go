@@ -219,15 +219,20 @@ func (f *Folders) Stat(p string) (*Entry, error) {
 	return f.stat(directory{Root: root}, name, p)
 }
 
-// Restamped reports whether the file p has changed since it had a stamp, or has got another name. It is cheaper
-// than Stat.
-func (f *Folders) Restamped(p string, stamp Stamp) bool {
+// IsLinked reports whether p is a file with several names. It is cheaper than Stat.
+func (f *Folders) IsLinked(p string) bool {
+	var st unix.Stat_t
+	return unix.Lstat(f.Abs(p), &st) == nil && st.Mode&unix.S_IFMT == unix.S_IFREG && st.Nlink > 1
+}
+
+// Differs reports whether p is no longer the entry e, or is a file with another stamp. It is cheaper than Stat.
+func (f *Folders) Differs(p string, e *Entry) bool {
 	root, within := f.Locate(p)
 	var st unix.Stat_t
-	if unix.Lstat(root.Name()+"/"+within, &st) != nil || st.Mode&unix.S_IFMT != unix.S_IFREG {
-		return false
+	if unix.Lstat(root.Name()+"/"+within, &st) != nil || st.Ino != e.Stamp.Inode {
+		return true
 	}
-	return st.Ctim.Nano() != stamp.Changed || (st.Nlink > 1) != stamp.Linked
+	return e.Kind == File && (st.Ctim.Nano() != e.Stamp.Changed || (st.Nlink > 1) != e.Stamp.Linked)
 }
 
 func modeBitsOf(kind Kind) uint32 {
