@@ -1,8 +1,6 @@
 package capture
 
-import (
-	"golang.org/x/sys/unix"
-)
+import "golang.org/x/sys/unix"
 
 // maxOpensDirs limits the watches that opens takes from the few thousand that a user may have.
 const maxOpensDirs = 256

@@ -60,7 +60,7 @@ func paceOf(entries int, unchangedFor, patience time.Duration) pace {
 
 // search begins the searches that are due.
 func (s *Source) search() {
-	s.pace = paceOf(s.index.Len(), time.Since(s.changed), s.Patience)
+	s.pace = paceOf(s.index.Len(), s.unchangedFor(), s.Patience)
 	if time.Since(s.swept) >= s.pace.sweep {
 		s.swept = time.Now()
 		s.sweep()
@@ -75,6 +75,14 @@ func (s *Source) search() {
 		s.Overlooked(time.Now().Add(-min(s.Patience, time.Since(s.changed))))
 		s.sweep() // it also tells a mount from a removal
 	}
+}
+
+// unchangedFor counts only the time that a version has confirmed. Busy folders may have none for long.
+func (s *Source) unchangedFor() time.Duration {
+	if s.staged {
+		return 0
+	}
+	return s.succeeded.Sub(s.changed)
 }
 
 // stepFindsChange does one step of the round. It reports a change that no other means has found.

@@ -71,7 +71,7 @@ func (h *holder) rest() {
 }
 
 func (h *holder) age() {
-	h.changed = time.Now().Add(-quietAfter)
+	h.changed = h.succeeded.Add(-quietAfter)
 	h.mapped.listed = time.Now().Add(-listEvery)
 }
 
@@ -171,5 +171,20 @@ func TestQuietFoldersKeepNoBlocks(t *testing.T) {
 	}
 	if h.rest(); h.cache.Get(hashOf('a'), &block) {
 		t.Error("an old block is in the cache")
+	}
+}
+
+// A sender may still need the blocks of the last version, which the program has overwritten meanwhile.
+func TestTimeWithoutAVersionIsNotQuiet(t *testing.T) {
+	h := newHolder(t, t.TempDir())
+	h.Patience = time.Hour
+	defer h.Subscribe().Close()
+	h.write("f", 0, 'a')
+	h.capture()
+	h.changed = h.changed.Add(-time.Minute)
+	h.succeeded = h.changed
+	h.write("f", 0, 'b')
+	if h.capture(); !h.cache.Get(hashOf('a'), new(tree.Block)) {
+		t.Error("the block of the last version is gone")
 	}
 }
