@@ -31,7 +31,10 @@ class TestPresence(OwnAgentTest):
         with self.er.present("here", "first", ttl=FOREVER):
             self.er.transaction(edgeraft.Delete("here"), edgeraft.Put("here", "anew"))
             change = self.watch("here")
-        self.assertIn(change(), ("delete", "expire"))  # the second if the first look came late
+        first = change()
+        if first == "put":  # the first look came after the start of the watch, and has bound the key again
+            first = change()
+        self.assertIn(first, ("delete", "expire"))  # the second if the first look came late
 
     def test_fenced_writes(self):
         er = self.er
