@@ -19,7 +19,7 @@ dir=$(mktemp -d)
 trap 'rm -r "$dir"' EXIT
 replica=internal/data/replica
 
-bench() { go test ./integration -run '^$' -benchtime 1x -timeout 2h -bench "$@"; }
+bench() { go test -C bench ./data -run '^$' -benchtime 1x -timeout 2h -bench "$@"; }
 
 # plant NAME FILE EDIT PACKAGE TEST [FLAG...] runs a test with one file changed by sed.
 plant() {
@@ -41,7 +41,7 @@ figures)
 	bench 'Data$/(edgeraft|litestream|rsync)' -data-mb "${2:-200}" -data-files "${3:-0}"
 	;;
 costs)
-	go test -p 1 ./integration ./integration/systemd -run '^$' -benchtime 1x -timeout 0 -bench "^BenchmarkCost${3:-}" -cost-scale "${2:-0.1}" "${@:4}"
+	go test -C bench -p 1 ./data ./services -run '^$' -benchtime 1x -timeout 0 -bench "^BenchmarkCost${3:-}" -cost-scale "${2:-0.1}" "${@:4}"
 	;;
 slow-card)
 	bench 'Data$/slow-card' -data-mb 100 -data-lasts 10s

@@ -11,6 +11,6 @@ cd "$(dirname "$0")/.."
 
 scripts/test-deps.sh
 if [[ ${1:-} == first-copy ]]; then
-	exec go test ./integration/guest -run '^$' -timeout 30m -benchtime 1x -bench FirstCopy "${@:2}"
+	exec go test -C bench ./guest -run '^$' -timeout 30m -benchtime 1x -bench FirstCopy "${@:2}"
 fi
 go test ./integration/guest -count=1 -v -timeout 30m -run '^TestGuest$' -system "${1:-trixie-16k}"

@@ -22,7 +22,7 @@ contestants=${3:-present,96b4109,restic}
 log=$(mktemp)
 trap 'rm "$log"' EXIT
 
-go test ./integration -run '^$' -benchtime 1x -timeout 0 -bench "^BenchmarkHistory$/^(${loads//,/|})-/^(${contestants//,/|})$" \
+go test -C bench ./data -run '^$' -benchtime 1x -timeout 0 -bench "^BenchmarkHistory$/^(${loads//,/|})-/^(${contestants//,/|})$" \
 	-history-mb "${2:-100,1000}" -cost-release-limit 10m "${@:4}" | tee "$log"
 
 # One column for each result.

@@ -53,4 +53,4 @@ esac
 scripts/test-deps.sh
 install_once homeassistant "$home_assistant"
 install_once zigbee2mqtt "$zigbee2mqtt"
-go test ./integration/systemd -v -run '^$' -benchtime 1x -timeout 0 -bench "$pattern" -faults "${2:-3}"
+go test -C bench ./services -v -run '^$' -benchtime 1x -timeout 0 -bench "$pattern" -faults "${2:-3}"

@@ -2,7 +2,6 @@ package integration
 
 import (
 	"context"
-	"slices"
 	"testing"
 	"time"
 
@@ -12,11 +11,9 @@ import (
 	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
-// threeAgents forms a cluster of a release; "" is the program under test.
-func threeAgents(t testing.TB, net *lab.Network, release string, settings ...string) (agents []*agent, leader *agent) {
+func threeAgents(t testing.TB, net *lab.Network) (agents []*agent, leader *agent) {
 	for i := range 3 {
-		a := newAgent(t, net, i+1, settings...)
-		a.release = release
+		a := newAgent(t, net, i+1)
 		a.start()
 		agents = append(agents, a)
 	}
@@ -46,7 +43,7 @@ func (a *agent) useLock(ctx context.Context, hold time.Duration) error {
 // A program that takes a lock again as soon as it has released it does not starve another device.
 func TestLockIsSharedWithAWaitingDevice(t *testing.T) {
 	t.Parallel()
-	agents, leader := threeAgents(t, lab.New(t, 3), "")
+	agents, leader := threeAgents(t, lab.New(t, 3))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute*slowness)
 	defer cancel()
 	served := make(chan error, 1)
@@ -60,33 +57,5 @@ func TestLockIsSharedWithAWaitingDevice(t *testing.T) {
 	}
 	if err := <-served; err != nil {
 		t.Error(err)
-	}
-}
-
-// BenchmarkFreeLock compares the three calls for a lock with a put, on a follower.
-func BenchmarkFreeLock(b *testing.B) {
-	for _, version := range [][2]string{{lab.FourthRelease, lab.ReleaseBinary(b, lab.FourthRelease)}, {"now", ""}} {
-		b.Run(version[0], func(b *testing.B) {
-			agents, leader := threeAgents(b, lab.New(b, 3), version[1])
-			a := agents[leader.i%3]
-			var puts, locks []float64
-			for b.Loop() {
-				began := time.Now()
-				if _, err := a.client.Put(b.Context(), "k", []byte("v"), client.PutOptions{}); err != nil {
-					b.Fatal(err)
-				}
-				between := time.Now()
-				if err := a.useLock(b.Context(), 0); err != nil {
-					b.Fatal(err)
-				}
-				puts = append(puts, between.Sub(began).Seconds()*1000)
-				locks = append(locks, time.Since(between).Seconds()*1000)
-			}
-			slices.Sort(puts)
-			slices.Sort(locks)
-			b.ReportMetric(puts[len(puts)/2], "median-ms/put")
-			b.ReportMetric(locks[len(locks)/2], "median-ms/lock")
-			b.ReportMetric(locks[len(locks)-1], "worst-ms/lock")
-		})
 	}
 }

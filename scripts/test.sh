@@ -69,10 +69,7 @@ step_integration() { go_test -parallel 8 ./integration; }
 # The comparisons are a module of their own. Their tests check that they do the work they measure.
 step_bench() {
 	cd bench || return
-	if ! go mod download; then
-		echo "LEFT OUT: bench, since the compared systems cannot be fetched"
-		return
-	fi
+	go mod download || skip "the modules of the compared systems cannot be fetched" || return 0
 	go vet ./...
 	go_test -parallel 4 ./...
 }

@@ -34,6 +34,7 @@ type Cluster struct {
 // Agent is one device. Its files outlive its process.
 type Agent struct {
 	*client.Client
+	Number  int // of its device in the network
 	Name    string
 	Addr    string // for packets of other devices
 	Command lab.Command
@@ -58,7 +59,7 @@ func New(t testing.TB, on *lab.Network, n int, settings ...string) *Cluster {
 		local = append(local, fmt.Sprintf("127.0.0.1:%d", port))
 	}
 	for i := range n {
-		a := &Agent{t: t, Name: clustertest.Name(i + 1), dir: t.TempDir()}
+		a := &Agent{t: t, Number: i + 1, Name: clustertest.Name(i + 1), dir: t.TempDir()}
 		socket := filepath.Join(a.dir, "s")
 		a.Client = client.New(socket)
 		t.Cleanup(a.Close)
@@ -114,6 +115,20 @@ func Ports(t testing.TB, n int) (ports []int) {
 
 // Start starts the agent, and does not wait until it answers.
 func (a *Agent) Start() { a.t.Helper(); a.Process = a.run(a.Command) }
+
+// Edgeraft returns a command of the agent's program that talks to this agent.
+func (a *Agent) Edgeraft(args ...string) lab.Command {
+	return lab.Command{
+		Name: "edgeraft " + args[0] + " on " + a.Name,
+		Args: append([]string{a.Command.Args[0]}, args...),
+		Env:  a.Command.Env,
+	}
+}
+
+// KeepDataIn gives the agent another data directory. Call it before the cluster is founded.
+func (a *Agent) KeepDataIn(dir string) {
+	a.Command.Env = append(a.Command.Env, "EDGERAFT_DATA_DIR="+dir)
+}
 
 // Disk gives the agent a disk with adjustable sync times.
 func (a *Agent) Disk() *powercut.Disk { a.t.Helper(); return lab.Disk(a.t, a.dataDir()) }

@@ -4,7 +4,7 @@
 //
 // Both systems have their logs on the same disk, flush each commit, and have their default
 // settings. Clients write values of 64 bytes, a third of them through each device. The two systems
-// run alternately, so that other load on the machine affects both. scripts/compare-cluster.sh runs
+// run alternately, so that other load on the machine affects both. bench/compare-cluster.sh runs
 // it.
 //
 // With -flush each device of both systems has an emulated disk of its own (internal/test/powercut),

@@ -88,7 +88,7 @@ func catchUp(t *testing.T, m missed, program string) string {
 	return fmt.Sprintf("%4.1f s, %.2f times the bytes, %d elections", took.Seconds(), float64(sent)/float64(payload), after.Node.Term-before.Node.Term)
 }
 
-func statusOf(t *testing.T, a *agents.Agent) api.Status {
+func statusOf(t testing.TB, a *agents.Agent) api.Status {
 	t.Helper()
 	st, err := a.Status(t.Context())
 	if err != nil {

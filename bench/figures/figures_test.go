@@ -1,6 +1,6 @@
 // Package figures measures clusters of edgeraft agents on a virtual network. The results are printed
-// and not checked, except by TestSlowDisk. scripts/figures.sh, scripts/figures-mqtt.sh and
-// scripts/slow-disk.sh run the measurements.
+// and not checked, except by TestSlowDisk. bench/figures.sh, bench/figures-mqtt.sh and
+// bench/slow-disk.sh run the measurements.
 package figures
 
 import (
@@ -25,7 +25,7 @@ var (
 func needFigures(t *testing.T) {
 	t.Helper()
 	if !*figures {
-		t.Skip("a measurement, which needs -figures; scripts/figures.sh and scripts/figures-mqtt.sh run it")
+		t.Skip("a measurement, which needs -figures; bench/figures.sh and bench/figures-mqtt.sh run it")
 	}
 }
 

@@ -29,7 +29,7 @@ func foundMQTT(t *testing.T, n int, transport string) (*agents.Cluster, *lab.Net
 }
 
 // startBroker starts a broker on the last device.
-func startBroker(t *testing.T, net *lab.Network) *lab.Process {
+func startBroker(t testing.TB, net *lab.Network) *lab.Process {
 	t.Helper()
 	lab.NeedCommand(t, "mosquitto", "mosquitto")
 	config := filepath.Join(t.TempDir(), "conf")

@@ -34,10 +34,9 @@ const (
 	hopeless    = 20  // all devices are restarted after this time without a copy
 )
 
-// cluster is one system on three devices.
+// cluster is three devices.
 type cluster struct {
 	t       *testing.T
-	system  system
 	net     *lab.Network
 	dir     string
 	record  string // the file of package runs
@@ -50,7 +49,7 @@ type device struct {
 	i         int    // from 1
 	dir       string // on the disk
 	run       string // in memory
-	disk      *disk  // the disk of the server; nil: the server stores no data
+	disk      *disk  // the disk of the server
 	processes []*process
 	clock     *atomic.Int64 // the error of the server's wall clock in seconds; nil: the clock cannot be set
 	boots     int           // the number of power cuts
@@ -67,11 +66,11 @@ type process struct {
 	past    []*lab.Process // the processes since the last fault, for their logs
 }
 
-// newCluster makes a cluster. All devices are off. Clocks that can be set cost etcd a tenth of
-// a processor, so only some clusters have them.
-func newCluster(t *testing.T, s system, clocks bool) *cluster {
+// newCluster makes a cluster. All devices are off. Clocks that can be set cost
+// processor time, so only some clusters have them.
+func newCluster(t *testing.T, s edgeraft, clocks bool) *cluster {
 	t.Helper()
-	c := &cluster{t: t, system: s, net: lab.New(t, devices)}
+	c := &cluster{t: t, net: lab.New(t, devices)}
 	// The path of a Unix socket must be short.
 	var err error
 	if c.dir, err = os.MkdirTemp("", "locks-"); err != nil {
@@ -225,7 +224,7 @@ func (c *cluster) settle(ttl time.Duration) (helped bool) {
 			}
 		case len(alive) == 0 && units(changed) > hopeless:
 			if helped {
-				c.t.Fatalf("%s: no copy runs even after all devices were restarted; the logs of device 1:\n%s", c.system.name(), c.devices[0].logs())
+				c.t.Fatalf("no copy runs even after all devices were restarted; the logs of device 1:\n%s", c.devices[0].logs())
 			}
 			helped = true
 			for _, d := range c.devices {
@@ -274,9 +273,7 @@ func (d *device) killAll() {
 // powerOn starts a device after a power cut. Data that was not synced is lost.
 func (d *device) powerOn() {
 	d.c.t.Helper()
-	if d.disk != nil {
-		d.disk.cut(d, uint64(len(d.c.runs())))
-	}
+	d.disk.cut(d, uint64(len(d.c.runs())))
 	if err := os.RemoveAll(d.run); err != nil {
 		d.c.t.Fatal(err)
 	}
@@ -335,7 +332,5 @@ func (d *device) stop(pid int) {
 func (d *device) resume() { d.signal(d.stopped, unix.SIGCONT) }
 
 func (d *device) stallDisk() {
-	if d.disk != nil {
-		d.disk.stall(time.Now().Add(d.fault.lasts))
-	}
+	d.disk.stall(time.Now().Add(d.fault.lasts))
 }

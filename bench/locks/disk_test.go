@@ -13,15 +13,11 @@ import (
 type disk struct {
 	*powercut.Disk
 	dir string
-	// forgets means that a power cut loses unsynced writes. The simulated disk also loses the name
-	// of a file if its directory was not synced. Ext4 keeps such names. Edgeraft syncs its
-	// directories. Etcd does not, so its disk keeps all data.
-	forgets bool
 }
 
 // newDisk mounts a disk at the directory data of a device.
-func newDisk(d *device, forgets bool) *disk {
-	k := &disk{dir: filepath.Join(d.dir, "data"), forgets: forgets}
+func newDisk(d *device) *disk {
+	k := &disk{dir: filepath.Join(d.dir, "data")}
 	if err := os.Mkdir(k.dir, 0o700); err != nil {
 		d.c.t.Fatal(err)
 	}
@@ -46,9 +42,6 @@ func (k *disk) unmount(d *device) {
 // cut simulates a power cut of the disk. No process may have a file open there.
 func (k *disk) cut(d *device, seed uint64) {
 	d.c.t.Helper()
-	if !k.forgets {
-		return
-	}
 	k.unmount(d)
 	history := powercut.NewHistory(k.Recording(), powercut.Faults{})
 	k.mount(d, powercut.Recording{Base: history.State(history.Len()-1, powercut.Prefix, seed)})

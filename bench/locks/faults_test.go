@@ -76,8 +76,8 @@ var kinds = []struct {
 	{"all processes killed", (*device).killAll, (*device).startAll, false}, // the operating system goes on
 	{"server killed", func(d *device) { d.kill(d.server()); d.processes[0].held = true }, func(d *device) { d.processes[0].held = false }, false},
 	{"server stopped", func(d *device) { d.stop(d.server()) }, func(d *device) { d.resume() }, false},
-	{"wrapper killed", func(d *device) { d.kill(d.c.system.wrapper(d)); d.last().held = true }, func(d *device) { d.last().held = false }, false},
-	{"wrapper stopped", func(d *device) { d.stop(d.c.system.wrapper(d)) }, func(d *device) { d.resume() }, false},
+	{"wrapper killed", func(d *device) { d.kill(d.wrapper()); d.last().held = true }, func(d *device) { d.last().held = false }, false},
+	{"wrapper stopped", func(d *device) { d.stop(d.wrapper()) }, func(d *device) { d.resume() }, false},
 	{"program killed", func(d *device) { d.kill(d.copy()) }, func(*device) {}, true},
 	{"program stopped", func(d *device) { d.stop(d.copy()) }, func(d *device) { d.resume() }, true},
 	{"cable pulled", func(d *device) { d.c.net.Unplug(d.i, true) }, func(d *device) { d.c.net.Unplug(d.i, false) }, false},

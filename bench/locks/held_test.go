@@ -3,7 +3,6 @@ package locks
 import (
 	"flag"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -22,30 +21,20 @@ func TestHeld(t *testing.T) {
 	if *held == 0 {
 		t.Skip("a measurement, which needs -held")
 	}
-	for _, name := range strings.Split(*systems, ",") {
-		s := newSystem(t, name, *lockTTL)
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := newCluster(t, s, false)
-			c.settle(*lockTTL)
-			c.pass(warmUp)
-			owner := c.devices[c.newest().Device-1]
-			memory := c.private(owner)
-			packets, written := c.watch(*held)
-			fmt.Printf("%s, lock held: %.1f packets/s, %.0f bytes a day to each card, wrapper %d KiB\n", name, packets, written, memory)
-			if len(owner.processes) == 1 {
-				return // the server is also the wrapper
-			}
-			for _, d := range c.devices {
-				d.last().held = true
-				d.kill(d.copy())
-				d.kill(s.wrapper(d))
-			}
-			c.pass(3 * *lockTTL) // the lock expires
-			packets, written = c.watch(*held)
-			fmt.Printf("%s, no lock: %.1f packets/s, %.0f bytes a day to each card\n", name, packets, written)
-		})
+	c := newCluster(t, buildEdgeraft(t, *lockTTL), false)
+	c.settle(*lockTTL)
+	c.pass(warmUp)
+	memory := c.private(c.devices[c.newest().Device-1])
+	packets, written := c.watch(*held)
+	fmt.Printf("lock held: %.1f packets/s, %.0f bytes a day to each card, wrapper %d KiB\n", packets, written, memory)
+	for _, d := range c.devices {
+		d.last().held = true
+		d.kill(d.copy())
+		d.kill(d.wrapper())
 	}
+	c.pass(3 * *lockTTL) // the lock expires
+	packets, written = c.watch(*held)
+	fmt.Printf("no lock: %.1f packets/s, %.0f bytes a day to each card\n", packets, written)
 }
 
 // watch returns the packets per second of all devices together, and the average bytes per day that
@@ -56,9 +45,6 @@ func (c *cluster) watch(time time.Duration) (packets, written float64) {
 		for _, d := range c.devices {
 			const sent = 9 // the column in proc_pid_net(5)
 			packets += float64(lab.Numbers(c.t, fmt.Sprintf("/proc/%d/net/dev", d.server()))["eth0"][sent])
-			if d.disk == nil {
-				continue
-			}
 			for _, e := range d.disk.Recording().Events {
 				if e.Kind == powercut.Write {
 					written += float64(len(e.Data))
@@ -79,7 +65,7 @@ func (c *cluster) watch(time time.Duration) (packets, written float64) {
 // memory counts too.
 func (c *cluster) private(d *device) (kib int64) {
 	c.t.Helper()
-	pids := []int{c.system.wrapper(d)}
+	pids := []int{d.wrapper()}
 	if parent := int(lab.Numbers(c.t, fmt.Sprintf("/proc/%d/status", d.copy()))["PPid"][0]); parent != pids[0] {
 		pids = append(pids, parent)
 	}

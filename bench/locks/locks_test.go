@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -19,9 +18,8 @@ const (
 )
 
 var (
-	faults   = flag.Int("faults", 0, "how many faults each system meets, those of earlier runs included; 0: a short test of the harness")
-	systems  = flag.String("systems", "edgeraft,etcdctl,keepalived,shell", "what to compare")
-	clusters = flag.Int("clusters", 4, "how many clusters of each system run side by side")
+	faults   = flag.Int("faults", 0, "how many faults to cause, those of earlier runs included; 0: a short test of the harness")
+	clusters = flag.Int("clusters", 4, "how many clusters run side by side")
 	lockTTL  = flag.Duration("ttl", 5*time.Second, "the TTL of the lock: edgeraft allows no less with default settings")
 	within   = flag.Duration("within", 24*time.Hour, "begin no fault after this time")
 	output   = flag.String("results", "", "a file to which results are added, and with which a later run goes on")
@@ -40,7 +38,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// TestLocks compares the systems. Without -faults, each system has one power cut.
+// TestLocks causes the faults. Without -faults, it makes one power cut.
 func TestLocks(t *testing.T) {
 	dir := t.TempDir()
 	name, perCluster := *output, (*faults+*clusters-1) / *clusters
@@ -52,39 +50,32 @@ func TestLocks(t *testing.T) {
 		t.Fatal(err)
 	}
 	end := time.Now().Add(*within)
-	names := strings.Split(*systems, ",")
+	s := buildEdgeraft(t, *lockTTL)
+	if *faults == 0 {
+		c := newCluster(t, s, false)
+		c.settle(*lockTTL)
+		c.befall(fault{kind: powerOff, holder: true, lasts: *lockTTL / 10}, result{}, all)
+	}
 	t.Run("side by side", func(t *testing.T) {
-		for _, name := range names {
-			s := newSystem(t, name, *lockTTL)
-			if *faults == 0 {
-				t.Run(name, func(t *testing.T) {
-					t.Parallel()
-					c := newCluster(t, s, false)
-					c.settle(*lockTTL)
-					c.befall(fault{kind: powerOff, holder: true, lasts: *lockTTL / 10}, result{}, all)
-				})
-				continue
-			}
-			for seed := range uint64(*clusters) {
-				t.Run(fmt.Sprintf("%s/%d", name, seed), func(t *testing.T) {
-					t.Parallel()
-					from := all.done(name, *lockTTL, seed)
-					if from >= perCluster {
-						return
-					}
-					c := newCluster(t, s, seed == clocksOf)
-					c.settle(*lockTTL)
-					next := sequence(seed, from, *lockTTL)
-					for n := from; n < perCluster && time.Now().Before(end); n++ {
-						c.befall(next(), result{Seed: seed, Number: n}, all)
-					}
-				})
-			}
+		for seed := range uint64(*clusters) {
+			t.Run(fmt.Sprint(seed), func(t *testing.T) {
+				t.Parallel()
+				from := all.done(*lockTTL, seed)
+				if from >= perCluster {
+					return
+				}
+				c := newCluster(t, s, seed == clocksOf)
+				c.settle(*lockTTL)
+				next := sequence(seed, from, *lockTTL)
+				for n := from; n < perCluster && time.Now().Before(end); n++ {
+					c.befall(next(), result{Seed: seed, Number: n}, all)
+				}
+			})
 		}
 	})
-	fmt.Print(all.table(names, *lockTTL))
+	fmt.Print(all.table(*lockTTL))
 	for _, one := range all.all {
-		if one.System == "edgeraft" && one.Overlaps > 0 {
+		if one.Overlaps > 0 {
 			t.Errorf("two copies ran under edgeraft's lock: %+v", one)
 		}
 	}
@@ -112,7 +103,7 @@ func (c *cluster) befall(f fault, r result, to *results) {
 	c.pass(f.lasts)
 	kind.mend(d)
 	r.Endless = c.settle(*lockTTL)
-	r.System, r.TTL, r.Fault, r.Lasted = c.system.name(), *lockTTL, kind.name, f.lasts
+	r.TTL, r.Fault, r.Lasted = *lockTTL, kind.name, f.lasts
 	all := c.runs()
 	r.Needless = f.harmless(*lockTTL) && c.newest().PID != before.PID
 	r.Watched = runs.Now() - from

@@ -16,7 +16,6 @@ import (
 
 // result is the result of one fault. The file of results has one line of JSON for each fault.
 type result struct {
-	System string        `json:"system"`
 	TTL    time.Duration `json:"ttl_ns"`
 	Seed   uint64        `json:"seed"`
 	Number int           `json:"number"` // the number of the fault in the sequence of the seed
@@ -79,18 +78,18 @@ func (r *results) add(one result) error {
 }
 
 // done returns the number of faults of a sequence that have a result.
-func (r *results) done(system string, ttl time.Duration, seed uint64) (n int) {
+func (r *results) done(ttl time.Duration, seed uint64) (n int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, one := range r.all {
-		if one.System == system && one.TTL == ttl && one.Seed == seed {
+		if one.TTL == ttl && one.Seed == seed {
 			n = max(n, one.Number+1)
 		}
 	}
 	return n
 }
 
-// summary has the totals of a system.
+// summary has the totals of some faults.
 type summary struct {
 	faults, overlaps, endless int // overlaps: the number of faults with an overlap
 	needless                  int
@@ -114,39 +113,27 @@ func (s *summary) add(one result) {
 	s.overlap, s.gap = max(s.overlap, one.Overlap), max(s.gap, one.Gap)
 }
 
-// table returns the table of the README, and one row for each kind of fault.
-func (r *results) table(systems []string, ttl time.Duration) string {
+// table has a row for each kind of fault, and one for all.
+func (r *results) table(ttl time.Duration) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var b, causes strings.Builder
-	fmt.Fprintf(&b, "TTL %v\n| system | faults | overlaps | longest overlap | longest gap | needless stops | time served |\n| --- | --- | --- | --- | --- | --- | --- |\n", ttl)
-	for _, system := range systems {
-		var all summary
-		kind := map[string]*summary{}
+	var b strings.Builder
+	row := func(name string, includes func(result) bool) {
+		var s summary
 		for _, one := range r.all {
-			if one.System != system || one.TTL != ttl {
-				continue
-			}
-			all.add(one)
-			if kind[one.Fault] == nil {
-				kind[one.Fault] = &summary{}
-			}
-			kind[one.Fault].add(one)
-		}
-		overlaps := fmt.Sprint(all.overlaps)
-		if all.endless > 0 {
-			overlaps += fmt.Sprintf(", of these %d without end", all.endless)
-		}
-		fmt.Fprintf(&b, "| %s | %d | %s | %.1f s | %.1f s (%.2f TTL) | %d | %.1f %% |\n",
-			system, all.faults, overlaps, all.overlap.Seconds(), all.gap.Seconds(), float64(all.gap)/float64(ttl),
-			all.needless, 100*float64(all.served)/float64(max(all.watched, 1)))
-		for _, k := range kinds {
-			if s := kind[k.name]; s != nil {
-				fmt.Fprintf(&causes, "%-11s %-21s %3d faults %3d overlaps %5.1f s, gap %4.1f s, %d needless stops\n", system, k.name, s.faults, s.overlaps, s.overlap.Seconds(), s.gap.Seconds(), s.needless)
+			if one.TTL == ttl && includes(one) {
+				s.add(one)
 			}
 		}
+		fmt.Fprintf(&b, "| %s | %d | %d | %d | %.1f s | %.1f s | %d | %.1f %% |\n", name, s.faults, s.overlaps, s.endless,
+			s.overlap.Seconds(), s.gap.Seconds(), s.needless, 100*float64(s.served)/float64(max(s.watched, 1)))
 	}
-	return b.String() + "\n" + causes.String()
+	fmt.Fprintf(&b, "TTL %v\n| fault | count | overlaps | endless ones | longest overlap | longest gap | needless stops | time served |\n", ttl)
+	for _, k := range kinds {
+		row(k.name, func(one result) bool { return one.Fault == k.name })
+	}
+	row("all", func(result) bool { return true })
+	return b.String()
 }
 
 // served returns for how long at least one copy existed between two times. all is in order of the starts.
@@ -166,7 +153,7 @@ func (c *cluster) keepLogs(r result, all []runs.Run) {
 	if *output == "" {
 		return
 	}
-	name := fmt.Sprintf("%s.%s-%d-%d.log", *output, r.System, r.Seed, r.Number)
+	name := fmt.Sprintf("%s.%d-%d.log", *output, r.Seed, r.Number)
 	var b strings.Builder
 	fmt.Fprintf(&b, "%+v\n", r)
 	for _, one := range all[max(len(all)-8, 0):] {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -22,24 +21,23 @@ var (
 // situations are everyday troubles of small devices. Their times suit a TTL of 10 s.
 var situations = []struct {
 	name  string
-	own   bool // needs edgeraft's socket
 	cause func(c *cluster, owner *device)
 }{
-	{"cards stall for 15 s", true, func(c *cluster, owner *device) {
+	{"cards stall for 15 s", func(c *cluster, owner *device) {
 		for _, d := range c.devices {
 			d.disk.stall(time.Now().Add(15 * time.Second))
 		}
 		_, _ = owner.agent().Put(c.t.Context(), "door", []byte("open"), client.PutOptions{}) // times out after 10 s
 		c.pass(5 * time.Second)
 	}},
-	{"20 % loss", false, func(c *cluster, _ *device) {
+	{"20 % loss", func(c *cluster, _ *device) {
 		c.net.Loss(20)
 		c.pass(*lossFor)
 		c.net.Loss(0)
 	}},
-	{"switch away for 4 s", false, func(c *cluster, _ *device) { c.withoutSwitch(4 * time.Second) }},
-	{"switch away for 20 s", false, func(c *cluster, _ *device) { c.withoutSwitch(20 * time.Second) }},
-	{"all devices reboot", false, func(c *cluster, _ *device) {
+	{"switch away for 4 s", func(c *cluster, _ *device) { c.withoutSwitch(4 * time.Second) }},
+	{"switch away for 20 s", func(c *cluster, _ *device) { c.withoutSwitch(20 * time.Second) }},
+	{"all devices reboot", func(c *cluster, _ *device) {
 		for _, d := range c.devices {
 			d.killAll()
 		}
@@ -47,7 +45,7 @@ var situations = []struct {
 			d.powerOn()
 		}
 	}},
-	{"leader dies, fsync 1 s", true, func(c *cluster, owner *device) {
+	{"leader dies, fsync 1 s", func(c *cluster, owner *device) {
 		leader := c.devices[owner.i%devices]
 		leader.lead()
 		c.onSlowCards(func() {
@@ -56,16 +54,16 @@ var situations = []struct {
 			c.net.Heal()
 		})
 	}},
-	{"following agent restarts, fsync 1 s", true, func(c *cluster, owner *device) {
+	{"following agent restarts, fsync 1 s", func(c *cluster, owner *device) {
 		c.devices[owner.i%devices].lead()
 		c.onSlowCards(owner.restartServer)
 	}},
-	{"leading agent restarts, fsync 1 s", true, func(c *cluster, owner *device) {
+	{"leading agent restarts, fsync 1 s", func(c *cluster, owner *device) {
 		owner.lead()
 		c.onSlowCards(owner.restartServer)
 	}},
-	{"server away for 8 s", false, func(_ *cluster, owner *device) { owner.withoutServer(8 * time.Second) }},
-	{"server crashes every 8 s", false, func(c *cluster, owner *device) {
+	{"server away for 8 s", func(_ *cluster, owner *device) { owner.withoutServer(8 * time.Second) }},
+	{"server crashes every 8 s", func(c *cluster, owner *device) {
 		for range 3 {
 			owner.withoutServer(6 * time.Second)
 			c.pass(2 * time.Second)
@@ -76,43 +74,38 @@ var situations = []struct {
 // TestSteady counts how often each situation stops the program, and moves it to another device.
 func TestSteady(t *testing.T) {
 	if *rounds == 0 {
-		t.Skip("a measurement, which needs -rounds; scripts/compare-locks.sh runs it")
+		t.Skip("a measurement, which needs -rounds; bench/locks.sh runs it")
 	}
 	const ttl = 10 * time.Second
-	for name := range strings.SplitSeq(*systems, ",") {
-		s := newSystem(t, name, ttl)
-		for _, situation := range situations {
-			if situation.own && name != "edgeraft" {
-				continue
-			}
-			t.Run(name+" "+situation.name, func(t *testing.T) {
-				t.Parallel()
-				c := newCluster(t, s, false)
+	s := buildEdgeraft(t, ttl)
+	for _, situation := range situations {
+		t.Run(situation.name, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, s, false)
+			c.settle(ttl)
+			from := runs.Now()
+			var stops, moves int
+			for range *rounds {
+				c.pass(rand.N(time.Second))
+				before := c.newest()
+				situation.cause(c, c.devices[before.Device-1])
 				c.settle(ttl)
-				from := runs.Now()
-				var stops, moves int
-				for range *rounds {
-					c.pass(rand.N(time.Second))
-					before := c.newest()
-					situation.cause(c, c.devices[before.Device-1])
-					c.settle(ttl)
-					if c.newest().PID != before.PID {
-						stops++
-					}
-					if c.newest().Device != before.Device {
-						moves++
-					}
+				if c.newest().PID != before.PID {
+					stops++
 				}
-				all := c.runs()
-				to := runs.Now()
-				overlaps := len(runs.Overlaps(all))
-				fmt.Printf("%-10s %-36s %d rounds, %d stops, %d moves, %d overlaps, longest gap %.1f s, %.1f %% served\n", name, situation.name,
-					*rounds, stops, moves, overlaps, runs.LongestGap(all, from, to).Seconds(), 100*served(all, from, to).Seconds()/(to-from).Seconds())
-				if name == "edgeraft" && overlaps > 0 {
-					t.Error("two copies ran under edgeraft's lock")
+				if c.newest().Device != before.Device {
+					moves++
 				}
-			})
-		}
+			}
+			all := c.runs()
+			to := runs.Now()
+			overlaps := len(runs.Overlaps(all))
+			fmt.Printf("%-36s %d rounds, %d stops, %d moves, %d overlaps, longest gap %.1f s, %.1f %% served\n", situation.name,
+				*rounds, stops, moves, overlaps, runs.LongestGap(all, from, to).Seconds(), 100*served(all, from, to).Seconds()/(to-from).Seconds())
+			if overlaps > 0 {
+				t.Error("two copies ran under edgeraft's lock")
+			}
+		})
 	}
 }
 

@@ -80,7 +80,7 @@ func (d device) end(since written) (written, error) {
 func devices(t *testing.T, n int) []device {
 	t.Helper()
 	if *mounts == "" {
-		t.Skip("a measurement; scripts/compare-storage.sh runs it")
+		t.Skip("a measurement; bench/compare-storage.sh runs it")
 	}
 	names := strings.Split(*mounts, ",")
 	if len(names) < n {

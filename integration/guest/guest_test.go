@@ -194,3 +194,20 @@ func (s *site) bootAgain() {
 	s.startWriterInGuest()
 	s.awaitRetainedMessage()
 }
+
+var systemName = flag.String("system", "bookworm", "the system of the guest: bookworm, bullseye, bookworm-mixed or trixie-16k")
+
+func chosenSystem(t *testing.T) system {
+	t.Helper()
+	s, ok := systems[*systemName]
+	if !ok {
+		t.Fatalf("unknown system %q", *systemName)
+	}
+	return s
+}
+
+// TestImage lets scripts/test.sh fill the cache beside other steps, so that TestGuest has only the boot left.
+func TestImage(t *testing.T) {
+	card := filepath.Join(chosenSystem(t).image(t), "card.img")
+	execute(t, exec.Command("e2fsck", "-fn", card))
+}

@@ -20,87 +20,87 @@ ExecStart=/bin/sh -c 'edgeraft put house/pump %H && ! edgeraft invite && exec sl
 // TestLimitedSockets begins with the package of a release that had none.
 func TestLimitedSockets(t *testing.T) {
 	t.Parallel()
-	s := newCustomSite(t, newest, "96b4109", func(*machine) {})
-	deb := buildPackage(t, "0.0.1")
-	for _, m := range s.machines {
-		m.put(deb, "/root/edgeraft.deb")
-		m.write("/etc/systemd/system/pump.service", pumpUnit)
+	s := NewCustomSite(t, Newest, "96b4109", func(*Machine) {})
+	deb := BuildPackage(t, "0.0.1")
+	for _, m := range s.Machines {
+		m.Put(deb, "/root/edgeraft.deb")
+		m.Write("/etc/systemd/system/pump.service", pumpUnit)
 	}
-	s.onAll("dpkg --install /root/edgeraft.deb && groupadd --gid 4711 pump")
-	awaitMembers(t, 3, s.machines)
+	s.OnAll("dpkg --install /root/edgeraft.deb && groupadd --gid 4711 pump")
+	AwaitMembers(t, 3, s.Machines)
 	s.step("the folder decides", s.grantForGroup)
 	s.step("a container", s.grantForContainer)
 	s.step("a service", s.grantForService)
 	s.step("boot and purge", s.grantThroughBootAndPurge)
 }
 
-func (s *site) grantForGroup() {
-	m := s.machines[0]
+func (s *Site) grantForGroup() {
+	m := s.Machines[0]
 	m.refuses("edgeraft access add pump --group edgeraft", "a group of its own")
-	m.keeps("systemctl show -p MainPID edgeraft", func() { m.says("umask 077; "+addPumpGrant, pumpSocket) })
-	m.says("stat -c '%U %G %a' /run/edgeraft-access/pump", "edgeraft pump 750")
-	m.says("edgeraft access add private && ! edgeraft status --json | grep access_failed")
-	m.says("chgrp users /run/edgeraft-access/private")
-	m.soon("edgeraft status --json || true", "is open to a group")
-	m.says("edgeraft access remove private")
-	m.says("chgrp users /run/edgeraft-access/pump && edgeraft access list", "instead of pump")
-	m.says("edgeraft access add pump")
+	m.keeps("systemctl show -p MainPID edgeraft", func() { m.Says("umask 077; "+addPumpGrant, pumpSocket) })
+	m.Says("stat -c '%U %G %a' /run/edgeraft-access/pump", "edgeraft pump 750")
+	m.Says("edgeraft access add private && ! edgeraft status --json | grep access_failed")
+	m.Says("chgrp users /run/edgeraft-access/private")
+	m.Soon("edgeraft status --json || true", "is open to a group")
+	m.Says("edgeraft access remove private")
+	m.Says("chgrp users /run/edgeraft-access/pump && edgeraft access list", "instead of pump")
+	m.Says("edgeraft access add pump")
 	const put = " --reuid nobody --clear-groups env EDGERAFT_CONFIG=/dev/null edgeraft put --socket " + pumpSocket + " house/pump on"
-	m.says("setpriv --regid pump" + put)
+	m.Says("setpriv --regid pump" + put)
 	m.refuses("setpriv --regid nogroup"+put, "its grant")
 }
 
-func (s *site) grantForContainer() {
-	m := s.machines[0]
-	m.says("docker run -d --name pump --network none --cap-drop ALL --group-add 4711 -v /run/edgeraft-access/pump:/run/edgeraft:ro " +
+func (s *Site) grantForContainer() {
+	m := s.Machines[0]
+	m.Says("docker run -d --name pump --network none --cap-drop ALL --group-add 4711 -v /run/edgeraft-access/pump:/run/edgeraft:ro " +
 		"-v /usr/bin/edgeraft:/bin/edgeraft:ro lab/busybox edgeraft watch --from 1")
-	m.soon("docker logs pump", "house/pump")
+	m.Soon("docker logs pump", "house/pump")
 	m.refuses("docker exec pump edgeraft invite", "limited to the grant pump")
 	m.keeps("docker inspect -f '{{.State.Status}} {{.State.StartedAt}}' pump", func() {
-		m.says("systemctl restart edgeraft && edgeraft put alarm/code 1234")
-		m.says("docker exec pump edgeraft put house/pump restarted")
-		m.soon("docker logs pump", "restarted")
-		m.says("edgeraft access add pump --lock pump")
-		m.says("docker exec pump edgeraft lock pump -- edgeraft put house/pump locked")
-		m.soon("docker logs pump", "locked")
+		m.Says("systemctl restart edgeraft && edgeraft put alarm/code 1234")
+		m.Says("docker exec pump edgeraft put house/pump restarted")
+		m.Soon("docker logs pump", "restarted")
+		m.Says("edgeraft access add pump --lock pump")
+		m.Says("docker exec pump edgeraft lock pump -- edgeraft put house/pump locked")
+		m.Soon("docker logs pump", "locked")
 	})
-	m.says("! docker logs pump | grep alarm/code")
-	m.says("docker rm -f pump")
+	m.Says("! docker logs pump | grep alarm/code")
+	m.Says("docker rm -f pump")
 }
 
-func (s *site) grantForService() {
-	holder := s.machines[0]
-	standby := s.machines[1]
+func (s *Site) grantForService() {
+	holder := s.Machines[0]
+	standby := s.Machines[1]
 	holder.refuses("edgeraft service add pump --access pump --allow-socket", "would limit nothing")
-	holder.write("/etc/systemd/system/boss.service", "[Service]\nExecStart=/bin/sleep infinity\n")
-	holder.says("edgeraft service add boss --access pump --dry-run", "boss.service runs as root")
-	holder.write("/etc/systemd/system/member.service", "[Service]\nUser=member\nExecStart=/bin/sleep infinity\n")
-	holder.says("useradd --system -G edgeraft member && edgeraft service add member --access pump --dry-run", "member.service has the group edgeraft")
-	holder.says("! edgeraft service add pump --access pump --dry-run 2>&1 | grep 'main socket'")
-	holder.says("edgeraft service add pump --access pump")
-	holder.soon("edgeraft get house/pump", holder.name())
+	holder.Write("/etc/systemd/system/boss.service", "[Service]\nExecStart=/bin/sleep infinity\n")
+	holder.Says("edgeraft service add boss --access pump --dry-run", "boss.service runs as root")
+	holder.Write("/etc/systemd/system/member.service", "[Service]\nUser=member\nExecStart=/bin/sleep infinity\n")
+	holder.Says("useradd --system -G edgeraft member && edgeraft service add member --access pump --dry-run", "member.service has the group edgeraft")
+	holder.Says("! edgeraft service add pump --access pump --dry-run 2>&1 | grep 'main socket'")
+	holder.Says("edgeraft service add pump --access pump")
+	holder.Soon("edgeraft get house/pump", holder.Name())
 	standby.refuses("edgeraft service add pump", "the grant pump is missing")
-	standby.says(addPumpGrant + " --lock pump && edgeraft service add pump")
-	s.holder("pump", holder, standby)
+	standby.Says(addPumpGrant + " --lock pump && edgeraft service add pump")
+	s.Holder("pump", holder, standby)
 
 	for _, c := range []struct{ change, reason string }{{"--propose", "other rights"}, {"--propose=false --group users", "a new group"}} {
-		standby.says("edgeraft access add pump " + c.change)
-		s.awaitState(holder, "pump", "a standby with "+c.reason, func(found api.Service) bool {
+		standby.Says("edgeraft access add pump " + c.change)
+		s.AwaitState(holder, "pump", "a standby with "+c.reason, func(found api.Service) bool {
 			return slices.ContainsFunc(found.Standbys, func(b api.Standby) bool { return !b.Ready && strings.Contains(b.Reason, c.reason) })
 		})
 	}
-	standby.says("edgeraft service add pump")
-	s.holder("pump", holder, standby)
-	holder.says("edgeraft service move pump " + standby.name())
-	holder.soon("edgeraft get house/pump", standby.name())
+	standby.Says("edgeraft service add pump")
+	s.Holder("pump", holder, standby)
+	holder.Says("edgeraft service move pump " + standby.Name())
+	holder.Soon("edgeraft get house/pump", standby.Name())
 }
 
-func (s *site) grantThroughBootAndPurge() {
-	m := s.machines[2]
-	m.says(addPumpGrant + " && edgeraft access add gone && edgeraft access remove gone")
-	s.cutPower(m)
-	s.powerOn(m)
-	m.soon("edgeraft get --socket "+pumpSocket+" house/pump", s.machines[1].name())
-	m.says("test ! -e /run/edgeraft-access/gone")
-	m.says("dpkg --purge edgeraft && ! ls /etc /etc/tmpfiles.d /run | grep -e '^edgeraft$' -e edgeraft-access")
+func (s *Site) grantThroughBootAndPurge() {
+	m := s.Machines[2]
+	m.Says(addPumpGrant + " && edgeraft access add gone && edgeraft access remove gone")
+	s.CutPower(m)
+	s.PowerOn(m)
+	m.Soon("edgeraft get --socket "+pumpSocket+" house/pump", s.Machines[1].Name())
+	m.Says("test ! -e /run/edgeraft-access/gone")
+	m.Says("dpkg --purge edgeraft && ! ls /etc /etc/tmpfiles.d /run | grep -e '^edgeraft$' -e edgeraft-access")
 }

@@ -40,104 +40,104 @@ for dir in /var/lib/hub /etc/hub /var/log/hub /var/cache/hub; do install -d -o h
 echo a >/var/lib/hub/state; echo a >/etc/hub/hub.toml; systemctl daemon-reload`
 
 // mountOnEach reboots each machine with a folder of the test at the same path.
-func (s *site) mountOnEach(path string, folder func() string) {
+func (s *Site) mountOnEach(path string, folder func() string) {
 	var off sync.WaitGroup
-	for _, m := range s.machines {
-		m.command.Args = append(m.command.Args, "--bind="+folder()+":"+path)
+	for _, m := range s.Machines {
+		m.Command.Args = append(m.Command.Args, "--bind="+folder()+":"+path)
 		off.Go(m.powerOff)
 	}
 	off.Wait()
-	s.powerOn(s.machines...)
+	s.PowerOn(s.Machines...)
 }
 
 func TestAutoData(t *testing.T) {
 	t.Parallel()
-	needSystemd(t)
+	NeedSystemd(t)
 	nas := filepath.Join(t.TempDir(), "nas")
 	lab.Share(t, nas)
-	s := newSite(t, newest)
+	s := NewSite(t, Newest)
 	s.mountOnEach("/mnt/nas", func() string { return nas })
-	first, standby := s.machines[0], s.machines[1]
-	for _, m := range s.machines {
-		m.write("/srv/media/compose.yaml", mediaFile)
-		m.write("/etc/systemd/system/hub.service", hubUnit)
-		m.write("/usr/local/bin/hub", hubScript)
-		m.write("/etc/systemd/system/idle.service", "[Service]\nExecStart=/bin/sleep infinity\n")
+	first, standby := s.Machines[0], s.Machines[1]
+	for _, m := range s.Machines {
+		m.Write("/srv/media/compose.yaml", mediaFile)
+		m.Write("/etc/systemd/system/hub.service", hubUnit)
+		m.Write("/usr/local/bin/hub", hubScript)
+		m.Write("/etc/systemd/system/idle.service", "[Service]\nExecStart=/bin/sleep infinity\n")
 	}
-	s.onAll(hubFolders)
-	first.soon("edgeraft status", "Everything is fine.")
+	s.OnAll(hubFolders)
+	first.Soon("edgeraft status", "Everything is fine.")
 
 	s.step("units", func() {
-		first.says("systemctl start hub idle mariadb nginx")
-		out := first.says("edgeraft service add hub --unit hub --unit idle --data auto",
+		first.Says("systemctl start hub idle mariadb nginx")
+		out := first.Says("edgeraft service add hub --unit hub --unit idle --data auto",
 			"has chosen /var/lib/hub", "has chosen /etc/hub", "idle.service: edgeraft cannot tell")
 		if strings.Count(out, "has chosen") != 2 {
 			t.Errorf("it chooses too much:\n%s", out)
 		}
-		first.says("install -d -o hub /srv/late")
-		first.says("mkdir -p /srv/deep/er && edgeraft service add hub --data /srv/deep/er")
+		first.Says("install -d -o hub /srv/late")
+		first.Says("mkdir -p /srv/deep/er && edgeraft service add hub --data /srv/deep/er")
 		standby.refuses("edgeraft service add hub", "there is no folder /srv/deep,")
-		first.says("edgeraft service add mariadb", "/var/lib/mysql stays behind")
-		first.says("edgeraft service remove mariadb && systemctl stop mariadb")
+		first.Says("edgeraft service add mariadb", "/var/lib/mysql stays behind")
+		first.Says("edgeraft service remove mariadb && systemctl stop mariadb")
 		first.refuses("rm /var/www/html/* && edgeraft service add nginx --data auto", "has found no file in /var/www/html")
-		first.says("echo a >/var/www/html/a && edgeraft service add nginx --data auto", "nginx --data=/var/www/html\n")
+		first.Says("echo a >/var/www/html/a && edgeraft service add nginx --data auto", "nginx --data=/var/www/html\n")
 	})
 	s.step("a folder behind root's link", func() {
-		first.says("mv /var/lib/mosquitto /opt/queue && ln -s /opt/queue /var/lib/mosquitto && echo kept >/opt/queue/note && systemctl start mosquitto")
+		first.Says("mv /var/lib/mosquitto /opt/queue && ln -s /opt/queue /var/lib/mosquitto && echo kept >/opt/queue/note && systemctl start mosquitto")
 		for _, data := range []string{"auto", "/var/lib/mosquitto", "/opt/queue"} {
-			first.says("edgeraft service add mosquitto --data= --data "+data, "--data=/opt/queue")
-			standby.says("edgeraft service add mosquitto; true")
-			first.soon("edgeraft service status mosquitto; true", "/var/lib/mosquitto does not lead to the copy in /opt/queue")
+			first.Says("edgeraft service add mosquitto --data= --data "+data, "--data=/opt/queue")
+			standby.Says("edgeraft service add mosquitto; true")
+			first.Soon("edgeraft service status mosquitto; true", "/var/lib/mosquitto does not lead to the copy in /opt/queue")
 		}
-		standby.says("mount --bind /opt/queue /var/lib/mosquitto")
-		s.holder("mosquitto", first, standby)
-		first.says("edgeraft service move mosquitto " + standby.name())
-		standby.says("cat /var/lib/mosquitto/note", "kept")
-		standby.says("edgeraft service add mosquitto --data /var/lib/mosquitto", "mosquitto --data=/opt/queue\n", "/var/lib/mosquitto follows")
+		standby.Says("mount --bind /opt/queue /var/lib/mosquitto")
+		s.Holder("mosquitto", first, standby)
+		first.Says("edgeraft service move mosquitto " + standby.Name())
+		standby.Says("cat /var/lib/mosquitto/note", "kept")
+		standby.Says("edgeraft service add mosquitto --data /var/lib/mosquitto", "mosquitto --data=/opt/queue\n", "/var/lib/mosquitto follows")
 	})
 	s.step("a link that is made later", func() {
-		standby.says("ln -s /opt/queue /var/lib/later && edgeraft service restart mosquitto")
-		first.soon("edgeraft status; true", "/var/lib/later leads to its data")
-		standby.says("edgeraft service add mosquitto")
-		first.soon("edgeraft service status mosquitto; true", "/var/lib/later does not lead to the copy")
-		first.soon("! edgeraft status | grep 'leads to its data'", "")
-		first.says("ln -sT /opt/queue /var/lib/later")
-		s.holder("mosquitto", first, standby)
+		standby.Says("ln -s /opt/queue /var/lib/later && edgeraft service restart mosquitto")
+		first.Soon("edgeraft status; true", "/var/lib/later leads to its data")
+		standby.Says("edgeraft service add mosquitto")
+		first.Soon("edgeraft service status mosquitto; true", "/var/lib/later does not lead to the copy")
+		first.Soon("! edgeraft status | grep 'leads to its data'", "")
+		first.Says("ln -sT /opt/queue /var/lib/later")
+		s.Holder("mosquitto", first, standby)
 	})
 	s.step("another folder does not overwrite the accepted one", func() {
-		standby.says("mkdir /srv/other && head -c 50000 /dev/urandom >/srv/other/new && edgeraft service add mosquitto --data=")
-		standby.says("edgeraft service add mosquitto --data /srv/other")
-		first.soon("edgeraft status --json; true", "other folders than this device has accepted")
-		first.says("test ! -e /opt/queue/new && cat /opt/queue/note", "kept")
+		standby.Says("mkdir /srv/other && head -c 50000 /dev/urandom >/srv/other/new && edgeraft service add mosquitto --data=")
+		standby.Says("edgeraft service add mosquitto --data /srv/other")
+		first.Soon("edgeraft status --json; true", "other folders than this device has accepted")
+		first.Says("test ! -e /opt/queue/new && cat /opt/queue/note", "kept")
 	})
 	s.step("leaving with PostgreSQL", func() {
-		standby.says("systemctl enable postgresql && edgeraft service add postgresql && edgeraft service remove postgresql", "sudo systemctl disable postgresql.service")
-		standby.says("systemctl disable postgresql && edgeraft service add postgresql && edgeraft service remove postgresql --keep-running", "is enabled now")
+		standby.Says("systemctl enable postgresql && edgeraft service add postgresql && edgeraft service remove postgresql", "sudo systemctl disable postgresql.service")
+		standby.Says("systemctl disable postgresql && edgeraft service add postgresql && edgeraft service remove postgresql --keep-running", "is enabled now")
 	})
 	s.step("mounts", func() {
-		first.says("mkdir /mnt/nas/movies /srv/music && truncate -s 101M /srv/music/a.flac && cd /srv/media && docker compose up -d")
+		first.Says("mkdir /mnt/nas/movies /srv/music && truncate -s 101M /srv/music/a.flac && cd /srv/media && docker compose up -d")
 		const add = "edgeraft service add media --compose /srv/media "
 		first.refuses(add+"--data /var/lib/docker/volumes", "belongs to Docker")
 		first.refuses(add+"--data /var/log", "belongs to the system")
 		first.refuses("edgeraft lock --files /var/lib/edgeraft x -- true", "belongs to this device")
-		first.says(add+"--data auto",
+		first.Says(add+"--data auto",
 			" --data=/var/lib/docker/volumes/media_data/_data --data=/usr/local/shop ", "has chosen /srv/media/scans$,", "/srv/media/mail stays behind",
 			"/mnt/nas/movies stays behind, because other devices may share",
 			"/srv/music stays behind, because it is a media library",
 			"/var/lib/docker/volumes stays behind", "/var/log stays behind", "Docker's socket")
-		first.says("echo yes | script --quiet --return --command '"+add+"--data auto' /dev/null", "Shall each standby keep a copy?", "has chosen /srv/music")
-		first.says("touch /usr/local/shop/late")
+		first.Says("echo yes | script --quiet --return --command '"+add+"--data auto' /dev/null", "Shall each standby keep a copy?", "has chosen /srv/music")
+		first.Says("touch /usr/local/shop/late")
 	})
 	s.step("a folder that both devices mount", func() {
-		first.says("edgeraft service add nginx --data /mnt/nas/movies", "runs here")
+		first.Says("edgeraft service add nginx --data /mnt/nas/movies", "runs here")
 		standby.refuses("edgeraft service add nginx", "/mnt/nas/movies is the very folder that the holder writes")
-		first.says("edgeraft service stop nginx")
+		first.Says("edgeraft service stop nginx")
 		standby.refuses("edgeraft service add nginx", "/mnt/nas/movies is the very folder")
 	})
 	s.step("data that is written elsewhere", func() {
-		standby.soon("edgeraft status; true", "data in /srv/late stays behind")
-		standby.soon("edgeraft service status media; true", "data in /app/db stays behind")
-		first.says("edgeraft service add hub --accept /srv/late")
-		standby.soon("! edgeraft service status hub | grep 'stays behind'", "")
+		standby.Soon("edgeraft status; true", "data in /srv/late stays behind")
+		standby.Soon("edgeraft service status media; true", "data in /app/db stays behind")
+		first.Says("edgeraft service add hub --accept /srv/late")
+		standby.Soon("! edgeraft service status hub | grep 'stays behind'", "")
 	})
 }

@@ -36,18 +36,18 @@ while kill -0 $!; do wait; done
 
 func TestServiceCommands(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, oldest)
-	for _, m := range s.machines {
-		m.write("/etc/systemd/system/wiki.service", wikiUnit)
-		m.write("/usr/local/bin/wiki", wikiProgram)
+	s := NewSite(t, Oldest)
+	for _, m := range s.Machines {
+		m.Write("/etc/systemd/system/wiki.service", wikiUnit)
+		m.Write("/usr/local/bin/wiki", wikiProgram)
 	}
-	s.onAll("chmod +x /usr/local/bin/wiki && mkdir -p /srv/a /srv/b && useradd -G edgeraft pi")
+	s.OnAll("chmod +x /usr/local/bin/wiki && mkdir -p /srv/a /srv/b && useradd -G edgeraft pi")
 	// Small distributions have no D-Bus daemon.
-	s.machines[2].says("systemctl mask --now dbus.socket dbus.service")
+	s.Machines[2].Says("systemctl mask --now dbus.socket dbus.service")
 	s.step("refusals", s.refusals)
 	s.step("an old wrapper that may not signal its program", s.withoutCapKill)
 	s.step("add", s.addWiki)
-	defer s.forbidOverlaps("wiki", "redis-server")()
+	defer s.ForbidOverlaps("wiki", "redis-server")()
 	s.step("the unit as it is", s.unitAsItIs)
 	s.step("stop, start, test", s.stopAndStart)
 	s.step("a changed definition", s.redefine)
@@ -56,19 +56,19 @@ func TestServiceCommands(t *testing.T) {
 	s.step("a supervisor that hangs or dies", s.loseSupervisor)
 	s.step("pin", s.pin)
 	s.step("remove", func() {
-		for _, m := range s.machines {
-			m.says("edgeraft service remove wiki && ! find /etc/systemd/system /etc/edgeraft/services -mindepth 1 | grep -e edgeraft-service -e services/")
+		for _, m := range s.Machines {
+			m.Says("edgeraft service remove wiki && ! find /etc/systemd/system /etc/edgeraft/services -mindepth 1 | grep -e edgeraft-service -e services/")
 		}
-		s.machines[0].soon("edgeraft service status", "no services")
+		s.Machines[0].Soon("edgeraft service status", "no services")
 	})
 }
 
-func (s *site) refusals() {
-	m := s.machines[0]
-	m.write("/usr/local/bin/shop", "#!/bin/sh\ncd /srv && exec docker compose \\\n up\n")
-	m.write("/etc/systemd/system/shop.service", "[Service]\nExecStart=/usr/local/bin/shop\n")
+func (s *Site) refusals() {
+	m := s.Machines[0]
+	m.Write("/usr/local/bin/shop", "#!/bin/sh\ncd /srv && exec docker compose \\\n up\n")
+	m.Write("/etc/systemd/system/shop.service", "[Service]\nExecStart=/usr/local/bin/shop\n")
 	const traces = "find /etc/systemd/system /etc/edgeraft; edgeraft service status; systemctl show -p MainPID redis-server"
-	before := m.says("systemctl start redis-server; " + traces)
+	before := m.Says("systemctl start redis-server; " + traces)
 	for options, text := range map[string]string{
 		"nothing":                        "there is no service nothing",
 		"edgeraft":                       "belongs to edgeraft itself",
@@ -81,148 +81,148 @@ func (s *site) refusals() {
 	} {
 		m.refuses("edgeraft service add "+options, text)
 	}
-	if after := m.says(traces); after != before {
-		s.t.Errorf("a refusal changed something:\n%s\n%s", before, after)
+	if after := m.Says(traces); after != before {
+		s.T.Errorf("a refusal changed something:\n%s\n%s", before, after)
 	}
 }
 
 // withoutCapKill has a unit like Debian's openvpn-server@.service: root without CAP_KILL, and a program
 // that changes its user. Only systemd's watchdog can end it.
-func (s *site) withoutCapKill() {
-	pair := s.machines[:2]
-	defer s.forbidOverlaps("vpn")()
+func (s *Site) withoutCapKill() {
+	pair := s.Machines[:2]
+	defer s.ForbidOverlaps("vpn")()
 	for _, m := range pair {
-		m.write("/etc/systemd/system/vpn.service",
+		m.Write("/etc/systemd/system/vpn.service",
 			"[Service]\nCapabilityBoundingSet=CAP_SETUID CAP_DAC_OVERRIDE\nExecStart=/usr/bin/setpriv --reuid=nobody /usr/local/bin/vpn 100000\n")
-		m.says("cp /bin/sleep /usr/local/bin/vpn")
+		m.Says("cp /bin/sleep /usr/local/bin/vpn")
 		m.addAsBefore("vpn")
-		m.says("systemctl start vpn")
+		m.Says("systemctl start vpn")
 	}
-	s.holder("vpn", pair...)
-	pair[0].says("edgeraft service move vpn device-2 && ! pgrep --exact vpn")
-	s.on(pair, "edgeraft service remove vpn")
+	s.Holder("vpn", pair...)
+	pair[0].Says("edgeraft service move vpn device-2 && ! pgrep --exact vpn")
+	s.On(pair, "edgeraft service remove vpn")
 }
 
-func (s *site) addWiki() {
-	one, two, three := s.machines[0], s.machines[1], s.machines[2]
-	two.says("systemctl start redis-server")
+func (s *Site) addWiki() {
+	one, two, three := s.Machines[0], s.Machines[1], s.Machines[2]
+	two.Says("systemctl start redis-server")
 	// The check passes only as the user of the unit, and in its folder.
-	one.says("edgeraft service add wiki --unit redis-server --unit wiki --ip 10.77.0.70/24 --check 'test -O log'", "wiki runs here")
-	three.soon("edgeraft why; true", "wiki on device-2: redis-server.service runs unprotected")
-	two.says("edgeraft service add wiki", "--unit=redis-server.service --unit=wiki.service", "--ip=10.77.0.70/24", "ready standby")
-	three.says("edgeraft service add --all --follow", "ready standby")
-	three.soon("edgeraft status", "Everything is fine.")
+	one.Says("edgeraft service add wiki --unit redis-server --unit wiki --ip 10.77.0.70/24 --check 'test -O log'", "wiki runs here")
+	three.Soon("edgeraft why; true", "wiki on device-2: redis-server.service runs unprotected")
+	two.Says("edgeraft service add wiki", "--unit=redis-server.service --unit=wiki.service", "--ip=10.77.0.70/24", "ready standby")
+	three.Says("edgeraft service add --all --follow", "ready standby")
+	three.Soon("edgeraft status", "Everything is fine.")
 
 	one.refuses("edgeraft service add nginx --ip 10.77.0.70/24", "belongs to the service wiki")
 	one.refuses("edgeraft service add redis-server", "belongs to the service wiki")
-	two.soon("runuser -u pi -- edgeraft service status wiki", "running on device-1\n  device-2: ready\n  device-3: ready")
+	two.Soon("runuser -u pi -- edgeraft service status wiki", "running on device-1\n  device-2: ready\n  device-3: ready")
 	for _, line := range []string{"service stop wiki", "service logs wiki", "drain device-1", "lock wiki -- true"} {
 		two.refuses("runuser -u pi -- edgeraft "+line, "only root")
 	}
 }
 
-func (s *site) unitAsItIs() {
-	m := s.holder("wiki")
-	m.soon("cat /var/lib/wiki/log", "prepared wiki token")
-	m.says("systemctl reload wiki")
-	m.soon("cat /var/lib/wiki/log", "reloaded")
-	m.says("cd /var/lib/wiki && touch slow && edgeraft service move wiki && rm slow && cat log", "socket no\nreloaded\nsaved PONG\nresult success")
+func (s *Site) unitAsItIs() {
+	m := s.Holder("wiki")
+	m.Soon("cat /var/lib/wiki/log", "prepared wiki token")
+	m.Says("systemctl reload wiki")
+	m.Soon("cat /var/lib/wiki/log", "reloaded")
+	m.Says("cd /var/lib/wiki && touch slow && edgeraft service move wiki && rm slow && cat log", "socket no\nreloaded\nsaved PONG\nresult success")
 
-	m = s.holder("wiki")
-	m.says("systemctl stop wiki")
-	s.holder("wiki", without(s.machines, m)...)
-	m.soon("edgeraft service status wiki", m.name()+": not ready")
-	m.says("systemctl start wiki")
+	m = s.Holder("wiki")
+	m.Says("systemctl stop wiki")
+	s.Holder("wiki", Without(s.Machines, m)...)
+	m.Soon("edgeraft service status wiki", m.Name()+": not ready")
+	m.Says("systemctl start wiki")
 }
 
-func (s *site) stopAndStart() {
-	home := s.holder("wiki")
-	other := without(s.machines, home)[0]
-	other.says("edgeraft service restart wiki", "runs on "+home.name())
-	s.t.Log(other.says("edgeraft service test wiki", "to device-1", "to device-2", "to device-3", "back on "+home.name()))
-	other.says("edgeraft service logs wiki", home.name(), "PONG")
-	other.says("edgeraft service stop wiki && edgeraft status", "wiki is stopped.")
-	s.onAll("! pgrep --exact 'wiki|redis-server'")
-	other.says("edgeraft service start wiki", "runs on")
+func (s *Site) stopAndStart() {
+	home := s.Holder("wiki")
+	other := Without(s.Machines, home)[0]
+	other.Says("edgeraft service restart wiki", "runs on "+home.Name())
+	s.T.Log(other.Says("edgeraft service test wiki", "to device-1", "to device-2", "to device-3", "back on "+home.Name()))
+	other.Says("edgeraft service logs wiki", home.Name(), "PONG")
+	other.Says("edgeraft service stop wiki && edgeraft status", "wiki is stopped.")
+	s.OnAll("! pgrep --exact 'wiki|redis-server'")
+	other.Says("edgeraft service start wiki", "runs on")
 }
 
 // redefine adds two folders one after the other. The third device follows by itself, and the second waits for root.
-func (s *site) redefine() {
-	one, two, three := s.machines[0], s.machines[1], s.machines[2]
-	one.says("edgeraft service move wiki device-1 && echo A >/srv/a/a && echo B >/srv/b/b")
-	one.says("edgeraft service add wiki --files /srv/a && edgeraft service add wiki --files /srv/b", "--files=/srv/a --files=/srv/b")
-	one.soon("edgeraft service status wiki", "device-2: not ready: the definition has changed (folders)")
-	three.soon("edgeraft service", "/srv/b")
-	s.holder("wiki", one, three)
-	three.says("edgeraft service move wiki device-3 && echo /srv/a/* /srv/b/* $(cat /srv/a/a /srv/b/b)", "/srv/a/a /srv/b/b A B")
-	three.says("edgeraft service add wiki --files=")
-	s.on([]*machine{one, two, two}, "edgeraft service add wiki") // two at once wait for each other
+func (s *Site) redefine() {
+	one, two, three := s.Machines[0], s.Machines[1], s.Machines[2]
+	one.Says("edgeraft service move wiki device-1 && echo A >/srv/a/a && echo B >/srv/b/b")
+	one.Says("edgeraft service add wiki --files /srv/a && edgeraft service add wiki --files /srv/b", "--files=/srv/a --files=/srv/b")
+	one.Soon("edgeraft service status wiki", "device-2: not ready: the definition has changed (folders)")
+	three.Soon("edgeraft service", "/srv/b")
+	s.Holder("wiki", one, three)
+	three.Says("edgeraft service move wiki device-3 && echo /srv/a/* /srv/b/* $(cat /srv/a/a /srv/b/b)", "/srv/a/a /srv/b/b A B")
+	three.Says("edgeraft service add wiki --files=")
+	s.On([]*Machine{one, two, two}, "edgeraft service add wiki") // two at once wait for each other
 }
 
-func (s *site) crashLoop() {
-	m := s.holder("wiki")
-	other := without(s.machines, m)[0]
-	m.says("touch /var/lib/wiki/broken && systemctl kill --signal=KILL --kill-whom=main wiki")
-	other.soon("edgeraft service status wiki | grep 'failing on'", "exit code 7: cannot read the pages")
-	other.says("edgeraft service move wiki")
-	other.soon("edgeraft service status wiki", m.name()+": not ready: it failed here")
-	m.says("rm /var/lib/wiki/broken && edgeraft service add wiki", "ready standby")
+func (s *Site) crashLoop() {
+	m := s.Holder("wiki")
+	other := Without(s.Machines, m)[0]
+	m.Says("touch /var/lib/wiki/broken && systemctl kill --signal=KILL --kill-whom=main wiki")
+	other.Soon("edgeraft service status wiki | grep 'failing on'", "exit code 7: cannot read the pages")
+	other.Says("edgeraft service move wiki")
+	other.Soon("edgeraft service status wiki", m.Name()+": not ready: it failed here")
+	m.Says("rm /var/lib/wiki/broken && edgeraft service add wiki", "ready standby")
 }
 
-func (s *site) drain() {
-	m := s.holder("wiki")
-	other := without(s.machines, m)[0]
-	other.says("edgeraft drain "+m.name(), "wiki runs on")
+func (s *Site) drain() {
+	m := s.Holder("wiki")
+	other := Without(s.Machines, m)[0]
+	other.Says("edgeraft drain "+m.Name(), "wiki runs on")
 	m.powerOff()
-	s.powerOn(m)
-	m.soon("edgeraft service", "the device is drained")
+	s.PowerOn(m)
+	m.Soon("edgeraft service", "the device is drained")
 	m.refuses("edgeraft lock --try job -- true", "drained")
-	other.says("edgeraft undrain " + m.name())
+	other.Says("edgeraft undrain " + m.Name())
 }
 
 // loseSupervisor leaves the end of the service to systemd alone: the signal also reaches the guard. A
 // slow stop and a cut cable make sure that only a kill ends it before a standby starts.
-func (s *site) loseSupervisor() {
+func (s *Site) loseSupervisor() {
 	for _, signal := range []string{"STOP", "KILL"} {
-		m := s.holder("wiki")
-		m.says("touch /var/lib/wiki/slow && pkill -" + signal + " --full 'edgeraft service-(guard|supervise) wiki$'")
-		s.net.Unplug(m.i, true)
-		s.holder("wiki", without(s.machines, m)...)
-		s.net.Unplug(m.i, false)
-		m.says("rm /var/lib/wiki/slow")
+		m := s.Holder("wiki")
+		m.Says("touch /var/lib/wiki/slow && pkill -" + signal + " --full 'edgeraft service-(guard|supervise) wiki$'")
+		s.Net.Unplug(m.Number, true)
+		s.Holder("wiki", Without(s.Machines, m)...)
+		s.Net.Unplug(m.Number, false)
+		m.Says("rm /var/lib/wiki/slow")
 	}
 }
 
-func (s *site) pin() {
+func (s *Site) pin() {
 	const process = "pgrep --exact redis-server"
-	m := s.holder("wiki")
-	others := without(s.machines, m)
+	m := s.Holder("wiki")
+	others := Without(s.Machines, m)
 	other := others[0]
-	before := m.says(process)
-	other.says("edgeraft service pin wiki")
+	before := m.Says(process)
+	other.Says("edgeraft service pin wiki")
 	other.refuses("edgeraft service move wiki", "is pinned")
-	m.soon("ls /etc/edgeraft/services/wiki", "pin.json")
-	s.net.Unplug(m.i, true)
-	other.soon("edgeraft why; true", "which does not answer") // after more than two TTLs
-	s.net.Unplug(m.i, false)
-	s.holder("wiki", other, others[1], m)
-	other.says("edgeraft service unpin wiki")
-	if after := m.says(process); after != before {
-		s.t.Errorf("Redis was process %s before the pin, and is %s after it", before, after)
+	m.Soon("ls /etc/edgeraft/services/wiki", "pin.json")
+	s.Net.Unplug(m.Number, true)
+	other.Soon("edgeraft why; true", "which does not answer") // after more than two TTLs
+	s.Net.Unplug(m.Number, false)
+	s.Holder("wiki", other, others[1], m)
+	other.Says("edgeraft service unpin wiki")
+	if after := m.Says(process); after != before {
+		s.T.Errorf("Redis was process %s before the pin, and is %s after it", before, after)
 	}
 
-	other.says("edgeraft service pin wiki")
-	m.soon("ls /etc/edgeraft/services/wiki", "pin.json")
-	s.net.Mute(m.i, true)
-	s.cutPower(m)
-	s.powerOn(m)
-	m.soon("redis-cli -h 10.77.0.70 ping", "PONG")
-	s.cutPower(m)
-	s.net.Mute(m.i, false)
-	s.awaitState(other, "wiki", "is not heard", func(found api.Service) bool { return found.State == api.ServiceUnknown })
+	other.Says("edgeraft service pin wiki")
+	m.Soon("ls /etc/edgeraft/services/wiki", "pin.json")
+	s.Net.Mute(m.Number, true)
+	s.CutPower(m)
+	s.PowerOn(m)
+	m.Soon("redis-cli -h 10.77.0.70 ping", "PONG")
+	s.CutPower(m)
+	s.Net.Mute(m.Number, false)
+	s.AwaitState(other, "wiki", "is not heard", func(found api.Service) bool { return found.State == api.ServiceUnknown })
 	other.refuses("edgeraft service unpin --force wiki", "--yes")
-	other.says("edgeraft service unpin --force --yes wiki")
-	s.holder("wiki", others...)
-	s.powerOn(m)
-	s.holder("wiki")
+	other.Says("edgeraft service unpin --force --yes wiki")
+	s.Holder("wiki", others...)
+	s.PowerOn(m)
+	s.Holder("wiki")
 }

@@ -35,8 +35,8 @@ chmod +x usr/bin/diary; dpkg-deb --build . /tmp/diary.deb; dpkg --install /tmp/d
 
 func TestProjectsAreAdopted(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, newest)
-	s.onAll("useradd -m -G docker pi && echo 'pi ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/pi")
+	s := NewSite(t, Newest)
+	s.OnAll("useradd -m -G docker pi && echo 'pi ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/pi")
 	s.step("two files in one folder", s.twoFiles)
 	s.step("a project as its owner started it", s.adoptNotes)
 	s.step("standbys of that project", s.standbysOfNotes)
@@ -45,110 +45,110 @@ func TestProjectsAreAdopted(t *testing.T) {
 	s.step("files in stopped containers", s.stoppedContainers)
 }
 
-func (s *site) stoppedContainers() {
-	pair := s.machines[1:]
+func (s *Site) stoppedContainers() {
+	pair := s.Machines[1:]
 	for _, m := range pair {
-		m.write("/srv/album/compose.yaml", "services:\n  app"+loneContainer)
+		m.Write("/srv/album/compose.yaml", "services:\n  app"+loneContainer)
 	}
-	s.on(pair, `cd /srv/album && docker compose up -d &&
+	s.On(pair, `cd /srv/album && docker compose up -d &&
 		docker compose exec -T app sh -c 'mkdir /app /pics; : >/app/empty; ln -s /www /app/link; echo 1 >"/pics/a & b"' && docker compose stop`)
 	const add = "edgeraft service add album --compose /srv/album"
 	pair[0].refuses(add, "such as /pics/a & b in the container app. Copy")
-	pair[0].says("docker start album-app-1 && docker exec album-app-1 rm -r /pics && docker stop album-app-1 && "+add, "runs here")
+	pair[0].Says("docker start album-app-1 && docker exec album-app-1 rm -r /pics && docker stop album-app-1 && "+add, "runs here")
 	pair[1].refuses("edgeraft service add album", "docker compose down")
-	pair[1].says(`docker cp "album-app-1:/pics/a & b" /root/kept && cd /srv/album && docker compose down && edgeraft service add album`, "ready standby")
+	pair[1].Says(`docker cp "album-app-1:/pics/a & b" /root/kept && cd /srv/album && docker compose down && edgeraft service add album`, "ready standby")
 }
 
-func (s *site) sharedNetwork() {
-	m := s.machines[2]
-	m.write("/srv/vpn/compose.yaml", `services:
+func (s *Site) sharedNetwork() {
+	m := s.Machines[2]
+	m.Write("/srv/vpn/compose.yaml", `services:
   vpn: {image: lab/busybox, command: sleep 100000, stop_signal: SIGKILL, ports: ["8081:80"]}
   web: {image: lab/busybox, command: httpd -f -h /www, stop_signal: SIGKILL, network_mode: "service:vpn"}
 `)
-	m.write("/srv/jail/compose.yaml", "services:\n  app: {image: lab/busybox, cgroup_parent: jail.slice, volumes: ['.:/config']}\n")
+	m.Write("/srv/jail/compose.yaml", "services:\n  app: {image: lab/busybox, cgroup_parent: jail.slice, volumes: ['.:/config']}\n")
 	const plan = "edgeraft service add jail --compose /srv/jail --data auto --dry-run"
 	m.refuses(plan, "--accept jail.slice")
-	m.says(plan+" --accept jail.slice", "--exclude=/compose.yaml", "--exclude=/.env")
+	m.Says(plan+" --accept jail.slice", "--exclude=/compose.yaml", "--exclude=/.env")
 	m.refuses("cd /srv/vpn && docker compose up -d vpn && edgeraft service add vpn --compose .", "would start web")
-	m.says("cd /srv/vpn && docker compose up -d && edgeraft service add vpn --compose .")
-	m.says("kill -KILL $(docker inspect -f '{{.State.Pid}}' vpn-vpn-1)")
-	m.soon("journalctl --unit edgeraft-service@vpn", "it starts again")
-	m.soon("curl -fsS http://localhost:8081/", "hello")
+	m.Says("cd /srv/vpn && docker compose up -d && edgeraft service add vpn --compose .")
+	m.Says("kill -KILL $(docker inspect -f '{{.State.Pid}}' vpn-vpn-1)")
+	m.Soon("journalctl --unit edgeraft-service@vpn", "it starts again")
+	m.Soon("curl -fsS http://localhost:8081/", "hello")
 }
 
-func (s *site) twoFiles() {
-	m := s.machines[0]
-	m.write("/srv/docker/dns.yml", "services:\n  dns"+loneContainer)
-	m.write("/srv/docker/wiki.yml", "services:\n  wiki"+loneContainer)
+func (s *Site) twoFiles() {
+	m := s.Machines[0]
+	m.Write("/srv/docker/dns.yml", "services:\n  dns"+loneContainer)
+	m.Write("/srv/docker/wiki.yml", "services:\n  wiki"+loneContainer)
 	const wiki = "docker inspect -f '{{.Id}} {{.State.StartedAt}} {{.State.Status}}' docker-wiki-1"
-	m.says("cd /srv/docker && docker compose -f dns.yml up -d && docker compose -f wiki.yml up -d")
-	before := m.says(wiki)
+	m.Says("cd /srv/docker && docker compose -f dns.yml up -d && docker compose -f wiki.yml up -d")
+	before := m.Says(wiki)
 	m.refuses("edgeraft service add dns --compose /srv/docker/dns.yml", "the container docker-wiki-1 runs in the project")
-	m.says("edgeraft service add dns --compose /srv/docker/dns.yml --compose /srv/docker/wiki.yml --dry-run", "stop dns, wiki", "Nothing was changed")
-	m.says("edgeraft service add dns --compose /srv/docker/dns.yml --accept docker-wiki-1 && edgeraft service restart dns")
-	m.says("cd /srv/docker && sed s/wiki/late/ wiki.yml >late.yml && docker compose -f late.yml up -d")
-	m.soon("edgeraft service status dns", "the container docker-late-1 runs in the project")
-	m.says("edgeraft service remove dns")
-	m.says(wiki, before)
-	m.says("docker rm --force docker-wiki-1 docker-late-1")
+	m.Says("edgeraft service add dns --compose /srv/docker/dns.yml --compose /srv/docker/wiki.yml --dry-run", "stop dns, wiki", "Nothing was changed")
+	m.Says("edgeraft service add dns --compose /srv/docker/dns.yml --accept docker-wiki-1 && edgeraft service restart dns")
+	m.Says("cd /srv/docker && sed s/wiki/late/ wiki.yml >late.yml && docker compose -f late.yml up -d")
+	m.Soon("edgeraft service status dns", "the container docker-late-1 runs in the project")
+	m.Says("edgeraft service remove dns")
+	m.Says(wiki, before)
+	m.Says("docker rm --force docker-wiki-1 docker-late-1")
 }
 
-func (s *site) adoptNotes() {
-	for _, m := range s.machines {
-		m.write("/home/pi/notes/compose.yaml", notesFile)
-		m.write("/home/pi/notes/.env", "WORD='se$cret'\nPHOTOS=/mnt/"+m.name()+"\n")
+func (s *Site) adoptNotes() {
+	for _, m := range s.Machines {
+		m.Write("/home/pi/notes/compose.yaml", notesFile)
+		m.Write("/home/pi/notes/.env", "WORD='se$cret'\nPHOTOS=/mnt/"+m.Name()+"\n")
 	}
-	s.onAll("chown -R pi /home/pi")
-	m := s.machines[0]
+	s.OnAll("chown -R pi /home/pi")
+	m := s.Machines[0]
 	const up = "docker compose -p shop --profile tools up -d"
 	const asPi, add = "cd /home/pi/notes && runuser -u pi -- ", "sudo edgeraft service add notes --compose . --data auto"
-	m.says("echo 1 >/home/pi/notes/app.conf && " + asPi + "env MODE=wild " + up)
-	m.says("docker exec shop-app-1 sh -c 'for d in notes site photos store; do echo $d >/$d/file; done'")
+	m.Says("echo 1 >/home/pi/notes/app.conf && " + asPi + "env MODE=wild " + up)
+	m.Says("docker exec shop-app-1 sh -c 'for d in notes site photos store; do echo $d >/$d/file; done'")
 	m.refuses(asPi+add, "the variable MODE of app would change")
 	m.refuses("echo 'MODE=${UNSET}wild' >>/home/pi/notes/.env && "+asPi+add, "variables that are not set: UNSET")
-	s.onAll("echo MODE=wild >>/home/pi/notes/.env && sed -i /UNSET/d /home/pi/notes/.env")
+	s.OnAll("echo MODE=wild >>/home/pi/notes/.env && sed -i /UNSET/d /home/pi/notes/.env")
 	m.refuses("docker exec shop-tool-1 sh -c 'mkdir /config; echo 1 >/config/settings' && "+asPi+add, "/config/settings in the container tool")
 	m.refuses("docker exec shop-tool-1 rm -r /config && "+asPi+"env HOST=other "+up+" && "+asPi+add, "the container shop-tool-1 has other options")
-	m.says(asPi + up)
-	m.says(asPi+add, "--project-name shop --profile tools", "are /home/pi", "runs here")
-	m.says("docker exec shop-app-1 cat /notes/file /site/file /photos/file /store/file /run/secrets/word", "notes\nsite\nphotos\nstore\nse$cret")
-	if got := m.says("docker ps --format '{{.Names}}' | sort | xargs"); got != "shop-app-1 shop-tool-1" {
-		s.t.Errorf("these containers run: %s", got)
+	m.Says(asPi + up)
+	m.Says(asPi+add, "--project-name shop --profile tools", "are /home/pi", "runs here")
+	m.Says("docker exec shop-app-1 cat /notes/file /site/file /photos/file /store/file /run/secrets/word", "notes\nsite\nphotos\nstore\nse$cret")
+	if got := m.Says("docker ps --format '{{.Names}}' | sort | xargs"); got != "shop-app-1 shop-tool-1" {
+		s.T.Errorf("these containers run: %s", got)
 	}
 }
 
-func (s *site) standbysOfNotes() {
-	one, two := s.machines[0], s.machines[1]
+func (s *Site) standbysOfNotes() {
+	one, two := s.Machines[0], s.Machines[1]
 	const status = "edgeraft service status notes"
-	two.says("edgeraft service add notes")
-	one.soon(status, "device-2: not ready: the container app would mount /mnt/device-2 at /photos, and the copy is in /mnt/device-1")
-	two.says("sed -i s/device-2/device-1/ /home/pi/notes/.env && edgeraft service add notes")
-	one.soon(status, "device-2: not ready: the container app needs /home/pi/notes/app.conf")
-	two.says("echo 2 >/home/pi/notes/app.conf")
-	one.soon("edgeraft why; true", "No standby would run notes as it runs now")
-	one.says(status, "/home/pi/notes/app.conf differs from that on device-1")
-	token := s.tokens([]stock{{name: "notes"}})
-	one.says("edgeraft service add notes --accept /home/pi/notes/app.conf")
-	one.soon("edgeraft status", "Everything is fine.")
-	if now := s.tokens([]stock{{name: "notes"}}); now != token {
-		s.t.Errorf("--accept has restarted the service: %s, %s", token, now)
+	two.Says("edgeraft service add notes")
+	one.Soon(status, "device-2: not ready: the container app would mount /mnt/device-2 at /photos, and the copy is in /mnt/device-1")
+	two.Says("sed -i s/device-2/device-1/ /home/pi/notes/.env && edgeraft service add notes")
+	one.Soon(status, "device-2: not ready: the container app needs /home/pi/notes/app.conf")
+	two.Says("echo 2 >/home/pi/notes/app.conf")
+	one.Soon("edgeraft why; true", "No standby would run notes as it runs now")
+	one.Says(status, "/home/pi/notes/app.conf differs from that on device-1")
+	token := s.tokens([]Stock{{Name: "notes"}})
+	one.Says("edgeraft service add notes --accept /home/pi/notes/app.conf")
+	one.Soon("edgeraft status", "Everything is fine.")
+	if now := s.tokens([]Stock{{Name: "notes"}}); now != token {
+		s.T.Errorf("--accept has restarted the service: %s, %s", token, now)
 	}
-	two.says("! grep -r 'se$cret' /etc/edgeraft/services/notes/holder.json && edgeraft service move notes device-2")
-	two.says("docker exec shop-app-1 cat /notes/file /site/file /photos/file /store/file", "notes\nsite\nphotos\nstore")
+	two.Says("! grep -r 'se$cret' /etc/edgeraft/services/notes/holder.json && edgeraft service move notes device-2")
+	two.Says("docker exec shop-app-1 cat /notes/file /site/file /photos/file /store/file", "notes\nsite\nphotos\nstore")
 }
 
-func (s *site) undoNotes() {
-	m := s.holder("notes", s.machines[:2]...)
+func (s *Site) undoNotes() {
+	m := s.Holder("notes", s.Machines[:2]...)
 	m.refuses("sed -i 's|/mnt/device-1|/mnt/new|' /home/pi/notes/.env && edgeraft service add notes", "would start on other data")
-	m.says("cd /home/pi/notes && sed -i 's|/mnt/new|/mnt/device-1|' .env && sed -i 's/sleep 100000/missing/' compose.yaml")
+	m.Says("cd /home/pi/notes && sed -i 's|/mnt/new|/mnt/device-1|' .env && sed -i 's/sleep 100000/missing/' compose.yaml")
 	m.refuses("edgeraft service add notes", "The change is undone, and notes runs as before")
-	s.holder("notes", s.machines[:2]...).says("docker exec shop-app-1 cat /photos/file", "photos")
+	s.Holder("notes", s.Machines[:2]...).Says("docker exec shop-app-1 cat /photos/file", "photos")
 }
 
 func TestUnitsAreCompared(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, newest)
-	s.onAll("useradd -m pi")
+	s := NewSite(t, Newest)
+	s.OnAll("useradd -m pi")
 	s.step("units that leave the fence", s.escapes)
 	s.step("a first add that fails", s.undoUnit)
 	s.step("a standby that cannot start", s.incompleteStandby)
@@ -156,8 +156,8 @@ func TestUnitsAreCompared(t *testing.T) {
 	s.step("an older program", s.olderProgram)
 }
 
-func (s *site) escapes() {
-	m := s.machines[0]
+func (s *Site) escapes() {
+	m := s.Machines[0]
 	for name, text := range map[string]string{
 		"kiosk.service":  "[Service]\nUser=pi\nPAMName=login\nExecStart=/bin/sh -c 'sleep 100000 & wait'\n",
 		"old.service":    "[Service]\nType=forking\nExecStart=/usr/bin/su - pi -c 'setsid -f sleep 100000'\n",
@@ -169,96 +169,96 @@ func (s *site) escapes() {
 		"jailed.service": "[Service]\nSlice=jail.slice\nExecStart=/bin/sleep 100000\n",
 		"web.socket":     "[Socket]\nListenStream=8099\n[Install]\nWantedBy=sockets.target\n",
 	} {
-		m.write("/etc/systemd/system/"+name, text)
+		m.Write("/etc/systemd/system/"+name, text)
 	}
-	m.write("/home/pi/.config/systemd/user/mine.service", "[Service]\nExecStart=/bin/sleep 100000\n")
-	m.says("systemctl enable --now web.socket && systemctl start scope web")
-	m.soon("systemctl is-active away.scope", "active")
+	m.Write("/home/pi/.config/systemd/user/mine.service", "[Service]\nExecStart=/bin/sleep 100000\n")
+	m.Says("systemctl enable --now web.socket && systemctl start scope web")
+	m.Soon("systemctl is-active away.scope", "active")
 	for name, text := range map[string]string{
 		"kiosk": "PAMName=login", "old": "login session with su", "scope": "runs in /system.slice/away.scope",
 		"mine": "is a user unit", "boss": "starts worker.service", "web": "disable --now web.socket", "jailed": "--accept jail.slice",
 	} {
 		m.refuses("edgeraft service add "+name, text)
 	}
-	m.says("systemctl disable --now web.socket && systemctl start client && edgeraft service add web", "client.service depends on web.service", "web runs here")
-	m.soon("systemctl is-active client", "active")
-	m.says("edgeraft service restart web")
-	m.soon("systemctl is-active client", "active")
-	m.says("edgeraft service remove web && edgeraft service add boss --unit boss --unit worker && edgeraft service remove boss")
+	m.Says("systemctl disable --now web.socket && systemctl start client && edgeraft service add web", "client.service depends on web.service", "web runs here")
+	m.Soon("systemctl is-active client", "active")
+	m.Says("edgeraft service restart web")
+	m.Soon("systemctl is-active client", "active")
+	m.Says("edgeraft service remove web && edgeraft service add boss --unit boss --unit worker && edgeraft service remove boss")
 
 	// The files of the earlier release start the installed program.
-	m.put(lab.ReleaseBinary(s.t, lab.ThirdRelease), "/root/third")
-	m.says("chmod +x /root/third && unshare --mount sh -c 'mount --bind /root/third /usr/bin/edgeraft && edgeraft service add kiosk'", "kiosk runs here")
-	m.soon("edgeraft service status kiosk", "running on device-1\n  no standby\n  warning on device-1: kiosk.service opens a login session")
-	m.says("mount --bind /root/third /usr/bin/edgeraft && systemctl restart edgeraft-service@kiosk; umount --lazy /usr/bin/edgeraft")
-	m.soon("edgeraft service status kiosk", "its supervisor is of an earlier release")
-	m.says("edgeraft service remove kiosk")
+	m.Put(lab.ReleaseBinary(s.T, lab.ThirdRelease), "/root/third")
+	m.Says("chmod +x /root/third && unshare --mount sh -c 'mount --bind /root/third /usr/bin/edgeraft && edgeraft service add kiosk'", "kiosk runs here")
+	m.Soon("edgeraft service status kiosk", "running on device-1\n  no standby\n  warning on device-1: kiosk.service opens a login session")
+	m.Says("mount --bind /root/third /usr/bin/edgeraft && systemctl restart edgeraft-service@kiosk; umount --lazy /usr/bin/edgeraft")
+	m.Soon("edgeraft service status kiosk", "its supervisor is of an earlier release")
+	m.Says("edgeraft service remove kiosk")
 }
 
-func (s *site) undoUnit() {
-	m := s.machines[0]
-	m.write("/etc/systemd/system/picky.service", "[Service]\nExecStart=/bin/sh -c 'test -z \"$$EDGERAFT_LOCK\" && exec sleep 100000'\n")
+func (s *Site) undoUnit() {
+	m := s.Machines[0]
+	m.Write("/etc/systemd/system/picky.service", "[Service]\nExecStart=/bin/sh -c 'test -z \"$$EDGERAFT_LOCK\" && exec sleep 100000'\n")
 	m.refuses("systemctl start picky && edgeraft service add picky", "The change is undone")
-	m.says("systemctl is-active picky && ! systemctl cat picky | grep edgeraft")
-	m.soon("edgeraft service status", "no services")
+	m.Says("systemctl is-active picky && ! systemctl cat picky | grep edgeraft")
+	m.Soon("edgeraft service status", "no services")
 }
 
-func (s *site) incompleteStandby() {
-	pair := s.machines[:2]
+func (s *Site) incompleteStandby() {
+	pair := s.Machines[:2]
 	const complete = "useradd hub && mkdir -p /opt/hub && echo A=1 >/etc/hub.env"
 	for _, m := range pair {
-		m.write("/etc/systemd/system/hub.service", "[Service]\nUser=hub\nEnvironmentFile=/etc/hub.env\nWorkingDirectory=/opt/hub\nExecStart=/bin/sleep 100000\n")
+		m.Write("/etc/systemd/system/hub.service", "[Service]\nUser=hub\nEnvironmentFile=/etc/hub.env\nWorkingDirectory=/opt/hub\nExecStart=/bin/sleep 100000\n")
 	}
-	pair[0].says(complete + " && edgeraft service add hub")
-	pair[1].says("edgeraft service add hub", "not ready", "the user hub", "/etc/hub.env", "/opt/hub")
-	pair[1].says(complete)
-	s.holder("hub", pair...)
-	s.on(pair, "edgeraft service remove hub")
+	pair[0].Says(complete + " && edgeraft service add hub")
+	pair[1].Says("edgeraft service add hub", "not ready", "the user hub", "/etc/hub.env", "/opt/hub")
+	pair[1].Says(complete)
+	s.Holder("hub", pair...)
+	s.On(pair, "edgeraft service remove hub")
 }
 
 // otherConfiguration also shows that stock packages make no difference, and that an equal standby goes first.
-func (s *site) otherConfiguration() {
-	one, two, three := s.machines[0], s.machines[1], s.machines[2]
+func (s *Site) otherConfiguration() {
+	one, two, three := s.Machines[0], s.Machines[1], s.Machines[2]
 	const more = "echo 'listener 1885' >/etc/mosquitto/conf.d/more.conf"
-	one.says("edgeraft service add mosquitto --prefer device-1")
-	s.on(s.machines[1:], "edgeraft service add mosquitto")
-	two.soon("edgeraft status", "Everything is fine.")
+	one.Says("edgeraft service add mosquitto --prefer device-1")
+	s.On(s.Machines[1:], "edgeraft service add mosquitto")
+	two.Soon("edgeraft status", "Everything is fine.")
 	// An upgrade of edgeraft renews the supervisor of a standby, and leaves that of the holder alone.
 	const supervisor = "systemctl show --value --property=InvocationID edgeraft-service@mosquitto"
-	two.soon("edgeraft service", "waits; mosquitto runs on")
-	holder, standby := one.says(supervisor), two.says(supervisor)
-	two.says("dpkg --install /root/edgeraft.deb")
-	two.soon(supervisor+" | grep -v "+standby, "")
-	two.soon("edgeraft status", "Everything is fine.")
-	one.says("dpkg --install /root/edgeraft.deb && "+supervisor, holder)
-	s.holder("mosquitto")
-	one.says(more + " && systemctl restart mosquitto")
+	two.Soon("edgeraft service", "waits; mosquitto runs on")
+	holder, standby := one.Says(supervisor), two.Says(supervisor)
+	two.Says("dpkg --install /root/edgeraft.deb")
+	two.Soon(supervisor+" | grep -v "+standby, "")
+	two.Soon("edgeraft status", "Everything is fine.")
+	one.Says("dpkg --install /root/edgeraft.deb && "+supervisor, holder)
+	s.Holder("mosquitto")
+	one.Says(more + " && systemctl restart mosquitto")
 	// A move chooses by what its own device has heard, so that device is the one to ask.
-	one.soon("edgeraft why; true", "No standby would run mosquitto as it runs now")
-	one.says("edgeraft service status mosquitto", "device-2: ready, but goes last: it lacks /etc/mosquitto/conf.d/more.conf, which device-1 has")
-	three.says(more)
-	one.soon("edgeraft status", "Everything is fine.")
-	one.says("edgeraft service move mosquitto", "to device-3")
-	one.says("edgeraft service stop mosquitto")
-	s.onAll("edgeraft service remove mosquitto")
+	one.Soon("edgeraft why; true", "No standby would run mosquitto as it runs now")
+	one.Says("edgeraft service status mosquitto", "device-2: ready, but goes last: it lacks /etc/mosquitto/conf.d/more.conf, which device-1 has")
+	three.Says(more)
+	one.Soon("edgeraft status", "Everything is fine.")
+	one.Says("edgeraft service move mosquitto", "to device-3")
+	one.Says("edgeraft service stop mosquitto")
+	s.OnAll("edgeraft service remove mosquitto")
 }
 
-func (s *site) olderProgram() {
-	one, two, three := s.machines[0], s.machines[1], s.machines[2]
-	for _, m := range s.machines {
-		m.write("/root/diary", diaryPackage)
+func (s *Site) olderProgram() {
+	one, two, three := s.Machines[0], s.Machines[1], s.Machines[2]
+	for _, m := range s.Machines {
+		m.Write("/root/diary", diaryPackage)
 	}
-	s.onAll("sh /root/diary 7")
-	one.says("systemctl start diary && edgeraft service add diary --data /var/lib/diary --ttl 6s")
-	s.on(s.machines[1:], "edgeraft service add diary")
-	one.says("sh /root/diary 10 && systemctl restart diary")
-	for _, m := range s.machines[1:] {
-		two.soon("edgeraft service status diary | grep "+m.name(), "it has an older diary (7) than device-1 (10)")
+	s.OnAll("sh /root/diary 7")
+	one.Says("systemctl start diary && edgeraft service add diary --data /var/lib/diary --ttl 6s")
+	s.On(s.Machines[1:], "edgeraft service add diary")
+	one.Says("sh /root/diary 10 && systemctl restart diary")
+	for _, m := range s.Machines[1:] {
+		two.Soon("edgeraft service status diary | grep "+m.Name(), "it has an older diary (7) than device-1 (10)")
 	}
-	two.soon("edgeraft why; true", "No standby would run diary as it runs now")
-	s.awaitCopies("diary")
-	s.cutPower(one)
-	two.soon("edgeraft service status diary | grep 'it failed here'", "it has an older diary (7) than device-1 (10)")
-	s.on([]*machine{two, three}, "sh /root/diary 10")
-	s.holder("diary", two, three)
+	two.Soon("edgeraft why; true", "No standby would run diary as it runs now")
+	s.AwaitCopies("diary")
+	s.CutPower(one)
+	two.Soon("edgeraft service status diary | grep 'it failed here'", "it has an older diary (7) than device-1 (10)")
+	s.On([]*Machine{two, three}, "sh /root/diary 10")
+	s.Holder("diary", two, three)
 }

@@ -11,17 +11,17 @@ import (
 )
 
 // asPi runs a command line as the user pi, in the home directory.
-func (m *machine) asPi(line string) string {
-	m.t.Helper()
+func (m *Machine) asPi(line string) string {
+	m.T.Helper()
 	return m.must("runuser", "--login", "pi", "--command", line)
 }
 
 // paste runs a command line as pi on a terminal, and gives the invitation at the prompt.
-func (m *machine) paste(line, invitation string) {
-	m.t.Helper()
-	ctx, cancel := context.WithTimeout(m.t.Context(), commandTime)
+func (m *Machine) paste(line, invitation string) {
+	m.T.Helper()
+	ctx, cancel := context.WithTimeout(m.T.Context(), commandTime)
 	defer cancel()
-	answerPrompt(m.t, m.inside(ctx, "runuser", "--login", "pi", "--command", onTerminal(line)), invitation)
+	answerPrompt(m.T, m.Inside(ctx, "runuser", "--login", "pi", "--command", onTerminal(line)), invitation)
 }
 
 // onTerminal returns a command line that runs another one on a terminal.
@@ -57,14 +57,14 @@ func answerPrompt(t testing.TB, cmd *exec.Cmd, invitation string) {
 
 // guard checks that a compromised agent cannot change its configuration, and cannot make root read
 // a file for it.
-func (m *machine) guard() {
-	m.t.Helper()
+func (m *Machine) guard() {
+	m.T.Helper()
 	if _, err := m.try("runuser", "-u", "edgeraft", "--", "sh", "-c", "echo >>/etc/edgeraft/edgeraft.toml || mv /etc/edgeraft/edgeraft.toml /etc/edgeraft/x"); err == nil {
-		m.t.Error("the agent's user may change the configuration")
+		m.T.Error("the agent's user may change the configuration")
 	}
 	out, _ := m.try("env", "EDGERAFT_TRANSPORTS=mqtt", "EDGERAFT_MQTT_BROKERS=mqtt://127.0.0.1:1", "EDGERAFT_MQTT_USER=x",
 		"EDGERAFT_MQTT_PASSWORD_FILE=/etc/shadow", "edgeraft", "doctor") // exit code 1: the broker is unreachable
 	if !strings.Contains(out, "the agent may not read a file") {
-		m.t.Errorf("doctor of root with a password file that only root may read: %s", out)
+		m.T.Errorf("doctor of root with a password file that only root may read: %s", out)
 	}
 }

@@ -19,46 +19,46 @@ const needsFlows = "[Service]\nExecStartPre=/usr/bin/test -s /home/pi/.node-red/
 func TestRestoreAfterCrashLoop(t *testing.T) {
 	t.Parallel()
 	const name = "nodered"
-	s := newSite(t, newest)
-	first := s.machines[0]
+	s := NewSite(t, Newest)
+	first := s.Machines[0]
 	s.installNodeRED()
-	for _, m := range s.machines {
-		m.write("/etc/systemd/system/nodered.service.d/flows.conf", needsFlows)
+	for _, m := range s.Machines {
+		m.Write("/etc/systemd/system/nodered.service.d/flows.conf", needsFlows)
 	}
-	first.write("/home/pi/.node-red/flows.json", diceFlow)
-	first.says("chown -R pi:pi /home/pi && systemctl daemon-reload")
-	first.says("edgeraft service add nodered --ip 10.77.0.14 --data /home/pi/.node-red", "runs here")
-	s.on(s.machines[1:], "edgeraft service add nodered")
+	first.Write("/home/pi/.node-red/flows.json", diceFlow)
+	first.Says("chown -R pi:pi /home/pi && systemctl daemon-reload")
+	first.Says("edgeraft service add nodered --ip 10.77.0.14 --data /home/pi/.node-red", "runs here")
+	s.On(s.Machines[1:], "edgeraft service add nodered")
 	const dice = "curl -fsS --max-time 5 http://10.77.0.14:1880/dice"
-	first.soon(dice, "6")
-	s.awaitCopies(name)
+	first.Soon(dice, "6")
+	s.AwaitCopies(name)
 
-	good := first.says("date '+%F %T'")
-	first.soon(fmt.Sprintf(`test "$(date '+%%F %%T')" != '%s'`, good), "") // --at counts whole seconds
-	first.says(": >/home/pi/.node-red/flows.json && systemctl kill --signal=KILL nodered")
+	good := first.Says("date '+%F %T'")
+	first.Soon(fmt.Sprintf(`test "$(date '+%%F %%T')" != '%s'`, good), "") // --at counts whole seconds
+	first.Says(": >/home/pi/.node-red/flows.json && systemctl kill --signal=KILL nodered")
 	began := time.Now()
 	tried := map[string]bool{}
 	var holder string
 	var moves int
-	lab.Eventually(t, "the service has failed on all devices", *crashTime+siteTime, func() error {
-		status, _ := first.status() // after an error there is no holder
+	lab.Eventually(t, "the service has failed on all devices", *crashTime+SiteTime, func() error {
+		status, _ := first.Status() // after an error there is no holder
 		if found, _ := service.Find(status.Services, name); found.Device != "" && found.Device != holder {
 			holder = found.Device
 			tried[holder] = true
 			moves++
 		}
-		if len(tried) < len(s.machines) || time.Since(began) < *crashTime {
-			return paced(fmt.Errorf("%d devices have tried", len(tried)))
+		if len(tried) < len(s.Machines) || time.Since(began) < *crashTime {
+			return Paced(fmt.Errorf("%d devices have tried", len(tried)))
 		}
 		return nil
 	})
-	for _, m := range s.machines {
-		m.soon("test -e /home/pi/.node-red/flows.json -a ! -s /home/pi/.node-red/flows.json", "")
+	for _, m := range s.Machines {
+		m.Soon("test -e /home/pi/.node-red/flows.json -a ! -s /home/pi/.node-red/flows.json", "")
 	}
 	t.Logf("%d moves in %.0f s of crashing", moves-1, time.Since(began).Seconds())
 	s.logRoom(name, "/home/pi/.node-red")
 
-	t.Log(first.says(fmt.Sprintf("edgeraft data restore %s --yes --at '%s'", name, good), "runs on that data"))
-	first.soon(dice, "6")
-	s.holder(name)
+	t.Log(first.Says(fmt.Sprintf("edgeraft data restore %s --yes --at '%s'", name, good), "runs on that data"))
+	first.Soon(dice, "6")
+	s.Holder(name)
 }

@@ -26,34 +26,34 @@ const shopTables = `create database shop; use shop;
 create table beats(id serial, at timestamp default now());
 create table orders(id serial, text blob) select seq as id, random_bytes(1000) as text from seq_1_to_10000`
 
-func (m *machine) number(line string) int {
-	m.t.Helper()
-	n, err := strconv.Atoi(m.says(line))
+func (m *Machine) number(line string) int {
+	m.T.Helper()
+	n, err := strconv.Atoi(m.Says(line))
 	if err != nil {
-		m.t.Fatal(err)
+		m.T.Fatal(err)
 	}
 	return n
 }
 
 // logRoom logs the figures of a service's saved states. It returns the size of the data, and the most room
 // that edgeraft takes beside it on a device.
-func (s *site) logRoom(name, folder string) (data, most int) {
-	data = s.machines[0].number("du --summarize --bytes " + folder + " | cut -f 1")
-	for _, m := range s.machines {
+func (s *Site) logRoom(name, folder string) (data, most int) {
+	data = s.Machines[0].number("du --summarize --bytes " + folder + " | cut -f 1")
+	for _, m := range s.Machines {
 		var room int
-		lab.Eventually(s.t, "du on "+m.name(), siteTime, func() error { // files may vanish under it
-			out, err := m.sh("du --summarize --block-size=1 " + service.DataDir)
+		lab.Eventually(s.T, "du on "+m.Name(), SiteTime, func() error { // files may vanish under it
+			out, err := m.Shell("du --summarize --block-size=1 " + service.DataDir)
 			if err == nil {
 				_, err = fmt.Sscan(out, &room)
 			}
 			return err
 		})
-		s.t.Logf("%s has %d bytes in %s", m.name(), room, service.DataDir)
+		s.T.Logf("%s has %d bytes in %s", m.Name(), room, service.DataDir)
 		most = max(most, room)
 	}
-	list := s.machines[0].says("edgeraft data list " + name)
-	s.t.Logf("%d bytes of data; %d saved states, of which %d are kept and %d only for export:\n%s",
-		data, len(s.machines[0].states(name)), strings.Count(list, "KEPT"), strings.Count(list, "only for export"), list)
+	list := s.Machines[0].Says("edgeraft data list " + name)
+	s.T.Logf("%d bytes of data; %d saved states, of which %d are kept and %d only for export:\n%s",
+		data, len(s.Machines[0].states(name)), strings.Count(list, "KEPT"), strings.Count(list, "only for export"), list)
 	return data, most
 }
 
@@ -61,53 +61,53 @@ func (s *site) logRoom(name, folder string) (data, most int) {
 func TestDatabaseThroughPowerCuts(t *testing.T) {
 	t.Parallel()
 	const name = "mariadb"
-	s := newSite(t, newest)
-	first := s.machines[0]
-	first.says("systemctl start mariadb && mariadb -e '" + shopTables + "'")
+	s := NewSite(t, Newest)
+	first := s.Machines[0]
+	first.Says("systemctl start mariadb && mariadb -e '" + shopTables + "'")
 	const checksum = "mariadb shop -Ne 'checksum table orders'"
-	orders := first.says(checksum)
-	first.says("edgeraft service add mariadb --data /var/lib/mysql", "runs here")
-	for _, m := range s.machines {
-		m.write("/etc/systemd/system/insert.service", insertUnit)
+	orders := first.Says(checksum)
+	first.Says("edgeraft service add mariadb --data /var/lib/mysql", "runs here")
+	for _, m := range s.Machines {
+		m.Write("/etc/systemd/system/insert.service", insertUnit)
 	}
-	s.onAll("systemctl enable --now insert")
-	s.on(s.machines[1:], "edgeraft service add mariadb")
+	s.OnAll("systemctl enable --now insert")
+	s.On(s.Machines[1:], "edgeraft service add mariadb")
 
-	s.holder(name)
+	s.Holder(name)
 	for _, saved := range first.states(name) {
 		if saved.Reason == history.Initial { // the standbys' files from apt
-			first.says(fmt.Sprint("edgeraft data drop mariadb --id ", saved.ID))
+			first.Says(fmt.Sprint("edgeraft data drop mariadb --id ", saved.ID))
 		}
 	}
 
 	const beats = "mariadb shop -Ne 'select count(*) from beats'"
 	for cut := range *cutCount {
 		s.step(fmt.Sprint("cut ", cut+1), func() {
-			holder := s.holder(name)
+			holder := s.Holder(name)
 			had := holder.number(beats)
-			s.awaitCopies(name)
-			holder.soon(fmt.Sprintf("test $(%s) -gt %d", beats, had+1), "") // so that the holder may be ahead
-			s.cutPower(holder)
-			next := s.holder(name, without(s.machines, holder)...)
-			next.says(checksum, orders)
-			next.says("mariadb shop -Ne 'check table beats'", "status\tOK")
+			s.AwaitCopies(name)
+			holder.Soon(fmt.Sprintf("test $(%s) -gt %d", beats, had+1), "") // so that the holder may be ahead
+			s.CutPower(holder)
+			next := s.Holder(name, Without(s.Machines, holder)...)
+			next.Says(checksum, orders)
+			next.Says("mariadb shop -Ne 'check table beats'", "status\tOK")
 			if has := next.number(beats); has < had {
 				t.Errorf("%d rows were copied, and %d are left", had, has)
 			}
-			s.powerOn(holder)
+			s.PowerOn(holder)
 		})
 	}
-	s.holder(name)
+	s.Holder(name)
 	if data, most := s.logRoom(name, "/var/lib/mysql"); most >= data {
 		t.Errorf("a device has %d bytes beside %d bytes of data", most, data)
 	}
 	lab.Eventually(t, "no finding is left but the notes about the last seconds", settleTime, func() error {
-		status, err := first.status()
+		status, err := first.Status()
 		for _, f := range status.Findings {
 			if f.Code != api.WarningDataUnsent {
 				err = fmt.Errorf("%+v", f)
 			}
 		}
-		return paced(err)
+		return Paced(err)
 	})
 }

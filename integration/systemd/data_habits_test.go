@@ -38,16 +38,16 @@ func exported(name, file string) string {
 }
 
 // awaitTroubles waits until the findings that need a person have exactly these codes.
-func (s *site) awaitTroubles(codes ...string) (troubles []api.Finding) {
-	s.t.Helper()
-	lab.Eventually(s.t, fmt.Sprint("the troubles are ", codes), siteTime, func() error {
-		status, err := s.machines[0].status()
+func (s *Site) awaitTroubles(codes ...string) (troubles []api.Finding) {
+	s.T.Helper()
+	lab.Eventually(s.T, fmt.Sprint("the troubles are ", codes), SiteTime, func() error {
+		status, err := s.Machines[0].Status()
 		if err != nil {
-			return paced(err)
+			return Paced(err)
 		}
 		troubles = slices.DeleteFunc(status.Findings, func(x api.Finding) bool { return !x.NeedsPerson() })
 		if !slices.EqualFunc(troubles, codes, func(x api.Finding, code string) bool { return x.Code == code }) {
-			return paced(fmt.Errorf("%+v", troubles))
+			return Paced(fmt.Errorf("%+v", troubles))
 		}
 		return nil
 	})
@@ -56,88 +56,88 @@ func (s *site) awaitTroubles(codes ...string) (troubles []api.Finding) {
 
 func TestOwnerChangesData(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, newest)
+	s := NewSite(t, Newest)
 	s.mountOnEach("/srv/card", func() string { return lab.NewCard(t, t.TempDir(), 176).Dir })
-	one := s.machines[0]
-	two := s.machines[1]
-	three := s.machines[2]
+	one := s.Machines[0]
+	two := s.Machines[1]
+	three := s.Machines[2]
 	s.step("add", func() {
-		for _, m := range s.machines {
-			m.write("/etc/systemd/system/notes.service", "[Service]\nExecStart=/bin/sleep infinity\n")
-			m.write("/srv/album/compose.yaml", albumFile)
+		for _, m := range s.Machines {
+			m.Write("/etc/systemd/system/notes.service", "[Service]\nExecStart=/bin/sleep infinity\n")
+			m.Write("/srv/album/compose.yaml", albumFile)
 		}
-		s.onAll("mkdir /srv/card/notes /srv/card/album && systemctl daemon-reload")
-		one.says("cd /srv/card; echo old >notes/config; echo 1 >notes/list; echo first >album/page; echo x >album/photo; mkdir /root/backup; echo backup >/root/backup/page")
-		one.says("edgeraft service add notes --data /srv/card/notes --on-stop wait", "runs here")
-		one.says("edgeraft service add album --compose /srv/album/compose.yaml --data /srv/card/album", "runs here")
-		s.on(s.machines[1:], "edgeraft service add --all")
-		s.holder("notes", one, two, three)
-		s.holder("album", one, two, three)
+		s.OnAll("mkdir /srv/card/notes /srv/card/album && systemctl daemon-reload")
+		one.Says("cd /srv/card; echo old >notes/config; echo 1 >notes/list; echo first >album/page; echo x >album/photo; mkdir /root/backup; echo backup >/root/backup/page")
+		one.Says("edgeraft service add notes --data /srv/card/notes --on-stop wait", "runs here")
+		one.Says("edgeraft service add album --compose /srv/album/compose.yaml --data /srv/card/album", "runs here")
+		s.On(s.Machines[1:], "edgeraft service add --all")
+		s.Holder("notes", one, two, three)
+		s.Holder("album", one, two, three)
 	})
 	s.step("stop, edit, start", func() {
-		one.says("edgeraft service stop notes && echo new >/srv/card/notes/config && edgeraft service start notes")
-		one.says("systemctl is-active notes && cat /srv/card/notes/config", "new")
-		s.holder("notes", one, two, three)
-		one.says("cd /srv/card && systemctl stop notes && mv notes notes.bak && cp -a notes.bak notes && echo newer >notes/config && systemctl start notes")
-		two.soon(exported("notes", "config"), "newer")
-		one.says("systemctl is-active notes")
+		one.Says("edgeraft service stop notes && echo new >/srv/card/notes/config && edgeraft service start notes")
+		one.Says("systemctl is-active notes && cat /srv/card/notes/config", "new")
+		s.Holder("notes", one, two, three)
+		one.Says("cd /srv/card && systemctl stop notes && mv notes notes.bak && cp -a notes.bak notes && echo newer >notes/config && systemctl start notes")
+		two.Soon(exported("notes", "config"), "newer")
+		one.Says("systemctl is-active notes")
 	})
 	s.step("a backup is put back", func() {
-		one.says("cd /srv/album && docker compose stop && mv ../card/album ../card/album.bak && cp -a /root/backup ../card/album && docker compose start")
-		one.soon("cat /srv/card/album/shown", "backup")
-		two.soon(exported("album", "shown"), "backup")
-		one.says("cd /srv/album && docker compose down && mv ../card/album ../card/album.2")
+		one.Says("cd /srv/album && docker compose stop && mv ../card/album ../card/album.bak && cp -a /root/backup ../card/album && docker compose start")
+		one.Soon("cat /srv/card/album/shown", "backup")
+		two.Soon(exported("album", "shown"), "backup")
+		one.Says("cd /srv/album && docker compose down && mv ../card/album ../card/album.2")
 	})
 	s.step("an edit on a former holder", func() {
-		one.says("edgeraft service move notes device-2")
-		s.holder("notes", two, one, three)
-		one.says("echo mine >/srv/card/notes/config")
+		one.Says("edgeraft service move notes device-2")
+		s.Holder("notes", two, one, three)
+		one.Says("echo mine >/srv/card/notes/config")
 		edited := s.awaitTroubles("data_edited")[0]
 		if !strings.Contains(edited.Text, "/srv/card/notes/config") {
 			t.Fatalf("%+v", edited)
 		}
-		two.says("echo 2 >>/srv/card/notes/list")
+		two.Says("echo 2 >>/srv/card/notes/list")
 		command, _, _ := strings.Cut(strings.TrimPrefix(edited.Next, "sudo "), "   (")
-		two.says("edgeraft service move notes device-3")
-		s.holder("notes", three, one, two)
-		t.Log(one.says(command + " --yes"))
-		one.says("cd /srv/card/notes && systemctl is-active notes && cat config list", "mine\n1\n2")
+		two.Says("edgeraft service move notes device-3")
+		s.Holder("notes", three, one, two)
+		t.Log(one.Says(command + " --yes"))
+		one.Says("cd /srv/card/notes && systemctl is-active notes && cat config list", "mine\n1\n2")
 		s.awaitTroubles()
 	})
 	s.step("the folder was missing meanwhile", func() {
-		one.says("cd /srv/album && echo later >/root/backup/page && cp -a /root/backup ../card/album && docker compose up -d")
-		one.soon("cat /srv/card/album/shown", "later")
-		s.holder("album", one, two, three)
-		s.holder("notes", one, two, three)
+		one.Says("cd /srv/album && echo later >/root/backup/page && cp -a /root/backup ../card/album && docker compose up -d")
+		one.Soon("cat /srv/card/album/shown", "later")
+		s.Holder("album", one, two, three)
+		s.Holder("notes", one, two, three)
 		s.awaitTroubles()
 	})
 	s.step("an empty start on purpose", func() {
-		one.says("cd /srv/album && docker compose down && rm -rf ../card/album && edgeraft data use album device-1 --force --yes", "even on an empty folder")
-		one.says("cd /srv/album && docker compose create && docker start album-album-1 && echo later >../card/album/page && echo fresh >../card/album/dump")
-		two.soon(exported("album", "dump"), "fresh")
-		s.holder("album", one, two, three)
+		one.Says("cd /srv/album && docker compose down && rm -rf ../card/album && edgeraft data use album device-1 --force --yes", "even on an empty folder")
+		one.Says("cd /srv/album && docker compose create && docker start album-album-1 && echo later >../card/album/page && echo fresh >../card/album/dump")
+		two.Soon(exported("album", "dump"), "fresh")
+		s.Holder("album", one, two, three)
 		s.awaitTroubles()
 	})
 	s.step("full cards", func() {
-		s.on(s.machines[:2], "cat /dev/zero >/srv/card/junk || true")
-		s.holder("notes", three)
-		s.holder("album", three)
-		three.says("cat /srv/card/album/page", "later")
+		s.On(s.Machines[:2], "cat /dev/zero >/srv/card/junk || true")
+		s.Holder("notes", three)
+		s.Holder("album", three)
+		three.Says("cat /srv/card/album/page", "later")
 		t.Log(s.awaitTroubles("data_stuck", "data_stuck"))
-		s.on(s.machines[:2], "rm /srv/card/junk")
+		s.On(s.Machines[:2], "rm /srv/card/junk")
 		s.awaitTroubles()
 	})
 	s.step("down -v and up without a pause", func() {
 		const volume = "/var/lib/docker/volumes/site_www/_data"
-		for _, m := range s.machines {
-			m.write("/srv/site/compose.yaml", siteFile)
+		for _, m := range s.Machines {
+			m.Write("/srv/site/compose.yaml", siteFile)
 		}
-		one.says("cd /srv/site && docker compose up -d && echo mine >" + volume + "/index.html")
-		one.says("edgeraft service add site --compose /srv/site/compose.yaml --data "+volume, "runs here")
-		s.on(s.machines[1:], "edgeraft service add site")
-		s.holder("site", one, two, three)
-		one.says("cd /srv/site && docker compose down -v && docker compose up -d")
-		s.holder("site", two, three).says("cat "+volume+"/index.html", "mine")
-		one.soon("edgeraft service status site || true", "edgeraft has undone that")
+		one.Says("cd /srv/site && docker compose up -d && echo mine >" + volume + "/index.html")
+		one.Says("edgeraft service add site --compose /srv/site/compose.yaml --data "+volume, "runs here")
+		s.On(s.Machines[1:], "edgeraft service add site")
+		s.Holder("site", one, two, three)
+		one.Says("cd /srv/site && docker compose down -v && docker compose up -d")
+		s.Holder("site", two, three).Says("cat "+volume+"/index.html", "mine")
+		one.Soon("edgeraft service status site || true", "edgeraft has undone that")
 	})
 }

@@ -55,108 +55,108 @@ var houseServices = []struct{ name, folder, list string }{
 }
 
 // newHouse returns a site whose first device runs three databases, each with a virtual IP and under writes.
-func newHouse(t *testing.T) *site {
-	s := newSite(t, newest)
-	for _, m := range s.machines {
-		m.write("/usr/local/bin/notes.py", notesProgram)
-		m.write("/usr/local/bin/client.sh", clientScript)
-		m.write("/etc/systemd/system/notes.service", "[Service]\nExecStart=/usr/bin/python3 /usr/local/bin/notes.py\n")
-		m.write("/etc/systemd/system/client.service", "[Service]\nExecStart=/bin/sh /usr/local/bin/client.sh\n[Install]\nWantedBy=multi-user.target\n")
+func newHouse(t *testing.T) *Site {
+	s := NewSite(t, Newest)
+	for _, m := range s.Machines {
+		m.Write("/usr/local/bin/notes.py", notesProgram)
+		m.Write("/usr/local/bin/client.sh", clientScript)
+		m.Write("/etc/systemd/system/notes.service", "[Service]\nExecStart=/usr/bin/python3 /usr/local/bin/notes.py\n")
+		m.Write("/etc/systemd/system/client.service", "[Service]\nExecStart=/bin/sh /usr/local/bin/client.sh\n[Install]\nWantedBy=multi-user.target\n")
 	}
-	s.onAll(`mkdir /srv/notes && printf 'appendonly yes\nappendfsync always\n' >>/etc/redis/redis.conf &&
+	s.OnAll(`mkdir /srv/notes && printf 'appendonly yes\nappendfsync always\n' >>/etc/redis/redis.conf &&
 		sed -i 's/scram-sha-256/trust/' /etc/postgresql/*/main/pg_hba.conf && systemctl disable docker.service docker.socket containerd &&
 		systemctl enable --now client`)
-	first := s.machines[0]
-	first.says("systemctl start redis-server postgresql notes")
-	first.soon(psql+"'create table writes(id bigint)'", "")
+	first := s.Machines[0]
+	first.Says("systemctl start redis-server postgresql notes")
+	first.Soon(psql+"'create table writes(id bigint)'", "")
 	for i, service := range houseServices {
-		first.says(fmt.Sprintf("edgeraft service add %s --data %s --ip 10.77.0.%d/24", service.name, service.folder, 40+i), "runs here")
+		first.Says(fmt.Sprintf("edgeraft service add %s --data %s --ip 10.77.0.%d/24", service.name, service.folder, 40+i), "runs here")
 	}
-	s.on(s.machines[1:], "edgeraft service add --all")
+	s.On(s.Machines[1:], "edgeraft service add --all")
 	return s
 }
 
 // awaitWrites waits until each service has ready standbys, and has acknowledged a new write.
-func (s *site) awaitWrites() {
+func (s *Site) awaitWrites() {
 	for _, service := range houseServices {
-		holder := s.holder(service.name)
-		holder.soon(fmt.Sprintf("test $(tail -n 1 /var/log/acknowledged-%s) -gt %d", service.name, time.Now().UnixNano()), "")
+		holder := s.Holder(service.name)
+		holder.Soon(fmt.Sprintf("test $(tail -n 1 /var/log/acknowledged-%s) -gt %d", service.name, time.Now().UnixNano()), "")
 	}
 }
 
 // acknowledgedOn reads the log of a service's writes from a machine, which may be off.
-func (s *site) acknowledgedOn(m *machine, name string) []string {
-	text, err := os.ReadFile(filepath.Join(m.dir, "upper/var/log/acknowledged-"+name))
+func (s *Site) acknowledgedOn(m *Machine, name string) []string {
+	text, err := os.ReadFile(filepath.Join(m.Dir, "upper/var/log/acknowledged-"+name))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.t.Fatal(err)
+		s.T.Fatal(err)
 	}
 	return strings.Fields(string(text))
 }
 
 // expectNoLoss checks that each service runs among some machines, and has each write that it has ever acknowledged.
-func (s *site) expectNoLoss(among ...*machine) {
-	s.t.Helper()
+func (s *Site) expectNoLoss(among ...*Machine) {
+	s.T.Helper()
 	for _, service := range houseServices {
-		holder := s.holder(service.name, among...)
+		holder := s.Holder(service.name, among...)
 		var acknowledged []string
-		for _, m := range s.machines {
+		for _, m := range s.Machines {
 			acknowledged = append(acknowledged, s.acknowledgedOn(m, service.name)...)
 		}
-		holder.soon(service.list, "")
-		stored := strings.Fields(holder.says(service.list))
+		holder.Soon(service.list, "")
+		stored := strings.Fields(holder.Says(service.list))
 		slices.Sort(stored)
 		lost := slices.DeleteFunc(slices.Clone(acknowledged), func(id string) bool {
 			_, found := slices.BinarySearch(stored, id)
 			return found
 		})
-		s.t.Logf("%s runs on %s, and has lost %d of %d writes", service.name, holder.name(), len(lost), len(acknowledged))
+		s.T.Logf("%s runs on %s, and has lost %d of %d writes", service.name, holder.Name(), len(lost), len(acknowledged))
 		if len(lost) > 0 || len(acknowledged) == 0 {
-			s.t.Fatalf("%s has lost %v:\n%s", service.name, lost, holder.says("edgeraft status; edgeraft data list "+service.name))
+			s.T.Fatalf("%s has lost %v:\n%s", service.name, lost, holder.Says("edgeraft status; edgeraft data list "+service.name))
 		}
 	}
 }
 
 // bootBeforeRouter boots the machines without an IPv4 address. The slowest one boots last, and gets its address last.
 // The others boot within spread. The router returns as soon as the cluster has formed over link-local addresses.
-func (s *site) bootBeforeRouter(slowest *machine, spread time.Duration) {
-	for _, m := range s.machines {
-		lab.Eventually(s.t, m.name()+" is off", siteTime, func() error { return s.removeGroups(m.i) })
-		s.net.Renumber(m.i)
+func (s *Site) bootBeforeRouter(slowest *Machine, spread time.Duration) {
+	for _, m := range s.Machines {
+		lab.Eventually(s.T, m.Name()+" is off", SiteTime, func() error { return s.removeGroups(m.Number) })
+		s.Net.Renumber(m.Number)
 	}
-	s.stagger("boots", spread, slowest, bootSpread, func(m *machine) {
-		s.net.Unplug(m.i, false)
+	s.stagger("boots", spread, slowest, bootSpread, func(m *Machine) {
+		s.Net.Unplug(m.Number, false)
 		m.start()
 	})
 	s.awaitEachHearsAll()
-	s.stagger("gets its address", dhcpSpread, slowest, dhcpSpread, func(m *machine) { s.net.Renumber(m.i, s.net.Addr(m.i)+"/24") })
-	for _, m := range s.machines {
+	s.stagger("gets its address", dhcpSpread, slowest, dhcpSpread, func(m *Machine) { s.Net.Renumber(m.Number, s.Net.Addr(m.Number)+"/24") })
+	for _, m := range s.Machines {
 		m.awaitUp()
 	}
 }
 
 // stagger does something to the slowest machine after the time last, and to each other one within spread.
-func (s *site) stagger(what string, spread time.Duration, slowest *machine, last time.Duration, do func(*machine)) {
-	delays := map[*machine]time.Duration{slowest: last}
-	for _, m := range without(s.machines, slowest) {
+func (s *Site) stagger(what string, spread time.Duration, slowest *Machine, last time.Duration, do func(*Machine)) {
+	delays := map[*Machine]time.Duration{slowest: last}
+	for _, m := range Without(s.Machines, slowest) {
 		delays[m] = rand.N(spread)
 	}
-	inOrder := slices.SortedFunc(maps.Keys(delays), func(a, b *machine) int { return cmp.Compare(delays[a], delays[b]) })
+	inOrder := slices.SortedFunc(maps.Keys(delays), func(a, b *Machine) int { return cmp.Compare(delays[a], delays[b]) })
 	began := time.Now()
 	for _, m := range inOrder {
 		time.Sleep(delays[m] - time.Since(began)) // the delays are the fault under test
 		do(m)
-		s.t.Logf("%s: %s %s", time.Now().Format("15:04:05.000"), m.name(), what)
+		s.T.Logf("%s: %s %s", time.Now().Format("15:04:05.000"), m.Name(), what)
 	}
 }
 
 // awaitEachHearsAll waits until the agent of each machine counts all members as alive. Its supervisors may not run yet.
-func (s *site) awaitEachHearsAll() {
-	for _, m := range s.machines {
-		lab.Eventually(s.t, m.name()+" hears all", siteTime, func() error {
+func (s *Site) awaitEachHearsAll() {
+	for _, m := range s.Machines {
+		lab.Eventually(s.T, m.Name()+" hears all", SiteTime, func() error {
 			if err := m.findSystemd(); err != nil {
 				return err
 			}
-			status, err := m.status()
+			status, err := m.Status()
 			if err != nil {
 				return err
 			}
@@ -176,25 +176,25 @@ func TestHouseLosesNoWrite(t *testing.T) {
 	for cut := range *houseCuts {
 		s.step(fmt.Sprint("cut ", cut+1), func() {
 			s.awaitWrites()
-			for _, m := range s.machines {
-				s.cutPower(m)
+			for _, m := range s.Machines {
+				s.CutPower(m)
 			}
 			spread := bootSpread
 			if cut%4 == 0 {
 				spread = time.Second // the standbys have a quorum, and the lock expires, before the last holder boots
 			}
-			s.bootBeforeRouter(s.machines[[]int{0, 1, 0, 2}[cut%4]], spread)
+			s.bootBeforeRouter(s.Machines[[]int{0, 1, 0, 2}[cut%4]], spread)
 			s.expectNoLoss()
 		})
 	}
 	s.step("shutdown", func() {
 		s.awaitWrites()
 		var all sync.WaitGroup
-		for _, m := range s.machines {
+		for _, m := range s.Machines {
 			all.Go(m.powerOff)
 		}
 		all.Wait()
-		s.powerOn(s.machines[1:]...)
-		s.expectNoLoss(s.machines[1:]...)
+		s.PowerOn(s.Machines[1:]...)
+		s.expectNoLoss(s.Machines[1:]...)
 	})
 }

@@ -70,98 +70,98 @@ var lastBeats = map[string]string{
 
 // installNodeRED gives each machine the unit nodered, and the user pi with a number of its own. A machine
 // that has booted again needs "chmod o+x /var/lib/docker".
-func (s *site) installNodeRED() {
+func (s *Site) installNodeRED() {
 	if _, err := os.Stat(nodeRED + "/node_modules/node-red"); err != nil {
-		testenv.Skip(s.t, "Node-RED is not installed; run scripts/test-deps.sh")
+		testenv.Skip(s.T, "Node-RED is not installed; run scripts/test-deps.sh")
 	}
-	for _, m := range s.machines {
+	for _, m := range s.Machines {
 		// This folder of the machine is on the disk of the test, so links do.
-		if out, err := exec.Command("sh", "-c", `cp -al "$0" "$1" 2>/dev/null || cp -a "$0" "$1"`, nodeRED, m.dir+"/docker/").CombinedOutput(); err != nil {
-			s.t.Fatalf("%v: %s", err, out)
+		if out, err := exec.Command("sh", "-c", `cp -al "$0" "$1" 2>/dev/null || cp -a "$0" "$1"`, nodeRED, m.Dir+"/docker/").CombinedOutput(); err != nil {
+			s.T.Fatalf("%v: %s", err, out)
 		}
-		m.write("/etc/systemd/system/nodered.service", nodeREDUnit)
-		m.says(fmt.Sprintf("useradd -m -u %d pi && chmod o+x /var/lib/docker && systemctl daemon-reload", 2000+m.i))
+		m.Write("/etc/systemd/system/nodered.service", nodeREDUnit)
+		m.Says(fmt.Sprintf("useradd -m -u %d pi && chmod o+x /var/lib/docker && systemctl daemon-reload", 2000+m.Number))
 	}
 }
 
-func (s *site) installData() {
+func (s *Site) installData() {
 	s.installNodeRED()
-	for _, m := range s.machines {
-		m.write("/srv/ha/compose.yaml", recorderFile)
-		m.says(`echo 'appendonly yes' >>/etc/redis/redis.conf && sed -i 's/scram-sha-256/trust/' /etc/postgresql/*/main/pg_hba.conf`)
+	for _, m := range s.Machines {
+		m.Write("/srv/ha/compose.yaml", recorderFile)
+		m.Says(`echo 'appendonly yes' >>/etc/redis/redis.conf && sed -i 's/scram-sha-256/trust/' /etc/postgresql/*/main/pg_hba.conf`)
 	}
-	s.machines[0].write("/home/pi/.node-red/flows.json", diceFlow)
-	s.machines[0].write("/root/beat", beatScript)
-	s.machines[0].says(fillScript)
-	s.onAll("rm -r /var/lib/docker/node-red/node_modules/node-red-node-random")
+	s.Machines[0].Write("/home/pi/.node-red/flows.json", diceFlow)
+	s.Machines[0].Write("/root/beat", beatScript)
+	s.Machines[0].Says(fillScript)
+	s.OnAll("rm -r /var/lib/docker/node-red/node_modules/node-red-node-random")
 }
 
 // Four real services keep their data through a power cut, and through the move back.
 func TestDataOfRealServices(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, newest)
-	one, two, voter := s.machines[0], s.machines[1], s.machines[2]
+	s := NewSite(t, Newest)
+	one, two, voter := s.Machines[0], s.Machines[1], s.Machines[2]
 	names := []string{"redis-server", "postgresql", "nodered", "ha"}
-	serves := func(m *machine) {
-		m.soon("curl -fsS localhost:1880/dice", "6")
-		m.soon("redis-cli strlen 199", "100000")
-		m.soon(psql+"'select count(*) > 0 from beats'", "t")
-		m.soon("sqlite3 "+recorderVolume+"/db 'pragma integrity_check; select count(*) from states'", "ok\n100000")
-		m.says("stat -c %U /home/pi/.node-red/flows.json; stat -c %u "+recorderVolume+" "+recorderVolume+"/db", "pi\n1234\n1234")
-		m.soon(fmt.Sprintf("sqlite3 %s/db 'select count(*) > 0 from beats where at > %d'", recorderVolume, time.Now().Unix()), "1")
+	serves := func(m *Machine) {
+		m.Soon("curl -fsS localhost:1880/dice", "6")
+		m.Soon("redis-cli strlen 199", "100000")
+		m.Soon(psql+"'select count(*) > 0 from beats'", "t")
+		m.Soon("sqlite3 "+recorderVolume+"/db 'pragma integrity_check; select count(*) from states'", "ok\n100000")
+		m.Says("stat -c %U /home/pi/.node-red/flows.json; stat -c %u "+recorderVolume+" "+recorderVolume+"/db", "pi\n1234\n1234")
+		m.Soon(fmt.Sprintf("sqlite3 %s/db 'select count(*) > 0 from beats where at > %d'", recorderVolume, time.Now().Unix()), "1")
 	}
 	s.step("first copies", func() {
 		s.installData()
-		one.says("edgeraft service add redis-server --data auto", "has chosen /var/lib/redis", "runs here")
-		one.says("edgeraft service add postgresql --data /var/lib/postgresql", "runs here")
-		one.says("edgeraft service add nodered --data /home/pi/.node-red", "runs here")
-		t.Log(one.says("edgeraft service add ha --compose /srv/ha/compose.yaml --data auto", "--data="+recorderVolume+"\n", "runs here"))
-		one.says("systemd-run sh /root/beat")
-		two.says("script --quiet --return --command 'edgeraft service add ha' /dev/null", "] first copy, ") // a terminal gets a progress bar
-		t.Log(two.says("edgeraft service add --all"))
+		one.Says("edgeraft service add redis-server --data auto", "has chosen /var/lib/redis", "runs here")
+		one.Says("edgeraft service add postgresql --data /var/lib/postgresql", "runs here")
+		one.Says("edgeraft service add nodered --data /home/pi/.node-red", "runs here")
+		t.Log(one.Says("edgeraft service add ha --compose /srv/ha/compose.yaml --data auto", "--data="+recorderVolume+"\n", "runs here"))
+		one.Says("systemd-run sh /root/beat")
+		two.Says("script --quiet --return --command 'edgeraft service add ha' /dev/null", "] first copy, ") // a terminal gets a progress bar
+		t.Log(two.Says("edgeraft service add --all"))
 		two.refuses("edgeraft service add ha --data /srv", "device-1 has the newest data")
 		two.refuses("runuser -u pi -g edgeraft -- edgeraft data export ha /tmp/ha.tar", "only root")
 		serves(one)
 		for _, name := range names {
-			s.holder(name, one, two)
+			s.Holder(name, one, two)
 		}
-		t.Log(voter.says("edgeraft service status; test ! -e "+service.DataDir, "s behind"))
+		t.Log(voter.Says("edgeraft service status; test ! -e "+service.DataDir, "s behind"))
 	})
 	s.step("power cut", func() {
-		cut, _ := strconv.Atoi(one.says("date +%s"))
-		s.cutPower(one)
+		cut, _ := strconv.Atoi(one.Says("date +%s"))
+		s.CutPower(one)
 		for _, name := range names {
-			s.holder(name, two)
+			s.Holder(name, two)
 		}
 		serves(two)
 		for name, command := range lastBeats {
-			last, _ := strconv.Atoi(two.says(fmt.Sprintf("T=%d; %s", cut, command)))
+			last, _ := strconv.Atoi(two.Says(fmt.Sprintf("T=%d; %s", cut, command)))
 			if t.Logf("%s has its commits until %d s before the cut", name, cut-last); cut-last > 70 {
 				t.Error("that is more than --max-loss and one TTL")
 			}
 		}
 	})
 	s.step("back", func() {
-		s.powerOn(one)
-		one.soon("docker info && chmod o+x /var/lib/docker", "")
-		two.says("redis-cli set beat moved && " + psql + "'insert into beats values(-7)'")
+		s.PowerOn(one)
+		one.Soon("docker info && chmod o+x /var/lib/docker", "")
+		two.Says("redis-cli set beat moved && " + psql + "'insert into beats values(-7)'")
 		for _, name := range names {
-			s.holder(name, two, one)
+			s.Holder(name, two, one)
 		}
-		t.Log(voter.says("edgeraft service move postgresql device-1 && edgeraft service move ha device-1"))
-		voter.says("edgeraft drain device-2 && edgeraft undrain device-2", "redis-server runs on device-1", "nodered runs on device-1")
+		t.Log(voter.Says("edgeraft service move postgresql device-1 && edgeraft service move ha device-1"))
+		voter.Says("edgeraft drain device-2 && edgeraft undrain device-2", "redis-server runs on device-1", "nodered runs on device-1")
 		serves(one)
-		one.says("redis-cli get beat; "+psql+"'select min(at) from beats'", "moved\n-7")
+		one.Says("redis-cli get beat; "+psql+"'select min(at) from beats'", "moved\n-7")
 	})
 	s.step("pin, restart and stop", func() {
-		one.says("edgeraft service pin redis-server && systemctl restart edgeraft-service@redis-server")
-		one.soon("redis-cli set beat pinned", "OK")
-		s.awaitState(voter, "redis-server", "has no standby", func(found api.Service) bool { return found.Pinned && !service.HasStandby(found) })
-		one.says("edgeraft service unpin redis-server")
-		s.holder("redis-server", one, two)
-		one.says("redis-cli set beat stopped && systemctl stop edgeraft-service@redis-server")
-		s.holder("redis-server", two)
-		two.soon("redis-cli get beat", "stopped")
-		two.says("edgeraft service add redis-server --data=", "runs here")
+		one.Says("edgeraft service pin redis-server && systemctl restart edgeraft-service@redis-server")
+		one.Soon("redis-cli set beat pinned", "OK")
+		s.AwaitState(voter, "redis-server", "has no standby", func(found api.Service) bool { return found.Pinned && !service.HasStandby(found) })
+		one.Says("edgeraft service unpin redis-server")
+		s.Holder("redis-server", one, two)
+		one.Says("redis-cli set beat stopped && systemctl stop edgeraft-service@redis-server")
+		s.Holder("redis-server", two)
+		two.Soon("redis-cli get beat", "stopped")
+		two.Says("edgeraft service add redis-server --data=", "runs here")
 	})
 }

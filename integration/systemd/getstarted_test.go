@@ -16,7 +16,7 @@ import (
 // newcomer types docs/getting-started.md as an ordinary user with sudo.
 type newcomer struct {
 	t          *testing.T
-	machines   []*machine
+	machines   []*Machine
 	blocks     []string // of code, with the names, addresses and architecture of the lab
 	invitation string
 }
@@ -24,9 +24,9 @@ type newcomer struct {
 // TestGettingStarted types the page on three machines of each Debian release.
 func TestGettingStarted(t *testing.T) {
 	t.Parallel()
-	needSystemd(t)
-	deb := buildPackage(t, "0.0.1")
-	for _, suite := range []string{oldest, newest} {
+	NeedSystemd(t)
+	deb := BuildPackage(t, "0.0.1")
+	for _, suite := range []string{Oldest, Newest} {
 		t.Run(suite, func(t *testing.T) {
 			t.Parallel() // the test mostly waits
 			net := lab.New(t, 3)
@@ -35,25 +35,25 @@ func TestGettingStarted(t *testing.T) {
 			first := n.machines[0]
 
 			n.typeBlock(cluster)
-			awaitMembers(t, 3, n.machines)
+			AwaitMembers(t, 3, n.machines)
 			for _, m := range n.machines {
-				m.write("/home/pi/bank.py", program)
+				m.Write("/home/pi/bank.py", program)
 			}
 			n.typeBlock(runProgram)
 
 			n.typeBlock(addService)
 			n.typeBlock(rehearse)
-			net.Unplug(first.i, true)
-			first.kill()
-			n.machines[1].soon("edgeraft service status | grep 'running on' | grep -v "+first.name(), "mosquitto")
+			net.Unplug(first.Number, true)
+			first.Kill()
+			n.machines[1].Soon("edgeraft service status | grep 'running on' | grep -v "+first.Name(), "mosquitto")
 			n.typeBlock(afterCut)
 			if got := n.machines[2].asPi("sudo python3 bank.py"); got != "ann has 15" {
 				t.Errorf("without the first device: %s", got)
 			}
-			net.Renumber(first.i, net.Addr(first.i)+"/24") // as on a real device, the virtual IP is gone
-			net.Unplug(first.i, false)
+			net.Renumber(first.Number, net.Addr(first.Number)+"/24") // as on a real device, the virtual IP is gone
+			net.Unplug(first.Number, false)
 			first.powerOn()
-			first.soon("edgeraft service status", first.name()+": ready")
+			first.Soon("edgeraft service status", first.Name()+": ready")
 
 			for _, m := range n.machines { // services expects no other service
 				m.must("edgeraft", "service", "remove", "--yes", "mosquitto")
@@ -67,13 +67,13 @@ func TestGettingStarted(t *testing.T) {
 func newNewcomer(t *testing.T, net *lab.Network, suite, deb string) *newcomer {
 	t.Helper()
 	n := &newcomer{t: t}
-	root := lab.DebianRoot(t, suite, "minbase", slices.Concat(packages, []string{"mosquitto", "mosquitto-clients"})...)
+	root := lab.DebianRoot(t, suite, "minbase", slices.Concat(Packages, []string{"mosquitto", "mosquitto-clients"})...)
 	for i := range 3 {
 		m := boot(t, net, root, i+1)
 		m.must("useradd", "--create-home", "--shell", "/bin/sh", "pi")
-		m.write("/etc/sudoers.d/pi", "pi ALL=(ALL) NOPASSWD: ALL\n")
+		m.Write("/etc/sudoers.d/pi", "pi ALL=(ALL) NOPASSWD: ALL\n")
 		for _, file := range []string{deb, filepath.Join(filepath.Dir(deb), "python3-edgeraft_0.0.1-1_all.deb")} {
-			m.put(file, "/home/pi/"+filepath.Base(file))
+			m.Put(file, "/home/pi/"+filepath.Base(file))
 		}
 		n.machines = append(n.machines, m)
 	}
@@ -86,7 +86,7 @@ func newNewcomer(t *testing.T, net *lab.Network, suite, deb string) *newcomer {
 		t.Fatal(err)
 	}
 	text := strings.NewReplacer("arm64", strings.TrimSpace(string(arch)), "192.168.1.", "10.77.0.",
-		"kitchen", n.machines[0].name(), "attic", n.machines[1].name(), "cellar", n.machines[2].name()).Replace(string(page))
+		"kitchen", n.machines[0].Name(), "attic", n.machines[1].Name(), "cellar", n.machines[2].Name()).Replace(string(page))
 	for _, block := range regexp.MustCompile("(?s)```\\w*\n(.*?)```").FindAllStringSubmatch(text, -1) {
 		n.blocks = append(n.blocks, block[1])
 	}
@@ -108,7 +108,7 @@ func (n *newcomer) typeBlock(block string) {
 		command, prints, _ := strings.Cut(line, "# prints: ")
 		typed := 0
 		for _, m := range n.machines {
-			if strings.Contains(place, "each device") || strings.Contains(place, m.name()) {
+			if strings.Contains(place, "each device") || strings.Contains(place, m.Name()) {
 				n.typeLine(m, strings.TrimSpace(command), strings.TrimSpace(prints))
 				typed++
 			}
@@ -119,7 +119,7 @@ func (n *newcomer) typeBlock(block string) {
 	}
 }
 
-func (n *newcomer) typeLine(m *machine, line, prints string) {
+func (n *newcomer) typeLine(m *Machine, line, prints string) {
 	n.t.Helper()
 	switch {
 	case line == "sudo edgeraft init":
@@ -132,13 +132,13 @@ func (n *newcomer) typeLine(m *machine, line, prints string) {
 	case strings.HasSuffix(line, " status"): // a person types more slowly than the devices settle
 		lab.Eventually(n.t, line+" prints "+prints, settleTime, func() error {
 			if out, _ := m.try("runuser", "--login", "pi", "--command", line); !strings.Contains(out, prints) {
-				return paced(errors.New(out))
+				return Paced(errors.New(out))
 			}
 			return nil
 		})
 	default:
 		if out := m.asPi(line); !strings.Contains(out, prints) {
-			n.t.Errorf("%s on %s does not print %q: %s", line, m.name(), prints, out)
+			n.t.Errorf("%s on %s does not print %q: %s", line, m.Name(), prints, out)
 		}
 	}
 }

@@ -110,17 +110,17 @@ func TestReleasedFiles(t *testing.T) {
 		t.Skip("scripts/test.sh full runs it after it made the files of a release")
 	}
 	const version = "0.1.0"
-	needSystemd(t)
+	NeedSystemd(t)
 	net := lab.New(t, 3)
 	e := newEngine(t, net.Namespace(3))
 	image := filepath.Join(dist, "edgeraft_"+version+"_image.tar")
 	e.checkPlatforms(image, dist)
 
-	root := debianRoot(t, oldest)
-	machines := []*machine{boot(t, net, root, 1), boot(t, net, root, 2)}
-	machines[0].put(filepath.Join(dist, "edgeraft_"+version+"-1_"+runtime.GOARCH+".deb"), "/root/edgeraft.deb")
+	root := debianRoot(t, Oldest)
+	machines := []*Machine{boot(t, net, root, 1), boot(t, net, root, 2)}
+	machines[0].Put(filepath.Join(dist, "edgeraft_"+version+"-1_"+runtime.GOARCH+".deb"), "/root/edgeraft.deb")
 	machines[0].must("dpkg", "--install", "/root/edgeraft.deb")
-	machines[1].put(filepath.Join(dist, "edgeraft_"+version+"_linux_"+runtime.GOARCH+".tar.gz"), "/root/edgeraft.tar.gz")
+	machines[1].Put(filepath.Join(dist, "edgeraft_"+version+"_linux_"+runtime.GOARCH+".tar.gz"), "/root/edgeraft.tar.gz")
 	machines[1].must("tar", "-C", "/root", "-xzf", "/root/edgeraft.tar.gz")
 	for _, line := range commandsOf(t, "operations.md", "Without apt") {
 		machines[1].must("sh", "-c", "cd /root/edgeraft_* && "+line)
@@ -129,7 +129,7 @@ func TestReleasedFiles(t *testing.T) {
 	machines[0].must("edgeraft", "init")
 	invitation := machines[0].must("edgeraft", "invite")
 	clustertest.Join(t, machines[1], invitation)
-	awaitMembers(t, 2, machines)
+	AwaitMembers(t, 2, machines)
 	machines[0].must("edgeraft", "put", "color", "green")
 
 	commands := commandsOf(t, "two-devices.md", "In a container")
@@ -146,13 +146,13 @@ func TestReleasedFiles(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), commandTime)
 	defer cancel()
 	answerPrompt(t, e.command(ctx, onTerminal(join)), invitation)
-	awaitMembers(t, 3, machines)
+	AwaitMembers(t, 3, machines)
 	e.awaitOutput(status, "Everything is fine.")
 
 	e.must("podman rm -f edgeraft") // as for an upgrade
 	e.must(run)
 	e.awaitOutput(status, "Everything is fine.")
-	awaitMembers(t, 3, machines) // a device with a new identity would be a fourth member
+	AwaitMembers(t, 3, machines) // a device with a new identity would be a fourth member
 	if got := e.must("podman exec edgeraft edgeraft get color"); got != "green" {
 		t.Errorf("the value in the container is %q", got)
 	}

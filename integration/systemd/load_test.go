@@ -25,11 +25,11 @@ type gauge struct {
 	errs    map[string]int
 }
 
-func startGauge(t testing.TB, on []*machine) *gauge {
+func startGauge(t testing.TB, on []*Machine) *gauge {
 	ctx, stop := context.WithCancel(context.Background())
 	g := &gauge{stop: stop, errs: map[string]int{}}
 	for _, m := range on {
-		c := m.client()
+		c := m.Client()
 		t.Cleanup(c.Close)
 		g.done.Go(func() { g.run(ctx, c) })
 	}

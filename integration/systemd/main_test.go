@@ -1,23 +1,5 @@
 package systemd
 
-import (
-	"log"
-	"os"
-	"sync"
-	"testing"
-)
+import "testing"
 
-// built has the packages that the tests share, one for each version.
-var built struct {
-	sync.Mutex
-	dir string
-}
-
-func TestMain(m *testing.M) {
-	var err error
-	if built.dir, err = os.MkdirTemp("", "edgeraft-packages"); err != nil {
-		log.Fatal(err)
-	}
-	defer os.RemoveAll(built.dir)
-	m.Run()
-}
+func TestMain(m *testing.M) { Main(m) }

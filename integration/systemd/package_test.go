@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
-	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
 // election is the timing.election of the test. It is so long that an election cannot be mistaken
@@ -41,14 +40,14 @@ func TestExposure(t *testing.T) {
 // life is a test on three machines that installs, uses, upgrades, disturbs and removes the package.
 type life struct {
 	t        testing.TB
-	machines []*machine
+	machines []*Machine
 	old, new string // the files of the old and the new package
 }
 
 func TestPackage(t *testing.T) {
-	needSystemd(t)
-	root := debianRoot(t, oldest)
-	l := &life{t: t, old: buildPackage(t, "0.0.1"), new: buildPackage(t, "0.0.2")}
+	NeedSystemd(t)
+	root := debianRoot(t, Oldest)
+	l := &life{t: t, old: BuildPackage(t, "0.0.1"), new: BuildPackage(t, "0.0.2")}
 	net := lab.New(t, 3)
 	for i := range 3 {
 		l.machines = append(l.machines, boot(t, net, root, i+1))
@@ -57,7 +56,7 @@ func TestPackage(t *testing.T) {
 		name string
 		do   func()
 	}{
-		{"install", l.install}, {"init and join", l.form}, {"who may use the socket", l.access}, {"Python", l.python}, {"doctor", l.examine},
+		{"install", l.install}, {"init and join", func() { Form(l.t, l.machines) }}, {"who may use the socket", l.access}, {"Python", l.python}, {"doctor", l.examine},
 		{"upgrade of the leader under load", l.upgrade}, {"a configuration that cannot be used", l.misconfigure},
 		{"a data disk that is not there", l.unplugDisk},
 		{"kill -9", l.kill}, {"a process that hangs", l.hang}, {"reboot", l.reboot}, {"remove and purge", l.purge},
@@ -68,22 +67,12 @@ func TestPackage(t *testing.T) {
 	}
 }
 
-// put copies a file from the test machine into the container.
-func (m *machine) put(file, path string) {
-	m.t.Helper()
-	data, err := os.ReadFile(file)
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	m.write(path, string(data))
-}
-
 // install installs the package with dpkg. All its dependencies are already installed.
 func (l *life) install() {
 	var all sync.WaitGroup
 	for _, m := range l.machines {
-		m.put(l.old, "/root/old.deb")
-		m.put(l.new, "/root/new.deb")
+		m.Put(l.old, "/root/old.deb")
+		m.Put(l.new, "/root/new.deb")
 		all.Go(func() {
 			if _, err := m.try("dpkg", "--install", "/root/old.deb"); err != nil {
 				l.t.Error(err)
@@ -113,29 +102,8 @@ func (l *life) install() {
 		if got := m.must("cat", "/proc/"+m.property("MainPID")+"/environ"); !strings.Contains(got, "BOOT_ID="+boot+"\x00") {
 			l.t.Errorf("the agent does not know boot %s", boot)
 		}
-		m.write("/etc/edgeraft/edgeraft.toml", edited)
+		m.Write("/etc/edgeraft/edgeraft.toml", edited)
 		m.must("systemctl", "restart", "edgeraft")
-	}
-}
-
-// form founds the cluster on the first machine and joins the others with one command each. The
-// third machine joins before its agent runs.
-func (l *life) form() {
-	one, two, three := l.machines[0], l.machines[1], l.machines[2]
-	setup := clustertest.Init(l.t, one)
-	clustertest.Join(l.t, two, setup.Key)
-	three.must("systemctl", "stop", "edgeraft")
-	clustertest.Join(l.t, three, setup.Key)
-	three.must("systemctl", "start", "edgeraft")
-	awaitMembers(l.t, 3, l.machines)
-	for _, m := range l.machines {
-		if got := m.must("stat", "--format", "%a %U", "/var/lib/edgeraft/cluster.key"); got != "600 edgeraft" {
-			l.t.Errorf("the key on %s has mode and owner %s", m.name(), got)
-		}
-	}
-	one.must("edgeraft", "put", "color", "green")
-	if got := three.must("edgeraft", "get", "color"); got != "green" {
-		l.t.Errorf("the value on another machine is %q", got)
 	}
 }
 
@@ -172,7 +140,7 @@ func (l *life) python() {
 	install, code, output := example[1], example[2], example[3]
 	m := l.machines[0]
 	const deb = "python3-edgeraft_0.0.1-1_all.deb"
-	m.put(filepath.Join(filepath.Dir(l.old), deb), "/root/"+deb)
+	m.Put(filepath.Join(filepath.Dir(l.old), deb), "/root/"+deb)
 	m.must("sh", "-ec", "cd /root\n"+install)
 	if got := m.must("runuser", "-u", "pi", "--", "python3", "-c", code); got+"\n" != output {
 		l.t.Errorf("the first example of docs/python.md prints %q", got)
@@ -191,13 +159,13 @@ func (l *life) python() {
 // tells any other user how to join the group.
 func (l *life) examine() {
 	var all sync.WaitGroup
-	doctor := func(m *machine, as string, well bool, words ...string) {
+	doctor := func(m *Machine, as string, well bool, words ...string) {
 		all.Go(func() {
 			out, err := m.try("runuser", "-u", as, "--", "edgeraft", "doctor")
 			warned := strings.Count(out, "  warning  ") - strings.Count(out, "lies on an overlay; whether")
 			missing := slices.DeleteFunc(words, func(w string) bool { return strings.Contains(out, w) })
 			if well != (err == nil) || warned != 0 || len(missing) > 0 {
-				l.t.Errorf("%s on %s, lacking %q: %v\n%s", as, m.name(), missing, err, out)
+				l.t.Errorf("%s on %s, lacking %q: %v\n%s", as, m.Name(), missing, err, out)
 			}
 		})
 	}
@@ -213,16 +181,16 @@ func (l *life) examine() {
 // hand-over.
 func (l *life) upgrade() {
 	leads := leader(l.t, l.machines)
-	before, err := leads.status()
+	before, err := leads.Status()
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	load := startGauge(l.t, without(l.machines, leads))
+	load := startGauge(l.t, Without(l.machines, leads))
 	l.awaitAcked(load, 50)
 	leads.must("dpkg", "--install", "/root/new.deb")
 	l.awaitAcked(load, 50)
 	longest, acked, errs := load.end()
-	after, err := leads.status()
+	after, err := leads.Status()
 	if err != nil {
 		l.t.Fatal(err)
 	}
@@ -242,10 +210,10 @@ func (l *life) upgrade() {
 	if got := leads.must("cat", "/etc/edgeraft/edgeraft.toml"); got+"\n" != edited {
 		l.t.Errorf("the upgrade changed the configuration to %q", got)
 	}
-	for _, m := range without(l.machines, leads) {
+	for _, m := range Without(l.machines, leads) {
 		m.must("dpkg", "--install", "/root/new.deb")
 	}
-	awaitMembers(l.t, 3, l.machines)
+	AwaitMembers(l.t, 3, l.machines)
 }
 
 func (l *life) awaitAcked(g *gauge, more int) {
@@ -260,9 +228,9 @@ func (l *life) awaitAcked(g *gauge, more int) {
 }
 
 // awaitJournal waits for a text in the journal of the service since the boot.
-func (m *machine) awaitJournal(text string) {
-	m.t.Helper()
-	lab.Eventually(m.t, "the journal says "+text, settleTime, func() error {
+func (m *Machine) awaitJournal(text string) {
+	m.T.Helper()
+	lab.Eventually(m.T, "the journal says "+text, settleTime, func() error {
 		out, err := m.try("journalctl", "--boot", "--unit", "edgeraft", "--output", "cat")
 		if err == nil && !strings.Contains(out, text) {
 			err = errors.New(out)
@@ -275,7 +243,7 @@ func (m *machine) awaitJournal(text string) {
 // restart it.
 func (l *life) misconfigure() {
 	m := l.machines[1]
-	m.write("/etc/edgeraft/edgeraft.toml", "colour = \"green\"\n")
+	m.Write("/etc/edgeraft/edgeraft.toml", "colour = \"green\"\n")
 	if _, err := m.try("systemctl", "restart", "edgeraft"); err == nil {
 		l.t.Error("the service starts with an unknown setting")
 	}
@@ -283,16 +251,16 @@ func (l *life) misconfigure() {
 		l.t.Errorf("the service is %s after exit code %s", state, status)
 	}
 	m.awaitJournal("colour")
-	m.write("/etc/edgeraft/edgeraft.toml", edited)
+	m.Write("/etc/edgeraft/edgeraft.toml", edited)
 	m.must("systemctl", "restart", "edgeraft")
-	awaitMembers(l.t, 3, l.machines)
+	AwaitMembers(l.t, 3, l.machines)
 }
 
 // unplugDisk simulates a data disk that systemd cannot mount.
 func (l *life) unplugDisk() {
 	m := l.machines[1]
 	const unit = "/etc/systemd/system/var-lib-edgeraft.mount" // a container has no disks for /etc/fstab
-	m.write(unit, "[Mount]\nWhat=nowhere\nWhere=/var/lib/edgeraft\nType=nothing\n")
+	m.Write(unit, "[Mount]\nWhat=nowhere\nWhere=/var/lib/edgeraft\nType=nothing\n")
 	m.must("systemctl", "daemon-reload")
 	m.must("systemctl", "stop", "edgeraft")
 	if _, err := m.try("systemctl", "start", "edgeraft"); err == nil {
@@ -304,22 +272,22 @@ func (l *life) unplugDisk() {
 	m.must("rm", unit)
 	m.must("systemctl", "daemon-reload")
 	m.must("systemctl", "start", "edgeraft")
-	awaitMembers(l.t, 3, l.machines)
+	AwaitMembers(l.t, 3, l.machines)
 }
 
 // awaitRestart waits until systemd has restarted the agent as a new process, and until the agent
 // answers.
-func (m *machine) awaitRestart(pid string) {
-	m.t.Helper()
-	lab.Eventually(m.t, "the agent on "+m.name()+" was restarted", settleTime, func() error {
+func (m *Machine) awaitRestart(pid string) {
+	m.T.Helper()
+	lab.Eventually(m.T, "the agent on "+m.Name()+" was restarted", settleTime, func() error {
 		if now := m.property("MainPID"); now == pid || now == "0" {
 			return fmt.Errorf("its process is %s", now)
 		}
-		_, err := m.status()
+		_, err := m.Status()
 		return err
 	})
 	if n, err := strconv.Atoi(m.property("NRestarts")); err != nil || n == 0 {
-		m.t.Errorf("systemd counts %d restarts (%v)", n, err)
+		m.T.Errorf("systemd counts %d restarts (%v)", n, err)
 	}
 }
 
@@ -328,16 +296,16 @@ func (l *life) kill() {
 	pid := m.property("MainPID")
 	m.must("kill", "-KILL", pid)
 	m.awaitRestart(pid)
-	awaitMembers(l.t, 3, l.machines)
+	AwaitMembers(l.t, 3, l.machines)
 }
 
 // hang stops the process of an agent. The watchdog then restarts the service.
 func (l *life) hang() {
 	m := leader(l.t, l.machines)
-	m.write("/etc/systemd/system/edgeraft.service.d/test.conf", "[Service]\nWatchdogSec=3s\nTimeoutAbortSec=1s\n")
+	m.Write("/etc/systemd/system/edgeraft.service.d/test.conf", "[Service]\nWatchdogSec=3s\nTimeoutAbortSec=1s\n")
 	m.must("systemctl", "daemon-reload")
 	m.must("systemctl", "restart", "edgeraft")
-	awaitMembers(l.t, 3, l.machines)
+	AwaitMembers(l.t, 3, l.machines)
 	pid := m.property("MainPID")
 	process, err := os.FindProcess(m.outside(pid))
 	if err != nil {
@@ -348,7 +316,7 @@ func (l *life) hang() {
 	}
 	m.awaitRestart(pid)
 	m.awaitJournal("Watchdog timeout (limit 3s)!")
-	awaitMembers(l.t, 3, l.machines)
+	AwaitMembers(l.t, 3, l.machines)
 	if !strings.Contains(m.property("Result"), "success") {
 		l.t.Errorf("the result is %s", m.property("Result"))
 	}
@@ -357,15 +325,15 @@ func (l *life) hang() {
 }
 
 // outside returns the ID that a process of the container has on the test machine.
-func (m *machine) outside(pid string) int {
-	m.t.Helper()
+func (m *Machine) outside(pid string) int {
+	m.T.Helper()
 	entries, err := os.ReadDir("/proc")
 	if err != nil {
-		m.t.Fatal(err)
+		m.T.Fatal(err)
 	}
 	namespace := func(of string) string { link, _ := os.Readlink("/proc/" + of + "/ns/pid"); return link }
 	for _, e := range entries {
-		if _, err := strconv.Atoi(e.Name()); err != nil || namespace(e.Name()) != namespace(strconv.Itoa(m.pid)) {
+		if _, err := strconv.Atoi(e.Name()); err != nil || namespace(e.Name()) != namespace(strconv.Itoa(m.PID)) {
 			continue
 		}
 		status, _ := os.ReadFile("/proc/" + e.Name() + "/status") // the process may have ended
@@ -376,21 +344,21 @@ func (m *machine) outside(pid string) int {
 			}
 		}
 	}
-	m.t.Fatalf("there is no process %s on %s", pid, m.name())
+	m.T.Fatalf("there is no process %s on %s", pid, m.Name())
 	return 0
 }
 
 // reboot restarts the machine of the leader. The agent starts with it.
 func (l *life) reboot() {
 	m := leader(l.t, l.machines)
-	was, err := m.status()
+	was, err := m.Status()
 	if err != nil {
 		l.t.Fatal(err)
 	}
 	m.powerOff()
 	m.powerOn()
-	awaitMembers(l.t, 3, l.machines)
-	if now, err := m.status(); err != nil || now.Node.ID != was.Node.ID {
+	AwaitMembers(l.t, 3, l.machines)
+	if now, err := m.Status(); err != nil || now.Node.ID != was.Node.ID {
 		l.t.Errorf("after the reboot %s is %s (%v)", was.Node.ID, now.Node.ID, err)
 	}
 	if got := m.must("edgeraft", "get", "color"); got != "green" {
@@ -402,13 +370,13 @@ func (l *life) reboot() {
 // deletes the data. The other machines continue.
 func (l *life) purge() {
 	m := leader(l.t, l.machines)
-	was, err := m.status()
+	was, err := m.Status()
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	load := startGauge(l.t, without(l.machines, m))
+	load := startGauge(l.t, Without(l.machines, m))
 	l.awaitAcked(load, 20)
-	if said := m.says("dpkg --remove edgeraft", "members remove NAME"); strings.Contains(said, "service remove") {
+	if said := m.Says("dpkg --remove edgeraft", "members remove NAME"); strings.Contains(said, "service remove") {
 		l.t.Errorf("a device without services tries to remove one: %s", said)
 	}
 	l.awaitAcked(load, 20)
@@ -422,8 +390,8 @@ func (l *life) purge() {
 		l.t.Error("the program is still there")
 	}
 	m.must("dpkg", "--install", "/root/new.deb") // the device keeps its identity
-	awaitMembers(l.t, 3, l.machines)
-	if now, err := m.status(); err != nil || now.Node.ID != was.Node.ID {
+	AwaitMembers(l.t, 3, l.machines)
+	if now, err := m.Status(); err != nil || now.Node.ID != was.Node.ID {
 		l.t.Errorf("installed again, %s is %s (%v)", was.Node.ID, now.Node.ID, err)
 	}
 	m.must("mount", "--bind", "/var/lib/edgeraft", "/var/lib/edgeraft") // simulates data on a separate disk

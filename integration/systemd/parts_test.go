@@ -63,15 +63,15 @@ services:
 // TestParts disturbs single units and containers, which must not disturb the rest of their service.
 func TestParts(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, newest)
-	for _, m := range s.machines {
+	s := NewSite(t, Newest)
+	for _, m := range s.Machines {
 		for name, text := range partsUnits {
-			m.write("/etc/systemd/system/"+name+".service", "[Service]\n"+text)
+			m.Write("/etc/systemd/system/"+name+".service", "[Service]\n"+text)
 		}
-		m.write("/etc/init.d/meter", meterScript)
-		m.write("/srv/parts/compose.yaml", partsProject)
+		m.Write("/etc/init.d/meter", meterScript)
+		m.Write("/srv/parts/compose.yaml", partsProject)
 	}
-	s.onAll("chmod +x /etc/init.d/meter && cp /bin/sleep /usr/local/bin/meter && cp /bin/sleep /usr/local/bin/lazy && systemctl daemon-reload")
+	s.OnAll("chmod +x /etc/init.d/meter && cp /bin/sleep /usr/local/bin/meter && cp /bin/sleep /usr/local/bin/lazy && systemctl daemon-reload")
 	s.step("a unit that waits by ending", s.waitingUnit)
 	s.step("a crash loop without a standby", s.enduredLoop)
 	s.step("containers", s.containersAlone)
@@ -82,162 +82,162 @@ func TestParts(t *testing.T) {
 }
 
 // addMeanwhile runs `service add`, which must succeed although the service comes up only through meanwhile.
-func (m *machine) addMeanwhile(options string, meanwhile func()) {
-	m.t.Helper()
+func (m *Machine) addMeanwhile(options string, meanwhile func()) {
+	m.T.Helper()
 	added := make(chan error, 1)
 	go func() {
-		_, err := m.sh("edgeraft service add " + options)
+		_, err := m.Shell("edgeraft service add " + options)
 		added <- err
 	}()
 	meanwhile()
 	if err := <-added; err != nil {
-		m.t.Fatal(err)
+		m.T.Fatal(err)
 	}
 }
 
 // keeps fails the test if a command line prints something else after disturb than before.
-func (m *machine) keeps(line string, disturb func()) {
-	m.t.Helper()
-	before := m.says(line)
+func (m *Machine) keeps(line string, disturb func()) {
+	m.T.Helper()
+	before := m.Says(line)
 	disturb()
-	if after := m.says(line); after != before {
-		m.t.Errorf("%s printed %q, and then %q", line, before, after)
+	if after := m.Says(line); after != before {
+		m.T.Errorf("%s printed %q, and then %q", line, before, after)
 	}
 }
 
 // comesBack sends a signal to the process with this command line, and waits for its successor.
-func (m *machine) comesBack(process, signal string) {
-	m.t.Helper()
+func (m *Machine) comesBack(process, signal string) {
+	m.T.Helper()
 	find := "pgrep --full --exact '" + process + "'"
-	m.soon(find, "")
-	pid := m.says(find)
-	m.says("kill -" + signal + " " + pid)
-	m.soon(find+" | grep -vx "+pid, "")
+	m.Soon(find, "")
+	pid := m.Says(find)
+	m.Says("kill -" + signal + " " + pid)
+	m.Soon(find+" | grep -vx "+pid, "")
 }
 
-func (s *site) waitingUnit() {
-	m := s.machines[0]
+func (s *Site) waitingUnit() {
+	m := s.Machines[0]
 	m.addMeanwhile("pair --unit db --unit app", func() {
-		m.soon("test -s /srv/parts/app-tries", "")
+		m.Soon("test -s /srv/parts/app-tries", "")
 		m.keeps("systemctl show -p MainPID db", func() {
-			m.soon("test $(wc -l </srv/parts/app-tries) -gt 5", "")
-			m.says("touch /srv/parts/db-up")
-			m.soon("pgrep --full --exact 'sleep 100002'", "")
-			s.holder("pair", m)
+			m.Soon("test $(wc -l </srv/parts/app-tries) -gt 5", "")
+			m.Says("touch /srv/parts/db-up")
+			m.Soon("pgrep --full --exact 'sleep 100002'", "")
+			s.Holder("pair", m)
 			m.comesBack("sleep 100002", "TERM")
 		})
 	})
-	m.says("edgeraft service logs pair", "app.service ended: signal 15 (terminated)")
-	m.says("edgeraft service remove pair")
+	m.Says("edgeraft service logs pair", "app.service ended: signal 15 (terminated)")
+	m.Says("edgeraft service remove pair")
 }
 
-func (s *site) enduredLoop() {
-	one, two := s.machines[0], s.machines[1]
+func (s *Site) enduredLoop() {
+	one, two := s.Machines[0], s.Machines[1]
 	const shop = "pgrep --full --exact '/bin/sleep 100012'"
-	one.says("edgeraft service add store --unit shop --unit stats")
-	first := one.says(shop)
-	one.says("touch /srv/parts/broken && systemctl kill stats")
-	one.soon(shop+" | grep -vx "+first, "") // the one restart of the whole service
+	one.Says("edgeraft service add store --unit shop --unit stats")
+	first := one.Says(shop)
+	one.Says("touch /srv/parts/broken && systemctl kill stats")
+	one.Soon(shop+" | grep -vx "+first, "") // the one restart of the whole service
 	one.keeps(shop, func() {
-		one.says(": >/srv/parts/crashes")
-		one.soon("test $(wc -l </srv/parts/crashes) -gt 7", "") // the first run has ended after 7 at most
+		one.Says(": >/srv/parts/crashes")
+		one.Soon("test $(wc -l </srv/parts/crashes) -gt 7", "") // the first run has ended after 7 at most
 	})
-	one.says("edgeraft service status store", "failing on device-1")
-	two.says("edgeraft service add store")
-	s.holder("store", two)
-	one.says("edgeraft service remove store")
-	two.says("edgeraft service remove store")
+	one.Says("edgeraft service status store", "failing on device-1")
+	two.Says("edgeraft service add store")
+	s.Holder("store", two)
+	one.Says("edgeraft service remove store")
+	two.Says("edgeraft service remove store")
 }
 
-func (s *site) containersAlone() {
-	m := s.machines[0]
+func (s *Site) containersAlone() {
+	m := s.Machines[0]
 	const db = "docker inspect -f '{{.State.Status}} {{.State.StartedAt}}' parts-db-1"
 	m.addMeanwhile("parts --compose /srv/parts", func() {
-		m.soon("docker inspect -f '{{.State.Health.Status}}' parts-db-1", "unhealthy")
+		m.Soon("docker inspect -f '{{.State.Health.Status}}' parts-db-1", "unhealthy")
 		m.keeps(db, func() {
-			m.soon("test $(wc -l </srv/parts/tries) -gt 2", "")
-			m.says("touch /srv/parts/healthy")
-			m.soon("pgrep --full --exact 'sleep 100010'", "")
-			s.holder("parts", m)
+			m.Soon("test $(wc -l </srv/parts/tries) -gt 2", "")
+			m.Says("touch /srv/parts/healthy")
+			m.Soon("pgrep --full --exact 'sleep 100010'", "")
+			s.Holder("parts", m)
 		})
 	})
 	m.keeps(db+"; wc -l /srv/parts/migrations", func() {
-		m.says("docker stop parts-app-1")
-		m.soon("edgeraft service status parts", "the container app was stopped")
+		m.Says("docker stop parts-app-1")
+		m.Soon("edgeraft service status parts", "the container app was stopped")
 		// A restart of app would be due before that of web.
 		m.comesBack("sh -c trap.*sleep 100011.*", "TERM")
-		m.says("docker inspect -f '{{.State.Status}}' parts-app-1", "exited")
-		m.says("docker start parts-app-1")
-		s.holder("parts", m)
+		m.Says("docker inspect -f '{{.State.Status}}' parts-app-1", "exited")
+		m.Says("docker start parts-app-1")
+		s.Holder("parts", m)
 	})
-	m.says("edgeraft service remove parts")
+	m.Says("edgeraft service remove parts")
 }
 
-func (s *site) enduredStart() {
-	m := s.machines[0]
-	m.write("/srv/kiosk/compose.yaml", "services:\n  web"+loneContainer+
+func (s *Site) enduredStart() {
+	m := s.Machines[0]
+	m.Write("/srv/kiosk/compose.yaml", "services:\n  web"+loneContainer+
 		"  side: {image: lab/busybox, command: /side/run, depends_on: [web], volumes: [./side:/side], stop_signal: SIGKILL, network_mode: none}\n")
-	m.write("/srv/kiosk/side/run", "#!/bin/sh\nexec sleep 100014\n")
-	m.says("chmod +x /srv/kiosk/side/run && edgeraft service add kiosk --compose /srv/kiosk")
-	m.says("chmod -x /srv/kiosk/side/run && systemctl restart edgeraft-service@kiosk")
+	m.Write("/srv/kiosk/side/run", "#!/bin/sh\nexec sleep 100014\n")
+	m.Says("chmod +x /srv/kiosk/side/run && edgeraft service add kiosk --compose /srv/kiosk")
+	m.Says("chmod -x /srv/kiosk/side/run && systemctl restart edgeraft-service@kiosk")
 	const tries = "journalctl --unit edgeraft-service@kiosk | grep 'the other parts keep running'"
-	m.soon(tries, "in 1s")
+	m.Soon(tries, "in 1s")
 	m.keeps("docker inspect -f '{{.State.Status}} {{.State.StartedAt}}' kiosk-web-1", func() {
-		m.soon(tries, "in 2s")
-		m.says("edgeraft service status kiosk", "failing on device-1", "permission denied")
-		m.says("chmod +x /srv/kiosk/side/run")
-		s.holder("kiosk", m)
+		m.Soon(tries, "in 2s")
+		m.Says("edgeraft service status kiosk", "failing on device-1", "permission denied")
+		m.Says("chmod +x /srv/kiosk/side/run")
+		s.Holder("kiosk", m)
 	})
-	m.says("edgeraft service remove kiosk")
+	m.Says("edgeraft service remove kiosk")
 }
 
-func (s *site) dependentUnits() {
-	m := s.machines[0]
+func (s *Site) dependentUnits() {
+	m := s.Machines[0]
 	const dependents = "pgrep --full --exact '/bin/sleep 10000[45]'"
 	back := func(disturb string) {
-		s.t.Helper()
-		old := strings.Fields(m.says(dependents))
-		m.says(disturb)
-		m.soon(dependents+" | grep -cvx -e "+strings.Join(old, " -e "), "2")
-		s.holder("bridge", m)
-		s.holder("bound", m)
+		s.T.Helper()
+		old := strings.Fields(m.Says(dependents))
+		m.Says(disturb)
+		m.Soon(dependents+" | grep -cvx -e "+strings.Join(old, " -e "), "2")
+		s.Holder("bridge", m)
+		s.Holder("bound", m)
 	}
-	m.says("for name in broker bridge bound; do edgeraft service add $name || exit; done")
+	m.Says("for name in broker bridge bound; do edgeraft service add $name || exit; done")
 	back("systemctl kill --signal=KILL broker")
 	back("edgeraft service restart broker")
-	m.says("systemctl stop bridge")
-	m.soon("systemctl is-active edgeraft-service@bridge; true", "inactive")
-	m.says("for name in bound bridge broker; do edgeraft service remove $name || exit; done")
+	m.Says("systemctl stop bridge")
+	m.Soon("systemctl is-active edgeraft-service@bridge; true", "inactive")
+	m.Says("for name in bound bridge broker; do edgeraft service remove $name || exit; done")
 }
 
-func (s *site) deadDaemon() {
-	m := s.machines[0]
-	m.says("edgeraft service add meter", "runs here")
+func (s *Site) deadDaemon() {
+	m := s.Machines[0]
+	m.Says("edgeraft service add meter", "runs here")
 	m.comesBack("/usr/local/bin/meter 100008", "KILL")
-	m.says("edgeraft service logs meter", "meter.service has no process any more")
-	m.says("edgeraft service remove meter")
+	m.Says("edgeraft service logs meter", "meter.service has no process any more")
+	m.Says("edgeraft service remove meter")
 }
 
-func (s *site) stopCommands() {
-	one, two := s.machines[0], s.machines[1]
-	defer s.forbidOverlaps("lazy")()
-	one.says("edgeraft service add tunnel --unit tun --unit lazy && edgeraft service add solo && edgeraft service add hang")
-	two.says("edgeraft service add --all")
-	s.holder("tunnel", one, two)
-	s.holder("solo", one, two)
-	one.says("ip link show tun9 && ip link show solo9 && touch /srv/parts/slow")
+func (s *Site) stopCommands() {
+	one, two := s.Machines[0], s.Machines[1]
+	defer s.ForbidOverlaps("lazy")()
+	one.Says("edgeraft service add tunnel --unit tun --unit lazy && edgeraft service add solo && edgeraft service add hang")
+	two.Says("edgeraft service add --all")
+	s.Holder("tunnel", one, two)
+	s.Holder("solo", one, two)
+	one.Says("ip link show tun9 && ip link show solo9 && touch /srv/parts/slow")
 
-	s.net.Unplug(one.i, true)
-	s.holder("tunnel", two)
-	s.holder("solo", two)
-	one.soon("! ip link | grep -e tun9 -e solo9", "")
-	one.soon("test -e /srv/parts/hangs && ! pgrep --full --exact 'sleep 100006'", "")
-	s.net.Unplug(one.i, false)
-	s.holder("tunnel", one, two)
+	s.Net.Unplug(one.Number, true)
+	s.Holder("tunnel", two)
+	s.Holder("solo", two)
+	one.Soon("! ip link | grep -e tun9 -e solo9", "")
+	one.Soon("test -e /srv/parts/hangs && ! pgrep --full --exact 'sleep 100006'", "")
+	s.Net.Unplug(one.Number, false)
+	s.Holder("tunnel", one, two)
 
 	// Only the supervisor's ExecStopPost= is left to run them.
-	two.says("ip link show tun9 && pkill -STOP --full 'edgeraft service-(guard|supervise) tunnel$'")
-	s.net.Unplug(two.i, true)
-	s.holder("tunnel", one)
-	two.soon("! ip link show tun9", "")
+	two.Says("ip link show tun9 && pkill -STOP --full 'edgeraft service-(guard|supervise) tunnel$'")
+	s.Net.Unplug(two.Number, true)
+	s.Holder("tunnel", one)
+	two.Soon("! ip link show tun9", "")
 }

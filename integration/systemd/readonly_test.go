@@ -8,78 +8,78 @@ import (
 )
 
 // rebootReadOnly does what "Overlay File System" in raspi-config does.
-func (s *site) rebootReadOnly(machines ...*machine) {
+func (s *Site) rebootReadOnly(machines ...*Machine) {
 	for _, m := range machines {
-		if err := os.WriteFile(filepath.Join(m.dir, "read-only"), nil, 0o600); err != nil {
-			s.t.Fatal(err)
+		if err := os.WriteFile(filepath.Join(m.Dir, "read-only"), nil, 0o600); err != nil {
+			s.T.Fatal(err)
 		}
 		m.powerOff()
-		s.powerOn(m)
+		s.PowerOn(m)
 	}
 }
 
 // Two devices follow docs/read-only.md. The third only switches the overlay on.
 func TestReadOnlyRoot(t *testing.T) {
 	t.Parallel()
-	s := newCustomSite(t, "bookworm", "", func(m *machine) {
-		m.command.Args = append(m.command.Args, "--bind="+t.TempDir()+":/data") // the partition
+	s := NewCustomSite(t, "bookworm", "", func(m *Machine) {
+		m.Command.Args = append(m.Command.Args, "--bind="+t.TempDir()+":/data") // the partition
 	})
-	prepared, careless := s.machines[:2], s.machines[2]
+	prepared, careless := s.Machines[:2], s.Machines[2]
 	s.step("the last log line is for root", s.failWithAPassword)
 	s.step("a journal is not put into memory", func() {
-		careless.write("/etc/systemd/system/idle.service", "[Service]\nExecStart=/bin/sleep infinity\n")
-		careless.says("mkdir /srv/ram; mount -t tmpfs -o mode=755 x /srv/ram; mkdir /srv/ram/d; systemctl daemon-reload")
-		careless.says("edgeraft service add idle --data /srv/ram/d", "/srv/ram/d lies in memory")
-		careless.says("test ! -L /var/lib/edgeraft-data/idle && edgeraft service remove --yes idle")
+		careless.Write("/etc/systemd/system/idle.service", "[Service]\nExecStart=/bin/sleep infinity\n")
+		careless.Says("mkdir /srv/ram; mount -t tmpfs -o mode=755 x /srv/ram; mkdir /srv/ram/d; systemctl daemon-reload")
+		careless.Says("edgeraft service add idle --data /srv/ram/d", "/srv/ram/d lies in memory")
+		careless.Says("test ! -L /var/lib/edgeraft-data/idle && edgeraft service remove --yes idle")
 	})
 
-	s.on(prepared, "set -e; sudo() { \"$@\"; }\n"+s.between("read-only.md", "```\n", "```\n"))
-	awaitMembers(t, 3, s.machines)
-	prepared[0].says("edgeraft service add mosquitto --data /var/lib/mosquitto", "runs here")
-	s.on(s.machines[1:], "edgeraft service add mosquitto")
-	s.holder("mosquitto")
+	s.On(prepared, "set -e; sudo() { \"$@\"; }\n"+s.Between("read-only.md", "```\n", "```\n"))
+	AwaitMembers(t, 3, s.Machines)
+	prepared[0].Says("edgeraft service add mosquitto --data /var/lib/mosquitto", "runs here")
+	s.On(s.Machines[1:], "edgeraft service add mosquitto")
+	s.Holder("mosquitto")
 	s.rebootReadOnly(careless)
 	s.rebootReadOnly(prepared...)
 
 	s.step("only the third device is named", func() {
-		s.holder("mosquitto")
-		careless.soon("edgeraft status --json || :", "data_volatile")
-		careless.soon("edgeraft status --json || :", "storage_volatile")
-		careless.says("edgeraft service add mosquitto", "/var/lib/mosquitto lies in memory")
+		s.Holder("mosquitto")
+		careless.Soon("edgeraft status --json || :", "data_volatile")
+		careless.Soon("edgeraft status --json || :", "storage_volatile")
+		careless.Says("edgeraft service add mosquitto", "/var/lib/mosquitto lies in memory")
 		careless.refuses("edgeraft doctor", "lies in memory")
-		status, err := prepared[0].status()
+		status, err := prepared[0].Status()
 		for _, f := range status.Findings {
-			if strings.HasSuffix(f.Code, "_volatile") && !strings.Contains(f.Text, careless.name()) {
+			if strings.HasSuffix(f.Code, "_volatile") && !strings.Contains(f.Text, careless.Name()) {
 				t.Errorf("%+v: %v", f, err)
 			}
 		}
 	})
 
 	s.step("a power cut loses nothing", func() {
-		prepared[0].says("edgeraft service move mosquitto " + prepared[0].name())
-		prepared[0].says("edgeraft put k new; echo new >/var/lib/mosquitto/note")
-		s.awaitCopies("mosquitto")
-		for _, m := range s.machines {
-			s.cutPower(m)
+		prepared[0].Says("edgeraft service move mosquitto " + prepared[0].Name())
+		prepared[0].Says("edgeraft put k new; echo new >/var/lib/mosquitto/note")
+		s.AwaitCopies("mosquitto")
+		for _, m := range s.Machines {
+			s.CutPower(m)
 		}
-		s.powerOn(careless, prepared[1], prepared[0])
-		s.holder("mosquitto").says("cat /var/lib/mosquitto/note", "new")
-		careless.soon("edgeraft get k", "new")
+		s.PowerOn(careless, prepared[1], prepared[0])
+		s.Holder("mosquitto").Says("cat /var/lib/mosquitto/note", "new")
+		careless.Soon("edgeraft get k", "new")
 	})
 }
 
 // failWithAPassword adds a service that logs its password and fails.
-func (s *site) failWithAPassword() {
-	m := s.machines[0]
-	m.write("/etc/systemd/system/leaky.service", "[Service]\nExecStart=/bin/sh -c 'echo cannot reach postgres://app:$(echo SECRET | rev)@db; sleep 0.5; exit 7'\n")
-	_, _ = m.sh("useradd -G edgeraft member; systemctl daemon-reload; edgeraft service add leaky") // the service may fail before or after it returns
-	m.soon("edgeraft service status leaky", "TERCES")
-	for _, other := range s.machines {
-		other.says("id member || useradd -G edgeraft member")
-		out := other.says("runuser -u member -- sh -c 'edgeraft service status; edgeraft status --json; edgeraft status --verbose; :'", "leaky")
+func (s *Site) failWithAPassword() {
+	m := s.Machines[0]
+	m.Write("/etc/systemd/system/leaky.service", "[Service]\nExecStart=/bin/sh -c 'echo cannot reach postgres://app:$(echo SECRET | rev)@db; sleep 0.5; exit 7'\n")
+	_, _ = m.Shell("useradd -G edgeraft member; systemctl daemon-reload; edgeraft service add leaky") // the service may fail before or after it returns
+	m.Soon("edgeraft service status leaky", "TERCES")
+	for _, other := range s.Machines {
+		other.Says("id member || useradd -G edgeraft member")
+		out := other.Says("runuser -u member -- sh -c 'edgeraft service status; edgeraft status --json; edgeraft status --verbose; :'", "leaky")
 		if strings.Contains(out, "TERCES") {
-			s.t.Errorf("a user on %s sees the password: %s", other.name(), out)
+			s.T.Errorf("a user on %s sees the password: %s", other.Name(), out)
 		}
 	}
-	m.says("edgeraft service remove --yes leaky")
+	m.Says("edgeraft service remove --yes leaky")
 }

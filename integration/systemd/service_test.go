@@ -43,21 +43,21 @@ live program "$1"
 )
 
 // addAsBefore runs `service add` of release 9c539d0, whose drop-in then starts the installed program.
-func (m *machine) addAsBefore(args string) {
-	m.t.Helper()
-	m.put(lab.ReleaseBinary(m.t, lab.PreviousRelease), "/root/previous")
-	m.write("/root/empty.toml", "") // the packaged file has a table that the release does not know
+func (m *Machine) addAsBefore(args string) {
+	m.T.Helper()
+	m.Put(lab.ReleaseBinary(m.T, lab.PreviousRelease), "/root/previous")
+	m.Write("/root/empty.toml", "") // the packaged file has a table that the release does not know
 	m.must("unshare", "--mount", "sh", "-c", "chmod +x /root/previous && mount --bind /root/previous /usr/bin/edgeraft && edgeraft service add --config /root/empty.toml "+args)
 }
 
 // services gives a service the drop-in of release 9c539d0 on all machines, and then disturbs the machine
 // that runs it.
-func services(t *testing.T, all []*machine) {
+func services(t *testing.T, all []*Machine) {
 	const ip = "10.77.0.60"
-	before := map[*machine]string{}
+	before := map[*Machine]string{}
 	for _, m := range all {
-		m.write("/etc/systemd/system/coordinator.service", serviceUnit)
-		m.write("/home/pi/coordinator", serviceProgram)
+		m.Write("/etc/systemd/system/coordinator.service", serviceUnit)
+		m.Write("/home/pi/coordinator", serviceProgram)
 		m.must("systemctl", "daemon-reload")
 		m.must("systemctl", "enable", "--now", "coordinator")
 		before[m] = m.unitFiles()
@@ -68,7 +68,7 @@ func services(t *testing.T, all []*machine) {
 		}
 	}
 	addWrong()
-	all[0].write("/etc/systemd/system/gone.service", "[Service]\nUser=nobody\nExecStart=/bin/sleep 10000\n") // nobody has no home directory
+	all[0].Write("/etc/systemd/system/gone.service", "[Service]\nUser=nobody\nExecStart=/bin/sleep 10000\n") // nobody has no home directory
 	all[0].must("systemctl", "start", "gone")
 	all[0].must("edgeraft", "service", "add", "gone")
 	all[0].must("rm", "/etc/systemd/system/gone.service") // as an uninstallation does
@@ -78,7 +78,7 @@ func services(t *testing.T, all []*machine) {
 		t.Errorf("after service add failed, the service is %s, with the files %s", state, all[0].unitFiles())
 	}
 	address := " --ip " + ip + "/24"
-	add := func(ttl string) *machine {
+	add := func(ttl string) *Machine {
 		for _, m := range all {
 			m.addAsBefore("coordinator --ttl " + ttl + address)
 		}
@@ -89,11 +89,11 @@ func services(t *testing.T, all []*machine) {
 	keeps.outliveAgent(ip)
 	keeps.must("systemctl", "restart", "coordinator")
 	if now := awaitService(t, all, ip, nil); now != keeps {
-		t.Errorf("the service restarted on %s, and moved to %s", keeps.name(), now.name())
+		t.Errorf("the service restarted on %s, and moved to %s", keeps.Name(), now.Name())
 	}
 	address = "" // the option stays
 	if now := add("5s"); now != keeps {
-		t.Errorf("the service got other options, and moved from %s to %s", keeps.name(), now.name())
+		t.Errorf("the service got other options, and moved from %s to %s", keeps.Name(), now.Name())
 	}
 	under := all[0].unitFiles()
 	if addWrong(); all[0].unitFiles() != under {
@@ -101,7 +101,7 @@ func services(t *testing.T, all []*machine) {
 	}
 	first := awaitService(t, all, ip, nil)
 
-	waits := without(all, first)[0]
+	waits := Without(all, first)[0]
 	waiting := waits.wrapper()
 	waits.must("kill", "-HUP", waiting) // a common ExecReload= command
 
@@ -122,15 +122,15 @@ func services(t *testing.T, all []*machine) {
 	if waits.wrapper() != waiting {
 		t.Error("a reload of the service ended it where it waited")
 	}
-	second.kill()
-	third := awaitService(t, without(all, second), ip, second)
+	second.Kill()
+	third := awaitService(t, Without(all, second), ip, second)
 	holdsInTurn(t, all)
 	if out, err := all[0].try("kill", "-0", program); err == nil && all[0] != second {
 		t.Errorf("the program in a container runs on while its wrapper hangs %s", out)
 	}
 
 	// The program needs longer to end than TimeoutStopSec, which is TTL/5.
-	third.write("/home/pi/slow", "")
+	third.Write("/home/pi/slow", "")
 	third.must("systemctl", "stop", "coordinator")
 	if _, err := third.try("test", "-e", "/home/pi/slow"); err == nil {
 		t.Error("the program was killed before it had ended")
@@ -141,22 +141,22 @@ func services(t *testing.T, all []*machine) {
 	if after := third.must("systemctl", "cat", "coordinator"); after+"\n" != "# /etc/systemd/system/coordinator.service\n"+serviceUnit {
 		t.Errorf("after edgeraft was removed, the unit is %s", after)
 	}
-	for _, m := range without(all, third) {
+	for _, m := range Without(all, third) {
 		m.asPi("sudo edgeraft service remove coordinator")
 		if after := m.unitFiles(); after != before[m] {
-			t.Errorf("on %s there was\n%s\nand after the removal\n%s", m.name(), before[m], after)
+			t.Errorf("on %s there was\n%s\nand after the removal\n%s", m.Name(), before[m], after)
 		}
 	}
 }
 
 // startContained runs a program as docs/locks.md recommends for Docker. The wrapper is the first
-// process of a container, and its guard runs in the same container. startContained stops the
+// Process of a container, and its guard runs in the same container. startContained stops the
 // wrapper, and returns the process ID of the program. The guard has to kill that program.
-func (m *machine) startContained() (program string) {
-	m.t.Helper()
+func (m *Machine) startContained() (program string) {
+	m.T.Helper()
 	m.must("systemd-run", "--unit=contained", "unshare", "--pid", "--fork", "--mount-proc", "--kill-child",
 		"edgeraft", "lock", "--ttl", "5s", "contained", "--", "sleep", "12345")
-	lab.Eventually(m.t, "the program in the container runs", settleTime, func() (err error) {
+	lab.Eventually(m.T, "the program in the container runs", settleTime, func() (err error) {
 		program, err = m.try("pgrep", "--full", "^sleep 12345")
 		return err
 	})
@@ -165,20 +165,20 @@ func (m *machine) startContained() (program string) {
 }
 
 // wrapper returns the main process of the service.
-func (m *machine) wrapper() string {
-	m.t.Helper()
+func (m *Machine) wrapper() string {
+	m.T.Helper()
 	return m.must("systemctl", "show", "--value", "--property=MainPID", "coordinator")
 }
 
 // outliveAgent checks that a crashed agent restarts before the program has to stop.
-func (m *machine) outliveAgent(ip string) {
-	m.t.Helper()
+func (m *Machine) outliveAgent(ip string) {
+	m.T.Helper()
 	program := m.must("pgrep", "--oldest", "--full", "^/bin/sh coordinator /home")
 	agent := m.property("MainPID")
 	m.must("kill", "-KILL", agent)
 	m.awaitRestart(agent)
 	left := 0
-	lab.Eventually(m.t, "the lock is renewed after a crash of the agent", settleTime, func() error {
+	lab.Eventually(m.T, "the lock is renewed after a crash of the agent", settleTime, func() error {
 		out, err := m.try("ip", "-oneline", "address", "show", "to", ip)
 		if err != nil {
 			return err
@@ -194,13 +194,13 @@ func (m *machine) outliveAgent(ip string) {
 		return nil
 	})
 	if now := m.must("pgrep", "--oldest", "--full", "^/bin/sh coordinator /home"); now != program {
-		m.t.Errorf("the agent crashed, and process %s of the service became %s", program, now)
+		m.T.Errorf("the agent crashed, and process %s of the service became %s", program, now)
 	}
 }
 
 // unitFiles returns all files in the directory of the administrator's units.
-func (m *machine) unitFiles() string {
-	m.t.Helper()
+func (m *Machine) unitFiles() string {
+	m.T.Helper()
 	return m.must("sh", "-c", "cd /etc/systemd/system && find . -printf '%p %M %u %l\n' | sort && find . -type f | sort | xargs cat && systemctl cat coordinator")
 }
 
@@ -208,16 +208,16 @@ func (m *machine) unitFiles() string {
 type sign struct {
 	at    float64 // in seconds, by a clock that all machines share
 	token int
-	of    *machine
+	of    *Machine
 }
 
 // holdsInTurn checks that the service shows no sign of life after another machine has started it
 // with a later token. Machines may be off.
-func holdsInTurn(t *testing.T, all []*machine) {
+func holdsInTurn(t *testing.T, all []*Machine) {
 	t.Helper()
 	var signs []sign
 	for _, m := range all {
-		text, err := os.ReadFile(filepath.Join(m.dir, "upper/home/pi/alive"))
+		text, err := os.ReadFile(filepath.Join(m.Dir, "upper/home/pi/alive"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -232,19 +232,19 @@ func holdsInTurn(t *testing.T, all []*machine) {
 	for i, s := range signs[1:] {
 		switch last := signs[i]; {
 		case s.token < last.token:
-			t.Errorf("the service ran on %s with token %d, and still on %s with token %d", last.of.name(), last.token, s.of.name(), s.token)
+			t.Errorf("the service ran on %s with token %d, and still on %s with token %d", last.of.Name(), last.token, s.of.Name(), s.token)
 			return
 		case s.token > last.token:
-			t.Logf("the service moved from %s to %s, and was away for %.2f s", last.of.name(), s.of.name(), s.at-last.at)
+			t.Logf("the service moved from %s to %s, and was away for %.2f s", last.of.Name(), s.of.Name(), s.at-last.at)
 		}
 	}
 }
 
 // awaitService waits until one machine other than not runs the service and has its address, and
 // until the others report that machine.
-func awaitService(t *testing.T, on []*machine, ip string, not *machine) *machine {
+func awaitService(t *testing.T, on []*Machine, ip string, not *Machine) *Machine {
 	t.Helper()
-	var runs *machine
+	var runs *Machine
 	lab.Eventually(t, "the service runs on one device", settleTime, func() error {
 		runs = nil
 		var said []string
@@ -258,12 +258,12 @@ func awaitService(t *testing.T, on []*machine, ip string, not *machine) *machine
 			return fmt.Errorf("they say %q", said)
 		}
 		for i, m := range on {
-			if want := "waits; coordinator runs on " + runs.name(); m != runs && said[i] != want {
-				return fmt.Errorf("%s says %q, want %q", m.name(), said[i], want)
+			if want := "waits; coordinator runs on " + runs.Name(); m != runs && said[i] != want {
+				return fmt.Errorf("%s says %q, want %q", m.Name(), said[i], want)
 			}
 		}
 		if out := runs.must("ip", "addr"); !strings.Contains(out, ip+"/32") {
-			return fmt.Errorf("%s has the addresses %s", runs.name(), out)
+			return fmt.Errorf("%s has the addresses %s", runs.Name(), out)
 		}
 		return nil
 	})
@@ -272,15 +272,15 @@ func awaitService(t *testing.T, on []*machine, ip string, not *machine) *machine
 
 // convert replaces the drop-ins by supervisors, first on the holder. Until the last one, both kinds share
 // the lock.
-func convert(t *testing.T, all []*machine, stopped *machine, ip string) {
+func convert(t *testing.T, all []*Machine, stopped *Machine, ip string) {
 	stopped.must("systemctl", "start", "coordinator")
 	holder := awaitService(t, all, ip, nil)
 	if out := holder.asPi("sudo edgeraft service add coordinator"); !strings.Contains(out, "--ip="+ip+"/24 --ttl=5s --allow-socket") {
 		t.Errorf("the conversion lost options: %s", out)
 	}
-	next := without(all, awaitService(t, all, ip, nil))[0]
-	holder.must("edgeraft", "service", "move", "coordinator", next.name())
-	for _, m := range without(all, holder) {
+	next := Without(all, awaitService(t, all, ip, nil))[0]
+	holder.must("edgeraft", "service", "move", "coordinator", next.Name())
+	for _, m := range Without(all, holder) {
 		m.asPi("sudo edgeraft service add coordinator")
 	}
 	awaitService(t, all, ip, nil).must("sh", "-c", "! systemctl cat coordinator | grep ' lock '")

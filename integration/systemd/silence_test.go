@@ -8,45 +8,42 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-// clientDevice is the device of a site that is no member.
-const clientDevice = 4
-
 // addSender adds a service that sends its token to the client device. It closes each connection after two
 // seconds, as a client does after a timeout. So at the end of its lease the kernel has data of a socket that no
-// process has any more.
-func (s *site) addSender(options string) *lab.Tokens {
-	s.t.Helper()
-	tokens := s.net.ReceiveTokens(clientDevice, lab.DropGone)
-	for _, m := range s.machines {
-		m.write("/usr/local/bin/sender", s.net.SendToken(clientDevice))
-		m.write("/etc/systemd/system/sender.service", "[Service]\nExecStart=/bin/sh -c 'while :; do timeout 2 bash /usr/local/bin/sender; sleep 0.1; done'\n")
+// Process has any more.
+func (s *Site) addSender(options string) *lab.Tokens {
+	s.T.Helper()
+	tokens := s.Net.ReceiveTokens(clientDevice, lab.DropGone)
+	for _, m := range s.Machines {
+		m.Write("/usr/local/bin/sender", s.Net.SendToken(clientDevice))
+		m.Write("/etc/systemd/system/sender.service", "[Service]\nExecStart=/bin/sh -c 'while :; do timeout 2 bash /usr/local/bin/sender; sleep 0.1; done'\n")
 	}
-	s.machines[0].says("systemctl daemon-reload; edgeraft service add sender "+options, "runs here")
-	s.on(s.machines[1:], "systemctl daemon-reload; edgeraft service add sender")
+	s.Machines[0].Says("systemctl daemon-reload; edgeraft service add sender "+options, "runs here")
+	s.On(s.Machines[1:], "systemctl daemon-reload; edgeraft service add sender")
 	return tokens
 }
 
 // failOver cuts the holder of the sender off until its successor sends, and then waits until the client has
 // no connection to it any more.
-func (s *site) failOver(tokens *lab.Tokens) {
-	s.t.Helper()
-	holder := s.holder("sender")
-	old := s.awaitState(holder, "sender", "has a token", func(found api.Service) bool { return found.Token != 0 }).Token
+func (s *Site) failOver(tokens *lab.Tokens) {
+	s.T.Helper()
+	holder := s.Holder("sender")
+	old := s.AwaitState(holder, "sender", "has a token", func(found api.Service) bool { return found.Token != 0 }).Token
 	s.awaitToken(tokens, old)
-	s.net.Isolate(holder.i)
+	s.Net.Isolate(holder.Number)
 	s.awaitToken(tokens, old+1)
-	s.net.Heal()
-	lab.Eventually(s.t, "the old connections end", siteTime, func() error {
+	s.Net.Heal()
+	lab.Eventually(s.T, "the old connections end", SiteTime, func() error {
 		if tokens.Outdated() > 0 {
-			return paced(fmt.Errorf("%d are open", tokens.Outdated()))
+			return Paced(fmt.Errorf("%d are open", tokens.Outdated()))
 		}
 		return nil
 	})
 }
 
-func (s *site) awaitToken(tokens *lab.Tokens, least uint64) {
-	s.t.Helper()
-	lab.Eventually(s.t, fmt.Sprint("the client gets the token ", least), siteTime, func() error {
+func (s *Site) awaitToken(tokens *lab.Tokens, least uint64) {
+	s.T.Helper()
+	lab.Eventually(s.T, fmt.Sprint("the client gets the token ", least), SiteTime, func() error {
 		if tokens.Newest() < least {
 			return fmt.Errorf("it has %d", tokens.Newest())
 		}
@@ -57,21 +54,21 @@ func (s *site) awaitToken(tokens *lab.Tokens, least uint64) {
 // The supervisor may not load BPF programs, though doctor could.
 func TestMissingGateIsReported(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, newest)
-	m := s.machines[0]
-	m.says("mkdir /etc/systemd/system/edgeraft-service@.service.d")
-	m.write("/etc/systemd/system/edgeraft-service@.service.d/bpf.conf", "[Service]\nSystemCallFilter=~bpf:EPERM\n")
-	m.write("/etc/systemd/system/idle.service", "[Service]\nExecStart=/bin/sleep infinity\n")
-	m.says("systemctl daemon-reload; edgeraft service add idle", "runs here")
-	m.says("edgeraft doctor --json; true", "their packets are not dropped (idle: it has no packet gate)")
-	s.machines[1].soon("edgeraft status; true", "idle on "+m.name()+": it has no packet gate")
+	s := NewSite(t, Newest)
+	m := s.Machines[0]
+	m.Says("mkdir /etc/systemd/system/edgeraft-service@.service.d")
+	m.Write("/etc/systemd/system/edgeraft-service@.service.d/bpf.conf", "[Service]\nSystemCallFilter=~bpf:EPERM\n")
+	m.Write("/etc/systemd/system/idle.service", "[Service]\nExecStart=/bin/sleep infinity\n")
+	m.Says("systemctl daemon-reload; edgeraft service add idle", "runs here")
+	m.Says("edgeraft doctor --json; true", "their packets are not dropped (idle: it has no packet gate)")
+	s.Machines[1].Soon("edgeraft status; true", "idle on "+m.Name()+": it has no packet gate")
 }
 
 func TestFencedServiceIsSilent(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, newest)
+	s := NewSite(t, Newest)
 	tokens := s.addSender("")
-	s.machines[0].says("edgeraft doctor --json; true", "their packets are dropped, and their connections are reset")
+	s.Machines[0].Says("edgeraft doctor --json; true", "their packets are dropped, and their connections are reset")
 	s.failOver(tokens)
 	if late := tokens.Late(); late > 0 {
 		t.Errorf("%d messages of the fenced service arrived after those of its successor", late)

@@ -10,16 +10,10 @@ import (
 	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 )
 
-func (m *machine) installPackage(file string) {
-	m.t.Helper()
-	m.put(file, "/root/edgeraft.deb")
-	m.must("dpkg", "--install", "/root/edgeraft.deb")
-}
-
 // awaitOutput repeats a command until it succeeds, and its output contains want.
-func (m *machine) awaitOutput(want string, args ...string) {
-	m.t.Helper()
-	lab.Eventually(m.t, fmt.Sprintf("%q on %s prints %q", args, m.name(), want), settleTime, func() error {
+func (m *Machine) awaitOutput(want string, args ...string) {
+	m.T.Helper()
+	lab.Eventually(m.T, fmt.Sprintf("%q on %s prints %q", args, m.Name(), want), settleTime, func() error {
 		out, err := m.try(args...)
 		if err == nil && !strings.Contains(out, want) {
 			err = fmt.Errorf("it prints %q", out)
@@ -29,11 +23,11 @@ func (m *machine) awaitOutput(want string, args ...string) {
 }
 
 // brokerProcesses returns each process of Mosquitto, with the name of its machine.
-func brokerProcesses(all []*machine) (found []string) {
+func brokerProcesses(all []*Machine) (found []string) {
 	for _, m := range all {
 		pids, _ := m.try("pgrep", "--exact", "mosquitto") // fails if there is none
 		for pid := range strings.FieldsSeq(pids) {
-			found = append(found, m.name()+" "+pid)
+			found = append(found, m.Name()+" "+pid)
 		}
 	}
 	return found
@@ -43,20 +37,20 @@ func brokerProcesses(all []*machine) (found []string) {
 // it moves with its retained messages: from an old wrapper to a new one, and on to an old one.
 func TestMosquittoThroughUpgrade(t *testing.T) {
 	t.Parallel()
-	needSystemd(t)
+	NeedSystemd(t)
 	const ip = "10.77.0.61"
-	root := lab.DebianRoot(t, oldest, "minbase", slices.Concat(packages, []string{"mosquitto", "mosquitto-clients"})...)
+	root := lab.DebianRoot(t, Oldest, "minbase", slices.Concat(Packages, []string{"mosquitto", "mosquitto-clients"})...)
 	previous := lab.ReleasePackage(t, lab.PreviousRelease)
-	present := buildPackage(t, "0.0.2")
+	present := BuildPackage(t, "0.0.2")
 	net := lab.New(t, 3)
-	var all []*machine
+	var all []*Machine
 	for i := range 3 {
 		m := boot(t, net, root, i+1)
-		m.installPackage(previous)
-		m.write("/etc/mosquitto/conf.d/lan.conf", "listener 1883\nallow_anonymous true\n")
+		m.InstallPackage(previous)
+		m.Write("/etc/mosquitto/conf.d/lan.conf", "listener 1883\nallow_anonymous true\n")
 		all = append(all, m)
 	}
-	(&life{t: t, machines: all}).form()
+	Form(t, all)
 	one, two, three := all[0], all[1], all[2]
 	publish := func(topic string) {
 		t.Helper()
@@ -67,15 +61,15 @@ func TestMosquittoThroughUpgrade(t *testing.T) {
 		publish("before")
 	}
 	broker := brokerProcesses(all)
-	if len(broker) != 1 || !strings.HasPrefix(broker[0], one.name()) {
-		t.Fatalf("the brokers are %q, want one on %s", broker, one.name())
+	if len(broker) != 1 || !strings.HasPrefix(broker[0], one.Name()) {
+		t.Fatalf("the brokers are %q, want one on %s", broker, one.Name())
 	}
 
-	for _, m := range []*machine{two, one, three} {
-		m.installPackage(present)
-		awaitMembers(t, 3, all)
-		if st, err := m.status(); err != nil || st.Version != "0.0.2" {
-			t.Fatalf("%s runs version %q: %v", m.name(), st.Version, err)
+	for _, m := range []*Machine{two, one, three} {
+		m.InstallPackage(present)
+		AwaitMembers(t, 3, all)
+		if st, err := m.Status(); err != nil || st.Version != "0.0.2" {
+			t.Fatalf("%s runs version %q: %v", m.Name(), st.Version, err)
 		}
 	}
 	publish("after")
@@ -85,8 +79,8 @@ func TestMosquittoThroughUpgrade(t *testing.T) {
 
 	two.must("systemctl", "restart", "mosquitto") // the old drop-in now starts the new program
 	topics := []string{"before", "after"}
-	for _, to := range []*machine{two, three} {
-		one.awaitOutput("", "edgeraft", "locks", "move", "mosquitto", to.name())
+	for _, to := range []*Machine{two, three} {
+		one.awaitOutput("", "edgeraft", "locks", "move", "mosquitto", to.Name())
 		to.awaitOutput("", "pgrep", "--exact", "mosquitto")
 		for _, topic := range topics {
 			one.awaitOutput("sent "+topic, "mosquitto_sub", "-h", ip, "-t", topic, "-C", "1", "-W", "5")
@@ -94,34 +88,34 @@ func TestMosquittoThroughUpgrade(t *testing.T) {
 		if now := brokerProcesses(all); len(now) != 1 {
 			t.Fatalf("the brokers are %q", now)
 		}
-		publish(to.name())
-		topics = append(topics, to.name())
+		publish(to.Name())
+		topics = append(topics, to.Name())
 	}
 }
 
 // The steps of docs/upgrading.md, with the packages' users and paths. Release 623af0f kept its key in /etc.
 func TestPackageOfFirstRelease(t *testing.T) {
 	t.Parallel()
-	needSystemd(t)
-	root := debianRoot(t, oldest)
+	NeedSystemd(t)
+	root := debianRoot(t, Oldest)
 	first := lab.ReleasePackage(t, lab.FirstRelease)
-	present := buildPackage(t, "0.0.2")
+	present := BuildPackage(t, "0.0.2")
 	net := lab.New(t, 2)
-	all := []*machine{boot(t, net, root, 1), boot(t, net, root, 2)}
+	all := []*Machine{boot(t, net, root, 1), boot(t, net, root, 2)}
 	one, two := all[0], all[1]
 	for _, m := range all {
-		m.installPackage(first)
+		m.InstallPackage(first)
 	}
 	one.must("edgeraft", "init")
 	clustertest.Join(t, two, one.must("cat", "/etc/edgeraft/cluster.key"))
-	awaitMembers(t, 2, all)
+	AwaitMembers(t, 2, all)
 	one.must("edgeraft", "put", "door", "closed")
 
 	for _, m := range all {
-		m.installPackage(present)
+		m.InstallPackage(present)
 	}
-	one.put(two.path("/var/lib/edgeraft/log.db.623af0f"), "/root/two.db")
+	one.Put(two.path("/var/lib/edgeraft/log.db.623af0f"), "/root/two.db")
 	one.must("edgeraft", "migrate", "/root/two.db")
-	awaitMembers(t, 2, all)
+	AwaitMembers(t, 2, all)
 	two.awaitOutput("closed", "edgeraft", "get", "door")
 }

@@ -36,7 +36,6 @@ var mayImport = map[string]row{
 	// The module bench has measurements only.
 	"bench/agents":  {ours: []string{"app/api", "app/client", "integration/lab", "internal/test/clustertest", "internal/test/powercut"}},
 	"bench/cluster": {modules: []string{"go.etcd.io/etcd/client/v3", "google.golang.org/grpc"}},
-	"bench/core":    {modules: []string{"go.etcd.io/raft/v3"}},
 	"bench/figures": {},
 	"bench/locks":   {modules: []string{"golang.org/x/sys"}},
 	"bench/queue":   {modules: []string{"github.com/nats-io/nats.go", "golang.org/x/sys"}},
@@ -183,7 +182,7 @@ var testModules = []string{"go.uber.org/goleak", "github.com/anishathalye/porcup
 // of mayImport.
 var soleImporters = map[string][]string{
 	"github.com/fxamacker/cbor/v2":    {"raft/wire"},
-	"go.etcd.io/raft/v3":              {"bench/core", "bench/storage"},
+	"go.etcd.io/raft/v3":              {"bench/storage"},
 	"go.etcd.io/bbolt":                {"boltlog", "integration"},
 	"github.com/grandcat/zeroconf":    {"discovery"},
 	"github.com/miekg/dns":            {"discovery", "integration"},

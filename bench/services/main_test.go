@@ -1,0 +1,9 @@
+package services
+
+import (
+	"testing"
+
+	"github.com/edgeraft/edgeraft/integration/systemd"
+)
+
+func TestMain(m *testing.M) { systemd.Main(m) }
