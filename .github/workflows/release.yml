@@ -3,18 +3,24 @@ on:
   push:
     tags: ["v*"]
 permissions:
-  contents: write
-  packages: write
+  contents: read
 jobs:
+  tests:
+    uses: ./.github/workflows/tests.yml
   release:
+    needs: tests
     runs-on: ubuntu-latest
+    permissions:
+      contents: write
+      packages: write
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26" # as in tests.yml
+          check-latest: true
       - run: sudo apt-get update && sudo apt-get install -y python3-pip python3-setuptools python3-wheel
       - run: scripts/release.sh "${GITHUB_REF_NAME#v}"
       - name: Push the container image

@@ -1,0 +1,24 @@
+# Short names for common commands. CONTRIBUTING.md says when to use which.
+
+.PHONY: build test check ci lint generate vuln
+
+build: # ./edgeraft, for this machine
+	CGO_ENABLED=0 go build -trimpath -o edgeraft ./cmd/edgeraft
+
+test: # the quick tests; they need neither root nor other programs
+	go test -short ./...
+
+check: # linters, the race detector and real agents; needs root
+	scripts/test.sh
+
+ci: # every test, none skipped; needs root
+	.ci/run
+
+lint:
+	scripts/test.sh format vet lint
+
+generate: # the pages of commands and settings, the man page and the packaged configuration
+	go test ./cmd/edgeraft -run Generated -update
+
+vuln: # known vulnerabilities in the code that edgeraft calls; needs the internet
+	go run golang.org/x/vuln/cmd/govulncheck@latest ./...
