@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -37,7 +36,7 @@ var settingNotes = map[string]string{
 	"discovery":                  "With off, only the devices in peers are tried.",
 	"join":                       "auto: new devices with the invitation join by themselves for an hour after `edgeraft init`, and for 15 minutes after `edgeraft invite`. At other times, and with manual, they wait for `edgeraft members add ID`.",
 	"bootstrap_expect":           "0, or 2 to 32. For devices that are flashed from one image, with the same number and the same invitation on all. With 3, power on at most 5 new devices before the cluster exists, or two clusters could start. Later devices join.",
-	"max_voters":                 "1 to 9. Further devices also hold all data. One of them gets the vote of a device that dies.",
+	"max_voters":                 "1 to 9. Further devices also hold the shared state. One of them gets the vote of a device that dies.",
 	"volatile_storage":           "On a tmpfs, or an overlay in memory, a device forgets acknowledged changes when it reboots. With demote, the status says so, and the device counts for no quorum that the voters with a disk can form without it (see docs/read-only.md). allow is for experiments.",
 	"dead_after":                 "At least 4 times timing.election. The silent device loses its vote only while most devices are alive and another device is ready. When it returns, it gets a vote again if one is free.",
 	"timing.heartbeat":           "20ms to 1m. The same on all devices. Each heartbeat costs one packet to each device and one back.",
@@ -132,45 +131,19 @@ func tomlValue(s config.Setting, c *config.Config) string {
 	return fmt.Sprintf("%q", s.Text(c))
 }
 
-// releasedTables are the tables that may have a header in the packaged file. The last release refuses any
-// other one, even if it is empty. So other settings stand above the first header, with their whole key.
-var releasedTables = []string{"udp", "mqtt", "timing", "limits", "metrics", "log"}
-
-// tables lists the settings of each table of the file, those of none first.
-func tables() (names []string, byTable map[string][]config.Setting) {
-	byTable = map[string][]config.Setting{}
-	for _, s := range config.Settings {
-		table := s.Key[:max(strings.LastIndex(s.Key, "."), 0)]
-		if !slices.Contains(releasedTables, table) {
-			table = ""
-		}
-		if !slices.Contains(names, table) {
-			names = append(names, table)
-		}
-		byTable[table] = append(byTable[table], s)
-	}
-	slices.SortStableFunc(names, func(a, b string) int { return len(a[:min(len(a), 1)]) - len(b[:min(len(b), 1)]) })
-	return names, byTable
-}
-
+// defaultFile has no table headers, so a line means the same wherever it is added.
 func defaultFile() []byte {
 	var out bytes.Buffer
-	out.WriteString("# Configuration of the edgeraft agent. Every line that begins with # shows a default.\n" +
-		"# To change a setting, remove the # and restart the agent:\n" +
+	out.WriteString("# Configuration of the edgeraft agent. Each setting is shown with its default.\n" +
+		"# To change one, remove its # or add a line at the end, and restart the agent:\n" +
 		"#   sudo systemctl restart edgeraft\n")
 	defaults := config.Default(packaged)
-	names, byTable := tables()
-	for _, table := range names {
-		if table != "" {
-			fmt.Fprintf(&out, "\n[%s]\n", table)
+	for _, s := range config.Settings {
+		out.WriteString("\n")
+		for _, line := range wrapped(sentence(s.Help)+" "+settingNotes[s.Key], 76) {
+			fmt.Fprintf(&out, "# %s\n", line)
 		}
-		for _, s := range byTable[table] {
-			out.WriteString("\n")
-			for _, line := range wrapped(sentence(s.Help)+" "+settingNotes[s.Key], 76) {
-				fmt.Fprintf(&out, "# %s\n", line)
-			}
-			fmt.Fprintf(&out, "#%s = %s\n", strings.TrimPrefix(s.Key, table+"."), tomlValue(s, &defaults))
-		}
+		fmt.Fprintf(&out, "#%s = %s\n", s.Key, tomlValue(s, &defaults))
 	}
 	return out.Bytes()
 }
@@ -188,14 +161,17 @@ func configurationPage() []byte {
 	var out bytes.Buffer
 	out.WriteString("# Configuration\n\n" +
 		"<!-- Made from the table in internal/config/settings.go: go test ./cmd/edgeraft -run Generated -update -->\n\n" +
-		"Every setting has a default that fits most clusters. To change one, edit its line in `/etc/edgeraft/edgeraft.toml`, and type\n" +
-		"`sudo systemctl restart edgeraft`. The setting `udp.listen` is the line `listen` below `[udp]`. Times have a unit, such as `500ms`.\n" +
-		"An unknown name or a value outside of its limits is an error that names the line.\n\n" +
+		"Every setting has a default that fits most clusters. To change one, add its line to `/etc/edgeraft/edgeraft.toml`, and type\n" +
+		"`sudo systemctl restart edgeraft`:\n\n" +
+		"```toml\nname = \"attic\"\nudp.listen = \":7600\"\n```\n\n" +
+		"Times have a unit, such as `500ms`. An unknown name or a value outside of its limits is an error that names the line.\n\n" +
+		"The file is TOML, so `udp.listen` may also be written as `listen` below a header `[udp]`. The packaged files up to release 0.4 have such headers.\n" +
+		"If yours has any, change the line below its header, and put new lines above the first header.\n\n" +
 		"A setting can also be an environment variable or a flag of `edgeraft run`. A flag wins over a variable, and a variable over the file.\n" +
 		"Lists are `[\"a\", \"b\"]` in the file, and `a,b` elsewhere. `--config` or `EDGERAFT_CONFIG` names another file.\n\n" +
 		"The defaults below are those of the package. If an ordinary user runs the agent, it uses the user's own directories:\n" +
 		"`$XDG_STATE_HOME/edgeraft` for data, `$XDG_RUNTIME_DIR/edgeraft` for the socket, `$XDG_CONFIG_HOME/edgeraft` for the rest.\n\n" +
-		"The names follow one rule: `mqtt.password_file` is `EDGERAFT_MQTT_PASSWORD_FILE` and `--mqtt-password-file`.\n")
+		"The names follow one rule: `mqtt.password_file` is `EDGERAFT_MQTT_PASSWORD_FILE` and `--mqtt-password-file`.\n\n## Settings\n")
 	defaults := config.Default(packaged)
 	for _, s := range config.Settings {
 		fmt.Fprintf(&out, "\n### %s\n\n%s", s.Key, sentence(s.Help))

@@ -234,7 +234,7 @@ func TestFileErrors(t *testing.T) {
 		{"deep nonsense", strings.Repeat("a.", 500) + "a = 1\n", []string{": a.a.a.", "...: no such key"}},
 		{"syntax", "name = \"a\"\ncluster = \n", []string{"line 2: "}},
 		{"top level below a table", "[log]\nlevel = \"info\"\npeers = [\"a:1\"]\n", []string{"line 3: log.peers: no such key; peers belongs above the first [table] of the file, but stands below [log]"}},
-		{"a setting below another table", "[udp]\nlog.level = \"info\"\n", []string{"line 2: udp.log.level: no such key; did you mean log.level?"}},
+		{"a setting below another table", "[udp]\nlog.level = \"info\"\n", []string{"line 2: udp.log.level: no such key; log.level belongs above the first [table] of the file, but stands below [udp]"}},
 		{"table appended again", "[udp]\n#listen = \"\"\n[udp]\nlisten = \"127.0.0.1:9\"\n", []string{"line 3: Key 'udp' has already been defined. It stands further up in this file: change it there"}},
 		{"twice", "name = \"a\"\nname = \"b\"\n", []string{"line 2: "}},
 		{"election too short", "[timing]\nheartbeat = \"1s\"\nelection = \"1.9s\"\n", []string{"line 3: timing.election: is 1.9s", "at least 2s"}},

@@ -60,7 +60,7 @@ func (l *loader) readTOML(path, text string) {
 			message = "expected a value; write a text in quotes"
 		}
 		if strings.Contains(message, "already been defined") {
-			// The packaged file already has all tables, and a user may append one of them again.
+			// Up to release 0.4 the packaged file has all tables, and a user may append one of them again.
 			message += " It stands further up in this file: change it there, and take this one out"
 		}
 		l.fail(fmt.Errorf("%s line %d: %w", path, syntax.Position.Line, withoutLogins(errors.New(message))))
@@ -167,7 +167,7 @@ func isGroup(key string) bool {
 // unknownKey returns the error of a key that is no setting.
 func unknownKey(key string) error {
 	if table, name, below := strings.Cut(key, "."); below && isGroup(table) {
-		if _, known := FindSetting(name); known && !strings.Contains(name, ".") {
+		if _, known := FindSetting(name); known {
 			return fmt.Errorf("no such key; %s belongs above the first [table] of the file, but stands below [%s]", name, table)
 		}
 	}
