@@ -26,9 +26,7 @@ func inNamespace(t *testing.T) bool {
 		return true
 	}
 	t.Parallel()
-	if _, err := exec.LookPath("ip"); err != nil {
-		testenv.Skip(t, "the command ip (package iproute2) is not installed")
-	}
+	testenv.Command(t, "ip", "iproute2")
 	cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=5m")
 	cmd.Env = append(os.Environ(), namespaceVariable+"=1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/runs"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // Environment variables of the test.
@@ -43,7 +44,9 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	os.Exit(testAll(m))
+	if testenv.LongPackage() {
+		os.Exit(testAll(m))
+	}
 }
 
 func testAll(m *testing.M) int {

@@ -1,5 +1,13 @@
 package systemd
 
-import "testing"
+import (
+	"testing"
 
-func TestMain(m *testing.M) { Main(m) }
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
+)
+
+func TestMain(m *testing.M) {
+	if testenv.LongPackage() {
+		Main(m)
+	}
+}
