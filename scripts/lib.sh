@@ -1,11 +1,11 @@
-# shellcheck shell=bash
-# Functions shared by the test scripts, which source this file from the root of the repository.
+# shellcheck shell=sh
+# Functions shared by the scripts, which source this file from the root of the repository.
 
 # skip REASON reports a check that cannot run here, and returns false. With
 # EDGERAFT_TEST_NO_SKIP=1 it ends the shell with an error instead.
 skip() {
 	echo "SKIPPED: $1" >&2
-	[[ ${EDGERAFT_TEST_NO_SKIP:-} != 1 ]] || exit 1
+	[ "${EDGERAFT_TEST_NO_SKIP:-}" != 1 ] || exit 1
 	return 1
 }
 
@@ -20,4 +20,9 @@ have_release() {
 # go_tool NAME builds a tool of scripts/tools/go.mod, and prints the path of its binary.
 go_tool() {
 	go -C scripts/tools tool -n "$1"
+}
+
+# next_version prints the version that CHANGELOG.md has on top.
+next_version() {
+	sed -n 's/^## \([0-9][0-9.]*\).*/\1/p' CHANGELOG.md | head -n 1
 }

@@ -11,6 +11,7 @@
 # The packages are made by nfpm, whose version is pinned in packaging/nfpm/go.mod.
 set -eu
 cd "$(dirname "$0")/.."
+. scripts/lib.sh
 
 target_of() { # Debian's name of an architecture -> cross-build.sh's
 	case $1 in
@@ -30,8 +31,7 @@ for arch in "$@"; do
 done
 
 if [ -z "${VERSION:-}" ]; then
-	next=$(sed -n 's/^## \([0-9][0-9.]*\).*/\1/p' CHANGELOG.md | head -n 1)
-	VERSION=$next~dev$(git rev-list --count HEAD).$(git rev-parse --short HEAD)
+	VERSION=$(next_version)~dev$(git rev-list --count HEAD).$(git rev-parse --short HEAD)
 fi
 export VERSION
 DEB_VERSION=$VERSION-1

@@ -1,21 +1,21 @@
 #!/bin/sh
 # Makes all files of a release in dist/ ($DIST):
 #
-#   scripts/release.sh 0.1.0
+#   scripts/release.sh 0.5.0
 #
-#   edgeraft_0.1.0_linux_TARGET.tar.gz   program, pages and systemd unit, for each target of cross-build.sh
+#   edgeraft_0.5.0_linux_TARGET.tar.gz   program, pages and systemd unit, for each target of cross-build.sh
 #   *.deb, *.whl                         the packages of package.sh
-#   edgeraft_0.1.0_image.tar             the container image for amd64, arm64 and ARMv6, as an OCI layout
+#   edgeraft_0.5.0_image.tar             the container image for amd64, arm64 and ARMv6, as an OCI layout
 #   release-notes.md                     the section of CHANGELOG.md
 #   SHA256SUMS                           the checksums of the archives, the packages and the image
 #
-# The same commit makes the same bytes. To release a version, write its date into CHANGELOG.md, commit,
-# and push the tag v0.1.0. The workflow .github/workflows/release.yml does the rest.
+# The same commit and version of Go make the same bytes. To release a version, write its date into CHANGELOG.md, commit,
+# and push the tag v0.5.0. The workflow .github/workflows/release.yml does the rest.
 set -eu
 cd "$(dirname "$0")/.."
 
 if [ $# -ne 1 ]; then
-	echo "usage: scripts/release.sh VERSION, such as 0.1.0" >&2
+	echo "usage: scripts/release.sh VERSION, such as 0.5.0" >&2
 	exit 2
 fi
 VERSION=$1

@@ -54,9 +54,7 @@ need mkfs.btrfs btrfs-progs
 need mkfs.exfat exfatprogs
 need mount.exfat-fuse exfat-fuse
 need promtool prometheus
-need keepalived keepalived
 need etcd etcd-server
-need etcdctl etcd-client
 need sqlite3 sqlite3
 need chromium chromium
 need zbarimg zbar-tools
@@ -113,7 +111,7 @@ echo "installing$missing"
 quietly apt-get -q -y install --no-install-recommends $missing
 node_red
 # The tests need the programs of these packages, not their services.
-for service in mosquitto ejabberd prometheus keepalived etcd; do
+for service in mosquitto ejabberd prometheus etcd; do
 	case "$missing " in
 	*" $service "* | *" $service-server "*) ;;
 	*) continue ;;

@@ -90,11 +90,13 @@ step_demo() { CGO_ENABLED=0 go run -trimpath ./cmd/edgeraft demo; }
 
 # Two builds of a release must have equal bytes, and the ARMv6 binary at most 20 MB.
 step_release() {
-	scripts/release.sh 0.1.0
+	local version
+	version=$(next_version)
+	scripts/release.sh "$version"
 	test "$(wc -c <dist/edgeraft-linux-armv6)" -le 20000000
-	(umask 077 && TZ=Asia/Tokyo DIST=$logs/again scripts/release.sh 0.1.0 >/dev/null)
+	(umask 077 && TZ=Asia/Tokyo DIST=$logs/again scripts/release.sh "$version" >/dev/null)
 	diff dist/SHA256SUMS "$logs/again/SHA256SUMS"
-	lintian --allow-root --fail-on error,warning dist/*_0.1.0-1_armhf.deb dist/*_0.1.0-1_all.deb
+	lintian --allow-root --fail-on error,warning dist/*_"$version"-1_armhf.deb dist/*_"$version"-1_all.deb
 }
 
 # This step, step_arm and step_guest need the files of step_release.

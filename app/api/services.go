@@ -9,7 +9,7 @@ type ServiceSpec struct {
 	Compose    string   `json:"compose,omitempty"`     // path of a Compose file; its project starts after the units
 	ComposeSum string   `json:"compose_sum,omitempty"` // checksum of that file and its override file
 	Files      []string `json:"files,omitempty"`       // small folders that move with the service
-	Data       []string `json:"data,omitempty"`        // folders of any size that the standbys copy
+	Data       []string `json:"data,omitempty"`        // folders that the standbys copy
 	Exclude    []string `json:"exclude,omitempty"`     // patterns for the files that Data leaves out
 	Check      string   `json:"check,omitempty"`       // health check: a URL or a shell command
 	Socket     bool     `json:"socket,omitempty"`      // the units may use the agent's socket

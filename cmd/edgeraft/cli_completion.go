@@ -138,6 +138,12 @@ func (inv *invocation) offerValues(ctx context.Context, kind, typed string, offe
 				offer(format.Printable(m.Name), m.ID)
 			}
 			return err
+		case "SERVICE":
+			status, err := agent.Status(ctx)
+			for _, s := range status.Services {
+				offer(format.Printable(s.Name), s.State)
+			}
+			return err
 		case "KEY", "PREFIX":
 			keys, err := agent.List(ctx, typed, client.ListOptions{Stale: true, Limit: 100})
 			for _, item := range keys.Items {

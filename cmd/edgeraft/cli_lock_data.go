@@ -22,7 +22,7 @@ type dataFlags struct {
 
 func defineDataFlags(fs *flag.FlagSet, more string) dataFlags {
 	return dataFlags{
-		folders:  listFlag(fs, "data", "a `FOLDER` of any size that the standbys copy, seconds behind; may be repeated"+more),
+		folders:  listFlag(fs, "data", "a `FOLDER` that the standbys copy, seconds behind; may be repeated"+more),
 		exclude:  listFlag(fs, "exclude", "a `PATTERN`, such as '*.log' or /cache, for files that --data leaves out; may be repeated"),
 		maxLoss:  durationFlag(fs, "max-loss", 0, "a standby whose data is this `TIME` behind may not take over (default 1m)"),
 		overMQTT: fs.Bool("data-over-mqtt", false, "copy --data also to a standby that only the MQTT broker reaches"),

@@ -18,7 +18,7 @@ var membersPromoteCommand = command{
 var membersDemoteCommand = command{
 	name: "members demote", args: "MEMBER", min: 1, max: 1, scope: scopeAgent, json: true,
 	summary: "take the vote from a member until it is promoted",
-	details: "The member still gets all data.",
+	details: "The member still gets the whole shared state.",
 	example: "edgeraft members demote attic",
 	define:  withoutFlags(changeVote((*client.Client).DemoteMember, "is a learner now")),
 }

@@ -96,7 +96,7 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 	onStop := fs.String("on-stop", "", "the `ACTION` after systemctl stop on the holder: move the service to a standby, which is the default, or wait for systemctl start")
 	freeze := fs.Bool("freeze", false, "pause the service while its device cannot renew the lease, so that an outage restarts nothing; "+
 		"it gets no SIGTERM, so hardware stays as it is, and a write that is under way may end after a standby has started")
-	fast := fs.Bool("fast", false, "--freeze, and a failover within 2 s after a power cut, for wired devices; a cable that is out for 2 s then moves the service. "+
+	fast := fs.Bool("fast", false, "--freeze, and a failover about 2 s after a power cut, for wired devices; a cable that is out for 2 s then moves the service. "+
 		"If supervisor and guard both hang on a device that is cut off, a second copy may run for a moment, with its IP sockets blocked")
 	meant := listFlag(fs, "accept", "a `PATH`, variable or program in which the devices differ on purpose; each use adds one")
 	fetch := fs.Bool("fetch", false, "on a standby, first show and take the holder's Compose files and env files, and pull its images; replaced files are kept")

@@ -27,10 +27,10 @@ func debianPackage(t *testing.T, arch string) string {
 	if dist == "" {
 		dist = t.TempDir()
 		build := exec.Command("../../scripts/package.sh", arch)
-		build.Env = append(os.Environ(), "VERSION=0.1.0", "DIST="+dist)
+		build.Env = append(os.Environ(), "VERSION="+lab.NextVersion(t), "DIST="+dist)
 		execute(t, build)
 	}
-	return filepath.Join(dist, "edgeraft_0.1.0-1_"+arch+".deb")
+	return filepath.Join(dist, "edgeraft_"+lab.NextVersion(t)+"-1_"+arch+".deb")
 }
 
 // nativeProgram builds edgeraft for this machine, with the flags of the other integration tests.

@@ -12,11 +12,21 @@ import (
 
 // The released revisions, oldest first, whose programs and data must keep working.
 const (
-	FirstRelease    = "623af0f"
-	PreviousRelease = "9c539d0" // the last one without supervisors and --data
-	ThirdRelease    = "c403432"
-	FourthRelease   = "96b4109"
+	FirstRelease    = "623af0f" // 0.1
+	PreviousRelease = "9c539d0" // 0.2, the last one without supervisors and --data
+	ThirdRelease    = "c403432" // 0.3
+	FourthRelease   = "96b4109" // 0.4
 )
+
+// NextVersion returns the version of the files that scripts/test.sh releases. The test runs two folders below the root.
+func NextVersion(t testing.TB) string {
+	t.Helper()
+	out, err := exec.Command("sh", "-c", "cd ../.. && . scripts/lib.sh && next_version").Output()
+	if err != nil {
+		t.Fatalf("read the version from CHANGELOG.md: %v", err)
+	}
+	return strings.TrimSpace(string(out))
+}
 
 // ReleaseBinary returns the path of the edgeraft program of a released revision. It is built from
 // the git history once, and then cached. Tests never write to it.

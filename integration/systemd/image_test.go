@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/test/clustertest"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // engine runs containers with podman, on a device of the network.
@@ -107,9 +108,9 @@ func commandsOf(t testing.TB, page, heading string) []string {
 func TestReleasedFiles(t *testing.T) {
 	dist := os.Getenv("EDGERAFT_TEST_RELEASE")
 	if dist == "" {
-		t.Skip("scripts/test.sh full runs it after it made the files of a release")
+		testenv.Skip(t, "it needs the files of a release; scripts/test.sh full makes them")
 	}
-	const version = "0.1.0"
+	version := lab.NextVersion(t)
 	NeedSystemd(t)
 	net := lab.New(t, 3)
 	e := newEngine(t, net.Namespace(3))

@@ -81,7 +81,7 @@ func (u upgrade) open(openDatabase func() (*boltlog.Log, boltlog.Opened, error))
 		return db, opened, nil
 	}
 	if err = errors.Join(err, db.Close()); err != nil {
-		return nil, opened, fmt.Errorf("import the data of release 623af0f: %w", err)
+		return nil, opened, fmt.Errorf("import the data of release 0.1: %w", err)
 	}
 	return u.open(openDatabase)
 }
@@ -123,7 +123,7 @@ func (u upgrade) adoptKey() error {
 		return storeKey(u.cfg, key)
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
-		u.log.Warn("the cluster key of release 623af0f cannot be used", "error", err)
+		u.log.Warn("the cluster key of release 0.1 cannot be used", "error", err)
 	}
 	return nil
 }
@@ -156,7 +156,7 @@ func (u upgrade) importInto(db *boltlog.Log, opened boltlog.Opened) (imported bo
 	if err != nil {
 		return false, err
 	}
-	u.log.Info("imported the data of release 623af0f", "index", old.End().Index, "cluster_id", save.State.Cluster)
+	u.log.Info("imported the data of release 0.1", "index", old.End().Index, "cluster_id", save.State.Cluster)
 	return true, nil
 }
 
@@ -216,7 +216,7 @@ func importSave(old *firstrelease.Log, self raft.Member) (raft.Save, error) {
 func (u upgrade) retireAll(cluster raft.ClusterID) {
 	for _, name := range []string{chosenName, pendingName, boltlog.DamagedName, olderDamagedName} {
 		if err := u.retire(name, cluster); err != nil {
-			u.log.Error("the data of release 623af0f stay where they are", "file", u.path(name), "error", err)
+			u.log.Error("the data of release 0.1 stay where they are", "file", u.path(name), "error", err)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // ErrOtherFormat means that a file is not a database of 623af0f.
-var ErrOtherFormat = errors.New("not a database of release 623af0f")
+var ErrOtherFormat = errors.New("not a database of release 0.1")
 
 // Log is the content of one device's database.
 type Log struct {

@@ -35,7 +35,7 @@ func Newest(logs ...*Log) (*Log, error) {
 		}
 	}
 	if newest.End().Index == 0 {
-		return nil, errors.New("there is no log with data of release 623af0f")
+		return nil, errors.New("there is no log with data of release 0.1")
 	}
 	config := newest.Config()
 	var missing []string

@@ -7,7 +7,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
 
-var errBadState = errors.New("the state of release 623af0f is malformed")
+var errBadState = errors.New("the state of release 0.1 is malformed")
 
 // convertState converts the idempotency keys and the key/value state of a snapshot or backup. It
 // writes the format of 9c539d0, which every later release reads. The records of both parts have
