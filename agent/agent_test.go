@@ -21,6 +21,7 @@ import (
 	"github.com/edgeraft/edgeraft/agent"
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -103,6 +104,7 @@ func addresses(t testing.TB, n int) (all []string) {
 // TestKnownMembers: three devices with the same Config found a cluster, without discovery and
 // without a person.
 func TestKnownMembers(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	key, at := agent.NewKey(), addresses(t, 3)
 	var devices []*device
@@ -177,6 +179,7 @@ func TestBackup(t *testing.T) {
 // TestStartOver: a device leaves its cluster for another one. Its state is that of the other
 // cluster, and it founds no cluster of its own again.
 func TestStartOver(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	at := addresses(t, 2)
 	var devices []*device

@@ -15,10 +15,12 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/client/replicated"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // TestCheckpointLargerThanTheLog: the pieces fill the log faster than snapshots empty it.
 func TestCheckpointLargerThanTheLog(t *testing.T) {
+	testenv.Slow(t)
 	s := newHeavySite(t, 1, 1)
 	s.configs[0].Settings["limits.log_bytes"] = "1MiB"
 	p := s.foundPackaged(0)
@@ -37,6 +39,7 @@ func TestCheckpointLargerThanTheLog(t *testing.T) {
 
 // TestRefusedCheckpointIsRepeated: without room a program still starts, and stores its checkpoint later.
 func TestRefusedCheckpointIsRepeated(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	var room atomic.Bool

@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // hold appends a command, and hands over the state after it.
@@ -26,6 +27,7 @@ func (p *process) handOverLater(at api.Position, state []byte) (answer string) {
 }
 
 func TestHeldStateIsStoredAndAnnounced(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	_, err := p.socket.OpenObject(s.ctx, "o", "", 1)

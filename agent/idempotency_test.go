@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -34,6 +35,7 @@ func (s *site) fullTable() []byte {
 }
 
 func TestFullTableOfKeys(t *testing.T) {
+	testenv.Slow(t)
 	s := newHeavySite(t, 1, 1)
 	p := s.foundPackaged(0)
 	p.voters(1)

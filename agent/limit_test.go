@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -20,6 +21,7 @@ func (b *ballast) Restore(data []byte) error { b.mib = len(data) >> 20; return n
 
 // TestBackupLimit: a finding comes while a backup still works, and beyond the limit the error is clear.
 func TestBackupLimit(t *testing.T) {
+	testenv.Slow(t)
 	s := newHeavySite(t, 1, 1)
 	p := s.run(0, &ballast{})
 	p.propose(strings.Repeat("x", 33), "")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/agent"
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -16,6 +17,7 @@ func bankV2() agent.App {
 }
 
 func TestRollingUpgradeKeepsThePast(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 3, 3)
 	all := []*process{s.run(0, bank(0)), s.run(1, bank(0)), s.run(2, bank(0))}
 	all[0].voters(3)
@@ -116,6 +118,7 @@ func TestPlainClusterRefusesAProgram(t *testing.T) {
 }
 
 func TestStatesDiffer(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 2, 2)
 	a, b := s.run(0, bank(0)), s.run(1, bank(0))
 	a.voters(2)
@@ -141,6 +144,7 @@ func TestPanicNamesTheIndex(t *testing.T) {
 }
 
 func TestPackagedAgentDoesNoHarm(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 2, 1)
 	a, b := s.run(0, bank(0)), s.runPackaged(1)
 	a.propose("5", "5")

@@ -13,6 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/client/replicated"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -82,6 +83,7 @@ func TestObjectKeepsValuesThatJSONLacks(t *testing.T) {
 }
 
 func TestProgramWithAnotherStateTakesTheCheckpoint(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	right := s.open(p.socket, bank(0), replicated.Options{})
@@ -128,6 +130,7 @@ func TestObjectThatCannotBeStoredKeepsItsCommands(t *testing.T) {
 }
 
 func TestObjectWithALossKeepsItsCommandsWhileThereIsRoom(t *testing.T) {
+	testenv.Slow(t)
 	type event struct {
 		time.Time
 		V int
@@ -216,6 +219,7 @@ func TestProgramThatCannotGoOnSaysSo(t *testing.T) {
 }
 
 func TestObjectIsReadWithoutALeader(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 2, 1)
 	a := s.foundPackaged(0)
 	b := s.runPackaged(1)

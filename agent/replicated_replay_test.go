@@ -15,6 +15,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/client/replicated"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -108,6 +109,7 @@ func TestNewFieldPassesTheSeal(t *testing.T) {
 }
 
 func TestFieldOfAnotherFormNeedsAVersion(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	s.depositTwice(p.socket, largeBank(0), "old").Close()
@@ -116,6 +118,7 @@ func TestFieldOfAnotherFormNeedsAVersion(t *testing.T) {
 }
 
 func TestRenamedFieldIsRefused(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	s.depositTwice(p.socket, largeBank(0), "old").Close()
@@ -162,6 +165,7 @@ func TestCloseEndsTheWaitForAnAgent(t *testing.T) {
 }
 
 func TestRunningProgramStoresTheStateForAnEditedOne(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 2, 1)
 	a := s.foundPackaged(0)
 	b := s.runPackaged(1)
@@ -220,6 +224,7 @@ func TestCallerSeesNoOutcomeThatTheAgentLacks(t *testing.T) {
 }
 
 func TestNewStreamHandsTheOutcomeOverAgain(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	var forgets atomic.Bool
@@ -251,6 +256,7 @@ func TestDeletedObjectLeavesNoRecord(t *testing.T) {
 }
 
 func TestStaleStartIsCheckedWhenALeaderIsBack(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 3, 1)
 	a := s.foundPackaged(0)
 	b := s.runPackaged(1)
@@ -271,6 +277,7 @@ func TestStaleStartIsCheckedWhenALeaderIsBack(t *testing.T) {
 }
 
 func TestStaleStartIsRefusedWithoutALeader(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 2, 1)
 	a := s.foundPackaged(0)
 	b := s.runPackaged(1)
@@ -282,6 +289,7 @@ func TestStaleStartIsRefusedWithoutALeader(t *testing.T) {
 }
 
 func TestProgramsThatRanSideBySideStartAgain(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	s.depositTwice(p.forgetful(), bank(0), "own").Close()

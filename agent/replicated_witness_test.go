@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/client/replicated"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // depositByCurl sends a command whose outcome no sender hands over.
@@ -31,6 +32,7 @@ func (p *process) awaitWriters(done func(api.Writers) bool) {
 }
 
 func TestCommandFromCurlOutlastsAnEdit(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	old := s.open(p.socket, bank(0), replicated.Options{Code: "old"})
@@ -41,6 +43,7 @@ func TestCommandFromCurlOutlastsAnEdit(t *testing.T) {
 }
 
 func TestCommandThatAStartHasAppliedIsNotRepeatedWithOtherCode(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	s.open(p.socket, largeBank(0), replicated.Options{}).Close()
@@ -72,6 +75,7 @@ func TestOnCommandFollowsTheHandOver(t *testing.T) {
 }
 
 func TestPowerCutHidesNoCommandFromCurl(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	old := s.open(p.forgetful(), bank(0), replicated.Options{Code: "old"})
@@ -82,6 +86,7 @@ func TestPowerCutHidesNoCommandFromCurl(t *testing.T) {
 }
 
 func TestSeveralWritersRecordACommandFromCurl(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 2, 1)
 	a := s.foundPackaged(0)
 	b := s.runPackaged(1)
@@ -93,6 +98,7 @@ func TestSeveralWritersRecordACommandFromCurl(t *testing.T) {
 }
 
 func TestReaderDoesNotRelyOnAWriterThatMissesTheCommand(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 2, 1)
 	a := s.foundPackaged(0)
 	b := s.runPackaged(1)
@@ -106,6 +112,7 @@ func TestReaderDoesNotRelyOnAWriterThatMissesTheCommand(t *testing.T) {
 }
 
 func TestReaderWithOtherCodeLeavesTheOutcomeToTheSender(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 2, 1)
 	a := s.foundPackaged(0)
 	b := s.runPackaged(1)

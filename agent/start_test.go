@@ -7,6 +7,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/agent"
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // TestFirstCallOfAProgram: a program may use its client at once, in a new cluster and after a restart.
@@ -28,6 +29,7 @@ func TestFirstCallOfAProgram(t *testing.T) {
 
 // TestWriteWaitsForTheFounders: a write at the socket waits for the other founders, like Agent.Propose.
 func TestWriteWaitsForTheFounders(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 2, 2)
 	a := s.run(0, bank(0))
 	a.until("the search for b", func(st api.Status) bool { return st.Founding != nil })

@@ -17,6 +17,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -205,6 +206,7 @@ func withoutIndex(snapshot []byte) []byte {
 }
 
 func TestRestoreSurvivesLostAnswersAndAFullCluster(t *testing.T) {
+	testenv.Slow(t)
 	s := serve(t, limits{}, historyBytes)
 	s.fill(20)
 	saved := s.backup(client.BackupOptions{})

@@ -14,10 +14,12 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // A broken request gets a clear answer or none. It changes nothing, and the socket keeps working.
 func TestBrokenRequests(t *testing.T) {
+	testenv.Slow(t)
 	const limit = 1000
 	cases := []struct {
 		name, text string

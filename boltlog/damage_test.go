@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -120,6 +121,7 @@ func TestFlippedBitInAnEntry(t *testing.T) {
 // Open either reports the damage, or the bit was in free space. Open never
 // returns different content, and never crashes the process.
 func TestFlippedBits(t *testing.T) {
+	testenv.Slow(t)
 	dir, want := filled(t)
 	l, first := open(t, dir) // afterwards both meta pages lead to the same content
 	mustClose(t, l)
@@ -157,6 +159,7 @@ func TestFlippedBits(t *testing.T) {
 
 // TestRandomPages overwrites whole pages with random bytes.
 func TestRandomPages(t *testing.T) {
+	testenv.Slow(t)
 	dir, want := filled(t)
 	r := rand.New(rand.NewPCG(3, 4))
 	for range 200 {

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -16,6 +17,7 @@ import (
 // operation may follow. After reopening, all acknowledged saves are there, with
 // or without the failed one.
 func TestEveryOperationFails(t *testing.T) {
+	testenv.Slow(t)
 	const steps = 25
 	r := rand.New(rand.NewPCG(5, 6))
 	var saves []raft.Save

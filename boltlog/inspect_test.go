@@ -16,6 +16,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
@@ -64,6 +65,7 @@ func TestInspectAgreesWithOpen(t *testing.T) {
 // TestInspectWhileSaving saves between the reads of one look, without a
 // transaction. The result must be a state that existed.
 func TestInspectWhileSaving(t *testing.T) {
+	testenv.Slow(t)
 	opt := home
 	opt.RingSize, opt.Preallocate = 256*sectorSize, 2<<20
 	r := rand.New(rand.NewPCG(11, 12))
@@ -103,6 +105,7 @@ func TestInspectWhileSaving(t *testing.T) {
 // in each round. The result must be the state after the transaction, or
 // errChanged.
 func TestInspectWhileSealing(t *testing.T) {
+	testenv.Slow(t)
 	l, _ := open(t, t.TempDir())
 	changed, whole := 0, 0
 	for at := 0; ; at++ {
@@ -238,6 +241,7 @@ func TestInspectTornSave(t *testing.T) {
 
 // TestInspectDamage checks that Inspect reports damage exactly when Open does.
 func TestInspectDamage(t *testing.T) {
+	testenv.Slow(t)
 	dir, _ := filled(t)
 	whole, err := os.ReadFile(filepath.Join(dir, databaseName))
 	if err != nil {
@@ -282,6 +286,7 @@ func TestInspectDamage(t *testing.T) {
 }
 
 func TestInspectRefuses(t *testing.T) {
+	testenv.Slow(t)
 	dir, _ := filled(t)
 	path := func(dir string) string { return filepath.Join(dir, databaseName) }
 	for name, c := range map[string]struct {

@@ -15,6 +15,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -86,6 +87,7 @@ func fill(t *testing.T, l *Log, model raft.Stored, data int) (raft.Stored, raft.
 // repeated. Votes always work, also after restarts. Acknowledged data is there.
 // Once there is space, saves work again.
 func TestDiskFullIsAMode(t *testing.T) {
+	testenv.Slow(t)
 	for _, data := range []int{10, 700, 5000, 50_000} {
 		t.Run(fmt.Sprint(data), func(t *testing.T) {
 			disk, dir := &fullDisk{}, t.TempDir()
@@ -221,6 +223,7 @@ func snapshotSave(model raft.Stored, size int) raft.Save {
 // TestRandomSavesOnAFullDisk: with any distribution of free pages, hard states
 // can be saved, and a refused save has no effect.
 func TestRandomSavesOnAFullDisk(t *testing.T) {
+	testenv.Slow(t)
 	for seed := range uint64(4) {
 		r := rand.New(rand.NewPCG(seed, 9))
 		disk, dir := &fullDisk{}, t.TempDir()

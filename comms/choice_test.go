@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/rafttest"
 )
@@ -122,6 +123,7 @@ func join(t testing.TB, id raft.NodeID, cables ...*cable) *Comms {
 }
 
 func TestContractOverSeveralLinks(t *testing.T) {
+	testenv.Slow(t)
 	rafttest.CheckComms(t, func(t *testing.T, n int) ([]rafttest.Comms, []raft.NodeID) {
 		ids := newIDs(n)
 		first, second := newCable("0", time.Millisecond), newCable("1", 2*time.Millisecond)
@@ -251,6 +253,7 @@ func TestTheFirstLinkIsUsed(t *testing.T) {
 // A link can break in one or both directions. In each case, both devices get messages again
 // within an election timeout. The link is used again after its repair.
 func TestALinkBreaks(t *testing.T) {
+	testenv.Slow(t)
 	for name, cut := range map[string][][2]raft.NodeID{
 		"both ways":    {{alice, bob}, {bob, alice}},
 		"the way to":   {{alice, bob}},

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -177,6 +178,7 @@ func TestReplayFromElsewhereMovesNobody(t *testing.T) {
 }
 
 func TestDevicesTellEachOtherAddresses(t *testing.T) {
+	testenv.Slow(t)
 	a, b, c := listen(t, alice), listen(t, bob), listen(t, carol)
 	introduce(t, a, b)
 	introduce(t, c, b)

@@ -3,11 +3,13 @@ package comms
 import (
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/rafttest"
 )
 
 func TestContract(t *testing.T) {
+	testenv.Slow(t)
 	rafttest.CheckComms(t, func(t *testing.T, n int) ([]rafttest.Comms, []raft.NodeID) {
 		ids := newIDs(n)
 		var comms []*Comms

@@ -5,12 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 // Packets that were recorded before a restart of the receiver are refused after it, and do not
 // change the address of their sender. New packets of the sender arrive.
 func TestRecordedPacketsAfterARestart(t *testing.T) {
+	testenv.Slow(t)
 	before := listen(t, bob)
 	d, thief := newDevice(t, alice), newDevice(t, carol)
 	d.connect(before)

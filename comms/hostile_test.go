@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
@@ -220,6 +221,7 @@ func TestLargeMessagesAreTakenOnlyWhileFewWait(t *testing.T) {
 
 // Incomplete messages are removed after a time, and then no timer runs.
 func TestUnfinishedMessagesEnd(t *testing.T) {
+	testenv.Slow(t)
 	b := listen(t, bob)
 	d := newDevice(t, alice)
 	d.send(b, appendFragment(nil, 1, 0, fragmentData, make([]byte, 5000)))

@@ -5,12 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 // Devices with the invitation can have any number of IDs. They fill the address book, and
 // a member must get a place all the same.
 func TestInvitedDevicesDoNotKeepMembersOut(t *testing.T) {
+	testenv.Slow(t)
 	b := listen(t, bob)
 	b.SetMembers([]raft.NodeID{alice, bob})
 	for range maxPeers {
@@ -31,6 +33,7 @@ func TestInvitedDevicesDoNotKeepMembersOut(t *testing.T) {
 // Devices with the invitation fill the memory for incomplete messages. A large message of a
 // member must arrive all the same.
 func TestInvitedDevicesDoNotStopLargeMessages(t *testing.T) {
+	testenv.Slow(t)
 	b := listen(t, bob)
 	b.SetMembers([]raft.NodeID{alice, bob})
 	for range maxPeers / 2 {

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/udpcomms"
 )
@@ -81,6 +82,7 @@ func (n *network) carry(in, out *net.UDPConn, to netip.AddrPort, random *rand.Ra
 }
 
 func TestLargeMessagesOverABadNetwork(t *testing.T) {
+	testenv.Slow(t)
 	for name, size := range map[string]int{"64 KiB": 64 << 10, "1 MiB": 1 << 20} {
 		t.Run(name, func(t *testing.T) {
 			a, b := listen(t, alice), listen(t, bob)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // linkHeaders is the length of the headers of Ethernet, IPv4 and UDP.
@@ -139,6 +140,7 @@ func (n *simPath) stream(t *testing.T, posts int) (share, cost float64) {
 }
 
 func TestFlowFillsALinkWithFewRepeats(t *testing.T) {
+	testenv.Slow(t)
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {
 		path        simPath

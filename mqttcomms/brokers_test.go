@@ -101,6 +101,7 @@ func TestDevicesMeetAtOneBroker(t *testing.T) {
 // Two URLs may lead to the same broker. The device then takes over its own client ID, and must
 // not report a second device with the same identity.
 func TestTwoURLsOfOneBroker(t *testing.T) {
+	testenv.Slow(t)
 	b := newBroker(t, "127.0.0.1:0", nil)
 	address := freePort(t)
 	var log lines
@@ -158,6 +159,7 @@ func (*disconnectHook) OnPublish(cl *mochi.Client, p packets.Packet) (packets.Pa
 // A broker may accept a device and disconnect it at once. The device then reconnects with a
 // growing backoff, writes few log lines, and tries the next broker.
 func TestBrokerThatDisconnects(t *testing.T) {
+	testenv.Slow(t)
 	h := new(disconnectHook)
 	b := newBroker(t, "127.0.0.1:0", h)
 	var log lines

@@ -18,6 +18,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/identity"
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -33,6 +34,7 @@ func awaitDisconnected(t testing.TB, c *device, reason string) {
 }
 
 func TestBrokerStartsLaterAndRestarts(t *testing.T) {
+	testenv.Slow(t)
 	address := freePort(t)
 	c := startDevice(t, "mqtt://"+address, alice)
 	awaitDisconnected(t, c, "connection refused")
@@ -65,6 +67,7 @@ func TestOutageLogIsLimited(t *testing.T) {
 }
 
 func TestBrokersAreTriedInOrder(t *testing.T) {
+	testenv.Slow(t)
 	first, second := freePort(t), newBroker(t, "127.0.0.1:0", nil)
 	c := startDevice(t, second.url, alice, func(c *Config) { c.Access.Brokers = []string{"mqtt://" + first, second.url} })
 	awaitBroker(t, second.url, c)
@@ -94,6 +97,7 @@ func TestPeerTimeout(t *testing.T) {
 
 // If packets get lost without an error, the device ends the connection itself.
 func TestHalfOpenConnection(t *testing.T) {
+	testenv.Slow(t)
 	b := newBroker(t, "127.0.0.1:0", nil)
 	p := newProxy(t, b.address())
 	c := startDevice(t, p.url(), alice, func(c *Config) { c.KeepAlive = time.Second })
@@ -107,6 +111,7 @@ func TestHalfOpenConnection(t *testing.T) {
 // While a long message arrives over a slow link, the answer to a ping waits behind it. The connection
 // does not end.
 func TestSlowMessage(t *testing.T) {
+	testenv.Slow(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -144,6 +149,7 @@ func TestSlowMessage(t *testing.T) {
 // A broker that does not read does not block Send or fill the memory. In the end the device ends
 // the connection.
 func TestBrokerThatDoesNotRead(t *testing.T) {
+	testenv.Slow(t)
 	b := newBroker(t, "127.0.0.1:0", nil)
 	p := newProxy(t, b.address())
 	c := startDevice(t, p.url(), alice, func(c *Config) { c.KeepAlive = time.Second })
@@ -170,6 +176,7 @@ func TestBrokerThatDoesNotRead(t *testing.T) {
 
 // Two devices with the same identity do not disconnect each other all the time.
 func TestTakenOver(t *testing.T) {
+	testenv.Slow(t)
 	b := newBroker(t, "127.0.0.1:0", nil)
 	var log lines
 	first := startDevice(t, b.url, alice, withLog(&log))
@@ -216,6 +223,7 @@ func TestPassword(t *testing.T) {
 }
 
 func TestRefusedTopics(t *testing.T) {
+	testenv.Slow(t)
 	for name, c := range map[string]struct {
 		deny func(topic string, write bool) bool
 		want string
@@ -257,6 +265,7 @@ func TestNoPublishing(t *testing.T) {
 
 // A device ends a connection on which it receives none of its own publications.
 func TestNoDelivery(t *testing.T) {
+	testenv.Slow(t)
 	b := newBroker(t, "127.0.0.1:0", &accessHook{deny: func(_ string, write bool) bool { return !write }})
 	awaitDisconnected(t, startDevice(t, b.url, alice), errNoDelivery.Error())
 }
@@ -402,6 +411,7 @@ func TestConfigErrors(t *testing.T) {
 
 // A broker that violates the protocol only loses the connection.
 func TestProtocolViolations(t *testing.T) {
+	testenv.Slow(t)
 	connack := []byte{0x20, 3, 0, 0, 0}
 	after := func(more ...byte) []byte { return append(bytes.Clone(connack), more...) }
 	var wg sync.WaitGroup
@@ -475,6 +485,7 @@ func FuzzBytesOfABroker(f *testing.F) {
 
 // Close returns within seconds even if the broker does not answer.
 func TestCloseWithAHungBroker(t *testing.T) {
+	testenv.Slow(t)
 	for name, silentAtFirst := range map[string]bool{"while connecting": true, "while connected": false} {
 		t.Run(name, func(t *testing.T) {
 			p := newProxy(t, newBroker(t, "127.0.0.1:0", nil).address())

@@ -8,11 +8,13 @@ import (
 	"github.com/mochi-mqtt/server/v2/packets"
 
 	"github.com/edgeraft/edgeraft/comms/linktest"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/rafttest"
 )
 
 func TestContract(t *testing.T) {
+	testenv.Slow(t)
 	for name, limit := range map[string]uint32{"no limit": 0, "small packets": 2048} {
 		t.Run(name, func(t *testing.T) {
 			rafttest.CheckComms(t, func(t *testing.T, n int) (all []rafttest.Comms, ids []raft.NodeID) {

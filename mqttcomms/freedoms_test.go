@@ -9,6 +9,8 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 	"golang.org/x/net/websocket"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // hastyConn lets each write deadline pass as soon as one write has used it.
@@ -88,6 +90,7 @@ func loseFirstMessages(c net.Conn) {
 }
 
 func TestLostEchoIsNoRefusal(t *testing.T) {
+	testenv.Slow(t)
 	access := Access{Brokers: []string{"mqtt://" + listen(t, loseFirstMessages)}}
 	if x := Examine(t.Context(), access, "default")[0]; x.Fault != NoFault {
 		t.Errorf("%+v", x)

@@ -15,6 +15,7 @@ import (
 	mochi "github.com/mochi-mqtt/server/v2"
 	"github.com/mochi-mqtt/server/v2/packets"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/server"
 )
@@ -194,6 +195,7 @@ func (m *member) halt(t *testing.T) {
 // With a hostile broker, all devices still apply the same commands, and each acknowledged command
 // once. The cluster works again when the attacks stop.
 func TestHostileBroker(t *testing.T) {
+	testenv.Slow(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	hook := &hostileHook{rng: rand.New(rand.NewPCG(seed, 0))}

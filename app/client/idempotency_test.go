@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // script answers requests in order. Each answer has a status and a body. An empty answer breaks the
@@ -68,6 +69,7 @@ const (
 )
 
 func TestRetry(t *testing.T) {
+	testenv.Slow(t)
 	code := func(want string) func(error) bool { return func(err error) bool { return Code(err) == want } }
 	cases := []struct {
 		name    string

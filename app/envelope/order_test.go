@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -57,6 +58,7 @@ func TestRefusesUntilRoomIsBack(t *testing.T) {
 // An App that is restored again and again answers like one that never stopped, while the level rises
 // and the limits in keys and in bytes take turns. Where only the keys limit, both follow the model.
 func TestOutOfOrderSurvivesRestores(t *testing.T) {
+	testenv.Slow(t)
 	seen := map[Status]int{}
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 2))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -76,7 +77,9 @@ func TestCompletion(t *testing.T) {
 			if err := errors.Join(err, os.Symlink(program, filepath.Join(filepath.Dir(file), "edgeraft"))); err != nil {
 				t.Fatal(err)
 			}
-			serveFake(t, filepath.Join(filepath.Dir(file), "s"), answers(fakeAnswers))
+			agent := maps.Clone(fakeAnswers)
+			agent["GET /v1/status"] = `{"services":[{"name":"mosquitto","state":"running"},{"name":"nginx","state":"stopped"}]}`
+			serveFake(t, filepath.Join(filepath.Dir(file), "s"), answers(agent))
 			for _, c := range []struct{ line, want string }{
 				{"edgeraft sta", "status"},
 				{"edgeraft mem", "members"},
@@ -90,6 +93,7 @@ func TestCompletion(t *testing.T) {
 				{"edgeraft set", ""},
 				{"edgeraft members remove a", "attic"},
 				{"edgeraft get --stale ttl", "ttl/k"},
+				{"edgeraft service move mo", "mosquitto"},
 			} {
 				if got := strings.Join(complete(t, shell, file, c.line), " "); got != c.want {
 					t.Errorf("%q: %q, want %q", c.line, got, c.want)

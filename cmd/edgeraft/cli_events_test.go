@@ -7,11 +7,14 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // TestEventsGoOn: a stream that breaks is asked for again, and begins with how
 // things are then.
 func TestEventsGoOn(t *testing.T) {
+	testenv.Slow(t)
 	const (
 		begin   = `{"seq":0,"time":"2026-01-02T03:04:05Z","kind":"state","role":"follower","term":0}`
 		founded = `{"seq":1,"time":"2026-01-02T03:04:06Z","kind":"cluster","role":"leader","term":1,"cluster_id":"c-1"}`

@@ -17,11 +17,12 @@ func unwrapped(text string) string { return strings.Join(strings.Fields(text), "
 
 func helpOf(t *testing.T, line string) string {
 	t.Helper()
-	got := runLine(t, "", strings.Fields(line)...)
-	if got.code != exitDone {
-		t.Fatalf("%s: %+v", line, got)
+	var stdout, stderr strings.Builder
+	env := []string{"HOME=/home/pi"} // an ordinary user's defaults are below it
+	if code := run(t.Context(), strings.Fields(line), nil, &stdout, &stderr, env); code != exitDone {
+		t.Fatalf("%s: exit code %d: %s", line, code, &stderr)
 	}
-	return got.stdout
+	return stdout.String()
 }
 
 func TestOverviewNamesEveryCommandOnOneScreen(t *testing.T) {

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 const envFile = "EDGERAFT_TEST_RUNS"
@@ -23,6 +25,7 @@ func TestMain(m *testing.M) {
 
 // A copy that was stopped did not run meanwhile, and is still the same run.
 func TestRecord(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	name := filepath.Join(t.TempDir(), "runs")
 	if err := Create(name); err != nil {

@@ -27,6 +27,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/internal/test/powercut"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
 
@@ -244,6 +245,7 @@ func (s served) restoreFile(path string) {
 }
 
 func TestFoldersOfReleasesOpenWhole(t *testing.T) {
+	testenv.Slow(t)
 	for _, fixture := range []string{
 		"623af0f/single", "623af0f/restored", "623af0f/staged", "623af0f/set-aside", "9c539d0/single", "9c539d0/restored",
 		"c403432/single", "c403432/restored", "96b4109/single", "96b4109/restored",
@@ -364,6 +366,7 @@ func TestDamagedOldDatabaseIsNeverImportedInPart(t *testing.T) {
 
 // Device c missed the last acknowledged write.
 func TestMigrateNeedsMajority(t *testing.T) {
+	testenv.Slow(t)
 	for _, c := range []struct {
 		other           string
 		withoutMajority bool

@@ -11,6 +11,7 @@ import (
 	"github.com/mochi-mqtt/server/v2/listeners"
 	"github.com/mochi-mqtt/server/v2/packets"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
 
@@ -57,6 +58,7 @@ func beginAt(t *testing.T, hooks ...mochi.Hook) error {
 }
 
 func TestEmptyListingIsNotTrusted(t *testing.T) {
+	testenv.Slow(t)
 	if err := beginAt(t); err != nil {
 		t.Errorf("at a broker that lists its topics: %v", err)
 	}

@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 func TestErrorsShowNoPassword(t *testing.T) {
+	testenv.Slow(t)
 	values := []string{
 		`"mqtt://a:secret@h/x"`, `"mqtt://a:secret,secret@h:x"`, `["mqtt://a:secret,secret@h:x"]`, `["mqtt://a:secret@h", "mqtt://b:secret@i"]`,
 		`secret`, `mqtt://a:secret@h`, `"mqtt://a:secret\user@h"`, `"mqtt://a:secret\x@h"`, `"mqtt://a:secret"secret@h"`, `"mqtt://a:secret@h`,

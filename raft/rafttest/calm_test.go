@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -22,6 +23,7 @@ const (
 // TestCalm: a living leader is not replaced, even if the network loses packets
 // and the devices are busy, although followers give up a silent leader quickly.
 func TestCalm(t *testing.T) {
+	testenv.Slow(t)
 	timing := func(cfg *raft.Config) { cfg.HeartbeatTicks, cfg.ElectionTicks = agentHeartbeat, agentElection }
 	for _, voters := range []int{3, 5} {
 		for name, disturb := range map[string]func(*Cluster, *Node){

@@ -38,7 +38,7 @@ func directed(t *testing.T, voters, ttlTicks int, prepare func(*lockWorld), harm
 		return w.Failed(), true
 	}
 	runs := 0
-	for seed := uint64(1); seed <= directedRuns; seed++ {
+	for seed := uint64(1); seed <= shortened(directedRuns); seed++ {
 		v, harmed := run(seed, 0)
 		if v != nil {
 			v, _ = run(seed, *traced) // a trace doubles the time of a run
@@ -48,7 +48,7 @@ func directed(t *testing.T, voters, ttlTicks int, prepare func(*lockWorld), harm
 			runs++
 		}
 	}
-	if runs < directedRuns/3 {
+	if runs < int(shortened(directedRuns))/3 {
 		t.Errorf("only %d of %d runs had an owner beside the leader", runs, directedRuns)
 	}
 }

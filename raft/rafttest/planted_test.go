@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 var (
@@ -80,6 +82,7 @@ func overlay(t *testing.T, bugs []bug) string {
 // the core with all bugs behind switches, which the real source does not have,
 // and runs TestCatch of planted_catch_test.go in this build.
 func TestPlanted(t *testing.T) {
+	testenv.Slow(t)
 	if defaultSeeds < 300 {
 		t.Skip("one goroutine, and many runs: nothing for the race detector")
 	}

@@ -17,7 +17,7 @@ type scene struct {
 
 func play(t *testing.T, o Options, script func(*scene)) {
 	t.Helper()
-	for seed := uint64(1); seed <= seedsPerScene; seed++ {
+	for seed := uint64(1); seed <= shortened(seedsPerScene); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			o.Seed, o.Sleepy, o.Trace = seed, seed%2 == 0, 80
 			s := &scene{Cluster: New(o), t: t}

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 var (
@@ -15,6 +17,22 @@ var (
 	all       = flag.Bool("all", false, "go on after failures, and name them only")
 	traced    = flag.Int("events", 120, "how many events to show on a failure")
 )
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if *seedCount == defaultSeeds {
+		*seedCount = shortened(defaultSeeds)
+	}
+	m.Run()
+}
+
+// shortened returns the number of seeds to run. -short runs only the first one.
+func shortened(seeds uint64) uint64 {
+	if testing.Short() {
+		return 1
+	}
+	return seeds
+}
 
 // TestSim runs many seeds. Each seed is a cluster with its own random faults.
 func TestSim(t *testing.T) {
@@ -99,6 +117,7 @@ func (r *Result) add(o Result) {
 
 // TestSimIsRepeatable checks that two runs of a seed are equal.
 func TestSimIsRepeatable(t *testing.T) {
+	testenv.Slow(t)
 	for seed := uint64(1); seed <= 10; seed++ {
 		a, b := run(seed, 0), run(seed, 10)
 		if a.Events != b.Events || a.Committed != b.Committed || a.Acked != b.Acked || a.Reads != b.Reads {

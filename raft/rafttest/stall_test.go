@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -51,6 +52,7 @@ func TestStallWithADeadVoterStopsNoProgram(t *testing.T) {
 
 // The leader stays and serves reads while no quorum has working disks.
 func TestLeaderOutlastsAStallWithDeadVoters(t *testing.T) {
+	testenv.Slow(t)
 	for name, c := range map[string]struct {
 		voters, dead, stuck  int // dead and stuck count followers
 		leaderStuck, backlog bool

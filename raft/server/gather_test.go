@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -137,6 +138,7 @@ func TestCommandsThatNeverWait(t *testing.T) {
 }
 
 func TestRandomWritesSeldomWait(t *testing.T) {
+	testenv.Slow(t)
 	for name, row := range map[string]struct {
 		perSecond float64
 		writes    int64

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -62,6 +63,7 @@ func TestALaggardGetsASnapshot(t *testing.T) {
 // During the transfer of a snapshot, the cluster continues to commit under the
 // same leader.
 func TestASnapshotStarvesNobody(t *testing.T) {
+	testenv.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := startSmall(t, 3, 64<<10)
 		behind := w.followers()[0]

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -43,6 +44,7 @@ func TestVolatileDevicesDoNotVote(t *testing.T) {
 // An overlay in memory is switched on under some devices, which then return to that state with each boot. Devices
 // go off and on at random. No acknowledged command may be lost while one device has a real card.
 func TestNoCommandIsLostToAnOverlay(t *testing.T) {
+	testenv.Slow(t)
 	acknowledged := 0
 	for seed := range uint64(40) {
 		synctest.Test(t, func(t *testing.T) {

@@ -14,10 +14,12 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // TestLock uses an agent that answers three renewals and then hangs.
 func TestLock(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	var renewals, released atomic.Int32
 	listener, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/spool"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // holder sends old files to a Builder whose spool is too small for all data.
@@ -89,6 +90,7 @@ func (h *holder) unpack() map[string][]byte {
 }
 
 func TestArchiveUnpacksToTheLastVersion(t *testing.T) {
+	testenv.Slow(t)
 	for seed := range uint64(500) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		h := newHolder(t)

@@ -68,6 +68,7 @@ func TestFilesFollowTheLock(t *testing.T) {
 
 // The old owner writes and saves after it has lost the lock, at every step of the take-over.
 func TestALateWriteNeverWins(t *testing.T) {
+	testenv.Slow(t)
 	c := newFake()
 	a, b := newHolder(t, c), newHolder(t, c)
 	a.write("x", "1")
@@ -308,6 +309,7 @@ func (h *holder) hold() {
 // must start with the newest version that an owner saved. If it was the last owner itself, it must
 // start with its own files.
 func TestFilesFollowTheLockAlways(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for seed := range *mergeSeeds {
 		r := mathrand.New(mathrand.NewPCG(seed, 1))

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // device has a folder that is equal on all devices.
@@ -354,6 +355,7 @@ var mergeSeeds = flag.Uint64("merge-seeds", 10, "number of random histories in T
 
 // After random changes and syncs, three devices have the same files.
 func TestSyncConverges(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for seed := range *mergeSeeds {
 		converge(t, seed)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // outage is a time in which a device is silent.
@@ -56,6 +57,7 @@ func moments(outages [][]outage, end time.Duration) []time.Duration {
 // person. At the end one device loses its power. After exactly two minutes a finding asks for a
 // person.
 func TestWeeksWithoutAWrongAlarm(t *testing.T) {
+	testenv.Slow(t)
 	const days = 28
 	random := rand.New(rand.NewSource(1))
 	outages := weeks(days, random)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/client/held"
 	"github.com/edgeraft/edgeraft/internal/service/lease"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // freezable returns plain folders that stand for a gate, and for a slice with processes.
@@ -52,6 +53,7 @@ func TestPauseHasALimit(t *testing.T) {
 }
 
 func TestRunIsFrozenIfItsLeaseEndsDuringTheWaitForAGuard(t *testing.T) {
+	testenv.Slow(t)
 	gate, slice := freezable(t)
 	must(t, gate.Extend(held.Now()+signTime/2))
 	if Entrust(gate, slice) || !slice.Frozen() {
@@ -60,6 +62,7 @@ func TestRunIsFrozenIfItsLeaseEndsDuringTheWaitForAGuard(t *testing.T) {
 }
 
 func TestRunIsOnlyEntrustedToALivingGuard(t *testing.T) {
+	testenv.Slow(t)
 	gate, slice := freezable(t)
 	must(t, replace(gate.orphanFile(), strconv.FormatUint(uint64(held.Now()-1), 10)))
 	if Entrust(gate, slice) {

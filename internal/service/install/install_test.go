@@ -12,11 +12,13 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/service/places"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 func units(names ...string) Options { return Options{Units: &names} }
 
 func TestAddAndRemove(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	w := newWorld(t)
 	w.expect(w.add(units("db", "wiki")), "")
@@ -40,6 +42,7 @@ func TestRefusalAndDryRunChangeNothing(t *testing.T) {
 }
 
 func TestFailedFirstAddStartsWhatRan(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	for says, o := range map[string]Options{"wiki is failing: exit code 7": units("db", "broken"), "systemd refuses": units("db", "wiki")} {
 		w := newWorld(t, "db.service")
@@ -52,6 +55,7 @@ func TestFailedFirstAddStartsWhatRan(t *testing.T) {
 }
 
 func TestFailedChangeReturnsToTheDefinitionBefore(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	w := newWorld(t)
 	w.expect(w.add(units("db", "wiki")), "")
@@ -63,6 +67,7 @@ func TestFailedChangeReturnsToTheDefinitionBefore(t *testing.T) {
 }
 
 func TestFailedChangeFromAStandbyIsUndoneForTheCluster(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	w := newWorld(t)
 	w.expect(w.add(units("db", "wiki")), "")
@@ -102,6 +107,7 @@ func TestChangeOnAStandbyIsCalledUntried(t *testing.T) {
 }
 
 func TestAcceptedDifferenceRestartsNothing(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	w := newWorld(t)
 	w.expect(w.add(Options{Check: new("true")}), "")

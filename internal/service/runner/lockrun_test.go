@@ -25,6 +25,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/service/lease"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // envWrapper makes the test binary a wrapper that asks the agent at this socket.
@@ -149,6 +150,7 @@ func TestExitCodes(t *testing.T) {
 
 // The program ends while the agent restarts.
 func TestReleaseWaitsForTheAgent(t *testing.T) {
+	testenv.Slow(t)
 	a := newAgent(t)
 	a.away.Store(2)
 	if code, _, err := a.run(t, t.Context(), "exit 0"); code != 0 || err != nil || a.released.Load() != 1 {

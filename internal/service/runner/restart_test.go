@@ -12,11 +12,14 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // If a program cannot start, the session tries again under the same lock. A new lock for each
 // attempt would write to the cards of all devices.
 func TestStartIsRepeatedUnderOneLock(t *testing.T) {
+	testenv.Slow(t)
 	a := newAgent(t)
 	f := &fakeFiles{file: filepath.Join(t.TempDir(), "data"), err: errors.New("no room"), once: true}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -38,6 +41,7 @@ func TestStartIsRepeatedUnderOneLock(t *testing.T) {
 
 // A command may take longer than the TTL. No other device gets the turn meanwhile.
 func TestTurnIsRenewed(t *testing.T) {
+	testenv.Slow(t)
 	a := newAgent(t)
 	a.briskTTL.Store(true)
 	ctx, cancel := context.WithCancel(t.Context())

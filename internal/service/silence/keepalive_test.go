@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // descriptorOf returns a socket that stays open until the end of the test.
@@ -32,6 +34,7 @@ func awaitProbes(t *testing.T, socket int, probes uint8) {
 }
 
 func TestConnectionThatHasSentItsLastProbeOutlastsThePause(t *testing.T) {
+	testenv.Root(t) // for the socket filter
 	listener := listen(t, "127.0.0.1")
 	conn, err := net.Dial("tcp", listener.Addr().String())
 	must(t, err)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 const (
@@ -92,6 +93,7 @@ func (s story) play() (actions, standings string) {
 }
 
 func TestVerdictsOnAPart(t *testing.T) {
+	testenv.Slow(t)
 	const s, m = time.Second, time.Minute
 	sick := func(int, time.Duration) service.Phase { return service.Unhealthy }
 	for what, c := range map[string]struct {

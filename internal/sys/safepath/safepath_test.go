@@ -63,6 +63,7 @@ func TestOnlyLinksOfRootAreFollowed(t *testing.T) {
 }
 
 func TestRootsLinksLeadWhereTheKernelGoes(t *testing.T) {
+	testenv.Slow(t)
 	names := []string{"a", "b", "l", "m", "file", ".", "..", ""}
 	for seed := range uint64(100) {
 		random := rand.New(rand.NewPCG(seed, 0))

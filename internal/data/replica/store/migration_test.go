@@ -22,6 +22,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // The code of these revisions has written the scenes in format 2: scripts/make-histories.sh.
@@ -62,6 +63,7 @@ type sceneEntry struct {
 }
 
 func TestScenesOfFormat2OpenWhole(t *testing.T) {
+	testenv.Slow(t)
 	for _, revision := range sceneRevisions {
 		for _, name := range sceneNames {
 			t.Run(revision+"/"+name, func(t *testing.T) {

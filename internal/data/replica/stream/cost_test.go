@@ -18,6 +18,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // These tests count the bytes of the whole process, so they do not run in parallel.
@@ -232,6 +233,8 @@ func TestWriteAfterTheCloseOfADatabaseIsFound(t *testing.T) {
 
 // A person copies a backup over the open database, and then moves the service.
 func TestOverwrittenDatabaseFollows(t *testing.T) {
+	testenv.Command(t, "sqlite3", "sqlite3")
+	testenv.Command(t, "python3", "python3")
 	const program = `
 import os, sqlite3, sys
 db = sqlite3.connect(sys.argv[1], isolation_level=None)
@@ -381,6 +384,7 @@ func TestCallsUnderWayMayArriveInAnyOrder(t *testing.T) {
 }
 
 func TestFirstCopyIsPackedWithoutARead(t *testing.T) {
+	testenv.Slow(t)
 	p := newPair(t, t.TempDir())
 	check(t, writeAt(p.from+"/big", 0, noise(1, largeFile)))
 	first := describe(t, p.from)

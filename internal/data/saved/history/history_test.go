@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 var update = flag.Bool("update", false, "write testdata/format3 anew; a released format must not change")
@@ -123,6 +124,7 @@ func (s *shelf) drop(number uint64) {
 }
 
 func TestStatesOutlastEachOther(t *testing.T) {
+	testenv.Slow(t)
 	for seed := range uint64(4) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		s := newShelf(t, t.TempDir()+"/history")
