@@ -20,9 +20,6 @@ func TestHouse(t *testing.T) {
 			}
 		})
 	}
-	for _, complaint := range checkTable(mayImport) {
-		t.Error(complaint)
-	}
 }
 
 // TestRulesComplain gives every rule good and bad source text. A rule that never complains would
@@ -34,29 +31,22 @@ func TestRulesComplain(t *testing.T) {
 		text string
 		want string // part of the only complaint; "": no complaint
 	}{
-		{"imports", "newroom/a.go", "package newroom", "package newroom is not in the table"},
-		{"imports", "app/client/a.go", `package client; import "` + module + `/raft"`, "may not import"},
+		{"imports", "newroom/a.go", "package newroom", "package newroom is in no layer"},
+		{"imports", "app/client/a.go", `package client; import "` + module + `/internal/service"`, "may not import"},
 		{"imports", "app/client/a.go", `package client; import "` + module + `/app/api"`, ""},
 		{"imports", "boltlog/a.go", `package boltlog; import "` + module + `/udpcomms"`, "may not import"},
 		{"imports", "udpcomms/a.go", `package udpcomms; import "` + module + `/raft/server"`, "may not import"},
 		{"imports", "udpcomms/a_test.go", `package udpcomms; import "` + module + `/raft/server"`, ""},
 		{"imports", "internal/agent/a.go", `package agent; import "` + module + `/raft/server"`, ""},
-		{"imports", "cmd/edgeraft/a.go", `package main; import "` + module + `/raft/server"`, "may not import"},
-		{"imports", "boltlog/a.go", `package boltlog; import "github.com/fxamacker/cbor/v2"`, "may not import"},
-		{"imports", "boltlog/a_test.go", `package boltlog; import "github.com/fxamacker/cbor/v2"`, "may not import"},
-		{"imports", "raft/wire/a.go", `package wire; import "github.com/fxamacker/cbor/v2"`, ""},
-		{"imports", "boltlog/a.go", `package boltlog; import "go.etcd.io/bbolt/errors"`, ""},
-		{"imports", "boltlog/a.go", `package boltlog; import "go.etcd.io/bboltx"`, "may not import"},
-		{"imports", "discovery/a_test.go", `package discovery; import "go.uber.org/goleak"`, ""},
-		{"imports", "discovery/a.go", `package discovery; import "go.uber.org/goleak"`, "may not import"},
 		{"imports", "mqttcomms/a.go", `package mqttcomms; import "` + module + `/udpcomms"`, "may not import"},
-		{"imports", "mqttcomms/a.go", `package mqttcomms; import "github.com/mochi-mqtt/server/v2"`, "may not import"},
-		{"imports", "mqttcomms/a_test.go", `package mqttcomms; import "github.com/mochi-mqtt/server/v2"`, ""},
 		{"imports", "comms/a.go", `package comms; import "` + module + `/mqttcomms"`, "may not import"},
 		{"imports", "raft/a.go", `package raft; import "time"`, "may not import time"},
 		{"imports", "raft/a.go", `package raft; import "sync/atomic"`, "may not import sync/atomic"},
 		{"imports", "raft/a.go", `package raft; import "log/slog"`, "may not import log/slog"},
 		{"imports", "raft/a.go", `package raft; import "math/rand/v2"`, "may not import math/rand/v2"},
+		{"imports", "raft/a.go", `package raft; import "go.etcd.io/bbolt"`, "is pure"},
+		{"imports", "internal/service/lease/a.go", `package lease; import "time"`, "is pure"},
+		{"imports", "boltlog/a.go", `package boltlog; import "` + module + `/raft/rafttest"`, "no lower layer"},
 		{"imports", "raft/a.go", `package raft; import "slices"`, ""},
 		{"imports", "raft/a_test.go", `package raft; import "time"`, ""},
 
@@ -102,19 +92,4 @@ func named(t *testing.T, name string) rule {
 	}
 	t.Fatalf("no rule %q", name)
 	return rule{}
-}
-
-func TestTableComplains(t *testing.T) {
-	bad := map[string]row{
-		"a": {modules: []string{"go.etcd.io/bbolt"}},
-		"b": {ours: []string{"raft/server"}},
-		"c": {ours: []string{"*"}},
-	}
-	seen := make(map[string]bool)
-	for _, complaint := range checkTable(bad) {
-		seen[strings.Fields(complaint)[3]] = true
-	}
-	if len(seen) != len(bad) {
-		t.Errorf("complaints only about %v", seen)
-	}
 }

@@ -25,7 +25,7 @@ var rules = []rule{
 	{"nothing left for later", checkLater},
 }
 
-// checkCore checks that package raft starts no goroutine and uses integers only. mayImport limits
+// checkCore checks that package raft starts no goroutine and uses integers only. checkImports limits
 // its imports.
 func checkCore(sources []source) []string {
 	var out []string
