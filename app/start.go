@@ -22,8 +22,11 @@ func (s *Server) awaitStart(ctx context.Context, e endpoint, req *request) error
 	if !starts || !waitsForCluster || e.exempt {
 		return nil
 	}
-	if err := node.AwaitStart(ctx); err != nil || !e.keyed {
+	if err := node.AwaitStart(ctx); err != nil {
 		return err
+	}
+	if !e.keyed {
+		return nil
 	}
 	return node.AwaitFounders(ctx)
 }

@@ -63,8 +63,11 @@ func (l *Log) compact(s *raft.Snapshot, first raft.Index) (done bool, err error)
 	switch {
 	case s.Index > l.covered:
 		ready, err := l.stage(s)
-		if err != nil || !ready {
+		if err != nil {
 			return false, err
+		}
+		if !ready {
+			return false, nil // the next step stages more of it
 		}
 		step.snapshot = s
 		if l.disk.short { // room matters more than short steps
@@ -128,8 +131,12 @@ func (l *Log) prepare(s *raft.Snapshot) error {
 		return l.sweepAll()
 	}
 	for {
-		if ready, err := l.stage(s); ready || err != nil {
+		ready, err := l.stage(s)
+		if err != nil {
 			return err
+		}
+		if ready {
+			return nil
 		}
 	}
 }
@@ -182,8 +189,11 @@ func (g *staging) put(tx *bolt.Tx, s sealing) error {
 	case s.snapshot != nil:
 		err = g.putSnapshot(tx, s.snapshot)
 	}
-	if err != nil || s.sweep == 0 || !g.garbage {
+	if err != nil {
 		return err
+	}
+	if s.sweep == 0 || !g.garbage {
+		return nil
 	}
 	return g.dropGarbage(tx.Bucket(bucketSnapshots), s.sweep)
 }

@@ -98,8 +98,10 @@ func (a *agent) ChangeKeys(ctx context.Context, change api.KeyChange) (api.KeyCh
 	}
 	key, changed, err := nextInvitation(d.trust.Invitation(), change)
 	switch {
-	case err != nil || change.Action == api.KeyDropOld:
+	case err != nil:
 		return changed, err
+	case change.Action == api.KeyDropOld:
+		return changed, nil
 	case change.Action == api.KeyReplace:
 		return changed, a.useInvitation(ctx, change.Key)
 	}
@@ -137,8 +139,11 @@ func nextInvitation(present seal.Key, change api.KeyChange) (key seal.Key, chang
 // StatusOffline returns the cluster and the end of the log, as they are stored.
 func StatusOffline(ctx context.Context, cfg config.Config) (api.Status, error) {
 	in, err := boltlog.Inspect(ctx, cfg.DataDir)
-	if err != nil || in.Stored.State.Cluster.IsZero() {
+	if err != nil {
 		return api.Status{}, err
+	}
+	if in.Stored.State.Cluster.IsZero() {
+		return api.Status{}, nil // the device is in no cluster yet
 	}
 	end := in.Stored.Holding()
 	s := api.Status{

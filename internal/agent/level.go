@@ -17,8 +17,11 @@ const levelTimeout = 5 * time.Second
 // requireLevel returns an error unless every member can apply commands of this level. Once the cluster
 // has used a level, it admits no device below it, so members that are off need not be asked again.
 func (a *agent) requireLevel(ctx context.Context, level int) error {
-	if err := a.Barrier(ctx); err != nil || a.locks.State().Level() >= level {
+	if err := a.Barrier(ctx); err != nil {
 		return err
+	}
+	if a.locks.State().Level() >= level {
+		return nil
 	}
 	timeout := time.After(levelTimeout)
 	for {
@@ -51,8 +54,11 @@ func (a *agent) UseLevel(ctx context.Context, level int) error {
 	if a.locks.State().Level() >= level {
 		return nil
 	}
-	if err := a.requireLevel(ctx, level); err != nil || a.locks.State().Level() >= level {
+	if err := a.requireLevel(ctx, level); err != nil {
 		return err
+	}
+	if a.locks.State().Level() >= level {
+		return nil // it was raised meanwhile
 	}
 	return a.locks.Raise(ctx, level)
 }

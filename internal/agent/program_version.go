@@ -100,8 +100,11 @@ func (a *agent) PrepareProgram(ctx context.Context) error {
 	p := a.program.app
 	due := func() bool { return !p.used.Load() && p.inForce() < p.newest }
 	for due() {
-		if err := a.Barrier(ctx); err != nil || !due() {
+		if err := a.Barrier(ctx); err != nil {
 			return err
+		}
+		if !due() {
+			return nil // this device was only behind
 		}
 		silent, err := a.switchVersion(ctx)
 		if err == nil && len(silent) == 0 {

@@ -56,9 +56,12 @@ func (a *agent) AwaitFounders(ctx context.Context) error {
 		return nil
 	}
 	st, err := d.server.Status(ctx)
-	if err != nil || !st.Cluster.IsZero() {
-		a.awaitsFounders.Store(err != nil)
-		return nil // after an error, the call itself meets the cause and says what became of it
+	if err != nil {
+		return nil // the call itself meets the cause, and says what became of it
+	}
+	if !st.Cluster.IsZero() {
+		a.awaitsFounders.Store(false)
+		return nil
 	}
 	err = d.server.PlainBarrier(ctx)
 	if errors.Is(err, raft.ErrNoLeader) {

@@ -118,8 +118,12 @@ func (s *session) awaitBacklog(ctx context.Context, echo string) error {
 		if err := s.broker.Ping(ctx, echo); err != nil {
 			return err
 		}
-		if heard, err := s.heard[echo].await(ctx, probeEvery); heard || err != nil {
+		heard, err := s.heard[echo].await(ctx, probeEvery)
+		if err != nil {
 			return err
+		}
+		if heard {
+			return nil
 		}
 		if s.mirror.arrived.take() {
 			silent = 0
@@ -186,8 +190,12 @@ func (s *session) probe(ctx context.Context, topic string) error {
 		if err := s.broker.Publish(ctx, mqttcomms.Message{Topic: topic, Retain: true}); err != nil {
 			return err
 		}
-		if done, err := s.heard[topic].await(ctx, probeEvery); done || err != nil {
+		done, err := s.heard[topic].await(ctx, probeEvery)
+		if err != nil {
 			return err
+		}
+		if done {
+			return nil
 		}
 		if level, _ := s.topics.split(topic); level != levelBridge && s.inbox.busy() {
 			return nil // the probe may wait behind the requests, so a later one has to tell

@@ -207,8 +207,11 @@ func (k *Keeper) save() error {
 	k.saving.Lock()
 	defer k.saving.Unlock()
 	s := k.current()
-	if err := writeFile(k.cfg.DataDir, s); err != nil || s.Invitation.Equal(k.inFile) {
+	if err := writeFile(k.cfg.DataDir, s); err != nil {
 		return err
+	}
+	if s.Invitation.Equal(k.inFile) {
+		return nil
 	}
 	if err := seal.WriteKeyFile(k.cfg.KeyFile, s.Invitation, true); err != nil {
 		return err

@@ -76,9 +76,13 @@ func (d *disk) compact() error {
 			c.steps = 0
 			return nil
 		}
-		if done || err != nil {
+		if err != nil {
 			d.compaction.Store(nil)
 			return err
+		}
+		if done {
+			d.compaction.Store(nil)
+			return nil
 		}
 	}
 	return nil

@@ -91,8 +91,11 @@ func (f *Folders) copies(ctx context.Context) (all []*store, err error) {
 	const locks = keyPrefix + "lock/"
 	for after := ""; ; {
 		list, err := f.cluster.List(ctx, locks+url.PathEscape(f.lock), client.ListOptions{After: after, Limit: 1})
-		if err != nil || len(list.Items) == 0 {
-			return all, err
+		if err != nil {
+			return nil, err
+		}
+		if len(list.Items) == 0 {
+			return all, nil
 		}
 		key := list.Items[0].Key
 		after = filestatus.AfterFolder(key)

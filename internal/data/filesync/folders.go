@@ -86,8 +86,11 @@ func (f *Folders) Outdated(ctx context.Context) bool {
 // prepare finds the copy of each folder. It also makes sure that no folder is taken from its last
 // owner if a later one keeps the program from starting here.
 func (f *Folders) prepare(ctx context.Context) (err error) {
-	if err := f.assignCopies(ctx); err != nil || len(f.all) == 0 {
+	if err := f.assignCopies(ctx); err != nil {
 		return err
+	}
+	if len(f.all) == 0 {
+		return nil
 	}
 	if f.epoch, err = ensureEpoch(ctx, f.cluster); err != nil {
 		return err
@@ -122,8 +125,12 @@ func (l *Locked) beginTenure(token uint64) {
 func retry(ctx context.Context, step func(context.Context) error) error {
 	for try := 1; ; try++ {
 		err := step(ctx)
+		if err == nil {
+			return nil
+		}
 		_, refused := errors.AsType[*RefusedError](err)
-		if err == nil || refused || try == fetchTries || ctx.Err() != nil || errors.Is(err, errLockLost) {
+		final := refused || errors.Is(err, errLockLost)
+		if final || try == fetchTries || ctx.Err() != nil {
 			return err
 		}
 		select {

@@ -40,8 +40,11 @@ func (f Former) find(ctx context.Context) (dirs []string, err error) {
 // Fetch takes the folders over as --files would. So it fails if only another device has their newest files.
 func (f Former) Fetch(ctx context.Context, token uint64) error {
 	dirs, err := f.find(ctx)
-	if err != nil || len(dirs) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(dirs) == 0 {
+		return nil
 	}
 	folders := NewFolders(f.Cluster, f.Lock, dirs, f.Device, f.Log)
 	defer folders.Save(ctx)

@@ -23,8 +23,12 @@ func readEpoch(ctx context.Context, c Cluster) (uint64, error) {
 
 // ensureEpoch returns the epoch, and begins one if necessary. It returns 0 if there is no room for that.
 func ensureEpoch(ctx context.Context, c Cluster) (uint64, error) {
-	if epoch, err := readEpoch(ctx, c); epoch != 0 || err != nil {
-		return epoch, err
+	epoch, err := readEpoch(ctx, c)
+	if err != nil {
+		return 0, err
+	}
+	if epoch != 0 {
+		return epoch, nil
 	}
 	put := api.Operation{Op: "put", Key: epochKey, Bytes: api.BytesOf([]byte("1"))}
 	if _, err := c.Txn(ctx, api.Txn{Compare: []api.Compare{{Key: epochKey}}, Then: []api.Operation{put}}); err != nil && !isFull(err) {
@@ -42,8 +46,11 @@ func (h head) restoredSince(earlier, epoch uint64) bool {
 // backup has no files of this folder, the tenure continues.
 func (l *Locked) noticeRestore(ctx context.Context, p *pass) error {
 	epoch, err := readEpoch(ctx, l.store.cluster)
-	if err != nil || epoch == l.epoch {
+	if err != nil {
 		return err
+	}
+	if epoch == l.epoch {
+		return nil
 	}
 	if err := l.checkHeld(ctx); err != nil {
 		return err

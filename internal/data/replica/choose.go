@@ -141,8 +141,12 @@ func (r *Replica) putInPlace(ctx context.Context, c choosing, set api.DataSet) e
 			return nil
 		}
 		if repairable := set.Holder != "" && set.Holder != set.Device; repairable && !c.Force {
-			if refusal, err = refuseDamage(ctx, s); refusal != nil || err != nil {
+			refusal, err = refuseDamage(ctx, s)
+			if err != nil {
 				return err
+			}
+			if refusal != nil {
+				return nil // an error would close the store
 			}
 		}
 		intent := intentOf(c, set)
@@ -179,8 +183,11 @@ func (r *Replica) awaitChoice(ctx context.Context, id string) error {
 // refuseDamage keeps a damaged copy from becoming the only current one while the holder can still repair it.
 func refuseDamage(ctx context.Context, s *store.Store) (refusal, err error) {
 	found, err := s.Inspect(ctx)
-	if err != nil || found.Damaged == "" || !found.Certain {
-		return nil, err
+	if err != nil {
+		return nil, fmt.Errorf("inspect the copy: %w", err)
+	}
+	if found.Damaged == "" || !found.Certain {
+		return nil, nil
 	}
 	return fmt.Errorf("the card has damaged %s; try again after the repair", s.Folders().Abs(found.Damaged)), s.Spoil(found.Damaged)
 }

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,12 +88,15 @@ func errOldRelease(device string) error {
 
 func fetchPage(ctx context.Context, agent Agent, name, device string, request paging) (p page, err error) {
 	for range pageRetries {
-		if p, err = insist[page](ctx, agent, name, topicPage, device, request); err != nil || !p.Later {
+		if p, err = insist[page](ctx, agent, name, topicPage, device, request); err != nil {
+			return p, err
+		}
+		if !p.Later {
 			break
 		}
 		pause(ctx, time.Second, nil)
 	}
-	return p, cmp.Or(err, p.err())
+	return p, p.err()
 }
 
 func writePage(w *archive.Writer, p page) error {

@@ -171,8 +171,11 @@ func (t *tenure) send(ctx context.Context, device string, f *feed) {
 			f.heard = time.Now() // it owes no answer so far
 		})
 		v, confirmed, err := sender.Round(ctx, safe)
-		if err != nil || (confirmed && f.Guest) {
+		if err != nil {
 			return
+		}
+		if confirmed && f.Guest {
+			return // an export needs only one version
 		}
 		if f.Guest && (source != t.source || (!stopped && t.awaitsPerson())) {
 			return // its source makes no further version, so the export must ask for a new stream

@@ -136,7 +136,7 @@ func (r *Replica) takeUpload(ctx context.Context, _ string, part upload) (answer
 	return answer, nil
 }
 
-func (i *importing) take(s *store.Store, part upload) (err error) {
+func (i *importing) take(s *store.Store, part upload) error {
 	switch known := part.Session == i.session; {
 	case known && part.Seq == i.seq:
 		return nil
@@ -148,13 +148,15 @@ func (i *importing) take(s *store.Store, part upload) (err error) {
 		return errors.New("another import or a restart has interrupted this one")
 	}
 	i.used = time.Now()
-	if err = i.add(part); err != nil || part.Last {
+	if err := i.add(part); err != nil {
+		i.end()
+		return err
+	}
+	if part.Last {
 		i.end()
 	}
-	if err == nil {
-		i.seq = part.Seq
-	}
-	return err
+	i.seq = part.Seq
+	return nil
 }
 
 func (i *importing) add(part upload) error {

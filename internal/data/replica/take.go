@@ -225,8 +225,11 @@ func (t *tenure) leave(s *store.Store, last store.Commit, shared bool) error {
 		return s.NoteEnd(t.seen)
 	}
 	damaged := t.source.Damaged()
-	if err := s.Seal(last); err != nil || len(damaged) == 0 {
+	if err := s.Seal(last); err != nil {
 		return err
+	}
+	if len(damaged) == 0 {
+		return nil
 	}
 	return s.Spoil(damaged[0])
 }

@@ -106,8 +106,11 @@ var recreated = lazy.Regexp(`Container "?([\w.-]+)"?\s+Recreate\b`)
 // every option, but does not tell which one differs. Before version 2.18 it cannot be asked.
 func Outdated(ctx context.Context, spec service.Spec, parts []string) ([]string, error) {
 	alone, err := wouldRecreate(ctx, spec, parts, "--no-deps")
-	if err != nil || len(alone) == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if len(alone) == 0 {
+		return nil, nil
 	}
 	// For some versions, such as 2.26, the dependencies that --no-deps leaves out are a changed option.
 	together, err := wouldRecreate(ctx, spec, parts)

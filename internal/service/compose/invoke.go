@@ -65,11 +65,14 @@ func (p *Project) stray(c container) bool { return c.Labels[labelService] != p.s
 // reports whether there were any. Docker would start such a container at boot, and no kill would reach it.
 func (p *Project) Confine(ctx context.Context) (found bool, err error) {
 	all, err := p.projectContainers(ctx)
-	if err == nil {
-		err = p.removeFormerParts(ctx, all)
-	}
-	if err != nil || !slices.ContainsFunc(p.described(all), p.stray) {
+	if err != nil {
 		return false, err
+	}
+	if err := p.removeFormerParts(ctx, all); err != nil {
+		return false, err
+	}
+	if !slices.ContainsFunc(p.described(all), p.stray) {
+		return false, nil
 	}
 	if err := p.Stop(ctx); err != nil {
 		return true, err

@@ -154,8 +154,11 @@ func (p part) grace() time.Duration {
 // Stop implements service.Resource. Compose stops the containers in the order of their dependencies.
 func (p *Project) Stop(ctx context.Context) error {
 	all, err := p.containers(ctx)
-	if err != nil || !slices.ContainsFunc(all, container.alive) {
+	if err != nil {
 		return err
+	}
+	if !slices.ContainsFunc(all, container.alive) {
+		return nil
 	}
 	limit := time.Minute
 	for _, part := range p.config.Services {

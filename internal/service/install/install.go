@@ -20,8 +20,11 @@ import (
 func (d *Device) Add(ctx context.Context, name string, options Options) error {
 	if options.Fetch {
 		pending, err := d.fetch(ctx, name, options.DryRun)
-		if err != nil || pending {
+		if err != nil {
 			return err
+		}
+		if pending {
+			return nil // a dry run cannot plan with files that it has not fetched
 		}
 	}
 	if options.DryRun {

@@ -83,8 +83,11 @@ func (o Options) preference(ctx context.Context) (lease.Preference, error) {
 		return lease.Anywhere, nil // the call for the lock reports an agent that is away
 	}
 	preferred, err := service.PickMember(members.Members, o.Prefer)
-	if err != nil || !preferred.Self {
+	if err != nil {
 		return lease.Elsewhere, err
+	}
+	if !preferred.Self {
+		return lease.Elsewhere, nil
 	}
 	return lease.Here, nil
 }

@@ -141,8 +141,11 @@ func (g *Gate) Cover(dir string) error {
 	}
 	request := g.attachment(unix.BPF_F_ALLOW_MULTI)
 	request.group = uint32(other.group)
-	if err := other.find(); err != nil || other.program >= 0 {
+	if err := other.find(); err != nil {
 		return err
+	}
+	if other.program >= 0 {
+		return nil // the group has a gate already
 	}
 	if _, err := bpf(unix.BPF_PROG_ATTACH, request); err != nil {
 		return fmt.Errorf("attach the packet gate to %s: %w", dir, err)

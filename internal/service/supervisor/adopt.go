@@ -95,8 +95,12 @@ func (p *project) adoptRemoval(ctx context.Context) {
 		return
 	}
 	missing, err := current.MissingParts(ctx)
+	if err != nil {
+		return // the next inspection asks again
+	}
 	question := fmt.Sprint(sum, missing)
-	if err != nil || len(missing) == 0 || question == p.unshrunk || service.Changes.Held() || !p.decides(ctx) {
+	newRemoval := len(missing) > 0 && question != p.unshrunk
+	if !newRemoval || service.Changes.Held() || !p.decides(ctx) {
 		return
 	}
 	next, resolved, err := current.Without(ctx, missing)

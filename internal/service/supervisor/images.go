@@ -191,8 +191,11 @@ func (p *project) tellImages(ctx context.Context, images []api.UsedImage) error 
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	set, err := p.agent.Data(ctx, p.name, "")
-	if err != nil || superseded(set) {
+	if err != nil {
 		return err
+	}
+	if superseded(set) {
+		return nil
 	}
 	return p.redefine(ctx, func(spec *service.Spec) (changed bool) {
 		spec.Images, changed = service.WithImages(spec.Images, images, p.Load().Parts())

@@ -66,8 +66,11 @@ func (r *run) prepareProject(ctx context.Context, returns bool, how opening) (op
 		return how, err
 	}
 	upgrades, err := r.project.admit(ctx, returns)
-	if err != nil || (!upgrades && how != startUpgrade && !r.project.known().Unfinished) {
+	if err != nil {
 		return how, err
+	}
+	if !upgrades && how != startUpgrade && !r.project.known().Unfinished {
+		return how, nil
 	}
 	return r.project.prepareUpgrade(ctx)
 }

@@ -119,8 +119,11 @@ func (p *project) redefine(ctx context.Context, change func(*service.Spec) (chan
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	order, err := p.agent.Service(ctx, p.name, "")
-	if err != nil || order.Spec == nil || !change(order.Spec) {
+	if err != nil {
 		return err
+	}
+	if order.Spec == nil || !change(order.Spec) {
+		return nil
 	}
 	return p.agent.DefineService(ctx, *order.Spec)
 }

@@ -165,7 +165,11 @@ func (r *reference) fetch(ctx context.Context) (changed bool) {
 	if !answer.Holds {
 		r.holder = ""
 	}
-	if err != nil || answer.Profile == nil || answer.Definition != r.definition || (answer.Untried && r.theirs != nil) {
+	if err != nil {
+		return false
+	}
+	lessProven := answer.Untried && r.theirs != nil
+	if answer.Profile == nil || answer.Definition != r.definition || lessProven {
 		return false
 	}
 	holder := profile.Holder{Name: r.nameOf(ctx, device), Profile: *answer.Profile}

@@ -124,7 +124,10 @@ func (r *run) start(ctx context.Context) error {
 	retried := r.misstarted || r.looped
 	for delay := plainDelay; ; delay = min(2*delay, maxDelay) {
 		err := r.thawed(ctx, r.startInOrder)
-		if err == nil || ctx.Err() != nil || !retried || r.slice.Empty() || r.canMove(ctx) {
+		if err == nil {
+			return nil
+		}
+		if ctx.Err() != nil || !retried || r.slice.Empty() || r.canMove(ctx) {
 			return err
 		}
 		logf("%v; the other parts keep running, and the next start is in %v", err, delay)

@@ -29,8 +29,10 @@ func (u *Unit) Impersonate(ctx context.Context, cmd *exec.Cmd) error {
 		cmd.Dir = dir
 	}
 	switch {
-	case p.err != nil || user == "" || user == "root" || user == "0":
+	case p.err != nil:
 		return p.err
+	case user == "" || user == "root" || user == "0":
+		return nil // the command runs as root already
 	case uid == math.MaxUint32 || gid == math.MaxUint32:
 		return fmt.Errorf("%s does not run", u.Name)
 	}

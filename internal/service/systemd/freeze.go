@@ -50,8 +50,11 @@ func (u *Unit) FeedWatchdog(ctx context.Context) error {
 	p := u.Manager.properties(ctx, s.Path)
 	limit := property[uint64](p, "Service", "WatchdogUSec")
 	pid := property[uint32](p, "Service", "MainPID")
-	if p.err != nil || pid == 0 || limit == 0 || limit == math.MaxUint64 {
+	if p.err != nil {
 		return p.err
+	}
+	if pid == 0 || limit == 0 || limit == math.MaxUint64 {
+		return nil // it does not run, or has no watchdog
 	}
 	every := time.Duration(min(limit/feedsPerWatchdog, uint64(maxFeedPause.Microseconds()))) * time.Microsecond
 	for ctx.Err() == nil {

@@ -176,7 +176,11 @@ func userUnit(name string) string {
 func (m *Manager) triggers(ctx context.Context, p *properties) (all []string) {
 	for _, name := range property[[]string](p, "Unit", "TriggeredBy") {
 		s, err := m.state(ctx, name)
-		enabled := err != nil || strings.HasPrefix(property[string](m.properties(ctx, s.Path), "Unit", "UnitFileState"), "enabled")
+		if err != nil {
+			all = append(all, name) // it may be enabled
+			continue
+		}
+		enabled := strings.HasPrefix(property[string](m.properties(ctx, s.Path), "Unit", "UnitFileState"), "enabled")
 		if enabled || (!s.down() && !pulls(p, name)) {
 			all = append(all, name)
 		}

@@ -172,8 +172,11 @@ func (m *Manager) state(ctx context.Context, unit string) (state, error) {
 func (m *Manager) await(ctx context.Context, unit string, fulfilled func(state) bool) (state, error) {
 	for pause := firstPoll; ; pause = min(2*pause, maxPoll) {
 		s, err := m.state(ctx, unit)
-		if err != nil || fulfilled(s) {
+		if err != nil {
 			return s, err
+		}
+		if fulfilled(s) {
+			return s, nil
 		}
 		select {
 		case <-time.After(pause):

@@ -28,8 +28,10 @@ func (u *Unit) Listen(ctx context.Context) (stopped time.Time, err error) {
 	marked := stop.isSet()
 	s, err := u.Manager.state(ctx, u.listener())
 	switch {
-	case err != nil || s.Job != 0:
+	case err != nil:
 		return time.Time{}, err
+	case s.Job != 0:
+		return time.Time{}, nil // the next call sees what the job has done
 	case s.down():
 		return u.takeStop(), u.startListener(ctx)
 	case marked: // by a restart

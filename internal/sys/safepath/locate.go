@@ -70,8 +70,11 @@ func (p *place) follow(path string, missing *fs.FileMode) error {
 		}
 		_ = unix.Close(entry)
 		p.kernelLink = isLink && len(names) == 0 && p.inProc()
-		if err != nil || !isLink || p.kernelLink {
+		if err != nil {
 			return err
+		}
+		if !isLink || p.kernelLink {
+			return nil
 		}
 		if links++; links > maxLinks {
 			return unix.ELOOP

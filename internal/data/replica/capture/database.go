@@ -266,8 +266,11 @@ func extend(spans []span, next span) []span {
 
 func (s *scanner) readDatabase(ctx context.Context, p string, from io.ReaderAt, size int64) error {
 	db := s.databases[p]
-	if err := tree.CheckSize(1, size); err != nil || len(db.unread) == 0 {
+	if err := tree.CheckSize(1, size); err != nil {
 		return err
+	}
+	if len(db.unread) == 0 {
+		return nil
 	}
 	e := s.get(p).Clone()
 	meta := e.Meta

@@ -331,13 +331,17 @@ func (s *scanner) update(ctx context.Context, p string, found *tree.Entry) error
 		}
 		return nil
 	}
-	if followed, err := s.updateDatabase(p, found); followed || err != nil {
+	followed, err := s.updateDatabase(p, found)
+	if err != nil {
 		return err
+	}
+	if followed {
+		return nil
 	}
 	if (unchanged(old, found) && !s.written[p] && !s.doubted[p]) || s.reuseHashes(p, found) {
 		return nil
 	}
-	err := s.read(ctx, p, found)
+	err = s.read(ctx, p, found)
 	if tree.IsGone(err) {
 		s.mark(p, true)
 		return nil

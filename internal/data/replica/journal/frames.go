@@ -94,8 +94,11 @@ func ReadFrames(file io.ReaderAt, salt uint64, from, limit int64, visit func(Fra
 		}
 		size := frameHeaderBytes + int(length)
 		raw := make([]byte, size+padding(kind, end+int64(size)))
-		if _, err := io.ReadFull(r, raw); err != nil || binary.BigEndian.Uint32(raw) != checksum(salt, raw[4:size]) {
+		if _, err := io.ReadFull(r, raw); err != nil {
 			return end, unlessEOF(err)
+		}
+		if binary.BigEndian.Uint32(raw) != checksum(salt, raw[4:size]) {
+			return end, nil // a torn frame, or one from before the last Reset
 		}
 		f := Frame{Kind: kind, Body: raw[frameHeaderBytes:size], At: end, End: end + int64(len(raw))}
 		end = f.End

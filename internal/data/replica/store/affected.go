@@ -56,8 +56,11 @@ func (s *Store) affected() (effects, error) {
 		}
 		return nil
 	})
-	if err != nil || !s.state.stays() {
+	if err != nil {
 		return all, err
+	}
+	if !s.state.stays() {
+		return all, nil
 	}
 	for _, p := range slices.Collect(maps.Keys(all.losses())) {
 		for _, relative := range family(p) {

@@ -45,8 +45,11 @@ func (a *applier) apply(op tree.Op) error {
 	} else if err = a.closeFile(); err == nil {
 		err = a.applyToName(op)
 	}
-	if err != nil || a.pending < journal.FlushBytes {
+	if err != nil {
 		return a.folders.Explain(op.Path, err)
+	}
+	if a.pending < journal.FlushBytes {
+		return nil
 	}
 	a.pending = 0
 	if err := a.awaitFlush(); err != nil {

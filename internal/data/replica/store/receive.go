@@ -37,8 +37,11 @@ func (s *Store) Begin(ctx context.Context, used int64, isDiverged bool) error {
 			return err
 		}
 	}
-	if err := s.choosePhase(ctx, used, isDiverged); err != nil || s.index == nil {
+	if err := s.choosePhase(ctx, used, isDiverged); err != nil {
 		return err
+	}
+	if s.index == nil {
+		return nil // a checkpoint has dropped the Scan
 	}
 	if s.state.Phase == filling {
 		s.ExpectCopy(used, max(used-s.index.Used(), 0))
@@ -52,8 +55,11 @@ func (s *Store) choosePhase(ctx context.Context, used int64, isDiverged bool) er
 		return nil
 	}
 	if isDiverged {
-		if err := s.setApart(ctx, s.reasonToYield()); err != nil || s.index == nil {
+		if err := s.setApart(ctx, s.reasonToYield()); err != nil {
 			return err
+		}
+		if s.index == nil {
+			return nil // a checkpoint has dropped the Scan
 		}
 	}
 	// Files that are much like the holder's are repaired through the journal, which saves only what differs.
@@ -107,15 +113,21 @@ func (s *Store) KeepSuspect(ctx context.Context, which string) error {
 		return nil
 	}
 	s.state.Suspect = fmt.Sprintf("%.200s", which)
-	if err := s.setApart(ctx, history.Suspect); err != nil || s.index != nil {
+	if err := s.setApart(ctx, history.Suspect); err != nil {
 		return err
 	}
-	return errInterrupted
+	if s.index == nil { // a checkpoint has dropped the Scan
+		return errInterrupted
+	}
+	return nil
 }
 
 func (s *Store) beginFilling(ctx context.Context) error {
-	if err := s.Checkpoint(ctx); err != nil || s.index == nil {
+	if err := s.Checkpoint(ctx); err != nil {
 		return err
+	}
+	if s.index == nil {
+		return nil // the checkpoint has dropped the Scan
 	}
 	present := map[string]*tree.Entry{}
 	for p, e := range s.index.All() {
@@ -242,9 +254,13 @@ func (s *Store) receiveEntry(op tree.Op, writes []tree.Op) error {
 	if op.Verb == tree.Remove && isCompanion(op.Path) && s.hashes.Index != nil && s.hashes.Get(op.Path) != nil {
 		s.urgent = true
 	}
-	if err := s.record(op); err != nil || op.Verb == tree.Remove {
-		s.index.Set(op.Path, nil)
+	if err := s.record(op); err != nil {
+		s.index.Set(op.Path, nil) // its content is unknown now
 		return err
+	}
+	if op.Verb == tree.Remove {
+		s.index.Set(op.Path, nil)
+		return nil
 	}
 	var file *os.File
 	e := s.index.Get(op.Path)

@@ -115,8 +115,11 @@ func (s *Store) judge(id string, found *tree.Index, lastChange time.Time) error 
 	switch {
 	case s.state.Phase == filling:
 		own, err := s.filledUntil()
-		if err != nil || !lastChange.After(own) {
+		if err != nil {
 			return err
+		}
+		if !lastChange.After(own) {
+			return nil // the first copy has made all changes
 		}
 		s.state.Time = lastChange
 		return s.disown(history.Edited, foreign)

@@ -139,7 +139,10 @@ func (s *Store) openPrivate() (err error) {
 		return err
 	}
 	var st syscall.Stat_t
-	if err := syscall.Stat(s.path(), &st); err != nil || st.Uid != uint32(os.Geteuid()) || st.Mode&0o022 != 0 {
+	if err := syscall.Stat(s.path(), &st); err != nil {
+		return fmt.Errorf("read the owner of %s: %w", s.Dir, err)
+	}
+	if st.Uid != uint32(os.Geteuid()) || st.Mode&0o022 != 0 {
 		return fmt.Errorf("%s must belong to this user, and be closed to others", s.Dir)
 	}
 	if s.journalFile, err = os.OpenFile(s.path(journalName), os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600); err != nil {

@@ -154,8 +154,12 @@ func (s *Store) Verify(ctx context.Context) error {
 	if outline == s.state.Sums.Outline && !unsealed {
 		return nil
 	}
-	if removed, err := s.removeStaleCompanions(ctx); removed || err != nil {
+	removed, err := s.removeStaleCompanions(ctx)
+	if err != nil {
 		return err
+	}
+	if removed {
+		return nil
 	}
 	if s.undoesEdits(outline) {
 		s.state.Sums = s.hashes.Sums()
@@ -174,8 +178,12 @@ func (s *Store) takeEdit(ctx context.Context, outline uint64) error {
 		if err != nil && (!s.state.Phase.author() || ctx.Err() != nil) {
 			return err
 		}
-		if undone, err := s.undoTouches(ctx, paths); undone || err != nil {
+		undone, err := s.undoTouches(ctx, paths)
+		if err != nil {
 			return err
+		}
+		if undone {
+			return nil
 		}
 		s.noteEdit(paths)
 	} else {
@@ -203,8 +211,11 @@ func (s *Store) removeStaleCompanions(ctx context.Context) (removed bool, err er
 		return false, nil
 	}
 	stale, err := s.folders.StaleCompanions(ctx, s.state.Sums.Outline)
-	if err != nil || len(stale) == 0 {
+	if err != nil {
 		return false, err
+	}
+	if len(stale) == 0 {
+		return false, nil
 	}
 	paths := slices.Collect(maps.Keys(stale))
 	if err := s.keepPart(ctx, stale, history.Failover); err != nil {

@@ -27,8 +27,11 @@ func (s *Sender) compare(ctx context.Context) error {
 	}
 	for listed := 0; listed <= 2*tree.MaxEntries; {
 		a, body, err := s.call(ctx, request{Kind: kindList}, nil)
-		if err != nil || len(body) == 0 {
+		if err != nil {
 			return err
+		}
+		if len(body) == 0 {
+			return nil // the end of the list
 		}
 		puts, err := tree.Decode(body)
 		contents := wordsOf(a.Contents)

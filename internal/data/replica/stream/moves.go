@@ -58,8 +58,11 @@ func (s *Sender) sendMoves(ctx context.Context, paths []string) error {
 	if size < s.movesFrom {
 		return nil
 	}
-	if err := s.flush(ctx, request{Settle: true}); err != nil || s.movesFrom == 0 {
+	if err := s.flush(ctx, request{Settle: true}); err != nil {
 		return err
+	}
+	if s.movesFrom == 0 {
+		return nil // the receiver takes no renames now
 	}
 	isNewDir := func(p string) bool {
 		return s.want.Get(p).Is(tree.Dir) && s.theirs.Get(p) == nil && !s.theirs.BelowFile(p)

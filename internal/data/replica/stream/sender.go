@@ -112,10 +112,13 @@ func (s *Sender) begin(ctx context.Context, v capture.Version) error {
 	s.pipe = pipe{stream: rand.Uint64(), batchLimit: firstBatch}
 	s.missing = v.Used
 	a, _, err := s.call(ctx, request{Kind: kindOffer, Offer: s.Offer, Window: max(s.Window, 1)}, nil)
-	s.granted = min(a.Window, s.Window)
-	if err != nil || a.Sums == v.Sums {
-		s.theirs = s.want.Clone()
+	if err != nil {
 		return err
+	}
+	s.granted = min(a.Window, s.Window)
+	if a.Sums == v.Sums { // the receiver has this version already
+		s.theirs = s.want.Clone()
+		return nil
 	}
 	return s.compare(ctx)
 }

@@ -106,8 +106,11 @@ func (f *Folders) setMode(fd int, m Meta) error {
 		mode |= 0o500 // a standby must be able to walk it
 	}
 	var st unix.Stat_t
-	if err := unix.Fstat(fd, &st); err != nil || st.Mode&^unix.S_IFMT == mode {
-		return err
+	if err := unix.Fstat(fd, &st); err != nil {
+		return fmt.Errorf("read the mode: %w", err)
+	}
+	if st.Mode&^unix.S_IFMT == mode {
+		return nil
 	}
 	err := unix.Fchmod(fd, mode)
 	if errors.Is(err, unix.EPERM) && m.Kind == Dir && plainMode(Dir, st.Mode) == plainMode(Dir, mode) {

@@ -134,8 +134,11 @@ func named(dir *os.File, base string) attributeReader {
 func (f *Folders) readAttributes(r attributeReader, e *Entry) error {
 	stored, omitted, err := f.storedAttributes(r)
 	e.Stamp.Omitted |= omitted
-	if err != nil || len(stored) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(stored) == 0 {
+		return nil
 	}
 	if e.Kind == File {
 		e.ModTime = intendedDate(stored[dateAttribute], e.ModTime)
@@ -186,8 +189,11 @@ func (f *Folders) storedAttributes(r attributeReader) (stored map[string]string,
 // readSized makes a call that returns the necessary size for an empty buffer.
 func readSized(call func([]byte) (int, error)) ([]byte, error) {
 	size, err := call(nil)
-	if err != nil || size == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if size == 0 {
+		return nil, nil
 	}
 	b := make([]byte, size)
 	if size, err = call(b); errors.Is(err, unix.ERANGE) { // it has grown meanwhile

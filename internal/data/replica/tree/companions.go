@@ -60,8 +60,11 @@ func (f *Folders) StaleCompanions(ctx context.Context, outline uint64) (map[stri
 		}
 		return nil
 	})
-	if err != nil || outline != 0 || len(stale) == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if outline != 0 || len(stale) == 0 {
+		return nil, nil
 	}
 	return stale, nil
 }

@@ -54,8 +54,11 @@ func setDate(file *os.File, m Meta) (attribute string, err error) {
 		return "", err
 	}
 	var st unix.Stat_t
-	if err := unix.Fstat(int(file.Fd()), &st); err != nil || secondsOf(st.Mtim.Nano()) == secondsOf(m.ModTime) {
-		return "", err
+	if err := unix.Fstat(int(file.Fd()), &st); err != nil {
+		return "", fmt.Errorf("read the date back: %w", err)
+	}
+	if secondsOf(st.Mtim.Nano()) == secondsOf(m.ModTime) {
+		return "", nil
 	}
 	return fmt.Sprint(st.Mtim.Nano(), m.ModTime), nil
 }

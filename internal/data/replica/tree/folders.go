@@ -348,11 +348,17 @@ func (f *Folders) WalkAll(ctx context.Context, visit func(p string, e *Entry) er
 
 func (f *Folders) walk(ctx context.Context, parent directory, name, p string, visit func(string, *Entry) error) error {
 	e, err := f.stat(parent, name, p)
-	if err = cmp.Or(err, ctx.Err()); err != nil || e == nil {
+	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return err
 	}
-	if err := visit(p, e); err != nil || e.Kind != Dir {
+	if e == nil {
+		return nil // it is gone, or left out
+	}
+	if err := visit(p, e); err != nil {
 		return err
+	}
+	if e.Kind != Dir {
+		return nil
 	}
 	var names []string
 	var dir directory
