@@ -14,7 +14,10 @@ const pieceRetry = 100 * time.Millisecond
 func repeat(ctx context.Context, again func(error) bool, propose func() (envelope.Result, error)) (envelope.Result, error) {
 	for {
 		applied, err := propose()
-		if err == nil || !again(err) || !pause(ctx, pieceRetry) {
+		if err == nil {
+			return applied, nil
+		}
+		if !again(err) || !pause(ctx, pieceRetry) {
 			return applied, err
 		}
 	}

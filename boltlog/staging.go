@@ -219,16 +219,27 @@ func (g *staging) putData(tx *bolt.Tx, pieces int) error {
 func (g *staging) putSnapshot(tx *bolt.Tx, s *raft.Snapshot) error {
 	b := tx.Bucket(bucketData)
 	head, err := wire.AppendSnapshotHead(nil, *s)
-	err = errors.Join(err, dropValues(b, kindSnapshotHead, 0, math.MaxUint64), dropValues(b, kindSnapshot, 0, 1))
+	if err != nil {
+		return fmt.Errorf("encode the head of the snapshot: %w", err)
+	}
+	if err := dropValues(b, kindSnapshotHead, 0, math.MaxUint64); err != nil {
+		return fmt.Errorf("drop the head of the old snapshot: %w", err)
+	}
+	if err := dropValues(b, kindSnapshot, 0, 1); err != nil {
+		return fmt.Errorf("drop the old snapshot: %w", err)
+	}
 	next := staging{garbage: g.garbage || g.stored != 0}
 	if g.snapshot == s {
 		next.stored = g.generation
-		err = errors.Join(err, g.putData(tx, (len(s.Data)-g.written)/pieceSize+1))
+		err = g.putData(tx, (len(s.Data)-g.written)/pieceSize+1)
 	} else {
-		err = errors.Join(err, putValue(b, kindSnapshot, 0, s.Data))
+		err = putValue(b, kindSnapshot, 0, s.Data)
+	}
+	if err != nil {
+		return fmt.Errorf("put the data of the snapshot: %w", err)
 	}
 	*g = next
-	return errors.Join(err, putValue(b, kindSnapshotHead, g.stored, head))
+	return putValue(b, kindSnapshotHead, g.stored, head)
 }
 
 // dropGarbage deletes up to this many pieces. Staging begins only when no garbage is left.

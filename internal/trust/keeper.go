@@ -179,7 +179,7 @@ func (k *Keeper) known() []raft.NodeID {
 // change replaces the state by next of the state, has it told to all members, and stores it. If the new
 // state cannot be stored, it still counts until the next restart.
 func (k *Keeper) change(next func(state) state) error {
-	return errors.Join(k.replace(next), k.save())
+	return errors.Join(k.replace(next), k.save()) // the state is replaced even after an error
 }
 
 // replace is change without storing the state.

@@ -232,7 +232,7 @@ func (d *Dir) List() []history.State {
 // Drop takes a state off the list, if it is there. The room of a restore point returns when no older one needs it.
 func (d *Dir) Drop(number uint64) error {
 	if set := d.setDir(number); set != "" {
-		return errors.Join(os.RemoveAll(set), d.ListSets())
+		return errors.Join(os.RemoveAll(set), d.ListSets()) // a failed removal may have changed the set, too
 	}
 	if i := indexOf(d.kept, number); i >= 0 {
 		if err := os.Remove(d.path(d.kept[i].name())); err != nil {

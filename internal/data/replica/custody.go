@@ -89,6 +89,8 @@ func (c *custody) noteDamage(s *store.Store) error {
 	return s.NoteDamage(c.damaged)
 }
 
+// maintain tries each step, also after an error: old restore points that cannot be removed must not leave the
+// stored hashes out of date.
 func (c *custody) maintain(ctx context.Context, s *store.Store, v capture.Version, shared bool) error {
 	var err error
 	due := time.Since(c.maintained) >= maintainEvery

@@ -106,12 +106,15 @@ func (r *Replica) useStore(ctx context.Context, use func(*store.Store) error) er
 	if v, _ := r.look(); v.tenure != nil {
 		return errHolding
 	}
-	if r.store != nil && ctx.Err() == nil {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if r.store != nil {
 		if err := r.store.Folders().InPlace(); err != nil { // a person may have put a backup there
 			r.closeStore(err)
 		}
 	}
-	if err := cmp.Or(ctx.Err(), r.openStore(ctx)); err != nil {
+	if err := r.openStore(ctx); err != nil {
 		return err
 	}
 	err := use(r.store)

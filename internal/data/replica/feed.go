@@ -120,7 +120,10 @@ func (t *tenure) feed(id feedID, request following) error {
 func (t *tenure) relay(ctx context.Context, topic, device string, message []byte) ([]byte, error) {
 	for {
 		answer, err := t.Agent.CallProgram(ctx, t.Name, topic, device, message)
-		if err == nil || ctx.Err() != nil || client.Code(err) == api.CodeNoAnswer {
+		if err == nil {
+			return answer, nil
+		}
+		if ctx.Err() != nil || client.Code(err) == api.CodeNoAnswer {
 			return answer, err
 		}
 		pause(ctx, retryPause, nil)

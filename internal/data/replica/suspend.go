@@ -52,7 +52,10 @@ func (t *tenure) nextVersion(ctx context.Context) (capture.Version, error) {
 	stopped := func() bool { return t.isSuspended() || t.isHalted() }
 	if !stopped() {
 		v, err := t.captureAfterStop(ctx, t.source.CaptureUnless, stopped)
-		if err == nil || (!errors.Is(err, capture.ErrWithheld) && !stopped()) {
+		if err == nil {
+			return v, nil
+		}
+		if !errors.Is(err, capture.ErrWithheld) && !stopped() {
 			return v, err
 		}
 	}

@@ -1,7 +1,6 @@
 package saved
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -104,7 +103,10 @@ func (p *Past) Keyed(ctx context.Context, id string) (*tree.Index, error) {
 		state := p.Index.Get(name)
 		e := &tree.Entry{Meta: state.Meta}
 		for n := range state.Blocks() {
-			if err := cmp.Or(ctx.Err(), p.Read(name, n, &block)); err != nil {
+			if err := ctx.Err(); err != nil {
+				return nil, err
+			}
+			if err := p.Read(name, n, &block); err != nil {
 				return nil, err
 			}
 			e.Hashes.Set(n, key.Hash(&block))

@@ -125,7 +125,10 @@ func (s *Shutdowns) record(ctx context.Context) error {
 		err := s.change(ctx, func(now shutdown, members []api.Member) shutdown {
 			return now.after(string(s.Catalog.Locks.Self()), members)
 		})
-		if err == nil || (!errors.Is(err, lock.ErrChanged) && !pause(ctx, shutdownPoll)) {
+		if err == nil {
+			return nil
+		}
+		if !errors.Is(err, lock.ErrChanged) && !pause(ctx, shutdownPoll) {
 			return err
 		}
 	}

@@ -88,7 +88,10 @@ func (p *Project) upWithRetries(ctx context.Context, limit time.Duration, flags 
 	var wasHealthy bool
 	for began := time.Now(); ; {
 		err := p.up(ctx, limit, flags...)
-		if err == nil || time.Since(began) >= retryTime {
+		if err == nil {
+			return nil
+		}
+		if time.Since(began) >= retryTime {
 			return err
 		}
 		all, _ := p.sight(ctx) // without an answer, no container gives hope
@@ -129,6 +132,7 @@ func (s sighting) mayComeUp(began time.Time) bool {
 func (s sighting) healthy() bool { return s.details.State.Health.Status == "healthy" }
 
 // restartWithGuests also restarts the containers that use the network of this one, which ends with it.
+// It may have ended even if the restart reports an error.
 func (p *Project) restartWithGuests(ctx context.Context, c container, all []sighting) error {
 	errs := []error{p.restart(ctx, c)}
 	for _, s := range all {

@@ -70,9 +70,19 @@ func create(root *os.Root, name string, file File) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(file.Text)
-	if err = errors.Join(err, file.apply(f), f.Sync(), f.Close()); err != nil {
+	if err := errors.Join(writeDurably(f, file), f.Close()); err != nil {
 		return errors.Join(err, root.Remove(name))
 	}
 	return nil
+}
+
+// writeDurably fills a new file. Each error of package os names its step.
+func writeDurably(f *os.File, file File) error {
+	if _, err := f.Write(file.Text); err != nil {
+		return err
+	}
+	if err := file.apply(f); err != nil {
+		return err
+	}
+	return f.Sync()
 }

@@ -87,7 +87,13 @@ func (f file) write() error {
 		return err
 	}
 	// The agent looks for these files, whatever root's umask is.
-	return errors.Join(os.Chmod(f.path, f.mode), os.Chmod(dir, 0o755), smallfile.SyncDir(filepath.Dir(dir)))
+	if err := os.Chmod(f.path, f.mode); err != nil {
+		return err
+	}
+	if err := os.Chmod(dir, 0o755); err != nil {
+		return err
+	}
+	return smallfile.SyncDir(filepath.Dir(dir))
 }
 
 // changedFiles returns the files that are not as they should be, with their paths below the root.

@@ -25,7 +25,13 @@ func (d *Device) look(ctx context.Context, draft *draft) error {
 	if err := d.lookAtAddress(ctx, draft); err != nil {
 		return err
 	}
-	if err := cmp.Or(service.Validate(draft.Spec), runner.ValidateCheck(draft.Spec.Check), draft.lookAtUnits(), draft.lookAtFolders()); err != nil {
+	if err := cmp.Or(service.Validate(draft.Spec), runner.ValidateCheck(draft.Spec.Check)); err != nil {
+		return err
+	}
+	if err := draft.lookAtUnits(); err != nil {
+		return err
+	}
+	if err := draft.lookAtFolders(); err != nil {
 		return err
 	}
 	if err := draft.lookAtAccess(d.Grants); err != nil {

@@ -1,7 +1,6 @@
 package install
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -161,7 +160,10 @@ func removeFile(path string) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return cmp.Or(err, smallfile.SyncDir(filepath.Dir(path)))
+	if err != nil {
+		return err
+	}
+	return smallfile.SyncDir(filepath.Dir(path))
 }
 
 func removeDropIn(path string) error {

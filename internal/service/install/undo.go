@@ -64,7 +64,7 @@ func (d *Device) backToPlain(ctx context.Context, draft *draft) error {
 	if err := d.uninstallForStart(ctx, spec); err != nil {
 		return err
 	}
-	var errs []error
+	var errs []error // whatever can run again should, even if another part fails
 	for _, u := range draft.units {
 		if u.Active {
 			errs = append(errs, d.Systemd.Start(ctx, u.Name))

@@ -55,6 +55,7 @@ func (w *workload) clear(ctx context.Context) error {
 			if err == nil && w.project != nil {
 				_ = w.slice.Freeze(true) // fails before Linux 5.2, where the guard has to do
 			}
+			// Each step fences by itself, so none depends on the one before.
 			return errors.Join(err, w.gate.SpareNone(), w.packets.spare(0), w.slice.Clear(ctx))
 		}
 	}
@@ -75,7 +76,12 @@ func (w *workload) spare(ctx context.Context, unit *systemd.Unit) {
 		limit = max(min(limit, time.Until(deadline)-undoMargin), 0)
 	}
 	until := held.Now() + raft.Time(limit.Milliseconds())
-	if err := errors.Join(w.gate.Spare(unit.Name, until), w.packets.spare(until)); err != nil {
+	// The packet gate opens second: only processes that the guard spares may send without a lease.
+	if err := w.gate.Spare(unit.Name, until); err != nil {
 		logf("the stop commands of %s may be killed: %v", unit.Name, err)
+		return
+	}
+	if err := w.packets.spare(until); err != nil {
+		logf("the stop commands of %s may not reach the network: %v", unit.Name, err)
 	}
 }

@@ -38,7 +38,8 @@ func (r *run) enclose(ctx context.Context) {
 	}
 }
 
-// annex keeps the group of a stopped container, which gets the same one at its next start.
+// annex keeps the group of a stopped container, which gets the same one at its next start. After an error it
+// still fences all that it can.
 func (r *run) annex(made []compose.HandMade) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

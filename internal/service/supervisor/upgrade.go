@@ -53,7 +53,10 @@ func (r *run) startNewImages(ctx context.Context) error {
 	fencing.Go(func() { r.keepEnclosing(starting) })
 
 	err := r.project.Load().StartUpgrade(ctx)
-	if err == nil || ctx.Err() != nil {
+	if err == nil {
+		return nil
+	}
+	if ctx.Err() != nil {
 		return err
 	}
 	if errors.Is(err, compose.ErrStopped) {

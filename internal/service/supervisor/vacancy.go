@@ -26,7 +26,10 @@ func (d patientData) Admit(ctx context.Context, wait time.Duration) (string, err
 			return id, nil
 		}
 		id, err := d.replicated.Admit(ctx, min(time.Until(deadline), retryPause))
-		if err == nil || ctx.Err() != nil || !time.Now().Before(deadline) {
+		if err == nil {
+			return id, nil
+		}
+		if ctx.Err() != nil || !time.Now().Before(deadline) {
 			return id, err
 		}
 	}

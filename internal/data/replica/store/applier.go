@@ -274,6 +274,7 @@ func (a *applier) closeFile() error {
 func (a *applier) finish() error {
 	a.dir = ""
 	a.behind = false
+	// The flush in the background must have ended also after an error.
 	if err := errors.Join(a.closeFile(), a.awaitFlush()); err != nil {
 		return err
 	}

@@ -23,11 +23,10 @@ type tried struct {
 // CheckMeta returns an error that names the file unless this device can give the entry at p its Meta. It
 // leaves the folders as they are.
 func (f *Folders) CheckMeta(p string, m Meta) error {
-	_, _, err := f.OwnerIDs(m.Owner)
-	if err == nil {
-		err = errors.Join(f.checkForeign(p, m), f.checkStorable(p, m))
+	if _, _, err := f.OwnerIDs(m.Owner); err != nil {
+		return f.Explain(p, err)
 	}
-	return f.Explain(p, err)
+	return f.Explain(p, errors.Join(f.checkForeign(p, m), f.checkStorable(p, m)))
 }
 
 // checkForeign refuses a change of a directory that belongs to another user.
