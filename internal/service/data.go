@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 // DataDir has the journal and the restore points of each service with replicated folders.
@@ -63,7 +64,7 @@ func ValidateData(s Spec) error {
 		return fmt.Errorf("--max-loss must be %s to %s", format.Duration(minMaxLoss), format.Duration(maxMaxLoss))
 	}
 	for _, folder := range s.Data {
-		if i := slices.IndexFunc(s.Files, func(other string) bool { return Within(folder, other) || Within(other, folder) }); i >= 0 {
+		if i := slices.IndexFunc(s.Files, func(other string) bool { return fspath.Overlap(folder, other) }); i >= 0 {
 			return fmt.Errorf("--data %s overlaps with --files %s", folder, s.Files[i])
 		}
 	}

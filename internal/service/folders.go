@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 // DockerRoot is the usual folder of dockerd.
@@ -22,13 +24,11 @@ var (
 	systemFolders = strings.Fields(`/usr/local /usr/share /var/cache /var/spool /var/lib/private /var/tmp /tmp`)
 )
 
-func overlap(a, b string) bool { return Within(a, b) || Within(b, a) }
-
 // CheckOwnFolders refuses a folder that overlaps with those of edgeraft. agent has the paths that the
 // agent's settings name; a program may have a folder of its own within those.
 func CheckOwnFolders(folder string, agent ...string) error {
 	for i, own := range slices.Concat(ownFolders, agent) {
-		if Within(own, folder) || (i < len(ownFolders) && Within(folder, own)) {
+		if fspath.Within(own, folder) || (i < len(ownFolders) && fspath.Within(folder, own)) {
 			return fmt.Errorf("the folder %s overlaps with %s, which belongs to this device; name a folder that has only the program's data", folder, own)
 		}
 	}
@@ -38,10 +38,10 @@ func CheckOwnFolders(folder string, agent ...string) error {
 // CheckSystemFolders refuses a folder of the operating system or of Docker. A copy would overwrite what
 // the standby itself needs.
 func CheckSystemFolders(folder string) error {
-	system := slices.ContainsFunc(systemTrees, func(tree string) bool { return overlap(folder, tree) }) &&
+	system := slices.ContainsFunc(systemTrees, func(tree string) bool { return fspath.Overlap(folder, tree) }) &&
 		!slices.ContainsFunc(userTrees, func(tree string) bool { return strings.HasPrefix(folder, tree) })
 	switch {
-	case system || slices.ContainsFunc(systemFolders, func(shared string) bool { return Within(shared, folder) }):
+	case system || slices.ContainsFunc(systemFolders, func(shared string) bool { return fspath.Within(shared, folder) }):
 		return fmt.Errorf("the folder %s belongs to the system of this device; name a folder that has only the program's data", folder)
 	case OfDocker(folder, DockerRoot):
 		return fmt.Errorf("the folder %s belongs to Docker on this device; name the folder of one volume", folder)
@@ -51,5 +51,5 @@ func CheckSystemFolders(folder string) error {
 
 // OfDocker reports whether a folder has more of dockerd's files than one volume.
 func OfDocker(folder, dockerRoot string) bool {
-	return overlap(folder, dockerRoot) && !strings.HasPrefix(folder, dockerRoot+"/volumes/")
+	return fspath.Overlap(folder, dockerRoot) && !strings.HasPrefix(folder, dockerRoot+"/volumes/")
 }

@@ -23,6 +23,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
@@ -105,7 +106,7 @@ func Conflict(s, other Spec) error {
 		}
 	}
 	for _, folder := range Folders(s) {
-		if slices.ContainsFunc(Folders(other), func(theirs string) bool { return Within(folder, theirs) || Within(theirs, folder) }) {
+		if slices.ContainsFunc(Folders(other), func(theirs string) bool { return fspath.Overlap(folder, theirs) }) {
 			shared = folder
 		}
 	}
@@ -121,14 +122,9 @@ func Conflict(s, other Spec) error {
 	return fmt.Errorf("%s belongs to the service %s; to keep programs together, make them one service with several --unit", shared, other.Name)
 }
 
-// Within reports whether path is folder, or lies below it.
-func Within(path, folder string) bool {
-	return path == folder || strings.HasPrefix(path, strings.TrimSuffix(folder, "/")+"/")
-}
-
 // Meant reports whether a person has accepted a name, a path, or a folder above it.
 func Meant(s Spec, subject string) bool {
-	return slices.ContainsFunc(s.Meant, func(entry string) bool { return Within(subject, entry) })
+	return fspath.WithinAny(subject, s.Meant...)
 }
 
 // IP returns the virtual IP without its network, or "".

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 )
 
@@ -51,7 +51,7 @@ func CheckFolders(dirs []string) (err error) {
 	}
 	for i, outer := range resolved {
 		for j, inner := range resolved {
-			if dirs[i] != dirs[j] && strings.HasPrefix(inner+"/", strings.TrimSuffix(outer, "/")+"/") {
+			if dirs[i] != dirs[j] && fspath.Within(inner, outer) {
 				return fmt.Errorf("the folder %s includes %s; give only the first", dirs[i], dirs[j])
 			}
 		}

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/conffile"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
@@ -70,10 +70,10 @@ func addProvided(part *profile.Part, grants []grant, all map[string]provided, di
 func (p *Project) addFiles(part *profile.Part, files *conffile.Reader) {
 	project := conffile.Resolve(Directory(p.spec))
 	for _, m := range part.Mounts {
-		isOwn := m.Volume == "" && (service.Within(m.Source, project) || service.Within(m.Source, "/etc"))
+		isOwn := m.Volume == "" && (fspath.Within(m.Source, project) || fspath.Within(m.Source, "/etc"))
 		if m.Content == profile.File {
 			part.Settings = append(part.Settings, files.Text(m.Source, true)...)
-		} else if m.Content == profile.Folder && isOwn && m.Source != project && (m.ReadOnly || service.Within(m.Target, "/etc")) {
+		} else if m.Content == profile.Folder && isOwn && m.Source != project && (m.ReadOnly || fspath.Within(m.Target, "/etc")) {
 			part.Settings = append(part.Settings, files.Folder(m.Source)...)
 		}
 	}

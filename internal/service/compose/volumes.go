@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/proctree"
 )
 
@@ -125,7 +126,7 @@ func (p *Project) CreateVolumes(ctx context.Context, folders []string) error {
 	}
 	for key, v := range p.config.Volumes {
 		own := v.folder(info.DockerRootDir)
-		replicated := slices.ContainsFunc(folders, func(f string) bool { return service.Within(f, own) || service.Within(own, f) })
+		replicated := slices.ContainsFunc(folders, func(f string) bool { return fspath.Overlap(f, own) })
 		if v.External || !v.plain() || !replicated {
 			continue
 		}

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/mounts"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 )
@@ -57,12 +57,10 @@ type stamp struct {
 	changed syscall.Timespec
 }
 
-func within(path string, folders []string) bool {
-	return slices.ContainsFunc(folders, func(folder string) bool { return tree.Contains(folder, path) })
-}
-
 // OfDevice reports whether a path belongs to the system, so that its content differs between any two devices.
-func OfDevice(path string) bool { return path == "/" || path == "/etc" || within(path, ofDevice) }
+func OfDevice(path string) bool {
+	return path == "/" || path == "/etc" || fspath.WithinAny(path, ofDevice...)
+}
 
 // Resolve returns a path without symbolic links. The path need not exist.
 func Resolve(path string) string {
@@ -79,7 +77,7 @@ func Resolve(path string) string {
 // share, whose server may be gone.
 func Look(path string) (string, profile.Content) {
 	// The target of /etc/localtime says nothing of a service. Docker's folder may lead to another disk.
-	if OfDevice(path) && !tree.Contains("/var/lib/docker", path) {
+	if OfDevice(path) && !fspath.Within(path, "/var/lib/docker") {
 		return path, profile.Special
 	}
 	fstab, _ := os.ReadFile("/etc/fstab")
@@ -122,7 +120,7 @@ func content(path string) profile.Content {
 }
 
 func (r *Reader) skips(path string) bool {
-	return !filepath.IsAbs(path) || OfDevice(path) || within(path, r.Follows) || (len(r.Follows) > 0 && within(Resolve(path), r.Follows))
+	return !filepath.IsAbs(path) || OfDevice(path) || fspath.WithinAny(path, r.Follows...) || (len(r.Follows) > 0 && fspath.WithinAny(Resolve(path), r.Follows...))
 }
 
 // Text returns the setting of a text file, or none.
@@ -158,7 +156,7 @@ func (r *Reader) Folder(dir string) (all []profile.Setting) {
 			all = nil
 			return fs.SkipAll
 		case err != nil || entries == 1:
-		case entry.IsDir() && (strings.HasPrefix(entry.Name(), ".") || within(path, r.Follows)):
+		case entry.IsDir() && (strings.HasPrefix(entry.Name(), ".") || fspath.WithinAny(path, r.Follows...)):
 			return fs.SkipDir
 		case !entry.IsDir() && !slices.ContainsFunc(leftovers, func(end string) bool { return strings.HasSuffix(path, end) }):
 			all = append(all, r.read(path, false, textSum)...)

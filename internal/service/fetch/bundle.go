@@ -16,6 +16,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 )
 
@@ -89,7 +90,7 @@ func open(spec service.Spec, path string) (root *os.Root, name string, err error
 		return nil, "", errElsewhere
 	case named || path == spec.Compose:
 		dir = filepath.Dir(path)
-	case !service.Within(path, dir) || path == dir:
+	case !fspath.Within(path, dir) || path == dir:
 		return nil, "", errElsewhere
 	}
 	if name, err = filepath.Rel(dir, path); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/places"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 // AutoData, as a folder of --data, stands for the folders in which the service keeps its data.
@@ -88,7 +89,7 @@ func (d *draft) chooseObserved(ctx context.Context, agree func(context.Context, 
 
 func (d *draft) choose(p places.Place) {
 	for _, chosen := range d.chosen {
-		if service.Within(p.Path, chosen) {
+		if fspath.Within(p.Path, chosen) {
 			return
 		}
 	}

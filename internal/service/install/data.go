@@ -20,6 +20,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/conffile"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/parse"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 	"github.com/edgeraft/edgeraft/internal/sys/storage"
@@ -74,7 +75,7 @@ func addData(spec *service.Spec, folder string) string {
 		folder = resolved
 	}
 	// A link into a folder, or a bind mount of it, is no second folder.
-	if named != folder && hasUnits(*spec) && slices.ContainsFunc(spec.Data, func(other string) bool { return service.Within(folder, other) }) {
+	if named != folder && hasUnits(*spec) && fspath.WithinAny(folder, spec.Data...) {
 		addLink(spec, named, folder)
 		return folder
 	}

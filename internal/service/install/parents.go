@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/conffile"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 )
 
@@ -56,7 +57,7 @@ func refuseParents(folder string, missing, declared []string) error {
 	parent := filepath.Dir(folder)
 	home, _ := filepath.Match("/home/*", missing[0]) // the patterns are valid
 	hidden, _ := filepath.Match("/home/*/.*", missing[0])
-	if !home && !hidden && slices.ContainsFunc(declared, func(p string) bool { return service.Within(p, parent) }) {
+	if !home && !hidden && slices.ContainsFunc(declared, func(p string) bool { return fspath.Within(p, parent) }) {
 		return nil
 	}
 	return fmt.Errorf("there is no folder %s, in which %s lies. Mount its disk, or create it with the owner and mode that this shows where the service runs: namei -l %s",

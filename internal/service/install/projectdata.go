@@ -8,6 +8,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/service/conffile"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 var globEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
@@ -29,7 +30,7 @@ func (d *draft) copiedProjectFiles() (all []copiedFile) {
 	for _, file := range compose.DefiningFiles(d.Spec) {
 		file = conffile.Resolve(file)
 		for _, folder := range d.Spec.Data {
-			if inner := strings.TrimPrefix(file, folder); service.Within(file, folder) && !layout.Excludes("0"+inner) {
+			if inner := strings.TrimPrefix(file, folder); fspath.Within(file, folder) && !layout.Excludes("0"+inner) {
 				all = append(all, copiedFile{folder, inner})
 			}
 		}

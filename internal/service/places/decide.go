@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 const (
@@ -97,7 +98,7 @@ func whyUnknown(part Part) string {
 
 func judge(p Place, moving []string) (Verdict, string) {
 	switch {
-	case p.Path != "" && within(p.Path, moving):
+	case p.Path != "" && fspath.WithinAny(p.Path, moving...):
 		return Follows, ""
 	case p.Kind == Layer:
 		return Strands, "it lies in the container. Give its folder a volume in the Compose file"
@@ -128,9 +129,9 @@ func judgeMount(p Place) (Verdict, string) {
 		return Stays, "it is Docker's socket. Containers that are started through it are outside of the service, and may run on two devices at once"
 	case !p.Device && below(p.Path, []string{"/var/cache"}):
 		return Stays, "it seems to be a cache. If it has data, add: " + dataFlag(p)
-	case p.Device || within(p.Path, deviceTrees) || within(p.Path, scratchTrees):
+	case p.Device || fspath.WithinAny(p.Path, deviceTrees...) || fspath.WithinAny(p.Path, scratchTrees...):
 		return Stays, "it belongs to this device"
-	case service.Within(p.Target, "/var/log"):
+	case fspath.Within(p.Target, "/var/log"):
 		return Stays, "it seems to have logs. If it has data, add: " + dataFlag(p)
 	case p.Kind == Special:
 		return Stays, "it is a socket, a pipe or a device"
@@ -146,25 +147,25 @@ func judgeOfUnit(p Place) (Verdict, string) {
 	switch {
 	case p.Kind == Missing && p.Clues&State != 0:
 		return Take, ""
-	case p.Kind == Missing || p.Kind == Special || p.Device || p.Common || p.Mount.Memory() || within(p.Path, deviceTrees):
+	case p.Kind == Missing || p.Kind == Special || p.Device || p.Common || p.Mount.Memory() || fspath.WithinAny(p.Path, deviceTrees...):
 		return ignore, ""
-	case service.Within(p.Path, "/var/cache") && p.Files > 0:
+	case fspath.Within(p.Path, "/var/cache") && p.Files > 0:
 		return Stays, "it is a cache"
-	case within(p.Path, scratchTrees) || (transient(path.Base(p.Path)) && p.Clues&State == 0):
+	case fspath.WithinAny(p.Path, scratchTrees...) || (transient(path.Base(p.Path)) && p.Clues&State == 0):
 		return ignore, ""
-	case p.Files == 0 && (p.Clues&(State|Owned|Named) == 0 || within(p.Path, softwareTrees)):
+	case p.Files == 0 && (p.Clues&(State|Owned|Named) == 0 || fspath.WithinAny(p.Path, softwareTrees...)):
 		return ignore, ""
 	case p.Code:
 		return Stays, "it has the program's code. If the program also writes there, add: " + dataFlag(p)
-	case p.Clues == Packaged && !within(p.Path, softwareTrees):
+	case p.Clues == Packaged && !fspath.WithinAny(p.Path, softwareTrees...):
 		return Stays, "only its package points to it. If the program uses it, add: " + dataFlag(p)
-	case p.Foreign && !within(p.Path, softwareTrees):
+	case p.Foreign && !fspath.WithinAny(p.Path, softwareTrees...):
 		return Stays, "the program cannot write there. To copy it all the same, add: " + dataFlag(p)
-	case strong || !within(p.Path, softwareTrees):
+	case strong || !fspath.WithinAny(p.Path, softwareTrees...):
 		return Take, ""
 	case p.Clues&(Owned|Writable) != 0 && p.Clues&Packaged == 0 && !p.Foreign:
 		return Take, ""
-	case service.Within(p.Path, "/etc"):
+	case fspath.Within(p.Path, "/etc"):
 		return Stays, "it is configuration. Keep it equal on all devices"
 	}
 	return Stays, "it is installed software. If it has your own files, add: " + dataFlag(p)
@@ -173,7 +174,7 @@ func judgeOfUnit(p Place) (Verdict, string) {
 // judgeFolder looks for the reasons against a place that has data.
 func judgeFolder(p Place, moving []string) (Verdict, string) {
 	for _, folder := range moving {
-		if !service.Within(folder, p.Path) {
+		if !fspath.Within(folder, p.Path) {
 			continue
 		}
 		if p.Files == 0 && p.Clues&Mounted == 0 {
@@ -217,16 +218,14 @@ func (d Decision) Lost(since time.Time) bool {
 // folderWith returns the one of folders that has p, or "".
 func folderWith(p string, folders []string) string {
 	for _, folder := range folders {
-		if service.Within(p, folder) {
+		if fspath.Within(p, folder) {
 			return folder
 		}
 	}
 	return ""
 }
 
-func within(p string, folders []string) bool { return folderWith(p, folders) != "" }
-
 // below is within, without the folders themselves.
 func below(p string, folders []string) bool {
-	return p != "" && p != "/" && within(path.Dir(p), folders)
+	return p != "" && p != "/" && fspath.WithinAny(path.Dir(p), folders...)
 }

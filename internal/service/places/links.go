@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/mounts"
 )
 
@@ -41,23 +41,23 @@ func Links(parts []Part, folders []string, table mounts.Table) map[string]string
 	}
 	links := slices.Collect(maps.Keys(all))
 	maps.DeleteFunc(all, func(link, target string) bool {
-		return within(link, folders) || below(link, links) || LinkedBySystemd(target)
+		return fspath.WithinAny(link, folders...) || below(link, links) || LinkedBySystemd(target)
 	})
 	return all
 }
 
 // LinkedBySystemd reports whether a folder is one of DynamicUser=. Its link appears only with the first start on a device.
 func LinkedBySystemd(folder string) bool {
-	return within(folder, []string{"/var/lib/private", "/var/cache/private", "/var/log/private"})
+	return fspath.WithinAny(folder, "/var/lib/private", "/var/cache/private", "/var/log/private")
 }
 
 // addOverlap records what an alias of target shows of a folder.
 func addOverlap(links map[string]string, alias, target, folder string) {
 	switch {
 	case target == "":
-	case service.Within(target, folder):
+	case fspath.Within(target, folder):
 		links[alias] = target
-	case service.Within(folder, target):
+	case fspath.Within(folder, target):
 		links[path.Join(alias, strings.TrimPrefix(folder, target))] = folder
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
@@ -45,10 +46,10 @@ func (s *search) addNamed() {
 			s.addIfFolder(p)
 			continue
 		}
-		if !within(p, softwareTrees) {
+		if !fspath.WithinAny(p, softwareTrees...) {
 			s.addWorkDir(path.Dir(p))
 		}
-		if service.Within(p, "/etc") || hasSuffix(p, settingSuffixes) {
+		if fspath.Within(p, "/etc") || hasSuffix(p, settingSuffixes) {
 			settings = append(settings, p)
 		}
 	}
@@ -61,7 +62,7 @@ func (s *search) addNamed() {
 		if isCommon(folder) || s.code[folder] {
 			continue
 		}
-		if service.Within(folder, "/etc") {
+		if fspath.Within(folder, "/etc") {
 			settings = append(settings, folder)
 			continue
 		}

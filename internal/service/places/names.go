@@ -4,6 +4,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 // What the conventions of Linux say about a path.
@@ -53,7 +55,7 @@ func transient(name string) bool {
 }
 
 func transientTarget(p string) bool {
-	return p != "" && (within(p, scratchTrees) || slices.ContainsFunc(strings.Split(p, "/"), transient))
+	return p != "" && (fspath.WithinAny(p, scratchTrees...) || slices.ContainsFunc(strings.Split(p, "/"), transient))
 }
 
 // plain reduces a name so that nodered.service, node-red and .node-red are equal, and so are slapd.conf and slapd.d.

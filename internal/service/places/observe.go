@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 const (
@@ -123,7 +124,7 @@ func (l *look) ofContainer(t service.Trace, open []written) (all []Place) {
 func (l *look) ofLayer(t service.Trace, open []written) (all []Place) {
 	var seen []string
 	counts := func(file string) bool {
-		return len(seen) < maxLayerPlaces && !within(file, seen) && !transientTarget(file) && !l.excluded(file, "/")
+		return len(seen) < maxLayerPlaces && !fspath.WithinAny(file, seen...) && !transientTarget(file) && !l.excluded(file, "/")
 	}
 	add := func(file string, content Content) {
 		folder := path.Dir(file)
@@ -149,7 +150,7 @@ func (l *look) ofLayer(t service.Trace, open []written) (all []Place) {
 		others = append(others, v.Target)
 	}
 	for _, file := range t.Added {
-		if !within(file.Path, others) && counts(file.Path) && file.HasContent() {
+		if !fspath.WithinAny(file.Path, others...) && counts(file.Path) && file.HasContent() {
 			add(file.Path, Content{Files: 1})
 		}
 	}
@@ -162,23 +163,23 @@ func (l *look) fill(p *Place, open []written) {
 	p.Kind = l.kind(p.Path)
 	p.Inner = l.mounts.Below(p.Path)
 	p.Device = p.Device || service.CheckOwnFolders(p.Path, l.AgentFolders...) != nil || service.CheckSystemFolders(p.Path) != nil
-	if p.Device || p.ReadOnly || (p.Common && p.Clues&Mounted == 0) || within(p.Path, service.Folders(l.spec)) {
+	if p.Device || p.ReadOnly || (p.Common && p.Clues&Mounted == 0) || fspath.WithinAny(p.Path, service.Folders(l.spec)...) {
 		return
 	}
 	for folder, name := range l.claimed {
-		if service.Within(p.Path, folder) || service.Within(folder, p.Path) {
+		if fspath.Overlap(p.Path, folder) {
 			p.Service = max(p.Service, name)
 		}
 	}
 	p.Content = l.measure(p.Path)
 	// The sample may lack the files that matter most.
 	for _, file := range open {
-		if info := l.stat(file.path); info != nil && service.Within(file.path, p.Path) && l.lasts(file.path, p.Path) && info.ModTime().After(p.Changed) {
+		if info := l.stat(file.path); info != nil && fspath.Within(file.path, p.Path) && l.lasts(file.path, p.Path) && info.ModTime().After(p.Changed) {
 			p.add(file.path, info)
 		}
 	}
 	for file, program := range l.others {
-		if service.Within(file, p.Path) && (p.Rival == "" || program < p.Rival) {
+		if fspath.Within(file, p.Path) && (p.Rival == "" || program < p.Rival) {
 			p.Rival = program
 		}
 	}
@@ -204,7 +205,7 @@ func (l *look) measure(top string) (c Content) {
 
 // lasts reports whether a path within a place is worth a copy, and has none.
 func (l *look) lasts(p, top string) bool {
-	return !slices.ContainsFunc(strings.Split(strings.TrimPrefix(p, top), "/"), transient) && !l.excluded(p, top) && !within(p, service.Folders(l.spec))
+	return !slices.ContainsFunc(strings.Split(strings.TrimPrefix(p, top), "/"), transient) && !l.excluded(p, top) && !fspath.WithinAny(p, service.Folders(l.spec)...)
 }
 
 // excluded applies the patterns of --exclude as if top were a folder of --data.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/mounts"
 )
 
@@ -45,7 +46,7 @@ func (d disk) writtenBy(pid int) (files []written) {
 	slices.Sort(names)
 	var table mounts.Table
 	for _, name := range slices.Compact(names) {
-		if !path.IsAbs(name) || strings.HasSuffix(name, " (deleted)") || within(name, []string{"/dev", "/proc", "/sys"}) {
+		if !path.IsAbs(name) || strings.HasSuffix(name, " (deleted)") || fspath.WithinAny(name, "/dev", "/proc", "/sys") {
 			continue
 		}
 		if table == nil {

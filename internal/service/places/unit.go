@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 // firstPerson is the lowest user ID that Debian gives to people.
@@ -44,7 +45,7 @@ func (l *look) ofUnit(t service.Trace, pkg dpkg.Package, open []written) (all []
 			p.Clues |= Packaged
 		}
 		// One line about the configuration is enough.
-		if service.Within(found, "/etc") && p.Clues&(Open|State|Owned|Writable|Alike) == 0 {
+		if fspath.Within(found, "/etc") && p.Clues&(Open|State|Owned|Writable|Alike) == 0 {
 			continue
 		}
 		l.fill(&p, open)
@@ -165,7 +166,7 @@ func (s *search) addShelves() {
 	for _, shelf := range all {
 		for _, p := range s.list(s.resolve(shelf)) {
 			// /usr has the software of that name.
-			alike := s.alike(p) && !service.Within(shelf, "/usr")
+			alike := s.alike(p) && !fspath.Within(shelf, "/usr")
 			if !alike && (len(s.users) == 0 || !s.users[s.owner(p)]) {
 				continue
 			}
@@ -226,7 +227,7 @@ func (s *search) addWorkDir(folder string) {
 // hasCode reports whether a folder has the sources of a program. Folders that are meant for state may
 // have the same marks, for plug-ins.
 func (s *search) hasCode(folder string) bool {
-	if isCommon(folder) || hidden(folder) || within(folder, []string{"/var/lib", "/etc"}) {
+	if isCommon(folder) || hidden(folder) || fspath.WithinAny(folder, "/var/lib", "/etc") {
 		return false
 	}
 	if name := path.Base(folder); name == "src" || name == "bin" {
@@ -265,7 +266,7 @@ func (s *search) addUnlessCode(folder string, clue Clue) {
 // addPackage adds the package's own folders for variable data.
 func (s *search) addPackage(pkg dpkg.Package) {
 	for _, p := range pkg.Paths {
-		if isShelf(path.Dir(p)) && !isCommon(p) && !within(p, softwareTrees) && !within(p, scratchTrees) && s.kind(s.resolve(p)) == Folder {
+		if isShelf(path.Dir(p)) && !isCommon(p) && !fspath.WithinAny(p, softwareTrees...) && !fspath.WithinAny(p, scratchTrees...) && s.kind(s.resolve(p)) == Folder {
 			s.add(p, Packaged)
 		}
 		if path.Dir(p) == "/etc" && !s.users[s.owner(p)] {

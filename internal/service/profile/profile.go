@@ -5,6 +5,8 @@ package profile
 import (
 	"slices"
 	"strings"
+
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 // Profile describes a service on one device. Supervisors send it to each other and store it, so its JSON
@@ -179,7 +181,7 @@ func (s Setting) label(part Part) string {
 // below reports whether a path is one of these folders, or lies in one.
 func below(path string, folders ...string) bool {
 	for _, folder := range folders {
-		if path != "" && folder != "" && strings.HasPrefix(path+"/", strings.TrimSuffix(folder, "/")+"/") {
+		if path != "" && folder != "" && fspath.Within(path, folder) {
 			return true
 		}
 	}

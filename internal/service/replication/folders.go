@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 )
 
@@ -22,7 +23,7 @@ func CheckFolder(name string, agentFolders []string) error {
 		return err
 	}
 	// A reboot wipes the signs of a copy in /run.
-	if copiedBefore(folder) || service.Within(filepath.Dir(folder), "/run") {
+	if copiedBefore(folder) || fspath.Within(filepath.Dir(folder), "/run") {
 		return nil
 	}
 	return service.CheckSystemFolders(folder)

@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/parse"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 	"github.com/edgeraft/edgeraft/internal/sys/storage"
@@ -62,7 +63,7 @@ func (l Lock) prepareStore() (c store.Config, err error) {
 		return c, err
 	}
 	for _, dir := range service.Folders(l.Spec) {
-		if service.Within(c.Dir, dir) || service.Within(dir, c.Dir) {
+		if fspath.Overlap(c.Dir, dir) {
 			return c, FolderError{errors.New("--data-state must lie apart from the folders that are copied")}
 		}
 	}

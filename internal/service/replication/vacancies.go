@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 const (
@@ -109,7 +109,7 @@ func (v *Vacancies) watchWitness(dir string, f *vacancy) bool {
 	if conn, err := v.events.SyscallConn(); err == nil {
 		_ = conn.Control(func(fd uintptr) { // it fails after Close
 			var watches []int
-			for above := filepath.Dir(f.witness); service.Within(above, dir); above = filepath.Dir(above) {
+			for above := filepath.Dir(f.witness); fspath.Within(above, dir); above = filepath.Dir(above) {
 				if watch, err := syscall.InotifyAddWatch(int(fd), above, removals); err == nil {
 					watches = append(watches, watch)
 				}

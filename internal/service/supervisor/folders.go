@@ -13,6 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/places"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/mounts"
 )
 
@@ -131,7 +132,7 @@ func refusedFolders(spec service.Spec) []api.ServiceWarning {
 func misreadFolders(spec service.Spec) []api.ServiceWarning {
 	for _, folder := range spec.Data {
 		mounted := strings.ReplaceAll(folder, "$$", "$")
-		follows := slices.ContainsFunc(spec.Data, func(other string) bool { return service.Within(mounted, other) })
+		follows := fspath.WithinAny(mounted, spec.Data...)
 		if spec.Compose != "" && !follows && !service.Meant(spec, mounted) && service.Missing([]string{mounted}) == nil {
 			return []api.ServiceWarning{{
 				Text: fmt.Sprintf("data in %s stays behind at a failover, because %s is copied in its place", mounted, folder),

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
@@ -33,7 +34,7 @@ var ErrEscapes = errors.New("it starts containers, which would run on after it; 
 func (c execCommand) lines() (all []string) {
 	text := strings.Join(c.Args, " ") + "\n"
 	for _, path := range append(strings.Fields(text), c.Path) {
-		if !filepath.IsAbs(path) || service.Within(path, "/dev") { // to open a serial port may reset its stick
+		if !filepath.IsAbs(path) || fspath.Within(path, "/dev") { // to open a serial port may reset its stick
 			continue
 		}
 		script, err := smallfile.Read(path, maxScriptBytes)

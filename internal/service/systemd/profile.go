@@ -16,6 +16,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/profile"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 // askEvery is the time for which the settings of a unit are kept while it has the same main process. systemd
@@ -151,7 +152,7 @@ func readDefinition(p *properties, name string) definition {
 	dir := property[string](p, "Service", "WorkingDirectory")
 	d.baseDir = strings.TrimLeft(dir, "-!")
 	made := slices.ContainsFunc(property[[]string](p, "Service", "StateDirectory"), func(state string) bool {
-		return service.Within(dir, "/var/lib/"+state) || service.Within("/var/lib/"+state, dir)
+		return fspath.Overlap(dir, "/var/lib/"+state)
 	})
 	if !made {
 		d.workDir = dir // with its prefix if it may be missing

@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/conffile"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
 	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 // sharedInEtc has the folders in which packages leave files for other programs. So do those named *.d.
@@ -28,12 +29,12 @@ func (d definition) settings(files *conffile.Reader, pkg dpkg.Package) (all []pr
 	}
 	for _, file := range d.files {
 		gate := file == service.GateDropIn(d.name)
-		if !gate && (service.Within(file, "/etc") || service.Within(file, "/usr/local")) { // a package's version stands for its unit
+		if !gate && fspath.WithinAny(file, "/etc", "/usr/local") { // a package's version stands for its unit
 			all = appendNew(all, files.Text(file, false))
 		}
 	}
 	for _, file := range d.envFiles {
-		if !service.Within(file.Path, "/var") { // the unit may write it
+		if !fspath.Within(file.Path, "/var") { // the unit may write it
 			all = appendNew(all, files.Text(file.Path, false))
 		}
 	}
@@ -68,7 +69,7 @@ func (d definition) named() (paths []string) {
 			path = filepath.Join(d.baseDir, path)
 		}
 		path = filepath.Clean(path)
-		if service.Within(path, "/etc") || (isConfig && !service.Within(path, "/var/lib") && !service.Within(path, "/usr/share") && !service.Within(path, "/usr/lib")) {
+		if fspath.Within(path, "/etc") || (isConfig && !fspath.WithinAny(path, "/var/lib", "/usr/share", "/usr/lib")) {
 			paths = append(paths, path)
 		}
 	}

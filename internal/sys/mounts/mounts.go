@@ -6,6 +6,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 // networkTypes has the file systems that other machines write to.
@@ -95,15 +97,11 @@ func (t Table) WithPlanned(fstab string) Table {
 	return t
 }
 
-func within(path, folder string) bool {
-	return strings.HasPrefix(path+"/", strings.TrimSuffix(folder, "/")+"/")
-}
-
 // Of returns the mount that has a path, which is absolute and without symbolic links.
 func (t Table) Of(path string) (top Mount) {
 	for _, m := range t {
 		// The root may be listed after the mounts on it. Of two at one place, the later one covers the other.
-		if within(path, m.Point) && len(m.Point) >= len(top.Point) {
+		if fspath.Within(path, m.Point) && len(m.Point) >= len(top.Point) {
 			top = m
 		}
 	}
@@ -113,7 +111,7 @@ func (t Table) Of(path string) (top Mount) {
 // Below returns the point of a mount inside of a folder, or "".
 func (t Table) Below(folder string) string {
 	for _, m := range t {
-		if m.Point != folder && within(m.Point, folder) {
+		if m.Point != folder && fspath.Within(m.Point, folder) {
 			return m.Point
 		}
 	}
@@ -125,7 +123,7 @@ func (t Table) Translate(other Table, path string) (own string) {
 	theirs := other.Of(path)
 	inner := rebase(path, theirs.Point, theirs.Root)
 	for _, m := range t {
-		if m.Device != theirs.Device || !within(inner, m.Root) {
+		if m.Device != theirs.Device || !fspath.Within(inner, m.Root) {
 			continue
 		}
 		if found := rebase(inner, m.Root, m.Point); own == "" || found == path {
@@ -139,7 +137,7 @@ func (t Table) Translate(other Table, path string) (own string) {
 func (t Table) Beside(path, other string) string {
 	from, to := t.Of(path), t.Of(other)
 	inner := rebase(path, from.Point, from.Root)
-	if from.Device != to.Device || !within(inner, to.Root) {
+	if from.Device != to.Device || !fspath.Within(inner, to.Root) {
 		return ""
 	}
 	return rebase(inner, to.Root, to.Point)

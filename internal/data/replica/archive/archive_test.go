@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 var folders = [][]string{{"/srv/app"}}
@@ -142,7 +143,7 @@ func FuzzImport(f *testing.F) {
 		_ = r.Each(func(op tree.Op) error {
 			var b tree.Batch
 			b.Add(op)
-			if _, err := tree.Decode(b.Bytes); err != nil || !tree.Contains("0", op.Path) || path.Clean(op.Path) != op.Path {
+			if _, err := tree.Decode(b.Bytes); err != nil || !fspath.Within(op.Path, "0") || path.Clean(op.Path) != op.Path {
 				t.Fatalf("%+v: %v", op, err)
 			}
 			kinds[op.Path] = op.Meta.Kind

@@ -16,6 +16,7 @@ import (
 	"unique"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 // maxBuffered is the size up to which a file with several names is kept in memory. A larger one is read once for each.
@@ -289,8 +290,8 @@ func (r *Reader) emitMember(paths []string, h *tar.Header, content io.Reader, em
 
 func (r *Reader) isAbove(name string) bool {
 	abs := path.Join("/", name)
-	inside := slices.ContainsFunc(r.folders, func(folder string) bool { return tree.Contains(folder, abs) })
-	return !inside && !climbs(name) && slices.ContainsFunc(r.folders, func(folder string) bool { return tree.Contains(abs, folder) })
+	inside := fspath.WithinAny(abs, r.folders...)
+	return !inside && !climbs(name) && slices.ContainsFunc(r.folders, func(folder string) bool { return fspath.Within(folder, abs) })
 }
 
 func climbs(name string) bool { return slices.Contains(strings.Split(name, "/"), "..") }
@@ -300,7 +301,7 @@ func (r *Reader) locate(name string) (string, error) {
 	abs := path.Join("/", name)
 	for i, folder := range r.folders {
 		absoluteInRelative := folder == "/" && path.IsAbs(name)
-		if tree.Contains(folder, abs) && !climbs(name) && !absoluteInRelative {
+		if fspath.Within(abs, folder) && !climbs(name) && !absoluteInRelative {
 			p := path.Join(strconv.Itoa(i), strings.TrimPrefix(abs, folder))
 			return p, tree.CheckPath(p)
 		}

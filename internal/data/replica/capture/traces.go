@@ -4,6 +4,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 // maxTraces limits each table of traces. Beyond it they count as lost.
@@ -39,7 +40,7 @@ func (s *scanner) noteTrace(p string, mask uint32) {
 	note(p, s.get(p))
 	if s.get(p).Is(tree.Dir) {
 		for below := range s.index.Paths() {
-			if tree.Contains(p, below) {
+			if fspath.Within(below, p) {
 				note(below, s.get(below))
 			}
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 // unsharedName is the name of a copy that is about to replace a file with several names.
@@ -156,7 +157,7 @@ func (a *applier) makeWay(p string, kind tree.Kind) (fs.FileInfo, error) {
 }
 
 func (a *applier) makeDirs(p string) error {
-	if !tree.IsRoot(p) && !tree.Contains(p, a.dir) {
+	if !tree.IsRoot(p) && !fspath.Within(a.dir, p) {
 		if err := a.makeDirs(path.Dir(p)); err != nil {
 			return err
 		}

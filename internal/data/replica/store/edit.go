@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 // edit is what a person has changed in folders that were a version. The saved state that gets it names it.
@@ -94,7 +94,7 @@ func (s *Store) outsideEmptyFolders(paths []string) []string {
 	paths = slices.Clone(paths)
 	for _, root := range s.folders.Roots() {
 		if filled, err := s.folders.Filled(root); err == nil && !filled {
-			paths = slices.DeleteFunc(paths, func(p string) bool { return p == root || strings.HasPrefix(p, root+"/") })
+			paths = slices.DeleteFunc(paths, func(p string) bool { return fspath.Within(p, root) })
 		}
 	}
 	return paths

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/storage"
 )
 
@@ -34,17 +35,12 @@ func (l Layout) Check() error {
 	}
 	for i, outer := range l.Dirs {
 		for j, inner := range l.Dirs {
-			if i != j && Contains(outer, inner) {
+			if i != j && fspath.Within(inner, outer) {
 				return fmt.Errorf("the folder %s includes %s; give only the first", outer, inner)
 			}
 		}
 	}
 	return nil
-}
-
-// Contains reports whether the absolute path inner is outer, or lies below it.
-func Contains(outer, inner string) bool {
-	return strings.HasPrefix(inner+"/", strings.TrimSuffix(outer, "/")+"/")
 }
 
 // Shape describes what must be equal on all devices. The paths may differ, but the last names of several

@@ -3,7 +3,8 @@ package tree
 import (
 	"path"
 	"path/filepath"
-	"slices"
+
+	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
 
 // Omission is a set of properties of an entry that do not follow to the standbys.
@@ -23,7 +24,7 @@ func (f *Folders) leaves(p, target string) bool {
 	if !filepath.IsAbs(target) {
 		target = filepath.Join(filepath.Dir(f.Abs(p)), target)
 	}
-	return !slices.ContainsFunc(f.Dirs, func(dir string) bool { return Contains(dir, filepath.Clean(target)) })
+	return !fspath.WithinAny(filepath.Clean(target), f.Dirs...)
 }
 
 // lacksCommitLog reports whether p marks a LevelDB or RocksDB database whose commit log is excluded. Its
