@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // Cluster time stands still without a quorum, but cron does not. By cluster time alone, an outage would skip
@@ -65,7 +66,7 @@ func (j *jobClock) end(key jobKey) (end time.Time, known bool) {
 // timeJobs runs the jobClock until ctx ends.
 func (s *Server) timeJobs(ctx context.Context) {
 	left := func(it kv.Item) time.Duration { return time.Duration(s.expiresIn(it)) * time.Millisecond }
-	for pause(ctx, jobPoll) {
+	for clock.Sleep(ctx, jobPoll) {
 		items := s.Store.List(kv.ListQuery{Prefix: api.KeyJobRan}).Items
 		for _, it := range s.jobs.note(items, left, time.Now()) {
 			if s.shortenStart(ctx, it) != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -47,7 +48,7 @@ func (s *Server) watchLeader(ctx context.Context) <-chan leaderNews {
 			case !lost && time.Since(began) >= s.LeaderSilence:
 				lost = tell(leaderNews{})
 			default:
-				pause(ctx, barrierPause)
+				clock.Sleep(ctx, barrierPause)
 			}
 		}
 	}()
@@ -67,23 +68,13 @@ func (s *Server) confirm(ctx context.Context) error {
 
 // awaitSilence waits until no leader has been heard for LeaderSilence. It returns false if ctx ends first.
 func (s *Server) awaitSilence(ctx context.Context) bool {
-	for wait := s.LeaderSilence; pause(ctx, wait); {
+	for wait := s.LeaderSilence; clock.Sleep(ctx, wait); {
 		ago, _ := s.Node.LeaderContact()
 		if wait = s.LeaderSilence - ago; wait <= 0 {
 			return true
 		}
 	}
 	return false
-}
-
-// pause waits for d. It returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // clusterID returns the ID of this device's cluster, or "" while it has none. A device that changes its

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // levelRetry is the pause after a member was too old for a level, or was off.
@@ -56,7 +57,7 @@ func (s *Server) keepCommandsOnDemand(ctx context.Context) {
 		if errors.Is(err, ErrUpgradeNeeded) {
 			wait = levelRetry
 		}
-		if !pause(ctx, wait) {
+		if !clock.Sleep(ctx, wait) {
 			return
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/envelope"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // pieceRetry is the wait before a refused command is proposed again.
@@ -17,7 +18,7 @@ func repeat(ctx context.Context, again func(error) bool, propose func() (envelop
 		if err == nil {
 			return applied, nil
 		}
-		if !again(err) || !pause(ctx, pieceRetry) {
+		if !again(err) || !clock.Sleep(ctx, pieceRetry) {
 			return applied, err
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 const (
@@ -60,7 +62,7 @@ func (r *RetainedSet) Run(ctx context.Context, sets <-chan map[string]string) {
 			want, err = r.connectAndServe(ctx, shared, want, sets)
 		}
 		if isTakenOver(err) { // another device publishes now, so a nil set should follow
-			waitFor(ctx, jitter(takenOverBackoff))
+			clock.Sleep(ctx, jitter(takenOverBackoff))
 			return nil
 		}
 		return err

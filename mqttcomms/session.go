@@ -14,6 +14,8 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 	"github.com/eclipse/paho.golang/paho"
+
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 var (
@@ -66,7 +68,7 @@ func (l *Link) run() {
 			moves++
 			continue
 		case isTakenOver(err):
-			waitFor(l.ctx, jitter(takenOverBackoff))
+			clock.Sleep(l.ctx, jitter(takenOverBackoff))
 			continue
 		case stable:
 			index = 0
@@ -78,7 +80,7 @@ func (l *Link) run() {
 			if isAbsent(err) {
 				pause = min(pause, absentBackoff)
 			}
-			waitFor(l.ctx, jitter(pause))
+			clock.Sleep(l.ctx, jitter(pause))
 		}
 	}
 }
@@ -91,16 +93,6 @@ func isAbsent(err error) bool {
 func isTakenOver(err error) bool {
 	r, ok := errors.AsType[refusal](err)
 	return ok && r.code == codeTakenOver
-}
-
-// waitFor waits for d, and reports whether ctx is still valid.
-func waitFor(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 func nextBackoff(last time.Duration) time.Duration {
@@ -228,7 +220,7 @@ func (s *session) test(ctx context.Context) {
 // detectNoPeers ends the session if no packet of a peer arrives for the timeout.
 func (s *session) detectNoPeers(ctx context.Context, timeout time.Duration) {
 	for silence := time.Duration(0); silence < timeout; {
-		if !waitFor(ctx, timeout-silence) {
+		if !clock.Sleep(ctx, timeout-silence) {
 			return
 		}
 		s.link.mu.Lock()
@@ -243,7 +235,7 @@ func (s *session) detectNoPeers(ctx context.Context, timeout time.Duration) {
 // the peer timeout. The trial has another client ID, because two URLs may lead to the same broker. A
 // broker that refuses only this ID works, too.
 func (s *session) tryPreferred(ctx context.Context, pause time.Duration) {
-	for s.index > 0 && waitFor(ctx, pause) {
+	for s.index > 0 && clock.Sleep(ctx, pause) {
 		for _, url := range s.link.cfg.Access.Brokers[:s.index] {
 			packet := connectPacket(string(testClientID()), MaxKeepAlive)
 			c, err := s.link.cfg.Access.connect(ctx, url, packet, func(*client, *paho.Publish) {})

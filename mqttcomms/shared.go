@@ -10,6 +10,8 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 	"github.com/eclipse/paho.golang/paho"
+
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // ErrTooLarge means that the broker does not take a message of this size. The connection goes on.
@@ -88,7 +90,7 @@ func (s *SharedClient) Retry(ctx context.Context, attempt func() error) {
 		if isAbsent(err) {
 			pause = min(pause, sharedAbsentBackoff)
 		}
-		if !waitFor(ctx, jitter(pause)) {
+		if !clock.Sleep(ctx, jitter(pause)) {
 			return
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // arrivalsRetry is the pause after an agent up to release 96b4109 has refused the stream of arrivals. It is
@@ -81,7 +82,7 @@ func (c *Client) followArrivals(ctx context.Context, name string) {
 		if code == api.CodeNotFound {
 			next = time.Now().Add(arrivalsRetry)
 		}
-		pause(ctx, time.Until(next))
+		clock.Sleep(ctx, time.Until(next))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 const (
@@ -37,7 +38,7 @@ func (c *Client) ServeProgram(ctx context.Context, name, topic string, serve fun
 			method: http.MethodPost, path: lockPath(name, "serve"), query: url.Values{"topic": {topic}, "timeout": {wait}}, reads: true,
 		})
 		if err != nil {
-			pause(ctx, servePause)
+			clock.Sleep(ctx, servePause)
 			continue
 		}
 		if header.Get(api.HeaderCall) == "" { // no call came
@@ -55,12 +56,5 @@ func (c *Client) ServeProgram(ctx context.Context, name, topic string, serve fun
 		}
 		// After an error the caller's own timeout ends its call.
 		_, _, _ = c.read(ctx, call{method: http.MethodPost, path: lockPath(name, "answer"), query: query, body: bytes.NewReader(answer)})
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
 	}
 }

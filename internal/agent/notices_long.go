@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/peercall"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -137,10 +138,7 @@ func (n *longNotices) fetch(ctx context.Context, from noticeSource) {
 		n.fetched[from] = whole
 		n.mu.Unlock()
 	}
-	select {
-	case <-time.After(noticePause):
-	case <-ctx.Done():
-	}
+	clock.Sleep(ctx, noticePause)
 	n.mu.Lock()
 	delete(n.fetching, from)
 	n.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/server"
 )
@@ -128,10 +129,7 @@ func (a *programApp) tryStability(ctx context.Context, s *server.Server) {
 			a.checks.unstable.Store(true)
 			return
 		}
-		select { // leaves the loop half of its time
-		case <-time.After(time.Since(began)):
-		case <-ctx.Done():
-		}
+		clock.Sleep(ctx, time.Since(began)) // leaves the loop half of its time
 	}
 	a.checks.stable.Store(true)
 }

@@ -5,11 +5,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/edgeraft/edgeraft/app"
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
@@ -110,9 +110,7 @@ func (a *agent) PrepareProgram(ctx context.Context) error {
 		if err == nil && len(silent) == 0 {
 			return nil
 		}
-		select {
-		case <-time.After(judgeOften):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, judgeOften) {
 			if err != nil {
 				return fmt.Errorf("switch the version of the App (%v): %w", err, raft.ErrNoLeader)
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
 
@@ -90,8 +91,8 @@ func (s *session) acknowledgeOverflow(ctx context.Context) error {
 // this one could not finish.
 func (s *session) answer(ctx context.Context, r *request) error {
 	if wait := time.Until(r.due); wait > 0 {
-		if err := sleep(ctx, wait); err != nil {
-			return err
+		if !clock.Sleep(ctx, wait) {
+			return ctx.Err()
 		}
 	}
 	result := response{Error: r.refusal}

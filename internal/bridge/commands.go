@@ -8,6 +8,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
 
@@ -85,8 +86,8 @@ func (s *session) publishCommands(ctx context.Context) error {
 		if s.position() != at {
 			continue
 		}
-		if err := sleep(ctx, roundPause); err != nil {
-			return err
+		if !clock.Sleep(ctx, roundPause) {
+			return ctx.Err()
 		}
 	}
 }

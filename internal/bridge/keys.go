@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
 
@@ -82,9 +83,7 @@ func (p *keyPublisher) round(ctx context.Context) (watchErr, err error) {
 
 // stopWhenDisturbed lets changes flow for roundPause, even if a client publishes to kv/ all the time.
 func (p *keyPublisher) stopWhenDisturbed(ctx context.Context, stop context.CancelCauseFunc) {
-	select {
-	case <-time.After(roundPause):
-	case <-ctx.Done():
+	if !clock.Sleep(ctx, roundPause) {
 		return
 	}
 	select {

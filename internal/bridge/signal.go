@@ -39,13 +39,3 @@ func (s signal) await(ctx context.Context, within time.Duration) (bool, error) {
 		return false, ctx.Err()
 	}
 }
-
-// sleep returns an error if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
 
@@ -173,8 +174,8 @@ func (s *session) probeRequests(ctx context.Context) error {
 // repeat calls step after each pause, until it fails or ctx ends.
 func repeat(ctx context.Context, pause time.Duration, step func(context.Context) error) error {
 	for {
-		if err := sleep(ctx, pause); err != nil {
-			return err
+		if !clock.Sleep(ctx, pause) {
+			return ctx.Err()
 		}
 		if err := step(ctx); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
 
@@ -29,7 +30,7 @@ func (b *Bridge) passOnWhenCutOff(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if sleep(ctx, minLead) != nil {
+		if !clock.Sleep(ctx, minLead) {
 			return
 		}
 		pause := searchPause
@@ -41,7 +42,7 @@ func (b *Bridge) passOnWhenCutOff(ctx context.Context) {
 				b.cfg.Log.Warn("could not hand over the leadership", "error", err)
 			}
 		}
-		if sleep(ctx, pause) != nil {
+		if !clock.Sleep(ctx, pause) {
 			return
 		}
 	}

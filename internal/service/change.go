@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/filelock"
 )
 
@@ -43,9 +44,7 @@ func (l ChangeLock) Hold(ctx context.Context, change func() error) error {
 		if !errors.Is(err, errChanging) {
 			return err
 		}
-		select {
-		case <-time.After(changePoll):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, changePoll) {
 			return fmt.Errorf("%w; try again when it has ended", err)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -51,7 +52,7 @@ func Lock(ctx context.Context, agent *client.Client, name string, opts client.Ac
 		if err != nil && !isHeld && !client.IsTransient(err) && !(reached && client.IsUnreachable(err)) {
 			return err
 		}
-		if !isHeld && !pause(ctx, retryAfter) || ctx.Err() != nil {
+		if !isHeld && !clock.Sleep(ctx, retryAfter) || ctx.Err() != nil {
 			return fmt.Errorf("wait for the lock %s: %w", name, context.Cause(ctx))
 		}
 	}
@@ -73,7 +74,7 @@ func run(ctx context.Context, agent *client.Client, held api.Lock, tenure *lock.
 				}
 			}
 			wait := time.Duration(min(next, tenure.Next())-now()) * time.Millisecond
-			if !pause(renewals, min(max(wait, 0), lookEvery)) {
+			if !clock.Sleep(renewals, min(max(wait, 0), lookEvery)) {
 				return
 			}
 		}
@@ -95,7 +96,7 @@ func release(ctx context.Context, agent *client.Client, held api.Lock) {
 
 // renewFirst repeats the first renewal until it succeeds, and reports whether do may start.
 func renewFirst(ctx context.Context, agent *client.Client, held api.Lock, tenure *lock.Tenure) bool {
-	for !renew(ctx, agent, held, tenure) && tenure.Phase(now()) == lock.Pending && pause(ctx, retryAfter) {
+	for !renew(ctx, agent, held, tenure) && tenure.Phase(now()) == lock.Pending && clock.Sleep(ctx, retryAfter) {
 	}
 	return tenure.Phase(now()) == lock.Running
 }
@@ -114,15 +115,6 @@ func renew(ctx context.Context, agent *client.Client, held api.Lock, tenure *loc
 		tenure.Renewed(asked, now())
 	}
 	return err == nil
-}
-
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 var now = Now

@@ -13,6 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -34,7 +35,7 @@ func (o Options) persist(ctx context.Context, call func() error) error {
 		if !reported {
 			o.report(fmt.Errorf("%w; waiting", err))
 		}
-		if !pause(ctx, retryAfter) {
+		if !clock.Sleep(ctx, retryAfter) {
 			return err
 		}
 	}
@@ -107,7 +108,7 @@ func (o Options) inSession(ctx context.Context, agent *client.Client, use func(c
 // renew asks through any outage, until the session is lost or ctx ends.
 func (s *session) renew(ctx context.Context) {
 	ttl := time.Duration(s.TTLMS) * time.Millisecond
-	for wait := time.Duration(0); pause(ctx, wait); {
+	for wait := time.Duration(0); clock.Sleep(ctx, wait); {
 		asked := now()
 		try, cancel := context.WithTimeout(ctx, ttl/lock.RenewalsPerTTL)
 		_, err := s.agent.RenewLock(try, s.Name, s.Token)

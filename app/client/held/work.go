@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -117,7 +118,7 @@ func (s *session) awaitFresh(ctx context.Context) bool {
 func (s *session) awaitLapse(ctx context.Context) {
 	for {
 		left := time.Duration(int64(s.until(stopAt))-int64(now())) * time.Millisecond
-		if left <= 0 || !pause(ctx, min(left, lookEvery)) {
+		if left <= 0 || !clock.Sleep(ctx, min(left, lookEvery)) {
 			return
 		}
 	}

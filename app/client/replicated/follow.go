@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/sys/appstate"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // retryPause is the wait for an agent that is away or has no leader.
@@ -27,9 +28,7 @@ func persist(ctx context.Context, call func() error) error {
 		if !isPassing(err) {
 			return err
 		}
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, retryPause) {
 			return fmt.Errorf("%w: %w", ctx.Err(), err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 const (
@@ -178,9 +179,7 @@ func (o *Object) handOverRest(ctx context.Context) error {
 		if pause <= 0 && o.handOver(ctx, at, true) != nil {
 			pause = retryPause
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, pause) {
 			return ctx.Err()
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // replayVariable has NAME:NUMBER, with commas between several. It accepts the present code for the commands up
@@ -163,9 +164,7 @@ func (o *Object) askOthers(ctx context.Context, number uint64, whole bool, enoug
 		if enough(found) || time.Since(began) > patience {
 			return found, nil
 		}
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, retryPause) {
 			return found, ctx.Err()
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // The waits before a checkpoint is offered again to a cluster without room. Each offer may write to the cards.
@@ -74,11 +75,9 @@ func (o *Object) store(ctx context.Context) error {
 			pause = firstRoomPause
 			continue
 		}
-		select {
-		case <-time.After(pause):
-			pause = min(2*pause, lastRoomPause)
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, pause) {
 			return ctx.Err()
 		}
+		pause = min(2*pause, lastRoomPause)
 	}
 }

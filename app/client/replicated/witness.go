@@ -7,6 +7,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // Nobody hands over the outcome of a command from curl or from a program of release 96b4109, although reads and
@@ -118,9 +119,7 @@ func (o *Object) witnessAll(ctx context.Context) error {
 		if !o.witness(ctx) {
 			pause = retryPause
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, pause) {
 			return ctx.Err()
 		}
 	}

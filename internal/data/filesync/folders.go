@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 )
@@ -133,9 +133,6 @@ func retry(ctx context.Context, step func(context.Context) error) error {
 		if final || try == fetchTries || ctx.Err() != nil {
 			return err
 		}
-		select {
-		case <-time.After(fetchPause):
-		case <-ctx.Done():
-		}
+		clock.Sleep(ctx, fetchPause)
 	}
 }

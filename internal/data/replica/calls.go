@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // Agent is what replication needs of this device's agent. *client.Client implements it.
@@ -55,7 +56,7 @@ func insist[Answer any](ctx context.Context, agent Agent, name, topic, device st
 		if _, gone := Describe(ctx, agent, name, device); client.Code(gone) == api.CodeNoAnswer || ctx.Err() != nil {
 			return answer, err
 		}
-		pause(ctx, retryPause, nil)
+		clock.Sleep(ctx, retryPause)
 	}
 }
 
@@ -72,8 +73,7 @@ func untilRestart(ctx context.Context, agent Agent, name, device string, copies 
 
 func awaitRestart(ctx context.Context, agent Agent, name string, before DeviceCopy) error {
 	for {
-		pause(ctx, heartbeat, nil)
-		if ctx.Err() != nil {
+		if !clock.Sleep(ctx, heartbeat) {
 			return ctx.Err()
 		}
 		now, err := Describe(ctx, agent, name, before.Device)

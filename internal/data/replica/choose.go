@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -249,6 +250,6 @@ func (r *Replica) commitChoice(ctx context.Context, c choosing) error {
 		if ctx.Err() != nil {
 			return interrupted(r.Name, err)
 		}
-		pause(ctx, retryPause, nil)
+		clock.Sleep(ctx, retryPause)
 	}
 }

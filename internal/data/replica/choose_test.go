@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // restartingDevice starts a new process at each choice, which therefore gets no answer.
@@ -32,7 +33,7 @@ func (d *restartingDevice) CallProgram(ctx context.Context, _, topic, _ string, 
 		return json.Marshal(Description{Started: time.Unix(d.restarts.Load(), 0)})
 	}
 	d.restarts.Add(1)
-	pause(ctx, time.Minute, nil)
+	clock.Sleep(ctx, time.Minute)
 	return nil, errors.New("no answer")
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 const (
@@ -44,7 +45,7 @@ func (c *custody) run(ctx context.Context) {
 			c.Log("the program and its copies go on: %v", err)
 		}
 		if rest := min(custodyShare*time.Since(began), time.Minute); rest > custodyEvery {
-			pause(ctx, rest, nil)
+			clock.Sleep(ctx, rest)
 		} else {
 			c.tenure.rest(ctx, custodyEvery, nil)
 		}
@@ -121,10 +122,10 @@ func (c *custody) maintain(ctx context.Context, s *store.Store, v capture.Versio
 // keepScrubbing finds damage in the files that nothing else reads.
 func (t *tenure) keepScrubbing() {
 	for t.ctx.Err() == nil && !t.hasVersion() {
-		pause(t.ctx, capture.Interval, nil)
+		clock.Sleep(t.ctx, capture.Interval)
 	}
 	t.source.Verify(t.ctx)
-	for pause(t.ctx, rereadEvery, nil); t.ctx.Err() == nil; pause(t.ctx, rereadEvery, nil) {
+	for clock.Sleep(t.ctx, rereadEvery) {
 		t.source.Scrub(t.ctx)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -94,7 +95,7 @@ func fetchPage(ctx context.Context, agent Agent, name, device string, request pa
 		if !p.Later {
 			break
 		}
-		pause(ctx, time.Second, nil)
+		clock.Sleep(ctx, time.Second)
 	}
 	return p, p.err()
 }

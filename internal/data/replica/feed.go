@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/tick"
 )
 
@@ -126,7 +127,7 @@ func (t *tenure) relay(ctx context.Context, topic, device string, message []byte
 		if ctx.Err() != nil || client.Code(err) == api.CodeNoAnswer {
 			return answer, err
 		}
-		pause(ctx, retryPause, nil)
+		clock.Sleep(ctx, retryPause)
 	}
 }
 
@@ -163,7 +164,7 @@ func (t *tenure) send(ctx context.Context, device string, f *feed) {
 	case <-ctx.Done():
 	}
 	for f.Guest && source == t.source && t.lastingTrouble() != "" && ctx.Err() == nil {
-		pause(ctx, retryPause, nil) // a stale version must not pass for a backup
+		clock.Sleep(ctx, retryPause) // a stale version must not pass for a backup
 	}
 	for number := uint64(0); ctx.Err() == nil; {
 		var safe takeover.Version

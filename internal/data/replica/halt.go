@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // The commit of a choice takes the lock from the holder, which must then kill its program. So the chosen device first has
@@ -85,7 +86,7 @@ func (r *Replica) checkChoice(ctx context.Context, c choosing) error {
 // does not answer, as one of an earlier release.
 func (r *Replica) keepHalted(ctx context.Context, c choosing, stopped func()) {
 	var holder string // the last one that has answered
-	for heard := time.Now(); ctx.Err() == nil; pause(ctx, retryPause, nil) {
+	for heard := time.Now(); ctx.Err() == nil; clock.Sleep(ctx, retryPause) {
 		set, err := r.Agent.Data(ctx, r.Name, "")
 		var answer halted
 		if err == nil && displaces(c, set) {

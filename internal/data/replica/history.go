@@ -13,6 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // The last two digits of the ID of a saved state stand for its device.
@@ -94,7 +95,7 @@ func (r *Replica) keepTag(ctx context.Context) {
 		if tag, listed := freeTag(v.set.Device, copies); listed {
 			_ = r.visit(ctx, func(_ context.Context, s *store.Store) error { return s.SetTag(tag) }) // or a later write stores it
 		}
-		pause(ctx, heartbeat, nil)
+		clock.Sleep(ctx, heartbeat)
 	}
 }
 

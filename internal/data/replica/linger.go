@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // lingerPoll is the pause between two questions to a holder whether it stops.
@@ -14,7 +16,7 @@ const lingerPoll = 100 * time.Millisecond
 // the last version. grace is the time that the holder gets to begin its stop.
 func (r *Replica) Linger(ctx context.Context, grace time.Duration) {
 	r.update(func(v *view) { v.closing = true })
-	for began := time.Now(); ctx.Err() == nil; pause(ctx, lingerPoll, nil) {
+	for began := time.Now(); ctx.Err() == nil; clock.Sleep(ctx, lingerPoll) {
 		v, _ := r.look()
 		if !v.hasOtherHolder() || !slices.Contains(v.set.Current, v.set.Device) {
 			return

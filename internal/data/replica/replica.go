@@ -31,6 +31,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/storage"
 	"github.com/edgeraft/edgeraft/internal/sys/tick"
 )
@@ -255,7 +256,7 @@ func (r *Replica) watchSet(ctx context.Context, each func(api.DataSet)) {
 		set, err := r.Agent.Data(ctx, r.Name, tag)
 		if tag = set.Tag; err != nil {
 			r.update(func(v *view) { v.setError = err })
-			pause(ctx, retryPause, nil)
+			clock.Sleep(ctx, retryPause)
 		} else {
 			each(set)
 		}

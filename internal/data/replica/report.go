@@ -14,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/storage"
 )
@@ -51,7 +52,7 @@ func (r *Replica) keepReporting(ctx context.Context) {
 		} else {
 			idle(ctx, standbyReportEvery, changed)
 		}
-		pause(ctx, reportPause-time.Since(reported), nil)
+		clock.Sleep(ctx, reportPause-time.Since(reported))
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/sys/bulk"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 const (
@@ -174,7 +175,7 @@ func (r *Replica) askForStream(ctx context.Context, holder string) {
 func (r *Replica) showLife(ctx context.Context, holder string) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	slow := time.AfterFunc(heartbeat, func() {
-		for ; ctx.Err() == nil; pause(ctx, heartbeat, nil) {
+		for ; ctx.Err() == nil; clock.Sleep(ctx, heartbeat) {
 			r.askForStream(ctx, holder)
 		}
 	})

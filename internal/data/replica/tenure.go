@@ -16,6 +16,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 const (
@@ -282,7 +283,7 @@ func (t *tenure) keepSet() {
 	for t.ctx.Err() == nil {
 		change, needed := t.proposal()
 		if needed && t.commit(change) != nil {
-			pause(t.ctx, retryPause/2, nil)
+			clock.Sleep(t.ctx, retryPause/2)
 			continue
 		}
 		if len(change.Current) > 1 {
@@ -331,7 +332,7 @@ func (t *tenure) finish(ctx context.Context) (last store.Commit, shared bool) {
 		name = t.offer.Run
 	}
 	for began := time.Now(); err == nil && ctx.Err() == nil && t.awaits(current, name, time.Since(began)); {
-		pause(ctx, handPoll, nil)
+		clock.Sleep(ctx, handPoll)
 	}
 	t.locked(func() { t.tracker.Finish(name) })
 	t.wake()
@@ -343,7 +344,7 @@ func (t *tenure) finish(ctx context.Context) (last store.Commit, shared bool) {
 			}
 			return last, len(change.Current) > 1
 		}
-		pause(ctx, handPoll, nil)
+		clock.Sleep(ctx, handPoll)
 	}
 	return last, false
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/compat/undochain"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // A holder of release 96b4109 relies on the other devices for the blocks of its restore points that its program has
@@ -29,7 +30,7 @@ func (r *Replica) findBlocks(ctx context.Context, _ string, wants undochain.Want
 func (r *Replica) completeOlder(ctx context.Context) {
 	began := time.Now()
 	for rest := time.Second; ctx.Err() == nil; rest = min(2*rest, lastFetchPause) {
-		pause(ctx, max(rest, fetchShare*time.Since(began)), nil)
+		clock.Sleep(ctx, max(rest, fetchShare*time.Since(began)))
 		began = time.Now()
 		var wants undochain.Wants
 		err := r.visit(ctx, func(ctx context.Context, s *store.Store) (err error) {

@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 const (
@@ -111,7 +112,7 @@ func (s *Shutdowns) Announce(ctx context.Context) error {
 		if status.Cluster.Leader == "" && waited >= announceTimeout {
 			return nil
 		}
-		if !pause(ctx, shutdownPoll) {
+		if !clock.Sleep(ctx, shutdownPoll) {
 			return fmt.Errorf("wait for the services to stop: %w", ctx.Err())
 		}
 	}
@@ -128,7 +129,7 @@ func (s *Shutdowns) record(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		if !errors.Is(err, lock.ErrChanged) && !pause(ctx, shutdownPoll) {
+		if !errors.Is(err, lock.ErrChanged) && !clock.Sleep(ctx, shutdownPoll) {
 			return err
 		}
 	}
@@ -161,9 +162,9 @@ func (s *Shutdowns) Run(ctx context.Context) error {
 		cancel()
 		if err != nil { // the next round tries again
 			lacked = time.Time{}
-			pause(ctx, retryPause)
+			clock.Sleep(ctx, retryPause)
 		}
-		pause(ctx, shutdownPoll)
+		clock.Sleep(ctx, shutdownPoll)
 	}
 	return nil
 }
@@ -202,13 +203,3 @@ func (s *Shutdowns) change(ctx context.Context, next func(shutdown, []api.Member
 func (c *Catalog) ShutsDown() bool { return c.shutdown().Final }
 
 func (c *Catalog) shutdown() shutdown { return decodeShutdown(c.Locks.State().Setting(shutdownKey)) }
-
-// pause reports false if ctx has ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

@@ -8,6 +8,8 @@ import (
 	"iter"
 	"sync"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // maxRemembered limits the containers whose past is kept. When it is reached, all are forgotten.
@@ -161,10 +163,7 @@ func (p *Project) Watch(ctx context.Context, changed func()) {
 			// A dockerd that ends stops its containers, and nobody would start them again.
 			p.events.forget()
 		}
-		select {
-		case <-time.After(engineTimeout):
-		case <-ctx.Done():
-		}
+		clock.Sleep(ctx, engineTimeout)
 	}
 }
 

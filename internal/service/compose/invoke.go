@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 )
 
@@ -39,9 +40,7 @@ func whileAnswered(ctx context.Context, limit time.Duration, run func(context.Co
 // awaitSilence returns when dockerd hangs, or ctx ends.
 func awaitSilence(ctx context.Context) (err error) {
 	for silent := 0; silent < maxSilent; {
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, time.Second) {
 			return ctx.Err()
 		}
 		silent++

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/execwatch"
 )
 
@@ -52,10 +53,7 @@ func (l *Listener) commandsOf(ctx context.Context, open func() (programWatcher, 
 				err = l.listen(ctx, programs, commands)
 			}
 			l.set(nil, err)
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done():
-			}
+			clock.Sleep(ctx, pause)
 		}
 	}()
 	return commands

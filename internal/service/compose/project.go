@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -105,9 +106,7 @@ func (p *Project) upWithRetries(ctx context.Context, limit time.Duration, flags 
 			}
 			wasHealthy = true
 		}
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, retryPause) {
 			return err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 const (
@@ -84,9 +85,7 @@ func (c Cluster) Await(ctx context.Context, name string, reached func(api.Servic
 		} else if time.Since(sound) >= settleTime {
 			return c.explain(ctx, s, err)
 		}
-		select {
-		case <-time.After(poll):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, poll) {
 			if s.State == api.ServiceUnknown {
 				return s, fmt.Errorf("the command has ended without word from %s, and the cluster goes on with it; see: edgeraft service status %[1]s", name)
 			}

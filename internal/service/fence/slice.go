@@ -15,6 +15,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/silence"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // hierarchies has the places of systemd's control groups: cgroup v2, the hybrid layout, and cgroup v1.
@@ -141,9 +142,7 @@ func (s Slice) Kill() {
 func (s Slice) Clear(ctx context.Context) error {
 	for pause := firstKillPause; !s.Empty(); pause = min(2*pause, maxKillPause) {
 		s.Kill()
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, pause) {
 			return fmt.Errorf("the processes %v survive SIGKILL", s.Processes())
 		}
 	}

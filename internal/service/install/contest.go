@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // Side is a person's answer when a new standby has more data than the service.
@@ -132,10 +133,7 @@ func (d *Device) awaitVerdict(ctx context.Context, draft *draft, measured store.
 				return v, rival
 			}
 		}
-		select {
-		case <-time.After(verdictPoll):
-		case <-ctx.Done():
-		}
+		clock.Sleep(ctx, verdictPoll)
 	}
 	return pending, replica.DeviceCopy{}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // reclaimWait limits one wait for the lock, during which the supervisor would not see another holder.
@@ -163,7 +164,7 @@ func (s *supervisor) rejoin(ctx context.Context) {
 		}
 		err := s.reclaim(ctx)
 		for ; err != nil && !errors.Is(err, errPassedOver); err = s.reclaim(ctx) {
-			if pause(ctx, retryPause); ctx.Err() != nil {
+			if !clock.Sleep(ctx, retryPause) {
 				return
 			}
 		}

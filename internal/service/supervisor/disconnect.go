@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service/silence"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/knock"
 )
 
@@ -58,7 +59,7 @@ func (r *run) disconnect(ctx context.Context) {
 
 // awaitPeer reports whether a peer has answered the first knock, or later enough in a row, before ctx ends.
 func awaitPeer(ctx context.Context, answers func() bool) bool {
-	for missing := 1; ctx.Err() == nil; pause(ctx, knockEvery) {
+	for missing := 1; ctx.Err() == nil; clock.Sleep(ctx, knockEvery) {
 		if missing--; !answers() {
 			missing = knocksAfterOutage
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client/held"
 	"github.com/edgeraft/edgeraft/internal/service/silence"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 const (
@@ -124,7 +125,7 @@ func (r *run) endPause() {
 func (r *run) tendPause(ctx context.Context) {
 	go func() {
 		// The first round does not wait, because the outage has used up probes since the last renewal.
-		for ; ctx.Err() == nil; pause(ctx, tendEvery) {
+		for ; ctx.Err() == nil; clock.Sleep(ctx, tendEvery) {
 			_ = silence.PostponeKeepAlives(r.slice.Processes()) // Disconnect reports such errors
 		}
 	}()
@@ -141,7 +142,7 @@ func (r *run) tendPause(ctx context.Context) {
 
 // repeat calls do after each pause, until ctx ends.
 func repeat(ctx context.Context, every time.Duration, do func()) {
-	for pause(ctx, every); ctx.Err() == nil; pause(ctx, every) {
+	for clock.Sleep(ctx, every) {
 		do()
 	}
 }

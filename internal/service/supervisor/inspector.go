@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/conffile"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 	"github.com/edgeraft/edgeraft/internal/sys/tick"
 )
@@ -77,7 +78,7 @@ func (i *inspector) run(ctx context.Context) {
 		rested := time.Now().Add(inspectPause)
 		select {
 		case <-i.reinspect:
-			pause(ctx, time.Until(rested))
+			clock.Sleep(ctx, time.Until(rested))
 			drain(i.reinspect) // the next inspection also covers the events of that pause
 		case <-tick.Within(next):
 		case <-ctx.Done():

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // headStart is the time for which the other devices leave a service that has rested to its last holder, on which a
@@ -51,7 +52,7 @@ func (s *supervisor) followClaims(ctx context.Context) {
 	for tag := ""; ctx.Err() == nil; {
 		set, err := s.agent.Data(ctx, s.name, tag)
 		if err != nil {
-			pause(ctx, retryPause)
+			clock.Sleep(ctx, retryPause)
 			continue
 		}
 		tag = set.Tag

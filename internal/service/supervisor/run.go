@@ -13,6 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/service/silence"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -133,7 +134,7 @@ func (r *run) start(ctx context.Context) error {
 		logf("%v; the other parts keep running, and the next start is in %v", err, delay)
 		r.progress <- runner.Progress{Failing: true, Detail: err.Error()}
 		r.pausable.Store(r)
-		if pause(ctx, delay); ctx.Err() != nil {
+		if !clock.Sleep(ctx, delay) {
 			return ctx.Err()
 		}
 	}

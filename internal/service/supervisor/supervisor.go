@@ -24,6 +24,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/fetch"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/service/vip"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/idle"
 )
@@ -107,13 +108,6 @@ func drain(c chan struct{}) {
 	select {
 	case <-c:
 	default:
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
 	}
 }
 
@@ -220,7 +214,7 @@ func (s *supervisor) followOrders(ctx context.Context) {
 	for ctx.Err() == nil {
 		order, err := s.agent.Service(ctx, s.name, tag)
 		if err != nil {
-			pause(ctx, retryPause)
+			clock.Sleep(ctx, retryPause)
 			continue
 		}
 		if order.Tag != tag {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // Each restore passes through an empty or missing folder, on which no run can begin. If the quorum returns in that
@@ -45,7 +46,7 @@ func (d patientData) Take(ctx context.Context, token uint64, pinned bool) error 
 			return err
 		}
 		d.s.reporter.Set(api.ServiceStarting, "it was stopped, and a folder is empty or missing; after the restore it "+d.s.waitsFor(), token)
-		if pause(ctx, lookLater); ctx.Err() != nil {
+		if !clock.Sleep(ctx, lookLater) {
 			return ctx.Err()
 		}
 		d.s.judgeContainers(ctx)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/godbus/dbus/v5"
+
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 const (
@@ -61,10 +63,7 @@ func (u *Unit) FeedWatchdog(ctx context.Context) error {
 		if err := notifyAs(pid, "WATCHDOG=1"); err != nil {
 			return fmt.Errorf("reset the watchdog of %s: %w", u.Name, err)
 		}
-		select {
-		case <-time.After(every):
-		case <-ctx.Done():
-		}
+		clock.Sleep(ctx, every)
 	}
 	return nil
 }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/godbus/dbus/v5"
+
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 const (
@@ -178,9 +180,7 @@ func (m *Manager) await(ctx context.Context, unit string, fulfilled func(state) 
 		if fulfilled(s) {
 			return s, nil
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, pause) {
 			return s, ctx.Err()
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/godbus/dbus/v5"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 )
 
@@ -105,10 +106,7 @@ func (u *Unit) Stop(ctx context.Context) error {
 func (u *Unit) Watch(ctx context.Context, changed func()) {
 	for ctx.Err() == nil {
 		u.watch(ctx, changed)
-		select {
-		case <-time.After(watchPause):
-		case <-ctx.Done():
-		}
+		clock.Sleep(ctx, watchPause)
 	}
 }
 

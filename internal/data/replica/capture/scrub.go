@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 const (
@@ -68,10 +69,7 @@ func (s *Source) publishedEntry(p string) *tree.Entry {
 // rest keeps the work within its share of the time. It reports whether the scrub goes on.
 func (r *scrubber) rest(ctx context.Context) bool {
 	if worked := time.Since(r.rested); worked >= scrubBurst {
-		select {
-		case <-ctx.Done():
-		case <-time.After((r.share - 1) * worked):
-		}
+		clock.Sleep(ctx, (r.share-1)*worked)
 		r.rested = time.Now()
 	}
 	return ctx.Err() == nil
