@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
 
 // arrivalsRetry is the pause after an agent up to release 96b4109 has refused the stream of arrivals. It is
@@ -25,7 +26,7 @@ type arrivals struct {
 
 // subscribers are the calls of ServeProgram for one lock.
 type subscribers struct {
-	topics map[chan struct{}]string
+	topics map[wakeup.Signal]string
 	stop   context.CancelFunc // ends the stream
 }
 
@@ -37,11 +38,11 @@ func (c *Client) subscribe(name, topic string) (arrived <-chan struct{}, unsubsc
 	s := a.locks[name]
 	if s == nil {
 		ctx, stop := context.WithCancel(context.Background())
-		s = &subscribers{topics: map[chan struct{}]string{}, stop: stop}
+		s = &subscribers{topics: map[wakeup.Signal]string{}, stop: stop}
 		a.locks[name] = s
 		go c.followArrivals(ctx, name)
 	}
-	signal := make(chan struct{}, 1)
+	signal := wakeup.New()
 	s.topics[signal] = topic
 	return signal, func() {
 		a.mu.Lock()
@@ -64,10 +65,7 @@ func (a *arrivals) wake(name, topic string) {
 	}
 	for signal, wanted := range s.topics {
 		if topic == "" || topic == wanted {
-			select {
-			case signal <- struct{}{}:
-			default:
-			}
+			signal.Wake()
 		}
 	}
 }

@@ -105,7 +105,7 @@ func (t *absenceTask) look(ctx context.Context, owners []raft.NodeID, knocks *sy
 	t.doubts = f.Doubts
 	t.mu.Unlock()
 	if news {
-		t.agent.health.changed.wake()
+		t.agent.health.changed.Wake()
 	}
 	for _, id := range f.Hiccups {
 		d.log.Warn("a device seemed to be off, and is back; for a day its failover takes the whole TTL", "device", id)

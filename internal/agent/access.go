@@ -79,7 +79,7 @@ func (t *accessTask) reload() {
 	defer t.mu.Unlock()
 	t.outcomes = outcomes
 	t.served = maps.Clone(t.sockets)
-	t.agent.health.changed.wake()
+	t.agent.health.changed.Wake()
 }
 
 func (t *accessTask) apply(name string) error {

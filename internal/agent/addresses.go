@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/comms"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -36,7 +37,7 @@ const (
 // with wrong ones, discovery takes longer.
 type addressTask struct {
 	device *device
-	moved  wakeup // the addresses of this device have changed
+	moved  wakeup.Signal // the addresses of this device have changed
 
 	path    string
 	saved   comms.Book // the content of the file

@@ -21,6 +21,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/monitor/web"
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/internal/sys/storage"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
 
 // agent has the parts of a running agent. It answers the requests of the socket (app.Node) and of the
@@ -69,7 +70,7 @@ type agent struct {
 	absence *absenceTask
 	access  *accessTask
 	manager *managerTask
-	reopen  wakeup // ends the agent with errReopen
+	reopen  wakeup.Signal // ends the agent with errReopen
 }
 
 func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Opened) *agent {
@@ -104,7 +105,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.web = web.New(a, a.socket, logger)
 
 	a.device = &deviceTask{agent: a, invitations: make(chan seal.Key, 1), running: make(chan struct{}), ended: make(chan struct{})}
-	a.health = &healthTask{agent: a, changed: newWakeup()}
+	a.health = &healthTask{agent: a, changed: wakeup.New()}
 	a.locks.Contended = a.health.contended
 	a.lessor.Spared = a.health.spares
 	a.history = &historyTask{agent: a, members: make(chan []api.Member)}
@@ -113,7 +114,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.access = newAccessTask(a, o.grants)
 	a.paths = newPathTask(a)
 	a.manager = newManagerTask(a.progress, logger)
-	a.reopen = newWakeup()
+	a.reopen = wakeup.New()
 	return a
 }
 
@@ -121,7 +122,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 func (a *agent) keysChanged(c kv.Change) {
 	a.watchers.Publish(c)
 	if slices.ContainsFunc(c.Events, func(e kv.Event) bool { return e.Key == pageKey }) {
-		a.health.changed.wake() // it opens and closes the page
+		a.health.changed.Wake() // it opens and closes the page
 	}
 }
 

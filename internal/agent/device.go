@@ -20,6 +20,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/peercall"
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/internal/sys/release"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 	"github.com/edgeraft/edgeraft/internal/trust"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/server"
@@ -145,7 +146,7 @@ type device struct {
 	calls     *peercall.Endpoint
 	long      *longNotices
 
-	judge    wakeup        // has healthTask judge the status
+	judge    wakeup.Signal // has healthTask judge the status
 	reported server.Change // the last state that the server reported; used by Changed alone
 	view     view
 	notices  string // the newest that the server has; used by healthTask alone
@@ -158,7 +159,7 @@ func (a *agent) newDevice(invitation seal.Key) (*device, error) {
 		d.forgotten = a.forgotten
 	}
 	d.trust = d.newTrust(invitation)
-	d.addresses = &addressTask{device: d, moved: newWakeup()}
+	d.addresses = &addressTask{device: d, moved: wakeup.New()}
 	d.discovery = &discoveryTask{device: d}
 	d.long = newLongNotices(d)
 	post := func(to raft.NodeID, head, body []byte) <-chan bool { return d.comms.PostWithReceipt(to, head, body) }
@@ -210,7 +211,7 @@ func (a *agent) serverConfig(d *device) server.Config {
 		SnapshotLossy:  func() bool { return a.program.loss() != nil },
 		Session:        identity.NewRun(id.Key, id.Boot),
 		MadeRun:        func(r raft.Run) bool { return identity.IsRun(id.Key, r.Boot, r.Session) },
-		HealthChanged:  d.judge.wake,
+		HealthChanged:  d.judge.Wake,
 		SnapshotBytes:  a.cfg.Limits.LogBytes / snapshotShare,
 		DelaySnapshot:  a.app.Restoring,
 		ManualJoin:     a.cfg.Join == config.JoinManual,
@@ -245,7 +246,7 @@ func (d *device) Changed(c server.Change) {
 		d.long.keepOnly(c.Config)
 		d.log.Info("the configuration is", "cluster_id", c.Cluster, "members", len(c.Config.Members), "voters", c.Config.Voters())
 	}
-	d.judge.wake()
+	d.judge.Wake()
 	d.reported = c
 }
 

@@ -50,7 +50,7 @@ func (t *discoveryTask) run(ctx context.Context) error {
 func (t *discoveryTask) moved(ctx context.Context) {
 	d := t.device
 	d.comms.Moved()
-	d.addresses.moved.wake()
+	d.addresses.moved.Wake()
 	_ = d.server.Discovered(ctx, "") // it fails only during shutdown
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/server"
 )
@@ -31,9 +32,9 @@ const (
 // healthTask watches the status of this device, and passes each change to all parts that report it.
 type healthTask struct {
 	agent   *agent
-	changed wakeup     // the status may have changed
-	status  api.Status // of the last update
-	line    string     // that the service manager shows
+	changed wakeup.Signal // the status may have changed
+	status  api.Status    // of the last update
+	line    string        // that the service manager shows
 
 	wanted atomic.Pointer[map[string]bool] // health.Facts.WantedElsewhere of the last update
 	spared atomic.Pointer[[]string]        // the services that wait for their holder
@@ -84,7 +85,7 @@ func (t *healthTask) run(ctx context.Context) error {
 func (a *agent) watchLocks(ctx context.Context) error {
 	for {
 		changed := a.locks.State().Changed()
-		a.health.changed.wake()
+		a.health.changed.Wake()
 		select {
 		case <-changed:
 		case <-ctx.Done():

@@ -85,7 +85,7 @@ func (t *historyTask) update(ctx context.Context, f health.Facts) {
 			return // the next update tries again
 		}
 		t.leader = leader
-		a.health.changed.wake() // the status f is older than the barrier
+		a.health.changed.Wake() // the status f is older than the barrier
 		return
 	}
 	for _, m := range t.See(health.Labelled(f.Status), a.ClusterTime()) {

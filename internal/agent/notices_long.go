@@ -142,5 +142,5 @@ func (n *longNotices) fetch(ctx context.Context, from noticeSource) {
 	n.mu.Lock()
 	delete(n.fetching, from)
 	n.mu.Unlock()
-	n.device.judge.wake() // after a failure, its next read asks again
+	n.device.judge.Wake() // after a failure, its next read asks again
 }

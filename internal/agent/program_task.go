@@ -50,6 +50,6 @@ func (a *agent) tendProgram(ctx context.Context, d *device, f *health.Facts) {
 		p.tryStability(ctx, d.server)
 	}
 	if *a.program.traits() != *before {
-		a.health.changed.wake()
+		a.health.changed.Wake()
 	}
 }

@@ -36,7 +36,7 @@ func (a *agent) awaitReopen(ctx context.Context) error {
 // restartWith stops the device, closes the database, has change work on the files, and starts
 // another agent, also after an error. The socket answers the present request before it closes.
 func (a *agent) restartWith(ctx context.Context, change func() error) error {
-	defer a.reopen.wake()
+	defer a.reopen.Wake()
 	if err := a.device.stop(ctx); err != nil {
 		return fmt.Errorf("the device did not stop in time (is its disk stuck?), so nothing was changed: %w", raft.ErrStopped)
 	}

@@ -23,7 +23,7 @@ type services struct {
 func newServices(a *agent) *services {
 	s := &services{
 		catalog:  catalog.Catalog{Locks: a.locks, Require: a.requireLevel, Use: a.UseLevel},
-		programs: catalog.Programs{Changed: func() { a.health.changed.wake() }},
+		programs: catalog.Programs{Changed: func() { a.health.changed.Wake() }},
 		relay:    catalog.Relay{Self: a.opened.Identity.ID, Send: a.relayTo},
 	}
 	s.shutdowns.Catalog = &s.catalog

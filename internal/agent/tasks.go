@@ -19,16 +19,3 @@ func runTasks(ctx context.Context, tasks ...task) error {
 	}
 	return group.Wait()
 }
-
-// wakeup tells a task that something has changed. Several changes in a row may wake it once.
-type wakeup chan struct{}
-
-func newWakeup() wakeup { return make(wakeup, 1) }
-
-// wake never blocks.
-func (w wakeup) wake() {
-	select {
-	case w <- struct{}{}:
-	default:
-	}
-}

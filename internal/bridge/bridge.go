@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
 
@@ -40,9 +41,9 @@ type Bridge struct {
 	cfg     Config
 	topics  topics
 	agent   *client.Client
-	terms   chan *term // capacity 1: the newest; nil while this device does not lead
-	role    role       // used by Update alone
-	cutOff  signal     // a login at the broker has failed
+	terms   chan *term    // capacity 1: the newest; nil while this device does not lead
+	role    role          // used by Update alone
+	cutOff  wakeup.Signal // a login at the broker has failed
 	trouble trouble
 	losses  losses
 	tally   tally
@@ -50,7 +51,7 @@ type Bridge struct {
 
 // New returns a Bridge that waits for Update.
 func New(cfg Config) *Bridge {
-	return &Bridge{cfg: cfg, topics: topics{cfg.Cluster}, agent: client.New(cfg.Socket), terms: make(chan *term, 1), cutOff: newSignal()}
+	return &Bridge{cfg: cfg, topics: topics{cfg.Cluster}, agent: client.New(cfg.Socket), terms: make(chan *term, 1), cutOff: wakeup.New()}
 }
 
 // Update tells the bridge the status of this device. It never blocks. Only one goroutine may call it.
@@ -129,7 +130,7 @@ func (b *Bridge) connectAndServe(ctx context.Context, shared *mqttcomms.SharedCl
 	s := newSession(b, t)
 	var err error
 	if s.broker, err = shared.Connect(ctx, resume, s.receive); err != nil {
-		b.cutOff.set()
+		b.cutOff.Wake()
 		return err
 	}
 	err = s.serve(ctx)

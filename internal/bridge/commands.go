@@ -114,6 +114,6 @@ func (s *session) publishCommand(ctx context.Context, e api.Event) error {
 	}
 	at.Previous = e.Index
 	s.setPosition(at)
-	s.advanced.set()
+	s.advanced.Wake()
 	return nil
 }

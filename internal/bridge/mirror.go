@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
 
@@ -24,9 +25,9 @@ const unknownSum = 0
 // mirror knows what the broker has retained below kv/. A subscription makes the broker list its retained
 // messages, at any later time and in any order. So each method is right wherever the listing stands.
 type mirror struct {
-	disturbed signal // a topic may differ from its key
-	arrived   signal // a message of a listing has arrived
-	complete  signal // the last awaited topic has arrived
+	disturbed wakeup.Signal // a topic may differ from its key
+	arrived   wakeup.Signal // a message of a listing has arrived
+	complete  wakeup.Signal // the last awaited topic has arrived
 	seed      maphash.Seed
 
 	mu      sync.Mutex
@@ -47,7 +48,7 @@ type retained struct {
 
 func newMirror() *mirror {
 	return &mirror{
-		disturbed: newSignal(), arrived: newSignal(), complete: newSignal(), seed: maphash.MakeSeed(),
+		disturbed: wakeup.New(), arrived: wakeup.New(), complete: wakeup.New(), seed: maphash.MakeSeed(),
 		topics: map[string]retained{}, strayed: map[uint64]bool{},
 	}
 }
@@ -61,7 +62,7 @@ func (m *mirror) found(message *mqttcomms.Message) {
 	r, known := m.topics[message.Topic]
 	sum := uint64(unknownSum)
 	if message.Retain {
-		m.arrived.set()
+		m.arrived.Wake()
 		m.stopAwaiting(&r)
 	}
 	if message.Retain && !message.Cut && message.Expiry == 0 { // a key does not expire
@@ -76,10 +77,10 @@ func (m *mirror) found(message *mqttcomms.Message) {
 		r = retained{sum: sum, listed: message.Retain}
 	case !known: // the bridge may have changed and cleared the topic since
 		r = retained{sum: unknownSum, listed: message.Retain}
-		m.disturbed.set()
+		m.disturbed.Wake()
 	case sum != r.sum || sum == unknownSum: // nothing tells which of the two messages the broker got last
 		r.sum = unknownSum
-		m.disturbed.set()
+		m.disturbed.Wake()
 	}
 	m.store(message.Topic, r)
 }
@@ -93,7 +94,7 @@ func (m *mirror) awaitAll() {
 		m.topics[topic] = r
 	}
 	m.awaited = len(m.topics)
-	m.complete.take()
+	m.complete.Take()
 }
 
 // stopAwaiting needs the lock.
@@ -104,7 +105,7 @@ func (m *mirror) stopAwaiting(r *retained) {
 	r.awaited = false
 	m.awaited--
 	if m.awaited == 0 {
-		m.complete.set()
+		m.complete.Wake()
 	}
 }
 
@@ -146,7 +147,7 @@ func (m *mirror) beginRound() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.round++
-	m.disturbed.take() // this round repairs it
+	m.disturbed.Take() // this round repairs it
 }
 
 // strays returns the topics without a key in this round, and whether a listing has added any of them for the first

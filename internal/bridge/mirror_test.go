@@ -36,7 +36,7 @@ func TestMirrorAtAnyTimeOfAListing(t *testing.T) {
 	} {
 		m := newMirror()
 		c.history(m)
-		disturbed := m.disturbed.take()
+		disturbed := m.disturbed.Take()
 		if differs := m.set("key", []byte("old")); differs != c.differs || disturbed != c.differs {
 			t.Errorf("%s: differs is %t, and disturbed %t", name, differs, disturbed)
 		}
@@ -50,11 +50,11 @@ func TestMirrorAwaitsEachTopicOnce(t *testing.T) {
 	m.awaitAll()
 	m.found(listed("old"))
 	m.found(listed("old"))
-	if m.unlisted() != 1 || m.complete.take() {
+	if m.unlisted() != 1 || m.complete.Take() {
 		t.Fatalf("after two copies of one topic, %d are missing", m.unlisted())
 	}
 	m.set("other", nil)
-	if m.unlisted() != 0 || !m.complete.take() {
+	if m.unlisted() != 0 || !m.complete.Take() {
 		t.Errorf("after the deletion of the other one, %d are missing", m.unlisted())
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
 
@@ -35,14 +36,14 @@ type session struct {
 	broker   *mqttcomms.Connection
 	mirror   *mirror
 	inbox    *inbox
-	heard    map[string]signal // by the topic of a probe: the broker has delivered a message from there
-	foreign  signal            // the position at the broker belongs to another cluster
-	inSync   chan bool         // whether the topics equal the keys
-	advanced signal            // a command was published
-	willSeen signal            // the broker has published the will of an earlier connection
+	heard    map[string]wakeup.Signal // by the topic of a probe: the broker has delivered a message from there
+	foreign  wakeup.Signal            // the position at the broker belongs to another cluster
+	inSync   chan bool                // whether the topics equal the keys
+	advanced wakeup.Signal            // a command was published
+	willSeen wakeup.Signal            // the broker has published the will of an earlier connection
 
-	positionListed  atomic.Bool // the broker has sent a retained position
-	positionArrived signal      // set with positionListed
+	positionListed  atomic.Bool   // the broker has sent a retained position
+	positionArrived wakeup.Signal // set with positionListed
 
 	wasOnline bool // set by announce
 
@@ -52,12 +53,12 @@ type session struct {
 
 func newSession(b *Bridge, t *term) *session {
 	s := &session{
-		Bridge: b, term: t, mirror: newMirror(), inbox: newInbox(), heard: map[string]signal{}, foreign: newSignal(),
-		inSync: make(chan bool), advanced: newSignal(), willSeen: newSignal(), positionArrived: newSignal(),
+		Bridge: b, term: t, mirror: newMirror(), inbox: newInbox(), heard: map[string]wakeup.Signal{}, foreign: wakeup.New(),
+		inSync: make(chan bool), advanced: wakeup.New(), willSeen: wakeup.New(), positionArrived: wakeup.New(),
 	}
 	own := []string{s.topics.of(echoPosition), s.topics.of(echoKeys), s.topics.of(echoCheck)}
 	for _, topic := range slices.Concat(own, s.requestProbes(requestLevels...), s.prefixProbes()) {
-		s.heard[topic] = newSignal()
+		s.heard[topic] = wakeup.New()
 	}
 	return s
 }
@@ -65,7 +66,7 @@ func newSession(b *Bridge, t *term) *session {
 // receive gets each message from the broker.
 func (s *session) receive(m *mqttcomms.Message) {
 	if heard, isProbed := s.heard[m.Topic]; isProbed {
-		heard.set()
+		heard.Wake()
 	}
 	switch level, _ := s.topics.split(m.Topic); level {
 	case levelKeys:
@@ -85,13 +86,13 @@ func (s *session) receiveOwn(m *mqttcomms.Message) {
 	switch m.Topic {
 	case s.topics.state():
 		if string(m.Payload) == api.BridgeOffline {
-			s.willSeen.set()
+			s.willSeen.Wake()
 		}
 	case s.topics.position():
 		s.receivePosition(m.Payload)
 		if m.Retain {
 			s.positionListed.Store(true)
-			s.positionArrived.set()
+			s.positionArrived.Wake()
 		}
 	}
 }
@@ -101,7 +102,7 @@ func (s *session) receivePosition(payload []byte) {
 	switch {
 	case json.Unmarshal(payload, &at) != nil || at.Cluster == "":
 	case at.Cluster != s.term.cluster:
-		s.foreign.set()
+		s.foreign.Wake()
 	default:
 		s.mu.Lock()
 		defer s.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
 
@@ -49,7 +50,7 @@ func (s *session) begin(ctx context.Context) error {
 			return err
 		}
 	}
-	if s.foreign.take() {
+	if s.foreign.Take() {
 		return errOtherCluster
 	}
 	s.adoptPosition()
@@ -78,7 +79,7 @@ func (s *session) awaitPosition(ctx context.Context, tries int, pause time.Durat
 		if err := s.subscribeToOwn(ctx); err != nil {
 			return false, err
 		}
-		if _, err := s.positionArrived.await(ctx, pause); err != nil {
+		if _, err := awaitSignal(ctx, s.positionArrived, pause); err != nil {
 			return false, err
 		}
 	}
@@ -114,19 +115,19 @@ func (s *session) listKeys(ctx context.Context, echo string, silence time.Durati
 // awaitBacklog waits for an echo, so that a slow link does not pass for a silent broker. It may take any time,
 // as long as topics arrive.
 func (s *session) awaitBacklog(ctx context.Context, echo string) error {
-	s.heard[echo].take()
+	s.heard[echo].Take()
 	for silent := 0; silent < maxProbes; silent++ {
 		if err := s.broker.Ping(ctx, echo); err != nil {
 			return err
 		}
-		heard, err := s.heard[echo].await(ctx, probeEvery)
+		heard, err := awaitSignal(ctx, s.heard[echo], probeEvery)
 		if err != nil {
 			return err
 		}
 		if heard {
 			return nil
 		}
-		if s.mirror.arrived.take() {
+		if s.mirror.arrived.Take() {
 			silent = 0
 		}
 	}
@@ -186,12 +187,12 @@ func repeat(ctx context.Context, pause time.Duration, step func(context.Context)
 // probe publishes to a topic until it is heard. Mosquitto accepts a forbidden subscription, so nothing
 // else tells. An empty retained message is no request, and leaves nothing behind.
 func (s *session) probe(ctx context.Context, topic string) error {
-	s.heard[topic].take()
+	s.heard[topic].Take()
 	for range maxProbes {
 		if err := s.broker.Publish(ctx, mqttcomms.Message{Topic: topic, Retain: true}); err != nil {
 			return err
 		}
-		done, err := s.heard[topic].await(ctx, probeEvery)
+		done, err := awaitSignal(ctx, s.heard[topic], probeEvery)
 		if err != nil {
 			return err
 		}
@@ -203,4 +204,16 @@ func (s *session) probe(ctx context.Context, topic string) error {
 		}
 	}
 	return fmt.Errorf("read %s: %w", topic, errDeaf)
+}
+
+// awaitSignal is Take with a time to wait.
+func awaitSignal(ctx context.Context, s wakeup.Signal, within time.Duration) (bool, error) {
+	select {
+	case <-s:
+		return true, nil
+	case <-time.After(within):
+		return false, nil
+	case <-ctx.Done():
+		return false, ctx.Err()
+	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -62,10 +63,10 @@ type event struct {
 // Keeper exchanges the state of a running device with the other members.
 type Keeper struct {
 	cfg       Config
-	transport Transport  // set by Connect
-	events    chan event // at most maxEvents
-	changed   wakeup     // the state is to be told to all members
-	unsaved   wakeup     // the state is to be stored; Run alone wakes and closes it
+	transport Transport     // set by Connect
+	events    chan event    // at most maxEvents
+	changed   wakeup.Signal // the state is to be told to all members
+	unsaved   wakeup.Signal // the state is to be stored; Run alone wakes and closes it
 
 	changing sync.Mutex // held while the state is replaced; taken before mu
 	saving   sync.Mutex // held while the state is stored, which a stuck disk can delay for long; taken before mu
@@ -77,20 +78,9 @@ type Keeper struct {
 	former  []raft.NodeID // the last that were removed since the start, at most maxBlocked
 }
 
-// wakeup tells a goroutine that something has changed. Several changes in a row may wake it once.
-type wakeup chan struct{}
-
-// wake never blocks.
-func (w wakeup) wake() {
-	select {
-	case w <- struct{}{}:
-	default:
-	}
-}
-
 // New returns the Keeper of a device, with the stored state. A damaged file does not stop the device.
 func New(c Config, invitation seal.Key) *Keeper {
-	k := &Keeper{cfg: c, events: make(chan event, maxEvents), changed: make(wakeup, 1), unsaved: make(wakeup, 1), inFile: invitation}
+	k := &Keeper{cfg: c, events: make(chan event, maxEvents), changed: wakeup.New(), unsaved: wakeup.New(), inFile: invitation}
 	var err error
 	if k.state, err = readFile(c.DataDir, invitation); err != nil {
 		c.Log.Error("the list of stolen devices is lost until another member sends it, and so are the times at which members joined",
@@ -166,7 +156,7 @@ func (k *Keeper) SetMembers(c *raft.Configuration) {
 		}
 	}
 	k.members = ids
-	k.changed.wake()
+	k.changed.Wake()
 }
 
 // known returns the devices that are members, or were lately.
@@ -197,7 +187,7 @@ func (k *Keeper) replace(next func(state) state) error {
 		err = k.transport.SetInvitation(now.Invitation.Text())
 		k.cfg.Log.Info("the invitation was replaced", "invitation_id", now.Invitation.ID())
 	}
-	k.changed.wake()
+	k.changed.Wake()
 	return err
 }
 
@@ -240,7 +230,7 @@ func (k *Keeper) recordMembers() {
 	joined := joinTimes(k.state.Joined, k.members, k.cfg.Self, now)
 	if !maps.Equal(joined, k.state.Joined) {
 		k.state.Joined = joined
-		k.unsaved.wake()
+		k.unsaved.Wake()
 	}
 }
 
@@ -257,7 +247,7 @@ func (k *Keeper) take(e event) {
 		if err := k.replace(func(s state) state { return s.learn(theirs, known) }); err != nil {
 			k.cfg.Log.Error("the new invitation of a member cannot be used", "from", e.from, "error", err)
 		}
-		k.unsaved.wake()
+		k.unsaved.Wake()
 	}
 	if e.report[0] == kindReport && !k.current().equal(theirs) {
 		k.tell(e.from, kindAnswer)

@@ -75,8 +75,8 @@ func (t *tenure) standingOf(device string) standing {
 		t.approach = approach{device: device, began: now}
 		f.settle = true
 		f.settled = false
-		signal(f.hurry)
-		signal(t.hurry)
+		f.hurry.Wake()
+		t.hurry.Wake()
 	}
 	t.approach.asked = now
 	lag, _ := t.tracker.Behind(device, now) // without a version it is endless

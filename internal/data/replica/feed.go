@@ -14,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/tick"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
 
 // wornInterval is the time between two versions for a device that writes too much. A longer one saves
@@ -54,7 +55,7 @@ type feed struct {
 	gauge gauge
 	// settle asks the sender for a checkpoint on the standby. settled says that a version has followed it.
 	settle, settled bool
-	hurry           chan struct{}
+	hurry           wakeup.Signal
 }
 
 func (r *Replica) follow(_ context.Context, from string, request following) (followed, error) {
@@ -107,7 +108,7 @@ func (t *tenure) feed(id feedID, request following) error {
 		t.wake()
 	}
 	ctx, stop := context.WithCancel(t.ctx)
-	f := &feed{following: request, stop: stop, heard: time.Now(), hurry: make(chan struct{}, 1)}
+	f := &feed{following: request, stop: stop, heard: time.Now(), hurry: wakeup.New()}
 	t.feeds[id] = f
 	t.tasks.Go(func() {
 		defer stop()
@@ -158,7 +159,7 @@ func (t *tenure) send(ctx context.Context, device string, f *feed) {
 		sender.Suspects = func() []string { return t.suspectsFor(device) }
 		sender.Describe = func(p string) string { return t.describeFile(ctx, p) }
 	}
-	signal(t.hurry) // the last version may not be durable
+	t.hurry.Wake() // the last version may not be durable
 	select {
 	case <-sender.Cursor.Ready():
 	case <-ctx.Done():

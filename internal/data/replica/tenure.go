@@ -17,6 +17,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
 
 const (
@@ -43,8 +44,8 @@ type tenure struct {
 	began   time.Time
 	source  *capture.Source
 	folders *tree.Folders
-	revise  chan struct{} // the set may need a change
-	hurry   chan struct{} // somebody waits for the next version
+	revise  wakeup.Signal // the set may need a change
+	hurry   wakeup.Signal // somebody waits for the next version
 
 	ctx         context.Context // of the tasks
 	stop        context.CancelFunc
@@ -88,9 +89,9 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 	base := s.Copy().Version
 	now := time.Now()
 	t := &tenure{
-		Config: r.Config, began: now, accepted: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: make(chan struct{}, 1),
+		Config: r.Config, began: now, accepted: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: wakeup.New(),
 		offer: stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape(), Starts: s.AddStart(token)},
-		hurry: make(chan struct{}, 1), folders: s.Folders(), extent: s.Extent(), confirmed: map[string]uint64{},
+		hurry: wakeup.New(), folders: s.Folders(), extent: s.Extent(), confirmed: map[string]uint64{},
 		visit: r.visit, stirred: make(chan struct{}),
 	}
 	for _, p := range found.Lost {
@@ -135,14 +136,7 @@ func (t *tenure) locked(do func()) {
 	do()
 }
 
-func (t *tenure) wake() { signal(t.revise) }
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func (t *tenure) wake() { t.revise.Wake() }
 
 func (t *tenure) overdue() bool {
 	t.mu.Lock()
@@ -323,7 +317,7 @@ func (t *tenure) finish(ctx context.Context) (last store.Commit, shared bool) {
 	}
 	t.locked(func() {
 		for _, f := range t.feeds {
-			signal(f.hurry)
+			f.hurry.Wake()
 		}
 	})
 	name := t.offer.Name(v)

@@ -145,7 +145,7 @@ func (f *Follower) run() {
 		select {
 		case <-f.stop:
 			return
-		case <-f.watch.wake:
+		case <-f.watch.changed:
 			woken = time.Now()
 		case <-time.After(pause):
 			if !busy && f.isIdle() {
@@ -344,7 +344,7 @@ func (f *Follower) pin() error {
 			return err
 		}
 	}
-	f.watch.signal() // for a look that changes the locks
+	f.watch.changed.Wake() // for a look that changes the locks
 	return ErrBusy
 }
 

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
 
 // Group has the Followers of one program. They share an inotify instance, which the first one opens. The zero
@@ -29,14 +31,7 @@ type Group struct {
 type watch struct {
 	db, wal int // watch descriptors
 	writes  writes
-	wake    chan struct{}
-}
-
-func (w *watch) signal() {
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	changed wakeup.Signal
 }
 
 // SetLocking says whether the Followers may share SQLite's read locks. Without them a Follower cannot hinder
@@ -46,7 +41,7 @@ func (g *Group) SetLocking(locking bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, w := range g.watches {
-		w.signal()
+		w.changed.Wake()
 	}
 }
 
@@ -100,7 +95,7 @@ func (g *Group) add(db, wal *os.File) (*watch, error) {
 	if err := g.open(); err != nil {
 		return nil, err
 	}
-	w := &watch{wake: make(chan struct{}, 1)}
+	w := &watch{changed: wakeup.New()}
 	var err error
 	if w.db, err = g.addFile(db, w); err != nil {
 		return nil, err
@@ -186,7 +181,7 @@ func (g *Group) note(descriptor int, mask uint32) {
 	case mask&unix.IN_CLOSE_WRITE != 0:
 		w.writes.databaseClosed()
 	}
-	w.signal()
+	w.changed.Wake()
 }
 
 func (g *Group) loseEvents() {

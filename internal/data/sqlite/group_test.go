@@ -27,7 +27,7 @@ func TestWriteWakesAndCounts(t *testing.T) {
 		if _, err := file.WriteString("x"); err != nil {
 			t.Fatal(err)
 		}
-		<-w.wake
+		<-w.changed
 	}
 	if got, want := g.writesOf(w), (writes{wal: 2, database: 1, walAtDatabase: 1, unclosed: true}); got != want {
 		t.Errorf("the writes are %+v, want %+v", got, want)

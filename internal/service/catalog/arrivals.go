@@ -3,11 +3,13 @@ package catalog
 import (
 	"context"
 	"slices"
+
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
 
 // Arrivals implements app.Arrivals. Like Next, it shows that the wrapper is present.
 func (r *Relay) Arrivals(ctx context.Context, name string, tell func(topics []string) error) error {
-	s := &server{name: name, listens: true, arrived: make(chan struct{}, 1)}
+	s := &server{name: name, listens: true, arrived: wakeup.New()}
 	defer r.register(s)()
 	for {
 		if err := tell(r.unserved(name)); err != nil {
@@ -50,7 +52,7 @@ func (r *Relay) announce(name, topic string) {
 	}
 	for s := range r.servers {
 		if s.listens && s.name == name {
-			s.wake()
+			s.arrived.Wake()
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/sys/bulk"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -39,17 +40,10 @@ type Relay struct {
 type server struct {
 	name, topic string
 	listens     bool // it is a call of Arrivals, and has no topic
-	arrived     chan struct{}
+	arrived     wakeup.Signal
 }
 
 func (s *server) serves(c *call) bool { return !s.listens && s.name == c.name && s.topic == c.topic }
-
-func (s *server) wake() {
-	select {
-	case s.arrived <- struct{}{}:
-	default:
-	}
-}
 
 type call struct {
 	number      uint64
@@ -130,7 +124,7 @@ func (r *Relay) add(c *call) {
 	r.calls = append(r.calls, c)
 	for s := range r.servers {
 		if s.serves(c) {
-			s.wake()
+			s.arrived.Wake()
 		}
 	}
 	r.announce(c.name, c.topic)
@@ -144,7 +138,7 @@ func (r *Relay) remove(c *call) {
 
 // Next implements app.Relay.
 func (r *Relay) Next(ctx context.Context, name, topic string) (number uint64, from raft.NodeID, request []byte, err error) {
-	s := &server{name: name, topic: topic, arrived: make(chan struct{}, 1)}
+	s := &server{name: name, topic: topic, arrived: wakeup.New()}
 	defer r.register(s)()
 	for ctx.Err() == nil {
 		if c := r.fetch(name, topic); c != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
 
 // reportPause is the least time between two calls with the same report.
@@ -20,7 +21,7 @@ const reportPause = 250 * time.Millisecond
 type Reporter struct {
 	agent *client.Client
 	name  string
-	moves chan struct{} // the lock is to move, so the driver should not wait for its next renewal
+	moves wakeup.Signal // the lock is to move, so the driver should not wait for its next renewal
 	stop  context.CancelFunc
 	ended chan struct{}
 
@@ -33,7 +34,7 @@ type Reporter struct {
 func NewReporter(agent *client.Client, name string, restart bool) *Reporter {
 	ctx, stop := context.WithCancel(context.Background())
 	r := &Reporter{
-		agent: agent, name: name, moves: make(chan struct{}, 1), stop: stop, ended: make(chan struct{}),
+		agent: agent, name: name, moves: wakeup.New(), stop: stop, ended: make(chan struct{}),
 		report: api.ProgramReport{Restart: restart}, interrupt: func() {},
 	}
 	go r.run(ctx)
@@ -67,12 +68,7 @@ func (r *Reporter) Update(change func(*api.ProgramReport)) {
 }
 
 // RenewNow makes the holder of the lock renew it at once, and so learn of a move or of a change of its options.
-func (r *Reporter) RenewNow() {
-	select {
-	case r.moves <- struct{}{}:
-	default:
-	}
-}
+func (r *Reporter) RenewNow() { r.moves.Wake() }
 
 // Holds reports whether this device has the lock.
 func (r *Reporter) Holds() bool {

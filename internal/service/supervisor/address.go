@@ -58,7 +58,7 @@ func (s *supervisor) noteAddress(reason error) {
 	} else {
 		s.addressLack.Store(&reason)
 	}
-	wake(s.reinspect)
+	s.reinspect.Wake()
 }
 
 // tendAddress returns the reason why this device cannot hold the virtual IP. A holder that is in another

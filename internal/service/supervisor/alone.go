@@ -90,7 +90,7 @@ func (s *supervisor) moveLone(to lonePhase, from ...lonePhase) {
 	s.lone.move(to, from...)
 	s.reporter.Update(func(r *api.ProgramReport) { r.Alone = s.lone.held().Token != 0 })
 	s.reporter.RenewNow()
-	wake(s.replan)
+	s.replan.Wake()
 }
 
 // refuseAlone returns the reason why a device must not run a service alone. locks are those that its agent knows.
@@ -130,7 +130,7 @@ func (s *supervisor) serveForcePin(ctx context.Context, from string, request []b
 	err = s.last.change(func(*lastHold) *lastHold { return &lastHold{storedPin: last.storedPin, Forced: true} })
 	if phase, _ := s.lone.get(); phase == notAlone {
 		s.lone.begin(last.storedPin)
-		wake(s.forced)
+		s.forced.Wake()
 	}
 	s.moveLone(alone, listening)
 	if err != nil {
@@ -146,7 +146,7 @@ func (s *supervisor) resumeAlone(survives bool) {
 		return
 	}
 	s.lone.begin(last.storedPin)
-	wake(s.forced)
+	s.forced.Wake()
 	if survives {
 		s.moveLone(alone, listening)
 		return
@@ -176,7 +176,7 @@ func (s *supervisor) rejoin(ctx context.Context) {
 			logf("%v", err)
 		}
 		s.moveLone(rejoined, listening, alone)
-		wake(s.renote)
+		s.renote.Wake()
 	}
 }
 

@@ -47,6 +47,6 @@ func (c *crossings) prove(all []profile.Crossing) error {
 // serveTestPassed answers service.TopicTestPassed.
 func (i *inspector) serveTestPassed(context.Context, string, []byte) ([]byte, error) {
 	i.reference.crossings.passed.Store(true)
-	wake(i.reinspect)
+	i.reinspect.Wake()
 	return nil, nil
 }

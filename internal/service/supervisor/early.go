@@ -136,8 +136,8 @@ func (s *supervisor) keepForRun(ctx context.Context, early earlyStart, o outside
 	}
 	early.ordered = o.heard && err == nil
 	s.project.early.Store(&early)
-	wake(s.hurry)
-	wake(s.replan)
+	s.hurry.Wake()
+	s.replan.Wake()
 	return err
 }
 

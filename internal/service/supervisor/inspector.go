@@ -79,7 +79,7 @@ func (i *inspector) run(ctx context.Context) {
 		select {
 		case <-i.reinspect:
 			clock.Sleep(ctx, time.Until(rested))
-			drain(i.reinspect) // the next inspection also covers the events of that pause
+			i.reinspect.Take() // the next inspection also covers the events of that pause
 		case <-tick.Within(next):
 		case <-ctx.Done():
 		}
@@ -179,7 +179,7 @@ func (i *inspector) publish(ctx context.Context, o observation) readiness {
 		r.Differs = v.differs
 		r.Warnings = warnings
 	})
-	wake(i.replan)
+	i.replan.Wake()
 	return v
 }
 

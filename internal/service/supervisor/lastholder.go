@@ -73,7 +73,7 @@ func (s *supervisor) noteSuccessor(token uint64) {
 	if own := s.ranUnder.Load(); token > own {
 		s.ranUnder.CompareAndSwap(own, 0)
 		s.noteStored(s.wait.Store(nil))
-		wake(s.reinspect)
+		s.reinspect.Wake()
 	}
 }
 

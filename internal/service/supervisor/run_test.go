@@ -138,7 +138,7 @@ func (r *rig) after(d time.Duration, change func()) {
 	r.mu.Lock()
 	change()
 	r.mu.Unlock()
-	wake(r.changed)
+	r.changed.Wake()
 	<-time.After(d)
 	synctest.Wait()
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
 
 // The parts of a project that a person has stopped stay down for as long as the service stays on this device. The project
@@ -21,12 +22,12 @@ func (p *project) Watch(ctx context.Context, changed func()) {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	commands := p.listener.Commands(ctx)
-	heard := make(chan struct{}, 1)
+	heard := wakeup.New()
 	tasks.Go(func() {
 		defer close(heard)
 		for typed := range commands {
 			if p.Load().Note(ctx, typed) {
-				wake(heard)
+				heard.Wake()
 			}
 		}
 	})

@@ -27,6 +27,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/idle"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
 
 const (
@@ -59,18 +60,18 @@ type supervisor struct {
 
 	order     atomic.Pointer[api.ServiceOrder] // nil before the first answer of the cluster
 	inspected atomic.Pointer[readiness]        // nil before the first inspection
-	reinspect chan struct{}
-	replan    chan struct{}
-	hurry     chan struct{} // the pause before a restart is to end
-	renote    chan struct{} // the holder may have changed
-	forced    chan struct{} // a forced pin has begun
+	reinspect wakeup.Signal
+	replan    wakeup.Signal
+	hurry     wakeup.Signal // the pause before a restart is to end
+	renote    wakeup.Signal // the holder may have changed
+	forced    wakeup.Signal // a forced pin has begun
 }
 
 func newSupervisor(w *workload) *supervisor {
 	s := &supervisor{
 		workload: w, name: w.accepted.Spec.Name, agent: client.New(w.accepted.Agent),
-		reinspect: make(chan struct{}, 1), replan: make(chan struct{}, 1), hurry: make(chan struct{}, 1),
-		renote: make(chan struct{}, 1), forced: make(chan struct{}, 1),
+		reinspect: wakeup.New(), replan: wakeup.New(), hurry: wakeup.New(),
+		renote: wakeup.New(), forced: wakeup.New(),
 	}
 	w.canMove = s.hasStandby
 	w.settle = s.settleContainers
@@ -83,7 +84,7 @@ func newSupervisor(w *workload) *supervisor {
 		w.project.order = s.order.Load
 		w.project.pinned = func() bool { return s.facts().pinned != nil }
 		w.project.heldLast = s.heldLast
-		w.project.changed = func() { wake(w.changed) }
+		w.project.changed = w.changed.Wake
 	}
 	return s
 }
@@ -95,20 +96,6 @@ func (s *supervisor) hasStandby(ctx context.Context) bool {
 	status, err := s.agent.Status(ctx)
 	found, _ := service.Find(status.Services, s.name)
 	return err == nil && !found.Pinned && service.HasStandby(found)
-}
-
-func wake(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
-func drain(c chan struct{}) {
-	select {
-	case <-c:
-	default:
-	}
 }
 
 func (s *supervisor) run(ctx context.Context) (err error) {
@@ -159,8 +146,8 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	for _, r := range s.resources {
 		tasks.Go(func() {
 			r.Watch(ctx, func() {
-				wake(s.changed)
-				wake(s.reinspect)
+				s.changed.Wake()
+				s.reinspect.Wake()
 				s.catchContainers(ctx)
 				s.tendGap(ctx)
 			})
@@ -168,7 +155,7 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	}
 
 	if survivor != nil {
-		wake(s.replan)
+		s.replan.Wake()
 		s.compete(ctx, s.survivor.Load().Spec, survivor)
 		s.survivor.Store(nil)
 	}
@@ -223,9 +210,9 @@ func (s *supervisor) followOrders(ctx context.Context) {
 			s.noteStartOrder(order.Spec)
 			s.order.Store(&order)
 			s.reporter.RenewNow()
-			wake(s.renote)
-			wake(s.reinspect)
-			wake(s.replan)
+			s.renote.Wake()
+			s.reinspect.Wake()
+			s.replan.Wake()
 		}
 	}
 }
@@ -328,7 +315,7 @@ func (s *supervisor) compete(ctx context.Context, spec service.Spec, survivor *r
 			case f.lone == rejoined:
 				stop(nil)
 			case !next.compete && f.handsOver() && s.data != nil && running.Err() == nil && !s.data.Approach(""):
-				time.AfterFunc(approachEvery, func() { wake(s.replan) })
+				time.AfterFunc(approachEvery, s.replan.Wake)
 			case !next.compete && !f.shutsDown():
 				stop(nil)
 			case next != p:

@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/fence"
 	"github.com/edgeraft/edgeraft/internal/service/silence"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
 
 // workload has the resources of a service on this device. It implements runner.Workload.
@@ -31,7 +32,7 @@ type workload struct {
 
 	quotes quotes
 
-	changed chan struct{} // a resource may have changed
+	changed wakeup.Signal // a resource may have changed
 	// canMove reports whether a standby would take the service over.
 	canMove func(context.Context) bool
 	// waits reports whether the service has --on-stop wait.
@@ -66,7 +67,7 @@ func openWorkload(name string) (*workload, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &workload{accepted: accepted, gate: fence.GateOf(name), slice: slice, changed: make(chan struct{}, 1)}
+	w := &workload{accepted: accepted, gate: fence.GateOf(name), slice: slice, changed: wakeup.New()}
 	w.wait = service.Root("").WaitFiles(name)
 	w.packets.gate, w.ungated = silence.OpenGate(string(slice))
 	manager := new(systemd.Manager)

@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
 
 // maxDoubts limits the blocks that wait for a second look. A sender reports further ones again.
@@ -13,7 +14,7 @@ const maxDoubts = 4096
 // Cursor follows the versions for one receiver, and may skip some. It belongs to one goroutine.
 type Cursor struct {
 	source *Source
-	ready  chan struct{}
+	ready  wakeup.Signal
 	path   string
 	file   *os.File // of path, or nil
 }
@@ -29,9 +30,9 @@ type doubt struct {
 func (s *Source) Subscribe() *Cursor {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := &Cursor{source: s, ready: make(chan struct{}, 1)}
+	c := &Cursor{source: s, ready: wakeup.New()}
 	if s.version.Number > 0 && s.durable {
-		c.wake()
+		c.ready.Wake()
 	}
 	s.cursors[c] = true
 	s.group.SetLocking(true)
@@ -45,13 +46,6 @@ func (c *Cursor) Close() {
 	defer c.source.mu.Unlock()
 	delete(c.source.cursors, c)
 	c.source.group.SetLocking(len(c.source.cursors) > 0)
-}
-
-func (c *Cursor) wake() {
-	select {
-	case c.ready <- struct{}{}:
-	default:
-	}
 }
 
 // Ready gets a value after each new version.

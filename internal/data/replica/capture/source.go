@@ -250,7 +250,7 @@ func (s *Source) Repeat() (Version, error) {
 func (s *Source) noteDurable() {
 	if !s.durable {
 		for c := range s.cursors {
-			c.wake()
+			c.ready.Wake()
 		}
 	}
 	s.durable = true
@@ -342,7 +342,7 @@ func (s *Source) publish(at time.Time, flushed int64) (_ Version, ok bool) {
 	}
 	if changed || !s.durable {
 		for c := range s.cursors {
-			c.wake()
+			c.ready.Wake()
 		}
 	}
 	s.durable = durable
