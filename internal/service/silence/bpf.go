@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The parts of union bpf_attr (bpf(2)) that a Gate needs. A library for this would not fit the ARMv6 binary.
+// The parts of union bpf_attr (bpf(2)) that a Gate needs. The loader of cilium/ebpf would not fit the ARMv6 binary.
 // Each 64-bit field is at a multiple of 8, so the layout is the same on 32-bit processors.
 type (
 	mapCreate struct{ kind, keySize, valueSize, entries uint32 }

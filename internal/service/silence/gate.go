@@ -7,6 +7,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/cilium/ebpf/asm"
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/raft"
@@ -107,10 +108,13 @@ func (g *Gate) load() (err error) {
 	}
 	var pins runtime.Pinner
 	defer pins.Unpin()
-	code := filter(g.deadline)
+	code, err := filter(g.deadline)
+	if err != nil {
+		return fmt.Errorf("assemble the BPF program: %w", err)
+	}
 	g.program, err = bpf(unix.BPF_PROG_LOAD, &programLoad{
 		kind: unix.BPF_PROG_TYPE_CGROUP_SKB, expectedAttach: unix.BPF_CGROUP_INET_EGRESS, name: gateName,
-		length: uint32(len(code)), code: address(&pins, &code[0]), licence: address(&pins, new(byte)),
+		length: uint32(len(code) / asm.InstructionSize), code: address(&pins, &code[0]), licence: address(&pins, new(byte)),
 	})
 	if err != nil {
 		return fmt.Errorf("load a BPF program, which needs Linux 5.8: %w", err)
