@@ -17,6 +17,7 @@ require (
 	github.com/hanwen/go-fuse/v2 v2.11.0
 	github.com/miekg/dns v1.1.73
 	github.com/mochi-mqtt/server/v2 v2.7.9
+	github.com/prometheus/procfs v0.22.0
 	github.com/tailscale/wireguard-go v0.0.0-20261204003109-5d2f71d36889
 	go.etcd.io/bbolt v1.5.0
 	go.uber.org/goleak v1.3.0

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/prometheus/procfs"
+
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -62,11 +64,15 @@ func (s Slice) writeAnnexed(name, value string) error {
 
 // ScopeOf returns the group with this name that contains a process, in the hierarchy of the slice.
 func (s Slice) ScopeOf(pid int, name string) (Slice, error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
+	process, err := procfs.NewProc(pid)
 	if err != nil {
 		return "", err
 	}
-	path, found := pathTo(string(text), name)
+	groups, err := process.Cgroups()
+	if err != nil {
+		return "", err
+	}
+	path, found := pathTo(groups, name)
 	if !found {
 		return "", fmt.Errorf("the process %d is not in the control group %s", pid, name)
 	}
@@ -74,12 +80,11 @@ func (s Slice) ScopeOf(pid int, name string) (Slice, error) {
 	return Slice(filepath.Join(root, path)), nil
 }
 
-// pathTo reads the lines "ID:CONTROLLERS:PATH" of cgroups(7). The process may be in a group below the named one.
-func pathTo(lines, name string) (path string, found bool) {
-	for line := range strings.Lines(lines) {
-		above, _, found := strings.Cut(line, "/"+name)
-		if fields := strings.SplitN(above, ":", 3); found && len(fields) == 3 {
-			return fields[2] + "/" + name, true
+// pathTo finds the named group among those of a process, which may be in a group below it.
+func pathTo(groups []procfs.Cgroup, name string) (path string, found bool) {
+	for _, group := range groups {
+		if above, _, found := strings.Cut(group.Path, "/"+name); found {
+			return above + "/" + name, true
 		}
 	}
 	return "", false

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/prometheus/procfs"
+
 	"github.com/edgeraft/edgeraft/app/client/held"
 )
 
@@ -60,14 +62,14 @@ func TestAnnexedGroupFollowsItsSlice(t *testing.T) {
 }
 
 func TestPathToAScope(t *testing.T) {
-	for lines, want := range map[string]string{
-		"0::/system.slice/docker-1.scope\n":                                 "/system.slice/docker-1.scope",
-		"0::/my.slice/docker-1.scope/init.scope\n":                          "/my.slice/docker-1.scope",
-		"2:cpu:/\n1:name=systemd:/system.slice/docker-1.scope\n0::/other\n": "/system.slice/docker-1.scope",
-		"0::/system.slice/docker-2.scope\n":                                 "",
+	for path, want := range map[string]string{
+		"/system.slice/docker-1.scope":        "/system.slice/docker-1.scope",
+		"/my.slice/docker-1.scope/init.scope": "/my.slice/docker-1.scope",
+		"/system.slice/docker-2.scope":        "",
 	} {
-		if got, _ := pathTo(lines, "docker-1.scope"); got != want {
-			t.Errorf("%q: %q, want %q", lines, got, want)
+		groups := []procfs.Cgroup{{Path: "/"}, {Path: path}, {Path: "/other"}}
+		if got, _ := pathTo(groups, "docker-1.scope"); got != want {
+			t.Errorf("%q: %q, want %q", path, got, want)
 		}
 	}
 }

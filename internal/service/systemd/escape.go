@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/prometheus/procfs"
+
 	"github.com/edgeraft/edgeraft/internal/service/profile"
 	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 	"github.com/edgeraft/edgeraft/internal/sys/proctree"
@@ -58,13 +60,21 @@ func readFenceable(p *properties, name string) fenceable {
 // family returns a process and its descendants.
 func family(main int) (all []profile.Process) {
 	_, notUnified := os.Stat("/sys/fs/cgroup/cgroup.controllers")
+	proc, err := procfs.NewDefaultFS()
+	if err != nil {
+		return nil
+	}
 	pids := append([]int{main}, proctree.CheckedDescendants(main)...)
 	for _, pid := range pids[:min(len(pids), maxProcesses)] {
-		groups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
-		name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
-		// A zombie has no command line, and cgroup v1 shows it in the top group.
-		if line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)); len(line) > 0 {
-			all = append(all, profile.Process{PID: pid, Command: strings.TrimSpace(string(name)), Group: systemdGroup(string(groups), notUnified == nil)})
+		process, err := proc.Proc(pid)
+		if err != nil {
+			continue // it has ended
+		}
+		groups, _ := process.Cgroups()
+		name, _ := process.Comm()
+		// A zombie has no command line, and cgroup v1 shows it in the top group. So that is read last.
+		if args, _ := process.CmdLine(); len(args) > 0 {
+			all = append(all, profile.Process{PID: pid, Command: name, Group: systemdGroup(groups, notUnified == nil)})
 		}
 	}
 	return all
@@ -72,14 +82,13 @@ func family(main int) (all []profile.Process) {
 
 // systemdGroup returns the control group in the hierarchy that systemd keeps (cgroups(7)). In a container
 // with cgroup v2, the list may also have the v1 hierarchy of the host.
-func systemdGroup(groups string, unified bool) string {
-	hierarchy := ":name=systemd:"
-	if unified {
-		hierarchy = "\n0::"
+func systemdGroup(groups []procfs.Cgroup, unified bool) string {
+	for _, group := range groups {
+		if (unified && group.HierarchyID == 0) || (!unified && slices.Contains(group.Controllers, "name=systemd")) {
+			return group.Path
+		}
 	}
-	_, rest, _ := strings.Cut("\n"+groups, hierarchy)
-	group, _, _ := strings.Cut(rest, "\n")
-	return group
+	return ""
 }
 
 // escape returns an error if processes of the unit leave its control group. root is "/" except in tests.

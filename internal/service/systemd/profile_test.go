@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/prometheus/procfs"
+
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
 	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
@@ -70,7 +72,7 @@ func TestProcessOutsideOfTheUnitEscapes(t *testing.T) {
 	if len(f.part.Processes) == 0 || f.part.Processes[0].PID != os.Getpid() {
 		t.Fatal(f.part.Processes)
 	}
-	const groups = "1:name=systemd:/host\n0::/user.slice/session-1.scope\n"
+	groups := []procfs.Cgroup{{HierarchyID: 1, Controllers: []string{"name=systemd"}, Path: "/host"}, {Path: "/user.slice/session-1.scope"}}
 	f.part.Processes[0].Group = systemdGroup(groups, true)
 	if f.group = "/system.slice/a.service"; !strings.Contains(f.escape("/").Error(), "runs in /user.slice/session-1.scope") {
 		t.Error(f.escape("/"))

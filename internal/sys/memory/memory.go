@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -20,25 +21,27 @@ func Limit() uint64 {
 	if unix.Sysinfo(&info) == nil {
 		limit = uint64(info.Totalram) * uint64(info.Unit)
 	}
-	groups, _ := os.ReadFile("/proc/self/cgroup") // a kernel may have none
-	return min(limit, groupLimit("/sys/fs/cgroup", string(groups)))
+	self, err := procfs.Self()
+	if err != nil {
+		return limit
+	}
+	groups, _ := self.Cgroups() // a kernel may have none
+	return min(limit, groupLimit("/sys/fs/cgroup", groups))
 }
 
-// groupLimit takes the lines of /proc/PID/cgroup: see cgroups(7).
-func groupLimit(mount, groups string) uint64 {
+// groupLimit returns the lowest limit of these groups and of all above them: see cgroups(7).
+func groupLimit(mount string, groups []procfs.Cgroup) uint64 {
 	limit := uint64(math.MaxUint64)
-	for line := range strings.Lines(groups) {
-		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
-		controllers, group, _ := strings.Cut(rest, ":")
+	for _, group := range groups {
 		root := mount
 		name := "memory.max"
-		if slices.Contains(strings.Split(controllers, ","), "memory") {
+		if slices.Contains(group.Controllers, "memory") {
 			root += "/memory"
 			name = "memory.limit_in_bytes"
-		} else if controllers != "" {
+		} else if len(group.Controllers) > 0 {
 			continue
 		}
-		for dir := path.Join(root, group); strings.HasPrefix(dir, root); dir = path.Dir(dir) {
+		for dir := path.Join(root, group.Path); strings.HasPrefix(dir, root); dir = path.Dir(dir) {
 			text, _ := os.ReadFile(path.Join(dir, name)) // like "max", a missing file is no number
 			if bytes, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64); err == nil {
 				limit = min(limit, bytes)

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/prometheus/procfs"
 )
 
 func TestGroupLimit(t *testing.T) {
@@ -17,9 +19,17 @@ func TestGroupLimit(t *testing.T) {
 			t.Fatal("cannot write", name)
 		}
 	}
-	for groups, want := range map[string]uint64{"0::/a/b/c\n": 1000, "5:cpu:/a\n4:memory:/old\n0::/\n": 500, "0::/other\n": math.MaxUint64, "": math.MaxUint64} {
-		if got := groupLimit(mount, groups); got != want {
-			t.Errorf("%q: %d, want %d", groups, got, want)
+	for _, c := range []struct {
+		groups []procfs.Cgroup
+		want   uint64
+	}{
+		{[]procfs.Cgroup{{Path: "/a/b/c"}}, 1000},
+		{[]procfs.Cgroup{{Controllers: []string{"cpu"}, Path: "/a"}, {Controllers: []string{"memory"}, Path: "/old"}, {Path: "/"}}, 500},
+		{[]procfs.Cgroup{{Path: "/other"}}, math.MaxUint64},
+		{nil, math.MaxUint64},
+	} {
+		if got := groupLimit(mount, c.groups); got != c.want {
+			t.Errorf("%v: %d, want %d", c.groups, got, c.want)
 		}
 	}
 }

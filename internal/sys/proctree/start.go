@@ -11,6 +11,7 @@ import (
 
 const (
 	// startField is the place of starttime among the fields of /proc/PID/stat that follow the name.
+	// procfs cannot read that file for a large 64-bit process from a 32-bit program.
 	startField = 19
 	// startUnit is USER_HZ, which is the same on all architectures that Go supports.
 	startUnit = 10 * time.Millisecond
