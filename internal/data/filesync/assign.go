@@ -17,16 +17,16 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 )
 
-// kinship is the evidence that a copy in the cluster belongs to a folder. The path alone does not
+// evidence is the evidence that a copy in the cluster belongs to a folder. The path alone does not
 // tell, because it may differ between devices, and not every head records it.
-type kinship int
+type evidence int
 
 const (
-	unrelated  kinship = iota // the copy belongs to another folder of this device
-	unclear                   // nothing speaks for it or against it
-	plausible                 // the content fits
-	remembered                // the folder has been in step with this copy
-	lastWriter                // the folder wrote the newest version
+	unrelated  evidence = iota // the copy belongs to another folder of this device
+	unclear                    // nothing speaks for it or against it
+	plausible                  // the content fits
+	remembered                 // the folder has been in step with this copy
+	lastWriter                 // the folder wrote the newest version
 	samePath
 )
 
@@ -40,7 +40,7 @@ func (f *Folders) assignCopies(ctx context.Context) error {
 	type pair struct {
 		folder *Locked
 		copy   *store
-		kin    kinship
+		kin    evidence
 	}
 	var pairs []pair
 	for _, l := range f.all {
@@ -48,7 +48,7 @@ func (f *Folders) assignCopies(ctx context.Context) error {
 			return err
 		}
 		for _, c := range copies {
-			kin, err := l.kinship(c, len(f.all) == 1 && len(copies) == 1)
+			kin, err := l.evidenceFor(c, len(f.all) == 1 && len(copies) == 1)
 			if err != nil {
 				return err
 			}
@@ -112,8 +112,8 @@ func (f *Folders) copies(ctx context.Context) (all []*store, err error) {
 	}
 }
 
-// kinship compares the folder with a copy. only is true if the lock has no other folder or copy.
-func (l *Locked) kinship(c *store, only bool) (kinship, error) {
+// evidenceFor compares the folder with a copy. only is true if the lock has no other folder or copy.
+func (l *Locked) evidenceFor(c *store, only bool) (evidence, error) {
 	h := c.last
 	if h.Dir == l.dir || (h.Dir == "" && c.name == l.lock+":"+l.dir) {
 		return samePath, nil

@@ -25,7 +25,7 @@ func (f Former) find(ctx context.Context) (dirs []string, err error) {
 	}
 	for _, l := range folders.all {
 		for _, c := range copies {
-			kin, err := l.kinship(c, len(f.Dirs) == 1 && len(copies) == 1)
+			kin, err := l.evidenceFor(c, len(f.Dirs) == 1 && len(copies) == 1)
 			if err != nil {
 				return nil, err
 			}

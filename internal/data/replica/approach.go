@@ -15,8 +15,8 @@ type approach struct {
 	began, asked time.Time
 }
 
-// standing is what the holder knows of a successor.
-type standing struct {
+// successorState is what the holder knows of a successor.
+type successorState struct {
 	waited    time.Duration // since the move was asked for
 	lag       time.Duration
 	settled   bool // it has replayed its journal meanwhile, and has packed its files
@@ -26,7 +26,7 @@ type standing struct {
 
 // near reports whether waiting would not shorten the downtime. A successor that falls too far behind leaves the
 // current set, which ends the move. maxLoss bounds the wait for one that neither does that nor catches up.
-func (s standing) near(maxLoss time.Duration) bool {
+func (s successorState) near(maxLoss time.Duration) bool {
 	caughtUp := s.lag <= min(s.waited, nearLag) && (s.settled || !s.reachable)
 	// Without versions it cannot catch up, but it gets the last one, if it has a stream.
 	return caughtUp || (!s.captured && s.reachable) || s.waited >= 2*maxLoss
@@ -39,7 +39,7 @@ func (r *Replica) Approach(device string) (near bool) {
 	if v.tenure != nil && device == "" {
 		device = v.tenure.likelySuccessor()
 	}
-	return v.tenure == nil || device == "" || v.tenure.standingOf(device).near(r.MaxLoss())
+	return v.tenure == nil || device == "" || v.tenure.successorStateOf(device).near(r.MaxLoss())
 }
 
 // likelySuccessor returns the current standby that catches up already, or else the one that lacks least. It
@@ -63,7 +63,7 @@ func (t *tenure) likelySuccessor() (successor string) {
 	return successor
 }
 
-func (t *tenure) standingOf(device string) standing {
+func (t *tenure) successorStateOf(device string) successorState {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := time.Now()
@@ -80,7 +80,7 @@ func (t *tenure) standingOf(device string) standing {
 	}
 	t.approach.asked = now
 	lag, _ := t.tracker.Behind(device, now) // without a version it is endless
-	return standing{
+	return successorState{
 		waited: now.Sub(t.approach.began), lag: lag, settled: f.settled,
 		reachable: !f.ended && now.Sub(f.heard) < silentFor,
 		captured:  t.trouble == nil || now.Sub(t.captured) < silentFor,

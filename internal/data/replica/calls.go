@@ -46,8 +46,8 @@ func call[Answer any](ctx context.Context, agent Agent, name, topic, device stri
 	return answer, err
 }
 
-// insist repeats a call whose work may take longer than the relay waits.
-func insist[Answer any](ctx context.Context, agent Agent, name, topic, device string, request any) (Answer, error) {
+// callWithRetry repeats a call whose work may take longer than the relay waits.
+func callWithRetry[Answer any](ctx context.Context, agent Agent, name, topic, device string, request any) (Answer, error) {
 	for {
 		answer, err := call[Answer](ctx, agent, name, topic, device, request)
 		if client.Code(err) != api.CodeNoAnswer {

@@ -49,8 +49,8 @@ func (t *tenure) rest(ctx context.Context, period time.Duration, wake <-chan str
 	}
 }
 
-// stir ends each long rest, unless the tenure is calm. It is called after each capture.
-func (t *tenure) stir() {
+// endLongRests ends each long rest, unless the tenure is calm. It is called after each capture.
+func (t *tenure) endLongRests() {
 	if t.isCalm() {
 		return
 	}

@@ -25,8 +25,8 @@ type Choice struct {
 	Force bool   `json:"force,omitempty"` // the copy need not be usable
 }
 
-// choosing may be repeated, and has no effect after a later choice.
-type choosing struct {
+// chooseRequest may be repeated, and has no effect after a later choice.
+type chooseRequest struct {
 	Choice
 	OldID string `json:"old_id"`
 	NewID string `json:"new_id"`
@@ -45,7 +45,7 @@ func Choose(ctx context.Context, agent Agent, name, device string, c Choice) err
 	}
 	calling, cancel := untilRestart(ctx, agent, name, device, copies)
 	defer cancel()
-	answer, err := insist[outcome](calling, agent, name, topicChoose, device, choosing{Choice: c, OldID: set.ID, NewID: nextID(set.ID, device, copies)})
+	answer, err := callWithRetry[outcome](calling, agent, name, topicChoose, device, chooseRequest{Choice: c, OldID: set.ID, NewID: nextID(set.ID, device, copies)})
 	if err != nil {
 		return interrupted(name, cmp.Or(context.Cause(calling), err))
 	}
@@ -86,7 +86,7 @@ func nextID(old, chosen string, copies []DeviceCopy) string {
 	return cmp.Or(tree.Lineage(old), rand.Text()) + "." + rand.Text()
 }
 
-func (r *Replica) choose(ctx context.Context, _ string, c choosing) (outcome, error) {
+func (r *Replica) choose(ctx context.Context, _ string, c chooseRequest) (outcome, error) {
 	for {
 		// The program may start here at any moment before the choice has the store.
 		if err := r.carryOut(ctx, c); !errors.Is(err, errHolding) {
@@ -100,7 +100,7 @@ var (
 	errRestoring       = errors.New("a person restores a saved state of the data")
 )
 
-func (r *Replica) carryOut(ctx context.Context, c choosing) error {
+func (r *Replica) carryOut(ctx context.Context, c chooseRequest) error {
 	set, err := r.Agent.Data(ctx, r.Name, "")
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func (r *Replica) carryOut(ctx context.Context, c choosing) error {
 }
 
 // putInPlace stores the intent, commits it, and applies it.
-func (r *Replica) putInPlace(ctx context.Context, c choosing, set api.DataSet) error {
+func (r *Replica) putInPlace(ctx context.Context, c chooseRequest, set api.DataSet) error {
 	var refusal error
 	var committed bool
 	commit := func() error {
@@ -136,7 +136,7 @@ func (r *Replica) putInPlace(ctx context.Context, c choosing, set api.DataSet) e
 		committed = true
 		return nil
 	}
-	err := r.seize(ctx, func(s *store.Store) (err error) {
+	err := r.withStorePreempting(ctx, func(s *store.Store) (err error) {
 		if c.Point != 0 && r.hasProcess() {
 			refusal = errors.New("the program is about to start there; try again")
 			return nil
@@ -151,7 +151,7 @@ func (r *Replica) putInPlace(ctx context.Context, c choosing, set api.DataSet) e
 			}
 		}
 		intent := intentOf(c, set)
-		if err := s.Intend(intent); err != nil {
+		if err := s.RecordIntent(intent); err != nil {
 			return err
 		}
 		return apply(ctx, s, intent, commit)
@@ -190,7 +190,7 @@ func refuseDamage(ctx context.Context, s *store.Store) (refusal, err error) {
 	if found.Damaged == "" || !found.Certain {
 		return nil, nil
 	}
-	return fmt.Errorf("the card has damaged %s; try again after the repair", s.Folders().Abs(found.Damaged)), s.Spoil(found.Damaged)
+	return fmt.Errorf("the card has damaged %s; try again after the repair", s.Folders().Abs(found.Damaged)), s.MarkCorrupt(found.Damaged)
 }
 
 // confirm is the choice of the data on which the program runs, as it is on the card.
@@ -217,7 +217,7 @@ func (t *tenure) confirm(force bool) error {
 func (r *Replica) stopFor(ctx context.Context, t *tenure, number uint64) (resume func(), err error) {
 	done := make(chan struct{})
 	resume = func() { close(done) }
-	if err := r.visit(ctx, func(ctx context.Context, s *store.Store) error { return s.Restorable(ctx, number) }); err != nil {
+	if err := r.withStoreMetadata(ctx, func(ctx context.Context, s *store.Store) error { return s.Restorable(ctx, number) }); err != nil {
 		return resume, err
 	}
 	t.locked(func() {
@@ -230,7 +230,7 @@ func (r *Replica) stopFor(ctx context.Context, t *tenure, number uint64) (resume
 	return resume, ctx.Err()
 }
 
-func (r *Replica) commitChoice(ctx context.Context, c choosing) error {
+func (r *Replica) commitChoice(ctx context.Context, c chooseRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, chooseTimeout)
 	defer cancel()
 	for {

@@ -55,7 +55,7 @@ type Description struct {
 	Looking  bool             `json:"looking,omitempty"`  // it still compares its folders, so the question should be repeated
 }
 
-type question struct {
+type describeRequest struct {
 	Points bool `json:"points,omitempty"`
 	// Broken asks for the points also of a device whose store cannot be opened.
 	Broken bool `json:"broken,omitempty"`
@@ -71,13 +71,13 @@ type question struct {
 func Describe(ctx context.Context, agent Agent, name, device string) (Description, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	d, err := call[Description](ctx, agent, name, topicDescribe, device, question{Points: true, Broken: true})
+	d, err := call[Description](ctx, agent, name, topicDescribe, device, describeRequest{Points: true, Broken: true})
 	return d, cmp.Or(err, outcome{d.Broken}.err())
 }
 
 func usable(c takeover.Copy, filled bool) bool { return c.Whole || (c.ID == "" && filled) }
 
-func (r *Replica) describe(ctx context.Context, _ string, q question) (Description, error) {
+func (r *Replica) describe(ctx context.Context, _ string, q describeRequest) (Description, error) {
 	v, _ := r.look()
 	var looking bool
 	if q.Token != 0 {
@@ -112,7 +112,7 @@ func (r *Replica) describe(ctx context.Context, _ string, q question) (Descripti
 		return d, v.broken
 	}
 	d = Description{Format: describeFormat, Folders: d.Folders, Broken: v.broken.Error()}
-	_ = r.visitSaved(ctx, func(_ context.Context, s store.Saved) error { // Broken has the error
+	_ = r.withSavedStates(ctx, func(_ context.Context, s store.Saved) error { // Broken has the error
 		d.Points = s.Points()
 		d.Tag = s.Notes().Tag
 		return nil

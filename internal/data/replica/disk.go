@@ -17,51 +17,51 @@ type diskLock chan struct{}
 func (l diskLock) Lock()   { l <- struct{}{} }
 func (l diskLock) Unlock() { <-l }
 
-// lockFirst takes disk before all who share or visit the store, and interrupts the one that has it.
-func (r *Replica) lockFirst() {
+// lockPreempting takes disk before all callers of lockPreemptible, and interrupts the one that has it.
+func (r *Replica) lockPreempting() {
 	r.mu.Lock()
-	r.seizing++
+	r.preempting++
 	r.interrupt()
 	r.mu.Unlock()
 	r.disk.Lock()
 	r.mu.Lock()
-	r.seizing--
+	r.preempting--
 	r.mu.Unlock()
 }
 
-// lockShared takes disk for work that cancel interrupts.
-func (r *Replica) lockShared(cancel context.CancelFunc) {
+// lockPreemptible takes disk for work that cancel interrupts.
+func (r *Replica) lockPreemptible(cancel context.CancelFunc) {
 	r.disk.Lock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.interrupt = cancel
-	if r.seizing > 0 {
+	if r.preempting > 0 {
 		cancel()
 	}
 }
 
-// seize runs use before all work of the standby. use must return only errors of the store.
-func (r *Replica) seize(ctx context.Context, use func(*store.Store) error) error {
-	r.lockFirst()
+// withStorePreempting runs use before all work of the standby. use must return only errors of the store.
+func (r *Replica) withStorePreempting(ctx context.Context, use func(*store.Store) error) error {
+	r.lockPreempting()
 	defer r.disk.Unlock()
 	return r.useStore(ctx, use)
 }
 
-// share is seize for the work of the standby.
-func (r *Replica) share(ctx context.Context, use func(context.Context, *store.Store) error) error {
+// withStorePreemptible is withStorePreempting for the work of the standby.
+func (r *Replica) withStorePreemptible(ctx context.Context, use func(context.Context, *store.Store) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	r.lockShared(cancel)
+	r.lockPreemptible(cancel)
 	defer r.disk.Unlock()
 	return r.useStore(ctx, func(s *store.Store) error { return use(ctx, s) })
 }
 
-// visit is share for work that writes no file of the folders. So it may be done while the program runs, and
-// its errors leave the store open.
-func (r *Replica) visit(ctx context.Context, use func(context.Context, *store.Store) error) error {
+// withStoreMetadata is withStorePreemptible for work that writes no file of the folders. So it may be done
+// while the program runs, and its errors leave the store open.
+func (r *Replica) withStoreMetadata(ctx context.Context, use func(context.Context, *store.Store) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	r.lockShared(cancel)
+	r.lockPreemptible(cancel)
 	defer r.disk.Unlock()
 	if v, _ := r.look(); r.store == nil || ctx.Err() != nil {
 		return cmp.Or(ctx.Err(), v.broken, errOpening)
@@ -70,11 +70,11 @@ func (r *Replica) visit(ctx context.Context, use func(context.Context, *store.St
 	return use(ctx, r.store)
 }
 
-// visitSaved is visit for the saved states. It also works while the store cannot be opened.
-func (r *Replica) visitSaved(ctx context.Context, use func(context.Context, store.Saved) error) (err error) {
+// withSavedStates is withStoreMetadata for the saved states. It also works while the store cannot be opened.
+func (r *Replica) withSavedStates(ctx context.Context, use func(context.Context, store.Saved) error) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	r.lockShared(cancel)
+	r.lockPreemptible(cancel)
 	defer r.disk.Unlock()
 	if r.store != nil {
 		defer r.publish()

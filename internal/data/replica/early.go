@@ -18,7 +18,7 @@ func (r *Replica) hasProcess() bool { return len(r.Program.Processes()) > 0 }
 // AdmitStarted returns the reason why such a program cannot go on with the folders of this device.
 func (r *Replica) AdmitStarted(ctx context.Context) error {
 	var refusal error
-	err := r.seize(ctx, func(s *store.Store) error {
+	err := r.withStorePreempting(ctx, func(s *store.Store) error {
 		refusal = r.admitStarted(ctx, s)
 		return nil
 	})
@@ -47,5 +47,5 @@ func (r *Replica) admitStarted(ctx context.Context, s *store.Store) error {
 	if v, _ := r.look(); v.set != nil && len(v.set.Current) < 2 {
 		return nil
 	}
-	return errors.Join(err, s.Disown(err))
+	return errors.Join(err, s.MarkStartedEmpty(err))
 }

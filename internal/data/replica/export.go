@@ -50,7 +50,7 @@ func fetchVersion(ctx context.Context, agent Agent, name, holder string, builder
 		}
 		return nil
 	}}
-	request := following{Session: rand.Uint64(), Guest: true}
+	request := followRequest{Session: rand.Uint64(), Guest: true}
 	result := make(chan error, 1)
 	var idleSince atomic.Pointer[time.Time] // nil during a call, which may wait for the reader of the archive
 	idleSince.Store(new(time.Now()))
@@ -75,7 +75,7 @@ func fetchVersion(ctx context.Context, agent Agent, name, holder string, builder
 		})
 	})
 	for {
-		answer, err := call[followed](ctx, agent, name, topicFollow, holder, request)
+		answer, err := call[followAnswer](ctx, agent, name, topicFollow, holder, request)
 		if err != nil {
 			return err
 		}

@@ -27,8 +27,8 @@ const (
 	transferIdle = 5 * time.Minute
 )
 
-// paging asks for the operations of a saved state, from one block of one entry on.
-type paging struct {
+// pageRequest asks for the operations of a saved state, from one block of one entry on.
+type pageRequest struct {
 	Point uint64 `json:"point"`
 	Path  []byte `json:"path,omitempty"`
 	Block int64  `json:"block,omitempty"`
@@ -36,8 +36,8 @@ type paging struct {
 
 type page struct {
 	outcome
-	Batch []byte  `json:"batch,omitempty"` // compressed; it has no blocks of zeros
-	Next  *paging `json:"next,omitempty"`
+	Batch []byte       `json:"batch,omitempty"` // compressed; it has no blocks of zeros
+	Next  *pageRequest `json:"next,omitempty"`
 	// Outline is the same in all pages of a state.
 	Outline uint64   `json:"outline"`
 	LeftOut []string `json:"left_out,omitempty"` // in the last page
@@ -58,7 +58,7 @@ func ExportSaved(ctx context.Context, agent Agent, name string, s Saved, out io.
 	}
 	var w *archive.Writer
 	var last page
-	for next := (&paging{Point: s.Number}); next != nil; next = last.Next {
+	for next := (&pageRequest{Point: s.Number}); next != nil; next = last.Next {
 		p, err := fetchPage(ctx, agent, name, s.Device, *next)
 		if err == nil && next.Path != nil && p.Outline != last.Outline {
 			err = errors.New("it has lost blocks meanwhile; try again")
@@ -87,9 +87,9 @@ func errOldRelease(device string) error {
 	return fmt.Errorf("%s has an earlier release of edgeraft; upgrade it first", device)
 }
 
-func fetchPage(ctx context.Context, agent Agent, name, device string, request paging) (p page, err error) {
+func fetchPage(ctx context.Context, agent Agent, name, device string, request pageRequest) (p page, err error) {
 	for range pageRetries {
-		if p, err = insist[page](ctx, agent, name, topicPage, device, request); err != nil {
+		if p, err = callWithRetry[page](ctx, agent, name, topicPage, device, request); err != nil {
 			return p, err
 		}
 		if !p.Later {
@@ -116,7 +116,7 @@ func writePage(w *archive.Writer, p page) error {
 
 // reading is the state that is being exported. Replica.disk guards it.
 type reading struct {
-	*saved.Past
+	*saved.SnapshotReader
 	paths []string
 	used  time.Time
 }
@@ -128,15 +128,15 @@ func (r *Replica) endReading() {
 	}
 }
 
-func (r *Replica) readPage(ctx context.Context, _ string, request paging) (p page, _ error) {
-	err := r.visitSaved(ctx, func(ctx context.Context, s store.Saved) (err error) {
+func (r *Replica) readPage(ctx context.Context, _ string, request pageRequest) (p page, _ error) {
+	err := r.withSavedStates(ctx, func(ctx context.Context, s store.Saved) (err error) {
 		if r.reading == nil || r.reading.Number != request.Point || request.Path == nil {
 			r.endReading()
-			past, err := s.Past(ctx, request.Point)
+			reader, err := s.OpenSnapshot(ctx, request.Point)
 			if err != nil {
 				return err
 			}
-			r.reading = &reading{Past: past, paths: past.Index.SortedPaths()}
+			r.reading = &reading{SnapshotReader: reader, paths: reader.Index.SortedPaths()}
 		}
 		r.reading.used = time.Now()
 		p, err = r.reading.page(request)
@@ -154,23 +154,23 @@ func (r *Replica) readPage(ctx context.Context, _ string, request paging) (p pag
 	return p, nil
 }
 
-func (r *reading) page(request paging) (page, error) {
+func (r *reading) page(request pageRequest) (page, error) {
 	var batch tree.Batch
 	var block tree.Block
-	done := func(next *paging) (page, error) {
+	done := func(next *pageRequest) (page, error) {
 		return page{Batch: tree.Compress(nil, batch.Bytes), Next: next, Outline: r.Index.Sums().Outline}, nil
 	}
 	first, _ := slices.BinarySearch(r.paths, string(request.Path))
 	n := max(request.Block, 0)
 	for _, p := range r.paths[first:] {
 		if len(batch.Bytes) >= pageBytes {
-			return done(&paging{Point: request.Point, Path: []byte(p)})
+			return done(&pageRequest{Point: request.Point, Path: []byte(p)})
 		}
 		e := r.Index.Get(p)
 		batch.Add(tree.Op{Verb: tree.Put, Path: p, Meta: e.Meta})
 		for ; n < tree.Blocks(e.Size); n++ {
 			if len(batch.Bytes) >= pageBytes {
-				return done(&paging{Point: request.Point, Path: []byte(p), Block: n})
+				return done(&pageRequest{Point: request.Point, Path: []byte(p), Block: n})
 			}
 			if e.Hashes.At(n) == tree.Zero {
 				continue

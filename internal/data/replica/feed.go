@@ -21,8 +21,8 @@ import (
 // little.
 const wornInterval = 5 * time.Second
 
-// following asks the holder for a stream.
-type following struct {
+// followRequest asks the holder for a stream.
+type followRequest struct {
 	// Session tells a repeated request from that of a receiver that has started over.
 	Session uint64        `json:"session"`
 	Copy    takeover.Copy `json:"copy"`
@@ -30,14 +30,14 @@ type following struct {
 	Guest bool `json:"guest,omitempty"`
 }
 
-func (f following) topic() string {
+func (f followRequest) topic() string {
 	if f.Guest {
 		return fmt.Sprintf("%s-%x", stream.Topic, f.Session)
 	}
 	return stream.Topic
 }
 
-type followed struct {
+type followAnswer struct {
 	Trouble string `json:"trouble,omitempty"` // why the holder makes no versions
 }
 
@@ -48,7 +48,7 @@ type feedID struct {
 
 // feed is the holder's side of one stream. tenure.mu guards it.
 type feed struct {
-	following
+	followRequest
 	stop  context.CancelFunc
 	ended bool
 	heard time.Time
@@ -58,7 +58,7 @@ type feed struct {
 	hurry           wakeup.Signal
 }
 
-func (r *Replica) follow(_ context.Context, from string, request following) (followed, error) {
+func (r *Replica) follow(_ context.Context, from string, request followRequest) (followAnswer, error) {
 	v, _ := r.look()
 	if v.tenure == nil {
 		// A standby hears of a new holder a moment before that one is ready.
@@ -67,14 +67,14 @@ func (r *Replica) follow(_ context.Context, from string, request following) (fol
 		r.disk.Unlock()
 	}
 	if v.tenure == nil {
-		return followed{}, errors.New("the program does not run on that device")
+		return followAnswer{}, errors.New("the program does not run on that device")
 	}
 	if v.set != nil {
 		if err := r.Layout.Mark(v.set.Device); err != nil {
-			return followed{}, err
+			return followAnswer{}, err
 		}
 	}
-	return followed{Trouble: v.tenure.lastingTrouble()}, v.tenure.feed(feedID{from, request.Guest}, request)
+	return followAnswer{Trouble: v.tenure.lastingTrouble()}, v.tenure.feed(feedID{from, request.Guest}, request)
 }
 
 func (t *tenure) lastingTrouble() string {
@@ -87,7 +87,7 @@ func (t *tenure) lastingTrouble() string {
 	return t.trouble.Error()
 }
 
-func (t *tenure) feed(id feedID, request following) error {
+func (t *tenure) feed(id feedID, request followRequest) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	maps.DeleteFunc(t.feeds, func(id feedID, f *feed) bool { return f.ended && !t.tracker.Bound(id.device) })
@@ -108,7 +108,7 @@ func (t *tenure) feed(id feedID, request following) error {
 		t.wake()
 	}
 	ctx, stop := context.WithCancel(t.ctx)
-	f := &feed{following: request, stop: stop, heard: time.Now(), hurry: wakeup.New()}
+	f := &feed{followRequest: request, stop: stop, heard: time.Now(), hurry: wakeup.New()}
 	t.feeds[id] = f
 	t.tasks.Go(func() {
 		defer stop()

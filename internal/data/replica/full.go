@@ -50,6 +50,6 @@ func (r *Replica) moveToRoom(ctx context.Context, t *tenure) {
 func (r *Replica) offerTo(ctx context.Context, device string) bool {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	d, err := call[Description](ctx, r.Agent, r.Name, topicDescribe, device, question{Takeover: true, Room: true})
+	d, err := call[Description](ctx, r.Agent, r.Name, topicDescribe, device, describeRequest{Takeover: true, Room: true})
 	return err == nil && d.Roomy && d.Fitness == takeover.Fit && r.Move(ctx, device) == nil
 }

@@ -21,18 +21,18 @@ const haltLapse = 10 * time.Second
 
 var errChoosing = errors.New("a person chooses another copy of the data")
 
-// halting asks a holder to stop the program, and to let no other device start it.
-type halting struct {
+// haltRequest asks a holder to stop the program, and to let no other device start it.
+type haltRequest struct {
 	ID   string `json:"id"`             // of the data that is to be replaced
 	Done bool   `json:"done,omitempty"` // the choice has ended
 }
 
-type halted struct {
+type haltAnswer struct {
 	Running bool `json:"running,omitempty"` // or the last version is still on its way
 }
 
 // chooseInOrder is choose, after the orderly end of a program that runs on another device.
-func (r *Replica) chooseInOrder(ctx context.Context, from string, c choosing) (outcome, error) {
+func (r *Replica) chooseInOrder(ctx context.Context, from string, c chooseRequest) (outcome, error) {
 	r.chosen.Store(c.Point)
 	defer r.chosen.Store(0)
 	set, err := r.Agent.Data(ctx, r.Name, "")
@@ -60,14 +60,14 @@ func (r *Replica) chooseInOrder(ctx context.Context, from string, c choosing) (o
 }
 
 // displaces reports whether a choice would take the lock from another device.
-func displaces(c choosing, set api.DataSet) bool {
+func displaces(c chooseRequest, set api.DataSet) bool {
 	return set.ID == c.OldID && set.Holder != "" && set.Holder != set.Device && !set.Pinned
 }
 
 // checkChoice returns the refusals that are known beforehand, for which the program must not stop.
-func (r *Replica) checkChoice(ctx context.Context, c choosing) error {
+func (r *Replica) checkChoice(ctx context.Context, c chooseRequest) error {
 	var refusal error
-	err := r.seize(ctx, func(s *store.Store) (err error) {
+	err := r.withStorePreempting(ctx, func(s *store.Store) (err error) {
 		switch {
 		case c.Point != 0:
 			refusal = s.Restorable(ctx, c.Point)
@@ -84,13 +84,13 @@ func (r *Replica) checkChoice(ctx context.Context, c choosing) error {
 
 // keepHalted repeats the request until ctx ends. It calls stopped when no other device runs the program, or when the holder
 // does not answer, as one of an earlier release.
-func (r *Replica) keepHalted(ctx context.Context, c choosing, stopped func()) {
+func (r *Replica) keepHalted(ctx context.Context, c chooseRequest, stopped func()) {
 	var holder string // the last one that has answered
 	for heard := time.Now(); ctx.Err() == nil; clock.Sleep(ctx, retryPause) {
 		set, err := r.Agent.Data(ctx, r.Name, "")
-		var answer halted
+		var answer haltAnswer
 		if err == nil && displaces(c, set) {
-			if answer, err = r.askToHalt(ctx, set.Holder, halting{ID: c.OldID}); err == nil {
+			if answer, err = r.askToHalt(ctx, set.Holder, haltRequest{ID: c.OldID}); err == nil {
 				holder = set.Holder
 			}
 		}
@@ -102,33 +102,33 @@ func (r *Replica) keepHalted(ctx context.Context, c choosing, stopped func()) {
 		}
 	}
 	if holder != "" {
-		_, _ = r.askToHalt(context.WithoutCancel(ctx), holder, halting{ID: c.OldID, Done: true}) // or the request lapses
+		_, _ = r.askToHalt(context.WithoutCancel(ctx), holder, haltRequest{ID: c.OldID, Done: true}) // or the request lapses
 	}
 }
 
-func (r *Replica) askToHalt(ctx context.Context, holder string, h halting) (halted, error) {
+func (r *Replica) askToHalt(ctx context.Context, holder string, h haltRequest) (haltAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	return call[halted](ctx, r.Agent, r.Name, topicHalt, holder, h)
+	return call[haltAnswer](ctx, r.Agent, r.Name, topicHalt, holder, h)
 }
 
 // halt is the holder's side.
-func (r *Replica) halt(_ context.Context, _ string, h halting) (halted, error) {
+func (r *Replica) halt(_ context.Context, _ string, h haltRequest) (haltAnswer, error) {
 	if h.Done {
 		if r.lapse != nil {
 			r.lapse.Reset(0)
 		}
-		return halted{}, nil
+		return haltAnswer{}, nil
 	}
 	waits := r.lapse != nil && r.lapse.Reset(haltLapse)
 	v, _ := r.look()
 	t := v.tenure
 	if t == nil || t.offer.ID != h.ID {
-		return halted{}, nil
+		return haltAnswer{}, nil
 	}
 	// After a person's stop there is nothing to save, and a last version would bring their changes to the chosen copy.
 	if !waits && t.Suspended != nil && t.Suspended() {
-		return halted{}, nil
+		return haltAnswer{}, nil
 	}
 	t.locked(func() {
 		if waits && t.restored != nil {
@@ -139,5 +139,5 @@ func (r *Replica) halt(_ context.Context, _ string, h halting) (halted, error) {
 		t.leaving = errChoosing
 		t.restored = done
 	})
-	return halted{Running: true}, nil
+	return haltAnswer{Running: true}, nil
 }

@@ -93,7 +93,7 @@ func (r *Replica) keepTag(ctx context.Context) {
 		copies, _ := Copies(asking, r.Agent, r.Name) // after an error this device is not listed
 		cancel()
 		if tag, listed := freeTag(v.set.Device, copies); listed {
-			_ = r.visit(ctx, func(_ context.Context, s *store.Store) error { return s.SetTag(tag) }) // or a later write stores it
+			_ = r.withStoreMetadata(ctx, func(_ context.Context, s *store.Store) error { return s.SetTag(tag) }) // or a later write stores it
 		}
 		clock.Sleep(ctx, heartbeat)
 	}
@@ -160,9 +160,9 @@ func Yield(ctx context.Context, agent Agent, name, device string) error {
 	return cmp.Or(err, answer.err())
 }
 
-func (r *Replica) obey(ctx context.Context, _ string, o order) (outcome, error) {
+func (r *Replica) serveOrder(ctx context.Context, _ string, o order) (outcome, error) {
 	if o.Yield != "" {
-		return outcomeOf(r.visit(ctx, func(_ context.Context, s *store.Store) error { return s.Yield(o.Yield) })), nil
+		return outcomeOf(r.withStoreMetadata(ctx, func(_ context.Context, s *store.Store) error { return s.Yield(o.Yield) })), nil
 	}
-	return outcomeOf(r.visitSaved(ctx, func(ctx context.Context, s store.Saved) error { return s.Drop(ctx, o.Drop) })), nil
+	return outcomeOf(r.withSavedStates(ctx, func(ctx context.Context, s store.Saved) error { return s.Drop(ctx, o.Drop) })), nil
 }

@@ -94,7 +94,7 @@ func uploadAll(ctx context.Context, agent Agent, name, device string, plan *inta
 		defer batch.Reset()
 		part.Seq++
 		part.Batch = tree.Compress(nil, batch.Bytes)
-		answer, err := insist[uploaded](ctx, agent, name, topicImport, device, part)
+		answer, err := callWithRetry[uploaded](ctx, agent, name, topicImport, device, part)
 		number = answer.Point
 		return cmp.Or(err, answer.err())
 	}
@@ -128,7 +128,7 @@ func (i *importing) end() {
 }
 
 func (r *Replica) takeUpload(ctx context.Context, _ string, part upload) (answer uploaded, _ error) {
-	answer.outcome = outcomeOf(r.visit(ctx, func(_ context.Context, s *store.Store) error {
+	answer.outcome = outcomeOf(r.withStoreMetadata(ctx, func(_ context.Context, s *store.Store) error {
 		err := r.importing.take(s, part)
 		answer.Point = r.importing.point
 		return err

@@ -13,7 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 )
 
-func intentOf(c choosing, set api.DataSet) store.Intent {
+func intentOf(c chooseRequest, set api.DataSet) store.Intent {
 	intent := store.Intent{ID: c.NewID, OldID: c.OldID, Point: c.Point, Force: c.Force, At: time.Now()}
 	if set.Recovered { // the set may be outdated
 		return intent
@@ -87,7 +87,7 @@ func (r *Replica) finishChoice(ctx context.Context, intent store.Intent) error {
 func (r *Replica) applyCommitted(ctx context.Context, intent store.Intent) error {
 	r.chosen.Store(intent.Point)
 	defer r.chosen.Store(0)
-	return r.seize(ctx, func(s *store.Store) error {
+	return r.withStorePreempting(ctx, func(s *store.Store) error {
 		if s.Copy().ID == intent.ID { // the command itself has done it meanwhile
 			return nil
 		}
@@ -107,11 +107,11 @@ func (r *Replica) takeBack(ctx context.Context, intent store.Intent) error {
 	}
 	failure := errors.New("no device is known to have it")
 	for _, device := range intent.Former {
-		back := choosing{OldID: intent.ID, NewID: nextID(intent.OldID, device, copies)}
+		back := chooseRequest{OldID: intent.ID, NewID: nextID(intent.OldID, device, copies)}
 		if device == set.Device {
 			failure = r.carryOut(ctx, back)
 		} else {
-			answer, err := insist[outcome](ctx, r.Agent, r.Name, topicChoose, device, back)
+			answer, err := callWithRetry[outcome](ctx, r.Agent, r.Name, topicChoose, device, back)
 			failure = cmp.Or(err, answer.err())
 		}
 		if failure == nil {

@@ -37,7 +37,7 @@ func (v view) owesLook() (token uint64) {
 }
 
 func (s *standby) lookFor(ctx context.Context, token uint64) error {
-	err := s.share(ctx, func(ctx context.Context, st *store.Store) error { return st.Verify(ctx) })
+	err := s.withStorePreemptible(ctx, func(ctx context.Context, st *store.Store) error { return st.Verify(ctx) })
 	s.update(func(v *view) { v.lookedFor = token })
 	return err
 }

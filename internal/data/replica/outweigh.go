@@ -50,18 +50,18 @@ func (v view) hasOwnData() bool {
 // awaitsChoice reports whether a stream would replace more data by less.
 func (v view) awaitsChoice() bool { return v.hasOwnData() && v.notes.Contests == v.set.ID }
 
-// weigh decides once whether this device's own data yields to that of the holder.
-func (s *standby) weigh(ctx context.Context, v view) error {
+// resolveOwnData decides once whether this device's own data yields to that of the holder.
+func (s *standby) resolveOwnData(ctx context.Context, v view) error {
 	holder, runs := s.askHolder(ctx, v.set.Holder)
 	if !runs {
 		return nil // the standby asks again
 	}
-	return s.share(ctx, func(ctx context.Context, st *store.Store) error {
+	return s.withStorePreemptible(ctx, func(ctx context.Context, st *store.Store) error {
 		if err := st.Maintain(ctx); err != nil { // measures the folders
 			return err
 		}
 		if Outweighs(st.Extent(), holder.Extent, v.set.BeganEmpty) {
-			return st.Contest(v.set.ID)
+			return st.MarkContested(v.set.ID)
 		}
 		return st.Yield(v.set.ID)
 	})

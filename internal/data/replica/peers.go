@@ -90,7 +90,7 @@ func (r *Replica) askOnce(ctx context.Context, device string, token uint64, time
 		p, _ := call[api.WrapperPresence](asking, r.Agent, r.Name, api.TopicPresence, device, nil) // an error leaves it unknown
 		presence <- p
 	}()
-	q := question{Takeover: true, Token: token}
+	q := describeRequest{Takeover: true, Token: token}
 	if d, err := call[Description](asking, r.Agent, r.Name, topicDescribe, device, q); err == nil {
 		return d, true
 	}
@@ -106,7 +106,7 @@ func (r *Replica) askOnce(ctx context.Context, device string, token uint64, time
 }
 
 // askBusy waits for a slow wrapper, unless its device has died since its agent has answered.
-func (r *Replica) askBusy(ctx context.Context, device string, q question) (_ Description, answered bool) {
+func (r *Replica) askBusy(ctx context.Context, device string, q describeRequest) (_ Description, answered bool) {
 	ctx, giveUp := context.WithTimeout(ctx, busyTimeout)
 	defer giveUp()
 	go func() {

@@ -101,7 +101,7 @@ type Replica struct {
 	chosen  atomic.Uint64 // the saved state that is being restored, or 0
 	lapse   *time.Timer   // ends the last halt; it belongs to the goroutine that serves topicHalt
 
-	// disk guards the fields below it. It may be held for minutes, so seize interrupts its holder.
+	// disk guards the fields below it. It may be held for minutes, so withStorePreempting interrupts its holder.
 	disk      diskLock
 	store     *store.Store // nil while it cannot be opened
 	saved     store.Saved  // stands in for it meanwhile, or is nil
@@ -114,11 +114,11 @@ type Replica struct {
 	reading   *reading
 	importing importing
 
-	mu        sync.Mutex
-	view      view
-	changed   chan struct{}      // closed with the next change of view
-	interrupt context.CancelFunc // of the standby's work on the store
-	seizing   int
+	mu         sync.Mutex
+	view       view
+	changed    chan struct{}      // closed with the next change of view
+	interrupt  context.CancelFunc // of the standby's work on the store
+	preempting int
 }
 
 // view is what all goroutines may know without waiting for the disk.
@@ -171,7 +171,7 @@ func New(c Config) *Replica {
 // Open returns the reason why this device cannot keep a copy. Without this call, the Replica reports the
 // reason and keeps trying.
 func (r *Replica) Open(ctx context.Context) error {
-	return r.seize(ctx, func(*store.Store) error { return nil })
+	return r.withStorePreempting(ctx, func(*store.Store) error { return nil })
 }
 
 // Start makes this device a standby.
@@ -196,7 +196,7 @@ func (r *Replica) Start() {
 	tasks.Go(func() { serve(ctx, r, topicFollow, r.follow) })
 	tasks.Go(func() { serve(ctx, r, topicChoose, r.chooseInOrder) })
 	tasks.Go(func() { serve(ctx, r, topicHalt, r.halt) })
-	tasks.Go(func() { serve(ctx, r, topicOrder, r.obey) })
+	tasks.Go(func() { serve(ctx, r, topicOrder, r.serveOrder) })
 	tasks.Go(func() { serve(ctx, r, topicBlocks, r.findBlocks) })
 	tasks.Go(func() { serve(ctx, r, topicPage, r.readPage) })
 	tasks.Go(func() { serve(ctx, r, topicImport, r.takeUpload) })

@@ -91,7 +91,7 @@ func (r *wrapper) drive() {
 		}
 	}
 	r.requests.Wait()
-	r.replica.Hand(r.power) // it only ends the goroutines, as the card takes no more writes
+	r.replica.HandOver(r.power) // it only ends the goroutines, as the card takes no more writes
 }
 
 func (r *wrapper) answer(e lease.Event) { r.answered = append(r.answered, e) }
@@ -303,7 +303,7 @@ func (r *wrapper) send(s lease.Send) {
 	r.started = false
 	r.beside(func(context.Context) lease.Event {
 		defer lose()
-		r.replica.Hand(leased)
+		r.replica.HandOver(leased)
 		if ran {
 			r.powered(func() { r.w.judgeHandover(r.device, leased.Err() == nil) })
 		}

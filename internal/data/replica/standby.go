@@ -137,7 +137,7 @@ func (s *standby) step(ctx context.Context, v view) error {
 	case !v.hasOtherHolder() || v.awaitsChoice():
 		return nil
 	case v.hasOwnData():
-		return s.weigh(ctx, v)
+		return s.resolveOwnData(ctx, v)
 	case !v.scanned || s.scannedID != v.set.ID || time.Since(s.scannedAt) >= rereadEvery:
 		return s.scan(ctx, v)
 	case s.askedToken == v.set.Token && (time.Since(v.heard) < s.askAfter() || time.Since(s.askedAt) < retryPause):
@@ -157,7 +157,7 @@ func (s *standby) step(ctx context.Context, v view) error {
 func (r *Replica) askHolder(ctx context.Context, holder string) (_ Description, runs bool) {
 	ctx, cancel := context.WithTimeout(ctx, heartbeat)
 	defer cancel()
-	d, err := call[Description](ctx, r.Agent, r.Name, topicDescribe, holder, question{Takeover: true})
+	d, err := call[Description](ctx, r.Agent, r.Name, topicDescribe, holder, describeRequest{Takeover: true})
 	return d, err == nil && d.Running
 }
 
@@ -167,7 +167,7 @@ func (r *Replica) askForStream(ctx context.Context, holder string) {
 	defer cancel()
 	v, _ := r.look()
 	// After an error the standby asks again. The status shows a holder that does not answer.
-	_, _ = call[struct{}](ctx, r.Agent, r.Name, topicFollow, holder, following{Session: v.session, Copy: v.copy})
+	_, _ = call[struct{}](ctx, r.Agent, r.Name, topicFollow, holder, followRequest{Session: v.session, Copy: v.copy})
 }
 
 // showLife keeps the holder waiting for a call that waits for the card. A holder that stops would otherwise
@@ -192,7 +192,7 @@ func (s *standby) maintain(ctx context.Context, v view) error {
 		route = s.checkRoute(ctx, v.set.Holder)
 	}
 	var took time.Duration
-	err := s.share(ctx, func(ctx context.Context, st *store.Store) error {
+	err := s.withStorePreemptible(ctx, func(ctx context.Context, st *store.Store) error {
 		if route != nil {
 			s.receiver.End()
 		}
@@ -218,7 +218,7 @@ func (s *standby) maintain(ctx context.Context, v view) error {
 // finds what the service has left, and the next takeover has less to do.
 func (s *standby) settle(ctx context.Context, v view) error {
 	s.settled = v.copy.Version
-	return s.share(ctx, func(ctx context.Context, st *store.Store) error {
+	return s.withStorePreemptible(ctx, func(ctx context.Context, st *store.Store) error {
 		if !st.Behind() {
 			return nil
 		}
@@ -238,7 +238,7 @@ func (s *standby) scan(ctx context.Context, v view) error {
 	s.scannedID = id
 	s.session = rand.Uint64()
 	s.askedToken = 0
-	return s.share(ctx, func(ctx context.Context, st *store.Store) error {
+	return s.withStorePreemptible(ctx, func(ctx context.Context, st *store.Store) error {
 		began := time.Now()
 		defer func() { s.scanTook = time.Since(began) }()
 		return st.Scan(ctx, id)
@@ -250,7 +250,7 @@ func (s *standby) scrub(ctx context.Context, v view) error {
 	if !v.scrubbing || time.Now().Before(s.nextScrub) || s.serving.Load() {
 		return nil
 	}
-	return s.share(ctx, func(ctx context.Context, st *store.Store) error {
+	return s.withStorePreemptible(ctx, func(ctx context.Context, st *store.Store) error {
 		began := time.Now()
 		defer func() { s.nextScrub = time.Now().Add(time.Since(began)) }()
 		if st.Packing() {
@@ -306,7 +306,7 @@ func (r *Replica) serveStream(ctx context.Context, from string, message []byte) 
 	defer r.serving.Store(false)
 	defer r.showLife(ctx, from)()
 	var advanced bool
-	failure := r.share(ctx, func(ctx context.Context, s *store.Store) error {
+	failure := r.withStorePreemptible(ctx, func(ctx context.Context, s *store.Store) error {
 		before := s.Copy()
 		answer, err = r.receiver.Serve(ctx, from, message)
 		advanced = s.Copy() != before

@@ -189,7 +189,7 @@ func (t *tenure) rebind(ctx context.Context, mayBeEmpty bool) error {
 	if t.Started != nil {
 		started = t.Started()
 	}
-	return t.visit(ctx, func(ctx context.Context, s *store.Store) error {
+	return t.withStoreMetadata(ctx, func(ctx context.Context, s *store.Store) error {
 		// Also after an error, the folders may have been opened anew.
 		defer t.source.Rewatch()
 		_ = s.NoteFilledIn(t.source.Index()) // it counts also if a full card cannot store it

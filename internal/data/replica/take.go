@@ -21,7 +21,7 @@ var (
 	errDamagedCopy = errors.New("the card of this device has damaged a file, and another device has a good copy")
 )
 
-// Take makes the folders ready for the program, and from then on replicates them until Hand. pinned says
+// Take makes the folders ready for the program, and from then on replicates them until HandOver. pinned says
 // that the lock is pinned to this device, so that the cluster need not be asked. After takeover.ErrYield the
 // caller must release the lock. A program that is there already must be frozen (AdmitStarted).
 func (r *Replica) Take(ctx context.Context, token uint64, pinned bool) error {
@@ -49,7 +49,7 @@ func (r *Replica) take(ctx context.Context, token uint64, pinned bool, admit fun
 		return nil
 	}
 	var refusal error
-	err := r.seize(ctx, func(s *store.Store) error {
+	err := r.withStorePreempting(ctx, func(s *store.Store) error {
 		if refusal = admit(s); refusal != nil {
 			return nil
 		}
@@ -68,9 +68,9 @@ func (r *Replica) take(ctx context.Context, token uint64, pinned bool, admit fun
 		}
 		switch {
 		case errors.Is(refusal, takeover.ErrOldImage):
-			return s.Distrust()
+			return s.MarkUnusable()
 		case errors.Is(refusal, errDamagedCopy):
-			return s.Spoil(found.Damaged)
+			return s.MarkCorrupt(found.Damaged)
 		case refusal != nil:
 			return nil
 		}
@@ -102,7 +102,7 @@ func (r *Replica) claim(ctx context.Context, s *store.Store, token uint64, found
 		change.BeganEmpty = !s.Filled()
 		err = s.Adopt(ctx, change.ID)
 	} else {
-		change.Current, err = r.succeed(ctx, set, s.Copy(), found)
+		change.Current, err = r.currentAfterTakeover(ctx, set, s.Copy(), found)
 	}
 	if err != nil {
 		return set, err
@@ -116,8 +116,8 @@ func (r *Replica) claim(ctx context.Context, s *store.Store, token uint64, found
 	return set, nil
 }
 
-// succeed returns the devices that stay current if the program starts on this copy.
-func (r *Replica) succeed(ctx context.Context, set api.DataSet, own takeover.Copy, found store.Inspection) ([]string, error) {
+// currentAfterTakeover returns the devices that stay current if the program starts on this copy.
+func (r *Replica) currentAfterTakeover(ctx context.Context, set api.DataSet, own takeover.Copy, found store.Inspection) ([]string, error) {
 	peers, err := r.askPeers(ctx, set)
 	if err != nil {
 		return nil, err
@@ -161,16 +161,16 @@ func (r *Replica) Failed() error {
 	return nil
 }
 
-// Hand makes this device a standby again, after the program has ended. If it returns before ctx ends, only
+// HandOver makes this device a standby again, after the program has ended. If it returns before ctx ends, only
 // devices with the last version can take the lock. ctx must end with the lease.
-func (r *Replica) Hand(ctx context.Context) {
+func (r *Replica) HandOver(ctx context.Context) {
 	v, _ := r.look()
 	t := v.tenure
 	if t == nil {
 		return
 	}
 	last, shared := t.finish(ctx)
-	r.lockFirst()
+	r.lockPreempting()
 	r.update(func(v *view) { v.tenure = nil })
 	r.handedAt = t.accepted
 	err := r.endRun(context.WithoutCancel(ctx), t, last, shared)
@@ -210,7 +210,7 @@ func (t *tenure) leave(s *store.Store, last store.Commit, shared bool) error {
 	case s.Folders() != t.folders:
 		return tree.ErrReplaced
 	case errors.Is(err, store.ErrVacant):
-		return s.Disown(err)
+		return s.MarkStartedEmpty(err)
 	case isDiskFailure(err):
 		return err
 	}
@@ -231,5 +231,5 @@ func (t *tenure) leave(s *store.Store, last store.Commit, shared bool) error {
 	if len(damaged) == 0 {
 		return nil
 	}
-	return s.Spoil(damaged[0])
+	return s.MarkCorrupt(damaged[0])
 }

@@ -47,11 +47,11 @@ type tenure struct {
 	revise  wakeup.Signal // the set may need a change
 	hurry   wakeup.Signal // somebody waits for the next version
 
-	ctx         context.Context // of the tasks
-	stop        context.CancelFunc
-	tasks       sync.WaitGroup
-	stopCapture func()
-	visit       func(context.Context, func(context.Context, *store.Store) error) error
+	ctx               context.Context // of the tasks
+	stop              context.CancelFunc
+	tasks             sync.WaitGroup
+	stopCapture       func()
+	withStoreMetadata func(context.Context, func(context.Context, *store.Store) error) error
 	// The next four belong to the goroutine that captures.
 	suspension suspension
 	accepted   time.Time // when the folders last were the program's
@@ -92,13 +92,13 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 		Config: r.Config, began: now, accepted: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: wakeup.New(),
 		offer: stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape(), Starts: s.AddStart(token)},
 		hurry: wakeup.New(), folders: s.Folders(), extent: s.Extent(), confirmed: map[string]uint64{},
-		visit: r.visit, stirred: make(chan struct{}),
+		withStoreMetadata: r.withStoreMetadata, stirred: make(chan struct{}),
 	}
 	for _, p := range found.Lost {
 		t.suspicions = append(t.suspicions, suspicion{p, 1})
 	}
 	t.tracker = takeover.NewTracker(set, base, t.MaxLoss(), now)
-	if err := s.Own(ctx, t.offer.Run); err != nil {
+	if err := s.BecomePrimary(ctx, t.offer.Run); err != nil {
 		return err
 	}
 	if t.source, err = capture.New(s.Folders(), tree.KeyOf(set.ID), r.Program, min(pauseAfter, t.MaxLoss()/lossShare)); err != nil {
@@ -117,7 +117,7 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 		captures.Wait()
 	}
 	captures.Go(func() { t.keepCapturing(capturing) })
-	t.tasks.Go(func() { (&custody{Replica: r, tenure: t}).run(t.ctx) })
+	t.tasks.Go(func() { (&holderMaintenance{Replica: r, tenure: t}).run(t.ctx) })
 	t.tasks.Go(t.keepScrubbing)
 	t.tasks.Go(func() { r.watchSet(t.ctx, t.observe) })
 	t.tasks.Go(t.keepSet)
@@ -172,7 +172,7 @@ func (t *tenure) keepCapturing(ctx context.Context) {
 			return
 		}
 		t.noteCapture(v, err)
-		t.stir()
+		t.endLongRests()
 		rest := t.source.Rest(t.MaxLoss() / lossShare)
 		if err == nil && v.Number == number && rest == 0 {
 			idle(ctx, capture.Interval, t.hurry)

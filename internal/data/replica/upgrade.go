@@ -19,7 +19,7 @@ const (
 )
 
 func (r *Replica) findBlocks(ctx context.Context, _ string, wants undochain.Wants) (blocks [][]byte, err error) {
-	err = r.visit(ctx, func(ctx context.Context, s *store.Store) error {
+	err = r.withStoreMetadata(ctx, func(ctx context.Context, s *store.Store) error {
 		blocks, err = s.Find(ctx, wants)
 		return err
 	})
@@ -33,7 +33,7 @@ func (r *Replica) completeOlder(ctx context.Context) {
 		clock.Sleep(ctx, max(rest, fetchShare*time.Since(began)))
 		began = time.Now()
 		var wants undochain.Wants
-		err := r.visit(ctx, func(ctx context.Context, s *store.Store) (err error) {
+		err := r.withStoreMetadata(ctx, func(ctx context.Context, s *store.Store) (err error) {
 			wants, err = s.Wanted(ctx)
 			return err
 		})
@@ -48,7 +48,7 @@ func (r *Replica) completeOlder(ctx context.Context) {
 					defer cancel()
 					return call[[][]byte](ctx, r.Agent, r.Name, topicBlocks, c.Device, part)
 				}, func(blocks [][]byte) error {
-					return r.visit(ctx, func(_ context.Context, s *store.Store) error { return s.Supply(wants.Lineage, blocks) })
+					return r.withStoreMetadata(ctx, func(_ context.Context, s *store.Store) error { return s.Supply(wants.Lineage, blocks) })
 				})
 			}
 		}

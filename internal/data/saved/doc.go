@@ -5,6 +5,6 @@
 //	retention   decides which of them end
 //	undochain   reads those of earlier formats (in internal/compat)
 //
-// A Keeper packs the folders ahead of their next state (packer.go), saves (save.go, import.go) and reads (past.go).
+// A Keeper packs the folders ahead of their next state (packer.go), saves (save.go, import.go) and reads (reader.go).
 // Expire does all periodic work (upkeep.go): it checks the packs, frees room (room.go), and converts (migrate.go).
 package saved

@@ -66,25 +66,25 @@ func (k *Keeper) migrate(ctx context.Context) error {
 
 func (k *Keeper) convert(ctx context.Context, state history.State) error {
 	if !slices.ContainsFunc(k.history.List(), func(done history.State) bool { return done.Number == state.Number }) {
-		past, content, err := k.readOlder(ctx, state)
+		reader, content, err := k.readOlder(ctx, state)
 		if err != nil {
 			return err
 		}
-		defer past.Close()
+		defer reader.Close()
 		job := packer{history: k.history, index: content.Index, paths: content.Index.SortedPaths()}
 		job.skip = func(_ string, _ int64, hash uint64) bool { return !content.Blocks.Has(hash) || k.history.Has(hash) }
-		if err := job.run(ctx, past.Snapshot.Read, k.host.Room(), toTheEnd); err != nil {
+		if err := job.run(ctx, reader.Snapshot.Read, k.host.Room(), toTheEnd); err != nil {
 			return err
 		}
-		past.Runtime = k.Runtime() // its date may be wrong, so it gets a whole life
-		if err := k.history.Save(past.State, content.Index, nil); err != nil {
+		reader.Runtime = k.Runtime() // its date may be wrong, so it gets a whole life
+		if err := k.history.Save(reader.State, content.Index, nil); err != nil {
 			return err
 		}
 	}
 	return k.older.Drop(state.Number)
 }
 
-func (k *Keeper) readOlder(ctx context.Context, state history.State) (*Past, undochain.Content, error) {
+func (k *Keeper) readOlder(ctx context.Context, state history.State) (*SnapshotReader, undochain.Content, error) {
 	if state.Kept {
 		state.Lineage = k.host.Content().Lineage
 	}
@@ -100,16 +100,16 @@ func (k *Keeper) readOlder(ctx context.Context, state history.State) (*Past, und
 		lender = history.Lender{Folders: content.Set, Index: content.Index}
 	}
 	lender.Older = content.Blocks
-	past := &Past{Snapshot: new(history.Snapshot), keeper: k, set: content.Set}
+	reader := &SnapshotReader{Snapshot: new(history.Snapshot), keeper: k, set: content.Set}
 	k.addMissingDirs(content.Index)
 	snapshot, err := k.history.Resolve(ctx, state, content.Index, lender)
 	if err != nil {
-		past.Close()
+		reader.Close()
 		return nil, content, err
 	}
-	past.Snapshot = snapshot
+	reader.Snapshot = snapshot
 	if !state.Kept {
 		k.olderSeen[state.Number] = snapshot.Summary
 	}
-	return past, content, nil
+	return reader, content, nil
 }

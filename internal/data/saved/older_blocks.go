@@ -37,20 +37,20 @@ func (k *Keeper) Wanted(ctx context.Context) (undochain.Wants, error) {
 	if len(points) == 0 {
 		return undochain.Wants{}, nil
 	}
-	past, err := k.Past(ctx, points[len(points)-1].Number)
+	reader, err := k.OpenSnapshot(ctx, points[len(points)-1].Number)
 	if err != nil {
 		return undochain.Wants{}, err
 	}
-	defer past.Close()
-	if past.StandsAlone() {
+	defer reader.Close()
+	if reader.StandsAlone() {
 		clear(k.olderSeen)
 		k.reviewSoon()
 		return undochain.Wants{}, nil
 	}
-	if err := k.packBorrowed(ctx, past.Snapshot); err != nil && !IsFull(err) {
+	if err := k.packBorrowed(ctx, reader.Snapshot); err != nil && !IsFull(err) {
 		return undochain.Wants{}, err
 	}
-	return undochain.WantsOf(ctx, past.Snapshot)
+	return undochain.WantsOf(ctx, reader.Snapshot)
 }
 
 // packBorrowed packs what is left of the files that the program is changing, and then the newest others.

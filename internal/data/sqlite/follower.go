@@ -65,7 +65,7 @@ type Follower struct {
 	locks     readLocks
 	begun     bool // head is valid
 	head      header
-	seen      sighting          // of head
+	seen      observation       // of head
 	rest      rest              // the last one that was seen
 	resting   bool              // rest is that of head
 	pageSize  int64             // 0 before the first frame
@@ -269,9 +269,9 @@ func (f *Follower) advance() error {
 	}
 
 	f.adopt(h, reset, frames)
-	f.seen = sighting{writes: before}
+	f.seen = observation{writes: before}
 	if again.commit == h.commit {
-		f.seen = sighting{writes: after, complete: !pending && h.backfilled < h.frames}
+		f.seen = observation{writes: after, complete: !pending && h.backfilled < h.frames}
 	}
 	f.resting = !backfilling && after.database == before.database && stampOf(f.db) == file
 	if f.resting {

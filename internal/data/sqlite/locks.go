@@ -33,7 +33,7 @@ const (
 // A busy program resets its WAL microseconds after a checkpoint, which is too soon for a change of locks. If it
 // cannot, it makes a checkpoint after each commit. So the Follower stands aside during a checkpoint of all frames,
 // if it has read them.
-func holdFor(h header, seen sighting, backfilling bool) hold {
+func holdFor(h header, seen observation, backfilling bool) hold {
 	switch {
 	case h.backfilled == h.frames:
 		return holdBackfill

@@ -23,8 +23,8 @@ func (w *writes) databaseWritten() {
 
 func (w *writes) databaseClosed() { w.untraced = w.untraced || w.unclosed }
 
-// sighting describes a look at which a Follower has read all committed frames.
-type sighting struct {
+// observation describes a look at which a Follower has read all committed frames.
+type observation struct {
 	writes
 	// complete says that those writes had left no further frame, and that a backfill was still to come.
 	complete bool
@@ -32,7 +32,7 @@ type sighting struct {
 
 // provesReset reports whether a reset of the WAL since the look has taken no unread frame with it. Such a frame
 // would have been written to the WAL, and after that to the database.
-func (s sighting) provesReset(now writes) bool {
+func (s observation) provesReset(now writes) bool {
 	return now.database == s.database || (s.complete && now.walAtDatabase == s.wal)
 }
 

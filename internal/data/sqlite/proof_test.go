@@ -16,7 +16,7 @@ func TestProofOfAReset(t *testing.T) {
 		{"a commit has come before the checkpoint", true, "wdw", false},
 		{"a second checkpoint has followed", true, "dwd", false},
 	} {
-		seen := sighting{writes: writes{wal: 7, database: 3, walAtDatabase: 2}, complete: c.complete}
+		seen := observation{writes: writes{wal: 7, database: 3, walAtDatabase: 2}, complete: c.complete}
 		now := seen.writes
 		for _, event := range c.events {
 			if event == 'w' {

@@ -21,11 +21,11 @@ const (
 	waitsForStart = "was stopped, and " + service.WaitsFor + "docker start`"
 )
 
-// sighting has all that decides the phase of a container.
-type sighting struct {
+// observation has all that decides the phase of a container.
+type observation struct {
 	container
 	details details
-	past    past
+	history eventHistory
 	// settings has the labels of its part in the accepted configuration, which a container made by hand lacks.
 	settings map[string]string
 	// stopTyped is the time at which a person has stopped its part, or zero (stops.go).
@@ -34,9 +34,9 @@ type sighting struct {
 	asked bool
 }
 
-func (s sighting) exited() bool { return s.details.State.Status == "exited" }
+func (s observation) exited() bool { return s.details.State.Status == "exited" }
 
-func (s sighting) policy() service.RestartPolicy { return policyOf(s.settings) }
+func (s observation) policy() service.RestartPolicy { return policyOf(s.settings) }
 
 // policyOf reads the labels in which confine keeps the user's settings.
 func policyOf(settings map[string]string) service.RestartPolicy {
@@ -51,9 +51,9 @@ func policyOf(settings map[string]string) service.RestartPolicy {
 // Conditions implements service.Resource.
 func (p *Project) Conditions(ctx context.Context) ([]service.Condition, error) {
 	settled := p.events.stops.settled()
-	all, err := p.sight(ctx)
+	all, err := p.observe(ctx)
 	if errors.Is(err, errRefused) { // a container may have been stopped and half removed since the list was made
-		all, err = p.sight(ctx)
+		all, err = p.observe(ctx)
 	}
 	if err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ func (p *Project) Conditions(ctx context.Context) ([]service.Condition, error) {
 
 // RefusedStart implements service.Resource. A container cannot start in the frozen slice.
 func (p *Project) RefusedStart(ctx context.Context) (last time.Time) {
-	all, _ := p.sight(ctx) // it returns none after an error
+	all, _ := p.observe(ctx) // it returns none after an error
 	for _, s := range all {
 		if at := s.details.refusedAt(); at.After(last) {
 			last = at
@@ -86,12 +86,12 @@ func (d details) refusedAt() time.Time {
 	return info.ModTime()
 }
 
-func (p *Project) sight(ctx context.Context) ([]sighting, error) {
+func (p *Project) observe(ctx context.Context) ([]observation, error) {
 	containers, err := p.containers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var all []sighting
+	var all []observation
 	for _, c := range containers {
 		d, err := c.details(ctx)
 		if errors.Is(err, errNotFound) {
@@ -101,12 +101,12 @@ func (p *Project) sight(ctx context.Context) ([]sighting, error) {
 			return nil, err
 		}
 		part := c.Labels[labelPart]
-		all = append(all, sighting{c, d, p.events.of(c.ID), p.config.Services[part].Labels, p.events.stops.of(part), p.events.wasAsked(part)})
+		all = append(all, observation{c, d, p.events.of(c.ID), p.config.Services[part].Labels, p.events.stops.of(part), p.events.wasAsked(part)})
 	}
 	return all, nil
 }
 
-func (p *Project) judge(all []sighting) (conditions []service.Condition) {
+func (p *Project) judge(all []observation) (conditions []service.Condition) {
 	onlyJobs := true
 	for _, s := range all {
 		phase, words := p.phase(s)
@@ -121,12 +121,12 @@ func (p *Project) judge(all []sighting) (conditions []service.Condition) {
 		onlyJobs = onlyJobs && phase == service.Done
 		conditions = append(conditions, service.Condition{
 			Part: s.ID, Phase: phase, Detail: "the container " + s.Labels[labelPart] + " " + words,
-			Clean: s.exited() && s.details.State.ExitCode == 0, Policy: s.policy(), ByHand: p.stray(s.container) && !s.past.daemon,
+			Clean: s.exited() && s.details.State.ExitCode == 0, Policy: s.policy(), ByHand: p.stray(s.container) && !s.history.daemon,
 			Restart: restart, LastWords: s.container.lastWords,
 		})
 	}
 	for _, name := range p.Parts() {
-		exists := slices.ContainsFunc(all, func(s sighting) bool { return s.Labels[labelPart] == name })
+		exists := slices.ContainsFunc(all, func(s observation) bool { return s.Labels[labelPart] == name })
 		if exists || p.config.Services[name].idle() || p.awaited(name) || p.events.wasDone(name) {
 			continue
 		}
@@ -142,16 +142,16 @@ func (p *Project) judge(all []sighting) (conditions []service.Condition) {
 }
 
 // phase also returns the words that follow the name of the container.
-func (p *Project) phase(s sighting) (service.Phase, string) {
+func (p *Project) phase(s observation) (service.Phase, string) {
 	state := s.details.State
 	switch {
 	case state.Status == "created" && !p.stray(s.container) && p.events.wasDone(s.Labels[labelPart]):
 		return service.Done, ""
 	case state.Status == "created" || state.Status == "removing" || state.Status == "dead": // dead: half removed
 		return service.Removed, waitsForUp
-	case s.exited() && s.past.leftOut: // `docker start` would give it the image from before the person's change
+	case s.exited() && s.history.leftOut: // `docker start` would give it the image from before the person's change
 		return service.Suspended, waitsForUp
-	case s.exited() && s.past.stopped:
+	case s.exited() && s.history.stopped:
 		return service.Suspended, waitsForStart
 	case s.exited() && state.ExitCode == 0 && p.isJob(s):
 		return service.Done, ""
@@ -174,25 +174,25 @@ func (p *Project) phase(s sighting) (service.Phase, string) {
 }
 
 // isJob reports whether a container that has ended with success has done its work, as a migration does.
-func (p *Project) isJob(s sighting) bool {
+func (p *Project) isJob(s observation) bool {
 	policy := s.settings[labelRestart]
 	state := s.details.State
 	serves := len(s.details.HostConfig.PortBindings) > 0 || state.Health.Status != ""
 	switch {
 	case p.awaited(s.Labels[labelPart]):
 		return true
-	case policy == "always" || policy == "unless-stopped" || serves || s.past.signalled:
+	case policy == "always" || policy == "unless-stopped" || serves || s.history.signalled:
 		return false
 	case !s.stopTyped.IsZero() && !p.sawEnd(s):
 		return p.events.wasDone(s.Labels[labelPart])
 	case policy != "": // the user has chosen "no" or "on-failure"
 		return true
 	}
-	return !s.past.daemon && state.FinishedAt.Sub(state.StartedAt) < service.JobTime
+	return !s.history.daemon && state.FinishedAt.Sub(state.StartedAt) < service.JobTime
 }
 
 // sawEnd is false for a container whose events are unknown. A server that was stopped may then look like a job.
-func (p *Project) sawEnd(s sighting) bool {
+func (p *Project) sawEnd(s observation) bool {
 	return s.exited() && !s.details.State.FinishedAt.Before(p.events.began())
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // sightings returns the containers web and db of a project, after their start. settings are those of web.
-func sightings(t *testing.T, settings, dbSettings string) (p *Project, web, db sighting) {
+func sightings(t *testing.T, settings, dbSettings string) (p *Project, web, db observation) {
 	t.Helper()
 	confined, err := confine([]byte(`{"name":"shop","services":{"web":{`+settings+`},"db":{`+dbSettings+`}}}`), "shop")
 	if err == nil {
@@ -19,7 +19,7 @@ func sightings(t *testing.T, settings, dbSettings string) (p *Project, web, db s
 	if err != nil {
 		t.Fatal(err)
 	}
-	one := func(name string) (s sighting) {
+	one := func(name string) (s observation) {
 		s.Labels = p.config.Services[name].Labels
 		s.Labels[labelPart] = name
 		s.settings = maps.Clone(s.Labels)
@@ -69,8 +69,8 @@ func TestPhaseOfAContainer(t *testing.T) {
 		for _, action := range c.events {
 			p.events.note("id", action)
 		}
-		web.past = p.events.of("id")
-		if got := p.judge([]sighting{web, db}); len(got) != 2 || got[0].Phase != c.want || got[1].Phase != service.Up {
+		web.history = p.events.of("id")
+		if got := p.judge([]observation{web, db}); len(got) != 2 || got[0].Phase != c.want || got[1].Phase != service.Up {
 			t.Errorf("%s: %+v, want phase %d", what, got, c.want)
 		}
 	}
@@ -80,22 +80,22 @@ func TestProjectThatNeedsAWholeStart(t *testing.T) {
 	p, web, db := sightings(t, "", "")
 	web.details.State.Status = "exited"
 	db.details.State.Status = "exited"
-	if got := p.judge([]sighting{web, db})[0]; got.Phase != service.Failed || got.Detail != "all containers have ended" {
+	if got := p.judge([]observation{web, db})[0]; got.Phase != service.Failed || got.Detail != "all containers have ended" {
 		t.Errorf("%+v", got)
 	}
 }
 
 func TestRemovedContainerWaitsUnlessItWasAJob(t *testing.T) {
 	p, web, db := sightings(t, "", "")
-	p.judge([]sighting{web, db})
+	p.judge([]observation{web, db})
 	if got := p.judge(nil); len(got) != 2 || got[0].Phase != service.Removed || got[1].Phase != service.Removed {
 		t.Errorf("after docker compose down: %+v", got)
 	}
 	db.details.State.Status = "exited"
 	db.details.State.StartedAt = time.Now()
 	db.details.State.FinishedAt = time.Now()
-	p.judge([]sighting{web, db})
-	if got := p.judge([]sighting{web}); len(got) != 1 || got[0].Phase != service.Up {
+	p.judge([]observation{web, db})
+	if got := p.judge([]observation{web}); len(got) != 1 || got[0].Phase != service.Up {
 		t.Errorf("after docker system prune: %+v", got)
 	}
 }
@@ -103,7 +103,7 @@ func TestRemovedContainerWaitsUnlessItWasAJob(t *testing.T) {
 func TestContainerMadeByHandHasThePolicyOfItsFile(t *testing.T) {
 	p, web, db := sightings(t, `"restart":"always"`, "")
 	web.Labels = map[string]string{labelPart: "web"}
-	got := p.judge([]sighting{web, db})
+	got := p.judge([]observation{web, db})
 	if got[0].Phase != service.Up || !got[0].ByHand || !got[0].Policy.Always || got[1].ByHand {
 		t.Errorf("%+v", got)
 	}
@@ -115,7 +115,7 @@ func TestFailedJobOfAPersonIsRepeatedOnlyByItsPolicy(t *testing.T) {
 		web.Labels = map[string]string{labelPart: "web"}
 		web.details.State.Status = "exited"
 		web.details.State.ExitCode = 1
-		if got := p.judge([]sighting{web, db})[0]; got.Phase != want {
+		if got := p.judge([]observation{web, db})[0]; got.Phase != want {
 			t.Errorf("%s: %+v", settings, got)
 		}
 	}

@@ -30,8 +30,8 @@ func (e event) container() container {
 	return container{ID: e.Actor.ID, Image: e.Actor.Attributes["image"], Labels: e.Actor.Attributes, Created: time.Unix(0, e.TimeNano).Unix() + 1}
 }
 
-// past is what dockerd does not tell about a container when it is asked.
-type past struct {
+// eventHistory is what dockerd does not tell about a container when it is asked.
+type eventHistory struct {
 	signalled bool // `docker kill` or `docker stop` has sent it a signal since its start
 	stopped   bool // by `docker stop`
 	leftOut   bool // of a start by a person
@@ -44,9 +44,9 @@ type past struct {
 
 // events remembers the past of containers, by their ID. It is safe for concurrent use.
 type events struct {
-	mu    sync.Mutex
-	past  map[string]past
-	since time.Time // of the last forget
+	mu      sync.Mutex
+	history map[string]eventHistory
+	since   time.Time // of the last forget
 	// done has the parts that were last seen as jobs that have ended. `docker system prune` removes those.
 	done map[string]bool
 	// asked has the parts that a person's command has set out to start in this run. That command keeps their order.
@@ -63,7 +63,7 @@ type events struct {
 const actionRestarted = "restarted by edgeraft"
 
 func (e *events) note(id, action string) {
-	e.change(id, func(p *past) {
+	e.change(id, func(p *eventHistory) {
 		switch action {
 		case "create":
 			p.launches++
@@ -73,28 +73,28 @@ func (e *events) note(id, action string) {
 		case "stop":
 			p.stopped = true
 		case "start":
-			*p = past{daemon: p.daemon, launches: p.launches + 1}
+			*p = eventHistory{daemon: p.daemon, launches: p.launches + 1}
 		case actionRestarted:
-			*p = past{daemon: true, launches: p.launches, reported: p.reported}
+			*p = eventHistory{daemon: true, launches: p.launches, reported: p.reported}
 		}
 	})
 }
 
-func (e *events) change(id string, do func(*past)) {
+func (e *events) change(id string, do func(*eventHistory)) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	p := e.past[id]
+	p := e.history[id]
 	do(&p)
-	if e.past == nil || len(e.past) >= maxRemembered {
-		e.past = map[string]past{}
+	if e.history == nil || len(e.history) >= maxRemembered {
+		e.history = map[string]eventHistory{}
 	}
-	e.past[id] = p
+	e.history[id] = p
 }
 
-func (e *events) of(id string) past {
+func (e *events) of(id string) eventHistory {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.past[id]
+	return e.history[id]
 }
 
 func (e *events) noteDone(part string, done bool) {
@@ -132,7 +132,7 @@ func (e *events) wasAsked(part string) bool {
 func (e *events) forget() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.past = nil
+	e.history = nil
 	e.asked = nil
 	e.oneOffs = nil
 	e.caughtUp = true

@@ -72,9 +72,9 @@ func (p *Project) Continue(ctx context.Context, started ...string) {
 		switch {
 		case c.State != "exited" || p.events.wasDone(c.Labels[labelPart]) || slices.Contains(started, c.ID):
 		case p.stray(c): // the person's command found it running, and the end of the last run has stopped it
-			p.events.change(c.ID, func(p *past) { p.stopped = false })
+			p.events.change(c.ID, func(p *eventHistory) { p.stopped = false })
 		default:
-			p.events.change(c.ID, func(p *past) { p.leftOut = true })
+			p.events.change(c.ID, func(p *eventHistory) { p.leftOut = true })
 		}
 	}
 }

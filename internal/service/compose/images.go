@@ -84,7 +84,7 @@ func (p *Project) NewImages(ctx context.Context) ([]NewImage, error) {
 		}
 	}
 	for _, c := range listed {
-		p.events.change(c.ID, func(p *past) { p.reported = p.launches == launches[c.ID] })
+		p.events.change(c.ID, func(p *eventHistory) { p.reported = p.launches == launches[c.ID] })
 	}
 	for _, c := range oneOffs {
 		p.events.dropOneOff(c.ID)

@@ -17,7 +17,7 @@ func (p *Project) Postpone(ctx context.Context) {
 	all, _ := p.containers(ctx)             // without an answer, they wait for a person
 	for _, c := range all {
 		if !p.events.wasDone(c.Labels[labelPart]) && !c.alive() && !p.stray(c) {
-			p.events.change(c.ID, func(p *past) { p.postponed = true })
+			p.events.change(c.ID, func(p *eventHistory) { p.postponed = true })
 		}
 	}
 }
@@ -64,12 +64,12 @@ func (p *Project) withDependencies(parts ...string) []string {
 }
 
 // isPostponed is false for a part that is itself stopped, and for one that a person starts.
-func (s sighting) isPostponed() bool {
-	return s.past.postponed && s.stopTyped.IsZero() && !s.asked && (s.exited() || s.details.State.Status == "created")
+func (s observation) isPostponed() bool {
+	return s.history.postponed && s.stopTyped.IsZero() && !s.asked && (s.exited() || s.details.State.Status == "created")
 }
 
 // postponedPhase is phase for such a container.
-func (p *Project) postponedPhase(s sighting, all []sighting) (service.Phase, string) {
+func (p *Project) postponedPhase(s observation, all []observation) (service.Phase, string) {
 	if stopped := p.Stopped().Parts; !slices.Contains(p.runnable(stopped), s.Labels[labelPart]) {
 		phase, _ := p.phase(s)
 		return phase, "stays down with the stopped " + strings.Join(stopped, ", ") + ", and " + waitsForUp
@@ -84,7 +84,7 @@ func (p *Project) postponedPhase(s sighting, all []sighting) (service.Phase, str
 }
 
 // fulfils knows the conditions of depends_on.
-func (p *Project) fulfils(s sighting, condition string) bool {
+func (p *Project) fulfils(s observation, condition string) bool {
 	phase, _ := p.phase(s)
 	switch condition {
 	case "service_completed_successfully":
@@ -99,7 +99,7 @@ func (p *Project) fulfils(s sighting, condition string) bool {
 func (p *Project) startPostponed(ctx context.Context, c container) error {
 	err := p.launch(ctx, "start", c)
 	if err != nil {
-		p.events.change(c.ID, func(p *past) { *p = past{daemon: p.daemon, launches: p.launches, reported: p.reported} })
+		p.events.change(c.ID, func(p *eventHistory) { *p = eventHistory{daemon: p.daemon, launches: p.launches, reported: p.reported} })
 	}
 	return err
 }

@@ -95,13 +95,13 @@ func (p *Project) upWithRetries(ctx context.Context, limit time.Duration, flags 
 		if time.Since(began) >= retryTime {
 			return err
 		}
-		all, _ := p.sight(ctx) // without an answer, no container gives hope
+		all, _ := p.observe(ctx) // without an answer, no container gives hope
 		if slices.ContainsFunc(all, p.aborted) {
 			return err
 		}
-		if !slices.ContainsFunc(all, func(s sighting) bool { return s.mayComeUp(began) }) {
+		if !slices.ContainsFunc(all, func(s observation) bool { return s.mayComeUp(began) }) {
 			// A container may have become healthy just after Compose gave up on it.
-			if wasHealthy || !slices.ContainsFunc(all, sighting.healthy) {
+			if wasHealthy || !slices.ContainsFunc(all, observation.healthy) {
 				return err
 			}
 			wasHealthy = true
@@ -113,14 +113,14 @@ func (p *Project) upWithRetries(ctx context.Context, limit time.Duration, flags 
 }
 
 // aborted reports whether a migration has failed that must not be repeated.
-func (p *Project) aborted(s sighting) bool {
+func (p *Project) aborted(s observation) bool {
 	phase, _ := p.phase(s)
 	return phase == service.Aborted
 }
 
 // mayComeUp reports whether a container is slow, or waits for another one by ending. Compose gives up on both
 // if a third one depends on their health.
-func (s sighting) mayComeUp(began time.Time) bool {
+func (s observation) mayComeUp(began time.Time) bool {
 	state := s.details.State
 	if s.exited() {
 		return s.policy().Restarts && state.Health.Status != "" && state.StartedAt.After(began)
@@ -128,11 +128,11 @@ func (s sighting) mayComeUp(began time.Time) bool {
 	return state.Status == "running" && state.Health.Status == "unhealthy"
 }
 
-func (s sighting) healthy() bool { return s.details.State.Health.Status == "healthy" }
+func (s observation) healthy() bool { return s.details.State.Health.Status == "healthy" }
 
 // restartWithGuests also restarts the containers that use the network of this one, which ends with it.
 // It may have ended even if the restart reports an error.
-func (p *Project) restartWithGuests(ctx context.Context, c container, all []sighting) error {
+func (p *Project) restartWithGuests(ctx context.Context, c container, all []observation) error {
 	errs := []error{p.restart(ctx, c)}
 	for _, s := range all {
 		if s.alive() && p.config.Services[s.Labels[labelPart]].NetworkMode == "service:"+c.Labels[labelPart] {

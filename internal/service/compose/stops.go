@@ -155,7 +155,7 @@ func (p *Project) stopLate(ctx context.Context) error {
 	if len(p.Stopped().Parts) == 0 {
 		return nil
 	}
-	all, err := p.sight(ctx) // dockerd describes a container only after its start
+	all, err := p.observe(ctx) // dockerd describes a container only after its start
 	if err != nil {
 		return err
 	}
@@ -196,11 +196,11 @@ func (p *Project) onContainer(ctx context.Context, verb string, c container) err
 }
 
 // stoppedAfterEnd reports whether a command has found the container ended, or was about to stop it when it ended.
-func (s sighting) stoppedAfterEnd() bool {
+func (s observation) stoppedAfterEnd() bool {
 	return s.exited() && !s.stopTyped.IsZero() && s.details.State.FinishedAt.Before(s.stopTyped.Add(stopTime))
 }
 
 // escapedStop reports whether the container runs because it has started after the command that was to stop it.
-func (s sighting) escapedStop() bool {
+func (s observation) escapedStop() bool {
 	return !s.stopTyped.IsZero() && s.details.State.Pid != 0 && !s.details.State.StartedAt.Before(s.stopTyped)
 }

@@ -152,10 +152,10 @@ func TestPostponedPartsStartInOrder(t *testing.T) {
 	} {
 		p := layered(t)
 		typeCommands(t, p, c.commands)
-		sighted := func(name, state string) (s sighting) {
+		sighted := func(name, state string) (s observation) {
 			s.settings = p.config.Services[name].Labels
 			s.Labels = map[string]string{labelPart: name, labelService: "shop"}
-			s.past.postponed = state == "created"
+			s.history.postponed = state == "created"
 			s.stopTyped = p.events.stops.of(name)
 			s.details.State.Status = state
 			if state != "created" && state != "exited" {
@@ -165,7 +165,7 @@ func TestPostponedPartsStartInOrder(t *testing.T) {
 			}
 			return s
 		}
-		got := p.judge([]sighting{sighted("db", c.db), sighted("migrate", c.migrate), sighted("app", "created")})
+		got := p.judge([]observation{sighted("db", c.db), sighted("migrate", c.migrate), sighted("app", "created")})
 		if phases := [3]service.Phase{got[0].Phase, got[1].Phase, got[2].Phase}; phases != c.want {
 			t.Errorf("%+v: %v", c, phases)
 		}
@@ -177,18 +177,18 @@ func TestLoneJobStaysDownInARestore(t *testing.T) {
 	for _, commands := range []string{"down, start db", "stop cache"} {
 		p := layered(t)
 		p.config.Services["seed"] = part{}
-		seed := sighting{container: container{Labels: map[string]string{labelPart: "seed", labelService: "shop"}}}
+		seed := observation{container: container{Labels: map[string]string{labelPart: "seed", labelService: "shop"}}}
 		seed.details.State.Status = "exited"
 		seed.details.State.StartedAt = time.Now()
 		seed.details.State.FinishedAt = time.Now()
-		p.judge([]sighting{seed})
+		p.judge([]observation{seed})
 		seed.details.State.Status = "removing"
-		p.judge([]sighting{seed})
+		p.judge([]observation{seed})
 		typeCommands(t, p, commands)
 		seed.details.State.Status = "created"
 		seed.stopTyped = p.events.stops.of("seed")
 		for look := range 2 {
-			if got := p.judge([]sighting{seed})[0]; got.Phase != service.Done {
+			if got := p.judge([]observation{seed})[0]; got.Phase != service.Done {
 				t.Errorf("look %d after %s: %+v", look, commands, got)
 			}
 		}
@@ -203,13 +203,13 @@ func TestDoneJobIsNotRepeatedForThePartThatAwaitsIt(t *testing.T) {
 		p.RecallJobs([]string{"migrate"})
 		typeCommands(t, p, commands)
 		p.Postpone(t.Context())
-		anew := func(name string) (s sighting) {
+		anew := func(name string) (s observation) {
 			s.Labels = map[string]string{labelPart: name, labelService: "shop"}
 			s.details.State.Status = "created"
-			s.past = p.events.of(name)
+			s.history = p.events.of(name)
 			return s
 		}
-		if got := p.judge([]sighting{anew("migrate"), anew("app")}); got[0].Phase != service.Done || got[1].Phase != service.Interrupted {
+		if got := p.judge([]observation{anew("migrate"), anew("app")}); got[0].Phase != service.Done || got[1].Phase != service.Interrupted {
 			t.Errorf("after %s: %+v", commands, got[:2])
 		}
 	}
@@ -227,7 +227,7 @@ func TestContainerThatHasStartedAfterItsStop(t *testing.T) {
 		"it has ended since":    {now, now.Add(time.Second), 0, false},
 		"nobody has stopped it": {time.Time{}, now, 1, false},
 	} {
-		s := sighting{stopTyped: c.typed}
+		s := observation{stopTyped: c.typed}
 		s.details.State.StartedAt = c.started
 		s.details.State.Pid = c.pid
 		if got := s.escapedStop(); got != c.want {
@@ -239,7 +239,7 @@ func TestContainerThatHasStartedAfterItsStop(t *testing.T) {
 // The signal with which an earlier supervisor has stopped it is unknown.
 func TestServerThatHasEndedWellIsNoJobToTheNextSupervisor(t *testing.T) {
 	p := layered(t)
-	ended := func(name string) (s sighting) {
+	ended := func(name string) (s observation) {
 		s.Labels = map[string]string{labelPart: name}
 		s.settings = map[string]string{labelRestart: "on-failure"}
 		s.details.State.Status = "exited"
@@ -248,7 +248,7 @@ func TestServerThatHasEndedWellIsNoJobToTheNextSupervisor(t *testing.T) {
 		return s
 	}
 	typeCommands(t, p, "stop app")
-	got := p.judge([]sighting{ended("app"), ended("cache")})
+	got := p.judge([]observation{ended("app"), ended("cache")})
 	if jobs := p.DoneJobs(); got[0].Phase != service.Suspended || len(jobs) > 0 {
 		t.Errorf("the jobs are %v, and app is %+v", jobs, got[0])
 	}
@@ -276,18 +276,18 @@ func TestStartByAPersonKeepsItsOrderAndItsFailure(t *testing.T) {
 	p.RecallJobs([]string{"migrate"})
 	p.Postpone(t.Context())
 	typeCommands(t, p, "stop, start")
-	sighted := func(name, status string, code int) (s sighting) {
+	sighted := func(name, status string, code int) (s observation) {
 		s.Labels = map[string]string{labelPart: name, labelService: "shop"}
 		s.details.State.Status = status
 		s.details.State.ExitCode = code
-		s.past = p.events.of(name)
+		s.history = p.events.of(name)
 		s.asked = p.events.wasAsked(name)
 		return s
 	}
-	if got := p.judge([]sighting{sighted("app", "created", 0), sighted("migrate", "created", 0)}); got[0].Phase != service.Removed {
+	if got := p.judge([]observation{sighted("app", "created", 0), sighted("migrate", "created", 0)}); got[0].Phase != service.Removed {
 		t.Errorf("before Compose has begun the migration: %+v", got[0])
 	}
-	if got := p.judge([]sighting{sighted("migrate", "exited", 1)}); got[0].Phase != service.Aborted {
+	if got := p.judge([]observation{sighted("migrate", "exited", 1)}); got[0].Phase != service.Aborted {
 		t.Errorf("after its failure: %+v", got[0])
 	}
 	if p.Postpone(t.Context()); !sighted("app", "created", 0).isPostponed() {

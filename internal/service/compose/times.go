@@ -15,7 +15,7 @@ const startLead = 50 * time.Millisecond
 
 // Started returns when the present run of the project began. It is zero for a stopped project, and after an error.
 func (p *Project) Started(ctx context.Context) time.Time {
-	all, _ := p.sight(ctx) // it returns none after an error
+	all, _ := p.observe(ctx) // it returns none after an error
 	recorded := startOf(all)
 	if recorded.IsZero() {
 		return recorded
@@ -30,16 +30,16 @@ func (p *Project) Started(ctx context.Context) time.Time {
 
 // startOf also counts a container that has ended, if it started while the running ones were down. It may be a job that
 // has prepared their data.
-func startOf(all []sighting) time.Time {
-	all = slices.DeleteFunc(slices.Clone(all), func(s sighting) bool { return s.details.State.StartedAt.IsZero() })
+func startOf(all []observation) time.Time {
+	all = slices.DeleteFunc(slices.Clone(all), func(s observation) bool { return s.details.State.StartedAt.IsZero() })
 	if len(all) == 0 {
 		return time.Time{}
 	}
-	slices.SortFunc(all, func(a, b sighting) int { return a.details.State.StartedAt.Compare(b.details.State.StartedAt) })
-	first := slices.IndexFunc(all, func(s sighting) bool { return s.details.State.Pid != 0 })
+	slices.SortFunc(all, func(a, b observation) int { return a.details.State.StartedAt.Compare(b.details.State.StartedAt) })
+	first := slices.IndexFunc(all, func(s observation) bool { return s.details.State.Pid != 0 })
 	if first < 0 {
 		last := all[len(all)-1]
-		if crashed := last.details.State.ExitCode != 0 && !last.past.signalled && !last.past.stopped; !crashed {
+		if crashed := last.details.State.ExitCode != 0 && !last.history.signalled && !last.history.stopped; !crashed {
 			return time.Time{}
 		}
 		return last.details.State.StartedAt
@@ -58,7 +58,7 @@ func startOf(all []sighting) time.Time {
 // it copies the files of the image into an empty volume.
 func (p *Project) Creations(ctx context.Context) iter.Seq2[time.Time, time.Time] {
 	return func(yield func(from, to time.Time) bool) {
-		all, _ := p.sight(ctx) // it returns none after an error
+		all, _ := p.observe(ctx) // it returns none after an error
 		created := p.lastEvents(ctx, "create")
 		for _, s := range all {
 			if e, known := created[s.ID]; known && !yield(s.details.Created, time.Unix(0, e.TimeNano)) {

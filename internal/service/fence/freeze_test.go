@@ -56,7 +56,7 @@ func TestRunIsFrozenIfItsLeaseEndsDuringTheWaitForAGuard(t *testing.T) {
 	testenv.Slow(t)
 	gate, slice := freezable(t)
 	must(t, gate.Extend(held.Now()+signTime/2))
-	if Entrust(gate, slice) || !slice.Frozen() {
+	if HandToGuard(gate, slice) || !slice.Frozen() {
 		t.Error("a run without a guard is not fenced")
 	}
 }
@@ -65,12 +65,12 @@ func TestRunIsOnlyEntrustedToALivingGuard(t *testing.T) {
 	testenv.Slow(t)
 	gate, slice := freezable(t)
 	must(t, replace(gate.orphanFile(), strconv.FormatUint(uint64(held.Now()-1), 10)))
-	if Entrust(gate, slice) {
+	if HandToGuard(gate, slice) {
 		t.Error("an old sign of life counts")
 	}
 	relieved := make(chan bool)
-	go func() { relieved <- outlast(gate, slice) }()
-	for !Entrust(gate, slice) { // a busy machine may miss the time for the sign
+	go func() { relieved <- guardOrphan(gate, slice) }()
+	for !HandToGuard(gate, slice) { // a busy machine may miss the time for the sign
 	}
 	must(t, replace(gate.guardFile(), "1"))
 	if !<-relieved || slice.Frozen() {
@@ -78,7 +78,7 @@ func TestRunIsOnlyEntrustedToALivingGuard(t *testing.T) {
 	}
 	must(t, gate.Close())
 	must(t, remove(gate.guardFile()))
-	if Entrust(gate, slice) || outlast(gate, slice) {
+	if HandToGuard(gate, slice) || guardOrphan(gate, slice) {
 		t.Error("a run that is being stopped outlasts its supervisor")
 	}
 }

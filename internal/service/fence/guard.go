@@ -54,7 +54,7 @@ func Guard(gate Gate, slice Slice, supervisor int) error {
 			return fmt.Errorf("watch the slice: %w", err)
 		}
 	}
-	if outlast(gate, slice) {
+	if guardOrphan(gate, slice) {
 		return nil
 	}
 	return errors.Join(gate.Revoke(), slice.Clear(context.Background()))
@@ -75,7 +75,7 @@ func enforce(gate Gate, slice Slice) raft.Time {
 	if gate.freezesAt(now) && slice.Freeze(true) == nil {
 		slice.Unblock()
 	} else {
-		Strike(gate, slice)
+		KillUnspared(gate, slice)
 	}
 	return now + guardPoll
 }

@@ -35,8 +35,8 @@ func (g Gate) spared() (unit string) {
 	return unit
 }
 
-// Strike kills the processes of a slice, except those that its gate spares.
-func Strike(gate Gate, slice Slice) {
+// KillUnspared kills the processes of a slice, except those that its gate spares.
+func KillUnspared(gate Gate, slice Slice) {
 	unit := gate.spared()
 	if unit == "" {
 		slice.Kill()

@@ -16,7 +16,7 @@ import (
 const (
 	// orphanPoll is the pause between two signs of life of a guard without a supervisor, in milliseconds.
 	orphanPoll = raft.Time(25)
-	// signTime is the time for which Entrust waits for such a sign. The run has its lease or is frozen meanwhile,
+	// signTime is the time for which HandToGuard waits for such a sign. The run has its lease or is frozen meanwhile,
 	// so a guard that a busy device keeps waiting costs no service. It is below the supervisor's TimeoutStopSec=.
 	signTime = raft.Time(2_000)
 	// orphanTime is the time after the end of lease and supervisor for which the guard waits for the next one.
@@ -47,8 +47,8 @@ func (g Gate) Survivor() []byte {
 	return record
 }
 
-// Entrust reports whether a guard looks after the run of a supervisor that has ended.
-func Entrust(gate Gate, slice Slice) bool {
+// HandToGuard reports whether a guard looks after the run of a supervisor that has ended.
+func HandToGuard(gate Gate, slice Slice) bool {
 	began := held.Now()
 	if gate.Survivor() == nil {
 		return false
@@ -78,8 +78,8 @@ func (g Gate) relieved() bool {
 	return newest != 0 && newest != uint64(os.Getpid())
 }
 
-// outlast guards a run without a supervisor for a while, and reports whether another guard has taken over.
-func outlast(gate Gate, slice Slice) (relieved bool) {
+// guardOrphan guards a run without a supervisor for a while, and reports whether another guard has taken over.
+func guardOrphan(gate Gate, slice Slice) (relieved bool) {
 	end := max(gate.Deadline(), held.Now()) + orphanTime
 	for !gate.relieved() {
 		now := held.Now()

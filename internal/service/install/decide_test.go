@@ -100,7 +100,7 @@ func TestFarewell(t *testing.T) {
 		{project, &control.Keepers{Own: true}, "cd /srv/ha && sudo docker compose up -d"},
 		{service.Spec{Name: "ha", Compose: "/srv/ha.yaml"}, nil, "docker compose --file ha.yaml up -d"},
 	} {
-		text := strings.Join(farewell(c.spec, c.k), "\n")
+		text := strings.Join(removalNotes(c.spec, c.k), "\n")
 		if !strings.Contains(text, c.want) || strings.Contains(text, "as it was before") != (len(c.spec.Data) == 0) {
 			t.Errorf("%+v: want %q in:\n%s", c.k, c.want, text)
 		}

@@ -49,7 +49,7 @@ func (d *Device) Add(ctx context.Context, name string, options Options) error {
 	switch {
 	case err != nil:
 		return err
-	case failure != nil && draft.wayBack() != stay:
+	case failure != nil && draft.undoMode() != stay:
 		return d.undo(ctx, draft, failure)
 	case failure != nil:
 		return fmt.Errorf("%w; type the command again, or undo it: sudo edgeraft service remove %s", failure, draft.Spec.Name)

@@ -24,7 +24,7 @@ var errNotReady = errors.New("not ready")
 // awaitRun waits until the service runs here, or this device is its standby.
 func (d *Device) awaitRun(ctx context.Context, draft *draft, restarted bool) (api.Service, error) {
 	var proof time.Duration
-	if restarted && draft.wayBack() != stay {
+	if restarted && draft.undoMode() != stay {
 		proof = proofTime
 	}
 	began := time.Now()
@@ -74,7 +74,7 @@ func failureOf(ctx context.Context, name string, s api.Service, device string, e
 func (d *Device) tellOutcome(ctx context.Context, draft *draft, restarted bool) error {
 	name := draft.Spec.Name
 	s, err := d.awaitRun(ctx, draft, restarted)
-	if failure := failureOf(ctx, name, s, draft.device, err); failure != nil && draft.wayBack() != stay {
+	if failure := failureOf(ctx, name, s, draft.device, err); failure != nil && draft.undoMode() != stay {
 		return d.undo(ctx, draft, failure)
 	}
 	here, _ := service.StandbyOn(s, draft.device)

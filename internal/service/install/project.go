@@ -100,11 +100,11 @@ func (d *draft) weigh(changes compose.Changes) error {
 		return fmt.Errorf("the containers are not what %s describes: %s. Write the variables of your shell into .env. If the files are right, first type: %s",
 			d.Spec.Compose, changes.Unknown.Summary(), cure)
 	}
-	if name, ok := d.unmeant(changes.Outdated); ok {
+	if name, ok := d.firstUnaccepted(changes.Outdated); ok {
 		return fmt.Errorf("the container %s has other options than %s gives it now. Write the variables of your shell into .env. If the files are right, add --accept %[1]s, or first type: %[3]s",
 			name, d.Spec.Compose, cure)
 	}
-	if name, ok := d.unmeant(changes.Idle); ok && len(changes.Running) > 0 && d.namesCompose {
+	if name, ok := d.firstUnaccepted(changes.Idle); ok && len(changes.Running) > 0 && d.namesCompose {
 		return fmt.Errorf("the service would start %s, which %s describes and which does not run now. To leave it out, give it `profiles: [manual]`; to start it, add: --accept %[1]s",
 			name, d.Spec.Compose)
 	}
@@ -155,8 +155,8 @@ func (d *draft) weighImages(images []api.UsedImage) error {
 	return nil
 }
 
-// unmeant returns the first of these names that no person has accepted.
-func (d *draft) unmeant(names []string) (string, bool) {
+// firstUnaccepted returns the first of these names that no person has accepted.
+func (d *draft) firstUnaccepted(names []string) (string, bool) {
 	for _, name := range names {
 		if !service.Meant(d.Spec, name) {
 			return name, true

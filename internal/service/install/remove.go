@@ -52,7 +52,7 @@ func (d *Device) Remove(ctx context.Context, name string) error {
 	if keepers != nil { // the stop may have changed which copies are current
 		keepers = d.keepers(ctx, spec)
 	}
-	for _, line := range farewell(spec, keepers) {
+	for _, line := range removalNotes(spec, keepers) {
 		d.Say("%s", line)
 	}
 	d.sayHistoryStays(spec)

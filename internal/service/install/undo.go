@@ -14,20 +14,20 @@ import (
 // undoTimeout limits the return to what ran before, which goes on after an interrupt.
 const undoTimeout = 15 * time.Minute
 
-// wayBack is the way in which a failed Add returns to what ran before.
-type wayBack int
+// undoMode is the way in which a failed Add returns to what ran before.
+type undoMode int
 
 const (
 	// stay is for a device on which nothing ran, or only a copy that must not run beside the holder. It is also
 	// for an upgrade, which may have migrated the data.
-	stay wayBack = iota
+	stay undoMode = iota
 	// toPlain removes the service, and starts its parts without edgeraft.
 	toPlain
 	// toPrevious returns to the definition and the files with which this device ran the service.
 	toPrevious
 )
 
-func (d *draft) wayBack() wayBack {
+func (d *draft) undoMode() undoMode {
 	switch {
 	case d.wrapped || d.upgrades:
 		return stay
@@ -45,7 +45,7 @@ func (d *Device) undo(ctx context.Context, draft *draft, failure error) error {
 	defer cancel()
 	name := draft.Spec.Name
 	back := d.backToPlain
-	if draft.wayBack() == toPrevious {
+	if draft.undoMode() == toPrevious {
 		back = d.backToPrevious
 	}
 	d.Say("%s does not run, so the change is undone.", name)

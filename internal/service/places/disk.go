@@ -26,14 +26,14 @@ const (
 type disk struct {
 	root   string // "" but in tests
 	mounts mounts.Table
-	// lures has the links by which a user points to what is not that user's, by the result of resolve.
-	lures map[string]string
+	// userLinks has the links by which a user points to what is not that user's, by the result of resolve.
+	userLinks map[string]string
 	// aliases has the results of resolve for the paths with a link.
 	aliases map[string]string
 }
 
 func openDisk(root string) disk {
-	d := disk{root: root, lures: map[string]string{}, aliases: map[string]string{}}
+	d := disk{root: root, userLinks: map[string]string{}, aliases: map[string]string{}}
 	d.mounts = mounts.Parse(d.table("/proc/self/mountinfo")).WithPlanned(d.table("/etc/fstab"))
 	return d
 }
@@ -46,7 +46,7 @@ func (d disk) table(file string) string {
 
 // text returns a small file, or "". It does not open a device: that may reset a USB stick.
 func (d disk) text(file string) string {
-	if file = d.resolve(file); d.kind(file) != File || d.lure(file) != "" {
+	if file = d.resolve(file); d.kind(file) != File || d.userLink(file) != "" {
 		return ""
 	}
 	text, err := smallfile.Read(d.root+file, maxSettingBytes)
@@ -84,16 +84,16 @@ func (d disk) resolve(p string) string {
 	}
 	for _, link := range links {
 		if owner := d.owner(link); owner != 0 && owner != d.owner(done) {
-			d.lures[done] = link
+			d.userLinks[done] = link
 		}
 	}
 	return done
 }
 
-// lure returns the link of a user that has led to a path or to a folder above it, or "".
-func (d disk) lure(p string) string {
+// userLink returns the link of a user that has led to a path or to a folder above it, or "".
+func (d disk) userLink(p string) string {
 	for ; path.IsAbs(p); p = path.Dir(p) {
-		if link, ok := d.lures[p]; ok || p == "/" {
+		if link, ok := d.userLinks[p]; ok || p == "/" {
 			return link
 		}
 	}

@@ -54,7 +54,7 @@ func (o *Observer) Observe(ctx context.Context, traces []service.Trace, spec ser
 				own[pid] = true
 			}
 		}
-		l.others = l.rivals(own)
+		l.others = l.otherWriters(own)
 	}
 	parts := []Part{}
 	for _, t := range traces {
@@ -74,7 +74,7 @@ func (o *Observer) Observe(ctx context.Context, traces []service.Trace, spec ser
 			part.Aliases = l.folderAliases()
 		}
 		for i, p := range part.Places {
-			part.Places[i].Lure = l.lure(p.Path)
+			part.Places[i].Lure = l.userLink(p.Path)
 		}
 		parts = append(parts, part)
 	}

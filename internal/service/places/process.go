@@ -72,8 +72,8 @@ func (d disk) userOf(pid int) string {
 	return ""
 }
 
-// rivals returns the files that other processes than these write to, with the name of each program.
-func (d disk) rivals(own map[int]bool) map[string]string {
+// otherWriters returns the files that other processes than these write to, with the name of each program.
+func (d disk) otherWriters(own map[int]bool) map[string]string {
 	files := map[string]string{}
 	for _, dir := range d.list("/proc") {
 		pid, err := strconv.Atoi(path.Base(dir))

@@ -30,8 +30,8 @@ type Data interface {
 	// Approach reports whether the program may stop for a move to a device. Until then it has that device catch
 	// up. "" stands for any standby. It does not block.
 	Approach(device string) (near bool)
-	// Hand sends the last version after the program has ended. ctx ends with the lease.
-	Hand(ctx context.Context)
+	// HandOver sends the last version after the program has ended. ctx ends with the lease.
+	HandOver(ctx context.Context)
 }
 
 // resumer is Data that a Survivor can have.
@@ -67,7 +67,7 @@ func (d *driver) sendData(send lease.Send) {
 	}
 	d.beside(func(context.Context) lease.Event {
 		defer lose()
-		d.Data.Hand(leased)
+		d.Data.HandOver(leased)
 		return lease.Sent{}
 	})
 }

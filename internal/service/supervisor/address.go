@@ -21,8 +21,8 @@ const (
 
 var errAwaitsRouter = errors.New("it waits for the network of the virtual IP or for the last holder, for two minutes after its start")
 
-// comeback is what a device knows about the return of its house from a power cut.
-type comeback struct {
+// powerReturn is what a device knows about the return of its house from a power cut.
+type powerReturn struct {
 	age       time.Duration // of the supervisor
 	noAddress bool
 	heldLast  bool
@@ -32,7 +32,7 @@ type comeback struct {
 
 // problem keeps a standby from a start that no client would reach. The last holder may still be booting, with writes
 // that only it has.
-func (c comeback) problem() error {
+func (c powerReturn) problem() error {
 	over := c.served || c.asked || c.age >= routerPatience
 	if c.noAddress && !c.heldLast && !over {
 		return errAwaitsRouter
@@ -40,12 +40,12 @@ func (c comeback) problem() error {
 	return nil
 }
 
-// awaitRouter returns the problem of the comeback. It asks the agent only while the answer matters.
+// awaitRouter returns the problem of the powerReturn. It asks the agent only while the answer matters.
 func (i *inspector) awaitRouter(ctx context.Context, noAddress bool) error {
 	if i.data == nil {
 		return nil // there are no writes to lose
 	}
-	c := comeback{age: time.Since(i.began), noAddress: noAddress, heldLast: i.heldLast(), served: i.served, asked: i.data.Asked()}
+	c := powerReturn{age: time.Since(i.began), noAddress: noAddress, heldLast: i.heldLast(), served: i.served, asked: i.data.Asked()}
 	c.served = c.served || i.held || (c.problem() != nil && i.runsElsewhere(ctx))
 	i.served = c.served
 	return c.problem()

@@ -30,7 +30,7 @@ func (w *workload) clear(ctx context.Context) error {
 	if err := w.gate.Revoke(); err != nil {
 		return err
 	}
-	fence.Strike(w.gate, w.slice)
+	fence.KillUnspared(w.gate, w.slice)
 	if w.project == nil && w.slice.Frozen() {
 		_ = w.slice.Freeze(false) // a process with SIGKILL runs no further instruction; the next run tries again
 	}
@@ -50,7 +50,7 @@ func (w *workload) clear(ctx context.Context) error {
 	for {
 		select {
 		case <-time.After(killEvery):
-			fence.Strike(w.gate, w.slice)
+			fence.KillUnspared(w.gate, w.slice)
 		case err := <-stopped:
 			if err == nil && w.project != nil {
 				_ = w.slice.Freeze(true) // fails before Linux 5.2, where the guard has to do

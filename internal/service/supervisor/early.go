@@ -218,7 +218,7 @@ func (r *run) continueEarly(ctx context.Context) error {
 	if err := r.slice.Annex(r.frozenEarly()); err != nil {
 		return fmt.Errorf("fence the containers that were started by hand: %w", err)
 	}
-	r.enclose(ctx)
+	r.fenceHandMade(ctx)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.applyFreeze()

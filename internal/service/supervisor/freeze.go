@@ -129,7 +129,7 @@ func (r *run) tendPause(ctx context.Context) {
 			_ = silence.PostponeKeepAlives(r.slice.Processes()) // Disconnect reports such errors
 		}
 	}()
-	go repeat(ctx, tendEvery, func() { r.enclose(ctx) })
+	go repeat(ctx, tendEvery, func() { r.fenceHandMade(ctx) })
 	for _, unit := range r.units {
 		go func() {
 			if err := unit.FeedWatchdog(ctx); err != nil && ctx.Err() == nil {

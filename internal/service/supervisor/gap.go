@@ -91,15 +91,15 @@ func (w *workload) noteStops(ctx context.Context) {
 }
 
 // noteStop lets a stop outweigh an `edgeraft service start` from before it, whose run has yet to begin.
-func (w *workload) noteStop(what deed, at time.Time) {
+func (w *workload) noteStop(what manualAction, at time.Time) {
 	if asked := w.asked.Load(); asked != nil && at.After(asked.at) {
 		w.gap.restarts = asked.restarts
 	}
 	w.noteDeed(what, at)
 }
 
-func (w *workload) noteDeed(what deed, at time.Time) {
-	w.storeWait(waitAfterDeed(w.wait.Load(), w.gap.restarts, what, at), w.gap.restarts)
+func (w *workload) noteDeed(what manualAction, at time.Time) {
+	w.storeWait(waitAfterAction(w.wait.Load(), w.gap.restarts, what, at), w.gap.restarts)
 }
 
 // closeGap records what a person has done in it. ours is false if the folders are no longer those that the program has
@@ -125,7 +125,7 @@ func (w *workload) closeGap(ctx context.Context, ours bool) error {
 }
 
 // editAs returns the meaning of an edit. Units have told whether they were stopped, and so has a project with a stopped part.
-func (w *workload) editAs() (what deed, matters bool) {
+func (w *workload) editAs() (what manualAction, matters bool) {
 	if w.project != nil {
 		return projectEdited, len(w.project.Load().Stopped().Parts) == 0
 	}

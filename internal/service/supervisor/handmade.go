@@ -13,11 +13,11 @@ import (
 )
 
 // `docker compose up -d` makes containers outside of the slice. During a run they go on inside the fence
-// (enclose), and their files become the accepted ones (adopt). Outside of a run they are replaced (confine),
+// (fenceHandMade), and their files become the accepted ones (adopt). Outside of a run they are replaced (confine),
 // unless they start the next one (early.go).
 
-// enclose extends the fence to the containers that a person has made. After an error the next look tries again.
-func (r *run) enclose(ctx context.Context) {
+// fenceHandMade extends the fence to the containers that a person has made. After an error the next look tries again.
+func (r *run) fenceHandMade(ctx context.Context) {
 	if r.project == nil {
 		return
 	}

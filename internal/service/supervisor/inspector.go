@@ -38,7 +38,7 @@ type inspector struct {
 	files     *conffile.Reader
 	reference *reference
 	began     time.Time
-	served    bool // as in comeback
+	served    bool // as in powerReturn
 	// asked is the time of the last question to the holder.
 	asked time.Time
 	// held tells whether the device had the lock at the last inspection, and changedRole since when.

@@ -82,7 +82,7 @@ func fenceOff(name string) error {
 	if err != nil {
 		return gate.Revoke() // without a slice there is no process
 	}
-	if os.Getenv("SERVICE_RESULT") != "timeout" && fence.Entrust(gate, slice) {
+	if os.Getenv("SERVICE_RESULT") != "timeout" && fence.HandToGuard(gate, slice) {
 		return nil
 	}
 	mightSurvive := gate.Survivor() != nil && !slice.Empty()

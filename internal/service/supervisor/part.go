@@ -59,8 +59,8 @@ type verdict struct {
 	detail   string
 }
 
-// moment has the circumstances of one look at a part.
-type moment struct {
+// circumstances has the circumstances of one look at a part.
+type circumstances struct {
 	now time.Time
 	// settling: the service has just started, and has several parts. One may wait for another by ending.
 	settling         bool
@@ -76,7 +76,7 @@ type moment struct {
 }
 
 // awaitsPerson reports whether a part stays as it is until a person starts it.
-func (m moment) awaitsPerson(phase service.Phase) bool {
+func (m circumstances) awaitsPerson(phase service.Phase) bool {
 	return phase == service.Suspended || phase == service.Removed || phase == service.Aborted || (phase == service.Halted && m.waits)
 }
 
@@ -107,7 +107,7 @@ func newPart(now time.Time) *part {
 }
 
 // judge decides about a part, and expects that the action is carried out.
-func (p *part) judge(c service.Condition, m moment) verdict {
+func (p *part) judge(c service.Condition, m circumstances) verdict {
 	if c.Phase != p.phase {
 		p.enter(c.Phase, m.now)
 		p.firstWords = c.Detail
@@ -198,7 +198,7 @@ func (p *part) judgeUp(now time.Time) verdict {
 }
 
 // judgeHalt starts a unit again after a package upgrade, which does not do so if the unit is not enabled.
-func (p *part) judgeHalt(c service.Condition, m moment) verdict {
+func (p *part) judgeHalt(c service.Condition, m circumstances) verdict {
 	grace := haltGrace
 	// A person may install a package between stop and start.
 	byPerson := m.waits && !p.upgrade && (m.now.After(p.phaseSince) || !m.packagesChanging())
@@ -217,7 +217,7 @@ func (p *part) judgeHalt(c service.Condition, m moment) verdict {
 	return p.wait(c)
 }
 
-func (p *part) judgeEnd(c service.Condition, m moment) verdict {
+func (p *part) judgeEnd(c service.Condition, m circumstances) verdict {
 	if p.due.IsZero() {
 		p.noteEnd(c, m)
 		if !p.excused(c, m) && p.ends > restartsAlone && m.now.Sub(p.loopSince) >= minLoop {
@@ -236,11 +236,11 @@ func (p *part) judgeEnd(c service.Condition, m moment) verdict {
 
 // excused reports whether a part may have ended because another one is not up yet. Without edgeraft, only a
 // part with a policy could work that way, unless a person has stopped the other one.
-func (p *part) excused(c service.Condition, m moment) bool {
+func (p *part) excused(c service.Condition, m circumstances) bool {
 	return m.attended || (m.settling && !p.proven && c.Phase == service.Ended && c.Policy.Restarts)
 }
 
-func (p *part) noteEnd(c service.Condition, m moment) {
+func (p *part) noteEnd(c service.Condition, m circumstances) {
 	p.lastRun = 0
 	if !p.upSince.IsZero() {
 		p.lastRun = m.now.Sub(p.upSince)

@@ -68,7 +68,7 @@ func (s story) play() (actions, standings string) {
 	var did, stood []string
 	for at := time.Duration(0); at <= s.lasts; at += step {
 		c := service.Condition{Phase: s.program(n, at-began), Policy: s.policy, Clean: s.clean, ByHand: s.byHand}
-		v := p.judge(c, moment{
+		v := p.judge(c, circumstances{
 			now: zero.Add(at), settling: s.settles && at < startGrace, waits: s.waits, attended: at < s.attended,
 			packagesChanging: func() bool {
 				return at < s.upgrades || (s.installs != 0 && at >= s.installs && at < s.installs+time.Minute)
@@ -190,7 +190,7 @@ func TestVerdictsOnAPart(t *testing.T) {
 }
 
 func TestStopInACrashLoopIsNamed(t *testing.T) {
-	m := moment{now: time.Now()}
+	m := circumstances{now: time.Now()}
 	p := newPart(m.now)
 	p.trouble = failing
 	p.cause = "it has crashed"

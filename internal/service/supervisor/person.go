@@ -22,7 +22,7 @@ func (w *workload) suspended() bool {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
-	m := moment{waits: w.waits()}
+	m := circumstances{waits: w.waits()}
 	for _, r := range w.resources {
 		conditions, err := r.Conditions(ctx)
 		// Without an answer and without a process, a missing folder must not move the service.

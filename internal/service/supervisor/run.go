@@ -202,7 +202,7 @@ func (r *run) Allow(until raft.Time) {
 	case until == 0:
 		r.killed = true
 		err = r.gate.Revoke()
-		fence.Strike(r.gate, r.slice)
+		fence.KillUnspared(r.gate, r.slice)
 		r.abandon()
 		r.endPause()
 	case r.opened:

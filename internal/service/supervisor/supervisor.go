@@ -344,7 +344,7 @@ func (s *supervisor) runUnderLock(ctx context.Context, p plan, survivor *runner.
 		Revision: func() string { return fmt.Sprint(s.readiness().revision, "/", cleaned.look(disks)) },
 	}
 	if s.data != nil {
-		o.Data = patientData{s.data, s}
+		o.Data = retryingData{s.data, s}
 	}
 	if p.fast {
 		o.Lease = s.shortLease

@@ -32,7 +32,7 @@ func (w *workload) keepSurvivor(lock api.Lock) error {
 	if err != nil {
 		return err
 	}
-	go w.guard.shelter()
+	go w.guard.detach()
 	return w.gate.KeepSurvivor(record)
 }
 
@@ -72,10 +72,10 @@ type guardKeeper struct {
 	name    string
 	manager *systemd.Manager
 
-	mu        sync.Mutex
-	pid       int  // 0 while no guard runs
-	wanted    bool // guards are to outlast this process
-	sheltered int  // the guard that will
+	mu       sync.Mutex
+	pid      int  // 0 while no guard runs
+	wanted   bool // guards are to outlast this process
+	detached int  // the guard that will
 }
 
 // keep runs a guard for as long as this process lives.
@@ -96,18 +96,18 @@ func (g *guardKeeper) keep() {
 	}
 }
 
-// shelter makes the present guard and all later ones outlast this process.
-func (g *guardKeeper) shelter() { g.change(func() { g.wanted = true }) }
+// detach makes the present guard and all later ones outlast this process.
+func (g *guardKeeper) detach() { g.change(func() { g.wanted = true }) }
 
 func (g *guardKeeper) change(do func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if do(); !g.wanted || g.pid == 0 || g.pid == g.sheltered {
+	if do(); !g.wanted || g.pid == 0 || g.pid == g.detached {
 		return
 	}
-	if err := g.manager.Shelter(context.Background(), g.name, g.pid); err != nil {
+	if err := g.manager.DetachGuard(context.Background(), g.name, g.pid); err != nil {
 		logf("the service would not outlast its supervisor: %v", err)
 		return
 	}
-	g.sheltered = g.pid
+	g.detached = g.pid
 }

@@ -50,7 +50,7 @@ func (r *run) startNewImages(ctx context.Context) error {
 	var fencing sync.WaitGroup
 	defer fencing.Wait()
 	defer started()
-	fencing.Go(func() { r.keepEnclosing(starting) })
+	fencing.Go(func() { r.keepFencingHandMade(starting) })
 
 	err := r.project.Load().StartUpgrade(ctx)
 	if err == nil {
@@ -70,9 +70,9 @@ func (r *run) startNewImages(ctx context.Context) error {
 	return nil
 }
 
-func (r *run) keepEnclosing(ctx context.Context) {
+func (r *run) keepFencingHandMade(ctx context.Context) {
 	for ctx.Err() == nil {
-		r.enclose(ctx)
+		r.fenceHandMade(ctx)
 		select {
 		case <-r.changed:
 		case <-time.After(lookLater):

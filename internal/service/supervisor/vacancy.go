@@ -12,15 +12,15 @@ import (
 // Each restore passes through an empty or missing folder, on which no run can begin. If the quorum returns in that
 // moment, the last holder takes the lock all the same. A standby would otherwise start, and overwrite the restore.
 
-// patientData is the data as the runner sees it.
-type patientData struct {
+// retryingData is the data as the runner sees it.
+type retryingData struct {
 	replicated
 	s *supervisor
 }
 
 // Admit implements runner.Data. The last holder looks again and again, because it has only seconds after the return of
 // the quorum, and may not know before that its copy is current.
-func (d patientData) Admit(ctx context.Context, wait time.Duration) (string, error) {
+func (d retryingData) Admit(ctx context.Context, wait time.Duration) (string, error) {
 	deadline := time.Now().Add(wait)
 	for d.s.ranUnder.Load() != 0 {
 		if id, lacks := d.LacksFolders(); lacks && d.s.stoppedInGap(ctx) {
@@ -38,7 +38,7 @@ func (d patientData) Admit(ctx context.Context, wait time.Duration) (string, err
 }
 
 // Take implements runner.Data. It goes on until the folders have files, or a person asks for a start.
-func (d patientData) Take(ctx context.Context, token uint64, pinned bool) error {
+func (d retryingData) Take(ctx context.Context, token uint64, pinned bool) error {
 	for {
 		stopped := d.s.stoppedInGap(ctx) // before the look at the folders, which a script fills before its start
 		err := d.replicated.Take(ctx, token, pinned)

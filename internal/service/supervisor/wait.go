@@ -31,19 +31,19 @@ func waitAfter(before *service.Wait, awaiting []service.Condition, hasProcess bo
 	return &next
 }
 
-// deed is what a person has done between two runs (gap.go).
-type deed int
+// manualAction is what a person has done between two runs (gap.go).
+type manualAction int
 
 const (
-	unitStopped    deed = iota
-	unitEdited          // after its stop, which would otherwise hand half a backup to a standby
-	projectStopped      // so that none of its parts can run
-	projectRemoved      // by `docker compose down`
-	projectEdited       // perhaps after a stop
+	unitStopped    manualAction = iota
+	unitEdited                  // after its stop, which would otherwise hand half a backup to a standby
+	projectStopped              // so that none of its parts can run
+	projectRemoved              // by `docker compose down`
+	projectEdited               // perhaps after a stop
 )
 
-// waitAfterDeed returns the Wait that follows a deed at an instant.
-func waitAfterDeed(before *service.Wait, restarts uint64, what deed, at time.Time) *service.Wait {
+// waitAfterAction returns the Wait that follows a manualAction at an instant.
+func waitAfterAction(before *service.Wait, restarts uint64, what manualAction, at time.Time) *service.Wait {
 	next := service.Wait{Restarts: restarts}
 	stands := before.Stands(restarts)
 	if stands {
@@ -129,7 +129,7 @@ func (w *watcher) missedStart(ctx context.Context) bool {
 }
 
 // noteWait follows a look at all parts. A unit that a package has stopped waits for no person.
-func (w *watcher) noteWait(all []service.Condition, m moment) *service.Wait {
+func (w *watcher) noteWait(all []service.Condition, m circumstances) *service.Wait {
 	awaiting := slices.DeleteFunc(slices.Clone(all), func(c service.Condition) bool {
 		return !m.awaitsPerson(c.Phase) || w.parts[c.Part].upgrade
 	})

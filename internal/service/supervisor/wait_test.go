@@ -61,34 +61,34 @@ func TestOpeningAfterAWait(t *testing.T) {
 }
 
 func TestOpeningAfterDeedsBetweenRuns(t *testing.T) {
-	const start deed = -1
+	const start manualAction = -1
 	for what, c := range map[string]struct {
-		deeds           []deed
+		deeds           []manualAction
 		restart, chosen bool
 		want            opening
 		complains       bool
 	}{
 		"nothing":                   {want: startAll},
-		"stop":                      {deeds: []deed{unitStopped}, want: startNothing},
-		"stop, start":               {deeds: []deed{unitStopped, start}, want: startAll},
-		"start, stop":               {deeds: []deed{start, unitStopped}, want: startNothing},
-		"stop, edit":                {deeds: []deed{unitStopped, unitEdited}, want: startNothing, complains: true},
-		"stop, start, edit":         {deeds: []deed{unitStopped, start, unitEdited}, want: startAll, complains: true},
-		"compose stop":              {deeds: []deed{projectStopped}, want: startNothing},
-		"compose stop, start":       {deeds: []deed{projectStopped, start}, want: startAll},
-		"start, compose stop":       {deeds: []deed{start, projectStopped}, want: startNothing},
-		"compose stop, restore":     {deeds: []deed{projectStopped, projectEdited}, want: startNothing},
-		"compose stop, data import": {deeds: []deed{projectStopped}, chosen: true, want: startAll},
-		"down, stop, data import":   {deeds: []deed{projectRemoved, projectStopped}, chosen: true, want: startNothing},
-		"down":                      {deeds: []deed{projectRemoved}, want: startNothing},
-		"down, restore":             {deeds: []deed{projectRemoved, projectEdited}, want: startNothing},
-		"restore, down":             {deeds: []deed{projectEdited, projectRemoved}, want: startNothing},
-		"restore":                   {deeds: []deed{projectEdited}, want: startNothing, complains: true},
-		"restore, start":            {deeds: []deed{projectEdited, start}, want: startAll, complains: true},
-		"start, restore":            {deeds: []deed{start, projectEdited}, want: startNothing, complains: true},
-		"restore, service restart":  {deeds: []deed{projectEdited}, restart: true, want: startAll, complains: true},
-		"restore, data import":      {deeds: []deed{projectEdited}, chosen: true, want: startAll, complains: true},
-		"down, data import":         {deeds: []deed{projectRemoved}, chosen: true, want: startNothing},
+		"stop":                      {deeds: []manualAction{unitStopped}, want: startNothing},
+		"stop, start":               {deeds: []manualAction{unitStopped, start}, want: startAll},
+		"start, stop":               {deeds: []manualAction{start, unitStopped}, want: startNothing},
+		"stop, edit":                {deeds: []manualAction{unitStopped, unitEdited}, want: startNothing, complains: true},
+		"stop, start, edit":         {deeds: []manualAction{unitStopped, start, unitEdited}, want: startAll, complains: true},
+		"compose stop":              {deeds: []manualAction{projectStopped}, want: startNothing},
+		"compose stop, start":       {deeds: []manualAction{projectStopped, start}, want: startAll},
+		"start, compose stop":       {deeds: []manualAction{start, projectStopped}, want: startNothing},
+		"compose stop, restore":     {deeds: []manualAction{projectStopped, projectEdited}, want: startNothing},
+		"compose stop, data import": {deeds: []manualAction{projectStopped}, chosen: true, want: startAll},
+		"down, stop, data import":   {deeds: []manualAction{projectRemoved, projectStopped}, chosen: true, want: startNothing},
+		"down":                      {deeds: []manualAction{projectRemoved}, want: startNothing},
+		"down, restore":             {deeds: []manualAction{projectRemoved, projectEdited}, want: startNothing},
+		"restore, down":             {deeds: []manualAction{projectEdited, projectRemoved}, want: startNothing},
+		"restore":                   {deeds: []manualAction{projectEdited}, want: startNothing, complains: true},
+		"restore, start":            {deeds: []manualAction{projectEdited, start}, want: startAll, complains: true},
+		"start, restore":            {deeds: []manualAction{start, projectEdited}, want: startNothing, complains: true},
+		"restore, service restart":  {deeds: []manualAction{projectEdited}, restart: true, want: startAll, complains: true},
+		"restore, data import":      {deeds: []manualAction{projectEdited}, chosen: true, want: startAll, complains: true},
+		"down, data import":         {deeds: []manualAction{projectRemoved}, chosen: true, want: startNothing},
 	} {
 		var wait *service.Wait
 		var tried time.Time
@@ -97,7 +97,7 @@ func TestOpeningAfterDeedsBetweenRuns(t *testing.T) {
 			if at := time.Unix(int64(1000+i), 0); d == start {
 				tried = at
 			} else {
-				wait = waitAfterDeed(wait, restarts, d, at)
+				wait = waitAfterAction(wait, restarts, d, at)
 			}
 		}
 		if c.restart {

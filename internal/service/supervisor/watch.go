@@ -96,14 +96,14 @@ func (r *run) watch(ctx context.Context) error {
 // look judges each part, and acts. It returns the state of the service, and the pause before the next look.
 func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause time.Duration, err error) {
 	if w.project != nil {
-		w.enclose(ctx)
+		w.fenceHandMade(ctx)
 		_ = w.project.noteRunning(ctx) // no container is restarted before it has succeeded
 	}
 	all, err := w.conditions(ctx)
 	if err != nil {
 		return progress, 0, err
 	}
-	m := moment{settling: len(all) > 1 && time.Now().Before(w.settled), resumed: w.resumed, packagesChanging: dpkg.Changing, waits: w.waits()}
+	m := circumstances{settling: len(all) > 1 && time.Now().Before(w.settled), resumed: w.resumed, packagesChanging: dpkg.Changing, waits: w.waits()}
 	known := w.parts
 	m.attended = slices.ContainsFunc(all, func(c service.Condition) bool { return m.awaitsPerson(c.Phase) })
 	if m.attended || slices.ContainsFunc(all, func(c service.Condition) bool { return c.ByHand && known[c.Part] == nil }) {
@@ -121,7 +121,7 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 		w.parts[c.Part] = p
 		m.futile = func() bool { return worksBeside(p, known) && (w.mayMigrate() || (w.retried && !w.canMove(ctx))) }
 		progress.Patient = progress.Patient || c.ByHand
-		v, err := w.tend(ctx, p, c, m)
+		v, err := w.applyVerdict(ctx, p, c, m)
 		if err != nil {
 			return progress, 0, err
 		}
@@ -167,8 +167,8 @@ func worksBeside(p *part, all map[string]*part) bool {
 	return false
 }
 
-// tend carries out the verdict on one part. An error ends the run.
-func (w *watcher) tend(ctx context.Context, p *part, c service.Condition, m moment) (verdict, error) {
+// applyVerdict carries out the verdict on one part. An error ends the run.
+func (w *watcher) applyVerdict(ctx context.Context, p *part, c service.Condition, m circumstances) (verdict, error) {
 	m.now = time.Now()
 	if c.Phase != p.phase && (c.Phase == service.Ended || c.Phase == service.Aborted) {
 		w.quotes.note(c.Detail, c.LastWords(ctx))

@@ -21,8 +21,8 @@ const (
 	codeDumped = 3
 )
 
-// sighting has all that decides the phase of a unit. For a unit that runs, only state is filled in.
-type sighting struct {
+// observation has all that decides the phase of a unit. For a unit that runs, only state is filled in.
+type observation struct {
 	state
 	kind         string // Type=
 	result       string
@@ -37,8 +37,8 @@ type sighting struct {
 	blocked bool
 }
 
-func (u *Unit) sight(ctx context.Context, s state) (sighting, error) {
-	seen := sighting{state: s, restarting: u.restarting.Load()}
+func (u *Unit) observe(ctx context.Context, s state) (observation, error) {
+	seen := observation{state: s, restarting: u.restarting.Load()}
 	if !s.down() && !s.crashed() && !s.exited() {
 		return seen, nil
 	}
@@ -64,18 +64,18 @@ func (u *Unit) sight(ctx context.Context, s state) (sighting, error) {
 
 // isJob reports whether an active unit whose commands have ended needs no process. Type=forking promises a
 // daemon, also in the units that systemd makes of init scripts, which all have RemainAfterExit=yes.
-func (s sighting) isJob() bool {
+func (s observation) isJob() bool {
 	return s.kind == "oneshot" || (s.kind != "forking" && s.code == codeExited && s.ran < service.JobTime)
 }
 
 // asksForRestart reports whether the program has ended with one of these codes, as Home Assistant does
 // after its button "Restart". The code 1 is that of any failure.
-func (s sighting) asksForRestart(codes []int32) bool {
+func (s observation) asksForRestart(codes []int32) bool {
 	return s.result == "exit-code" && s.code == codeExited && s.status != 1 && slices.Contains(codes, s.status)
 }
 
 // phase also returns the words that follow the name of the unit.
-func (s sighting) phase() (service.Phase, string) {
+func (s observation) phase() (service.Phase, string) {
 	switch {
 	case s.JobType == "restart" || s.JobType == "stop":
 		return service.Changing, "is about to " + s.JobType
@@ -100,7 +100,7 @@ func (s sighting) phase() (service.Phase, string) {
 }
 
 // failure describes the end of a unit.
-func (s sighting) failure() string {
+func (s observation) failure() string {
 	byMain := s.result == "success" || s.result == "exit-code" || s.result == "signal" || s.result == "core-dump"
 	switch {
 	case s.result == "success" && s.down():
@@ -119,7 +119,7 @@ func (u *Unit) Conditions(ctx context.Context) ([]service.Condition, error) {
 	if err != nil {
 		return nil, err
 	}
-	seen, err := u.sight(ctx, s)
+	seen, err := u.observe(ctx, s)
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +145,7 @@ func (u *Unit) Idle(ctx context.Context) bool {
 	if err != nil || !s.exited() {
 		return false
 	}
-	seen, err := u.sight(ctx, s)
+	seen, err := u.observe(ctx, s)
 	return err == nil && !seen.hasProcess && seen.isJob()
 }
 

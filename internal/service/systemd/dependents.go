@@ -163,7 +163,7 @@ func (u *Unit) resumeBystanders(ctx context.Context) {
 	_ = os.RemoveAll(u.bystandersDir())
 }
 
-// interruption explains a unit that is down, for the fields of a sighting with these names.
+// interruption explains a unit that is down, for the fields of an observation with these names.
 func (u *Unit) interruption(ctx context.Context, s state) (interrupted, blocked bool) {
 	interrupted = markOf(u.Name).isSet()
 	bound := u.Manager.related(ctx, s.Name, "BindsTo")

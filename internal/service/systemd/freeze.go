@@ -85,8 +85,8 @@ type setting struct {
 	Value dbus.Variant
 }
 
-// Shelter moves the guard of a service into a scope of its own, so that it outlasts its supervisor.
-func (m *Manager) Shelter(ctx context.Context, name string, guard int) error {
+// DetachGuard moves the guard of a service into a scope of its own, so that it outlasts its supervisor.
+func (m *Manager) DetachGuard(ctx context.Context, name string, guard int) error {
 	return m.startTransient(ctx, fmt.Sprintf("edgeraft-guard-%d.scope", guard), []setting{
 		{"Description", dbus.MakeVariant("edgeraft guard of " + name)},
 		{"PIDs", dbus.MakeVariant([]uint32{uint32(guard)})},

@@ -25,7 +25,7 @@ type Unit struct {
 	Slice string
 
 	installed  installed
-	restarting atomic.Bool // see sighting
+	restarting atomic.Bool // see observation
 }
 
 // Start implements service.Resource. The unit's own TimeoutStartSec= applies.
@@ -50,7 +50,7 @@ func (u *Unit) start(ctx context.Context, method string) error {
 	if supervised := u.Slice != ""; supervised && s.crashed() && u.policy(ctx, s).Restarts {
 		return nil // systemd would try again, and so does the supervisor
 	}
-	seen, err := u.sight(ctx, s)
+	seen, err := u.observe(ctx, s)
 	if err != nil {
 		return err
 	}

@@ -97,7 +97,7 @@ func (s *scanner) beginsWithEntry(ctx context.Context, p string) (bool, error) {
 	}
 	defer file.Close()
 	e := s.get(p).Clone()
-	s.damage.reveal(p, e)
+	s.damage.useDiskHashes(p, e)
 	want := e.Hashes.Sum()
 	if err := s.key.Rehash(ctx, e, file, 0, tree.Blocks(e.Size), nil); err != nil {
 		return false, err

@@ -141,8 +141,8 @@ func (d *damage) add(p string, id fileID, good *tree.Entry, n int64, bad uint64)
 	d.holds[id].blocks[n] = heldBlock{good: good.Hashes.At(n), bad: bad, end: min(good.Size, (n+1)*tree.BlockSize)}
 }
 
-// reveal gives the held blocks of e the hashes that they have on the disk.
-func (d *damage) reveal(p string, e *tree.Entry) {
+// useDiskHashes gives the held blocks of e the hashes that they have on the disk.
+func (d *damage) useDiskHashes(p string, e *tree.Entry) {
 	if h := d.byPath[p]; h != nil {
 		for n, b := range h.blocks {
 			if n < tree.Blocks(e.Size) {
@@ -152,8 +152,8 @@ func (d *damage) reveal(p string, e *tree.Entry) {
 	}
 }
 
-// conceal gives the blocks of e that are still damaged their good hashes, and releases the others.
-func (d *damage) conceal(p string, e *tree.Entry) {
+// useGoodHashes gives the blocks of e that are still damaged their good hashes, and releases the others.
+func (d *damage) useGoodHashes(p string, e *tree.Entry) {
 	h := d.byPath[p]
 	if h == nil {
 		return
@@ -236,7 +236,7 @@ func (s *scanner) acceptDamage() {
 	for p := range d.byPath {
 		if old := s.get(p); old.Is(tree.File) {
 			e := old.Clone()
-			d.reveal(p, e)
+			d.useDiskHashes(p, e)
 			s.stage(p, e)
 		}
 	}

@@ -42,7 +42,7 @@ func (s *scanner) readDoubted(ctx context.Context, p string, snapshot io.ReaderA
 		return nil, nil
 	}
 	e := s.get(p).Clone()
-	s.damage.reveal(p, e)
+	s.damage.useDiskHashes(p, e)
 	for _, doubted := range db.doubted {
 		if err := s.key.Rehash(ctx, e, snapshot, doubted.first, doubted.end, nil); err != nil {
 			return nil, err
@@ -68,7 +68,7 @@ func (s *scanner) examineDatabase(p string, e *tree.Entry) {
 			s.damage.add(p, db.id, good, n, e.Hashes.At(n))
 		}
 	}
-	s.damage.conceal(p, e)
+	s.damage.useGoodHashes(p, e)
 	if !e.Equal(good) {
 		s.stage(p, e)
 	}

@@ -276,14 +276,14 @@ func (s *scanner) readDatabase(ctx context.Context, p string, from io.ReaderAt, 
 	meta := e.Meta
 	meta.Size = size
 	e.Put(meta)
-	s.damage.reveal(p, e)
+	s.damage.useDiskHashes(p, e)
 	began := time.Now()
 	for _, unread := range db.unread {
 		if err := s.key.Rehash(ctx, e, from, unread.first, unread.end, s.cacheForSenders()); err != nil {
 			return err
 		}
 	}
-	s.damage.conceal(p, e)
+	s.damage.useGoodHashes(p, e)
 	if db.reopened {
 		s.rereading += time.Since(began)
 	}

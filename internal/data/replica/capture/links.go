@@ -8,15 +8,15 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
-// patrolFiles is the number of files that each Capture checks for a new name.
-const patrolFiles = 128
+// filesPerPoll is the number of files that each Capture checks for a new name.
+const filesPerPoll = 128
 
 // links has the files with several names. A write through a name outside of the folders causes no event,
 // and neither does the making of that name.
 type links struct {
-	paths  map[string]bool
-	inodes map[uint64]use // of those that have changed; their other names may not be in paths yet
-	patrol []string       // the files that the present round has yet to check
+	paths    map[string]bool
+	inodes   map[uint64]use // of those that have changed; their other names may not be in paths yet
+	unpolled []string       // the files that the present round has yet to check
 }
 
 func (l *links) note(p string, e *tree.Entry) {
@@ -35,22 +35,22 @@ func (s *scanner) checkLinked() {
 	s.rereading += time.Since(began)
 }
 
-// patrol finds a new name sooner than a sweep does, at a fixed cost.
-func (s *scanner) patrol() {
+// pollForLinks finds a new name sooner than a sweep does, at a fixed cost.
+func (s *scanner) pollForLinks() {
 	l := &s.links
-	if len(l.patrol) == 0 {
-		l.patrol = make([]string, 0, s.index.Len())
+	if len(l.unpolled) == 0 {
+		l.unpolled = make([]string, 0, s.index.Len())
 		for p, e := range s.index.All() {
 			if e.Kind == tree.File && !e.Stamp.Linked {
-				l.patrol = append(l.patrol, p)
+				l.unpolled = append(l.unpolled, p)
 			}
 		}
 	}
-	n := min(patrolFiles, len(l.patrol))
-	for _, p := range l.patrol[:n] {
+	n := min(filesPerPoll, len(l.unpolled))
+	for _, p := range l.unpolled[:n] {
 		if s.databases[p] == nil && s.folders.IsLinked(p) {
 			s.mark(p, false)
 		}
 	}
-	l.patrol = l.patrol[n:]
+	l.unpolled = l.unpolled[n:]
 }

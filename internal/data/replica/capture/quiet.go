@@ -33,8 +33,8 @@ type pace struct {
 	list  time.Duration // while the kernel reports that nobody has opened a file
 }
 
-// round takes the place of the patrol in quiet folders. It checks the stamps of all entries within the
-// patience, but is never faster than the patrol.
+// round takes the place of pollForLinks in quiet folders. It checks the stamps of all entries within the
+// patience, but is never faster than pollForLinks.
 type round struct {
 	paths   []string // that it has yet to check
 	stepped time.Time
@@ -50,7 +50,7 @@ func paceOf(entries int, unchangedFor, patience time.Duration) pace {
 	step := max(min(patience, stepEvery).Truncate(Interval), Interval)
 	steps := int(max(patience/step, 1))
 	batch := (entries + steps - 1) / steps
-	if most := patrolFiles * int(step/Interval); batch > most {
+	if most := filesPerPoll * int(step/Interval); batch > most {
 		batch = most
 	} else {
 		sweep *= quietSweeps
@@ -67,7 +67,7 @@ func (s *Source) search() {
 	}
 	if !s.pace.quiet {
 		s.round.paths = nil
-		s.patrol()
+		s.pollForLinks()
 		return
 	}
 	s.cache.Clear() // the files have the same blocks

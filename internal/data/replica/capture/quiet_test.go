@@ -12,14 +12,14 @@ import (
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
-// A round takes no longer than the patience. Where it cannot, it is as fast as the patrol, and sweeps keep their pace.
+// A round takes no longer than the patience. Where it cannot, it is as fast as pollForLinks, and sweeps keep their pace.
 func TestRoundKeepsThePatience(t *testing.T) {
 	for _, patience := range []time.Duration{2500 * time.Millisecond, 30 * time.Second, time.Hour} {
 		for entries := 1; entries < 1e6; entries += entries/3 + 1 {
 			p := paceOf(entries, quietAfter, patience)
 			round := time.Duration((entries+p.batch-1)/p.batch) * p.step
-			patrol := time.Duration(entries/patrolFiles) * Interval
-			if round > max(patience, patrol+p.step) || (round > patience && p.sweep > paceOf(entries, 0, 0).sweep) {
+			polling := time.Duration(entries/filesPerPoll) * Interval
+			if round > max(patience, polling+p.step) || (round > patience && p.sweep > paceOf(entries, 0, 0).sweep) {
 				t.Errorf("with a patience of %v, a round of %d entries takes %v", patience, entries, round)
 			}
 		}

@@ -89,7 +89,7 @@ func (s *scanner) read(ctx context.Context, p string, found *tree.Entry) error {
 	if appended {
 		part = resized(old.Size, found.Size)
 	}
-	s.damage.reveal(p, e)
+	s.damage.useDiskHashes(p, e)
 	if err := s.key.Rehash(ctx, e, file, part.first, part.end, s.cacheForSenders()); err != nil {
 		return s.folders.Explain(p, err)
 	}
@@ -107,7 +107,7 @@ func (s *scanner) read(ctx context.Context, p string, found *tree.Entry) error {
 	if good != nil {
 		s.examine(p, id, good, e, first)
 	}
-	s.damage.conceal(p, e)
+	s.damage.useGoodHashes(p, e)
 	s.noteRead(p, old, e)
 	if !unchanged(old, e) || !old.Equal(e) { // a needless version would cost an fsync
 		s.stage(p, e)

@@ -114,8 +114,8 @@ func TestWriteThroughANewNameInside(t *testing.T) {
 	h := newHolder(t, t.TempDir())
 	h.write("f", 0, 'a')
 	h.capture()
-	for range patrolFiles + 1 {
-		h.links.patrol = append(h.links.patrol, "0/other")
+	for range filesPerPoll + 1 {
+		h.links.unpolled = append(h.links.unpolled, "0/other")
 	}
 	check(t, os.Link(h.path("f"), h.path("second")))
 	h.write("second", 0, 'b')

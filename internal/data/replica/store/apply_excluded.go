@@ -98,7 +98,7 @@ func (a *applier) setAside(p string) error {
 		dir = path.Dir(dir)
 		a.unflushed.Add(dir)
 	}
-	if err := vacate(root, aside); err != nil {
+	if err := renameAside(root, aside); err != nil {
 		return err
 	}
 	return move(root, name, aside)
@@ -112,7 +112,7 @@ func makeAsideDirs(root *os.Root, name string) error {
 	if err := makeAsideDirs(root, path.Dir(name)); err != nil {
 		return err
 	}
-	if err := vacate(root, name); err != nil {
+	if err := renameAside(root, name); err != nil {
 		return err
 	}
 	return root.Mkdir(name, 0o700)
@@ -131,8 +131,8 @@ func move(root *os.Root, from, to string) error {
 	return errors.Join(err, root.Chmod(to, info.Mode()))
 }
 
-// vacate gives what is at a name a numbered one.
-func vacate(root *os.Root, name string) error {
+// renameAside gives what is at a name a numbered one.
+func renameAside(root *os.Root, name string) error {
 	const maxStemBytes = 240
 	if _, err := root.Lstat(name); err != nil {
 		return nil

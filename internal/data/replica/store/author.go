@@ -159,13 +159,13 @@ func (s *Store) findDamage(ctx context.Context, baseline *tree.Index) string {
 	return ""
 }
 
-// Spoil records that the card has damaged a file, so that no program starts on the folders before a repair.
-func (s *Store) Spoil(p string) error {
+// MarkCorrupt records that the card has damaged a file, so that no program starts on the folders before a repair.
+func (s *Store) MarkCorrupt(p string) error {
 	s.noteDamage(s.folders.Abs(p))
 	if s.Behind() {
-		return s.disown(history.Damaged, tainted)
+		return s.invalidate(history.Damaged, tainted)
 	}
-	return s.disown(history.Damaged, foreign)
+	return s.invalidate(history.Damaged, foreign)
 }
 
 // Adopt declares the present content to be the data with a new ID. The caller has made a Checkpoint.
@@ -200,8 +200,8 @@ func Reclaim(ctx context.Context, c Config) error {
 	return s.Adopt(ctx, rand.Text())
 }
 
-// Own hands the folders to the program, whose run has this Live version. The caller has made a Checkpoint.
-func (s *Store) Own(ctx context.Context, live takeover.Version) error {
+// BecomePrimary hands the folders to the program, whose run has this Live version. The caller has made a Checkpoint.
+func (s *Store) BecomePrimary(ctx context.Context, live takeover.Version) error {
 	s.state.Stopped = s.state.unrecordedSince() // until this run records its own hashes
 	s.state.Version = live
 	s.state.Started = time.Now()
@@ -210,13 +210,13 @@ func (s *Store) Own(ctx context.Context, live takeover.Version) error {
 }
 
 func (s *Store) becomeAuthor(ctx context.Context) (err error) {
-	s.Unscan()
+	s.DropScan()
 	s.saveBeforeChange(ctx, history.Takeover)
 	s.state.forgetUnsavedLoss()
 	s.state.enter(authoring)
 	s.state.Reason = history.Routine
 	s.state.Edit = edit{}
-	s.state.Spoiled = nil
+	s.state.Corrupt = nil
 	s.state.Sums = tree.Sums{}
 	if s.state.Folders, err = s.marks(); err != nil {
 		return err
@@ -246,8 +246,8 @@ func (s *Store) Seal(c Commit) error {
 	return s.saveState()
 }
 
-// Distrust records that the program must not start on this copy. The caller has made a Checkpoint.
-func (s *Store) Distrust() error {
+// MarkUnusable records that the program must not start on this copy. The caller has made a Checkpoint.
+func (s *Store) MarkUnusable() error {
 	s.state.enter(foreign)
 	return s.saveState()
 }

@@ -53,7 +53,7 @@ func (a *author) reopen() {
 
 // start begins a run, whose first version has the files as they are.
 func (a *author) start() {
-	check(a.T, a.Own(a.Context(), takeover.Version{}.Next(3)))
+	check(a.T, a.BecomePrimary(a.Context(), takeover.Version{}.Next(3)))
 	index, _, err := a.readAll(a.Context(), tree.KeyOf(authoredID), new(tree.Index))
 	check(a.T, err)
 	check(a.T, a.Record(index, authoredID))
@@ -119,7 +119,7 @@ func (a *author) kept(name string) []byte {
 		if !point.Kept {
 			continue
 		}
-		past, err := a.Past(a.Context(), point.Number)
+		past, err := a.OpenSnapshot(a.Context(), point.Number)
 		check(a.T, err)
 		defer past.Close()
 		if past.Index.Get("0/"+name+"/file") == nil {
@@ -219,7 +219,7 @@ func TestFileThatWasReplacedAtAPowerCutIsNotLost(t *testing.T) {
 // PostgreSQL removes postmaster.pid as it stops. Without a standby or a quorum, no version follows that.
 func TestFileThatTheProgramRemovedAtItsStopIsNotLost(t *testing.T) {
 	end := func(a *author, seen time.Time) { check(a.T, a.NoteEnd(seen)) }
-	own := func(a *author) { check(a.T, a.Own(a.Context(), takeover.Version{}.Next(4))) }
+	own := func(a *author) { check(a.T, a.BecomePrimary(a.Context(), takeover.Version{}.Next(4))) }
 	for name, after := range map[string]func(a *author, seen time.Time){
 		"orderly end":           end,
 		"end without a version": func(a *author, _ time.Time) { end(a, time.Time{}) },

@@ -45,7 +45,7 @@ func (s *Store) differingPaths(ctx context.Context) (paths []string, err error) 
 // undoTouches gives the files of a standby their dates back, and reports whether nothing else differs. The scripts
 // of packages touch files, and that is nobody's data.
 func (s *Store) undoTouches(ctx context.Context, paths []string) (undone bool, err error) {
-	if len(paths) == 0 || !s.state.Whole || s.rests() || !s.hashesFit() {
+	if len(paths) == 0 || !s.state.Whole || s.stoppedCleanly() || !s.hashesFit() {
 		return false, nil
 	}
 	for _, p := range paths {

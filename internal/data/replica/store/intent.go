@@ -23,8 +23,8 @@ type Intent struct {
 	Former []string `json:"former,omitempty"`
 }
 
-// Intend stores a choice before it is proposed. It forgets those that can no longer commit.
-func (s *Store) Intend(next Intent) error {
+// RecordIntent stores a choice before it is proposed. It forgets those that can no longer commit.
+func (s *Store) RecordIntent(next Intent) error {
 	open := slices.DeleteFunc(slices.Clone(s.state.Intents), func(i Intent) bool {
 		return i.ID == next.ID || (i.OldID != next.OldID && i.ID != next.OldID)
 	})

@@ -13,7 +13,7 @@ const wholeBytes = 64 << 20
 
 // keep saves files until a person drops them, if possible with all others. It removes from lost what it leaves out.
 func (s *Store) keep(ctx context.Context, lost map[string]*tree.Entry) error {
-	mixed := s.dropSpoiled(lost)
+	mixed := s.dropCorrupt(lost)
 	if len(lost) == 0 {
 		return nil
 	}

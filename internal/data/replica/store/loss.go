@@ -62,7 +62,7 @@ type Swap struct {
 	Vacant time.Time `json:"vacant,omitzero"`
 }
 
-// AddStart notes that the program starts on the present version, and returns the last takeovers. Own saves that.
+// AddStart notes that the program starts on the present version, and returns the last takeovers. BecomePrimary saves that.
 func (s *Store) AddStart(token uint64) []Start {
 	own := s.Copy()
 	if own.Version != own.Version.Live() { // otherwise no copy can be newer
@@ -90,7 +90,7 @@ func (s *Store) TakeStarts(ctx context.Context, starts []Start) error {
 	if !lost {
 		return s.saveState()
 	}
-	if err := s.setApart(ctx, history.Failover); err != nil {
+	if err := s.markForSaving(ctx, history.Failover); err != nil {
 		return err
 	}
 	s.state.Loss = loss

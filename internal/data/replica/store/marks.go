@@ -47,16 +47,16 @@ func (s *state) fateOf(old folderMark, marks []folderMark, knowsFilled bool) fol
 	return folderIntact
 }
 
-// rests reports whether the program has ended here in order, and no other data has arrived since. What a person
+// stoppedCleanly reports whether the program has ended here in order, and no other data has arrived since. What a person
 // then does to the folders is meant.
-func (s *Store) rests() bool {
+func (s *Store) stoppedCleanly() bool {
 	return !s.Behind() && (s.state.Vacated || (s.state.Phase.author() && !s.state.cutOff()))
 }
 
 // Sealed reports whether the folders are the last version of a program that ran here, or wait to be filled again.
 // A person may have made them the newest data since the last look.
 func (s *Store) Sealed() bool {
-	return s.rests() && s.state.Phase != authoring
+	return s.stoppedCleanly() && s.state.Phase != authoring
 }
 
 // verifyMarks notices other folders than those of the state. Only an author may add or drop one, and only one
@@ -66,7 +66,7 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	rests := s.rests()
+	rests := s.stoppedCleanly()
 	author := rests || (s.state.Phase.author() && !s.Behind())
 	fates := map[folderFate]int{}
 	var swapped string
@@ -182,8 +182,8 @@ func (s *Store) Rebind(ctx context.Context, start Restart) error {
 	return s.NoteFilled()
 }
 
-// Disown records that the program has started on an emptied folder. cause is the error of Rebind.
-func (s *Store) Disown(cause error) error {
+// MarkStartedEmpty records that the program has started on an emptied folder. cause is the error of Rebind.
+func (s *Store) MarkStartedEmpty(cause error) error {
 	s.state.Swap = Swap{Folder: asInJSON(strings.Join(s.Layout.Dirs, " or ")), After: s.state.LastNumber}
 	if named, ok := errors.AsType[*fs.PathError](cause); ok {
 		s.state.Swap.Folder = asInJSON(named.Path)
@@ -194,7 +194,7 @@ func (s *Store) Disown(cause error) error {
 	}
 	s.state.Edit = edit{Closed: true}
 	s.state.Vacated = false // the files of that program are no restore
-	return s.disown(history.Edited, foreign)
+	return s.invalidate(history.Edited, foreign)
 }
 
 // awaited returns the marks with which the same folders remain vacant or revealed.

@@ -175,7 +175,7 @@ func pointSummary(p Point) string {
 
 func (want sceneState) compare(t *testing.T, s *Store) {
 	number := want.Point.Number
-	past, err := s.Past(t.Context(), number)
+	past, err := s.OpenSnapshot(t.Context(), number)
 	if err != nil {
 		t.Errorf("state %d: %v", number, err)
 		return
@@ -197,7 +197,7 @@ func (want sceneState) compare(t *testing.T, s *Store) {
 	}
 }
 
-func readSceneEntry(past *saved.Past, name string, e *tree.Entry) (sceneEntry, error) {
+func readSceneEntry(past *saved.SnapshotReader, name string, e *tree.Entry) (sceneEntry, error) {
 	sum := sha256.New()
 	var block tree.Block
 	for n := range tree.Blocks(e.Size) {

@@ -64,8 +64,8 @@ func (f flags) phase() phase {
 	return following
 }
 
-// stays reports whether the content of the folders must be kept until a person drops it.
-func (s *state) stays() bool {
+// mustKeep reports whether the content of the folders must be kept until a person drops it.
+func (s *state) mustKeep() bool {
 	return slices.Contains([]history.Reason{history.Initial, history.OwnData, history.Edited, history.Suspect}, s.Reason) || (s.Reason == history.Replaced && s.Phase.author())
 }
 

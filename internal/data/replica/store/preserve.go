@@ -72,7 +72,7 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 		s.state.Saved = false
 	}
 	var named bool
-	if s.state.stays() {
+	if s.state.mustKeep() {
 		var err error
 		named, err = s.keepEdit(ctx, affected)
 		if err != nil && (s.state.Reason != history.Replaced || !IsFull(err)) {

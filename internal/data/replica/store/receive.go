@@ -55,7 +55,7 @@ func (s *Store) choosePhase(ctx context.Context, used int64, isDiverged bool) er
 		return nil
 	}
 	if isDiverged {
-		if err := s.setApart(ctx, s.reasonToYield()); err != nil {
+		if err := s.markForSaving(ctx, s.reasonToYield()); err != nil {
 			return err
 		}
 		if s.index == nil {
@@ -86,8 +86,8 @@ func (s *Store) reasonToYield() history.Reason {
 	return history.Replaced
 }
 
-// setApart makes the present version a state that is saved before the next one is confirmed.
-func (s *Store) setApart(ctx context.Context, reason history.Reason) error {
+// markForSaving makes the present version a state that is saved before the next one is confirmed.
+func (s *Store) markForSaving(ctx context.Context, reason history.Reason) error {
 	if s.Behind() {
 		if err := s.Checkpoint(ctx); err != nil {
 			return err
@@ -100,7 +100,7 @@ func (s *Store) setApart(ctx context.Context, reason history.Reason) error {
 		s.state.enter(authoring)
 		s.state.Ended = true
 	}
-	if !s.state.stays() {
+	if !s.state.mustKeep() {
 		s.state.Reason = reason
 	}
 	return s.saveState()
@@ -113,7 +113,7 @@ func (s *Store) KeepSuspect(ctx context.Context, which string) error {
 		return nil
 	}
 	s.state.Suspect = fmt.Sprintf("%.200s", which)
-	if err := s.setApart(ctx, history.Suspect); err != nil {
+	if err := s.markForSaving(ctx, history.Suspect); err != nil {
 		return err
 	}
 	if s.index == nil { // a checkpoint has dropped the Scan

@@ -66,7 +66,7 @@ func TestCopiesOfReleaseOpenWhole(t *testing.T) {
 			}
 		}
 		for _, saved := range listed.History {
-			past, err := stores[saved.Device].Past(t.Context(), saved.Number)
+			past, err := stores[saved.Device].OpenSnapshot(t.Context(), saved.Number)
 			check(t, err)
 			want := archivedFiles(t, fmt.Sprintf("%s/%d.tar", root, saved.ID))
 			if got := savedFiles(t, past); !maps.Equal(got, want) || past.Kept != saved.Kept || past.Reason != saved.Reason {
@@ -97,7 +97,7 @@ func openMoved(t *testing.T, dir string) *Store {
 }
 
 // savedFiles and archivedFiles return the content of each file and link, by its last name.
-func savedFiles(t *testing.T, past *saved.Past) map[string]string {
+func savedFiles(t *testing.T, past *saved.SnapshotReader) map[string]string {
 	files := map[string]string{}
 	for p, e := range past.Index.All() {
 		var content strings.Builder

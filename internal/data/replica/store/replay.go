@@ -33,7 +33,7 @@ func (s *Store) replay(ctx context.Context) error {
 func (s *Store) replayJournal(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx)
 	if s.journal.MidVersion() {
-		s.Unscan()
+		s.DropScan()
 	}
 	if !s.Behind() {
 		return s.emptyJournal()
@@ -82,7 +82,7 @@ func (s *Store) prepareReplay(ctx context.Context) (effects, error) {
 	}
 	if damage, ok := errors.AsType[saved.DamageError](err); ok && !s.state.Phase.unique() && !s.restoring {
 		s.noteDamage(s.folders.Abs(damage.Path))
-		err = s.disown(history.Damaged, tainted)
+		err = s.invalidate(history.Damaged, tainted)
 	}
 	if err == nil && s.state.Phase == tainted {
 		for lineage := range s.BorrowedKeys() {
@@ -91,7 +91,7 @@ func (s *Store) prepareReplay(ctx context.Context) (effects, error) {
 	}
 	if err != nil && (s.state.Phase.unique() || s.restoring) && s.state.Phase != tainted {
 		// No version in this journal was confirmed, and the old content must remain usable.
-		s.Unscan()
+		s.DropScan()
 		return nil, errors.Join(err, s.emptyJournal())
 	}
 	return affected, err
@@ -150,7 +150,7 @@ func (s *Store) spoilReplay(found *tree.Index) error {
 		}
 	}
 	s.noteDamage(s.folders.Abs(name))
-	return s.disown(history.Damaged, tainted)
+	return s.invalidate(history.Damaged, tainted)
 }
 
 // loseJournal gives up the versions in a damaged journal. The device has confirmed them, so it must not
@@ -158,16 +158,16 @@ func (s *Store) spoilReplay(found *tree.Index) error {
 func (s *Store) loseJournal() error {
 	s.noteDamage(s.shown(journalName))
 	if s.state.Replaying > 0 || !s.hashesFit() { // nothing can vouch for the folders either
-		if err := s.disown(history.Damaged, foreign); err != nil {
+		if err := s.invalidate(history.Damaged, foreign); err != nil {
 			return err
 		}
 	}
-	s.Unscan()
+	s.DropScan()
 	s.state.enter(foreign)
 	return s.emptyJournal()
 }
 
 // awaitsRepair reports whether foreign folders have stored hashes, as after loseJournal.
 func (s *Store) awaitsRepair() bool {
-	return s.state.Phase == foreign && s.state.ID != "" && s.state.Sums.Content != tree.Unknown && !s.state.stays()
+	return s.state.Phase == foreign && s.state.ID != "" && s.state.Sums.Content != tree.Unknown && !s.state.mustKeep()
 }

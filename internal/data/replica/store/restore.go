@@ -26,7 +26,7 @@ func (s *Store) Restore(ctx context.Context, number uint64, id string, commit fu
 		return err
 	}
 	// The person may have asked for the restore because of that damage, so the folders are saved as they are.
-	if err := s.Spoil(damage.Path); err != nil {
+	if err := s.MarkCorrupt(damage.Path); err != nil {
 		return err
 	}
 	return s.restore(ctx, number, id, commit)
@@ -37,25 +37,25 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 	if err != nil {
 		return err
 	}
-	past, err := s.Past(ctx, number)
+	reader, err := s.OpenSnapshot(ctx, number)
 	if err != nil {
 		return err
 	}
-	defer past.Close()
-	if err := past.Restorable(); err != nil {
+	defer reader.Close()
+	if err := reader.Restorable(); err != nil {
 		return err
 	}
 	read := func(p string, n int64, b *tree.Block) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		return past.Read(p, n, b)
+		return reader.Read(p, n, b)
 	}
-	target, err := past.Keyed(ctx, id)
+	target, err := reader.Keyed(ctx, id)
 	if err != nil {
 		return err
 	}
-	result, err := s.rehearse(target, past.Partial, read)
+	result, err := s.dryRunRestore(target, reader.Partial, read)
 	if err != nil {
 		return err
 	}
@@ -64,8 +64,8 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 			return err
 		}
 	}
-	s.Unscan()
-	if !s.state.stays() {
+	s.DropScan()
+	if !s.state.mustKeep() {
 		s.state.Reason = history.Replaced
 	}
 	if skipsJournal {
@@ -76,7 +76,7 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 	if err := s.emptyJournal(); err != nil {
 		return err
 	}
-	if err := s.emitRestore(target, past.Partial, read, s.journal.Add); err != nil {
+	if err := s.emitRestore(target, reader.Partial, read, s.journal.Add); err != nil {
 		return err
 	}
 	restored := Commit{Copy: takeover.Copy{ID: id, Whole: true, Time: time.Now()}, Sums: result.Sums()}
@@ -137,27 +137,27 @@ func (s *Store) prepareRestore(ctx context.Context, id string) (skipsJournal boo
 
 // Restorable returns the reason why a saved state cannot be restored, as far as the running program lets it tell.
 func (s *Store) Restorable(ctx context.Context, number uint64) error {
-	past, err := s.Past(ctx, number)
+	reader, err := s.OpenSnapshot(ctx, number)
 	if err != nil {
 		return err
 	}
-	defer past.Close()
-	if err := past.Restorable(); err != nil {
+	defer reader.Close()
+	if err := reader.Restorable(); err != nil {
 		return err
 	}
-	if !s.hashes.keyed(past.Lineage) {
+	if !s.hashes.keyed(reader.Lineage) {
 		return nil
 	}
 	// The stored hashes are some minutes old, which will do for the room.
-	_, err = s.rehearse(past.Index, past.Partial, func(string, int64, *tree.Block) error { return ctx.Err() })
+	_, err = s.dryRunRestore(reader.Index, reader.Partial, func(string, int64, *tree.Block) error { return ctx.Err() })
 	return err
 }
 
 // readBlock fills b with block n of a file of a saved state.
 type readBlock func(p string, n int64, b *tree.Block) error
 
-// rehearse reads all that a restore needs, checks the room, and returns the result.
-func (s *Store) rehearse(index *tree.Index, partial bool, read readBlock) (*tree.Index, error) {
+// dryRunRestore reads all that a restore needs, checks the room, and returns the result.
+func (s *Store) dryRunRestore(index *tree.Index, partial bool, read readBlock) (*tree.Index, error) {
 	result := s.hashes.Clone()
 	var journaled int64
 	var inodes int64

@@ -16,7 +16,7 @@ type Point = saved.Point
 // Saved is the part of a Store that needs neither the folders nor any room.
 type Saved interface {
 	Points() []Point
-	Past(ctx context.Context, number uint64) (*saved.Past, error)
+	OpenSnapshot(ctx context.Context, number uint64) (*saved.SnapshotReader, error)
 	Drop(ctx context.Context, number uint64) error
 	Notes() Notes
 	Close()
@@ -70,7 +70,7 @@ func (h host) Suspect(p string, n int64) error {
 	if h.onlySaved || !h.hashesFit() || !h.isDamaged(p, n) {
 		return nil
 	}
-	return cmp.Or(h.Spoil(p), errors.New("the card has damaged it; try again after the repair"))
+	return cmp.Or(h.MarkCorrupt(p), errors.New("the card has damaged it; try again after the repair"))
 }
 
 // Packing reports whether Pack has work.
@@ -95,7 +95,7 @@ func (s *Store) Pack(ctx context.Context) error {
 	damage, differs := errors.AsType[saved.DamageError](err)
 	switch {
 	case differs && s.isDamaged(damage.Path, damage.Block):
-		return s.Spoil(damage.Path)
+		return s.MarkCorrupt(damage.Path)
 	case differs || tree.IsGone(err): // Maintain notices the edit
 		return nil
 	case err != nil:

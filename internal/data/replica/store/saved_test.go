@@ -28,7 +28,7 @@ func newStandby(t *testing.T) *author {
 func firstBytes(t *testing.T, s Saved) (all string) {
 	t.Helper()
 	for _, p := range s.Points() {
-		past, err := s.Past(t.Context(), p.Number)
+		past, err := s.OpenSnapshot(t.Context(), p.Number)
 		check(t, err)
 		var block tree.Block
 		check(t, past.Read("0/db/file", 0, &block))

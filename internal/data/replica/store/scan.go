@@ -11,8 +11,8 @@ import (
 // Scanned reports whether the Store can receive the data with this ID.
 func (s *Store) Scanned(id string) bool { return s.index != nil && s.scanned == id }
 
-// Unscan drops the result of Scan.
-func (s *Store) Unscan() {
+// DropScan drops the result of Scan.
+func (s *Store) DropScan() {
 	s.index = nil
 	s.cache = nil
 }
@@ -28,7 +28,7 @@ func (s *Store) Present(id string) *tree.Index {
 // Scan looks at all files, so that the Store can receive the data with this ID. It reads them unless they are
 // a version whose hashes are stored. Scrub then has to go on with the search for damage.
 func (s *Store) Scan(ctx context.Context, id string) error {
-	s.Unscan()
+	s.DropScan()
 	if err := s.Checkpoint(ctx); err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (s *Store) Scan(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.noteSpoiled(id, index); err != nil {
+	if err := s.noteCorrupt(id, index); err != nil {
 		return err
 	}
 	if err := s.judge(id, index, changed); err != nil {
@@ -122,19 +122,19 @@ func (s *Store) judge(id string, found *tree.Index, lastChange time.Time) error 
 			return nil // the first copy has made all changes
 		}
 		s.state.Time = lastChange
-		return s.disown(history.Edited, foreign)
+		return s.invalidate(history.Edited, foreign)
 	case found.Sums().Outline != s.state.Sums.Outline:
 		return errChangedOutside // during the Scan
 	case s.Present(id) != nil:
 		for _, p := range found.Differing(s.hashes.Index) {
 			if found.Get(p).Clone().Hashes.Sum() != s.hashes.Get(p).Clone().Hashes.Sum() {
-				return s.Spoil(p)
+				return s.MarkCorrupt(p)
 			}
 		}
 	case s.state.Phase == authoring && s.hashes.keyed(id):
 		return s.judgeAuthored(id, found)
 	case !s.state.Phase.unique() && tree.Lineage(s.state.ID) == tree.Lineage(id) && found.Sums().Content != s.state.Sums.Content:
-		return s.Spoil(s.folders.Roots()[0])
+		return s.MarkCorrupt(s.folders.Roots()[0])
 	}
 	return nil
 }
@@ -151,5 +151,5 @@ func (s *Store) judgeAuthored(id string, found *tree.Index) error {
 	case id != s.state.ID: // the rest may be a person's newest data, which must stay
 		return s.NoteDamage(differing[0])
 	}
-	return s.Spoil(differing[0])
+	return s.MarkCorrupt(differing[0])
 }

@@ -34,7 +34,7 @@ func (s *Store) Scrub(ctx context.Context) error {
 		read, damaged, err := s.scrubSegment(ctx, p)
 		if damaged {
 			s.scrub = scrub{}
-			return s.Spoil(p)
+			return s.MarkCorrupt(p)
 		}
 		if err != nil {
 			return err

@@ -68,9 +68,9 @@ type state struct {
 	Moves bool `json:"moves,omitempty"`
 	// Edited has the paths of the journal that a person has changed in the folders. They are not always UTF-8.
 	Edited [][]byte `json:"edited,omitempty"`
-	// Spoiled has the files that the card has damaged, until the folders are a version again. More than maxEdited
+	// Corrupt has the files that the card has damaged, until the folders are a version again. More than maxEdited
 	// stand for any number.
-	Spoiled [][]byte `json:"spoiled,omitempty"`
+	Corrupt [][]byte `json:"spoiled,omitempty"`
 
 	Intents []Intent `json:"intents,omitempty"`
 	Starts  []Start  `json:"starts,omitempty"`
@@ -118,7 +118,7 @@ func (s *state) enter(p phase) {
 	s.Whole = p.whole()
 	s.Vacated = s.Vacated && p == foreign
 	if p == following {
-		s.Spoiled = nil
+		s.Corrupt = nil
 	}
 }
 
@@ -232,8 +232,8 @@ func (s *Store) NoteDamage(p string) error {
 	return s.saveState()
 }
 
-// Contest records that the folders have more than the data with this ID.
-func (s *Store) Contest(id string) error {
+// MarkContested records that the folders have more than the data with this ID.
+func (s *Store) MarkContested(id string) error {
 	s.state.Contests = id
 	return s.saveState()
 }

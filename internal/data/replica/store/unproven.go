@@ -42,7 +42,7 @@ func (s *Store) distrustHashes(ctx context.Context) error {
 	case !s.Behind():
 		// The folders may be ahead of their last version, so they go first at a takeover.
 		s.state.Ended = !s.state.cutOff()
-		return s.disown(s.state.Reason, authoring)
+		return s.invalidate(s.state.Reason, authoring)
 	case s.state.Phase == handedOver:
 		return s.proveHashes(ctx)
 	}
@@ -71,7 +71,7 @@ func (s *Store) proveHashes(ctx context.Context) error {
 	for _, p := range paths {
 		s.state.Edited = append(s.state.Edited, []byte(p))
 	}
-	return s.disown(history.OwnData, tainted)
+	return s.invalidate(history.OwnData, tainted)
 }
 
 // unexpected returns the sorted paths of the files that differ from their stored hashes without a sign of a write.
@@ -87,7 +87,7 @@ func (s *Store) unexpected(found *tree.Index) (paths []string) {
 
 // keepUnsent makes the content of the folders stay until a person drops it.
 func (s *Store) keepUnsent() error {
-	if !s.state.stays() {
+	if !s.state.mustKeep() {
 		s.state.Reason = history.OwnData
 	}
 	return s.saveState()

@@ -139,7 +139,7 @@ func (s *Store) Verify(ctx context.Context) error {
 	var outline uint64
 	var extent Extent
 	var unsealed bool
-	sealed := s.state.Phase == handedOver && s.rests() && s.hashesFit() && !s.hashesUnproven()
+	sealed := s.state.Phase == handedOver && s.stoppedCleanly() && s.hashesFit() && !s.hashesUnproven()
 	err := s.walk(ctx, func(p string, e *tree.Entry) error {
 		unsealed = unsealed || (sealed && s.differsFromSeal(p, e))
 		outline += tree.SumsOf(p, e).Outline
@@ -262,11 +262,11 @@ func (s *Store) phaseAfterEdit(ctx context.Context) (_ phase, edited [][]byte, e
 
 // leave records that the folders are no longer what the state describes. The caller then calls settle.
 func (s *Store) leave(reason history.Reason, next phase) {
-	s.Unscan()
+	s.DropScan()
 	s.saveBeforeChange(context.Background(), history.Routine)
 	s.state.Ended = s.state.Ended || s.state.Phase == handedOver
 	s.state.enter(next)
-	if !s.state.stays() {
+	if !s.state.mustKeep() {
 		s.state.Reason = reason
 	}
 	s.state.Sums.Content = tree.Unknown
@@ -283,7 +283,7 @@ func (s *Store) settle() error {
 	return s.emptyJournal()
 }
 
-func (s *Store) disown(reason history.Reason, next phase) error {
+func (s *Store) invalidate(reason history.Reason, next phase) error {
 	s.leave(reason, next)
 	return s.settle()
 }

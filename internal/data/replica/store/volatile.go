@@ -33,7 +33,7 @@ func (s *Store) judgeStorage() error {
 	switch {
 	case reverted:
 		s.state.Vacated = false
-		return s.disown(s.state.Reason, foreign)
+		return s.invalidate(s.state.Reason, foreign)
 	case changed && len(s.state.Folders) > 0: // Verify saves a new state
 		return s.saveState()
 	}

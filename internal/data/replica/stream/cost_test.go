@@ -103,7 +103,7 @@ func TestBorrowedFileFollowsARename(t *testing.T) {
 	first := describe(t, p.from)
 	p.sh("echo more >dir/small")
 	p.converge()
-	check(t, p.store.Own(t.Context(), takeover.Version{}.Next(5)))
+	check(t, p.store.BecomePrimary(t.Context(), takeover.Version{}.Next(5)))
 	check(t, errors.Join(os.Rename(p.to+"/dir", p.to+"/other"), os.Rename(p.from+"/dir", p.from+"/other")))
 	p.reopen()
 	p.connect()

@@ -25,7 +25,7 @@ func TestOwnFilesInAnAddedFolderAreKept(t *testing.T) {
 		p.connect()
 		p.converge()
 		if c.ranHere {
-			check(t, p.store.Own(t.Context(), p.store.Copy().Version.Live()))
+			check(t, p.store.BecomePrimary(t.Context(), p.store.Copy().Version.Live()))
 		}
 
 		theirs, ours := t.TempDir(), t.TempDir()

@@ -61,7 +61,7 @@ func TestLookAtStandbyIsNoEdit(t *testing.T) {
 
 	// The traces neither disturb the restore points, nor outlast their database.
 	p.connect()
-	past, err := p.store.Past(t.Context(), p.store.Points()[0].Number)
+	past, err := p.store.OpenSnapshot(t.Context(), p.store.Points()[0].Number)
 	check(t, err)
 	past.Close()
 	check(t, os.Remove(p.from+"/db"))
@@ -138,7 +138,7 @@ func TestRestoreWithoutCommitChangesNothing(t *testing.T) {
 	present := describe(t, p.from)
 	p.expect(present)
 	point := p.store.Points()[0].Number
-	check(t, p.store.Intend(store.Intent{ID: dataID + ".restored", OldID: dataID, Point: point}))
+	check(t, p.store.RecordIntent(store.Intent{ID: dataID + ".restored", OldID: dataID, Point: point}))
 	errNoQuorum := errors.New("no quorum")
 	if err := p.store.Restore(t.Context(), point, dataID+".restored", func() error { return errNoQuorum }); !errors.Is(err, errNoQuorum) {
 		t.Fatal(err)

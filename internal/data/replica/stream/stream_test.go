@@ -104,7 +104,7 @@ func (p *pair) saved(reason history.Reason, pattern string) string {
 		if point.Reason != reason {
 			continue
 		}
-		past, err := p.store.Past(p.Context(), point.Number)
+		past, err := p.store.OpenSnapshot(p.Context(), point.Number)
 		check(p, err)
 		for _, name := range past.Index.SortedPaths() {
 			size := past.Index.Get(name).Size
@@ -168,7 +168,7 @@ func TestOldHolderReturns(t *testing.T) {
 		check(t, errors.Join(writeAt(dir+"/db", 0, []byte("pages")), writeAt(dir+"/same", 0, []byte("same"))))
 	}
 	p.reopen()
-	check(t, errors.Join(p.store.Adopt(t.Context(), dataID), p.store.Own(t.Context(), takeover.Version{}.Next(3)), writeAt(p.to+"/db-wal", 0, []byte("last commit"))))
+	check(t, errors.Join(p.store.Adopt(t.Context(), dataID), p.store.BecomePrimary(t.Context(), takeover.Version{}.Next(3)), writeAt(p.to+"/db-wal", 0, []byte("last commit"))))
 	if p.reopen(); !p.store.Copy().Whole {
 		t.Fatal("the holder cannot start on its own files")
 	}

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// custodyEvery is the least pause between two passes. They take one part in custodyShare of the time at most.
-	custodyEvery = time.Second
-	custodyShare = 100
+	// maintenancePause is the least pause between two passes. They take one part in maintenanceShare of the time at most.
+	maintenancePause = time.Second
+	maintenanceShare = 100
 	// While there is a standby, the holder stores its hashes after recordEvery, or after maintainEvery if the
 	// number of files has changed.
 	recordEvery = 10 * time.Minute
@@ -22,9 +22,9 @@ const (
 
 var errDamagedHere = errors.New("the card of this device has damaged a file, and a standby has a good copy")
 
-// custody looks after the store while the program runs: its hashes, its restore points, and damage. It
+// holderMaintenance looks after the store while the program runs: its hashes, its restore points, and damage. It
 // belongs to one goroutine.
-type custody struct {
+type holderMaintenance struct {
 	*Replica
 	tenure     *tenure
 	recorded   capture.Version
@@ -36,24 +36,24 @@ type custody struct {
 	failure    string // that was logged last
 }
 
-func (c *custody) run(ctx context.Context) {
+func (m *holderMaintenance) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		began := time.Now()
-		err := c.pass(ctx)
-		if err != nil && ctx.Err() == nil && !errors.Is(err, context.Canceled) && err.Error() != c.failure {
-			c.failure = err.Error()
-			c.Log("the program and its copies go on: %v", err)
+		err := m.pass(ctx)
+		if err != nil && ctx.Err() == nil && !errors.Is(err, context.Canceled) && err.Error() != m.failure {
+			m.failure = err.Error()
+			m.Log("the program and its copies go on: %v", err)
 		}
-		if rest := min(custodyShare*time.Since(began), time.Minute); rest > custodyEvery {
+		if rest := min(maintenanceShare*time.Since(began), time.Minute); rest > maintenancePause {
 			clock.Sleep(ctx, rest)
 		} else {
-			c.tenure.rest(ctx, custodyEvery, nil)
+			m.tenure.rest(ctx, maintenancePause, nil)
 		}
 	}
 }
 
-func (c *custody) pass(ctx context.Context) error {
-	t := c.tenure
+func (m *holderMaintenance) pass(ctx context.Context) error {
+	t := m.tenure
 	var v capture.Version
 	var shared, repeats bool
 	t.locked(func() {
@@ -61,19 +61,19 @@ func (c *custody) pass(ctx context.Context) error {
 		repeats = t.repeats
 		shared = len(t.set.Current) > 1
 	})
-	changed := v.Number != c.seen
-	if v.Number == 0 || repeats || (!changed && time.Since(c.maintained) < maintainEvery && len(t.source.Damaged()) == 0) {
+	changed := v.Number != m.seen
+	if v.Number == 0 || repeats || (!changed && time.Since(m.maintained) < maintainEvery && len(t.source.Damaged()) == 0) {
 		return nil
 	}
-	c.seen = v.Number
-	return c.visit(ctx, func(ctx context.Context, s *store.Store) error {
-		return errors.Join(c.noteDamage(s), c.maintain(ctx, s, v, shared)) // neither needs the other
+	m.seen = v.Number
+	return m.withStoreMetadata(ctx, func(ctx context.Context, s *store.Store) error {
+		return errors.Join(m.noteDamage(s), m.maintain(ctx, s, v, shared)) // neither needs the other
 	})
 }
 
 // noteDamage has the program leave as soon as a standby has confirmed a version with the good content.
-func (c *custody) noteDamage(s *store.Store) error {
-	t := c.tenure
+func (m *holderMaintenance) noteDamage(s *store.Store) error {
+	t := m.tenure
 	damaged := t.source.Damaged()
 	if len(damaged) == 0 {
 		return nil
@@ -83,40 +83,40 @@ func (c *custody) noteDamage(s *store.Store) error {
 			t.leaving = errDamagedHere
 		}
 	})
-	if damaged[0] == c.damaged {
+	if damaged[0] == m.damaged {
 		return nil
 	}
-	c.damaged = damaged[0]
-	return s.NoteDamage(c.damaged)
+	m.damaged = damaged[0]
+	return s.NoteDamage(m.damaged)
 }
 
 // maintain tries each step, also after an error: old restore points that cannot be removed must not leave the
 // stored hashes out of date.
-func (c *custody) maintain(ctx context.Context, s *store.Store, v capture.Version, shared bool) error {
+func (m *holderMaintenance) maintain(ctx context.Context, s *store.Store, v capture.Version, shared bool) error {
 	var err error
-	due := time.Since(c.maintained) >= maintainEvery
+	due := time.Since(m.maintained) >= maintainEvery
 	if due {
-		c.maintained = time.Now()
+		m.maintained = time.Now()
 		err = s.Expire(ctx)
 	}
-	if v.Number == c.recorded.Number {
+	if v.Number == m.recorded.Number {
 		return err
 	}
-	first := c.recorded.Used == 0
-	index := c.tenure.source.Index()
+	first := m.recorded.Used == 0
+	index := m.tenure.source.Index()
 	lostFiles := s.HasMoreFiles(index)
 	if due || first || lostFiles {
 		err = errors.Join(err, s.NoteFilledIn(index))
 	}
-	stale := due && shared && (index.Len() != c.entries || time.Since(c.recordedAt) >= recordEvery)
+	stale := due && shared && (index.Len() != m.entries || time.Since(m.recordedAt) >= recordEvery)
 	// After a power cut, a file that the program has removed must not look like one that the card has lost.
 	if !first && !stale && !lostFiles {
 		return err
 	}
-	c.recorded = v
-	c.recordedAt = time.Now()
-	c.entries = index.Len()
-	return errors.Join(err, s.Record(index, c.tenure.offer.ID))
+	m.recorded = v
+	m.recordedAt = time.Now()
+	m.entries = index.Len()
+	return errors.Join(err, s.Record(index, m.tenure.offer.ID))
 }
 
 // keepScrubbing finds damage in the files that nothing else reads.

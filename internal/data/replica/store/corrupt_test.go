@@ -69,7 +69,7 @@ func (a *author) repair(names ...string) {
 func (a *author) reasonsOf(name string, b byte) map[history.Reason]bool {
 	reasons := map[history.Reason]bool{}
 	for _, point := range a.Points() {
-		past, err := a.Past(a.Context(), point.Number)
+		past, err := a.OpenSnapshot(a.Context(), point.Number)
 		check(a.T, err)
 		var block tree.Block
 		p := "0/" + name + "/file"

@@ -34,8 +34,8 @@ func (d *Device) keepers(ctx context.Context, spec service.Spec) *control.Keeper
 	return &k
 }
 
-// farewell returns what a person must know after the removal of a service. k is nil if the copies are unknown.
-func farewell(spec service.Spec, k *control.Keepers) []string {
+// removalNotes returns what a person must know after the removal of a service. k is nil if the copies are unknown.
+func removalNotes(spec service.Spec, k *control.Keepers) []string {
 	name := spec.Name
 	if len(spec.Data) == 0 {
 		lines := []string{name + " is as it was before, and stopped on this device."}

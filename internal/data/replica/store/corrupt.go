@@ -12,19 +12,19 @@ import (
 // damaged file from an edited one any more, and a person who brings an edit back would bring the damage to all devices.
 // So the state lists the damaged files until the repair.
 
-// noteSpoiled takes the result of a Scan, before it replaces the stored hashes.
-func (s *Store) noteSpoiled(id string, found *tree.Index) error {
+// noteCorrupt takes the result of a Scan, before it replaces the stored hashes.
+func (s *Store) noteCorrupt(id string, found *tree.Index) error {
 	// Hashes that were durable, or that lie on a bad card, were not torn by a power cut.
 	badCard := s.state.Sums.Content > tree.Unknown || s.state.DamagedFile != ""
 	if s.state.Reason == history.Edited && badCard && s.hashesCutShort() {
-		s.state.Spoiled = make([][]byte, maxEdited+1) // any file may be damaged
+		s.state.Corrupt = make([][]byte, maxEdited+1) // any file may be damaged
 		s.noteDamage(s.shown(hashesName))
 		return s.saveState()
 	}
 	if err := s.unlistWritten(found); err != nil {
 		return err
 	}
-	if !s.hashes.keyed(id) || !s.hashesConvict() {
+	if !s.hashes.keyed(id) || !s.hashesProveCorruption() {
 		return nil
 	}
 	paths := slices.DeleteFunc(s.unexpected(found), func(p string) bool {
@@ -34,8 +34,8 @@ func (s *Store) noteSpoiled(id string, found *tree.Index) error {
 		return nil
 	}
 	for _, p := range paths {
-		if len(s.state.Spoiled) <= maxEdited && !s.state.listsSpoiled(p) {
-			s.state.Spoiled = append(s.state.Spoiled, []byte(p))
+		if len(s.state.Corrupt) <= maxEdited && !s.state.listsCorrupt(p) {
+			s.state.Corrupt = append(s.state.Corrupt, []byte(p))
 		}
 	}
 	return s.NoteDamage(paths[0])
@@ -43,7 +43,7 @@ func (s *Store) noteSpoiled(id string, found *tree.Index) error {
 
 // unlistWritten takes the damaged files that a person has written to for edits, which must not be lost.
 func (s *Store) unlistWritten(found *tree.Index) (err error) {
-	listed := len(s.state.Spoiled)
+	listed := len(s.state.Corrupt)
 	if listed == 0 || listed > maxEdited || s.hashes.Index == nil {
 		return nil
 	}
@@ -53,44 +53,44 @@ func (s *Store) unlistWritten(found *tree.Index) (err error) {
 			return err
 		}
 	}
-	s.state.Spoiled = slices.DeleteFunc(s.state.Spoiled, func(p []byte) bool {
+	s.state.Corrupt = slices.DeleteFunc(s.state.Corrupt, func(p []byte) bool {
 		e := found.Get(string(p))
 		return e == nil || e.Stamp.Changed > since.UnixNano() || (s.state.Phase != filling && s.expected(string(p), e) == nil)
 	})
-	if len(s.state.Spoiled) == listed {
+	if len(s.state.Corrupt) == listed {
 		return nil
 	}
 	return s.saveState()
 }
 
-// hashesConvict reports whether only the card can have changed a file that looks as in the stored hashes. The Store
+// hashesProveCorruption reports whether only the card can have changed a file that looks as in the stored hashes. The Store
 // itself sets dates back, and a power cut may have taken the date of the program's last write.
-func (s *Store) hashesConvict() bool {
+func (s *Store) hashesProveCorruption() bool {
 	replayedSince := s.state.Edit.Closed && !s.hashesFit()
 	mayBeCutOff := !s.state.Ended && s.state.Version == s.state.Version.Live()
 	return s.hashes.proven && s.state.Phase != filling && !replayedSince && !mayBeCutOff
 }
 
-func (s *state) listsSpoiled(p string) bool {
-	return slices.ContainsFunc(s.Spoiled, func(listed []byte) bool { return string(listed) == p })
+func (s *state) listsCorrupt(p string) bool {
+	return slices.ContainsFunc(s.Corrupt, func(listed []byte) bool { return string(listed) == p })
 }
 
 // reasonForAll returns the reason of a saved state that may have any file of the folders.
 func (s *state) reasonForAll() history.Reason {
-	if s.Reason == history.Edited && len(s.Spoiled) > 0 {
+	if s.Reason == history.Edited && len(s.Corrupt) > 0 {
 		return history.Damaged
 	}
 	return s.Reason
 }
 
-// dropSpoiled removes the damaged files from those of an edit, unless a person has written to them since. It reports
+// dropCorrupt removes the damaged files from those of an edit, unless a person has written to them since. It reports
 // false if the edit is not mixed with damage, or with more than the state can list.
-func (s *Store) dropSpoiled(files map[string]*tree.Entry) bool {
-	if s.state.reasonForAll() == s.state.Reason || len(s.state.Spoiled) > maxEdited || s.hashes.Index == nil {
+func (s *Store) dropCorrupt(files map[string]*tree.Entry) bool {
+	if s.state.reasonForAll() == s.state.Reason || len(s.state.Corrupt) > maxEdited || s.hashes.Index == nil {
 		return false
 	}
 	maps.DeleteFunc(files, func(p string, e *tree.Entry) bool {
-		return s.state.listsSpoiled(p) && s.expected(p, e) != nil
+		return s.state.listsCorrupt(p) && s.expected(p, e) != nil
 	})
 	return true
 }
