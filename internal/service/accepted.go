@@ -86,17 +86,13 @@ func (r Root) LoadAccepted(name string) (Accepted, error) {
 // ReadAccepted reads and validates a file that Encode wrote.
 func ReadAccepted(path string) (Accepted, error) {
 	var a Accepted
-	text, err := smallfile.Read(path, maxAcceptedBytes)
-	if err == nil {
-		err = json.Unmarshal(text, &a)
+	if err := smallfile.ReadJSON(path, maxAcceptedBytes, &a); err != nil {
+		return a, err
 	}
-	if err == nil && a.Format != acceptedFormat {
-		err = fmt.Errorf("it has format %d, and this version of edgeraft reads format %d", a.Format, acceptedFormat)
+	if a.Format != acceptedFormat {
+		return a, fmt.Errorf("it has format %d, and this version of edgeraft reads format %d", a.Format, acceptedFormat)
 	}
-	if err == nil {
-		err = Validate(a.Spec)
-	}
-	return a, err
+	return a, Validate(a.Spec)
 }
 
 // Encode returns the content of the file. It leaves out the desired state, which only the cluster knows.

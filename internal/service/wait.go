@@ -55,7 +55,7 @@ func (f WaitFiles) Load() *Wait { return cmp.Or(readWait(f.UntilBoot), readWait(
 
 func readWait(path string) *Wait {
 	var w Wait
-	if text, err := smallfile.Read(path, maxWaitBytes); err != nil || json.Unmarshal(text, &w) != nil {
+	if err := smallfile.ReadJSON(path, maxWaitBytes, &w); err != nil {
 		return nil
 	}
 	return &w

@@ -40,13 +40,10 @@ type storedState struct {
 // the file was brought by hand, so any other member knows better.
 func readFile(dir string, invitation seal.Key) (state, error) {
 	s := state{Invitation: invitation, Blocked: map[raft.NodeID]uint64{}}
-	text, err := smallfile.Read(filepath.Join(dir, fileName), maxFileBytes)
+	var f storedState
+	err := smallfile.ReadJSON(filepath.Join(dir, fileName), maxFileBytes, &f)
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, nil
-	}
-	var f storedState
-	if err == nil {
-		err = json.Unmarshal(text, &f)
 	}
 	if err != nil || f.Version != fileVersion {
 		s.EpochLost = true

@@ -25,9 +25,7 @@ type crossings struct {
 // loadCrossings goes on without a file that it cannot read. The device then goes last until the next test.
 func loadCrossings(path string) *crossings {
 	c := &crossings{path: path}
-	if text, err := smallfile.Read(path, maxCrossingsBytes); err == nil {
-		_ = json.Unmarshal(text, &c.proven)
-	}
+	_ = smallfile.ReadJSON(path, maxCrossingsBytes, &c.proven)
 	return c
 }
 

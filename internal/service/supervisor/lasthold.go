@@ -60,10 +60,7 @@ type lastHoldFile struct {
 func (f *lastHoldFile) load(path string) {
 	f.path = path
 	var stored lastHold
-	text, err := smallfile.Read(f.path, maxPinBytes)
-	if err == nil {
-		err = json.Unmarshal(text, &stored)
-	}
+	err := smallfile.ReadJSON(f.path, maxPinBytes, &stored)
 	if err == nil {
 		f.hold.Store(&stored)
 	} else if !errors.Is(err, fs.ErrNotExist) {

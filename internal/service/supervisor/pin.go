@@ -29,13 +29,10 @@ type storedPin struct {
 
 func loadPin(path string, order func() *api.ServiceOrder) (*pinFile, error) {
 	p := &pinFile{path: path, order: order}
-	text, err := smallfile.Read(p.path, maxPinBytes)
+	var stored storedPin
+	err := smallfile.ReadJSON(p.path, maxPinBytes, &stored)
 	if errors.Is(err, fs.ErrNotExist) {
 		return p, nil
-	}
-	var stored storedPin
-	if err == nil {
-		err = json.Unmarshal(text, &stored)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the pin: %w; without the file %s the service runs with a lease again", err, p.path)

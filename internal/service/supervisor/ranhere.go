@@ -30,10 +30,7 @@ func (r ranHere) equal(other ranHere) bool {
 
 func loadRanHere(path string) *ranHere {
 	var ran ranHere
-	text, err := smallfile.Read(path, maxRanBytes)
-	if err == nil {
-		err = json.Unmarshal(text, &ran)
-	}
+	err := smallfile.ReadJSON(path, maxRanBytes, &ran)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		logf("only the cluster knows which images have run: read %s: %v", path, err)
 	}

@@ -101,10 +101,7 @@ func openReference(agent profileAgent, spec service.Spec, path, provenPath strin
 		definition: definitionOf(spec), hasData: len(spec.Data) > 0, crossings: loadCrossings(provenPath),
 	}
 	var stored storedReference
-	text, err := smallfile.Read(path, 2*api.MaxRelayBytes)
-	if err == nil {
-		err = json.Unmarshal(text, &stored)
-	}
+	err := smallfile.ReadJSON(path, 2*api.MaxRelayBytes, &stored)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		logf("the holder's profile is fetched again: read %s: %v", path, err)
 	}

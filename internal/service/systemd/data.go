@@ -48,10 +48,7 @@ func (m *Manager) traces(ctx context.Context, p *properties, s state, commands [
 
 // Traces returns the traces of Describe, without its search through all processes and related units.
 func (u *Unit) Traces(ctx context.Context) ([]service.Trace, error) {
-	s, err := u.Manager.state(ctx, u.Name)
-	if err == nil {
-		err = s.usable()
-	}
+	s, err := u.Manager.usableState(ctx, u.Name)
 	if err != nil {
 		return nil, err
 	}

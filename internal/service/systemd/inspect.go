@@ -54,10 +54,7 @@ var serialDevice = lazy.Regexp(`/dev/(serial/by-[a-z]+/[\w.:+-]+|tty(USB|ACM|AMA
 
 // Describe asks systemd for a unit.
 func (m *Manager) Describe(ctx context.Context, name string) (Description, error) {
-	s, err := m.state(ctx, name)
-	if err == nil {
-		err = s.usable()
-	}
+	s, err := m.usableState(ctx, name)
 	if err != nil {
 		return Description{}, err
 	}
@@ -97,18 +94,23 @@ func ownSlice(unit, slice string) string {
 	return slice
 }
 
-func (s state) usable() error {
+// usableState is state for a unit that systemd must have loaded.
+func (m *Manager) usableState(ctx context.Context, name string) (state, error) {
+	s, err := m.state(ctx, name)
+	if err != nil {
+		return s, err
+	}
 	switch s.Load {
 	case "loaded":
-		return nil
+		return s, nil
 	case "not-found":
 		if file := userUnit(s.Name); file != "" {
-			return fmt.Errorf("%s is a user unit, which edgeraft cannot fence. Type as its user `systemctl --user disable --now %s`, "+
+			return s, fmt.Errorf("%s is a user unit, which edgeraft cannot fence. Type as its user `systemctl --user disable --now %s`, "+
 				"copy the file to /etc/systemd/system, add User=NAME below [Service], and type `sudo systemctl daemon-reload`", file, s.Name)
 		}
-		return fmt.Errorf("there is no service %s on this device; see: systemctl list-unit-files --type=service", strings.TrimSuffix(s.Name, ".service"))
+		return s, fmt.Errorf("there is no service %s on this device; see: systemctl list-unit-files --type=service", strings.TrimSuffix(s.Name, ".service"))
 	}
-	return fmt.Errorf("%s cannot be loaded (%s); see: systemctl status %s", s.Name, s.Load, s.Name)
+	return s, fmt.Errorf("%s cannot be loaded (%s); see: systemctl status %s", s.Name, s.Load, s.Name)
 }
 
 // devices returns the device files that a unit requires, or names in its commands or variables.
@@ -141,7 +143,7 @@ func (m *Manager) helpers(ctx context.Context, p *properties) (all []string) {
 			continue
 		}
 		// One without a process only prepares its device.
-		if s, err := m.state(ctx, name); err == nil && s.usable() == nil && property[string](m.properties(ctx, s.Path), "Service", "Type") != "oneshot" {
+		if s, err := m.usableState(ctx, name); err == nil && property[string](m.properties(ctx, s.Path), "Service", "Type") != "oneshot" {
 			all = append(all, name)
 		}
 	}

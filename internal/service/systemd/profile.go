@@ -66,10 +66,7 @@ type condition struct {
 
 // Inspect implements service.Resource.
 func (u *Unit) Inspect(ctx context.Context, files *conffile.Reader) (service.Inspection, error) {
-	s, err := u.Manager.state(ctx, u.Name)
-	if err == nil {
-		err = s.usable()
-	}
+	s, err := u.Manager.usableState(ctx, u.Name)
 	if err != nil {
 		return service.Inspection{}, err
 	}
