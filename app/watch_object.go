@@ -151,7 +151,8 @@ func (w *objectWatcher) sendCheckpoint(lineage string, c object.Checkpoint) erro
 
 // sendCommands sends one batch from the beginning of commands.
 func (w *objectWatcher) sendCommands(commands []object.Command) error {
-	n, size := 0, 0
+	n := 0
+	size := 0
 	for ; n < len(commands) && size < batchBytes; n++ {
 		size += eventOverhead + len(commands[n].Data)
 	}

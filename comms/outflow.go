@@ -254,7 +254,8 @@ func (f *outflow) acknowledge(a ack, now time.Time) {
 		return // a late ack, or one for another flow
 	}
 	newest := f.flight[last]
-	acked, lost := 0, 0
+	acked := 0
+	lost := 0
 	for i := range last + 1 {
 		p := &f.flight[i]
 		switch {

@@ -42,8 +42,10 @@ type stateChecks struct {
 func (c *stateChecks) changed(index raft.Index) { c.since = index }
 
 func (c *stateChecks) forget() {
-	c.since, c.time = 0, 0
-	c.marked, c.looked = time.Time{}, time.Time{}
+	c.since = 0
+	c.time = 0
+	c.marked = time.Time{}
+	c.looked = time.Time{}
 	c.sums.Store(&[2]health.StateSum{})
 }
 
@@ -116,7 +118,8 @@ func (a *programApp) look(at raft.Index, wanted uint64) {
 // tryStability finds out whether App.Snapshot gives equal bytes for one state.
 func (a *programApp) tryStability(ctx context.Context, s *server.Server) {
 	for range stableTrials {
-		began, equal := time.Now(), false
+		began := time.Now()
+		equal := false
 		err := s.Look(ctx, func(server.At) {
 			first, _ := a.sum()
 			second, _ := a.sum()

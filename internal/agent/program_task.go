@@ -34,7 +34,8 @@ func (a *agent) watchProgram(ctx context.Context) {
 
 // tendProgram leaves each step that fails to the next call.
 func (a *agent) tendProgram(ctx context.Context, d *device, f *health.Facts) {
-	p, before := a.program.app, a.program.traits()
+	p := a.program.app
+	before := a.program.traits()
 	if f.Status.Cluster.Leader == f.Status.Node.ID && p.inForce() < p.newest {
 		limited, cancel := context.WithTimeout(ctx, levelTimeout)
 		if _, err := a.switchVersion(limited); err != nil {

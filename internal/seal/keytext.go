@@ -23,7 +23,8 @@ func ParseKey(text string) (Key, error) {
 		case err == nil && problem == nil && !k.Equal(key):
 			return Key{}, fmt.Errorf("%w: the text has two different keys", ErrBadKey)
 		case problem != nil:
-			key, problem = k, err
+			key = k
+			problem = err
 		}
 	}
 	return key, problem

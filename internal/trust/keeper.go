@@ -241,7 +241,8 @@ func (k *Keeper) take(e event) {
 		k.cfg.Log.Warn("a member's report on the invitation is ignored", "from", e.from, "error", err)
 		return
 	}
-	ours, known := k.current(), k.known()
+	ours := k.current()
+	known := k.known()
 	if next := ours.merge(theirs, known); !next.equal(ours) || ours.EpochLost {
 		k.cfg.Log.Info("a member reports removed devices or another invitation", "from", e.from, "removed", next.blocked())
 		if err := k.replace(func(s state) state { return s.learn(theirs, known) }); err != nil {
@@ -257,7 +258,8 @@ func (k *Keeper) take(e event) {
 // tell sends the state to a member.
 func (k *Keeper) tell(id raft.NodeID, kind byte) {
 	k.mu.Lock()
-	report, member := k.state.encode(kind), slices.Contains(k.members, id)
+	report := k.state.encode(kind)
+	member := slices.Contains(k.members, id)
 	k.mu.Unlock()
 	if member {
 		k.transport.Tell(id, report)

@@ -58,9 +58,11 @@ func raise(ours, theirs uint64) uint64 {
 // merge returns the newer invitation and the newer count of each device. If there is no room for a
 // known device, merge drops an unknown one, because a thief can invent devices.
 func (s state) merge(o state, known []raft.NodeID) state {
-	secret, other := s.Invitation.Secret(), o.Invitation.Secret()
+	secret := s.Invitation.Secret()
+	other := o.Invitation.Secret()
 	if o.Epoch > s.Epoch || o.Epoch == s.Epoch && bytes.Compare(other[:], secret[:]) > 0 {
-		s.Epoch, s.Invitation = raise(s.Epoch, o.Epoch), o.Invitation
+		s.Epoch = raise(s.Epoch, o.Epoch)
+		s.Invitation = o.Invitation
 	}
 	s.Blocked = maps.Clone(s.Blocked)
 	if s.Blocked == nil {
@@ -95,9 +97,11 @@ func (s state) learn(o state, known []raft.NodeID) state {
 		next.Invitation = seal.NewKey()
 		return next
 	}
-	winner, loser := s, o
+	winner := s
+	loser := o
 	if next.Invitation.Equal(o.Invitation) {
-		winner, loser = o, s
+		winner = o
+		loser = s
 	}
 	for _, id := range loser.blocked() {
 		if slices.Contains(known, id) && loser.Blocked[id] > winner.Blocked[id] {

@@ -92,9 +92,13 @@ func newObjectWorld(seed uint64, trace int) *objectWorld {
 	rng := NewRand(seed ^ objectsSeed)
 	p := newProfile(rng.Fork())
 	// Commands and snapshots are too large for the low limits.
-	p.shop, p.tight, p.tiny = false, false, false
-	p.piece, p.rate = 0, 0
-	p.every, p.trail = 20*p.every, 10*p.trail
+	p.shop = false
+	p.tight = false
+	p.tiny = false
+	p.piece = 0
+	p.rate = 0
+	p.every = 20 * p.every
+	p.trail = 10 * p.trail
 	c := &campaign{rng: rng.Fork(), profile: p, res: Result{Seed: seed}}
 	c.Cluster = New(Options{
 		Seed: seed, Voters: p.voters, Blank: p.blank, Config: p.config, Trace: trace, SnapshotBytes: p.every, App: newObjectDevice, Sleepy: p.sleepy,

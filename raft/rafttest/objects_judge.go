@@ -67,7 +67,8 @@ func newObjectJudge(c *Cluster) *objectJudge {
 
 // state compares a program with all others that were at its position.
 func (j *objectJudge) state(p *replica) {
-	point, sum := objectPoint{p.name, p.at}, crc64.Checksum(p.state, crcTable)
+	point := objectPoint{p.name, p.at}
+	sum := crc64.Checksum(p.state, crcTable)
 	if known, ok := j.states[point]; ok && known != sum {
 		j.c.violate("programs have equal states", "%v differs from another one at %+v", p, p.at)
 	}

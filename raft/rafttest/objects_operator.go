@@ -20,7 +20,8 @@ func (w *objectWorld) planOperator() {
 		if w.ending {
 			return
 		}
-		n, name := w.anyNode(), objectNames[w.rng.Intn(len(objectNames))]
+		n := w.anyNode()
+		name := objectNames[w.rng.Intn(len(objectNames))]
 		switch d := w.rng.Intn(10); {
 		case d < 3 && n.Up() && len(n.Applied) > 0:
 			w.backups = append(w.backups, objectBackup{objectsOf(n).Backup(), n.Applied[len(n.Applied)-1].Time})

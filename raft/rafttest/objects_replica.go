@@ -81,7 +81,10 @@ func (p *replica) crash() {
 	p.stream = nil
 	p.life++
 	if p.w.rng.Chance(500) {
-		p.at, p.born, p.version, p.state = object.Position{}, 0, 0, nil
+		p.at = object.Position{}
+		p.born = 0
+		p.version = 0
+		p.state = nil
 	}
 	p.w.tracef("%v crashes, and keeps %+v", p, p.at)
 }
@@ -146,7 +149,9 @@ func (p *replica) receive(s *objectStream) {
 	case restore:
 		s.current = false
 		p.at = object.Position{Lineage: object.Lineage(objectCluster, o.Born), Number: o.Checkpoint.Number}
-		p.born, p.version, p.state = o.Born, o.Checkpoint.Version, slices.Clone(o.Checkpoint.Data)
+		p.born = o.Born
+		p.version = o.Checkpoint.Version
+		p.state = slices.Clone(o.Checkpoint.Data)
 		w.tracef("%v loads the checkpoint at %+v", p, p.at)
 		if p.at.Number > 0 {
 			w.stats.Loaded++

@@ -100,6 +100,8 @@ type point struct {
 }
 
 func (p point) name() string { return fmt.Sprintf("%s/%016d%s", pointsName, p.number, p.suffix) }
+
+// listed is false for a point without a Time: in format 1, that is one which was not whole.
 func (p point) listed() bool { return p.suffix != linkSuffix && !p.Time.IsZero() }
 
 func (p point) state() history.State {

@@ -208,7 +208,7 @@ func (b *Builder) bypassesSpool(write tree.Op) bool {
 func (b *Builder) openFile(put tree.Op) error {
 	if b.archived.Len() == 0 { // an import recognizes an export by the folder at its start
 		root := tree.RootOf(put.Path)
-		if err := b.archive.Add(tree.Op{Verb: tree.Put, Path: root, Meta: b.index.Get(root).Clone().Meta}); err != nil {
+		if err := b.archive.Add(tree.Op{Verb: tree.Put, Path: root, Meta: b.index.Get(root).OrEmpty().Meta}); err != nil {
 			return err
 		}
 	}

@@ -119,7 +119,8 @@ func (n *Notifier) Update(s api.Status) {
 func runAlarm(ctx context.Context, program string, one alarm, log *slog.Logger) error {
 	ctx, cancel := context.WithTimeout(ctx, alarmTimeout)
 	defer cancel()
-	x, state := one.finding, "problem"
+	x := one.finding
+	state := "problem"
 	if one.over {
 		state = "over"
 	}

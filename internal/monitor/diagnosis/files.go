@@ -21,7 +21,8 @@ const maxStoppedBytes = 4 << 10
 // checkFiles adds the state of the files and of the service.
 func (d Device) checkFiles(ctx context.Context, l *health.Offline) {
 	c := d.Config
-	l.DataDir, l.KeyFile = c.DataDir, c.KeyFile
+	l.DataDir = c.DataDir
+	l.KeyFile = c.KeyFile
 	checkService(ctx, l) // before ActAsOwner, because only root may read the journal
 	if err := d.ActAsOwner(); err != nil {
 		l.StorageText = err.Error()
@@ -38,7 +39,8 @@ func (d Device) checkFiles(ctx context.Context, l *health.Offline) {
 	if f, err := os.Open(c.KeyFile); err == nil { // otherwise the file is absent, or this user may not read it
 		f.Close()
 		if _, err := seal.ReadKeyFile(c.KeyFile); err != nil {
-			l.Key, l.KeyOpen = err.Error(), errors.Is(err, fs.ErrPermission)
+			l.Key = err.Error()
+			l.KeyOpen = errors.Is(err, fs.ErrPermission)
 		}
 	}
 }

@@ -73,7 +73,9 @@ func subjectOf(c config.Config) doctor.Subject {
 		s.Bridge = access
 	}
 	if c.Uses(config.TransportUDP) {
-		s.UDP, s.Interfaces, s.Multicast = c.UDP.Listen, c.UDP.Interfaces, c.Discovery != config.DiscoveryOff
+		s.UDP = c.UDP.Listen
+		s.Interfaces = c.UDP.Interfaces
+		s.Multicast = c.Discovery != config.DiscoveryOff
 	}
 	return s
 }

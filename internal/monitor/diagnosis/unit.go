@@ -27,7 +27,8 @@ func checkService(ctx context.Context, l *health.Offline) {
 	default:
 		return
 	}
-	l.Service, l.NoMemory = is["ActiveState"], is["Result"] == "oom-kill"
+	l.Service = is["ActiveState"]
+	l.NoMemory = is["Result"] == "oom-kill"
 	if is["SubState"] == "start" && is["NRestarts"] == "0" {
 		l.Service = "starting"
 	}

@@ -36,7 +36,8 @@ func (a *App) differs(b *App) (differs bool) {
 	for _, x := range a.Sums {
 		for _, y := range b.Sums {
 			if at := min(x.To, y.To); at >= max(x.From, y.From) && at > newest {
-				newest, differs = at, x.Sum != y.Sum
+				newest = at
+				differs = x.Sum != y.Sum
 			}
 		}
 	}

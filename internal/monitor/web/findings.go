@@ -25,7 +25,8 @@ func findings(s api.Status) []Finding {
 		}
 		next, note, _ := strings.Cut(x.Next, "   (")
 		if next == "edgeraft status" { // the page shows the status already
-			next, note = "", ""
+			next = ""
+			note = ""
 		}
 		if note = strings.TrimSuffix(note, ")"); note != "" {
 			if note = strings.ToUpper(note[:1]) + note[1:]; !strings.HasSuffix(note, "?") {

@@ -45,7 +45,9 @@ func ask(ctx context.Context, method, path string) (*http.Response, error) {
 	}
 	answer, err := engine.Do(request)
 	if err != nil {
-		return nil, errors.New("dockerd does not answer; see: systemctl status docker")
+		// The outer *url.Error only adds a made-up URL. The cause is not wrapped: callers would take a missing
+		// socket for a missing file of theirs, and engineTimeout for their own deadline.
+		return nil, fmt.Errorf("dockerd does not answer (%v); see: systemctl status docker", errors.Unwrap(err))
 	}
 	if answer.StatusCode == http.StatusOK {
 		return answer, nil

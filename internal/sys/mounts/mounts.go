@@ -135,7 +135,8 @@ func (t Table) Translate(other Table, path string) (own string) {
 
 // Beside returns the path by which the mount of other shows the same file as path, or "" if it does not.
 func (t Table) Beside(path, other string) string {
-	from, to := t.Of(path), t.Of(other)
+	from := t.Of(path)
+	to := t.Of(other)
 	inner := rebase(path, from.Point, from.Root)
 	if from.Device != to.Device || !fspath.Within(inner, to.Root) {
 		return ""

@@ -136,7 +136,7 @@ func (s *Store) HasMoreFiles(index *tree.Index) bool {
 		return false
 	}
 	return slices.ContainsFunc(s.hashes.Changed(index), func(p string) bool {
-		return s.hashes.Get(p).Clone().Size > 0 && index.Get(p).Clone().Size == 0 && !isCompanion(p)
+		return s.hashes.Get(p).OrEmpty().Size > 0 && index.Get(p).OrEmpty().Size == 0 && !isCompanion(p)
 	})
 }
 

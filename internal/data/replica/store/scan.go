@@ -127,7 +127,7 @@ func (s *Store) judge(id string, found *tree.Index, lastChange time.Time) error 
 		return errChangedOutside // during the Scan
 	case s.Present(id) != nil:
 		for _, p := range found.Differing(s.hashes.Index) {
-			if found.Get(p).Clone().Hashes.Sum() != s.hashes.Get(p).Clone().Hashes.Sum() {
+			if found.Get(p).OrEmpty().Hashes.Sum() != s.hashes.Get(p).OrEmpty().Hashes.Sum() {
 				return s.MarkCorrupt(p)
 			}
 		}

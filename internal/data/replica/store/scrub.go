@@ -74,7 +74,7 @@ func (s *Store) isDamaged(p string, n int64) bool {
 		return false
 	}
 	found, _ := s.folders.Stat(p) // an error is like no file
-	known := s.expected(p, found.Clone())
+	known := s.expected(p, found.OrEmpty())
 	if known == nil {
 		return false
 	}

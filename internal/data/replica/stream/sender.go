@@ -132,7 +132,7 @@ func (s *Sender) sendChanges(ctx context.Context) (whole bool, err error) {
 	s.missing = 0
 	for _, p := range paths {
 		if want := s.want.Get(p); want != nil {
-			for range want.Hashes.Differing(&s.theirs.Get(p).Clone().Hashes, tree.Blocks(want.Size)) {
+			for range want.Hashes.Differing(&s.theirs.Get(p).OrEmpty().Hashes, tree.Blocks(want.Size)) {
 				s.missing += tree.BlockSize
 			}
 		}

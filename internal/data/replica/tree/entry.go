@@ -109,7 +109,15 @@ func (e *Entry) Equal(other *Entry) bool {
 	return e.Meta == other.Meta && e.Hashes.Sum() == other.Hashes.Sum()
 }
 
-// Clone returns an entry that the caller may change. e itself must not change afterwards.
+// OrEmpty returns e, or for nil an entry without kind, size or hashes. The caller must not change it.
+func (e *Entry) OrEmpty() *Entry {
+	if e == nil {
+		return &Entry{}
+	}
+	return e
+}
+
+// Clone returns an entry that the caller may change, and for nil a new one. e itself must not change afterwards.
 func (e *Entry) Clone() *Entry {
 	if e == nil {
 		return &Entry{}
