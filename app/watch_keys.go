@@ -259,7 +259,7 @@ func encodeChange(out *bytes.Buffer, prefix string, c kv.Change) bool {
 	var last *api.Event
 	for i := range c.Events {
 		e := &c.Events[i]
-		if prefix != "" && e.Kind == kv.EventCommand || !kv.Matches(e.Key, prefix) {
+		if (prefix != "" && e.Kind == kv.EventCommand) || !kv.Matches(e.Key, prefix) {
 			continue
 		}
 		if last != nil {

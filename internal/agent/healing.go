@@ -28,7 +28,8 @@ func (d *device) noteFormerMember(c *raft.Configuration) {
 // recordHealing writes healedName once this device has caught up with its former cluster.
 func (a *agent) recordHealing(f health.Facts) {
 	d := a.current()
-	if d == nil || f.Device.Damaged == "" || f.Device.Healed || !d.backInCluster.Load() || !caughtUp(f.Status) {
+	healing := f.Device.Damaged != "" && !f.Device.Healed
+	if d == nil || !healing || !d.backInCluster.Load() || !caughtUp(f.Status) {
 		return
 	}
 	if err := smallfile.Replace(filepath.Join(a.cfg.DataDir, healedName), []byte(d.self)); err != nil {

@@ -58,7 +58,9 @@ func (t *pathTask) probeStuck(ctx context.Context, s api.Status, due uint64) {
 	failures := map[string]int{}
 	d := t.agent.current()
 	for _, m := range s.Members {
-		if d == nil || m.Lag == nil || s.Node.Last-*m.Lag >= due || m.Transport != "udp" || m.State != api.MemberAlive {
+		stuck := m.Lag != nil && s.Node.Last-*m.Lag < due
+		aliveOverUDP := m.Transport == "udp" && m.State == api.MemberAlive
+		if d == nil || !stuck || !aliveOverUDP {
 			continue
 		}
 		if p := d.probe(ctx, raft.Member{ID: raft.NodeID(m.ID)}); p.RoundTripUS != 0 && !p.FullPasses {

@@ -32,7 +32,9 @@ func (s state) encode(kind byte) []byte {
 var errMalformed = errors.New("malformed")
 
 func decode(b []byte) (s state, err error) {
-	if len(b) < headBytes || b[0] != kindReport && b[0] != kindAnswer || (len(b)-headBytes)%entryBytes != 0 || (len(b)-headBytes)/entryBytes > maxBlocked {
+	listBytes := len(b) - headBytes
+	validLength := listBytes >= 0 && listBytes%entryBytes == 0 && listBytes/entryBytes <= maxBlocked
+	if !validLength || (b[0] != kindReport && b[0] != kindAnswer) {
 		return s, errMalformed
 	}
 	s.Epoch = binary.BigEndian.Uint64(b[1:])

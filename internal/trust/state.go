@@ -60,7 +60,7 @@ func raise(ours, theirs uint64) uint64 {
 func (s state) merge(o state, known []raft.NodeID) state {
 	secret := s.Invitation.Secret()
 	other := o.Invitation.Secret()
-	if o.Epoch > s.Epoch || o.Epoch == s.Epoch && bytes.Compare(other[:], secret[:]) > 0 {
+	if o.Epoch > s.Epoch || (o.Epoch == s.Epoch && bytes.Compare(other[:], secret[:]) > 0) {
 		s.Epoch = raise(s.Epoch, o.Epoch)
 		s.Invitation = o.Invitation
 	}

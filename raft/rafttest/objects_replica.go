@@ -63,7 +63,7 @@ func (p *replica) step() {
 		p.crash()
 	}
 	switch s := p.stream; {
-	case !p.n.Up() || s != nil && s.boot != p.n.boot:
+	case !p.n.Up() || (s != nil && s.boot != p.n.boot):
 		p.stream = nil
 	case p.n.paused > w.clock.now:
 	case s == nil:

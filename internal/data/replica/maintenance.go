@@ -61,8 +61,11 @@ func (m *holderMaintenance) pass(ctx context.Context) error {
 		repeats = t.repeats
 		shared = len(t.set.Current) > 1
 	})
-	changed := v.Number != m.seen
-	if v.Number == 0 || repeats || (!changed && time.Since(m.maintained) < maintainEvery && len(t.source.Damaged()) == 0) {
+	if v.Number == 0 || repeats {
+		return nil // no version shows the folders as they are
+	}
+	hasWork := v.Number != m.seen || time.Since(m.maintained) >= maintainEvery || len(t.source.Damaged()) > 0
+	if !hasWork {
 		return nil
 	}
 	m.seen = v.Number

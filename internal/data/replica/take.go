@@ -141,7 +141,8 @@ func leavesToOthers(found store.Inspection, set api.DataSet, peers map[string]ta
 	}
 	return slices.ContainsFunc(set.Current, func(device string) bool {
 		peer, answered := peers[device]
-		return device != set.Device && (!answered || peer.Starting || peer.Full || (peer.Whole && peer.ID == set.ID))
+		mayHaveCopy := !answered || peer.Starting || peer.Full || (peer.Whole && peer.ID == set.ID)
+		return device != set.Device && mayHaveCopy
 	})
 }
 

@@ -47,7 +47,8 @@ func parseHeader(b *[indexHeaderBytes]byte) (h header, ok bool) {
 	}
 	initialized := b[12] != 0
 	stable := bytes.Equal(b[:indexCopyBytes], b[indexCopyBytes:2*indexCopyBytes])
-	if !initialized || !stable || word(0) != indexVersion || sum0 != word(40) || sum1 != word(44) {
+	intact := sum0 == word(40) && sum1 == word(44)
+	if !initialized || !stable || !intact || word(0) != indexVersion {
 		return h, false
 	}
 	h.commit = commit{pageSize: int64(binary.NativeEndian.Uint16(b[14:])), frames: word(16), pages: word(20), salt: [8]byte(b[32:])}

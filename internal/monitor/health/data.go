@@ -103,7 +103,9 @@ func merged(all []found, text string) []found {
 
 // dataOutdated tells of a service that waits for the device with its current data.
 func dataOutdated(f *Facts, s service.Status) []found {
-	if s.Device != "" || !inTransit(s) || service.HasStandby(s.Service) || len(s.Outdated) == 0 || s.Down < settlesFor {
+	waits := s.Device == "" && inTransit(s) && s.Down >= settlesFor
+	onlyOutdated := !service.HasStandby(s.Service) && len(s.Outdated) > 0
+	if !waits || !onlyOutdated {
 		return nil
 	}
 	x := found{text: s.Name + " waits for its current data.", detail: onlyOn(s) + whyNotReady(s), next: s.UseCommand() + "   (accepts an older copy)"}

@@ -123,7 +123,8 @@ func serviceStarting(f *Facts, s service.Status) []found {
 // alone returns a finding about a service that runs, and would not fail over. A cluster of one device
 // is that way on purpose.
 func alone(f *Facts, s service.Status, text string) []found {
-	if !s.Permanent || s.State != api.ServiceRunning || s.Pinned || service.HasStandby(s.Service) || len(f.Status.Members) < 2 {
+	shouldFailOver := s.Permanent && !s.Pinned && len(f.Status.Members) >= 2
+	if !shouldFailOver || s.State != api.ServiceRunning || service.HasStandby(s.Service) {
 		return nil
 	}
 	x := found{text: s.Name + text, detail: onlyOn(s) + whyNotReady(s), next: showService(s)}

@@ -71,9 +71,10 @@ func (p *Project) addFiles(part *profile.Part, files *conffile.Reader) {
 	project := conffile.Resolve(Directory(p.spec))
 	for _, m := range part.Mounts {
 		isOwn := m.Volume == "" && (fspath.Within(m.Source, project) || fspath.Within(m.Source, "/etc"))
+		holdsSettings := m.Source != project && (m.ReadOnly || fspath.Within(m.Target, "/etc"))
 		if m.Content == profile.File {
 			part.Settings = append(part.Settings, files.Text(m.Source, true)...)
-		} else if m.Content == profile.Folder && isOwn && m.Source != project && (m.ReadOnly || fspath.Within(m.Target, "/etc")) {
+		} else if m.Content == profile.Folder && isOwn && holdsSettings {
 			part.Settings = append(part.Settings, files.Folder(m.Source)...)
 		}
 	}

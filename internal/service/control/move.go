@@ -181,7 +181,8 @@ func quorumWarning(status api.Status, drained api.Member) (lines []string) {
 		return nil
 	}
 	for _, s := range status.Services {
-		if s.Spec != nil && !s.Spec.Stopped && !s.Pinned && (s.Device != drained.ID || service.HasStandby(s)) {
+		needsQuorum := s.Spec != nil && !s.Spec.Stopped && !s.Pinned
+		if needsQuorum && (s.Device != drained.ID || service.HasStandby(s)) {
 			lines = append(lines, "  sudo edgeraft service pin "+s.Name)
 		}
 	}

@@ -69,7 +69,8 @@ func foreign(own, current string) bool {
 // rivalOf returns the copy of the holder, or else a current one. Its Device is "" if none has answered.
 func rivalOf(copies []replica.DeviceCopy, device string) (rival replica.DeviceCopy) {
 	for _, c := range copies {
-		if c.Device != device && c.Error == "" && (c.Running || (c.Current && rival.Device == "")) {
+		better := c.Running || (c.Current && rival.Device == "")
+		if c.Device != device && c.Error == "" && better {
 			rival = c
 		}
 	}

@@ -266,7 +266,8 @@ func (s *search) addUnlessCode(folder string, clue Clue) {
 // addPackage adds the package's own folders for variable data.
 func (s *search) addPackage(pkg dpkg.Package) {
 	for _, p := range pkg.Paths {
-		if isShelf(path.Dir(p)) && !isCommon(p) && !fspath.WithinAny(p, softwareTrees...) && !fspath.WithinAny(p, scratchTrees...) && s.kind(s.resolve(p)) == Folder {
+		mayHoldData := !fspath.WithinAny(p, softwareTrees...) && !fspath.WithinAny(p, scratchTrees...)
+		if isShelf(path.Dir(p)) && !isCommon(p) && mayHoldData && s.kind(s.resolve(p)) == Folder {
 			s.add(p, Packaged)
 		}
 		if path.Dir(p) == "/etc" && !s.users[s.owner(p)] {

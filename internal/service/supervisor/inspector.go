@@ -118,7 +118,8 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 	if i.askHolder(ctx) {
 		v = i.publish(ctx, o)
 	}
-	return v.problem == nil && o.address == nil && !rollsBack && (i.reference.settled(i.held) || i.stopped() || time.Since(i.changedRole) > soonFor)
+	sound := v.problem == nil && o.address == nil && !rollsBack
+	return sound && (i.reference.settled(i.held) || i.stopped() || time.Since(i.changedRole) > soonFor)
 }
 
 func (i *inspector) stopped() bool {

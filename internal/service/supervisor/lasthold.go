@@ -29,12 +29,13 @@ type lastHold struct {
 func (h *lastHold) after(order api.ServiceOrder) *lastHold {
 	holds := order.Holder == order.Device
 	rests := !mayHold(order)
+	upToDate := h != nil && order.Spec != nil && h.Lock.Token == order.Token && h.Spec.Version == order.Spec.Version
 	switch {
 	case h != nil && h.Forced:
 		return h
 	case order.Spec == nil || (order.Holder != "" && !holds):
 		return nil
-	case holds && (h == nil || h.Lock.Token != order.Token || h.Spec.Version != order.Spec.Version || h.Rests != rests):
+	case holds && (!upToDate || h.Rests != rests):
 		held := api.Lock{Name: order.Spec.Name, Owner: order.Device, Token: order.Token, TTLMS: cmp.Or(order.Spec.TTLMS, int64(lock.DefaultTTL))}
 		return &lastHold{storedPin: storedPin{held, *order.Spec}, Rests: rests}
 	case h != nil && rests && !h.Rests:

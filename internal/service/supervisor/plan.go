@@ -76,7 +76,8 @@ func (f facts) shutsDown() bool { return f.order != nil && f.order.Shutdown && !
 
 // handsOver reports whether the service only leaves this device because that is drained.
 func (f facts) handsOver() bool {
-	return f.holds && f.order != nil && f.order.Drained && !f.order.Shutdown && f.order.Spec != nil && !f.order.Spec.Stopped
+	onlyDrained := f.order != nil && f.order.Drained && !f.order.Shutdown
+	return f.holds && onlyDrained && f.order.Spec != nil && !f.order.Spec.Stopped
 }
 
 // notReady returns the reason why this device must not take the service over.

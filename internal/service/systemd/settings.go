@@ -89,7 +89,8 @@ func (d definition) inEtc(pkg dpkg.Package) []string {
 	}
 	var paths []string
 	for _, name := range names {
-		if (!slices.Contains(sharedInEtc, name) || strings.HasPrefix(base, name+"-") || base == name) && name != "systemd" && !slices.Contains(paths, "/etc/"+name) {
+		ofThisUnit := !slices.Contains(sharedInEtc, name) || strings.HasPrefix(base, name+"-") || base == name
+		if ofThisUnit && name != "systemd" && !slices.Contains(paths, "/etc/"+name) {
 			paths = append(paths, "/etc/"+name)
 		}
 	}

@@ -49,7 +49,10 @@ type Owner struct {
 // Of returns the package that has installed a file.
 func (o *Owner) Of(ctx context.Context, file string) Package {
 	info, err := os.Stat(statusFile)
-	if err != nil || file == "" || info.ModTime().Equal(o.read) || (Changing() && !o.read.IsZero()) {
+	if err != nil || file == "" {
+		return o.found // there is nothing to search in, or for
+	}
+	if info.ModTime().Equal(o.read) || (Changing() && !o.read.IsZero()) {
 		return o.found
 	}
 	if found := search(ctx, file); ctx.Err() == nil {

@@ -47,7 +47,8 @@ func (s *scanner) endAppends(p string, mask uint32) {
 // seemsAppendedTo reports whether a file has grown, and all who have it open can only append.
 func (s *scanner) seemsAppendedTo(p string, found *tree.Entry) bool {
 	old := s.get(p)
-	if !s.appends.files[p] || old == nil || s.doubted[p] || found.Size < old.Size || found.Stamp.Inode != old.Stamp.Inode {
+	extendsOld := old != nil && found.Size >= old.Size && found.Stamp.Inode == old.Stamp.Inode
+	if !s.appends.files[p] || s.doubted[p] || !extendsOld {
 		return false
 	}
 	// The event of a write may come after its bytes were read.

@@ -300,7 +300,8 @@ func (s *Source) attempts(ctx context.Context) (time.Time, error) {
 func (s *Source) mayPause() bool {
 	now := time.Now()
 	hopeless := s.pauseFailed && s.lastAttempt >= MaxPause
-	return s.followed() && !hopeless && now.Sub(s.succeeded) >= s.pauseAfter && now.After(s.nextPause) && now.After(s.yieldTill)
+	due := now.Sub(s.succeeded) >= s.pauseAfter && now.After(s.nextPause) && now.After(s.yieldTill)
+	return s.followed() && !hopeless && due
 }
 
 // attemptPaused does not rely on the pause: the attempt has the usual checks.

@@ -105,7 +105,9 @@ func family(p string) []string {
 func (all effects) losses() map[string]*tree.Entry {
 	lost := map[string]*tree.Entry{}
 	for p, e := range all {
-		if e.old == nil || e.old.Kind == tree.Dir || (!e.replaced && len(e.written) == 0 && e.cut >= e.old.Size) {
+		hadContent := e.old != nil && e.old.Kind != tree.Dir
+		losesContent := hadContent && (e.replaced || len(e.written) > 0 || e.cut < e.old.Size)
+		if !losesContent {
 			continue
 		}
 		for _, relative := range family(p) {

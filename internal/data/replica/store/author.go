@@ -65,8 +65,10 @@ func (s *Store) Inspect(ctx context.Context) (Inspection, error) {
 		return nil
 	})
 	chosen := s.state.Version.Token == 0
+	unseenAreMissing := walkErr == nil && !chosen
 	for p, e := range unseen.All() {
-		if walkErr == nil && !chosen && e.Size > 0 && !isCompanion(p) && len(found.Lost) < maxLost && !s.isExplained(p) {
+		hadData := e.Size > 0 && !isCompanion(p)
+		if unseenAreMissing && hadData && len(found.Lost) < maxLost && !s.isExplained(p) {
 			found.Lost = append(found.Lost, p)
 		}
 	}

@@ -26,7 +26,8 @@ func (s *Store) isTrace(p string, e *tree.Entry) bool {
 	if !isIndex {
 		db = strings.TrimSuffix(p, sqlite.WALSuffix)
 	}
-	if db == p || !e.Is(tree.File) || (!isIndex && e.Size > 0) || s.hashes.Index == nil {
+	companionWithoutData := db != p && e.Is(tree.File) && (isIndex || e.Size == 0)
+	if !companionWithoutData || s.hashes.Index == nil {
 		return false
 	}
 	// The folders of a running program and of a first copy have no list of what belongs there.

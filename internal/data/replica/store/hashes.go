@@ -90,7 +90,11 @@ func applyRecords(index *tree.Index, records []byte) error {
 		first := int64(binary.BigEndian.Uint32(records[length:]))
 		count := int64(binary.BigEndian.Uint32(records[length+4:]))
 		records = records[length+placeBytes:]
-		if err != nil || len(ops) != 1 || count*hashBytes > int64(len(records)) || first+count > tree.Blocks(ops[0].Meta.Size) {
+		if err != nil || len(ops) != 1 {
+			return journal.ErrDamaged
+		}
+		hashesFit := count*hashBytes <= int64(len(records)) && first+count <= tree.Blocks(ops[0].Meta.Size)
+		if !hashesFit {
 			return journal.ErrDamaged
 		}
 		e := edit.Apply(ops[0])

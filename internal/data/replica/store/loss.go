@@ -101,7 +101,9 @@ func (s *Store) TakeStarts(ctx context.Context, starts []Start) error {
 func (s *Store) lossBy(starts []Start) (_ Loss, lost bool) {
 	own := s.Copy()
 	i := slices.IndexFunc(starts, func(start Start) bool { return start.ID == own.ID && start.Token > own.Version.Token })
-	if i < 0 || !own.Whole || own.ID != s.scanned || !starts[i].Base.Before(own.Version) || starts[i].Sums == s.index.Sums() {
+	canCompare := i >= 0 && own.Whole && own.ID == s.scanned
+	hasMore := canCompare && starts[i].Base.Before(own.Version) && starts[i].Sums != s.index.Sums()
+	if !hasMore {
 		return Loss{}, false
 	}
 	loss := Loss{From: starts[i].Time, To: own.Time, Found: time.Now()}

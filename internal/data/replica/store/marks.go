@@ -89,11 +89,13 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 	sameExclude := slices.EqualFunc(s.state.Exclude, s.Layout.Exclude, func(a, b string) bool { return asInJSON(a) == asInJSON(b) })
 	vacated := rests && missing > 0 && samePaths
 	sameFolders := slices.EqualFunc(marks, s.state.Folders, func(a, b folderMark) bool { return a.Path == b.Path && a.Inode == b.Inode })
-	if sameFolders && sameExclude && vacated == s.state.Vacated && (missing == 0 || vacated) {
+	sameVacancy := vacated == s.state.Vacated && (missing == 0 || vacated)
+	if sameFolders && sameExclude && sameVacancy {
 		return nil
 	}
 	next := foreign
-	if author && missing == 0 && (rests || swapped == "") && fates[folderIntact]+fates[folderSwapped] > 0 {
+	hasData := missing == 0 && fates[folderIntact]+fates[folderSwapped] > 0
+	if author && hasData && (rests || swapped == "") {
 		next = authoring
 	}
 	reason := s.state.Reason

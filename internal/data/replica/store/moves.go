@@ -49,9 +49,18 @@ func (s *Store) Settle(ctx context.Context) error {
 	return nil
 }
 
+// canRename reports whether a replay would find the entry e at the old name, and nothing at the new one.
+func (s *Store) canRename(e *tree.Entry, op tree.Op) bool {
+	if !s.takesMoves() || s.Behind() {
+		return false
+	}
+	unchanged := e.Is(tree.File) && e.Equal(s.hashes.Get(op.From))
+	return unchanged && s.index.Get(op.Path) == nil && s.hashes.Get(op.Path) == nil
+}
+
 func (s *Store) receiveMove(op tree.Op) error {
 	e := s.index.Get(op.From)
-	if !s.takesMoves() || s.Behind() || !e.Is(tree.File) || !e.Equal(s.hashes.Get(op.From)) || s.index.Get(op.Path) != nil || s.hashes.Get(op.Path) != nil {
+	if !s.canRename(e, op) {
 		return fmt.Errorf("%w: %.80q cannot be renamed", tree.ErrMalformed, op.From)
 	}
 	s.index.Set(op.Path, e)

@@ -229,7 +229,8 @@ func (s *Store) grow(inodes int64) {
 func (s *Store) check(op tree.Op) error {
 	old := s.index.Get(op.Path)
 	placed := tree.IsRoot(op.Path) || s.index.Get(path.Dir(op.Path)).Is(tree.Dir)
-	if !placed || s.folders.Excludes(op.Path) || (op.Verb == tree.Put && old != nil && old.Kind != op.Meta.Kind) {
+	changesKind := op.Verb == tree.Put && old != nil && old.Kind != op.Meta.Kind
+	if !placed || s.folders.Excludes(op.Path) || changesKind {
 		return fmt.Errorf("%w: no place for %.80q", tree.ErrMalformed, op.Path)
 	}
 	if err := s.folders.CheckMeta(op.Path, op.Meta); err != nil {

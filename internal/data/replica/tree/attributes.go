@@ -77,7 +77,9 @@ func (a Attributes) valid(kind Kind) bool {
 	}
 	values := maps.Collect(a.All())
 	for name, value := range values {
-		if !IsReplicated(name) || (isACL(name) && parseACL(value) == nil) || (name == DefaultACL && kind != Dir) {
+		malformedACL := isACL(name) && parseACL(value) == nil
+		misplacedACL := name == DefaultACL && kind != Dir
+		if !IsReplicated(name) || malformedACL || misplacedACL {
 			return false
 		}
 	}
