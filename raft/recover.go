@@ -135,7 +135,7 @@ func Recover(from Stored, self Member, cluster ClusterID) (Save, error) {
 	case !self.ID.Valid() || len(self.Name) > MaxNameLen:
 		return bad("the device has no valid ID or name")
 	case !member:
-		return bad("this device is no member of it, by the last configuration that it has")
+		return bad("this device is not a member of it, by the last configuration that it has")
 	case from.State.Term >= maxTerm || last.Index >= maxIndex:
 		return bad("its terms or indexes are used up")
 	}

@@ -127,9 +127,10 @@ var serviceMoveCommand = command{
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		return inv.withService(ctx, func(cluster control.Cluster, ctx context.Context, s api.Service) error {
 			_, to, err := findMember(ctx, cluster.Agent, inv.args[1:]...)
-			if err == nil {
-				_, err = cluster.Move(ctx, s, to.ID)
+			if err != nil {
+				return err
 			}
+			_, err = cluster.Move(ctx, s, to)
 			return err
 		})
 	}),

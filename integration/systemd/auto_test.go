@@ -130,7 +130,7 @@ func TestAutoData(t *testing.T) {
 	})
 	s.step("a folder that both devices mount", func() {
 		first.Says("edgeraft service add nginx --data /mnt/nas/movies", "runs here")
-		standby.refuses("edgeraft service add nginx", "/mnt/nas/movies is the very folder that the holder writes")
+		standby.refuses("edgeraft service add nginx", "/mnt/nas/movies is the same folder that the holder writes")
 		first.Says("edgeraft service stop nginx")
 		standby.refuses("edgeraft service add nginx", "/mnt/nas/movies is the very folder")
 	})

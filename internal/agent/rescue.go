@@ -106,7 +106,7 @@ func reasonNotToRecover(st server.Status, heard int, althoughBehind bool) string
 			f.Other)
 	}
 	if heard >= st.Config.Quorum() {
-		return fmt.Sprintf("%d of %d voters are heard, which is a majority, so the cluster will work by itself; see edgeraft why", heard, st.Config.Voters())
+		return fmt.Sprintf("%d of %d voters are heard, which is a quorum, so the cluster will work by itself; see edgeraft why", heard, st.Config.Voters())
 	}
 	if id, end := newestLog(st); end.Beyond(raft.Holding{Index: st.Last, Term: st.LastTerm}) && !althoughBehind {
 		return fmt.Sprintf("%s (%s) has a newer log than this device; recover there, and then type here: edgeraft join --as-new. If that device is lost too: edgeraft recover --although-behind",

@@ -374,7 +374,7 @@ func TestMigrateNeedsMajority(t *testing.T) {
 	}{
 		{other: "623af0f/cluster-a", door: "closed"},
 		{other: "623af0f/cluster-b", door: "closed"},
-		{other: "623af0f/cluster-c", refusal: "not those of a majority"},
+		{other: "623af0f/cluster-c", refusal: "not those of a quorum"},
 		{other: "623af0f/cluster-c", withoutMajority: true, door: "open"},
 		{other: "623af0f/single", withoutMajority: true, refusal: "different clusters"},
 		{other: "9c539d0/single", refusal: "not a database of release"},

@@ -35,7 +35,7 @@ func PickMember(members []api.Member, text string) (found api.Member, err error)
 	}
 	switch len(ids) {
 	case 0:
-		return found, fmt.Errorf("no member is %q; see `edgeraft members list`", text)
+		return found, fmt.Errorf("there is no member %q; see `edgeraft members list`", text)
 	case 1:
 		return found, nil
 	}

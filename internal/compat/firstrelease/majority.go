@@ -8,7 +8,7 @@ import (
 )
 
 // ErrNoMajority means that other voters may have acknowledged writes that the given logs lack.
-var ErrNoMajority = errors.New("the logs are not those of a majority")
+var ErrNoMajority = errors.New("the logs are not those of a quorum")
 
 // Cluster returns the ID of the cluster, which is zero if the device had none.
 func (l *Log) Cluster() raft.ClusterID { return l.stored.State.Cluster }

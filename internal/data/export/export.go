@@ -229,7 +229,7 @@ func (b *Builder) spoolBlock(slots *tree.Hashes, n int64, block *tree.Block) err
 // Commit takes the Index as the version to export, or returns ErrAgain.
 func (b *Builder) Commit(sums tree.Sums) error {
 	if sums != b.index.Sums() {
-		return fmt.Errorf("%w: the operations do not lead to the version", tree.ErrMalformed)
+		return fmt.Errorf("%w: the changes do not match the snapshot", tree.ErrMalformed)
 	}
 	b.open = ""
 	var again error

@@ -108,7 +108,7 @@ func (f *folder) report(ctx context.Context, by string, problems []filestatus.Pr
 // report under its former ID, or else that under its host name, where earlier releases put it.
 func (s *synced) reportAs(ctx context.Context, id string, problems []filestatus.Problem) error {
 	if id == "" {
-		return errors.New("report the state of the folder: this device is no member of the cluster")
+		return errors.New("report the state of the folder: this device is not a member of the cluster")
 	}
 	former := cmp.Or(s.reporter, s.host)
 	s.reporter = id

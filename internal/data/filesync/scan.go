@@ -303,7 +303,7 @@ func (s *scanner) entry(root *os.Root, name string, all *scan) error {
 	case uint64(info.Sys().(*syscall.Stat_t).Dev) != all.device:
 		why = "another file system is mounted there"
 	case !info.IsDir() && !info.Mode().IsRegular():
-		why = "it is no plain file"
+		why = "it is not a regular file"
 	case s.known[name].exists():
 	case all.vacant > 0:
 		all.vacant--

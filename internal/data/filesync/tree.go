@@ -94,7 +94,7 @@ func (t tree) same(o tree) bool {
 	return len(t) == len(o)
 }
 
-var errBadTree = errors.New("the list of files in the cluster makes no sense")
+var errBadTree = errors.New("the list of files in the cluster is invalid")
 
 // decodeTree decodes a tree of another device. It refuses paths that lead out of the folder.
 func decodeTree(b []byte) (tree, error) {

@@ -58,7 +58,7 @@ func Choose(ctx context.Context, agent Agent, name, device string, c Choice) err
 	for _, other := range copies {
 		if other.AwaitsChoice && other.Device != device {
 			if err := Yield(ctx, agent, name, other.Device); err != nil {
-				return fmt.Errorf("%s still keeps to its own data: %w", other.DeviceName, err)
+				return fmt.Errorf("%s still uses its own data: %w", other.DeviceName, err)
 			}
 		}
 	}
@@ -97,7 +97,7 @@ func (r *Replica) choose(ctx context.Context, _ string, c chooseRequest) (outcom
 
 var (
 	errChosenMeanwhile = errors.New("another copy was chosen meanwhile")
-	errRestoring       = errors.New("a person restores a saved state of the data")
+	errRestoring       = errors.New("stopping for `data restore`")
 )
 
 func (r *Replica) carryOut(ctx context.Context, c chooseRequest) error {

@@ -19,7 +19,7 @@ import (
 // haltLapse is the silence after which either side goes on without the other.
 const haltLapse = 10 * time.Second
 
-var errChoosing = errors.New("a person chooses another copy of the data")
+var errChoosing = errors.New("stopping for `data use` or `data import`")
 
 // haltRequest asks a holder to stop the program, and to let no other device start it.
 type haltRequest struct {

@@ -42,7 +42,7 @@ func (m *holderMaintenance) run(ctx context.Context) {
 		err := m.pass(ctx)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, context.Canceled) && err.Error() != m.failure {
 			m.failure = err.Error()
-			m.Log("the program and its copies go on: %v", err)
+			m.Log("cannot maintain restore points: %v; replication continues", err)
 		}
 		if rest := min(maintenanceShare*time.Since(began), time.Minute); rest > maintenancePause {
 			clock.Sleep(ctx, rest)

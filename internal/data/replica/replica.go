@@ -1,4 +1,4 @@
-// Package replica makes folders of any size follow a lock. Each device that can run the program has them
+// Package replica makes folders follow a lock. Each device that can run the program has them
 // as plain files. The holder sends the changed blocks once a second, and the cluster stores only which
 // devices are current. docs/data.md states the guarantees.
 //
@@ -213,7 +213,7 @@ func (r *Replica) Close() {
 		return
 	}
 	if err := r.store.Checkpoint(context.Background()); err != nil {
-		r.Log("the folders get their last version at the next start: %v", err)
+		r.Log("the last snapshot will be applied to the folders at the next start: %v", err)
 	}
 	r.endReading()
 	r.importing.end()

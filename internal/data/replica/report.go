@@ -97,7 +97,7 @@ func (r *Replica) report(v view) (report api.DataReport) {
 	}
 	report.WrittenPerDay = v.wear.PerDay
 	if v.tenure != nil && v.wear.Excessive() {
-		warn(api.WarningDataWear, fmt.Sprintf("the flush of each version writes about %s a day", format.Size(uint64(v.wear.PerDay))), "")
+		warn(api.WarningDataWear, fmt.Sprintf("flushing each snapshot writes about %s a day", format.Size(uint64(v.wear.PerDay))), "")
 	} else if v.wear.Excessive() {
 		warn(api.WarningDataWear, fmt.Sprintf("the copy writes %s a day, much of it for %s", format.Size(uint64(v.wear.PerDay)), v.busiest), "")
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	errNotChosen   = errors.New("a person has chosen another copy of the data")
+	errNotChosen   = errors.New("a `data` command has chosen another copy of the data")
 	errReplaced    = errors.New("the folders are no longer those of the paused program")
 	errDamagedCopy = errors.New("the card of this device has damaged a file, and another device has a good copy")
 )

@@ -159,7 +159,7 @@ func judgeSpeed(dir string, s sample) Finding {
 	const better = "a better card (class A1 or A2, or industrial) makes each change as much quicker"
 	switch {
 	case median >= awfulMedian:
-		return say(Warning, "%s. This is very slow, and each change waits for a majority of such writes", text).
+		return say(Warning, "%s. This is very slow, and each change waits for such a write on a quorum of devices", text).
 			do("%s", better)
 	case most >= slowMost:
 		return say(Warning, "%s. It pauses often, as cards do that are worn or nearly full", text).

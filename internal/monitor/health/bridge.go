@@ -26,7 +26,7 @@ func bridgeDiffers(f *Facts) []found {
 	}
 	return []found{{
 		text:   "The settings of the bridge on " + list(others) + " differ from those on " + f.nameOf(f.Status.Cluster.Leader) + ".",
-		detail: "Only the leader bridges, so MQTT clients get other keys, or none, when the leader changes. Make the table [bridge] the same on all devices, with the same address of the broker.",
+		detail: "Only the leader bridges, so MQTT clients get other keys, or none, when the leader changes. Make the settings bridge.* the same on all devices, with the same address of the broker.",
 		next:   "sudo systemctl restart edgeraft   (after the change)",
 	}}
 }

@@ -66,7 +66,7 @@ func (f *Facts) withoutQuorum(final bool) []found {
 		for _, m := range f.Status.Members {
 			if m.Role == "voter" && !m.Self && m.State != api.MemberAlive {
 				x.next = reach(m.Address, m.Name)
-				x.also = []api.Step{{Text: "Only if a majority is lost for good, go on without it:", Command: "sudo edgeraft recover"}}
+				x.also = []api.Step{{Text: "Only if the quorum is lost for good, go on without the missing devices:", Command: "sudo edgeraft recover"}}
 				x.also = append(f.runAlone(), x.also...)
 				break
 			}

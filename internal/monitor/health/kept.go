@@ -6,7 +6,7 @@ import "github.com/edgeraft/edgeraft/internal/sys/format"
 
 func migrationPending(f *Facts) []found {
 	return f.when(f.Device.OldLog != "", f.self()+" has data of an earlier release, and waits for their migration.",
-		"They are safe in "+f.Device.OldLog+". Copy that file from a majority of the devices to one of them, and migrate there.",
+		"They are safe in "+f.Device.OldLog+". Copy that file from a quorum of the devices to one of them, and migrate there.",
 		"edgeraft migrate --help")
 }
 

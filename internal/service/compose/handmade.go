@@ -80,7 +80,7 @@ func (p *Project) Continue(ctx context.Context, started ...string) {
 }
 
 // ErrByHand is the cause with which the context of Yielding ends.
-var ErrByHand = errors.New("a person starts the containers")
+var ErrByHand = errors.New("the containers are being started by hand")
 
 // Yielding returns a context that ends as soon as a person creates or starts a container. A run of Compose that went
 // on beside the person's would replace that container, perhaps in the middle of a migration.

@@ -80,7 +80,7 @@ func (p *Project) postponedPhase(s observation, all []observation) (service.Phas
 			return service.Changing, "starts after " + other.Labels[labelPart]
 		}
 	}
-	return service.Interrupted, "was left out for a stop by a person"
+	return service.Interrupted, "was not started, because a container was stopped by hand"
 }
 
 // fulfils knows the conditions of depends_on.

@@ -15,7 +15,7 @@ import (
 const stopTime = time.Minute
 
 // ErrStopped is the error of a start that has given way to a person's stop.
-var ErrStopped = errors.New("a person stops the containers")
+var ErrStopped = errors.New("the containers are being stopped by hand")
 
 // stops remembers which parts a person has stopped, and not started since. The news of both may come in any order, so
 // it compares their times. It is safe for concurrent use.

@@ -16,7 +16,7 @@ type command func(Cluster, context.Context, api.Service) error
 
 func moveTo(device string) command {
 	return func(c Cluster, ctx context.Context, s api.Service) error {
-		_, err := c.Move(ctx, s, device)
+		_, err := c.Move(ctx, s, api.Member{ID: device, Name: device})
 		return err
 	}
 }
@@ -110,7 +110,7 @@ func TestCommands(t *testing.T) {
 		"move past a difference":   {differs, moveTo(""), "moved from kitchen to cellar", "cellar"},
 		"move to a difference":     {differs, moveTo("attic"), "Note: it may not run as before, because on attic /etc/wiki.conf differs.", "attic"},
 		"move to the holder":       {usual, moveTo("kitchen"), "already", "kitchen"},
-		"move to a stranger":       {usual, moveTo("garage"), "error: that device is no standby", "kitchen"},
+		"move to a stranger":       {usual, moveTo("garage"), "error: garage is not a standby for", "kitchen"},
 		"move, not ready":          {alone, moveTo("attic"), "error: attic is not ready: no image", "kitchen"},
 		"move, called off":         {func(a *fakeAgent) { a.lags = true }, moveTo("attic"), "error: wiki stays on kitchen, because attic is no longer ready", "kitchen"},
 		"move, pinned":             {pinned, moveTo("attic"), "error: wiki is pinned", "kitchen"},

@@ -16,14 +16,14 @@ import (
 // proofTime is the time for which a service must keep running on a standby to pass its rehearsal.
 const proofTime = 3 * time.Second
 
-// Move moves a service to the device with the ID to, or to any ready standby if that is "".
-func (c Cluster) Move(ctx context.Context, s api.Service, to string) (api.Service, error) {
+// Move moves a service to a member, or to any ready standby if the member has no ID.
+func (c Cluster) Move(ctx context.Context, s api.Service, to api.Member) (api.Service, error) {
 	switch {
 	case s.Pinned:
 		return s, pinned(s)
 	case s.Device == "":
 		return s, fmt.Errorf("%s runs on no device, so there is nothing to move; see: edgeraft service status %[1]s", s.Name)
-	case s.Device == to:
+	case s.Device == to.ID:
 		c.Say("%s runs on %s already.", s.Name, s.DeviceName)
 		return s, nil
 	}
@@ -66,8 +66,8 @@ func calledOff(s api.Service, target api.Standby) error {
 	return nil
 }
 
-func readyStandby(s api.Service, device string) (api.Standby, error) {
-	if device == "" {
+func readyStandby(s api.Service, to api.Member) (api.Standby, error) {
+	if to.ID == "" {
 		if i := slices.IndexFunc(s.Standbys, func(b api.Standby) bool { return b.Ready && b.Differs == "" }); i >= 0 {
 			return s.Standbys[i], nil
 		}
@@ -76,10 +76,10 @@ func readyStandby(s api.Service, device string) (api.Standby, error) {
 		}
 		return api.Standby{}, fmt.Errorf("%s has no ready standby; see: edgeraft service status %[1]s", s.Name)
 	}
-	b, ok := service.StandbyOn(s, device)
+	b, ok := service.StandbyOn(s, to.ID)
 	switch {
 	case !ok:
-		return b, fmt.Errorf("that device is no standby of %s; type there: sudo edgeraft service add %[1]s", s.Name)
+		return b, fmt.Errorf("%s is not a standby for %s; type there: sudo edgeraft service add %[2]s", to.Name, s.Name)
 	case !b.Ready:
 		return b, fmt.Errorf("%s is not ready: %s", b.DeviceName, b.Reason)
 	}
@@ -100,7 +100,7 @@ func (c Cluster) Test(ctx context.Context, s api.Service) error {
 	var failed []string
 	for _, b := range home.Standbys {
 		var err error
-		if s, err = c.Move(ctx, s, b.Device); err == nil {
+		if s, err = c.Move(ctx, s, api.Member{ID: b.Device, Name: b.DeviceName}); err == nil {
 			err = c.keepsRunning(ctx, s)
 		}
 		if err != nil {
@@ -112,7 +112,7 @@ func (c Cluster) Test(ctx context.Context, s api.Service) error {
 	}
 	s, err := c.Await(ctx, home.Name, func(s api.Service) (bool, error) { return s.Device != "", Failure(s) })
 	if err == nil && s.Device != home.Device {
-		_, err = c.Move(ctx, s, home.Device)
+		_, err = c.Move(ctx, s, api.Member{ID: home.Device, Name: home.DeviceName})
 	}
 	if err != nil {
 		return fmt.Errorf("move %s back to %s: %w", home.Name, home.DeviceName, err)
@@ -194,7 +194,7 @@ func quorumWarning(status api.Status, drained api.Member) (lines []string) {
 
 // leave waits until a service has left its drained device.
 func (c Cluster) leave(ctx context.Context, s api.Service) error {
-	target, alone := readyStandby(s, "")
+	target, alone := readyStandby(s, api.Member{})
 	switch {
 	case alone != nil && s.Spec == nil:
 		c.Say("%s runs on until it ends: no other device waits for its lock.", s.Name)

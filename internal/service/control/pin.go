@@ -39,7 +39,7 @@ func (c Cluster) ForcePin(ctx context.Context, s api.Service, confirm func() err
 	}
 	i := slices.IndexFunc(members.Members, func(m api.Member) bool { return m.Self })
 	if i < 0 {
-		return errors.New("this device is no member of a cluster")
+		return errors.New("this device is not a member of a cluster")
 	}
 	self := members.Members[i]
 	ask := func(request string) error {

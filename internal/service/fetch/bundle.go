@@ -120,7 +120,7 @@ func read(spec service.Spec, path string) (File, error) {
 		return File{}, err
 	}
 	if !info.Mode().IsRegular() || !os.SameFile(link, info) {
-		return File{}, errors.New("it is no plain file")
+		return File{}, errors.New("it is not a regular file")
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
 	if len(text) > maxFileBytes {

@@ -107,7 +107,7 @@ func (d *Device) settleData(ctx context.Context, draft *draft) error {
 	case side == ServiceSide:
 		return replica.Yield(ctx, d.Agent, name, draft.device)
 	}
-	return fmt.Errorf("no data was changed. %s stays stopped on this device, which is no standby until you choose:\n"+
+	return fmt.Errorf("no data was changed. %s stays stopped on this device, which is not a standby until you choose:\n"+
 		"  to run it on the data of this device:  sudo edgeraft service add %[1]s --if-more-data own\n"+
 		"  to keep the data of the service:       sudo edgeraft service add %[1]s --if-more-data service", name)
 }

@@ -24,7 +24,7 @@ func (d *Device) fetch(ctx context.Context, name string, dryRun bool) (pending b
 	case order.Spec == nil:
 		return false, fmt.Errorf("the cluster has no service %s, so there is nothing to fetch", name)
 	case order.Spec.Compose == "":
-		return false, fmt.Errorf("--fetch is for Compose projects, and %s is none", name)
+		return false, fmt.Errorf("--fetch is for Compose projects, and %s is not one", name)
 	}
 	bundle, from, err := d.askForFiles(ctx, name, order.Device)
 	if err != nil {

@@ -110,7 +110,7 @@ func (d *Device) AddAll(ctx context.Context, options Options) error {
 		d.Say("")
 	}
 	if len(failed) > 0 {
-		return errors.New("this device is no standby of " + strings.Join(failed, ", "))
+		return errors.New("this device is not a standby for " + strings.Join(failed, ", "))
 	}
 	return nil
 }

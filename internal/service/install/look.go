@@ -206,7 +206,7 @@ func (d *draft) noteDevices(survey service.Survey) {
 		if err := service.Missing([]string{device}); err != nil {
 			d.note("%v, so this device cannot run the service yet.", err)
 		} else {
-			d.note("%s stays in this device at a failover. Each standby needs its own.", device)
+			d.note("%s stays on this device at a failover. Each standby needs its own.", device)
 		}
 	}
 }

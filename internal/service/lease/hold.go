@@ -194,7 +194,7 @@ func (m *Machine) nextOfHold() raft.Time {
 func (m *Machine) moveTo(successor string) {
 	move := &m.hold.move
 	if move.successor != "" && successor == "" && !m.hold.leaving {
-		m.log("the move is off, and the program runs on: the other device has not caught up with its data")
+		m.log("the move was cancelled, because the standby has not caught up; the program keeps running")
 	}
 	move.successor = successor
 	move.lookAt = 0

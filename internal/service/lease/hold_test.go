@@ -81,7 +81,7 @@ func TestProgramRunsUntilItsSuccessorIsNear(t *testing.T) {
 	s := running(t, Config{Data: true})
 	s.send(Beat{}, moving).does(Approach{"cellar"})
 	s.send(Approached{}).pass(approachEvery).is(Running).does(Approach{"cellar"})
-	s.send(Approached{}, Beat{}, Renewed{}).does(Log{"the move is off, and the program runs on: the other device has not caught up with its data"})
+	s.send(Approached{}, Beat{}, Renewed{}).does(Log{"the move was cancelled, because the standby has not caught up; the program keeps running"})
 	s.pass(second).doesNo(Approach{})
 	s.send(Beat{}, moving, Approached{Near: true}).is(Stopping)
 	s.send(Exited{}, Saved{}, Sent{}, Released{}).finishes(0, ErrMoved)

@@ -101,7 +101,7 @@ func (m *Machine) acquire(s Surveyed) {
 		m.log("its data is in place, so this device is ready again")
 	}
 	if s.Recovered && m.history.forget() {
-		m.log("the program runs again on another device where it had failed, so this device is ready again")
+		m.log("the program now runs on another device where it had also failed, so this device is ready again")
 	}
 	if s.PreferErr != nil && !m.history.unknownPreferred {
 		m.history.unknownPreferred = true

@@ -79,7 +79,7 @@ func (r *run) prepareProject(ctx context.Context, returns bool, how opening) (op
 func (r *run) begin(ctx context.Context) error {
 	switch r.opening {
 	case startNothing:
-		logf("the service still waits for a person")
+		logf("the service still waits to be started by hand")
 		if r.project != nil {
 			r.project.Load().Continue(ctx)
 			r.postpone(ctx)

@@ -121,7 +121,7 @@ func (w *workload) restarts() uint64 {
 // doubtTime is the time after the opening of the gate in which the news of a start from just before it may still arrive.
 const doubtTime = 5 * time.Second
 
-var errMissedStart = errors.New("a person has tried to start it while this device had no lease")
+var errMissedStart = errors.New("it was started by hand while this device had no lease")
 
 // missedStart is called after a time in which the gate and the frozen slice have refused each start.
 func (w *watcher) missedStart(ctx context.Context) bool {

@@ -99,7 +99,7 @@ func (u *Unit) checkPulls(ctx context.Context) error {
 	}
 	for _, name := range u.Manager.reach(ctx, u.Name, "Requires", "Wants", "BindsTo")[1:] {
 		if slices.Contains(waiting, name) {
-			return fmt.Errorf("%s would also start %s, which a person has stopped on this device", u.Name, name)
+			return fmt.Errorf("%s would also start %s, which was stopped by hand on this device", u.Name, name)
 		}
 	}
 	return nil

@@ -104,7 +104,7 @@ func ask(r request, body []byte) error {
 		return os.NewSyscallError("recvfrom", err)
 	}
 	if n < unix.SizeofNlMsghdr+4 || binary.NativeEndian.Uint16(answer[4:]) != unix.NLMSG_ERROR {
-		return fmt.Errorf("the kernel answered %d bytes that are no acknowledgement", n)
+		return fmt.Errorf("the kernel answered %d bytes that are not an acknowledgement", n)
 	}
 	switch errno := unix.Errno(-int32(binary.NativeEndian.Uint32(answer[unix.SizeofNlMsghdr:]))); {
 	case errno == 0:

@@ -23,7 +23,7 @@ const (
 
 var (
 	errChangedOutside = errors.New("the files were changed on this device")
-	errInterrupted    = errors.New("a checkpoint has interrupted the version")
+	errInterrupted    = errors.New("a checkpoint has interrupted the snapshot")
 )
 
 // Index returns the state after all operations so far, or nil before Scan. The caller must not change it.
@@ -334,7 +334,7 @@ func (s *Store) receiveBlock(e *tree.Entry, file *os.File, op tree.Op) error {
 // Commit ends a version. After a success the version survives a power cut.
 func (s *Store) Commit(ctx context.Context, c Commit) (err error) {
 	if c.ID != s.scanned || !c.Whole || c.Sums != s.index.Sums() {
-		return fmt.Errorf("%w: the operations do not lead to the version", tree.ErrMalformed)
+		return fmt.Errorf("%w: the changes do not match the snapshot", tree.ErrMalformed)
 	}
 	joins := s.state.Phase == filling || s.state.Phase.unique()
 	if s.state.Phase == filling {

@@ -252,7 +252,7 @@ func (r *Receiver) receive(ctx context.Context, req request, batch []byte) error
 	if c := req.Commit; c != nil {
 		own := r.Store.Copy()
 		if c.Version.Live() != r.offer.Run || (own.Whole && own.ID == c.ID && c.Version.Before(own.Version)) {
-			return fmt.Errorf("%w: an outdated version", tree.ErrMalformed)
+			return fmt.Errorf("%w: an outdated snapshot", tree.ErrMalformed)
 		}
 	}
 	if req.Suspect != "" {

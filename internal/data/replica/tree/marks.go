@@ -62,7 +62,7 @@ func (l Layout) CheckApart(holder string) error { return checkMarks(l.RemoteDirs
 func checkMarks(dirs []string, holder string) error {
 	for _, dir := range dirs {
 		if _, err := os.Lstat(filepath.Join(dir, marksDir, holder)); err == nil {
-			return fmt.Errorf("%s is the very folder that the holder writes; leave it out of --data. If it is a copy, remove %s in it", dir, marksDir)
+			return fmt.Errorf("%s is the same folder that the holder writes; leave it out of --data. If it is a copy, remove %s in it", dir, marksDir)
 		}
 	}
 	return nil
