@@ -169,11 +169,11 @@ var dataForgetCommand = command{
 					return fmt.Errorf("%s still has %s with --data; stop it there first", c.DeviceName, inv.args[0])
 				}
 			}
-			err := agent.ForgetData(ctx, inv.args[0])
-			if err == nil {
-				inv.say("Any device may now take %s, with the files that it has.", inv.args[0])
+			if err := agent.ForgetData(ctx, inv.args[0]); err != nil {
+				return err
 			}
-			return err
+			inv.say("Any device may now take %s, with the files that it has.", inv.args[0])
+			return nil
 		})
 	}),
 }

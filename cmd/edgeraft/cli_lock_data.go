@@ -56,8 +56,11 @@ func (f *lockFlags) dataSpec() (service.Spec, error) {
 // startData makes this device a standby for the folders of --data, if there are any.
 func (f *lockFlags) startData(ctx context.Context, device string) (stop func(), err error) {
 	spec, err := f.dataSpec()
-	if err != nil || len(spec.Data) == 0 {
-		return func() {}, err
+	if err != nil {
+		return nil, err
+	}
+	if len(spec.Data) == 0 {
+		return func() {}, nil
 	}
 	if err := lock.CheckName(f.Name); err != nil {
 		return nil, usageError{err.Error()}
