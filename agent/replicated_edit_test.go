@@ -243,7 +243,7 @@ func TestObjectIsReadWithoutALeader(t *testing.T) {
 	started.propose("1", "6")
 }
 
-// TestObjectBesideAnEarlierAgent: the answers are those of release 96b4109.
+// TestObjectBesideAnEarlierAgent: the answers are those of release 0.4.
 func TestObjectBesideAnEarlierAgent(t *testing.T) {
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)

@@ -10,7 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// The default bounds of a History in release 623af0f.
+// The default bounds of a History in release 0.1.
 //
 // Deprecated: Pass a size in bytes to NewHistory.
 const (

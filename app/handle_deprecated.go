@@ -14,7 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// This file has the calls and metrics that programs for release 623af0f use.
+// This file has the calls and metrics that programs for release 0.1 use.
 
 func (s *Server) promoteMember(ctx context.Context, req *request) (any, error) {
 	return s.changeMember(ctx, req, req.name, raft.Change{Kind: raft.Promote})

@@ -136,7 +136,7 @@ func (w *keyWatcher) begin(ctx context.Context, confirmed bool) error {
 }
 
 func (w *keyWatcher) unknownPosition(format string, args ...any) error {
-	// The Python module of c403432 sends no User-Agent. It starts over in a new cluster, but only after status 200.
+	// The Python module of release 0.3 sends no User-Agent. It starts over in a new cluster, but only after status 200.
 	if w.req.r.UserAgent() == "" && !w.progress {
 		if err := w.send(0, func(*bytes.Buffer) {}); err != nil {
 			return err

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures the saved states of --data beside 96b4109 and restic: a day of 24 hourly states, with a nightly
+# Measures the saved states of --data beside release 0.4 and restic: a day of 24 hourly states, with a nightly
 # purge. Needs root, sqlite3, restic and, for that load, postgresql.
 #
 #   bench/history.sh [LOADS [MEGABYTES [CONTESTANTS [FLAG...]]]]

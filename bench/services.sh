@@ -9,7 +9,7 @@
 #   bench/services.sh race [N]            N power cuts each for --fast, Pacemaker and keepalived
 #
 # MODE has further options for the services of "faults", such as --freeze. With OLDER=true, one device there
-# has the release c403432. With --fast, the devices of every second site stay away for as long as a boot takes.
+# has release 0.3. With --fast, the devices of every second site stay away for as long as a boot takes.
 set -euo pipefail
 cd "$(dirname "$0")/services"
 ../../scripts/test-deps.sh

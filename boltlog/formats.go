@@ -8,10 +8,10 @@ import (
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
 
-// ErrOldFormat means that release 623af0f wrote the database. Open leaves it unchanged.
+// ErrOldFormat means that release 0.1 wrote the database. Open leaves it unchanged.
 var ErrOldFormat = errors.New("the database has the format of an earlier release (the agent imports it when it starts; see docs/upgrading.md)")
 
-// Names that only a database of 623af0f has. Its chunks are buckets inside a bucket.
+// Names that only a database of release 0.1 has. Its chunks are buckets inside a bucket.
 const (
 	oldKeyFormat    = "format"
 	oldBucketChunks = "chunks"

@@ -38,7 +38,7 @@ func TestSavedStateExportsWithoutFolderAndPeers(t *testing.T) {
 	}
 }
 
-// The program overwrites a block as it stops, so release 96b4109 has no time to fetch that for its restore points.
+// The program overwrites a block as it stops, so release 0.4 has no time to fetch that for its restore points.
 func TestUpgradeCompletesThePointsOfAHolder(t *testing.T) {
 	t.Parallel()
 	c := newMissedWrite(t)

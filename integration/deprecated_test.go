@@ -13,7 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/seal"
 )
 
-// The same script runs with the command line of 623af0f, which is a real client of the old routes and
+// The same script runs with the command line of release 0.1, which is a real client of the old routes and
 // fields, and with today's. The agents are today's.
 func TestScriptForFirstRelease(t *testing.T) {
 	t.Parallel()

@@ -15,7 +15,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica"
 )
 
-// missedWrite is a service of release 96b4109 with a holder and a standby.
+// missedWrite is a service of release 0.4 with a holder and a standby.
 type missedWrite struct {
 	*folders
 	holder, standby *agent

@@ -107,7 +107,7 @@ func (a *agent) awaitCLI(args ...string) (out string) {
 	return strings.TrimSpace(out)
 }
 
-// A cluster of 623af0f migrates on the device that missed the last writes, and keeps its whole history.
+// A cluster of release 0.1 migrates on the device that missed the last writes, and keeps its whole history.
 func TestMigrationOfFirstRelease(t *testing.T) {
 	t.Parallel()
 	c := releasedCluster(t, lab.FirstRelease, "EDGERAFT_FLASH_COMMIT_WINDOW=0s")

@@ -7,7 +7,7 @@ import "errors"
 // Deprecated: Use Demote.
 const StandDown = Demote
 
-// The protocol levels of release 623af0f.
+// The protocol levels of release 0.1.
 //
 // Deprecated: Every Core has the features of ProtocolLevel.
 const (

@@ -13,7 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
 
-// arrivalsRetry is the pause after an agent up to release 96b4109 has refused the stream of arrivals. It is
+// arrivalsRetry is the pause after an agent up to release 0.4 has refused the stream of arrivals. It is
 // shorter than longPoll, so each topic keeps waiting by itself.
 const arrivalsRetry = 30 * time.Second
 

@@ -14,7 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// The calls of release 623af0f send the requests that they sent in that release.
+// The calls of release 0.1 send the requests that they sent in that release.
 func TestRequestsOfFirstRelease(t *testing.T) {
 	requests := make(chan string, 1)
 	c := agent(t, func(w http.ResponseWriter, r *http.Request) {

@@ -18,11 +18,11 @@ const (
 	LevelObjects  = 3 // replicated objects, versions of a program, and idempotency keys that expire out of order
 	LevelLeases   = 4 // short leases
 	LevelQueues   = 5 // sessions, fenced writes, queues, and snapshots with the newest commands
-	// Level is the level that release c403432 has.
+	// Level is the level that release 0.3 has.
 	//
 	// Deprecated: Use KnownLevel.
 	Level = LevelServices
-	// NewestLevel is the level that release 96b4109 has.
+	// NewestLevel is the level that release 0.4 has.
 	//
 	// Deprecated: Use KnownLevel.
 	NewestLevel = LevelLeases

@@ -27,7 +27,7 @@ type missed struct {
 }
 
 // TestCatchUp measures the time and the bytes for a device that catches up over 2 Mbit/s with a queue of
-// 200 ms, beside release c403432.
+// 200 ms, beside release 0.3.
 func TestCatchUp(t *testing.T) {
 	needFigures(t)
 	for _, m := range []missed{

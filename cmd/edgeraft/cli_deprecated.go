@@ -19,7 +19,7 @@ import (
 // unlisted is the usage text of a flag that the help leaves out.
 const unlisted = ""
 
-// addDeprecatedFlags adds the flags that the command had in release 623af0f, and returns an action that
+// addDeprecatedFlags adds the flags that the command had in release 0.1, and returns an action that
 // serves them. docs/upgrading.md lists them.
 func (inv *invocation) addDeprecatedFlags(fs *flag.FlagSet, act action) action {
 	name := inv.command.name

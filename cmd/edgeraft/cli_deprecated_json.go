@@ -8,7 +8,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// The types in this file add the fields that release 623af0f printed.
+// The types in this file add the fields that release 0.1 printed.
 
 // whyJSON is the JSON of why.
 type whyJSON struct {

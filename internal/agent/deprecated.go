@@ -19,7 +19,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// This file has what only programs for release 623af0f need.
+// This file has what only programs for release 0.1 need.
 
 // warningCodes has the findings whose warning has another code.
 var warningCodes = map[string]string{

@@ -17,7 +17,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// errAwaitsMigration keeps a device with data of 623af0f from founding an empty cluster.
+// errAwaitsMigration keeps a device with data of release 0.1 from founding an empty cluster.
 var errAwaitsMigration = fmt.Errorf("found a cluster: this device has data of release 0.1; see edgeraft migrate --help: %w", app.ErrRefused)
 
 // Migrated is the result of Migrate.
@@ -30,7 +30,7 @@ type Migrated struct {
 	Backup string `json:"backup,omitempty"`
 }
 
-// Migrate chooses the newest among this device's log of 623af0f and those of others, and leaves it
+// Migrate chooses the newest among this device's log of release 0.1 and those of others, and leaves it
 // for the agent, which may be running. Unless withoutMajority is set, the logs must be those of a
 // majority of the voters.
 func Migrate(ctx context.Context, cfg config.Config, others []*os.File, withoutMajority bool) (Migrated, error) {

@@ -23,7 +23,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// A database of 623af0f is never changed, only renamed. Its name records how far the upgrade has
+// A database of release 0.1 is never changed, only renamed. Its name records how far the upgrade has
 // come, and each step is atomic, so after a power cut the next start continues:
 //
 //  1. It becomes pendingName, beside a blank database.
@@ -41,7 +41,7 @@ const (
 	olderDamagedName = boltlog.DamagedName + ".older"
 )
 
-// upgrade brings the data directory of a device from 623af0f to today's format.
+// upgrade brings the data directory of a device from release 0.1 to today's format.
 type upgrade struct {
 	cfg config.Config
 	log *slog.Logger
@@ -61,7 +61,7 @@ func (u upgrade) rename(from, to string) error {
 	return smallfile.SyncDir(u.cfg.DataDir)
 }
 
-// open calls openDatabase, and imports the data of 623af0f if there are any.
+// open calls openDatabase, and imports the data of release 0.1 if there are any.
 func (u upgrade) open(openDatabase func() (*boltlog.Log, boltlog.Opened, error)) (*boltlog.Log, boltlog.Opened, error) {
 	db, opened, err := openDatabase()
 	if errors.Is(err, boltlog.ErrOldFormat) {
@@ -113,7 +113,7 @@ func (u upgrade) checkClusterName(old *firstrelease.Log) error {
 	return nil
 }
 
-// adoptKey copies the cluster key from the default path of 623af0f, if this device has no other.
+// adoptKey copies the cluster key from the default path of release 0.1, if this device has no other.
 func (u upgrade) adoptKey() error {
 	if _, err := os.Stat(u.cfg.KeyFile); !errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -160,7 +160,7 @@ func (u upgrade) importInto(db *boltlog.Log, opened boltlog.Opened) (imported bo
 	return true, nil
 }
 
-// reclaim takes back a database that 9c539d0 set aside as damaged. A device with former IDs has been in
+// reclaim takes back a database that release 0.2 set aside as damaged. A device with former IDs has been in
 // a newer cluster since, and returns to that one.
 func (u upgrade) reclaim(opened boltlog.Opened) error {
 	if u.has(pendingName) || len(opened.Identity.Replaces) > 0 {
@@ -221,7 +221,7 @@ func (u upgrade) retireAll(cluster raft.ClusterID) {
 	}
 }
 
-// retire does nothing unless the file is an intact database of 623af0f.
+// retire does nothing unless the file is an intact database of release 0.1.
 func (u upgrade) retire(name string, cluster raft.ClusterID) error {
 	old, err := firstrelease.ReadFile(u.path(name))
 	switch {
@@ -290,7 +290,7 @@ func (a *agent) awaitMigration(ctx context.Context) error {
 	}
 }
 
-// ConvertBackup lets the socket restore the backups of 623af0f.
+// ConvertBackup lets the socket restore the backups of release 0.1.
 func (a *agent) ConvertBackup(file io.Reader) (io.Reader, error) {
 	return firstrelease.ConvertBackup(file)
 }

@@ -305,7 +305,7 @@ func TestNewClusterIsNotHealed(t *testing.T) {
 	s.expectFindings("storage_set_aside")
 }
 
-// The key of 623af0f was beside the configuration, and had an older one after it during a rotation.
+// The key of release 0.1 was beside the configuration, and had an older one after it during a rotation.
 func TestOldKeyIsAdopted(t *testing.T) {
 	cfg := folderOf(t, "623af0f/cluster-a")
 	key := contentOf(t, cfg.KeyFile)

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// DeprecatedConfig has what only a configuration for release 623af0f needs.
+// DeprecatedConfig has what only a configuration for release 0.1 needs.
 type DeprecatedConfig struct {
 	// KeyFile is the default path of the cluster key in that release; "" if key_file is set.
 	KeyFile string

@@ -15,7 +15,7 @@ const SupervisorStarts = "its supervisor starts"
 const Undefined = "the cluster has no such service"
 
 // SupervisorGeneration grows with each release whose supervisor follows options or avoids faults that the one
-// before does not. The supervisors up to release 96b4109 report none.
+// before does not. The supervisors up to release 0.4 report none.
 const SupervisorGeneration = 1
 
 // Limits of a report, which all devices receive.

@@ -63,7 +63,7 @@ class Follower:
         self._replay = True
         self._requested = False  # the newest command asks for a checkpoint
         self._settling: Doubt | None = None
-        self._modern = True  # an agent of 96b4109 refuses some parameters
+        self._modern = True  # an agent of release 0.4 refuses some parameters
         self._answer: Answer | None = None
         self._stops: dict[str, Callable[[], object]] = {}
 
@@ -372,7 +372,7 @@ class Follower:
                 continue
             if self.audit.doubt is not doubt:
                 return
-            if shown["checkpoint"] >= doubt.number:  # an agent of 96b4109 does not tell of it
+            if shown["checkpoint"] >= doubt.number:  # an agent of release 0.4 does not tell of it
                 with self.signal.guard:
                     self._follow_anew()
                 return

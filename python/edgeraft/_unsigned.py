@@ -1,4 +1,4 @@
-"""The commands without a fingerprint, which come from curl or from the module of 96b4109. No I/O happens here.
+"""The commands without a fingerprint, which come from curl or from the module of release 0.4. No I/O happens here.
 
 A program that has run one lends it its own fingerprints, by a seal. That holds for all such commands up to the next checkpoint.
 """

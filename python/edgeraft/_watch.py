@@ -26,7 +26,7 @@ class Stream:
         self._deadline = deadline
         self._wants_commands = commands
         self._asks_commands = commands  # an older agent refuses that, and has the commands among the changes
-        self._modern = True  # agents up to c403432 refuse some parameters
+        self._modern = True  # agents up to release 0.3 refuse some parameters
         self._answer: Answer | None = None
         self._pause = FIRST_PAUSE
         self._away_since: float | None = None  # the agent has not answered since then

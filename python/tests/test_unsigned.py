@@ -1,4 +1,4 @@
-"""Commands without a fingerprint, as curl and the module of 96b4109 send them."""
+"""Commands without a fingerprint, as curl and the module of release 0.4 send them."""
 import os
 import queue
 import time

@@ -5,7 +5,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// oldLoop is a model of the wrapper of release 9c539d0, with which today's agents and wrappers must be safe.
+// oldLoop is a model of the wrapper of release 0.2, with which today's agents and wrappers must be safe.
 type oldLoop struct {
 	*wrapper
 	tenure   *lock.Tenure

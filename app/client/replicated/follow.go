@@ -157,7 +157,7 @@ func (o *Object) halt(reason error) error {
 	return errHalted
 }
 
-// needsOpen is true after a stale start beside an agent of 96b4109, and after a restore that has brought back an earlier version.
+// needsOpen is true after a stale start beside an agent of release 0.4, and after a restore that has brought back an earlier version.
 func (o *Object) needsOpen() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -70,7 +70,7 @@ type Object struct {
 	stop    context.CancelCauseFunc
 	tasks   sync.WaitGroup
 	seen    atomic.Uint64 // an index of the log for idempotency keys; 0: unknown
-	// earlierAgent: the agent is of release 96b4109, and neither holds states nor tells of stored ones.
+	// earlierAgent: the agent is of release 0.4, and neither holds states nor tells of stored ones.
 	earlierAgent atomic.Bool
 	differed     bool  // from a checkpoint, which was reported; only follow uses it
 	unsure       error // is to become a finding; after Open's plan, only follow uses it

@@ -10,7 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
-// Nobody hands over the outcome of a command from curl or from a program of release 96b4109, although reads and
+// Nobody hands over the outcome of a command from curl or from a program of release 0.4, although reads and
 // OnCommand show it. So the programs that have applied it do that. A command does not tell who has sent it, so they
 // do it for all commands of others, and the agents see to it that only one of them writes.
 

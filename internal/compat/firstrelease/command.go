@@ -78,7 +78,7 @@ func convertOperation(encoded []byte) ([]byte, error) {
 }
 
 // Repeat finds out whether a command that was refused with envelope.KeyReused repeats a change
-// made under 623af0f. It returns the result of that change, or else refused.
+// made under release 0.1. It returns the result of that change, or else refused.
 //
 // A snapshot has only the checksum of the command that belongs to an idempotency key, and a checksum
 // cannot be converted. So Repeat proposes the command in its old encoding. That never changes the

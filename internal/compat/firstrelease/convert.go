@@ -115,7 +115,7 @@ func backupFile(h backup.Header, state []byte) ([]byte, error) {
 	return slices.Concat(before, state, after), err
 }
 
-// ConvertBackup converts a backup file of 623af0f, in memory. It streams any other backup unchanged.
+// ConvertBackup converts a backup file of release 0.1, in memory. It streams any other backup unchanged.
 // All have the same format number, so the first byte of the state tells them apart.
 func ConvertBackup(file io.Reader) (io.Reader, error) {
 	var seen bytes.Buffer

@@ -13,7 +13,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
 
-// ErrOtherFormat means that a file is not a database of 623af0f.
+// ErrOtherFormat means that a file is not a database of release 0.1.
 var ErrOtherFormat = errors.New("not a database of release 0.1")
 
 // Log is the content of one device's database.

@@ -113,7 +113,7 @@ func (s *stagedRestore) complete() bool {
 }
 
 // replace replaces the state of app by the restored one, at entry e. An unreadable state changes
-// nothing, as under 623af0f.
+// nothing, as under release 0.1.
 func (s *stagedRestore) replace(app *envelope.App, e raft.Entry) {
 	state, err := convertState(s.data)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 var errBadState = errors.New("the state of release 0.1 is malformed")
 
 // convertState converts the idempotency keys and the key/value state of a snapshot or backup. It
-// writes the format of 9c539d0, which every later release reads. The records of both parts have
+// writes the format of release 0.2, which every later release reads. The records of both parts have
 // the same encoding there; only what surrounds them differs.
 func convertState(old []byte) ([]byte, error) {
 	const (

@@ -1,4 +1,4 @@
-// Package undochain reads the saved states in a private directory of format 1 or 2 (releases c403432 and 96b4109).
+// Package undochain reads the saved states in a private directory of format 1 or 2 (releases 0.3 and 0.4).
 //
 // A restore point is a file in "points": a header, and the operations that lead back to it from the next point.
 // The newest one leads back from an Anchor: a state in the file "anchor-hashes", whose blocks are in "anchor-blocks" or

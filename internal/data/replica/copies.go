@@ -16,7 +16,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
-// describeFormat tells a device that has the calls for saved states from one of release c403432, which has 0.
+// describeFormat tells a device that has the calls for saved states from one of release 0.3, which has 0.
 const describeFormat = 2
 
 // Description tells of the copy on one device.
@@ -32,7 +32,7 @@ type Description struct {
 	Folders      []string       `json:"folders"`
 	Owners       tree.Ownership `json:"owners,omitempty"`
 	Points       []store.Point  `json:"points,omitempty"`
-	Kept         string         `json:"kept,omitempty"` // the directory of the files that c403432 has kept, if there are any
+	Kept         string         `json:"kept,omitempty"` // the directory of the files that release 0.3 has kept, if there are any
 	// Chosen is when a restore, an import or `data use` on this device made its data. It is only shown to people.
 	Chosen time.Time `json:"chosen,omitzero"`
 	// Started tells one process of that device from the next.

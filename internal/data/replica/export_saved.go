@@ -41,7 +41,7 @@ type page struct {
 	// Outline is the same in all pages of a state.
 	Outline uint64   `json:"outline"`
 	LeftOut []string `json:"left_out,omitempty"` // in the last page
-	Folders []string `json:"folders,omitempty"`  // of the state; release 96b4109 has none
+	Folders []string `json:"folders,omitempty"`  // of the state; release 0.4 has none
 	// Later is true if the folders have changed under the reader. The same request may then succeed.
 	Later bool `json:"later,omitempty"`
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
-// A holder of release 96b4109 relies on the other devices for the blocks of its restore points that its program has
+// A holder of release 0.4 relies on the other devices for the blocks of its restore points that its program has
 // overwritten. So this device answers such holders, and fetches what its own points from that time still lack.
 
 // The pause between two attempts doubles up to lastFetchPause. They take one part in fetchShare of the time at most.

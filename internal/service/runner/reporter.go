@@ -105,7 +105,7 @@ func (r *Reporter) send(ctx context.Context, wrapper, seq uint64) {
 	}
 	next := time.After(reportPause)
 	l, err := r.agent.ReportProgram(ctx, r.name, wrapper, seq, report)
-	if report.Generation != 0 && client.Code(err) == api.CodeBadRequest { // agents up to 96b4109 refuse this field
+	if report.Generation != 0 && client.Code(err) == api.CodeBadRequest { // agents up to release 0.4 refuse this field
 		report.Generation = 0
 		l, err = r.agent.ReportProgram(ctx, r.name, wrapper, seq, report)
 	}

@@ -128,7 +128,7 @@ func refusedFolders(spec service.Spec) []api.ServiceWarning {
 	return nil
 }
 
-// misreadFolders tells of a folder that release 96b4109 has chosen with Compose's doubled dollar signs.
+// misreadFolders tells of a folder that release 0.4 has chosen with Compose's doubled dollar signs.
 func misreadFolders(spec service.Spec) []api.ServiceWarning {
 	for _, folder := range spec.Data {
 		mounted := strings.ReplaceAll(folder, "$$", "$")

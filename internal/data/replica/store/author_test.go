@@ -65,7 +65,7 @@ func commitOf(token uint64, sums tree.Sums) Commit {
 
 func (a *author) handOver() { check(a.T, a.Seal(commitOf(3, a.hashes.Sums()))) }
 
-// dropMark writes the hashes as release 96b4109 does.
+// dropMark writes the hashes as release 0.4 does.
 func (a *author) dropMark() {
 	file, err := os.Create(a.path(hashesName))
 	check(a.T, err)

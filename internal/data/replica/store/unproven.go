@@ -8,7 +8,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
-// A holder of release 96b4109 or earlier could miss a write. Its stored hashes, and the copies of its standbys,
+// A holder of release 0.4 or earlier could miss a write. Its stored hashes, and the copies of its standbys,
 // then lack that write for good. So on a device where the program has run, hashes without the mark of proof say
 // nothing about the card, and the files may be the only sound ones. Those of a standby describe what it has received.
 

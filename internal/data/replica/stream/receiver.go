@@ -153,7 +153,7 @@ func (r *Receiver) prepare(ctx context.Context, o Offer) error {
 	if r.Sink != nil {
 		return asStoreError(r.Sink.Begin(o.Used))
 	}
-	// The version on which a holder has started becomes a restore point. A holder of 96b4109 needs its blocks.
+	// The version on which a holder has started becomes a restore point. A holder of release 0.4 needs its blocks.
 	if r.Store.Behind() && r.Store.Copy().Version.Live() != o.Run {
 		if err := r.Store.Checkpoint(ctx); err != nil {
 			return StoreError{err}
