@@ -5,7 +5,7 @@ info:
   license: {name: Apache-2.0}
   description: |
     The calls for programs, on the Unix socket /run/edgeraft/edgeraft.sock. Every device accepts every call.
-    socket.md, queue.md and objects.md have the rules that span several calls, and the administrators' calls.
+    socket.md, queue.md and object-protocol.md have the rules that span several calls, and the administrators' calls.
 
     Answers may gain fields, so ignore those that you do not know. Unknown query parameters are refused.
     Bytes in JSON are `value` if they are UTF-8, and otherwise `value_base64`.
