@@ -2,8 +2,6 @@ package service
 
 import (
 	"cmp"
-	"encoding/json"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -76,13 +74,9 @@ func writeWait(path string, w *Wait) error {
 		return nil
 	}
 	if w != nil {
-		text, _ := json.Marshal(w) // numbers and texts always encode
-		return smallfile.Replace(path, text)
+		return smallfile.ReplaceJSON(path, w)
 	}
-	if err := os.Remove(path); err != nil {
-		return err
-	}
-	return smallfile.SyncDir(filepath.Dir(path))
+	return smallfile.Remove(path)
 }
 
 // End lets the next run start the parts.

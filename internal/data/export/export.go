@@ -105,15 +105,8 @@ func (b *Builder) Begin(used int64) (err error) {
 
 // Receive takes the operations of one batch.
 func (b *Builder) Receive(ops []tree.Op) error {
-	for len(ops) > 0 {
-		end := 1
-		for end < len(ops) && ops[end].Verb == tree.Write {
-			end++
-		}
-		if err := b.receiveEntry(ops[0], ops[1:end]); err != nil {
-			return err
-		}
-		ops = ops[end:]
+	if err := tree.EachEntry(ops, b.receiveEntry); err != nil {
+		return err
 	}
 	if b.received > maxResends*max(b.total, b.index.Used())+spareBytes {
 		return errors.New("the data changes faster than it arrives; export it on the holder, or a saved state with --id")

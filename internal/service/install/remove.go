@@ -72,7 +72,7 @@ func (d *Device) uninstall(ctx context.Context, spec service.Spec) error {
 		}
 	}
 	for _, path := range []string{bootLink(name), supervisorFile(name), service.PinFile(name)} {
-		if err := removeFile(d.Root.Path(path)); err != nil {
+		if err := smallfile.Remove(d.Root.Path(path)); err != nil {
 			return err
 		}
 	}
@@ -154,20 +154,8 @@ func (d *Device) leave(ctx context.Context, name string) (deleted bool) {
 	return true
 }
 
-// removeFile removes a file durably, if it exists.
-func removeFile(path string) error {
-	err := os.Remove(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return smallfile.SyncDir(filepath.Dir(path))
-}
-
 func removeDropIn(path string) error {
-	err := removeFile(path)
+	err := smallfile.Remove(path)
 	_ = os.Remove(filepath.Dir(path)) // fails if the folder has other drop-ins
 	return err
 }

@@ -225,7 +225,7 @@ func folderWith(p string, folders []string) string {
 	return ""
 }
 
-// below is within, without the folders themselves.
+// below is fspath.WithinAny, without the folders themselves.
 func below(p string, folders []string) bool {
 	return p != "" && p != "/" && fspath.WithinAny(path.Dir(p), folders...)
 }

@@ -180,10 +180,5 @@ func (s Setting) label(part Part) string {
 
 // below reports whether a path is one of these folders, or lies in one.
 func below(path string, folders ...string) bool {
-	for _, folder := range folders {
-		if path != "" && folder != "" && fspath.Within(path, folder) {
-			return true
-		}
-	}
-	return false
+	return path != "" && slices.ContainsFunc(folders, func(folder string) bool { return folder != "" && fspath.Within(path, folder) })
 }

@@ -2,7 +2,6 @@ package supervisor
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -35,8 +34,7 @@ func (c *crossings) prove(all []profile.Crossing) error {
 		return nil
 	}
 	c.proven = append(c.proven, added...)
-	text, _ := json.Marshal(c.proven) // texts always encode
-	if err := smallfile.Replace(c.path, text); err != nil {
+	if err := smallfile.ReplaceJSON(c.path, c.proven); err != nil {
 		return fmt.Errorf("store that the data of another architecture works here: %w", err)
 	}
 	return nil

@@ -2,12 +2,9 @@ package supervisor
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 
@@ -87,15 +84,7 @@ func (f *lastHoldFile) change(next func(*lastHold) *lastHold) error {
 
 func (f *lastHoldFile) write(h *lastHold) error {
 	if h == nil {
-		return removeDurably(f.path)
+		return smallfile.Remove(f.path)
 	}
-	text, _ := json.Marshal(h) // texts and numbers always encode
-	return smallfile.Replace(f.path, text)
-}
-
-func removeDurably(path string) error {
-	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return smallfile.SyncDir(filepath.Dir(path))
+	return smallfile.ReplaceJSON(f.path, h)
 }

@@ -1,7 +1,6 @@
 package supervisor
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -72,11 +71,7 @@ func (p *pinFile) Store(held api.Lock) error {
 		return errors.New("the cluster has no such service")
 	}
 	stored := storedPin{held, *order.Spec}
-	text, err := json.Marshal(stored)
-	if err == nil {
-		err = smallfile.Replace(p.path, text)
-	}
-	if err != nil {
+	if err := smallfile.ReplaceJSON(p.path, stored); err != nil {
 		return fmt.Errorf("store the pin: %w", err)
 	}
 	p.stored.Store(&stored)
@@ -85,7 +80,7 @@ func (p *pinFile) Store(held api.Lock) error {
 
 // Forget implements runner.Pin.
 func (p *pinFile) Forget() error {
-	if err := removeDurably(p.path); err != nil {
+	if err := smallfile.Remove(p.path); err != nil {
 		return fmt.Errorf("give up the pin: %w", err)
 	}
 	p.stored.Store(nil)

@@ -1,7 +1,6 @@
 package supervisor
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -43,8 +42,7 @@ func (p *project) keep(ran ranHere) {
 		return
 	}
 	p.ran.Store(&ran)
-	text, _ := json.Marshal(ran) // texts and numbers always encode
-	err := smallfile.Replace(p.ranFile, text)
+	err := smallfile.ReplaceJSON(p.ranFile, ran)
 	if err != nil {
 		err = fmt.Errorf("store the images and jobs that have run: %w", err)
 	}

@@ -229,8 +229,7 @@ func (r *reference) store(now time.Time, own profile.Profile) error {
 	if revision == r.stored.revision || (summary == r.stored.summary && now.Sub(r.stored.at) < storeEvery) {
 		return nil
 	}
-	text, _ := json.Marshal(r.theirs) // texts and numbers always encode
-	if err := smallfile.Replace(r.path, text); err != nil {
+	if err := smallfile.ReplaceJSON(r.path, r.theirs); err != nil {
 		return fmt.Errorf("store the holder's profile: %w", err)
 	}
 	r.stored.at = now

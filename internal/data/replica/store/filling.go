@@ -41,5 +41,5 @@ func (s *Store) fill(ops []tree.Op) error {
 	if err := s.beginBatch(); err != nil {
 		return err
 	}
-	return cmp.Or(s.receiveEntries(ops), s.applier.closeFile(), s.markFilling(0))
+	return cmp.Or(tree.EachEntry(ops, s.receiveEntry), s.applier.closeFile(), s.markFilling(0))
 }

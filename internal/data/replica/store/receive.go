@@ -162,25 +162,11 @@ func (s *Store) Receive(ctx context.Context, ops []tree.Op) error {
 	if s.state.Phase == filling {
 		return s.fill(ops)
 	}
-	if err := s.receiveEntries(ops); err != nil {
+	if err := tree.EachEntry(ops, s.receiveEntry); err != nil {
 		return err
 	}
 	if s.journal.Uncommitted() > 2*s.index.Used()+spareJournals*defaultJournalBytes {
 		return errors.New("the data changes faster than it arrives")
-	}
-	return nil
-}
-
-func (s *Store) receiveEntries(ops []tree.Op) error {
-	for len(ops) > 0 {
-		end := 1
-		for end < len(ops) && ops[end].Verb == tree.Write {
-			end++
-		}
-		if err := s.receiveEntry(ops[0], ops[1:end]); err != nil {
-			return err
-		}
-		ops = ops[end:]
 	}
 	return nil
 }

@@ -191,3 +191,18 @@ func (d *decoder) meta() Meta {
 	}
 	return m
 }
+
+// EachEntry calls visit for each operation that is no Write, with the writes that follow it.
+func EachEntry(ops []Op, visit func(op Op, writes []Op) error) error {
+	for len(ops) > 0 {
+		end := 1
+		for end < len(ops) && ops[end].Verb == Write {
+			end++
+		}
+		if err := visit(ops[0], ops[1:end]); err != nil {
+			return err
+		}
+		ops = ops[end:]
+	}
+	return nil
+}
