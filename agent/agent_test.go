@@ -149,6 +149,7 @@ func TestRestart(t *testing.T) {
 // TestBackup: a backup has the program's state beside keys and values, and a restore replaces
 // both.
 func TestBackup(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	d := alone(t, t.TempDir())
 	d.propose(t, "one", "1")

@@ -63,6 +63,7 @@ func (p *purse) add(perEuro int) func(raft.Entry) []byte {
 }
 
 func TestUpgradeRunsOnceForEachStep(t *testing.T) {
+	testenv.Slow(t)
 	type upgradingApp struct {
 		agent.App
 		agent.Upgrader

@@ -83,6 +83,7 @@ func (s *site) depositTwice(c *client.Client, app replicated.App, code string) *
 }
 
 func TestEditThatWouldChangeThePastIsRefused(t *testing.T) {
+	testenv.Slow(t)
 	for name, program := range sealedBanks {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, 1, 1)
@@ -174,6 +175,7 @@ func TestRunningProgramStoresTheStateForAnEditedOne(t *testing.T) {
 }
 
 func TestUnrecordedOutcomeNeedsTheSameCode(t *testing.T) {
+	testenv.Slow(t)
 	for name, program := range map[string]func(int) agent.App{"small": bank, "large": largeBank} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, 1, 1)
@@ -187,6 +189,7 @@ func TestUnrecordedOutcomeNeedsTheSameCode(t *testing.T) {
 }
 
 func TestCommandThatNoCallerSawNeedsNoRecord(t *testing.T) {
+	testenv.Slow(t)
 	s := newSite(t, 1, 1)
 	p := s.foundPackaged(0)
 	s.depositTwice(p.socket, largeBank(0), "old").Close()

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // A device must not mistake the presence message of Examine for that of another device.
@@ -137,6 +139,7 @@ func TestExamineEndsWithItsContext(t *testing.T) {
 
 // Examine finds each missing right. It does not disturb a running agent.
 func TestExamineRights(t *testing.T) {
+	testenv.Slow(t)
 	type deny = func(topic string, write bool) bool
 	for name, c := range map[string]struct {
 		deny

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"strings"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // retainedAt returns the retained messages of a broker below a topic.
@@ -32,6 +34,7 @@ func awaitRetained(t *testing.T, b *embedded, want map[string]string) {
 // The broker gets the newest set, even if it starts late, loses its retained messages in a
 // restart, or has messages from another device.
 func TestRetainedSet(t *testing.T) {
+	testenv.Slow(t)
 	address := freePort(t)
 	sets := make(chan map[string]string, 1)
 	r := RetainedSet{
