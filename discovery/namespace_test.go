@@ -38,7 +38,7 @@ func inNamespace(t *testing.T) bool {
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Start(); err != nil {
-		testenv.Skip(t, "no network namespace: "+err.Error())
+		testenv.Skip(t, "no network namespace: %v", err)
 	}
 	if err := cmd.Wait(); err != nil {
 		t.Errorf("in the namespace: %v\n%s", err, out.String())

@@ -19,7 +19,7 @@ var errUnconfirmed = errors.New("nothing was changed, as you wished")
 // for scripts, which the error names if there is no terminal.
 func (inv *invocation) confirm(ctx context.Context, text, withoutAsking string) error {
 	if !isTerminal(inv.stdin) {
-		return usageError{"this asks first, and standard input is no terminal, so nothing was changed; " + withoutAsking + " does without"}
+		return usageError{"this command asks first, and standard input is no terminal, so nothing was changed; " + withoutAsking + " skips the question"}
 	}
 	answer, err := inv.prompt(ctx, fmt.Sprintf("Type %q to go on, anything else to leave all as it is: ", text))
 	if err == nil && answer != text {

@@ -67,7 +67,7 @@ func (inv *invocation) openImportSource(ctx context.Context, yes bool) (io.Reade
 	if !yes {
 		terminal, err := os.Open("/dev/tty")
 		if err != nil {
-			return nil, usageError{"this asks first, and there is no terminal, so nothing was changed; --yes does without"}
+			return nil, usageError{"this command asks first, and there is no terminal, so nothing was changed; --yes skips the question"}
 		}
 		inv.stdin = terminal
 	}

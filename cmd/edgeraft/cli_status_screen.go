@@ -141,7 +141,7 @@ func printDevices(out io.Writer, members []api.Member, now time.Time) {
 			since = format.Clock(t, now)
 		}
 		if m.Self {
-			since += "(this device)"
+			since = strings.TrimSpace(since + " (this device)")
 		}
 		if m.Drained {
 			since = strings.TrimSpace(since + " (drained)")

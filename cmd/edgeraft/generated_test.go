@@ -24,7 +24,7 @@ var packaged = config.Host{Root: true, Name: "HOSTNAME"}
 
 // settingNotes has the limits of the settings, and advice. They follow the help of a setting.
 var settingNotes = map[string]string{
-	"name":                       "The default is the host name. Two devices may have the same name, and a name may change: the cluster knows a device by its ID.",
+	"name":                       "The default is the host name. Set it before the device joins, because a member keeps the name with which it joined. Two devices may have the same name, since the cluster knows a device by its ID.",
 	"cluster":                    "1 to 32 of a-z, 0-9 and -. The same on all devices of a cluster.",
 	"data_dir":                   "The file system must support mmap and fsync. For a directory outside of /var/lib/edgeraft, the service also needs ReadWritePaths= (see docs/operations.md).",
 	"socket":                     "The socket has the group edgeraft and the mode 0660. Users and programs in this group can use it.",
@@ -163,10 +163,10 @@ func configurationPage() []byte {
 		"<!-- Made from the table in internal/config/settings.go: go test ./cmd/edgeraft -run Generated -update -->\n\n" +
 		"Every setting has a default that fits most clusters. To change one, add its line to `/etc/edgeraft/edgeraft.toml`, and type\n" +
 		"`sudo systemctl restart edgeraft`:\n\n" +
-		"```toml\nname = \"attic\"\nudp.listen = \":7600\"\n```\n\n" +
+		"```toml\nlog.level = \"debug\"\ntiming.election = \"3s\"\n```\n\n" +
 		"Times have a unit, such as `500ms`. An unknown name or a value outside of its limits is an error that names the line.\n\n" +
 		"The file is TOML, so `udp.listen` may also be written as `listen` below a header `[udp]`. The packaged files up to release 0.4 have such headers.\n" +
-		"If yours has any, change the line below its header, and put new lines above the first header.\n\n" +
+		"If your file has them, a line at its end belongs to the last header. Then edit the setting's own line in place of adding one.\n\n" +
 		"A setting can also be an environment variable or a flag of `edgeraft run`. A flag wins over a variable, and a variable over the file.\n" +
 		"Lists are `[\"a\", \"b\"]` in the file, and `a,b` elsewhere. `--config` or `EDGERAFT_CONFIG` names another file.\n\n" +
 		"The defaults below are those of the package. If an ordinary user runs the agent, it uses the user's own directories:\n" +

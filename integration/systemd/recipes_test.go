@@ -38,7 +38,9 @@ func TestRecipes(t *testing.T) {
 	first.Write("/home/pi/.node-red/flows.json", diceFlow)
 	first.Says("chown -R pi:pi /home/pi && cd /srv/shop && docker compose up -d")
 	s.OnAll("systemctl enable --now mosquitto redis-server postgresql mariadb nginx smbd") // as apt leaves them
+	first.Soon("redis-cli set before kept", "OK")
 	s.step("type the recipes", s.typeRecipes)
+	s.Holder("redis-server").Soon("redis-cli -a secret get before", "kept")
 	s.step("the examples of the README", func() {
 		s.Holder("shop")
 		t.Log(first.Says("edgeraft service test shop", "ran on each standby"))

@@ -70,8 +70,8 @@ func (a *agent) Join(ctx context.Context, r api.JoinRequest) (api.Setup, error) 
 		if d.trust.Invitation().Equal(key) {
 			return api.Setup{}, nil
 		}
-		return api.Setup{}, fmt.Errorf("join: this device has another invitation (%s); if that was the wrong one, type: sudo edgeraft join --replace-key: %w",
-			a.cfg.KeyFile, raft.ErrAlreadyFounded)
+		return api.Setup{}, fmt.Errorf("%w, or waits for one, and has another invitation (%s). If that invitation was wrong, add --replace-key. "+
+			"To leave the present cluster, add --as-new --file FILE", raft.ErrAlreadyFounded, a.cfg.KeyFile)
 	}
 	if err := storeKey(a.cfg, key); err != nil {
 		return api.Setup{}, fmt.Errorf("join: %w", err)

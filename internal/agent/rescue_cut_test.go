@@ -154,7 +154,8 @@ func mountAt(t *testing.T, r powercut.Recording) (*powercut.Disk, string) {
 	if err == nil {
 		return d, dir
 	}
-	testenv.Skip(t, "%v (the test needs /dev/fuse, and root or the command fusermount3; scripts/test-deps.sh installs it)", err)
+	t.Log(err)
+	testenv.Skip(t, "it needs /dev/fuse, and root or the command fusermount3; scripts/test-deps.sh installs it")
 	return nil, ""
 }
 

@@ -210,6 +210,6 @@ func stranger(f *Facts) []found {
 	}
 	return []found{{
 		text:   "Packets that cannot be read arrive from " + f.Device.Stranger.From + ".",
-		detail: "Most likely it is a device with another invitation: " + strings.TrimSuffix(f.Device.Stranger.Reason, ".") + ".", next: "edgeraft why   (on that device)",
+		detail: "Most likely it is a device with another invitation. Reason for the refusal: " + strings.TrimSuffix(f.Device.Stranger.Reason, ".") + ".", next: "edgeraft why   (on that device)",
 	}}
 }

@@ -212,7 +212,7 @@ func (c *Chronicle) moved(l api.Lock, from string) string {
 		}
 		return fmt.Sprintf("%s: %s was silent for %d s.", text, from, l.TTLMS/1000)
 	case slices.ContainsFunc(c.before.Locks, asked):
-		return text + ", as asked."
+		return text + " in a planned move."
 	default:
 		return text + "."
 	}

@@ -101,7 +101,7 @@ func TestLockMoves(t *testing.T) {
 		{free, ""},
 		{held("cellar", "attic", ""), "zigbee moved from attic to cellar: attic was silent for 10 s."},
 		{held("cellar", "attic", "shed"), ""},
-		{held("shed", "attic", ""), "zigbee moved from cellar to shed, as asked."},
+		{held("shed", "attic", ""), "zigbee moved from cellar to shed in a planned move."},
 		{held("attic", "attic", ""), "zigbee moved from shed to attic."},
 	} {
 		s, got := status("", 0, 0), ""

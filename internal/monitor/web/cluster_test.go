@@ -99,7 +99,7 @@ func (h *testCluster) event(ago time.Duration, text string) *testCluster {
 func three() *testCluster {
 	h := newTestCluster("cellar", "attic", "kitchen").lock("home-assistant", "kitchen", 27*day).lock("mosquitto", "cellar", 15*day)
 	h.Past.Away["cellar"] = []history.Span{{From: since(80 * hour), Until: since(79 * hour)}}
-	return h.event(15*day, "mosquitto was assigned to cellar.").event(13*day, "kitchen joined.").event(79*hour, "cellar is back after 48s.").event(41*hour, "zigbee2mqtt moved from cellar to attic, as asked.")
+	return h.event(15*day, "mosquitto was assigned to cellar.").event(13*day, "kitchen joined.").event(79*hour, "cellar is back after 48s.").event(41*hour, "zigbee2mqtt moved from cellar to attic in a planned move.")
 }
 
 // moved adds the lock zigbee2mqtt, which moved to cellar because attic was silent.

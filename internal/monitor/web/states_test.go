@@ -53,7 +53,7 @@ func states() map[string]state {
 		name, on, _ := strings.Cut(s, " ")
 		twelve.lock(name, on, time.Duration(20+i)*day)
 	}
-	twelve.lock("zigbee2mqtt", "cellar", 7*hour, history.Span{Device: "attic", From: since(27 * day), Until: since(7 * hour)}).away("porch", api.MemberRestarting, 6*time.Second).event(7*hour, "zigbee2mqtt moved from attic to cellar, as asked.")
+	twelve.lock("zigbee2mqtt", "cellar", 7*hour, history.Span{Device: "attic", From: since(27 * day), Until: since(7 * hour)}).away("porch", api.MemberRestarting, 6*time.Second).event(7*hour, "zigbee2mqtt moved from attic to cellar in a planned move.")
 	twelve.Status.Members[5].CardYears = .4
 	twelve.health.Reports = []health.Report{{Device: "greenhouse", Code: "card_worn", Text: "The card of greenhouse is worn out."}}
 	first := newTestCluster("shed")

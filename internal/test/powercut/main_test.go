@@ -63,7 +63,8 @@ func mount(t testing.TB, r powercut.Recording) (*powercut.Disk, string) {
 	if err == nil {
 		return d, dir
 	}
-	testenv.Skip(t, "%v (the tests need /dev/fuse, and root or the command fusermount3; scripts/test-deps.sh installs it)", err)
+	t.Log(err)
+	testenv.Skip(t, "it needs /dev/fuse, and root or the command fusermount3; scripts/test-deps.sh installs it")
 	return nil, ""
 }
 
