@@ -114,8 +114,11 @@ func TestGrantsOnTheRouteTable(t *testing.T) {
 		}},
 	} {
 		got := serve(t, limits{}, historyBytes).limit(c.grant).permitted()
-		if want := slices.Sorted(slices.Values(slices.Concat(always, c.more))); !slices.Equal(got, want) {
-			t.Errorf("the grant %s permits %q, want %q", c.grant.Name, got, want)
+		want := slices.Concat(always, c.more)
+		for _, call := range slices.Concat(got, want) {
+			if permitted := slices.Contains(got, call); permitted != slices.Contains(want, call) {
+				t.Errorf("grant %s: %s is permitted: %t. If that is meant, change the lists of this test", c.grant.Name, call, permitted)
+			}
 		}
 	}
 }

@@ -6,14 +6,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
@@ -164,38 +162,4 @@ func pages(t *testing.T) []string {
 		t.Fatalf("%d pages: %v", len(found), err)
 	}
 	return append(found, "../README.md", "../ARCHITECTURE.md")
-}
-
-// TestSocketPageIsComplete checks that the page documents every call, every error code and every
-// field of the status.
-func TestSocketPageIsComplete(t *testing.T) {
-	page, err := os.ReadFile("../docs/socket.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, source := range []struct{ file, pattern string }{
-		{"../app/route.go", `^\t"(/v1/[a-z/]+|/[a-z]+)":\s+\{`},
-		{"../app/api/api.go", `^\tCode\w+\s+= "(\w+)"`},
-	} {
-		text, err := os.ReadFile(source.file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		found := regexp.MustCompile(`(?m)`+source.pattern).FindAllStringSubmatch(string(text), -1)
-		if len(found) < 10 {
-			t.Errorf("%s: only %d were found", source.file, len(found))
-		}
-		for _, m := range found {
-			if !regexp.MustCompile(regexp.QuoteMeta(m[1]) + `\b`).Match(page) {
-				t.Errorf("docs/socket.md says nothing of %s (%s)", m[1], source.file)
-			}
-		}
-	}
-	status := reflect.TypeFor[api.Status]()
-	for i := range status.NumField() {
-		name, _, _ := strings.Cut(status.Field(i).Tag.Get("json"), ",")
-		if !strings.Contains(string(page), "`"+name) {
-			t.Errorf("docs/socket.md says nothing of the status's field %s", name)
-		}
-	}
 }

@@ -9,8 +9,7 @@
 #   release-notes.md                     the section of CHANGELOG.md
 #   SHA256SUMS                           the checksums of the archives, the packages and the image
 #
-# The same commit and version of Go make the same bytes. To release a version, write its date into CHANGELOG.md, commit,
-# and push the tag v0.5.0. The workflow .github/workflows/release.yml does the rest.
+# The same commit and version of Go make the same bytes. CONTRIBUTING.md has the steps of a release.
 set -eu
 cd "$(dirname "$0")/.."
 

@@ -10,6 +10,7 @@ jobs:
   release:
     needs: tests
     runs-on: ubuntu-latest
+    timeout-minutes: 60
     permissions:
       contents: write
       packages: write

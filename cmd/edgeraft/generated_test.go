@@ -70,9 +70,8 @@ func TestGenerated(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		got, err := os.ReadFile(path)
-		if err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%s is not what the tables say (%v): go test ./cmd/edgeraft -run Generated -update", name, err)
+		if got, _ := os.ReadFile(path); !bytes.Equal(got, want) {
+			t.Errorf("%s is missing or out of date; type: make generate", name)
 		}
 	}
 	for key := range settingNotes {

@@ -221,7 +221,7 @@ func TestJudge(t *testing.T) {
 	}
 	for _, e := range slices.Concat(offline, online) {
 		if !seen[e.code] {
-			t.Errorf("no case has the finding %s first", e.code)
+			t.Errorf("add an element to cases in health_test.go whose first finding is %s", e.code)
 		}
 	}
 }
@@ -238,7 +238,7 @@ func TestEveryFindingIsDocumented(t *testing.T) {
 	}
 	for _, e := range slices.Concat(offline, online) {
 		if rows[e.code] != e.level {
-			t.Errorf("docs/findings.md has %s with the level %q, want %q", e.code, rows[e.code], e.level)
+			t.Errorf("docs/findings.md needs this row: | `%s` | %s | MEANING |", e.code, e.level)
 		}
 		delete(rows, e.code)
 	}
