@@ -132,7 +132,7 @@ func TestAutoData(t *testing.T) {
 		first.Says("edgeraft service add nginx --data /mnt/nas/movies", "runs here")
 		standby.refuses("edgeraft service add nginx", "/mnt/nas/movies is the same folder that the holder writes")
 		first.Says("edgeraft service stop nginx")
-		standby.refuses("edgeraft service add nginx", "/mnt/nas/movies is the very folder")
+		standby.refuses("edgeraft service add nginx", "/mnt/nas/movies is the same folder")
 	})
 	s.step("data that is written elsewhere", func() {
 		standby.Soon("edgeraft status; true", "data in /srv/late stays behind")
