@@ -2,14 +2,12 @@ package agent
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
-	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 	"github.com/edgeraft/edgeraft/raft"
@@ -185,9 +183,7 @@ func (d *device) fillFacts(f *health.Device, st server.Status) {
 	if x := st.Founding; x != nil {
 		f.FoundingWith, f.FoundingExpect, f.FoundingHeld = string(x.Other), x.Odd, x.Hold
 	}
-	if from, reason := d.comms.stranger(); reason != nil {
-		f.Stranger = health.Stranger{From: from, Reason: reason.Error(), SameKey: errors.Is(reason, seal.ErrAuth)}
-	}
+	f.Stranger = strangerOf(d.comms.stranger())
 	for _, p := range d.comms.Peers() {
 		for _, link := range p.Links {
 			if name := nameOf(st.Config, p.ID); name != "" && link.LossPercent > 0 {
