@@ -22,6 +22,7 @@ var partsUnits = map[string]string{
 	"solo": "Type=oneshot\nRemainAfterExit=yes\nExecStart=ip link add solo9 type bridge\nExecStop=sh -c '[ ! -e /srv/parts/slow ] || sleep 3; ip link del solo9'\n",
 	"hang": "Type=oneshot\nRemainAfterExit=yes\nExecStart=true\nExecStop=sh -c '[ ! -e /srv/parts/slow ] || { touch /srv/parts/hangs; exec sleep 100006; }'\nTimeoutStopSec=1h\n",
 	"lazy": "ExecStart=/usr/local/bin/lazy 100007\nKillSignal=CONT\nTimeoutStopSec=1h\n",
+	"deaf": "ExecStart=/bin/sleep 100014\nKillSignal=CONT\nTimeoutStopSec=infinity\n",
 }
 
 const meterScript = `#!/bin/sh
@@ -79,6 +80,7 @@ func TestParts(t *testing.T) {
 	s.step("a unit that needs another service", s.dependentUnits)
 	s.step("a daemon of an init script", s.deadDaemon)
 	s.step("units without a process", s.stopCommands)
+	s.step("a unit that refuses to stop", s.refusedStop)
 }
 
 // addMeanwhile runs `service add`, which must succeed although the service comes up only through meanwhile.
@@ -240,4 +242,12 @@ func (s *Site) stopCommands() {
 	s.Net.Unplug(two.Number, true)
 	s.Holder("tunnel", one)
 	two.Soon("! ip link show tun9", "")
+}
+
+func (s *Site) refusedStop() {
+	m := s.Machines[0]
+	m.Says("edgeraft service add deaf && systemd-run edgeraft service stop deaf")
+	m.Soon("edgeraft status || true", "`sudo systemctl kill deaf.service`")
+	m.Says("systemctl kill deaf.service")
+	m.Soon("edgeraft status || true", "deaf is stopped")
 }

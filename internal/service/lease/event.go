@@ -53,6 +53,8 @@ type (
 		Failing bool   // a part of it is in a crash loop
 		Detail  string // what it waits for
 	}
+	// StopDelayed tells which part of the program is slow to stop, and what a person can do about it.
+	StopDelayed struct{ Detail string }
 	// Checked is the result of one health check.
 	Checked struct{ Err error }
 	// Hung says that the health check has failed too often.
@@ -131,6 +133,7 @@ func (Stop) event()          {}
 func (OwnerShown) event()    {}
 func (AddressFailed) event() {}
 func (FreezeFailed) event()  {}
+func (StopDelayed) event()   {}
 func (Progressed) event()    {}
 func (Checked) event()       {}
 func (Hung) event()          {}

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -25,6 +26,7 @@ type run struct {
 	wasHealthy bool      // since it last came up
 	unhealthy  int       // failed checks in a row, after one that passed
 	waitsFor   string    // why it is not healthy
+	stopDelay  string    // why its stop takes long; it replaces any other detail
 	killedFor  error     // why the machine has killed it
 	recoverAt  raft.Time // when its earlier failures cease to count
 }
@@ -80,7 +82,9 @@ func (m *Machine) hung(err error) {
 
 // report tells the agent of a change in the state of the program.
 func (m *Machine) report() {
-	if r := m.condition(); r != m.reported {
+	r := m.condition()
+	r.Detail = cmp.Or(m.run.stopDelay, r.Detail)
+	if r != m.reported {
 		m.reported = r
 		m.do(r)
 		m.noteRecovery(r)

@@ -160,6 +160,8 @@ func (m *Machine) handle(e Event) {
 		m.started(e.Err)
 	case Progressed:
 		m.progressed(e)
+	case StopDelayed:
+		m.run.stopDelay = e.Detail
 	case Checked:
 		m.checked(e.Err)
 	case Hung:

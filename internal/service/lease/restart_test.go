@@ -156,3 +156,10 @@ func TestRepairEndsAFailureWhileAnotherPartIsStopped(t *testing.T) {
 	s.passRenewed(8*second).send(Prepared{}, Started{}, failing)
 	s.send(Progressed{Detail: "worker waits"}).does(Report{api.ServiceStarting, "worker waits", 7})
 }
+
+func TestDelayedStopIsReportedAndHidesNoFailure(t *testing.T) {
+	s := running(t, Config{Restart: true})
+	s.send(Progressed{Failing: true, Detail: "app ended"}, Beat{}, Renewed{Lock: api.Lock{Successor: "cellar"}})
+	s.send(StopDelayed{"db refuses"}).does(Report{api.ServiceStopping, "db refuses", 7})
+	s.send(Exited{}, Saved{}, Released{}).is(Waiting).does(Report{State: api.ServiceFailing, Detail: "app ended"})
+}

@@ -138,6 +138,9 @@ func (d *driver) await() lease.Event {
 	case <-d.Hurry:
 		return lease.Hurry{}
 	case p := <-d.progress:
+		if p.StopDelayed {
+			return lease.StopDelayed{Detail: p.Detail}
+		}
 		d.patient = p.Patient
 		return lease.Progressed{Up: p.Up, Failing: p.Failing, Detail: p.Detail}
 	case err := <-d.checks.results:

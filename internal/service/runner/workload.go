@@ -68,6 +68,8 @@ type Progress struct {
 	Detail  string // what it waits for
 	// Patient is true if the first health check may take any time to pass.
 	Patient bool
+	// StopDelayed is true if Detail explains a slow stop. The other fields then have no meaning.
+	StopDelayed bool
 }
 
 // Exit is the end of a run.

@@ -9,16 +9,22 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/fence"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/service/silence"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// clearTimeout limits one attempt to end a service. The lock is kept until one succeeds.
-const clearTimeout = 30 * time.Second
+const (
+	// clearTimeout limits one attempt to end a service. The lock is kept until one succeeds.
+	clearTimeout = 30 * time.Second
+	// slowStop is the time after which the status names a unit that is still stopping.
+	slowStop = 10 * time.Second
+)
 
 // run is one run of a service, from the opening of the gate until its last process has ended. It
 // implements runner.Process and runner.Freezer.
@@ -167,7 +173,7 @@ func (r *run) end(alive context.Context, cause error) {
 		if unit, ok := resource.(*systemd.Unit); ok && err == nil && unit.Idle(alive) {
 			r.spare(alive, unit)
 		}
-		err = errors.Join(err, resource.Stop(alive))
+		err = errors.Join(err, r.stopResource(alive, resource))
 	}
 	if err != nil && alive.Err() == nil {
 		logf("the service is killed, because its orderly stop failed: %v", err)
@@ -176,6 +182,27 @@ func (r *run) end(alive context.Context, cause error) {
 	for !r.tryClear() {
 		time.Sleep(time.Second)
 	}
+}
+
+// stopResource reports a unit that is slow to stop. A unit without a stop timeout may never end, and only a
+// person knows whether it may be signalled again: some programs give up their last save at a second SIGTERM.
+func (r *run) stopResource(ctx context.Context, resource service.Resource) error {
+	unit, isUnit := resource.(*systemd.Unit)
+	if !isUnit {
+		return resource.Stop(ctx)
+	}
+	stopped := make(chan error, 1)
+	go func() { stopped <- unit.Stop(ctx) }()
+	select {
+	case err := <-stopped:
+		return err
+	case <-time.After(slowStop):
+	}
+	detail := format.Command("%[1]s has not stopped yet; see `systemctl status %[1]s`. If it refuses, remove the cause and ask again: `sudo systemctl kill %[1]s`", unit.Name)
+	logf("%s", detail)
+	r.progress <- runner.Progress{StopDelayed: true, Detail: detail}
+	defer func() { r.progress <- runner.Progress{StopDelayed: true} }()
+	return <-stopped
 }
 
 func (r *run) tryClear() bool {
