@@ -58,7 +58,7 @@ func TestPackage(t *testing.T) {
 	}{
 		{"install", l.install}, {"init and join", func() { Form(l.t, l.machines) }}, {"who may use the socket", l.access}, {"Python", l.python}, {"doctor", l.examine},
 		{"upgrade of the leader under load", l.upgrade}, {"a configuration that cannot be used", l.misconfigure},
-		{"a data disk that is not there", l.unplugDisk},
+		{"a data disk that is not there", l.unplugDisk}, {"a crash loop", l.crashLoop},
 		{"kill -9", l.kill}, {"a process that hangs", l.hang}, {"reboot", l.reboot}, {"remove and purge", l.purge},
 	} {
 		began := time.Now()
@@ -251,6 +251,18 @@ func (l *life) misconfigure() {
 		l.t.Errorf("the service is %s after exit code %s", state, status)
 	}
 	m.awaitJournal("colour")
+	m.Write("/etc/edgeraft/edgeraft.toml", edited)
+	m.must("systemctl", "restart", "edgeraft")
+	AwaitMembers(l.t, 3, l.machines)
+}
+
+// crashLoop asks for the cause while the agent pauses before its next start.
+func (l *life) crashLoop() {
+	m := l.machines[1]
+	m.Write("/etc/edgeraft/edgeraft.toml", "udp.listen = \"192.0.2.1:7521\"\n")
+	m.must("systemctl", "restart", "--no-block", "edgeraft")
+	m.Soon("systemctl show --property StatusText edgeraft", "starts in 4s")
+	m.Says("! edgeraft why", "does not stay up", "192.0.2.1")
 	m.Write("/etc/edgeraft/edgeraft.toml", edited)
 	m.must("systemctl", "restart", "edgeraft")
 	AwaitMembers(l.t, 3, l.machines)

@@ -44,8 +44,16 @@ func checkService(ctx context.Context, l *health.Offline) {
 	if is["InvocationID"] == "" {
 		return // it has not run
 	}
-	// The last error of the agent, without the lines of systemd. It is empty if this user may not read the
-	// journal.
-	out, _ := exec.CommandContext(ctx, "journalctl", "_SYSTEMD_INVOCATION_ID="+is["InvocationID"], "--priority=err", "--lines=1", "--output=cat", "--quiet").Output()
-	l.LastError = strings.TrimSpace(string(out))
+	l.LastError = lastError(ctx, "_SYSTEMD_INVOCATION_ID="+is["InvocationID"])
+	if l.LastError == "" && l.Service == "activating" {
+		// In a crash loop the present process pauses for up to two minutes, and has not failed yet.
+		l.LastError = lastError(ctx, "_SYSTEMD_UNIT=edgeraft.service", "--boot", "--since=-3min")
+	}
+}
+
+// lastError returns the agent's last error among the matching lines of the journal. It is empty if this user
+// may not read the journal. Without --reverse, --since makes journalctl count the lines from the oldest one.
+func lastError(ctx context.Context, matches ...string) string {
+	out, _ := exec.CommandContext(ctx, "journalctl", append(matches, "--priority=err", "--reverse", "--lines=1", "--output=cat", "--quiet")...).Output()
+	return strings.TrimSpace(string(out))
 }
