@@ -200,7 +200,15 @@ func hiddenBelow(key string) string {
 	if strings.HasPrefix(key, HiddenPrefix) {
 		return HiddenPrefix
 	}
-	if name, ok := strings.CutPrefix(key, agentKeys); ok && (name == "open" || name == "web" || strings.HasPrefix(name, "once/")) {
+	name, ok := strings.CutPrefix(key, agentKeys)
+	if !ok {
+		return ""
+	}
+	if folder, _, nested := strings.Cut(name, "/"); nested {
+		name = folder + "/"
+	}
+	switch name {
+	case "open", "web", "once/", "once-failed/", "demoted/":
 		return agentKeys
 	}
 	return ""
