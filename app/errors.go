@@ -99,7 +99,7 @@ var known = []struct {
 		"see edgeraft members list"},
 	{ErrRefused, http.StatusConflict, api.CodeConflict, 0, ""},
 	{ErrBadKey, http.StatusBadRequest, api.CodeBadRequest, 0,
-		"give the text that edgeraft init or edgeraft keygen printed"},
+		"give the text that edgeraft invite prints on a member"},
 	{ErrKeysInUse, http.StatusConflict, api.CodeConflict, 0,
 		"see edgeraft status"},
 	{kv.ErrBadKey, http.StatusBadRequest, api.CodeBadRequest, 0, ""},

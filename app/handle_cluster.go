@@ -89,7 +89,7 @@ func (s *Server) found(ctx context.Context, req *request) (any, error) {
 func (s *Server) join(ctx context.Context, _ *request, body api.JoinRequest) (any, error) {
 	body.Key = strings.TrimSpace(body.Key) // a key from a file ends with a newline
 	if body.Key == "" && body.LeaveCluster == "" {
-		return nil, badRequest("the key is empty; give the text that edgeraft init or edgeraft keygen printed")
+		return nil, badRequest("the invitation is empty; give the text that edgeraft invite prints on a member")
 	}
 	return s.Node.Join(ctx, body)
 }

@@ -42,7 +42,7 @@ func onObject(serve handler) handler {
 			return nil, fail(http.StatusNotFound, api.CodeNotFound, "this agent has no replicated objects")
 		}
 		if lock.CheckName(req.name) != nil {
-			return nil, badRequest("the name %.80q must have 1 to %d letters, digits, or one of _ . @ -", req.name, object.MaxNameBytes)
+			return nil, badRequest("the name %.80q must have 1 to %d letters, digits, or one of _ . @ -, and not begin with . @ or -", req.name, object.MaxNameBytes)
 		}
 		return serve(s, ctx, req)
 	}

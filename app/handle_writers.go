@@ -17,7 +17,7 @@ func handoverBody(*Server) int { return api.SmallStateBytes }
 func (req *request) build() string {
 	build := req.text("build")
 	if lock.CheckName(build) != nil {
-		req.refuseValue(badRequest("build=%.80q: give 1 to %d letters, digits, or one of _ . @ -", build, lock.MaxNameBytes))
+		req.refuseValue(badRequest("build=%.80q: give 1 to %d letters, digits, or one of _ . @ -, and do not begin with . @ or -", build, lock.MaxNameBytes))
 	}
 	return build
 }

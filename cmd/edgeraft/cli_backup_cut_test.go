@@ -266,7 +266,7 @@ func TestJoinAsNewAgain(t *testing.T) {
 	if err := os.WriteFile(key, []byte(runLine(t, "", "keygen").stdout), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	again(exitNo, "has another key", "join", "--as-new", "--yes", "--file", key)
+	again(exitNo, "has another one", "join", "--as-new", "--yes", "--file", key)
 	again(exitDone, "", "join", "--replace-key", "--file", key)
 	again(exitDone, "", "join", "--as-new", "--yes", "--file", key)
 	if info, err := os.Stat(filepath.Join(home, "log.db.left")); err != nil || time.Since(info.ModTime()) > time.Hour {

@@ -73,7 +73,7 @@ func fail(stderr io.Writer, c *command, err error) int {
 	case errors.Is(err, context.Canceled):
 		text = "interrupted: " + text
 	case errors.Is(err, context.DeadlineExceeded):
-		text = "no answer in time (--timeout allows more): " + text
+		text = "no answer in time (--timeout allows more): " + text + "\nif this lasts, the cluster may lack a quorum; see: edgeraft why"
 	}
 	complain(stderr, prefix, text)
 	var usage usageError

@@ -339,7 +339,7 @@ func TestAKeyIsTriedAgain(t *testing.T) {
 func TestTimeoutAndInterrupt(t *testing.T) {
 	agent := serveFake(t, "", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	got := agent.run(t, "", "get", "k", "--timeout", "20ms")
-	if got.code != 1 || !strings.Contains(got.stderr, "no answer in time (--timeout allows more)") {
+	if got.code != 1 || !strings.Contains(got.stderr, "no answer in time (--timeout allows more)") || !strings.Contains(got.stderr, "edgeraft why") {
 		t.Errorf("timeout: %+v", got)
 	}
 	ctx, cancel := context.WithCancel(context.Background())

@@ -96,7 +96,7 @@ func initialKey(cfg config.Config) (seal.Key, error) {
 		err = storeKey(cfg, key)
 	}
 	if err != nil {
-		return seal.Key{}, fmt.Errorf("make the cluster key: %w", err)
+		return seal.Key{}, fmt.Errorf("make the invitation: %w", err)
 	}
 	return key, nil
 }

@@ -37,7 +37,7 @@ func (a *agent) errNotUp(doing string) error {
 	if a.invited() {
 		return fmt.Errorf("%s: this device is starting: %w", doing, raft.ErrNoLeader)
 	}
-	return fmt.Errorf("%s: without a cluster key %w", doing, raft.ErrNotFounded)
+	return fmt.Errorf("%s: without an invitation %w", doing, raft.ErrNotFounded)
 }
 
 // errNoMembers is the error of a check of all members on a device that knows none.

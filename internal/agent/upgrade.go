@@ -123,7 +123,7 @@ func (u upgrade) adoptKey() error {
 		return storeKey(u.cfg, key)
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
-		u.log.Warn("the cluster key of release 0.1 cannot be used", "error", err)
+		u.log.Warn("the invitation of release 0.1 cannot be used", "error", err)
 	}
 	return nil
 }

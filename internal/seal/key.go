@@ -35,7 +35,7 @@ const (
 )
 
 // ErrBadKey: a text is not a key. Returned errors wrap it and describe the mistake.
-var ErrBadKey = errors.New("not a valid cluster key")
+var ErrBadKey = errors.New("the text is malformed")
 
 // encoding is the encoding of keys and of device IDs.
 var encoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567")
@@ -59,18 +59,18 @@ func parseBareKey(text string) (Key, error) {
 	}, strings.ToLower(text))
 	body, ok := strings.CutPrefix(bare, keyPrefix)
 	if !ok {
-		return Key{}, fmt.Errorf("%w: a key starts with %s-", ErrBadKey, keyPrefix)
+		return Key{}, fmt.Errorf("%w: an invitation starts with %s-", ErrBadKey, keyPrefix)
 	}
 	position := 0
 	for _, r := range body {
 		position++
 		if (r < 'a' || r > 'z') && (r < '2' || r > '7') {
-			return Key{}, fmt.Errorf("%w: character %d after %s- (in group %d) is %q; keys have only the letters a to z and the digits 2 to 7",
+			return Key{}, fmt.Errorf("%w: character %d after %s- (in group %d) is %q; an invitation has only the letters a to z and the digits 2 to 7",
 				ErrBadKey, position, keyPrefix, (position-1)/groupLen+1, r)
 		}
 	}
 	if len(body) != textLen {
-		return Key{}, fmt.Errorf("%w: it has %d characters after %s- where a key has %d (%d groups of %d)",
+		return Key{}, fmt.Errorf("%w: it has %d characters after %s- where an invitation has %d (%d groups of %d)",
 			ErrBadKey, len(body), keyPrefix, textLen, textLen/groupLen, groupLen)
 	}
 	raw, err := encoding.DecodeString(body)

@@ -51,7 +51,7 @@ func TestParseKeySaysWhatIsWrong(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"empty":     {"", "starts with er1-"},
 		"no prefix": {countingText[4:], "starts with er1-"},
-		"short":     {countingText[:60], "characters after er1- where a key has 56"},
+		"short":     {countingText[:60], "characters after er1- where an invitation has 56"},
 		"long":      {countingText + "-aaaa", "60 characters"},
 		"digit":     {strings.Replace(countingText, "eaye", "eay1", 1), `character 8 after er1- (in group 2) is '1'`},
 		"letter":    {strings.Replace(countingText, "eaye", "eayé", 1), "character 8 after er1- (in group 2) is 'é'"},

@@ -19,13 +19,13 @@ var ErrKeyExists = errors.New("the key file exists already and holds something e
 func ReadKeyFile(path string) (Key, error) {
 	text, err := smallfile.ReadSecret(path, maxTextLen)
 	if err != nil {
-		return Key{}, fmt.Errorf("read the cluster key: %w", err)
+		return Key{}, fmt.Errorf("read the invitation: %w", err)
 	}
 	// During a key rotation, release 623af0f kept older keys on the following lines.
 	first, _, _ := strings.Cut(strings.TrimSpace(string(text)), "\n"+keyPrefix)
 	k, err := ParseKey(first)
 	if err != nil {
-		return Key{}, fmt.Errorf("read the cluster key in %s: %w", path, err)
+		return Key{}, fmt.Errorf("read the invitation in %s: %w", path, err)
 	}
 	return k, nil
 }
@@ -40,17 +40,17 @@ func WriteKeyFile(path string, k Key, force bool) error {
 	case err == nil && old.Equal(k):
 		// The process that wrote the file may have crashed before the directory was durable.
 		if err := smallfile.SyncDir(filepath.Dir(path)); err != nil {
-			return fmt.Errorf("write the cluster key: %w", err)
+			return fmt.Errorf("write the invitation: %w", err)
 		}
 		return nil
 	case errors.Is(err, fs.ErrNotExist), force:
 	case err == nil:
-		return fmt.Errorf("write the cluster key: %w: %s has another key", ErrKeyExists, path)
+		return fmt.Errorf("write the invitation: %w: %s has another one", ErrKeyExists, path)
 	default:
-		return fmt.Errorf("write the cluster key: %w: %w", ErrKeyExists, err)
+		return fmt.Errorf("write the invitation: %w: %w", ErrKeyExists, err)
 	}
 	if err := smallfile.Replace(path, []byte(k.Text()+"\n")); err != nil {
-		return fmt.Errorf("write the cluster key: %w", err)
+		return fmt.Errorf("write the invitation: %w", err)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ func ParseKey(text string) (Key, error) {
 		body, _ := keyBody(rest)
 		switch k, err := parseBareKey(keyPrefix + body); {
 		case err == nil && problem == nil && !k.Equal(key):
-			return Key{}, fmt.Errorf("%w: the text has two different keys", ErrBadKey)
+			return Key{}, fmt.Errorf("%w: the text has two different invitations", ErrBadKey)
 		case problem != nil:
 			key = k
 			problem = err
