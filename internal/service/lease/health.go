@@ -42,7 +42,7 @@ func (m *Machine) progressed(p Progressed) {
 		m.run.healthy = p.Up && !m.cfg.Checked
 		return
 	}
-	m.do(Check{On: p.Up && m.cfg.Checked})
+	m.do(Check{On: p.Up && m.cfg.Checked && m.state != Stopping})
 	if !p.Up {
 		m.status("starts here: %s", p.Detail)
 		return

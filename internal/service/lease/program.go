@@ -66,6 +66,7 @@ func (m *Machine) terminate() {
 	if m.state == Running {
 		m.enter(Stopping)
 		m.due = m.now + m.cfg.StopTimeout
+		m.do(Check{On: false}) // a program may close its port long before it has saved its data
 		m.do(Terminate{})
 	}
 }

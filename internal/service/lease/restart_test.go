@@ -163,3 +163,9 @@ func TestDelayedStopIsReportedAndHidesNoFailure(t *testing.T) {
 	s.send(StopDelayed{"db refuses"}).does(Report{api.ServiceStopping, "db refuses", 7})
 	s.send(Exited{}, Saved{}, Released{}).is(Waiting).does(Report{State: api.ServiceFailing, Detail: "app ended"})
 }
+
+func TestStopEndsTheHealthCheck(t *testing.T) {
+	s := running(t, Config{Restart: true, Checked: true}).does(Check{On: true})
+	s.send(Beat{}, Renewed{Lock: api.Lock{Successor: "cellar"}}).is(Stopping).does(Check{On: false})
+	s.send(Progressed{Up: true}).does(Check{On: false})
+}
