@@ -127,6 +127,18 @@ func TestOwnerChangesData(t *testing.T) {
 		s.On(s.Machines[:2], "rm /srv/card/junk")
 		s.awaitTroubles()
 	})
+	s.step("a full card below a unit without a stop timeout", func() {
+		for _, m := range s.Machines {
+			m.Write("/etc/systemd/system/deaf.service", "[Service]\n"+partsUnits["deaf"])
+		}
+		one.Says("mkdir /srv/card/deaf && echo 1 >/srv/card/deaf/1 && edgeraft service add deaf --data /srv/card/deaf")
+		two.Says("edgeraft service add deaf")
+		s.Holder("deaf", one, two).Says("cat /dev/zero >/srv/card/junk || true")
+		one.Soon("journalctl --unit edgeraft-service@deaf", "the service stays here")
+		one.Says("rm /srv/card/junk")
+		s.Holder("deaf", one, two)
+		s.awaitTroubles()
+	})
 	s.step("down -v and up without a pause", func() {
 		const volume = "/var/lib/docker/volumes/site_www/_data"
 		for _, m := range s.Machines {

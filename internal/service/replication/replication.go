@@ -55,7 +55,9 @@ type Config struct {
 	Started   func() time.Time
 	Creations iter.Seq2[time.Time, time.Time]
 	Reporter  *runner.Reporter
-	Log       func(format string, args ...any)
+	// MayMove returns an error if the program should stay on a full disk. It may be nil.
+	MayMove func(context.Context) error
+	Log     func(format string, args ...any)
 }
 
 // New returns the replica of the folders. The caller starts it, and ends it with Close.
@@ -73,12 +75,19 @@ func New(c Config) *replica.Replica {
 		Stopping:  func() bool { return c.Reporter.State() == api.ServiceStopping },
 		Outdated:  c.Outdated,
 		Suspended: c.Suspended, Halted: c.Halted, Emptied: c.emptied, Started: c.started, MakeFolders: c.MakeFolders,
-		Move: func(ctx context.Context, device string) error {
-			_, err := c.Agent.MoveLock(ctx, c.Name, device)
-			return err
-		},
+		Move:   c.move,
 		Former: filesync.Former{Cluster: c.Agent, Lock: c.Name, Dirs: c.Spec.Data, Staying: c.Spec.Files, Device: c.Device, Log: c.Log},
 	})
+}
+
+func (c Config) move(ctx context.Context, device string) error {
+	if c.MayMove != nil {
+		if err := c.MayMove(ctx); err != nil {
+			return err
+		}
+	}
+	_, err := c.Agent.MoveLock(ctx, c.Name, device)
+	return err
 }
 
 func bootID() string {

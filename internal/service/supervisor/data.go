@@ -14,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/replication"
+	"github.com/edgeraft/edgeraft/internal/service/systemd"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -38,7 +39,7 @@ func (s *supervisor) startData() (stop func()) {
 		Store:   store.Config{Layout: layout, Dir: service.DataStateDir(s.name)},
 		Program: s.workload, Reporter: s.reporter, Log: logf, Outdated: s.checkFolders,
 		Suspended: s.suspended, Halted: s.stoppedToMove, Vacancies: vacancies, Started: s.started, Creations: s.creations,
-		MakeFolders: format.Command("sudo edgeraft service add %s", s.name),
+		MakeFolders: format.Command("sudo edgeraft service add %s", s.name), MayMove: s.mayLeaveFullDisk,
 	})
 	data.Start()
 	s.data = data
@@ -112,4 +113,22 @@ func (r *run) setCapturing(capturing bool) {
 		logf("the service is killed, because it cannot be continued: %v", err)
 		r.slice.Kill()
 	}
+}
+
+// mayLeaveFullDisk refuses the move if a unit has no stop timeout. Such a program may refuse to stop until it has
+// saved, as Redis does, and the parts that have stopped would then stay down even after the disk is cleaned.
+func (w *workload) mayLeaveFullDisk(ctx context.Context) error {
+	for _, unit := range w.units {
+		is, err := systemd.Show(ctx, unit.Name, "TimeoutStopUSec")
+		if err != nil {
+			return fmt.Errorf("read the stop timeout of %s: %w", unit.Name, err)
+		}
+		if is["TimeoutStopUSec"] == "infinity" {
+			w.toldStay.Do(func() {
+				logf("the disk is full, but the service stays here, because %s has no stop timeout", unit.Name)
+			})
+			return errors.New("a unit may refuse to stop")
+		}
+	}
+	return nil
 }

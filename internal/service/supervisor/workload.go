@@ -30,7 +30,8 @@ type workload struct {
 	units     []*systemd.Unit
 	project   *project // nil without a Compose file
 
-	quotes quotes
+	quotes   quotes
+	toldStay sync.Once // that the service stays on a full disk
 
 	changed wakeup.Signal // a resource may have changed
 	// canMove reports whether a standby would take the service over.
