@@ -246,8 +246,9 @@ func (s *Site) stopCommands() {
 
 func (s *Site) refusedStop() {
 	m := s.Machines[0]
-	m.Says("edgeraft service add deaf && systemd-run edgeraft service stop deaf")
-	m.Soon("edgeraft status || true", "`sudo systemctl kill deaf.service`")
+	m.Says("edgeraft service add deaf && systemd-run --unit stopper edgeraft service stop deaf")
+	m.Soon("journalctl --unit stopper", "`sudo systemctl kill deaf.service`")
+	m.Says("edgeraft status || true", "deaf.service has not stopped")
 	m.Says("systemctl kill deaf.service")
 	m.Soon("edgeraft status || true", "deaf is stopped")
 }

@@ -11,6 +11,9 @@ import (
 
 const maxWaitBytes = 64 << 10
 
+// NotStopped is in the detail of a service of which a unit is slow to stop.
+const NotStopped = " has not stopped yet; "
+
 // WaitsFor is in the detail of a service of which a part waits for a person. The command for that person follows.
 const WaitsFor = "waits for `"
 

@@ -75,7 +75,11 @@ func (c Cluster) Await(ctx context.Context, name string, reached func(api.Servic
 		status, err := c.Agent.Status(ctx)
 		if err == nil {
 			var done bool
+			told := s.Detail
 			s, _ = service.Find(status.Services, name)
+			if s.Detail != told && strings.Contains(s.Detail, service.NotStopped) {
+				c.Say("%s", s.Detail)
+			}
 			if done, err = reached(s); done {
 				return s, nil
 			}

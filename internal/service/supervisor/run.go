@@ -198,7 +198,8 @@ func (r *run) stopResource(ctx context.Context, resource service.Resource) error
 		return err
 	case <-time.After(slowStop):
 	}
-	detail := format.Command("%[1]s has not stopped yet; see `systemctl status %[1]s`. If it refuses, remove the cause and ask again: `sudo systemctl kill %[1]s`", unit.Name)
+	detail := format.Command("%[1]s"+service.NotStopped+"see `systemctl status %[1]s` on the holder. If it refuses, remove the cause, "+
+		"and ask again there: `sudo systemctl kill %[1]s`", unit.Name)
 	logf("%s", detail)
 	r.progress <- runner.Progress{StopDelayed: true, Detail: detail}
 	defer func() { r.progress <- runner.Progress{StopDelayed: true} }()
