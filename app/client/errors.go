@@ -74,10 +74,10 @@ func (e *dialError) Error() string {
 	switch {
 	case errors.Is(e.err, fs.ErrNotExist):
 		why = "there is no such socket"
-		next = "start the agent (systemctl start edgeraft, or edgeraft run), or name its socket with --socket"
+		next = "start the agent (systemctl start edgeraft, or edgeraft run), or name its socket with --socket; edgeraft why finds the cause"
 	case errors.Is(e.err, syscall.ECONNREFUSED):
 		why = "nobody listens there; the agent stopped or crashed"
-		next = "start the agent (systemctl start edgeraft, or edgeraft run), or name its socket with --socket"
+		next = "start the agent (systemctl start edgeraft, or edgeraft run), or name its socket with --socket; edgeraft why finds the cause"
 	case errors.Is(e.err, fs.ErrPermission):
 		why = "permission denied"
 		next = "join the group edgeraft (sudo usermod -aG edgeraft $USER, then log in again), or use sudo"

@@ -54,10 +54,13 @@ func NewProgram(cfg config.Config, app App, key string, alone bool, log io.Write
 	if p.app.first, err = appstate.First(app); err != nil {
 		return nil, err
 	}
-	if key != "" {
-		p.key, err = seal.ParseKey(key)
+	if key == "" {
+		return p, nil
 	}
-	return p, err
+	if p.key, err = seal.ParseKey(key); err != nil {
+		return nil, fmt.Errorf("read the key: %w", err)
+	}
+	return p, nil
 }
 
 // Run runs the agent until ctx ends. It can be called once.

@@ -45,7 +45,7 @@ func (a *agent) checkQuorumWithout(ctx context.Context, st server.Status) error 
 	if left >= st.Config.Quorum() {
 		return nil
 	}
-	next := "first type: " + format.Command("edgeraft members remove %s", string(st.ID))
+	next := format.Command("first type `sudo edgeraft members remove %s`", string(st.ID))
 	if len(silent) > 0 {
 		next = "first start or remove " + strings.Join(silent, ", ")
 	}

@@ -114,7 +114,8 @@ var offline = []entry{
 		return f.when(f.Offline.Service == "starting", "The agent starts.", "It reads its database.", "edgeraft status   (in a moment)")
 	}},
 	{"agent_failed", api.LevelDown, ofDevice, func(f *Facts) []found {
-		return f.when(f.Offline.Service == "failed" || f.Offline.Service == "activating", "The agent does not stay up.", f.lastError(), "journalctl -u edgeraft -n 50")
+		return f.when(f.Offline.Service == "failed" || f.Offline.Service == "activating", "The agent does not stay up.", f.lastError(),
+			"sudo systemctl restart edgeraft   (once the cause is removed; journalctl -u edgeraft -n 50 shows more)")
 	}},
 	{"agent_not_running", api.LevelDown, ofDevice, notRunning},
 }

@@ -81,7 +81,7 @@ const (
 )
 
 func notAdmitted(f *Facts) []found {
-	next := "edgeraft members add " + f.Status.Node.ID + "   (on a member)"
+	next := f.admitSelf()
 	switch f.Device.Refused {
 	case RefusedProgram, RefusedPackaged, RefusedOlderProgram:
 		next = "edgeraft status   (here, once this device runs the same program as the members)"
@@ -90,7 +90,11 @@ func notAdmitted(f *Facts) []found {
 }
 
 func removed(f *Facts) []found {
-	return f.when(f.Status.Node.State == "removed", f.self()+" was removed from its cluster.", "Its state stays as it was then.", "edgeraft members add "+f.Status.Node.ID+"   (on a member)")
+	return f.when(f.Status.Node.State == "removed", f.self()+" was removed from its cluster.", "Its state stays as it was then.", f.admitSelf())
+}
+
+func (f *Facts) admitSelf() string {
+	return format.Command("sudo edgeraft members add %s --name %s   (on a member)", f.Status.Node.ID, f.Status.Node.Name)
 }
 
 // founding explains why a blank device still waits to found a cluster with others.
