@@ -66,10 +66,7 @@ func TestAddressesChange(t *testing.T) {
 	}
 	net.NoIPv6() // the link-local IPv6 addresses would not change
 	hosts(77)
-	c := &cluster{t: t, net: net}
-	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1, "EDGERAFT_PEERS=pi1.lan:7521"))
-	}
+	c := newCluster(t, net, "EDGERAFT_PEERS=pi1.lan:7521")
 	c.form()
 	c.load = startLoad(t, c.agents)
 	c.found("at first")
@@ -117,9 +114,7 @@ func TestAddressesChange(t *testing.T) {
 // stored addresses. A link-local address is valid only with its zone.
 func TestLinkLocalOnly(t *testing.T) {
 	t.Parallel()
-	if emulated() {
-		t.Skip("NOT TESTED: multicast does not work under user-mode emulation")
-	}
+	needMulticast(t)
 	net := lab.New(t, 3)
 	c := &cluster{t: t, net: net}
 	for i := range 3 {
@@ -153,15 +148,10 @@ func TestLinkLocalOnly(t *testing.T) {
 // Devices on two networks use the second network when the first fails.
 func TestTwoInterfaces(t *testing.T) {
 	t.Parallel()
-	if emulated() {
-		t.Skip("NOT TESTED: multicast does not work under user-mode emulation")
-	}
+	needMulticast(t)
 	net := lab.New(t, 3)
 	net.Second()
-	c := &cluster{t: t, net: net}
-	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1))
-	}
+	c := newCluster(t, net)
 	c.form()
 	c.load = startLoad(t, c.agents)
 	c.found("two networks")
@@ -180,9 +170,7 @@ func TestTwoInterfaces(t *testing.T) {
 // Devices that first hear each other at link-local addresses change to routable addresses later.
 func TestLinkLocalAddressesAreLeft(t *testing.T) {
 	t.Parallel()
-	if emulated() {
-		t.Skip("NOT TESTED: multicast does not work under user-mode emulation")
-	}
+	needMulticast(t)
 	net := lab.New(t, 3)
 	c := &cluster{t: t, net: net}
 	for i := range 3 {

@@ -15,10 +15,7 @@ import (
 func TestADeviceThatStartsAloneHasItsLastState(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net}
-	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1))
-	}
+	c := newCluster(t, net)
 	c.form()
 	leader := c.awaitLeader(c.agents)
 	b := c.others(leader)[0]

@@ -42,16 +42,11 @@ assert socket.inet_aton(sys.argv[1]) in s.recv(9000)
 // Devices on hosts with avahi find each other, although avahi also answers mDNS there.
 func TestBesideAvahi(t *testing.T) {
 	t.Parallel()
-	if emulated() {
-		t.Skip("NOT TESTED: multicast does not work under user-mode emulation")
-	}
+	needMulticast(t)
 	lab.NeedCommand(t, "avahi-daemon", "avahi-daemon")
 	lab.NeedCommand(t, "dbus-daemon", "dbus")
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net}
-	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1))
-	}
+	c := newCluster(t, net)
 	for i := 1; i <= 2; i++ { // two of the three hosts run avahi
 		// A private process namespace, so that D-Bus ends with the daemon.
 		daemon := net.Start(i, lab.Command{Name: "avahi",

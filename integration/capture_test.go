@@ -20,9 +20,7 @@ import (
 // changes. The frames contain no secret. mDNS contains only the cluster's name, IDs and addresses.
 func TestCaptureShowsNothing(t *testing.T) {
 	t.Parallel()
-	if emulated() {
-		t.Skip("NOT TESTED: multicast does not work under user-mode emulation")
-	}
+	needMulticast(t)
 	const clusterName = "glasshouse-nine"
 	net := lab.New(t, 3)
 	file := filepath.Join(t.TempDir(), "frames")

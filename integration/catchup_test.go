@@ -16,10 +16,7 @@ func TestCatchUpOverASlowLink(t *testing.T) {
 	t.Parallel()
 	lab.NeedCommand(t, "tc", "iproute2")
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net}
-	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1))
-	}
+	c := newCluster(t, net)
 	c.form()
 	leader := c.awaitLeader(c.agents)
 	late := c.others(leader)[0]

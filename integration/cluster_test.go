@@ -20,6 +20,15 @@ type cluster struct {
 	checks int
 }
 
+// newCluster returns three devices with the same settings, whose agents do not run yet.
+func newCluster(t *testing.T, net *lab.Network, settings ...string) *cluster {
+	c := &cluster{t: t, net: net}
+	for i := range 3 {
+		c.agents = append(c.agents, newAgent(t, net, i+1, settings...))
+	}
+	return c
+}
+
 // others returns all devices except one.
 func (c *cluster) others(not *agent) []*agent {
 	return slices.DeleteFunc(slices.Clone(c.agents), func(a *agent) bool { return a == not })
@@ -112,10 +121,7 @@ func TestThreeDevices(t *testing.T) {
 		t.Skip("NOT TESTED: multicast does not work under user-mode emulation; TestThreeDevicesConfigured is for that")
 	}
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net}
-	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1))
-	}
+	c := newCluster(t, net)
 	detectRaces(c.agents...)
 	c.survive()
 }

@@ -15,9 +15,7 @@ import (
 // After its removal it joins again with the same command.
 func TestFirstContact(t *testing.T) {
 	t.Parallel()
-	if emulated() {
-		t.Skip("NOT TESTED: multicast does not work under user-mode emulation")
-	}
+	needMulticast(t)
 	net := lab.New(t, 2)
 	one, two := newAgent(t, net, 1), newAgent(t, net, 2)
 	one.start()

@@ -109,15 +109,10 @@ func nft(t testing.TB, net *lab.Network, i int, lines ...string) {
 // Doctor has no complaint about a healthy cluster. It names each network fault on the right device.
 func TestDoctorOfCluster(t *testing.T) {
 	t.Parallel()
-	if emulated() {
-		t.Skip("NOT TESTED: multicast does not work under user-mode emulation")
-	}
+	needMulticast(t)
 	net := lab.New(t, 3)
 	net.NoIPv6() // the expected texts have IPv4 addresses
-	c := &cluster{t: t, net: net}
-	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1))
-	}
+	c := newCluster(t, net)
 	c.form()
 
 	var all []report
@@ -170,9 +165,7 @@ func TestDoctorOfCluster(t *testing.T) {
 // Doctor checks each interface separately, because a firewall may block only one of them.
 func TestDoctorOfInterfaces(t *testing.T) {
 	t.Parallel()
-	if emulated() {
-		t.Skip("NOT TESTED: multicast does not work under user-mode emulation")
-	}
+	needMulticast(t)
 	net := lab.New(t, 1)
 	net.Second()
 	a := newAgent(t, net, 1)

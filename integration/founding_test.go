@@ -51,9 +51,7 @@ func newStory(seed uint64) *story {
 //	go test ./integration -run 'Founding$' -v -timeout 0 -foundings 60 -undisturbed
 func TestFounding(t *testing.T) {
 	t.Parallel()
-	if emulated() {
-		t.Skip("NOT TESTED: multicast does not work under user-mode emulation")
-	}
+	needMulticast(t)
 	net := lab.New(t, 9)
 	took := map[int][]time.Duration{}
 	for i := range *foundings {

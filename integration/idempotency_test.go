@@ -18,10 +18,7 @@ import (
 func TestIdempotencyKeys(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net}
-	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1))
-	}
+	c := newCluster(t, net)
 	c.form()
 	key := mustKey(t, c.agents[0])
 	first := c.keyedPut(c.agents[0], key, "paid", "5")

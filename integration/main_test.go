@@ -74,6 +74,12 @@ func testAll(m *testing.M) int {
 
 func emulated() bool { return os.Getenv(envRunner) != "" }
 
+func needMulticast(t testing.TB) {
+	if emulated() {
+		t.Skip("NOT TESTED: multicast does not work under user-mode emulation")
+	}
+}
+
 // buildProgram builds the program under test.
 func buildProgram(binary, ldflags string) error {
 	build := exec.Command("go", "build", "-trimpath", "-ldflags", ldflags, "-o", binary, "github.com/edgeraft/edgeraft/cmd/edgeraft")

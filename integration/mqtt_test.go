@@ -201,19 +201,7 @@ func awaitPath(t *testing.T, a *agent, want string) {
 // devices return to UDP later.
 func TestUDPIsCut(t *testing.T) {
 	t.Parallel()
-	if emulated() {
-		t.Skip("NOT TESTED: multicast does not work under user-mode emulation")
-	}
-	net := lab.New(t, 4)
-	b := newBroker(t, net, 4, false)
-	b.start()
-	c := &cluster{t: t, net: net}
-	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1, b.settings("udp,mqtt")...))
-	}
-	c.form()
-	c.load = startLoad(t, c.agents)
-	c.awaitProgress(c.agents)
+	c := busyClusterWithBothPaths(t)
 	leader := c.awaitLeader(c.agents)
 	awaitPath(t, leader, "udp")
 	before, err := leader.status()
@@ -224,7 +212,7 @@ func TestUDPIsCut(t *testing.T) {
 	paths := pathChanges{used: map[[2]string]string{}}
 	paths.sample(c.agents)
 	cut := time.Now()
-	net.ClientIsolation(true, 1, 2, 3)
+	c.net.ClientIsolation(true, 1, 2, 3)
 	c.awaitProgress(c.agents)
 	awaitPath(t, leader, "mqtt")
 	// TestPathsUnderLoss has only an upper bound, so it relies on this proof that the count works.
@@ -238,7 +226,7 @@ func TestUDPIsCut(t *testing.T) {
 			t.Logf("the longest time without an acknowledgement on %s: %v", a.name(), gap.Round(time.Millisecond))
 		}
 	}
-	net.ClientIsolation(false, 1, 2, 3)
+	c.net.ClientIsolation(false, 1, 2, 3)
 	awaitPath(t, leader, "udp")
 	c.awaitProgress(c.agents)
 	c.load.end()
@@ -299,19 +287,7 @@ func (p *pathChanges) sample(agents []*agent) {
 // With constant loss on UDP, devices change to the broker and back, but not too often. The leader
 // stays.
 func TestPathsUnderLoss(t *testing.T) {
-	if emulated() {
-		t.Skip("NOT TESTED: multicast does not work under user-mode emulation")
-	}
-	net := lab.New(t, 4)
-	b := newBroker(t, net, 4, false)
-	b.start()
-	c := &cluster{t: t, net: net}
-	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1, b.settings("udp,mqtt")...))
-	}
-	c.form()
-	c.load = startLoad(t, c.agents)
-	c.awaitProgress(c.agents)
+	c := busyClusterWithBothPaths(t)
 	leader := c.awaitLeader(c.agents)
 	before, err := leader.status()
 	if err != nil {
@@ -319,7 +295,7 @@ func TestPathsUnderLoss(t *testing.T) {
 	}
 	paths := pathChanges{used: map[[2]string]string{}}
 	paths.sample(c.agents)
-	net.LoseUDP(30)
+	c.net.LoseUDP(30)
 	const lasts = 20 * time.Second
 	began := time.Now()
 	for time.Since(began) < lasts {
@@ -341,7 +317,7 @@ func TestPathsUnderLoss(t *testing.T) {
 			t.Errorf("%s had nothing acknowledged for %v", a.name(), gap)
 		}
 	}
-	net.Loss(0)
+	c.net.Loss(0)
 	c.load.end()
 	c.check("after loss on UDP")
 	after, err := c.awaitLeader(c.agents).status()
@@ -351,4 +327,19 @@ func TestPathsUnderLoss(t *testing.T) {
 	if !sameLeadership(before, after) {
 		t.Errorf("the leader changed: %+v, was %+v", after.Node, before.Node)
 	}
+}
+
+func busyClusterWithBothPaths(t *testing.T) *cluster {
+	needMulticast(t)
+	net := lab.New(t, 4)
+	b := newBroker(t, net, 4, false)
+	b.start()
+	c := &cluster{t: t, net: net}
+	for i := range 3 {
+		c.agents = append(c.agents, newAgent(t, net, i+1, b.settings("udp,mqtt")...))
+	}
+	c.form()
+	c.load = startLoad(t, c.agents)
+	c.awaitProgress(c.agents)
+	return c
 }

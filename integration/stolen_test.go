@@ -18,10 +18,7 @@ import (
 func TestStolenDevice(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 4)
-	c := &cluster{t: t, net: net}
-	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1))
-	}
+	c := newCluster(t, net)
 	detectRaces(c.agents...)
 	c.form()
 	one, two, thief := c.agents[0], c.agents[1], c.agents[2]
@@ -97,10 +94,7 @@ func TestStolenDevice(t *testing.T) {
 func TestStolenDeviceWithoutMajority(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net}
-	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1))
-	}
+	c := newCluster(t, net)
 	c.form()
 	one, two := c.agents[0], c.agents[1]
 	here := []*agent{one, two}

@@ -121,9 +121,7 @@ func TestCopiedDataDirectory(t *testing.T) {
 // meet. Both report the problem and a next step that works.
 func TestTwoClustersOfOneName(t *testing.T) {
 	t.Parallel()
-	if emulated() {
-		t.Skip("NOT TESTED: multicast does not work under user-mode emulation")
-	}
+	needMulticast(t)
 	net := lab.New(t, 3)
 	agents := withKey(t, net, 3)
 	ids := map[string]bool{}

@@ -186,10 +186,7 @@ func (n *tally) startReaders(t *testing.T, a *agent) (wait func()) {
 func streamCluster(t *testing.T) (*cluster, *tally, *agent) {
 	t.Helper()
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net}
-	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521"))
-	}
+	c := newCluster(t, net, "EDGERAFT_DISCOVERY=off", "EDGERAFT_PEERS=10.77.0.1:7521,10.77.0.2:7521,10.77.0.3:7521")
 	c.form()
 	leader := c.awaitLeader(c.agents)
 	n := startTally(t, leader)

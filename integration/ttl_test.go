@@ -19,10 +19,7 @@ import (
 func TestTTLs(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net}
-	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1))
-	}
+	c := newCluster(t, net)
 	c.form()
 	leader := c.awaitLeader(c.agents)
 	c.others(leader)[0].must("put", "stays", "yes")
@@ -134,10 +131,7 @@ func (a *agent) awaitExpiry(key string, from uint64) (uint64, error) {
 func TestKeysOutliveAnOutage(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net}
-	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1))
-	}
+	c := newCluster(t, net)
 	c.form()
 	a := c.awaitLeader(c.agents)
 	const ttl = 10 * time.Second

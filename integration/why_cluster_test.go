@@ -48,10 +48,7 @@ func networkFaults(t *testing.T) []whyFault {
 // oneWayOut drops all packets from a member that still receives packets.
 func oneWayOut(t *testing.T) []whyFault {
 	net := lab.New(t, 3)
-	c := &cluster{t: t, net: net}
-	for i := range 3 {
-		c.agents = append(c.agents, newAgent(t, net, i+1))
-	}
+	c := newCluster(t, net)
 	formOf(t, c.agents...)
 	leader := c.awaitLeader(c.agents)
 	mute := c.others(leader)[0]
