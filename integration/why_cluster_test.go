@@ -104,7 +104,7 @@ func admission(t *testing.T) []whyFault {
 				t.Fatal(err)
 			}
 			two.start()
-		}, two, "not_admitted", []string{"The cluster has not admitted device-2."}, "edgeraft members add ", typed(one, ""), nil},
+		}, two, "not_admitted", []string{"The cluster has not admitted device-2."}, "sudo edgeraft members add ", typed(one, ""), nil},
 		{"it was removed", func() {
 			awaitVoters(t, one, two)
 			st, err := two.status()
@@ -113,7 +113,7 @@ func admission(t *testing.T) []whyFault {
 			}
 			id = st.Node.ID
 			one.must("members", "remove", id)
-		}, two, "removed", []string{"was removed from its cluster"}, "edgeraft members add ", typed(one, ""), nil},
+		}, two, "removed", []string{"was removed from its cluster"}, "sudo edgeraft members add ", typed(one, ""), nil},
 	}
 }
 
