@@ -59,6 +59,10 @@ services:
     <<: *part
     deploy: {restart_policy: {condition: any}}
     command: [sh, -c, "trap 'exit 0' TERM; sleep 100011 & wait"]
+  saver:
+    <<: *part
+    stop_signal: SIGINT
+    command: [sh, -c, "trap 'until [ -e /parts/saved ]; do sleep 0.1; done; exit 0' INT; sleep 100015 & wait"]
 `
 
 // TestParts disturbs single units and containers, which must not disturb the rest of their service.
@@ -172,6 +176,10 @@ func (s *Site) containersAlone() {
 		m.Says("docker start parts-app-1")
 		s.Holder("parts", m)
 	})
+	m.Says("systemd-run docker stop -t 600 parts-saver-1")
+	m.Soon("edgeraft service status parts", "the container saver is stopping") // so no health check runs
+	m.Says("touch /srv/parts/saved")
+	m.Soon("edgeraft service status parts", "the container saver was stopped")
 	m.Says("edgeraft service remove parts")
 }
 

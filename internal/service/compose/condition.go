@@ -1,12 +1,16 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
@@ -35,6 +39,12 @@ type observation struct {
 }
 
 func (s observation) exited() bool { return s.details.State.Status == "exited" }
+
+// stopping reports whether a container has got its stop signal. dockerd calls it running until it has ended.
+func (s observation) stopping() bool {
+	name := strings.TrimPrefix(strings.ToUpper(cmp.Or(s.details.Config.StopSignal, "TERM")), "SIG")
+	return s.history.signal == name || s.history.signal == strconv.Itoa(int(unix.SignalNum("SIG"+name)))
+}
 
 func (s observation) policy() service.RestartPolicy { return policyOf(s.settings) }
 
@@ -165,6 +175,8 @@ func (p *Project) phase(s observation) (service.Phase, string) {
 		return service.Changing, "is " + state.Status
 	case state.Status != "running":
 		return service.Failed, "is " + state.Status
+	case s.stopping(): // it may fail its checks while it saves
+		return service.Changing, "is stopping"
 	case state.Health.Status == "unhealthy":
 		return service.Unhealthy, "is unhealthy"
 	case state.Health.Status == "starting":

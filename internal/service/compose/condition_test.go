@@ -44,6 +44,9 @@ func TestPhaseOfAContainer(t *testing.T) {
 		"healthy":                      {details: `"State":{"Health":{"Status":"healthy"}}`, want: service.Up},
 		"not checked yet":              {details: `"State":{"Health":{"Status":"starting"}}`, want: service.Changing},
 		"unhealthy":                    {details: `"State":{"Health":{"Status":"unhealthy"}}`, want: service.Unhealthy},
+		"unhealthy while it saves":     {details: `"State":{"Health":{"Status":"unhealthy"}}`, events: []string{"kill"}, want: service.Changing},
+		"a signal that is no stop":     {details: `"Config":{"StopSignal":"SIGINT"}`, events: []string{"kill"}, want: service.Up},
+		"a stop signal as a number":    {details: `"Config":{"StopSignal":"15"}`, events: []string{"kill"}, want: service.Changing},
 		"paused":                       {details: `"State":{"Status":"paused"}`, want: service.Changing},
 		"made, and not started":        {details: `"State":{"Status":"created"}`, want: service.Removed},
 		"dead":                         {details: `"State":{"Status":"dead"}`, want: service.Removed},
@@ -67,7 +70,7 @@ func TestPhaseOfAContainer(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, action := range c.events {
-			p.events.note("id", action)
+			p.events.note("id", action, "15")
 		}
 		web.history = p.events.of("id")
 		if got := p.judge([]observation{web, db}); len(got) != 2 || got[0].Phase != c.want || got[1].Phase != service.Up {

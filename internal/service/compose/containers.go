@@ -117,6 +117,7 @@ type details struct {
 type runConfig struct {
 	Image                string // as the container was asked for
 	User                 string
+	StopSignal           string // a name or a number; "" is SIGTERM
 	Env, Cmd, Entrypoint []string
 	Labels               map[string]string
 }

@@ -20,7 +20,7 @@ type event struct {
 	Action string
 	Actor  struct {
 		ID         string
-		Attributes map[string]string // the labels of the container, and "image"
+		Attributes map[string]string // the labels of the container, "image", and the "signal" of a kill
 	}
 	TimeNano int64
 }
@@ -37,6 +37,8 @@ type eventHistory struct {
 	leftOut   bool // of a start by a person
 	postponed bool // its start, for a stop by a person
 	daemon    bool // it has ended before, and was no job then
+
+	signal string // the number of the last such signal
 
 	launches int  // its creation and its starts, while Watch has listened
 	reported bool // by NewImages, since the last of them
@@ -62,7 +64,7 @@ type events struct {
 // actionRestarted is edgeraft's own event, beside those of dockerd.
 const actionRestarted = "restarted by edgeraft"
 
-func (e *events) note(id, action string) {
+func (e *events) note(id, action, signal string) {
 	e.change(id, func(p *eventHistory) {
 		switch action {
 		case "create":
@@ -70,6 +72,7 @@ func (e *events) note(id, action string) {
 			p.reported = false // it may have been listed before its event
 		case "kill":
 			p.signalled = true
+			p.signal = signal
 		case "stop":
 			p.stopped = true
 		case "start":
@@ -151,7 +154,7 @@ func (p *Project) Watch(ctx context.Context, changed func()) {
 		if stream, err := open(ctx, "/events?"+p.wideFilter("create", "start", "kill", "die", "stop", "destroy", "pause", "unpause", "health_status")); err == nil {
 			changed() // events may have been missed
 			for e := range readEvents(stream) {
-				p.events.note(e.Actor.ID, e.Action)
+				p.events.note(e.Actor.ID, e.Action, e.Actor.Attributes["signal"])
 				if c := e.container(); e.Action == "start" && c.oneOff() && p.describes(c) {
 					p.events.noteOneOff(c)
 				} else if e.Action == "start" && !c.oneOff() {

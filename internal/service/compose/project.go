@@ -144,7 +144,7 @@ func (p *Project) restartWithGuests(ctx context.Context, c container, all []obse
 
 // restart starts one container again, whether it runs or not.
 func (p *Project) restart(ctx context.Context, c container) error {
-	defer p.events.note(c.ID, actionRestarted)
+	defer p.events.note(c.ID, actionRestarted, "")
 	return p.launch(ctx, "restart", c)
 }
 
