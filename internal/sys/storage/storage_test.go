@@ -23,9 +23,7 @@ func staged(t *testing.T, script string) Verdict {
 			t.Fatalf("%s: %v: %s", script, err, out)
 		}
 	}
-	t.Cleanup(func() {
-		run(`for d in m m low up; do umount -l $d 2>/dev/null || :; done; losetup -nO NAME -j image | xargs -r losetup -d`)
-	})
+	t.Cleanup(func() { run(`for d in m m low up; do umount -l $d 2>/dev/null || :; done`) }) // loop devices end with their mounts
 	run(`mkdir m low up
 		overlay() { mkdir up/data up/work; mount -t overlay -o "lowerdir=$PWD/low,upperdir=$PWD/up/data,workdir=$PWD/up/work" overlay m; }
 		disk() { truncate -s 16M "$1"; mkfs.ext4 -q "$1"; mount -o loop "$1" "$2"; }
@@ -90,7 +88,7 @@ func TestExFATIsRefused(t *testing.T) {
 	if _, err := exec.LookPath("mount.exfat-fuse"); err != nil {
 		testenv.Skip(t, "install exfat-fuse and exfatprogs")
 	}
-	v := staged(t, `truncate -s 16M image; mkfs.exfat image; mount.exfat-fuse "$(losetup -f --show image)" m`)
+	v := staged(t, `truncate -s 16M image; mkfs.exfat image; loop=$(losetup -f --show image); mount.exfat-fuse $loop m; losetup -d $loop`)
 	err := v.CheckData()
 	if !slices.Equal(v.Loses, []string{Names, Identity, Modes}) || !v.Renumbers || v.Lifetime != Lasting || err == nil || !strings.Contains(err.Error(), "exFAT") {
 		t.Errorf("%+v: %v", v, err)
