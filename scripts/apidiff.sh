@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 source scripts/lib.sh
 
-for release in 623af0f 9c539d0 c403432 96b4109; do
+for release in 623af0f 9c539d0 c403432 96b4109 d15b1d6; do
 	have_release "$release" || exit 0
 done
 module=$(go list -m)
@@ -50,6 +50,7 @@ compare() {
 
 failed=0
 run_apidiff -w "$work/current.api" "$module"
+compare d15b1d6 /dev/null
 compare 96b4109 /dev/null
 compare c403432 /dev/null
 compare 9c539d0 /dev/null

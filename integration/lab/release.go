@@ -16,6 +16,7 @@ const (
 	PreviousRelease = "9c539d0" // 0.2, the last one without supervisors and --data
 	ThirdRelease    = "c403432" // 0.3
 	FourthRelease   = "96b4109" // 0.4
+	FifthRelease    = "d15b1d6" // 0.5
 )
 
 // NextVersion returns the version of the files that scripts/test.sh releases. The test runs two folders below the root.
