@@ -1,9 +1,10 @@
 #!/bin/sh
 # Stores data folders and a backup that the real program of a release wrote, in
 # internal/agent/testdata/REVISION, and the files of services and of --data that its code wrote, beside
-# their packages. Run it as root, once for each new release. Needs Go, git, curl and Python.
+# their packages. Run it as root, once for each new release. Needs Go, git, curl, Python, and the
+# tools of scripts/test-deps.sh for devices with systemd and Docker.
 #
-#   scripts/make-fixtures.sh 96b4109
+#   scripts/make-fixtures.sh d15b1d6
 set -eu
 cd "$(dirname "$0")/.."
 revision=${1:?give the revision of a release}
@@ -66,9 +67,15 @@ write() { # prefix
 	on single propose "$1 command"
 	if has_services; then write_services "$1"; fi
 	if has_objects; then write_object "$1"; fi
+	if has_queues; then write_queue "$1"; fi
+	if has_seals; then write_seals "$1"; fi
 }
 has_services() { [ -d "$revision/internal/service/supervisor" ]; }
 has_objects() { [ -d "$revision/app/object" ]; }
+has_queues() { [ -d "$revision/app/queue" ]; }
+has_seals() { [ -e "$revision/python/edgeraft/_witness.py" ]; }
+has_grants() { [ -d "$revision/internal/grants" ]; }
+has_stopped_parts() { [ -e "$revision/internal/service/supervisor/stopped.go" ]; }
 call() { # method path [body]
 	curl -fsS --unix-socket single.sock -X "$1" "http://localhost/v1/$2" ${3:+-d "$3"}
 }
@@ -90,6 +97,32 @@ write_object() { # name
 	call POST "objects/$1/append?version=1" 'add 5'
 	call PUT "objects/$1/checkpoint?lineage=$lineage&number=2" five
 	call POST "objects/$1/append?version=1" 'add 3'
+}
+# A queue with a failed job and two waiting ones.
+write_queue() { # name
+	token=$(call POST "locks/$1-worker/acquire?ttl=15m" | field token)
+	id=$(call POST "queues/$1/put?attempts=1" 'bed 1' | field id)
+	receipt=$(call POST "queues/$1/take?lock=$1-worker&token=$token" | python3 -c 'import json, sys; print(json.load(sys.stdin)["job"]["receipt"])')
+	call POST "queues/$1/fail?id=$id&receipt=$receipt" 'no water'
+	call POST "queues/$1/put?attempts=1" 'bed 2'
+	call POST "queues/$1/put" 'bed 3'
+}
+# An object of the release's Python module, with a last command whose outcome only a seal records.
+write_seals() { # prefix
+	AMOUNTS='10 20 30' LIMIT=25 EDGERAFT_SOCKET=$work/single.sock PYTHONPATH=$revision/python \
+		python3 "$repository/internal/agent/testdata/ledger.py" "$1-ledger" | grep -Fx '[10, 20, 25]'
+}
+# A grant with every right, and one with a single right.
+write_grants() { # folder
+	on single access add pump --group root --read house/ --read garden/ --write house/pump --lock pump --object bank \
+		--queue water --enqueue lamps --propose
+	on single access add display --read house/
+	mkdir -p "$1"
+	cp access/*.toml "$1"
+}
+# A Compose project with a stopped part, on devices that have the release's package.
+write_project() { # folder
+	RELEASE=$revision FIXTURES=$1 CGO_ENABLED=0 go -C "$repository" test -trimpath -count=1 -timeout 30m -v ./integration/systemd/testdata >&2
 }
 keep() { # device
 	"$program" lock --socket "$work/$1.sock" --restart --data "$work/copies/$1/files" --data-state "$work/copies/$1/private" notes -- sleep 1000 &
@@ -145,11 +178,17 @@ on single init
 write snapshot
 for _ in 1 2 3 4 5 6; do head -c 60000 /dev/zero | on single put filler -; done
 on single delete filler
+if has_seals; then # with the small log, the large objects would cause another snapshot
+	crash single
+	EDGERAFT_LIMITS_LOG_BYTES=8388608
+	start single
+fi
 write sealed
 crash single
 start single
 write ring
 on single backup --overwrite "$out/single.backup"
+if has_grants; then write_grants "$repository/internal/grants/testdata/$revision"; fi
 crash single
 store single single
 
@@ -167,6 +206,9 @@ if has_objects; then
 	write_copies "$repository/internal/data/replica/store/testdata/$revision"
 elif has_services; then
 	write_files internal/data/replica/stream
+fi
+if has_stopped_parts; then
+	write_project "$repository/internal/service/supervisor/testdata/$revision"
 fi
 
 # The rest is for the migration, which only the first release needs.

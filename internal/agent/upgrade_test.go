@@ -151,7 +151,7 @@ func (s served) expect(request, key, body, want string) http.Header {
 }
 
 // expectFixtureState checks keys, expiry and idempotency keys of the fixture "single".
-func (s served) expectFixtureState() {
+func (s served) expectFixtureState(release string) {
 	s.t.Helper()
 	s.await("a leader", hasLeader)
 	for _, part := range []string{"snapshot", "sealed", "ring"} {
@@ -176,7 +176,11 @@ func (s served) expectFixtureState() {
 			}
 		}
 	}
-	if st, err := s.Status(s.t.Context()); err != nil || st.State.Keys != 15 || st.State.IdempotencyKeys != 9 {
+	idempotencyKeys := uint64(9)
+	if release == lab.FifthRelease {
+		idempotencyKeys += 18 // three ledgers, each with three commands and their seals
+	}
+	if st, err := s.Status(s.t.Context()); err != nil || st.State.Keys != 15 || st.State.IdempotencyKeys != idempotencyKeys {
 		s.t.Errorf("the state has %+v: %v", st.State, err)
 	}
 }
@@ -248,17 +252,18 @@ func TestFoldersOfReleasesOpenWhole(t *testing.T) {
 	testenv.Slow(t)
 	for _, fixture := range []string{
 		"623af0f/single", "623af0f/restored", "623af0f/staged", "623af0f/set-aside", "9c539d0/single", "9c539d0/restored",
-		"c403432/single", "c403432/restored", "96b4109/single", "96b4109/restored",
+		"c403432/single", "c403432/restored", "96b4109/single", "96b4109/restored", "d15b1d6/single", "d15b1d6/restored",
 	} {
 		t.Run(fixture, func(t *testing.T) {
+			release, _, _ := strings.Cut(fixture, "/")
 			cfg := folderOf(t, fixture)
 			for range 2 {
 				s := serve(t, cfg)
-				s.expectFixtureState()
-				switch release, _, _ := strings.Cut(fixture, "/"); release {
+				s.expectFixtureState(release)
+				switch release {
 				case lab.ThirdRelease:
 					s.expectFixtureServices(api.ServiceSpec{})
-				case lab.FourthRelease:
+				case lab.FourthRelease, lab.FifthRelease:
 					s.expectFixtureServices(api.ServiceSpec{Freeze: true, Fast: true, Meant: []string{"/etc/hostname"}})
 					s.expectFixtureObjects()
 				}
@@ -270,15 +275,15 @@ func TestFoldersOfReleasesOpenWhole(t *testing.T) {
 }
 
 func TestBackupsOfReleasesRestore(t *testing.T) {
-	for _, release := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease} {
+	for _, release := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease, lab.FifthRelease} {
 		t.Run(release, func(t *testing.T) {
 			s := serve(t, folderOf(t, ""))
 			s.expect("POST /v1/init", "", "", "cluster_id")
 			path := filepath.Join("testdata", release, "single.backup")
 			s.expect("POST /v1/restore", "", strings.Replace(string(contentOf(t, path)), "second", "SECOND", 1), "damaged")
 			s.restoreFile(path)
-			s.expectFixtureState()
-			if release == lab.FourthRelease {
+			s.expectFixtureState(release)
+			if release == lab.FourthRelease || release == lab.FifthRelease {
 				s.expectFixtureObjects()
 			}
 			if all, err := s.Locks(t.Context()); err != nil || len(all.Locks) > 0 {
@@ -294,7 +299,7 @@ func TestNewerWritesStayBesideOldData(t *testing.T) {
 	s.expect("GET /v1/kv/newer", "", "", "write")
 	s.expectFindings("old_data_kept")
 	s.restoreFile(upgrade{cfg: s.cfg}.files(oldBackupNames)[0])
-	s.expectFixtureState()
+	s.expectFixtureState(lab.FirstRelease)
 }
 
 func TestNewClusterIsNotHealed(t *testing.T) {

@@ -40,8 +40,14 @@ type listing struct {
 // The program of the release has written the copies, and has exported their saved states: scripts/make-fixtures.sh.
 func TestCopiesOfReleaseOpenWhole(t *testing.T) {
 	testenv.Root(t) // for the owners of the files
+	for _, release := range []string{lab.FourthRelease, lab.FifthRelease} {
+		t.Run(release, func(t *testing.T) { openCopiesOf(t, release) })
+	}
+}
+
+func openCopiesOf(t *testing.T, release string) {
 	root := t.TempDir()
-	check(t, exec.Command("tar", "-xzf", filepath.Join("testdata", lab.FourthRelease, "copies.tar.gz"), "-C", root).Run())
+	check(t, exec.Command("tar", "-xzf", filepath.Join("testdata", release, "copies.tar.gz"), "-C", root).Run())
 	text, err := os.ReadFile(root + "/list.json")
 	check(t, err)
 	var listed listing

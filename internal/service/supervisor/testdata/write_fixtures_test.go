@@ -21,7 +21,8 @@ func TestWriteFixtures(t *testing.T) {
 		Version: 9,
 	}
 	// A release ignores the fields that it does not have.
-	later := `{"freeze": true, "fast": true, "meant": ["/etc/hostname"], "project": {"name": "pages", "profiles": ["search"]}}`
+	later := `{"freeze": true, "fast": true, "meant": ["/etc/hostname"], "project": {"name": "pages", "profiles": ["search"]},
+		"on_stop": "wait", "data_links": {"/srv/pages": "/var/lib/wiki"}}`
 	if err := json.Unmarshal([]byte(later), &spec); err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,116 @@
+package supervisor
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/compose"
+)
+
+// releasedShop unpacks what the real supervisor of release 0.5 has stored on a device, after `docker compose stop app`
+// on the holder: scripts/make-fixtures.sh.
+func releasedShop(t *testing.T, device string) (service.Root, service.Spec) {
+	t.Helper()
+	root := service.Root(t.TempDir())
+	archive := filepath.Join("testdata", lab.FifthRelease, device+".tar.gz")
+	if out, err := exec.Command("tar", "-xzf", archive, "-C", string(root)).CombinedOutput(); err != nil {
+		t.Fatalf("unpack %s: %v: %s", archive, err, out)
+	}
+	accepted, err := root.LoadAccepted("shop")
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectWholeFile(t, &accepted, root.Path(service.AcceptedFile("shop")))
+	return root, accepted.Spec
+}
+
+// expectWholeFile fails unless loaded has every field of a JSON file, with its value.
+func expectWholeFile[T any](t *testing.T, loaded *T, path string) {
+	t.Helper()
+	file, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	decoder := json.NewDecoder(file)
+	decoder.DisallowUnknownFields()
+	var stored T
+	if err := decoder.Decode(&stored); err != nil {
+		t.Fatalf("decode %s: %v", path, err)
+	}
+	if !reflect.DeepEqual(loaded, &stored) {
+		t.Errorf("%s is loaded as %+v, want %+v", path, loaded, stored)
+	}
+}
+
+func TestStoppedPartOfReleaseStaysDown(t *testing.T) {
+	root, spec := releasedShop(t, "holder")
+	t.Run("after a restart of the supervisor", func(t *testing.T) { expectStoppedApp(t, root, spec) })
+	if err := os.Remove(root.WaitFiles("shop").UntilBoot); err != nil {
+		t.Fatal(err)
+	}
+	t.Run("after a boot", func(t *testing.T) { expectStoppedApp(t, root, spec) })
+}
+
+func expectStoppedApp(t *testing.T, root service.Root, spec service.Spec) {
+	resolved, err := os.ReadFile(root.Path(service.ComposeFile("shop")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	shop, err := compose.New(spec, resolved)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := &workload{project: newProject(shop, root.Path(service.ImagesFile("shop"))), wait: root.WaitFiles("shop")}
+	w.recallStops(0)
+	expectWholeFile(t, w.wait.Load(), w.wait.Lasting)
+	expectWholeFile(t, w.project.ran.Load(), w.project.ranFile)
+	if got := shop.Parts(); !slices.Equal(got, []string{"app", "db", "seed"}) {
+		t.Errorf("the parts are %q", got)
+	}
+	if got := shop.Stopped(); !slices.Equal(got.Parts, []string{"app"}) || !got.Lasts || got.Whole || w.wait.Load().Stands(0) {
+		t.Errorf("app is to stay down, and db to run: %+v, %+v", got, w.wait.Load())
+	}
+	if got := shop.DoneJobs(); !slices.Equal(got, []string{"seed"}) {
+		t.Errorf("the done jobs are %q", got)
+	}
+}
+
+func TestLastHoldOfReleaseOpensWhole(t *testing.T) {
+	root, _ := releasedShop(t, "holder")
+	var last lastHoldFile
+	last.load(root.Path(service.LastHoldFile("shop")))
+	expectWholeFile(t, last.hold.Load(), last.path)
+}
+
+func TestHoldersProfileOfReleaseOpensWhole(t *testing.T) {
+	root, spec := releasedShop(t, "standby")
+	r := openReference(nil, spec, root.Path(service.ReferenceFile("shop")), root.Path(service.ProvenFile("shop")))
+	expectWholeFile(t, r.theirs, r.path)
+}
+
+func TestDefinitionAndPinOfFifthReleaseOpenWhole(t *testing.T) {
+	dir := filepath.Join("testdata", lab.FifthRelease)
+	accepted, err := service.ReadAccepted(dir + "/service.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectWholeFile(t, &accepted, dir+"/service.json")
+	pin, err := loadPin(dir+"/pin.json", func() *api.ServiceOrder { return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !pin.Wanted() {
+		t.Fatal("the service is not pinned")
+	}
+	held, _ := pin.Stored()
+	expectWholeFile(t, &storedPin{Lock: held, Spec: *pin.spec()}, dir+"/pin.json")
+}
