@@ -74,8 +74,18 @@ func TestRandomPythonPrograms(t *testing.T) {
 func TestPythonModuleOfARelease(t *testing.T) {
 	t.Parallel()
 	needPython(t)
-	old, present := lab.ReleaseModule(t, lab.FourthRelease), "../python"
-	c := releasedCluster(t, lab.FourthRelease)
+	for revision, afterTuple := range map[string]string{lab.FourthRelease: "wrong_version", lab.FifthRelease: "ann has 1400"} {
+		t.Run(revision, func(t *testing.T) {
+			t.Parallel()
+			pythonModuleOfRelease(t, revision, afterTuple)
+		})
+	}
+}
+
+// afterTuple is what the old module says once the object has a type that JSON lacks.
+func pythonModuleOfRelease(t *testing.T, revision, afterTuple string) {
+	old, present := lab.ReleaseModule(t, revision), "../python"
+	c := releasedCluster(t, revision)
 	const deposits = "bank = er.replicate('bank', Bank())\nprint('ann has', [bank.deposit('ann', 1) for _ in range(200)][-1])"
 	balance := 0
 	takeTurns := func() {
@@ -93,7 +103,7 @@ func TestPythonModuleOfARelease(t *testing.T) {
 		t.Errorf("%+v, %v", o, err)
 	}
 	c.agents[1].pythonSays(present, "print('got', er.replicate('bank', Bank()).deposit((1, 2), 3))", "got 3")
-	c.agents[0].pythonSays(old, deposits, "wrong_version")
+	c.agents[0].pythonSays(old, deposits, afterTuple)
 }
 
 func TestPythonObjectOnADeviceAlone(t *testing.T) {

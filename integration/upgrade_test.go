@@ -45,7 +45,7 @@ func (a *agent) upgrade() {
 // with an old and with a new leader, and afterwards moves to a new wrapper.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	for _, revision := range []string{lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease} {
+	for _, revision := range []string{lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease, lab.FifthRelease} {
 		t.Run(revision, func(t *testing.T) {
 			t.Parallel()
 			rollingUpgrade(t, revision)
@@ -145,11 +145,12 @@ func TestFlagsOfReleases(t *testing.T) {
 	commandLine := regexp.MustCompile(`(?m)^  ([a-z]+(?: [a-z]+)?)  `)
 	flagLine := regexp.MustCompile(`(?m)^  (--[a-z-]+)`)
 	now := newAgent(t, nil, 1)
-	for _, revision := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease} {
+	tried := map[string]bool{} // most flags are in several releases
+	for _, revision := range []string{lab.FirstRelease, lab.PreviousRelease, lab.ThirdRelease, lab.FourthRelease, lab.FifthRelease} {
 		then := newAgent(t, nil, 2)
 		then.release = lab.ReleaseBinary(t, revision)
 		allCommands := []string{"help"}
-		if revision == lab.FourthRelease {
+		if revision == lab.FourthRelease || revision == lab.FifthRelease {
 			allCommands = []string{"help", "all"}
 		}
 		flags := 0
@@ -157,6 +158,11 @@ func TestFlagsOfReleases(t *testing.T) {
 			name := strings.Fields(command[1])
 			for _, flag := range flagLine.FindAllStringSubmatch(then.must(append(name, "--help")...), -1) {
 				flags++
+				line := command[1] + " " + flag[1]
+				if tried[line] {
+					continue
+				}
+				tried[line] = true
 				// --help keeps the command from running. The value need not be valid.
 				_, err := now.cli("", slices.Concat(name, []string{flag[1] + "=1", "--help"})...)
 				if err != nil && !strings.Contains(err.Error(), "invalid value") {
