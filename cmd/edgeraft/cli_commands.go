@@ -12,6 +12,11 @@ type task struct {
 
 // tasks has all commands in the order of the help. Subcommands of one parent stand together.
 var tasks = []task{
+	{"Share state", []command{
+		proposeCommand, watchCommand, getCommand, putCommand, deleteCommand, listCommand, presentCommand, syncCommand,
+		queuePutCommand, queueWorkCommand, queueListCommand, queueRetryCommand, queueDropCommand,
+		objectsListCommand, objectsDismissCommand, objectsDeleteCommand,
+	}},
 	{"Create a cluster", []command{demoCommand, initCommand, inviteCommand, joinCommand}},
 	{"Check it", []command{statusCommand, whyCommand, doctorCommand, eventsCommand, webCommand}},
 	{"Fail services over", []command{
@@ -22,11 +27,6 @@ var tasks = []task{
 		dataForgetCommand,
 	}},
 	{"Run on one device", []command{lockCommand, onceCommand, locksCommand, locksMoveCommand}},
-	{"Share state", []command{
-		getCommand, putCommand, deleteCommand, listCommand, watchCommand, proposeCommand, presentCommand, syncCommand,
-		queuePutCommand, queueWorkCommand, queueListCommand, queueRetryCommand, queueDropCommand,
-		objectsListCommand, objectsDismissCommand, objectsDeleteCommand,
-	}},
 	{"Limit a program", []command{accessAddCommand, accessListCommand, accessRemoveCommand}},
 	{"Maintain devices", []command{
 		drainCommand, undrainCommand,

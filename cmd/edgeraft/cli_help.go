@@ -25,7 +25,7 @@ func listCommands(out io.Writer, topic []string, h config.Host) {
 
 // printOverview names every command on one screen of 24 lines.
 func printOverview(out io.Writer) {
-	fmt.Fprint(out, "edgeraft fails services over between small devices, and keeps the state that programs share.\n\n"+
+	fmt.Fprint(out, "edgeraft lets small devices propose changes and watch them in one order, and fails services over.\n\n"+
 		"Usage: edgeraft COMMAND [flags]\n\n")
 	var rows []helpRow
 	for _, t := range tasks {

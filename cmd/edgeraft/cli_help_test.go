@@ -41,6 +41,13 @@ func TestOverviewNamesEveryCommandOnOneScreen(t *testing.T) {
 	}
 }
 
+func TestOverviewBeginsWithProposeAndWatch(t *testing.T) {
+	beginning := regexp.MustCompile(`^.* propose .* watch .*\n\nUsage: .*\n\n.*  propose, watch,`)
+	if overview := helpOf(t, "--help"); !beginning.MatchString(overview) {
+		t.Errorf("the first sentence and the first commands are not about propose and watch:\n%s", overview)
+	}
+}
+
 func TestHelpFitsItsWidth(t *testing.T) {
 	topics := []string{"", "all"}
 	for _, c := range commands {

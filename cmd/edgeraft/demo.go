@@ -24,7 +24,7 @@ import (
 
 var demoCommand = command{
 	name: "demo", scope: scopeNone,
-	summary: "watch three devices share state, and a program fail over, in 15 seconds on this machine",
+	summary: "show propose and watch on three devices, and then a failover, in 15 seconds on this machine",
 	details: "It runs three devices as processes on this machine, needs no configuration, and leaves nothing behind.\n" +
 		"Exit code 0 means that every check passed.",
 	example: "edgeraft demo",
@@ -76,6 +76,7 @@ type demo struct {
 	lines           *bufio.Reader // of pipeOut
 	counted         int           // the highest number that the program has printed
 	powerCut        time.Time     // zero while the program runs
+	committed       []string      // the line that a watch prints for each proposed command
 }
 
 // demoDevice is one device of the demonstration.
@@ -84,8 +85,9 @@ type demoDevice struct {
 	args   []string // of its agent
 	log    string   // path of the log
 	client *client.Client
-	// processes are its agent and the program that waits for its turn or runs; none without power.
+	// processes are its agent, its watch and the program that waits for its turn or runs; none without power.
 	processes []*exec.Cmd
+	watch     *demoWatch // nil without power
 }
 
 // say prints a sentence, with the time since the start.
@@ -99,10 +101,10 @@ func (d *demo) explain(format string, args ...any) {
 }
 
 func (d *demo) run(ctx context.Context) error {
-	d.explain("Three devices share state, and keep a program running through a power cut.")
+	d.explain("Three devices agree on commands, and keep a program running, through a power cut.")
 	d.explain("(Here, each device is a few processes on this machine.)")
 	d.explain("")
-	for _, step := range []func(context.Context) error{d.startDevices, d.formCluster, d.shareState, d.startProgram, d.cutPower, d.restorePower} {
+	for _, step := range []func(context.Context) error{d.startDevices, d.formCluster, d.proposeAndWatch, d.startProgram, d.cutPower, d.restorePower} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -137,7 +139,7 @@ func (d *demo) startDevices(ctx context.Context) (err error) {
 			"--volatile-storage", "allow", // the temporary directory may be a tmpfs
 		}
 		d.devices = append(d.devices, a)
-		if err := d.start(a, a.args...); err != nil {
+		if err := a.start(d.pipeIn, a.args...); err != nil {
 			return err
 		}
 	}
@@ -148,24 +150,34 @@ func (d *demo) startDevices(ctx context.Context) (err error) {
 	return nil
 }
 
-// start starts this same program on a device, in the environment of the demonstration but for
-// settings that are meant for real agents. Its errors go to the device's log.
-func (d *demo) start(a *demoDevice, args ...string) error {
+// command returns this same program for a device, in the environment of the demonstration but for
+// settings that are meant for real agents.
+func (a *demoDevice) command(ctx context.Context, args ...string) (*exec.Cmd, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("find this program: %w", err)
+	}
+	cmd := exec.CommandContext(ctx, self, args...)
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(s string) bool { return strings.HasPrefix(s, "EDGERAFT_") })
+	cmd.Env = append(cmd.Env, "EDGERAFT_SOCKET="+a.client.Socket(), "EDGERAFT="+self, "DEVICE="+a.name)
+	// Should the demonstration be killed, its processes must not live on.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	return cmd, nil
+}
+
+// start starts a command that runs until the device loses its power. Its errors go to the device's log.
+func (a *demoDevice) start(stdout *os.File, args ...string) error {
 	log, err := os.OpenFile(a.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return fmt.Errorf("make the log of %s: %w", a.name, err)
 	}
 	defer log.Close() // the process has its own
-	self, err := os.Executable()
+	cmd, err := a.command(context.Background(), args...)
 	if err != nil {
-		return fmt.Errorf("find this program: %w", err)
+		return err
 	}
-	cmd := exec.Command(self, args...)
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(s string) bool { return strings.HasPrefix(s, "EDGERAFT_") })
-	cmd.Env = append(cmd.Env, "EDGERAFT_SOCKET="+a.client.Socket(), "EDGERAFT="+self, "DEVICE="+a.name)
-	cmd.Stdout, cmd.Stderr = d.pipeIn, log
-	// Should the demonstration be killed, its processes must not live on.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.Stdout = stdout
+	cmd.Stderr = log
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", a.name, err)
 	}
@@ -241,7 +253,7 @@ func (d *demo) runProgram(a *demoDevice) error {
 			return err
 		}
 	}
-	return d.start(a, "lock", "--restart", "--ttl", demoTTL.String(), "--data", state, "counter", "--", "sh", "-c", demoProgram, state)
+	return a.start(d.pipeIn, "lock", "--restart", "--ttl", demoTTL.String(), "--data", state, "counter", "--", "sh", "-c", demoProgram, state)
 }
 
 // awaitCount waits for the next number of the program, and prints it. After the
@@ -293,10 +305,13 @@ func (d *demo) cutPower(ctx context.Context) error {
 	if err := killed.cutPower(); err != nil {
 		return err
 	}
-	if err := d.setDoor(ctx, next, "closed"); err != nil {
+	if err := d.propose(ctx, next, "close the valve"); err != nil {
 		return err
 	}
-	d.explain("The shared state takes changes %.1f s after the power cut.", time.Since(d.powerCut).Seconds())
+	if err := d.showWatches(ctx, d.devices[1:]...); err != nil {
+		return err
+	}
+	d.explain("The command has arrived %.1f s after the power cut.", time.Since(d.powerCut).Seconds())
 	d.explain("The program waits until the lease of %s has expired: %.0f s here, 10 s by default.", killed.name, demoTTL.Seconds())
 	if err := d.awaitCount(ctx); err != nil {
 		return err
@@ -311,7 +326,7 @@ func (d *demo) cutPower(ctx context.Context) error {
 func (d *demo) restorePower(ctx context.Context) error {
 	off := d.devices[0]
 	d.explain("")
-	if err := d.start(off, off.args...); err != nil {
+	if err := off.start(d.pipeIn, off.args...); err != nil {
 		return err
 	}
 	if err := d.runProgram(off); err != nil {
@@ -324,11 +339,14 @@ func (d *demo) restorePower(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := d.checkDoor(ctx, off, "closed"); err != nil {
+	if err := off.startWatch(); err != nil {
+		return err
+	}
+	if err := d.showWatches(ctx, off); err != nil {
 		return err
 	}
 	d.say("%s has caught up, and is a standby now.", off.name)
-	d.say("Checked: no number was counted twice.")
+	d.say("Checked: all devices saw the same commands in the same order, and no number was counted twice.")
 	d.explain("")
 	d.say("`edgeraft status`, the same on every device:")
 	d.explain("")
@@ -395,5 +413,9 @@ func (a *demoDevice) cutPower() error {
 		_ = p.Wait() // it reports the signal
 	}
 	a.processes = nil
+	if a.watch != nil {
+		_ = a.watch.pipe.Close() // it was only read
+		a.watch = nil
+	}
 	return nil
 }

@@ -198,10 +198,10 @@ func manPage(t *testing.T) []byte {
 	var out bytes.Buffer
 	p := func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
 	p(".\\\" Made from the tables of commands and settings: go test ./cmd/edgeraft -run Generated -update")
-	p(".TH EDGERAFT 1 \"\" edgeraft \"User Commands\"\n.SH NAME\nedgeraft \\- run a service on one of several small devices")
+	p(".TH EDGERAFT 1 \"\" edgeraft \"User Commands\"\n.SH NAME\nedgeraft \\- share state and fail services over between small devices")
 	p(".SH SYNOPSIS\n.B edgeraft\n.I command\n.RI [ flags ]\n.SH DESCRIPTION")
-	p("edgeraft runs a service on one of a few small devices. If that device dies, another one takes over. Two devices never run it at once. " +
-		"Programs on all devices can also share values, locks and commands, as long as most devices are alive. " +
+	p("With edgeraft, programs on a few small devices propose changes, and watch the committed ones in the same order, as long as most devices are alive. " +
+		"It also runs a service on one of the devices. If that device dies, another one takes over. Two devices never run it at once. " +
 		"The agent runs as the service edgeraft on each device. On the first one,\n.B edgeraft init\n" +
 		"starts the cluster and prints the invitation. The others join with\n.BR \"edgeraft join\" .")
 	p(".SH COMMANDS\nFlags may stand before, between and after the arguments.")
