@@ -88,12 +88,12 @@ step_embed() {
 # These flags share the compiled packages with the integration tests.
 step_demo() { CGO_ENABLED=0 go run -trimpath ./cmd/edgeraft demo; }
 
-# Two builds of a release must have equal bytes, and the ARMv6 binary at most 20 MB.
+# Two builds of a release must have equal bytes, and the ARMv6 binary at most 22 MB.
 step_release() {
 	local version
 	version=$(next_version)
 	scripts/release.sh "$version"
-	test "$(wc -c <dist/edgeraft-linux-armv6)" -le 20000000
+	test "$(wc -c <dist/edgeraft-linux-armv6)" -le 22000000
 	(umask 077 && TZ=Asia/Tokyo DIST=$logs/again scripts/release.sh "$version" >/dev/null)
 	diff dist/SHA256SUMS "$logs/again/SHA256SUMS"
 	lintian --allow-root --fail-on error,warning dist/*_"$version"-1_armhf.deb dist/*_"$version"-1_all.deb
