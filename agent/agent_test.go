@@ -8,18 +8,15 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/edgeraft/edgeraft/agent"
-	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
@@ -91,12 +88,7 @@ func (d *device) want(t *testing.T, want ...string) {
 // addresses returns free UDP addresses of this machine.
 func addresses(t testing.TB, n int) (all []string) {
 	for range n {
-		c, err := net.ListenPacket("udp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
-		all = append(all, c.LocalAddr().String())
+		all = append(all, testenv.Address(t))
 	}
 	return all
 }
@@ -301,20 +293,9 @@ func TestJSON(t *testing.T) {
 func TestOpenPage(t *testing.T) {
 	t.Parallel()
 	d := alone(t, t.TempDir())
-	var page api.Page
-	for {
-		l, err := net.Listen("tcp", ":0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		port := l.Addr().(*net.TCPAddr).Port
-		l.Close()
-		if page, err = d.OpenPage(t.Context(), port); err == nil {
-			break
-		}
-		if !errors.Is(err, syscall.EADDRINUSE) { // another test may have taken the port
-			t.Fatal(err)
-		}
+	page, err := d.OpenPage(t.Context(), testenv.Port(t))
+	if err != nil {
+		t.Fatal(err)
 	}
 	answer, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/", page.Port))
 	if err != nil {

@@ -4,10 +4,10 @@ from __future__ import annotations
 import argparse
 import asyncio
 import importlib
+import ipaddress
 import json
 import multiprocessing
 import os
-import socket
 import statistics
 import subprocess
 import sys
@@ -49,13 +49,10 @@ class Ledger:
         self.commands += 1
 
 
-def free_addresses(kind: socket.SocketKind) -> list[str]:
-    with ExitStack() as stack:
-        sockets = [stack.enter_context(socket.socket(type=kind)) for _ in range(3)]
-        for s in sockets:
-            s.bind(("127.0.0.1", 0))
-        ports = [s.getsockname()[1] for s in sockets]
-    return [f"127.0.0.1:{port}" for port in ports]
+def own_addresses() -> list[str]:
+    """The process ID makes the loopback address unique, and Linux gives these ports to no socket by itself."""
+    host = ipaddress.IPv4Address("127.64.0.0") + os.getpid()
+    return [f"{host}:{port}" for port in (19001, 19002, 19003)]
 
 
 def until(what: str, done: Callable[[], bool]) -> None:
@@ -96,7 +93,7 @@ class Agent:
 @contextmanager
 def cluster(binary: str, home: Path) -> Iterator[list[Agent]]:
     """Yields three voters, the leader first."""
-    peers = free_addresses(socket.SOCK_DGRAM)
+    peers = own_addresses()
     with ExitStack() as stack:
         agents = []
         for i, address in enumerate(peers):
@@ -169,7 +166,7 @@ def rival_node(own: str, peers: list[str], home: Path, settings: dict[str, Any],
 
 def measure_rival(home: Path, settings: dict[str, Any], calls: int) -> None:
     home.mkdir()
-    peers = free_addresses(socket.SOCK_STREAM)
+    peers = own_addresses()
     with ExitStack() as stack:
         pipes = []
         for own in peers:

@@ -59,7 +59,7 @@ func awaitBroker(t testing.TB, url string, all ...*device) {
 // second broker when the first one dies. They return to the first one when it is back, even if
 // each broker has enough devices to avoid the peer timeout.
 func TestDevicesMeetAtOneBroker(t *testing.T) {
-	first, second := freePort(t), freePort(t)
+	first, second := testenv.Address(t), testenv.Address(t)
 	kill := startMosquitto(t, first)
 	startMosquitto(t, second)
 	firstURL, secondURL := "mqtt://"+first, "mqtt://"+second
@@ -103,7 +103,7 @@ func TestDevicesMeetAtOneBroker(t *testing.T) {
 func TestTwoURLsOfOneBroker(t *testing.T) {
 	testenv.Slow(t)
 	b := newBroker(t, "127.0.0.1:0", nil)
-	address := freePort(t)
+	address := testenv.Address(t)
 	var log lines
 	c := startDevice(t, "mqtt://"+address, alice, withLog(&log), func(c *Config) {
 		c.Access.Brokers = append(c.Access.Brokers, b.url)

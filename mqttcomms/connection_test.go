@@ -35,7 +35,7 @@ func awaitDisconnected(t testing.TB, c *device, reason string) {
 
 func TestBrokerStartsLaterAndRestarts(t *testing.T) {
 	testenv.Slow(t)
-	address := freePort(t)
+	address := testenv.Address(t)
 	c := startDevice(t, "mqtt://"+address, alice)
 	awaitDisconnected(t, c, "connection refused")
 	b := newBroker(t, address, nil)
@@ -68,7 +68,7 @@ func TestOutageLogIsLimited(t *testing.T) {
 
 func TestBrokersAreTriedInOrder(t *testing.T) {
 	testenv.Slow(t)
-	first, second := freePort(t), newBroker(t, "127.0.0.1:0", nil)
+	first, second := testenv.Address(t), newBroker(t, testenv.Address(t), nil)
 	c := startDevice(t, second.url, alice, func(c *Config) { c.Access.Brokers = []string{"mqtt://" + first, second.url} })
 	awaitBroker(t, second.url, c)
 	b := newBroker(t, first, nil)

@@ -91,7 +91,7 @@ func TestExamineFaults(t *testing.T) {
 		access Access
 		want   Fault
 	}{
-		"no listener": {Access{Brokers: []string{"mqtt://" + freePort(t)}}, FaultRefused},
+		"no listener": {Access{Brokers: []string{"mqtt://" + testenv.Address(t)}}, FaultRefused},
 		"no name":     {Access{Brokers: []string{"mqtt://broker.invalid"}}, FaultName},
 		"no URL":      {Access{Brokers: []string{"http://x"}}, FaultFiles},
 		"no file":     {Access{Brokers: []string{"mqtt://127.0.0.1"}, PasswordFile: "/none"}, FaultFiles},

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // The doctor and the agent come to the same result, and name the cause.
@@ -16,7 +18,7 @@ func TestLimitedMosquitto(t *testing.T) {
 		"allow_anonymous false":  "not authorized",
 	} {
 		t.Run(setting, func(t *testing.T) {
-			address := freePort(t)
+			address := testenv.Address(t)
 			startMosquitto(t, address, setting)
 			access := Access{Brokers: []string{"mqtt://" + address}}
 			eventually(t, "the examination says "+want, func() error {

@@ -35,7 +35,7 @@ func awaitRetained(t *testing.T, b *embedded, want map[string]string) {
 // restart, or has messages from another device.
 func TestRetainedSet(t *testing.T) {
 	testenv.Slow(t)
-	address := freePort(t)
+	address := testenv.Address(t)
 	sets := make(chan map[string]string, 1)
 	r := RetainedSet{
 		Access: Access{Brokers: []string{"mqtt://" + address}}, ClientID: "set", Available: "test/up", Filter: "test/own/+", Logger: slog.New(slog.DiscardHandler),

@@ -2,9 +2,10 @@ package udpcomms
 
 import (
 	"errors"
-	"net"
 	"net/netip"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // If the receive buffer is full, a refused packet leaves a pending error without a record in the
@@ -22,7 +23,7 @@ func TestRefusalWithFullBuffer(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := s.Send(packet, "", closedPort(t)); err != nil {
+	if err := s.Send(packet, "", netip.MustParseAddrPort(testenv.Address(t))); err != nil {
 		t.Fatal(err)
 	}
 	for range 10 {
@@ -30,15 +31,4 @@ func TestRefusalWithFullBuffer(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-}
-
-// closedPort returns an address of this device at which no program listens.
-func closedPort(t *testing.T) netip.AddrPort {
-	t.Helper()
-	conn, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(netip.MustParseAddrPort("127.0.0.1:0")))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	return conn.LocalAddr().(*net.UDPAddr).AddrPort()
 }

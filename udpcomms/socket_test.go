@@ -106,14 +106,7 @@ func TestRefusedPacketReportsTheDevice(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer s.Close()
-		gone, err := Listen(net.JoinHostPort(to, "0"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		addr := netip.AddrPortFrom(netip.MustParseAddr(to), uint16(gone.port))
-		if err := gone.Close(); err != nil {
-			t.Fatal(err)
-		}
+		addr := netip.AddrPortFrom(netip.MustParseAddr(to), uint16(testenv.Port(t)))
 		buf := make([]byte, 10)
 		for range 20 {
 			if err := s.Send([]byte("x"), "", addr); err != nil {

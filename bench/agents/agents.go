@@ -3,7 +3,6 @@ package agents
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/test/clustertest"
 	"github.com/edgeraft/edgeraft/internal/test/powercut"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 const (
@@ -103,12 +103,7 @@ func Build(t testing.TB, module, program string) string {
 func Ports(t testing.TB, n int) (ports []int) {
 	t.Helper()
 	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close() // keeps the port busy until all ports are found
-		ports = append(ports, l.Addr().(*net.TCPAddr).Port)
+		ports = append(ports, testenv.Port(t))
 	}
 	return ports
 }

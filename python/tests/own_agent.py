@@ -4,7 +4,6 @@ import logging
 import os
 import queue
 import shutil
-import socket
 import subprocess
 import tempfile
 import threading
@@ -39,16 +38,13 @@ def aside(function, *args):
 class OwnAgent:
     def __init__(self, folder):
         self.path = f"{folder}/s"
-        with socket.socket(type=socket.SOCK_DGRAM) as free:
-            free.bind(("127.0.0.1", 0))
-            port = free.getsockname()[1]
         with open(f"{folder}/config", "w") as config:
             config.write(f'''
                 name = "attic"
                 data_dir = "{folder}/data"
                 key_file = "{folder}/key"
                 discovery = "off"
-                udp.listen = "127.0.0.1:{port}"
+                udp.listen = "127.0.0.1:0"
                 timing.heartbeat = "50ms"
                 timing.election = "200ms"
                 limits.log_bytes = 1048576

@@ -10,7 +10,6 @@ import os
 import random
 import re
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -154,12 +153,9 @@ class Device:
     def __init__(self, binary, home):
         self.home = home
         (home / "config").write_text(f'name = "one"\ndata_dir = "{home}/data"\n')
-        with socket.socket(type=socket.SOCK_DGRAM) as free:
-            free.bind(("127.0.0.1", 0))
-            address = f"127.0.0.1:{free.getsockname()[1]}"
         self.binary = binary
         self.env = {**os.environ, "EDGERAFT_CONFIG": str(home / "config"), "EDGERAFT_SOCKET": str(home / "s"),
-                    "EDGERAFT_KEY_FILE": str(home / "key"), "EDGERAFT_DISCOVERY": "off", "EDGERAFT_UDP_LISTEN": address}
+                    "EDGERAFT_KEY_FILE": str(home / "key"), "EDGERAFT_DISCOVERY": "off", "EDGERAFT_UDP_LISTEN": "127.0.0.1:0"}
         self.start()
         self.command("init")
 
