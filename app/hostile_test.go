@@ -114,7 +114,7 @@ func (l *pipeListener) Addr() net.Addr { return &net.UnixAddr{Name: "pipe", Net:
 
 // inSimulatedTime serves one connection in simulated time. The test function gets the caller's end.
 func inSimulatedTime(t *testing.T, test func(conn net.Conn, s *Server, history *History)) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		history := NewHistory(historyBytes)
 		node := newInstantNode(history, envelope.Limits{})
 		s := New(node.config(history))

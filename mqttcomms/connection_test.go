@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	library "github.com/eclipse/paho.golang/packets"
@@ -78,7 +77,7 @@ func TestBrokersAreTriedInOrder(t *testing.T) {
 
 // A device leaves a broker at which it receives nothing from its peers.
 func TestPeerTimeout(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		l := &Link{lastHeard: time.Now()}
 		s := &session{link: l, client: &client{ended: make(chan error, 1)}}
 		go func() {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -77,7 +78,7 @@ func (c *cluster) Propose(ctx context.Context, command []byte) (envelope.Result,
 // A lock may become free just before the end of the caller's wait. The caller still gets the lock
 // that the agent takes.
 func TestAcquireAtTheLastMoment(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		held, err := c.agent(attic).Acquire(t.Context(), Request{Name: "boiler"})
 		if err != nil {
@@ -104,7 +105,7 @@ func TestAcquireAtTheLastMoment(t *testing.T) {
 // An acquire command may take effect after the agent has given up waiting. One later call gets that
 // lock. Otherwise no program would run until the TTL is over.
 func TestLateAcquire(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		a := c.agent(attic)
 		c.slow = 8 * time.Second
@@ -126,7 +127,7 @@ func TestLateAcquire(t *testing.T) {
 
 // Only one of the waiting devices writes an entry.
 func TestOneWaiterWrites(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		first, err := c.agent(attic).Acquire(t.Context(), Request{Name: "boiler"})
 		if err != nil || first.TTL != DefaultTTL {
@@ -169,7 +170,7 @@ func (b *behind) Barrier(context.Context) error { return b.state.Restore(b.locks
 
 // The agent restarted while the program ended. The lock is free at once, and not after its TTL.
 func TestReleaseAfterARestart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		l, err := c.agent(attic).Acquire(t.Context(), Request{Name: "boiler"})
 		if err != nil {
@@ -186,7 +187,7 @@ func TestReleaseAfterARestart(t *testing.T) {
 }
 
 func TestAgentRefuses(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		a, b := c.agent(attic), c.agent(cellar)
 		if _, err := a.Acquire(t.Context(), Request{Name: "boiler", TTL: 3999}); !errors.Is(err, ErrBadCommand) {
@@ -207,7 +208,7 @@ func TestAgentRefuses(t *testing.T) {
 
 // A program waits for a lock while it asks for it, and for a moment after each call.
 func TestWaiting(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		if _, err := c.agent(attic).Acquire(t.Context(), Request{Name: "boiler"}); err != nil {
 			t.Fatal(err)
@@ -240,7 +241,7 @@ func TestWaiting(t *testing.T) {
 
 // A device that waits for as many locks as possible goes on waiting for them.
 func TestWaitingForAllLocks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		a := newCluster().agent(attic)
 		for range 2 {
 			for i := range MaxLocks {
@@ -256,7 +257,7 @@ func TestWaitingForAllLocks(t *testing.T) {
 
 // A lock moves only to a device on which a program waits for it.
 func TestMoveNeedsWaiter(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		a := c.agent(attic)
 		held, err := a.Acquire(t.Context(), Request{Name: "boiler"})
@@ -293,7 +294,7 @@ func TestMoveNeedsWaiter(t *testing.T) {
 
 // The preferred device takes a free lock before all others, and asks an owner for it.
 func TestPriority(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		held, err := c.agent(attic).Acquire(t.Context(), Request{Name: "boiler"})
 		if err != nil {
@@ -330,7 +331,7 @@ func TestPriority(t *testing.T) {
 
 // A device that was off does not repeat a job that ran meanwhile.
 func TestAcquireWithAnOldState(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c, errDone := newCluster(), errors.New("it ran already")
 		_, err := c.agent(attic).Acquire(t.Context(), Request{Name: "backup", Refuse: func() error {
 			if c.locks.Lock("backup").Owner == "" {
@@ -346,7 +347,7 @@ func TestAcquireWithAnOldState(t *testing.T) {
 
 // Devices that wait for the lock of a job do not repeat the job after its success.
 func TestAcquireAfterRun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		a, done, errDone := c.agent(attic), new(atomic.Bool), errors.New("it ran already")
 		held, err := a.Acquire(t.Context(), Request{Name: "backup"})

@@ -6,13 +6,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 // A clone cannot know when the original last renewed the lock, however long it has been running.
 func TestInheritedLockExpiresOneTTLAfterContact(t *testing.T) {
 	for _, boot := range []uint64{1, 2} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			c := newCluster()
 			if _, err := c.agent(attic).Acquire(t.Context(), Request{Name: "boiler"}); err != nil {
 				t.Fatal(err)
@@ -58,7 +59,7 @@ func TestExpiryIsBoundToTheLeaderOfTheFence(t *testing.T) {
 }
 
 func TestRebootEndsATurnAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		old := c.agent(attic)
 		_, turnErr := old.Acquire(t.Context(), Request{Name: "reboot", TTL: MaxTTL, Address: TurnMark})

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -50,7 +50,7 @@ func TestLastHolderGoesFirst(t *testing.T) {
 	}
 	for name, outage := range outages {
 		for range 12 {
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				c := newCluster()
 				owner := c.agent(attic)
 				l, err := owner.Acquire(t.Context(), Request{Name: "boiler"})
@@ -68,7 +68,7 @@ func TestLastHolderGoesFirst(t *testing.T) {
 }
 
 func TestStandbyTakesOverIfTheLastHolderVanishesAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		owner := c.agent(attic)
 		l, err := owner.Acquire(t.Context(), Request{Name: "boiler"})
@@ -86,7 +86,7 @@ func TestStandbyTakesOverIfTheLastHolderVanishesAgain(t *testing.T) {
 // A device on which the program keeps failing must not win the lock back from a standby.
 func TestLastLosesEveryRace(t *testing.T) {
 	for round := range 60 {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			c := newCluster()
 			var waiters sync.WaitGroup
 			for device, r := range map[raft.NodeID]Request{

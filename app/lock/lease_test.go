@@ -3,9 +3,9 @@ package lock
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -24,7 +24,7 @@ func acquireLease(t *testing.T, a *Agent, name string) Lock {
 }
 
 func TestShortLeaseNeedsItsLevel(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		a := c.agent(leaseOwner)
 		if l := acquireLease(t, a, "early"); l.Lease != 0 {
@@ -46,7 +46,7 @@ func TestShortLeaseNeedsItsLevel(t *testing.T) {
 
 func TestShortLeaseEndsEarlyOnlyIfItsOwnerIsGone(t *testing.T) {
 	for gone, want := range map[bool]raft.Time{true: 1500, false: DefaultTTL} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			c := newCluster()
 			a := c.agent(leaseOwner)
 			if err := a.Raise(t.Context(), LevelLeases); err != nil {
@@ -68,7 +68,7 @@ func TestShortLeaseEndsEarlyOnlyIfItsOwnerIsGone(t *testing.T) {
 
 func TestSparedLockIsRevokedOnlyWhenItIsWanted(t *testing.T) {
 	for wantedAt, want := range map[raft.Time]raft.Time{0: DefaultTTL + 1000, 60_000: 60_000, 3 * MaxTTL: DefaultTTL + MaxTTL + 1000} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			c := newCluster()
 			acquireLease(t, c.agent(leaseOwner), "boiler")
 			lessor := NewLessor(&c.locks.State, leaseLeader)
@@ -85,7 +85,7 @@ func TestSparedLockIsRevokedOnlyWhenItIsWanted(t *testing.T) {
 }
 
 func TestLateRenewalWritesOnceAfterARestart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		first := c.agent(leaseOwner)
 		l := acquireLease(t, first, "boiler")

@@ -2,12 +2,13 @@ package lock
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 func TestRenewedSince(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		a := c.agent(attic)
 		l, err := a.Acquire(t.Context(), Request{Name: "boiler"})

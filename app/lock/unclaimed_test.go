@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -29,7 +29,7 @@ func runningOwner(t *testing.T, c *cluster) (*Agent, Held) {
 
 // The wrapper and its guard were killed. No program runs until the agent releases the lock.
 func TestUnclaimedLockIsFreeAfterExactlyOneTTL(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		runningOwner(t, c)
 		renewed := time.Now()
@@ -41,7 +41,7 @@ func TestUnclaimedLockIsFreeAfterExactlyOneTTL(t *testing.T) {
 }
 
 func TestFailedReleaseIsRepeatedAfterHalfATTL(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		a, held := runningOwner(t, c)
 		c.setOffline(true)
@@ -58,7 +58,7 @@ func TestFailedReleaseIsRepeatedAfterHalfATTL(t *testing.T) {
 }
 
 func TestAgentReleasesUnclaimedLocks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c := newCluster()
 		a := c.agent(attic)
 		ctx, cancel := context.WithCancel(t.Context())

@@ -2,8 +2,9 @@ package lock
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 func TestALockThatNobodyElseWantsIsTakenAtOnce(t *testing.T) {
@@ -17,7 +18,7 @@ func TestALockThatNobodyElseWantsIsTakenAtOnce(t *testing.T) {
 		{"another device waits", Normal, true, false},
 		{"another device is preferred", Low, false, false},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			a := newCluster().agent(attic)
 			a.Contended = func(string) bool { return x.contended }
 			began := time.Now()
@@ -39,7 +40,7 @@ func TestALockThatNobodyElseWantsIsTakenAtOnce(t *testing.T) {
 
 // A program that takes a lock again and again does not starve another one of its device.
 func TestAWaitingProgramGetsItsTurn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		a := newCluster().agent(attic)
 		a.Contended = func(string) bool { return false }
 		r := Request{Name: "boiler", TTL: MaxTTL, Wait: time.Hour}

@@ -6,12 +6,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -53,7 +53,7 @@ func TestCallsWaitForTheStart(t *testing.T) {
 		{true, "GET /v1/status", 0, `"state":"starting"`},
 		{false, "PUT /v1/kv/a", 0, "not_founded"},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			a := stuckAgent(t, c.invited)
 			method, target, _ := strings.Cut(c.call, " ")
 			got, began := withDeadlines{httptest.NewRecorder()}, time.Now()

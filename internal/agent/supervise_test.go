@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // TestFeed: the watchdog is fed while the loop of the server turns, also with a slow card. It is not
@@ -28,7 +30,7 @@ func TestFeed(t *testing.T) {
 		{"a loop that hangs", 0, true, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				ctx, stop := context.WithCancel(t.Context())
 				began := time.Now()
 				fed := 0

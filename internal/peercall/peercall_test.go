@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/sys/bulk"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -50,7 +51,7 @@ func echo(_ context.Context, from raft.NodeID, request []byte) ([]byte, error) {
 func never() bool { return false }
 
 func TestCallSurvivesLostRequestsAndAnswers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		var posts atomic.Int32
 		a := connect(t, echo, func() bool { n := posts.Add(1); return n == 1 || n == 3 })
 		if got, err := a.Call(t.Context(), "b", "echo", []byte("!")); string(got) != "a!" || err != nil {
@@ -60,7 +61,7 @@ func TestCallSurvivesLostRequestsAndAnswers(t *testing.T) {
 }
 
 func TestSlowHandlerRunsOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		var runs atomic.Int32
 		a := connect(t, func(context.Context, raft.NodeID, []byte) ([]byte, error) {
 			runs.Add(1)
@@ -74,7 +75,7 @@ func TestSlowHandlerRunsOnce(t *testing.T) {
 }
 
 func TestRequestIsSentOnceOverASlowLinkToASlowHandler(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		var requests atomic.Int32
 		a, _ := connectBy(t, func(context.Context, raft.NodeID, []byte) ([]byte, error) {
 			time.Sleep(20 * time.Second)
@@ -97,7 +98,7 @@ func TestRequestIsSentOnceOverASlowLinkToASlowHandler(t *testing.T) {
 
 // The other device acknowledges a request and then restarts.
 func TestForgottenRequestIsRepeated(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		var requests atomic.Int32
 		a, _ := connectBy(t, echo, func(f frame, deliver func()) bool {
 			if f.kind != kindRequest || requests.Add(1) > 1 {
@@ -114,7 +115,7 @@ func TestForgottenRequestIsRepeated(t *testing.T) {
 }
 
 func TestLargeRequestsLeaveRoomForSmallOnes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		const size = 128 << 10
 		var large atomic.Int32
 		a := connect(t, func(ctx context.Context, _ raft.NodeID, request []byte) ([]byte, error) {
@@ -137,7 +138,7 @@ func TestLargeRequestsLeaveRoomForSmallOnes(t *testing.T) {
 }
 
 func TestFailures(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		a := connect(t, echo, never)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
@@ -167,7 +168,7 @@ func TestFrameFormat(t *testing.T) {
 
 // The answer to a request may arrive before its ack, and the request may then be sent once more.
 func TestRequestUnderWayIsNotRecycled(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		const length = 100 << 10
 		a, _ := connectBy(t, echo, func(f frame, deliver func()) bool {
 			deliver()

@@ -3,16 +3,16 @@ package seal
 import (
 	"bytes"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 // A stranger repeats the introductions of two members to each other from its own address.
 // After an interruption of the network the members must still make a session.
 func TestRepeatedIntroductionsDoNotStopASession(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		a, b := newDevice(t, invitation), newDevice(t, invitation)
 		n := newNetwork(t, a, b)
 		interrupted := true
@@ -66,7 +66,7 @@ func TestInvitedDevicesDoNotEndSessionsOfMembers(t *testing.T) {
 // A device that waits for its admission is heard again soon after it got the newest
 // invitation, without a restart.
 func TestNewInvitationOfAGuest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		a, guest := newDevice(t, invitation), newDevice(t, invitation)
 		n := newNetwork(t, a, guest)
 		n.send(guest, a.id, "one")
@@ -90,7 +90,7 @@ func TestNewInvitationOfAGuest(t *testing.T) {
 // All hellos of a device go to a false address. It still makes a session when a search finds the
 // other device.
 func TestHellosToAFalseAddress(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		a, b := newDevice(t, invitation), newDevice(t, invitation)
 		n := newNetwork(t, a, b)
 		n.lose = func(packet []byte) bool { return packet[0] == kindHello }
@@ -106,7 +106,7 @@ func TestHellosToAFalseAddress(t *testing.T) {
 
 // A stranger repeats an introduction. The answer to a hello over a slow link still counts.
 func TestIntroductionsDisplaceNoHandshake(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		a, b := newDevice(t, invitation), newDevice(t, invitation)
 		a.Receive(b.introduction(a.self, 0))
 		b.Receive(a.introduction(b.self, 0))

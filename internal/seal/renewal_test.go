@@ -2,8 +2,9 @@ package seal
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // Both devices send a request every 500 ms and answer each one, over a round trip of 600 ms.
@@ -15,7 +16,7 @@ func TestRenewalOnASlowLinkLosesNothing(t *testing.T) {
 		packet []byte
 	}
 	for phase := range 20 {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			ends := []*device{newDevice(t, invitation), newDevice(t, invitation)}
 			newNetwork(t, ends...).send(ends[0], ends[1].id, "first")
 			<-time.After([]time.Duration{renewAfter, renewLate}[phase%2] - 2*time.Second)

@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/flynn/noise"
 
 	"github.com/edgeraft/edgeraft/internal/identity"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
@@ -283,7 +283,7 @@ func TestRecordings(t *testing.T) {
 
 // The first packet after a restart of its receiver makes a new session.
 func TestReceiverRestarts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		a, b := newDevice(t, invitation), newDevice(t, invitation)
 		n := newNetwork(t, a, b)
 		n.send(a, b.id, "one")
@@ -297,7 +297,7 @@ func TestReceiverRestarts(t *testing.T) {
 }
 
 func TestLostHandshakesAreRepeated(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		for _, kind := range []byte{kindHello, kindAnswer, kindIntroduction} {
 			a, b := newDevice(t, invitation), newDevice(t, invitation)
 			n := newNetwork(t, a, b)
@@ -322,7 +322,7 @@ func TestLostHandshakesAreRepeated(t *testing.T) {
 
 // Two devices begin a session although each packet needs longer than the pause between two hellos.
 func TestSlowLink(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		const delay, step = 1300 * time.Millisecond, 100 * time.Millisecond
 		a, b := newDevice(t, invitation), newDevice(t, invitation)
 		type inFlight struct {
@@ -378,7 +378,7 @@ func TestBothBegin(t *testing.T) {
 
 // The keys are replaced about once per hour without a lost packet, and old keys are removed.
 func TestKeysAreRenewed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.BubbleFor(t, 48*time.Hour, func(t *testing.T) {
 		a, b := newDevice(t, invitation), newDevice(t, invitation)
 		n := newNetwork(t, a, b)
 		hellos := 0

@@ -6,14 +6,15 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // The first change after a long rest waits for quietFor like every other one. Otherwise the cluster
 // would get half of a file that a program is writing.
 func TestAChangeAfterARestIsNotCopiedHalf(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		dir := t.TempDir()
 		root, err := os.OpenRoot(dir)
 		if err != nil {

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // restartingDevice starts a new process at each choice, which therefore gets no answer.
@@ -38,7 +38,7 @@ func (d *restartingDevice) CallProgram(ctx context.Context, _, topic, _ string, 
 }
 
 func TestChoiceEndsWithTheProcessThatHadIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		err := Choose(t.Context(), new(restartingDevice), "app", "a", Choice{Point: 1})
 		if err == nil || !strings.Contains(err.Error(), "restarted on attic") || !strings.Contains(err.Error(), "data list app") {
 			t.Errorf("the command ends with: %v", err)

@@ -76,8 +76,7 @@ func simulate(t *testing.T, s setup, story func(*world)) {
 	}
 	// Files get their times from the real clock, which the fake one must not be behind.
 	start := time.Now().Truncate(time.Hour).Add(2 * time.Hour)
-	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(start))
+	testenv.BubbleAt(t, start, 3*24*time.Hour, func(t *testing.T) {
 		w := &world{setup: s, t: t, rand: rand.New(rand.NewPCG(s.seed, 0)), began: time.Now(), dir: dir}
 		w.cluster = newCluster()
 		w.judge = newJudge()

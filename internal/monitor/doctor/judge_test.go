@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -19,6 +18,7 @@ import (
 	"github.com/edgeraft/edgeraft/discovery"
 	"github.com/edgeraft/edgeraft/internal/sys/mounts"
 	"github.com/edgeraft/edgeraft/internal/sys/storage"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -333,7 +333,7 @@ func TestJudgePower(t *testing.T) {
 
 // A section that hangs is reported, and does not hold up the others.
 func TestGatherBounds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		hang := make(chan struct{})

@@ -10,10 +10,10 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -90,7 +90,7 @@ func TestAccess(t *testing.T) {
 
 // A request for a view waits for a change, but not longer than viewTimeout.
 func TestViewWaitsForChange(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		source, s := newTestServer(t)
 		next := func(seen string) (u update, took time.Duration) {
 			t.Helper()

@@ -6,10 +6,11 @@ import (
 	"testing/synctest"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 func TestArrivals(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r := &Relay{Self: "a"}
 		told := make(chan string, 10)
 		expect := func(when string, want ...string) {

@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 func TestReportsEndWithTheirWrapper(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		p := &Programs{Changed: func() {}}
 		report := func(wrapper, seq uint64, state string, token uint64) func() {
 			done, err := p.Report("x", wrapper, seq, api.ProgramReport{State: state, Token: token})
@@ -41,7 +42,7 @@ func TestReportsEndWithTheirWrapper(t *testing.T) {
 }
 
 func TestRelay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r := &Relay{Self: "a"}
 		go func() {
 			call, from, request, _ := r.Next(t.Context(), "wiki", "logs")
@@ -59,7 +60,7 @@ func TestRelay(t *testing.T) {
 }
 
 func TestRelayWakesEachServerOfATopic(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r := &Relay{Self: "a"}
 		for range 2 {
 			go func() {
@@ -81,7 +82,7 @@ func TestRelayWakesEachServerOfATopic(t *testing.T) {
 
 // A standby may flush one batch for longer than pickUpTimeout, while the next ones wait.
 func TestCallsWaitBehindASlowOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r := &Relay{Self: "a"}
 		var calls sync.WaitGroup
 		defer calls.Wait()
@@ -109,7 +110,7 @@ func TestCallsWaitBehindASlowOne(t *testing.T) {
 }
 
 func TestPresenceOfWrapper(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r := &Relay{}
 		expect := func(name, want string) {
 			t.Helper()

@@ -6,8 +6,9 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // slowEngine takes two minutes to list one added file.
@@ -26,7 +27,7 @@ func TestLargeImageGetsItsTime(t *testing.T) {
 	usual := engine.Transport
 	t.Cleanup(func() { engine.Transport = usual })
 	engine.Transport = slowEngine{}
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		added, err := notes(t).addedFiles(t.Context(), "web", []container{made("a", "web", "/srv/a/compose.yaml")})
 		if err != nil || len(added) != 1 {
 			t.Errorf("%v, %v", added, err)

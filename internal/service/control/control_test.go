@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 type command func(Cluster, context.Context, api.Service) error
@@ -149,7 +149,7 @@ func TestCommands(t *testing.T) {
 		"restore, failed":                   {failed, restore, "runs on that data, on kitchen", "kitchen"},
 		"remove the only copy":              {func(a *fakeAgent) { a.wiki.Spec.Data = []string{"/srv"} }, removeKitchen, "does not start on attic or cellar", "kitchen"},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			agent := newFakeAgent()

@@ -5,8 +5,9 @@ import (
 	"errors"
 	"os"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 func TestWatch(t *testing.T) {
@@ -20,7 +21,7 @@ func TestWatch(t *testing.T) {
 		{"slow now and then", func(i int) bool { return i == 1 || i%CheckFailures == 0 || i > 100 }, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 				defer cancel()
 				hangs, calls, began := make(chan error, 1), 0, time.Now()

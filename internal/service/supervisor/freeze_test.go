@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client/held"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 const anHour = 3600_000
@@ -45,7 +46,7 @@ func TestOnlyALeaseThawsAPausedRun(t *testing.T) {
 }
 
 func TestNoPartStartsDuringAPause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r := freezingRun(t)
 		_ = r.Pause()
 		started := make(chan bool, 1)
@@ -73,7 +74,7 @@ func TestPeerIsOnlyFreedIfTheResetReachesIt(t *testing.T) {
 		"it returns with the cluster":  {time.Minute, time.Minute + 5*time.Second, false},
 		"it returns without a renewal": {time.Minute, 2 * time.Minute, true},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), c.paused)
 			defer cancel()
 			began := time.Now()

@@ -18,6 +18,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/fence"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // rig is a workload of the fake resources db and app, with plain folders as its gate and slice.
@@ -157,7 +158,7 @@ func (r *rig) expect(calls string, told runner.Progress) {
 var isUp = runner.Progress{Up: true}
 
 func TestRunRestartsOnlyThePartThatEnded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r := newRig(t)
 		p, wait := r.start()
 		r.expect("start db, start app", isUp)
@@ -172,7 +173,7 @@ func TestRunRestartsOnlyThePartThatEnded(t *testing.T) {
 }
 
 func TestCrashLoopGetsItsGraceOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r := newRig(t)
 		r.app.startsAs = service.Ended
 		for i, patient := range []bool{true, false, true} {
@@ -187,7 +188,7 @@ func TestCrashLoopGetsItsGraceOnce(t *testing.T) {
 
 func TestCrashLoopWithoutStandbySparesTheOtherParts(t *testing.T) {
 	for _, db := range []service.Phase{service.Up, service.Changing} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			r := newRig(t)
 			r.alone = true
 			r.db.startsAs = db
@@ -211,7 +212,7 @@ func TestCrashLoopWithoutStandbySparesTheOtherParts(t *testing.T) {
 
 func TestCrashLoopWithNoPartToSpareRestartsTheService(t *testing.T) {
 	for _, db := range []service.Phase{service.Done, service.Ended} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			r := newRig(t)
 			r.alone = true
 			r.db.startsAs = db
@@ -239,7 +240,7 @@ func TestPartThatCannotStartSparesTheOthersWithoutStandby(t *testing.T) {
 		"nothing else runs": {func(r *rig) { r.writeGroup("cgroup.events", "populated 0") }, "start db, start app, stop app, stop db", runner.Progress{Detail: broken.Error()}},
 	} {
 		t.Run(what, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				r := newRig(t)
 				r.alone = true
 				r.app.err = broken
@@ -273,7 +274,7 @@ func TestEndOfARun(t *testing.T) {
 		"no answer, and no life": {func(r *rig, _ runner.Process) { r.app.err = silence }, runner.Exit{Err: silence}},
 		"the lease ends":         {func(r *rig, p runner.Process) { r.app.phase = service.Ended; p.Allow(0) }, runner.Exit{}},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			r := newRig(t)
 			p, wait := r.start()
 			r.after(0, func() { c.change(r, p) })
@@ -285,7 +286,7 @@ func TestEndOfARun(t *testing.T) {
 }
 
 func TestOnlyAnOlderImageMakesARefusedRestartFinal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r := newRig(t)
 		_, wait := r.start()
 		r.expect("start db, start app", isUp)
@@ -301,7 +302,7 @@ func TestOnlyAnOlderImageMakesARefusedRestartFinal(t *testing.T) {
 
 func TestSilenceOfSystemdEndsNoLivingService(t *testing.T) {
 	for events, phase := range map[string]service.Phase{"populated 1": service.Up, "populated 0": service.Done} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			r := newRig(t)
 			r.writeGroup("cgroup.events", events)
 			r.app.startsAs = phase
@@ -316,7 +317,7 @@ func TestSilenceOfSystemdEndsNoLivingService(t *testing.T) {
 }
 
 func TestNoPauseWhileAPartStarts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r := newRig(t)
 		p, wait := r.start()
 		for phase, want := range map[service.Phase]bool{service.Up: true, service.Changing: false, service.Suspended: true} {
@@ -357,7 +358,7 @@ func TestRestartWaitsForTheEndOfAPause(t *testing.T) {
 
 // A restart of the whole service would start the stopped part under the hands of a person.
 func TestStoppedPartOutlastsTheCrashLoopOfAnother(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r := newRig(t)
 		r.onStopWait = true
 		p, wait := r.start()

@@ -5,11 +5,11 @@ import (
 	"os"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 func TestOpeningAfterAWait(t *testing.T) {
@@ -125,7 +125,7 @@ func TestFailedJobIsRememberedAfterItsContainer(t *testing.T) {
 }
 
 func TestWaitAcrossRunsAndPauses(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		r := newRig(t)
 		r.onStopWait = true
 		waits := runner.Progress{Detail: "db ended, and waits for `systemctl start`"}

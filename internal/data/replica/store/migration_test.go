@@ -15,13 +15,13 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
+	"github.com/edgeraft/edgeraft/internal/data/saved/retention"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
@@ -117,8 +117,7 @@ func (sc *scene) rebind(t *testing.T) {
 
 // visit opens the Store for one use. The clock shows a minute after the scene was written, so that nothing expires.
 func (sc *scene) visit(t *testing.T, use func(*testing.T, *Store)) {
-	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(sc.Written) + time.Minute)
+	testenv.BubbleAt(t, sc.Written.Add(time.Minute), 3*retention.MaxAge, func(t *testing.T) {
 		s, err := Open(t.Context(), sc.config)
 		check(t, err)
 		defer s.Close()

@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
@@ -58,8 +57,7 @@ func openCopiesOf(t *testing.T, release string) {
 	newest, err := os.ReadFile(root + "/b/files/list")
 	check(t, err)
 
-	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(listed.Copies[0].Time) + time.Minute) // restore points expire
+	testenv.BubbleAt(t, listed.Copies[0].Time.Add(time.Minute), time.Hour, func(t *testing.T) { // restore points expire
 		stores := map[string]*Store{}
 		for _, c := range listed.Copies {
 			s := openMoved(t, filepath.Join(root, c.Name))

@@ -5,12 +5,12 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/retention"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // newStandby has a restore point for each of the contents 'o', 'a' and 'b' of its file.
@@ -47,7 +47,7 @@ func TestOnlyRuntimeExpiresPoints(t *testing.T) {
 		want        string
 	}{{90 * 365 * day, time.Hour, "oab"}, {0, 4 * day, "oab"}, {0, 3 * day, "b"}, {0, 100 * day, "b"}} {
 		a.Close()
-		synctest.Test(t, func(t *testing.T) {
+		testenv.BubbleFor(t, boot.clock+boot.runs+day, func(t *testing.T) {
 			time.Sleep(boot.clock)
 			s, err := Open(t.Context(), a.Config)
 			check(t, err)
@@ -193,7 +193,7 @@ func TestChangingFileOfAnOlderPointIsPacked(t *testing.T) {
 
 // The point of a takeover is the newest one while the data rests, so it outlives its week.
 func TestContentOfAnOldPointGetsANewOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.BubbleFor(t, 3*retention.MaxAge, func(t *testing.T) {
 		a := newStandby(t)
 		a.start()
 		a.handOver()

@@ -11,13 +11,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 var (
@@ -258,7 +258,7 @@ func TestSparseFile(t *testing.T) {
 }
 
 func TestWear(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		var w Wear
 		ops := []tree.Op{{Verb: tree.Write, Path: "0/db"}, {Verb: tree.Write, Path: "0/db"}, {Verb: tree.Write, Path: "0/log"}}
 		for hour := range 4 {
