@@ -6,7 +6,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
 )
 
 // A person may stop the service between two runs on its last holder, as in an outage, and begin a restore. The program has
@@ -68,7 +67,7 @@ func (w *workload) tendGap(ctx context.Context) {
 func (w *workload) noteStops(ctx context.Context) {
 	for _, unit := range w.units {
 		at, _ := unit.Listen(ctx) // the next inspection repeats it
-		if !at.IsZero() && !dpkg.Changing() {
+		if !at.IsZero() && !w.packagesChanging() {
 			w.noteStop(unitStopped, at)
 		}
 	}

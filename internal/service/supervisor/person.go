@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
 )
 
 // These functions tell the replica what a person has done to the program. They ask systemd and dockerd themselves,
@@ -48,7 +47,7 @@ func (w *workload) stoppedToMove() bool {
 	defer cancel()
 	for _, u := range w.units {
 		if conditions, err := u.Conditions(ctx); err == nil && conditions[0].Phase == service.Halted {
-			return !dpkg.Changing()
+			return !w.packagesChanging()
 		}
 	}
 	return false

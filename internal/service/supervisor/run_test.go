@@ -89,6 +89,7 @@ func newRig(t *testing.T) *rig {
 	r.resources = []service.Resource{r.db, r.app}
 	r.wait = service.WaitFiles{UntilBoot: t.TempDir() + "/wait", Lasting: t.TempDir() + "/wait"}
 	r.waits = func() bool { return r.onStopWait }
+	r.packagesChanging = func() bool { return false }
 	r.canMove = func(context.Context) bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()

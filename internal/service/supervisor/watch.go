@@ -8,7 +8,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
-	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
 	"github.com/edgeraft/edgeraft/internal/sys/tick"
 )
 
@@ -103,7 +102,7 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 	if err != nil {
 		return progress, 0, err
 	}
-	m := circumstances{settling: len(all) > 1 && time.Now().Before(w.settled), resumed: w.resumed, packagesChanging: dpkg.Changing, waits: w.waits()}
+	m := circumstances{settling: len(all) > 1 && time.Now().Before(w.settled), resumed: w.resumed, packagesChanging: w.packagesChanging, waits: w.waits()}
 	known := w.parts
 	m.attended = slices.ContainsFunc(all, func(c service.Condition) bool { return m.awaitsPerson(c.Phase) })
 	if m.attended || slices.ContainsFunc(all, func(c service.Condition) bool { return c.ByHand && known[c.Part] == nil }) {

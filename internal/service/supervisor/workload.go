@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/fence"
 	"github.com/edgeraft/edgeraft/internal/service/silence"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
+	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
 	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
 
@@ -38,6 +39,8 @@ type workload struct {
 	canMove func(context.Context) bool
 	// waits reports whether the service has --on-stop wait.
 	waits func() bool
+	// packagesChanging reports whether apt or dpkg is at work.
+	packagesChanging func() bool
 	// onChosenData reports whether the run begins on a state that a person has chosen. It is nil without replicated folders.
 	onChosenData func() bool
 	// settle carries out the fate of the containers that a person has made. The caller holds busy.
@@ -68,7 +71,7 @@ func openWorkload(name string) (*workload, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &workload{accepted: accepted, gate: fence.GateOf(name), slice: slice, changed: wakeup.New()}
+	w := &workload{accepted: accepted, gate: fence.GateOf(name), slice: slice, changed: wakeup.New(), packagesChanging: dpkg.Changing}
 	w.wait = service.Root("").WaitFiles(name)
 	w.packets.gate, w.ungated = silence.OpenGate(string(slice))
 	manager := new(systemd.Manager)
