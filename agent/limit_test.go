@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
@@ -25,7 +26,7 @@ func TestBackupLimit(t *testing.T) {
 	s := newHeavySite(t, 1, 1)
 	p := s.run(0, &ballast{})
 	p.propose(strings.Repeat("x", 33), "")
-	_, _, err := p.socket.Backup(s.ctx, client.BackupOptions{})
+	_, _, err := p.socket.Backup(s.ctx, client.BackupOptions{Timeout: time.Minute})
 	if refused, ok := errors.AsType[*client.Error](err); !ok || refused.Code != api.CodeStateFull || !strings.Contains(err.Error(), "32 MiB") {
 		t.Errorf("the backup of 33 MiB: %v", err)
 	}

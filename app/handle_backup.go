@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -73,7 +74,10 @@ func (b streamed) Read(p []byte) (int, error) {
 	n, err := b.body.Read(p[:min(len(p), streamPiece)])
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		err = badRequest("the body did not go on for %v; nothing was changed", bodyTimeout)
-	} else if err != nil && !errors.Is(err, io.EOF) {
+	} else if errors.Is(err, io.EOF) {
+		// net/http now reads to notice a disconnect, and would cancel the request at the deadline.
+		err = cmp.Or(b.req.control.SetReadDeadline(time.Time{}), err)
+	} else if err != nil {
 		err = badRequest("the body broke off: %v; nothing was changed", err)
 	}
 	return n, err
@@ -94,8 +98,6 @@ func (s *Server) restore(_ context.Context, req *request) (any, error) {
 	restored, err := r.run(body)
 	if err != nil {
 		_, _ = io.Copy(io.Discard, body)
-	}
-	if err := errors.Join(err, req.allowAnswer(writeTimeout)); err != nil {
 		return nil, err
 	}
 	req.w.Header().Set(api.HeaderIndex, strconv.FormatUint(restored.Index, 10))

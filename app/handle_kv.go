@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"strconv"
-	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/envelope"
@@ -94,9 +93,6 @@ func (s *Server) list(ctx context.Context, req *request) (any, error) {
 		return nil, err
 	}
 	defer release()
-	if err := req.control.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
-		return nil, err
-	}
 	answer := api.List{Applied: uint64(found.Applied), Items: make([]api.KeyValue, len(found.Items))}
 	for i, it := range found.Items {
 		answer.Items[i] = api.KeyValue{

@@ -231,7 +231,6 @@ func (s *Server) streamArrivals(ctx context.Context, req *request) (any, error) 
 		}
 		return req.control.Flush()
 	})
-	_ = req.allowAnswer(writeTimeout) // for the end of the body
 	return nil, nil
 }
 

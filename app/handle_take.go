@@ -34,9 +34,6 @@ func (s *Server) takeJob(ctx context.Context, req *request) (any, error) {
 	if err := s.Node.Barrier(ctx); err != nil {
 		return nil, readFailure(err)
 	}
-	if err := req.allowAnswer(wait + writeTimeout); err != nil {
-		return nil, err
-	}
 	ctx, cancel := context.WithTimeout(req.r.Context(), wait+req.timeout)
 	defer cancel()
 	return s.awaitJob(ctx, req, held, time.Now().Add(wait))

@@ -98,7 +98,7 @@ func (req *request) readBody(limit int, room budget) (release func(), err error)
 		size = limit
 	}
 	if release, err = req.takeRoom(room, size); err != nil {
-		return nil, err
+		return nil, errors.Join(err, req.limitBody()) // the wait has used up the time for discardBody
 	}
 	if err = req.limitBody(); err == nil {
 		err = req.receiveBody(limit)
@@ -143,7 +143,7 @@ func (req *request) refuse(err error) error {
 		req.w.Header().Set("Connection", "close")
 		req.refused = true
 	}
-	return errors.Join(err, req.allowAnswer(bodyTimeout))
+	return err
 }
 
 // discardBody lets a refused caller go on sending, until the deadline for the body. Many clients
@@ -154,17 +154,8 @@ func (req *request) discardBody() {
 	}
 }
 
-// allowAnswer sets the deadline for writing the answer: the timeout of the call, plus d for the
-// caller's read.
-func (req *request) allowAnswer(d time.Duration) error {
-	return req.control.SetWriteDeadline(time.Now().Add(req.timeout + d))
-}
-
 // write sends a part of the answer. The caller has writeTimeout to read it.
 func (req *request) write(part []byte) error {
-	if err := req.control.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
-		return err
-	}
 	_, err := req.w.Write(part)
 	return err
 }

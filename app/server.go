@@ -17,6 +17,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/queue"
+	"github.com/edgeraft/edgeraft/internal/sys/httpwrite"
 )
 
 // Config has the parts of a Server. Log, Services, Objects, Queues and LeaderSilence are optional.
@@ -142,6 +143,10 @@ func (s *Server) httpServer(base context.Context, handler http.Handler) *http.Se
 // ServeHTTP answers one request. It does not use http.ServeMux, because ServeMux cleans paths and
 // redirects, and so would change keys.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	httpwrite.Serve(w, r, writeTimeout, s.serveRequest)
+}
+
+func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
 	w.Header()["Date"] = nil // the clock of a device may be wrong (RFC 9110, 6.6.1)
 	req := &request{w: w, r: r, control: http.NewResponseController(w)}
 	if err := s.answer(req); err != nil {
@@ -178,9 +183,6 @@ func (s *Server) answer(req *request) error {
 			return req.refuse(err)
 		}
 		defer release()
-	}
-	if err := req.allowAnswer(writeTimeout); err != nil {
-		return err
 	}
 	ctx, cancel := req.context()
 	defer cancel()

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"strconv"
 
@@ -54,7 +53,7 @@ func (w *watcher) serve(run func(context.Context) error) error {
 		err = f.retryAfter(retryNoLeaderMS)
 	}
 	if !w.begun {
-		return errors.Join(err, w.req.allowAnswer(writeTimeout))
+		return err
 	}
 	w.end(failureOf(err))
 	return nil

@@ -28,6 +28,7 @@ import (
 	"github.com/edgeraft/edgeraft/app"
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/monitor/history"
+	"github.com/edgeraft/edgeraft/internal/sys/httpwrite"
 )
 
 const (
@@ -38,7 +39,7 @@ const (
 	maxHeaderBytes = 8 << 10
 	headerTimeout  = 5 * time.Second
 	idleTimeout    = 30 * time.Second
-	writeTimeout   = 20 * time.Second // more than viewTimeout
+	writeTimeout   = 20 * time.Second // for a client to read an answer
 	// viewTimeout limits the wait of a request for a new view. The page reports a device as lost
 	// if there is no answer after a slightly longer time (LOST in page.html).
 	viewTimeout = 4 * time.Second
@@ -135,6 +136,10 @@ func (s *Server) Listen(port int) error {
 
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	httpwrite.Serve(w, r, writeTimeout, s.serveRequest)
+}
+
+func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h["Date"] = nil // the clock of a device may be wrong (RFC 9110, 6.6.1)
 	h.Set("Content-Security-Policy", policy)
