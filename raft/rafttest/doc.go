@@ -32,5 +32,7 @@
 //
 //	go test ./raft/rafttest -run Planted -v [-bug NAME]
 //
+// CheckComms and CheckLog test the transport and the log of a program.
+//
 // This package is only for tests.
 package rafttest

@@ -36,9 +36,12 @@ func (n *Network) Connect(id raft.NodeID) *Port {
 	return p
 }
 
-// Send implements server.Comms. A message without a receiver goes to all other devices: with
+// Send implements server.Comms. A Join without a receiver goes to all other devices: with
 // it, a new device asks for its cluster.
 func (p *Port) Send(m raft.Message) {
+	if _, joins := m.Body.(raft.Join); m.From != p.id || m.Body == nil || (m.To == "" && !joins) {
+		return
+	}
 	p.network.mu.Lock()
 	defer p.network.mu.Unlock()
 	for id, to := range p.network.ports {
