@@ -28,11 +28,13 @@ type Config struct {
 	StallTicks int
 	// Random returns a number in [0, n). It is the only source of randomness.
 	Random func(n int) int
-	// Boot counts the starts of this device. It only increases (see Forward).
+	// Boot counts the starts of this device. It only increases (see Forward). If it
+	// repeats, the leader takes new proposals for copies of old ones, and a late
+	// answer can end the wrong read. Package server has a substitute for 0.
 	Boot uint64
 	// ProposalBase is the base of this device's proposal IDs: the count of
-	// proposals is added to it. It should be a hash of ID and Boot, so that no two
-	// devices and no two boots use the same IDs.
+	// proposals is added to it. No two devices and no two boots may use the same
+	// IDs. 0: a hash of ID, Boot and numbers from Random.
 	ProposalBase uint64
 	// Now is the time of the device's monotonic clock when New is called. See
 	// SetNow.
@@ -84,6 +86,7 @@ const (
 	DefaultMaxForwardWindow = 4096
 	DefaultMaxSnapshotBytes = 64 << 20
 	DefaultMaxTrailBytes    = 1 << 20
+	DefaultMaxVoters        = 5
 )
 
 func orDefault(v *int, d int) {
@@ -103,6 +106,10 @@ func (cfg *Config) complete() error {
 	case cfg.Founding.Expect != 0 && (cfg.Founding.Expect < 2 || cfg.Founding.Expect > MaxExpect):
 		return fmt.Errorf("raft: %d devices cannot found a cluster together; 2 to %d can", cfg.Founding.Expect, MaxExpect)
 	}
+	if cfg.ProposalBase == 0 {
+		cfg.ProposalBase = cfg.defaultProposalBase()
+	}
+	orDefault(&cfg.Founding.MaxVoters, DefaultMaxVoters)
 	orDefault(&cfg.StallTicks, 6*cfg.ElectionTicks)
 	orDefault(&cfg.MaxCommandBytes, DefaultMaxCommandBytes)
 	orDefault(&cfg.MaxProposals, DefaultMaxProposals)

@@ -32,7 +32,7 @@ type FoundingConfig struct {
 	Expect int
 	Name   string // name of this device
 	// MaxVoters is the largest number of founders that become voters. It must be
-	// odd.
+	// odd. 0: DefaultMaxVoters.
 	MaxVoters int
 }
 

@@ -216,7 +216,7 @@ func (c *Core) newCharter() *Charter {
 	}
 	slices.Sort(ids)
 	ids = ids[:c.cfg.Founding.Expect]
-	voters := min(len(ids), max(c.cfg.Founding.MaxVoters, 1))
+	voters := min(len(ids), c.cfg.Founding.MaxVoters)
 	if voters > 2 && voters%2 == 0 {
 		voters--
 	}

@@ -242,7 +242,7 @@ func TestTheCharterOfTheHighestBallotIsProposed(t *testing.T) {
 }
 
 func TestVotersOfACharterAreOdd(t *testing.T) {
-	for _, c := range []struct{ expect, most, want int }{{2, 5, 2}, {3, 5, 3}, {4, 5, 3}, {9, 5, 5}, {9, 7, 7}, {2, 1, 1}, {3, 0, 1}} {
+	for _, c := range []struct{ expect, most, want int }{{2, 5, 2}, {3, 5, 3}, {4, 5, 3}, {9, 5, 5}, {9, 7, 7}, {2, 1, 1}, {3, 0, 3}} {
 		s := newSingleFrom(t, Config{Founding: FoundingConfig{Expect: c.expect, MaxVoters: c.most}}, Stored{})
 		s.founding.attempt.promises = map[NodeID]FoundingPromise{}
 		for i := range c.expect + 1 {

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"path/filepath"
 	"time"
 
@@ -40,11 +39,8 @@ func openBranch(ctx context.Context, dir, name string, key string) (*branch, err
 		return nil, errors.Join(err, db.Close())
 	}
 	b.server, err = server.New(server.Config{
-		Core: raft.Config{
-			ID: b.id, ElectionTicks: 30, HeartbeatTicks: 10, Random: rand.IntN,
-			Boot: opened.Identity.Boot, ProposalBase: rand.Uint64(),
-		},
-		Tick: 10 * time.Millisecond, Name: name, MaxVoters: 3,
+		Core: raft.Config{ID: b.id, Boot: opened.Identity.Boot, ElectionTicks: 30, HeartbeatTicks: 10},
+		Tick: 10 * time.Millisecond, Name: name,
 	}, server.Parts{Comms: b.comms, Log: db, App: envelope.New(b.bank)}, opened.Stored)
 	if err != nil {
 		return nil, errors.Join(err, b.comms.Close(), db.Close())

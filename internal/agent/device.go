@@ -2,13 +2,10 @@ package agent
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -189,11 +186,9 @@ func (a *agent) serverConfig(d *device) server.Config {
 			ID:              id.ID,
 			HeartbeatTicks:  int(a.cfg.Timing.Heartbeat / tick),
 			ElectionTicks:   int(a.cfg.Timing.Election / tick),
-			Random:          rand.IntN,
 			Boot:            id.Boot,
 			AcceptSnapshot:  a.program.acceptsSnapshot,
 			Founding:        foundingConfig(a.cfg, id),
-			ProposalBase:    proposalBase(id.ID, id.Boot),
 			MaxCommandBytes: a.cfg.Limits.CommandBytes + kv.MaxOverhead + envelope.MaxOverhead,
 			MaxLogBytes:     a.cfg.Limits.LogBytes,
 			MaxTrailBytes:   a.cfg.Limits.LogBytes / trailShare,
@@ -254,12 +249,6 @@ func (d *device) Changed(c server.Change) {
 func nameOf(c *raft.Configuration, id raft.NodeID) string {
 	m, _ := c.Member(id)
 	return m.Name
-}
-
-// proposalBase returns the first proposal ID, which differs between devices and between boots.
-func proposalBase(id raft.NodeID, boot uint64) uint64 {
-	h := sha256.Sum256(binary.BigEndian.AppendUint64([]byte(id), boot))
-	return binary.BigEndian.Uint64(h[:])
 }
 
 // tick returns the unit in which the core counts time.

@@ -10,7 +10,7 @@ import (
 // reorder and delay them.
 type Comms interface {
 	// Send takes a message for delivery. It must not block. It drops messages that
-	// it cannot take.
+	// it cannot take. A raft.Join with an empty To goes to all other devices.
 	Send(m raft.Message)
 	// Received returns the channel on which messages arrive. It is always the same
 	// channel. Send must work even if nothing reads from it.
@@ -86,11 +86,13 @@ type Change struct {
 	Config  *raft.Configuration
 }
 
-// Config has the settings of a Server.
+// Config has the settings of a Server. Only Core.ID is required.
 type Config struct {
-	// Core has the settings of the core. Its ticks have the length Tick.
+	// Core has the settings of the core. Its ticks have the length Tick. The
+	// defaults are a heartbeat of 500 ms, an election timeout of 1.2 s, and rand.IntN.
+	// Without Core.Boot, New saves a new term at each restart, which causes an election.
 	Core raft.Config
-	// Tick is the length of a tick of the core.
+	// Tick is the length of a tick of the core. 0: 50 ms.
 	Tick time.Duration
 	// Name is the name of this device.
 	Name string
@@ -135,7 +137,8 @@ type Config struct {
 	// may. The loop calls it, so it must not block.
 	MayPromote func(raft.NodeID) bool
 	// SnapshotBytes is the size of the applied log, in bytes of memory, after which
-	// a snapshot replaces it at the latest. 0: DefaultSnapshotBytes.
+	// a snapshot replaces it at the latest. 0: DefaultSnapshotBytes, or a quarter of
+	// Core.MaxLogBytes if that is less.
 	SnapshotBytes int
 	// DelaySnapshot, if not nil, reports that the state is growing for a
 	// short time. The log may then grow to maxDelay times SnapshotBytes. The loop calls it.
@@ -145,7 +148,7 @@ type Config struct {
 	// clock.
 	DeadAfter time.Duration
 	// MaxVoters is the largest number of voters that the leader creates by itself.
-	// It must be odd.
+	// It must be odd. 0: Core.Founding.MaxVoters, or else raft.DefaultMaxVoters.
 	MaxVoters int
 	// Volatile: the Log does not survive a reboot. The leader then keeps this device
 	// a learner, unless all voters are volatile.

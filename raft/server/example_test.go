@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log"
-	"math/rand/v2"
 	"time"
 
 	"github.com/edgeraft/edgeraft/raft"
@@ -32,8 +31,8 @@ func Example() {
 	for i := range byte(3) {
 		id := raft.NodeIDFrom([10]byte{i})
 		s, err := server.New(server.Config{
-			Core: raft.Config{ID: id, ElectionTicks: 30, HeartbeatTicks: 10, Random: rand.IntN, Boot: 1, ProposalBase: rand.Uint64()},
-			Tick: 5 * time.Millisecond, MaxVoters: 3,
+			Core: raft.Config{ID: id, ElectionTicks: 30, HeartbeatTicks: 10},
+			Tick: 5 * time.Millisecond,
 		}, server.Parts{Comms: network.Connect(id), Log: &memory.Log{}, App: &text{}}, raft.Stored{})
 		if err != nil {
 			log.Fatal(err)

@@ -56,25 +56,17 @@ type Server struct {
 
 // New creates a Server from its parts and the stored content of the log.
 func New(cfg Config, parts Parts, stored raft.Stored) (*Server, error) {
-	if cfg.Tick <= 0 {
+	if cfg.Tick < 0 {
 		return nil, errors.New("make a server: the length of a tick must be positive")
 	}
 	if parts.Comms == nil || parts.Log == nil || parts.App == nil {
 		return nil, errors.New("make a server: comms, log and app are all needed")
 	}
-	if cfg.SnapshotBytes <= 0 {
-		cfg.SnapshotBytes = DefaultSnapshotBytes
-	}
-	if cfg.Core.MaxUnsavedBytes <= 0 {
-		cfg.Core.MaxUnsavedBytes = raft.DefaultMaxUnsavedBytes
-	}
-	if cfg.Core.Holdover == 0 {
-		cfg.Core.Holdover = raft.Time(time.Duration(cfg.Core.ElectionTicks) * cfg.Tick / time.Millisecond)
-	}
+	cfg.setDefaults()
 	if parts.Lessor != nil {
 		cfg.Core.AcceptRead = parts.Lessor.AcceptRead
 	}
-	core, err := raft.New(cfg.Core, stored)
+	core, state, err := newCore(&cfg.Core, parts.Log, stored)
 	if err != nil {
 		return nil, fmt.Errorf("make a server: %w", err)
 	}
@@ -83,7 +75,7 @@ func New(cfg Config, parts Parts, stored raft.Stored) (*Server, error) {
 		requests: make(chan func(), maxRequests),
 		stopped:  make(chan struct{}),
 		replayed: make(chan struct{}),
-		disk:     newDisk(parts.Log, stored.State),
+		disk:     newDisk(parts.Log, state),
 		changes:  newChanges(parts.Monitor),
 		waiters:  map[raft.ProposalID]*waiter{},
 		peers:    map[raft.NodeID]*PeerInfo{},
