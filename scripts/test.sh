@@ -77,7 +77,8 @@ step_bench() {
 # The example announces itself by mDNS and opens a fixed port, so it gets a network of its own.
 step_embed() {
 	cd examples/embed || return
-	go vet .
+	go vet ./...
+	go test ./raftonly
 	go build -o "$logs/embed" .
 	unshare --map-root-user --net true || skip "this user cannot create a network namespace" || return 0
 	printf 'one\ntwo\n' |

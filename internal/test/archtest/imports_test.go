@@ -23,7 +23,7 @@ var layers = [][]part{
 	{{"internal/agent"}},
 	{{"agent"}},
 	{{"cmd"}, {"examples"}},
-	{{"integration", "bench", "internal/test", "raft/rafttest"}},
+	{{"integration", "bench", "internal/test", "raft/rafttest", "examples/embed/raftonly"}},
 }
 
 // purePackages get time, randomness and I/O from their callers, so that a seed replays each failure.
