@@ -56,7 +56,7 @@ func TestFlowPassesWhereBatchesAreLost(t *testing.T) {
 	})
 	b := listen(t, bob)
 	introduce(t, a, b)
-	b.repeatOffer(alice) // it arrives before the echo
+	b.repeatOffer(alice, time.Now()) // it arrives before the echo
 	if _, err := a.Ping(t.Context(), bob, true); err != nil {
 		t.Fatal(err)
 	}

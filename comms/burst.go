@@ -38,7 +38,10 @@ func (b *batch) copyPieces() {
 // sendBurst sends the next burst of the flow to a device, or sets the timer. It never waits, so other
 // packets to the device wait for one burst at most. The caller holds mu, and sendBurst unlocks it.
 func (c *Comms) sendBurst(p *peer, s *scratch, now time.Time) {
-	c.countAbandoned(p.out.expire(now))
+	if dropped := p.out.expire(now); dropped > 0 {
+		c.countAbandoned(dropped)
+		p.silent = true
+	}
 	b := p.stalled
 	p.stalled = nil
 	fresh := b == nil || !p.out.busy()
@@ -50,7 +53,7 @@ func (c *Comms) sendBurst(p *peer, s *scratch, now time.Time) {
 	}
 	if len(b.pieces) == 0 {
 		p.ready = false
-		c.wakeAt(p, p.out.deadline(now), now)
+		c.wakeAt(p, p.deadline(now), now)
 		c.mu.Unlock()
 		b.release()
 		return

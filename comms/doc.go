@@ -3,26 +3,35 @@
 // chooses a link for every message, cuts large messages into fragments, encrypts packets,
 // and measures round trips.
 //
-// Messages may be lost, repeated, reordered and delayed. Raft tolerates this, so a lost message
-// of one packet is not sent again. Long messages and posts travel in a flow.
+// Messages may be lost, repeated, reordered and delayed. A message that a caller may be waiting for
+// (raft.Message.Awaited) travels in a flow, which repeats it after about one round trip. So do
+// long messages and posts. Any other message is sent once.
 //
 // # Flows
 //
-// On the link with addresses, a device sends long Raft messages and all posts to another device
-// as pieces, which that device acknowledges. The sender repeats a piece as soon as later ones
-// have arrived without it. A window limits the pieces in flight to what the path delivers in
+// On the link with addresses, a device sends these messages to another device as pieces, which
+// that device acknowledges. The sender repeats a piece as soon as later ones have arrived without
+// it. If an ack is overdue, it repeats one piece, and doubles the pause up to 200 ms.
+//
+// A window limits the pieces in flight to what the path delivers in
 // one and a half round trips plus 15 ms. Pieces leave in bursts that are spread over the round
 // trip, each with one system call on a BatchLink. After 3 s without an acknowledgement the sender
 // drops the messages of the flow. If most pieces in batches are lost, they leave one by one for a while.
 //
-// A flow has three lanes, in the order of their priority: Raft messages, posts up to 16 KiB, and
-// longer posts. Each lane delivers in order. Short entries and heartbeats stay behind the Raft
-// messages in the flow, because the follower would reject them otherwise. Votes and answers
-// never wait for a flow.
+// A Raft message that fits into one piece is short. It leaves at once, and only its repetitions
+// wait for the window. Its ack waits up to 4 ms for a short message in the other direction, usually
+// the answer, and shares that packet. After a flow has timed out, the device gets short messages
+// only once, until it is heard again.
 //
-// A device offers flows at the start of each session. A device that makes no offer runs an
-// earlier release. It gets long messages as fragments, in bursts with fixed pauses, and requests
-// the missing ones. Links without addresses carry fragments too, and lose no single ones.
+// A flow has four lanes, in the order of their priority: short messages that need no order, other
+// Raft messages, posts up to 16 KiB, and longer posts. All but the first deliver in order. So entries
+// and heartbeats stay behind a lost entry, because the follower would reject them otherwise, while
+// votes wait for no other message (carriage.go).
+//
+// Devices offer flows to each other at the start of each session (offer.go). A device with an
+// earlier release gets short messages only once. If it makes no offer at all, it gets long messages
+// as fragments, in bursts with fixed pauses, and requests the missing ones. Links without addresses
+// carry fragments too. They lose no single packets, so they carry neither acks nor repetitions.
 //
 // # Choice of a link
 //
@@ -56,5 +65,5 @@
 //
 // An idle Comms has one blocked goroutine for each link, and one timer that fires every few
 // seconds. A goroutine for a device runs only while packets to the device wait, and a timer
-// only while pieces wait for their acknowledgement.
+// only while pieces in either direction wait for their acknowledgement.
 package comms

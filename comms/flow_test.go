@@ -20,7 +20,7 @@ func awaitFlow(t testing.TB, a, b *Comms) {
 		}
 		receive(t, a)
 		a.mu.Lock()
-		accepted = a.peers[b.self].accepted
+		accepted = a.peers[b.self].support >= takesPieces
 		a.mu.Unlock()
 	}
 }
@@ -122,9 +122,10 @@ func TestDeviceWithoutAnOfferGetsFragments(t *testing.T) {
 }
 
 func TestOffersAreLimited(t *testing.T) {
+	const fragments = 12
 	b := listen(t, bob)
 	d := newDevice(t, alice)
-	for i := range uint64(3 * maxOffers) {
+	for i := range uint64(fragments) {
 		d.send(b, appendFragment(nil, i, 0, fragmentData, make([]byte, 2000)))
 	}
 	d.send(b, appendWhereIs(nil, bob))
@@ -134,7 +135,7 @@ func TestOffersAreLimited(t *testing.T) {
 			offers++
 		}
 	}
-	if offers != maxOffers {
+	if offers == 0 || offers > fragments/2 {
 		t.Errorf("%d offers", offers)
 	}
 }

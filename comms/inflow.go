@@ -11,13 +11,17 @@ import (
 // lags more belongs to a new flow of the sender.
 const maxLateness = 1 << 12
 
-// inflow assembles the pieces from one device, and releases the messages of each lane in order. The
+// inflow assembles the pieces from one device, and releases the messages of each lane. The
 // zero value is ready for use. The caller passes the time.
 type inflow struct {
 	ack    ack
 	lanes  [laneCount]inLane
 	bytes  int       // of all messages in the lanes
 	stored time.Time // the last new piece
+
+	unordered ack       // the numbers of the messages that laneUnordered has released
+	newestAt  time.Time // the arrival of the newest packet in ack
+	ackDue    time.Time // when the ack for short pieces must leave; zero: none is owed
 }
 
 type inLane struct {
@@ -38,6 +42,46 @@ type partial struct {
 // decides on a new message; urgent means that its lane waits for it. reason tells why this piece or
 // an earlier message was dropped.
 func (f *inflow) add(p piece, data []byte, hasRoom func(urgent bool) bool, now time.Time) (due [][]byte, reason drop) {
+	if p.lane == laneUnordered {
+		due, reason = f.addUnordered(p, data, now)
+	} else {
+		due, reason = f.addInOrder(p, data, hasRoom, now)
+	}
+	if p.number == f.ack.newest {
+		f.newestAt = now
+	}
+	switch {
+	case p.wantsAck: // the caller sends it now
+		f.ackDue = time.Time{}
+	case p.short:
+		f.ackDue = earlier(f.ackDue, now.Add(maxAckDelay))
+	}
+	return due, reason
+}
+
+// owesAck reports whether the ack for short pieces must leave now, without a piece to carry it.
+func (f *inflow) owesAck(now time.Time) bool { return !f.ackDue.IsZero() && !now.Before(f.ackDue) }
+
+// takeAck appends a packet of kindDelayedAck if short pieces wait for their ack.
+func (f *inflow) takeAck(dst []byte, now time.Time) []byte {
+	if f.ackDue.IsZero() {
+		return dst
+	}
+	f.ackDue = time.Time{}
+	return appendDelayedAck(dst, f.ack, now.Sub(f.newestAt))
+}
+
+func (f *inflow) addUnordered(p piece, data []byte, now time.Time) (due [][]byte, reason drop) {
+	f.ack.add(p.number)
+	if f.unordered.has(p.message) {
+		return nil, dropDuplicateFragment
+	}
+	f.unordered.add(p.message)
+	f.stored = now
+	return [][]byte{slices.Clone(data)}, noDrop
+}
+
+func (f *inflow) addInOrder(p piece, data []byte, hasRoom func(urgent bool) bool, now time.Time) (due [][]byte, reason drop) {
 	l := &f.lanes[p.lane]
 	if f.skipTo(l, p.message-uint32(p.earlier)) {
 		reason = dropIncomplete

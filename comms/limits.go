@@ -84,11 +84,9 @@ const (
 	// flowTimeout is the time without an acknowledgement after which all messages of a flow are
 	// dropped. It is well below assemblyTimeout, so the receiver keeps what it has acknowledged.
 	flowTimeout = 3 * time.Second
-	// maxOffers is the number of offers in one session. A release without flows counts each as malformed.
-	maxOffers = 4
 )
 
-var maxLaneBytes = [laneCount]int{laneRaft: maxQueueBytes, laneSmallPosts: 1 << 20, laneLargePosts: 8 << 20}
+var maxLaneBytes = [laneCount]int{laneRaft: maxQueueBytes, laneSmallPosts: 1 << 20, laneLargePosts: 8 << 20, laneUnordered: 1 << 20}
 
 // Limits for received packets.
 const (

@@ -8,17 +8,18 @@ import (
 // outflow sends messages to one device as pieces, paced by the acks of that device, and repeats lost
 // pieces. It only decides: the caller passes the time and sends the packets.
 type outflow struct {
-	lanes   [laneCount]outLane
-	window  window
-	batches batching
+	lanes     [laneCount]outLane
+	window    window
+	roundTrip roundTrip
+	batches   batching
 
 	flight      []flying // from the oldest packet that may still be acknowledged to the newest one
 	firstNumber uint32   // of flight[0]
-	inFlight    int      // the packets in flight that are not settled
-	delivered   int      // counts the acknowledged packets
+	inFlight    int      // the packets that take a place in the window
+	delivered   int      // counts those of them that were acknowledged
 
 	progress time.Time // the last new acknowledgement, or the end of the last idle time
-	active   time.Time // the last new acknowledgement or sent packet
+	probed   time.Time // the last timeout
 	timeouts int       // since progress
 }
 
@@ -28,7 +29,7 @@ type outLane struct {
 	bytes int
 	first uint32    // the number of queue[0]
 	moved time.Time // since when queue[0] is the oldest message
-	lost  []part    // to be repeated, oldest first; they were in flight, so the window limits them
+	lost  []part    // to be repeated, oldest first; they were in flight, so the window and maxOpen limit them
 }
 
 // transfer is one message, which consists of head and body. Neither changes before the receipt.
@@ -57,6 +58,8 @@ type flying struct {
 	delivered int  // outflow.delivered when it left
 	inFlight  int  // outflow.inFlight when its burst had left
 	batched   bool // it left in a batch
+	short     bool // it left outside of the window
+	repeated  bool // a probe has repeated its piece
 	settled   bool // acknowledged or lost
 }
 
@@ -77,8 +80,8 @@ func newOutflow(start uint32) *outflow {
 
 func (t *transfer) total() int { return len(t.head) + len(t.body) }
 
-// short reports whether the piece has less data than a full one.
-func (p part) short() bool { return (p.index+1)*p.of.size > p.of.total() }
+// partial reports whether the piece has less data than a full one.
+func (p part) partial() bool { return (p.index+1)*p.of.size > p.of.total() }
 
 // appendTo appends the packet of the piece.
 func (p outPiece) appendTo(dst []byte) []byte {
@@ -115,9 +118,6 @@ func (f *outflow) add(in lane, t *transfer, now time.Time) bool {
 		return false
 	}
 	if !f.busy() {
-		if now.Sub(f.progress) > flowTimeout { // the path may have changed
-			f.window = newWindow()
-		}
 		f.progress = now
 		f.timeouts = 0
 	}
@@ -133,12 +133,34 @@ func (f *outflow) add(in lane, t *transfer, now time.Time) bool {
 	return true
 }
 
+// addShort takes a message of one piece, which the caller sends at once. Raft limits these messages
+// itself, so only their repetitions wait for the window. ok is false if the message would have to
+// wait for earlier ones of its lane. It is not queued then.
+func (f *outflow) addShort(in lane, t *transfer, now time.Time) (_ outPiece, ok bool) {
+	l := &f.lanes[in]
+	receiverHasRoom := len(l.queue) < maxOpen && l.bytes+t.total() <= maxOpenBytes
+	if !receiverHasRoom || l.unfinished() != nil {
+		return outPiece{}, false
+	}
+	f.add(in, t, now) // a lane holds more than its receiver
+	t.unsent = 1
+	return f.launch(flying{part: part{t, 0}, short: true}, now), true
+}
+
+// backlogged reports whether pieces wait for next.
+func (f *outflow) backlogged() bool {
+	return slices.ContainsFunc(f.lanes[:], func(l outLane) bool { return len(l.lost) > 0 || l.unfinished() != nil })
+}
+
 // next appends the pieces to send now to dst, which must be empty. They form one burst: all but the
 // last have the same length, and the last asks for an ack. If there are none, nothing is to be sent
 // before the next message, ack or deadline.
 func (f *outflow) next(dst []outPiece, now time.Time) []outPiece {
-	for i := range f.lanes {
-		l := &f.lanes[i]
+	if f.inFlight == 0 && now.Sub(f.window.pacedUntil) > flowTimeout { // the path may have changed
+		f.window = newWindow()
+	}
+	for _, in := range lanesByPriority {
+		l := &f.lanes[in]
 		l.lost = slices.DeleteFunc(l.lost, func(p part) bool { return p.of.arrived[p.index] })
 		t := l.unfinished()
 		wanted := len(l.lost)
@@ -150,7 +172,7 @@ func (f *outflow) next(dst []outPiece, now time.Time) []outPiece {
 			break
 		}
 	}
-	if len(dst) == 0 && f.inFlight > 0 && !now.Before(f.repeatAt()) {
+	if len(dst) == 0 && len(f.flight) > 0 && !now.Before(f.repeatAt()) {
 		dst = f.probe(dst, now)
 	}
 	if len(dst) > 1 && f.batches.allowed(now) {
@@ -161,7 +183,6 @@ func (f *outflow) next(dst []outPiece, now time.Time) []outPiece {
 	if len(dst) > 0 {
 		dst[len(dst)-1].wantsAck = true
 		f.flight[len(f.flight)-1].inFlight = f.inFlight
-		f.active = now
 		f.window.sent(len(dst), now)
 	}
 	return dst
@@ -193,8 +214,8 @@ func (f *outflow) burst(dst []outPiece, l *outLane, t *transfer, length int, now
 			p = part{t, t.unsent}
 			t.unsent++
 		}
-		dst = append(dst, f.launch(p, now))
-		if p.short() {
+		dst = append(dst, f.launch(flying{part: p}, now))
+		if p.partial() {
 			break
 		}
 	}
@@ -205,31 +226,54 @@ func (f *outflow) burst(dst []outPiece, l *outLane, t *transfer, length int, now
 // only this packet.
 func (f *outflow) probe(dst []outPiece, now time.Time) []outPiece {
 	f.timeouts++
-	for _, p := range slices.Backward(f.flight) {
-		if !p.of.arrived[p.index] {
-			return append(dst, f.launch(p.part, now))
+	f.probed = now
+	p := f.overdue()
+	if p == nil {
+		f.clearFlight() // copies of all these pieces have arrived
+		return f.next(dst, now)
+	}
+	p.repeated = true
+	return append(dst, f.launch(flying{part: p.part}, now))
+}
+
+// overdue returns the packet that is most likely lost, or nil. That is the last open one of the oldest
+// burst, because only the end of a burst asks for an ack.
+func (f *outflow) overdue() (last *flying) {
+	for i := range f.flight {
+		p := &f.flight[i]
+		if last != nil && p.sent.After(last.sent) {
+			break
+		}
+		if !p.settled && !p.of.arrived[p.index] {
+			last = p
 		}
 	}
-	f.clearFlight() // copies of all these pieces have arrived
-	return f.next(dst, now)
+	return last
 }
 
 // launch records that a piece leaves now.
-func (f *outflow) launch(p part, now time.Time) outPiece {
+func (f *outflow) launch(p flying, now time.Time) outPiece {
 	t := p.of
 	number := f.firstNumber + uint32(len(f.flight))
-	f.inFlight++
-	f.flight = append(f.flight, flying{part: p, sent: now, delivered: f.delivered, inFlight: f.inFlight})
+	if !p.short {
+		f.inFlight++
+	}
+	p.sent = now
+	p.delivered = f.delivered
+	p.inFlight = f.inFlight
+	f.flight = append(f.flight, p)
 	return outPiece{of: t, piece: piece{
 		number: number, lane: t.lane, message: t.number, earlier: int(t.number - f.lanes[t.lane].first),
-		index: p.index, size: t.size, total: t.total(),
+		index: p.index, size: t.size, total: t.total(), short: p.short,
 	}}
 }
 
-// repeatAt returns when the ack for the pieces in flight is overdue.
+// repeatAt returns when the ack for the oldest packet in flight is overdue. The time doubles with each
+// timeout in a row.
 func (f *outflow) repeatAt() time.Time {
-	timeout := f.window.timeout()
-	return f.active.Add(max(timeout, min(timeout<<min(f.timeouts, 8), maxRequestPause)))
+	timeout := f.roundTrip.timeout()
+	pause := max(timeout, min(timeout<<min(f.timeouts, 8), maxRequestPause))
+	return later(f.flight[0].sent, f.probed).Add(pause)
 }
 
 // deadline returns when to call expire and next at the latest. The zero time means never.
@@ -238,114 +282,11 @@ func (f *outflow) deadline(now time.Time) time.Time {
 		return time.Time{}
 	}
 	at := f.progress.Add(flowTimeout)
-	if f.inFlight > 0 {
+	if len(f.flight) > 0 {
 		at = earlier(at, f.repeatAt())
 	}
 	if resume := f.window.resumeAt(); resume.After(now) {
 		at = earlier(at, resume)
 	}
 	return at
-}
-
-// acknowledge handles an ack.
-func (f *outflow) acknowledge(a ack, now time.Time) {
-	last := a.newest - f.firstNumber
-	if last >= uint32(len(f.flight)) {
-		return // a late ack, or one for another flow
-	}
-	newest := f.flight[last]
-	acked := 0
-	lost := 0
-	for i := range last + 1 {
-		p := &f.flight[i]
-		switch {
-		case p.settled:
-			continue
-		case a.has(f.firstNumber + i):
-			acked++
-			p.arrive()
-		case last-i >= maxReordering || newest.sent.Sub(p.sent) > f.window.timeout()/2:
-			lost++
-			l := &f.lanes[p.of.lane]
-			l.lost = append(l.lost, p.part)
-		default:
-			continue
-		}
-		p.settled = true
-		if p.batched {
-			f.batches.record(a.has(f.firstNumber+i), now)
-		}
-	}
-	f.inFlight -= acked + lost
-	f.delivered += acked
-	f.window.lost(lost)
-	if acked > 0 {
-		f.progress = now
-		f.active = now
-		f.timeouts = 0
-	}
-	if !newest.settled {
-		f.window.acknowledged(acked, sample{now.Sub(newest.sent), newest.inFlight, f.delivered - newest.delivered}, now)
-	}
-	f.removeSettled(now)
-}
-
-func (p part) arrive() {
-	if !p.of.arrived[p.index] {
-		p.of.arrived[p.index] = true
-		p.of.missing--
-	}
-}
-
-// removeSettled removes the oldest packets and messages as far as nothing is left to do for them.
-func (f *outflow) removeSettled(now time.Time) {
-	settled := 0
-	for settled < len(f.flight) && f.flight[settled].settled {
-		settled++
-	}
-	f.flight = slices.Delete(f.flight, 0, settled)
-	f.firstNumber += uint32(settled)
-	for i := range f.lanes {
-		for l := &f.lanes[i]; len(l.queue) > 0 && l.queue[0].missing == 0; {
-			l.pop(true)
-			l.moved = now
-		}
-	}
-	if !f.busy() {
-		f.abandon() // forgets copies in flight, which would keep their messages in memory
-	}
-}
-
-func (l *outLane) pop(arrived bool) {
-	report(l.queue[0].receipt, arrived)
-	l.bytes -= l.queue[0].total()
-	l.queue = slices.Delete(l.queue, 0, 1)
-	l.first++
-}
-
-// expire abandons all messages if the device has acknowledged nothing for flowTimeout. It returns their number.
-func (f *outflow) expire(now time.Time) (dropped int) {
-	if !f.busy() || now.Sub(f.progress) < flowTimeout {
-		return 0
-	}
-	return f.abandon()
-}
-
-// abandon drops all messages, and returns their number.
-func (f *outflow) abandon() (dropped int) {
-	for i := range f.lanes {
-		l := &f.lanes[i]
-		for ; len(l.queue) > 0; dropped++ {
-			l.pop(false)
-		}
-		l.lost = nil
-	}
-	f.clearFlight()
-	return dropped
-}
-
-func (f *outflow) clearFlight() {
-	f.firstNumber += uint32(len(f.flight))
-	f.flight = slices.Delete(f.flight, 0, len(f.flight))
-	f.inFlight = 0
 }

@@ -98,7 +98,7 @@ func (n *simPath) step(t *testing.T) {
 	n.events = n.events[1:]
 	n.now = e.at
 	if a, ok := parseAck(e.packet); ok && e.packet[0] == kindAck {
-		n.out.acknowledge(a, n.now)
+		n.out.acknowledge(a, 0, n.now)
 		return
 	}
 	p, data, ok := parsePiece(e.packet)
@@ -195,7 +195,7 @@ func TestLanesDeliverEachMessageOnceAndInOrder(t *testing.T) {
 		for range 150 {
 			data := make([]byte, 1+n.random.IntN(1<<n.random.IntN(17)))
 			rand.NewChaCha8([32]byte{byte(len(receipts))}).Read(data)
-			in := lane(n.random.IntN(int(laneCount)))
+			in := lane(n.random.IntN(int(laneUnordered)))
 			data[0] = byte(in)
 			want[in] = append(want[in], data)
 			receipts = append(receipts, n.add(t, in, data))

@@ -2,26 +2,33 @@ package comms
 
 import (
 	"encoding/binary"
+	"time"
 
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
 
-// lane is one of the queues of a flow. The messages of a lane arrive in order, and a lane sends only
-// while the lanes before it have nothing to send.
+// lane is one of the queues of a flow. The numbers are sent.
 type lane uint8
 
 const (
 	laneRaft lane = iota
 	laneSmallPosts
 	laneLargePosts
+	// laneUnordered has messages of one piece, which are delivered as they arrive. All other lanes
+	// deliver in order.
+	laneUnordered
 	laneCount
 )
+
+// lanesByPriority orders the lanes. A lane sends only while those before it have nothing to send.
+var lanesByPriority = [laneCount]lane{laneUnordered, laneRaft, laneSmallPosts, laneLargePosts}
 
 const (
 	// pieceHeader is the length of a piece without its data.
 	pieceHeader = 1 + 4 + 1 + 4 + 1 + 2 + 2 + 4
-	// flagWantsAck shares a byte with the lane.
+	// The flags share a byte with the lane.
 	flagWantsAck = 0x80
+	flagShort    = 0x40
 )
 
 // piece is a part of a message in a flow. Each piece except the last has size bytes of data. All
@@ -29,7 +36,8 @@ const (
 type piece struct {
 	number   uint32 // counts the packets of the flow; a repeated piece has a new number
 	lane     lane
-	wantsAck bool
+	wantsAck bool   // at once
+	short    bool   // the first copy of a short message, whose ack may wait for maxAckDelay
 	message  uint32 // counts the messages of the lane
 	earlier  int    // the number of messages before this one that the sender still has in the lane
 	index    int
@@ -42,6 +50,9 @@ func appendPieceHeader(dst []byte, p piece) []byte {
 	flags := byte(p.lane)
 	if p.wantsAck {
 		flags |= flagWantsAck
+	}
+	if p.short {
+		flags |= flagShort
 	}
 	dst = binary.BigEndian.AppendUint32(append(dst, kindPiece), p.number)
 	dst = binary.BigEndian.AppendUint32(append(dst, flags), p.message)
@@ -58,8 +69,9 @@ func parsePiece(b []byte) (p piece, data []byte, ok bool) {
 	total := binary.BigEndian.Uint32(b[15:])
 	p = piece{
 		number:   binary.BigEndian.Uint32(b[1:]),
-		lane:     lane(b[5] &^ flagWantsAck),
+		lane:     lane(b[5] &^ (flagWantsAck | flagShort)),
 		wantsAck: b[5]&flagWantsAck != 0,
+		short:    b[5]&flagShort != 0,
 		message:  binary.BigEndian.Uint32(b[6:]),
 		earlier:  int(b[10]),
 		index:    int(binary.BigEndian.Uint16(b[11:])),
@@ -67,6 +79,9 @@ func parsePiece(b []byte) (p piece, data []byte, ok bool) {
 		total:    int(total),
 	}
 	if p.lane >= laneCount || p.earlier >= maxOpen || p.size < minFragment || total > wire.MaxMessage {
+		return piece{}, nil, false
+	}
+	if p.lane == laneUnordered && p.total > p.size {
 		return piece{}, nil, false
 	}
 	data = b[pieceHeader:]
@@ -104,18 +119,43 @@ func (a *ack) add(number uint32) {
 	a.stored[number%ackSpan/8] |= 1 << (number % 8)
 }
 
+// The lengths of an ack, and of a delayed ack without a piece.
+const (
+	ackLen        = 1 + 4 + ackSpan/8
+	delayedAckLen = ackLen + 2
+)
+
 // appendAck appends a packet of kindAck.
-func appendAck(dst []byte, a ack) []byte {
-	dst = binary.BigEndian.AppendUint32(append(dst, kindAck), a.newest)
-	return append(dst, a.stored[:]...)
+func appendAck(dst []byte, a ack) []byte { return a.appendTo(append(dst, kindAck)) }
+
+func (a *ack) appendTo(dst []byte) []byte {
+	return append(binary.BigEndian.AppendUint32(dst, a.newest), a.stored[:]...)
 }
 
 // parseAck parses a packet of kindAck.
 func parseAck(b []byte) (a ack, ok bool) {
-	if len(b) != 1+4+len(a.stored) {
+	if len(b) != ackLen {
 		return ack{}, false
 	}
 	a.newest = binary.BigEndian.Uint32(b[1:])
 	copy(a.stored[:], b[5:])
 	return a, true
+}
+
+// appendDelayedAck appends a packet of kindDelayedAck, to which the caller may append a piece. A delay
+// beyond maxAckDelay was not intended, so it stays a part of the round trip.
+func appendDelayedAck(dst []byte, a ack, delay time.Duration) []byte {
+	delay = min(max(delay, 0), maxAckDelay)
+	return binary.BigEndian.AppendUint16(a.appendTo(append(dst, kindDelayedAck)), uint16(delay.Microseconds()))
+}
+
+// parseDelayedAck parses a packet of kindDelayedAck. rest is empty, or a packet of kindPiece.
+func parseDelayedAck(b []byte) (a ack, delay time.Duration, rest []byte, ok bool) {
+	if len(b) < delayedAckLen {
+		return ack{}, 0, nil, false
+	}
+	a, _ = parseAck(b[:ackLen])
+	delay = time.Duration(binary.BigEndian.Uint16(b[ackLen:])) * time.Microsecond
+	rest = b[delayedAckLen:]
+	return a, delay, rest, len(rest) == 0 || rest[0] == kindPiece
 }

@@ -3,6 +3,7 @@ package comms
 import (
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestPieceAndAckFormats(t *testing.T) {
@@ -16,6 +17,7 @@ func TestPieceAndAckFormats(t *testing.T) {
 	}
 	for name, change := range map[string]func(*piece){
 		"lane":    func(p *piece) { p.lane = laneCount },
+		"order":   func(p *piece) { p.lane = laneUnordered },
 		"earlier": func(p *piece) { p.earlier = maxOpen },
 		"index":   func(p *piece) { p.index = 2 },
 		"size":    func(p *piece) { p.size = 0 },
@@ -56,11 +58,34 @@ func FuzzFlow(f *testing.F) {
 				n.in.add(p, data, anyRoom, start)
 			}
 			if a, ok := parseAck(packet); ok {
-				n.out.acknowledge(a, start)
+				n.out.acknowledge(a, 0, start)
 			}
 		}
 		if n.out.inFlight < 0 || n.in.bytes < 0 || len(n.in.lanes[0].open) > maxOpen {
 			t.Errorf("%d in flight, %d bytes stored", n.out.inFlight, n.in.bytes)
 		}
 	})
+}
+
+func TestDelayedAckAndShortPieceFormats(t *testing.T) {
+	var a ack
+	a.add(1)
+	p := piece{number: 2, lane: laneUnordered, short: true, message: 3, size: 512, total: 1}
+	alone := "\x0d\x00\x00\x00\x01\x02" + strings.Repeat("\x00", 31) + "\x03\xe8"
+	golden := alone + "\x0b\x00\x00\x00\x02\x43\x00\x00\x00\x03\x00\x00\x00\x02\x00\x00\x00\x00\x01"
+	if got := appendPieceHeader(appendDelayedAck(nil, a, time.Millisecond), p); string(got) != golden {
+		t.Errorf("%q", got)
+	}
+	got, delay, rest, ok := parseDelayedAck([]byte(golden + "x"))
+	if !ok || got != a || delay != time.Millisecond {
+		t.Errorf("%+v, %v, %v", got, delay, ok)
+	}
+	if got, _, ok := parsePiece(rest); !ok || got != p {
+		t.Errorf("%+v, %v", got, ok)
+	}
+	for _, bad := range []string{alone[:len(alone)-1], alone + alone} {
+		if _, _, _, ok := parseDelayedAck([]byte(bad)); ok {
+			t.Errorf("%q passes", bad)
+		}
+	}
 }

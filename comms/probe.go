@@ -64,6 +64,9 @@ func (c *Comms) receiveProbe(l *link, in seal.Received, src netip.AddrPort, now 
 	if p == nil || n == 0 || n != p.links[l.index].probe {
 		return dropLateEcho
 	}
+	if pl := &p.links[l.index]; l == c.addressed && pl.confirmed { // otherwise the probe may have waited for a session
+		p.out.roundTrip.record(now.Sub(pl.probeSent))
+	}
 	p.links[l.index].recordEcho(now)
 	return noDrop
 }

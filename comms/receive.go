@@ -83,7 +83,7 @@ func (c *Comms) recordSource(l *link, in seal.Received, src netip.AddrPort, now 
 	if !l.Addressed() {
 		return
 	}
-	c.recordSession(p, in)
+	c.recordSession(p, in, now)
 	moved, challenge := p.locate(in, src, now)
 	if moved {
 		c.logger.Debug("a device has another address", "device", p.id, "address", src)
@@ -106,7 +106,7 @@ func (c *Comms) dispatch(l *link, in seal.Received, src netip.AddrPort, now time
 	switch plain[0] {
 	case kindMessage:
 		return c.deliver(l, from, plain[1:], false, now)
-	case kindOffer, kindPiece, kindAck:
+	case kindOffer, kindPiece, kindAck, kindDelayedAck:
 		return c.receiveFlow(l, from, plain, now)
 	case kindFragment:
 		return c.assemble(l, from, plain, now)
@@ -152,7 +152,7 @@ func (c *Comms) assemble(l *link, from raft.NodeID, plain []byte, now time.Time)
 		return dropMalformed
 	}
 	if f.index == 0 && l == c.addressed {
-		c.repeatOffer(from)
+		c.repeatOffer(from, now)
 	}
 	f.ordered, f.member = !l.Addressed(), c.trust.IsMember(from)
 	whole, reason := c.reassembler.add(from, f, now)

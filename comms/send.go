@@ -202,6 +202,8 @@ func (c *Comms) sendNext(p *peer, s *scratch) bool {
 		s.single = next.single
 		c.sendEncoded(p, s, next.plain, next.use, now)
 		report(next.receipt, false)
+	case p.in.owesAck(now):
+		c.sendOwedAck(p, s, now)
 	case p.ready:
 		c.sendBurst(p, s, now)
 	default:

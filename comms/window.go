@@ -22,10 +22,6 @@ const (
 	// A window is spread over its base round trip, in bursts for paceStep each. On a long path a whole
 	// window at once would overflow a short queue.
 	paceStep = 2 * time.Millisecond
-	// The time without an ack after which a piece is repeated: firstTimeout before the first round
-	// trip, and later at least minTimeout more than the round trip.
-	firstTimeout = 100 * time.Millisecond
-	minTimeout   = 10 * time.Millisecond
 )
 
 // window decides how many pieces may be in flight. It aims at the measured delivery rate times a
@@ -35,8 +31,6 @@ type window struct {
 	pieces     float64
 	base       time.Duration // the shortest round trip; 0: unknown
 	baseAt     time.Time
-	smooth     time.Duration // the mean round trip (RFC 6298)
-	deviation  time.Duration
 	loss       float64   // the share of lost pieces
 	ceiling    float64   // 0: no queue has overflowed
 	pacedUntil time.Time // when the sent pieces have used up their time
@@ -87,14 +81,6 @@ func (w *window) sent(count int, now time.Time) {
 // resumeAt returns when the pace allows the next burst. It may be one step early, because timers are late.
 func (w *window) resumeAt() time.Time { return w.pacedUntil.Add(-paceStep) }
 
-// timeout returns the time after which an ack is overdue.
-func (w *window) timeout() time.Duration {
-	if w.smooth == 0 {
-		return firstTimeout
-	}
-	return w.smooth + max(4*w.deviation, minTimeout)
-}
-
 // acknowledged adapts the window to an ack for count more pieces.
 func (w *window) acknowledged(count int, s sample, now time.Time) {
 	s.roundTrip = max(s.roundTrip, time.Microsecond)
@@ -117,7 +103,7 @@ func (w *window) acknowledged(count int, s sample, now time.Time) {
 	}
 }
 
-// measure records a round trip.
+// measure updates the base round trip.
 func (w *window) measure(s sample, now time.Time) {
 	if w.base == 0 || s.roundTrip <= w.base || (w.baseOutdated(now) && s.inFlight <= minWindow) {
 		w.base = s.roundTrip
@@ -126,13 +112,6 @@ func (w *window) measure(s sample, now time.Time) {
 			w.pacedUntil = latest
 		}
 	}
-	if w.smooth == 0 {
-		w.smooth = s.roundTrip
-		w.deviation = s.roundTrip / 2
-		return
-	}
-	w.deviation += ((w.smooth - s.roundTrip).Abs() - w.deviation) / 4
-	w.smooth += (s.roundTrip - w.smooth) / 8
 }
 
 // lost adapts the window to an ack that shows count more pieces as lost.

@@ -31,7 +31,7 @@ func (c *Core) receiveAppend(m Message, b AppendRequest) error {
 	// would reach its in-flight limit, and the clients of this device would wait
 	// for the disk.
 	if !grew || newRound || c.store.slow() {
-		c.send(m.From, c.appendAnswer())
+		c.sendAs(m.From, c.appendAnswer(), len(b.Entries) > 0 || newRound)
 	}
 	return nil
 }

@@ -119,7 +119,7 @@ func (c *Core) askLeader() {
 		pause = 1
 	}
 	c.watch.askAt = c.elapsed + pause
-	c.send(c.leader, c.preVoteRequest())
+	c.sendAs(c.leader, c.preVoteRequest(), false) // the questions have their own pace
 }
 
 // SuspectLeader handles a report that a device is gone. For example, the

@@ -17,6 +17,11 @@ type Message struct {
 	// Volatile says that the storage of the sender does not survive a reboot. It
 	// belongs to the driver.
 	Volatile bool `cbor:"12,keyasint,omitempty"`
+	// Awaited says that a caller or an election may be waiting for the message. A
+	// transport that loses packets should repeat it after about one round trip,
+	// because the Core makes up for a loss only at the pace of heartbeats. The
+	// messages of an idle cluster are not awaited. The field is not sent.
+	Awaited bool `cbor:"-"`
 }
 
 // MaxNoticeLen limits Message.Notice, in bytes. With the longest notice, a

@@ -101,10 +101,11 @@ func (c *Core) replicate(to NodeID, p *progress, announce bool) {
 			}
 			return
 		}
-		c.send(to, AppendRequest{
+		news := p.commitSent < c.commit || p.readAck < c.lead.round
+		c.sendAs(to, AppendRequest{
 			PrevIndex: p.next - 1, PrevTerm: c.log.term(p.next - 1),
 			Entries: es, Commit: c.commit, Read: c.lead.round, Clock: c.ClusterTime(),
-		})
+		}, len(es) > 0 || news)
 		p.commitSent = c.commit
 		p.waiting = p.probing
 		if len(es) == 0 || p.probing {

@@ -237,8 +237,11 @@ func (c *Core) appendLog(es ...Entry) {
 
 // send sends a message at once. If the message is a promise, or has a term that
 // is not durable yet, it waits for the save that covers the current state.
-func (c *Core) send(to NodeID, body Body) {
-	m := Message{Cluster: c.hard.Cluster, From: c.cfg.ID, To: to, Term: c.hard.Term, Body: body}
+func (c *Core) send(to NodeID, body Body) { c.sendAs(to, body, true) }
+
+// sendAs is send for a message that is not always awaited (Message.Awaited).
+func (c *Core) sendAs(to NodeID, body Body, awaited bool) {
+	m := Message{Cluster: c.hard.Cluster, From: c.cfg.ID, To: to, Term: c.hard.Term, Body: body, Awaited: awaited}
 	promise := c.store.savedTerm != c.hard.Term
 	switch body.(type) {
 	case VoteRequest, VoteResponse:

@@ -1,0 +1,256 @@
+package comms
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+const (
+	fastFlush = time.Millisecond
+	slowFlush = 20 * time.Millisecond
+)
+
+// simCalls has what programs wait for. Taking a job or a lock is a write, and Barrier renews a lease.
+var simCalls = map[string]func(*simCluster){
+	"write at the leader":      func(c *simCluster) { c.write(0, 64) },
+	"write at a follower":      func(c *simCluster) { c.write(1, 64) },
+	"long write at a follower": func(c *simCluster) { c.write(1, 3000) },
+	"read at the leader":       func(c *simCluster) { c.must(c.members[0].PlainBarrier(c.t.Context())) },
+	"read at a follower":       func(c *simCluster) { c.must(c.members[1].PlainBarrier(c.t.Context())) },
+	"renewal at the leader":    func(c *simCluster) { c.must(c.members[0].Barrier(c.t.Context())) },
+	"renewal at a follower":    func(c *simCluster) { c.must(c.members[1].Barrier(c.t.Context())) },
+}
+
+// loseEachPacket repeats a call, and loses another one of its packets each time.
+func loseEachPacket(c *simCluster, name string, call func(*simCluster)) {
+	roundTrip := 2 * c.delay
+	plain, packets := c.measure(0, call)
+	var worst time.Duration
+	for lost := 1; lost <= packets; lost++ {
+		took, _ := c.measure(lost, call)
+		worst = max(worst, took-plain)
+		if took-plain > roundTrip+maxAckDelay+timerSlack+time.Millisecond {
+			c.t.Errorf("%s takes %v, but %v without packet %d of %d", name, plain, took, lost, packets)
+		}
+	}
+	if len(c.members) == 2 && worst < roundTrip {
+		c.t.Errorf("%s: no loss has cost a round trip, so the test has missed the packets", name)
+	}
+	c.t.Logf("%s: %d packets in %v; a loss costs up to %.1f round trips", name, packets, plain, float64(worst)/float64(roundTrip))
+}
+
+func TestLostPacketCostsOneRoundTrip(t *testing.T) {
+	testenv.Slow(t)
+	for _, roundTrip := range []time.Duration{2 * time.Millisecond, 30 * time.Millisecond} {
+		for _, flush := range []time.Duration{fastFlush, slowFlush} {
+			t.Run(fmt.Sprintf("round trip %v, flush %v", roundTrip, flush), func(t *testing.T) {
+				testenv.Bubble(t, func(t *testing.T) {
+					c := newSimCluster(t, &simLAN{delay: roundTrip / 2}, flush)
+					for name, call := range simCalls {
+						loseEachPacket(c, name, call)
+					}
+					c.cutPower(2) // no other follower can make up for a loss
+					for name, call := range simCalls {
+						loseEachPacket(c, name+" of two", call)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestLostPacketCostsAnElectionOneRoundTrip(t *testing.T) {
+	testenv.Slow(t)
+	const roundTrip = 10 * time.Millisecond
+	elect := func(lost int) (took time.Duration, packets int) {
+		testenv.Bubble(t, func(t *testing.T) {
+			c := newSimCluster(t, &simLAN{delay: roundTrip / 2}, fastFlush)
+			next := c.status(0).Applied + 1 // a new leader commits an entry
+			took, packets = c.measure(lost, func(c *simCluster) {
+				c.must(c.members[0].comms.Close())
+				c.members[1].app.await(next)
+				c.members[2].app.await(next)
+			})
+		})
+		return took, packets
+	}
+	plain, packets := elect(0)
+	var worst time.Duration
+	for lost := 1; lost <= packets; lost++ {
+		took, _ := elect(lost)
+		worst = max(worst, took-plain)
+	}
+	if worst < roundTrip || worst > 3*roundTrip/2+maxAckDelay {
+		t.Errorf("an election takes %v, and up to %v more without one of its %d packets", plain, worst, packets)
+	}
+}
+
+func TestPacketsWithoutLoss(t *testing.T) {
+	idle := func(*simCluster) { time.Sleep(10 * heartbeat) }
+	for name, x := range map[string]struct {
+		broker bool
+		call   func(*simCluster)
+		most   int
+	}{
+		"a lone write":             {false, simCalls["write at the leader"], 9},
+		"a lone write at a broker": {true, simCalls["write at the leader"], 6},
+		"ten heartbeats":           {false, idle, 10 * 4},
+	} {
+		testenv.Bubble(t, func(t *testing.T) {
+			c := newSimCluster(t, &simLAN{broker: x.broker, delay: time.Millisecond}, fastFlush)
+			if _, packets := c.measure(0, x.call); packets > x.most || packets < 6 {
+				t.Errorf("%s: %d packets, want at most %d", name, packets, x.most)
+			}
+		})
+	}
+}
+
+// simPair returns alice and bob after their offers.
+func simPair(t *testing.T, lan *simLAN) (a, b *Comms) {
+	a = simComms(t, lan, 0)
+	b = simComms(t, lan, 1)
+	for range 10 {
+		a.Send(note(alice, bob, 0))
+		b.Send(note(bob, alice, 0))
+		time.Sleep(heartbeat)
+	}
+	for len(b.received) > 0 {
+		<-b.received
+	}
+	lan.begin(nil)
+	return a, b
+}
+
+func awaited(m raft.Message) raft.Message {
+	m.Awaited = true
+	return m
+}
+
+func loseFirst(number int) bool { return number == 1 }
+
+func TestVoteWaitsForNoLostMessage(t *testing.T) {
+	for _, lost := range []raft.Message{note(alice, bob, 1), large(alice, bob, 10, 1), large(alice, bob, 100_000, 1)} {
+		testenv.Bubble(t, func(t *testing.T) {
+			lan := &simLAN{delay: time.Millisecond}
+			a, b := simPair(t, lan)
+			lan.begin(loseFirst)
+			a.Send(awaited(lost))
+			time.Sleep(time.Microsecond)
+			vote := raft.Message{From: alice, To: bob, Term: 1, Body: raft.VoteRequest{}}
+			began := time.Now()
+			a.Send(awaited(vote))
+			wantSame(t, receive(t, b), vote)
+			if took := time.Since(began); took != lan.delay {
+				t.Errorf("behind a lost %T the vote took %v", lost.Body, took)
+			}
+			wantSame(t, receive(t, b), lost)
+		})
+	}
+}
+
+func TestOffersOutlastLostPackets(t *testing.T) {
+	for first := range 16 {
+		testenv.Bubble(t, func(t *testing.T) {
+			lan := &simLAN{delay: time.Millisecond}
+			lan.begin(func(number int) bool { return number > first && number <= first+4 })
+			a, b := simPair(t, lan)
+			lan.begin(loseFirst)
+			a.Send(awaited(note(alice, bob, 1)))
+			receiveNote(t, b, 1)
+		})
+	}
+}
+
+func TestAwaitedMessagesArriveOnceAndEntriesInOrder(t *testing.T) {
+	const each = 50
+	for seed := range uint64(30) {
+		testenv.Bubble(t, func(t *testing.T) {
+			lan := &simLAN{delay: time.Duration(1+seed%10) * time.Millisecond}
+			a, b := simPair(t, lan)
+			losses := rand.New(rand.NewPCG(seed, 1))
+			lan.begin(func(int) bool { return losses.IntN(5) == 0 })
+			random := rand.New(rand.NewPCG(seed, 2))
+			for i := range uint64(each) {
+				a.Send(awaited(large(alice, bob, 1+random.IntN(3*maxPlain/2), i+1)))
+				a.Send(awaited(note(alice, bob, i)))
+				b.Send(awaited(note(bob, alice, i))) // so that pieces carry acks
+				time.Sleep(time.Duration(1+random.IntN(10)) * time.Millisecond)
+			}
+			time.Sleep(time.Minute)
+			arrived := len(b.received)
+			notes := map[uint64]bool{}
+			var last raft.Index
+			for range arrived {
+				switch body := receive(t, b).Body.(type) {
+				case raft.ReadRequest:
+					notes[body.Seq] = true
+				case raft.AppendRequest:
+					if last++; body.PrevIndex != last {
+						t.Fatalf("seed %d: entry %d came in the place of %d", seed, body.PrevIndex, last)
+					}
+				}
+			}
+			if arrived != 2*each || len(notes) != each {
+				t.Errorf("seed %d: %d messages arrived, with %d different notes", seed, arrived, len(notes))
+			}
+		})
+	}
+}
+
+// The link becomes so slow that its queue grows for two seconds.
+func TestCongestedLinkGetsFewRepetitions(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		const messages = 100
+		lan := &simLAN{delay: time.Millisecond}
+		a, b := simPair(t, lan)
+		lan.slowDown(15 * time.Millisecond)
+		for i := range uint64(messages) {
+			a.Send(awaited(note(alice, bob, i)))
+			time.Sleep(20 * time.Millisecond)
+		}
+		time.Sleep(time.Minute)
+		repeated := b.Stats().Dropped[string(dropDuplicateFragment)]
+		t.Logf("%d repetitions", repeated)
+		if len(b.received) != messages || repeated > messages/20 {
+			t.Errorf("%d of %d messages arrived, and %d repetitions", len(b.received), messages, repeated)
+		}
+	})
+}
+
+func TestSilentDeviceGetsNoRepetitionsUntilItReturns(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		lan := &simLAN{delay: time.Millisecond}
+		a, b := simPair(t, lan)
+		lan.begin(func(int) bool { return true })
+		for i := range uint64(3) {
+			a.Send(awaited(note(alice, bob, i)))
+			time.Sleep(2 * flowTimeout)
+		}
+		if repeated := a.Stats().Dropped[string(dropUnacknowledged)]; repeated != 1 {
+			t.Errorf("%d messages were repeated, want only the first", repeated)
+		}
+		lan.begin(nil)
+		b.Send(note(bob, alice, 1))
+		receiveNote(t, a, 1)
+		lan.begin(loseFirst)
+		a.Send(awaited(note(alice, bob, 9)))
+		receiveNote(t, b, 9)
+	})
+}
+
+// Release 0.5 offers flows without a second byte, and would drop a short piece.
+func TestEarlierReleaseGetsNoShortPieces(t *testing.T) {
+	a := listen(t, alice)
+	d := offeringDevice(t, a)
+	a.Send(awaited(note(alice, bob, 1)))
+	for _, plain := d.receive(); plain[0] != kindMessage; _, plain = d.receive() {
+		if plain[0] == kindPiece {
+			t.Fatalf("the device got %q", plain)
+		}
+	}
+}

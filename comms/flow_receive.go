@@ -1,0 +1,108 @@
+package comms
+
+import (
+	"time"
+
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// receiveFlow handles an offer, a piece or an ack.
+func (c *Comms) receiveFlow(l *link, from raft.NodeID, plain []byte, now time.Time) drop {
+	if l != c.addressed {
+		return dropMalformed
+	}
+	p := c.recordFlow(from)
+	if p == nil {
+		return noDrop // recordSource has counted it
+	}
+	switch plain[0] {
+	case kindOffer:
+		c.receiveOffer(p, plain, now)
+	case kindPiece:
+		return c.receivePiece(p, plain, now)
+	case kindAck:
+		a, ok := parseAck(plain)
+		if !ok {
+			return dropMalformed
+		}
+		c.receiveAck(p, a, 0, now)
+	case kindDelayedAck:
+		a, delay, rest, ok := parseDelayedAck(plain)
+		if !ok {
+			return dropMalformed
+		}
+		c.receiveAck(p, a, delay, now)
+		if len(rest) > 0 {
+			return c.receivePiece(p, rest, now)
+		}
+	}
+	return noDrop
+}
+
+// recordFlow records that a device knows flows. It returns the entry of the device, or nil.
+func (c *Comms) recordFlow(from raft.NodeID) *peer {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := c.peers[from]
+	if p != nil {
+		p.support = max(p.support, takesPieces)
+	}
+	return p
+}
+
+func (c *Comms) receiveAck(p *peer, a ack, delay time.Duration, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p.out.acknowledge(a, delay, now)
+	c.schedule(p, now)
+}
+
+// receivePiece stores a piece, acknowledges it on request, and delivers the messages that are due.
+func (c *Comms) receivePiece(p *peer, plain []byte, now time.Time) drop {
+	x, data, ok := parsePiece(plain)
+	if !ok {
+		return dropMalformed
+	}
+	c.mu.Lock()
+	due, reason := p.in.add(x, data, func(urgent bool) bool { return c.hasInflowRoom(p.id, x.total, urgent) }, now)
+	if x.short {
+		c.schedule(p, now)
+	}
+	stored := p.in.ack
+	at := p.addr // not the source of the piece, which a stranger may have sent on
+	c.mu.Unlock()
+	if x.wantsAck {
+		s := &c.ackScratch
+		s.inline = true
+		s.targets = append(s.targets[:0], at)
+		s.piece = appendAck(s.piece[:0], stored)
+		c.sendPacket(s, c.addressed, p.id, s.piece)
+	}
+	for _, whole := range due {
+		if refused := c.deliver(c.addressed, p.id, whole, true, now); refused != noDrop {
+			c.stats.drop(refused)
+		}
+	}
+	return reason
+}
+
+// hasInflowRoom reports whether a new message fits into the memory for all flows. Half of it is kept
+// for the messages that the lanes of members wait for. So neither the messages behind those nor a
+// device that is only invited can block a member. The caller holds mu.
+func (c *Comms) hasInflowRoom(from raft.NodeID, bytes int, urgent bool) bool {
+	for _, p := range c.peers {
+		bytes += p.in.bytes
+	}
+	return bytes <= maxInflowBytes/2 || (bytes <= maxInflowBytes && urgent && c.trust.IsMember(from))
+}
+
+// expireInflows frees the messages whose senders have given up.
+func (c *Comms) expireInflows(now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, p := range c.peers {
+		if p.in.expire(now) {
+			c.stats.drop(dropIncomplete)
+		}
+	}
+}
