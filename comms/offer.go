@@ -41,7 +41,7 @@ func (c *Comms) recordSession(p *peer, in seal.Received, now time.Time) {
 		p.in.ackDue = time.Time{}
 		c.countAbandoned(p.out.abandon())
 	}
-	if in.Met {
+	if in.Met && p.offerDone { // with two offers under way, an answer would measure nothing
 		p.offerDone = false
 		p.offerPause = 0
 	}

@@ -159,6 +159,7 @@ func (c *simCluster) rest() {
 	}
 	for ago := heartbeat; ago > 5*time.Millisecond; ago, _ = c.members[1].LeaderContact() {
 		time.Sleep(5 * time.Millisecond)
+		synctest.Wait()
 	}
 	time.Sleep(c.delay + time.Millisecond)
 	synctest.Wait()
