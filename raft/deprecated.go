@@ -47,3 +47,13 @@ func (c *Core) HasLearners() bool { return len(c.conf().Members) > c.conf().Vote
 //
 // Deprecated: By default, the rate of snapshots has no limit.
 const DefaultMaxSnapshotRate = 64 << 10
+
+// Heartbeat makes a leader send a heartbeat with the next Ready. The answers show
+// whether entries or their acknowledgements were lost.
+//
+// Deprecated: Let the transport repeat the messages with Message.Awaited.
+func (c *Core) Heartbeat() {
+	if c.role == Leader {
+		c.lead.announce = true
+	}
+}

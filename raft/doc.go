@@ -11,6 +11,13 @@
 // save that covers them is reported, so a caller cannot get the order wrong. All
 // other messages are sent at once (thesis §10.2.1).
 //
+// # Lost messages
+//
+// The Core makes up for any lost message, but only at the pace of heartbeats. It
+// knows neither the round trip nor whether a link loses packets. So it marks the
+// messages that a caller may be waiting for (Message.Awaited), and a transport
+// such as package comms repeats those sooner.
+//
 // # Slow disks
 //
 // An SD card may take ten seconds for one write. So a follower reports two

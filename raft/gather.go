@@ -39,14 +39,6 @@ func (c *Core) Gather() {
 // Release ends Gather. The next Ready saves and sends the gathered commands.
 func (c *Core) Release() { c.lead.gathering = false }
 
-// Heartbeat makes a leader send a heartbeat with the next Ready. The answers show
-// whether entries or their acknowledgements were lost.
-func (c *Core) Heartbeat() {
-	if c.role == Leader {
-		c.lead.announce = true
-	}
-}
-
 // released returns the last entry that may be saved and sent.
 func (c *Core) released() Index {
 	if c.role == Leader && c.lead.gathering {

@@ -227,9 +227,6 @@ func (c *Core) forwardProposals() {
 			c.send(c.leader, Forward{Boot: ps.boot, Proposals: batch})
 			batch, size = nil, 0
 			c.expectAnswer()
-			if len(ps.list) == 1 { // no further proposal will find a closed port
-				c.watch.askAt = min(c.watch.askAt, c.elapsed+1)
-			}
 		}
 	}
 	oldest := ps.lastSeq + 1

@@ -57,10 +57,9 @@ type gatherer struct {
 
 // gatherPlan is the result of a step.
 type gatherPlan struct {
-	hold    bool          // the gathered commands wait further
-	gather  bool          // new commands wait for the next step
-	overdue bool          // the batch may be lost, and no later one has revealed that
-	again   time.Duration // time of the next step at the latest; 0: none is needed
+	hold   bool          // the gathered commands wait further
+	gather bool          // new commands wait for the next step
+	again  time.Duration // time of the next step at the latest; 0: none is needed
 }
 
 // step takes the leader's backlog, and the duration of its last flush.
@@ -134,7 +133,7 @@ func (g *gatherer) plan(now time.Duration, b raft.Backlog) gatherPlan {
 		return gatherPlan{}
 	case storing && now >= due:
 		g.pays = false
-		return gatherPlan{overdue: true}
+		return gatherPlan{}
 	case storing:
 		return gatherPlan{gather: true, hold: true, again: due}
 	case b.Last == b.Released:

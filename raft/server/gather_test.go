@@ -214,18 +214,3 @@ func TestCommandsDoNotWaitForStuckFlush(t *testing.T) {
 		})
 	}
 }
-
-// While all clients wait for one batch, no later request shows a follower that it has missed the batch.
-func TestLostBatchIsRepeatedBeforeNextHeartbeat(t *testing.T) {
-	withCards(t, ms, slowCards, func(t *testing.T, c slowCluster) {
-		c.train(1)
-		leader := c.all[0]
-		c.lan.setCut(leader.id, true)
-		time.AfterFunc(slowFlush, func() { c.lan.setCut(leader.id, false) })
-		began := time.Now()
-		c.write(leader, 1)
-		if took := time.Since(began); took > (overdueRounds+2)*slowFlush {
-			t.Errorf("the write took %v", took)
-		}
-	})
-}

@@ -340,9 +340,6 @@ func (s *Server) gather() {
 	}
 	plan := s.gatherer.step(time.Since(s.clock.began), backlog, s.flush)
 	s.gatherAgain = plan.again
-	if plan.overdue {
-		s.core.Heartbeat()
-	}
 	if !plan.hold {
 		s.core.Release()
 		s.drain()
