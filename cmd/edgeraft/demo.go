@@ -67,10 +67,11 @@ done`
 
 // demo is one demonstration under way.
 type demo struct {
-	out     io.Writer
-	begun   time.Time
-	dir     string
-	devices []*demoDevice
+	out      io.Writer
+	begun    time.Time
+	dir      string
+	devices  []*demoDevice
+	reserved net.PacketConn // holds the port of the agents
 	// The programs of all devices write to one pipe. Each line is one write, so lines do not mix.
 	pipeIn, pipeOut *os.File
 	lines           *bufio.Reader // of pipeOut
@@ -122,14 +123,13 @@ func (d *demo) startDevices(ctx context.Context) (err error) {
 	}
 	d.lines = bufio.NewReader(d.pipeOut)
 	names := []string{"kitchen", "attic", "cellar"}
-	// The port must be free on all addresses. An agent of this machine may have the default port.
-	free, err := net.ListenPacket("udp4", ":0")
-	if err != nil {
+	// An agent of this machine may have the default port. While this socket is open, the kernel gives its
+	// port to no other program, so the agents find it free on their own addresses, also after a power cut.
+	if d.reserved, err = net.ListenPacket("udp4", "127.0.0.1:0"); err != nil {
 		return fmt.Errorf("find a free port: %w", err)
 	}
-	_, port, _ := net.SplitHostPort(free.LocalAddr().String())
-	_ = free.Close() // the agents need the port
-	peers := fmt.Sprintf("127.0.0.1:%[1]s,127.0.0.2:%[1]s,127.0.0.3:%[1]s", port)
+	_, port, _ := net.SplitHostPort(d.reserved.LocalAddr().String())
+	peers := fmt.Sprintf("127.0.0.2:%[1]s,127.0.0.3:%[1]s,127.0.0.4:%[1]s", port)
 	for i, name := range names {
 		home := filepath.Join(d.dir, name)
 		a := &demoDevice{name: name, log: home + ".log", client: client.New(home + ".sock")}
@@ -392,6 +392,9 @@ func (d *demo) cleanUp() error {
 	for _, a := range d.devices {
 		errs = append(errs, a.cutPower())
 		a.client.Close()
+	}
+	if d.reserved != nil {
+		errs = append(errs, d.reserved.Close())
 	}
 	if d.pipeIn != nil {
 		// The program of a killed device ends a moment later. The pipe ends when no process has it any more.
