@@ -9,4 +9,4 @@
 # that many writes a second at random times.
 set -eu
 cd "$(dirname "$0")/cluster"
-go test -count=1 -timeout 30m -v . -args -measure "$@" | grep -E '^ *[0-9]+ (clients|random)|^a (killed|flush)|_test.go:|FAIL|SKIP|Error'
+go test -count=1 -timeout 30m -v -run Cluster . -args -measure "$@" | grep -E '^ *[0-9]+ (clients|random)|^a (killed|flush)|_test.go:|FAIL|SKIP|Error'

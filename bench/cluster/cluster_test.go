@@ -56,17 +56,24 @@ func settle(t *testing.T, s *system) {
 	}
 }
 
-func TestCluster(t *testing.T) {
-	systems := []*system{startEdgeraft(t, "")}
+// startAll starts the systems to compare, each on a new network. nil stands for the loopback interface.
+func startAll(t *testing.T, network func() *lab.Network) []*system {
+	t.Helper()
+	systems := []*system{startEdgeraft(t, network(), "")}
 	if *release != "" {
-		systems = append(systems, startEdgeraft(t, *release))
+		systems = append(systems, startEdgeraft(t, network(), *release))
 	}
 	for program := range strings.SplitSeq(*etcds, ",") {
-		systems = append(systems, startEtcd(t, program))
+		systems = append(systems, startEtcd(t, network(), program))
 	}
 	for _, s := range systems {
 		settle(t, s)
 	}
+	return systems
+}
+
+func TestCluster(t *testing.T) {
+	systems := startAll(t, func() *lab.Network { return nil })
 	if !*measure {
 		return
 	}

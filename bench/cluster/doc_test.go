@@ -10,4 +10,7 @@
 // With -flush each device of both systems has an emulated disk of its own (internal/test/powercut),
 // on which a flush takes that time, as on an SD card. A client that waits for each answer can then
 // make at most one write per flush, and the rates are also given as a share of that limit.
+//
+// bench/compare-loss.sh gives each system a network of its own, which loses and delays packets. Each
+// client then runs on the device of its member.
 package cluster

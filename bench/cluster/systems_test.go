@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/bench/agents"
 	"github.com/edgeraft/edgeraft/integration/lab"
@@ -24,10 +26,15 @@ const devices = 3
 // system is one of the two systems with its three devices, numbered from 0.
 type system struct {
 	name     string
+	network  *lab.Network // nil: the loopback interface
 	commands [devices]lab.Command
 	running  [devices]*lab.Process
 	// write writes a value through a device.
 	write func(ctx context.Context, i int, key string, value []byte) error
+	// read makes a linearizable read through a device.
+	read func(ctx context.Context, i int, key string) error
+	// watch reports the keys that change on a device, until ctx ends.
+	watch func(ctx context.Context, i int, changed func(key string))
 	// leads reports whether a device leads.
 	leads func(ctx context.Context, i int) bool
 }
@@ -37,6 +44,23 @@ func (s *system) used(t *testing.T) (sum time.Duration) {
 	t.Helper()
 	for _, p := range s.running {
 		sum += agents.ProcessorTime(t, p.PID())
+	}
+	return sum
+}
+
+// activity counts the sent packets and the voluntary context switches of all devices.
+type activity struct{ packets, wakeUps float64 }
+
+func (s *system) activity(t *testing.T) (sum activity) {
+	t.Helper()
+	const sentPackets = 9 // the column of net/dev
+	for _, p := range s.running {
+		proc := fmt.Sprintf("/proc/%d/", p.PID())
+		sum.packets += float64(lab.Numbers(t, proc+"net/dev")["eth0"][sentPackets])
+		threads, _ := filepath.Glob(proc + "task/*/status") // the pattern is valid
+		for _, thread := range threads {
+			sum.wakeUps += float64(lab.Numbers(t, thread)["voluntary_ctxt_switches"][0])
+		}
 	}
 	return sum
 }
@@ -73,9 +97,9 @@ func (s *system) devicesAt(t *testing.T, place string) []int {
 }
 
 // startEdgeraft starts a revision. "" stands for the working tree.
-func startEdgeraft(t *testing.T, revision string) *system {
+func startEdgeraft(t *testing.T, on *lab.Network, revision string) *system {
 	t.Helper()
-	c := agents.New(t, nil, devices)
+	c := agents.New(t, on, devices)
 	if revision != "" {
 		c.Use(lab.ReleaseBinary(t, revision))
 	}
@@ -86,7 +110,19 @@ func startEdgeraft(t *testing.T, revision string) *system {
 	}
 	c.Found()
 	s := &system{
-		name: cmp.Or(revision, "edgeraft"),
+		name:    cmp.Or(revision, "edgeraft"),
+		network: on,
+		read: func(ctx context.Context, i int, key string) error {
+			_, err := c.Agents[i].Get(ctx, key, client.GetOptions{})
+			return err
+		},
+		watch: func(ctx context.Context, i int, changed func(string)) {
+			// After an error, the caller counts each write as failed.
+			_ = c.Agents[i].Watch(ctx, client.WatchOptions{Current: true}, func(e api.Event) error {
+				changed(e.Key)
+				return nil
+			})
+		},
 		write: func(ctx context.Context, i int, key string, value []byte) error {
 			_, err := c.Agents[i].Put(ctx, key, value, client.PutOptions{})
 			return err
@@ -102,7 +138,7 @@ func startEdgeraft(t *testing.T, revision string) *system {
 	return s
 }
 
-func startEtcd(t *testing.T, program string) *system {
+func startEtcd(t *testing.T, on *lab.Network, program string) *system {
 	t.Helper()
 	lab.NeedCommand(t, program, "etcd-server")
 	out, err := exec.Command(program, "--version").Output()
@@ -121,11 +157,26 @@ func startEtcd(t *testing.T, program string) *system {
 			users[i-devices] = url
 			continue
 		}
+		if on != nil {
+			url = fmt.Sprintf("http://%s:%d", on.Addr(i+1), port)
+		}
 		peers[i], all[i] = url, fmt.Sprintf("m%d=%s", i, url)
 	}
 	var clients [devices]*clientv3.Client
 	s := &system{
-		name: "etcd " + version,
+		name:    "etcd " + version,
+		network: on,
+		read: func(ctx context.Context, i int, key string) error {
+			_, err := clients[i].Get(ctx, key)
+			return err
+		},
+		watch: func(ctx context.Context, i int, changed func(string)) {
+			for answer := range clients[i].Watch(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(1)) {
+				for _, e := range answer.Events {
+					changed(string(e.Kv.Key))
+				}
+			}
+		},
 		write: func(ctx context.Context, i int, key string, value []byte) error {
 			_, err := clients[i].Put(ctx, key, string(value))
 			return err
@@ -146,8 +197,16 @@ func startEtcd(t *testing.T, program string) *system {
 			"--listen-client-urls", users[i], "--advertise-client-urls", users[i],
 			"--initial-cluster", strings.Join(all[:], ","), "--log-level", "error",
 		}}
-		s.running[i] = lab.Start(t, s.commands[i])
-		c, err := clientv3.New(clientv3.Config{Endpoints: users[i : i+1], DialOptions: []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: time.Second})}})
+		options := []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: time.Second})}
+		if on == nil {
+			s.running[i] = lab.Start(t, s.commands[i])
+		} else {
+			s.running[i] = on.Start(i+1, s.commands[i])
+			options = append(options, grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+				return on.Dial(ctx, i+1, address)
+			}))
+		}
+		c, err := clientv3.New(clientv3.Config{Endpoints: users[i : i+1], DialOptions: options})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -2,7 +2,6 @@ package lab
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
@@ -35,14 +34,20 @@ func (n *Network) Limit(i, megabits int) {
 // take the line out.
 func (n *Network) Delay(i int, roundTrip time.Duration, lossPercent float64) {
 	n.t.Helper()
+	n.AddLine(i, Line{RoundTrip: roundTrip, LossPercent: lossPercent})
+}
+
+// AddLine is Delay for any Line.
+func (n *Network) AddLine(i int, l Line) {
+	n.t.Helper()
 	bridge := fmt.Sprintf("far%d", i)
 	n.addBridge(bridge)
 	near := n.addTap("br0")
 	far := n.addTap(bridge)
 	ip(n.t, "-n", n.bridgeSpace(), "link set", port(i), "master", bridge)
 	var running sync.WaitGroup
-	running.Go(func() { delay(near, far, roundTrip/2, lossPercent) })
-	running.Go(func() { delay(far, near, roundTrip/2, lossPercent) })
+	running.Go(func() { delay(near, far, l) })
+	running.Go(func() { delay(far, near, l) })
 	n.t.Cleanup(func() {
 		near.Close()
 		far.Close()
@@ -73,7 +78,7 @@ func (n *Network) addTap(bridge string) *os.File {
 }
 
 // delay forwards frames in their order until from is closed.
-func delay(from, to *os.File, by time.Duration, lossPercent float64) {
+func delay(from, to *os.File, l Line) {
 	type frame struct {
 		due   time.Time
 		bytes []byte
@@ -82,13 +87,15 @@ func delay(from, to *os.File, by time.Duration, lossPercent float64) {
 	go func() {
 		defer close(line)
 		buffer := make([]byte, largestFrame)
+		lost := false
 		for {
 			size, err := from.Read(buffer)
 			if err != nil {
 				return
 			}
-			if rand.Float64()*100 >= lossPercent && len(line) < cap(line) {
-				line <- frame{time.Now().Add(by), slices.Clone(buffer[:size])}
+			lost = l.loses(lost)
+			if !lost && len(line) < cap(line) {
+				line <- frame{time.Now().Add(l.delay()), slices.Clone(buffer[:size])}
 			}
 		}
 	}()

@@ -4,13 +4,9 @@ import (
 	"bufio"
 	"fmt"
 	"net"
-	"os"
-	"runtime"
 	"strconv"
 	"sync"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // TokenPort is the port of a Tokens.
@@ -69,29 +65,10 @@ func (n *Network) Listen(i int, address string) net.Listener {
 	return l
 }
 
-// listen opens a socket in the namespace of device i. The thread returns to its own namespace and lives on,
-// because its end would kill each Process that was started on it.
 func (n *Network) listen(i int, address string, keepAlive net.KeepAliveConfig) (net.Listener, error) {
-	space, err := os.Open("/run/netns/" + n.Namespace(i))
-	if err != nil {
-		return nil, err
-	}
-	defer space.Close()
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	home, err := os.Open("/proc/thread-self/ns/net")
-	if err != nil {
-		return nil, err
-	}
-	defer home.Close()
-	if err := unix.Setns(int(space.Fd()), unix.CLONE_NEWNET); err != nil {
-		return nil, fmt.Errorf("enter the network of device %d: %w", i, err)
-	}
-	listener, err := (&net.ListenConfig{KeepAliveConfig: keepAlive}).Listen(n.t.Context(), "tcp4", address)
-	if err := unix.Setns(int(home.Fd()), unix.CLONE_NEWNET); err != nil {
-		panic(fmt.Errorf("leave the network of device %d: %w", i, err)) // any goroutine could get this thread
-	}
-	return listener, err
+	return inNamespace(n, i, func() (net.Listener, error) {
+		return (&net.ListenConfig{KeepAliveConfig: keepAlive}).Listen(n.t.Context(), "tcp4", address)
+	})
 }
 
 func (t *Tokens) read(conn net.Conn) {
