@@ -235,7 +235,7 @@ func pass(d time.Duration) {
 }
 
 func TestTheFirstLinkIsUsed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		p := newPair(t, newCable("0", 20*time.Millisecond), newCable("1", time.Millisecond))
 		pass(5 * time.Second)
 		if got := used(p.leader, bob); got != "0" {
@@ -260,7 +260,7 @@ func TestALinkBreaks(t *testing.T) {
 		"the way back": {{bob, alice}},
 	} {
 		for _, after := range []time.Duration{0, 10, 200, 490} {
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				first, second := newCable("0", time.Millisecond), newCable("1", 10*time.Millisecond)
 				p := newPair(t, first, second)
 				pass(10*time.Second + after*time.Millisecond)
@@ -301,7 +301,7 @@ func TestALinkBreaks(t *testing.T) {
 // While no link works, messages go over all links. The first one that works again is used
 // immediately.
 func TestAllLinksBreak(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		first, second := newCable("0", time.Millisecond), newCable("1", 10*time.Millisecond)
 		p := newPair(t, first, second)
 		pass(5 * time.Second)
@@ -323,7 +323,7 @@ func TestAllLinksBreak(t *testing.T) {
 
 // The second link costs a few packets per minute, and none for a device without messages.
 func TestProbesAreFew(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		first, second := newCable("0", time.Millisecond), newCable("1", 10*time.Millisecond)
 		p := newPair(t, first, second)
 		pass(time.Minute)
@@ -347,7 +347,7 @@ func TestProbesAreFew(t *testing.T) {
 }
 
 func TestAJoinGoesOverAllLinks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		first, second := newCable("0", time.Millisecond), newCable("1", time.Millisecond)
 		a, b := join(t, alice, first, second), join(t, bob, first, second)
 		pass(time.Second)
@@ -363,7 +363,7 @@ func TestAJoinGoesOverAllLinks(t *testing.T) {
 
 // One link works in one direction only, and the other link in the opposite direction.
 func TestOneWayEach(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		first, second := newCable("0", time.Millisecond), newCable("1", 10*time.Millisecond)
 		p := newPair(t, first, second)
 		pass(10 * time.Second) // a new session needs both directions
@@ -382,7 +382,7 @@ func TestOneWayEach(t *testing.T) {
 // Packets from a device arrive over a link that no longer works in the other direction. The
 // link is not used again, even if many packets arrive.
 func TestHeardOverADeafLink(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		first, second := newCable("0", time.Millisecond), newCable("1", 10*time.Millisecond)
 		p := newPair(t, first, second)
 		pass(10 * time.Second)

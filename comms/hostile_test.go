@@ -246,7 +246,7 @@ func TestUnfinishedMessagesEnd(t *testing.T) {
 // Announcements of devices that do not exist do not make this device flood the network.
 // Searches and probes recur with time, so the count needs a virtual clock.
 func TestInventedDevicesCauseFewPackets(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		c, err := New(Config{
 			Key: privateKey(alice), Boot: 1, Cluster: "test", Invitation: testKey.Text(), AnswerTimeout: time.Second,
 			Links: []Link{make(blackHole)},

@@ -2,8 +2,9 @@ package server
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 func (w *world) cutPower() {
@@ -14,7 +15,7 @@ func (w *world) cutPower() {
 }
 
 func TestDeadlineSurvivesAPowerCut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 1) // a handover would store the time
 		defer w.haltAll()
 		d := w.devices[0]
@@ -33,7 +34,7 @@ func TestDeadlineSurvivesAPowerCut(t *testing.T) {
 }
 
 func TestIdleClusterWritesOnlyItsMilestone(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		const milestone = 60_000
 		w := start(t, 1)
 		defer w.haltAll()

@@ -3,9 +3,9 @@ package server
 import (
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -29,7 +29,7 @@ func (l *steppingLog) Compact(*raft.Snapshot, raft.Index) (bool, error) {
 }
 
 func TestSavesOvertakeALargeSnapshot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		log := &steppingLog{}
 		d := newDisk(log, raft.HardState{})
 		go d.run()

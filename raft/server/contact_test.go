@@ -2,15 +2,15 @@ package server
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 // LeaderContact must not wait for the loop or for the disk.
 func TestLeaderContact(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		defer w.haltAll()
 		const heartbeat, election = 10 * testTick, 30 * testTick
@@ -34,7 +34,7 @@ func TestLeaderContact(t *testing.T) {
 }
 
 func TestNoLeaderContact(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := &world{t: t, lan: &lan{inbox: map[raft.NodeID]chan raft.Message{}, cut: map[raft.NodeID]bool{}}}
 		d := &device{id: testID(0), card: &card{}}
 		w.devices = append(w.devices, d)

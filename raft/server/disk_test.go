@@ -2,9 +2,9 @@ package server
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -67,7 +67,7 @@ func TestSavesShareWrites(t *testing.T) {
 		"often":            {5 * time.Millisecond, 24, 27, 2 * sync},
 		"one client alone": {-1, 100, 100, sync},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			got := handIn(t, sync, c.pause, 100)
 			if got.writes < c.least || got.writes > c.most || got.slowest > c.slowest {
 				t.Errorf("%s: %+v, want %d to %d writes, and %v", name, got, c.least, c.most, c.slowest)

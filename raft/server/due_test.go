@@ -3,8 +3,9 @@ package server
 import (
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // dueTimes counts the items "is due" of a device.
@@ -21,7 +22,7 @@ func dueTimes(d *device) int {
 // TestWhatFallsDueIsProposedInTimeNotBefore lets something fall due on an idle
 // cluster, whose leader otherwise wakes only for heartbeats.
 func TestWhatFallsDueIsProposedInTimeNotBefore(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		for _, from := range w.devices { // one leader, two followers
 			before := dueTimes(w.devices[0])
@@ -45,7 +46,7 @@ func TestWhatFallsDueIsProposedInTimeNotBefore(t *testing.T) {
 // TestTimeGoesOnOverALeadersDeath: if the leader dies, the next leader continues
 // cluster time. Changes fall due neither early nor much too late.
 func TestTimeGoesOnOverALeadersDeath(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		asked := time.Now()
 		w.mustPropose(w.devices[0], "due in 30000")
@@ -74,7 +75,7 @@ func TestTimeGoesOnOverALeadersDeath(t *testing.T) {
 // TestClusterTimeOutsideOfTheLoop checks that all devices have about the same
 // estimate.
 func TestClusterTimeOutsideOfTheLoop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		<-time.After(time.Minute)
 		at := w.leader().ClusterTime()

@@ -6,16 +6,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 // TestALeaderWithAFullDiskHandsOver: writes continue while the disk of any one
 // device is full, and no caller on any device notices.
 func TestALeaderWithAFullDiskHandsOver(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		w.mustPropose(w.leader(), "before")
 		old := w.leader()
@@ -51,7 +51,7 @@ func TestALeaderWithAFullDiskHandsOver(t *testing.T) {
 // reads without limit, although it stores none of the entries. Once it has room,
 // it stores all of them. A restart in between only costs time.
 func TestAFullDeviceServesItsClients(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		const unsaved = 100_000
 		w := startWith(t, 3, func(w *world) { w.unsavedBytes = unsaved })
 		full := w.followers()[0]
@@ -91,7 +91,7 @@ func TestAFullDeviceServesItsClients(t *testing.T) {
 // TestAllDisksFull: commands are refused and have no effect. Elections and reads
 // continue. Once there is room, commands work again.
 func TestAllDisksFull(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		for i := range 20 {
 			w.mustPropose(w.leader(), fmt.Sprint("before ", i))
@@ -142,7 +142,7 @@ func TestAllDisksFull(t *testing.T) {
 // TestFollowersFull: a leader with room refuses commands that a majority could
 // not store, so that callers do not wait for them.
 func TestFollowersFull(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		leader := w.leader()
 		for _, d := range w.followers() {

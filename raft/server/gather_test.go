@@ -31,7 +31,7 @@ type slowCluster struct {
 
 // withCards runs a test on a cluster with a delay of the network, and a flush time for each device.
 func withCards(t *testing.T, delay time.Duration, flush [3]time.Duration, test func(*testing.T, slowCluster)) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := startWith(t, 3, func(w *world) {
 			w.appendBytes = raft.DefaultMaxAppendBytes
 			w.lan.delay = delay

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -28,7 +28,7 @@ func (w *world) copyOf(d *device, boot uint64) *device {
 func TestACopyIsRefused(t *testing.T) {
 	for name, older := range map[string]uint64{"of the same boot": 0, "of an earlier boot": 1} {
 		for victim := range 3 {
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				w := start(t, 3)
 				d := w.devices[victim]
 				w.halt(d) // gives it a second boot
@@ -87,7 +87,7 @@ func TestACopyIsRefused(t *testing.T) {
 // A restart is not taken for a copy, even if restarts are frequent and fast, or
 // all devices start after a power cut.
 func TestARestartIsNoCopy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		for round := range 6 {
 			d := w.devices[round%3]
@@ -109,7 +109,7 @@ func TestARestartIsNoCopy(t *testing.T) {
 // Two clusters with one name that meet do not mix, and both report the conflict.
 // This holds for members that start and for members that discover each other.
 func TestTwoClustersMeet(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 2)
 		apart := &device{id: testID(5), card: &card{delay: time.Millisecond}}
 		w.lan.setCut(apart.id, true)
@@ -182,7 +182,7 @@ func TestOnlyMembersVouch(t *testing.T) {
 // takes no part in a founding. Otherwise the other devices could found one
 // cluster with each copy.
 func TestACopyOfABlankDeviceIsRefused(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := &world{t: t, lan: &lan{inbox: map[raft.NodeID]chan raft.Message{}, cut: map[raft.NodeID]bool{}}}
 		for i := range 3 {
 			w.devices = append(w.devices, &device{id: testID(i), card: &card{delay: time.Millisecond}, expect: 3})

@@ -3,14 +3,15 @@ package server
 import (
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // A change of leader must not start a search for the cluster, in which every
 // device would send to every other one at the same moment.
 func TestNobodySearchesWhileALeaderIsReplaced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 12)
 		old := w.leader()
 		<-time.After(time.Minute) // until the devices have exchanged their first messages
@@ -33,7 +34,7 @@ func TestNobodySearchesWhileALeaderIsReplaced(t *testing.T) {
 
 // A refused device asks seldom, so it costs the members almost nothing.
 func TestARefusedDeviceAsksSeldom(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := startWith(t, 1, func(w *world) { w.manualJoin = true })
 		refused := &device{id: testID(5), card: &card{delay: time.Millisecond}, expect: 3}
 		w.boot(refused, nil)
@@ -54,7 +55,7 @@ func TestARefusedDeviceAsksSeldom(t *testing.T) {
 // member that lost its storage. When it is open again, it admits all waiting
 // devices.
 func TestClosedCluster(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		var open atomic.Bool
 		open.Store(true)
 		w := startWith(t, 3, func(w *world) { w.mayJoin = open.Load })

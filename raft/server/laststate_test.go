@@ -5,11 +5,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 func TestADeviceThatStartsAloneHasItsLastCommand(t *testing.T) {
 	for _, early := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w := start(t, 3)
 			defer w.haltAll()
 			d := w.followers()[0]

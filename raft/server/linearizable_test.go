@@ -6,11 +6,11 @@ import (
 	"math/rand"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/kv/kvtest"
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -69,7 +69,7 @@ func (c *clerk) do(d *device, in kvtest.Input) (kvtest.Output, error) {
 func TestLinearizable(t *testing.T) {
 	for seed := range int64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { linearizable(t, seed) })
+			testenv.Bubble(t, func(t *testing.T) { linearizable(t, seed) })
 		})
 	}
 }

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -22,7 +22,7 @@ func TestFullLogTakesCommandsAgain(t *testing.T) {
 		{name: "largest commands", commandBytes: logBytes / 4},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				w := startWith(t, 3, func(w *world) { // the proportions of the agent
 					w.logBytes = logBytes
 					w.snapshotBytes = logBytes / 4

@@ -4,14 +4,14 @@ import (
 	"errors"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 func TestTheMembershipIsChangedFromAnyDevice(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		f := w.followers()
 		change := func(kind raft.ChangeKind) error {
@@ -33,7 +33,7 @@ func TestTheMembershipIsChangedFromAnyDevice(t *testing.T) {
 // again.
 func TestARemovedDeviceLearnsIt(t *testing.T) {
 	for _, off := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w := start(t, 3)
 			l, gone := w.leader(), w.followers()[0]
 			term := w.status(l).Term
@@ -61,7 +61,7 @@ func TestARemovedDeviceLearnsIt(t *testing.T) {
 // continue before an election timeout has passed.
 func TestALeaderLeaves(t *testing.T) {
 	for _, kind := range []raft.ChangeKind{raft.Remove, raft.Demote} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w := start(t, 3)
 			l := w.leader()
 			rest := w.followers()
@@ -82,7 +82,7 @@ func TestALeaderLeaves(t *testing.T) {
 // also after a restart, and no matter which device handled the removal.
 func TestARemovedDeviceSaysSo(t *testing.T) {
 	for _, c := range []struct{ leads, asked bool }{{true, true}, {true, false}, {false, true}, {false, false}} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w := start(t, 3)
 			gone, other := w.leader(), w.followers()[0]
 			if !c.leads {
@@ -116,7 +116,7 @@ func TestARemovedDeviceSaysSo(t *testing.T) {
 }
 
 func TestLeadershipIsHandedOverFromAnyDevice(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		for i, d := range append(w.devices, w.devices...) {
 			to := w.devices[(i+1)%3].id
@@ -142,7 +142,7 @@ func TestLeadershipIsHandedOverFromAnyDevice(t *testing.T) {
 func TestALivingVoterIsKeptBesideADeadOne(t *testing.T) {
 	for _, kind := range []raft.ChangeKind{raft.Remove, raft.Demote} {
 		for deadLeads := range 2 { // the next leader has never heard the dead voter, and must not count it as alive
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				w := start(t, 3)
 				dead := w.followers()[0]
 				if deadLeads == 1 {

@@ -2,9 +2,9 @@ package server
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -36,7 +36,7 @@ func (w *world) awaitNotices(when string) {
 // follower and a change of leader. Afterwards no message carries a notice.
 func TestNoticesReachAllAndThenCostNothing(t *testing.T) {
 	for _, lossy := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w := start(t, 3)
 			w.lan.loseNotices.Store(lossy)
 			tellAll := func() {
@@ -77,7 +77,7 @@ func TestNoticesReachAllAndThenCostNothing(t *testing.T) {
 
 // A follower without a notice of its own confirms that of the leader.
 func TestAnEmptyNoticeConfirms(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		for _, d := range w.devices {
 			w.tell(d, "", "summary")
@@ -98,7 +98,7 @@ func TestAnEmptyNoticeConfirms(t *testing.T) {
 }
 
 func TestNoticesAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 1)
 		if err := w.devices[0].SetNotices(t.Context(), "", string(make([]byte, raft.MaxNoticeLen+1))); err == nil {
 			t.Error("a notice that is too long was taken")
@@ -110,7 +110,7 @@ func TestNoticesAreBounded(t *testing.T) {
 // A device that stops on purpose tells all other members, also if it is the
 // leader.
 func TestADeviceThatStopsSaysSo(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		for _, d := range []*device{w.followers()[0], w.leader()} {
 			w.halt(d)

@@ -2,9 +2,9 @@ package server
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -17,7 +17,7 @@ func TestOutsidersChangeNothing(t *testing.T) {
 }
 
 func testOutsiders(t *testing.T, n int) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, n)
 		<-time.After(time.Minute)
 		outsider := w.lan.port(testID(7))
@@ -49,7 +49,7 @@ func testOutsiders(t *testing.T, n int) {
 // time without a leader, or at once if a member that it knows names that leader.
 func TestUnknownLeader(t *testing.T) {
 	for _, named := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w := start(t, 3)
 			d, l := w.followers()[0], w.leader()
 			st := w.status(d)

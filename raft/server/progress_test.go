@@ -4,12 +4,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // A slow disk shows as a long write, while the loop still runs. If the loop
 // hangs, Status does not return.
 func TestProgress(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		hang := make(chan struct{})
 		w := start(t, 1)
 		d := w.devices[0]

@@ -2,13 +2,14 @@ package server
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // Readers that arrive faster than the leader answers share its answers.
 func TestReadersShareQuestions(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		defer w.haltAll()
 		const readers = 1000
@@ -34,7 +35,7 @@ func TestReadersShareQuestions(t *testing.T) {
 
 // A lost read request delays its readers only until the next one is answered.
 func TestLostQuestionOfReaders(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		defer w.haltAll()
 		follower := w.followers()[0]
@@ -58,7 +59,7 @@ func TestLostQuestionOfReaders(t *testing.T) {
 
 // Readers whose requests went to a dead leader ask the next leader at once.
 func TestReadersAskNewLeaderAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		defer w.haltAll()
 		followers := w.followers()

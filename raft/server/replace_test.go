@@ -2,9 +2,9 @@ package server
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -24,7 +24,7 @@ func (w *world) reflash(d *device, id raft.NodeID) *device {
 // It gets its vote back when it has the whole log.
 func TestADeviceThatLostItsStorageHeals(t *testing.T) {
 	for victim := range 3 {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w := start(t, 3)
 			for i := range 50 {
 				w.mustPropose(w.devices[i%3], "before")
@@ -50,7 +50,7 @@ func TestADeviceThatLostItsStorageHeals(t *testing.T) {
 
 // No device can take the place of a member that is alive.
 func TestNobodyReplacesTheLiving(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		for _, d := range []*device{w.leader(), w.followers()[0]} {
 			intruder := &device{id: testID(9), card: &card{delay: time.Millisecond}, replaces: []raft.NodeID{testID(77), d.id}}

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -36,7 +36,7 @@ func (l *strict) Revoked(_ raft.Term, err error) {
 }
 
 func TestLessor(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		var refuse atomic.Bool
 		lessors := map[raft.NodeID]*strict{}
 		w := startWith(t, 3, func(w *world) {

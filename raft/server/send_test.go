@@ -2,9 +2,9 @@ package server
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/rafttest"
 )
@@ -24,7 +24,7 @@ func TestContractOfTheLAN(t *testing.T) {
 // A follower that gets a report about a dead leader replaces it sooner. While
 // the leader is heard, the same report has no effect.
 func TestLeaderSuspected(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		old := w.leader()
 		term := w.status(old).Term
@@ -62,7 +62,7 @@ func TestLeaderSuspected(t *testing.T) {
 // A false report that wakes a sleeping follower must not cost the leader its
 // office. The sleep of the follower does not count as silence of the leader.
 func TestFalseReportToASleepingFollower(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		lead := w.leader()
 		term := w.status(lead).Term

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 func TestDevicesJoinAndAgree(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		var want []string
 		for i := range 9 {
@@ -37,7 +37,7 @@ func TestDevicesJoinAndAgree(t *testing.T) {
 }
 
 func TestFiveDevicesAndALearner(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 6)
 		if st := w.status(w.leader()); len(st.Config.Members) != 6 || st.Config.Voters() != 5 {
 			t.Errorf("%d members with %d voters, want 6 with 5", len(st.Config.Members), st.Config.Voters())
@@ -47,7 +47,7 @@ func TestFiveDevicesAndALearner(t *testing.T) {
 }
 
 func TestAFollowersReadSeesWhatWasAcknowledged(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		for i := range 5 {
 			w.mustPropose(w.leader(), fmt.Sprint(i))
@@ -70,7 +70,7 @@ func TestAFollowersReadSeesWhatWasAcknowledged(t *testing.T) {
 func TestAStuckDiskStopsNobody(t *testing.T) {
 	for _, who := range []string{"leader", "follower"} {
 		t.Run(who, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testenv.Bubble(t, func(t *testing.T) {
 				w := start(t, 3)
 				d := w.leader()
 				term := w.status(d).Term
@@ -102,7 +102,7 @@ func TestAStuckDiskStopsNobody(t *testing.T) {
 }
 
 func TestAFailedSaveEndsTheDevice(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		broken := errors.New("input/output error")
 		l := w.leader()
@@ -122,7 +122,7 @@ func TestAFailedSaveEndsTheDevice(t *testing.T) {
 }
 
 func TestARestartedDeviceHoldsWhatItHeld(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		for i := range 10 {
 			w.mustPropose(w.devices[i%3], fmt.Sprint(i))
@@ -142,7 +142,7 @@ func TestARestartedDeviceHoldsWhatItHeld(t *testing.T) {
 }
 
 func TestOutcomes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		l := w.leader()
 		for _, f := range w.followers() {
@@ -169,7 +169,7 @@ func TestOutcomes(t *testing.T) {
 // Proposals made during a change of leader are committed once. The device on
 // which they were made retries them, so the caller need not.
 func TestProposalsSurviveALeaderChange(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		l := w.leader()
 		w.lan.setCut(l.id, true)
@@ -191,7 +191,7 @@ func TestProposalsSurviveALeaderChange(t *testing.T) {
 // campaign after the loss of a leader fails, and fail-over takes twice as long.
 func TestTheFirstCampaignSucceeds(t *testing.T) {
 	for range 10 {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w := start(t, 3)
 			for range 5 {
 				l := w.leader()
@@ -213,7 +213,7 @@ func TestTheFirstCampaignSucceeds(t *testing.T) {
 
 // A leader that stops hands over first, so the other devices continue at once.
 func TestAStoppingLeaderHandsOver(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		for i := range 6 {
 			l := w.leader()
@@ -238,7 +238,7 @@ func TestAStoppingLeaderHandsOver(t *testing.T) {
 
 // Proposals made during a hand-over are neither lost nor applied twice.
 func TestHandOverUnderLoad(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		l := w.leader()
 		others := w.followers()
@@ -269,7 +269,7 @@ type stuckMonitor struct{ gate chan struct{} }
 func (m stuckMonitor) Changed(Change) { <-m.gate }
 
 func TestAStuckMonitorDelaysNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		d := w.devices[0]
 		m := stuckMonitor{make(chan struct{})}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
@@ -32,7 +31,7 @@ func (w *world) rebootAll() {
 // A device was off while snapshots replaced the entries that it needs. It gets a
 // snapshot, has the same state as the other devices, and keeps it over restarts.
 func TestALaggardGetsASnapshot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := startSmall(t, 3, 8<<10)
 		behind := w.followers()[0]
 		w.halt(behind)
@@ -64,7 +63,7 @@ func TestALaggardGetsASnapshot(t *testing.T) {
 // same leader.
 func TestASnapshotStarvesNobody(t *testing.T) {
 	testenv.Slow(t)
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := startSmall(t, 3, 64<<10)
 		behind := w.followers()[0]
 		w.halt(behind)
@@ -95,7 +94,7 @@ func TestASnapshotStarvesNobody(t *testing.T) {
 
 // A new device joins a cluster whose log no longer starts with entry 1.
 func TestJoiningByASnapshot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := startSmall(t, 2, 8<<10)
 		for i := range 500 {
 			w.mustPropose(w.devices[i%2], fmt.Sprint(i))
@@ -114,7 +113,7 @@ func TestJoiningByASnapshot(t *testing.T) {
 }
 
 func TestABadSnapshotEndsTheDevice(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 1)
 		d := w.devices[0]
 		w.halt(d)
@@ -139,7 +138,7 @@ func (a sizedApp) Snapshot() []byte { return make([]byte, *a.size) }
 
 // A state that is too large for a snapshot is reported until a snapshot succeeds.
 func TestSnapshotTooLarge(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := startSmall(t, 1, 4<<10)
 		d, size := w.devices[0], raft.DefaultMaxSnapshotBytes+1
 		w.halt(d)

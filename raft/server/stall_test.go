@@ -4,12 +4,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // A follower that did not run for a while finds heartbeats in its queue, and
 // keeps its leader.
 func TestAStalledFollowerKeepsItsLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		d := w.followers()[0]
 		<-time.After(time.Minute)

@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
@@ -15,7 +14,7 @@ import (
 func TestVolatileDevicesDoNotVote(t *testing.T) {
 	const all = 0b111
 	for volatile := 1; volatile <= all; volatile++ {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			w := start(t, 3)
 			defer w.haltAll()
 			for _, set := range []int{volatile, 0} {
@@ -47,7 +46,7 @@ func TestNoCommandIsLostToAnOverlay(t *testing.T) {
 	testenv.Slow(t)
 	acknowledged := 0
 	for seed := range uint64(40) {
-		synctest.Test(t, func(t *testing.T) {
+		testenv.Bubble(t, func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
 			w := start(t, 3+2*r.IntN(2))
 			defer w.haltAll()
@@ -90,7 +89,7 @@ func TestNoCommandIsLostToAnOverlay(t *testing.T) {
 }
 
 func TestALearnerThatHasForgottenItsLogCatchesUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
 		w := start(t, 3)
 		defer w.haltAll()
 		d := w.devices[2]
