@@ -157,7 +157,8 @@ func TestOffersOutlastLostPackets(t *testing.T) {
 	for first := range 16 {
 		testenv.Bubble(t, func(t *testing.T) {
 			lan := &simLAN{delay: time.Millisecond}
-			lan.begin(func(number int) bool { return number > first && number <= first+4 })
+			began := time.Now()
+			lan.begin(func(number int) bool { return number > first && time.Since(began) < heartbeat })
 			a, b := simPair(t, lan)
 			lan.begin(loseFirst)
 			a.Send(awaited(note(alice, bob, 1)))
