@@ -365,7 +365,7 @@ func (c *Core) TicksUntilWork() int {
 		n = c.cfg.ElectionTicks // their ticks do nothing
 	}
 	if c.PendingReads() > 0 {
-		n = min(n, c.cfg.HeartbeatTicks-c.reads.since)
+		n = min(n, c.readRepeatTicks()-c.reads.since)
 	}
 	if c.Founds() {
 		n = min(n, c.ticksUntilFounding())

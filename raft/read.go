@@ -60,15 +60,25 @@ func (c *Core) askRead() {
 	}
 }
 
-// tickReads repeats the request, because a leader may drop it, and a transport
-// may give up.
+// tickReads repeats the request, because messages may be lost and leaders
+// change.
 func (c *Core) tickReads() {
 	if c.PendingReads() == 0 {
 		return
 	}
-	if c.reads.since++; c.reads.since >= c.cfg.HeartbeatTicks {
+	if c.reads.since++; c.reads.since >= c.readRepeatTicks() {
 		c.askRead()
 	}
+}
+
+// readRepeatTicks returns the time between two requests for the same read. A read
+// needs four messages, so a lossy network fails every other attempt. Leases must
+// survive that also where awaited messages are not repeated, as by release 0.5.
+func (c *Core) readRepeatTicks() int {
+	if c.leader == "" {
+		return c.cfg.HeartbeatTicks
+	}
+	return min(c.questionTicks(), c.cfg.HeartbeatTicks)
 }
 
 // finishRead handles the leader's answer.
@@ -98,6 +108,9 @@ func (c *Core) receiveRead(from NodeID, seq uint64, plain bool) {
 // member asks again.
 func (c *Core) addRead(from NodeID, seq uint64) {
 	known := slices.ContainsFunc(c.lead.reads, func(r leaderRead) bool { return r.from == from && r.seq == seq })
+	if known && c.lead.sinceHeartbeat >= c.questionTicks() {
+		c.lead.announce = true // the round may be lost
+	}
 	if !known && len(c.lead.reads) < c.cfg.MaxPendingReads {
 		c.lead.reads = append(c.lead.reads, leaderRead{from: from, seq: seq})
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // Comms carries messages to and from other devices. It may lose, repeat,
-// reorder and delay them. A lost message delays a call by one or two heartbeats,
+// reorder and delay them. A lost message delays a call by up to two heartbeats,
 // so a Comms that loses packets should repeat those with raft.Message.Awaited.
 type Comms interface {
 	// Send takes a message for delivery. It must not block. It drops messages that
