@@ -360,7 +360,7 @@ func (c *Core) TicksUntilWork() int {
 			n = min(n, c.cfg.ElectionTicks-c.lead.sinceTransfer)
 		}
 	} else if c.role == Follower && c.leader != "" {
-		n = min(n, c.watch.askAt-c.elapsed)
+		n = min(n, c.nextQuestion()-c.elapsed)
 	} else if c.role == Follower && (!c.mayCampaign() || c.voting()) || c.role == Candidate && c.mayCampaign() && c.voting() {
 		n = c.cfg.ElectionTicks // their ticks do nothing
 	}

@@ -13,7 +13,7 @@ func (follower) tick(c *Core) {
 	switch {
 	case c.voting():
 	case c.elapsed < c.timeout:
-		if c.leader != "" && c.elapsed >= c.watch.askAt {
+		if c.leader != "" && c.elapsed >= c.nextQuestion() {
 			c.askLeader()
 		}
 	case c.mayCampaign():

@@ -35,6 +35,7 @@ const (
 // leaderWatch is a follower's knowledge of its leader's silence.
 type leaderWatch struct {
 	askAt     int  // ticks of silence until the next request
+	expectAt  int  // the same while a proposal waits, if that is sooner
 	suspected bool // the leader was reported gone
 	reported  Term // term of the last report; 0 after it turned out to be false
 	cooldown  int  // ticks until reports are accepted again
@@ -76,6 +77,7 @@ func (c *Core) watchLeader() {
 	c.led.heard = c.clock.now
 	c.watch.suspected = false
 	c.watch.askAt = c.cfg.HeartbeatTicks + c.questionTicks()
+	c.watch.expectAt = math.MaxInt
 	c.elapsed = 0
 	c.expectAnswer()
 	if c.Removed() {
@@ -91,8 +93,16 @@ func (c *Core) watchLeader() {
 func (c *Core) expectAnswer() {
 	list := c.proposals.list
 	if len(list) > 0 && list[len(list)-1].age < c.cfg.HeartbeatTicks {
-		c.watch.askAt = min(c.watch.askAt, c.elapsed+c.questionTicks())
+		c.watch.expectAt = min(c.watch.expectAt, c.elapsed+c.questionTicks())
 	}
+}
+
+// nextQuestion returns the ticks of silence until the next request.
+func (c *Core) nextQuestion() int {
+	if len(c.proposals.list) == 0 {
+		return c.watch.askAt
+	}
+	return min(c.watch.askAt, c.watch.expectAt)
 }
 
 // heardLeader notes a message of the leader.
@@ -119,6 +129,7 @@ func (c *Core) askLeader() {
 		pause = 1
 	}
 	c.watch.askAt = c.elapsed + pause
+	c.watch.expectAt = math.MaxInt
 	c.sendAs(c.leader, c.preVoteRequest(), false) // the questions have their own pace
 }
 

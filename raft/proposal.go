@@ -60,6 +60,9 @@ func (c *Core) addProposal(f ForwardedProposal) (ProposalID, error) {
 	case len(ps.list) >= c.cfg.MaxProposals || len(ps.list) > 0 && ps.bytes+p.size() > c.cfg.MaxProposalBytes:
 		return 0, fmt.Errorf("propose: %d are waiting here: %w", len(ps.list), ErrBusy)
 	}
+	if len(ps.list) == 0 {
+		c.watch.expectAt = math.MaxInt // it belongs to proposals that have ended
+	}
 	ps.made++
 	p.ID = ProposalID(ps.base + ps.made)
 	ps.list = append(ps.list, p)
