@@ -34,7 +34,7 @@ func loseEachPacket(c *simCluster, name string, call func(*simCluster)) {
 	for lost := 1; lost <= packets; lost++ {
 		took, _ := c.measure(lost, call)
 		worst = max(worst, took-plain)
-		if took-plain > roundTrip+maxAckDelay+timerSlack+time.Millisecond {
+		if took-plain > roundTrip+max(roundTrip/8, timerSlack)+maxAckDelay+time.Millisecond {
 			c.t.Errorf("%s takes %v, but %v without packet %d of %d", name, plain, took, lost, packets)
 		}
 	}
@@ -85,7 +85,7 @@ func TestLostPacketCostsAnElectionOneRoundTrip(t *testing.T) {
 		took, _ := elect(lost)
 		worst = max(worst, took-plain)
 	}
-	if worst < roundTrip || worst > 3*roundTrip/2+maxAckDelay {
+	if worst < roundTrip || worst > roundTrip+timerSlack+maxAckDelay {
 		t.Errorf("an election takes %v, and up to %v more without one of its %d packets", plain, worst, packets)
 	}
 }
@@ -97,9 +97,10 @@ func TestPacketsWithoutLoss(t *testing.T) {
 		call   func(*simCluster)
 		most   int
 	}{
-		"a lone write":             {false, simCalls["write at the leader"], 9},
-		"a lone write at a broker": {true, simCalls["write at the leader"], 6},
-		"ten heartbeats":           {false, idle, 10 * 4},
+		"a lone write":               {false, simCalls["write at the leader"], 9},
+		"a lone write at a broker":   {true, simCalls["write at the leader"], 6},
+		"a lone write at a follower": {false, simCalls["write at a follower"], 10},
+		"ten heartbeats":             {false, idle, 10 * 4},
 	} {
 		testenv.Bubble(t, func(t *testing.T) {
 			c := newSimCluster(t, &simLAN{broker: x.broker, delay: time.Millisecond}, fastFlush)
@@ -203,24 +204,70 @@ func TestAwaitedMessagesArriveOnceAndEntriesInOrder(t *testing.T) {
 	}
 }
 
-// The link becomes so slow that its queue grows for two seconds.
-func TestCongestedLinkGetsFewRepetitions(t *testing.T) {
+// The messages alone are more than the link carries.
+func TestCongestedLinkGetsHardlyMorePackets(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		const messages = 100
+		const messages = 1000
 		lan := &simLAN{delay: time.Millisecond}
 		a, b := simPair(t, lan)
-		lan.slowDown(15 * time.Millisecond)
-		for i := range uint64(messages) {
-			a.Send(awaited(note(alice, bob, i)))
-			time.Sleep(20 * time.Millisecond)
+		lan.slowDown(21 * time.Millisecond)
+		for i := range uint64(messages / 2) {
+			for _, m := range []raft.Message{note(alice, bob, i), large(alice, bob, 100, i+1)} {
+				a.Send(awaited(m))
+				time.Sleep(20 * time.Millisecond)
+			}
+			for len(b.received) > 0 {
+				<-b.received
+			}
 		}
-		time.Sleep(time.Minute)
-		repeated := b.Stats().Dropped[string(dropDuplicateFragment)]
-		t.Logf("%d repetitions", repeated)
-		if len(b.received) != messages || repeated > messages/20 {
-			t.Errorf("%d of %d messages arrived, and %d repetitions", len(b.received), messages, repeated)
+		if packets := lan.count(); packets < messages || packets > messages*11/10 {
+			t.Errorf("%d packets for %d messages", packets, messages)
 		}
 	})
+}
+
+func TestSlowSpellIsForgotten(t *testing.T) {
+	for name, afterwards := range map[string]func(*simCluster){
+		"after an idle minute": func(*simCluster) { time.Sleep(time.Minute) },
+		"after some writes": func(c *simCluster) {
+			for range roundTripMemory {
+				c.write(1, 64)
+				time.Sleep(time.Second)
+			}
+		},
+	} {
+		testenv.Bubble(t, func(t *testing.T) {
+			c := newSimCluster(t, &simLAN{delay: time.Millisecond}, fastFlush)
+			c.slowDown(30 * time.Millisecond)
+			for range 5 {
+				c.write(1, 64)
+			}
+			c.slowDown(0)
+			afterwards(c)
+			loseEachPacket(c, "a write "+name, simCalls["write at a follower"])
+		})
+	}
+}
+
+func TestNoCallStallsUnderSteadyLoss(t *testing.T) {
+	testenv.Slow(t)
+	for seed := range uint64(3) {
+		testenv.Bubble(t, func(t *testing.T) {
+			c := newSimCluster(t, &simLAN{delay: time.Millisecond}, fastFlush)
+			losses := rand.New(rand.NewPCG(seed, 1))
+			c.begin(func(int) bool { return losses.IntN(10) == 0 })
+			for range 50 {
+				for name, call := range simCalls {
+					began := time.Now()
+					call(c)
+					if took := time.Since(began); took > election {
+						t.Errorf("seed %d: a %s took %v", seed, name, took)
+					}
+					time.Sleep(70 * time.Millisecond)
+				}
+			}
+		})
+	}
 }
 
 func TestSilentDeviceGetsNoRepetitionsUntilItReturns(t *testing.T) {

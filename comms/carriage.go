@@ -8,30 +8,33 @@ type carriage uint8
 const (
 	sentOnce       carriage = iota // outside of the flow
 	sentInOrder                    // in laneRaft
-	sentUnordered                  // in laneUnordered
+	sentUnordered                  // in laneUnordered if that takes it now, and otherwise once
 	sentOvertaking                 // a heartbeat that leaves laneRaft behind
 )
 
 // flowState is what decides on the carriage of a message, besides the message itself.
 type flowState struct {
 	long    bool // the message needs more than one packet
-	repeats bool // the flow takes short messages
-	busy    bool // laneRaft has messages
-	stuck   bool // for so long that the follower could start an election
+	repeats bool // laneRaft takes short messages
+	paced   bool // it has messages that pass through the window
+	stuck   bool // its messages have waited for so long that the follower could start an election
 }
 
 // carriageOf decides how a message travels to a device that takes pieces.
 func carriageOf(m raft.Message, f flowState) carriage {
-	repeated := m.Awaited && f.repeats
 	switch {
 	case f.long:
 		return sentInOrder
 	case isHeartbeat(m) && f.stuck:
 		return sentOvertaking
-	case needsOrder(m) && (f.busy || repeated):
+	case needsOrder(m) && f.paced:
 		return sentInOrder
-	case repeated:
+	case !m.Awaited:
+		return sentOnce
+	case !needsOrder(m):
 		return sentUnordered
+	case f.repeats:
+		return sentInOrder
 	}
 	return sentOnce
 }

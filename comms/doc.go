@@ -21,7 +21,8 @@
 // A Raft message that fits into one piece is short. It leaves at once, and only its repetitions
 // wait for the window. Its ack waits up to 4 ms for a short message in the other direction, usually
 // the answer, and shares that packet. After a flow has timed out, the device gets short messages
-// only once, until it is heard again.
+// only once, until it is heard again. So it does while round trips take more than half of
+// Config.AnswerTimeout, as on a congested link, except for one message at a time that measures them.
 //
 // A flow has four lanes, in the order of their priority: short messages that need no order, other
 // Raft messages, posts up to 16 KiB, and longer posts. All but the first deliver in order. So entries

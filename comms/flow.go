@@ -35,8 +35,18 @@ func (c *Comms) flowsOver(p *peer, use linkSet) bool {
 	return p.support >= takesPieces && use.has(c.addressed.index)
 }
 
-// repeatsShort reports whether short messages travel in the flow. A device that is off gets each of them once.
-func (f *flows) repeatsShort() bool { return f.support >= takesShortPieces && !f.silent }
+// takesShort reports whether a lane takes a short message now. The caller holds mu.
+func (c *Comms) takesShort(p *peer, in lane) bool {
+	switch {
+	case p.support < takesShortPieces || p.silent:
+		return false
+	case p.out.roundTrip.exceeds(c.cfg.AnswerTimeout / 2):
+		// The link is congested, or so long that a heartbeat makes up for a loss almost as soon. Acks would
+		// only add to its load. One piece at a time goes on measuring it.
+		return in == laneUnordered && !p.out.busy()
+	}
+	return true
+}
 
 // pieceSize returns the most data of a piece, in bytes.
 func (c *Comms) pieceSize() int { return min(c.addressed.maxPlain()-pieceHeader, math.MaxUint16) }
@@ -84,8 +94,8 @@ func (c *Comms) chooseCarriage(p *peer, m outgoing, size int, now time.Time) car
 	waited, busy := p.out.waiting(laneRaft, now)
 	return carriageOf(m.Message, flowState{
 		long:    size > c.pieceSize(),
-		repeats: p.repeatsShort(),
-		busy:    busy,
+		repeats: c.takesShort(p, laneRaft),
+		paced:   p.out.paces(laneRaft),
 		stuck:   busy && waited > c.cfg.AnswerTimeout/2,
 	})
 }
@@ -105,7 +115,7 @@ func (c *Comms) sendShort(p *peer, s *scratch, in lane, body []byte, now time.Ti
 func (c *Comms) packShort(p *peer, s *scratch, in lane, body []byte, now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !p.repeatsShort() || p.stalled != nil { // a stalled burst would count as lost if a piece overtook it
+	if !c.takesShort(p, in) || p.stalled != nil { // a stalled burst would count as lost if a piece overtook it
 		return false
 	}
 	x, ok := p.out.addShort(in, &transfer{body: body, size: c.pieceSize()}, now)

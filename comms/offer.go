@@ -85,6 +85,6 @@ func (c *Comms) receiveOffer(p *peer, plain []byte, now time.Time) {
 		c.queueControl(p, control{link: c.addressed, packet: []byte{kindOffer, offerAnswers}})
 	case plain[1] == offerAnswers && !p.offerDone:
 		p.offerDone = true
-		p.out.roundTrip.record(now.Sub(p.offeredAt))
+		p.out.roundTrip.record(now.Sub(p.offeredAt), now)
 	}
 }

@@ -40,6 +40,7 @@ type transfer struct {
 
 	lane    lane
 	number  uint32
+	short   bool   // it came from addShort
 	unsent  int    // the first piece that was never sent
 	arrived []bool // for each piece
 	missing int
@@ -111,6 +112,11 @@ func (f *outflow) waiting(in lane, now time.Time) (_ time.Duration, busy bool) {
 	return now.Sub(l.moved), len(l.queue) > 0
 }
 
+// paces reports whether a lane has messages that pass through the window.
+func (f *outflow) paces(in lane) bool {
+	return slices.ContainsFunc(f.lanes[in].queue, func(t *transfer) bool { return !t.short })
+}
+
 // add queues a message, and reports whether the lane had room for it.
 func (f *outflow) add(in lane, t *transfer, now time.Time) bool {
 	l := &f.lanes[in]
@@ -144,6 +150,7 @@ func (f *outflow) addShort(in lane, t *transfer, now time.Time) (_ outPiece, ok 
 	}
 	f.add(in, t, now) // a lane holds more than its receiver
 	t.unsent = 1
+	t.short = true
 	return f.launch(flying{part: part{t, 0}, short: true}, now), true
 }
 

@@ -35,7 +35,7 @@ func (f *outflow) acknowledge(a ack, delay time.Duration, now time.Time) {
 	f.window.lost(lost)
 	if !newest.settled {
 		took := now.Sub(newest.sent) - delay
-		f.roundTrip.record(took)
+		f.roundTrip.record(took, now)
 		if acked > 0 {
 			f.window.acknowledged(acked, sample{took, newest.inFlight, f.delivered - newest.delivered}, now)
 		}

@@ -65,7 +65,7 @@ func (c *Comms) receiveProbe(l *link, in seal.Received, src netip.AddrPort, now 
 		return dropLateEcho
 	}
 	if pl := &p.links[l.index]; l == c.addressed && pl.confirmed { // otherwise the probe may have waited for a session
-		p.out.roundTrip.record(now.Sub(pl.probeSent))
+		p.out.roundTrip.record(now.Sub(pl.probeSent), now)
 	}
 	p.links[l.index].recordEcho(now)
 	return noDrop

@@ -1,6 +1,9 @@
 package comms
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const (
 	// maxAckDelay is the time for which the ack of a short message waits for another short message
@@ -10,31 +13,37 @@ const (
 	timerSlack = 2 * time.Millisecond
 	// firstTimeout applies until a round trip is measured.
 	firstTimeout = 100 * time.Millisecond
+	// roundTripMemory is the number of round trips that count. After roundTripLife without a new one,
+	// the next one replaces them all.
+	roundTripMemory = 8
+	roundTripLife   = 10 * time.Second
 )
 
-// roundTrip estimates the round trip to a device, as in RFC 9002, sections 5 and 6.2.1. The zero
-// value is ready for use.
+// roundTrip has the last round trips to a device. Unlike an average, it follows a growing queue at once,
+// and keeps nothing of a slow spell after a few calls. The zero value is ready for use.
 type roundTrip struct {
-	smooth    time.Duration // 0: unknown
-	deviation time.Duration
+	last     [roundTripMemory]time.Duration // the newest first; 0: none
+	measured time.Time
 }
 
-// record takes a measured round trip.
-func (r *roundTrip) record(took time.Duration) {
-	took = max(took, time.Microsecond)
-	if r.smooth == 0 {
-		r.smooth = took
-		r.deviation = took / 8 // less than in the RFC, because two followers measure only once before an election
-		return
+// record takes a round trip that has ended now.
+func (r *roundTrip) record(took time.Duration, now time.Time) {
+	if now.Sub(r.measured) > roundTripLife {
+		clear(r.last[:])
 	}
-	r.deviation += ((r.smooth - took).Abs() - r.deviation) / 4
-	r.smooth += (took - r.smooth) / 8
+	copy(r.last[1:], r.last[:])
+	r.last[0] = max(took, time.Microsecond)
+	r.measured = now
 }
 
-// timeout returns the time after which an ack is overdue.
+// timeout returns the time after which an ack is overdue. The margin of an eighth is that of RFC 9002, section 6.1.2.
 func (r *roundTrip) timeout() time.Duration {
-	if r.smooth == 0 {
+	longest := slices.Max(r.last[:])
+	if longest == 0 {
 		return firstTimeout
 	}
-	return r.smooth + max(4*r.deviation, timerSlack) + maxAckDelay
+	return longest + max(longest/8, timerSlack) + maxAckDelay
 }
+
+// exceeds reports whether two round trips in a row have taken longer than limit.
+func (r *roundTrip) exceeds(limit time.Duration) bool { return min(r.last[0], r.last[1]) > limit }

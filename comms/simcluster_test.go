@@ -173,6 +173,6 @@ func (c *simCluster) measure(lost int, call func(*simCluster)) (took time.Durati
 	began := time.Now()
 	call(c)
 	took = time.Since(began)
-	time.Sleep(100 * time.Millisecond)
+	time.Sleep(150 * time.Millisecond)
 	return took, c.count()
 }
