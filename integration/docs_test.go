@@ -143,10 +143,16 @@ func (a *agent) runExample(where, prelude string, e example) {
 func (a *agent) compile(where, code string) string {
 	a.t.Helper()
 	binary := filepath.Join(a.t.TempDir(), "main")
-	if err := os.WriteFile(binary+".go", []byte(code), 0o600); err != nil {
+	source := binary + ".go"
+	verb := []string{"build"}
+	if strings.Contains(code, `"testing"`) { // the program runs the tests of the example
+		source = binary + "_test.go"
+		verb = []string{"test", "-c", "-vet=off"}
+	}
+	if err := os.WriteFile(source, []byte(code), 0o600); err != nil {
 		a.t.Fatal(err)
 	}
-	build := exec.Command("go", "build", "-trimpath", "-o", binary, binary+".go")
+	build := exec.Command("go", append(verb, "-trimpath", "-o", binary, source)...)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0") // shares the compiled packages with the agent
 	if out, err := build.CombinedOutput(); err != nil {
 		a.t.Fatalf("%s: %v\n%s", where, err, out)

@@ -16,7 +16,7 @@ func TestLibraryPageShowsTheExample(t *testing.T) {
 		return string(text)
 	}
 	page := read("docs/library.md")
-	for _, path := range []string{"examples/embed/raftonly/main.go", "examples/embed/raftonly/main_test.go"} {
+	for _, path := range []string{"examples/embed/raftonly/main.go", "examples/embed/raftonly/parts_test.go"} {
 		if !strings.Contains(page, "```go\n"+read(path)+"```\n") {
 			t.Errorf("docs/library.md has no code block that equals %s", path)
 		}
