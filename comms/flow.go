@@ -13,7 +13,8 @@ import (
 // flows has the flows to and from a device, on the link with addresses. Comms.mu guards it.
 type flows struct {
 	offers
-	silent bool // the flow has timed out, and no packet has arrived since
+	silent      bool      // the flow has timed out, and no packet has arrived since
+	confirmedAt time.Time // the last call of confirmer.Confirm
 
 	out     *outflow
 	in      inflow

@@ -51,7 +51,7 @@ func (l *Link) SendBatch(packets []byte, size int, _ raft.NodeID, to netip.AddrP
 			n *= min(maxSegments, maxBatchBytes/size)
 		}
 		n = min(n, len(packets)-sent)
-		switch err := l.sendTo(packets[sent:sent+n], size, to); {
+		switch err := l.sendTo(packets[sent:sent+n], size, to, 0); {
 		case err == nil:
 			sent += n
 		case n <= size || errors.Is(err, syscall.EAGAIN):

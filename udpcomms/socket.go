@@ -154,11 +154,11 @@ func (l *Link) source() netip.AddrPort {
 
 // Send implements comms.Link. It returns EAGAIN while earlier datagrams fill the send buffer.
 func (l *Link) Send(packet []byte, _ raft.NodeID, to netip.AddrPort) error {
-	return l.sendTo(packet, len(packet), to)
+	return l.sendTo(packet, len(packet), to, 0)
 }
 
-// sendTo sends one datagram, or several of size bytes.
-func (l *Link) sendTo(packet []byte, size int, to netip.AddrPort) error {
+// sendTo sends one datagram, or several of size bytes. The flags apply to a single one.
+func (l *Link) sendTo(packet []byte, size int, to netip.AddrPort, flags uintptr) error {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	if l.closed {
@@ -166,17 +166,17 @@ func (l *Link) sendTo(packet []byte, size int, to netip.AddrPort) error {
 	}
 	var errno syscall.Errno
 	switch {
-	case len(packet) == 0:
+	case len(packet) == 0 && flags&msgProbe == 0:
 		return os.NewSyscallError("sendto", unix.EINVAL)
 	case l.ipv6:
 		addr := unix.RawSockaddrInet6{Family: unix.AF_INET6, Port: networkOrder(to.Port()), Addr: to.Addr().As16()}
 		if zone := to.Addr().Zone(); zone != "" {
 			addr.Scope_id = l.zoneIndex(zone)
 		}
-		errno = l.send(packet, size, unsafe.Pointer(&addr), unsafe.Sizeof(addr))
+		errno = l.send(packet, size, unsafe.Pointer(&addr), unsafe.Sizeof(addr), flags)
 	case to.Addr().Unmap().Is4():
 		addr := unix.RawSockaddrInet4{Family: unix.AF_INET, Port: networkOrder(to.Port()), Addr: to.Addr().Unmap().As4()}
-		errno = l.send(packet, size, unsafe.Pointer(&addr), unsafe.Sizeof(addr))
+		errno = l.send(packet, size, unsafe.Pointer(&addr), unsafe.Sizeof(addr), flags)
 	default:
 		errno = unix.EAFNOSUPPORT
 	}
@@ -189,13 +189,13 @@ func (l *Link) sendTo(packet []byte, size int, to netip.AddrPort) error {
 	return fmt.Errorf("to %v: %w", to, os.NewSyscallError("sendto", errno))
 }
 
-func (l *Link) send(packet []byte, size int, addr unsafe.Pointer, addrLen uintptr) (errno syscall.Errno) {
+func (l *Link) send(packet []byte, size int, addr unsafe.Pointer, addrLen, flags uintptr) (errno syscall.Errno) {
 	for range 1 + maxPending {
 		if len(packet) > size {
 			errno = l.sendSegments(packet, size, addr, addrLen)
 		} else {
-			_, _, errno = syscall.RawSyscall6(unix.SYS_SENDTO, uintptr(l.fd), uintptr(unsafe.Pointer(&packet[0])), uintptr(len(packet)),
-				0, uintptr(addr), addrLen)
+			_, _, errno = syscall.RawSyscall6(unix.SYS_SENDTO, uintptr(l.fd), uintptr(unsafe.Pointer(unsafe.SliceData(packet))), uintptr(len(packet)),
+				flags, uintptr(addr), addrLen)
 		}
 		if errno == 0 || errno == unix.EAGAIN || errno == unix.ENOBUFS {
 			break

@@ -49,6 +49,9 @@ func (n *Network) Loss(percent int) { n.t.Helper(); n.lose(percent, "") }
 // LoseUDP is Loss for UDP only.
 func (n *Network) LoseUDP(percent int) { n.t.Helper(); n.lose(percent, "meta l4proto udp ") }
 
+// LoseARP drops all ARP packets, in the place of any other loss.
+func (n *Network) LoseARP() { n.t.Helper(); n.lose(100, "ether type arp ") }
+
 // lose drops the given percentage of the frames that match an nft expression.
 func (n *Network) lose(percent int, match string) {
 	n.t.Helper()
