@@ -204,24 +204,44 @@ func TestAwaitedMessagesArriveOnceAndEntriesInOrder(t *testing.T) {
 	}
 }
 
-// The messages alone are more than the link carries.
-func TestCongestedLinkGetsHardlyMorePackets(t *testing.T) {
+// The link carries the messages, but not an ack for each.
+func TestCongestedLinkStillCarriesItsLoad(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		const messages = 1000
 		lan := &simLAN{delay: time.Millisecond}
 		a, b := simPair(t, lan)
-		lan.slowDown(21 * time.Millisecond)
-		for i := range uint64(messages / 2) {
-			for _, m := range []raft.Message{note(alice, bob, i), large(alice, bob, 100, i+1)} {
-				a.Send(awaited(m))
-				time.Sleep(20 * time.Millisecond)
-			}
-			for len(b.received) > 0 {
+		lan.slowDown(17 * time.Millisecond)
+		arrived := 0
+		wait := func(d time.Duration) {
+			for time.Sleep(d); len(b.received) > 0; arrived++ {
 				<-b.received
 			}
 		}
-		if packets := lan.count(); packets < messages || packets > messages*11/10 {
-			t.Errorf("%d packets for %d messages", packets, messages)
+		for i := range uint64(messages / 2) {
+			a.Send(awaited(note(alice, bob, i)))
+			wait(20 * time.Millisecond)
+			a.Send(awaited(large(alice, bob, 100, i+1)))
+			wait(20 * time.Millisecond)
+		}
+		wait(heartbeat)
+		repeated := b.Stats().Dropped[string(dropDuplicateFragment)]
+		if arrived != messages || repeated > messages/50 {
+			t.Errorf("%d of %d messages have arrived, and %d repetitions", arrived, messages, repeated)
+		}
+	})
+}
+
+// A tunnel drops long packets. The post must not block its lane for good.
+func TestShortMessagesKeepNoStuckPostAlive(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		a, _ := simPair(t, &simLAN{delay: time.Millisecond, longest: 1000})
+		receipt := a.PostWithReceipt(bob, nil, make([]byte, 5000))
+		for i := range uint64(2 * flowTimeout / heartbeat) {
+			a.Send(awaited(note(alice, bob, i)))
+			time.Sleep(heartbeat)
+		}
+		if len(receipt) == 0 || <-receipt {
+			t.Error("the post was not given up")
 		}
 	})
 }

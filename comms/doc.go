@@ -13,21 +13,21 @@
 // that device acknowledges. The sender repeats a piece as soon as later ones have arrived without
 // it. If an ack is overdue, it repeats one piece, and doubles the pause up to 200 ms.
 //
-// A window limits the pieces in flight to what the path delivers in
-// one and a half round trips plus 15 ms. Pieces leave in bursts that are spread over the round
-// trip, each with one system call on a BatchLink. After 3 s without an acknowledgement the sender
-// drops the messages of the flow. If most pieces in batches are lost, they leave one by one for a while.
+// A window limits the pieces in flight to what the path delivers in one and a half round trips
+// plus 15 ms. Pieces leave in bursts that are spread over the round trip, each with one system
+// call on a BatchLink. After 3 s without an acknowledgement the sender drops the messages of the
+// flow. If most pieces in batches are lost, they leave one by one for a while.
 //
 // A Raft message that fits into one piece is short. It leaves at once, and only its repetitions
 // wait for the window. Its ack waits up to 4 ms for a short message in the other direction, usually
 // the answer, and shares that packet. After a flow has timed out, the device gets short messages
-// only once, until it is heard again. So it does while round trips take more than half of
+// only once, until it is heard again. The same holds while round trips take more than half of
 // Config.AnswerTimeout, as on a congested link, except for one message at a time that measures them.
 //
 // A flow has four lanes, in the order of their priority: short messages that need no order, other
 // Raft messages, posts up to 16 KiB, and longer posts. All but the first deliver in order. So entries
-// and heartbeats stay behind a lost entry, because the follower would reject them otherwise, while
-// votes wait for no other message (carriage.go).
+// stay behind a lost entry, because the follower would reject them otherwise, while votes
+// wait for no other message (carriage.go).
 //
 // Devices offer flows to each other at the start of each session (offer.go). A device with an
 // earlier release gets short messages only once. If it makes no offer at all, it gets long messages

@@ -61,7 +61,10 @@ func (f *outflow) settle(p *flying, arrived bool, now time.Time) {
 	switch {
 	case arrived:
 		p.arrive()
-		f.progress = now
+		// A path that carries short messages may still drop all long ones, which must expire then.
+		if !p.of.short || !slices.ContainsFunc(lanesByPriority[:], f.paces) {
+			f.progress = now
+		}
 		f.timeouts = 0
 	case !p.repeated:
 		l := &f.lanes[p.of.lane]

@@ -13,7 +13,8 @@ import (
 
 // simLAN is a network for tests with a simulated clock. It keeps the order of the packets to each device.
 type simLAN struct {
-	broker bool // its links have no addresses
+	broker  bool // its links have no addresses
+	longest int  // the longest packet that arrives; 0: any
 
 	mu    sync.Mutex
 	ports []*simPort
@@ -91,6 +92,9 @@ func (p *simPort) Send(packet []byte, to raft.NodeID, at netip.AddrPort) error {
 	n.sent++
 	n.freeAt = later(n.freeAt, time.Now()).Add(n.perPacket)
 	if n.lose != nil && n.lose(n.sent) {
+		return nil
+	}
+	if n.longest > 0 && len(packet) > n.longest {
 		return nil
 	}
 	for _, other := range n.ports {
