@@ -123,8 +123,8 @@ func (c *Comms) packShort(p *peer, s *scratch, in lane, body []byte, now time.Ti
 	if !ok {
 		return false
 	}
-	s.piece = slices.Grow(s.piece[:0], delayedAckLen+pieceHeader+len(body))
-	if delayedAckLen+len(body) <= x.size {
+	s.piece = slices.Grow(s.piece[:0], maxDelayedAck+pieceHeader+len(body))
+	if maxDelayedAck+len(body) <= x.size {
 		s.piece = p.in.takeAck(s.piece, now)
 	}
 	s.piece = x.appendTo(s.piece)

@@ -24,7 +24,9 @@ import (
 //	piece      number of the packet (4), lane (1; plus 128: asks for an ack; plus 64: short), number of the message (4),
 //	           earlier messages in the lane (1), index (2), data length of the other pieces (2), total length (4), data
 //	ack        number of the newest packet (4), bits for the 256 packets up to it (32): packet n has bit n%8 of byte n%256/8
-//	delayed    the fields of an ack, microseconds since its newest packet (2), then nothing or a whole packet with a piece
+//	delayed    an ack: number of the newest packet (4), microseconds since it arrived (2), length of the bits (1), bits
+//	           (1 to 32), then nothing or a whole packet with a piece. The packet that is n older than the newest one has
+//	           bit n%8 of byte n/8. Missing bytes equal the last one.
 //
 // A change of a layout needs a new kind, and old kinds are never used again. A packet of an
 // unknown kind is dropped and counted as malformed.

@@ -2,7 +2,6 @@ package comms
 
 import (
 	"encoding/binary"
-	"time"
 
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
@@ -116,46 +115,23 @@ func (a *ack) add(number uint32) {
 	default:
 		*a = ack{newest: number}
 	}
-	a.stored[number%ackSpan/8] |= 1 << (number % 8)
+	a.set(number)
 }
 
-// The lengths of an ack, and of a delayed ack without a piece.
-const (
-	ackLen        = 1 + 4 + ackSpan/8
-	delayedAckLen = ackLen + 2
-)
+func (a *ack) set(number uint32) { a.stored[number%ackSpan/8] |= 1 << (number % 8) }
 
 // appendAck appends a packet of kindAck.
-func appendAck(dst []byte, a ack) []byte { return a.appendTo(append(dst, kindAck)) }
-
-func (a *ack) appendTo(dst []byte) []byte {
-	return append(binary.BigEndian.AppendUint32(dst, a.newest), a.stored[:]...)
+func appendAck(dst []byte, a ack) []byte {
+	dst = binary.BigEndian.AppendUint32(append(dst, kindAck), a.newest)
+	return append(dst, a.stored[:]...)
 }
 
 // parseAck parses a packet of kindAck.
 func parseAck(b []byte) (a ack, ok bool) {
-	if len(b) != ackLen {
+	if len(b) != 1+4+len(a.stored) {
 		return ack{}, false
 	}
 	a.newest = binary.BigEndian.Uint32(b[1:])
 	copy(a.stored[:], b[5:])
 	return a, true
-}
-
-// appendDelayedAck appends a packet of kindDelayedAck, to which the caller may append a piece. A delay
-// beyond maxAckDelay was not intended, so it stays a part of the round trip.
-func appendDelayedAck(dst []byte, a ack, delay time.Duration) []byte {
-	delay = min(max(delay, 0), maxAckDelay)
-	return binary.BigEndian.AppendUint16(a.appendTo(append(dst, kindDelayedAck)), uint16(delay.Microseconds()))
-}
-
-// parseDelayedAck parses a packet of kindDelayedAck. rest is empty, or a packet of kindPiece.
-func parseDelayedAck(b []byte) (a ack, delay time.Duration, rest []byte, ok bool) {
-	if len(b) < delayedAckLen {
-		return ack{}, 0, nil, false
-	}
-	a, _ = parseAck(b[:ackLen])
-	delay = time.Duration(binary.BigEndian.Uint16(b[ackLen:])) * time.Microsecond
-	rest = b[delayedAckLen:]
-	return a, delay, rest, len(rest) == 0 || rest[0] == kindPiece
 }

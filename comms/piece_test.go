@@ -1,6 +1,7 @@
 package comms
 
 import (
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -57,6 +58,9 @@ func FuzzFlow(f *testing.F) {
 			if p, data, ok := parsePiece(packet); ok {
 				n.in.add(p, data, anyRoom, start)
 			}
+			if a, delay, _, ok := parseDelayedAck(packet); ok {
+				n.out.acknowledge(a, delay, start)
+			}
 			if a, ok := parseAck(packet); ok {
 				n.out.acknowledge(a, 0, start)
 			}
@@ -71,7 +75,7 @@ func TestDelayedAckAndShortPieceFormats(t *testing.T) {
 	var a ack
 	a.add(1)
 	p := piece{number: 2, lane: laneUnordered, short: true, message: 3, size: 512, total: 1}
-	alone := "\x0d\x00\x00\x00\x01\x02" + strings.Repeat("\x00", 31) + "\x03\xe8"
+	alone := "\x0d\x00\x00\x00\x01\x03\xe8\x02\x01\x00"
 	golden := alone + "\x0b\x00\x00\x00\x02\x43\x00\x00\x00\x03\x00\x00\x00\x02\x00\x00\x00\x00\x01"
 	if got := appendPieceHeader(appendDelayedAck(nil, a, time.Millisecond), p); string(got) != golden {
 		t.Errorf("%q", got)
@@ -83,9 +87,27 @@ func TestDelayedAckAndShortPieceFormats(t *testing.T) {
 	if got, _, ok := parsePiece(rest); !ok || got != p {
 		t.Errorf("%+v, %v", got, ok)
 	}
-	for _, bad := range []string{alone[:len(alone)-1], alone + alone} {
+	for _, bad := range []string{alone[:len(alone)-1], alone[:7], alone[:7] + "\x00", alone + alone} {
 		if _, _, _, ok := parseDelayedAck([]byte(bad)); ok {
 			t.Errorf("%q passes", bad)
+		}
+	}
+}
+
+func TestDelayedAckKeepsEveryBit(t *testing.T) {
+	for _, loss := range []float64{0, 0.01, 0.5} {
+		random := rand.New(rand.NewPCG(1, 1))
+		var a ack
+		for i := range uint32(4 * ackSpan) {
+			if random.Float64() >= loss {
+				a.add(i - 2*ackSpan) // the numbers wrap around
+			}
+			if got, _, _, _ := parseDelayedAck(appendDelayedAck(nil, a, 0)); got != a {
+				t.Fatalf("got %+v, want %+v", got, a)
+			}
+		}
+		if length := len(appendDelayedAck(nil, a, 0)); loss == 0 && length != delayedAckHeader+1 {
+			t.Errorf("without loss an ack has %d bytes", length)
 		}
 	}
 }
