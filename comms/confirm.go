@@ -14,10 +14,10 @@ type confirmer interface {
 	Confirm(at netip.AddrPort)
 }
 
-// confirmAddress passes on what an ack proves. Other packets from the device would not show that it still
-// gets those of this one. The caller holds mu.
-func (c *Comms) confirmAddress(p *peer, now time.Time) {
-	if l, ok := c.addressed.Link.(confirmer); ok && now.Sub(p.confirmedAt) >= confirmPause {
+// confirmAddress passes on what an ack or an answer proves. Other packets from the device would not show
+// that it still gets those of this one. The caller holds mu.
+func (c *Comms) confirmAddress(over *link, p *peer, now time.Time) {
+	if l, ok := over.Link.(confirmer); ok && now.Sub(p.confirmedAt) >= confirmPause {
 		p.confirmedAt = now
 		l.Confirm(p.addr)
 	}

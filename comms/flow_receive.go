@@ -54,7 +54,7 @@ func (c *Comms) receiveAck(p *peer, a ack, delay time.Duration, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p.out.acknowledge(a, delay, now)
-	c.confirmAddress(p, now)
+	c.confirmAddress(c.addressed, p, now)
 	c.schedule(p, now)
 }
 

@@ -192,6 +192,7 @@ func (c *Comms) deliver(l *link, from raft.NodeID, encoded []byte, owned bool, n
 		pl.lastMessage, p.active = now, now
 		if isAnswer(m) {
 			pl.owedSince = time.Time{}
+			c.confirmAddress(l, p, now)
 		}
 	}
 	select {
