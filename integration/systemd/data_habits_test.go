@@ -82,6 +82,11 @@ func TestOwnerChangesData(t *testing.T) {
 		two.Soon(exported("notes", "config"), "newer")
 		one.Says("systemctl is-active notes")
 	})
+	s.step("stop, remove all files, start", func() {
+		one.Says("cd /srv/card && systemctl stop notes && rm notes/* && systemctl start notes")
+		two.Soon("edgeraft data export notes - >/tmp/empty.tar && ! tar -tf /tmp/empty.tar | grep notes/config", "")
+		one.Says("cd /srv/card && systemctl is-active notes && test ! -e notes/config && cp -a notes.bak/* notes")
+	})
 	s.step("a backup is put back", func() {
 		one.Says("cd /srv/album && docker compose stop && mv ../card/album ../card/album.bak && cp -a /root/backup ../card/album && docker compose start")
 		one.Soon("cat /srv/card/album/shown", "backup")
@@ -149,7 +154,9 @@ func TestOwnerChangesData(t *testing.T) {
 		s.On(s.Machines[1:], "edgeraft service add site")
 		s.Holder("site", one, two, three)
 		one.Says("cd /srv/site && docker compose down -v && docker compose up -d")
-		s.Holder("site", two, three).Says("cat "+volume+"/index.html", "mine")
-		one.Soon("edgeraft service status site || true", "edgeraft has undone that")
+		two.Soon("edgeraft data export site - | tar -xO "+volume[1:]+"/index.html >/tmp/page && ! grep mine /tmp/page", "")
+		s.Holder("site", one, two, three)
+		one.Says("cd /srv/site && docker compose exec -T site test -e /www/started && ! grep mine " + volume + "/index.html")
+		s.awaitTroubles()
 	})
 }

@@ -66,7 +66,7 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	s.step("up -d right after a power cut", s.upgradeWithoutQuorum)
 	s.step("a stop after a crash", s.stopAfterCrash)
 	s.step("a restore begins in an outage", s.restoreInOutage)
-	s.step("a rollback after a failed restore", s.rollbackOnNothing)
+	s.step("a rollback on an emptied folder", s.rollbackOnNothing)
 	s.step("a restore on a standby with the older image", s.restoreOnStandby)
 	s.step("a crash loop is repaired", s.repairByHand)
 	s.step("a job migrates", s.migrationJob)
@@ -172,7 +172,7 @@ func (s *Site) restoreInOutage() {
 	s.UnplugAll(true)
 	redis.Soon("journalctl --boot --unit edgeraft-service@redis-server --lines 3", "the lock was lost")
 	redis.Soon("systemctl is-active edgeraft-listener-redis-server", "")
-	redis.Says("systemctl start redis-server && systemctl stop redis-server && mkdir /root/dump && mv /var/lib/redis/* /root/dump")
+	redis.Says("systemctl start redis-server && systemctl stop redis-server && mv /var/lib/redis /root/dump")
 	wiki.Soon(inWiki+"docker inspect -f '{{.State.Status}}' wiki-app-1", "created")
 	wiki.Says(inWiki + "! docker compose start && : >data/starts")
 	memo.Soon("journalctl --boot --unit edgeraft-service@memo --lines 3", "the lock was lost")
@@ -183,23 +183,26 @@ func (s *Site) restoreInOutage() {
 	wiki.Says(inWiki + "test ! -s data/starts && docker compose up -d")
 	memo.Soon(inMemo+"docker compose ps --services && edgeraft service status memo | grep 'the container app waits'", "db")
 	memo.Says(inMemo + `test "$(docker compose ps --services)" = db && edgeraft service remove memo`)
-	redis.Says("cp -a /root/dump/* /var/lib/redis && echo restored >/var/lib/redis/note")
+	redis.Says("cp -a /root/dump /var/lib/redis && echo restored >/var/lib/redis/note")
 	redis.Soon("edgeraft service status redis-server", "redis-server.service was stopped, and waits")
 	redis.Says("! systemctl is-active edgeraft-listener-redis-server && systemctl start redis-server")
 	s.Holder("redis-server").Says("cat /var/lib/redis/note", "restored")
 	s.Holder("wiki")
 }
 
-// The standbys still have the migrated data, and their files name the older image.
+// The standbys name the older image, so they are ready only once the emptied folder has replaced the migrated data.
 func (s *Site) rollbackOnNothing() {
 	m := s.wikiHolder()
 	others := s.besides(m)
 	s.On(others, inWiki+"sed -i s/TAG=3/TAG=2/ .env && edgeraft service add wiki")
-	m.Says(inWiki + "docker compose stop && rm data/* && sed -i s/TAG=3/TAG=2/ .env && docker compose up -d; true")
-	m.Soon(inWiki+`test -z "$(docker compose ps --quiet)" && journalctl --unit edgeraft-service@wiki`, "was empty or not mounted")
-	m.Says("edgeraft service status wiki; true", others[0].Name()+": not ready: its image", others[1].Name()+": not ready: its image")
+	m.Says(inWiki + "docker compose stop && rm data/* && sed -i s/TAG=3/TAG=2/ .env && docker compose up -d")
+	m.Soon(inWiki+"cat data/starts", "2")
+	s.Holder("wiki")
+	m.Says(inWiki + "test ! -e data/migrated && touch data/go-on")
+	m.Soon(inWiki+"test -e data/migrated", "")
 	s.On(append(others, m), inWiki+"sed -i s/TAG=2/TAG=3/ .env && edgeraft service add wiki")
-	s.Holder("wiki").Says(inWiki + "test -e data/migrated && ! grep 2 data/starts")
+	m.Soon(inWiki+"tail -n 1 data/starts", "3")
+	s.Holder("wiki")
 }
 
 func (s *Site) restoreOnStandby() {

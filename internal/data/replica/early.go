@@ -28,7 +28,7 @@ func (r *Replica) AdmitStarted(ctx context.Context) error {
 	return errors.Join(err, refusal)
 }
 
-// admitStarted refuses folders that would change under the program. It also refuses one that was empty at its start,
+// admitStarted refuses folders that would change under the program. It also refuses one that was not mounted at its start,
 // unless no standby has anything better.
 func (r *Replica) admitStarted(ctx context.Context, s *store.Store) error {
 	if v := s.Copy().Version; s.Behind() || (!s.Sealed() && v != v.Live()) {
@@ -40,7 +40,7 @@ func (r *Replica) admitStarted(ctx context.Context, s *store.Store) error {
 	if !r.hasProcess() {
 		return nil
 	}
-	err := s.Rebind(ctx, store.Restart{At: r.Started(), Emptied: r.emptiedAfter(r.handedAt)})
+	err := s.Rebind(ctx, store.Restart{At: r.Started()})
 	if !errors.Is(err, store.ErrVacant) {
 		return err
 	}

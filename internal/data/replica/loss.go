@@ -69,12 +69,12 @@ func (v view) keptAfter(number uint64, reason history.Reason) uint64 {
 // losses returns the warnings about data that this device had, and that the service runs without.
 func (v view) losses(name string) (all []api.ServiceWarning) {
 	// The folders come last, because a report cuts a long text.
-	onPurpose := fmt.Sprintf("An empty start needs `%s` before it. Affected: %s",
-		format.Command("sudo edgeraft data use %s HOLDER --force", name), format.Printable(v.notes.Swap.Folder))
+	affected := "Affected: " + format.Printable(v.notes.Swap.Folder)
 	if time.Since(v.notes.Swap.Vacant) < vacantFor && v.copy.Whole {
 		all = append(all, api.ServiceWarning{
 			Code: api.WarningDataLost,
-			Text: "a folder was emptied, and edgeraft has undone that. " + onPurpose,
+			Text: fmt.Sprintf("a folder was emptied, and edgeraft has undone that. To start without its files, type `%s`, and empty it on the last holder. %s",
+				format.Command("sudo edgeraft service stop %s", name), affected),
 		})
 	}
 	if v.notes.Tag == nil {
@@ -107,7 +107,7 @@ func (v view) losses(name string) (all []api.ServiceWarning) {
 		all = append(all, api.ServiceWarning{
 			Code: api.WarningDataLost,
 			Text: fmt.Sprintf("a folder was replaced, and edgeraft has undone that. Restore state %d only to give up the old data for it, or else drop it. %s",
-				id, onPurpose),
+				id, affected),
 			Next: format.Command("sudo edgeraft data restore %s --id %d", name, id),
 		})
 	}

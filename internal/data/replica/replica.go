@@ -67,10 +67,8 @@ type Config struct {
 	// the program has started, or the present time if it does not run. Both may be nil.
 	Suspended func() bool
 	Started   func() time.Time
-	// Halted reports whether a person has stopped the program, and the lock is about to move for that. Emptied returns
-	// the folders that have lost their last file after an instant, while the program did not run. Both may be nil.
-	Halted  func() bool
-	Emptied func(after time.Time) (dirs []string)
+	// Halted reports whether a person has stopped the program, and the lock is about to move for that. It may be nil.
+	Halted func() bool
 	// Outdated returns an error while the holder sends other folders than those of this device. It may be nil.
 	Outdated func(ctx context.Context) error
 	// Move asks for a planned move of the lock to a device. It may be nil.

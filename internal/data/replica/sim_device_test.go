@@ -78,9 +78,8 @@ type device struct {
 	// isSuspended: a person has stopped the program under the lock. resumedAt is the real time of its next start.
 	isSuspended bool
 	resumedAt   time.Time
-	emptiedAt   time.Time // when a person last removed all files
-	isHalted    bool      // a person has stopped the program, so that the service moves
-	afterLook   func()    // runs once, when the replica has just learned whether the program is suspended
+	isHalted    bool   // a person has stopped the program, so that the service moves
+	afterLook   func() // runs once, when the replica has just learned whether the program is suspended
 	tripwire    atomic.Pointer[tripwire]
 
 	// What the judge knows.
@@ -223,7 +222,6 @@ func (a *agent) wrap() {
 		Suspended: a.suspended,
 		Started:   a.started,
 		Halted:    a.halted,
-		Emptied:   a.emptied,
 		Report:    func(report api.DataReport) { a.powered(func() { d.takeReport(report) }) },
 		Log:       func(format string, args ...any) { a.powered(func() { w.note(d.name+": log: "+format, args...) }) },
 	})

@@ -36,39 +36,40 @@ func (w *world) startByHand(d *device, files map[string]int) error {
 }
 
 func TestStartByHandContinuesOnTheLastHolder(t *testing.T) {
-	scene(t, setup{}, ledger, func(w *world, a, _ *device) {
-		w.stopService()
-		w.must(w.startByHand(a, map[string]int{"migration": 500}))
-		w.meant(a)
-		w.startService()
-		w.awaitRun(a)
-		a.early.frozen.Store(false)
-		w.settle()
-		w.expectEverywhere(w.judge.last.state)
-		w.expectNoWarning()
-	})
-}
-
-func TestStartByHandOnAnEmptyFolderDoesNotCount(t *testing.T) {
-	for name, emptyFor := range map[string]time.Duration{"at once": 0, "after a look at the folder": time.Minute} {
+	for name, change := range map[string]func(*world, *device){"as it was": func(*world, *device) {}, "emptied": (*world).clear, "new": (*world).renew} {
 		t.Run(name, func(t *testing.T) {
-			scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
+			scene(t, setup{}, ledger, func(w *world, a, _ *device) {
 				w.stopService()
-				w.clear(a)
-				w.sleep(emptyFor)
-				if _, lacks := a.agent.replica.LacksFolders(); emptyFor > 0 && !lacks {
-					w.fail("the device does not wait for a restore")
-				}
-				if err := w.startByHand(a, map[string]int{"fresh": 10}); !errors.Is(err, store.ErrVacant) {
-					w.fail("the start is admitted: %v", err)
-				}
-				a.early.frozen.Store(false)
-				w.sleep(emptyFor)
+				change(w, a)
+				w.must(w.startByHand(a, map[string]int{"migration": 500}))
+				w.meant(a)
 				w.startService()
-				w.awaitRun(b) // the judge checks the state
+				w.awaitRun(a)
+				a.early.frozen.Store(false)
+				w.settle()
+				w.expectEverywhere(w.judge.last.state)
+				w.expectNoWarning()
 			})
 		})
 	}
+}
+
+func TestStartByHandOnAnEmptyDiskDoesNotCount(t *testing.T) {
+	scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
+		w.stopService()
+		w.mountEmptyDisk(a)
+		w.sleep(time.Minute)
+		if _, lacks := a.agent.replica.LacksFolders(); !lacks {
+			w.fail("the device does not wait for a restore")
+		}
+		if err := w.startByHand(a, map[string]int{"fresh": 10}); !errors.Is(err, store.ErrVacant) {
+			w.fail("the start is admitted: %v", err)
+		}
+		a.early.frozen.Store(false)
+		w.sleep(time.Minute)
+		w.startService()
+		w.awaitRun(b) // the judge checks the state
+	})
 }
 
 func TestCopyDoesNotChangeUnderAProgram(t *testing.T) {

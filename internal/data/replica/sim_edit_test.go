@@ -22,6 +22,14 @@ var habits = map[string]func(w *world, d *device, wait func()){
 		wait()
 		w.provide(d, map[string]int{"old/letter": 70})
 	},
+	"rm": func(w *world, d *device, wait func()) {
+		w.clear(d)
+		wait()
+	},
+	"rm -r and mkdir": func(w *world, d *device, wait func()) {
+		w.renew(d)
+		wait()
+	},
 	"rm and tar": func(w *world, d *device, wait func()) {
 		w.clear(d)
 		wait()
@@ -120,10 +128,9 @@ func TestChangeOfSuspendedProgramOutlastsStop(t *testing.T) {
 func TestStandbysKeepTheirCopyDuringSuspension(t *testing.T) {
 	for name, end := range map[string]func(w *world, a *device){
 		"power cut": func(_ *world, a *device) { a.cutPower() },
-		"start on nothing": func(w *world, a *device) {
+		"start on another disk": func(w *world, a *device) {
+			w.mountEmptyDisk(a)
 			w.resume(a)
-			w.provide(a, map[string]int{"fresh": 10})
-			w.meant(a)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -138,7 +145,7 @@ func TestStandbysKeepTheirCopyDuringSuspension(t *testing.T) {
 				b.hinder(noAddress)
 				end(w, a)
 				w.await("the program has ended", func() bool { return !a.runs() })
-				w.judge.last.state = good // an empty folder is no data, so the next start must be on exactly this
+				w.judge.last.state = good // the next start must be on exactly this
 				clear(w.judge.last.replaced)
 				b.hinder(able)
 				w.awaitRun(b)

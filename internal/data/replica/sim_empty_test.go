@@ -12,14 +12,10 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-func TestEmptyFolderOfStoppedServiceDoesNotCount(t *testing.T) {
+func TestLostFolderOfStoppedServiceDoesNotCount(t *testing.T) {
 	for name, empty := range map[string]func(w *world, d *device){
-		"emptied": (*world).clear,
-		"missing": (*world).moveAside,
-		"new": func(w *world, d *device) {
-			w.moveAside(d)
-			w.must(os.Mkdir(d.folder, 0o755))
-		},
+		"missing":      (*world).moveAside,
+		"another disk": (*world).mountEmptyDisk,
 	} {
 		t.Run(name, func(t *testing.T) {
 			scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
@@ -33,24 +29,38 @@ func TestEmptyFolderOfStoppedServiceDoesNotCount(t *testing.T) {
 	}
 }
 
-func TestEndOfBindMountDoesNotCount(t *testing.T) {
-	t.Parallel()
-	simulate(t, setup{devices: 2}, func(w *world) {
-		a := w.devices[0]
-		w.must(errors.Join(writeAt(a.folder+"/stock", 0, w.text(10)), os.Mkdir(a.folder+".real", 0o755)))
+func TestFailedMountLeadsToFailover(t *testing.T) {
+	bind := func(w *world, a *device) {
+		w.must(os.Mkdir(a.folder+".real", 0o755))
 		w.must(unix.Mount(a.folder+".real", a.folder, "", unix.MS_BIND, ""))
-		w.provide(a, ledger)
-		w.found()
-		w.settle()
-		w.stopService()
-		a.editedAt = time.Now()
-		w.must(unix.Unmount(a.folder, unix.MNT_DETACH))
-		w.startService()
-		w.awaitRun(w.devices[1])
-	})
+	}
+	for name, mount := range map[string]func(*world, *device){
+		"disk":       (*world).mountEmptyDisk,
+		"bind mount": bind,
+		"bind mount over files": func(w *world, a *device) {
+			w.must(writeAt(a.folder+"/stock", 0, w.text(10)))
+			bind(w, a)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulate(t, setup{devices: 2}, func(w *world) {
+				a := w.devices[0]
+				mount(w, a)
+				w.provide(a, ledger)
+				w.found()
+				w.settle()
+				w.stopService()
+				a.editedAt = time.Now()
+				w.must(unix.Unmount(a.folder, unix.MNT_DETACH))
+				w.startService()
+				w.awaitRun(w.devices[1])
+			})
+		})
+	}
 }
 
-func TestEmptyStartCountsOnlyOnRequest(t *testing.T) {
+func TestStartOnEmptyDiskCountsOnlyOnRequest(t *testing.T) {
 	stop := func(w *world, a *device) {
 		w.suspend(a)
 		w.sleep(3 * time.Second)
@@ -60,7 +70,7 @@ func TestEmptyStartCountsOnlyOnRequest(t *testing.T) {
 		w.sleep(3 * time.Second)
 	}
 	empty := func(w *world, a *device) {
-		w.must(errors.Join(os.RemoveAll(a.folder), os.Mkdir(a.folder, 0o755)))
+		w.mountEmptyDisk(a)
 		w.meant(a)
 		w.sleep(3 * time.Second)
 	}
@@ -106,19 +116,7 @@ func TestEmptyStartCountsOnlyOnRequest(t *testing.T) {
 	}
 }
 
-// expectUndone checks that the program leaves a for b, and starts there on exactly this state.
-func (w *world) expectUndone(a, b *device, good *state) {
-	w.t.Helper()
-	a.editedAt = time.Now()
-	w.await("the program has ended", func() bool { return !a.runs() })
-	a.isHalted = false
-	w.judge.last.state = good
-	clear(w.judge.last.replaced)
-	b.hinder(able)
-	w.awaitRun(b)
-}
-
-func TestEmptyStartDoesNotCountAtAnyPace(t *testing.T) {
+func TestEmptyStartCountsAtAnyPace(t *testing.T) {
 	const look = 3 * time.Second
 	for name, pauses := range map[string][2]time.Duration{
 		"between two captures":      {0, 0},
@@ -126,14 +124,13 @@ func TestEmptyStartDoesNotCountAtAnyPace(t *testing.T) {
 		"emptied just before start": {look, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
-				good := w.judge.last.state
+			scene(t, setup{devices: 2}, ledger, func(w *world, a, _ *device) {
+				run := w.judge.last
 				wait := func(d time.Duration) {
 					if d > 0 { // no time passes without it, and no capture runs
 						w.sleep(d)
 					}
 				}
-				b.hinder(noAddress)
 				w.suspend(a)
 				wait(pauses[0])
 				w.clear(a)
@@ -142,8 +139,12 @@ func TestEmptyStartDoesNotCountAtAnyPace(t *testing.T) {
 				w.resume(a)
 				w.provide(a, ledger) // as a database does, under the same names
 				w.meant(a)
-				w.expectUndone(a, b, good)
-				w.expectWarning(a, api.WarningDataLost)
+				w.settle()
+				if w.judge.last != run {
+					w.fail("the program was moved")
+				}
+				w.expectEverywhere(w.judge.last.state)
+				w.expectNoWarning()
 			})
 		})
 	}
@@ -183,14 +184,14 @@ func TestProgramMayLoseAllOfItsFiles(t *testing.T) {
 	}
 }
 
-func TestFolderEmptiedBeforeTheMoveDoesNotCount(t *testing.T) {
+func TestFolderEmptiedBeforeTheMoveCounts(t *testing.T) {
 	for name, delay := range haltDelays {
 		t.Run(name, func(t *testing.T) {
 			scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
 				good := w.judge.last.state
-				b.hinder(noAddress)
 				w.halt(a, delay, func() { w.clear(a) })
-				w.expectUndone(a, b, good)
+				w.awaitRun(b) // the judge checks the state
+				w.wayTo(good, good.names()...)
 			})
 		})
 	}
@@ -211,19 +212,19 @@ func TestMissingFolderIsNamedWithItsCommand(t *testing.T) {
 		a.editedAt = time.Now()
 		w.await("a is ready", a.ready)
 		w.settle()
-		if len(a.report.Warnings) > 0 {
+		if a.warns(api.WarningDataStuck) || !a.warns(api.WarningDataLost) {
 			w.fail("the warnings are %v", a.report.Warnings)
 		}
 	})
 }
 
-func TestLaterEditIsNotTakenForAnEmptiedFolder(t *testing.T) {
+func TestFolderEmptiedAfterTheMoveIsReported(t *testing.T) {
 	scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
-		good := w.judge.last.state
-		b.hinder(noAddress)
-		w.halt(a, 0, func() { w.clear(a) })
-		w.expectUndone(a, b, good)
-		a.hinder(able)
+		w.must(w.move(b))
+		w.awaitRun(b)
+		w.settle()
+		w.clear(a)
+		w.expectWarning(a, api.WarningDataLost)
 		w.settle()
 		w.editByHand(a, "notes")
 		w.expectWarning(a, api.WarningDataEdited)
@@ -255,4 +256,20 @@ func TestFolderThatTheProgramHasEmptiedStaysItsData(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFolderEmptiedOnAnAbsentDeviceIsReported(t *testing.T) {
+	scene(t, setup{devices: 2}, ledger, func(w *world, a, b *device) {
+		w.stopService()
+		a.cutPower()
+		w.renew(a)
+		w.startService()
+		w.awaitRun(b)
+		a.boot()
+		w.expectWarning(a, api.WarningDataLost)
+		w.settle()
+		if got := a.report.Warnings; len(got) != 1 || !strings.Contains(got[0].Text, "was emptied") {
+			w.fail("the warnings are %v", got)
+		}
+	})
 }

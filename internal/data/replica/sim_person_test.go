@@ -1,6 +1,7 @@
 package replica_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"time"
@@ -31,15 +32,6 @@ func (a *agent) halted() bool {
 	a.w.mu.Lock()
 	defer a.w.mu.Unlock()
 	return a.isHalted
-}
-
-func (a *agent) emptied(after time.Time) []string {
-	a.w.mu.Lock()
-	defer a.w.mu.Unlock()
-	if a.emptiedAt.IsZero() || a.emptiedAt.Before(after) {
-		return nil
-	}
-	return []string{a.folder}
 }
 
 // nextFileTime returns an instant between the times that the kernel has given files so far, and those that it will give.
@@ -78,7 +70,17 @@ func (w *world) clear(d *device) {
 		w.must(os.Remove(filepath.Join(d.folder, name)))
 	}
 	d.editedAt = time.Now()
-	d.emptiedAt = time.Now()
+}
+
+func (w *world) renew(d *device) {
+	w.must(errors.Join(os.RemoveAll(d.folder), os.Mkdir(d.folder, 0o755)))
+	d.editedAt = time.Now()
+}
+
+// mountEmptyDisk covers the folder with another file system.
+func (w *world) mountEmptyDisk(d *device) {
+	w.must(unix.Mount("tmpfs", d.folder, "tmpfs", 0, "mode=755"))
+	d.editedAt = time.Now()
 }
 
 func (w *world) expectNoWarning() {

@@ -12,8 +12,8 @@ import (
 )
 
 // While a person has stopped the program, its folders may be missing, empty or half copied. The standbys then stay at the
-// program's last version. What the folders have at the next start becomes the next version, unless that is nothing
-// and the person has not asked for it.
+// program's last version. What the folders have at the next start becomes the next version, even if that is nothing.
+// Only a folder that is missing or has lost its disk leads to a failover.
 
 // suspension is what a tenure knows of such a stop.
 type suspension struct {
@@ -62,7 +62,6 @@ func (t *tenure) nextVersion(ctx context.Context) (capture.Version, error) {
 	if !t.suspension.held() && !t.isSuspended() {
 		return capture.Version{}, errHalted
 	}
-	t.emptiedAfter(t.accepted) // without inotify, only such looks see an emptied folder
 	if !t.suspension.held() {
 		t.hold()
 	}
@@ -103,62 +102,30 @@ func (t *tenure) presentFolders(ctx context.Context) (*capture.Source, error) {
 // capturer is CaptureUnless or LastUnless of the Source.
 type capturer func(ctx context.Context, withhold func() bool) (capture.Version, error)
 
-// captureAfterStop makes a version of the folders that a person may have emptied or put in place. A script can stop the
-// program, do that and start it again between two versions, and the program may have filled an empty folder since.
+// captureAfterStop makes a version of the folders that a person may have changed or put in place. A script can stop the
+// program, do that and start it again between two versions.
 func (t *tenure) captureAfterStop(ctx context.Context, next capturer, stopped func() bool) (capture.Version, error) {
 	var asked bool
 	t.locked(func() { asked = t.emptyStart })
+	if t.Started != nil && t.folders.InPlace() != nil {
+		if err := t.rebind(ctx, asked && !t.suspension.lasted); err != nil {
+			return capture.Version{}, err
+		}
+		t.touched = true
+	}
 	if t.touched {
 		t.settleStandbys()
 	}
-	if replaced := t.Started != nil && t.folders.InPlace() != nil; !replaced {
-		var emptied bool
-		v, err := next(ctx, func() bool {
-			if stopped() {
-				return true
-			}
-			emptied = t.emptiedByHand()
-			return emptied
-		})
-		switch {
-		case err == nil:
-			t.accept(v.At, asked)
-			return v, nil
-		case !emptied:
-			t.endSuspension()
-			return v, err
-		}
-	}
-	if err := t.rebind(ctx, asked && !t.suspension.lasted); err != nil && !t.goesOnAfter(err) {
-		return capture.Version{}, err
-	}
-	t.settleStandbys()
-	t.accept(time.Now(), asked)
-	return next(ctx, stopped)
-}
-
-func (c Config) emptiedAfter(instant time.Time) []string {
-	if c.Emptied == nil {
-		return nil
-	}
-	return c.Emptied(instant)
-}
-
-// emptiedByHand reports whether a folder was emptied during a stop by a person. In a stop by the lease loop, that is
-// the last thing that the program has done.
-func (t *tenure) emptiedByHand() bool {
-	ends := t.finishing || (t.Stopping != nil && t.Stopping())
-	return len(t.emptiedAfter(t.accepted)) > 0 && (t.touched || !ends)
-}
-
-// accept records that the folders were the program's at an instant. asked is emptyStart from before that.
-func (t *tenure) accept(at time.Time, asked bool) {
+	v, err := next(ctx, stopped)
 	t.endSuspension()
-	t.accepted = at
+	if err != nil {
+		return v, err
+	}
 	t.touched = false
 	if asked {
 		t.locked(func() { t.emptyStart = false })
 	}
+	return v, nil
 }
 
 func (t *tenure) endSuspension() {
@@ -166,22 +133,12 @@ func (t *tenure) endSuspension() {
 	t.locked(func() { t.repeats = false })
 }
 
-// allowEmptyStart lets the start that ends the present suspension count on an emptied folder. It does nothing while
+// allowEmptyStart lets the start that ends the present suspension count on an empty new disk. It does nothing while
 // the program runs, or it would cover an accident long after.
 func (t *tenure) allowEmptyStart() {
 	if t.awaitsPerson() {
 		t.locked(func() { t.emptyStart = true })
 	}
-}
-
-// goesOnAfter reports whether an emptied folder is copied after all, because no standby could take over.
-func (t *tenure) goesOnAfter(err error) bool {
-	if !errors.Is(err, store.ErrVacant) || t.folders.InPlace() != nil {
-		return false
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return len(t.set.Current) < 2
 }
 
 func (t *tenure) rebind(ctx context.Context, mayBeEmpty bool) error {
@@ -192,8 +149,7 @@ func (t *tenure) rebind(ctx context.Context, mayBeEmpty bool) error {
 	return t.withStoreMetadata(ctx, func(ctx context.Context, s *store.Store) error {
 		// Also after an error, the folders may have been opened anew.
 		defer t.source.Rewatch()
-		_ = s.NoteFilledIn(t.source.Index()) // it counts also if a full card cannot store it
-		return s.Rebind(ctx, store.Restart{At: started, Emptied: t.emptiedAfter(t.accepted), MayBeEmpty: mayBeEmpty})
+		return s.Rebind(ctx, store.Restart{At: started, MayBeEmpty: mayBeEmpty})
 	})
 }
 
@@ -206,7 +162,7 @@ func (t *tenure) settleStandbys() {
 	}
 }
 
-// LacksFolders reports whether only an empty or missing folder keeps this device from the data with that ID.
+// LacksFolders reports whether only a missing folder or disk keeps this device from the data with that ID.
 func (r *Replica) LacksFolders() (id string, lacks bool) {
 	v, _ := r.look()
 	if v.set == nil || v.set.Recovered || !slices.Contains(v.set.Current, v.set.Device) {

@@ -173,7 +173,7 @@ func (r *Replica) HandOver(ctx context.Context) {
 	last, shared := t.finish(ctx)
 	r.lockPreempting()
 	r.update(func(v *view) { v.tenure = nil })
-	r.handedAt = t.accepted
+	r.handedAt = time.Now()
 	err := r.endRun(context.WithoutCancel(ctx), t, last, shared)
 	if err != nil {
 		r.Log("%v", err)

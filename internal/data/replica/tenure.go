@@ -52,11 +52,9 @@ type tenure struct {
 	tasks             sync.WaitGroup
 	stopCapture       func()
 	withStoreMetadata func(context.Context, func(context.Context, *store.Store) error) error
-	// The next four belong to the goroutine that captures.
+	// The next two belong to the goroutine that captures.
 	suspension suspension
-	accepted   time.Time // when the folders last were the program's
-	touched    bool      // a person has stopped the program since then
-	finishing  bool
+	touched    bool // a person has stopped the program since the last version
 
 	mu       sync.Mutex
 	tracker  *takeover.Tracker
@@ -89,7 +87,7 @@ func (r *Replica) beginTenure(ctx context.Context, s *store.Store, set api.DataS
 	base := s.Copy().Version
 	now := time.Now()
 	t := &tenure{
-		Config: r.Config, began: now, accepted: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: wakeup.New(),
+		Config: r.Config, began: now, captured: now, set: set, feeds: map[feedID]*feed{}, revise: wakeup.New(),
 		offer: stream.Offer{ID: set.ID, Run: base.Next(token), Base: base, Shape: r.Layout.Shape(), Starts: s.AddStart(token)},
 		hurry: wakeup.New(), folders: s.Folders(), extent: s.Extent(), confirmed: map[string]uint64{},
 		withStoreMetadata: r.withStoreMetadata, stirred: make(chan struct{}),
@@ -309,7 +307,6 @@ func (t *tenure) finish(ctx context.Context) (last store.Commit, shared bool) {
 	if ctx.Err() != nil || t.failed() != nil || alone {
 		return last, false
 	}
-	t.finishing = true
 	t.touched = t.touched || t.isHalted()
 	v, err := t.captureAfterStop(ctx, t.source.LastUnless, func() bool { return false })
 	if t.noteCapture(v, err); ctx.Err() != nil || t.failed() != nil {

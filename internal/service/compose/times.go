@@ -3,7 +3,6 @@ package compose
 import (
 	"context"
 	"io"
-	"iter"
 	"slices"
 	"time"
 
@@ -52,20 +51,6 @@ func startOf(all []observation) time.Time {
 		first--
 	}
 	return all[first].details.State.StartedAt
-}
-
-// Creations yields the begin and the end of the creation of each container, as far as dockerd remembers. In that time
-// it copies the files of the image into an empty volume.
-func (p *Project) Creations(ctx context.Context) iter.Seq2[time.Time, time.Time] {
-	return func(yield func(from, to time.Time) bool) {
-		all, _ := p.observe(ctx) // it returns none after an error
-		created := p.lastEvents(ctx, "create")
-		for _, s := range all {
-			if e, known := created[s.ID]; known && !yield(s.details.Created, time.Unix(0, e.TimeNano)) {
-				return
-			}
-		}
-	}
 }
 
 // JustStopped reports whether a container was stopped, and Watch has yet to hear of it. dockerd has that event before

@@ -4,7 +4,6 @@ package replication
 
 import (
 	"context"
-	"iter"
 	"os"
 	"strings"
 	"time"
@@ -16,7 +15,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
-	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
@@ -49,12 +47,9 @@ type Config struct {
 	Outdated          func(context.Context) error
 	Suspended, Halted func() bool
 	MakeFolders       string
-	Vacancies         *Vacancies // may be nil
-	// Started returns the start that systemd or dockerd has recorded, or zero. Creations yields the periods in which
-	// dockerd has created the containers. Both may be nil.
-	Started   func() time.Time
-	Creations iter.Seq2[time.Time, time.Time]
-	Reporter  *runner.Reporter
+	// Started returns the start that systemd or dockerd has recorded, or zero. It may be nil.
+	Started  func() time.Time
+	Reporter *runner.Reporter
 	// MayMove returns an error if the program should stay on a full disk. It may be nil.
 	MayMove func(context.Context) error
 	Log     func(format string, args ...any)
@@ -62,9 +57,6 @@ type Config struct {
 
 // New returns the replica of the folders. The caller starts it, and ends it with Close.
 func New(c Config) *replica.Replica {
-	if c.Creations != nil {
-		c.Store.Seeded = c.seeded
-	}
 	c.Store.Judge = new(storage.Memo).Judge
 	c.Store.Boot = bootID()
 	return replica.New(replica.Config{
@@ -74,7 +66,7 @@ func New(c Config) *replica.Replica {
 		Fitness:   func() takeover.Fitness { return fitnessOf(c.Reporter.State()) },
 		Stopping:  func() bool { return c.Reporter.State() == api.ServiceStopping },
 		Outdated:  c.Outdated,
-		Suspended: c.Suspended, Halted: c.Halted, Emptied: c.emptied, Started: c.started, MakeFolders: c.MakeFolders,
+		Suspended: c.Suspended, Halted: c.Halted, Started: c.started, MakeFolders: c.MakeFolders,
 		Move:   c.move,
 		Former: filesync.Former{Cluster: c.Agent, Lock: c.Name, Dirs: c.Spec.Data, Staying: c.Spec.Files, Device: c.Device, Log: c.Log},
 	})
@@ -106,20 +98,6 @@ func (c Config) started() time.Time {
 		return recorded
 	}
 	return oldest
-}
-
-func (c Config) emptied(after time.Time) []string {
-	if c.Vacancies == nil {
-		return nil
-	}
-	return c.Vacancies.Between(after, c.started)
-}
-
-func (c Config) seeded() (periods []tree.Period) {
-	for from, to := range c.Creations {
-		periods = append(periods, tree.Period{From: from.Add(-tree.ClockTick), To: to})
-	}
-	return periods
 }
 
 // fitnessOf takes the state of the program on this device. One that has failed here still calls for the lock,

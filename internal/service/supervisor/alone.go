@@ -25,7 +25,7 @@ type replicated interface {
 	runner.Data
 	// Resume is Take for folders that a paused program has open.
 	Resume(ctx context.Context, token uint64, pinned bool) error
-	// LacksFolders reports whether only an empty or missing folder keeps this device from the data with that ID.
+	// LacksFolders reports whether only a missing folder or disk keeps this device from the data with that ID.
 	LacksFolders() (id string, lacks bool)
 	// Continues returns the reason why the service could not start under this token without the cluster.
 	Continues(token uint64) error

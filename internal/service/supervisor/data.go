@@ -33,12 +33,11 @@ func (s *supervisor) startData() (stop func()) {
 	}
 	host, _ := os.Hostname() // it is only a label
 	layout := service.DataLayout(accepted)
-	vacancies := replication.WatchVacancies(layout, func() bool { return len(s.Processes()) > 0 })
 	data := replication.New(replication.Config{
 		Agent: s.agent, Name: s.name, Device: host, Spec: accepted, Newest: newest,
 		Store:   store.Config{Layout: layout, Dir: service.DataStateDir(s.name)},
 		Program: s.workload, Reporter: s.reporter, Log: logf, Outdated: s.checkFolders,
-		Suspended: s.suspended, Halted: s.stoppedToMove, Vacancies: vacancies, Started: s.started, Creations: s.creations,
+		Suspended: s.suspended, Halted: s.stoppedToMove, Started: s.started,
 		MakeFolders: format.Command("sudo edgeraft service add %s", s.name), MayMove: s.mayLeaveFullDisk,
 	})
 	data.Start()
@@ -50,7 +49,6 @@ func (s *supervisor) startData() (stop func()) {
 		extension := replication.MaxLinger + time.Minute
 		_, _ = daemon.SdNotify(false, fmt.Sprint("EXTEND_TIMEOUT_USEC=", extension.Microseconds()))
 		replication.Close(data, s.agent)
-		vacancies.Close()
 	}
 }
 

@@ -69,13 +69,3 @@ func (w *workload) started() time.Time {
 	}
 	return slices.MinFunc(starts, time.Time.Compare)
 }
-
-// creations yields the periods in which dockerd has created the containers.
-func (w *workload) creations(yield func(from, to time.Time) bool) {
-	if w.project == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
-	defer cancel()
-	w.project.Load().Creations(ctx)(yield)
-}

@@ -9,7 +9,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
-// Each restore passes through an empty or missing folder, on which no run can begin. If the quorum returns in that
+// A restore may pass through a missing folder or an empty new disk, on which no run can begin. If the quorum returns in that
 // moment, the last holder takes the lock all the same. A standby would otherwise start, and overwrite the restore.
 
 // retryingData is the data as the runner sees it.

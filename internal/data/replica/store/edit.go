@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,6 +14,8 @@ import (
 // edit is what a person has changed in folders that were a version. The saved state that gets it names it.
 type edit struct {
 	Folder string `json:"folder,omitempty"` // was replaced as a whole
+	// Emptied is a folder that has lost all of its files. No saved state tells of that, so it becomes a Swap.
+	Emptied string `json:"emptied,omitempty"`
 	// Path is the first of Count entries that differ. A database counts as one, and any entry but Path may count
 	// with each look. Paths are not always UTF-8.
 	Path  []byte `json:"path,omitempty"`
@@ -72,8 +75,10 @@ func (s *Store) noteEdit(paths []string) {
 	if s.state.Reason != history.Edited {
 		*d = edit{}
 	}
+	paths, emptied := s.outsideEmptyFolders(paths)
+	d.Emptied = cmp.Or(emptied, d.Emptied)
 	var names []string
-	for _, p := range s.outsideEmptyFolders(paths) {
+	for _, p := range paths {
 		names = append(names, slices.Min(family(p))) // the name of a database is the shortest
 	}
 	slices.Sort(names)
@@ -90,14 +95,19 @@ func (s *Store) noteEdit(paths []string) {
 }
 
 // outsideEmptyFolders leaves out the paths of a folder that has no file left. That is no data to bring back.
-func (s *Store) outsideEmptyFolders(paths []string) []string {
-	paths = slices.Clone(paths)
+// emptied is such a folder that had a file, or "".
+func (s *Store) outsideEmptyFolders(paths []string) (rest []string, emptied string) {
+	rest = slices.Clone(paths)
 	for _, root := range s.folders.Roots() {
-		if filled, err := s.folders.Filled(root); err == nil && !filled {
-			paths = slices.DeleteFunc(paths, func(p string) bool { return fspath.Within(p, root) })
+		if filled, err := s.folders.Filled(root); err != nil || filled {
+			continue
+		}
+		rest = slices.DeleteFunc(rest, func(p string) bool { return fspath.Within(p, root) })
+		if slices.ContainsFunc(paths, func(p string) bool { return fspath.Within(p, root) && s.hashes.Get(p).Is(tree.File) }) {
+			emptied = asInJSON(s.folders.Abs(root))
 		}
 	}
-	return paths
+	return rest, emptied
 }
 
 // editName names for people what a person has changed, or returns "".

@@ -62,6 +62,16 @@ type Swap struct {
 	Vacant time.Time `json:"vacant,omitzero"`
 }
 
+// noteRefill is called before the data of a holder arrives, which gives an emptied folder its files back.
+func (s *state) noteRefill(now time.Time) {
+	// The warning about a replaced folder that is yet to be saved tells how to get its files, so it stays.
+	unsaved := s.Swap.Folder != "" && s.Swap.After == s.LastNumber
+	if stays := unsaved && s.Swap.Vacant.IsZero(); s.Edit.Emptied != "" && !stays {
+		s.Swap = Swap{Folder: s.Edit.Emptied, After: s.LastNumber, Vacant: now}
+	}
+	s.Edit.Emptied = ""
+}
+
 // AddStart notes that the program starts on the present version, and returns the last takeovers. BecomePrimary saves that.
 func (s *Store) AddStart(token uint64) []Start {
 	own := s.Copy()
@@ -110,7 +120,7 @@ func (s *Store) lossBy(starts []Start) (_ Loss, lost bool) {
 	if own.Version != own.Version.Live() {
 		return loss, true
 	}
-	if s.editName() != "" { // it has a warning of its own
+	if s.editName() != "" || s.state.Edit.Emptied != "" { // it has a warning of its own
 		return Loss{}, false
 	}
 	written, hasLogs := lastWrite(s.index)

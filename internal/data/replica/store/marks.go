@@ -21,7 +21,8 @@ const (
 	folderIntact folderFate = iota
 	folderDropped
 	folderUnmounted
-	folderVacant   // it is empty, and was not
+	folderEmptied  // it has lost its files, and is on the same disk and mount
+	folderVacant   // it is empty, and may be what a failed mount has left
 	folderSwapped  // another folder with files has taken its place
 	folderRevealed // the end of a bind mount shows the files that it has covered
 )
@@ -34,17 +35,30 @@ func (s *state) fateOf(old folderMark, marks []folderMark, knowsFilled bool) fol
 	}
 	now := marks[i]
 	replaced := now.Inode != old.Inode
+	empty := !now.Filled && (replaced || (knowsFilled && old.Filled))
+	unbound := (replaced || s.Vacated) && len(cmp.Or(now.Bind, now.Mount)) < len(old.Bind)
+	inPlace := !unbound && s.sameDisk(old, now)
 	switch {
 	case len(now.Mount) < len(old.Mount):
 		return folderUnmounted
-	case !now.Filled && (replaced || (knowsFilled && old.Filled)):
+	case empty && inPlace:
+		return folderEmptied
+	case empty:
 		return folderVacant
-	case (replaced || s.Vacated) && len(cmp.Or(now.Bind, now.Mount)) < len(old.Bind):
+	case unbound:
 		return folderRevealed
 	case replaced:
 		return folderSwapped
 	}
 	return folderIntact
+}
+
+// sameDisk goes by the inode for a mark without a Disk. That of a vacated folder is no longer the program's.
+func (s *state) sameDisk(old, now folderMark) bool {
+	if old.Disk == "" {
+		return old.Inode == now.Inode && !s.Vacated
+	}
+	return old.Disk == now.Disk
 }
 
 // stoppedCleanly reports whether the program has ended here in order, and no other data has arrived since. What a person
@@ -60,7 +74,7 @@ func (s *Store) Sealed() bool {
 }
 
 // verifyMarks notices other folders than those of the state. Only an author may add or drop one, and only one
-// that rests may replace one.
+// that rests may empty or replace one.
 func (s *Store) verifyMarks(ctx context.Context) error {
 	marks, err := s.marks()
 	if err != nil {
@@ -73,6 +87,9 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 	var changed []string
 	for _, old := range s.state.Folders {
 		fate := s.state.fateOf(old, marks, author)
+		if fate == folderEmptied && !rests { // the check of a file system after a power cut may do that
+			fate = folderVacant
+		}
 		fates[fate]++
 		switch fate {
 		case folderUnmounted:
@@ -90,16 +107,17 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 	vacated := rests && missing > 0 && samePaths
 	sameFolders := slices.EqualFunc(marks, s.state.Folders, func(a, b folderMark) bool { return a.Path == b.Path && a.Inode == b.Inode })
 	sameVacancy := vacated == s.state.Vacated && (missing == 0 || vacated)
-	if sameFolders && sameExclude && sameVacancy {
+	emptied := fates[folderEmptied] > 0
+	if sameFolders && sameExclude && sameVacancy && (!emptied || vacated) {
 		return nil
 	}
 	next := foreign
-	hasData := missing == 0 && fates[folderIntact]+fates[folderSwapped] > 0
+	hasData := missing == 0 && fates[folderIntact]+fates[folderSwapped]+fates[folderEmptied] > 0
 	if author && hasData && (rests || swapped == "") {
 		next = authoring
 	}
 	reason := s.state.Reason
-	if missing > 0 || swapped != "" {
+	if missing > 0 || swapped != "" || emptied {
 		reason = history.Edited
 	} else if s.state.gainsFiles(marks) || (!sameExclude && s.hasFormerlyExcluded(ctx)) {
 		reason = history.OwnData // unless the program starts on them
@@ -113,7 +131,7 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 		s.state.Edit = edit{}
 	case swapped != "":
 		s.state.Edit = edit{Folder: swapped}
-	case missing > 0:
+	case missing > 0 || emptied:
 		s.state.Edit = edit{}
 	}
 	s.leave(reason, next)
@@ -133,20 +151,17 @@ func (s *Store) verifyMarks(ctx context.Context) error {
 	return s.settle()
 }
 
-// ErrVacant means that a folder which had files is missing, empty or not mounted, or was when the program started.
+// ErrVacant means that a folder was missing, not mounted, or empty on another disk when the program started.
 var ErrVacant = errors.New("a folder of the data was empty or not mounted when the program started")
 
 // Restart is a start of the program after a stop by a person.
 type Restart struct {
 	At time.Time
-	// Emptied has the folders that were seen without a file during the stop. In any other that is still in place, the
-	// program may have removed its files since.
-	Emptied []string
-	// MayBeEmpty accepts an emptied folder, but none that is missing or not mounted.
+	// MayBeEmpty accepts an empty folder on another disk, but none that is missing or not mounted.
 	MayBeEmpty bool
 }
 
-// Rebind continues the run of the program on the folders that a person has filled or put in place while it was stopped.
+// Rebind continues the run of the program on the folders that a person has put in place while it was stopped.
 // It may be called while the program runs.
 func (s *Store) Rebind(ctx context.Context, start Restart) error {
 	if !s.folders.LeftBefore(start.At) {
@@ -161,15 +176,11 @@ func (s *Store) Rebind(ctx context.Context, start Restart) error {
 	if err != nil {
 		return err
 	}
-	var seeded []tree.Period
-	if s.Seeded != nil {
-		seeded = s.Seeded()
-	}
 	for i, root := range present.Roots() {
-		inPlace := slices.ContainsFunc(s.state.Folders, func(old folderMark) bool { return old.Path == marks[i].Path && old.Inode == marks[i].Inode })
-		if start.MayBeEmpty || (inPlace && !slices.Contains(start.Emptied, present.Dirs[i])) {
+		sameDisk := slices.ContainsFunc(s.state.Folders, func(old folderMark) bool { return old.Path == marks[i].Path && s.state.sameDisk(old, marks[i]) })
+		if start.MayBeEmpty || sameDisk {
 			marks[i].Filled = true
-		} else if marks[i].Filled, err = present.FilledBefore(ctx, root, start.At, seeded...); err != nil {
+		} else if marks[i].Filled, err = present.FilledBefore(ctx, root, start.At); err != nil {
 			return err
 		}
 	}
@@ -184,7 +195,7 @@ func (s *Store) Rebind(ctx context.Context, start Restart) error {
 	return s.NoteFilled()
 }
 
-// MarkStartedEmpty records that the program has started on an emptied folder. cause is the error of Rebind.
+// MarkStartedEmpty records that the program has started without one of its folders. cause is the error of Rebind.
 func (s *Store) MarkStartedEmpty(cause error) error {
 	s.state.Swap = Swap{Folder: asInJSON(strings.Join(s.Layout.Dirs, " or ")), After: s.state.LastNumber}
 	if named, ok := errors.AsType[*fs.PathError](cause); ok {
@@ -204,6 +215,7 @@ func awaited(old, marks []folderMark) []folderMark {
 	for i := range marks {
 		marks[i].Filled = marks[i].Filled || old[i].Filled
 		marks[i].Bind = old[i].Bind
+		marks[i].Disk = old[i].Disk
 	}
 	return marks
 }

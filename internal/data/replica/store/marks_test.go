@@ -4,12 +4,14 @@ import (
 	"errors"
 	"os"
 	"testing"
+	"time"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 func TestFateOfFolder(t *testing.T) {
-	old := folderMark{Path: "/mnt/usb/data", Mount: "/mnt/usb", Bind: "/mnt/usb/data", Inode: 7, Filled: true}
+	old := folderMark{Path: "/mnt/usb/data", Mount: "/mnt/usb", Bind: "/mnt/usb/data", Disk: "usb", Inode: 7, Filled: true}
 	for name, c := range map[string]struct {
 		change      func(*folderMark)
 		knowsFilled bool
@@ -18,10 +20,10 @@ func TestFateOfFolder(t *testing.T) {
 		"as it was":            {func(*folderMark) {}, true, folderIntact},
 		"no longer in --data":  {func(m *folderMark) { m.Path = "/other" }, true, folderDropped},
 		"its disk is gone":     {func(m *folderMark) { m.Mount = "/" }, true, folderUnmounted},
-		"emptied":              {func(m *folderMark) { m.Filled = false }, true, folderVacant},
+		"emptied":              {func(m *folderMark) { m.Filled = false }, true, folderEmptied},
 		"emptied by a version": {func(m *folderMark) { m.Filled = false }, false, folderIntact},
 		"a backup":             {func(m *folderMark) { m.Inode = 8 }, true, folderSwapped},
-		"new and empty":        {func(m *folderMark) { *m = folderMark{Path: m.Path, Mount: m.Mount, Bind: m.Bind} }, false, folderVacant},
+		"an empty disk":        {func(m *folderMark) { *m = folderMark{Path: m.Path, Mount: m.Mount, Bind: m.Bind} }, false, folderVacant},
 		"below a bind mount":   {func(m *folderMark) { *m = folderMark{Path: m.Path, Mount: m.Mount, Filled: true} }, true, folderRevealed},
 		"in another sandbox":   {func(m *folderMark) { m.Bind = "" }, true, folderIntact},
 	} {
@@ -45,5 +47,28 @@ func TestEmptiedFolderIsNoEdit(t *testing.T) {
 	check(t, a.Verify(t.Context()))
 	if a.state.Reason != history.Edited {
 		t.Errorf("a new file would be saved as %q", a.state.Reason)
+	}
+}
+
+func TestOneOfSeveralFoldersMayBeEmptiedAfterAStop(t *testing.T) {
+	for _, stopped := range []bool{true, false} {
+		dirs := []string{t.TempDir(), t.TempDir()}
+		config := Config{Layout: tree.Layout{Dirs: dirs}, Dir: t.TempDir() + "/private"}
+		check(t, errors.Join(os.WriteFile(dirs[0]+"/settings", nil, 0o644), os.WriteFile(dirs[1]+"/db", nil, 0o644)))
+		s, err := Open(t.Context(), config)
+		check(t, err)
+		check(t, s.Adopt(t.Context(), "id"))
+		check(t, s.BecomePrimary(t.Context(), s.Copy().Version.Next(1)))
+		if stopped {
+			check(t, s.NoteEnd(time.Time{}))
+		}
+		s.Close()
+		check(t, os.Remove(dirs[1]+"/db"))
+		s, err = Open(t.Context(), config)
+		check(t, err)
+		if s.Copy().Whole != stopped {
+			t.Errorf("stopped in order: %v, but the copy is %+v", stopped, s.Copy())
+		}
+		s.Close()
 	}
 }

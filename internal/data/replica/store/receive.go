@@ -37,6 +37,7 @@ func (s *Store) Begin(ctx context.Context, used int64, isDiverged bool) error {
 			return err
 		}
 	}
+	s.state.noteRefill(time.Now())
 	if err := s.choosePhase(ctx, used, isDiverged); err != nil {
 		return err
 	}

@@ -52,7 +52,7 @@ type state struct {
 	// If it is zero, that may have happened at any time since Started.
 	Stopped time.Time `json:"stopped,omitzero"`
 	Copied  Copied    `json:"copied,omitzero"`
-	// Vacated is true while foreign folders are those of such a run, but one of them is empty or not mounted.
+	// Vacated is true while foreign folders are those of such a run, but one of them has lost its disk or its bind mount.
 	Vacated bool `json:"vacated,omitempty"`
 	Edit    edit `json:"edit,omitzero"` // only valid with the Reason Edited
 	// Boot identifies the boot of the device in which the state was saved. InMemory has the storage.Verdict.Instance of each
@@ -105,6 +105,7 @@ type folderMark struct {
 	Path   string `json:"path"`
 	Mount  string `json:"mount"`
 	Bind   string `json:"bind,omitempty"` // a mount point below Mount
+	Disk   string `json:"disk,omitempty"` // as tree.DiskOf; releases up to 0.5 have stored none
 	Inode  uint64 `json:"inode"`
 	Filled bool   `json:"filled,omitempty"` // only up to date for an author
 }

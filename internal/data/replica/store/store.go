@@ -53,8 +53,6 @@ type Config struct {
 	// These two are those of saved.Config.
 	CopyBytes int64
 	Chosen    func() uint64
-	// Seeded returns the periods in which Docker may have copied the files of an image into an empty folder. It may be nil.
-	Seeded func() []tree.Period
 	// Judge judges the file systems, and Boot identifies this boot of the device. Without them, all counts as a disk.
 	Judge func(dir string) storage.Verdict
 	Boot  string

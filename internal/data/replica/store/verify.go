@@ -35,7 +35,8 @@ func marksOf(folders *tree.Folders) (marks []folderMark, err error) {
 		filled, err := folders.Filled(root)
 		// What cannot be listed is not empty. A walk reports the error where it matters.
 		marks = append(marks, folderMark{
-			Path: asInJSON(dir), Mount: asInJSON(tree.MountOf(dir)), Bind: asInJSON(tree.BindOf(dir)), Inode: e.Stamp.Inode, Filled: filled || err != nil,
+			Path: asInJSON(dir), Mount: asInJSON(tree.MountOf(dir)), Bind: asInJSON(tree.BindOf(dir)), Disk: tree.DiskOf(dir),
+			Inode: e.Stamp.Inode, Filled: filled || err != nil,
 		})
 	}
 	return marks, nil
@@ -165,6 +166,7 @@ func (s *Store) Verify(ctx context.Context) error {
 		s.state.Sums = s.hashes.Sums()
 		s.state.Reason = history.Routine
 		s.state.Edited = nil
+		s.state.Edit = edit{}
 		s.state.enter(following)
 		return s.saveState()
 	}

@@ -179,10 +179,11 @@ func TestOldHolderReturns(t *testing.T) {
 	}
 }
 
-func TestEmptiedHolderCannotStart(t *testing.T) {
+func TestHolderEmptiedByPowerCutCannotStart(t *testing.T) {
 	p := newPair(t, t.TempDir())
 	p.reopen()
-	check(t, errors.Join(p.store.Adopt(t.Context(), dataID), writeAt(p.to+"/db", 0, []byte("x")), p.store.NoteFilled(), os.Remove(p.to+"/db")))
+	check(t, errors.Join(p.store.Adopt(t.Context(), dataID), p.store.BecomePrimary(t.Context(), p.store.Copy().Version.Next(1))))
+	check(t, errors.Join(writeAt(p.to+"/db", 0, []byte("x")), p.store.NoteFilled(), os.Remove(p.to+"/db")))
 	if p.reopen(); p.store.Copy().Whole {
 		t.Error("an empty folder would replace the data of the standbys")
 	}

@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"fmt"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -11,6 +12,16 @@ func fileSystemOf(dir string) uint32 {
 	var st unix.Statfs_t
 	_ = unix.Statfs(dir, &st)
 	return uint32(st.Type)
+}
+
+// DiskOf identifies the file system of a directory by its type and its ID in statfs(2), or returns "". ext4 and Btrfs
+// derive that ID from their UUID. Others use the device number, which a reboot may change.
+func DiskOf(dir string) string {
+	var st unix.Statfs_t
+	if unix.Statfs(dir, &st) != nil {
+		return ""
+	}
+	return fmt.Sprintf("%x:%08x%08x", uint32(st.Type), uint32(st.Fsid.Val[0]), uint32(st.Fsid.Val[1]))
 }
 
 // StampsMappedWrites reports whether the first write to a mapped page after a writeback changes the Stamp

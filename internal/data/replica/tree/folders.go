@@ -165,16 +165,10 @@ func (f *Folders) LeftBefore(instant time.Time) bool {
 	return true
 }
 
-// Period is the time from one instant to another.
-type Period struct{ From, To time.Time }
-
-// FilledBefore reports whether a folder has a file or a link that was made before an instant, and in none of the periods.
-func (f *Folders) FilledBefore(ctx context.Context, root string, instant time.Time, except ...Period) (bool, error) {
-	counts := func(made time.Time) bool {
-		return made.Before(instant) && !slices.ContainsFunc(except, func(p Period) bool { return !made.Before(p.From) && !made.After(p.To) })
-	}
+// FilledBefore reports whether a folder has a file or a link that was made before an instant.
+func (f *Folders) FilledBefore(ctx context.Context, root string, instant time.Time) (bool, error) {
 	err := f.Walk(ctx, root, func(p string, e *Entry) error {
-		if e.Kind != Dir && counts(madeAt(f.Abs(p))) {
+		if e.Kind != Dir && madeAt(f.Abs(p)).Before(instant) {
 			return fs.ErrExist
 		}
 		return nil
