@@ -105,7 +105,7 @@ func (r *Replica) describe(ctx context.Context, _ string, q describeRequest) (De
 		d.Full = store.IsFull(v.broken)
 		d.Roomy = q.Room && r.Space() == store.Roomy
 		d.Waiting = v.yielding.goesOn(v.set, time.Now())
-		d.Stopping = r.Stopping != nil && r.Stopping()
+		d.Stopping = r.Program.Standing().Stopping
 		return d, nil
 	}
 	if !q.Broken || v.broken == nil || v.opening() {

@@ -40,7 +40,7 @@ func (r *Replica) admitStarted(ctx context.Context, s *store.Store) error {
 	if !r.hasProcess() {
 		return nil
 	}
-	err := s.Rebind(ctx, store.Restart{At: r.Started()})
+	err := s.Rebind(ctx, store.Restart{At: r.Program.Started()})
 	if !errors.Is(err, store.ErrVacant) {
 		return err
 	}

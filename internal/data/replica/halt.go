@@ -127,7 +127,7 @@ func (r *Replica) halt(_ context.Context, _ string, h haltRequest) (haltAnswer, 
 		return haltAnswer{}, nil
 	}
 	// After a person's stop there is nothing to save, and a last version would bring their changes to the chosen copy.
-	if !waits && t.Suspended != nil && t.Suspended() {
+	if !waits && t.awaitsPerson() {
 		return haltAnswer{}, nil
 	}
 	t.locked(func() {

@@ -133,10 +133,8 @@ func (r *Replica) fitness(v view) takeover.Fitness {
 		return takeover.Unfit
 	case v.set == nil:
 		return takeover.Pending
-	case r.Fitness == nil:
-		return takeover.Fit
 	}
-	return r.Fitness()
+	return r.Program.Standing().Fitness
 }
 
 // yielding is the last time that this device has left the lock to another one.

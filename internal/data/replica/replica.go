@@ -27,7 +27,6 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
@@ -55,20 +54,10 @@ type Config struct {
 	store.Config
 	Agent   Agent
 	Name    string // of the lock
-	Program capture.Program
+	Program Program
 	// MaxLoss and OverMQTT are asked when they are needed, because a definition may change.
 	MaxLoss  func() time.Duration
 	OverMQTT func() bool
-	// Fitness tells whether anything but its data keeps this device from running the program. Stopping reports
-	// whether the program is being stopped here. Both may be nil.
-	Fitness  func() takeover.Fitness
-	Stopping func() bool
-	// Suspended reports whether a person has stopped the program, while this device keeps the lock. Started returns when
-	// the program has started, or the present time if it does not run. Both may be nil.
-	Suspended func() bool
-	Started   func() time.Time
-	// Halted reports whether a person has stopped the program, and the lock is about to move for that. It may be nil.
-	Halted func() bool
 	// Outdated returns an error while the holder sends other folders than those of this device. It may be nil.
 	Outdated func(ctx context.Context) error
 	// Move asks for a planned move of the lock to a device. It may be nil.

@@ -212,16 +212,11 @@ func (a *agent) wrap() {
 	w := a.w
 	r := replica.New(replica.Config{
 		Config: store.Config{Layout: tree.Layout{Dirs: []string{d.folder}}, Dir: d.private, CopyBytes: w.copyBytes, JournalBytes: w.journalBytes, Reserve: reserve},
-		Agent:  a, Name: lockName, Program: &d.early, Former: noFormer{},
+		Agent:  a, Name: lockName, Program: programView{&d.early, a}, Former: noFormer{},
 		Allowance: int64(w.seed % 2), // one byte makes small files take the shortcuts of large ones
 		MaxLoss:   func() time.Duration { return w.allowedLoss },
 		OverMQTT:  func() bool { return false },
-		Stopping:  a.stops,
-		Fitness:   a.fitness,
 		Move:      func(ctx context.Context, to string) error { return a.locks.Move(ctx, lockName, raft.NodeID(to)) },
-		Suspended: a.suspended,
-		Started:   a.started,
-		Halted:    a.halted,
 		Report:    func(report api.DataReport) { a.powered(func() { d.takeReport(report) }) },
 		Log:       func(format string, args ...any) { a.powered(func() { w.note(d.name+": log: "+format, args...) }) },
 	})

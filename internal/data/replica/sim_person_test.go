@@ -7,31 +7,47 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica"
 )
 
-func (a *agent) suspended() bool {
+// programView implements replica.Program.
+type programView struct {
+	*earlyProgram
+	a *agent
+}
+
+func (p programView) Standing() replica.Standing {
+	return replica.Standing{Fitness: p.a.fitness(), Stopping: p.a.stops()}
+}
+
+func (p programView) Activity() replica.Activity {
+	a := p.a
 	a.w.mu.Lock()
 	defer a.w.mu.Unlock()
 	if script := a.afterLook; script != nil {
 		a.afterLook = nil
 		defer script()
 	}
-	return a.isSuspended
+	switch {
+	case a.isSuspended && !a.stopping:
+		return replica.AwaitsPerson
+	case a.isHalted:
+		return replica.StoppedToMove
+	case a.stopping:
+		return replica.Stopping
+	}
+	return replica.Running
 }
 
-func (a *agent) started() time.Time {
+func (p programView) Started() time.Time {
+	a := p.a
 	a.w.mu.Lock()
 	defer a.w.mu.Unlock()
 	if a.isSuspended || a.isHalted {
 		return nextFileTime()
 	}
 	return a.resumedAt
-}
-
-func (a *agent) halted() bool {
-	a.w.mu.Lock()
-	defer a.w.mu.Unlock()
-	return a.isHalted
 }
 
 // nextFileTime returns an instant between the times that the kernel has given files so far, and those that it will give.

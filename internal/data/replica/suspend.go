@@ -25,31 +25,32 @@ type suspension struct {
 
 var (
 	errNoRecentVersion = errors.New("the program was stopped without a recent snapshot; the next one follows its start")
-	errHalted          = errors.New("the program was stopped; the next snapshot follows its start or precedes its move")
+	errStoppedToMove   = errors.New("the program was stopped; the next snapshot follows its start or precedes its move")
 )
 
 func (s suspension) held() bool { return !s.since.IsZero() }
 
+// withholds reports whether the folders may be in a person's hands. A stop by the lease loop does not end that.
+func (s suspension) withholds(now Activity) bool {
+	if now == Stopping {
+		return s.held()
+	}
+	return now != Running
+}
+
 // awaitsPerson may be called by any goroutine.
-func (t *tenure) awaitsPerson() bool { return t.Suspended != nil && t.Suspended() }
-
-// isSuspended is false for a program that the lease loop is stopping, although it looks the same.
-func (t *tenure) isSuspended() bool {
-	stopping := t.Stopping != nil && t.Stopping()
-	return (t.suspension.held() || !stopping) && t.awaitsPerson()
-}
-
-// isHalted reports a stop by a person that ends within seconds, by a move or by the next start.
-func (t *tenure) isHalted() bool {
-	halted := t.Halted != nil && t.Halted()
-	t.touched = t.touched || halted
-	return halted
-}
+func (t *tenure) awaitsPerson() bool { return t.Program.Activity() == AwaitsPerson }
 
 // nextVersion is Capture, unless a person has stopped the program. A script changes the folders right after the stop,
 // so a version counts only if the program is still there after its files were read.
 func (t *tenure) nextVersion(ctx context.Context) (capture.Version, error) {
-	stopped := func() bool { return t.isSuspended() || t.isHalted() }
+	var now Activity
+	stopped := func() bool {
+		now = t.Program.Activity()
+		withheld := t.suspension.withholds(now)
+		t.touched = t.touched || withheld
+		return withheld
+	}
 	if !stopped() {
 		v, err := t.captureAfterStop(ctx, t.source.CaptureUnless, stopped)
 		if err == nil {
@@ -59,8 +60,8 @@ func (t *tenure) nextVersion(ctx context.Context) (capture.Version, error) {
 			return v, err
 		}
 	}
-	if !t.suspension.held() && !t.isSuspended() {
-		return capture.Version{}, errHalted
+	if !t.suspension.held() && now != AwaitsPerson {
+		return capture.Version{}, errStoppedToMove
 	}
 	if !t.suspension.held() {
 		t.hold()
@@ -75,7 +76,6 @@ func (t *tenure) nextVersion(ctx context.Context) (capture.Version, error) {
 // first ones of the person.
 func (t *tenure) hold() {
 	t.suspension.since = time.Now()
-	t.touched = true
 	t.locked(func() {
 		t.suspension.stale = t.newest.Number == 0 || time.Since(t.captured) > t.MaxLoss()
 		t.repeats = true
@@ -107,7 +107,7 @@ type capturer func(ctx context.Context, withhold func() bool) (capture.Version, 
 func (t *tenure) captureAfterStop(ctx context.Context, next capturer, stopped func() bool) (capture.Version, error) {
 	var asked bool
 	t.locked(func() { asked = t.emptyStart })
-	if t.Started != nil && t.folders.InPlace() != nil {
+	if t.folders.InPlace() != nil {
 		if err := t.rebind(ctx, asked && !t.suspension.lasted); err != nil {
 			return capture.Version{}, err
 		}
@@ -142,10 +142,7 @@ func (t *tenure) allowEmptyStart() {
 }
 
 func (t *tenure) rebind(ctx context.Context, mayBeEmpty bool) error {
-	started := time.Now()
-	if t.Started != nil {
-		started = t.Started()
-	}
+	started := t.Program.Started()
 	return t.withStoreMetadata(ctx, func(ctx context.Context, s *store.Store) error {
 		// Also after an error, the folders may have been opened anew.
 		defer t.source.Rewatch()

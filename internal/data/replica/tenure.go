@@ -307,7 +307,7 @@ func (t *tenure) finish(ctx context.Context) (last store.Commit, shared bool) {
 	if ctx.Err() != nil || t.failed() != nil || alone {
 		return last, false
 	}
-	t.touched = t.touched || t.isHalted()
+	t.touched = t.touched || t.Program.Activity() == StoppedToMove
 	v, err := t.captureAfterStop(ctx, t.source.LastUnless, func() bool { return false })
 	if t.noteCapture(v, err); ctx.Err() != nil || t.failed() != nil {
 		return last, false

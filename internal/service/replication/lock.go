@@ -38,7 +38,7 @@ func (l Lock) Start(ctx context.Context, o *runner.Options) (stop func(), err er
 	o.Running = new(runner.Command)
 	data := New(Config{
 		Agent: o.Agent, Name: o.Name, Device: l.Device, Spec: l.Spec, Newest: func() service.Spec { return l.Spec },
-		Store: state, Program: o.Running, Reporter: o.Reporter, Log: o.Log,
+		Store: state, Program: child{o.Running}, Reporter: o.Reporter, Log: o.Log,
 	})
 	stop = func() {
 		o.Reporter.Close()

@@ -12,13 +12,10 @@ import (
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/data/filesync"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
-	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
-	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
-	"github.com/edgeraft/edgeraft/internal/sys/proctree"
 	"github.com/edgeraft/edgeraft/internal/sys/storage"
 )
 
@@ -42,14 +39,11 @@ type Config struct {
 	// Newest returns the present definition, whose limits apply at once.
 	Newest  func() service.Spec
 	Store   store.Config
-	Program capture.Program
-	// The next four are those of replica.Config, and may be zero.
-	Outdated          func(context.Context) error
-	Suspended, Halted func() bool
-	MakeFolders       string
-	// Started returns the start that systemd or dockerd has recorded, or zero. It may be nil.
-	Started  func() time.Time
-	Reporter *runner.Reporter
+	Program Program
+	// The next two are those of replica.Config, and may be zero.
+	Outdated    func(context.Context) error
+	MakeFolders string
+	Reporter    *runner.Reporter
 	// MayMove returns an error if the program should stay on a full disk. It may be nil.
 	MayMove func(context.Context) error
 	Log     func(format string, args ...any)
@@ -60,15 +54,13 @@ func New(c Config) *replica.Replica {
 	c.Store.Judge = new(storage.Memo).Judge
 	c.Store.Boot = bootID()
 	return replica.New(replica.Config{
-		Config: c.Store, Agent: c.Agent, Name: c.Name, Program: c.Program, Report: c.Reporter.ReportData, Log: c.Log,
-		MaxLoss:   func() time.Duration { return service.MaxLoss(c.Newest()) },
-		OverMQTT:  func() bool { return c.Newest().DataOverMQTT },
-		Fitness:   func() takeover.Fitness { return fitnessOf(c.Reporter.State()) },
-		Stopping:  func() bool { return c.Reporter.State() == api.ServiceStopping },
-		Outdated:  c.Outdated,
-		Suspended: c.Suspended, Halted: c.Halted, Started: c.started, MakeFolders: c.MakeFolders,
-		Move:   c.move,
-		Former: filesync.Former{Cluster: c.Agent, Lock: c.Name, Dirs: c.Spec.Data, Staying: c.Spec.Files, Device: c.Device, Log: c.Log},
+		Config: c.Store, Agent: c.Agent, Name: c.Name, Program: reported{c.Program, c.Reporter}, Report: c.Reporter.ReportData, Log: c.Log,
+		MaxLoss:     func() time.Duration { return service.MaxLoss(c.Newest()) },
+		OverMQTT:    func() bool { return c.Newest().DataOverMQTT },
+		Outdated:    c.Outdated,
+		MakeFolders: c.MakeFolders,
+		Move:        c.move,
+		Former:      filesync.Former{Cluster: c.Agent, Lock: c.Name, Dirs: c.Spec.Data, Staying: c.Spec.Files, Device: c.Device, Log: c.Log},
 	})
 }
 
@@ -85,28 +77,6 @@ func (c Config) move(ctx context.Context, device string) error {
 func bootID() string {
 	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // without it, all boots are alike
 	return strings.TrimSpace(string(id))
-}
-
-// started does not rely on the oldest process alone. A command that has prepared the folders has ended, and a container
-// that was made by hand counts as part of the program only after a moment.
-func (c Config) started() time.Time {
-	oldest := proctree.FirstStart(c.Program.Processes())
-	if c.Started == nil {
-		return oldest
-	}
-	if recorded := c.Started(); !recorded.IsZero() && recorded.Before(oldest) {
-		return recorded
-	}
-	return oldest
-}
-
-// fitnessOf takes the state of the program on this device. One that has failed here still calls for the lock,
-// and hands its data over if it fails again.
-func fitnessOf(state string) takeover.Fitness {
-	if state == "" || state == api.ProgramNotReady {
-		return takeover.Pending
-	}
-	return takeover.Fit
 }
 
 // Close ends a replica, after the last version of a holder that stops at the same time.

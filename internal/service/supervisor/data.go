@@ -37,7 +37,6 @@ func (s *supervisor) startData() (stop func()) {
 		Agent: s.agent, Name: s.name, Device: host, Spec: accepted, Newest: newest,
 		Store:   store.Config{Layout: layout, Dir: service.DataStateDir(s.name)},
 		Program: s.workload, Reporter: s.reporter, Log: logf, Outdated: s.checkFolders,
-		Suspended: s.suspended, Halted: s.stoppedToMove, Started: s.started,
 		MakeFolders: format.Command("sudo edgeraft service add %s", s.name), MayMove: s.mayLeaveFullDisk,
 	})
 	data.Start()

@@ -11,8 +11,8 @@ import (
 // These functions tell the replica what a person has done to the program. They ask systemd and dockerd themselves,
 // because a script may stop the program, change the folders and start it again before the next look of the run.
 
-// suspended reports whether a person has stopped the service, so that none of its processes is left.
-func (w *workload) suspended() bool {
+// AwaitsPerson reports whether a person has stopped the service, so that none of its processes is left.
+func (w *workload) AwaitsPerson() bool {
 	if !w.slice.Empty() {
 		return false
 	}
@@ -32,9 +32,9 @@ func (w *workload) suspended() bool {
 	return w.project != nil && w.project.Load().JustStopped(ctx)
 }
 
-// stoppedToMove reports whether a person has stopped a unit without --on-stop wait, and no process is left. The upgrade
+// StoppedToMove reports whether a person has stopped a unit without --on-stop wait, and no process is left. The upgrade
 // of a package may keep a unit stopped for minutes, in which the standbys must follow.
-func (w *workload) stoppedToMove() bool {
+func (w *workload) StoppedToMove() bool {
 	switch {
 	case !w.slice.Empty():
 		return false
@@ -53,8 +53,8 @@ func (w *workload) stoppedToMove() bool {
 	return false
 }
 
-// started returns when the first unit or container of the present run has started, or zero if none runs.
-func (w *workload) started() time.Time {
+// RecordedStart returns when the first unit or container of the present run has started, or zero if none runs.
+func (w *workload) RecordedStart() time.Time {
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
 	var starts []time.Time
