@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
@@ -28,6 +29,13 @@ type edit struct {
 func (s *Store) differsFromSeal(p string, e *tree.Entry) bool {
 	known := s.hashes.Get(p)
 	return known == nil || known.Meta != e.Meta
+}
+
+// hasOtherDate notices a write to a standby's file within the second of the last one. The stored date is the holder's,
+// which the file system here may have rounded to microseconds or to seconds.
+func (s *Store) hasOtherDate(p string, e *tree.Entry) bool {
+	apart := time.Duration(e.ModTime - s.hashes.Get(p).OrEmpty().ModTime).Abs()
+	return apart >= time.Microsecond && e.ModTime%int64(time.Second) != 0
 }
 
 // differingPaths returns the sorted paths at which the folders do not look as in the stored hashes.

@@ -139,10 +139,12 @@ func (s *Store) Verify(ctx context.Context) error {
 	}
 	var outline uint64
 	var extent Extent
-	var unsealed bool
+	var written bool
+	listed := s.state.Whole && s.hashesFit() && !s.state.Phase.author()
 	sealed := s.state.Phase == handedOver && s.stoppedCleanly() && s.hashesFit() && !s.hashesUnproven()
 	err := s.walk(ctx, func(p string, e *tree.Entry) error {
-		unsealed = unsealed || (sealed && s.differsFromSeal(p, e))
+		written = written || (sealed && s.differsFromSeal(p, e))
+		written = written || (listed && s.hasOtherDate(p, e))
 		outline += tree.SumsOf(p, e).Outline
 		extent.Add(e)
 		return nil
@@ -152,7 +154,7 @@ func (s *Store) Verify(ctx context.Context) error {
 		return err
 	}
 	s.extent = extent
-	if outline == s.state.Sums.Outline && !unsealed {
+	if outline == s.state.Sums.Outline && !written {
 		return nil
 	}
 	removed, err := s.removeStaleCompanions(ctx)
