@@ -89,10 +89,7 @@ func (t *tenure) presentFolders(ctx context.Context) (*capture.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err = source.Capture(ctx); err == nil {
-		_, err = source.Repeat() // releases the databases, and makes the version ready for a Cursor
-	}
-	if err != nil {
+	if _, err := source.Last(ctx); err != nil {
 		source.Close()
 		return nil, err
 	}

@@ -102,7 +102,8 @@ func (s *scanner) updateDatabase(p string, found *tree.Entry) (followed bool, er
 		}
 		return true, nil
 	}
-	if found.Size == 0 || found.Size%sqlite.MinPageSize != 0 {
+	wholePages := found.Size > 0 && found.Size%sqlite.MinPageSize == 0
+	if s.ended || !wholePages {
 		return false, nil
 	}
 	s.between("before a database is followed")

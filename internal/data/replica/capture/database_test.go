@@ -123,6 +123,13 @@ func TestDatabaseIsFollowedAcrossResets(t *testing.T) {
 	})
 }
 
+func TestLastVersionFollowsNoDatabase(t *testing.T) {
+	s := newScene(t)
+	s.do(1, "sql select count(*) from t")
+	s.do(0, "close")
+	s.checkLastVersion()
+}
+
 func TestNothingIsLockedWithoutAStandby(t *testing.T) {
 	s := newScene(t)
 	if !s.locked() {

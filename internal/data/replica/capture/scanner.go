@@ -53,6 +53,7 @@ type scanner struct {
 	group     sqlite.Group
 	followers sync.Map  // the Follower of each database, for other goroutines
 	yieldTill time.Time // no database is followed before, so that its program can reset the WAL
+	ended     bool      // the program has ended, so no database is followed, whoever else has it open
 
 	skipped   atomic.Bool   // a file has kept its stored hashes without a read
 	rereading time.Duration // spent on files that were read before

@@ -254,11 +254,16 @@ func (s *sequence) checkStandby() {
 	}
 }
 
-// finish ends the program. The last version must have each file exactly, but for the index of a WAL.
+// finish ends the program. Some connections stay, like that of a database viewer.
 func (s *sequence) finish() {
 	for process := range sqliteProcesses {
-		s.do(process, pick(s.random, "close", "close", "kill"))
+		s.do(process, pick(s.random, "close", "close", "kill", "open"))
 	}
+	s.checkLastVersion()
+}
+
+// checkLastVersion demands each file exactly, but for the index of a WAL.
+func (s *sequence) checkLastVersion() {
 	if s.cursor == nil {
 		s.cursor = s.Subscribe()
 	}

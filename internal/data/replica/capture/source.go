@@ -213,6 +213,7 @@ func (s *Source) LastUnless(ctx context.Context, withhold func() bool) (Version,
 	s.drainEvents()
 	s.markBlind(true)
 	s.unfollowAll()
+	s.ended = true
 	s.yieldTill = time.Time{}
 	s.sweep()
 	v, err := s.CaptureUnless(ctx, withhold)
