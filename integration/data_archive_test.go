@@ -133,13 +133,13 @@ func TestImportLeavesTheProgramAbleToWrite(t *testing.T) {
 	user := newArchivist(t, `echo old >db; printf '\0\5\26\7' >._db; chown 4711:4711 . db; chmod 750 .`)
 	const show = "; cd $DATA; echo $(stat -c %u,%a . db) $(cat db)"
 	user.types("edgeraft data export notes export.tgz; mkdir data; echo new >data/db")
-	user.types("tar -cz --owner laptop:501 data | edgeraft data import --yes notes -"+show, "contain: db", "owner 4711:4711 gets 1", "4711,750 4711,644 new")
-	user.types("echo notes | script -qec 'tar -c data | edgeraft data import --keep-owners notes -' /dev/null"+show, `Type "notes"`, "0,755 0,644 new")
+	user.types("tar -cz --owner laptop:501 data | edgeraft data import --yes --folder data notes -"+show, "contain: db", "lose: ._db", "owner 4711:4711 gets 1", "4711,750 4711,644 new")
+	user.types("echo notes | script -qec 'tar -cC data . | edgeraft data import --keep-owners notes -' /dev/null"+show, `Type "notes"`, "0,755 0,644 new")
 	user.types("edgeraft data import --yes notes - <export.tgz; test -O $DATA/._db"+show, "4711,750 4711,644 old")
 
 	user.types("fails setsid -w edgeraft data import notes - <export.tgz", "--yes")
-	user.types("mkdir parent; cp -r data parent; tar -C parent -cf t .; fails edgeraft data import notes t", "contain: data", "none of these names")
-	user.types("head -c 100M /dev/urandom >data/db; tar -cf t data; fails edgeraft data import notes t", "make room")
+	user.types("mkdir parent; cp -r data parent; tar -C parent -cf t .; fails edgeraft data import notes t", "`--folder data`")
+	user.types("head -c 100M /dev/urandom >data/db; tar -C data -cf t .; fails edgeraft data import notes t", "make room")
 }
 
 func TestImportBeyondTheMemoryIsRefused(t *testing.T) {

@@ -295,7 +295,7 @@ func TestDataHistory(t *testing.T) {
 	if out, err := exec.Command("tar", "-cf", outside, "-C", "/", "etc/passwd").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	voter.prints("outside of the service's folders", "data", "import", "--yes", "flows", outside)
+	voter.prints("layout is in doubt", "data", "import", "--yes", "flows", outside)
 	voter.prints("nothing was changed", "data", "import", "flows", archive)
 	voter.prints("runs on that data", "data", "import", "--yes", "flows", archive)
 	if got := c.content(one, false); got["flows.json"] != "years of work" {

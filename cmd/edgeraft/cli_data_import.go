@@ -19,22 +19,33 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/spool"
 )
 
-// maxTopNames limits the names in the question of an import.
-const maxTopNames = 8
+// maxTopNames limits each list of names in the question of an import.
+const maxTopNames = 40
 
-type importFlags struct{ yes, keepOwners bool }
+type importFlags struct {
+	yes, keepOwners bool
+	folders         []string
+}
 
 var dataImportCommand = command{
 	name: "data import", args: "SERVICE FILE|-", min: 2, max: 2, scope: scopeAgent, timeout: dataTimeout,
 	summary: "replace the data of a service by the content of a tar file",
 	details: "It works on any device, asks first, and returns when the service runs on that content. The data from before becomes a\n" +
 		"saved state. FILE is an export, or a tar archive of the folder or of its content, plain or with gzip; - is standard input.\n" +
-		"An export comes back exactly. The files of other archives get the owners of the present data.",
-	example: "sudo edgeraft data import ha ha.tar.gz\nxzcat ha.tar.xz | sudo edgeraft data import --yes ha -",
+		"An export comes back exactly. The files of other archives get the owners of the present data.\n" +
+		"The question lists the names that arrive, go, or are left out. If the layout of the archive is in doubt, --folder must settle it.",
+	example: "sudo edgeraft data import ha ha.tar.gz\nxzcat ha.tar.xz | sudo edgeraft data import --yes ha -\nsudo edgeraft data import --folder home/pi/config ha old-pi.tar",
 	define: func(fs *flag.FlagSet) action {
 		var flags importFlags
 		fs.BoolVar(&flags.yes, "yes", false, "do not ask")
 		fs.BoolVar(&flags.keepOwners, "keep-owners", false, "take all owners, and the mode of the folder, from the archive")
+		fs.Func("folder", "the directory `PATH` within the archive that stands for the data folder, or . for its top; once for each folder", func(name string) error {
+			if name == "" {
+				return errors.New("the path is empty; . stands for the top of the archive")
+			}
+			flags.folders = append(flags.folders, name)
+			return nil
+		})
 		return func(ctx context.Context, inv *invocation) error {
 			source, err := inv.openImportSource(ctx, flags.yes)
 			if err != nil {
@@ -101,7 +112,7 @@ func (inv *invocation) importData(ctx context.Context, agent *client.Client, tar
 			return nil, err
 		}
 		meter.show(0, 0, func() string { return "checking the archive" })
-		return replica.PlanImport(ctx, agent, name, target.Device, archive)
+		return replica.PlanImport(ctx, agent, name, target.Device, archive, flags.folders...)
 	})
 	meter.erase()
 	if err != nil {
@@ -125,19 +136,9 @@ func (inv *invocation) describeImport(plan *intake.Plan, target replica.DeviceCo
 	device := format.Printable(target.DeviceName)
 	inv.say("%s", describeCopy(target))
 	inv.say("%s will lose that data, and get %s in %d files.", inv.args[0], format.Size(uint64(plan.Size)), plan.Files)
-	names := strings.Join(plan.Top[:min(len(plan.Top), maxTopNames)], ", ")
-	if more := len(plan.Top) - maxTopNames; more > 0 {
-		names += fmt.Sprintf(" and %d more", more)
-	}
-	inv.say("%s will contain: %s", format.Printable(strings.Join(target.Folders, ", ")), format.Printable(names))
-	if plan.Unfamiliar {
-		inv.say("Warning: none of these names exists there today. The archive may be of another folder, or packed one level too high.")
-	}
+	inv.describeImportedNames(plan, device)
 	if plan.Tight {
 		inv.say("Warning: %s may lack the room to save the present data. The import then fails, and changes nothing.", device)
-	}
-	if plan.AppleDoubles > 0 {
-		inv.say("Files with macOS metadata (._*) are left out: %d.", plan.AppleDoubles)
 	}
 	owners := plan.NewOwners()
 	for _, owner := range slices.Sorted(maps.Keys(owners)) {
@@ -149,4 +150,39 @@ func (inv *invocation) describeImport(plan *intake.Plan, target replica.DeviceCo
 	if !target.Surveys {
 		inv.say("%s has an earlier release of edgeraft, so the archive's owners and modes apply, and memory and room are unchecked.", device)
 	}
+}
+
+func (inv *invocation) describeImportedNames(plan *intake.Plan, device string) {
+	for _, c := range plan.Changes {
+		folder := format.Printable(c.Folder)
+		if c.From == "" {
+			inv.say("%s stays as it is, because the archive lacks it.", folder)
+			continue
+		}
+		inv.say("%s is replaced by %q of the archive.", folder, c.From)
+		inv.sayNames("  It will contain", c.Arrive)
+		inv.sayNames("  It will lose", c.Go)
+	}
+	if plan.MoreMayGo {
+		inv.say("%s has not listed all present names. Whatever the archive lacks will be removed.", device)
+	}
+	inv.sayNames("Left out, because the service excludes them", plan.Excluded)
+	inv.sayNames("Left out, because they are outside of --folder, or pipes", plan.Skipped)
+	if plan.MoreMayBeExcluded {
+		inv.say("Names that match --exclude are left out too. %s has an earlier release of edgeraft, which does not tell its patterns.", device)
+	}
+	if plan.AppleDoubles > 0 {
+		inv.say("Files with macOS metadata (._*) are left out: %d.", plan.AppleDoubles)
+	}
+}
+
+func (inv *invocation) sayNames(label string, names []string) {
+	if len(names) == 0 {
+		return
+	}
+	list := strings.Join(names[:min(len(names), maxTopNames)], ", ")
+	if more := len(names) - maxTopNames; more > 0 {
+		list += fmt.Sprintf(" and %d more", more)
+	}
+	inv.say("%s: %s", label, format.Printable(list))
 }

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -30,9 +29,11 @@ type Plan struct {
 	// Files and Size count the regular files. AppleDoubles counts those with macOS metadata, which are left out.
 	Files, AppleDoubles int
 	Size                int64
-	// Top has the names at the top of the folders. Unfamiliar is true if the present data has only others.
-	Top        []string
-	Unfamiliar bool
+	// Changes has one for each folder. Excluded and Skipped are as in archive.Reader.
+	Changes           []Change
+	Excluded, Skipped []string
+	// MoreMayGo is true if the device has not told all of its names, and MoreMayBeExcluded if it has not told its patterns.
+	MoreMayGo, MoreMayBeExcluded bool
 	// Tight is true if the room suffices for the archive, but maybe not for saving all present data.
 	Tight bool
 
@@ -47,17 +48,27 @@ type Plan struct {
 	trusted map[string]bool      // the owners that entries keep
 }
 
-// NewPlan checks an archive.
-func NewPlan(in *io.SectionReader, device Device) (*Plan, error) {
+// NewPlan checks an archive. folders is as in archive.Target.
+func NewPlan(in *io.SectionReader, folders []string, device Device) (*Plan, error) {
 	present, err := device.landmarks()
 	if err != nil {
 		return nil, fmt.Errorf("read the answer of %s: %w", device.Name, err)
 	}
-	r, err := archive.Open(in, archive.Target{Places: device.Places, Owners: device.Owners, Present: present})
+	s := device.Survey
+	target := archive.Target{Places: device.Places, Owners: device.Owners, Folders: folders}
+	if s != nil {
+		target.Exclude = s.Exclude
+		target.Room = max(s.StateDisk.Bytes, 1)
+	}
+	r, err := archive.Open(in, target)
 	if err != nil {
 		return nil, err
 	}
-	plan := &Plan{AppleDoubles: r.AppleDoubles, KeepOwners: r.Exported || device.Survey == nil, archive: r, present: present}
+	plan := &Plan{
+		Changes: changesOf(r, device.Places[0], present), Excluded: r.Excluded, Skipped: r.Skipped, AppleDoubles: r.AppleDoubles,
+		MoreMayGo: s == nil || s.Partial, MoreMayBeExcluded: target.Exclude == nil,
+		KeepOwners: r.Exported || s == nil, archive: r, present: present,
+	}
 	usage := make([]Usage, len(device.Places[0]))
 	for p, m := range r.All() {
 		usage[folderOf(p)].add(p, m.Size)
@@ -69,22 +80,13 @@ func NewPlan(in *io.SectionReader, device Device) (*Plan, error) {
 	if err := tree.CheckSize(plan.Files, plan.Size); err != nil {
 		return nil, err
 	}
-	s := device.Survey
-	if s != nil {
-		if err := plan.checkCapacity(device, usage); err != nil {
-			return nil, err
-		}
-	}
-	top := r.Top()
-	for _, p := range top {
-		plan.Top = append(plan.Top, path.Base(p))
-	}
 	if s == nil {
 		return plan, nil
 	}
+	if err := plan.checkCapacity(device, usage); err != nil {
+		return nil, err
+	}
 	plan.Tight = s.checkRoom(usage, sum(s.Usage).Bytes) != nil
-	familiar := slices.ContainsFunc(top, func(p string) bool { return present[p].Kind != 0 })
-	plan.Unfamiliar = !familiar && !s.Partial && len(present) > len(usage)
 	plan.trusted = plan.trustedOwners()
 	return plan, nil
 }

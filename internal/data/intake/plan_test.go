@@ -13,7 +13,7 @@ import (
 )
 
 // planOf runs a script that prints an archive, beside a folder named data. change may alter the Survey of that folder.
-func planOf(t *testing.T, script string, change func(*Survey)) (*Plan, error) {
+func planOf(t *testing.T, script string, change func(*Survey), folders ...string) (*Plan, error) {
 	t.Helper()
 	dir := t.TempDir()
 	run := func(script string) []byte {
@@ -35,7 +35,7 @@ func planOf(t *testing.T, script string, change func(*Survey)) (*Plan, error) {
 		change(&survey)
 	}
 	archive := bytes.NewReader(run(script))
-	return NewPlan(io.NewSectionReader(archive, 0, archive.Size()), Device{Places: [][]string{layout.Dirs}, Owners: layout.Owners, Survey: &survey})
+	return NewPlan(io.NewSectionReader(archive, 0, archive.Size()), folders, Device{Places: [][]string{layout.Dirs}, Owners: layout.Owners, Survey: &survey})
 }
 
 func listing(t *testing.T, plan *Plan, verb tree.Verb, describe func(tree.Op) string) string {
@@ -61,30 +61,61 @@ func TestArchivesAsPeopleMakeThem(t *testing.T) {
 		{"tar -c data", same},
 		{"tar -cz ./data", same},
 		{"tar -c $PWD/data", same},
-		{"mv data backup; tar -c backup", same},
 		{"cd data; tar -c *", same},
 		{"cd data; tar -c ./*", same},
 		{"cd data; tar -c conf/a db db", same},
 		{"tar -cz data; head -c 512 /dev/zero", same},
-		{"tar -C data -c conf", "0/conf/a=A"},
-		{"tar -c .", "0/data/conf/a=A 0/data/db=D unfamiliar"},
+		{"cd data; find . -type f | tar -cT -", same},
 		{"tar -cf t data; printf N >data/db; tar -rf t data/db; cat t", "0/conf/a=A 0/db=N"},
 		{"ln data/db data/e; tar -cz data", same + " 0/e=D"},
 		{"truncate -s 9M data/db; ln data/db data/e; tar -czS data", same + " 0/e=D"},
 		{`cd data; printf '\0\5\26\7' | tee ._. >conf/._a; printf O >._own; tar -c ._. --hard-dereference .`, "0/._own=O " + same},
 	} {
-		plan, err := planOf(t, c.script, nil)
+		expectContent(t, c.script, c.want)
+	}
+}
+
+// expectContent imports an archive into a filled and into an empty folder.
+func expectContent(t *testing.T, script, want string, folders ...string) {
+	t.Helper()
+	for _, change := range []func(*Survey){nil, func(s *Survey) { s.Landmarks = nil }} {
+		plan, err := planOf(t, script, change, folders...)
 		if err != nil {
-			t.Errorf("%s: %v", c.script, err)
+			t.Errorf("%s: %v", script, err)
 			continue
 		}
-		got := listing(t, plan, tree.Write, func(op tree.Op) string { return string(op.Data[:1]) })
-		if plan.Unfamiliar {
-			got += " unfamiliar"
+		if got := listing(t, plan, tree.Write, func(op tree.Op) string { return string(op.Data[:1]) }); got != want {
+			t.Errorf("%s: got %q, want %q", script, got, want)
 		}
-		if got != c.want {
-			t.Errorf("%s: got %q, want %q", c.script, got, c.want)
+	}
+}
+
+func TestRefusalNamesTheOptionThatSettlesADoubt(t *testing.T) {
+	const same = "0/conf/a=A 0/db=D"
+	for _, c := range []struct{ script, folder, want string }{
+		{"mv data backup; tar -c backup", "backup", same},
+		{"tar -c .", "data", same},
+		{"echo >compose.yaml; tar -c .", "data", same},
+		{"mkdir -p home/pi; mv data home/pi; tar -c home", "home/pi/data", same},
+		{"mkdir -p home/pi; mv data home/pi; echo >notes; tar -c notes home/pi/data", "home/pi/data", same},
+		{"tar -C data -c conf", ".", "0/conf/a=A"},
+	} {
+		if _, err := planOf(t, c.script, nil); !strings.Contains(fmt.Sprint(err), "`--folder "+c.folder+"`") {
+			t.Errorf("%s: got %v, want advice for %s", c.script, err, c.folder)
 		}
+		expectContent(t, c.script, c.want, c.folder)
+	}
+}
+
+func TestPlanNamesWhatArrivesGoesAndIsLeftOut(t *testing.T) {
+	const script = "mkdir etc; touch etc/hosts; cd data; rm -r conf; mkdir cache new; touch 3.log cache/4.log new/5.log old old-wal db-wal; tar -cC .. ."
+	plan, err := planOf(t, script, func(s *Survey) { s.Exclude = []string{"*.log", "/cache", "old", "db-wal"} }, "data")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := fmt.Sprint(plan.Changes[0].Arrive, plan.Changes[0].Go, plan.Excluded, plan.Skipped, plan.Files)
+	if want := "[db db-wal new] [conf] [data/3.log data/cache data/new/5.log data/old data/old-wal] [etc] 2"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
@@ -99,7 +130,10 @@ func TestRefusals(t *testing.T) {
 		{`printf 'PK\3\4'`, nil, "zip archive"},
 		{"tar -cz data | head -c -3", nil, "incomplete"},
 		{"tar -cz data | head -c -8; printf 12345678", nil, "checksum"},
-		{"tar -c /etc/passwd", nil, "outside"},
+		{"tar -c /etc/passwd", nil, "in doubt"},
+		{"truncate -s 200G data/db; tar -c data/db | head -c 9999 | gzip", smallDisk, "unpacks to at least 200"},
+		{"truncate -s 9M data/db; tar -czS data", smallDisk, "<nil>"},
+		{"truncate -s 9M data/db; tar -czS --posix data", smallDisk, "<nil>"},
 		{"head -c 1M /dev/urandom >data/db; tar -c data", smallDisk, "make room"},
 		{"truncate -s 9M data/db; tar -c data", smallDisk, "<nil>"},
 		{"cd data; touch 1 2; tar -c .", func(s *Survey) { s.Disks[0].Inodes = 1 }, "inodes"},

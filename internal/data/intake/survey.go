@@ -28,6 +28,8 @@ type Survey struct {
 	Landmarks []byte `json:"landmarks"`
 	// Partial is true if names at the top may be missing.
 	Partial bool `json:"partial,omitempty"`
+	// Exclude has the patterns of the service. Release 0.5 does not tell them, and only then is it nil.
+	Exclude []string `json:"exclude"`
 	// Usage has the present data, and Disks the disk, of each folder.
 	Usage []Usage `json:"usage"`
 	Disks []Disk  `json:"disks"`
@@ -52,6 +54,7 @@ func TakeSurvey(ctx context.Context, layout tree.Layout, stateDir string, reserv
 		return Survey{}, err
 	}
 	s := Survey{Usage: make([]Usage, len(layout.Dirs)), StateDisk: stateDisk, Reserve: reserve, Memory: memory.Limit()}
+	s.Exclude = append([]string{}, layout.Exclude...)
 	for _, dir := range layout.Dirs {
 		disk, err := diskOf(dir)
 		if err != nil {

@@ -39,7 +39,8 @@ func ImportTarget(copies []DeviceCopy) DeviceCopy {
 }
 
 // PlanImport checks a tar archive against the data, the memory and the room of a device. It may have the paths of any copy.
-func PlanImport(ctx context.Context, agent Agent, name, device string, in *io.SectionReader) (*intake.Plan, error) {
+// folders has the directories of the archive that a person has named.
+func PlanImport(ctx context.Context, agent Agent, name, device string, in *io.SectionReader, folders ...string) (*intake.Plan, error) {
 	copies, err := Copies(ctx, agent, name)
 	if err != nil {
 		return nil, err
@@ -65,7 +66,7 @@ func PlanImport(ctx context.Context, agent Agent, name, device string, in *io.Se
 			return nil, fmt.Errorf("examine the present data on %s: %w", target.Name, err)
 		}
 	}
-	return intake.NewPlan(in, target)
+	return intake.NewPlan(in, folders, target)
 }
 
 // Import replaces the data of a service by the content of a tar archive. The archive first becomes a saved

@@ -93,14 +93,18 @@ func cases(t testing.TB) map[string]struct {
 		"from the root":   {pack(t, dir("./"), dir("./srv/"), dir("./srv/app/"), file), "0:2755 0/a:755 srv/app/a"},
 		"from the folder": {pack(t, dir("./"), tar.Header{Name: "./a"}), "0:2755 0/a:755 ./a"},
 		"hard link":       {pack(t, file, link(tar.TypeLink, "srv/app/b", file.Name), tar.Header{Name: "/srv/app/c"}), "0/b:755 srv/app/a 0/c:755 /srv/app/c"},
-		"outside":         {pack(t, file, tar.Header{Name: "etc/passwd"}), "outside"},
-		"beside":          {pack(t, tar.Header{Name: "srv/app2/a"}), "outside"},
+		"outside":         {pack(t, file, tar.Header{Name: "etc/passwd"}), "--folder srv/app`"},
+		"beside":          {pack(t, tar.Header{Name: "srv/app2/a"}), "--folder srv/app2`"},
 		"climbs":          {pack(t, tar.Header{Name: "srv/app/../../etc/passwd"}), "outside"},
 		"climbs from dot": {pack(t, dir("./"), tar.Header{Name: "../a"}), "outside"},
-		"absolute in dot": {pack(t, dir("./"), tar.Header{Name: "/etc/passwd"}), "outside"},
+		"absolute in dot": {pack(t, dir("./"), tar.Header{Name: "./a"}, tar.Header{Name: "/etc/passwd"}), "outside"},
 		"through a link":  {pack(t, link(tar.TypeSymlink, "srv/app/out", "/etc"), tar.Header{Name: "srv/app/out/passwd"}), "below a link"},
 		"link over a dir": {pack(t, tar.Header{Name: "srv/app/d/a"}, link(tar.TypeSymlink, "srv/app/d", "/etc")), "twice"},
-		"folder as link":  {pack(t, link(tar.TypeSymlink, "srv/app", "/etc")), "in place of a directory"},
+		"folder as link":  {pack(t, link(tar.TypeSymlink, "srv/app", "/etc")), "in doubt"},
+		"top as link":     {pack(t, link(tar.TypeSymlink, ".", "/etc")), "in place of a directory"},
+		"no final slash":  {pack(t, dir("d"), tar.Header{Name: "d/a"}, tar.Header{Name: "b"}), "0/d:2755 0/d/a:755 d/a 0/b:755 b"},
+		"from Python":     {pack(t, dir("/"), tar.Header{Name: "a"}), "0:2755 0/a:755 a"},
+		"file named app":  {pack(t, tar.Header{Name: "app"}), "0/app:755 app"},
 		"hard link out":   {pack(t, file, link(tar.TypeLink, "srv/app/b", "etc/shadow")), "outside"},
 		"device":          {pack(t, file, tar.Header{Name: "srv/app/sda", Typeflag: tar.TypeBlock}), "not a file"},
 		"no file":         {pack(t, dir("srv/app/")), "no file"},
@@ -209,5 +213,51 @@ func TestExportWithAnEmptyTailIsRefused(t *testing.T) {
 	clear(out.Bytes()[20_000:])
 	if _, err := unpack(out.Bytes(), folders); !strings.Contains(fmt.Sprint(err), "incomplete") {
 		t.Errorf("the import says: %v", err)
+	}
+}
+
+func TestExportOfAnotherMachine(t *testing.T) {
+	var out bytes.Buffer
+	w := NewWriter(&out, []string{"/home/pi/config"}, time.Now())
+	folder := tree.Op{Verb: tree.Put, Path: "0", Meta: tree.Meta{Kind: tree.Dir}}
+	file := tree.Op{Verb: tree.Put, Path: "0/db", Meta: tree.Meta{Kind: tree.File}}
+	if err := errors.Join(w.Add(folder), w.Add(file), w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := unpack(out.Bytes(), folders); !errors.Is(err, ErrLayout) {
+		t.Errorf("without --folder: %v", err)
+	}
+	r, err := open(out.Bytes(), Target{Places: folders, Folders: []string{"/home/pi/config/"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !r.Exported || !r.Has("0/db") {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestLayoutOfSeveralFolders(t *testing.T) {
+	for _, c := range []struct{ files, folders, want string }{
+		{"etc/conf/a srv/db/b", "", "[0/a 1/b]"},
+		{"conf/a db/b", "", "[0/a 1/b]"},
+		{"db/b", "", "[1/b]"},
+		{"x/a y/b", "", "in doubt"},
+		{"x/a y/b", "y x", "[0/b 1/a]"},
+		{"x/a y/b", "x", "once for each"},
+		{"x/a y/b", ". x", "overlaps"},
+		{"x/a y/b", "x y/b", "no directory"},
+	} {
+		var headers []tar.Header
+		for name := range strings.FieldsSeq(c.files) {
+			headers = append(headers, tar.Header{Name: name})
+		}
+		r, err := open(pack(t, headers...), Target{Places: [][]string{{"/etc/conf", "/srv/db"}}, Folders: strings.Fields(c.folders)})
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprint(r.Top())
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%+v: got %s", c, got)
+		}
 	}
 }

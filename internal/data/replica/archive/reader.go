@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unique"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/fspath"
@@ -22,20 +21,19 @@ import (
 // maxBuffered is the size up to which a file with several names is kept in memory. A larger one is read once for each.
 const maxBuffered = 8 << 20
 
-// ErrLeaves means that an archive has an entry outside of the folders.
-var ErrLeaves = errors.New("it lies outside of the service's folders")
-
 var errChanged = errors.New("the archive has changed since it was checked")
 
 // Target describes the folders into which an archive goes.
 type Target struct {
 	Places [][]string // the folders on each device, first on that of the import
 	Owners tree.Ownership
-	// Present has the entries at the top of the folders today. It may have more.
-	Present map[string]tree.Meta
+	// Folders has the directory of the archive for each folder, if a person has named them.
+	Folders []string
+	Exclude []string // as in tree.Layout
+	Room    int64    // the free bytes of the device, or 0 if they are unknown
 }
 
-// Reader is an archive that stays within the folders.
+// Reader has the entries of an archive that go into the folders.
 type Reader struct {
 	// Exported is true for an archive of a Writer.
 	Exported bool
@@ -43,86 +41,104 @@ type Reader struct {
 	AppleDoubles int
 	// Writable is true if any file may be written by its owner.
 	Writable bool
+	// From has the directory of the archive for each folder, or "" if the archive lacks it.
+	From []string
+	// Excluded and Skipped have the sorted names of the archive that are left out, with all below them. Skipped ones
+	// lie beside Target.Folders, or are pipes.
+	Excluded, Skipped []string
 
 	in      *io.SectionReader
 	target  Target
-	folders []string // as the archive names them
-	entries map[string]entry
+	entries map[string]entry // by their paths in the tree
 }
 
-// entry is what the archive leaves at a path.
-type entry struct {
-	member int // that has its content, or 0 for a directory that is only implied
-	kind   tree.Kind
-	size   int64
-	owner  unique.Handle[string]
-}
-
-// Open checks an archive, and finds its layout. Its paths begin at /, at the parent of the folders, or within a
-// single folder.
+// Open checks an archive, and finds its layout.
 func Open(in *io.SectionReader, target Target) (*Reader, error) {
-	first := new(tar.Header)
-	err := scan(in, func(_ int, h *tar.Header, content io.Reader) error {
-		if isAppleDouble(h, content) {
-			return nil
-		}
-		first = h
-		return errStop
-	})
+	layout, err := givenLayout(target.Folders, len(target.Places[0]))
 	if err != nil {
 		return nil, err
 	}
-	// All tar programs end the name of a directory with a slash. A Writer does not, and begins with a folder.
-	exported := first.Typeflag == tar.TypeDir && !strings.HasSuffix(first.Name, "/") && first.Name != "."
-	layouts := target.Places
-	if !exported && !path.IsAbs(first.Name) {
-		layouts = slices.Concat(layouts, relativeLayouts(target.Places[0], first))
+	c := &contents{
+		target: target, given: layout, compressed: strings.HasPrefix(headOf(in), gzipMagic),
+		entries: map[string]entry{"/": {kind: tree.Dir}}, skipped: map[string]bool{},
 	}
-	var outside error
-	for i, folders := range layouts {
-		r := &Reader{Exported: exported, in: in, target: target, folders: folders, entries: map[string]entry{}}
-		switch err := r.list(); {
-		case errors.Is(err, ErrLeaves):
-			outside = cmp.Or(outside, err)
-		case err != nil:
+	if err := scan(in, c.add); err != nil {
+		return nil, err
+	}
+	for _, dir := range layout {
+		if c.entries[dir].kind != tree.Dir {
+			return nil, fmt.Errorf("it has no directory %q; `tar -tf FILE` lists its names", relative(dir))
+		}
+	}
+	if layout == nil {
+		if layout, err = c.layout(target.Places); err != nil {
 			return nil, err
-		case i < len(target.Places) || i == len(layouts)-1 || r.wrapsFolder():
+		}
+	}
+	r := &Reader{Exported: c.exported, AppleDoubles: c.appleDoubles, Writable: c.writable, in: in, target: target}
+	if err := r.take(c, layout); err != nil {
+		return nil, err
+	}
+	r.exclude()
+	for _, e := range r.entries {
+		if e.kind == tree.File {
 			return r, nil
 		}
 	}
-	return nil, fmt.Errorf("%w (%s); `tar -C FOLDER -cf FILE .` packs one folder", outside, strings.Join(target.Places[0], ", "))
+	return nil, errors.New("the archive has no file, or only excluded ones")
 }
 
-// relativeLayouts returns the names that the folders may have in an archive that does not begin at /.
-func relativeLayouts(folders []string, first *tar.Header) [][]string {
-	if len(folders) == 1 {
-		if top := path.Clean(first.Name); first.Typeflag == tar.TypeDir && top != "." && !strings.Contains(top, "/") {
-			return [][]string{{"/" + top}, {"/"}}
+// relative returns a name of the contents as people know it.
+func relative(name string) string { return path.Join(".", name) }
+
+// take moves the contents to their paths in the tree.
+func (r *Reader) take(c *contents, layout []string) error {
+	r.entries = make(map[string]entry, len(c.entries))
+	r.From = make([]string, len(layout))
+	for name, e := range c.entries {
+		delete(c.entries, name) // frees its memory
+		i := slices.IndexFunc(layout, func(dir string) bool { return fspath.Within(name, dir) })
+		if i < 0 {
+			continue // it leads to a folder
 		}
-		return [][]string{{"/"}}
-	}
-	var names []string
-	for _, folder := range folders {
-		name := "/" + path.Base(folder)
-		if slices.Contains(names, name) {
-			return nil
+		p := path.Join(strconv.Itoa(i), strings.TrimPrefix(name, layout[i]))
+		if err := tree.CheckPath(p); err != nil {
+			return fmt.Errorf("%.200q: %w", relative(name), err)
 		}
-		names = append(names, name)
+		r.entries[p] = e
+		if tree.IsRoot(p) {
+			r.From[i] = relative(name)
+		}
 	}
-	return [][]string{names}
+	for _, name := range slices.Sorted(maps.Keys(c.skipped)) {
+		r.Skipped = append(r.Skipped, relative(name))
+	}
+	return nil
 }
 
-// wrapsFolder reports whether the only directory at the top of the archive is the folder itself, not a subfolder.
-func (r *Reader) wrapsFolder() bool {
-	named := slices.ContainsFunc(r.target.Places, func(folders []string) bool { return "/"+path.Base(folders[0]) == r.folders[0] })
-	familiar := slices.ContainsFunc(r.Top(), r.exists)
-	if r.exists("0" + r.folders[0]) {
-		return named && familiar
+// exclude drops the entries that the service does not replicate.
+func (r *Reader) exclude() {
+	patterns := tree.Layout{Exclude: r.target.Exclude}
+	look := func(p string) (exists, regular bool) { return r.Has(p), r.entries[p].kind == tree.File }
+	excluded := map[string]bool{}
+	for p := range r.entries {
+		if patterns.ExcludesAmong(p, look) {
+			excluded[p] = true
+		}
 	}
-	return named || familiar
+	maps.DeleteFunc(r.entries, func(p string, _ entry) bool { return excluded[p] || tree.Below(p, excluded) })
+	for p := range excluded {
+		if !tree.Below(p, excluded) {
+			root, within, _ := strings.Cut(p, "/")
+			i, _ := strconv.Atoi(root) // take has made it
+			r.Excluded = append(r.Excluded, path.Join(r.From[i], within))
+		}
+	}
+	slices.Sort(r.Excluded)
 }
 
-func (r *Reader) exists(p string) bool { return r.target.Present[p].Kind != 0 }
+// Has reports whether the import leaves anything at a path.
+func (r *Reader) Has(p string) bool { return r.entries[p].kind != 0 }
 
 // Top returns the sorted paths directly below the folders.
 func (r *Reader) Top() []string {
@@ -138,90 +154,6 @@ func (r *Reader) All() iter.Seq2[string, tree.Meta] {
 			}
 		}
 	}
-}
-
-// isAppleDouble recognizes a file in which macOS stores the attributes of another one (RFC 1740).
-func isAppleDouble(h *tar.Header, content io.Reader) bool {
-	if h.Typeflag != tar.TypeReg || !strings.HasPrefix(path.Base(h.Name), "._") {
-		return false
-	}
-	magic, _ := io.ReadAll(io.LimitReader(content, 4)) // the next header repeats a failure
-	return string(magic) == "\x00\x05\x16\x07"
-}
-
-func (r *Reader) list() error {
-	var budget tree.Budget
-	hasFile := false
-	err := scan(r.in, func(number int, h *tar.Header, content io.Reader) error {
-		if !r.Exported && isAppleDouble(h, content) {
-			r.AppleDoubles++
-			return nil
-		}
-		if h.Typeflag == tar.TypeDir && r.isAbove(h.Name) {
-			return nil
-		}
-		p, err := r.locate(h.Name)
-		if err != nil {
-			return err
-		}
-		if h.Typeflag == tar.TypeFifo {
-			return nil
-		}
-		e, err := r.entryOf(number, h)
-		if err != nil {
-			return err
-		}
-		if err := budget.Take(new(tree.Entry)); err != nil {
-			return err
-		}
-		hasFile = hasFile || e.kind == tree.File
-		r.Writable = r.Writable || (e.kind == tree.File && h.Mode&0o200 != 0)
-		return r.place(p, e)
-	})
-	if err == nil && !hasFile {
-		return errors.New("the archive has no file")
-	}
-	return err
-}
-
-func (r *Reader) entryOf(number int, h *tar.Header) (entry, error) {
-	if h.Typeflag != tar.TypeLink {
-		m, err := r.metaOf(h)
-		return entry{number, m.Kind, m.Size, unique.Make(m.Owner)}, err
-	}
-	target, err := r.locate(h.Linkname)
-	if err != nil {
-		return entry{}, err
-	}
-	if e := r.entries[target]; e.kind == tree.File || e.kind == tree.Link {
-		return e, nil // a hard link becomes a file of its own
-	}
-	return entry{}, errors.New("it is a hard link to no file of the archive")
-}
-
-// place refuses an entry below a link or a file. As in tar, the last entry of a name counts.
-func (r *Reader) place(p string, e entry) error {
-	old, known := r.entries[p]
-	if (known && (old.kind == tree.Dir) != (e.kind == tree.Dir)) || (tree.IsRoot(p) && e.kind != tree.Dir) {
-		return errors.New("the archive has it twice with different types, or in place of a directory")
-	}
-	r.entries[p] = e
-	for !tree.IsRoot(p) {
-		p = path.Dir(p)
-		above, known := r.entries[p]
-		if known && above.kind != tree.Dir {
-			return errors.New("it lies below a link or a file, which could lead out of the folders")
-		}
-		if known {
-			break
-		}
-		// Unless the archive has ".", a path from an unknown directory, like etc/passwd, was not packed in the folder.
-		if r.folders[0] == "/" && path.Dir(p) == "0" && r.entries["0"].member == 0 && !r.exists(p) {
-			return ErrLeaves
-		}
-		r.entries[p] = entry{kind: tree.Dir}
-	}
-	return tree.CheckSize(len(r.entries), 0)
 }
 
 // Each emits the operations that build the content, with one Put for each path. It leaves out the directories that
@@ -258,7 +190,7 @@ func (r *Reader) Each(emit func(tree.Op) error) error {
 }
 
 func (r *Reader) emitMember(paths []string, h *tar.Header, content io.Reader, emit func(tree.Op) error) error {
-	m, err := r.metaOf(h)
+	m, err := r.target.metaOf(h)
 	if err != nil {
 		return err
 	}
@@ -288,28 +220,7 @@ func (r *Reader) emitMember(paths []string, h *tar.Header, content io.Reader, em
 	return nil
 }
 
-func (r *Reader) isAbove(name string) bool {
-	abs := path.Join("/", name)
-	inside := fspath.WithinAny(abs, r.folders...)
-	return !inside && !climbs(name) && slices.ContainsFunc(r.folders, func(folder string) bool { return fspath.Within(folder, abs) })
-}
-
-func climbs(name string) bool { return slices.Contains(strings.Split(name, "/"), "..") }
-
-// locate returns the path of the tree for a name of the archive.
-func (r *Reader) locate(name string) (string, error) {
-	abs := path.Join("/", name)
-	for i, folder := range r.folders {
-		absoluteInRelative := folder == "/" && path.IsAbs(name)
-		if fspath.Within(abs, folder) && !climbs(name) && !absoluteInRelative {
-			p := path.Join(strconv.Itoa(i), strings.TrimPrefix(abs, folder))
-			return p, tree.CheckPath(p)
-		}
-	}
-	return "", ErrLeaves
-}
-
-func (r *Reader) metaOf(h *tar.Header) (m tree.Meta, err error) {
+func (t Target) metaOf(h *tar.Header) (m tree.Meta, err error) {
 	const permissions, setGroup = 0o1777, 0o2000
 	switch h.Typeflag {
 	case tar.TypeReg, tar.TypeGNUSparse:
@@ -328,8 +239,8 @@ func (r *Reader) metaOf(h *tar.Header) (m tree.Meta, err error) {
 			return m, err
 		}
 	}
-	m.Owner = r.nameOf(h.Uname, h.Uid) + ":" + r.nameOf(h.Gname, h.Gid)
-	if r.target.Owners == tree.NoOwners {
+	m.Owner = t.nameOf(h.Uname, h.Uid) + ":" + t.nameOf(h.Gname, h.Gid)
+	if t.Owners == tree.NoOwners {
 		m.Owner = ""
 	}
 	// The decoder has the limits of all fields.
@@ -341,8 +252,8 @@ func (r *Reader) metaOf(h *tar.Header) (m tree.Meta, err error) {
 	return m, nil
 }
 
-func (r *Reader) nameOf(name string, id int) string {
-	if r.target.Owners == tree.ByName && name != "" {
+func (t Target) nameOf(name string, id int) string {
+	if t.Owners == tree.ByName && name != "" {
 		return name
 	}
 	return strconv.Itoa(id)

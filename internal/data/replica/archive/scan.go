@@ -27,9 +27,6 @@ var otherFormats = map[string]string{
 	"7z\xbc\xaf":       "it is a 7z archive; unpack it, and pack the folder with tar",
 }
 
-// errStop ends a scan early, without a failure.
-var errStop = errors.New("stop")
-
 // input notes a read beyond the end. Package tar takes an archive that is cut between two files for whole.
 type input struct {
 	io.Reader
@@ -51,12 +48,18 @@ func (in *input) Seek(offset int64, whence int) (int64, error) {
 	return 0, errors.ErrUnsupported
 }
 
-// scan visits the members of a plain or gzipped archive. Their numbers count from 1.
-func scan(file *io.SectionReader, visit func(number int, h *tar.Header, content io.Reader) error) (err error) {
+// headOf returns the bytes that tell the format of a file.
+func headOf(file io.ReaderAt) string {
 	head := make([]byte, 8)
 	_, _ = file.ReadAt(head, 0) // the next read repeats a failure
+	return string(head)
+}
+
+// scan visits the members of a plain or gzipped archive. Their numbers count from 1.
+func scan(file *io.SectionReader, visit func(number int, h *tar.Header, content io.Reader) error) (err error) {
+	head := headOf(file)
 	in := &input{Reader: io.NewSectionReader(file, 0, file.Size())}
-	if strings.HasPrefix(string(head), gzipMagic) {
+	if strings.HasPrefix(head, gzipMagic) {
 		if in.Reader, err = gzip.NewReader(in.Reader); err != nil {
 			return errDamaged(err)
 		}
@@ -66,7 +69,7 @@ func scan(file *io.SectionReader, visit func(number int, h *tar.Header, content 
 		h, err := archive.Next()
 		switch {
 		case err != nil && number == 1:
-			return errFormat(string(head), err)
+			return errFormat(head, err)
 		case errors.Is(err, io.EOF):
 			return in.checkEnd()
 		case err != nil:
@@ -79,9 +82,7 @@ func scan(file *io.SectionReader, visit func(number int, h *tar.Header, content 
 			in.awaitsEnd = false
 			continue
 		}
-		if err := visit(number, h, archive); errors.Is(err, errStop) {
-			return nil
-		} else if err != nil {
+		if err := visit(number, h, archive); err != nil {
 			return fmt.Errorf("%.200q: %w", h.Name, err)
 		}
 	}

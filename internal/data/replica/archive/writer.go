@@ -25,7 +25,7 @@ const (
 )
 
 // Writer writes an archive that `tar -x -C /` would put into the folders. Open recognizes it by its first
-// entry, a folder without a slash at the end.
+// entry.
 type Writer struct {
 	out     *counter
 	tar     *tar.Writer

@@ -22,19 +22,22 @@ func databaseOf(p string) string {
 
 // Excludes is Layout.Excludes, except that the companions of a database go where the database goes. A WAL
 // beside another state of its database corrupts it.
-func (f *Folders) Excludes(p string) bool {
-	matches := f.Layout.Excludes(p)
+func (f *Folders) Excludes(p string) bool { return f.ExcludesAmong(p, f.look) }
+
+// ExcludesAmong is Folders.Excludes for the files that look describes.
+func (l Layout) ExcludesAmong(p string, look func(p string) (exists, regular bool)) bool {
+	matches := l.Excludes(p)
 	db := databaseOf(p)
-	if db == p || f.Layout.Excludes(db) == matches {
+	if db == p || l.Excludes(db) == matches {
 		return matches
 	}
-	if exists, regular := f.look(p); exists && !regular {
+	if exists, regular := look(p); exists && !regular {
 		return matches
 	}
 	if matches {
 		return false
 	}
-	_, regular := f.look(db)
+	_, regular := look(db)
 	return regular
 }
 
