@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 )
 
-func intentOf(c chooseRequest, set api.DataSet) store.Intent {
-	intent := store.Intent{ID: c.NewID, OldID: c.OldID, Point: c.Point, Force: c.Force, At: time.Now()}
+func intentOf(c chooseRequest, set api.DataSet) origin.Intent {
+	intent := origin.Intent{ID: c.NewID, OldID: c.OldID, Point: c.Point, Force: c.Force, At: time.Now()}
 	if set.Recovered { // the set may be outdated
 		return intent
 	}
@@ -31,24 +32,24 @@ func intentOf(c chooseRequest, set api.DataSet) store.Intent {
 }
 
 // intent returns the choice that has made the data with this ID.
-func (v view) intent(id string) (store.Intent, bool) {
-	i := slices.IndexFunc(v.intents, func(i store.Intent) bool { return i.ID == id })
+func (v view) intent(id string) (origin.Intent, bool) {
+	i := slices.IndexFunc(v.intents, func(i origin.Intent) bool { return i.ID == id })
 	if i < 0 {
-		return store.Intent{}, false
+		return origin.Intent{}, false
 	}
 	return v.intents[i], true
 }
 
 // owedChoice returns a choice that the cluster has committed, and that the folders do not have yet.
-func (v view) owedChoice() (_ store.Intent, owed bool) {
+func (v view) owedChoice() (_ origin.Intent, owed bool) {
 	if v.set == nil || v.copy.ID == v.set.ID || !slices.Equal(v.set.Current, []string{v.set.Device}) {
-		return store.Intent{}, false
+		return origin.Intent{}, false
 	}
 	return v.intent(v.set.ID)
 }
 
 // apply gives the folders the chosen data. It calls commit when all is prepared, and before it changes a file.
-func apply(ctx context.Context, s *store.Store, intent store.Intent, commit func() error) error {
+func apply(ctx context.Context, s *store.Store, intent origin.Intent, commit func() error) error {
 	if intent.Point != 0 {
 		if err := s.Restore(ctx, intent.Point, intent.ID, commit); err != nil {
 			return err
@@ -72,7 +73,7 @@ func apply(ctx context.Context, s *store.Store, intent store.Intent, commit func
 
 // finishChoice carries out a choice that was interrupted after its commit. If that fails, the service goes back
 // to the old data.
-func (r *Replica) finishChoice(ctx context.Context, intent store.Intent) error {
+func (r *Replica) finishChoice(ctx context.Context, intent origin.Intent) error {
 	failure := r.applyCommitted(ctx, intent)
 	if failure == nil || errors.Is(failure, context.Canceled) {
 		return failure
@@ -84,7 +85,7 @@ func (r *Replica) finishChoice(ctx context.Context, intent store.Intent) error {
 	return nil
 }
 
-func (r *Replica) applyCommitted(ctx context.Context, intent store.Intent) error {
+func (r *Replica) applyCommitted(ctx context.Context, intent origin.Intent) error {
 	r.chosen.Store(intent.Point)
 	defer r.chosen.Store(0)
 	return r.withStorePreempting(ctx, func(s *store.Store) error {
@@ -96,7 +97,7 @@ func (r *Replica) applyCommitted(ctx context.Context, intent store.Intent) error
 }
 
 // takeBack chooses the copy of the first device that has the data from before a choice.
-func (r *Replica) takeBack(ctx context.Context, intent store.Intent) error {
+func (r *Replica) takeBack(ctx context.Context, intent origin.Intent) error {
 	set, err := r.Agent.Data(ctx, r.Name, "")
 	if err != nil {
 		return err

@@ -27,6 +27,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
@@ -128,9 +129,9 @@ type view struct {
 	obstacle    error // to a takeover
 	unwatchable error // why a takeover could not follow the folders
 	extent      store.Extent
-	notes       store.Notes
+	notes       origin.Notes
 	points      []store.Point
-	intents     []store.Intent
+	intents     []origin.Intent
 	migration   int64    // as Store.MigrationNeeds
 	setAside    []string // directories with excluded files
 	keptSets    string

@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
@@ -74,7 +75,7 @@ type tenure struct {
 	emptyStart bool      // a person has allowed it for the end of this suspension
 	seen       time.Time // when the folders were last seen as in Source.Index, or zero
 	repeated   time.Time // when the version from before a suspension was last repeated
-	copied     store.Copied
+	copied     origin.Copied
 	repeats    bool // newest is from before a suspension
 	extent     store.Extent
 	suspicions []suspicion
@@ -207,7 +208,7 @@ func (t *tenure) noteCapture(v capture.Version, err error) {
 			t.seen = v.At
 		}
 		if !t.repeats && slices.ContainsFunc(t.set.Current, func(device string) bool { return t.tracker.Has(device, t.offer.Name(v)) }) {
-			t.copied = store.Copied{Version: t.offer.Name(v), Until: v.At}
+			t.copied = origin.Copied{Version: t.offer.Name(v), Until: v.At}
 		}
 		if v.Number > max(t.newest.Number, 1) {
 			t.extent.Changed = v.At

@@ -59,7 +59,7 @@ func (s *Store) affected() (effects, error) {
 	if err != nil {
 		return all, err
 	}
-	if !s.state.mustKeep() {
+	if !s.state.MustKeep() {
 		return all, nil
 	}
 	for _, p := range slices.Collect(maps.Keys(all.losses())) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
@@ -41,7 +42,7 @@ type Inspection struct {
 
 // Inspect compares the folders with the stored hashes.
 func (s *Store) Inspect(ctx context.Context) (Inspection, error) {
-	found := Inspection{Baseline: new(tree.Index), Certain: !s.state.cutOff()}
+	found := Inspection{Baseline: new(tree.Index), Certain: !s.state.CutOff()}
 	if err := s.ensureHashes(ctx); err != nil {
 		return found, err
 	}
@@ -88,7 +89,7 @@ func (s *Store) isExplained(p string) bool {
 		info, err := root.Lstat(name)
 		switch {
 		case err == nil && s.state.Stopped.IsZero():
-			return s.state.Phase == authoring && info.ModTime().After(s.state.Started.Add(-tree.ClockTick))
+			return s.state.Phase == origin.Authoring && info.ModTime().After(s.state.Started.Add(-tree.ClockTick))
 		case err == nil: // tar and rsync set the date of a directory back, but not the time of its change
 			return latest(info.ModTime(), tree.ChangeTime(info)).After(s.state.Stopped)
 		case tree.IsRoot(p):
@@ -99,7 +100,7 @@ func (s *Store) isExplained(p string) bool {
 
 // ensureHashes reads small folders whose hashes are missing or damaged. The sum of the version still shows damage.
 func (s *Store) ensureHashes(ctx context.Context) error {
-	if s.state.Phase.unique() || s.hashesFit() || !s.state.Whole || s.extent.Size > inspectBytes {
+	if s.state.Phase.Unique() || s.hashesFit() || !s.state.Whole || s.extent.Size > inspectBytes {
 		return nil
 	}
 	return s.Scan(ctx, s.state.ID)
@@ -115,7 +116,7 @@ func (s *Store) expected(p string, found *tree.Entry) *tree.Entry {
 	// new content under its old time. Just after a takeover, that time is one of the last holder.
 	written := known.Date()
 	writtenLately := written.After(s.state.Started.Add(-inUseFor)) && s.hashes.at.Sub(written) < inUseFor
-	if s.state.cutOff() && (writtenLately || s.isOpenDatabase(p)) {
+	if s.state.CutOff() && (writtenLately || s.isOpenDatabase(p)) {
 		return nil
 	}
 	return known
@@ -165,9 +166,9 @@ func (s *Store) findDamage(ctx context.Context, baseline *tree.Index) string {
 func (s *Store) MarkCorrupt(p string) error {
 	s.noteDamage(s.folders.Abs(p))
 	if s.Behind() {
-		return s.invalidate(history.Damaged, tainted)
+		return s.invalidate(history.Damaged, origin.Tainted)
 	}
-	return s.invalidate(history.Damaged, foreign)
+	return s.invalidate(history.Damaged, origin.Foreign)
 }
 
 // Adopt declares the present content to be the data with a new ID. The caller has made a Checkpoint.
@@ -181,10 +182,10 @@ func (s *Store) Adopt(ctx context.Context, id string) error {
 		}
 	}
 	// Their warnings advise a restore, which must not be repeated.
-	s.state.Swap = Swap{}
-	s.state.Missed = Missed{}
+	s.state.Swap = origin.Swap{}
+	s.state.Missed = origin.Missed{}
 	s.state.Copy = takeover.Copy{ID: id, Version: takeover.Version{}.Live(), Time: s.state.Time}
-	s.state.Ended = !s.state.cutOff() // so the stored hashes remain as certain as they were
+	s.state.Ended = !s.state.CutOff() // so the stored hashes remain as certain as they were
 	return s.becomeAuthor(ctx)
 }
 
@@ -204,7 +205,7 @@ func Reclaim(ctx context.Context, c Config) error {
 
 // BecomePrimary hands the folders to the program, whose run has this Live version. The caller has made a Checkpoint.
 func (s *Store) BecomePrimary(ctx context.Context, live takeover.Version) error {
-	s.state.Stopped = s.state.unrecordedSince() // until this run records its own hashes
+	s.state.Stopped = s.state.UnrecordedSince() // until this run records its own hashes
 	s.state.Version = live
 	s.state.Started = time.Now()
 	s.state.Ended = false
@@ -214,10 +215,10 @@ func (s *Store) BecomePrimary(ctx context.Context, live takeover.Version) error 
 func (s *Store) becomeAuthor(ctx context.Context) (err error) {
 	s.DropScan()
 	s.saveBeforeChange(ctx, history.Takeover)
-	s.state.forgetUnsavedLoss()
-	s.state.enter(authoring)
+	s.state.ForgetUnsavedLoss()
+	s.state.Enter(origin.Authoring)
 	s.state.Reason = history.Routine
-	s.state.Edit = edit{}
+	s.state.Edit = origin.Edit{}
 	s.state.Corrupt = nil
 	s.state.Sums = tree.Sums{}
 	if s.state.Folders, err = s.marks(); err != nil {
@@ -233,7 +234,7 @@ func (s *Store) NoteEnd(seen time.Time) error {
 		return err
 	}
 	s.state.Ended = true
-	s.state.Stopped = s.state.unrecordedSince()
+	s.state.Stopped = s.state.UnrecordedSince()
 	if !seen.IsZero() {
 		s.state.Stopped = seen.Add(-tree.ClockTick)
 	}
@@ -244,12 +245,12 @@ func (s *Store) NoteEnd(seen time.Time) error {
 func (s *Store) Seal(c Commit) error {
 	s.state.Commit = c
 	s.state.Stopped = time.Now()
-	s.state.enter(handedOver)
+	s.state.Enter(origin.HandedOver)
 	return s.saveState()
 }
 
 // MarkUnusable records that the program must not start on this copy. The caller has made a Checkpoint.
 func (s *Store) MarkUnusable() error {
-	s.state.enter(foreign)
+	s.state.Enter(origin.Foreign)
 	return s.saveState()
 }

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
@@ -17,7 +18,7 @@ func (s *Store) noteCorrupt(id string, found *tree.Index) error {
 	// Hashes that were durable, or that lie on a bad card, were not torn by a power cut.
 	badCard := s.state.Sums.Content > tree.Unknown || s.state.DamagedFile != ""
 	if s.state.Reason == history.Edited && badCard && s.hashesCutShort() {
-		s.state.Corrupt = make([][]byte, maxEdited+1) // any file may be damaged
+		s.state.Corrupt = make([][]byte, origin.MaxEdited+1) // any file may be damaged
 		s.noteDamage(s.shown(hashesName))
 		return s.saveState()
 	}
@@ -34,7 +35,7 @@ func (s *Store) noteCorrupt(id string, found *tree.Index) error {
 		return nil
 	}
 	for _, p := range paths {
-		if len(s.state.Corrupt) <= maxEdited && !s.state.listsCorrupt(p) {
+		if len(s.state.Corrupt) <= origin.MaxEdited && !s.state.ListsCorrupt(p) {
 			s.state.Corrupt = append(s.state.Corrupt, []byte(p))
 		}
 	}
@@ -44,18 +45,18 @@ func (s *Store) noteCorrupt(id string, found *tree.Index) error {
 // unlistWritten takes the damaged files that a person has written to for edits, which must not be lost.
 func (s *Store) unlistWritten(found *tree.Index) (err error) {
 	listed := len(s.state.Corrupt)
-	if listed == 0 || listed > maxEdited || s.hashes.Index == nil {
+	if listed == 0 || listed > origin.MaxEdited || s.hashes.Index == nil {
 		return nil
 	}
 	since := s.hashes.at
-	if s.state.Phase == filling {
+	if s.state.Phase == origin.Filling {
 		if since, err = s.filledUntil(); err != nil {
 			return err
 		}
 	}
 	s.state.Corrupt = slices.DeleteFunc(s.state.Corrupt, func(p []byte) bool {
 		e := found.Get(string(p))
-		return e == nil || e.Stamp.Changed > since.UnixNano() || (s.state.Phase != filling && s.expected(string(p), e) == nil)
+		return e == nil || e.Stamp.Changed > since.UnixNano() || (s.state.Phase != origin.Filling && s.expected(string(p), e) == nil)
 	})
 	if len(s.state.Corrupt) == listed {
 		return nil
@@ -68,29 +69,17 @@ func (s *Store) unlistWritten(found *tree.Index) (err error) {
 func (s *Store) hashesProveCorruption() bool {
 	replayedSince := s.state.Edit.Closed && !s.hashesFit()
 	mayBeCutOff := !s.state.Ended && s.state.Version == s.state.Version.Live()
-	return s.hashes.proven && s.state.Phase != filling && !replayedSince && !mayBeCutOff
-}
-
-func (s *state) listsCorrupt(p string) bool {
-	return slices.ContainsFunc(s.Corrupt, func(listed []byte) bool { return string(listed) == p })
-}
-
-// reasonForAll returns the reason of a saved state that may have any file of the folders.
-func (s *state) reasonForAll() history.Reason {
-	if s.Reason == history.Edited && len(s.Corrupt) > 0 {
-		return history.Damaged
-	}
-	return s.Reason
+	return s.hashes.proven && s.state.Phase != origin.Filling && !replayedSince && !mayBeCutOff
 }
 
 // dropCorrupt removes the damaged files from those of an edit, unless a person has written to them since. It reports
 // false if the edit is not mixed with damage, or with more than the state can list.
 func (s *Store) dropCorrupt(files map[string]*tree.Entry) bool {
-	if s.state.reasonForAll() == s.state.Reason || len(s.state.Corrupt) > maxEdited || s.hashes.Index == nil {
+	if s.state.ReasonForAll() == s.state.Reason || len(s.state.Corrupt) > origin.MaxEdited || s.hashes.Index == nil {
 		return false
 	}
 	maps.DeleteFunc(files, func(p string, e *tree.Entry) bool {
-		return s.state.listsCorrupt(p) && s.expected(p, e) != nil
+		return s.state.ListsCorrupt(p) && s.expected(p, e) != nil
 	})
 	return true
 }

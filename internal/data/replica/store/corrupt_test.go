@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
@@ -47,7 +48,7 @@ func (a *author) beginFirstCopy() {
 	a.Helper()
 	check(a.T, a.Scan(a.Context(), authoredID))
 	check(a.T, a.Begin(a.Context(), 100*tree.BlockSize, false))
-	if a.state.Phase != filling {
+	if a.state.Phase != origin.Filling {
 		a.Fatalf("the phase is %s", a.state.Phase)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
@@ -47,7 +48,7 @@ func (d *deletions) worthAPoint(op tree.Op, old *tree.Entry, now time.Time) bool
 
 // saveBeforeDeletion looks at the first batch of a version, which has the removals.
 func (s *Store) saveBeforeDeletion(ctx context.Context, ops []tree.Op) error {
-	if s.journal.MidVersion() || s.state.Phase.unique() || s.state.Phase == filling {
+	if s.journal.MidVersion() || s.state.Phase.Unique() || s.state.Phase == origin.Filling {
 		return nil
 	}
 	for _, op := range ops {

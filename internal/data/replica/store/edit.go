@@ -7,23 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/fspath"
 )
-
-// edit is what a person has changed in folders that were a version. The saved state that gets it names it.
-type edit struct {
-	Folder string `json:"folder,omitempty"` // was replaced as a whole
-	// Emptied is a folder that has lost all of its files. No saved state tells of that, so it becomes a Swap.
-	Emptied string `json:"emptied,omitempty"`
-	// Path is the first of Count entries that differ. A database counts as one, and any entry but Path may count
-	// with each look. Paths are not always UTF-8.
-	Path  []byte `json:"path,omitempty"`
-	Count int    `json:"count,omitempty"`
-	// Closed is true once the stored hashes are no longer those from just before the edit.
-	Closed bool `json:"closed,omitempty"`
-}
 
 // differsFromSeal also notices what the sums leave out: an owner, or a write within the second of the last one.
 func (s *Store) differsFromSeal(p string, e *tree.Entry) bool {
@@ -56,7 +44,7 @@ func (s *Store) differingPaths(ctx context.Context) (paths []string, err error) 
 // undoTouches gives the files of a standby their dates back, and reports whether nothing else differs. The scripts
 // of packages touch files, and that is nobody's data.
 func (s *Store) undoTouches(ctx context.Context, paths []string) (undone bool, err error) {
-	if len(paths) == 0 || !s.state.Whole || s.stoppedCleanly() || !s.hashesFit() {
+	if len(paths) == 0 || !s.state.Whole || s.state.StoppedCleanly(s.Behind()) || !s.hashesFit() {
 		return false, nil
 	}
 	for _, p := range paths {
@@ -81,7 +69,7 @@ func (s *Store) undoTouches(ctx context.Context, paths []string) (undone bool, e
 func (s *Store) noteEdit(paths []string) {
 	d := &s.state.Edit
 	if s.state.Reason != history.Edited {
-		*d = edit{}
+		*d = origin.Edit{}
 	}
 	paths, emptied := s.outsideEmptyFolders(paths)
 	d.Emptied = cmp.Or(emptied, d.Emptied)
@@ -112,7 +100,7 @@ func (s *Store) outsideEmptyFolders(paths []string) (rest []string, emptied stri
 		}
 		rest = slices.DeleteFunc(rest, func(p string) bool { return fspath.Within(p, root) })
 		if slices.ContainsFunc(paths, func(p string) bool { return fspath.Within(p, root) && s.hashes.Get(p).Is(tree.File) }) {
-			emptied = asInJSON(s.folders.Abs(root))
+			emptied = origin.AsInJSON(s.folders.Abs(root))
 		}
 	}
 	return rest, emptied
@@ -126,9 +114,9 @@ func (s *Store) editName() string {
 	case d.Folder != "":
 		return d.Folder
 	case d.Count == 1:
-		return asInJSON(s.folders.Abs(string(d.Path)))
+		return origin.AsInJSON(s.folders.Abs(string(d.Path)))
 	case d.Count > 1:
-		return asInJSON(s.folders.Abs(string(d.Path))) + " and other files"
+		return origin.AsInJSON(s.folders.Abs(string(d.Path))) + " and other files"
 	}
 	return ""
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/data/sqlite"
@@ -15,9 +16,6 @@ import (
 // must not be mixed into it, but they may be the newest data that exists. So the journal waits. If the edit is
 // undone, the copy is whole again. Otherwise all other files get their versions when newer data is about to
 // arrive, or when the person accepts the folders.
-
-// maxEdited limits the edited files that the state names. Beyond it, it names their folders.
-const maxEdited = 100
 
 // isTrace reports whether an entry is what SQLite leaves beside a database that was only read: the index of the
 // WAL, or an empty WAL. Neither has data.
@@ -31,7 +29,7 @@ func (s *Store) isTrace(p string, e *tree.Entry) bool {
 		return false
 	}
 	// The folders of a running program and of a first copy have no list of what belongs there.
-	listed := s.hashesFit() || s.state.Phase == tainted || s.state.Phase == foreign
+	listed := s.hashesFit() || s.state.Phase == origin.Tainted || s.state.Phase == origin.Foreign
 	return listed && s.hashes.Get(p) == nil && s.hashes.Get(db).Is(tree.File)
 }
 
@@ -100,7 +98,7 @@ func (s *Store) editedInJournal(ctx context.Context) ([][]byte, error) {
 	}
 	delete(edited, "")
 	paths := slices.Sorted(maps.Keys(edited))
-	if len(paths) > maxEdited {
+	if len(paths) > origin.MaxEdited {
 		paths = s.folders.Roots()
 	}
 	var names [][]byte

@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/compat/undochain"
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
@@ -34,15 +35,16 @@ func privateDir(t *testing.T, dir string) *Store {
 	return &Store{Config: Config{Dir: dir}, private: private}
 }
 
-func goldenState() state {
-	s := state{Format: 2, Reason: history.Deletion, Salt: 5, Started: noon}
+func goldenState() origin.State {
+	s := origin.State{Format: 2, Reason: history.Deletion, Salt: 5, Started: noon}
 	s.LastNumber = 9
 	s.ID = "lineage.choice"
-	s.enter(handedOver)
+	s.Phase = origin.HandedOver
+	s.Whole = true
 	header := undochain.Header{Made: noon, Gap: undochain.Gap{File: "/db", From: 7}}
 	anchor := &undochain.Anchor{Header: header, Number: 8, HashesID: "lineage", HashesEnd: 4096}
 	s.Marks = undochain.Marks{Generation: 9, Anchor: anchor, KeptSets: map[string]uint64{"x": 3}}
-	s.Notes = Notes{DamagedFile: "/db", DamagedAt: noon, ShortenedAt: noon, Contests: "a", YieldsTo: "b"}
+	s.Notes = origin.Notes{DamagedFile: "/db", DamagedAt: noon, ShortenedAt: noon, Contests: "a", YieldsTo: "b"}
 	return s
 }
 
@@ -82,29 +84,13 @@ func TestFormat2(t *testing.T) {
 }
 
 func TestNoFlippedBitChangesTheState(t *testing.T) {
-	text, err := encodeState(goldenState())
+	text, err := origin.Encode(goldenState())
 	check(t, err)
 	for bit := range 8 * len(text) {
 		flipped := bytes.Clone(text)
 		flipped[bit/8] ^= 1 << (bit % 8)
-		if _, err := decodeState(flipped); err == nil {
+		if _, err := origin.Decode(flipped); err == nil {
 			t.Fatalf("%s is accepted", flipped)
-		}
-	}
-}
-
-func TestPhasesOfFormat1(t *testing.T) {
-	for fields, want := range map[string]phase{
-		`"unique":true`:                            foreign,
-		`"unique":true,"tainted":true`:             tainted,
-		`"filling":true`:                           filling,
-		`"whole":true`:                             following,
-		`"whole":true,"unique":true`:               diverged,
-		`"whole":true,"author":true`:               handedOver,
-		`"whole":true,"author":true,"unique":true`: authoring,
-	} {
-		if s, err := decodeState([]byte(`{"format":1,` + fields + "}")); s.Phase != want || s.Whole != want.whole() {
-			t.Errorf("%s: %+v, %v", fields, s, err)
 		}
 	}
 }

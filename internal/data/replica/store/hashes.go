@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
@@ -224,7 +225,7 @@ func (s *Store) Record(index *tree.Index, id string) error {
 	}
 	s.written += w.End - old.end
 	s.hashes = hashes{Index: index, id: id, at: time.Now(), first: old.first, end: w.End, proven: true}
-	if s.state.cutOff() && !s.state.Stopped.IsZero() { // the hashes now have all changes from before this run
+	if s.state.CutOff() && !s.state.Stopped.IsZero() { // the hashes now have all changes from before this run
 		s.state.Stopped = time.Time{}
 		if err := s.saveState(); err != nil {
 			return err
@@ -235,12 +236,12 @@ func (s *Store) Record(index *tree.Index, id string) error {
 
 // hashesFit reports whether the stored hashes describe the folders, as far as the state knows.
 func (s *Store) hashesFit() bool {
-	return s.hashes.Index != nil && s.state.Phase != filling && s.hashes.Sums().SameFiles(s.state.Sums)
+	return s.hashes.Index != nil && s.state.Phase != origin.Filling && s.hashes.Sums().SameFiles(s.state.Sums)
 }
 
 // hashesDamaged reports whether the file of hashes lacks a version that it has had.
 func (s *Store) hashesDamaged() bool {
-	hashed := s.state.Phase == following || s.state.Phase == handedOver || s.awaitsRepair()
+	hashed := s.state.Phase == origin.Following || s.state.Phase == origin.HandedOver || s.awaitsRepair()
 	return hashed && s.hashesCutShort()
 }
 

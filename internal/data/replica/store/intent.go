@@ -2,43 +2,23 @@ package store
 
 import (
 	"slices"
-	"time"
+
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 )
 
-// A person's choice of data takes effect when the cluster commits its new ID. The device stores an Intent first,
-// and leaves its folders as they are until then. So after any interruption it either still has the old data, or
-// knows how to make the new.
-
-// maxIntents limits the choices whose commit may still arrive. Beyond it the oldest one is forgotten.
-const maxIntents = 8
-
-// Intent is a choice of the data of this device.
-type Intent struct {
-	ID    string    `json:"id"`
-	OldID string    `json:"old_id,omitempty"`
-	Point uint64    `json:"point,omitempty"` // the saved state to go back to, or 0
-	Force bool      `json:"force,omitempty"` // the files need not be a whole copy
-	At    time.Time `json:"at"`              // only shown to people
-	// Former has the devices with the old data, the best one first.
-	Former []string `json:"former,omitempty"`
-}
-
-// RecordIntent stores a choice before it is proposed. It forgets those that can no longer commit.
-func (s *Store) RecordIntent(next Intent) error {
-	open := slices.DeleteFunc(slices.Clone(s.state.Intents), func(i Intent) bool {
-		return i.ID == next.ID || (i.OldID != next.OldID && i.ID != next.OldID)
-	})
-	s.state.Intents = append(open[max(0, len(open)-maxIntents+1):], next)
+// RecordIntent stores a choice before it is proposed.
+func (s *Store) RecordIntent(next origin.Intent) error {
+	s.state.Intend(next)
 	return s.saveState()
 }
 
 // Intents returns the choices that have committed last, or may still do so. The caller must not change them.
-func (s *Store) Intents() []Intent { return s.state.Intents }
+func (s *Store) Intents() []origin.Intent { return s.state.Intents }
 
 // isStaged reports whether the journal has a restore whose replay has not begun. Its ID may never have committed.
 func (s *Store) isStaged() bool {
 	if !s.Behind() || s.state.Replaying > 0 || s.journal.Last().ID == s.state.ID {
 		return false
 	}
-	return slices.ContainsFunc(s.state.Intents, func(i Intent) bool { return i.ID == s.journal.Last().ID })
+	return slices.ContainsFunc(s.state.Intents, func(i origin.Intent) bool { return i.ID == s.journal.Last().ID })
 }

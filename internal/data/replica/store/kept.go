@@ -20,7 +20,7 @@ func (s *Store) keep(ctx context.Context, lost map[string]*tree.Entry) error {
 	if mixed {
 		return s.keepPart(ctx, lost, history.Edited)
 	}
-	reason := s.state.reasonForAll()
+	reason := s.state.ReasonForAll()
 	if rest := s.hashes.Size() - bytesOf(lost); rest <= max(wholeBytes, bytesOf(lost)) {
 		if err := s.saveKept(ctx, s.hashes.Index, reason, false); !IsFull(err) {
 			return err
@@ -66,7 +66,7 @@ func (s *Store) saveKept(ctx context.Context, index *tree.Index, reason history.
 	}
 	number, err := s.SaveKept(ctx, state, index, room)
 	if err == nil && !partial {
-		s.state.noteSaved(number)
+		s.state.NoteSaved(number)
 	}
 	return err
 }

@@ -10,31 +10,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
-func TestFateOfFolder(t *testing.T) {
-	old := folderMark{Path: "/mnt/usb/data", Mount: "/mnt/usb", Bind: "/mnt/usb/data", Disk: "usb", Inode: 7, Filled: true}
-	for name, c := range map[string]struct {
-		change      func(*folderMark)
-		knowsFilled bool
-		want        folderFate
-	}{
-		"as it was":            {func(*folderMark) {}, true, folderIntact},
-		"no longer in --data":  {func(m *folderMark) { m.Path = "/other" }, true, folderDropped},
-		"its disk is gone":     {func(m *folderMark) { m.Mount = "/" }, true, folderUnmounted},
-		"emptied":              {func(m *folderMark) { m.Filled = false }, true, folderEmptied},
-		"emptied by a version": {func(m *folderMark) { m.Filled = false }, false, folderIntact},
-		"a backup":             {func(m *folderMark) { m.Inode = 8 }, true, folderSwapped},
-		"an empty disk":        {func(m *folderMark) { *m = folderMark{Path: m.Path, Mount: m.Mount, Bind: m.Bind} }, false, folderVacant},
-		"below a bind mount":   {func(m *folderMark) { *m = folderMark{Path: m.Path, Mount: m.Mount, Filled: true} }, true, folderRevealed},
-		"in another sandbox":   {func(m *folderMark) { m.Bind = "" }, true, folderIntact},
-	} {
-		now := old
-		c.change(&now)
-		if got := new(state).fateOf(old, []folderMark{now}, c.knowsFilled); got != c.want {
-			t.Errorf("%s: %d, want %d", name, got, c.want)
-		}
-	}
-}
-
 func TestEmptiedFolderIsNoEdit(t *testing.T) {
 	a := newAuthor(t, "one", "two")
 	a.handOver()

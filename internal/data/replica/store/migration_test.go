@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
@@ -132,7 +133,7 @@ func (*scene) maintain(t *testing.T, s *Store) {
 
 // compare checks the version, the folder and all saved states. It accepts further states, but none that was dropped.
 func (sc *scene) compare(t *testing.T, s *Store) {
-	if s.state.Phase == authoring { // a holder stores its hashes, by which a renamed file is found
+	if s.state.Phase == origin.Authoring { // a holder stores its hashes, by which a renamed file is found
 		check(t, s.Scan(t.Context(), s.Copy().ID))
 		_, err := s.Wanted(t.Context())
 		check(t, err)

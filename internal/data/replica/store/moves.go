@@ -31,7 +31,7 @@ func (s *Store) MovesFrom() int64 {
 }
 
 func (s *Store) takesMoves() bool {
-	return s.index != nil && s.hasVersion(s.scanned) && !s.state.mustKeep()
+	return s.index != nil && s.hasVersion(s.scanned) && !s.state.MustKeep()
 }
 
 // Settle is a Checkpoint that does not end the stream.

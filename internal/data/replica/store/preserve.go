@@ -17,7 +17,7 @@ import (
 func (s *Store) newState(reason history.Reason) history.State {
 	return history.State{
 		Summary: history.Summary{Time: cmp.Or(s.state.Time, time.Now()), Reason: reason},
-		Lineage: tree.Lineage(s.hashes.id), Folders: s.state.dirs(),
+		Lineage: tree.Lineage(s.hashes.id), Folders: s.state.Dirs(),
 	}
 }
 
@@ -30,7 +30,7 @@ func (s *Store) savePoint(ctx context.Context, state history.State, limit saved.
 	if err != nil {
 		return err
 	}
-	s.state.noteSaved(number)
+	s.state.NoteSaved(number)
 	return nil
 }
 
@@ -45,18 +45,18 @@ func (s *Store) roomForPoint() int64 {
 
 // owesPoint reports whether the next replay would overwrite content that has no saved state.
 func (s *Store) owesPoint() bool {
-	differs := s.state.Loss.unsaved() || !s.journal.Last().Sums.SameFiles(s.state.Sums)
+	differs := s.state.Loss.Unsaved() || !s.journal.Last().Sums.SameFiles(s.state.Sums)
 	return s.Behind() && differs && !s.state.Saved && !s.state.Time.IsZero()
 }
 
 // saveBeforeChange is called before the folders leave the Store's control. Nothing must prevent that, so a version
 // that cannot be saved gets no point.
 func (s *Store) saveBeforeChange(ctx context.Context, reason history.Reason) {
-	if !s.hashesFit() || s.state.Replaying > 0 || !s.state.Phase.whole() {
+	if !s.hashesFit() || s.state.Replaying > 0 || !s.state.Phase.Whole() {
 		return
 	}
-	state := s.newState(cmp.Or(s.state.reasonForAll(), reason))
-	if !s.Repeats(state) && !s.state.Phase.author() && !s.state.Saved {
+	state := s.newState(cmp.Or(s.state.ReasonForAll(), reason))
+	if !s.Repeats(state) && !s.state.Phase.Author() && !s.state.Saved {
 		_ = s.savePoint(ctx, state, saved.BeforeStart)
 	} else if len(s.BorrowedKeys()) > 0 {
 		_ = s.PackAhead(ctx, saved.BeforeStart)
@@ -68,18 +68,18 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 	if err := s.recoverHashes(ctx, s.journal.Last().ID); err != nil {
 		return err
 	}
-	if s.state.Phase.unique() { // the state of an earlier attempt may have ended since
+	if s.state.Phase.Unique() { // the state of an earlier attempt may have ended since
 		s.state.Saved = false
 	}
 	var named bool
-	if s.state.mustKeep() {
+	if s.state.MustKeep() {
 		var err error
 		named, err = s.keepEdit(ctx, affected)
 		if err != nil && (s.state.Reason != history.Replaced || !IsFull(err)) {
 			return err
 		}
 	}
-	state := s.newState(s.state.reasonForAll())
+	state := s.newState(s.state.ReasonForAll())
 	if !named && !s.restoring { // the person has only removed files
 		state.Edit = s.editName()
 	}
@@ -96,7 +96,7 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 		}
 		switch {
 		case len(s.Points()) < points:
-		case s.state.Phase.unique() && !s.state.Saved:
+		case s.state.Phase.Unique() && !s.state.Saved:
 			return err
 		default:
 			s.state.ShortenedAt = time.Now()
@@ -135,7 +135,7 @@ func (s *Store) packOverwritten(ctx context.Context, affected effects, lineage s
 		return err
 	}
 	overwritten := func(p string, n int64) bool { return affected[p].overwrites(n) }
-	return s.PackBlocks(ctx, saved.Blocks{Index: index, Lineage: lineage, Wanted: overwritten, Unique: s.state.Phase.unique()}, s.roomForPoint())
+	return s.PackBlocks(ctx, saved.Blocks{Index: index, Lineage: lineage, Wanted: overwritten, Unique: s.state.Phase.Unique()}, s.roomForPoint())
 }
 
 // hashed returns some entries of the folders with their hashes. It reads the files unless the stored ones fit.

@@ -9,6 +9,7 @@ import (
 	"time"
 	"unique"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
@@ -37,14 +38,14 @@ func (s *Store) Begin(ctx context.Context, used int64, isDiverged bool) error {
 			return err
 		}
 	}
-	s.state.noteRefill(time.Now())
+	s.state.NoteRefill(time.Now())
 	if err := s.choosePhase(ctx, used, isDiverged); err != nil {
 		return err
 	}
 	if s.index == nil {
 		return nil // a checkpoint has dropped the Scan
 	}
-	if s.state.Phase == filling {
+	if s.state.Phase == origin.Filling {
 		s.ExpectCopy(used, max(used-s.index.Used(), 0))
 	}
 	return nil
@@ -52,7 +53,7 @@ func (s *Store) Begin(ctx context.Context, used int64, isDiverged bool) error {
 
 // choosePhase decides whether the next version goes to the journal, or straight to the folders.
 func (s *Store) choosePhase(ctx context.Context, used int64, isDiverged bool) error {
-	if s.state.Phase == filling {
+	if s.state.Phase == origin.Filling {
 		return nil
 	}
 	if isDiverged {
@@ -81,7 +82,7 @@ func (s *Store) reasonToYield() history.Reason {
 		return history.Initial
 	case s.state.Whole && tree.Lineage(own) == tree.Lineage(s.scanned):
 		return history.Replaced
-	case !s.state.Whole || s.state.Phase.author():
+	case !s.state.Whole || s.state.Phase.Author():
 		return history.OwnData
 	}
 	return history.Replaced
@@ -95,13 +96,13 @@ func (s *Store) markForSaving(ctx context.Context, reason history.Reason) error 
 		}
 	}
 	switch s.state.Phase {
-	case following:
-		s.state.enter(diverged)
-	case handedOver:
-		s.state.enter(authoring)
+	case origin.Following:
+		s.state.Enter(origin.Diverged)
+	case origin.HandedOver:
+		s.state.Enter(origin.Authoring)
 		s.state.Ended = true
 	}
-	if !s.state.mustKeep() {
+	if !s.state.MustKeep() {
 		s.state.Reason = reason
 	}
 	return s.saveState()
@@ -147,7 +148,7 @@ func (s *Store) beginFilling(ctx context.Context) error {
 	}
 	s.state.Commit = Commit{}
 	s.state.ID = s.scanned
-	s.state.enter(filling)
+	s.state.Enter(origin.Filling)
 	s.state.Reason = history.Routine
 	return s.emptyJournal()
 }
@@ -160,7 +161,7 @@ func (s *Store) Receive(ctx context.Context, ops []tree.Op) error {
 	if err := s.reserveFor(ops); err != nil {
 		return err
 	}
-	if s.state.Phase == filling {
+	if s.state.Phase == origin.Filling {
 		return s.fill(ops)
 	}
 	if err := tree.EachEntry(ops, s.receiveEntry); err != nil {
@@ -198,7 +199,7 @@ func (s *Store) reserveFor(ops []tree.Op) error {
 }
 
 func (s *Store) record(op tree.Op) error {
-	if s.state.Phase == filling {
+	if s.state.Phase == origin.Filling {
 		s.applier.behind = true
 		return s.applier.apply(op)
 	}
@@ -206,7 +207,7 @@ func (s *Store) record(op tree.Op) error {
 }
 
 func (s *Store) grow(inodes int64) {
-	if s.state.Phase != filling {
+	if s.state.Phase != origin.Filling {
 		s.growth.bytes += tree.BlockSize
 		s.growth.inodes += inodes
 	}
@@ -257,7 +258,7 @@ func (s *Store) receiveEntry(op tree.Op, writes []tree.Op) error {
 		if err := s.budget.Take(&tree.Entry{Meta: op.Meta}); err != nil {
 			return err
 		}
-	} else if len(writes) > 0 && s.state.Phase != filling {
+	} else if len(writes) > 0 && s.state.Phase != origin.Filling {
 		file, _ = s.folders.Read(op.Path) // it may exist only in the journal; a nil file fails each read
 		defer file.Close()
 	}
@@ -285,7 +286,7 @@ func (s *Store) receiveBlock(e *tree.Entry, file *os.File, op tree.Op) error {
 	oldHash := e.Hashes.At(n)
 	hash := s.key.Hash(block)
 	e.Hashes.Set(n, hash)
-	if s.state.Phase == filling {
+	if s.state.Phase == origin.Filling {
 		s.PackArrival(hash, block)
 		return s.record(op)
 	}
@@ -323,8 +324,8 @@ func (s *Store) Commit(ctx context.Context, c Commit) (err error) {
 	if c.ID != s.scanned || !c.Whole || c.Sums != s.index.Sums() {
 		return fmt.Errorf("%w: the changes do not match the snapshot", tree.ErrMalformed)
 	}
-	joins := s.state.Phase == filling || s.state.Phase.unique()
-	if s.state.Phase == filling {
+	joins := s.state.Phase == origin.Filling || s.state.Phase.Unique()
+	if s.state.Phase == origin.Filling {
 		err = s.endFilling(ctx, c)
 	} else {
 		err = s.commitJournal(ctx, c)
@@ -349,7 +350,7 @@ func (s *Store) endFilling(ctx context.Context, c Commit) error {
 		return err
 	}
 	s.state.Commit = c
-	s.state.enter(following)
+	s.state.Enter(origin.Following)
 	return s.Checkpoint(ctx)
 }
 
@@ -363,7 +364,7 @@ func (s *Store) commitJournal(ctx context.Context, c Commit) error {
 	}
 	s.written += s.journal.Committed() - before
 	// Unique content may turn out to have no room to be kept, and then the version must not be confirmed.
-	if s.state.Phase.unique() || s.urgent || s.journal.Reaches(s.JournalBytes) || time.Since(s.oldest) >= pointEvery {
+	if s.state.Phase.Unique() || s.urgent || s.journal.Reaches(s.JournalBytes) || time.Since(s.oldest) >= pointEvery {
 		return s.Checkpoint(ctx)
 	}
 	if !s.owesPoint() || !s.hashesFit() {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
@@ -77,19 +78,19 @@ func (s *Store) prepareReplay(ctx context.Context) (effects, error) {
 		s.replayed = affected.overwritten() + s.growth.bytes
 		err = s.fitReplay(s.growth, s.freeBytes)
 	}
-	if err == nil && s.state.Phase != tainted {
+	if err == nil && s.state.Phase != origin.Tainted {
 		err = s.preserve(ctx, affected)
 	}
-	if damage, ok := errors.AsType[saved.DamageError](err); ok && !s.state.Phase.unique() && !s.restoring {
+	if damage, ok := errors.AsType[saved.DamageError](err); ok && !s.state.Phase.Unique() && !s.restoring {
 		s.noteDamage(s.folders.Abs(damage.Path))
-		err = s.invalidate(history.Damaged, tainted)
+		err = s.invalidate(history.Damaged, origin.Tainted)
 	}
-	if err == nil && s.state.Phase == tainted {
+	if err == nil && s.state.Phase == origin.Tainted {
 		for lineage := range s.BorrowedKeys() {
 			_ = s.packOverwritten(ctx, affected, lineage) // or those states lack a file, and a finding says so
 		}
 	}
-	if err != nil && (s.state.Phase.unique() || s.restoring) && s.state.Phase != tainted {
+	if err != nil && (s.state.Phase.Unique() || s.restoring) && s.state.Phase != origin.Tainted {
 		// No version in this journal was confirmed, and the old content must remain usable.
 		s.DropScan()
 		return nil, errors.Join(err, s.emptyJournal())
@@ -109,7 +110,7 @@ func (s *Store) beginReplay(affected effects) error {
 
 func (s *Store) endReplay(ctx context.Context) error {
 	last := s.journal.Last()
-	intact := s.state.Phase != tainted
+	intact := s.state.Phase != origin.Tainted
 	if intact && s.hashes.keyed(last.ID) && (s.hashesFit() || s.hashes.Sums().SameFiles(last.Sums)) {
 		index, err := s.replayedIndex(ctx)
 		if err != nil {
@@ -127,15 +128,15 @@ func (s *Store) endReplay(ctx context.Context) error {
 	}
 	s.state.Commit = last
 	s.extent.Changed = last.Time
-	s.state.forgetUnsavedLoss()
+	s.state.ForgetUnsavedLoss()
 	if s.needsAnchor() {
 		s.state.Generation = s.state.NextNumber()
 	}
 	if intact {
-		s.state.enter(following)
+		s.state.Enter(origin.Following)
 		s.state.Reason = history.Routine
 	} else {
-		s.state.enter(foreign)
+		s.state.Enter(origin.Foreign)
 		s.state.Edit.Closed = true
 	}
 	return s.emptyJournal()
@@ -150,7 +151,7 @@ func (s *Store) spoilReplay(found *tree.Index) error {
 		}
 	}
 	s.noteDamage(s.folders.Abs(name))
-	return s.invalidate(history.Damaged, tainted)
+	return s.invalidate(history.Damaged, origin.Tainted)
 }
 
 // loseJournal gives up the versions in a damaged journal. The device has confirmed them, so it must not
@@ -158,16 +159,16 @@ func (s *Store) spoilReplay(found *tree.Index) error {
 func (s *Store) loseJournal() error {
 	s.noteDamage(s.shown(journalName))
 	if s.state.Replaying > 0 || !s.hashesFit() { // nothing can vouch for the folders either
-		if err := s.invalidate(history.Damaged, foreign); err != nil {
+		if err := s.invalidate(history.Damaged, origin.Foreign); err != nil {
 			return err
 		}
 	}
 	s.DropScan()
-	s.state.enter(foreign)
+	s.state.Enter(origin.Foreign)
 	return s.emptyJournal()
 }
 
 // awaitsRepair reports whether foreign folders have stored hashes, as after loseJournal.
 func (s *Store) awaitsRepair() bool {
-	return s.state.Phase == foreign && s.state.ID != "" && s.state.Sums.Content != tree.Unknown && !s.state.mustKeep()
+	return s.state.Phase == origin.Foreign && s.state.ID != "" && s.state.Sums.Content != tree.Unknown && !s.state.MustKeep()
 }

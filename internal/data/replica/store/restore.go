@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
@@ -65,13 +66,13 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 		}
 	}
 	s.DropScan()
-	if !s.state.mustKeep() {
+	if !s.state.MustKeep() {
 		s.state.Reason = history.Replaced
 	}
 	if skipsJournal {
-		s.state.enter(foreign) // it gives up versions that it has confirmed
-	} else if s.state.Phase == following {
-		s.state.enter(diverged)
+		s.state.Enter(origin.Foreign) // it gives up versions that it has confirmed
+	} else if s.state.Phase == origin.Following {
+		s.state.Enter(origin.Diverged)
 	}
 	if err := s.emptyJournal(); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
 )
@@ -18,7 +19,7 @@ type Saved interface {
 	Points() []Point
 	OpenSnapshot(ctx context.Context, number uint64) (*saved.SnapshotReader, error)
 	Drop(ctx context.Context, number uint64) error
-	Notes() Notes
+	Notes() origin.Notes
 	Close()
 }
 
@@ -58,9 +59,9 @@ func (h host) Content() saved.Content {
 	switch {
 	case h.onlySaved:
 		c.Role = saved.Broken
-	case h.state.Phase == authoring:
+	case h.state.Phase == origin.Authoring:
 		c.Role = saved.Holder
-	case h.state.Phase == following && h.hasVersion(h.state.ID):
+	case h.state.Phase == origin.Following && h.hasVersion(h.state.ID):
 		c.Role = saved.Standby
 	}
 	return c

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
@@ -57,7 +58,7 @@ func (s *Store) Scan(ctx context.Context, id string) error {
 	if err := s.judge(id, index, changed); err != nil {
 		return err
 	}
-	if s.state.Phase != filling {
+	if s.state.Phase != origin.Filling {
 		if err := s.Record(index.Clone(), id); err != nil {
 			return err
 		}
@@ -74,7 +75,7 @@ func (s *Store) Scan(ctx context.Context, id string) error {
 
 // hasVersion reports whether the folders are a version that another device has too, with its stored hashes.
 func (s *Store) hasVersion(id string) bool {
-	return (s.state.Phase == following || s.state.Phase == handedOver) && s.state.Replaying == 0 && s.Present(id) != nil
+	return (s.state.Phase == origin.Following || s.state.Phase == origin.HandedOver) && s.state.Replaying == 0 && s.Present(id) != nil
 }
 
 // readAll hashes and flushes the files, except for those that look as they do in known. changed is the time of
@@ -113,7 +114,7 @@ func (s *Store) readAll(ctx context.Context, key tree.Key, known *tree.Index) (i
 // judge makes the folders foreign if a Scan has found content that the Store did not put there.
 func (s *Store) judge(id string, found *tree.Index, lastChange time.Time) error {
 	switch {
-	case s.state.Phase == filling:
+	case s.state.Phase == origin.Filling:
 		own, err := s.filledUntil()
 		if err != nil {
 			return err
@@ -122,7 +123,7 @@ func (s *Store) judge(id string, found *tree.Index, lastChange time.Time) error 
 			return nil // the first copy has made all changes
 		}
 		s.state.Time = lastChange
-		return s.invalidate(history.Edited, foreign)
+		return s.invalidate(history.Edited, origin.Foreign)
 	case found.Sums().Outline != s.state.Sums.Outline:
 		return errChangedOutside // during the Scan
 	case s.Present(id) != nil:
@@ -131,9 +132,9 @@ func (s *Store) judge(id string, found *tree.Index, lastChange time.Time) error 
 				return s.MarkCorrupt(p)
 			}
 		}
-	case s.state.Phase == authoring && s.hashes.keyed(id):
+	case s.state.Phase == origin.Authoring && s.hashes.keyed(id):
 		return s.judgeAuthored(id, found)
-	case !s.state.Phase.unique() && tree.Lineage(s.state.ID) == tree.Lineage(id) && found.Sums().Content != s.state.Sums.Content:
+	case !s.state.Phase.Unique() && tree.Lineage(s.state.ID) == tree.Lineage(id) && found.Sums().Content != s.state.Sums.Content:
 		return s.MarkCorrupt(s.folders.Roots()[0])
 	}
 	return nil

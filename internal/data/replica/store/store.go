@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
@@ -65,7 +66,7 @@ type Store struct {
 	*saved.Keeper
 	private     *safepath.Dir
 	folders     *tree.Folders
-	state       state
+	state       origin.State
 	journal     journal.Journal
 	journalFile *os.File // has the lock of the private directory
 	applier     applier
@@ -215,7 +216,7 @@ func (s *Store) Folders() *tree.Folders { return s.folders }
 
 // Copy describes the last durable version.
 func (s *Store) Copy() takeover.Copy {
-	if s.Behind() && s.state.Phase != tainted {
+	if s.Behind() && s.state.Phase != origin.Tainted {
 		return s.journal.Last().Copy
 	}
 	return s.state.Copy
@@ -237,7 +238,7 @@ func (s *Store) Maintain(ctx context.Context) error {
 	if err := s.Verify(ctx); err != nil {
 		return err
 	}
-	if s.state.Phase == tainted || (s.Behind() && !s.journal.MidVersion() && time.Since(s.oldest) >= pointEvery) {
+	if s.state.Phase == origin.Tainted || (s.Behind() && !s.journal.MidVersion() && time.Since(s.oldest) >= pointEvery) {
 		return s.replay(ctx)
 	}
 	return nil

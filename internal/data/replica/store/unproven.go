@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
@@ -12,20 +13,13 @@ import (
 // then lack that write for good. So on a device where the program has run, hashes without the mark of proof say
 // nothing about the card, and the files may be the only sound ones. Those of a standby describe what it has received.
 
-// Missed is a file that differs from what such a release has sent to its standbys.
-type Missed struct {
-	File string `json:"file"`
-	// After is the highest number of a saved state at that time. The file is kept in a later one.
-	After uint64 `json:"after"`
-}
-
 func (s *Store) noteMissed(p string) {
-	s.state.Missed = Missed{File: s.folders.Abs(p), After: s.state.LastNumber}
+	s.state.Missed = origin.Missed{File: s.folders.Abs(p), After: s.state.LastNumber}
 }
 
 // hashesUnproven reports whether the stored hashes may lack a write of the program.
 func (s *Store) hashesUnproven() bool {
-	return s.hashes.Index != nil && !s.hashes.proven && s.state.Phase.author()
+	return s.hashes.Index != nil && !s.hashes.proven && s.state.Phase.Author()
 }
 
 // distrustHashes keeps unproven hashes from describing the folders. It comes before the first Checkpoint.
@@ -41,9 +35,9 @@ func (s *Store) distrustHashes(ctx context.Context) error {
 		return nil
 	case !s.Behind():
 		// The folders may be ahead of their last version, so they go first at a takeover.
-		s.state.Ended = !s.state.cutOff()
-		return s.invalidate(s.state.Reason, authoring)
-	case s.state.Phase == handedOver:
+		s.state.Ended = !s.state.CutOff()
+		return s.invalidate(s.state.Reason, origin.Authoring)
+	case s.state.Phase == origin.HandedOver:
 		return s.proveHashes(ctx)
 	}
 	return nil // a Scan has read the folders before the journal took a version
@@ -65,13 +59,13 @@ func (s *Store) proveHashes(ctx context.Context) error {
 	for _, p := range differing {
 		paths = append(paths, family(p)...)
 	}
-	if len(paths) > maxEdited {
+	if len(paths) > origin.MaxEdited {
 		paths = s.folders.Roots()
 	}
 	for _, p := range paths {
 		s.state.Edited = append(s.state.Edited, []byte(p))
 	}
-	return s.invalidate(history.OwnData, tainted)
+	return s.invalidate(history.OwnData, origin.Tainted)
 }
 
 // unexpected returns the sorted paths of the files that differ from their stored hashes without a sign of a write.
@@ -87,7 +81,7 @@ func (s *Store) unexpected(found *tree.Index) (paths []string) {
 
 // keepUnsent makes the content of the folders stay until a person drops it.
 func (s *Store) keepUnsent() error {
-	if !s.state.mustKeep() {
+	if !s.state.MustKeep() {
 		s.state.Reason = history.OwnData
 	}
 	return s.saveState()

@@ -40,7 +40,7 @@ func (s *Store) anchorChain(ctx context.Context) error {
 	}
 	if a := s.state.Anchor; a != nil {
 		s.state.LastOlder = a.Number
-		a.Folders = s.state.dirs()
+		a.Folders = s.state.Dirs()
 	}
 	if s.state.Loss.Point == s.state.Generation && !s.HasPoint(s.state.Generation) {
 		s.state.Loss.Point = 0

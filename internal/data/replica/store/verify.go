@@ -1,25 +1,24 @@
 package store
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
-func (s *Store) marks() ([]folderMark, error) { return marksOf(s.folders) }
+func (s *Store) marks() ([]origin.Mark, error) { return marksOf(s.folders) }
 
-func marksOf(folders *tree.Folders) (marks []folderMark, err error) {
+func marksOf(folders *tree.Folders) (marks []origin.Mark, err error) {
 	if err := folders.InPlace(); err != nil {
 		return nil, err
 	}
@@ -34,8 +33,8 @@ func marksOf(folders *tree.Folders) (marks []folderMark, err error) {
 		}
 		filled, err := folders.Filled(root)
 		// What cannot be listed is not empty. A walk reports the error where it matters.
-		marks = append(marks, folderMark{
-			Path: asInJSON(dir), Mount: asInJSON(tree.MountOf(dir)), Bind: asInJSON(tree.BindOf(dir)), Disk: tree.DiskOf(dir),
+		marks = append(marks, origin.Mark{
+			Path: origin.AsInJSON(dir), Mount: origin.AsInJSON(tree.MountOf(dir)), Bind: origin.AsInJSON(tree.BindOf(dir)), Disk: tree.DiskOf(dir),
 			Inode: e.Stamp.Inode, Filled: filled || err != nil,
 		})
 	}
@@ -44,7 +43,7 @@ func marksOf(folders *tree.Folders) (marks []folderMark, err error) {
 
 // Filled reports whether any folder has a file.
 func (s *Store) Filled() bool {
-	if s.index != nil && s.state.Phase == filling { // a listing for each batch would cost more than the batch
+	if s.index != nil && s.state.Phase == origin.Filling { // a listing for each batch would cost more than the batch
 		for _, e := range s.index.All() {
 			if e.Kind != tree.Dir {
 				return true
@@ -52,7 +51,7 @@ func (s *Store) Filled() bool {
 		}
 	}
 	marks, err := s.marks()
-	return err != nil || slices.ContainsFunc(marks, func(m folderMark) bool { return m.Filled })
+	return err != nil || slices.ContainsFunc(marks, func(m origin.Mark) bool { return m.Filled })
 }
 
 // NoteFilled records which folders the running program has filled, so that an empty one counts as lost later.
@@ -88,7 +87,7 @@ func (s *Store) NoteFilledIn(version *tree.Index) error {
 	return s.noteMarks(marks)
 }
 
-func (s *Store) noteMarks(marks []folderMark) error {
+func (s *Store) noteMarks(marks []origin.Mark) error {
 	if slices.Equal(marks, s.state.Folders) {
 		return nil
 	}
@@ -119,7 +118,7 @@ func (x *Extent) Add(e *tree.Entry) {
 // Extent returns that of the last version, or else what the last look at the folders has found.
 func (s *Store) Extent() Extent {
 	x := s.extent
-	if s.index != nil && s.state.Phase == following && !s.journal.MidVersion() {
+	if s.index != nil && s.state.Phase == origin.Following && !s.journal.MidVersion() {
 		x.Size = s.index.Size()
 		x.Entries = s.index.Len()
 		if s.Behind() {
@@ -134,14 +133,14 @@ func (s *Store) Verify(ctx context.Context) error {
 	if err := s.verifyMarks(ctx); err != nil {
 		return err
 	}
-	if s.state.Phase == filling || s.state.Replaying > 0 {
+	if s.state.Phase == origin.Filling || s.state.Replaying > 0 {
 		return nil
 	}
 	var outline uint64
 	var extent Extent
 	var written bool
-	listed := s.state.Whole && s.hashesFit() && !s.state.Phase.author()
-	sealed := s.state.Phase == handedOver && s.stoppedCleanly() && s.hashesFit() && !s.hashesUnproven()
+	listed := s.state.Whole && s.hashesFit() && !s.state.Phase.Author()
+	sealed := s.state.Phase == origin.HandedOver && s.state.StoppedCleanly(s.Behind()) && s.hashesFit() && !s.hashesUnproven()
 	err := s.walk(ctx, func(p string, e *tree.Entry) error {
 		written = written || (sealed && s.differsFromSeal(p, e))
 		written = written || (listed && s.hasOtherDate(p, e))
@@ -150,7 +149,7 @@ func (s *Store) Verify(ctx context.Context) error {
 		return nil
 	})
 	// A file that cannot be replicated must not keep the program from the only copy.
-	if err != nil && (!s.state.Phase.author() || ctx.Err() != nil) {
+	if err != nil && (!s.state.Phase.Author() || ctx.Err() != nil) {
 		return err
 	}
 	s.extent = extent
@@ -168,8 +167,8 @@ func (s *Store) Verify(ctx context.Context) error {
 		s.state.Sums = s.hashes.Sums()
 		s.state.Reason = history.Routine
 		s.state.Edited = nil
-		s.state.Edit = edit{}
-		s.state.enter(following)
+		s.state.Edit = origin.Edit{}
+		s.state.Enter(origin.Following)
 		return s.saveState()
 	}
 	return s.takeEdit(ctx, outline)
@@ -179,7 +178,7 @@ func (s *Store) Verify(ctx context.Context) error {
 func (s *Store) takeEdit(ctx context.Context, outline uint64) error {
 	if s.hashes.Index != nil && (s.hashesFit() || s.state.Reason == history.Edited) {
 		paths, err := s.differingPaths(ctx)
-		if err != nil && (!s.state.Phase.author() || ctx.Err() != nil) {
+		if err != nil && (!s.state.Phase.Author() || ctx.Err() != nil) {
 			return err
 		}
 		undone, err := s.undoTouches(ctx, paths)
@@ -191,27 +190,28 @@ func (s *Store) takeEdit(ctx context.Context, outline uint64) error {
 		}
 		s.noteEdit(paths)
 	} else {
-		s.state.Edit = edit{}
+		s.state.Edit = origin.Edit{}
 	}
 	next, edited, err := s.phaseAfterEdit(ctx)
 	if err != nil {
 		return err
 	}
 	reason := history.Edited
-	if s.state.Phase == authoring || !s.state.Whole {
+	if s.state.Phase == origin.Authoring || !s.state.Whole {
 		reason = s.state.Reason
 	}
-	s.leave(reason, next)
+	s.letGo()
+	s.state.Leave(reason, next)
 	s.state.Edited = edited
 	s.state.Sums = tree.Sums{Outline: outline}
-	s.state.Time = s.state.lastChange(s.extent.Changed, time.Now())
+	s.state.Time = s.state.LastChange(s.extent.Changed, time.Now())
 	return s.settle()
 }
 
 // removeStaleCompanions handles a standby of format 1, where --exclude could leave the WAL of an earlier
 // state beside a database. It keeps those files, and reports whether they were the only difference.
 func (s *Store) removeStaleCompanions(ctx context.Context) (removed bool, err error) {
-	if s.state.Format != 1 || s.state.Phase != following {
+	if s.state.Format != 1 || s.state.Phase != origin.Following {
 		return false, nil
 	}
 	stale, err := s.folders.StaleCompanions(ctx, s.state.Sums.Outline)
@@ -233,70 +233,41 @@ func (s *Store) removeStaleCompanions(ctx context.Context) (removed bool, err er
 	return true, s.applier.finish()
 }
 
-// lastChange estimates when the folders got their present content. The dates of files may be any.
-func (s *state) lastChange(newestFile, now time.Time) time.Time {
-	switch {
-	case newestFile.After(now):
-		return now
-	case s.ID != "" && newestFile.Before(s.Time):
-		newestFile = s.Time
-	}
-	if s.Phase.author() && newestFile.Before(s.Started) {
-		return s.Started
-	}
-	return cmp.Or(newestFile, s.Time)
-}
-
 // phaseAfterEdit decides what becomes of the journal when somebody has changed the files. edited is for the
 // field Edited.
-func (s *Store) phaseAfterEdit(ctx context.Context) (_ phase, edited [][]byte, err error) {
-	confirmed := s.state.Phase == tainted || (s.hashesFit() && !s.state.Phase.unique())
+func (s *Store) phaseAfterEdit(ctx context.Context) (_ origin.Phase, edited [][]byte, err error) {
+	confirmed := s.state.Phase == origin.Tainted || (s.hashesFit() && !s.state.Phase.Unique())
 	switch {
-	case !s.Behind() && s.state.Phase.author():
-		return authoring, nil, nil
+	case !s.Behind() && s.state.Phase.Author():
+		return origin.Authoring, nil, nil
 	case !s.Behind() || !confirmed || s.hashes.Index == nil:
-		return foreign, nil, nil
+		return origin.Foreign, nil, nil
 	}
 	edited, err = s.editedInJournal(ctx)
 	if errors.Is(err, journal.ErrDamaged) {
-		return foreign, nil, nil
+		return origin.Foreign, nil, nil
 	}
-	return tainted, edited, err
+	return origin.Tainted, edited, err
 }
 
-// leave records that the folders are no longer what the state describes. The caller then calls settle.
-func (s *Store) leave(reason history.Reason, next phase) {
+// letGo precedes a transition after which the folders are no longer what the state describes, and settle follows it.
+func (s *Store) letGo() {
 	s.DropScan()
 	s.saveBeforeChange(context.Background(), history.Routine)
-	s.state.Ended = s.state.Ended || s.state.Phase == handedOver
-	s.state.enter(next)
-	if !s.state.mustKeep() {
-		s.state.Reason = reason
-	}
-	s.state.Sums.Content = tree.Unknown
-	if next == authoring {
-		s.state.Version = s.state.Version.Live()
-	}
 }
 
 // settle saves the state. Only tainted folders keep their journal.
 func (s *Store) settle() error {
-	if s.state.Phase == tainted {
+	if s.state.Phase == origin.Tainted {
 		return s.saveState()
 	}
 	return s.emptyJournal()
 }
 
-func (s *Store) invalidate(reason history.Reason, next phase) error {
-	s.leave(reason, next)
+func (s *Store) invalidate(reason history.Reason, next origin.Phase) error {
+	s.letGo()
+	s.state.Leave(reason, next)
 	return s.settle()
-}
-
-// gainsFiles reports whether a folder that is added to a copy has files.
-func (s *state) gainsFiles(marks []folderMark) bool {
-	return len(s.Folders) > 0 && slices.ContainsFunc(marks, func(m folderMark) bool {
-		return m.Filled && !slices.ContainsFunc(s.Folders, func(old folderMark) bool { return old.Path == m.Path })
-	})
 }
 
 // hasFormerlyExcluded reports whether a copy has files that only the patterns of the state exclude. What
@@ -310,5 +281,3 @@ func (s *Store) hasFormerlyExcluded(ctx context.Context) bool {
 		return nil
 	}) != nil
 }
-
-func sameBase(a, b folderMark) bool { return path.Base(a.Path) == path.Base(b.Path) }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 )
 
@@ -138,7 +139,7 @@ func TestRestoreWithoutCommitChangesNothing(t *testing.T) {
 	present := describe(t, p.from)
 	p.expect(present)
 	point := p.store.Points()[0].Number
-	check(t, p.store.RecordIntent(store.Intent{ID: dataID + ".restored", OldID: dataID, Point: point}))
+	check(t, p.store.RecordIntent(origin.Intent{ID: dataID + ".restored", OldID: dataID, Point: point}))
 	errNoQuorum := errors.New("no quorum")
 	if err := p.store.Restore(t.Context(), point, dataID+".restored", func() error { return errNoQuorum }); !errors.Is(err, errNoQuorum) {
 		t.Fatal(err)

@@ -20,6 +20,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
@@ -55,7 +56,7 @@ type Offer struct {
 	Shape string           `json:"shape"`
 	Used  int64            `json:"used"`
 	// Starts has the last takeovers, oldest first.
-	Starts []store.Start `json:"starts,omitempty"`
+	Starts []origin.Start `json:"starts,omitempty"`
 }
 
 type request struct {

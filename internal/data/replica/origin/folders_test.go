@@ -1,0 +1,108 @@
+package origin
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestFolders has a row for each fate of a folder, and a column for each kind of copy.
+func TestFolders(t *testing.T) {
+	copies := []struct {
+		phase         Phase
+		ended, behind bool
+	}{
+		{phase: Foreign}, {phase: Tainted, behind: true}, {phase: Filling}, {phase: Following}, {phase: Diverged}, {phase: HandedOver, behind: true},
+		{phase: Authoring}, {phase: Authoring, ended: true}, {phase: HandedOver},
+	}
+	other := Mark{Path: "/etc/app", Mount: "/", Disk: "card", Inode: 3, Filled: true}
+	for _, c := range []struct {
+		fate                   string
+		change                 func(*Mark)
+		standby, cutOff, rests string
+	}{
+		{"intact", func(*Mark) {}, "same", "same", "same"},
+		{"unmounted", func(m *Mark) { m.Mount = "/" }, "refused", "refused", "refused"},
+		{"emptied", func(m *Mark) { m.Filled = false }, "same", "foreign edited warns", "authoring edited"},
+		{"made anew", func(m *Mark) { m.Filled = false; m.Inode++ }, "foreign edited", "foreign edited warns", "authoring edited"},
+		{"on an empty disk", func(m *Mark) { m.Filled = false; m.Disk = "new" }, "same", "foreign edited warns", "foreign edited vacated"},
+		{"swapped", func(m *Mark) { m.Inode++ }, "foreign edited", "foreign edited warns", "authoring edited"},
+		{"revealed", func(m *Mark) { m.Bind = ""; m.Inode++ }, "foreign edited", "foreign edited", "foreign edited vacated"},
+		{"dropped for an empty one", func(m *Mark) { *m = Mark{Path: "/new"} }, "foreign", "authoring", "authoring"},
+		{"dropped for one with files", func(m *Mark) { m.Path = "/new" }, "foreign own", "authoring own", "authoring own"},
+	} {
+		wants := append(slices.Repeat([]string{c.standby}, 6), c.cutOff, c.rests, c.rests)
+		for i, from := range copies {
+			s := State{Phase: from.phase, Ended: from.ended, Folders: []Mark{other, usb}}
+			seen := Seen{Marks: []Mark{other, usb}, Behind: from.behind}
+			c.change(&seen.Marks[1])
+			if got := afterLook(&s, seen); got != wants[i] {
+				t.Errorf("%s, %+v: %s, want %s", c.fate, from, got, wants[i])
+			}
+			if s.JudgeFolders(seen).Changed {
+				t.Errorf("%s, %+v: a second look finds a change", c.fate, from)
+			}
+		}
+	}
+}
+
+var usb = Mark{Path: "/mnt/usb/data", Mount: "/mnt/usb", Bind: "/mnt/usb/data", Disk: "usb", Inode: 7, Filled: true}
+
+func afterLook(s *State, seen Seen) string {
+	switch v := s.JudgeFolders(seen); {
+	case v.Unmounted != "":
+		return "refused"
+	case !v.Changed:
+		return "same"
+	}
+	s.AdoptFolders(seen)
+	text := strings.TrimSpace(fmt.Sprint(s.Phase, " ", s.Reason))
+	if s.Vacated {
+		text += " vacated"
+	}
+	if s.Swap.Folder != "" {
+		text += " warns"
+	}
+	return text
+}
+
+func TestMarkOfAReleaseGoesByTheInode(t *testing.T) {
+	old := usb
+	old.Disk = ""
+	for inode, want := range map[uint64]string{usb.Inode: "authoring edited", 99: "foreign edited vacated"} {
+		s := State{Phase: HandedOver, Folders: []Mark{old}}
+		now := usb
+		now.Inode = inode
+		now.Filled = false
+		got := afterLook(&s, Seen{Marks: []Mark{now}})
+		if again := afterLook(&s, Seen{Marks: []Mark{now}}); again != "same" || got != want {
+			t.Errorf("inode %d: %s, and then %s", inode, got, again)
+		}
+	}
+}
+
+func TestFateOfFolder(t *testing.T) {
+	old := usb
+	for name, c := range map[string]struct {
+		change      func(*Mark)
+		knowsFilled bool
+		want        folderFate
+	}{
+		"as it was":            {func(*Mark) {}, true, folderIntact},
+		"no longer in --data":  {func(m *Mark) { m.Path = "/other" }, true, folderDropped},
+		"its disk is gone":     {func(m *Mark) { m.Mount = "/" }, true, folderUnmounted},
+		"emptied":              {func(m *Mark) { m.Filled = false }, true, folderEmptied},
+		"emptied by a version": {func(m *Mark) { m.Filled = false }, false, folderIntact},
+		"a backup":             {func(m *Mark) { m.Inode = 8 }, true, folderSwapped},
+		"an empty disk":        {func(m *Mark) { *m = Mark{Path: m.Path, Mount: m.Mount, Bind: m.Bind} }, false, folderVacant},
+		"below a bind mount":   {func(m *Mark) { *m = Mark{Path: m.Path, Mount: m.Mount, Filled: true} }, true, folderRevealed},
+		"in another sandbox":   {func(m *Mark) { m.Bind = "" }, true, folderIntact},
+	} {
+		now := old
+		c.change(&now)
+		if got := new(State).fateOf(old, []Mark{now}, c.knowsFilled); got != c.want {
+			t.Errorf("%s: %d, want %d", name, got, c.want)
+		}
+	}
+}
