@@ -48,7 +48,9 @@ func TestStartByHandContinuesOnTheLastHolder(t *testing.T) {
 				a.early.frozen.Store(false)
 				w.settle()
 				w.expectEverywhere(w.judge.last.state)
-				w.expectNoWarning()
+				if len(a.report.Warnings) > 0 {
+					w.fail("the warnings are %v", a.report.Warnings)
+				}
 			})
 		})
 	}
