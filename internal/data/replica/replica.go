@@ -9,6 +9,7 @@
 //	capture    on the holder: versions of the live folders
 //	stream     the protocol between the holder and one standby
 //	store      on each device: the folders, their hashes, and the order of all writes
+//	origin     the stored state of a store and its transitions, without I/O
 //	journal    the versions that the folders of a standby do not have yet
 //	archive    tar files for export and import
 //

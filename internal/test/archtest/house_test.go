@@ -57,6 +57,12 @@ func TestRulesComplain(t *testing.T) {
 		{"core is pure", "raft/a_test.go", "package raft\nvar f = 0.5", ""},
 		{"core is pure", "raft/server/a.go", "package server\nfunc f() { go f() }", ""},
 
+		{"origin is pure", originDir + "/a.go", "package origin\nvar t = time.Now()", "may not call time.Now"},
+		{"origin is pure", originDir + "/a.go", "package origin\nvar f, _ = tree.Open(l)", "may not call tree.Open"},
+		{"origin owns the state", storeDir + "/a.go", "package store\nfunc f() { s.state.Folders[0].Inode = 1 }", "add a transition"},
+		{"origin owns the state", storeDir + "/a.go", "package store\nvar d = &s.state.Edit", "add a transition"},
+		{"origin owns the state", storeDir + "/a.go", "package store\nfunc f() { state.Reason = s.state.Reason }", ""},
+
 		{"package comments", "app/a.go", "package app", `no comment that begins with "Package app "`},
 		{"package comments", "app/a.go", "// Package other is misnamed.\npackage app", `"Package app "`},
 		{"package comments", "app/a.go", "// Package app is.\n\npackage app", `"Package app "`},

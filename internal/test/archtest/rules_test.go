@@ -21,6 +21,8 @@ type rule struct {
 var rules = []rule{
 	{"imports", checkImports},
 	{"core is pure", checkCore},
+	{"origin is pure", checkOrigin},
+	{"origin owns the state", checkStateWrites},
 	{"package comments", checkPackageComments},
 	{"nothing left for later", checkLater},
 }

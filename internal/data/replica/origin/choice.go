@@ -3,6 +3,9 @@ package origin
 import (
 	"slices"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/data/saved"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // A person's choice of data takes effect when the cluster commits its new ID. The device stores an Intent first,
@@ -29,4 +32,41 @@ func (s *State) Intend(next Intent) {
 		return i.ID == next.ID || (i.OldID != next.OldID && i.ID != next.OldID)
 	})
 	s.Intents = append(open[max(0, len(open)-maxIntents+1):], next)
+}
+
+// Recall ends the warning about the edit in a saved state, which is being restored.
+func (s *State) Recall(number uint64, points []saved.Point) {
+	gone := func(n uint64) bool {
+		return !slices.ContainsFunc(points, func(p saved.Point) bool { return p.Number == n && p.Edit != "" })
+	}
+	s.Recalled = slices.DeleteFunc(append(slices.Clone(s.Recalled), number), gone)
+}
+
+// BeginRestore has the content saved before a saved state replaces it.
+func (s *State) BeginRestore(skipsJournal bool) {
+	s.saveAs(history.Replaced)
+	if skipsJournal {
+		s.enter(Foreign) // it gives up versions that it has confirmed
+	} else if s.Phase == Following {
+		s.enter(Diverged)
+	}
+}
+
+// Contest records that the folders have more than the data with this ID.
+func (s *State) Contest(id string) {
+	s.Contests = id
+}
+
+// Yield lets the data with this ID replace the content.
+func (s *State) Yield(id string) {
+	s.YieldsTo = id
+}
+
+// IsStaged reports whether a journal that ends with this ID is a restore whose replay has not begun. That ID may never
+// have committed.
+func (s State) IsStaged(id string) bool {
+	if s.Replaying > 0 || id == s.ID {
+		return false
+	}
+	return slices.ContainsFunc(s.Intents, func(i Intent) bool { return i.ID == id })
 }

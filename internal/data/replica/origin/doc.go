@@ -4,7 +4,7 @@
 // Package store looks at the disk, calls a transition of State with what it has seen, and saves the result. It may read
 // every field, and writes none; archtest checks that. Only the Ledger is lent to package saved.
 //
-// The usual way through the phases is:
+// An exported method with a pointer receiver is a transition, and any other only reads. The usual way is:
 //
 //	Foreign     BeginFilling  Filling
 //	Filling     EndFilling    Following

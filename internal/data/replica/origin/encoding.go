@@ -40,7 +40,7 @@ func Decode(text []byte) (s State, err error) {
 	if s.Format != 1 || s.Phase != "" || json.Unmarshal(text, &old) != nil {
 		return State{}, journal.ErrDamaged
 	}
-	s.Enter(old.phase())
+	s.enter(old.phase())
 	return s, nil
 }
 

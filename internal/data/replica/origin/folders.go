@@ -68,12 +68,12 @@ func (s *State) sameDisk(old, now Mark) bool {
 }
 
 // OnKnownDisk reports whether a folder is on the file system on which the state has it.
-func (s *State) OnKnownDisk(now Mark) bool {
+func (s State) OnKnownDisk(now Mark) bool {
 	return slices.ContainsFunc(s.Folders, func(old Mark) bool { return samePath(old, now) && s.sameDisk(old, now) })
 }
 
 // LostFolder returns a folder without which a program has started, or "".
-func (s *State) LostFolder(marks []Mark) string {
+func (s State) LostFolder(marks []Mark) string {
 	for _, old := range s.Folders {
 		if fate := s.fateOf(old, marks, true); fate != folderIntact && fate != folderSwapped {
 			return old.Path
@@ -83,7 +83,7 @@ func (s *State) LostFolder(marks []Mark) string {
 }
 
 // SameExclude reports whether these are the patterns of the state.
-func (s *State) SameExclude(patterns []string) bool {
+func (s State) SameExclude(patterns []string) bool {
 	return slices.EqualFunc(s.Exclude, patterns, func(a, b string) bool { return AsInJSON(a) == AsInJSON(b) })
 }
 
@@ -161,7 +161,7 @@ func (v survey) next() Phase {
 }
 
 // JudgeFolders notices other folders than those of the state.
-func (s *State) JudgeFolders(seen Seen) Verdict {
+func (s State) JudgeFolders(seen Seen) Verdict {
 	v := s.survey(seen)
 	if v.unmounted != "" {
 		return Verdict{Unmounted: v.unmounted}
@@ -195,7 +195,7 @@ func (s *State) AdoptFolders(seen Seen) {
 	default:
 		reason = s.Reason
 	}
-	s.Leave(reason, v.next())
+	s.leave(reason, v.next())
 	marks := slices.Clone(seen.Marks)
 	if v.vacated {
 		marks = awaited(s.Folders, marks)

@@ -1,11 +1,15 @@
 package origin
 
 import (
+	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
+
+// maxStarts is the number of takeovers after which a returning device can still tell what they have lost.
+const maxStarts = 16
 
 // Start is a takeover. All changes after its base are no part of the data any more.
 type Start struct {
@@ -31,16 +35,8 @@ type Loss struct {
 // Unsaved reports whether the changes are only in the folders.
 func (l Loss) Unsaved() bool { return l.Point == 0 && !l.Found.IsZero() }
 
-// NoteSaved records that a saved state has the content of the folders.
-func (s *State) NoteSaved(number uint64) {
-	s.Saved = true
-	if s.Loss.Unsaved() {
-		s.Loss.Point = number
-	}
-}
-
-// ForgetUnsavedLoss is called when the folders get other content.
-func (s *State) ForgetUnsavedLoss() {
+// forgetUnsavedLoss is called when the folders get other content.
+func (s *State) forgetUnsavedLoss() {
 	if s.Loss.Unsaved() {
 		s.Loss = Loss{}
 	}
@@ -70,4 +66,27 @@ func (s *State) NoteRefill(now time.Time) {
 type Copied struct {
 	Version takeover.Version `json:"version"`
 	Until   time.Time        `json:"until"`
+}
+
+func lastStarts(starts []Start) []Start { return starts[max(0, len(starts)-maxStarts):] }
+
+// AddStart records a takeover by this device.
+func (s *State) AddStart(start Start) {
+	s.Starts = lastStarts(append(slices.Clone(s.Starts), start))
+}
+
+// LearnStarts takes the last takeovers from a holder.
+func (s *State) LearnStarts(starts []Start) (changed bool) {
+	starts = lastStarts(starts)
+	same := func(a, b Start) bool { return a.ID == b.ID && a.Token == b.Token }
+	if len(starts) == 0 || slices.EqualFunc(starts, s.Starts, same) {
+		return false
+	}
+	s.Starts = starts
+	return true
+}
+
+// NoteLoss follows the Diverge for changes that a takeover has left behind.
+func (s *State) NoteLoss(loss Loss) {
+	s.Loss = loss
 }

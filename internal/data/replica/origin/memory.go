@@ -1,14 +1,15 @@
 package origin
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/edgeraft/edgeraft/internal/sys/storage"
 )
 
-// Reverted reports whether a reboot or a new mount may have put back an earlier content of the folders or of the state, as
+// reverted reports whether a reboot or a new mount may have put back an earlier content of the folders or of the state, as
 // the end of an overlay in memory does. That content looks like a whole copy, or like the edit of a person, and must be neither.
-func (s *State) Reverted(boot string, verdicts []storage.Verdict) bool {
+func (s *State) reverted(boot string, verdicts []storage.Verdict) bool {
 	rebooted := s.Boot != "" && s.Boot != boot
 	if rebooted && verdicts[len(verdicts)-1].Lifetime == storage.InMemory {
 		return true // a state in memory cannot know how many boots it has missed
@@ -19,13 +20,42 @@ func (s *State) Reverted(boot string, verdicts []storage.Verdict) bool {
 	})
 }
 
-// LeaveMemory waits for no mount of a folder that was in memory, and is not now: that mount has nothing to bring back.
-func (s *State) LeaveMemory(inMemory map[string]string) {
+// leaveMemory waits for no mount of a folder that was in memory, and is not now: that mount has nothing to bring back.
+func (s *State) leaveMemory(inMemory map[string]string) {
 	for i, old := range s.Folders {
 		_, was := s.InMemory[old.Path]
 		if _, is := inMemory[old.Path]; was && !is {
 			s.Folders[i].Mount = ""
 			s.Folders[i].Bind = ""
 		}
+	}
+}
+
+// NoteBoot takes the verdicts on the file systems, the last one on that of the state. If reverted is true, Revert must follow.
+func (s *State) NoteBoot(boot string, verdicts []storage.Verdict) (reverted, changed bool) {
+	reverted = s.reverted(boot, verdicts)
+	inMemory := map[string]string{}
+	for _, v := range verdicts {
+		if v.Lifetime == storage.InMemory {
+			inMemory[AsInJSON(v.Dir)] = v.Instance
+		}
+	}
+	s.leaveMemory(inMemory)
+	changed = !maps.Equal(inMemory, s.InMemory)
+	s.Boot = boot
+	s.InMemory = inMemory
+	return reverted, changed
+}
+
+// Revert records that the folders may have an earlier content, which is neither a version nor an edit.
+func (s *State) Revert() {
+	s.Vacated = false
+	s.leave(s.Reason, Foreign)
+}
+
+// Renumber takes a folder with a new inode for the same as before.
+func (s *State) Renumber(dir string, inode uint64) {
+	if i := slices.IndexFunc(s.Folders, func(m Mark) bool { return m.Path == AsInJSON(dir) }); i >= 0 {
+		s.Folders[i].Inode = inode
 	}
 }

@@ -39,16 +39,16 @@ func (p Phase) Author() bool { return p == Authoring || p == HandedOver }
 func (p Phase) Unique() bool { return p != Filling && p != Following && p != HandedOver }
 
 // MustKeep reports whether the content of the folders must be kept until a person drops it.
-func (s *State) MustKeep() bool {
+func (s State) MustKeep() bool {
 	return slices.Contains([]history.Reason{history.Initial, history.OwnData, history.Edited, history.Suspect}, s.Reason) || (s.Reason == history.Replaced && s.Phase.Author())
 }
 
 // CutOff reports whether the program ran here until the device or this process stopped.
-func (s *State) CutOff() bool { return s.Phase == Authoring && !s.Ended }
+func (s State) CutOff() bool { return s.Phase == Authoring && !s.Ended }
 
-// UnrecordedSince returns the time after which the stored hashes may lack a change of the program or a person, or zero
+// unrecordedSince returns the time after which the stored hashes may lack a change of the program or a person, or zero
 // if the folders are not the program's.
-func (s *State) UnrecordedSince() time.Time {
+func (s *State) unrecordedSince() time.Time {
 	switch {
 	case !s.Phase.Author():
 		return time.Time{}
@@ -60,7 +60,7 @@ func (s *State) UnrecordedSince() time.Time {
 
 // StoppedCleanly reports whether the program has ended here in order, and no other data has arrived since. What a person
 // then does to the folders is meant. behind says that the journal has a version.
-func (s *State) StoppedCleanly(behind bool) bool {
+func (s State) StoppedCleanly(behind bool) bool {
 	if behind || s.CutOff() {
 		return false
 	}

@@ -51,6 +51,9 @@ type State struct {
 	Notes
 }
 
+// New returns the state of folders that were never replicated.
+func New() State { return State{Phase: Foreign} }
+
 // Notes has what a person must learn, or has decided. It outlasts a restart.
 type Notes struct {
 	// DamagedFile is the last file that the card has changed.
@@ -72,7 +75,7 @@ type Notes struct {
 	Tag *uint64 `json:"tag,omitempty"`
 }
 
-func (s *State) Enter(p Phase) {
+func (s *State) enter(p Phase) {
 	s.Phase = p
 	s.Saved = false
 	s.Whole = p.Whole()
@@ -83,17 +86,17 @@ func (s *State) Enter(p Phase) {
 }
 
 // Dirs returns the paths of the folders.
-func (s *State) Dirs() (dirs []string) {
+func (s State) Dirs() (dirs []string) {
 	for _, mark := range s.Folders {
 		dirs = append(dirs, mark.Path)
 	}
 	return dirs
 }
 
-// Leave records that the folders are no longer what the state describes.
-func (s *State) Leave(reason history.Reason, next Phase) {
+// leave records that the folders are no longer what the state describes.
+func (s *State) leave(reason history.Reason, next Phase) {
 	s.Ended = s.Ended || s.Phase == HandedOver
-	s.Enter(next)
+	s.enter(next)
 	s.saveAs(reason)
 	s.Sums.Content = tree.Unknown
 	if next == Authoring {

@@ -165,10 +165,9 @@ func (s *Store) findDamage(ctx context.Context, baseline *tree.Index) string {
 // MarkCorrupt records that the card has damaged a file, so that no program starts on the folders before a repair.
 func (s *Store) MarkCorrupt(p string) error {
 	s.noteDamage(s.folders.Abs(p))
-	if s.Behind() {
-		return s.invalidate(history.Damaged, origin.Tainted)
-	}
-	return s.invalidate(history.Damaged, origin.Foreign)
+	s.letGo()
+	s.state.Spoil(s.Behind())
+	return s.settle()
 }
 
 // Adopt declares the present content to be the data with a new ID. The caller has made a Checkpoint.
@@ -181,11 +180,7 @@ func (s *Store) Adopt(ctx context.Context, id string) error {
 			return fmt.Errorf("remove the stored hashes: %w", err)
 		}
 	}
-	// Their warnings advise a restore, which must not be repeated.
-	s.state.Swap = origin.Swap{}
-	s.state.Missed = origin.Missed{}
-	s.state.Copy = takeover.Copy{ID: id, Version: takeover.Version{}.Live(), Time: s.state.Time}
-	s.state.Ended = !s.state.CutOff() // so the stored hashes remain as certain as they were
+	s.state.Choose(id)
 	return s.becomeAuthor(ctx)
 }
 
@@ -205,25 +200,18 @@ func Reclaim(ctx context.Context, c Config) error {
 
 // BecomePrimary hands the folders to the program, whose run has this Live version. The caller has made a Checkpoint.
 func (s *Store) BecomePrimary(ctx context.Context, live takeover.Version) error {
-	s.state.Stopped = s.state.UnrecordedSince() // until this run records its own hashes
-	s.state.Version = live
-	s.state.Started = time.Now()
-	s.state.Ended = false
+	s.state.Claim(live, time.Now())
 	return s.becomeAuthor(ctx)
 }
 
-func (s *Store) becomeAuthor(ctx context.Context) (err error) {
+func (s *Store) becomeAuthor(ctx context.Context) error {
 	s.DropScan()
 	s.saveBeforeChange(ctx, history.Takeover)
-	s.state.ForgetUnsavedLoss()
-	s.state.Enter(origin.Authoring)
-	s.state.Reason = history.Routine
-	s.state.Edit = origin.Edit{}
-	s.state.Corrupt = nil
-	s.state.Sums = tree.Sums{}
-	if s.state.Folders, err = s.marks(); err != nil {
+	marks, err := marksOf(s.folders)
+	if err != nil {
 		return err
 	}
+	s.state.BeginRun(marks)
 	return s.saveState()
 }
 
@@ -233,24 +221,18 @@ func (s *Store) NoteEnd(seen time.Time) error {
 	if err := s.folders.FlushAll(); err != nil {
 		return err
 	}
-	s.state.Ended = true
-	s.state.Stopped = s.state.UnrecordedSince()
-	if !seen.IsZero() {
-		s.state.Stopped = seen.Add(-tree.ClockTick)
-	}
+	s.state.EndRun(seen)
 	return s.saveState()
 }
 
 // Seal records the last version of a program that has ended. No device without it may be current.
 func (s *Store) Seal(c Commit) error {
-	s.state.Commit = c
-	s.state.Stopped = time.Now()
-	s.state.Enter(origin.HandedOver)
+	s.state.Seal(c, time.Now())
 	return s.saveState()
 }
 
 // MarkUnusable records that the program must not start on this copy. The caller has made a Checkpoint.
 func (s *Store) MarkUnusable() error {
-	s.state.Enter(origin.Foreign)
+	s.state.Disqualify()
 	return s.saveState()
 }

@@ -18,7 +18,7 @@ func (s *Store) noteCorrupt(id string, found *tree.Index) error {
 	// Hashes that were durable, or that lie on a bad card, were not torn by a power cut.
 	badCard := s.state.Sums.Content > tree.Unknown || s.state.DamagedFile != ""
 	if s.state.Reason == history.Edited && badCard && s.hashesCutShort() {
-		s.state.Corrupt = make([][]byte, origin.MaxEdited+1) // any file may be damaged
+		s.state.ListAllCorrupt()
 		s.noteDamage(s.shown(hashesName))
 		return s.saveState()
 	}
@@ -34,11 +34,7 @@ func (s *Store) noteCorrupt(id string, found *tree.Index) error {
 	if len(paths) == 0 {
 		return nil
 	}
-	for _, p := range paths {
-		if len(s.state.Corrupt) <= origin.MaxEdited && !s.state.ListsCorrupt(p) {
-			s.state.Corrupt = append(s.state.Corrupt, []byte(p))
-		}
-	}
+	s.state.ListCorrupt(paths)
 	return s.NoteDamage(paths[0])
 }
 
@@ -54,7 +50,7 @@ func (s *Store) unlistWritten(found *tree.Index) (err error) {
 			return err
 		}
 	}
-	s.state.Corrupt = slices.DeleteFunc(s.state.Corrupt, func(p []byte) bool {
+	s.state.UnlistCorrupt(func(p []byte) bool {
 		e := found.Get(string(p))
 		return e == nil || e.Stamp.Changed > since.UnixNano() || (s.state.Phase != origin.Filling && s.expected(string(p), e) == nil)
 	})

@@ -6,7 +6,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
-	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // A version that removes a file, or half of one, is the typical mistake. So the version before it gets a
@@ -63,7 +62,7 @@ func (s *Store) saveBeforeDeletion(ctx context.Context, ops []tree.Op) error {
 		if s.index == nil {
 			return errChangedOutside
 		}
-		s.state.Reason = history.Deletion
+		s.state.ExpectDeletion()
 		return s.saveState()
 	}
 	return nil

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -67,27 +66,13 @@ func (s *Store) undoTouches(ctx context.Context, paths []string) (undone bool, e
 
 // noteEdit takes the result of differingPaths, before the state learns of the change.
 func (s *Store) noteEdit(paths []string) {
-	d := &s.state.Edit
-	if s.state.Reason != history.Edited {
-		*d = origin.Edit{}
-	}
 	paths, emptied := s.outsideEmptyFolders(paths)
-	d.Emptied = cmp.Or(emptied, d.Emptied)
 	var names []string
 	for _, p := range paths {
 		names = append(names, slices.Min(family(p))) // the name of a database is the shortest
 	}
 	slices.Sort(names)
-	names = slices.Compact(names)
-	switch fit := s.hashesFit(); {
-	case len(names) == 0 || (d.Closed && !fit):
-	case d.Count > 0 && fit: // a Scan has stored the earlier edit
-		d.Count += len(slices.DeleteFunc(names, func(p string) bool { return p == string(d.Path) }))
-		d.Closed = true
-	case fit || s.state.Reason == history.Edited:
-		d.Path = []byte(names[0])
-		d.Count = len(names)
-	}
+	s.state.NameEdit(slices.Compact(names), emptied, s.hashesFit())
 }
 
 // outsideEmptyFolders leaves out the paths of a folder that has no file left. That is no data to bring back.
@@ -106,26 +91,11 @@ func (s *Store) outsideEmptyFolders(paths []string) (rest []string, emptied stri
 	return rest, emptied
 }
 
-// editName names for people what a person has changed, or returns "".
-func (s *Store) editName() string {
-	switch d := s.state.Edit; {
-	case s.state.Reason != history.Edited:
-		return ""
-	case d.Folder != "":
-		return d.Folder
-	case d.Count == 1:
-		return origin.AsInJSON(s.folders.Abs(string(d.Path)))
-	case d.Count > 1:
-		return origin.AsInJSON(s.folders.Abs(string(d.Path))) + " and other files"
-	}
-	return ""
-}
-
 // editedFile returns the one file that a person has changed, with the other files of its database. Several files
 // may only fit each other, so it returns nil for those.
 func (s *Store) editedFile() (files map[string]*tree.Entry, err error) {
 	d := s.state.Edit
-	if s.editName() == "" || d.Folder != "" || d.Count != 1 {
+	if s.state.EditName(s.folders.Abs) == "" || d.Folder != "" || d.Count != 1 {
 		return nil, nil
 	}
 	files = map[string]*tree.Entry{}
@@ -164,13 +134,4 @@ func (s *Store) keepEdit(ctx context.Context, affected effects) (named bool, err
 		return true, nil
 	}
 	return true, s.keepPart(ctx, files, history.Edited)
-}
-
-// noteRecalled ends the warning about the edit in a saved state, which is being restored.
-func (s *Store) noteRecalled(number uint64) {
-	points := s.Points()
-	gone := func(n uint64) bool {
-		return !slices.ContainsFunc(points, func(p Point) bool { return p.Number == n && p.Edit != "" })
-	}
-	s.state.Recalled = slices.DeleteFunc(append(slices.Clone(s.state.Recalled), number), gone)
 }

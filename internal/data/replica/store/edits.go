@@ -8,7 +8,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
-	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/data/sqlite"
 )
 
@@ -124,17 +123,9 @@ func (s *Store) hasStoredContent(ctx context.Context, p string, found *tree.Entr
 	return err == nil && read.Hashes.Sum() == known.Hashes.Sum()
 }
 
-// waitsForEdits reports whether the journal must stay as it is.
-func (s *Store) waitsForEdits() bool { return len(s.state.Edited) > 0 && s.state.Replaying == 0 }
-
-// undoesEdits reports whether folders with this outline are again those for which the journal waits.
-func (s *Store) undoesEdits(outline uint64) bool {
-	return s.waitsForEdits() && s.state.Reason == history.Edited && outline == s.hashes.Sums().Outline
-}
-
 // MergeEdits ends the wait of the journal. The edited files stay as they are, and all others get the last version.
 func (s *Store) MergeEdits(ctx context.Context) error {
-	if !s.waitsForEdits() {
+	if !s.state.WaitsForEdits() {
 		return nil
 	}
 	if err := s.replayJournal(ctx); err != nil {

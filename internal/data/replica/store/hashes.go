@@ -225,11 +225,8 @@ func (s *Store) Record(index *tree.Index, id string) error {
 	}
 	s.written += w.End - old.end
 	s.hashes = hashes{Index: index, id: id, at: time.Now(), first: old.first, end: w.End, proven: true}
-	if s.state.CutOff() && !s.state.Stopped.IsZero() { // the hashes now have all changes from before this run
-		s.state.Stopped = time.Time{}
-		if err := s.saveState(); err != nil {
-			return err
-		}
+	if s.state.NoteHashesStored() {
+		return s.saveState()
 	}
 	return nil
 }
@@ -241,7 +238,7 @@ func (s *Store) hashesFit() bool {
 
 // hashesDamaged reports whether the file of hashes lacks a version that it has had.
 func (s *Store) hashesDamaged() bool {
-	hashed := s.state.Phase == origin.Following || s.state.Phase == origin.HandedOver || s.awaitsRepair()
+	hashed := s.state.Phase == origin.Following || s.state.Phase == origin.HandedOver || s.state.AwaitsRepair()
 	return hashed && s.hashesCutShort()
 }
 

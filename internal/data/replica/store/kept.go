@@ -58,7 +58,7 @@ func (s *Store) saveKept(ctx context.Context, index *tree.Index, reason history.
 	state := s.newState(reason)
 	state.Partial = partial
 	if !s.restoring { // a person has asked for that
-		state.Edit = s.editName()
+		state.Edit = s.state.EditName(s.folders.Abs)
 	}
 	room := s.room() - s.growth.bytes
 	if reason == history.Replaced && partial { // a restore point would borrow the rest of those files from the program

@@ -12,9 +12,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/sqlite"
 )
 
-// maxStarts is the number of takeovers after which a returning device can still tell what they have lost.
-const maxStarts = 16
-
 // AddStart notes that the program starts on the present version, and returns the last takeovers. BecomePrimary saves that.
 func (s *Store) AddStart(token uint64) []origin.Start {
 	own := s.Copy()
@@ -23,30 +20,25 @@ func (s *Store) AddStart(token uint64) []origin.Start {
 		if s.hashesFit() {
 			start.Names = sumOfNames(s.hashes.Index)
 		}
-		s.state.Starts = lastStarts(append(slices.Clone(s.state.Starts), start))
+		s.state.AddStart(start)
 	}
 	return s.state.Starts
 }
 
-func lastStarts(starts []origin.Start) []origin.Start { return starts[max(0, len(starts)-maxStarts):] }
-
 // TakeStarts takes the last takeovers from a holder. If one has left changes of this device behind, those become
 // a saved state and a Loss. The Store must be Scanned.
 func (s *Store) TakeStarts(ctx context.Context, starts []origin.Start) error {
-	starts = lastStarts(starts)
-	same := func(a, b origin.Start) bool { return a.ID == b.ID && a.Token == b.Token }
-	if len(starts) == 0 || slices.EqualFunc(starts, s.state.Starts, same) {
+	if !s.state.LearnStarts(starts) {
 		return nil
 	}
-	loss, lost := s.lossBy(starts)
-	s.state.Starts = starts
+	loss, lost := s.lossBy(s.state.Starts)
 	if !lost {
 		return s.saveState()
 	}
 	if err := s.markForSaving(ctx, history.Failover); err != nil {
 		return err
 	}
-	s.state.Loss = loss
+	s.state.NoteLoss(loss)
 	return s.saveState()
 }
 
@@ -63,7 +55,7 @@ func (s *Store) lossBy(starts []origin.Start) (_ origin.Loss, lost bool) {
 	if own.Version != own.Version.Live() {
 		return loss, true
 	}
-	if s.editName() != "" || s.state.Edit.Emptied != "" { // it has a warning of its own
+	if s.state.EditName(s.folders.Abs) != "" || s.state.Edit.Emptied != "" { // it has a warning of its own
 		return origin.Loss{}, false
 	}
 	written, hasLogs := lastWrite(s.index)
@@ -82,7 +74,7 @@ func (s *Store) lossBy(starts []origin.Start) (_ origin.Loss, lost bool) {
 }
 
 // NoteCopied precedes NoteEnd, which saves it.
-func (s *Store) NoteCopied(c origin.Copied) { s.state.Copied = c }
+func (s *Store) NoteCopied(c origin.Copied) { s.state.NoteCopied(c) }
 
 // sumOfNames covers the changes that leave no new date on a file, such as a removal or a chmod.
 func sumOfNames(index *tree.Index) (sum uint64) {

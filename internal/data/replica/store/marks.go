@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
-	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // Sealed reports whether the folders are the last version of a program that ran here, or wait to be filled again.
@@ -22,7 +20,7 @@ func (s *Store) Sealed() bool {
 
 // verifyMarks notices other folders than those of the state.
 func (s *Store) verifyMarks(ctx context.Context) error {
-	marks, err := s.marks()
+	marks, err := marksOf(s.folders)
 	if err != nil {
 		return err
 	}
@@ -88,15 +86,12 @@ func (s *Store) Rebind(ctx context.Context, start Restart) error {
 
 // MarkStartedEmpty records that the program has started without one of its folders. cause is the error of Rebind.
 func (s *Store) MarkStartedEmpty(cause error) error {
-	s.state.Swap = origin.Swap{Folder: origin.AsInJSON(strings.Join(s.Layout.Dirs, " or ")), After: s.state.LastNumber}
+	folder := strings.Join(s.Layout.Dirs, " or ")
 	if named, ok := errors.AsType[*fs.PathError](cause); ok {
-		s.state.Swap.Folder = origin.AsInJSON(named.Path)
+		folder = named.Path
 	}
-	marks, _ := s.marks() // without them, a saved state may have anything
-	if slices.ContainsFunc(marks, func(m origin.Mark) bool { return m.Path == s.state.Swap.Folder && !m.Filled }) {
-		s.state.Swap.Vacant = time.Now()
-	}
-	s.state.Edit = origin.Edit{Closed: true}
-	s.state.Vacated = false // the files of that program are no restore
-	return s.invalidate(history.Edited, origin.Foreign)
+	marks, _ := marksOf(s.folders) // without them, a saved state may have anything
+	s.letGo()
+	s.state.RejectRun(folder, marks, time.Now())
+	return s.settle()
 }

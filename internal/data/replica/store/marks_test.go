@@ -15,7 +15,7 @@ func TestEmptiedFolderIsNoEdit(t *testing.T) {
 	a.handOver()
 	check(t, errors.Join(os.RemoveAll(a.folder), os.Mkdir(a.folder, 0o755)))
 	a.reopen()
-	if name := a.editName(); name != "" {
+	if name := a.state.EditName(a.folders.Abs); name != "" {
 		t.Errorf("%s counts as edited", name)
 	}
 	check(t, os.WriteFile(a.folder+"/mine", nil, 0o644))

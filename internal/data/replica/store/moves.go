@@ -110,7 +110,7 @@ func (s *Store) replayMoves() error {
 	if err := s.applier.finish(); err != nil {
 		return err
 	}
-	s.state.Moves = false
+	s.state.EndMoves()
 	return s.saveState()
 }
 

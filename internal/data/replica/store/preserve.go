@@ -68,9 +68,7 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 	if err := s.recoverHashes(ctx, s.journal.Last().ID); err != nil {
 		return err
 	}
-	if s.state.Phase.Unique() { // the state of an earlier attempt may have ended since
-		s.state.Saved = false
-	}
+	s.state.DoubtSaved()
 	var named bool
 	if s.state.MustKeep() {
 		var err error
@@ -81,7 +79,7 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 	}
 	state := s.newState(s.state.ReasonForAll())
 	if !named && !s.restoring { // the person has only removed files
-		state.Edit = s.editName()
+		state.Edit = s.state.EditName(s.folders.Abs)
 	}
 	for {
 		err := s.saveOverwritten(ctx, state, affected)
@@ -99,7 +97,7 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 		case s.state.Phase.Unique() && !s.state.Saved:
 			return err
 		default:
-			s.state.ShortenedAt = time.Now()
+			s.state.NoteShortened(time.Now())
 			return nil
 		}
 	}

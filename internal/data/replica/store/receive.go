@@ -57,7 +57,7 @@ func (s *Store) choosePhase(ctx context.Context, used int64, isDiverged bool) er
 		return nil
 	}
 	if isDiverged {
-		if err := s.markForSaving(ctx, s.reasonToYield()); err != nil {
+		if err := s.markForSaving(ctx, s.state.ReasonToYield(s.Copy().ID, s.scanned)); err != nil {
 			return err
 		}
 		if s.index == nil {
@@ -71,23 +71,6 @@ func (s *Store) choosePhase(ctx context.Context, used int64, isDiverged bool) er
 	return s.beginFilling(ctx)
 }
 
-// reasonToYield names content that the data of the next stream never had.
-func (s *Store) reasonToYield() history.Reason {
-	switch own := s.Copy().ID; {
-	case !s.state.Whole && s.state.Reason != history.Routine && (own == "" || tree.Lineage(own) == tree.Lineage(s.scanned)):
-		return s.state.Reason
-	case own == s.scanned:
-		return history.Failover
-	case own == "" && s.state.Contests == "":
-		return history.Initial
-	case s.state.Whole && tree.Lineage(own) == tree.Lineage(s.scanned):
-		return history.Replaced
-	case !s.state.Whole || s.state.Phase.Author():
-		return history.OwnData
-	}
-	return history.Replaced
-}
-
 // markForSaving makes the present version a state that is saved before the next one is confirmed.
 func (s *Store) markForSaving(ctx context.Context, reason history.Reason) error {
 	if s.Behind() {
@@ -95,16 +78,7 @@ func (s *Store) markForSaving(ctx context.Context, reason history.Reason) error 
 			return err
 		}
 	}
-	switch s.state.Phase {
-	case origin.Following:
-		s.state.Enter(origin.Diverged)
-	case origin.HandedOver:
-		s.state.Enter(origin.Authoring)
-		s.state.Ended = true
-	}
-	if !s.state.MustKeep() {
-		s.state.Reason = reason
-	}
+	s.state.Diverge(reason)
 	return s.saveState()
 }
 
@@ -114,7 +88,7 @@ func (s *Store) KeepSuspect(ctx context.Context, which string) error {
 	if !s.Copy().Whole {
 		return nil
 	}
-	s.state.Suspect = fmt.Sprintf("%.200s", which)
+	s.state.NoteSuspect(which)
 	if err := s.markForSaving(ctx, history.Suspect); err != nil {
 		return err
 	}
@@ -146,10 +120,7 @@ func (s *Store) beginFilling(ctx context.Context) error {
 	if err := s.journalFile.Sync(); err != nil {
 		return fmt.Errorf("flush the time of the first copy: %w", err)
 	}
-	s.state.Commit = Commit{}
-	s.state.ID = s.scanned
-	s.state.Enter(origin.Filling)
-	s.state.Reason = history.Routine
+	s.state.BeginFilling(s.scanned)
 	return s.emptyJournal()
 }
 
@@ -349,8 +320,7 @@ func (s *Store) endFilling(ctx context.Context, c Commit) error {
 	if err := s.Record(s.index.Clone(), c.ID); err != nil {
 		return err
 	}
-	s.state.Commit = c
-	s.state.Enter(origin.Following)
+	s.state.EndFilling(c)
 	return s.Checkpoint(ctx)
 }
 

@@ -91,7 +91,7 @@ func openMoved(t *testing.T, dir string) *Store {
 	moved.Config = c
 	moved.folders = folders
 	check(t, moved.loadState())
-	moved.state.Folders, err = moved.marks()
+	moved.state.Folders, err = marksOf(folders)
 	check(t, err)
 	check(t, moved.saveState())
 	s, err := Open(t.Context(), c)

@@ -9,7 +9,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
-	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // Behind reports whether the folders lack a version that is in the journal.
@@ -24,7 +23,7 @@ func (s *Store) Checkpoint(ctx context.Context) error {
 }
 
 func (s *Store) replay(ctx context.Context) error {
-	if s.waitsForEdits() {
+	if s.state.WaitsForEdits() {
 		return nil
 	}
 	return s.replayJournal(ctx)
@@ -82,8 +81,7 @@ func (s *Store) prepareReplay(ctx context.Context) (effects, error) {
 		err = s.preserve(ctx, affected)
 	}
 	if damage, ok := errors.AsType[saved.DamageError](err); ok && !s.state.Phase.Unique() && !s.restoring {
-		s.noteDamage(s.folders.Abs(damage.Path))
-		err = s.invalidate(history.Damaged, origin.Tainted)
+		err = s.MarkCorrupt(damage.Path)
 	}
 	if err == nil && s.state.Phase == origin.Tainted {
 		for lineage := range s.BorrowedKeys() {
@@ -103,8 +101,7 @@ func (s *Store) beginReplay(affected effects) error {
 	if err := s.clearTraces(affected); err != nil {
 		return err
 	}
-	s.state.Replaying = s.journal.Committed()
-	s.state.Moves = affected.hasMoves()
+	s.state.BeginReplay(s.journal.Committed(), affected.hasMoves())
 	return s.saveState()
 }
 
@@ -126,19 +123,11 @@ func (s *Store) endReplay(ctx context.Context) error {
 			return err
 		}
 	}
-	s.state.Commit = last
 	s.extent.Changed = last.Time
-	s.state.ForgetUnsavedLoss()
 	if s.needsAnchor() {
-		s.state.Generation = s.state.NextNumber()
+		s.state.NextGeneration()
 	}
-	if intact {
-		s.state.Enter(origin.Following)
-		s.state.Reason = history.Routine
-	} else {
-		s.state.Enter(origin.Foreign)
-		s.state.Edit.Closed = true
-	}
+	s.state.EndReplay(last, intact)
 	return s.emptyJournal()
 }
 
@@ -150,8 +139,7 @@ func (s *Store) spoilReplay(found *tree.Index) error {
 			name = p
 		}
 	}
-	s.noteDamage(s.folders.Abs(name))
-	return s.invalidate(history.Damaged, origin.Tainted)
+	return s.MarkCorrupt(name)
 }
 
 // loseJournal gives up the versions in a damaged journal. The device has confirmed them, so it must not
@@ -159,16 +147,13 @@ func (s *Store) spoilReplay(found *tree.Index) error {
 func (s *Store) loseJournal() error {
 	s.noteDamage(s.shown(journalName))
 	if s.state.Replaying > 0 || !s.hashesFit() { // nothing can vouch for the folders either
-		if err := s.invalidate(history.Damaged, origin.Foreign); err != nil {
+		s.letGo()
+		s.state.Spoil(false)
+		if err := s.settle(); err != nil {
 			return err
 		}
 	}
 	s.DropScan()
-	s.state.Enter(origin.Foreign)
+	s.state.Disqualify()
 	return s.emptyJournal()
-}
-
-// awaitsRepair reports whether foreign folders have stored hashes, as after loseJournal.
-func (s *Store) awaitsRepair() bool {
-	return s.state.Phase == origin.Foreign && s.state.ID != "" && s.state.Sums.Content != tree.Unknown && !s.state.MustKeep()
 }

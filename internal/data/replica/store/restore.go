@@ -7,11 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
-	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // Restore takes the folders to a saved state in one step, as the data with a new ID. The content from before
@@ -66,14 +64,7 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 		}
 	}
 	s.DropScan()
-	if !s.state.MustKeep() {
-		s.state.Reason = history.Replaced
-	}
-	if skipsJournal {
-		s.state.Enter(origin.Foreign) // it gives up versions that it has confirmed
-	} else if s.state.Phase == origin.Following {
-		s.state.Enter(origin.Diverged)
-	}
+	s.state.BeginRestore(skipsJournal)
 	if err := s.emptyJournal(); err != nil {
 		return err
 	}
@@ -90,7 +81,7 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 	if s.Copy().ID != id || !s.Copy().Whole {
 		return errChangedOutside
 	}
-	s.noteRecalled(number) // Adopt saves that
+	s.state.Recall(number, s.Points()) // Adopt saves that
 	return nil
 }
 

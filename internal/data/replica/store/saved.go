@@ -52,7 +52,7 @@ type host struct{ *Store }
 func (h host) Room() int64         { return h.room() - h.growth.bytes }
 func (h host) SaveLedger() error   { return h.saveState() }
 func (h host) Damaged(name string) { h.noteDamage(h.shown(name)) }
-func (h host) Shortened()          { h.state.ShortenedAt = time.Now() }
+func (h host) Shortened()          { h.state.NoteShortened(time.Now()) }
 
 func (h host) Content() saved.Content {
 	c := saved.Content{Index: cmp.Or(h.hashes.Index, new(tree.Index)), Lineage: tree.Lineage(h.hashes.id)}

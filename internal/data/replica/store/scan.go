@@ -6,7 +6,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
-	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // Scanned reports whether the Store can receive the data with this ID.
@@ -62,7 +61,7 @@ func (s *Store) Scan(ctx context.Context, id string) error {
 		if err := s.Record(index.Clone(), id); err != nil {
 			return err
 		}
-		s.state.Sums = index.Sums()
+		s.state.NoteScan(index.Sums())
 		if err := s.saveState(); err != nil {
 			return err
 		}
@@ -122,8 +121,9 @@ func (s *Store) judge(id string, found *tree.Index, lastChange time.Time) error 
 		if !lastChange.After(own) {
 			return nil // the first copy has made all changes
 		}
-		s.state.Time = lastChange
-		return s.invalidate(history.Edited, origin.Foreign)
+		s.letGo()
+		s.state.AbortFilling(lastChange)
+		return s.settle()
 	case found.Sums().Outline != s.state.Sums.Outline:
 		return errChangedOutside // during the Scan
 	case s.Present(id) != nil:
@@ -147,8 +147,8 @@ func (s *Store) judgeAuthored(id string, found *tree.Index) error {
 	case len(differing) == 0:
 		return nil
 	case s.hashesUnproven():
-		s.noteMissed(differing[0])
-		return s.keepUnsent()
+		s.state.KeepMissed(s.folders.Abs(differing[0]))
+		return s.saveState()
 	case id != s.state.ID: // the rest may be a person's newest data, which must stay
 		return s.NoteDamage(differing[0])
 	}

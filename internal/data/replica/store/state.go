@@ -10,7 +10,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
-	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -36,7 +35,7 @@ func (s *Store) shown(name string) string { return filepath.Join(s.Dir, name) }
 
 // loadState makes the folders foreign if the state is missing or damaged.
 func (s *Store) loadState() error {
-	s.state.Enter(origin.Foreign)
+	s.state = origin.New()
 	text, err := smallfile.Read(s.path(stateName), maxStateBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -47,7 +46,7 @@ func (s *Store) loadState() error {
 	loaded, err := origin.Decode(text)
 	switch {
 	case err != nil:
-		s.state.Reason = history.Damaged
+		s.state.LoseProof()
 		s.noteDamage(s.shown(stateName))
 	case loaded.Format > origin.Format:
 		return fmt.Errorf("%s has format %d; install the newest edgeraft on this device", s.Dir, loaded.Format)
@@ -62,7 +61,7 @@ func (s *Store) saveState() error {
 		return nil
 	}
 	if s.Keeper != nil { // or it is being opened
-		s.state.Runtime = s.Runtime()
+		s.state.NoteRuntime(s.Runtime())
 	}
 	text, err := origin.Encode(s.state)
 	if err == nil {
@@ -76,13 +75,7 @@ func (s *Store) saveState() error {
 
 // emptyJournal saves the state, and with the same write empties the journal.
 func (s *Store) emptyJournal() error {
-	s.state.Salt = rand.Uint64()
-	s.state.Replaying = 0
-	s.state.Moves = false
-	s.state.Edited = nil
-	if s.state.Phase == origin.Tainted {
-		s.state.Enter(origin.Foreign)
-	}
+	s.state.DropJournal(rand.Uint64())
 	s.growth = demand{}
 	s.urgent = false
 	if err := s.saveState(); err != nil {
@@ -94,10 +87,7 @@ func (s *Store) emptyJournal() error {
 // Notes returns the present notes.
 func (s *Store) Notes() origin.Notes { return s.state.Notes }
 
-func (s *Store) noteDamage(file string) {
-	s.state.DamagedFile = origin.AsInJSON(file)
-	s.state.DamagedAt = time.Now()
-}
+func (s *Store) noteDamage(file string) { s.state.NoteDamage(file, time.Now()) }
 
 // NoteDamage records that the card has changed a file of the folders.
 func (s *Store) NoteDamage(p string) error {
@@ -107,18 +97,18 @@ func (s *Store) NoteDamage(p string) error {
 
 // MarkContested records that the folders have more than the data with this ID.
 func (s *Store) MarkContested(id string) error {
-	s.state.Contests = id
+	s.state.Contest(id)
 	return s.saveState()
 }
 
 // Yield records that the data with this ID may replace the content of the folders.
 func (s *Store) Yield(id string) error {
-	s.state.YieldsTo = id
+	s.state.Yield(id)
 	return s.saveState()
 }
 
 // SetTag records the Tag of the notes.
 func (s *Store) SetTag(tag uint64) error {
-	s.state.Tag = &tag
+	s.state.ChooseTag(tag)
 	return s.saveState()
 }

@@ -9,6 +9,8 @@
 // The hashes of all blocks are stored with the version (hashes.go). They tell damage from a write, and spare
 // a standby the read of its files before it follows; it checks those afterwards (scrub.go).
 //
+// Package origin owns the stored state. The Store looks at the disk, calls a transition, and saves the result.
+//
 // Package saved holds the saved states. The Store decides when the folders become one (preserve.go, kept.go), and
 // takes them back to one (restore.go).
 package store
@@ -27,7 +29,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
-	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/filelock"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
@@ -174,10 +175,10 @@ func (s *Store) loadJournal() error {
 	if err != nil {
 		return err
 	}
-	if unverifiable && s.awaitsRepair() {
-		s.state.Reason = history.Damaged // nothing can vouch for the blocks that the replay saves
+	if unverifiable && s.state.AwaitsRepair() {
+		s.state.LoseProof() // nothing can vouch for the blocks that the replay saves
 	}
-	if s.isStaged() {
+	if s.Behind() && s.state.IsStaged(s.journal.Last().ID) {
 		return s.emptyJournal()
 	}
 	return nil

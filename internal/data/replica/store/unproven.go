@@ -6,16 +6,11 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
-	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
 // A holder of release 0.4 or earlier could miss a write. Its stored hashes, and the copies of its standbys,
 // then lack that write for good. So on a device where the program has run, hashes without the mark of proof say
 // nothing about the card, and the files may be the only sound ones. Those of a standby describe what it has received.
-
-func (s *Store) noteMissed(p string) {
-	s.state.Missed = origin.Missed{File: s.folders.Abs(p), After: s.state.LastNumber}
-}
 
 // hashesUnproven reports whether the stored hashes may lack a write of the program.
 func (s *Store) hashesUnproven() bool {
@@ -34,9 +29,9 @@ func (s *Store) distrustHashes(ctx context.Context) error {
 	case !s.hashesUnproven() || !s.hashesFit():
 		return nil
 	case !s.Behind():
-		// The folders may be ahead of their last version, so they go first at a takeover.
-		s.state.Ended = !s.state.CutOff()
-		return s.invalidate(s.state.Reason, origin.Authoring)
+		s.letGo()
+		s.state.Unseal()
+		return s.settle()
 	case s.state.Phase == origin.HandedOver:
 		return s.proveHashes(ctx)
 	}
@@ -54,7 +49,6 @@ func (s *Store) proveHashes(ctx context.Context) error {
 	if len(differing) == 0 {
 		return s.Record(s.hashes.Index, s.hashes.id)
 	}
-	s.noteMissed(differing[0])
 	var paths []string
 	for _, p := range differing {
 		paths = append(paths, family(p)...)
@@ -62,10 +56,9 @@ func (s *Store) proveHashes(ctx context.Context) error {
 	if len(paths) > origin.MaxEdited {
 		paths = s.folders.Roots()
 	}
-	for _, p := range paths {
-		s.state.Edited = append(s.state.Edited, []byte(p))
-	}
-	return s.invalidate(history.OwnData, origin.Tainted)
+	s.letGo()
+	s.state.ShieldMissed(s.folders.Abs(differing[0]), paths)
+	return s.settle()
 }
 
 // unexpected returns the sorted paths of the files that differ from their stored hashes without a sign of a write.
@@ -77,12 +70,4 @@ func (s *Store) unexpected(found *tree.Index) (paths []string) {
 	}
 	slices.Sort(paths)
 	return paths
-}
-
-// keepUnsent makes the content of the folders stay until a person drops it.
-func (s *Store) keepUnsent() error {
-	if !s.state.MustKeep() {
-		s.state.Reason = history.OwnData
-	}
-	return s.saveState()
 }

@@ -38,14 +38,7 @@ func (s *Store) anchorChain(ctx context.Context) error {
 			return err
 		}
 	}
-	if a := s.state.Anchor; a != nil {
-		s.state.LastOlder = a.Number
-		a.Folders = s.state.Dirs()
-	}
-	if s.state.Loss.Point == s.state.Generation && !s.HasPoint(s.state.Generation) {
-		s.state.Loss.Point = 0
-	}
-	s.state.Generation = 0
+	s.state.CloseChain(s.HasPoint)
 	return s.saveState()
 }
 
@@ -74,11 +67,7 @@ func (s *Store) linkHashes(ctx context.Context) error {
 }
 
 func (s *Store) setAnchor() {
-	s.state.Saved = s.state.Whole && s.owesPoint() // those formats have listed it already
-	s.state.Anchor = &undochain.Anchor{
-		Header: undochain.Header{Commit: s.state.Commit, Reason: s.state.Reason, Made: time.Now()},
-		Number: s.state.Generation, HashesID: s.hashes.id, HashesEnd: s.hashes.end, Hidden: !s.state.Saved,
-	}
+	s.state.AnchorChain(s.hashes.id, s.hashes.end, s.owesPoint(), time.Now())
 }
 
 func (s *Store) loadAnchor(end int64) (*tree.Index, error) {

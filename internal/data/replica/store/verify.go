@@ -16,8 +16,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 )
 
-func (s *Store) marks() ([]origin.Mark, error) { return marksOf(s.folders) }
-
 func marksOf(folders *tree.Folders) (marks []origin.Mark, err error) {
 	if err := folders.InPlace(); err != nil {
 		return nil, err
@@ -50,13 +48,13 @@ func (s *Store) Filled() bool {
 			}
 		}
 	}
-	marks, err := s.marks()
+	marks, err := marksOf(s.folders)
 	return err != nil || slices.ContainsFunc(marks, func(m origin.Mark) bool { return m.Filled })
 }
 
 // NoteFilled records which folders the running program has filled, so that an empty one counts as lost later.
 func (s *Store) NoteFilled() error {
-	marks, err := s.marks()
+	marks, err := marksOf(s.folders)
 	if err != nil {
 		return err
 	}
@@ -88,10 +86,9 @@ func (s *Store) NoteFilledIn(version *tree.Index) error {
 }
 
 func (s *Store) noteMarks(marks []origin.Mark) error {
-	if slices.Equal(marks, s.state.Folders) {
+	if !s.state.FollowProgram(marks) {
 		return nil
 	}
-	s.state.Folders = marks
 	return s.saveState()
 }
 
@@ -163,12 +160,7 @@ func (s *Store) Verify(ctx context.Context) error {
 	if removed {
 		return nil
 	}
-	if s.undoesEdits(outline) {
-		s.state.Sums = s.hashes.Sums()
-		s.state.Reason = history.Routine
-		s.state.Edited = nil
-		s.state.Edit = origin.Edit{}
-		s.state.Enter(origin.Following)
+	if s.state.WaitsForEdits() && s.state.UndoEdit(outline, s.hashes.Index) {
 		return s.saveState()
 	}
 	return s.takeEdit(ctx, outline)
@@ -190,21 +182,19 @@ func (s *Store) takeEdit(ctx context.Context, outline uint64) error {
 		}
 		s.noteEdit(paths)
 	} else {
-		s.state.Edit = origin.Edit{}
+		s.state.ForgetEdit()
 	}
-	next, edited, err := s.phaseAfterEdit(ctx)
-	if err != nil {
-		return err
-	}
-	reason := history.Edited
-	if s.state.Phase == origin.Authoring || !s.state.Whole {
-		reason = s.state.Reason
+	change := origin.Change{Outline: outline, NewestFile: s.extent.Changed, Behind: s.Behind()}
+	if s.hasConfirmedJournal() {
+		var err error
+		change.InJournal, err = s.editedInJournal(ctx)
+		if err != nil && !errors.Is(err, journal.ErrDamaged) {
+			return err
+		}
+		change.KeepsJournal = err == nil
 	}
 	s.letGo()
-	s.state.Leave(reason, next)
-	s.state.Edited = edited
-	s.state.Sums = tree.Sums{Outline: outline}
-	s.state.Time = s.state.LastChange(s.extent.Changed, time.Now())
+	s.state.TakeEdit(change, time.Now())
 	return s.settle()
 }
 
@@ -233,21 +223,13 @@ func (s *Store) removeStaleCompanions(ctx context.Context) (removed bool, err er
 	return true, s.applier.finish()
 }
 
-// phaseAfterEdit decides what becomes of the journal when somebody has changed the files. edited is for the
-// field Edited.
-func (s *Store) phaseAfterEdit(ctx context.Context) (_ origin.Phase, edited [][]byte, err error) {
-	confirmed := s.state.Phase == origin.Tainted || (s.hashesFit() && !s.state.Phase.Unique())
-	switch {
-	case !s.Behind() && s.state.Phase.Author():
-		return origin.Authoring, nil, nil
-	case !s.Behind() || !confirmed || s.hashes.Index == nil:
-		return origin.Foreign, nil, nil
+// hasConfirmedJournal reports whether the journal has versions on which the holder relies, and hashes to check them against.
+func (s *Store) hasConfirmedJournal() bool {
+	if !s.Behind() || s.hashes.Index == nil {
+		return false
 	}
-	edited, err = s.editedInJournal(ctx)
-	if errors.Is(err, journal.ErrDamaged) {
-		return origin.Foreign, nil, nil
-	}
-	return origin.Tainted, edited, err
+	shared := s.hashesFit() && !s.state.Phase.Unique()
+	return shared || s.state.Phase == origin.Tainted
 }
 
 // letGo precedes a transition after which the folders are no longer what the state describes, and settle follows it.
@@ -262,12 +244,6 @@ func (s *Store) settle() error {
 		return s.saveState()
 	}
 	return s.emptyJournal()
-}
-
-func (s *Store) invalidate(reason history.Reason, next origin.Phase) error {
-	s.letGo()
-	s.state.Leave(reason, next)
-	return s.settle()
 }
 
 // hasFormerlyExcluded reports whether a copy has files that only the patterns of the state exclude. What
