@@ -2,10 +2,13 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
@@ -134,4 +137,125 @@ func (s *Store) keepEdit(ctx context.Context, affected effects) (named bool, err
 		return true, nil
 	}
 	return true, s.keepPart(ctx, files, history.Edited)
+}
+
+// takeEdit records that the folders have changed from outside, and now have this outline.
+func (s *Store) takeEdit(ctx context.Context, outline uint64) error {
+	if s.hashes.Index != nil && (s.hashesFit() || s.state.Reason == history.Edited) {
+		paths, err := s.differingPaths(ctx)
+		if err != nil && (!s.state.Phase.Author() || ctx.Err() != nil) {
+			return err
+		}
+		undone, err := s.undoTouches(ctx, paths)
+		if err != nil {
+			return err
+		}
+		if undone {
+			return nil
+		}
+		s.noteEdit(paths)
+	} else {
+		s.state.ForgetEdit()
+	}
+	change := origin.Change{Outline: outline, NewestFile: s.extent.Changed, Behind: s.Behind()}
+	if s.hasConfirmedJournal() {
+		var err error
+		change.InJournal, err = s.editedInJournal(ctx)
+		if err != nil && !errors.Is(err, journal.ErrDamaged) {
+			return err
+		}
+		change.KeepsJournal = err == nil
+	}
+	s.letGo()
+	s.state.TakeEdit(change, time.Now())
+	return s.settle()
+}
+
+// hasConfirmedJournal reports whether the journal has versions on which the holder relies, and hashes to check them against.
+func (s *Store) hasConfirmedJournal() bool {
+	if !s.Behind() || s.hashes.Index == nil {
+		return false
+	}
+	shared := s.hashesFit() && !s.state.Phase.Unique()
+	return shared || s.state.Phase == origin.Tainted
+}
+
+// The journal of a standby has patches for the files as they were. If a person changes such a file, the patches
+// must not be mixed into it, but they may be the newest data that exists. So the journal waits. If the edit is
+// undone, the copy is whole again. Otherwise all other files get their versions when newer data is about to
+// arrive, or when the person accepts the folders.
+
+// editedInJournal returns the paths that the journal cannot be applied to, because a person has changed them or
+// another file of their database.
+func (s *Store) editedInJournal(ctx context.Context) ([][]byte, error) {
+	affected, err := s.affected()
+	if err != nil {
+		return nil, err
+	}
+	edited := map[string]bool{}
+	for _, changed := range slices.Collect(maps.Keys(affected)) {
+		for _, p := range family(changed) {
+			e, err := s.effectAt(affected, p)
+			if err != nil {
+				return nil, err
+			}
+			if s.hasStoredContent(ctx, p, e.old) {
+				continue
+			}
+			for _, lost := range append(family(changed), e.movedTo, e.movedFrom) {
+				edited[lost] = true
+			}
+		}
+	}
+	delete(edited, "")
+	paths := slices.Sorted(maps.Keys(edited))
+	if len(paths) > origin.MaxEdited {
+		paths = s.folders.Roots()
+	}
+	var names [][]byte
+	for _, p := range paths {
+		names = append(names, []byte(p))
+	}
+	return names, ctx.Err()
+}
+
+// hasStoredContent reports whether an entry differs from the stored one in its mode or date at most.
+func (s *Store) hasStoredContent(ctx context.Context, p string, found *tree.Entry) bool {
+	known := s.hashes.Get(p)
+	switch {
+	case known == nil || found == nil:
+		return known == nil && found == nil
+	case sameOutline(p, known, found):
+		return true
+	case known.Kind != found.Kind || known.Size != found.Size || known.Target != found.Target:
+		return false
+	}
+	read := found.Clone()
+	err := s.folders.HashFile(ctx, tree.KeyOf(s.hashes.id), p, read)
+	return err == nil && read.Hashes.Sum() == known.Hashes.Sum()
+}
+
+// MergeEdits ends the wait of the journal. The edited files stay as they are, and all others get the last version.
+func (s *Store) MergeEdits(ctx context.Context) error {
+	if !s.state.WaitsForEdits() {
+		return nil
+	}
+	if err := s.replayJournal(ctx); err != nil {
+		return err
+	}
+	return s.Verify(ctx) // the folders are not that version
+}
+
+// replayUnedited visits the operations of the journal, except for those on edited files.
+func (s *Store) replayUnedited(visit func(tree.Op) error) error {
+	edited := map[string]bool{}
+	for _, p := range s.state.Edited {
+		edited[string(p)] = true
+	}
+	return s.journal.Replay(func(op tree.Op) error {
+		if len(edited) > 0 && (edited[op.Path] || tree.Below(op.Path, edited)) {
+			return nil
+		}
+		return visit(op)
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 	"time"
 
@@ -94,4 +95,92 @@ func (s *Store) MarkStartedEmpty(cause error) error {
 	s.letGo()
 	s.state.RejectRun(folder, marks, time.Now())
 	return s.settle()
+}
+
+// hasFormerlyExcluded reports whether a copy has files that only the patterns of the state exclude. What
+// cannot be listed may have some.
+func (s *Store) hasFormerlyExcluded(ctx context.Context) bool {
+	former := tree.Layout{Exclude: s.state.Exclude}
+	return len(former.Exclude) > 0 && s.folders.WalkAll(ctx, func(p string, _ *tree.Entry) error {
+		if former.Excludes(p) {
+			return fs.ErrExist
+		}
+		return nil
+	}) != nil
+}
+
+func marksOf(folders *tree.Folders) (marks []origin.Mark, err error) {
+	if err := folders.InPlace(); err != nil {
+		return nil, err
+	}
+	for i, root := range folders.Roots() {
+		e, err := folders.Stat(root)
+		if err != nil {
+			return nil, err
+		}
+		dir := folders.Dirs[i]
+		if e == nil {
+			return nil, fmt.Errorf("%s: %w", dir, tree.ErrReplaced)
+		}
+		filled, err := folders.Filled(root)
+		// What cannot be listed is not empty. A walk reports the error where it matters.
+		marks = append(marks, origin.Mark{
+			Path: origin.AsInJSON(dir), Mount: origin.AsInJSON(tree.MountOf(dir)), Bind: origin.AsInJSON(tree.BindOf(dir)), Disk: tree.DiskOf(dir),
+			Inode: e.Stamp.Inode, Filled: filled || err != nil,
+		})
+	}
+	return marks, nil
+}
+
+// Filled reports whether any folder has a file.
+func (s *Store) Filled() bool {
+	if s.index != nil && s.state.Phase == origin.Filling { // a listing for each batch would cost more than the batch
+		for _, e := range s.index.All() {
+			if e.Kind != tree.Dir {
+				return true
+			}
+		}
+	}
+	marks, err := marksOf(s.folders)
+	return err != nil || slices.ContainsFunc(marks, func(m origin.Mark) bool { return m.Filled })
+}
+
+// NoteFilled records which folders the running program has filled, so that an empty one counts as lost later.
+func (s *Store) NoteFilled() error {
+	marks, err := marksOf(s.folders)
+	if err != nil {
+		return err
+	}
+	return s.noteMarks(marks)
+}
+
+// NoteFilledIn is NoteFilled for a version of the program. Unlike the folders, that cannot show the work of a person
+// who has just stopped it. An index without entries is no version.
+func (s *Store) NoteFilledIn(version *tree.Index) error {
+	roots := s.folders.Roots()
+	if version.Len() == 0 || len(roots) != len(s.state.Folders) {
+		return nil
+	}
+	filled := map[string]bool{}
+	for p, e := range version.All() {
+		if e.Kind != tree.Dir {
+			root, _, _ := strings.Cut(p, "/")
+			filled[root] = true
+		}
+		if len(filled) == len(roots) {
+			break
+		}
+	}
+	marks := slices.Clone(s.state.Folders)
+	for i, root := range roots {
+		marks[i].Filled = filled[root]
+	}
+	return s.noteMarks(marks)
+}
+
+func (s *Store) noteMarks(marks []origin.Mark) error {
+	if !s.state.FollowProgram(marks) {
+		return nil
+	}
+	return s.saveState()
 }

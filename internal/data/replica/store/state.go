@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -111,4 +113,18 @@ func (s *Store) Yield(id string) error {
 func (s *Store) SetTag(tag uint64) error {
 	s.state.ChooseTag(tag)
 	return s.saveState()
+}
+
+// letGo precedes a transition after which the folders are no longer what the state describes, and settle follows it.
+func (s *Store) letGo() {
+	s.DropScan()
+	s.saveBeforeChange(context.Background(), history.Routine)
+}
+
+// settle saves the state. Only tainted folders keep their journal.
+func (s *Store) settle() error {
+	if s.state.Phase == origin.Tainted {
+		return s.saveState()
+	}
+	return s.emptyJournal()
 }
