@@ -124,3 +124,25 @@ func TestFindingNamesReplacedFolder(t *testing.T) {
 	holder.must("data", "restore", "--yes", "notes", "--id", advice[slices.Index(advice, "--id")+1])
 	c.expect(holder, "updated")
 }
+
+func TestStandbysWaitForTheLastHolderAfterAPowerCutOfAll(t *testing.T) {
+	t.Parallel()
+	c := newNotes(t, 3)
+	holder := c.agents[0]
+	_, token := c.awaitHolder("notes", 0, c.agents...)
+	for _, a := range c.agents {
+		c.powerOff(a)
+	}
+	c.write(holder, "unsent")
+	for _, a := range c.agents[1:] {
+		a.start()
+		c.run(a)
+	}
+	c.agents[1].awaitFinding("service_starting", "", "the last holder, "+holder.name())
+	t.Log(c.agents[1].cli("", "status"))
+	holder.start()
+	c.agents[1].awaitFinding("service_starting", "", "waits for "+holder.name())
+	c.run(holder)
+	runs, _ := c.awaitHolder("notes", token, c.agents...)
+	c.expect(runs, "unsent")
+}

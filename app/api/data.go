@@ -76,6 +76,10 @@ const (
 	WarningDataEdited = "data_edited" // the holder's data has replaced what a person had changed on another device
 )
 
+// WarningDataAwaited names the device for which a takeover waits. It is no finding, but becomes the Detail of the
+// Service. It travels as a warning because an agent of an earlier release refuses a report with an unknown field.
+const WarningDataAwaited = "data_awaited"
+
 // TopicPresence is the topic of a call to a program that the agent of that device answers by itself, with a
 // WrapperPresence.
 const TopicPresence = "wrapper-presence"

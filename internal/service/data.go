@@ -165,6 +165,19 @@ func (s *Status) assessData(holder Device, devices []Device) (atHand string) {
 	return atHand
 }
 
+// assessWait shows a takeover that waits as one steady state, although the waiting devices take the lock for a moment
+// at each new decision.
+func (s *Status) assessWait() {
+	isWait := func(w api.ServiceWarning) bool { return w.Code == api.WarningDataAwaited }
+	betweenRuns := s.State == api.ServiceStarting || s.State == api.ServiceStopping
+	if i := slices.IndexFunc(s.Warnings, isWait); i >= 0 && betweenRuns {
+		s.Awaited = s.Warnings[i].Text
+		s.State = api.ServiceStarting
+		s.Detail = s.Awaited
+	}
+	s.Warnings = slices.DeleteFunc(s.Warnings, isWait)
+}
+
 // UseCommand returns the command with which a person starts a service on an outdated copy, or "".
 func (s *Status) UseCommand() string {
 	switch len(s.Outdated) {

@@ -42,6 +42,8 @@ type Status struct {
 	CurrentOn, Outdated []string
 	// DrainedCopy is the ID of a live device that has the current data and is drained, or "".
 	DrainedCopy string
+	// Awaited says for which device a takeover waits, or is "".
+	Awaited string
 }
 
 // HasStandby reports whether another device would take the service over.
@@ -219,6 +221,7 @@ func assess(spec *Spec, l api.Lock, devices []Device) Status {
 			s.Detail += "; to accept an older copy of the data, type: " + use
 		}
 	}
+	s.assessWait()
 	return s
 }
 

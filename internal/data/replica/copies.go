@@ -53,6 +53,7 @@ type Description struct {
 	Roomy    bool             `json:"roomy,omitempty"`    // its disk has room for the program
 	Full     bool             `json:"full,omitempty"`     // it cannot open its copy for lack of room
 	Looking  bool             `json:"looking,omitempty"`  // it still compares its folders, so the question should be repeated
+	Witness  bool             `json:"witness,omitempty"`  // as in takeover.Peer
 }
 
 type describeRequest struct {
@@ -102,6 +103,7 @@ func (r *Replica) describe(ctx context.Context, _ string, q describeRequest) (De
 		d.Fitness = r.fitness(v)
 		d.Opening = v.opening()
 		d.Looking = looking
+		d.Witness = v.witness()
 		d.Full = store.IsFull(v.broken)
 		d.Roomy = q.Room && r.Space() == store.Roomy
 		d.Waiting = v.yielding.goesOn(v.set, time.Now())

@@ -23,19 +23,23 @@ const (
 	busyTimeout = 2 * time.Second
 )
 
-// askPeers returns what the other current devices tell of their copies. The caller holds disk.
-func (r *Replica) askPeers(ctx context.Context, set api.DataSet) (map[string]takeover.Peer, error) {
-	listing, cancel := context.WithTimeout(ctx, callTimeout)
+func (r *Replica) listMembers(ctx context.Context) ([]api.Member, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	members, err := r.Agent.Members(listing)
+	members, err := r.Agent.Members(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list the other devices: %w", err)
 	}
+	return members.Members, nil
+}
+
+// askPeers returns what the other current devices tell of their copies. The caller holds disk.
+func (r *Replica) askPeers(ctx context.Context, set api.DataSet, members []api.Member) map[string]takeover.Peer {
 	v, _ := r.look()
 	peers := map[string]takeover.Peer{}
 	var mu sync.Mutex
 	var calls sync.WaitGroup
-	for _, m := range members.Members {
+	for _, m := range members {
 		if m.Self || !slices.Contains(set.Current, m.ID) {
 			continue
 		}
@@ -47,6 +51,7 @@ func (r *Replica) askPeers(ctx context.Context, set api.DataSet) (map[string]tak
 		}
 		calls.Go(func() {
 			peer, answered := r.askPeer(ctx, m.ID, set.Token, timeout)
+			peer.Name = m.Name
 			if m.Drained {
 				peer.Fitness = takeover.Unfit
 			}
@@ -62,7 +67,7 @@ func (r *Replica) askPeers(ctx context.Context, set api.DataSet) (map[string]tak
 		})
 	}
 	calls.Wait()
-	return peers, nil
+	return peers
 }
 
 // comesBack reports whether this device has a standby's copy, and has not heard a holder since its own start, as after
@@ -71,13 +76,16 @@ func (v view) comesBack() bool {
 	return v.streamed.IsZero() && v.copy.Version != v.copy.Version.Live()
 }
 
+// witness is as in takeover.Peer.
+func (v view) witness() bool { return v.sealed || !v.comesBack() }
+
 // askPeer repeats the question while a device looks at its folders. If that does not end, its last look counts.
 func (r *Replica) askPeer(ctx context.Context, device string, token uint64, timeout time.Duration) (takeover.Peer, bool) {
 	d, answered := r.askOnce(ctx, device, token, timeout)
 	for began := time.Now(); answered && d.Looking && time.Since(began) < lookLimit; {
 		d, answered = r.askOnce(ctx, device, token, peerTimeout)
 	}
-	return takeover.Peer{Copy: d.Copy, Fitness: d.Fitness, Starting: d.Opening, Waiting: d.Waiting, Full: d.Full}, answered
+	return takeover.Peer{Copy: d.Copy, Fitness: d.Fitness, Starting: d.Opening, Waiting: d.Waiting, Full: d.Full, Witness: d.Witness}, answered
 }
 
 // askOnce also asks the agent of the device, which knows why its wrapper is silent. One that has ended is Unfit,
@@ -154,15 +162,21 @@ func (y yielding) goesOn(set *api.DataSet, now time.Time) bool {
 	return y.holdsBack(set, now.Add(-takeover.Turn))
 }
 
-// decide is takeover.Decide, and begins the turn of a peer that goes first. The caller holds disk.
-func (r *Replica) decide(set api.DataSet, own takeover.Copy, peers map[string]takeover.Peer) ([]string, error) {
-	if v, _ := r.look(); r.turns == nil || v.yielding.revision != set.Revision {
+// decide applies the rules of package takeover, and begins the turn of a device that goes first. The caller holds disk.
+func (r *Replica) decide(set api.DataSet, own takeover.Copy, peers map[string]takeover.Peer, members []api.Member) ([]string, error) {
+	v, _ := r.look()
+	if r.turns == nil || v.yielding.revision != set.Revision {
 		r.turns = takeover.Turns{}
 	}
 	current, err := takeover.Decide(set, own, peers, r.turns)
 	if yield, ok := errors.AsType[takeover.Yield](err); ok {
 		r.turns.Give(yield)
-		r.update(func(v *view) { v.yielding = yielding{yield, set.Revision, time.Now().Add(takeover.Turn)} })
+	}
+	if err == nil {
+		err = takeover.ColdStart{Age: time.Since(v.joined), Witness: v.witness(), Members: members}.Await(set, peers)
+	}
+	if errors.Is(err, takeover.ErrYield) {
+		r.update(func(v *view) { v.yielding = yielding{err, set.Revision, time.Now().Add(takeover.Turn)} })
 	}
 	return current, err
 }

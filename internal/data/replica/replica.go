@@ -114,6 +114,7 @@ type Replica struct {
 type view struct {
 	set         *api.DataSet // nil before the first answer of the cluster
 	setError    error        // why there is none
+	joined      time.Time    // of that first answer
 	copy        takeover.Copy
 	filled      bool  // the folders have a file; only known while the copy is not whole
 	scanned     bool  // for the ID of set
@@ -174,7 +175,12 @@ func (r *Replica) Start() {
 	v, _ := r.look()
 	r.Report(r.report(v)) // before the first report that this device is a standby
 	tasks.Go(func() {
-		r.watchSet(ctx, func(set api.DataSet) { r.update(func(v *view) { v.set = &set }) })
+		r.watchSet(ctx, func(set api.DataSet) {
+			r.update(func(v *view) {
+				v.set = &set
+				v.joined = cmp.Or(v.joined, time.Now())
+			})
+		})
 	})
 	tasks.Go(func() { (&standby{Replica: r}).run(ctx) })
 	tasks.Go(func() { r.keepReporting(ctx) })

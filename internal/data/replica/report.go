@@ -60,6 +60,9 @@ func (r *Replica) report(v view) (report api.DataReport) {
 	warn := func(code, text, next string) {
 		report.Warnings = append(report.Warnings, api.ServiceWarning{Code: code, Text: text, Next: next})
 	}
+	if v.yielding.goesOn(v.set, time.Now()) {
+		warn(api.WarningDataAwaited, v.yielding.cause.Error(), "")
+	}
 	stuck := v.broken
 	if v.tenure != nil {
 		report.Standbys, stuck = v.tenure.progress()

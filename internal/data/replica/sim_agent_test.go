@@ -27,8 +27,9 @@ const (
 // catalog.Relay.
 type agent struct {
 	*device
-	power context.Context
-	cut   context.CancelFunc
+	booted time.Time
+	power  context.Context
+	cut    context.CancelFunc
 	// up is the time until `poweroff`, which shutDown types.
 	up       context.Context
 	shutDown context.CancelFunc
@@ -45,7 +46,7 @@ type agent struct {
 }
 
 func newAgent(d *device) *agent {
-	a := &agent{device: d, blow: func() {}}
+	a := &agent{device: d, booted: time.Now(), blow: func() {}}
 	a.power, a.cut = context.WithCancel(context.Background())
 	a.up, a.shutDown = context.WithCancel(a.power)
 	a.locks = lock.NewAgent(&d.w.cluster.locks.State, a, raft.NodeID(d.id), d.boots, electionTimeout)
@@ -101,6 +102,11 @@ func (a *agent) Status(ctx context.Context) (status api.Status, err error) {
 			m := api.Member{ID: d.id, Name: d.name, Self: d == a.device, Drained: d.obstacle == drained}
 			if m.Self || (d.heardSince(time.Now()) && a.heardSince(time.Now())) {
 				m.State = api.MemberAlive
+			}
+			if d.linked() {
+				m.LastContactMS = new(int64)
+			} else if d.goneAt.After(a.booted) {
+				m.LastContactMS = new(time.Since(d.goneAt).Milliseconds())
 			}
 			status.Members = append(status.Members, m)
 			if d.id != a.w.set("").Holder {

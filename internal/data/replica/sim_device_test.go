@@ -242,6 +242,8 @@ func (a *agent) powered(do func()) {
 }
 
 func (d *device) takeReport(report api.DataReport) {
+	// The status shows this code as the state of the service, and judgeWait checks the wait itself.
+	report.Warnings = slices.DeleteFunc(slices.Clone(report.Warnings), func(w api.ServiceWarning) bool { return w.Code == api.WarningDataAwaited })
 	if report.NotReady != d.report.NotReady {
 		d.w.note("%s: not ready: %q", d, report.NotReady)
 	}

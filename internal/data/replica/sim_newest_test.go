@@ -15,6 +15,8 @@ const (
 	waitsFor = 29 * time.Second
 	// usualLoss is the loss below which the warning has a code of its own, which raises no alarm.
 	usualLoss = 10 * time.Second
+	// bootsWithin is the time for which standbys wait for the last holder after a start of the whole cluster.
+	bootsWithin = 2 * time.Minute
 	// promptly is the time for a takeover that has nobody to wait for.
 	promptly = 2 * time.Second
 )
@@ -98,10 +100,13 @@ func (d *device) goesBefore(taker *device) bool {
 	return time.Since(taker.firstTake) < waitsFor
 }
 
-// judgeWait checks that a takeover only waits for a living device that may have newer data.
+// judgeWait checks that a takeover only waits for a living device that may have newer data, or for a boot.
 func (w *world) judgeWait(d *device, yielded bool) {
 	took := time.Since(d.taking)
 	if (!yielded && took < promptly) || !d.steadySince(d.taking) {
+		return
+	}
+	if yielded && d.mayAwaitBoot() {
 		return
 	}
 	for _, other := range w.devices {
@@ -112,6 +117,17 @@ func (w *world) judgeWait(d *device, yielded bool) {
 		}
 	}
 	w.violate("rule 5: %s has waited for %v (yielded: %t), although no living device may have newer data", d, took, yielded)
+}
+
+// mayAwaitBoot reports whether a device has lately come back from an outage, and another current one has not.
+func (d *device) mayAwaitBoot() bool {
+	back := slices.MaxFunc([]time.Time{d.startedAt, d.linkedAt, d.w.cluster.troubled}, time.Time.Compare)
+	if d.taking.Sub(back) > bootsWithin+promptly || d.ranUntil.After(d.agent.booted) {
+		return false
+	}
+	return slices.ContainsFunc(d.w.where((*device).current), func(other *device) bool {
+		return !other.steadySince(d.taking) && !other.goneAt.After(d.agent.booted)
+	})
 }
 
 // noteLosses is called when the program starts on a device, on the state s.

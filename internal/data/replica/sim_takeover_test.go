@@ -96,6 +96,34 @@ func TestLastHolderGoesFirstAfterSlowBoot(t *testing.T) {
 	})
 }
 
+func TestStandbysWaitForTheBootOfTheLastHolder(t *testing.T) {
+	scene(t, setup{ext4: true}, logBook, func(w *world, a, b *device) {
+		last := w.cutHouse()
+		b.boot()
+		w.devices[2].boot()
+		w.elect()
+		w.sleep(bootsWithin - 10*time.Second)
+		a.bootSlowly(20 * time.Second)
+		w.expectStart(last, last.state)
+	})
+}
+
+func TestLastHolderWaitsForNoBoot(t *testing.T) {
+	scene(t, setup{}, logBook, func(w *world, a, _ *device) {
+		w.stopService()
+		w.sleep(ttl)
+		for _, d := range w.devices {
+			d.cutPower()
+		}
+		w.sleep(time.Minute)
+		a.boot()
+		w.startService()
+		if !w.within(2*ttl, a.runs) {
+			w.fail("the program does not run")
+		}
+	})
+}
+
 // A device that boots has much else to do, so its answer may take longer than a failover would wait.
 func TestLastHolderGoesFirstWhileItsBootKeepsItBusy(t *testing.T) {
 	scene(t, setup{ext4: true}, logBook, func(w *world, a, b *device) {
@@ -117,7 +145,7 @@ func TestWaitForNewerDataEnds(t *testing.T) {
 		limit time.Duration
 		state func(*device)
 	}{
-		{"dead", 2 * ttl, func(*device) {}},
+		{"dead", bootsWithin + 2*ttl, func(*device) {}},
 		{"drained", 2 * ttl, func(d *device) { d.hinder(drained); d.boot() }},
 		{"no address", time.Minute, func(d *device) { d.hinder(noAddress); d.boot() }},
 		{"no wrapper", time.Minute, func(d *device) { d.bootSlowly(never) }},
@@ -139,9 +167,10 @@ func TestWaitForNewerDataEnds(t *testing.T) {
 
 // The wrapper of `edgeraft lock` may end while its agent lives on. That device gives no answer either.
 func TestEndedWrapperAddsNoWait(t *testing.T) {
-	scene(t, setup{}, logBook, func(w *world, _, b *device) {
+	scene(t, setup{}, logBook, func(w *world, a, b *device) {
 		c := w.devices[2]
 		w.cutHouse()
+		a.hinder(drained) // or the takeover would wait for its boot
 		c.boot()
 		w.sleep(time.Second)
 		c.agent.shutDown()
@@ -185,6 +214,7 @@ func TestNewerDataThatTurnsUpIsNamed(t *testing.T) {
 		c.cutPower()
 		w.sleep(silence)
 		b.boot()
+		w.sleep(bootsWithin)
 		w.awaitRun(b)
 		c.boot()
 		w.settle()
@@ -240,6 +270,7 @@ func TestStandbysTakeLastVersionAtShutdown(t *testing.T) {
 		last := w.judge.last
 		w.awaitShutdown()
 		b.boot()
+		w.sleep(bootsWithin)
 		w.expectStart(last, last.state)
 	})
 }

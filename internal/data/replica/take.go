@@ -118,11 +118,12 @@ func (r *Replica) claim(ctx context.Context, s *store.Store, token uint64, found
 
 // currentAfterTakeover returns the devices that stay current if the program starts on this copy.
 func (r *Replica) currentAfterTakeover(ctx context.Context, set api.DataSet, own takeover.Copy, found store.Inspection) ([]string, error) {
-	peers, err := r.askPeers(ctx, set)
+	members, err := r.listMembers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	current, err := r.decide(set, own, peers)
+	peers := r.askPeers(ctx, set, members)
+	current, err := r.decide(set, own, peers, members)
 	if err != nil {
 		return nil, err
 	}

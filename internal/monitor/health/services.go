@@ -84,6 +84,9 @@ func inTransit(s service.Status) bool {
 }
 
 func overdue(s service.Status) bool {
+	if s.Awaited != "" { // that wait ends by itself
+		return s.Down >= startsFor
+	}
 	if s.Device == "" || ((s.Pinned || service.WaitsForHolder(s.Service)) && s.State == api.ServiceUnknown) {
 		return s.Down >= downFor
 	}
@@ -112,6 +115,9 @@ func serviceDown(f *Facts, s service.Status) []found {
 func serviceStarting(f *Facts, s service.Status) []found {
 	if !inTransit(s) || overdue(s) || (s.Spec == nil && s.Down < settlesFor) || dataOutdated(f, s) != nil {
 		return nil
+	}
+	if s.Awaited != "" {
+		return []found{{text: fmt.Sprintf("%s is starting: %s.", s.Name, s.Awaited), next: showService(s)}}
 	}
 	text := fmt.Sprintf("%s is %s.", s.Name, s.State)
 	if s.State == api.ServiceUnknown {

@@ -12,6 +12,7 @@
 //     committed, it does not extend its lease (Tracker).
 //  4. A standby counts as a member from the proposal that adds it, because that may commit at any time.
 //  5. Before a planned release, the holder removes each standby that lacks the last version.
+//  6. After a start of the whole cluster, a standby leaves the lock to the last holder for a bounded time (ColdStart).
 package takeover
 
 import (

@@ -18,12 +18,15 @@ const (
 // Peer is what another device has told a new holder.
 type Peer struct {
 	Copy
+	Name    string // for people
 	Fitness Fitness
 	// Starting is true while a device lives but cannot name its copy yet. That copy may be the newest.
 	Starting bool
 	// Waiting is true while a device leaves the lock to a third one. Its own turns limit that, so it uses none here.
 	Waiting bool
 	Full    bool // it cannot open its Copy, which may be whole
+	// Witness is true for the last holder, and for a device that has heard a holder since its own start.
+	Witness bool
 }
 
 // Turn is the time for which a device that has yielded leaves the lock to the others.
@@ -36,7 +39,7 @@ const (
 	pendingTurns = 10
 )
 
-// ErrYield is the kind of a Yield.
+// ErrYield is the kind of a Yield and of an Absence.
 var ErrYield = errors.New("another device goes first")
 
 // Yield is the answer of Decide that leaves the lock to a peer.
@@ -47,9 +50,9 @@ type Yield struct {
 
 func (y Yield) Error() string {
 	if y.Peer.Starting {
-		return ErrYield.Error() + ", because it is starting and may have newer data"
+		return "the takeover waits for " + y.Peer.Name + ", which may have newer data, to start its supervisor or its `edgeraft lock`"
 	}
-	return ErrYield.Error() + ", because it has newer data"
+	return "the takeover waits for " + y.Peer.Name + ", which has newer data"
 }
 
 func (Yield) Unwrap() error { return ErrYield }

@@ -1,0 +1,39 @@
+package takeover
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/app/api"
+)
+
+func TestColdStart(t *testing.T) {
+	set := api.DataSet{ID: "x", Device: "a", Current: []string{"a", "b", "c"}}
+	standby := map[string]Peer{"b": {Copy: copyAt(5, 4)}}
+	for name, c := range map[string]struct {
+		start  ColdStart
+		peers  map[string]Peer
+		silent api.Member
+		want   string
+	}{
+		"only standbys are back":    {peers: standby, want: "c"},
+		"alone":                     {want: "b c"},
+		"the time is over":          {start: ColdStart{Age: BootPatience}},
+		"this device is a witness":  {start: ColdStart{Witness: true}},
+		"a peer is a witness":       {peers: map[string]Peer{"b": {Witness: true}}},
+		"a holder of 0.5 is back":   {peers: map[string]Peer{"b": {Copy: Copy{Version: Version{Token: 1}.Live()}}}},
+		"drained":                   {peers: standby, silent: api.Member{Drained: true}},
+		"failed since the start":    {peers: standby, silent: api.Member{LastContactMS: new(int64(5000))}},
+		"has sent its first packet": {peers: standby, silent: api.Member{LastContactMS: new(int64(10))}, want: "c"},
+		"its wrapper has ended":     {peers: standby, silent: api.Member{LastContactMS: new(int64(10)), State: api.MemberAlive}},
+	} {
+		c.silent.ID = "c"
+		c.silent.Name = "c"
+		c.start.Members = []api.Member{{ID: "a", Name: "a", Self: true}, c.silent, {ID: "b", Name: "b"}, {ID: "voter", Name: "voter"}}
+		absent, _ := errors.AsType[Absence](c.start.Await(set, c.peers))
+		if got := strings.Join(absent, " "); got != c.want {
+			t.Errorf("%s: it waits for %q, want %q", name, got, c.want)
+		}
+	}
+}
