@@ -29,13 +29,7 @@ func BenchmarkCostMove(b *testing.B) {
 }
 
 func (c *costBench) moveDatabase(ending string) {
-	size := scaled(4000 * megabyte)
-	c.useCards(size)
-	c.run("python3", "testdata/archive.py", "make", c.holder.folder+"/db", fmt.Sprint(size))
-	record := c.TempDir() + "/record"
-	program := func(d *costDevice) []string {
-		return []string{"python3", "testdata/archive.py", "run", d.folder + "/db", record, ending}
-	}
+	program, record := c.makeDatabase(scaled(4000*megabyte), ending)
 	for _, d := range c.devices() {
 		d.memory = lab.NewMemory(c)
 	}
@@ -50,13 +44,7 @@ func (c *costBench) moveDatabase(ending string) {
 	reads := c.countReads()
 	c.report(c.move(), "s-move")
 	moved := time.Now()
-	events := c.awaitEvents(record, 3)
-	end := events[1]
-	start := events[2]
-	if end.kind != "end" || start.beats != end.beats {
-		c.Fatalf("the move has lost commits, or killed the program: %+v", events)
-	}
-	c.report(start.seconds-end.seconds, "s-down")
+	c.report(c.downtime(record), "s-down")
 	reads("until-start")
 	c.awaitVersion(moved) // until then it is ready only for the data of its own run
 	c.awaitReady(c.standby)
@@ -81,6 +69,62 @@ func (c *costBench) moveDatabase(ending string) {
 	}
 	c.move() // back, so that the check covers both copies
 	c.run("python3", "testdata/archive.py", "check", c.holder.folder+"/db")
+}
+
+// BenchmarkCostDowntime moves 1 GB of SQLite between slow cards. The database fits into the memory, but is not in it.
+func BenchmarkCostDowntime(b *testing.B) {
+	var before float64
+	b.Run(lab.FifthRelease, func(b *testing.B) {
+		c := newCostBench(b, lab.ReleaseBinary(b, lab.FifthRelease))
+		c.releaseLimit = *costLimit // without its figure there is no ratio
+		before = c.moveUncached()
+	})
+	b.Run("present", func(b *testing.B) {
+		c := newCostBench(b, "")
+		down := c.moveUncached()
+		if before > 0 {
+			c.report(down/before, "of-"+lab.FifthRelease)
+		}
+	})
+}
+
+// moveUncached returns the downtime in seconds.
+func (c *costBench) moveUncached() float64 {
+	program, record := c.makeDatabase(scaled(1000*megabyte), "closes")
+	c.form(3)
+	c.startBoth(program(c.holder), program(c.standby))
+	c.slowCards()
+	reads := c.countReads()
+	c.report(c.move(), "s-move")
+	down := c.downtime(record)
+	c.report(down, "s-down")
+	reads("until-start")
+	for _, d := range c.devices() {
+		d.card.Throttle(0)
+	}
+	c.run("python3", "testdata/archive.py", "check", c.holder.folder+"/db")
+	return down
+}
+
+// makeDatabase puts a database on the holder's card. It returns the program for it, and the path of its record.
+func (c *costBench) makeDatabase(size int64, ending string) (program func(*costDevice) []string, record string) {
+	c.useCards(size)
+	c.run("python3", "testdata/archive.py", "make", c.holder.folder+"/db", fmt.Sprint(size))
+	record = c.TempDir() + "/record"
+	return func(d *costDevice) []string {
+		return []string{"python3", "testdata/archive.py", "run", d.folder + "/db", record, ending}
+	}, record
+}
+
+// downtime returns the seconds between the first two runs of the program.
+func (c *costBench) downtime(record string) float64 {
+	events := c.awaitEvents(record, 3)
+	end := events[1]
+	start := events[2]
+	if end.kind != "end" || start.beats != end.beats {
+		c.Fatalf("the move has lost commits, or killed the program: %+v", events)
+	}
+	return start.seconds - end.seconds
 }
 
 // countReads returns a function that reports what both cards have read since its last call.

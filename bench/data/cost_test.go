@@ -55,6 +55,7 @@ type costBench struct {
 	holder, standby *costDevice
 	voter           *agents.Agent
 	release         string // the binary of the earlier release; "": the present code
+	releaseLimit    time.Duration
 	figures         []string
 	term, token     uint64 // at the start of the service
 }
@@ -66,7 +67,7 @@ func eachRelease(b *testing.B, run func(*costBench)) {
 }
 
 func newCostBench(b *testing.B, release string) *costBench {
-	c := &costBench{B: b, net: lab.New(b, 3), release: release}
+	c := &costBench{B: b, net: lab.New(b, 3), release: release, releaseLimit: *costReleaseLimit}
 	c.holder = &costDevice{folder: c.mkdir(b.TempDir(), "folder")}
 	c.standby = &costDevice{folder: c.mkdir(b.TempDir(), "folder")}
 	b.ReportMetric(0, "ns/op")
@@ -155,8 +156,8 @@ func (c *costBench) await(what string, reached func() error) float64 {
 		switch took := time.Since(began); {
 		case err == nil:
 			return took.Seconds()
-		case c.release != "" && took > *costReleaseLimit:
-			c.figures = append(c.figures, fmt.Sprintf("gave up after %v on: %s", *costReleaseLimit, what))
+		case c.release != "" && took > c.releaseLimit:
+			c.figures = append(c.figures, fmt.Sprintf("gave up after %v on: %s", c.releaseLimit, what))
 			c.Skip(err)
 		case took > *costLimit:
 			c.Fatalf("not within %v: %s: %v", *costLimit, what, err)

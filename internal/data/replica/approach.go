@@ -32,14 +32,17 @@ func (s successorState) near(maxLoss time.Duration) bool {
 	return caughtUp || (!s.captured && s.reachable) || s.waited >= 2*maxLoss
 }
 
-// Approach reports whether the program may stop for a move to a device. Until then it has that device catch up.
-// "" stands for any current standby.
+// Approach reports whether the program may stop for a move to a device. Until then it reads ahead for the last
+// version, and after that has the device catch up. "" stands for any current standby.
 func (r *Replica) Approach(device string) (near bool) {
 	v, _ := r.look()
 	if v.tenure != nil && device == "" {
 		device = v.tenure.likelySuccessor()
 	}
-	return v.tenure == nil || device == "" || v.tenure.successorStateOf(device).near(r.MaxLoss())
+	if v.tenure == nil || device == "" {
+		return true
+	}
+	return v.tenure.prefetched() && v.tenure.successorStateOf(device).near(r.MaxLoss())
 }
 
 // likelySuccessor returns the current standby that catches up already, or else the one that lacks least. It

@@ -69,6 +69,7 @@ type tenure struct {
 
 	stirred    chan struct{} // closed after each capture that finds the tenure not calm
 	renumbered time.Time     // when newest has got its number
+	prefetch   prefetch
 	approach   approach
 	wear       stream.Wear // of this device's card
 	newest     capture.Version

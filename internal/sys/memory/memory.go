@@ -29,6 +29,19 @@ func Limit() uint64 {
 	return min(limit, groupLimit("/sys/fs/cgroup", groups))
 }
 
+// Available returns the bytes that the page cache can have without swapping, within Limit. It is 0 if Linux does not tell.
+func Available() uint64 {
+	proc, err := procfs.NewDefaultFS()
+	if err != nil {
+		return 0
+	}
+	info, err := proc.Meminfo()
+	if err != nil || info.MemAvailable == nil {
+		return 0
+	}
+	return min(*info.MemAvailable<<10, Limit())
+}
+
 // groupLimit returns the lowest limit of these groups and of all above them: see cgroups(7).
 func groupLimit(mount string, groups []procfs.Cgroup) uint64 {
 	limit := uint64(math.MaxUint64)
