@@ -195,6 +195,7 @@ func TestHouseLosesNoWrite(t *testing.T) {
 		}
 		all.Wait()
 		s.PowerOn(s.Machines[1:]...)
+		s.Machines[1].Soon("edgeraft drain device-1", "") // or the standbys would wait for its boot
 		s.expectNoLoss(s.Machines[1:]...)
 	})
 }

@@ -112,6 +112,8 @@ func TestShutdownAndLoneHolder(t *testing.T) {
 		end := holder.Says("tail -n 1 /var/log/diary", "end")
 		holder.powerOff()
 		s.PowerOn(standby, voter)
+		standby.Soon("edgeraft service status diary; true", "the last holder, device-1")
+		standby.Says("edgeraft drain device-1")
 		standby.Soon("cat /var/log/diary", strings.Replace(end, "end", "start", 1))
 	})
 }
