@@ -30,6 +30,7 @@ const (
 	topicHalt     = "data-halt"
 	topicOrder    = "data-order"
 	topicBlocks   = "data-blocks"
+	topicVerify   = "data-verify"
 	topicPage     = "data-page"
 	topicImport   = "data-import"
 	topicSurvey   = "data-survey"

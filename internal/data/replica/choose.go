@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
@@ -122,6 +123,10 @@ func (r *Replica) carryOut(ctx context.Context, c chooseRequest) error {
 			return err
 		}
 	}
+	if err := r.putInPlace(ctx, c, set); !errors.Is(err, history.ErrMissingBlock) {
+		return err
+	}
+	r.verifyState(ctx, c.Point)
 	return r.putInPlace(ctx, c, set)
 }
 

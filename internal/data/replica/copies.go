@@ -39,6 +39,10 @@ type Description struct {
 	Started time.Time `json:"started,omitzero"`
 	// Surveys is true if the device answers topicSurvey.
 	Surveys bool `json:"surveys,omitempty"`
+	// Verifies is true if it answers topicVerify.
+	Verifies bool `json:"verifies,omitempty"`
+	// Trash is the size of the removed files that its restore points keep.
+	Trash int64 `json:"trash,omitempty"`
 
 	// Tag ends the IDs of the points, or is nil.
 	Tag *uint64 `json:"tag,omitempty"`
@@ -73,7 +77,7 @@ func Describe(ctx context.Context, agent Agent, name, device string) (Descriptio
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	d, err := call[Description](ctx, agent, name, topicDescribe, device, describeRequest{Points: true, Broken: true})
-	return d, cmp.Or(err, outcome{d.Broken}.err())
+	return d, cmp.Or(err, outcome{Refusal: d.Broken}.err())
 }
 
 func usable(c takeover.Copy, filled bool) bool { return c.Whole || (c.ID == "" && filled) }
@@ -86,7 +90,7 @@ func (r *Replica) describe(ctx context.Context, _ string, q describeRequest) (De
 	}
 	d := Description{
 		Copy: v.copy, Format: describeFormat, Usable: usable(v.copy, v.filled), Running: v.tenure != nil, AwaitsChoice: v.awaitsChoice(),
-		Extent: v.extent, Folders: r.Layout.Dirs, Owners: r.Layout.Owners, Started: r.created, Surveys: true,
+		Extent: v.extent, Folders: r.Layout.Dirs, Owners: r.Layout.Owners, Started: r.created, Surveys: true, Verifies: true,
 	}
 	if t := v.tenure; t != nil {
 		t.locked(func() { d.Extent = t.extent })
@@ -96,6 +100,7 @@ func (r *Replica) describe(ctx context.Context, _ string, q describeRequest) (De
 	}
 	if q.Points {
 		d.Points = v.points
+		d.Trash = v.trashed
 		d.Kept = v.keptSets
 		d.Tag = v.notes.Tag
 	}
@@ -113,7 +118,7 @@ func (r *Replica) describe(ctx context.Context, _ string, q describeRequest) (De
 	if !q.Broken || v.broken == nil || v.opening() {
 		return d, v.broken
 	}
-	d = Description{Format: describeFormat, Folders: d.Folders, Broken: v.broken.Error()}
+	d = Description{Format: describeFormat, Folders: d.Folders, Broken: v.broken.Error(), Verifies: true}
 	_ = r.withSavedStates(ctx, func(_ context.Context, s store.Saved) error { // Broken has the error
 		d.Points = s.Points()
 		d.Tag = s.Notes().Tag

@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
+	"github.com/edgeraft/edgeraft/internal/data/saved/trash"
 )
 
 // diskLock is a mutex whose waiters count as blocked under testing/synctest.
@@ -187,6 +188,7 @@ func (r *Replica) publish() {
 		v.scanned = v.set != nil && r.store.Scanned(v.set.ID)
 		v.scrubbing = r.store.Scrubbing() || r.store.Packing()
 		v.migration = migration
+		v.trashed = r.store.Trash().Taken(trash.AnyDisk).Bytes
 		v.wear = r.wear
 		if r.wear.Busiest != "" {
 			v.busiest = r.store.Folders().Abs(r.wear.Busiest)

@@ -129,6 +129,9 @@ func (r *Replica) endReading() {
 }
 
 func (r *Replica) readPage(ctx context.Context, _ string, request pageRequest) (p page, _ error) {
+	if request.Path == nil {
+		_, _ = r.heal(ctx, request.Point, saved.Asked) // or the export names what it leaves out
+	}
 	err := r.withSavedStates(ctx, func(ctx context.Context, s store.Saved) (err error) {
 		if r.reading == nil || r.reading.Number != request.Point || request.Path == nil {
 			r.endReading()
@@ -142,13 +145,14 @@ func (r *Replica) readPage(ctx context.Context, _ string, request pageRequest) (
 		p, err = r.reading.page(request)
 		p.Folders, _ = r.reading.Dirs()
 		if err != nil || p.Next == nil {
-			for _, name := range r.reading.Incomplete[:min(len(r.reading.Incomplete), maxLeftOut)] {
-				p.LeftOut = append(p.LeftOut, r.reading.Abs(name))
-			}
+			p.LeftOut = r.reading.Lacking(maxLeftOut)
 			r.endReading()
 		}
 		return err
 	})
+	if errors.Is(err, history.ErrMissingBlock) {
+		r.verifyState(ctx, request.Point)
+	}
 	p.outcome = outcomeOf(err)
 	p.Later = errors.Is(err, history.ErrMissingBlock) || errors.Is(err, context.Canceled)
 	return p, nil

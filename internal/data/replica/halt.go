@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
@@ -38,6 +39,9 @@ func (r *Replica) chooseInOrder(ctx context.Context, from string, c chooseReques
 	set, err := r.Agent.Data(ctx, r.Name, "")
 	if err != nil {
 		return outcomeOf(err), nil
+	}
+	if c.Point != 0 && set.ID == c.OldID {
+		_, _ = r.heal(ctx, c.Point, saved.Asked) // or the restore is refused for what the state lacks
 	}
 	if !displaces(c, set) {
 		return r.choose(ctx, from, c)

@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
@@ -124,16 +125,21 @@ type order struct {
 // outcome carries an error that a repeated call would not change.
 type outcome struct {
 	Refusal string `json:"refusal,omitempty"`
+	Lacks   string `json:"lacks,omitempty"` // of a saved.LackError
 }
 
 func outcomeOf(err error) outcome {
 	if err != nil {
-		return outcome{err.Error()}
+		lack, _ := errors.AsType[saved.LackError](err)
+		return outcome{Refusal: err.Error(), Lacks: lack.File}
 	}
 	return outcome{}
 }
 
 func (o outcome) err() error {
+	if o.Lacks != "" {
+		return saved.LackError{File: o.Lacks}
+	}
 	if o.Refusal != "" {
 		return errors.New(o.Refusal)
 	}

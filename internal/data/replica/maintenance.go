@@ -70,7 +70,7 @@ func (m *holderMaintenance) pass(ctx context.Context) error {
 	}
 	m.seen = v.Number
 	return m.withStoreMetadata(ctx, func(ctx context.Context, s *store.Store) error {
-		return errors.Join(m.noteDamage(s), m.maintain(ctx, s, v, shared)) // neither needs the other
+		return errors.Join(s.MakeWay(ctx), m.noteDamage(s), m.maintain(ctx, s, v, shared)) // none needs another
 	})
 }
 

@@ -134,6 +134,7 @@ type view struct {
 	notes       origin.Notes
 	points      []store.Point
 	intents     []origin.Intent
+	trashed     int64    // bytes
 	migration   int64    // as Store.MigrationNeeds
 	setAside    []string // directories with excluded files
 	keptSets    string
@@ -185,7 +186,8 @@ func (r *Replica) Start() {
 	tasks.Go(func() { (&standby{Replica: r}).run(ctx) })
 	tasks.Go(func() { r.keepReporting(ctx) })
 	tasks.Go(func() { r.keepTag(ctx) })
-	tasks.Go(func() { r.completeOlder(ctx) })
+	tasks.Go(func() { r.keepHealing(ctx) })
+	tasks.Go(func() { r.serveVerifications(ctx) })
 	tasks.Go(func() { r.Agent.ServeProgram(ctx, r.Name, stream.Topic, r.serveStream) })
 	tasks.Go(func() { serve(ctx, r, topicDescribe, r.describe) })
 	tasks.Go(func() { serve(ctx, r, topicFollow, r.follow) })

@@ -122,7 +122,7 @@ func (v view) historyTrouble() string {
 		return fmt.Sprintf("the restore points of an earlier release need %s more to be converted; free that, or drop the oldest ones",
 			format.Size(uint64(v.migration/step+1)*step))
 	case time.Since(v.notes.ShortenedAt) < shortenedFor:
-		return "restore points have ended early, because the device had too little room"
+		return "restore points have ended early or lost removed files, because the device had too little room"
 	case lacking >= 0:
 		return "a saved state is only for export, because it has lost a part of " + format.Printable(v.points[lacking].Lacks)
 	}

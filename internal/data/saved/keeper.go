@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/compat/undochain"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/data/saved/trash"
 )
 
 // ErrNoPoint means that a saved state has expired or was dropped.
@@ -58,7 +59,7 @@ type Host interface {
 	// Room returns the bytes that the states may still take. It may be negative.
 	Room() int64
 	SaveLedger() error
-	// Damaged and Shortened report what a person must learn: damage to a file in Path, and points that end for room.
+	// Damaged and Shortened report what a person must learn: damage to a file, and points that end for room.
 	Damaged(name string)
 	Shortened()
 	// Suspect returns an error if the card has damaged block n of a file of the folders.
@@ -72,6 +73,8 @@ type Ledger struct {
 	Runtime   time.Duration `json:"runtime,omitempty"`
 	Cleaned   time.Duration `json:"cleaned,omitempty"`
 	KeptBytes int64         `json:"kept_bytes,omitempty"` // the room of the kept states, or more
+	// Guards has the last point before each removal, unless its reason says that.
+	Guards []uint64 `json:"guards,omitempty"`
 	undochain.Marks
 }
 
@@ -86,6 +89,7 @@ func (l *Ledger) cleanSoon() { l.Cleaned = -cleanEvery }
 // Config describes a Keeper.
 type Config struct {
 	Path       string // of the private directory
+	Shown      string // the same, for people
 	Layout     tree.Layout
 	Folders    *tree.Folders // nil if they cannot be opened
 	Host       Host
@@ -102,6 +106,7 @@ type Keeper struct {
 	host      Host
 	ledger    *Ledger
 	history   *history.History
+	trash     *trash.Trash
 	older     *undochain.Dir
 	olderSeen map[uint64]history.Summary // what the last read of each has found
 	backlog   backlog
@@ -109,19 +114,20 @@ type Keeper struct {
 	importing *Import
 }
 
-// Open lists the saved states. The caller must call Release.
+// Open lists the saved states. The caller must call Close.
 func Open(c Config) (_ *Keeper, err error) {
 	k := &Keeper{config: c, host: c.Host, ledger: c.Ledger, olderSeen: map[uint64]history.Summary{}}
 	k.history, err = history.Open(filepath.Join(c.Path, historyName), func(name string) {
-		c.Host.Damaged(filepath.Join(historyName, name))
+		c.Host.Damaged(filepath.Join(c.Shown, historyName, name))
 		k.upkeep.damaged = true
+		k.backlog.damaged = true
 	})
 	if err != nil {
 		return nil, err
 	}
 	k.older, err = undochain.Open(undochain.Config{
 		Path: c.Path, Marks: &c.Ledger.Marks, SaveMarks: c.Host.SaveLedger, NextNumber: c.Ledger.NextNumber,
-		LoadHashes: c.LoadAnchor, OnDamage: c.Host.Damaged,
+		LoadHashes: c.LoadAnchor, OnDamage: func(name string) { c.Host.Damaged(filepath.Join(c.Shown, name)) },
 	})
 	if err != nil {
 		return nil, err
@@ -132,11 +138,41 @@ func Open(c Config) (_ *Keeper, err error) {
 		k.ledger.Runtime = max(k.ledger.Runtime, state.Runtime)
 	}
 	k.upkeep.zero = time.Now().Add(-k.ledger.Runtime)
-	return k, k.older.ListSets()
+	if err := k.older.ListSets(); err != nil {
+		return nil, err
+	}
+	if k.trash, err = trash.Open(c.Path, c.Shown, c.Folders); err != nil {
+		return nil, err
+	}
+	return k, nil
 }
 
-// Release frees the memory, and removes what is unfinished.
-func (k *Keeper) Release() {
+// Close removes what is unfinished.
+func (k *Keeper) Close() {
+	k.release()
+	k.trash.Close()
+}
+
+// LastNumber returns the highest one that a state has had.
+func (k *Keeper) LastNumber() uint64 { return k.ledger.LastNumber }
+
+func (k *Keeper) chosen() uint64 {
+	if k.config.Chosen == nil {
+		return 0
+	}
+	return k.config.Chosen()
+}
+
+// saveLedger lets the work go on on a full card.
+func (k *Keeper) saveLedger() error {
+	if err := k.host.SaveLedger(); !IsFull(err) {
+		return err
+	}
+	return nil
+}
+
+// release frees the memory.
+func (k *Keeper) release() {
 	k.backlog = backlog{}
 	k.history.Release()
 }
@@ -167,7 +203,7 @@ func (k *Keeper) Drop(ctx context.Context, number uint64) error {
 		return ErrNoPoint
 	}
 	k.ledger.cleanSoon()
-	if err := k.host.SaveLedger(); err != nil && !IsFull(err) { // the number must not return for another state
+	if err := k.saveLedger(); err != nil { // the number must not return for another state
 		return err
 	}
 	if err := k.older.Drop(number); err != nil {
@@ -178,6 +214,9 @@ func (k *Keeper) Drop(ctx context.Context, number uint64) error {
 	}
 	if k.host.Content().Role != Broken {
 		return nil
+	}
+	if err := k.expireTrash(); err != nil {
+		return err
 	}
 	_, err := k.clean(ctx, history.Cleaning{Urgent: true})
 	return err

@@ -25,9 +25,40 @@ func (k *Keeper) SecureOlder(ctx context.Context) error {
 	if !k.Migrating() {
 		return nil
 	}
-	if _, err := k.Wanted(ctx); err != nil && !errors.Is(err, ErrNoPoint) {
+	if err := k.packOlder(ctx); !errors.Is(err, ErrNoPoint) && !IsFull(err) {
 		return err
 	}
+	return nil
+}
+
+// upgradeBytes limits the files that are packed for those points before the program may overwrite them.
+const upgradeBytes = 1 << 30
+
+// packOlder packs the newest files of the newest such point. The older ones borrow no others.
+func (k *Keeper) packOlder(ctx context.Context) error {
+	points := k.older.Points()
+	if len(points) == 0 {
+		return nil
+	}
+	reader, _, err := k.readOlder(ctx, points[0])
+	if err != nil {
+		return err
+	}
+	defer reader.Close()
+	return reader.PackBorrowed(ctx, reader.List.NewestFiles(min(upgradeBytes, k.limits().Copy, k.host.Room())))
+}
+
+// lendOlder adds the blocks that lead back to the oldest such point, unless the packs soon have them.
+func (k *Keeper) lendOlder(ctx context.Context, lender *history.Lender) error {
+	points := k.older.Points()
+	if len(points) == 0 || k.upkeep.converting {
+		return nil
+	}
+	content, err := k.older.Read(ctx, points[len(points)-1], k.config.Layout)
+	if err != nil {
+		return err
+	}
+	lender.Older = content.Blocks
 	return nil
 }
 
@@ -40,7 +71,7 @@ func (k *Keeper) MigrationNeeds() int64 {
 		return 0
 	}
 	// Both forms exist for a while, and the new one must then be within its share of the room.
-	lists := int64(len(k.older.Points())) * 2 * tree.BlockSize
+	lists := int64(len(k.older.Points())) * 4 * tree.BlockSize
 	return max(k.older.ChainSize()/2*3+lists+k.PointBytes()-k.host.Room(), 0)
 }
 
@@ -48,7 +79,12 @@ func (k *Keeper) migrate(ctx context.Context) error {
 	if err := k.older.ListSets(); err != nil {
 		return err
 	}
-	k.upkeep.converting = k.MigrationNeeds() == 0
+	if !k.upkeep.converting && k.MigrationNeeds() == 0 {
+		if err := k.SecureOlder(ctx); err != nil { // which may have lacked the room so far
+			return err
+		}
+		k.upkeep.converting = true
+	}
 	began := time.Now()
 	for _, state := range k.older.Points() {
 		if !k.upkeep.converting || time.Since(began) >= upkeepFor {
@@ -72,7 +108,7 @@ func (k *Keeper) convert(ctx context.Context, state history.State) error {
 		}
 		defer reader.Close()
 		job := packer{history: k.history, index: content.Index, paths: content.Index.SortedPaths()}
-		job.skip = func(_ string, _ int64, hash uint64) bool { return !content.Blocks.Has(hash) || k.history.Has(hash) }
+		job.skip = func(_ string, _ int64, hash uint64) bool { return !content.Blocks.Has(hash) || k.history.Sound(hash) }
 		if err := job.run(ctx, reader.Snapshot.Read, k.host.Room(), toTheEnd); err != nil {
 			return err
 		}

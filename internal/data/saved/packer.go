@@ -104,17 +104,70 @@ type Blocks struct {
 	Index   *tree.Index
 	Lineage string
 	Wanted  func(p string, n int64) bool
-	// Unique blocks are on no other device, so they must not rely on a pack that nobody has checked.
-	Unique bool
 }
 
 // PackBlocks packs blocks that are about to be overwritten. It fails with ErrFull beyond room.
 func (k *Keeper) PackBlocks(ctx context.Context, b Blocks, room int64) error {
 	k.upkeep.grown = true
 	job := packer{history: k.history, index: b.Index, paths: b.Index.SortedPaths(), skip: func(p string, n int64, hash uint64) bool {
-		return !b.Wanted(p, n) || (!b.Unique && k.history.Has(hash))
+		return !b.Wanted(p, n) || k.history.Sound(hash)
 	}}
 	return k.packFolders(ctx, &job, b.Lineage, room, toTheEnd)
+}
+
+// Rescue packs blocks that are about to be overwritten, and whose hashes are not known, for all states that borrow.
+type Rescue struct {
+	history *history.History
+	keys    []tree.Key
+	ceiling int64
+}
+
+// BeginRescue returns one that may take so many bytes. The caller must call Finish before it overwrites anything.
+func (k *Keeper) BeginRescue(room int64) Rescue {
+	r := Rescue{history: k.history, ceiling: k.Usage().Bytes + room}
+	for lineage := range k.BorrowedKeys() {
+		r.keys = append(r.keys, tree.KeyOf(lineage))
+	}
+	return r
+}
+
+// Add takes one block, or fails with ErrFull.
+func (r Rescue) Add(block *tree.Block) error {
+	for _, key := range r.keys {
+		if r.history.Usage().Bytes >= r.ceiling {
+			return ErrFull
+		}
+		if err := r.history.Add(key.Hash(block), block); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Finish makes the blocks durable.
+func (r Rescue) Finish() error { return r.history.Flush() }
+
+// A takeover waits for CheckNewest, so that ends at the first of these limits.
+const (
+	checkNewestBytes = 32 << 20
+	checkNewestFor   = 250 * time.Millisecond
+)
+
+// CheckNewest reads the packs' copy of the files that the program is most likely to overwrite, so that PackAhead can
+// still replace a damaged one.
+func (k *Keeper) CheckNewest() (damaged bool) {
+	index := k.host.Content().Index
+	began := time.Now()
+	defer k.history.ForgetChecks()
+	for _, p := range index.NewestFiles(checkNewestBytes) {
+		for _, hash := range index.Get(p).Blocks() {
+			if time.Since(began) >= checkNewestFor {
+				return k.backlog.damaged
+			}
+			k.history.Sound(hash)
+		}
+	}
+	return k.backlog.damaged
 }
 
 // backlog is the work of giving the folders a copy in the packs, so that their next saved state stands alone.
@@ -122,6 +175,7 @@ type backlog struct {
 	packer
 	lent    map[string]bool
 	quota   int64 // for which lent was chosen
+	damaged bool  // the packs have lost blocks that it has passed
 	stalled bool  // it waits for room, or for the next version
 	// expected is the number of bytes that PackArrival still takes. Whatever resets the backlog, such as a lack of room, ends that.
 	expected int64
@@ -152,7 +206,7 @@ func (k *Keeper) PackArrival(hash uint64, block *tree.Block) {
 func (k *Keeper) PackAhead(ctx context.Context, limit Effort) error {
 	b := &k.backlog
 	content := k.host.Content()
-	if index := content.Index; b.index != index {
+	if index := content.Index; b.index != index || b.damaged {
 		*b = backlog{quota: k.limits().Copy}
 		b.lent = lentFiles(index, b.quota)
 		b.packer = packer{history: k.history, index: index, paths: index.NewestFiles(b.quota)}

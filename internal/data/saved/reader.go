@@ -31,15 +31,18 @@ func (k *Keeper) OpenSnapshot(ctx context.Context, number uint64) (*SnapshotRead
 	if err != nil {
 		return nil, err
 	}
-	if snapshot.Lacks != "" && number > k.ledger.LastOlder { // others probably lack that file too
+	if snapshot.Worse { // others probably lack that file too
 		k.reviewSoon()
+	}
+	if len(snapshot.LostPieces) > 0 {
+		k.addMissingDirs(snapshot.Index)
 	}
 	return &SnapshotReader{Snapshot: snapshot, keeper: k}, nil
 }
 
 func (k *Keeper) lender() history.Lender {
 	index := k.host.Content().Index
-	return history.Lender{Folders: k.config.Folders, Index: index, Lent: lentFiles(index, k.limits().Copy)}
+	return history.Lender{Folders: k.config.Folders, Index: index, Lent: lentFiles(index, k.limits().Copy), Trash: k.trash}
 }
 
 // Dirs returns the present folders, or those of the state if it does not fit them. A state names its folders by their
@@ -61,6 +64,10 @@ func (r *SnapshotReader) Read(name string, n int64, b *tree.Block) error {
 	if !errors.Is(err, history.ErrMissingBlock) {
 		return err
 	}
+	if f, damaged := r.DamagedTrash(name, n); damaged {
+		k.host.Damaged(k.trash.Abs(f))
+		k.upkeep.damaged = true
+	}
 	if damage := k.host.Suspect(name, n); damage != nil {
 		return fmt.Errorf("%w: %w", err, damage)
 	}
@@ -75,10 +82,19 @@ func (r *SnapshotReader) Close() {
 	}
 }
 
+// LackError is the refusal to restore a state that is not whole.
+type LackError struct{ File string }
+
+func (e LackError) Error() string {
+	return fmt.Sprintf("the state has lost a part of %s; `data export` saves its other files, and `data list` shows the states of other devices", e.File)
+}
+
+func (LackError) Unwrap() error { return history.ErrMissingBlock }
+
 // Restorable returns the reason why the state cannot take the place of the folders, or nil.
 func (r *SnapshotReader) Restorable() error {
 	if r.Lacks != "" {
-		return fmt.Errorf("the state has lost a part of %s; `data export` saves its other files, and `data list` shows the states of other devices", r.Lacks)
+		return LackError{r.Lacks}
 	}
 	if dirs, fits := r.Dirs(); !fits {
 		return fmt.Errorf("the state has other folders than the service has now: %s; `data export` saves its files", strings.Join(dirs, ", "))

@@ -28,13 +28,13 @@ func (k *Keeper) SavePoint(ctx context.Context, state history.State, limit Effor
 	return k.save(state, k.backlog.index, k.backlog.lent)
 }
 
-// SaveKept keeps some or all files of the folders. It borrows nothing, and relies on no pack that it has not checked.
+// SaveKept keeps some or all files of the folders. It borrows nothing.
 func (k *Keeper) SaveKept(ctx context.Context, state history.State, index *tree.Index, room int64) (number uint64, err error) {
 	state.Kept = true
 	if state.Partial {
 		k.addMissingDirs(index)
 	}
-	err = k.PackBlocks(ctx, Blocks{Index: index, Lineage: state.Lineage, Wanted: func(string, int64) bool { return true }, Unique: true}, room)
+	err = k.PackBlocks(ctx, Blocks{Index: index, Lineage: state.Lineage, Wanted: func(string, int64) bool { return true }}, room)
 	if IsFull(err) {
 		_, cleanErr := k.clean(ctx, history.Cleaning{Urgent: true}) // what the attempt has packed
 		return 0, cmp.Or(cleanErr, err)
@@ -81,6 +81,11 @@ func (k *Keeper) repeats(earlier, state history.State, index *tree.Index) bool {
 		return false
 	}
 	return ordinary || (earlier.Reason == state.Reason && earlier.Edit == state.Edit && earlier.Time.Equal(state.Time))
+}
+
+// HasLineage reports whether any state has hashes with that key.
+func (k *Keeper) HasLineage(lineage string) bool {
+	return slices.ContainsFunc(k.history.List(), func(s history.State) bool { return s.Lineage == lineage })
 }
 
 // BorrowedKeys returns the lineages of the states that may need blocks of the folders.

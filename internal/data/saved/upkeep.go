@@ -39,7 +39,8 @@ type upkeep struct {
 	audited    time.Time
 	nextPack   uint32
 	converting bool
-	grown      bool // since the size was compared with its limit
+	nextWay    time.Time // before which MakeWay would be in vain again
+	grown      bool      // since the size was compared with its limit
 }
 
 // Runtime is the time for which this directory has been open, in all. A power cut may take some of it back.
@@ -54,8 +55,15 @@ func (k *Keeper) Expire(ctx context.Context) (err error) {
 	if time.Since(u.audited) >= auditEvery {
 		u.audited = time.Now()
 		u.nextPack = 0
+		u.unreviewed = nil
+		for _, state := range slices.Backward(k.history.List()) { // only its list shows that a whole pack is gone
+			u.unreviewed = append(u.unreviewed, state.Number)
+		}
+		if err := k.history.AuditStates(); err != nil {
+			return fmt.Errorf("check the files of the states: %w", err)
+		}
 	}
-	if u.nextPack, err = k.history.Audit(u.nextPack); err != nil {
+	if u.nextPack, _, err = k.history.Audit(u.nextPack); err != nil {
 		return fmt.Errorf("check the packs: %w", err)
 	}
 	if err := k.Review(ctx); err != nil {
@@ -71,7 +79,7 @@ func (k *Keeper) Expire(ctx context.Context) (err error) {
 		*b = backlog{}
 	}
 	if k.host.Content().Role == Holder && k.importing == nil && time.Since(u.used) >= catalogIdle {
-		k.Release()
+		k.release()
 	}
 	return nil
 }
@@ -112,7 +120,8 @@ func (k *Keeper) reviewSoon() {
 	u := &k.upkeep
 	u.hurries = true
 	for _, state := range slices.Backward(k.history.List()) {
-		if (u.damaged || !state.StandsAlone()) && !slices.Contains(u.unreviewed, state.Number) {
+		settled := state.StandsAlone() && !k.history.Single(state.Number)
+		if (u.damaged || !settled) && !slices.Contains(u.unreviewed, state.Number) {
 			u.unreviewed = append(u.unreviewed, state.Number)
 		}
 	}

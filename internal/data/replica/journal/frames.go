@@ -28,9 +28,10 @@ const (
 	NoLimit = 1 << 62
 	// FlushBytes bounds the unflushed data, behind which a flush of the agent or of a program may wait.
 	FlushBytes = 1 << 20
+	// FrameHeaderBytes precede the body.
+	FrameHeaderBytes = 9
 
-	frameHeaderBytes = 9
-	maxFrameBytes    = 2 * tree.MaxBatch
+	maxFrameBytes = 2 * tree.MaxBatch
 )
 
 // ErrDamaged means that a frame which was durable is not valid.
@@ -49,12 +50,12 @@ func padding(kind byte, end int64) int {
 
 // Encode returns a frame for the offset at.
 func Encode(salt uint64, at int64, kind byte, body []byte) []byte {
-	return finishFrame(salt, at, kind, append(make([]byte, frameHeaderBytes), body...))
+	return finishFrame(salt, at, kind, append(make([]byte, FrameHeaderBytes), body...))
 }
 
 // finishFrame fills in the header in front of a body, and appends the padding.
 func finishFrame(salt uint64, at int64, kind byte, frame []byte) []byte {
-	binary.BigEndian.PutUint32(frame[4:], uint32(len(frame)-frameHeaderBytes))
+	binary.BigEndian.PutUint32(frame[4:], uint32(len(frame)-FrameHeaderBytes))
 	frame[8] = kind
 	binary.BigEndian.PutUint32(frame, checksum(salt, frame[4:]))
 	return append(frame, make([]byte, padding(kind, at+int64(len(frame))))...)
@@ -83,7 +84,7 @@ func (f Frame) Ops() ([]tree.Op, error) {
 func ReadFrames(file io.ReaderAt, salt uint64, from, limit int64, visit func(Frame) error) (end int64, err error) {
 	r := bufio.NewReader(io.NewSectionReader(file, from, limit-from))
 	for end = from; ; {
-		header, err := r.Peek(frameHeaderBytes)
+		header, err := r.Peek(FrameHeaderBytes)
 		if err != nil {
 			return end, unlessEOF(err)
 		}
@@ -92,7 +93,7 @@ func ReadFrames(file io.ReaderAt, salt uint64, from, limit int64, visit func(Fra
 		if length > maxFrameBytes || kind < KindBatch || kind > KindHashes {
 			return end, nil
 		}
-		size := frameHeaderBytes + int(length)
+		size := FrameHeaderBytes + int(length)
 		raw := make([]byte, size+padding(kind, end+int64(size)))
 		if _, err := io.ReadFull(r, raw); err != nil {
 			return end, unlessEOF(err)
@@ -100,7 +101,7 @@ func ReadFrames(file io.ReaderAt, salt uint64, from, limit int64, visit func(Fra
 		if binary.BigEndian.Uint32(raw) != checksum(salt, raw[4:size]) {
 			return end, nil // a torn frame, or one from before the last Reset
 		}
-		f := Frame{Kind: kind, Body: raw[frameHeaderBytes:size], At: end, End: end + int64(len(raw))}
+		f := Frame{Kind: kind, Body: raw[FrameHeaderBytes:size], At: end, End: end + int64(len(raw))}
 		end = f.End
 		if err := visit(f); err != nil {
 			return end, err
@@ -142,13 +143,13 @@ func (w *Writer) Append(kind byte, body []byte) error {
 }
 
 // frameBuffers spares AppendBatch its garbage.
-var frameBuffers = sync.Pool{New: func() any { return new(make([]byte, frameHeaderBytes)) }}
+var frameBuffers = sync.Pool{New: func() any { return new(make([]byte, FrameHeaderBytes)) }}
 
 // AppendBatch compresses a batch, and writes it as a frame.
 func (w *Writer) AppendBatch(batch []byte) error {
 	frame := frameBuffers.Get().(*[]byte)
 	defer frameBuffers.Put(frame)
-	*frame = tree.Compress((*frame)[:frameHeaderBytes], batch)
+	*frame = tree.Compress((*frame)[:FrameHeaderBytes], batch)
 	return w.write(finishFrame(w.Salt, w.End, KindBatch, *frame))
 }
 

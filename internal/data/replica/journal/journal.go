@@ -58,7 +58,7 @@ func (j *Journal) Load(file *os.File, salt uint64) error {
 	}
 	seal := Encode(salt, 0, KindBatch, nil)
 	found := make([]byte, len(seal))
-	for at := tree.Blocks(end+1) * tree.BlockSize; at+frameHeaderBytes <= j.size; at += tree.BlockSize {
+	for at := tree.Blocks(end+1) * tree.BlockSize; at+FrameHeaderBytes <= j.size; at += tree.BlockSize {
 		if _, err := file.ReadAt(found, at); err != nil {
 			return err
 		}
@@ -98,7 +98,7 @@ func (j *Journal) Commit(c Commit) error {
 	if err := j.out.Append(KindCommit, body); err != nil {
 		return err
 	}
-	if end := j.out.End; end+frameHeaderBytes > j.size {
+	if end := j.out.End; end+FrameHeaderBytes > j.size {
 		// Single blocks keep the page cache from using large folios, which would be written as a whole.
 		var zeros tree.Block
 		for j.size = end; j.size < end+growBytes; j.size += tree.BlockSize {
@@ -126,7 +126,7 @@ func (j *Journal) Uncommitted() int64 { return j.out.End - j.committed }
 
 // MidVersion reports whether operations follow the last commit.
 func (j *Journal) MidVersion() bool {
-	return j.Uncommitted() > frameHeaderBytes || len(j.batch.Bytes) > 0
+	return j.Uncommitted() > FrameHeaderBytes || len(j.batch.Bytes) > 0
 }
 
 // Reaches reports whether the journal has this size, or twice as much before compression.

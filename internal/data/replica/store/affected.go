@@ -19,6 +19,7 @@ type effect struct {
 	new      tree.Meta        // without a Kind if it is removed, or only belongs to a database that changes
 	written  map[int64]uint64 // a bit for each block
 
+	trashed            bool   // the removed blocks go to the trash
 	movedTo, movedFrom string // the other path of a Move
 }
 
@@ -29,6 +30,9 @@ func (e *effect) writes(block int64) bool { return e.written[block/64]&(1<<(bloc
 
 // overwrites reports whether a block of the old file is lost.
 func (e *effect) overwrites(block int64) bool {
+	if first, _ := e.firstRemoved(); e.trashed && block >= first {
+		return false
+	}
 	return e.replaced || e.writes(block) || (e.cut < e.old.Size && block >= e.cut/tree.BlockSize)
 }
 
@@ -127,9 +131,12 @@ func isCompanion(p string) bool {
 func (all effects) growth() (need demand) {
 	for _, e := range all {
 		var had int64
-		if e.old != nil {
+		if e.trashed {
+			had, _ = e.firstRemoved()
+		} else if e.old != nil {
 			had = tree.Blocks(e.old.Size)
-		} else if e.new.Kind != 0 {
+		}
+		if (e.old == nil || e.trashed) && e.new.Kind != 0 {
 			need.inodes++
 		}
 		for word, set := range e.written {

@@ -184,34 +184,41 @@ func (a *applier) makeDir(p string) error {
 }
 
 func (a *applier) openFile(op tree.Op) error {
-	root, name := a.folders.Locate(op.Path)
-	info, err := a.makeWay(op.Path, tree.File)
+	file, before, err := a.openToWrite(op.Path)
+	if err != nil {
+		return err
+	}
+	a.file = file
+	a.put = op
+	if before != nil && before.Size() == op.Meta.Size {
+		return nil
+	}
+	return a.file.Truncate(op.Meta.Size)
+}
+
+// openToWrite also returns what the file was before, or nil for a new one.
+func (a *applier) openToWrite(p string) (*os.File, fs.FileInfo, error) {
+	root, name := a.folders.Locate(p)
+	info, err := a.makeWay(p, tree.File)
 	switch {
 	case info == nil:
 	case info.Sys().(*syscall.Stat_t).Nlink > 1 || !mayChange(info):
-		err = a.unshare(op.Path)
+		err = a.unshare(p)
 	case info.Mode()&0o200 == 0:
 		err = root.Chmod(name, 0o600)
 	}
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	const flags = os.O_WRONLY | os.O_CREATE | syscall.O_NONBLOCK | syscall.O_LARGEFILE
-	a.file, err = root.OpenFile(name, flags, 0o600)
+	file, err := root.OpenFile(name, flags, 0o600)
 	if errors.Is(err, syscall.ETXTBSY) { // a process runs it
-		if err := a.unshare(op.Path); err != nil {
-			return err
+		if err := a.unshare(p); err != nil {
+			return nil, nil, err
 		}
-		a.file, err = root.OpenFile(name, flags, 0o600)
+		file, err = root.OpenFile(name, flags, 0o600)
 	}
-	if err != nil {
-		return err
-	}
-	a.put = op
-	if info != nil && info.Size() == op.Meta.Size {
-		return nil
-	}
-	return a.file.Truncate(op.Meta.Size)
+	return file, info, err
 }
 
 func mayChange(info fs.FileInfo) bool {

@@ -246,14 +246,20 @@ func (s *Store) MergeEdits(ctx context.Context) error {
 	return s.Verify(ctx) // the folders are not that version
 }
 
-// replayUnedited visits the operations of the journal, except for those on edited files.
-func (s *Store) replayUnedited(visit func(tree.Op) error) error {
+// skippedByReplay returns a test for the edited files.
+func (s *Store) skippedByReplay() func(p string) bool {
 	edited := map[string]bool{}
 	for _, p := range s.state.Edited {
 		edited[string(p)] = true
 	}
+	return func(p string) bool { return len(edited) > 0 && (edited[p] || tree.Below(p, edited)) }
+}
+
+// replayUnedited visits the operations of the journal, except for those on edited files.
+func (s *Store) replayUnedited(visit func(tree.Op) error) error {
+	skipped := s.skippedByReplay()
 	return s.journal.Replay(func(op tree.Op) error {
-		if len(edited) > 0 && (edited[op.Path] || tree.Below(op.Path, edited)) {
+		if skipped(op.Path) {
 			return nil
 		}
 		return visit(op)

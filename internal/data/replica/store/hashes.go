@@ -255,6 +255,9 @@ func (s *Store) hashesCutShort() bool {
 // folders, so a patch that has met a damaged block shows in the sums.
 func (s *Store) replayedIndex(ctx context.Context) (*tree.Index, error) {
 	edit := tree.Editor{Index: s.hashes.Clone()}
+	if err := noteRecovered(&edit, s.Trash()); err != nil {
+		return nil, err
+	}
 	err := s.journal.Replay(func(op tree.Op) error {
 		if op.Verb == tree.Move && s.hashes.Get(op.Path) != nil {
 			return nil // an interrupted replay has stored its hashes already

@@ -135,8 +135,11 @@ func (*scene) maintain(t *testing.T, s *Store) {
 func (sc *scene) compare(t *testing.T, s *Store) {
 	if s.state.Phase == origin.Authoring { // a holder stores its hashes, by which a renamed file is found
 		check(t, s.Scan(t.Context(), s.Copy().ID))
-		_, err := s.Wanted(t.Context())
-		check(t, err)
+		for _, p := range s.Points() { // and tries to heal what seems to lack one
+			if _, err := s.Wanted(t.Context(), p.Number, saved.Unasked); !IsFull(err) {
+				check(t, err)
+			}
+		}
 		check(t, s.Review(t.Context()))
 	}
 	if got := s.Copy(); got.ID != sc.Copy.ID || got.Version != sc.Copy.Version || got.Whole != sc.Copy.Whole || s.Notes().DamagedFile != "" {

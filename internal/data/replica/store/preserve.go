@@ -8,6 +8,8 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/data/saved/retention"
+	"github.com/edgeraft/edgeraft/internal/data/saved/trash"
 )
 
 // The content of the folders becomes a restore point when the journal gets a version that differs from it, or at
@@ -56,15 +58,16 @@ func (s *Store) saveBeforeChange(ctx context.Context, reason history.Reason) {
 		return
 	}
 	state := s.newState(cmp.Or(s.state.ReasonForAll(), reason))
+	damaged := s.CheckNewest()
 	if !s.Repeats(state) && !s.state.Phase.Author() && !s.state.Saved {
 		_ = s.savePoint(ctx, state, saved.BeforeStart)
-	} else if len(s.BorrowedKeys()) > 0 {
+	} else if len(s.BorrowedKeys()) > 0 || damaged {
 		_ = s.PackAhead(ctx, saved.BeforeStart)
 	}
 }
 
 // preserve saves what a replay will overwrite. Older restore points make room for that if they must.
-func (s *Store) preserve(ctx context.Context, affected effects) error {
+func (s *Store) preserve(ctx context.Context, affected effects, recovered []trash.Move) error {
 	if err := s.recoverHashes(ctx, s.journal.Last().ID); err != nil {
 		return err
 	}
@@ -81,19 +84,26 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 	if !named && !s.restoring { // the person has only removed files
 		state.Edit = s.state.EditName(s.folders.Abs)
 	}
-	for {
+	s.chooseTrashed(affected)
+	// The size of the compressed blocks is not known in advance.
+	for need := (saved.Need{Dir: s.Dir, Bytes: takeoverBytes, Level: retention.Urgent, Spared: s.hashes.Index}); ; need.Bytes *= 2 {
 		err := s.saveOverwritten(ctx, state, affected)
+		if err == nil {
+			err = s.planTrash(affected, recovered)
+		}
 		if !IsFull(err) || s.restoring || s.Migrating() {
 			return err
 		}
 		points := len(s.Points())
-		if mayHelp := s.roomForPoint()+s.PointBytes() > 0; mayHelp || len(s.BorrowedKeys()) > 0 {
-			if err := s.Free(ctx, s.PointBytes()/2, s.hashes.Index); err != nil {
-				return err
+		missing := need.Bytes
+		if mayHelp := s.roomForPoint()+s.Freeable(s.Dir) > 0; mayHelp || len(s.BorrowedKeys()) > 0 {
+			var freeErr error
+			if missing, freeErr = s.Free(ctx, need); freeErr != nil {
+				return freeErr
 			}
 		}
 		switch {
-		case len(s.Points()) < points:
+		case missing == 0 || len(s.Points()) < points:
 		case s.state.Phase.Unique() && !s.state.Saved:
 			return err
 		default:
@@ -103,10 +113,19 @@ func (s *Store) preserve(ctx context.Context, affected effects) error {
 	}
 }
 
+// preserveTainted saves what it can of folders that are no version. After an error a state lacks a file, and a finding says so.
+func (s *Store) preserveTainted(ctx context.Context, affected effects) {
+	s.chooseTrashed(affected)
+	for lineage := range s.BorrowedKeys() {
+		_ = s.packOverwritten(ctx, affected, lineage)
+	}
+	_ = s.planTrash(affected, nil)
+}
+
 func (s *Store) saveOverwritten(ctx context.Context, state history.State, affected effects) error {
 	owed := s.owesPoint() && len(affected) > 0
 	lineages := s.BorrowedKeys()
-	if owed {
+	if owed || s.HasLineage(state.Lineage) { // also a state that stands alone may have a damaged copy
 		lineages[state.Lineage] = true
 	}
 	for lineage := range lineages {
@@ -133,7 +152,7 @@ func (s *Store) packOverwritten(ctx context.Context, affected effects, lineage s
 		return err
 	}
 	overwritten := func(p string, n int64) bool { return affected[p].overwrites(n) }
-	return s.PackBlocks(ctx, saved.Blocks{Index: index, Lineage: lineage, Wanted: overwritten, Unique: s.state.Phase.Unique()}, s.roomForPoint())
+	return s.PackBlocks(ctx, saved.Blocks{Index: index, Lineage: lineage, Wanted: overwritten}, s.roomForPoint())
 }
 
 // hashed returns some entries of the folders with their hashes. It reads the files unless the stored ones fit.

@@ -65,10 +65,12 @@ func (s *Store) choosePhase(ctx context.Context, used int64, isDiverged bool) er
 		}
 	}
 	// Files that are much like the holder's are repaired through the journal, which saves only what differs.
-	if s.Copy().Whole || s.journal.MidVersion() || s.index.Used() > used/2 {
+	repairs := s.Copy().Whole || s.index.Used() > used/2
+	growth := used - s.index.Used()
+	if s.journal.MidVersion() || (repairs && !s.outgrowsJournal(growth)) {
 		return nil
 	}
-	return s.beginFilling(ctx)
+	return s.beginFilling(ctx, growth)
 }
 
 // markForSaving makes the present version a state that is saved before the next one is confirmed.
@@ -96,32 +98,6 @@ func (s *Store) KeepSuspect(ctx context.Context, which string) error {
 		return errInterrupted
 	}
 	return nil
-}
-
-func (s *Store) beginFilling(ctx context.Context) error {
-	if err := s.Checkpoint(ctx); err != nil {
-		return err
-	}
-	if s.index == nil {
-		return nil // the checkpoint has dropped the Scan
-	}
-	present := map[string]*tree.Entry{}
-	for p, e := range s.index.All() {
-		if e.Kind != tree.Dir {
-			present[p] = e
-		}
-	}
-	if err := s.keep(ctx, present); err != nil {
-		return err
-	}
-	if err := s.markFilling(0); err != nil {
-		return err
-	}
-	if err := s.journalFile.Sync(); err != nil {
-		return fmt.Errorf("flush the time of the first copy: %w", err)
-	}
-	s.state.BeginFilling(s.scanned)
-	return s.emptyJournal()
 }
 
 // Receive takes the operations of one batch.

@@ -9,6 +9,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
+	"github.com/edgeraft/edgeraft/internal/data/saved/trash"
 )
 
 // Behind reports whether the folders lack a version that is in the journal.
@@ -50,13 +51,16 @@ func (s *Store) replayJournal(ctx context.Context) error {
 
 func (s *Store) applyJournal(ctx context.Context) error {
 	if s.state.Replaying == 0 {
-		affected, err := s.prepareReplay(ctx)
+		affected, err := s.prepareReplay(ctx, nil)
 		if err != nil {
 			return err
 		}
 		if err := s.beginReplay(affected); err != nil {
 			return err
 		}
+	}
+	if err := s.applier.followPlan(s.Trash(), s.Reserve/stepShare); err != nil {
+		return err
 	}
 	if s.state.Moves {
 		if err := s.replayMoves(); err != nil {
@@ -70,23 +74,25 @@ func (s *Store) applyJournal(ctx context.Context) error {
 }
 
 // prepareReplay saves what the replay will overwrite, and checks that it can be finished.
-func (s *Store) prepareReplay(ctx context.Context) (effects, error) {
+func (s *Store) prepareReplay(ctx context.Context, recovered []trash.Move) (effects, error) {
+	if err := s.Trash().SavePlan(trash.Plan{}); err != nil {
+		return nil, fmt.Errorf("remove the plan of an earlier attempt: %w", err)
+	}
 	affected, err := s.affected()
 	if err == nil {
+		affected.makeWayFor(recovered)
 		s.growth = affected.growth()
 		s.replayed = affected.overwritten() + s.growth.bytes
 		err = s.fitReplay(s.growth, s.freeBytes)
 	}
 	if err == nil && s.state.Phase != origin.Tainted {
-		err = s.preserve(ctx, affected)
+		err = s.preserve(ctx, affected, recovered)
 	}
 	if damage, ok := errors.AsType[saved.DamageError](err); ok && !s.state.Phase.Unique() && !s.restoring {
 		err = s.MarkCorrupt(damage.Path)
 	}
 	if err == nil && s.state.Phase == origin.Tainted {
-		for lineage := range s.BorrowedKeys() {
-			_ = s.packOverwritten(ctx, affected, lineage) // or those states lack a file, and a finding says so
-		}
+		s.preserveTainted(ctx, affected)
 	}
 	if err != nil && (s.state.Phase.Unique() || s.restoring) && s.state.Phase != origin.Tainted {
 		// No version in this journal was confirmed, and the old content must remain usable.
@@ -100,6 +106,9 @@ func (s *Store) prepareReplay(ctx context.Context) (effects, error) {
 func (s *Store) beginReplay(affected effects) error {
 	if err := s.clearTraces(affected); err != nil {
 		return err
+	}
+	if len(affected.removals()) > 0 {
+		s.NoteRemoval()
 	}
 	s.state.BeginReplay(s.journal.Committed(), affected.hasMoves())
 	return s.saveState()

@@ -54,7 +54,11 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 	if err != nil {
 		return err
 	}
-	result, err := s.dryRunRestore(target, reader.Partial, read)
+	job, err := s.planRestore(ctx, reader, target, saved.ByRead)
+	if err != nil {
+		return err
+	}
+	result, err := s.dryRunRestore(job, read)
 	if err != nil {
 		return err
 	}
@@ -68,14 +72,14 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 	if err := s.emptyJournal(); err != nil {
 		return err
 	}
-	if err := s.emitRestore(target, reader.Partial, read, s.journal.Add); err != nil {
+	if err := job.emit(read, s.journal.Add); err != nil {
 		return err
 	}
 	restored := Commit{Copy: takeover.Copy{ID: id, Whole: true, Time: time.Now()}, Sums: result.Sums()}
 	if err := s.journal.Commit(restored); err != nil {
 		return err
 	}
-	if err := s.replayRestore(context.WithoutCancel(ctx), commit); err != nil {
+	if err := s.replayRestore(context.WithoutCancel(ctx), job.Recovery, commit); err != nil {
 		return err
 	}
 	if s.Copy().ID != id || !s.Copy().Whole {
@@ -86,12 +90,15 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 }
 
 // replayRestore replays the journal that Restore has written.
-func (s *Store) replayRestore(ctx context.Context, commit func() error) error {
+func (s *Store) replayRestore(ctx context.Context, recovery saved.Recovery, commit func() error) error {
 	s.restoring = true
 	defer func() { s.restoring = false }()
-	affected, err := s.prepareReplay(ctx)
+	affected, err := s.prepareReplay(ctx, recovery.Moves)
 	if err != nil {
 		return fmt.Errorf("save the present data: %w", err)
+	}
+	if err := s.PackSpoiled(recovery, s.roomForPoint()); err != nil {
+		return fmt.Errorf("save what other states have in the trash: %w", err)
 	}
 	if err := commit(); err != nil {
 		return err // Open drops the journal
@@ -141,7 +148,11 @@ func (s *Store) Restorable(ctx context.Context, number uint64) error {
 		return nil
 	}
 	// The stored hashes are some minutes old, which will do for the room.
-	_, err = s.dryRunRestore(reader.Index, reader.Partial, func(string, int64, *tree.Block) error { return ctx.Err() })
+	job, err := s.planRestore(ctx, reader, reader.Index, saved.BySum)
+	if err != nil {
+		return err
+	}
+	_, err = s.dryRunRestore(job, func(string, int64, *tree.Block) error { return ctx.Err() })
 	return err
 }
 
@@ -149,11 +160,11 @@ func (s *Store) Restorable(ctx context.Context, number uint64) error {
 type readBlock func(p string, n int64, b *tree.Block) error
 
 // dryRunRestore reads all that a restore needs, checks the room, and returns the result.
-func (s *Store) dryRunRestore(index *tree.Index, partial bool, read readBlock) (*tree.Index, error) {
-	result := s.hashes.Clone()
+func (s *Store) dryRunRestore(job restoreJob, read readBlock) (*tree.Index, error) {
+	result := job.Base.Clone()
 	var journaled int64
 	var inodes int64
-	err := s.emitRestore(index, partial, read, func(op tree.Op) error {
+	err := job.emit(read, func(op tree.Op) error {
 		journaled += int64(len(op.Data))
 		switch op.Verb {
 		case tree.Remove:
@@ -162,7 +173,7 @@ func (s *Store) dryRunRestore(index *tree.Index, partial bool, read readBlock) (
 			if result.Get(op.Path) == nil {
 				inodes++
 			}
-			result.Set(op.Path, index.Get(op.Path))
+			result.Set(op.Path, job.target.Get(op.Path))
 			return s.folders.CheckMeta(op.Path, op.Meta)
 		}
 		return nil
@@ -171,14 +182,22 @@ func (s *Store) dryRunRestore(index *tree.Index, partial bool, read readBlock) (
 		return nil, err
 	}
 	// A person waits for this, so it may use the reserve for a moment. It must end no restore point.
-	need := demand{bytes: max(0, result.Used()-s.hashes.Used()), inodes: inodes}
+	need := demand{bytes: max(0, result.Used()-job.Base.Used()), inodes: inodes}
 	if tree.MountOf(s.Dir) == tree.MountOf(s.Layout.Dirs[0]) {
 		need.bytes += journaled
 	}
 	return result, s.fitReplay(need, errNeeds)
 }
 
-func (s *Store) emitRestore(index *tree.Index, partial bool, read readBlock, emit func(tree.Op) error) error {
+// restoreJob leads from the folders to a saved state.
+type restoreJob struct {
+	saved.Recovery
+	target  *tree.Index
+	partial bool
+}
+
+// planRestore takes the index of the state with the key of the stored hashes.
+func (s *Store) planRestore(ctx context.Context, reader *saved.SnapshotReader, index *tree.Index, proof saved.Proof) (restoreJob, error) {
 	target := index.Clone()
 	for p := range index.All() {
 		if s.excluded(p) {
@@ -190,8 +209,14 @@ func (s *Store) emitRestore(index *tree.Index, partial bool, read readBlock, emi
 			target.Set(p, e)
 		}
 	}
+	recovery, err := reader.PlanRecovery(ctx, saved.Restoration{Present: s.hashes.Index, Target: target, Key: tree.KeyOf(s.hashes.id), Proof: proof})
+	return restoreJob{recovery, target, reader.Partial}, err
+}
+
+// emit gives the operations that follow the Recovery.
+func (job restoreJob) emit(read readBlock, emit func(tree.Op) error) error {
 	var block tree.Block
-	return differences(s.hashes.Index, target, partial, emit, func(p string, e *tree.Entry, n int64) error {
+	return differences(job.Base, job.target, job.partial, emit, func(p string, e *tree.Entry, n int64) error {
 		if err := read(p, n, &block); err != nil {
 			return err
 		}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
+	"github.com/edgeraft/edgeraft/internal/data/saved/retention"
+	"github.com/edgeraft/edgeraft/internal/data/saved/trash"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -70,8 +72,13 @@ func (s *Store) makeRoom(dir string, need demand) error {
 	if err != nil {
 		return err
 	}
-	if need.inodes > 0 && need.inodes+reserveInodes > all.inodes {
-		return errNoInodes(dir)
+	if missing := need.inodes + reserveInodes - all.inodes; need.inodes > 0 && missing > 0 {
+		if s.Trash().Taken(dir).Files < missing {
+			return errNoInodes(dir)
+		}
+		if err := s.TrimTrash(dir, trash.Amount{Files: missing}); err != nil {
+			return err
+		}
 	}
 	if need.bytes <= max(forUsers-s.Reserve, 0) {
 		return nil
@@ -80,26 +87,36 @@ func (s *Store) makeRoom(dir string, need demand) error {
 }
 
 func (s *Store) freeBytes(dir string, missing int64) error {
-	if s.freeable(dir) < missing || s.restoring {
+	if s.Freeable(dir) < missing || s.restoring {
 		return errNeeds(dir, missing)
 	}
-	goal := s.Usage().Bytes - missing
-	// An eighth at least, or each batch would have all lists read again.
-	if err := s.Free(context.Background(), max(missing, s.PointBytes()/8), nil); err != nil {
+	left, err := s.Free(context.Background(), saved.Need{Dir: dir, Bytes: missing, Level: retention.Urgent})
+	if err != nil {
 		return err
 	}
-	if left := s.Usage().Bytes - goal; left > 0 {
+	if left > 0 {
 		return errNeeds(dir, left)
 	}
 	return nil
 }
 
-// freeable returns the bytes that the restore points take on the disk of a directory.
-func (s *Store) freeable(dir string) int64 {
-	if tree.MountOf(dir) != tree.MountOf(s.Dir) || s.Migrating() {
-		return 0
+// MakeWay gives the programs their reserve back once they have used a quarter of it. It may be called while the program runs.
+func (s *Store) MakeWay(ctx context.Context) error {
+	for _, dir := range append([]string{s.Dir}, s.Layout.Dirs...) {
+		all, forUsers, err := free(dir)
+		if err != nil {
+			continue // a missing folder has a finding of its own
+		}
+		if err := s.TrimTrash(dir, trash.Amount{Files: reserveInodes/2 - all.inodes}); err != nil {
+			return err
+		}
+		if missing := s.Reserve - forUsers; missing > s.Reserve/4 {
+			if err := s.Keeper.MakeWay(ctx, dir, missing); err != nil {
+				return err
+			}
+		}
 	}
-	return s.PointBytes()
+	return nil
 }
 
 // fitReplay checks that a replay, which must not stop halfway, finds its room. It may use the reserve.
@@ -141,7 +158,7 @@ func (s *Store) receivesOn(dir string) bool {
 // Obstacle returns the reason why a takeover would fail for lack of room, or nil.
 func (s *Store) Obstacle() error {
 	return s.fitReplay(s.growth, func(dir string, missing int64) error {
-		if s.freeable(dir) >= missing {
+		if s.Freeable(dir) >= missing {
 			return nil
 		}
 		return errNeeds(dir, missing)

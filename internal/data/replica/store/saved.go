@@ -19,6 +19,7 @@ type Saved interface {
 	Points() []Point
 	OpenSnapshot(ctx context.Context, number uint64) (*saved.SnapshotReader, error)
 	Drop(ctx context.Context, number uint64) error
+	States() *saved.Keeper
 	Notes() origin.Notes
 	Close()
 }
@@ -38,9 +39,12 @@ func OpenSaved(c Config) (Saved, error) {
 	return s, nil
 }
 
+// States returns the saved states.
+func (s *Store) States() *saved.Keeper { return s.Keeper }
+
 func (s *Store) openKeeper() (err error) {
 	s.Keeper, err = saved.Open(saved.Config{
-		Path: s.path(), Layout: s.Layout, Folders: s.folders, Ledger: &s.state.Ledger, CopyBytes: s.CopyBytes, Host: host{s},
+		Path: s.path(), Shown: s.Dir, Layout: s.Layout, Folders: s.folders, Ledger: &s.state.Ledger, CopyBytes: s.CopyBytes, Host: host{s},
 		LoadAnchor: s.loadAnchor, Chosen: s.Chosen,
 	})
 	return err
@@ -51,7 +55,7 @@ type host struct{ *Store }
 
 func (h host) Room() int64         { return h.room() - h.growth.bytes }
 func (h host) SaveLedger() error   { return h.saveState() }
-func (h host) Damaged(name string) { h.noteDamage(h.shown(name)) }
+func (h host) Damaged(name string) { h.noteDamage(name) }
 func (h host) Shortened()          { h.state.NoteShortened(time.Now()) }
 
 func (h host) Content() saved.Content {

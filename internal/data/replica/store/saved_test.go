@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
 	"github.com/edgeraft/edgeraft/internal/data/saved/retention"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
@@ -182,10 +183,10 @@ func TestChangingFileOfAnOlderPointIsPacked(t *testing.T) {
 	sc := unpackScene(t, lab.FourthRelease, "gap", t.TempDir())
 	sc.config.CopyBytes = 1
 	sc.visit(t, func(t *testing.T, s *Store) {
-		before, err := s.Wanted(t.Context())
+		before, err := s.Wanted(t.Context(), s.Points()[len(s.Points())-1].Number, saved.Asked)
 		check(t, err)
 		check(t, os.WriteFile(s.Folders().Abs(string(before.Blocks[0].Path)), nil, 0o600))
-		if after, err := s.Wanted(t.Context()); len(after.Blocks) != len(before.Blocks) {
+		if after, err := s.Wanted(t.Context(), s.Points()[len(s.Points())-1].Number, saved.Asked); len(after.Blocks) != len(before.Blocks) {
 			t.Errorf("%d blocks are wanted instead of %d: %v", len(after.Blocks), len(before.Blocks), err)
 		}
 	})

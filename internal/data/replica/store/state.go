@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/data/saved/trash"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -82,6 +83,9 @@ func (s *Store) emptyJournal() error {
 	s.urgent = false
 	if err := s.saveState(); err != nil {
 		return err
+	}
+	if err := s.Trash().SavePlan(trash.Plan{}); err != nil {
+		return fmt.Errorf("remove the plan of the last replay: %w", err)
 	}
 	return s.journal.Reset(s.state.Salt, s.JournalBytes)
 }

@@ -89,8 +89,8 @@ type Store struct {
 	growth  demand        // room that the replay will take
 	oldest  time.Time     // of the first commit in the journal
 	written int64
-	// urgent says that the journal has a Move, or removes a WAL or a rollback journal. A person who opened that database
-	// would change it by its recovery, so the folders must not stay in that state.
+	// urgent says that the journal has a Move, fills the trash, or removes a WAL or a rollback journal. A person who opened
+	// that database would change it by its recovery, so the folders must not stay in that state.
 	urgent bool
 	// replayed has the bytes of the last replay that the history has not followed yet, and packed its writes so far.
 	replayed, packed int64
@@ -201,7 +201,7 @@ func (s *Store) tidyPrivate() error {
 func (s *Store) Close() {
 	_ = errors.Join(s.applier.closeFile(), s.applier.awaitFlush())
 	if s.Keeper != nil {
-		s.Release()
+		s.Keeper.Close()
 	}
 	_ = filelock.Close(s.journalFile)
 	if s.folders != nil {
@@ -237,6 +237,9 @@ func (s *Store) TakeWritten() int64 {
 // Maintain looks for changes from outside, and makes the hourly checkpoint.
 func (s *Store) Maintain(ctx context.Context) error {
 	if err := s.Verify(ctx); err != nil {
+		return err
+	}
+	if err := s.MakeWay(ctx); err != nil {
 		return err
 	}
 	if s.state.Phase == origin.Tainted || (s.Behind() && !s.journal.MidVersion() && time.Since(s.oldest) >= pointEvery) {

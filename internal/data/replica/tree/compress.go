@@ -96,3 +96,9 @@ func ExpandInto(buffer, compressed []byte) ([]byte, error) {
 	}
 	return batch.Bytes(), nil
 }
+
+// ExpandDamaged returns the bytes up to the first error. Any of them may be wrong.
+func ExpandDamaged(compressed []byte) []byte {
+	plain, _ := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(compressed)), MaxBatch))
+	return plain
+}

@@ -3,13 +3,13 @@ package history
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"slices"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved/trash"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -28,7 +28,7 @@ type Cleaning struct {
 	Pinned []*tree.Index
 	// Goal is the size to reach, for which packs are rewritten from an eighth of dead blobs on. Others need half.
 	Goal   int64
-	Urgent bool // lifts the limit of rewriteBytes
+	Urgent bool // lifts the limit of rewriteBytes, and gives up the blocks of lost pieces
 }
 
 // Cleaned is the result of Clean.
@@ -45,6 +45,8 @@ type survey struct {
 	live  map[blobID]bool
 	bytes map[uint32]int64 // of those, by pack
 	total int64
+	// partial is true if a list has lost a piece, so that any blob may still be in use.
+	partial bool
 }
 
 // mark reports false for a blob that was marked before.
@@ -87,18 +89,24 @@ func (h *History) Clean(ctx context.Context, c Cleaning) (result Cleaned, err er
 	if err := smallfile.SyncDir(h.dir); err != nil { // a killed process may have left a drop in the page cache
 		return result, err
 	}
+	if err := h.salvage(); err != nil && !c.Urgent {
+		return result, fmt.Errorf("salvage a damaged pack: %w", err)
+	}
 	used := &survey{catalog: h.catalog, live: map[blobID]bool{}, bytes: map[uint32]int64{}}
 	kept := slices.DeleteFunc(h.List(), func(s State) bool { return !s.Kept })
 	if _, err := h.markStates(ctx, used, kept, Lender{}); err != nil {
 		return result, err
 	}
-	result.Kept = used.total + int64(len(kept))*2*tree.BlockSize
+	result.Kept = used.total + int64(len(kept))*2*stateBytes
 	used.markIndex(c.Index, c.Lent)
 	for _, index := range c.Pinned {
 		used.markIndex(index, nil)
 	}
 	if result.Frees, err = h.markStates(ctx, used, h.List(), c.Lender); err != nil {
 		return result, err
+	}
+	if used.partial && !c.Urgent { // another device may bring that piece back
+		return Cleaned{Kept: result.Kept}, nil
 	}
 	defer h.forgetRemoved()
 	var victims []uint32
@@ -112,6 +120,9 @@ func (h *History) Clean(ctx context.Context, c Cleaning) (result Cleaned, err er
 		if merges := used.bytes[pack] > 0 && used.bytes[pack] < smallPackBytes; merges && h.draft.out.End < packBytes/2 && i < len(victims)-1 {
 			continue
 		}
+		if err := h.salvage(); err != nil && !c.Urgent { // the copy may have met damage
+			return result, fmt.Errorf("salvage a damaged pack: %w", err)
+		}
 		if err := h.removePacks(done); err != nil {
 			return result, err
 		}
@@ -120,33 +131,59 @@ func (h *History) Clean(ctx context.Context, c Cleaning) (result Cleaned, err er
 	return result, nil
 }
 
-// markStates reads each piece once. The states that stand alone go first, since they also claim the lent blocks.
+// markStates reads each piece once. The states that claim all their blocks go first.
 func (h *History) markStates(ctx context.Context, used *survey, states []State, lender Lender) (map[uint64]int64, error) {
-	rank := func(s State) int { return slices.Index([]bool{s.StandsAlone(), true}, true) }
+	rank := func(s State) int { return slices.Index([]bool{!s.mayBorrow(), true}, true) }
 	slices.SortFunc(states, func(a, b State) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(b.Number, a.Number)) })
 	frees := map[uint64]int64{}
 	r := h.newReader("")
-	for _, s := range states {
+	m := marker{used: used, borrower: newBorrower(lender, ""), trashed: lender.Trash.ByPath()}
+	defer m.Close()
+	for _, m.state = range states {
 		before := used.total
-		r.key = tree.KeyOf(s.Lineage)
-		err := r.walk(ctx, s.Root, visitor{enter: used.mark, entry: func(tree.Op) {}, run: func(p string, first int64, hashes []uint64) {
-			var lent *tree.Entry
-			if lender.Lent[p] && !s.StandsAlone() {
-				lent = lender.Index.Get(p)
-			}
-			for i, hash := range hashes {
-				if lent == nil || lent.Hashes.At(first+int64(i)) != hash {
-					used.mark(hash)
-				}
-			}
-		}})
-		// Any state with one of the unfinished pieces has the damaged one too. Read drops them.
-		if err != nil && !errors.Is(err, errDamagedList) {
-			return nil, fmt.Errorf("read the list of state %d: %w", s.Number, err)
+		r.key = tree.KeyOf(m.state.Lineage)
+		m.key = r.key
+		if err := r.walk(ctx, m.state.Root, visitor{enter: used.mark, piece: m.piece, entry: func(tree.Op) {}, run: m.run}); err != nil {
+			return nil, fmt.Errorf("read the list of state %d: %w", m.state.Number, err)
 		}
-		frees[s.Number] = used.total - before + tree.BlockSize
+		frees[m.state.Number] = used.total - before + stateBytes
 	}
 	return frees, nil
+}
+
+// marker marks the blobs to which one state has a claim.
+type marker struct {
+	borrower
+	used    *survey
+	trashed map[uint64][]trash.File
+	state   State
+	block   tree.Block
+}
+
+func (m *marker) piece(hash uint64, data []byte) {
+	m.used.mark(twinOf(hash))
+	m.used.partial = m.used.partial || data == nil
+}
+
+func (m *marker) run(p string, first int64, hashes []uint64) {
+	for i, hash := range hashes {
+		if _, packed := m.used.locate(hash); !packed || m.used.live[idOf(hash)] {
+			continue
+		}
+		if !m.state.mayBorrow() || !m.lends(p, first+int64(i), hash) {
+			m.used.mark(hash)
+		}
+	}
+}
+
+// lends reads the lender's copy of a block, since the packs are about to give up theirs.
+func (m *marker) lends(p string, n int64, hash uint64) bool {
+	if e := m.lender.Index.Get(p); m.lender.Lent[p] && e.Hashes.At(n) == hash {
+		return m.fromFolders(p, need{n, e.Size, hash}, &m.block)
+	}
+	return slices.ContainsFunc(m.trashed[tree.HashText(p)], func(f trash.File) bool {
+		return f.Point >= m.state.Number && m.fromTrash(f, need{n, f.Size, hash}, &m.block)
+	})
 }
 
 // chooseVictims returns the packs to remove, the emptiest first.
@@ -219,29 +256,7 @@ func (h *History) forgetRemoved() {
 		_, exists := h.packs[at.pack]
 		return !exists
 	})
+	h.unsalvaged = slices.DeleteFunc(h.unsalvaged, func(at place) bool { return !h.damaged[at] })
 	_ = h.Flush() // it only has copies, or blocks whose absence Save notices
 	h.Release()
-}
-
-// Audit reads about one full pack, from a number on, to find damage before a person relies on it. It returns the
-// number to go on with.
-func (h *History) Audit(from uint32) (next uint32, err error) {
-	var read int64
-	for _, pack := range slices.Sorted(maps.Keys(h.packs)) {
-		if pack < from || read >= packBytes {
-			continue
-		}
-		from = pack + 1
-		read += h.packs[pack]
-		rows, err := h.readTable(pack)
-		if err != nil {
-			return from, err
-		}
-		for _, r := range rows {
-			if _, err := h.readFrame(place{pack, r.at}); err != nil {
-				return from, err
-			}
-		}
-	}
-	return from, nil
 }

@@ -5,9 +5,9 @@
 // found by their hashes.
 //
 //	NUMBER.pack    frames of blobs, a table of their hashes, and the offset of that table (pack.go)
-//	NUMBER.state   one frame with a State, which names the root of its list (list.go)
+//	NUMBER.state   a State (statefile.go), which names the root of its list (list.go)
 //
-// A block that no pack has is borrowed from the folders, or else lost. Snapshot alone decides which.
+// A block that no pack has is borrowed from the folders or the trash, or else lost. Snapshot alone decides which (loans.go).
 //
 // Invariants:
 //
@@ -16,8 +16,9 @@
 //  2. A power cut loses no listed state. Packs are durable before the state that needs them, a drop before its
 //     blobs go, and a rewritten pack before the old one goes.
 //  3. Each blob is checked against its hash when it is read, so damage never yields wrong bytes.
-//  4. Damage costs only what uses the damaged frame: a file if that has blocks, and the state if it has pieces.
-//     A block that is added again heals all states.
+//  4. Damage ends no state, and costs only the files whose blobs it spoils. A State and each piece are stored twice, and
+//     the sound blobs of a damaged frame are stored anew (mend.go). A blob that is added again heals all states.
+//  5. No copy is given up, or left unmade, for one that was not read.
 //
-// The caller must Add a borrowed block before it overwrites it.
+// The caller must Add a block before it overwrites it, unless that is Sound.
 package history

@@ -1,9 +1,7 @@
 package history
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
@@ -39,7 +36,7 @@ type Summary struct {
 	Kept bool `json:"kept,omitempty"`
 	// Partial is true if it has only some files. A restore lays them over the present data.
 	Partial bool `json:"partial,omitempty"`
-	// Borrowed is the number of bytes for which it relies on the folders.
+	// Borrowed is the number of bytes for which it relies on the folders and the trash.
 	Borrowed int64 `json:"borrowed,omitempty"`
 	// Lacks names a file of which it has lost blocks. The other files can be exported.
 	Lacks string `json:"lacks,omitempty"`
@@ -49,6 +46,9 @@ type Summary struct {
 
 // StandsAlone reports whether the packs have all of the state.
 func (s Summary) StandsAlone() bool { return s.Borrowed == 0 && s.Lacks == "" }
+
+// mayBorrow is false for a state that has a claim to a copy of all its blocks.
+func (s Summary) mayBorrow() bool { return !s.Kept && !s.StandsAlone() }
 
 // State describes a saved state. Only Borrowed and Lacks change after Save.
 type State struct {
@@ -76,7 +76,10 @@ type History struct {
 	catalog    *catalog // nil until it is needed
 	draft      draft
 	damaged    map[place]bool
-	checked    map[place]bool // frames that Add has read since the last Flush
+	checked    map[place]bool // frames that Sound has read since the last Flush
+	unsalvaged []place
+	single     map[uint64]bool // states whose file lacks one of its two frames
+	doubted    map[string]bool // files for which a lender has vouched in vain, so that Resolve reads them
 }
 
 // Usage is what a History takes.
@@ -88,7 +91,10 @@ type Usage struct {
 
 // Open lists a directory, which need not exist. onDamage gets the name of each file that turns out to be damaged.
 func Open(dir string, onDamage func(name string)) (*History, error) {
-	h := &History{dir: dir, onDamage: onDamage, packs: map[uint32]int64{}, damaged: map[place]bool{}, checked: map[place]bool{}}
+	h := &History{
+		dir: dir, onDamage: onDamage, packs: map[uint32]int64{}, damaged: map[place]bool{}, checked: map[place]bool{},
+		single: map[uint64]bool{}, doubted: map[string]bool{},
+	}
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return h, nil
@@ -123,25 +129,8 @@ func (h *History) load(entry fs.DirEntry) error {
 	return nil
 }
 
-func (h *History) loadState(number uint64) error {
-	name := h.path(number, stateSuffix)
-	content, err := smallfile.Read(name, tree.MaxBatch)
-	if err != nil {
-		return err
-	}
-	frame, err := journal.ReadFrame(bytes.NewReader(content), number, 0)
-	if err != nil {
-		h.onDamage(filepath.Base(name))
-		h.unreadable = append(h.unreadable, number)
-		return nil
-	}
-	var s State
-	if err := json.Unmarshal(frame.Body, &s); err != nil {
-		return fmt.Errorf("decode %s: %w", name, err)
-	}
-	h.states = append(h.states, s)
-	h.lastPack = max(h.lastPack, s.LastPack)
-	return nil
+func (h *History) report(number uint64, suffix string) {
+	h.onDamage(filepath.Base(h.path(number, suffix)))
 }
 
 func (h *History) path(number uint64, suffix string) string {
@@ -158,7 +147,7 @@ func (h *History) List() []State { return slices.Clone(h.states) }
 // Usage includes the blocks that are not flushed yet.
 func (h *History) Usage() Usage {
 	u := h.usage
-	u.Bytes += h.draft.out.End + int64(len(h.states))*tree.BlockSize
+	u.Bytes += h.draft.out.End + int64(len(h.states))*stateBytes
 	return u
 }
 
@@ -183,7 +172,7 @@ func (h *History) Save(s State, index *tree.Index, lent map[string]bool) error {
 		counted = h.states[at-1].LastPack
 	}
 	size, borrowed := h.catalog.measure(index, lent, counted)
-	s.Size = cmp.Or(s.Size, size+tree.BlockSize)
+	s.Size = cmp.Or(s.Size, size+stateBytes)
 	s.Borrowed = borrowed
 	if s.Kept && borrowed > 0 {
 		return fmt.Errorf("keep a state: %w", ErrMissingBlock)
@@ -193,18 +182,6 @@ func (h *History) Save(s State, index *tree.Index, lent map[string]bool) error {
 	}
 	h.states = slices.Insert(h.states, at, s)
 	return nil
-}
-
-func (h *History) writeState(s State) error {
-	body, err := json.Marshal(s)
-	if err != nil {
-		return err
-	}
-	if err := smallfile.SyncDir(h.dir); err != nil { // a killed process may have left the name of a pack in the page cache
-		return err
-	}
-	h.usage.Written += tree.BlockSize
-	return smallfile.Replace(h.path(s.Number, stateSuffix), journal.Encode(s.Number, 0, journal.KindCommit, body))
 }
 
 // Drop removes a state, if it exists. Clean frees its room.
@@ -217,6 +194,7 @@ func (h *History) Drop(number uint64) error {
 		return err
 	}
 	h.states = slices.Delete(h.states, at, at+1)
+	delete(h.single, number)
 	return smallfile.SyncDir(h.dir)
 }
 

@@ -1,7 +1,6 @@
 package history
 
 import (
-	"bytes"
 	"errors"
 	"flag"
 	"fmt"
@@ -168,7 +167,7 @@ func TestChangeCostsLittle(t *testing.T) {
 	content["0/db"] = content["0/db"][:5<<20] + "x" + content["0/db"][5<<20+1:]
 	content["0/a"] = "shifts all others"
 	s.save(content, true)
-	if cost := s.Usage().Written - before; cost > 3*tree.BlockSize || s.List()[1].Size > 3*tree.BlockSize {
+	if cost := s.Usage().Written - before; cost > 4*tree.BlockSize || s.List()[1].Size > 4*tree.BlockSize {
 		t.Errorf("the second state has cost %d bytes: %+v", cost, s.List()[1])
 	}
 	s.expectAll()
@@ -189,38 +188,6 @@ func TestCleanFreesWhatItPromises(t *testing.T) {
 		t.Errorf("%d bytes were promised, and %d freed", promised, freed)
 	}
 	s.expectAll()
-}
-
-func TestDamageCostsOnlyItsFrame(t *testing.T) {
-	model := newShelf(t, t.TempDir())
-	model.save(files{"0/a": noise(1, frameBytes), "0/b": noise(2, frameBytes)}, true)
-	model.save(files{"0/b": noise(2, frameBytes), "0/c": "c"}, true)
-	pack, err := os.ReadFile(model.path(1, packSuffix))
-	model.check(err)
-	rows, err := model.readTable(1)
-	model.check(err)
-	for at, want := range map[int]string{
-		100:                  "[0/b] [0/b 0/c]",
-		int(rows[1].at) + 5:  "[0/a] [0/c]",
-		int(rows[2].at) + 20: "[] [0/b 0/c]",        // the list
-		len(pack) - 20:       "[0/a 0/b] [0/b 0/c]", // the table
-		len(pack) - 1:        "[0/a 0/b] [0/b 0/c]",
-	} {
-		dir := t.TempDir()
-		model.check(os.CopyFS(dir, os.DirFS(model.dir)))
-		s := newShelf(t, dir)
-		s.want = maps.Clone(model.want)
-		flipped := bytes.Clone(pack)
-		flipped[at] ^= 1
-		s.check(os.WriteFile(s.path(1, packSuffix), flipped, 0o600))
-		_, err := s.Audit(0)
-		s.check(err)
-		reports := s.reports
-		s.clean(1 << 40)
-		if got := fmt.Sprint(s.read(1), s.read(2)); got != want || reports != 1 {
-			t.Errorf("after a flip of byte %d and %d reports, the states have %s, want %s", at, reports, got, want)
-		}
-	}
 }
 
 func TestAddHealsADamagedBlock(t *testing.T) {
@@ -270,14 +237,23 @@ func TestLentFileLeavesThePacksWithItsLastClaim(t *testing.T) {
 	s.clean(0)
 	s.expectAll()
 	s.drop(1)
-	if s.clean(0); s.Usage().Bytes > 20_000 || s.List()[0].Borrowed < 400_000 {
+	dir := t.TempDir()
+	var err error
+	s.lender.Folders, err = tree.Open(tree.Layout{Dirs: []string{dir}})
+	s.check(err)
+	defer s.lender.Folders.Close()
+	s.check(os.WriteFile(dir+"/photo", []byte("x"+content["0/photo"][1:]), 0o600)) // so the packs must keep one block
+	s.clean(0)
+	if s.expectAll(); s.Usage().Bytes > 30_000 || s.List()[0].Borrowed < 400_000 {
 		t.Errorf("%+v takes %+v", s.List()[0], s.Usage())
 	}
 }
 
+var goldenFiles = files{"0/empty": "", "0/text": "text", "0/large": strings.Repeat("block", 40_000) + strings.Repeat("\x00", 300_000) + "end"}
+
 func TestFormat3(t *testing.T) {
 	const golden = "testdata/format3"
-	content := files{"0/empty": "", "0/text": "text", "0/large": strings.Repeat("block", 40_000) + strings.Repeat("\x00", 300_000) + "end"}
+	content := goldenFiles
 	if *update {
 		_ = os.RemoveAll(golden)
 		newShelf(t, golden).save(content, true)

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
@@ -61,24 +62,39 @@ func (h *History) addBlob(b blob) error {
 	if err := h.loadCatalog(); err != nil {
 		return err
 	}
-	frame, packed := h.catalog.locate(b.hash)
-	if packed && !h.checked[frame.place] {
-		if _, err := h.readBlobs(frame.place); err != nil {
-			return err
-		}
-		h.checked[frame.place] = true
-	}
-	if h.Has(b.hash) {
+	if h.Sound(b.hash) {
 		return nil
 	}
 	return h.appendBlob(b)
 }
+
+// Sound is Has, but reads the frame. A caller that is about to give up its own copy must use it.
+func (h *History) Sound(hash uint64) bool {
+	if !h.Has(hash) {
+		return false
+	}
+	if frame, packed := h.catalog.locate(hash); packed && !h.checked[frame.place] {
+		if _, err := h.readFrame(frame.place); err != nil {
+			return false
+		}
+		h.checked[frame.place] = true
+	}
+	return h.Has(hash)
+}
+
+// ForgetChecks has Sound read each frame again.
+func (h *History) ForgetChecks() { clear(h.checked) }
 
 func (h *History) appendBlob(b blob) error {
 	d := &h.draft
 	if d.out.File == nil {
 		if err := h.beginDraft(); err != nil {
 			return fmt.Errorf("begin a pack: %w", err)
+		}
+	}
+	if slices.Contains(d.hashes, twinOf(b.hash)) {
+		if err := h.endFrame(); err != nil {
+			return err
 		}
 	}
 	d.has[b.hash] = true
@@ -130,7 +146,7 @@ func (h *History) endFrame() error {
 
 // Flush makes all added blocks durable.
 func (h *History) Flush() error {
-	clear(h.checked)
+	h.ForgetChecks()
 	d := &h.draft
 	if d.out.File == nil {
 		return nil
@@ -202,7 +218,8 @@ func (h *History) unlessDamage(at place, err error) error {
 	}
 	if !h.damaged[at] {
 		h.damaged[at] = true
-		h.onDamage(filepath.Base(h.path(uint64(at.pack), packSuffix)))
+		h.unsalvaged = append(h.unsalvaged, at)
+		h.report(uint64(at.pack), packSuffix)
 	}
 	return nil
 }

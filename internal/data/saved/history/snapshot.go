@@ -1,12 +1,10 @@
 package history
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"path"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,28 +12,15 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
-// maxCandidates limits the files that are tried as the new name of a borrowed one.
-const maxCandidates = 8
-
 // maxLacksRunes lets the summaries of all states fit into one message.
 const maxLacksRunes = 60
 
-// ErrMissingBlock means that neither the packs nor the folders have a block. A new Snapshot may find it under
+// UnnamedFiles stands for the files whose piece of the list is lost.
+const UnnamedFiles = "some files, whose names are lost too"
+
+// ErrMissingBlock means that no pack and no lender has a block. A new Snapshot may find it under
 // another name, or else leaves its file out.
 var ErrMissingBlock = errors.New("a block of the saved state is missing")
-
-// Lender has the blocks that are not in the packs.
-type Lender struct {
-	Folders *tree.Folders // or nil
-	Index   *tree.Index   // as they were last seen
-	// Lent has the files for which the packs have no room. A state that borrows anyway has no claim to a copy of them.
-	Lent map[string]bool
-	// Older has the blocks of a state of an earlier format, or is nil.
-	Older interface {
-		Has(hash uint64) bool
-		Get(hash uint64, b *tree.Block) bool
-	}
-}
 
 // Snapshot reads a saved state. The caller must close it.
 type Snapshot struct {
@@ -43,39 +28,52 @@ type Snapshot struct {
 	List, Index *tree.Index
 	// Incomplete has the files that lack blocks, in order. They are in List, but not in Index.
 	Incomplete []string
+	// LostPieces has the hashes of the pieces that List lacks.
+	LostPieces []uint64
+	// Worse is true if the state had lacked nothing until this read.
+	Worse bool
 
-	lender  Lender
-	packs   *reader
-	files   tree.BlockReader
-	renamed map[string]string // the present paths of borrowed files
+	borrower
+	packs *reader
+	loans map[string]*loan // of the borrowed files that are not at their paths
 }
 
-// Read opens a state, and updates what List says about its borrowed and lost blocks. It drops a state whose
-// list is damaged.
+// Read opens a state, mends what this device can, and updates what List says about its borrowed and lost blocks.
 func (h *History) Read(ctx context.Context, number uint64, lender Lender) (*Snapshot, error) {
 	at, exists := h.find(number)
 	if !exists {
 		return nil, ErrNoState
 	}
 	before := h.states[at]
-	index, err := h.newReader(before.Lineage).readList(ctx, before.Root, lender.Index)
-	if errors.Is(err, errDamagedList) {
-		h.onDamage(filepath.Base(h.path(number, stateSuffix)))
-		return nil, cmp.Or(h.Drop(number), fmt.Errorf("%w: %w", ErrNoState, err))
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read the list of a saved state: %w", err)
-	}
-	s, err := h.Resolve(ctx, before, index, lender)
+	s, err := h.readMended(ctx, before, lender)
 	if err != nil {
 		return nil, err
 	}
-	if before.StandsAlone() && !s.StandsAlone() && len(h.damaged) == 0 { // a pack is gone
-		h.onDamage(filepath.Base(h.path(number, stateSuffix)))
+	s.Worse = before.Lacks == "" && s.Lacks != ""
+	lostBlobs := before.StandsAlone() && !s.StandsAlone()
+	if lostBlobs && len(h.damaged) == 0 { // a pack is gone
+		h.report(number, stateSuffix)
 	}
 	h.states[at] = s.State
-	if s.StandsAlone() != before.StandsAlone() || s.Lacks != before.Lacks {
+	changed := s.StandsAlone() != before.StandsAlone() || s.Lacks != before.Lacks
+	if changed || h.single[number] {
 		_ = h.writeState(s.State) // a full card must not prevent an export
+	}
+	return s, nil
+}
+
+func (h *History) read(ctx context.Context, state State, lender Lender) (*Snapshot, error) {
+	list, err := h.newReader(state.Lineage).readList(ctx, state.Root, lender.Index)
+	if err != nil {
+		return nil, fmt.Errorf("read the list of a saved state: %w", err)
+	}
+	s, err := h.Resolve(ctx, state, list.Index, lender)
+	if err != nil {
+		return nil, err
+	}
+	s.LostPieces = list.lost
+	if len(list.lost) > 0 {
+		s.Lacks = UnnamedFiles
 	}
 	return s, nil
 }
@@ -87,32 +85,31 @@ func (h *History) Resolve(ctx context.Context, state State, index *tree.Index, l
 	}
 	_ = h.Flush() // of an import, which notices their absence; only durable blocks may count
 	s := &Snapshot{
-		State: state, List: index, Index: index.Clone(), lender: lender, renamed: map[string]string{},
-		packs: h.newReader(state.Lineage), files: tree.BlockReader{Folders: lender.Folders},
+		State: state, List: index, Index: index.Clone(), loans: map[string]*loan{},
+		packs: h.newReader(state.Lineage), borrower: newBorrower(lender, state.Lineage),
 	}
-	defer s.files.Close()
+	defer s.Close()
 	s.Borrowed = 0
 	s.Lacks = ""
-	astray := map[string]uint64{} // files that are not at their paths, with a block to know each by
+	var astray []string
 	for p, e := range index.All() {
 		lent := new(tree.Entry)
-		if lender.Lent[p] && !state.StandsAlone() {
+		if lender.Lent[p] && state.mayBorrow() {
 			lent = lender.Index.Get(p).Clone()
 		}
-		unpacked := tree.Zero
+		var borrows bool
 		for n, hash := range e.Blocks() {
-			if !s.Stored(hash) {
-				unpacked = hash
-			}
-			if hash == unpacked || hash == lent.Hashes.At(n) {
+			stored := s.Stored(hash)
+			borrows = borrows || !stored
+			if !stored || hash == lent.Hashes.At(n) {
 				s.Borrowed += tree.BlockSize
 			}
 		}
-		if unpacked != tree.Zero && !s.lends(ctx, p, e) {
-			astray[p] = unpacked
+		if borrows && !s.folderLends(ctx, p, p) {
+			astray = append(astray, p)
 		}
 	}
-	s.findRenamed(ctx, astray)
+	s.Incomplete = s.findLoans(ctx, astray)
 	slices.Sort(s.Incomplete)
 	for _, p := range s.Incomplete {
 		s.Index.Set(p, nil)
@@ -124,89 +121,39 @@ func (h *History) Resolve(ctx context.Context, state State, index *tree.Index, l
 	return s, ctx.Err()
 }
 
-// Stored reports whether a block needs no folders.
+// Stored reports whether a block needs no lender.
 func (s *Snapshot) Stored(hash uint64) bool {
 	return s.packs.history.Has(hash) || (s.lender.Older != nil && s.lender.Older.Has(hash))
 }
 
-// lends reports whether a file of the folders has all blocks of an entry that are not stored. It reads those for
-// which the lender's index cannot vouch.
-func (s *Snapshot) lends(ctx context.Context, name string, e *tree.Entry) bool {
-	if !s.lender.Folders.Covers(name) {
-		return false
+// Lacking returns up to limit of the files that the state has lost, as people know them.
+func (s *Snapshot) Lacking(limit int) (names []string) {
+	if len(s.LostPieces) > 0 {
+		names = append(names, UnnamedFiles)
 	}
-	found, _ := s.lender.Folders.Stat(name) // an error is like no file
-	known := s.lender.Index.Get(name)
-	unchanged := found != nil && known != nil && found.Size == known.Size && found.ModTime == known.ModTime
-	var block tree.Block
-	for n, hash := range e.Blocks() {
-		if (unchanged && known.Hashes.At(n) == hash) || s.Stored(hash) {
-			continue
-		}
-		if ctx.Err() != nil || !s.borrow(name, n, e.Size, hash, &block) {
-			return false
-		}
+	for _, p := range s.Incomplete[:min(len(s.Incomplete), limit-len(names))] {
+		names = append(names, s.Abs(p))
 	}
-	return true
-}
-
-func (s *Snapshot) borrow(name string, n, size int64, hash uint64, b *tree.Block) bool {
-	return s.files.Read(name, n, size, b) == nil && s.packs.key.Hash(b) == hash
-}
-
-// findRenamed looks for files by the sum of their blocks, by one of those, and by size and date. The others are Incomplete.
-func (s *Snapshot) findRenamed(ctx context.Context, astray map[string]uint64) {
-	if len(astray) == 0 {
-		return
-	}
-	outline := func(e *tree.Entry) uint64 { return uint64(e.Size ^ e.ModTime) } // the same with any key
-	candidates := map[uint64][]string{}
-	for p, hash := range astray {
-		candidates[hash] = nil
-		candidates[s.Index.Get(p).Hashes.Sum()] = nil
-		candidates[outline(s.Index.Get(p))] = nil
-	}
-	note := func(mark uint64, name string) {
-		if names, wanted := candidates[mark]; wanted && len(names) < maxCandidates && !slices.Contains(names, name) {
-			candidates[mark] = append(names, name)
-		}
-	}
-	for name, e := range s.lender.Index.All() {
-		note(e.Hashes.Sum(), name)
-		note(outline(e), name)
-		for _, hash := range e.Blocks() {
-			note(hash, name)
-		}
-	}
-	for p, hash := range astray {
-		e := s.Index.Get(p)
-		names := slices.Concat(candidates[e.Hashes.Sum()], candidates[hash], candidates[outline(e)])
-		if i := slices.IndexFunc(names, func(name string) bool { return name != p && s.lends(ctx, name, e) }); i >= 0 {
-			s.renamed[p] = names[i]
-		} else {
-			s.Incomplete = append(s.Incomplete, p)
-		}
-	}
+	return names
 }
 
 // Read fills b with block n of a file.
 func (s *Snapshot) Read(p string, n int64, b *tree.Block) error {
 	e := s.List.Get(p)
-	return s.Find(p, n, e.Size, e.Hashes.At(n), b)
-}
-
-// Find fills b with the block that has a hash, and that was block n of a file of this size.
-func (s *Snapshot) Find(p string, n, size int64, hash uint64, b *tree.Block) error {
-	data, err := s.packs.get(hash)
+	want := need{n, e.Size, e.Hashes.At(n)}
+	data, err := s.packs.get(want.hash)
 	if err != nil {
 		return err
 	}
 	clear(b[copy(b[:], data):])
-	if s.packs.key.Hash(b) == hash || (s.lender.Older != nil && s.lender.Older.Get(hash, b)) {
+	if s.key.Hash(b) == want.hash || (s.lender.Older != nil && s.lender.Older.Get(want.hash, b)) {
 		return nil
 	}
-	if s.borrow(cmp.Or(s.renamed[p], p), n, size, hash, b) {
+	if s.borrow(p, want, b) {
 		return nil
+	}
+	if s.Index.Get(p) != nil {
+		s.packs.history.doubted[p] = true
 	}
 	return fmt.Errorf("%s: %w", s.Abs(p), ErrMissingBlock)
 }
@@ -219,6 +166,3 @@ func (s State) Abs(p string) string {
 	}
 	return p
 }
-
-// Close closes the files.
-func (s *Snapshot) Close() { s.files.Close() }

@@ -14,6 +14,8 @@ type Limits struct {
 	Most, Goal int64
 	// Copy is the uncompressed size of the files that get a copy in the packs. The others are borrowed.
 	Copy int64
+	// Catalog is the uncompressed size of the further blocks for which there is memory. It may be negative.
+	Catalog int64
 }
 
 // LimitsOf gives the restore points half of the room that there would be without them. A copy of the present files
@@ -24,5 +26,5 @@ func LimitsOf(d Device) Limits {
 	if d.Content > d.Capacity {
 		most = min(most, int64(float64(d.Points)*float64(d.Capacity)/float64(d.Content)))
 	}
-	return Limits{Most: most, Goal: most / 8 * 7, Copy: copied}
+	return Limits{Most: most, Goal: most / 8 * 7, Copy: copied, Catalog: d.Capacity - d.Content}
 }

@@ -25,13 +25,25 @@ type State struct {
 	// Weak is true if it is no way back: it has damaged content, lacks a file, or is what the program has started on.
 	Weak   bool
 	Unique bool // it may have content that no other device has had
+	// Guards is true if it is the last one before a removal or a truncation.
+	Guards bool
 }
 
-// Shortage is the room that the restore points must give up. It is Urgent if the data itself needs the room.
+// Shortage is the room that the restore points must give up.
 type Shortage struct {
-	Bytes  int64
-	Urgent bool
+	Bytes int64
+	Level Level
 }
+
+// Level says who needs the room.
+type Level int
+
+// The levels.
+const (
+	Tidy     Level = iota // nobody yet: the points exceed their share
+	Pressing              // a program, whose reserve is in use, or the memory
+	Urgent                // the copy of the data
+)
 
 // Cause says why a state ends.
 type Cause int
@@ -55,21 +67,32 @@ func Decide(states []State, short Shortage) map[uint64]Cause {
 			newestUnique = p.Number
 		}
 	}
-	var gain int64
-	for _, p := range points[:max(len(points)-1, 0)] {
-		gain += p.Size
+	newest := func(p State) bool { return p.Number == points[len(points)-1].Number || p.Number == newestSound }
+	yieldsAt := func(p State) Level {
+		switch {
+		case newest(p) || p.Number == newestUnique:
+			return Urgent
+		case p.Guards:
+			return Pressing
+		}
+		return Tidy
 	}
-	if !short.Urgent && gain < short.Bytes/leastGainShare {
+	var gain int64
+	for _, p := range points {
+		if yieldsAt(p) <= short.Level {
+			gain += p.Size
+		}
+	}
+	if short.Level != Urgent && gain < short.Bytes/leastGainShare {
 		short = Shortage{}
 	}
 	ends := map[uint64]Cause{}
 	var rest []State
-	for i, p := range points {
-		newest := i == len(points)-1 || p.Number == newestSound
+	for _, p := range points {
 		switch {
-		case p.Age > MaxAge && !newest:
+		case p.Age > MaxAge && !newest(p):
 			ends[p.Number] = Expired
-		case short.Bytes > 0 && (short.Urgent || (!newest && p.Number != newestUnique)):
+		case short.Bytes > 0 && yieldsAt(p) <= short.Level:
 			ends[p.Number] = NoRoom
 		default:
 			rest = append(rest, p)
@@ -90,7 +113,7 @@ func leastMissed(points []State, spared uint64) (least int) {
 	var smallest time.Duration
 	for i := 1; i < len(points)-recentPoints; i++ {
 		gap := points[i-1].Age - points[i+1].Age
-		if !points[i].Routine {
+		if !points[i].Routine || points[i].Guards {
 			gap += MaxAge
 		}
 		if points[i].Number != spared && (least == 0 || gap < smallest) {

@@ -17,13 +17,15 @@ func TestDecide(t *testing.T) {
 		"age":                             {states: []State{{Age: old}, {Age: MaxAge}, {}}, want: map[uint64]Cause{1: Expired}},
 		"age spares the newest":           {states: []State{{Age: old}, {Age: old}, {Kept: true}}, want: map[uint64]Cause{1: Expired}},
 		"and the newest sound one":        {states: []State{{Age: old}, {Age: old, Weak: true}, {Age: old, Weak: true}}, want: map[uint64]Cause{2: Expired}},
-		"kept":                            {states: []State{{Age: old, Kept: true}}, short: Shortage{99, true}},
-		"no more than needed":             {three, Shortage{10, true}, map[uint64]Cause{1: NoRoom}},
-		"room spares the newest":          {three, Shortage{99, false}, map[uint64]Cause{1: NoRoom, 2: NoRoom}},
-		"no loss without a gain":          {three, Shortage{999, false}, nil},
-		"and the way back from a restore": {[]State{{Size: 9, Unique: true}, {Size: 9}, {}}, Shortage{99, false}, map[uint64]Cause{2: NoRoom}},
-		"unless it is urgent":             {three, Shortage{99, true}, map[uint64]Cause{1: NoRoom, 2: NoRoom, 3: NoRoom}},
-		"expired room counts":             {[]State{{Age: old, Size: 10}, {}, {}}, Shortage{10, true}, map[uint64]Cause{1: Expired}},
+		"kept":                            {states: []State{{Age: old, Kept: true}}, short: Shortage{99, Urgent}},
+		"no more than needed":             {three, Shortage{10, Urgent}, map[uint64]Cause{1: NoRoom}},
+		"room spares the newest":          {three, Shortage{99, Tidy}, map[uint64]Cause{1: NoRoom, 2: NoRoom}},
+		"no loss without a gain":          {three, Shortage{999, Tidy}, nil},
+		"and the way back from a restore": {[]State{{Size: 9, Unique: true}, {Size: 9}, {}}, Shortage{50, Tidy}, map[uint64]Cause{2: NoRoom}},
+		"and the way back from a removal": {[]State{{Size: 9, Guards: true}, {Size: 9}, {}}, Shortage{50, Tidy}, map[uint64]Cause{2: NoRoom}},
+		"until a program needs the room":  {[]State{{Size: 9, Guards: true}, {Size: 9}, {}}, Shortage{9, Pressing}, map[uint64]Cause{1: NoRoom}},
+		"unless it is urgent":             {three, Shortage{99, Urgent}, map[uint64]Cause{1: NoRoom, 2: NoRoom, 3: NoRoom}},
+		"expired room counts":             {[]State{{Age: old, Size: 10}, {}, {}}, Shortage{10, Urgent}, map[uint64]Cause{1: Expired}},
 	} {
 		for i := range c.states {
 			c.states[i].Number = uint64(i + 1)
@@ -50,10 +52,10 @@ func TestThinningTakesRoutineAndClosePoints(t *testing.T) {
 
 func TestLimits(t *testing.T) {
 	for d, want := range map[Device]Limits{
-		{Free: 1600, Capacity: 9000}:                           {800, 700, 600},
-		{Free: 600, Points: 1000, Capacity: 9000}:              {800, 700, 600},
-		{Free: -50, Points: 10, Capacity: 9000}:                {},
-		{Free: 9000, Points: 160, Capacity: 400, Content: 800}: {80, 70, 300},
+		{Free: 1600, Capacity: 9000}:                           {800, 700, 600, 9000},
+		{Free: 600, Points: 1000, Capacity: 9000}:              {800, 700, 600, 9000},
+		{Free: -50, Points: 10, Capacity: 9000}:                {Catalog: 9000},
+		{Free: 9000, Points: 160, Capacity: 400, Content: 800}: {80, 70, 300, -400},
 	} {
 		if got := LimitsOf(d); got != want {
 			t.Errorf("%+v: %+v, want %+v", d, got, want)
