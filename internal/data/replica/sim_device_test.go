@@ -67,14 +67,16 @@ type device struct {
 	ableAt           time.Time // when the wrapper last started, or the obstacle last changed
 	drainedAt        time.Time // the end of the last drain
 
-	flipped    bool       // the card has damaged a file at some time
-	badHistory bool       // one of them was a pack or a saved state
-	refusals   int        // of commands that the flips may still cause: one each
-	ranUntil   time.Time  // the end of the last run here
-	flips      []*os.File // see flipBits
-	tight      bool       // the card is short of room
-	tightSince time.Time  // zero if it never was
-	editedAt   time.Time  // when a person last changed the folder of the standby
+	flipped      bool // the card has damaged a file at some time
+	flippedAt    time.Time
+	historyFlips []string   // the names of the packs and saved states among them
+	badFiles     bool       // there are others
+	refusals     int        // of commands that the flips may still cause: one each
+	ranUntil     time.Time  // the end of the last run here
+	flips        []*os.File // see flipBits
+	tight        bool       // the card is short of room
+	tightSince   time.Time  // zero if it never was
+	editedAt     time.Time  // when a person last changed the folder of the standby
 	// isSuspended: a person has stopped the program under the lock. resumedAt is the real time of its next start.
 	isSuspended bool
 	resumedAt   time.Time

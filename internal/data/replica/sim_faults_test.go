@@ -75,7 +75,12 @@ func (w *world) flip(d *device, abs string, from int, mask byte) int {
 	d.flips = append(d.flips, file)
 	d.flipped = true
 	d.refusals++
-	d.badHistory = d.badHistory || filepath.Dir(abs) == filepath.Join(d.private, "history")
+	d.flippedAt = time.Now()
+	if filepath.Dir(abs) == filepath.Join(d.private, "history") {
+		d.historyFlips = append(d.historyFlips, filepath.Base(abs))
+	} else {
+		d.badFiles = true
+	}
 	if d.off() || w.set("").Holder != d.id {
 		d.closeFlips()
 	}
@@ -122,8 +127,13 @@ func (w *world) flipAnyData(d *device) string {
 }
 
 // flipAnyPrivate damages a random file in the private directory. Each kind of file is equally likely.
-func (w *world) flipAnyPrivate(d *device) {
-	kind := pick(w, w.list(d.private))
+func (w *world) flipAnyPrivate(d *device) { w.flipAnyBelow(d, pick(w, w.list(d.private))) }
+
+func (d *device) flipsOf(name string) int {
+	return len(slices.DeleteFunc(slices.Clone(d.historyFlips), func(other string) bool { return other != name }))
+}
+
+func (w *world) flipAnyBelow(d *device, kind string) {
 	var files []string
 	_ = filepath.Walk(kind, func(abs string, info fs.FileInfo, err error) error { // a device that never ran has none
 		if err == nil && info.Mode().IsRegular() && info.Size() > 0 {

@@ -31,6 +31,9 @@ const stepsPerSeed = 20
 //     data turns up later, a warning names it.
 //  6. After any interruption of restore, import or `data use`, the service returns by itself on the old or the new data.
 //  7. Looking at a standby does no harm, and confirmed versions are never discarded before newer ones arrive.
+//  8. A removal or truncation beyond the free space can be undone, and all devices then follow again.
+//  9. A flipped byte ends no saved state, costs no list, and harms no later state. A verification heals what another
+//     device has, and names the rest.
 //
 // Two seeds in five have cards with ext4, on which a power cut loses unflushed writes and may come within the store's
 // work. A seed usually replays; the product's random IDs and the order of goroutines are not fixed.
@@ -45,7 +48,7 @@ func TestSimulation(t *testing.T) {
 			if seed%4 == 0 {
 				s.devices = 2
 			}
-			if seed%7 == 3 {
+			if seed%7 == 3 || seed%7 == 6 {
 				s.copyBytes = 8 * block
 			}
 			simulate(t, s, func(w *world) { (&campaign{world: w}).run() })
@@ -80,6 +83,9 @@ func (c *campaign) run() {
 		c.badCard = pick(c.world, c.devices)
 		steps = append(steps, c.flipAndRead)
 		steps = append(steps, slices.Repeat([]func(){c.flipAny}, 1+c.rand.IntN(8))...)
+	} else if !c.ext4 && c.chance(2) {
+		c.badCard = pick(c.world, c.devices)
+		steps = append(steps, slices.Repeat([]func(){c.flipHistory}, 2+c.rand.IntN(6))...)
 	}
 	if !c.ext4 && c.chance(2) {
 		steps = append(steps, c.fillAndFailOver, c.fillAndFailOver)
@@ -95,6 +101,11 @@ func (c *campaign) run() {
 		}
 	}
 	c.heal()
+	if c.badCard != nil {
+		c.judgeVerify(c.badCard)
+	} else if !c.ext4 {
+		c.blunder()
+	}
 }
 
 func (c *campaign) idle() { c.sleep(c.upTo(30 * time.Second)) }
@@ -275,6 +286,8 @@ func (c *campaign) flipAny() {
 		c.flipAnyPrivate(c.badCard)
 	}
 }
+
+func (c *campaign) flipHistory() { c.flipAnyBelow(c.badCard, c.badCard.private+"/history") }
 
 // flipAndRead damages a standby's file, and then makes the standby read it.
 func (c *campaign) flipAndRead() {

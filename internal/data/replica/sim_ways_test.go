@@ -92,7 +92,7 @@ func (w *world) look() []*way {
 		}
 		y.Saved = saved
 		y.alone = y.alone || saved.StandsAlone()
-		if !saved.StandsAlone() && !y.device.badHistory && (y.alone || !y.device.mayBorrow()) {
+		if !saved.StandsAlone() && len(y.device.historyFlips) == 0 && (y.alone || !y.device.mayBorrow()) {
 			w.fail("rule 2: %v borrows %d bytes", y, y.Borrowed)
 		}
 		if y.Lacks != "" && !w.mayLoseBlocks(y) {
@@ -117,9 +117,8 @@ func (w *world) look() []*way {
 }
 
 // examine exports a saved state, which must have existed and must be the same each time.
-func (w *world) examine(y *way) {
+func (w *world) examine(y *way) (lacking []string, exported bool) {
 	var archive bytes.Buffer
-	var lacking []string
 	err := w.command(pick(w, w.where((*device).on)), func(ctx context.Context, a *agent) (err error) {
 		lacking, err = replica.ExportSaved(ctx, a, lockName, y.Saved, &archive)
 		return err
@@ -133,7 +132,13 @@ func (w *world) examine(y *way) {
 		if !y.missed && !w.mayLoseBlocks(y) {
 			w.fail("rule 2: %v is listed, but cannot be exported: %v", y, err)
 		}
-		return
+		return nil, false
+	}
+	if slices.Contains(lacking, history.UnnamedFiles) {
+		if len(y.device.historyFlips) < 2 {
+			w.fail("rule 9: one flip has cost %v a part of its list", y)
+		}
+		return lacking, true
 	}
 	s, err := readArchive(archive.Bytes())
 	w.must(err)
@@ -154,16 +159,28 @@ func (w *world) examine(y *way) {
 	if wrong := w.judge.unknown(y.state); wrong != "" && y.whole() {
 		w.fail("rule 2: %v is wrong: %s", y, wrong)
 	}
+	return lacking, true
 }
 
 // mayBorrow reports whether anything keeps a device from having all blocks of its saved states in packs.
-func (d *device) mayBorrow() bool { return d.w.copyBytes > 0 || !d.tightSince.IsZero() || d.badHistory }
+func (d *device) mayBorrow() bool {
+	return d.w.copyBytes > 0 || !d.tightSince.IsZero() || len(d.historyFlips) > 0
+}
 
 // mayLoseBlocks reports whether something that the product cannot prevent has hit the places on which a state relies.
 func (w *world) mayLoseBlocks(y *way) bool {
 	d := y.device
 	changed := d.runs() || d.ranUntil.After(y.Time) || d.editedAt.After(y.Time) || d.flipped
-	return (!y.alone && changed) || (d.badHistory && w.warnsSince(d, api.WarningDataDamaged, w.began))
+	crowded := !d.tightSince.IsZero()
+	if !y.alone && (changed || (crowded && w.warnsSince(d, api.WarningDataHistory, w.began))) {
+		return true
+	}
+	// A state from after the last flip was made from sound files, if the device had the room to copy them again.
+	repairable := !d.badFiles && !crowded && w.copyBytes == 0
+	if len(d.historyFlips) == 0 || (repairable && y.Time.After(d.flippedAt)) {
+		return false
+	}
+	return w.warnsSince(d, api.WarningDataDamaged, w.began)
 }
 
 // hindered reports whether a device has refused a command because of its card, and has said so.
@@ -183,7 +200,7 @@ func (w *world) judgeEnd(y *way) {
 	switch {
 	case y.dropped || y.Reason == history.Imported: // the import drops its own state
 	case !y.Kept && !d.tightSince.IsZero() && w.warnsSince(d, api.WarningDataHistory, y.lastSeen):
-	case d.badHistory && w.warnsSince(d, api.WarningDataDamaged, y.lastSeen):
+	case d.flipsOf(fmt.Sprintf("%016d.state", y.Number)) > 1 && w.warnsSince(d, api.WarningDataDamaged, y.lastSeen): // both of its copies
 	default:
 		w.fail("rule 2: %v is gone, and no warning tells why", y)
 	}
