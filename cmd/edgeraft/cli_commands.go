@@ -23,7 +23,7 @@ var tasks = []task{
 		serviceAddCommand, serviceStatusCommand, serviceTestCommand, serviceMoveCommand, serviceLogsCommand,
 		serviceStartCommand, serviceStopCommand, serviceRestartCommand, servicePinCommand, serviceUnpinCommand,
 		serviceRemoveCommand,
-		dataListCommand, dataUseCommand, dataRestoreCommand, dataExportCommand, dataImportCommand, dataDropCommand,
+		dataListCommand, dataUseCommand, dataRestoreCommand, dataExportCommand, dataImportCommand, dataVerifyCommand, dataDropCommand,
 		dataForgetCommand,
 	}},
 	{"Run on one device", []command{lockCommand, onceCommand, locksCommand, locksMoveCommand}},

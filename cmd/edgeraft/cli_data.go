@@ -83,6 +83,9 @@ func describeCopy(c replica.DeviceCopy) string {
 	if c.Error == "" && c.Extent.Entries > 0 {
 		state += "; " + replica.DescribeExtent(c.Extent, time.Now())
 	}
+	if c.Trash > 0 {
+		state += "; " + format.Size(uint64(c.Trash)) + " of removed files in the trash"
+	}
 	if !c.Chosen.IsZero() {
 		state += "; put in place by `data use`, `restore` or `import` at " + dateTime(c.Chosen)
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/parse"
@@ -76,7 +78,7 @@ func describeReason(s replica.Saved) string {
 	if s.Lacks != "" {
 		text += " (only for export: it lacks " + format.Printable(s.Lacks) + ")"
 	} else if s.Borrowed > 0 {
-		text += " (borrows " + format.Size(uint64(s.Borrowed)) + " from the folders)"
+		text += " (borrows " + format.Size(uint64(s.Borrowed)) + " from the folders or the trash)"
 	}
 	return text
 }
@@ -185,10 +187,7 @@ var dataRestoreCommand = command{
 				if err != nil {
 					return err
 				}
-				if s.Lacks != "" {
-					return errLacking(inv.args[0], s, replica.History(copies))
-				}
-				return inv.restoreSaved(ctx, agent, s, *yes)
+				return inv.restoreSaved(ctx, agent, s, replica.History(copies), *yes)
 			})
 		}
 	},
@@ -197,16 +196,19 @@ var dataRestoreCommand = command{
 // errLacking names the whole state that is nearest in time.
 func errLacking(name string, s replica.Saved, history []replica.Saved) error {
 	text := fmt.Sprintf("state %d has lost a part of %s", s.ID, format.Printable(s.Lacks))
-	if whole := slices.DeleteFunc(history, func(other replica.Saved) bool { return !other.OfService() }); len(whole) > 0 {
+	if whole := slices.DeleteFunc(history, func(other replica.Saved) bool { return other.ID == s.ID || !other.OfService() }); len(whole) > 0 {
 		near := slices.MinFunc(whole, func(a, b replica.Saved) int { return cmp.Compare(a.Time.Sub(s.Time).Abs(), b.Time.Sub(s.Time).Abs()) })
 		text += fmt.Sprintf("; the nearest whole state is %d of %s on %s", near.ID, dateTime(near.Time), format.Printable(near.DeviceName))
 	}
 	return fmt.Errorf("%s; to get the other files, type: sudo edgeraft data export %s --id %d FILE", text, name, s.ID)
 }
 
-func (inv *invocation) restoreSaved(ctx context.Context, agent *client.Client, s replica.Saved, yes bool) error {
+func (inv *invocation) restoreSaved(ctx context.Context, agent *client.Client, s replica.Saved, history []replica.Saved, yes bool) error {
 	name := inv.args[0]
 	inv.say("State %d on %s: %s.", s.ID, format.Printable(s.DeviceName), describeReason(s))
+	if s.Lacks != "" {
+		inv.say("The restore only goes ahead if another device can supply what the state lacks.")
+	}
 	if s.Partial {
 		inv.say("The files of %s replace those of %s with the same names. All others stay.", dateTime(s.Time), name)
 	} else {
@@ -216,7 +218,12 @@ func (inv *invocation) restoreSaved(ctx context.Context, agent *client.Client, s
 		return err
 	}
 	return inv.cluster(agent).ChangeData(ctx, name, func() error {
-		return replica.Choose(ctx, agent, name, s.Device, replica.Choice{Point: s.Number})
+		err := replica.Choose(ctx, agent, name, s.Device, replica.Choice{Point: s.Number})
+		if lack, lacks := errors.AsType[saved.LackError](err); lacks {
+			s.Lacks = lack.File
+			return errLacking(name, s, history)
+		}
+		return err
 	})
 }
 
