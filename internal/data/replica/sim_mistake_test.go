@@ -41,14 +41,16 @@ var mistakes = []mistake{
 		}
 		w.edit("remove", "media", os.RemoveAll)
 	}},
-	{"renamed and changed first", func(w *world) {
-		w.edit("rename", "media/video", func(abs string) error { return os.Rename(abs, abs+".old") })
-		w.sleep(3 * time.Second)
-		w.write("media/video.old", 0, 100)
-		w.sleep(3 * time.Second)
-		w.edit("remove", "media", os.RemoveAll)
-	}},
 }
+
+// lateMistake leads back to an ordinary point, which only lasts while the points are within their share.
+var lateMistake = mistake{"renamed and changed first", func(w *world) {
+	w.edit("rename", "media/video", func(abs string) error { return os.Rename(abs, abs+".old") })
+	w.sleep(3 * time.Second)
+	w.write("media/video.old", 0, 100)
+	w.sleep(3 * time.Second)
+	w.edit("remove", "media", os.RemoveAll)
+}}
 
 // addVideo returns when all folders have it, and no journal.
 func (w *world) addVideo() {
@@ -104,7 +106,7 @@ func (c *campaign) blunder() {
 }
 
 func TestMistakeBeyondTheFreeSpaceIsUndone(t *testing.T) {
-	for _, m := range mistakes {
+	for _, m := range append(slices.Clone(mistakes), lateMistake) {
 		t.Run(m.name, func(t *testing.T) {
 			scene(t, setup{devices: 3, copyBytes: 32 * block, journalBytes: 8 * block}, ledger, func(w *world, _, _ *device) {
 				w.addVideo()
