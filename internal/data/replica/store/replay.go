@@ -89,7 +89,7 @@ func (s *Store) prepareReplay(ctx context.Context, recovered []trash.Move) (effe
 		err = s.preserve(ctx, affected, recovered)
 	}
 	if damage, ok := errors.AsType[saved.DamageError](err); ok && !s.state.Phase.Unique() && !s.restoring {
-		err = s.MarkCorrupt(damage.Path)
+		err = s.blameCard(damage)
 	}
 	if err == nil && s.state.Phase == origin.Tainted {
 		s.preserveTainted(ctx, affected)
@@ -100,6 +100,14 @@ func (s *Store) prepareReplay(ctx context.Context, recovered []trash.Move) (effe
 		return nil, errors.Join(err, s.emptyJournal())
 	}
 	return affected, err
+}
+
+// blameCard spares it for a file that somebody has written to since the last Verify. The next one finds that edit.
+func (s *Store) blameCard(damage saved.DamageError) error {
+	if s.hashesFit() && s.hashes.Get(damage.Path).Is(tree.File) && !s.isDamaged(damage.Path, damage.Block) {
+		return errChangedOutside
+	}
+	return s.MarkCorrupt(damage.Path)
 }
 
 // beginReplay is the step after which there is no way back to the version in the folders.

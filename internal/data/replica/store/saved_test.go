@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -220,4 +221,17 @@ func TestUniqueContentIsSavedAgainAfterADrop(t *testing.T) {
 	if got := firstBytes(t, a); got != "oabc" {
 		t.Errorf("the points have %q", got)
 	}
+}
+
+func TestWriteJustBeforeAReplayIsNoDamage(t *testing.T) {
+	a := newStandby(t)
+	a.CopyBytes = 1
+	a.reopen()
+	a.follow("db", 'd')
+	check(t, os.WriteFile(a.folder+"/db/file", blockOf('x'), 0o644))
+	if err := a.replay(t.Context()); !errors.Is(err, errChangedOutside) {
+		t.Errorf("the replay says: %v", err)
+	}
+	a.reopen()
+	a.expectNoBlame()
 }
