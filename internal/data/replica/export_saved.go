@@ -151,7 +151,7 @@ func (r *Replica) readPage(ctx context.Context, _ string, request pageRequest) (
 		return err
 	})
 	if errors.Is(err, history.ErrMissingBlock) {
-		r.verifyState(ctx, request.Point)
+		_, _ = r.heal(ctx, request.Point, saved.Asked) // or the next attempt has another outline
 	}
 	p.outcome = outcomeOf(err)
 	p.Later = errors.Is(err, history.ErrMissingBlock) || errors.Is(err, context.Canceled)

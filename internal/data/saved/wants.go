@@ -65,17 +65,14 @@ func (k *Keeper) Wanted(ctx context.Context, number uint64, purpose Purpose) (Wa
 	if reader.Lacks == "" || len(reader.LostPieces) > 0 {
 		return Wants{Lineage: reader.Lineage, Pieces: reader.LostPieces}, nil
 	}
-	gap, err := gapOf(ctx, reader.Snapshot)
-	if err != nil {
-		return Wants{}, err
-	}
 	limits := k.limits()
 	room := min(k.host.Room()/2, limits.Catalog)
 	if purpose == Unasked && !reader.Kept {
 		room = min(room, limits.Goal-k.PointBytes())
 	}
-	if gap.missing > room {
-		return Wants{}, ErrFull
+	gap, err := gapOf(ctx, reader.Snapshot, room)
+	if err != nil {
+		return Wants{}, err
 	}
 	// Otherwise each further write of the program to these files would need another fetch.
 	if k.host.Content().Role == Holder && gap.missing+gap.borrowed <= room {
@@ -92,7 +89,8 @@ type gap struct {
 	missing, borrowed int64 // bytes
 }
 
-func gapOf(ctx context.Context, s *history.Snapshot) (gap, error) {
+// gapOf fails with ErrFull if more than room is missing.
+func gapOf(ctx context.Context, s *history.Snapshot, room int64) (gap, error) {
 	g := gap{wants: Wants{Lineage: s.Lineage}}
 	var block tree.Block
 	for _, p := range s.Incomplete {
@@ -105,6 +103,8 @@ func gapOf(ctx context.Context, s *history.Snapshot) (gap, error) {
 			case hash == tree.Unknown || s.Stored(hash):
 			case s.Read(p, n, &block) == nil:
 				g.borrowed += tree.BlockSize
+			case g.missing >= room:
+				return g, ErrFull
 			default:
 				g.missing += tree.BlockSize
 				if g.wants.Len() < maxMissing {

@@ -61,7 +61,7 @@ func (s *Store) saveBeforeFilling(ctx context.Context, growth int64) error {
 	if !s.state.Whole || s.state.Reason != history.Replaced {
 		return s.keep(ctx, present)
 	}
-	if s.state.MustKeep() && s.index.Used() <= s.room()-growth {
+	if s.state.MustKeep() && s.index.Used() <= (s.room()-growth)/2 {
 		return s.keep(ctx, present)
 	}
 	return s.savePoint(ctx, s.newState(history.Replaced), saved.Effort{}) // the new data needs the room of a second copy
