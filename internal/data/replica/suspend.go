@@ -52,7 +52,7 @@ func (t *tenure) nextVersion(ctx context.Context) (capture.Version, error) {
 		return withheld
 	}
 	if !stopped() {
-		v, err := t.captureAfterStop(ctx, t.source.CaptureUnless, stopped)
+		v, err := t.captureAfterStop(ctx, func(ctx context.Context) (capture.Version, error) { return t.source.CaptureUnless(ctx, stopped) })
 		if err == nil {
 			return v, nil
 		}
@@ -96,12 +96,9 @@ func (t *tenure) presentFolders(ctx context.Context) (*capture.Source, error) {
 	return source, nil
 }
 
-// capturer is CaptureUnless or LastUnless of the Source.
-type capturer func(ctx context.Context, withhold func() bool) (capture.Version, error)
-
 // captureAfterStop makes a version of the folders that a person may have changed or put in place. A script can stop the
 // program, do that and start it again between two versions.
-func (t *tenure) captureAfterStop(ctx context.Context, next capturer, stopped func() bool) (capture.Version, error) {
+func (t *tenure) captureAfterStop(ctx context.Context, next func(context.Context) (capture.Version, error)) (capture.Version, error) {
 	var asked bool
 	t.locked(func() { asked = t.emptyStart })
 	if t.folders.InPlace() != nil {
@@ -113,7 +110,7 @@ func (t *tenure) captureAfterStop(ctx context.Context, next capturer, stopped fu
 	if t.touched {
 		t.settleStandbys()
 	}
-	v, err := next(ctx, stopped)
+	v, err := next(ctx)
 	t.endSuspension()
 	if err != nil {
 		return v, err

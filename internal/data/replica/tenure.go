@@ -310,7 +310,7 @@ func (t *tenure) finish(ctx context.Context) (last store.Commit, shared bool) {
 		return last, false
 	}
 	t.touched = t.touched || t.Program.Activity() == StoppedToMove
-	v, err := t.captureAfterStop(ctx, t.source.LastUnless, func() bool { return false })
+	v, err := t.captureAfterStop(ctx, t.source.Last)
 	if t.noteCapture(v, err); ctx.Err() != nil || t.failed() != nil {
 		return last, false
 	}

@@ -63,7 +63,7 @@ type Version struct {
 }
 
 // Source makes the versions of one run of a program. One goroutine calls Capture, CaptureUnless, Repeat,
-// Rewatch, Rest, Last, LastUnless and Close. Any goroutine may call the other methods, except for Expect.
+// Rewatch, Rest, Last and Close. Any goroutine may call the other methods, except for Expect.
 type Source struct {
 	scanner
 	// Allowance is the amount that each Capture reads although its hashes are known. That finds damage early.
@@ -205,18 +205,13 @@ func (s *Source) followed() bool {
 
 // Last is Capture after the end of the program. The version has each database with its WAL, as they are on the disk.
 func (s *Source) Last(ctx context.Context) (Version, error) {
-	return s.LastUnless(ctx, func() bool { return false })
-}
-
-// LastUnless is Last, but asks withhold as CaptureUnless does.
-func (s *Source) LastUnless(ctx context.Context, withhold func() bool) (Version, error) {
 	s.drainEvents()
 	s.markBlind(true)
 	s.unfollowAll()
 	s.ended = true
 	s.yieldTill = time.Time{}
 	s.sweep()
-	v, err := s.CaptureUnless(ctx, withhold)
+	v, err := s.Capture(ctx)
 	if err != nil {
 		return v, err
 	}
