@@ -167,10 +167,10 @@ func (r *Replica) publish() {
 		own.Safe = safe
 	}
 	filled := own.Whole || r.store.Filled()
-	points := r.store.Points()
+	points := r.store.States().Points()
 	obstacle := r.store.Obstacle()
 	full := r.store.Space() == store.Full
-	migration := r.store.MigrationNeeds()
+	migration := r.store.States().MigrationNeeds()
 	r.endIdleTransfers()
 	r.update(func(v *view) {
 		v.broken = nil
@@ -188,7 +188,7 @@ func (r *Replica) publish() {
 		v.scanned = v.set != nil && r.store.Scanned(v.set.ID)
 		v.scrubbing = r.store.Scrubbing() || r.store.Packing()
 		v.migration = migration
-		v.trashed = r.store.Trash().Taken(trash.AnyDisk).Bytes
+		v.trashed = r.store.States().Trash().Taken(trash.AnyDisk).Bytes
 		v.wear = r.wear
 		if r.wear.Busiest != "" {
 			v.busiest = r.store.Folders().Abs(r.wear.Busiest)

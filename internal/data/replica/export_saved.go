@@ -135,7 +135,7 @@ func (r *Replica) readPage(ctx context.Context, _ string, request pageRequest) (
 	err := r.withSavedStates(ctx, func(ctx context.Context, s store.Saved) (err error) {
 		if r.reading == nil || r.reading.Number != request.Point || request.Path == nil {
 			r.endReading()
-			reader, err := s.OpenSnapshot(ctx, request.Point)
+			reader, err := s.States().OpenSnapshot(ctx, request.Point)
 			if err != nil {
 				return err
 			}

@@ -170,5 +170,5 @@ func (r *Replica) serveOrder(ctx context.Context, _ string, o order) (outcome, e
 	if o.Yield != "" {
 		return outcomeOf(r.withStoreMetadata(ctx, func(_ context.Context, s *store.Store) error { return s.Yield(o.Yield) })), nil
 	}
-	return outcomeOf(r.withSavedStates(ctx, func(ctx context.Context, s store.Saved) error { return s.Drop(ctx, o.Drop) })), nil
+	return outcomeOf(r.withSavedStates(ctx, func(ctx context.Context, s store.Saved) error { return s.States().Drop(ctx, o.Drop) })), nil
 }

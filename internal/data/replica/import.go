@@ -144,7 +144,7 @@ func (i *importing) take(s *store.Store, part upload) error {
 	case !known && part.Seq == 1:
 		i.end()
 		*i = importing{session: part.Session}
-		i.Import = s.BeginImport()
+		i.Import = s.States().BeginImport()
 	case !known || part.Seq != i.seq+1 || i.Import == nil:
 		return errors.New("another import or a restart has interrupted this one")
 	}

@@ -98,12 +98,12 @@ func (s *Store) fill(ops []tree.Op) error {
 
 // rescueBorrowed packs the blocks that a batch destroys.
 func (s *Store) rescueBorrowed(ops []tree.Op) error {
-	if len(s.BorrowedKeys()) == 0 {
+	if len(s.keeper.BorrowedKeys()) == 0 {
 		return nil
 	}
 	files := tree.BlockReader{Folders: s.folders}
 	defer files.Close()
-	rescue := s.BeginRescue(s.roomForPoint())
+	rescue := s.keeper.BeginRescue(s.roomForPoint())
 	var block tree.Block
 	for _, op := range ops {
 		old := s.index.Get(op.Path).OrEmpty()

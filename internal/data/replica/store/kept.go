@@ -64,7 +64,7 @@ func (s *Store) saveKept(ctx context.Context, index *tree.Index, reason history.
 	if reason == history.Replaced && partial { // a restore point would borrow the rest of those files from the program
 		room += s.Reserve / 2
 	}
-	number, err := s.SaveKept(ctx, state, index, room)
+	number, err := s.keeper.SaveKept(ctx, state, index, room)
 	if err == nil && !partial {
 		s.state.NoteSaved(number)
 	}

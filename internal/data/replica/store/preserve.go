@@ -28,7 +28,7 @@ func (s *Store) savePoint(ctx context.Context, state history.State, limit saved.
 	if s.roomForPoint() <= 0 {
 		return ErrFull
 	}
-	number, err := s.SavePoint(ctx, state, limit)
+	number, err := s.keeper.SavePoint(ctx, state, limit)
 	if err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func (s *Store) savePoint(ctx context.Context, state history.State, limit saved.
 // roomForPoint includes half of the reserve, so that a nearly full disk can still go on. A restore and a
 // migration get all of it, because they may end no point.
 func (s *Store) roomForPoint() int64 {
-	if s.restoring || s.Migrating() {
+	if s.restoring || s.keeper.Migrating() {
 		return s.room() - s.growth.bytes + s.Reserve - takeoverBytes
 	}
 	return s.room() - s.growth.bytes + s.Reserve/2
@@ -58,11 +58,11 @@ func (s *Store) saveBeforeChange(ctx context.Context, reason history.Reason) {
 		return
 	}
 	state := s.newState(cmp.Or(s.state.ReasonForAll(), reason))
-	damaged := s.CheckNewest()
-	if !s.Repeats(state) && !s.state.Phase.Author() && !s.state.Saved {
+	damaged := s.keeper.CheckNewest()
+	if !s.keeper.Repeats(state) && !s.state.Phase.Author() && !s.state.Saved {
 		_ = s.savePoint(ctx, state, saved.BeforeStart)
-	} else if len(s.BorrowedKeys()) > 0 || damaged {
-		_ = s.PackAhead(ctx, saved.BeforeStart)
+	} else if len(s.keeper.BorrowedKeys()) > 0 || damaged {
+		_ = s.keeper.PackAhead(ctx, saved.BeforeStart)
 	}
 }
 
@@ -91,19 +91,19 @@ func (s *Store) preserve(ctx context.Context, affected effects, recovered []tras
 		if err == nil {
 			err = s.planTrash(affected, recovered)
 		}
-		if !IsFull(err) || s.restoring || s.Migrating() {
+		if !IsFull(err) || s.restoring || s.keeper.Migrating() {
 			return err
 		}
-		points := len(s.Points())
+		points := len(s.keeper.Points())
 		missing := need.Bytes
-		if mayHelp := s.roomForPoint()+s.Freeable(s.Dir) > 0; mayHelp || len(s.BorrowedKeys()) > 0 {
+		if mayHelp := s.roomForPoint()+s.keeper.Freeable(s.Dir) > 0; mayHelp || len(s.keeper.BorrowedKeys()) > 0 {
 			var freeErr error
-			if missing, freeErr = s.Free(ctx, need); freeErr != nil {
+			if missing, freeErr = s.keeper.Free(ctx, need); freeErr != nil {
 				return freeErr
 			}
 		}
 		switch {
-		case missing == 0 || len(s.Points()) < points:
+		case missing == 0 || len(s.keeper.Points()) < points:
 		case s.state.Phase.Unique() && !s.state.Saved:
 			return err
 		default:
@@ -116,7 +116,7 @@ func (s *Store) preserve(ctx context.Context, affected effects, recovered []tras
 // preserveTainted saves what it can of folders that are no version. After an error a state lacks a file, and a finding says so.
 func (s *Store) preserveTainted(ctx context.Context, affected effects) {
 	s.chooseTrashed(affected)
-	for lineage := range s.BorrowedKeys() {
+	for lineage := range s.keeper.BorrowedKeys() {
 		_ = s.packOverwritten(ctx, affected, lineage)
 	}
 	_ = s.planTrash(affected, nil)
@@ -124,8 +124,8 @@ func (s *Store) preserveTainted(ctx context.Context, affected effects) {
 
 func (s *Store) saveOverwritten(ctx context.Context, state history.State, affected effects) error {
 	owed := s.owesPoint() && len(affected) > 0
-	lineages := s.BorrowedKeys()
-	if owed || s.HasLineage(state.Lineage) { // also a state that stands alone may have a damaged copy
+	lineages := s.keeper.BorrowedKeys()
+	if owed || s.keeper.HasLineage(state.Lineage) { // also a state that stands alone may have a damaged copy
 		lineages[state.Lineage] = true
 	}
 	for lineage := range lineages {
@@ -152,7 +152,7 @@ func (s *Store) packOverwritten(ctx context.Context, affected effects, lineage s
 		return err
 	}
 	overwritten := func(p string, n int64) bool { return affected[p].overwrites(n) }
-	return s.PackBlocks(ctx, saved.Blocks{Index: index, Lineage: lineage, Wanted: overwritten}, s.roomForPoint())
+	return s.keeper.PackBlocks(ctx, saved.Blocks{Index: index, Lineage: lineage, Wanted: overwritten}, s.roomForPoint())
 }
 
 // hashed returns some entries of the folders with their hashes. It reads the files unless the stored ones fit.

@@ -46,7 +46,7 @@ func (s *Store) Begin(ctx context.Context, used int64, isDiverged bool) error {
 		return nil // a checkpoint has dropped the Scan
 	}
 	if s.state.Phase == origin.Filling {
-		s.ExpectCopy(used, max(used-s.index.Used(), 0))
+		s.keeper.ExpectCopy(used, max(used-s.index.Used(), 0))
 	}
 	return nil
 }
@@ -234,7 +234,7 @@ func (s *Store) receiveBlock(e *tree.Entry, file *os.File, op tree.Op) error {
 	hash := s.key.Hash(block)
 	e.Hashes.Set(n, hash)
 	if s.state.Phase == origin.Filling {
-		s.PackArrival(hash, block)
+		s.keeper.PackArrival(hash, block)
 		return s.record(op)
 	}
 	if oldHash == tree.Zero {

@@ -59,7 +59,7 @@ func (s *Store) applyJournal(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := s.applier.followPlan(s.Trash(), s.Reserve/stepShare); err != nil {
+	if err := s.applier.followPlan(s.keeper.Trash(), s.Reserve/stepShare); err != nil {
 		return err
 	}
 	if s.state.Moves {
@@ -75,7 +75,7 @@ func (s *Store) applyJournal(ctx context.Context) error {
 
 // prepareReplay saves what the replay will overwrite, and checks that it can be finished.
 func (s *Store) prepareReplay(ctx context.Context, recovered []trash.Move) (effects, error) {
-	if err := s.Trash().SavePlan(trash.Plan{}); err != nil {
+	if err := s.keeper.Trash().SavePlan(trash.Plan{}); err != nil {
 		return nil, fmt.Errorf("remove the plan of an earlier attempt: %w", err)
 	}
 	affected, err := s.affected()
@@ -116,7 +116,7 @@ func (s *Store) beginReplay(affected effects) error {
 		return err
 	}
 	if len(affected.removals()) > 0 {
-		s.NoteRemoval()
+		s.keeper.NoteRemoval()
 	}
 	s.state.BeginReplay(s.journal.Committed(), affected.hasMoves())
 	return s.saveState()

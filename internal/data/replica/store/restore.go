@@ -16,7 +16,7 @@ import (
 // becomes a saved state itself. The caller has stored an Intent, and Restore calls commit, once or twice, before
 // the device gives up any of its copy. After an error up to there, the folders and the saved state are as they were.
 func (s *Store) Restore(ctx context.Context, number uint64, id string, commit func() error) error {
-	if !s.HasPoint(number) {
+	if !s.keeper.HasPoint(number) {
 		return saved.ErrNoPoint
 	}
 	err := s.restore(ctx, number, id, commit)
@@ -36,7 +36,7 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 	if err != nil {
 		return err
 	}
-	reader, err := s.OpenSnapshot(ctx, number)
+	reader, err := s.keeper.OpenSnapshot(ctx, number)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 	if s.Copy().ID != id || !s.Copy().Whole {
 		return errChangedOutside
 	}
-	s.state.Recall(number, s.Points()) // Adopt saves that
+	s.state.Recall(number, s.keeper.Points()) // Adopt saves that
 	return nil
 }
 
@@ -97,7 +97,7 @@ func (s *Store) replayRestore(ctx context.Context, recovery saved.Recovery, comm
 	if err != nil {
 		return fmt.Errorf("save the present data: %w", err)
 	}
-	if err := s.PackSpoiled(recovery, s.roomForPoint()); err != nil {
+	if err := s.keeper.PackSpoiled(recovery, s.roomForPoint()); err != nil {
 		return fmt.Errorf("save what other states have in the trash: %w", err)
 	}
 	if err := commit(); err != nil {
@@ -121,7 +121,7 @@ func (s *Store) prepareRestore(ctx context.Context, id string) (skipsJournal boo
 			return false, err
 		}
 		// The blocks go to a point, from there to the journal, and into the folders.
-		if 3*affected.overwritten()+affected.growth().bytes+s.PointBytes() > s.room() {
+		if 3*affected.overwritten()+affected.growth().bytes+s.keeper.PointBytes() > s.room() {
 			return true, nil
 		}
 	}
@@ -136,7 +136,7 @@ func (s *Store) prepareRestore(ctx context.Context, id string) (skipsJournal boo
 
 // Restorable returns the reason why a saved state cannot be restored, as far as the running program lets it tell.
 func (s *Store) Restorable(ctx context.Context, number uint64) error {
-	reader, err := s.OpenSnapshot(ctx, number)
+	reader, err := s.keeper.OpenSnapshot(ctx, number)
 	if err != nil {
 		return err
 	}

@@ -63,8 +63,8 @@ func (s *Store) saveState() error {
 	if s.onlySaved {
 		return nil
 	}
-	if s.Keeper != nil { // or it is being opened
-		s.state.NoteRuntime(s.Runtime())
+	if s.keeper != nil { // or it is being opened
+		s.state.NoteRuntime(s.keeper.Runtime())
 	}
 	text, err := origin.Encode(s.state)
 	if err == nil {
@@ -84,7 +84,7 @@ func (s *Store) emptyJournal() error {
 	if err := s.saveState(); err != nil {
 		return err
 	}
-	if err := s.Trash().SavePlan(trash.Plan{}); err != nil {
+	if err := s.keeper.Trash().SavePlan(trash.Plan{}); err != nil {
 		return fmt.Errorf("remove the plan of the last replay: %w", err)
 	}
 	return s.journal.Reset(s.state.Salt, s.JournalBytes)

@@ -64,7 +64,7 @@ type Config struct {
 // context, the caller must close it, and may open it again.
 type Store struct {
 	Config
-	*saved.Keeper
+	keeper      *saved.Keeper
 	private     *safepath.Dir
 	folders     *tree.Folders
 	state       origin.State
@@ -200,8 +200,8 @@ func (s *Store) tidyPrivate() error {
 // Close closes the files. It loses no confirmed version.
 func (s *Store) Close() {
 	_ = errors.Join(s.applier.closeFile(), s.applier.awaitFlush())
-	if s.Keeper != nil {
-		s.Keeper.Close()
+	if s.keeper != nil {
+		s.keeper.Close()
 	}
 	_ = filelock.Close(s.journalFile)
 	if s.folders != nil {
@@ -225,7 +225,7 @@ func (s *Store) Copy() takeover.Copy {
 
 // TakeWritten returns about the bytes that versions have written to the disk since the last call.
 func (s *Store) TakeWritten() int64 {
-	packed := s.Usage().Written
+	packed := s.keeper.Usage().Written
 	followed := min(packed-s.packed, s.replayed) // the first copy in the packs does not recur
 	s.packed = packed
 	s.replayed -= followed

@@ -47,12 +47,12 @@ func (all effects) makeWayFor(recovered []trash.Move) {
 
 // chooseTrashed marks the files whose removed blocks go to the trash instead of the packs.
 func (s *Store) chooseTrashed(affected effects) {
-	if !s.UsesTrash() {
+	if !s.keeper.UsesTrash() {
 		return
 	}
 	skipped := s.skippedByReplay()
 	for _, p := range affected.removals() {
-		if _, placed := s.Trash().PlaceFor(p); placed && !skipped(p) {
+		if _, placed := s.keeper.Trash().PlaceFor(p); placed && !skipped(p) {
 			affected[p].trashed = true
 		}
 	}
@@ -65,9 +65,9 @@ func (s *Store) planTrash(affected effects, recovered []trash.Move) error {
 		if !e.trashed {
 			continue
 		}
-		f := trash.File{Point: s.LastNumber(), Path: tree.HashText(p), Size: e.old.Size}
+		f := trash.File{Point: s.keeper.LastNumber(), Path: tree.HashText(p), Size: e.old.Size}
 		f.First, _ = e.firstRemoved()
-		f.Place, _ = s.Trash().PlaceFor(p)
+		f.Place, _ = s.keeper.Trash().PlaceFor(p)
 		f.Used = (f.End() - f.First) * tree.BlockSize
 		if s.hashesFit() {
 			known := s.hashes.Get(p).OrEmpty()
@@ -84,7 +84,7 @@ func (s *Store) planTrash(affected effects, recovered []trash.Move) error {
 			return err
 		}
 	}
-	if err := s.Trash().SavePlan(plan); err != nil {
+	if err := s.keeper.Trash().SavePlan(plan); err != nil {
 		return fmt.Errorf("plan the moves to the trash: %w", err)
 	}
 	return nil

@@ -58,7 +58,7 @@ func (a *album) removePhotos() uint64 {
 	check(a.T, a.Receive(a.Context(), ops))
 	check(a.T, a.Commit(a.Context(), commitOf(4, a.index.Sums())))
 	check(a.T, a.Checkpoint(a.Context()))
-	return a.LastNumber()
+	return a.keeper.LastNumber()
 }
 
 // leave fills the card of a directory until so much is free.
@@ -93,12 +93,12 @@ func TestTrashEndsWithItsLastPoint(t *testing.T) {
 	a := newAlbum(t, card+"/data", card+"/private", 1)
 	before := a.removePhotos()
 	a.follow("db", 'b')
-	for _, p := range a.Points() {
-		check(t, a.Expire(t.Context()))
+	for _, p := range a.keeper.Points() {
+		check(t, a.keeper.Expire(t.Context()))
 		if files, _ := os.ReadDir(a.Dir + "/trash"); (len(files) == len(a.photos)) != (p.Number <= before) {
-			t.Errorf("with the points %+v, the trash has %d files", a.Points(), len(files))
+			t.Errorf("with the points %+v, the trash has %d files", a.keeper.Points(), len(files))
 		}
-		check(t, a.Drop(t.Context(), p.Number))
+		check(t, a.keeper.Drop(t.Context(), p.Number))
 	}
 }
 
@@ -109,7 +109,7 @@ func TestProgramGetsNoMoreOfTheTrashThanItNeeds(t *testing.T) {
 	a.start()
 	a.leave(card, a.Reserve-2*photoBytes)
 	check(t, a.MakeWay(t.Context()))
-	past, err := a.OpenSnapshot(t.Context(), before)
+	past, err := a.keeper.OpenSnapshot(t.Context(), before)
 	check(t, err)
 	defer past.Close()
 	if len(past.Incomplete) != 2 || a.room() < 0 || a.Notes().ShortenedAt.IsZero() {
@@ -125,7 +125,7 @@ func TestPointBeforeARemovalMayExceedItsShare(t *testing.T) {
 	a.leave(card, a.Reserve+4*photoBytes)
 	for _, b := range []byte("bcd") {
 		a.follow("db", b)
-		check(t, a.Expire(t.Context()))
+		check(t, a.keeper.Expire(t.Context()))
 	}
 	check(t, os.Remove(card+"/filler"))
 	a.expectRestore(before)
@@ -137,7 +137,7 @@ func TestTakeoverChecksThePacks(t *testing.T) {
 	check(t, a.Checkpoint(t.Context()))
 	check(t, os.Truncate(a.Dir+"/history/0000000000000001.pack", photoBytes))
 	a.start()
-	taken := a.LastNumber()
+	taken := a.keeper.LastNumber()
 	for name := range a.photos {
 		check(t, os.Remove(a.folder+"/"+name))
 	}

@@ -91,7 +91,7 @@ func TestRenameCostsNoContent(t *testing.T) {
 				p.send()
 			})
 			p.expect(describe(t, p.from))
-			check(t, p.store.Restore(t.Context(), p.store.Points()[0].Number, "restored", committed))
+			check(t, p.store.Restore(t.Context(), p.store.States().Points()[0].Number, "restored", committed))
 			p.expect(before)
 		})
 	}
@@ -110,7 +110,7 @@ func TestBorrowedFileFollowsARename(t *testing.T) {
 	p.sender.Offer.Run = takeover.Version{}.Next(8)
 	p.sh("echo again >other/small")
 	p.cheap("the first replay", p.send)
-	check(t, p.store.Restore(t.Context(), p.store.Points()[0].Number, "restored", committed))
+	check(t, p.store.Restore(t.Context(), p.store.States().Points()[0].Number, "restored", committed))
 	p.expect(first)
 }
 
@@ -395,12 +395,12 @@ func TestFirstCopyIsPackedWithoutARead(t *testing.T) {
 	if got, holder := read()-before, int64(2*largeFile); got > holder+little { // for the hashes, and to send it
 		t.Errorf("the standby has read %d bytes", got-holder)
 	}
-	if p.store.Packing() || p.store.Usage().Written < largeFile {
-		t.Fatalf("only %d bytes are in finished packs", p.store.Usage().Written)
+	if p.store.Packing() || p.store.States().Usage().Written < largeFile {
+		t.Fatalf("only %d bytes are in finished packs", p.store.States().Usage().Written)
 	}
 	check(t, writeAt(p.from+"/big", 0, noise(2, largeFile)))
 	p.converge()
-	check(t, p.store.Restore(t.Context(), p.store.Points()[0].Number, "restored", committed))
+	check(t, p.store.Restore(t.Context(), p.store.States().Points()[0].Number, "restored", committed))
 	p.expect(first)
 }
 
@@ -410,7 +410,7 @@ func TestFirstCopyBeyondTheQuotaIsNotPacked(t *testing.T) {
 	check(t, writeAt(p.from+"/big", 0, noise(1, 2*little)))
 	p.connect()
 	p.send()
-	if packed := p.store.Usage().Bytes; packed >= little {
+	if packed := p.store.States().Usage().Bytes; packed >= little {
 		t.Errorf("the packs have %d bytes of a file that is borrowed", packed)
 	}
 }

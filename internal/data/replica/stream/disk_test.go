@@ -88,10 +88,10 @@ func TestFullDiskAndIdleFolder(t *testing.T) {
 	p.connect()
 	p.converge()
 	last := describe(t, p.from)
-	check(t, errors.Join(p.store.Maintain(t.Context()), p.store.Pack(t.Context()), p.store.Expire(t.Context())))
+	check(t, errors.Join(p.store.Maintain(t.Context()), p.store.Pack(t.Context()), p.store.States().Expire(t.Context())))
 	before := card.Written()
 	p.send()
-	check(t, errors.Join(p.store.Maintain(t.Context()), p.store.Pack(t.Context()), p.store.Expire(t.Context())))
+	check(t, errors.Join(p.store.Maintain(t.Context()), p.store.Pack(t.Context()), p.store.States().Expire(t.Context())))
 	if written := card.Written() - before; written > 0 {
 		t.Errorf("an idle folder has written %d bytes", written)
 	}

@@ -187,7 +187,7 @@ func (r *Receiver) handle(ctx context.Context, req request, body []byte) (a answ
 		return a, body, err
 	case kindOps:
 		err = r.receive(ctx, req, body)
-		return answer{Worn: r.Wear.High(), Packing: r.Store != nil && r.Store.Interrupted()}, nil, err
+		return answer{Worn: r.Wear.High(), Packing: r.Store != nil && r.Store.States().Interrupted()}, nil, err
 	}
 	return a, nil, fmt.Errorf("%w: request %.20q", tree.ErrMalformed, req.Kind)
 }

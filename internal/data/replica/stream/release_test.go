@@ -93,7 +93,7 @@ func TestStandbyOfReleaseOpensWhole(t *testing.T) {
 	p.expectCopy(r.Standby)
 	p.expect(r.Versions[2])
 
-	points := p.store.Points()
+	points := p.store.States().Points()
 	first := slices.IndexFunc(points, func(point store.Point) bool { return !point.Kept })
 	if first < 0 {
 		t.Fatalf("the restore points are %+v", points)
@@ -110,7 +110,7 @@ func TestStandbyOfReleaseOpensWhole(t *testing.T) {
 	if own, err := os.ReadFile(p.to + "/own"); string(own) != "only here" {
 		t.Errorf("the kept file has %q: %v", own, err)
 	}
-	check(t, p.store.Drop(t.Context(), points[kept].Number))
+	check(t, p.store.States().Drop(t.Context(), points[kept].Number))
 	if p.store.KeptSets() != "" {
 		t.Error("the kept files outlast their drop")
 	}

@@ -59,7 +59,7 @@ func TestRandomChanges(t *testing.T) {
 				}
 			}
 			p.converge()
-			points := p.store.Points()[1:]
+			points := p.store.States().Points()[1:]
 			point := points[r.IntN(len(points))]
 			check(t, p.store.Restore(t.Context(), point.Number, "restored", committed))
 			p.expect(history[point.Time.UnixNano()])
@@ -92,7 +92,7 @@ func TestFirstCopyResumesAndFollowsAWriter(t *testing.T) {
 	}
 	p.onCall = func() error { return nil }
 	p.converge()
-	if kept := len(p.store.Points()); p.sent > size*21/20 || kept > 0 {
+	if kept := len(p.store.States().Points()); p.sent > size*21/20 || kept > 0 {
 		t.Errorf("%d bytes were sent for %d, and %d states saved", p.sent, size, kept)
 	}
 }
@@ -100,11 +100,11 @@ func TestFirstCopyResumesAndFollowsAWriter(t *testing.T) {
 // saved returns the content of the matching files in all states that were saved for a reason.
 func (p *pair) saved(reason history.Reason, pattern string) string {
 	var all []byte
-	for _, point := range p.store.Points() {
+	for _, point := range p.store.States().Points() {
 		if point.Reason != reason {
 			continue
 		}
-		past, err := p.store.OpenSnapshot(p.Context(), point.Number)
+		past, err := p.store.States().OpenSnapshot(p.Context(), point.Number)
 		check(p, err)
 		for _, name := range past.Index.SortedPaths() {
 			size := past.Index.Get(name).Size
@@ -319,7 +319,7 @@ func TestFirstCopyIsPackedBeforeItIsConfirmed(t *testing.T) {
 	check(t, writeAt(p.from+"/db", 0, noise(1, 100_000)))
 	p.connect()
 	p.send()
-	if usage := p.store.Usage(); usage.Bytes < 100_000 || p.sender.Packing {
+	if usage := p.store.States().Usage(); usage.Bytes < 100_000 || p.sender.Packing {
 		t.Errorf("the packs have %+v", usage)
 	}
 }
