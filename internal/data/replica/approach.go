@@ -35,7 +35,7 @@ func (s successorState) near(maxLoss time.Duration) bool {
 // Approach reports whether the program may stop for a move to a device. Until then it reads ahead for the last
 // version, and after that has the device catch up. "" stands for any current standby.
 func (r *Replica) Approach(device string) (near bool) {
-	v, _ := r.look()
+	v, _ := r.readView()
 	if v.tenure != nil && device == "" {
 		device = v.tenure.likelySuccessor()
 	}

@@ -106,7 +106,7 @@ func (r *Replica) carryOut(ctx context.Context, c chooseRequest) error {
 	if err != nil {
 		return err
 	}
-	v, _ := r.look()
+	v, _ := r.readView()
 	switch {
 	case set.ID == c.NewID:
 		return r.awaitChoice(ctx, c.NewID)
@@ -170,7 +170,7 @@ func (r *Replica) putInPlace(ctx context.Context, c chooseRequest, set api.DataS
 // awaitChoice answers a repeated call for a choice that has committed. The standby finishes it.
 func (r *Replica) awaitChoice(ctx context.Context, id string) error {
 	for ctx.Err() == nil {
-		v, changed := r.look()
+		v, changed := r.readView()
 		if v.copy.ID == id {
 			return nil
 		}
@@ -229,7 +229,7 @@ func (r *Replica) stopFor(ctx context.Context, t *tenure, number uint64) (resume
 		t.leaving = errRestoring
 		t.restored = done
 	})
-	for v, changed := r.look(); v.tenure == t && ctx.Err() == nil; v, changed = r.look() {
+	for v, changed := r.readView(); v.tenure == t && ctx.Err() == nil; v, changed = r.readView() {
 		pause(ctx, retryPause, changed)
 	}
 	return resume, ctx.Err()

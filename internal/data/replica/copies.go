@@ -83,7 +83,7 @@ func Describe(ctx context.Context, agent Agent, name, device string) (Descriptio
 func usable(c takeover.Copy, filled bool) bool { return c.Whole || (c.ID == "" && filled) }
 
 func (r *Replica) describe(ctx context.Context, _ string, q describeRequest) (Description, error) {
-	v, _ := r.look()
+	v, _ := r.readView()
 	var looking bool
 	if q.Token != 0 {
 		v, looking = r.awaitLook(ctx, q.Token)

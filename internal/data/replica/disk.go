@@ -64,7 +64,7 @@ func (r *Replica) withStoreMetadata(ctx context.Context, use func(context.Contex
 	defer cancel()
 	r.lockPreemptible(cancel)
 	defer r.disk.Unlock()
-	if v, _ := r.look(); r.store == nil || ctx.Err() != nil {
+	if v, _ := r.readView(); r.store == nil || ctx.Err() != nil {
 		return cmp.Or(ctx.Err(), v.broken, errOpening)
 	}
 	defer r.publish()
@@ -104,7 +104,7 @@ func (r *Replica) closeSaved() {
 
 // useStore recovers the store after an error, so that this device can still take over. The caller holds disk.
 func (r *Replica) useStore(ctx context.Context, use func(*store.Store) error) error {
-	if v, _ := r.look(); v.tenure != nil {
+	if v, _ := r.readView(); v.tenure != nil {
 		return errHolding
 	}
 	if err := ctx.Err(); err != nil {

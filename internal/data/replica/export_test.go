@@ -10,7 +10,7 @@ func (r *Replica) StallCard() (resume func()) {
 
 // Copy returns what the device would tell a peer of its copy. open is false while the store is not.
 func (r *Replica) Copy() (own takeover.Copy, open bool) {
-	v, _ := r.look()
+	v, _ := r.readView()
 	return v.copy, v.broken == nil
 }
 

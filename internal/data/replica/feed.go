@@ -59,11 +59,11 @@ type feed struct {
 }
 
 func (r *Replica) follow(_ context.Context, from string, request followRequest) (followAnswer, error) {
-	v, _ := r.look()
+	v, _ := r.readView()
 	if v.tenure == nil {
 		// A standby hears of a new holder a moment before that one is ready.
 		r.disk.Lock()
-		v, _ = r.look()
+		v, _ = r.readView()
 		r.disk.Unlock()
 	}
 	if v.tenure == nil {

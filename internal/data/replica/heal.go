@@ -44,7 +44,7 @@ func (r *Replica) withKeeper(ctx context.Context, use func(context.Context, *sav
 func (r *Replica) keepHealing(ctx context.Context) {
 	rest := time.Second
 	for ctx.Err() == nil {
-		v, changed := r.look()
+		v, changed := r.readView()
 		if !slices.ContainsFunc(v.points, func(p store.Point) bool { return p.Lacks != "" }) {
 			rest = time.Second
 			await(ctx, nil, changed)
@@ -132,7 +132,7 @@ func (r *Replica) donors(ctx context.Context) *donors {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	d := &donors{Replica: r}
-	v, _ := r.look()
+	v, _ := r.readView()
 	copies, _ := devicesOf(ctx, r.Agent, r.Name) // without a quorum there are none
 	for _, c := range copies {
 		if v.set != nil && c.Device == v.set.Device {

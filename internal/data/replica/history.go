@@ -85,7 +85,7 @@ func freeTag(device string, copies []DeviceCopy) (tag uint64, listed bool) {
 // keepTag stores the tag of this device, so that no change of the members changes the ID of a saved state.
 func (r *Replica) keepTag(ctx context.Context) {
 	for ctx.Err() == nil {
-		v, changed := r.look()
+		v, changed := r.readView()
 		if v.notes.Tag != nil || v.broken != nil || v.set == nil || len(v.points) == 0 {
 			await(ctx, nil, changed)
 			continue

@@ -2,13 +2,13 @@ package replica
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 )
 
@@ -35,7 +35,7 @@ func (r *Replica) listMembers(ctx context.Context) ([]api.Member, error) {
 
 // askPeers returns what the other current devices tell of their copies. The caller holds disk.
 func (r *Replica) askPeers(ctx context.Context, set api.DataSet, members []api.Member) map[string]takeover.Peer {
-	v, _ := r.look()
+	v, _ := r.readView()
 	peers := map[string]takeover.Peer{}
 	var mu sync.Mutex
 	var calls sync.WaitGroup
@@ -128,55 +128,51 @@ func (r *Replica) askBusy(ctx context.Context, device string, q describeRequest)
 	return d, err == nil
 }
 
-// fitness tells a new holder whether this device would run the program if it got the lock.
-func (r *Replica) fitness(v view) takeover.Fitness {
-	switch {
-	case v.closing:
-		return takeover.Unfit
-	case v.opening():
-		return takeover.Pending
-	case v.broken != nil || v.obstacle != nil || (v.failedOn != nil && *v.failedOn == v.copy.Version):
-		return takeover.Unfit
-	case v.tenure != nil && v.tenure.failed() != nil:
-		return takeover.Unfit
-	case v.set == nil:
-		return takeover.Pending
-	}
-	return r.Program.Standing().Fitness
+// A person may edit the folders of the last holder until the instant of the next start. So that device looks at them
+// once more for each new holder, while the new holder looks at its own.
+const (
+	// lookAnswer is the time for which a question waits for that look. It is well below peerTimeout.
+	lookAnswer = 300 * time.Millisecond
+	// lookLimit is the time for which a new holder repeats its question.
+	lookLimit = 30 * time.Second
+)
+
+// Asked reports whether a new holder has asked this device for its copy, and may be waiting for it to take over.
+func (r *Replica) Asked() bool {
+	v, _ := r.readView()
+	return v.askedToLook != 0
 }
 
-// yielding is the last time that this device has left the lock to another one.
-type yielding struct {
-	cause    error
-	revision uint64 // of the set; a new holder changes it
-	until    time.Time
+// owesLook returns the token of a new holder for which this device has not looked at its folders yet, or 0.
+func (v view) owesLook() (token uint64) {
+	token = v.askedToLook
+	if v.hasOtherHolder() {
+		token = max(token, v.set.Token)
+	}
+	// A folder that was missing at the last look may have been put back.
+	mayBeNewest := v.sealed || (v.broken != nil && !v.opening())
+	if v.tenure != nil || !mayBeNewest || token <= v.lookedFor {
+		return 0
+	}
+	return token
 }
 
-// holdsBack reports whether the turn of the other device still lasts.
-func (y yielding) holdsBack(set *api.DataSet, now time.Time) bool {
-	return set != nil && set.Revision <= y.revision && now.Before(y.until)
+func (s *standby) lookFor(ctx context.Context, token uint64) error {
+	err := s.withStorePreemptible(ctx, func(ctx context.Context, st *store.Store) error { return st.Verify(ctx) })
+	s.update(func(v *view) { v.lookedFor = token })
+	return err
 }
 
-// goesOn reports whether this device is between two turns that it gives. It needs a moment for each new decision.
-func (y yielding) goesOn(set *api.DataSet, now time.Time) bool {
-	return y.holdsBack(set, now.Add(-takeover.Turn))
-}
-
-// decide applies the rules of package takeover, and begins the turn of a device that goes first. The caller holds disk.
-func (r *Replica) decide(set api.DataSet, own takeover.Copy, peers map[string]takeover.Peer, members []api.Member) ([]string, error) {
-	v, _ := r.look()
-	if r.turns == nil || v.yielding.revision != set.Revision {
-		r.turns = takeover.Turns{}
+// awaitLook returns the view after the look for a new holder, unless that takes too long.
+func (r *Replica) awaitLook(ctx context.Context, token uint64) (_ view, looking bool) {
+	ctx, cancel := context.WithTimeout(ctx, lookAnswer)
+	defer cancel()
+	r.update(func(v *view) { v.askedToLook = max(v.askedToLook, token) })
+	for {
+		v, changed := r.readView()
+		if looking = v.owesLook() != 0; !looking || ctx.Err() != nil {
+			return v, looking
+		}
+		await(ctx, nil, changed)
 	}
-	current, err := takeover.Decide(set, own, peers, r.turns)
-	if yield, ok := errors.AsType[takeover.Yield](err); ok {
-		r.turns.Give(yield)
-	}
-	if err == nil {
-		err = takeover.ColdStart{Age: time.Since(v.joined), Witness: v.witness(), Members: members}.Await(set, peers)
-	}
-	if errors.Is(err, takeover.ErrYield) {
-		r.update(func(v *view) { v.yielding = yielding{err, set.Revision, time.Now().Add(takeover.Turn)} })
-	}
-	return current, err
 }

@@ -16,13 +16,13 @@
 // Package saved, beside this one, holds the saved states.
 //
 // A standby asks the holder for a stream (standby.go), and the holder runs one sender for each (tenure.go).
+// admit.go decides whether this device may start, and peers.go asks what the others have.
 package replica
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -146,7 +146,7 @@ type view struct {
 
 	full   bool // as Config.Space
 	sealed bool // as Store.Sealed
-	// askedToLook and lookedFor are tokens of new holders (look.go).
+	// askedToLook and lookedFor are tokens of new holders (peers.go).
 	askedToLook, lookedFor uint64
 }
 
@@ -173,7 +173,7 @@ func (r *Replica) Start() {
 		cancel()
 		tasks.Wait()
 	}
-	v, _ := r.look()
+	v, _ := r.readView()
 	r.Report(r.report(v)) // before the first report that this device is a standby
 	tasks.Go(func() {
 		r.watchSet(ctx, func(set api.DataSet) {
@@ -234,7 +234,7 @@ func await(ctx context.Context, timer <-chan time.Time, wake <-chan struct{}) {
 	}
 }
 
-func (r *Replica) look() (view, <-chan struct{}) {
+func (r *Replica) readView() (view, <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.view, r.changed
@@ -257,48 +257,5 @@ func (r *Replica) watchSet(ctx context.Context, each func(api.DataSet)) {
 		} else {
 			each(set)
 		}
-	}
-}
-
-// notReady returns the reason why this device must not take the lock.
-func (v view) notReady() error {
-	switch {
-	case v.broken != nil:
-		return v.broken
-	case v.obstacle != nil && v.tenure == nil:
-		return v.obstacle
-	case v.full && v.hasOtherHolder(): // without a holder, a full disk is better than none
-		return store.ErrFull
-	case v.set == nil && v.setError != nil:
-		return fmt.Errorf("it waits for the cluster: %w", v.setError)
-	case v.set == nil:
-		return errors.New("it waits for the cluster")
-	case v.set.ID == "" && v.copy.ID != "" && !v.copy.Whole && v.filled:
-		return takeover.ErrNoCopy // the rest of an earlier set must not found a new one
-	}
-	return takeover.Admit(*v.set, v.copy)
-}
-
-// Admit waits until this device may take the lock, and returns the ID of its data.
-func (r *Replica) Admit(ctx context.Context, wait time.Duration) (id string, err error) {
-	for deadline := time.Now().Add(wait); ; {
-		v, changed := r.look()
-		err := v.notReady()
-		left := time.Until(deadline)
-		switch {
-		case v.set == nil:
-			left = max(left, callTimeout-time.Since(r.created))
-		case err == nil && v.set.ID == "" && !v.filled && time.Since(r.created) < emptyDelay:
-			left = emptyDelay - time.Since(r.created)
-		case err == nil && v.yielding.holdsBack(v.set, time.Now()):
-			err = v.yielding.cause
-			left = min(left, max(time.Until(v.yielding.until), time.Millisecond))
-		case err == nil:
-			return v.set.ID, nil
-		}
-		if left <= 0 || ctx.Err() != nil {
-			return "", cmp.Or(ctx.Err(), err)
-		}
-		pause(ctx, left, changed)
 	}
 }

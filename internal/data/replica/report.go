@@ -37,7 +37,7 @@ const (
 func (r *Replica) keepReporting(ctx context.Context) {
 	var logged []api.ServiceWarning
 	for ctx.Err() == nil {
-		v, changed := r.look()
+		v, changed := r.readView()
 		report := r.report(v)
 		r.Report(report)
 		for _, w := range report.Warnings {

@@ -61,7 +61,7 @@ type standby struct {
 
 func (s *standby) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		v, changed := s.look()
+		v, changed := s.readView()
 		if v.tenure == nil {
 			s.noteStuck(s.step(ctx, v))
 		}
@@ -165,7 +165,7 @@ func (r *Replica) askHolder(ctx context.Context, holder string) (_ Description, 
 func (r *Replica) askForStream(ctx context.Context, holder string) {
 	ctx, cancel := context.WithTimeout(ctx, heartbeat)
 	defer cancel()
-	v, _ := r.look()
+	v, _ := r.readView()
 	// After an error the standby asks again. The status shows a holder that does not answer.
 	_, _ = call[struct{}](ctx, r.Agent, r.Name, topicFollow, holder, followRequest{Session: v.session, Copy: v.copy})
 }
@@ -286,7 +286,7 @@ func (r *Replica) accept(ctx context.Context, from string, o stream.Offer) error
 	if set.Holder != from || set.Token != o.Run.Token || set.ID != o.ID {
 		return errNotHolder
 	}
-	if v, _ := r.look(); v.hasOwnData() {
+	if v, _ := r.readView(); v.hasOwnData() {
 		return errChoice
 	}
 	if err = r.checkRoute(ctx, from); o.Shape != r.Layout.Shape() {
@@ -329,4 +329,23 @@ func (r *Replica) serveStream(ctx context.Context, from string, message []byte) 
 		})
 	}
 	return answer, err
+}
+
+// lingerPoll is the pause between two questions to a holder whether it stops.
+const lingerPoll = 100 * time.Millisecond
+
+// Linger is called before Close. If the holder stops too, as when the whole house shuts down, it keeps this
+// device in the stream until the holder has handed over, or until ctx ends. Otherwise only the holder would have
+// the last version. grace is the time that the holder gets to begin its stop.
+func (r *Replica) Linger(ctx context.Context, grace time.Duration) {
+	r.update(func(v *view) { v.closing = true })
+	for began := time.Now(); ctx.Err() == nil; clock.Sleep(ctx, lingerPoll) {
+		v, _ := r.readView()
+		if !v.hasOtherHolder() || !slices.Contains(v.set.Current, v.set.Device) {
+			return
+		}
+		if holder, _ := r.askHolder(ctx, v.set.Holder); !holder.Stopping && time.Since(began) >= grace {
+			return
+		}
+	}
 }

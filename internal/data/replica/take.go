@@ -45,7 +45,7 @@ func (r *Replica) Resume(ctx context.Context, token uint64, pinned bool) error {
 }
 
 func (r *Replica) take(ctx context.Context, token uint64, pinned bool, admit func(*store.Store) error) error {
-	if v, _ := r.look(); v.tenure != nil {
+	if v, _ := r.readView(); v.tenure != nil {
 		return nil
 	}
 	var refusal error
@@ -149,7 +149,7 @@ func leavesToOthers(found store.Inspection, set api.DataSet, peers map[string]ta
 
 // Overdue returns an error while the lease must not be extended.
 func (r *Replica) Overdue() error {
-	if v, _ := r.look(); v.tenure != nil && v.tenure.overdue() {
+	if v, _ := r.readView(); v.tenure != nil && v.tenure.overdue() {
 		return errors.New("a standby that lacks too much data could still take over")
 	}
 	return nil
@@ -157,7 +157,7 @@ func (r *Replica) Overdue() error {
 
 // Failed returns the reason why the program must leave this device, or nil.
 func (r *Replica) Failed() error {
-	if v, _ := r.look(); v.tenure != nil {
+	if v, _ := r.readView(); v.tenure != nil {
 		return v.tenure.reasonToStop()
 	}
 	return nil
@@ -166,7 +166,7 @@ func (r *Replica) Failed() error {
 // HandOver makes this device a standby again, after the program has ended. If it returns before ctx ends, only
 // devices with the last version can take the lock. ctx must end with the lease.
 func (r *Replica) HandOver(ctx context.Context) {
-	v, _ := r.look()
+	v, _ := r.readView()
 	t := v.tenure
 	if t == nil {
 		return

@@ -119,10 +119,10 @@ func (v *verifier) note(progress Verification) {
 
 // verify reads and heals some states. The last call of progress has the result.
 func (r *Replica) verify(ctx context.Context, wanted func(store.Point) bool, progress func(Verification)) {
-	before, _ := r.look()
+	before, _ := r.readView()
 	run := verifyRun{Replica: r, progress: progress}
 	run.result.Error = outcomeOf(run.readAll(ctx, wanted)).Refusal
-	if after, _ := r.look(); !before.opening() && !after.notes.DamagedAt.Equal(before.notes.DamagedAt) {
+	if after, _ := r.readView(); !before.opening() && !after.notes.DamagedAt.Equal(before.notes.DamagedAt) {
 		run.result.Damaged = after.notes.DamagedFile
 	}
 	run.result.Done = true

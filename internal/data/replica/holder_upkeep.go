@@ -8,7 +8,9 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/replica/takeover"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
+	"github.com/edgeraft/edgeraft/internal/sys/tick"
 )
 
 const (
@@ -178,4 +180,101 @@ func (t *tenure) noteSuspects(version uint64) {
 		t.suspicions = append(t.suspicions, suspicion{p, version})
 	}
 	t.suspected = len(found)
+}
+
+const (
+	// calmAfter lets the lag in the reports fall to its lowest value first.
+	calmAfter = lagHold + 2*reportEvery
+	// calmEvery is the pause of the periodic work in a calm tenure.
+	calmEvery = 5 * time.Second
+)
+
+// isCalm reports whether captures succeed and find no change, and each standby has the newest version.
+func (t *tenure) isCalm() bool {
+	if len(t.source.Damaged()) > 0 {
+		return false
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.trouble != nil || t.failure != nil || t.repeats || time.Since(t.captured) > 2*capture.Interval {
+		return false
+	}
+	for id := range t.feeds {
+		if !id.guest && !t.tracker.Has(id.device, t.offer.Name(t.newest)) {
+			return false
+		}
+	}
+	return time.Since(t.renumbered) >= calmAfter
+}
+
+// rest pauses for a period. In a calm tenure it pauses for calmEvery, unless the calm ends or wake has an element.
+func (t *tenure) rest(ctx context.Context, period time.Duration, wake <-chan struct{}) {
+	var stirred <-chan struct{}
+	t.locked(func() { stirred = t.stirred })
+	if !t.isCalm() {
+		idle(ctx, period, wake)
+		return
+	}
+	select {
+	case <-tick.After(calmEvery):
+	case <-stirred:
+	case <-wake:
+	case <-ctx.Done():
+	}
+}
+
+// endLongRests ends each long rest, unless the tenure is calm. It is called after each capture.
+func (t *tenure) endLongRests() {
+	if t.isCalm() {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	close(t.stirred)
+	t.stirred = make(chan struct{})
+}
+
+const (
+	// roomEvery is the pause between two looks at the free space of a holder.
+	roomEvery = 5 * time.Second
+	// fullLooks must find the disk full in a row, so that a program can remove a temporary file first.
+	fullLooks = 2
+)
+
+// keepRoom moves the program to a standby with room, when the disk of this device is full. It cannot come back
+// meanwhile, because such a device is not ready while another one holds the lock.
+func (r *Replica) keepRoom(ctx context.Context, t *tenure) {
+	for looks := 0; ctx.Err() == nil; idle(ctx, roomEvery, nil) {
+		full := r.Space() == store.Full
+		if v, _ := r.readView(); v.full != full {
+			r.update(func(v *view) { v.full = full })
+		}
+		if looks++; !full {
+			looks = 0
+		}
+		if looks >= fullLooks && r.Move != nil {
+			r.moveToRoom(ctx, t)
+		}
+	}
+}
+
+func (r *Replica) moveToRoom(ctx context.Context, t *tenure) {
+	var others []string
+	t.locked(func() {
+		others = slices.DeleteFunc(slices.Clone(t.set.Current), func(device string) bool { return device == t.set.Device })
+	})
+	for _, device := range others {
+		if r.offerTo(ctx, device) {
+			r.Log("the disk is full, so the program moves to a standby with room")
+			return
+		}
+	}
+}
+
+// offerTo reports whether a device has room, and is to get the lock. After an error, the next look asks again.
+func (r *Replica) offerTo(ctx context.Context, device string) bool {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	d, err := call[Description](ctx, r.Agent, r.Name, topicDescribe, device, describeRequest{Takeover: true, Room: true})
+	return err == nil && d.Roomy && d.Fitness == takeover.Fit && r.Move(ctx, device) == nil
 }

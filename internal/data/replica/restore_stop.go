@@ -125,7 +125,7 @@ func (r *Replica) halt(_ context.Context, _ string, h haltRequest) (haltAnswer, 
 		return haltAnswer{}, nil
 	}
 	waits := r.lapse != nil && r.lapse.Reset(haltLapse)
-	v, _ := r.look()
+	v, _ := r.readView()
 	t := v.tenure
 	if t == nil || t.offer.ID != h.ID {
 		return haltAnswer{}, nil

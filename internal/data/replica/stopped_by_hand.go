@@ -155,7 +155,7 @@ func (t *tenure) settleStandbys() {
 
 // LacksFolders reports whether only a missing folder or disk keeps this device from the data with that ID.
 func (r *Replica) LacksFolders() (id string, lacks bool) {
-	v, _ := r.look()
+	v, _ := r.readView()
 	if v.set == nil || v.set.Recovered || !slices.Contains(v.set.Current, v.set.Device) {
 		return "", false
 	}
@@ -164,13 +164,13 @@ func (r *Replica) LacksFolders() (id string, lacks bool) {
 
 // BeganOnChoice reports whether the present run has begun on a state that no run has left, such as an imported one.
 func (r *Replica) BeganOnChoice() bool {
-	v, _ := r.look()
+	v, _ := r.readView()
 	return v.tenure != nil && v.tenure.offer.Base.Token == 0
 }
 
 // Settled reports whether the program has used the folders after an instant, and no copy from before it can take over.
 func (r *Replica) Settled(instant time.Time) bool {
-	v, _ := r.look()
+	v, _ := r.readView()
 	return v.tenure != nil && v.tenure.settled(instant)
 }
 
