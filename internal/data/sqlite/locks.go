@@ -95,6 +95,12 @@ func (l *readLocks) set(lock int, kind int16) bool {
 	return unix.FcntlFlock(l.shm.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: kind, Start: readLock0 + int64(lock), Len: 1}) == nil
 }
 
+// DatabaseInUse reports whether a connection has a database open in WAL mode, or is within a transaction.
+func DatabaseInUse(db *os.File) bool { return lockOfOthers(db, sharedLock) != unix.F_UNLCK }
+
+// IndexInUse reports whether a connection has the index of a WAL open.
+func IndexInUse(shm *os.File) bool { return lockOfOthers(shm, inUseLock) != unix.F_UNLCK }
+
 // isExclusive reports whether another process has a byte for itself.
 func isExclusive(f *os.File, at int64) bool { return lockOfOthers(f, at) == unix.F_WRLCK }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/origin"
@@ -93,6 +94,9 @@ func (s *Store) prepareReplay(ctx context.Context, recovered []trash.Move) (effe
 	}
 	if err == nil && s.state.Phase == origin.Tainted {
 		s.preserveTainted(ctx, affected)
+	}
+	if err == nil {
+		err = s.detachViewers(maps.Keys(affected), func(p string) bool { return affected[p] != nil && affected[p].replaced })
 	}
 	if err != nil && (s.state.Phase.Unique() || s.restoring) && s.state.Phase != origin.Tainted {
 		// No version in this journal was confirmed, and the old content must remain usable.

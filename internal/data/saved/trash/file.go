@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/sqlite"
 )
 
 // File describes a removed file, or the end of a truncated one.
@@ -79,7 +80,7 @@ func (t *Trash) open(f File) (*os.File, error) {
 	return at.root.OpenFile(at.name, os.O_RDONLY|openFlags, 0)
 }
 
-// Hash reads a File. It fails if that has grown, since a restore would bring those bytes along.
+// Hash reads a File. It fails if a restore would bring further bytes along, or the connection of a database viewer.
 func (t *Trash) Hash(ctx context.Context, f File, key tree.Key) (*tree.Hashes, error) {
 	file, err := t.open(f)
 	if err != nil {
@@ -90,8 +91,8 @@ func (t *Trash) Hash(ctx context.Context, f File, key tree.Key) (*tree.Hashes, e
 	if err != nil {
 		return nil, err
 	}
-	if info.Size() > f.Size {
-		return nil, fmt.Errorf("%s has been changed", t.Abs(f))
+	if info.Size() > f.Size || sqlite.DatabaseInUse(file) {
+		return nil, fmt.Errorf("%s has grown, or is in use", t.Abs(f))
 	}
 	e := &tree.Entry{Meta: tree.Meta{Kind: tree.File, Size: f.Size}}
 	return &e.Hashes, key.Rehash(ctx, e, file, f.First, f.End(), nil)
