@@ -68,6 +68,9 @@ var reasonTexts = map[history.Reason]string{
 }
 
 func describeReason(s replica.Saved) string {
+	if s.Reason == history.Unreadable {
+		return "LOST: the card has destroyed this state; drop it"
+	}
 	text := reasonTexts[s.Reason]
 	if s.Kept && s.Reason != history.Initial {
 		text = "KEPT: " + text

@@ -8,7 +8,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
-	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -81,7 +80,7 @@ func (c verifiedCopy) summary() string {
 	}
 	text := fmt.Sprintf("%s: %d of %d saved states are whole; %s read", c.DeviceName, c.States-len(c.Incomplete), c.States, format.Size(uint64(c.Bytes)))
 	if c.Fetched > 0 {
-		text += "; " + format.Size(uint64(c.Fetched)*tree.BlockSize) + " fetched from other devices"
+		text += "; " + format.Size(uint64(c.Fetched)) + " fetched from other devices"
 	}
 	if c.Damaged != "" {
 		text += "; its card had damaged " + c.Damaged
@@ -105,7 +104,7 @@ func (c verifiedCopy) problems(service string) (lines []string) {
 		lines = append(lines, "  and more")
 	}
 	if c.NoRoom {
-		lines = append(lines, c.DeviceName+" has too little room to fetch them from another device.")
+		lines = append(lines, c.DeviceName+" has too little room to fetch them from another device, which takes twice their size beyond the reserve.")
 	}
 	return append(lines, "To get the other files of such a state, type: "+format.Command("sudo edgeraft data export %s --id ID FILE", service))
 }

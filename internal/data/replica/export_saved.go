@@ -146,6 +146,9 @@ func (r *Replica) readPage(ctx context.Context, _ string, request pageRequest) (
 		p.Folders, _ = r.reading.Dirs()
 		if err != nil || p.Next == nil {
 			p.LeftOut = r.reading.Lacking(maxLeftOut)
+			if count := len(r.reading.Incomplete); count > maxLeftOut {
+				p.LeftOut = append(p.LeftOut, fmt.Sprintf("%d files in all", count))
+			}
 			r.endReading()
 		}
 		return err

@@ -91,16 +91,31 @@ func (w *world) undo(m mistake, meanwhile func(standby *device)) {
 	w.expectEverywhere(good)
 }
 
+// churn writes and removes temporary files, which together exceed the room of a crowded card.
+func (w *world) churn() {
+	const size = 12 * block
+	for content := range slices.Chunk(w.text(1<<20), size) {
+		w.edit("write", "tmp", func(abs string) error { return writeAt(abs, 0, content) })
+		w.sleep(2 * time.Second)
+		w.edit("remove", "tmp", os.Remove)
+		w.sleep(2 * time.Second)
+	}
+}
+
 // blunder needs a healed cluster.
 func (c *campaign) blunder() {
 	c.addVideo()
 	c.undo(pick(c.world, mistakes), func(standby *device) {
-		switch c.rand.IntN(3) {
+		switch c.rand.IntN(4) {
 		case 0:
 			c.cutAfter(standby, 1+c.rand.IntN(8))
 			standby.boot()
 		case 1:
 			c.must(c.move(standby))
+		case 2:
+			if c.journalBytes > 0 { // the default is larger than the room of the card
+				c.churn()
+			}
 		}
 	})
 }
@@ -114,6 +129,13 @@ func TestMistakeBeyondTheFreeSpaceIsUndone(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTemporaryFilesLeaveTheWayBack(t *testing.T) {
+	scene(t, setup{devices: 2, copyBytes: 32 * block, journalBytes: 8 * block}, ledger, func(w *world, _, _ *device) {
+		w.addVideo()
+		w.undo(mistakes[0], func(*device) { w.churn() })
+	})
 }
 
 func TestPowerCutWhileTheTrashMoves(t *testing.T) {

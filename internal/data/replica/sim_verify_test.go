@@ -163,3 +163,23 @@ func TestReplayChecksThePacksBeforeItRemoves(t *testing.T) {
 		w.wayTo(good, good.names()...)
 	})
 }
+
+func TestDestroyedStateIsNamedUntilItIsDropped(t *testing.T) {
+	scene(t, setup{devices: 2}, ledger, func(w *world, _, b *device) {
+		w.write("ledger", 0, 100)
+		w.settle()
+		id := w.look()[0].ID
+		b.cutPower()
+		for _, at := range []int{50, block + 50} {
+			w.flip(b, b.private+"/history/0000000000000001.state", at, 1)
+		}
+		b.boot()
+		w.sleep(time.Minute)
+		if !slices.Equal(w.verify(b).Incomplete, []uint64{id}) {
+			w.fail("state %d is not named", id)
+		}
+		if w.drop(w.look()[0]); !w.verify(b).Whole() {
+			w.fail("state %d is still named", id)
+		}
+	})
+}

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
@@ -32,7 +32,7 @@ type Verification struct {
 	Expected int64 `json:"expected"`
 	// Damaged is the last file that has turned out to be damaged meanwhile.
 	Damaged string `json:"damaged,omitempty"`
-	Fetched int    `json:"fetched"` // blocks from other devices
+	Fetched int64  `json:"fetched"` // about the bytes from other devices
 	// NoRoom is true if the device could not have stored all that it lacks.
 	NoRoom bool `json:"no_room,omitempty"`
 	// Incomplete has the states that still lack files: their numbers on the device, and their IDs in the result of Verify.
@@ -66,8 +66,11 @@ type verifyRequest struct {
 
 // Verify has a device read all its saved states, and heal them from the others.
 func Verify(ctx context.Context, agent Agent, name string, c DeviceCopy, progress func(Verification)) Verification {
+	if !c.Verifies && c.Error != "" {
+		return Verification{Error: "the device is off, or its supervisor or `edgeraft lock` does not answer (" + c.Error + ")"}
+	}
 	if !c.Verifies {
-		return Verification{Error: cmp.Or(c.Error, errOldRelease(c.DeviceName).Error())}
+		return Verification{Error: errOldRelease(c.DeviceName).Error()}
 	}
 	for request := (verifyRequest{Start: true}); ; request.Start = false {
 		v, err := callWithRetry[Verification](ctx, agent, name, topicVerify, c.Device, request)
@@ -169,7 +172,7 @@ func (run *verifyRun) readState(ctx context.Context, number uint64) error {
 		return err
 	}
 	fetched, err := run.heal(ctx, number, saved.Asked)
-	run.result.Fetched += fetched
+	run.result.Fetched += int64(fetched) * tree.BlockSize
 	if store.IsFull(err) {
 		run.result.NoRoom = true
 	} else if err != nil {

@@ -1,6 +1,7 @@
 package saved
 
 import (
+	"context"
 	"math"
 	"slices"
 
@@ -39,10 +40,65 @@ func (k *Keeper) guards(s history.State) bool {
 	return s.Reason == history.Deletion || slices.Contains(k.ledger.Guards, s.Number)
 }
 
+// fullestGuard returns the last point before a removal that had the most data, if that is more than there is now.
+func (k *Keeper) fullestGuard() history.State {
+	fullest := history.State{Used: k.host.Content().Index.Used() + 1}
+	for _, state := range k.history.List() {
+		if k.guards(state) && state.Used >= fullest.Used {
+			fullest = state
+		}
+	}
+	return fullest
+}
+
+// removal is the way back from one.
+type removal struct {
+	point uint64
+	files map[trash.File]bool
+}
+
+// largestRemoval returns that of the fullestGuard. There is none once new data has replaced most of what that point has
+// lost, as with a camera that removes its oldest recordings.
+func (k *Keeper) largestRemoval(ctx context.Context) (removal, error) {
+	fullest := k.fullestGuard()
+	if fullest.Number == 0 {
+		return removal{}, nil
+	}
+	reader, err := k.OpenSnapshot(ctx, fullest.Number)
+	if err != nil {
+		return removal{}, err
+	}
+	defer reader.Close()
+	present := k.host.Content().Index
+	var paths []string
+	var lost int64
+	for p, e := range reader.List.All() {
+		if shrunk := e.Used() - present.Get(p).OrEmpty().Used(); shrunk > 0 {
+			paths = append(paths, p)
+			lost += shrunk
+		}
+	}
+	if fullest.Used-present.Used() < lost/2 {
+		return removal{}, nil
+	}
+	reader.SearchTrash(ctx, paths)
+	largest := removal{fullest.Number, map[trash.File]bool{}}
+	for _, p := range paths {
+		for _, f := range reader.Trashed(p) {
+			largest.files[f] = true
+		}
+	}
+	return largest, nil
+}
+
 // expireTrash deletes the files whose last restore point has ended, and those for which there is no memory.
 func (k *Keeper) expireTrash() error {
 	if k.Migrating() {
 		return nil
+	}
+	if k.trash.Vanished() {
+		k.reviewSoon()
+		return k.trash.List()
 	}
 	oldest := uint64(math.MaxUint64)
 	for _, state := range k.history.List() {
@@ -54,21 +110,25 @@ func (k *Keeper) expireTrash() error {
 		return err
 	}
 	most := int64(min(memoryLimit()/trashShare/trash.FileMemory, math.MaxInt32))
-	return k.TrimTrash(trash.AnyDisk, trash.Amount{Files: int64(len(k.trash.Files())) - most})
+	return k.TrimTrash(trash.AnyDisk, trash.Amount{Files: int64(len(k.trash.Files())) - most}, nil)
 }
 
 // TrimTrash gives up the oldest removed files on the disk of a directory. Their states stay, and lack them.
-func (k *Keeper) TrimTrash(dir string, wanted trash.Amount) error {
+func (k *Keeper) TrimTrash(dir string, wanted trash.Amount, spared map[trash.File]bool) error {
 	if max(wanted.Bytes, wanted.Files) <= 0 || k.trash.Taken(dir).Files == 0 {
 		return nil
 	}
 	if k.chosen() != 0 {
 		return nil
 	}
-	k.host.Shortened()
-	k.reviewSoon()
-	if err := k.trash.Trim(dir, wanted); err != nil {
+	before := len(k.trash.Files())
+	if err := k.trash.Trim(dir, wanted, spared); err != nil {
 		return err
 	}
+	if len(k.trash.Files()) == before {
+		return nil
+	}
+	k.host.Shortened()
+	k.reviewSoon()
 	return k.saveLedger()
 }

@@ -7,12 +7,10 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/data/saved/retention"
-	"github.com/edgeraft/edgeraft/internal/data/saved/trash"
 )
 
 // PointBytes returns the room that the history takes without the kept states.
@@ -54,97 +52,18 @@ func (k *Keeper) tidy(ctx context.Context) error {
 		return nil
 	}
 	c.Goal = k.ledger.KeptBytes + k.limits().Goal
-	if err := k.shrink(ctx, c, retention.Tidy); err != nil {
+	if err := k.shrink(ctx, c, retention.Shortage{Level: retention.Tidy}); err != nil {
 		return err
 	}
 	if k.limits().Catalog >= 0 || k.upkeep.grown {
 		return nil
 	}
 	c.Urgent = true
-	return k.shrink(ctx, c, retention.Pressing)
+	return k.shrink(ctx, c, retention.Shortage{Level: retention.Pressing, Spared: k.fullestGuard().Number})
 }
 
-// Need is room that new data lacks.
-type Need struct {
-	Dir    string // on the disk that lacks it
-	Bytes  int64
-	Level  retention.Level
-	Spared *tree.Index // whose blocks stay, or nil
-}
-
-// Each Free reads all lists. So it frees at least these parts of the ordinary points and of the trash.
-const (
-	leastOfPoints = 8
-	leastOfTrash  = 64
-)
-
-// Freeable returns the bytes that the restore points and their trash take on the disk of a directory.
-func (k *Keeper) Freeable(dir string) int64 {
-	if k.Migrating() {
-		return 0
-	}
-	bytes := k.trash.Taken(dir).Bytes
-	if k.hasPacksOn(dir) {
-		bytes += k.PointBytes()
-	}
-	return bytes
-}
-
-func (k *Keeper) hasPacksOn(dir string) bool {
-	return tree.MountOf(dir) == tree.MountOf(k.config.Shown)
-}
-
-// Free gives up room as far as it can, and returns the bytes that are still missing. The ordinary points go first,
-// then the oldest removed files, and then the other points.
-func (k *Keeper) Free(ctx context.Context, need Need) (missing int64, err error) {
-	taken := func() int64 { return k.Usage().Bytes + k.trash.Taken(need.Dir).Bytes }
-	goal := taken() - need.Bytes
-	if err := k.freePacks(ctx, need, max(need.Bytes, k.PointBytes()/leastOfPoints), retention.Tidy); err != nil {
-		return 0, err
-	}
-	if taken() <= goal {
-		return 0, nil
-	}
-	if err := k.TrimTrash(need.Dir, trash.Amount{Bytes: max(taken()-goal, k.trash.Taken(need.Dir).Bytes/leastOfTrash)}); err != nil {
-		return 0, err
-	}
-	if taken() <= goal {
-		return 0, nil
-	}
-	if err := k.freePacks(ctx, need, max(taken()-goal, k.PointBytes()/leastOfPoints), need.Level); err != nil {
-		return 0, err
-	}
-	return max(taken()-goal, 0), nil
-}
-
-func (k *Keeper) freePacks(ctx context.Context, need Need, bytes int64, level retention.Level) error {
-	if !k.hasPacksOn(need.Dir) {
-		return nil
-	}
-	return k.shrink(ctx, history.Cleaning{Lender: history.Lender{Index: need.Spared}, Goal: k.Usage().Bytes - bytes, Urgent: true}, level)
-}
-
-// wayPause follows a MakeWay that could not free enough.
-const wayPause = 10 * time.Minute
-
-// MakeWay is Free for a program that writes to the disk itself. It gives up nothing for a small gain.
-func (k *Keeper) MakeWay(ctx context.Context, dir string, bytes int64) error {
-	inVain := time.Now().Before(k.upkeep.nextWay) && k.trash.Taken(dir).Files == 0
-	if inVain || k.Freeable(dir) < bytes/leastOfPoints {
-		return nil
-	}
-	if k.importing != nil || k.chosen() != 0 { // those may use the reserve for a moment
-		return nil
-	}
-	missing, err := k.Free(ctx, Need{Dir: dir, Bytes: bytes, Level: retention.Pressing})
-	if missing > 0 {
-		k.upkeep.nextWay = time.Now().Add(wayPause)
-	}
-	return err
-}
-
-// shrink first frees the room of dead blocks, and then that of the oldest restore points.
-func (k *Keeper) shrink(ctx context.Context, c history.Cleaning, level retention.Level) error {
+// shrink first frees the room of dead blocks, and then that of the oldest restore points. The Goal decides the bytes of the shortage.
+func (k *Keeper) shrink(ctx context.Context, c history.Cleaning, short retention.Shortage) error {
 	for before := -1; before != len(k.history.List()); {
 		before = len(k.history.List())
 		cleaned, err := k.clean(ctx, c)
@@ -155,7 +74,8 @@ func (k *Keeper) shrink(ctx context.Context, c history.Cleaning, level retention
 			k.upkeep.grown = true
 			return nil
 		}
-		if err := k.endStates(cleaned.Frees, retention.Shortage{Bytes: max(k.Usage().Bytes-c.Goal, 0), Level: level}); err != nil {
+		short.Bytes = max(k.Usage().Bytes-c.Goal, 0)
+		if err := k.endStates(cleaned.Frees, short); err != nil {
 			return err
 		}
 	}

@@ -92,7 +92,7 @@ func (k *Keeper) HasLineage(lineage string) bool {
 func (k *Keeper) BorrowedKeys() map[string]bool {
 	lineages := map[string]bool{}
 	for _, state := range k.history.List() {
-		if !state.StandsAlone() {
+		if !state.StandsAlone() && state.Reason != history.Unreadable {
 			lineages[state.Lineage] = true
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"slices"
 	"time"
 	"unique"
 
@@ -133,6 +134,10 @@ func (s *Store) reserveFor(ops []tree.Op) error {
 		if op.Verb == tree.Put && s.index.Get(op.Path) == nil {
 			need.inodes++
 		}
+	}
+	onlyRemoves := !slices.ContainsFunc(ops, func(op tree.Op) bool { return op.Verb != tree.Remove })
+	if onlyRemoves && s.roomForPoint() > 0 {
+		return nil
 	}
 	if need.inodes > 0 {
 		need.inodes += s.growth.inodes

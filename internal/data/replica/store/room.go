@@ -76,7 +76,7 @@ func (s *Store) makeRoom(dir string, need demand) error {
 		if s.keeper.Trash().Taken(dir).Files < missing {
 			return errNoInodes(dir)
 		}
-		if err := s.keeper.TrimTrash(dir, trash.Amount{Files: missing}); err != nil {
+		if err := s.keeper.TrimTrash(dir, trash.Amount{Files: missing}, nil); err != nil {
 			return err
 		}
 	}
@@ -107,7 +107,7 @@ func (s *Store) MakeWay(ctx context.Context) error {
 		if err != nil {
 			continue // a missing folder has a finding of its own
 		}
-		if err := s.keeper.TrimTrash(dir, trash.Amount{Files: reserveInodes/2 - all.inodes}); err != nil {
+		if err := s.keeper.TrimTrash(dir, trash.Amount{Files: reserveInodes/2 - all.inodes}, nil); err != nil {
 			return err
 		}
 		if missing := s.Reserve - forUsers; missing > s.Reserve/4 {

@@ -143,3 +143,22 @@ func TestTakeoverChecksThePacks(t *testing.T) {
 	}
 	a.expectRestore(taken)
 }
+
+func TestRemovalNeedsNoRoomBeyondTheReserve(t *testing.T) {
+	card := newTmpfs(t)
+	a := newAlbum(t, card+"/data", card+"/private", 1)
+	a.leave(card, a.Reserve)
+	a.expectRestore(a.removePhotos())
+}
+
+func TestListNoticesALostTrash(t *testing.T) {
+	a := newAlbum(t, newTmpfs(t)+"/data", newTmpfs(t)+"/private", 1)
+	a.removePhotos()
+	check(t, os.RemoveAll(a.folder+"/.edgeraft"))
+	for range 2 {
+		check(t, a.keeper.Expire(t.Context()))
+	}
+	if p := a.keeper.Points()[0]; p.Lacks == "" {
+		t.Errorf("the point is %+v", p)
+	}
+}

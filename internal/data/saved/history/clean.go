@@ -75,11 +75,6 @@ func (s *survey) markIndex(index *tree.Index, except map[string]bool) {
 
 // Clean frees the room of the blobs that nothing uses. Frees is valid also if a pack could not be rewritten.
 func (h *History) Clean(ctx context.Context, c Cleaning) (result Cleaned, err error) {
-	for _, number := range h.unreadable {
-		if _, reused := h.find(number); !reused {
-			_ = os.Remove(h.path(number, stateSuffix)) // or it is reported again
-		}
-	}
 	if len(h.packs) == 0 {
 		return result, nil
 	}
@@ -162,7 +157,7 @@ type marker struct {
 
 func (m *marker) piece(hash uint64, data []byte) {
 	m.used.mark(twinOf(hash))
-	m.used.partial = m.used.partial || data == nil
+	m.used.partial = m.used.partial || (data == nil && m.state.Reason != Unreadable)
 }
 
 func (m *marker) run(p string, first int64, hashes []uint64) {

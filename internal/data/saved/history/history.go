@@ -62,6 +62,7 @@ type State struct {
 	Sums     tree.Sums `json:"sums"`
 	Root     uint64    `json:"root"`
 	LastPack uint32    `json:"last_pack"`
+	Used     int64     `json:"used,omitempty"` // by its files; release 0.5 has not stored it
 }
 
 // History is one directory of saved states. It is not safe for concurrent use, and stays usable after an error.
@@ -69,7 +70,6 @@ type History struct {
 	dir        string
 	onDamage   func(name string)
 	states     []State          // by number
-	unreadable []uint64         // numbers of states; their files stay until Clean, so that a restart loses no report
 	packs      map[uint32]int64 // the size of each
 	lastPack   uint32
 	usage      Usage
@@ -166,6 +166,7 @@ func (h *History) Save(s State, index *tree.Index, lent map[string]bool) error {
 	}
 	s.Sums = index.Sums()
 	s.Root = root
+	s.Used = index.Used()
 	s.LastPack = h.lastPack
 	var counted uint32 // the last pack of the previous state
 	if at > 0 && !s.Kept {

@@ -3,7 +3,7 @@ package history
 // Reason says why a state was saved. The values are stored, and shown by `data list --json`.
 type Reason string
 
-// The reasons. The last four stay until a person drops them.
+// The reasons. The last five stay until a person drops them.
 const (
 	Routine  Reason = ""         // the journal was full, an hour had passed, or the program had stopped
 	Deletion Reason = "deletion" // the next version removed or emptied a file
@@ -17,4 +17,6 @@ const (
 	OwnData Reason = "own"     // the same, but it was more than the service had, belonged to an earlier service, or was not replicated until now
 	Edited  Reason = "edited"  // somebody changed the files of a standby
 	Suspect Reason = "suspect" // the holder lost or changed these files, perhaps without a write
+
+	Unreadable Reason = "unreadable" // the card has damaged both copies of its State, so it has no files
 )

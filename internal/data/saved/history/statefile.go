@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/journal"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
@@ -45,7 +46,7 @@ func (h *History) loadState(number uint64) error {
 		return err
 	}
 	if body == nil {
-		h.unreadable = append(h.unreadable, number)
+		h.states = append(h.states, h.unreadableState(number))
 		return nil
 	}
 	var s State
@@ -55,6 +56,15 @@ func (h *History) loadState(number uint64) error {
 	h.states = append(h.states, s)
 	h.lastPack = max(h.lastPack, s.LastPack)
 	return nil
+}
+
+// unreadableState stands for a lost one, so that a person learns of it.
+func (h *History) unreadableState(number uint64) State {
+	s := State{Summary: Summary{Number: number, Reason: Unreadable, Kept: true, Lacks: UnnamedFiles}}
+	if info, err := os.Stat(h.path(number, stateSuffix)); err == nil {
+		s.Time = info.ModTime()
+	}
+	return s
 }
 
 // AuditStates reads the files of all states again. Read mends those that are damaged.

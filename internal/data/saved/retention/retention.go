@@ -31,8 +31,9 @@ type State struct {
 
 // Shortage is the room that the restore points must give up.
 type Shortage struct {
-	Bytes int64
-	Level Level
+	Bytes  int64
+	Level  Level
+	Spared uint64 // the number of a point that ends only if the Level is Urgent, or 0
 }
 
 // Level says who needs the room.
@@ -70,7 +71,7 @@ func Decide(states []State, short Shortage) map[uint64]Cause {
 	newest := func(p State) bool { return p.Number == points[len(points)-1].Number || p.Number == newestSound }
 	yieldsAt := func(p State) Level {
 		switch {
-		case newest(p) || p.Number == newestUnique:
+		case newest(p), p.Number == newestUnique, p.Number == short.Spared:
 			return Urgent
 		case p.Guards:
 			return Pressing

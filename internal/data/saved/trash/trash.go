@@ -99,6 +99,17 @@ func (t *Trash) List() error {
 	return nil
 }
 
+// Vanished reports whether somebody has removed a directory with listed files.
+func (t *Trash) Vanished() bool {
+	for place := range t.taken {
+		at := t.dir(place)
+		if _, err := at.root.Lstat(at.name); tree.IsGone(err) {
+			return true
+		}
+	}
+	return false
+}
+
 func (t *Trash) listPlace(place string) (files []File, err error) {
 	at := t.dir(place)
 	dir, err := at.root.OpenFile(at.name, os.O_RDONLY|openFlags, 0)
@@ -168,10 +179,13 @@ func (t *Trash) Taken(dir string) (sum Amount) {
 }
 
 // Trim deletes the oldest files on the disk of a directory, until it has freed an amount or all.
-func (t *Trash) Trim(dir string, wanted Amount) error {
+func (t *Trash) Trim(dir string, wanted Amount, spared map[File]bool) error {
 	places := t.placesOn(dir)
 	return t.delete(func(f File) bool {
-		if max(wanted.Bytes, wanted.Files) <= 0 || !slices.Contains(places, f.Place) {
+		if max(wanted.Bytes, wanted.Files) <= 0 {
+			return false
+		}
+		if spared[f] || !slices.Contains(places, f.Place) {
 			return false
 		}
 		wanted.Bytes -= f.Used
