@@ -200,8 +200,9 @@ func (s *Site) rollbackOnNothing() {
 	s.Holder("wiki")
 	m.Says(inWiki + "test ! -e data/migrated && touch data/go-on")
 	m.Soon(inWiki+"test -e data/migrated", "")
-	s.On(append(others, m), inWiki+"sed -i s/TAG=2/TAG=3/ .env && edgeraft service add wiki")
+	m.Says(inWiki + "sed -i s/TAG=2/TAG=3/ .env && docker compose up -d")
 	m.Soon(inWiki+"tail -n 1 data/starts", "3")
+	s.On(others, inWiki+"sed -i s/TAG=2/TAG=3/ .env && edgeraft service add wiki")
 	s.Holder("wiki")
 }
 
