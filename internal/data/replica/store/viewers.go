@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"os"
@@ -12,37 +13,40 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/sqlite"
 )
 
-// The Store never changes a database that another process, such as a viewer, has open. That process would keep its old
-// index of the WAL for the program to trip over, and write its old WAL into the new data when it closes. So the files are
-// first replaced by copies. SQLite notices that, and then neither makes a checkpoint nor removes the WAL:
-// see databaseIsUnmoved in its pager.c.
+// A connection in WAL mode, such as that of a viewer, trusts its index of the WAL. If the Store changed the database under
+// it, the program would trip over that index, and the viewer would write its old WAL into the new data when it closes.
+//
+// Such a connection opens no file by its name any more, and once its database is replaced, it neither makes a closing
+// checkpoint nor removes the WAL (databaseIsUnmoved in SQLite's pager.c). So the Store leaves it the old files, and goes on
+// with copies. Any other connection must keep its database, or it would pair the old one with the program's journal. If there
+// may be both kinds, the Store refuses.
 
 // detachedName is that of such a copy until it is complete. Its directory is always excluded.
 const detachedName = ".edgeraft/detached"
 
 // detachViewers does that for the databases to which some paths belong. It leaves out the files that are about to go.
 func (s *Store) detachViewers(paths iter.Seq[string], goes func(p string) bool) error {
+	done := map[string]bool{}
 	for p := range paths {
 		db := p
 		for _, suffix := range tree.CompanionSuffixes {
 			db = strings.TrimSuffix(db, suffix)
 		}
-		if tree.IsRoot(p) || !isViewed(s.folders, db) {
+		if tree.IsRoot(p) || done[db] {
 			continue
 		}
-		for _, file := range []string{db, db + sqlite.WALSuffix, db + sqlite.IndexSuffix} {
-			if goes(file) {
-				continue
-			}
-			if err := replaceByCopy(s.folders, file); err != nil {
-				return fmt.Errorf("close the program that has %s open, because it cannot be left a copy of its own: %w", s.folders.Abs(db), err)
-			}
+		if !isViewed(s.folders, db) {
+			continue
+		}
+		done[db] = true
+		if err := detach(s.folders, db, goes); err != nil {
+			return fmt.Errorf("close the programs that have %s open: %w", s.folders.Abs(db), err)
 		}
 	}
 	return nil
 }
 
-// isViewed also looks at the index of the WAL, which an interrupted attempt may have left.
+// isViewed reports whether a database has a connection in WAL mode. One with an exclusive lock has no index.
 func isViewed(folders *tree.Folders, db string) bool {
 	locked := func(p string, inUse func(*os.File) bool) bool {
 		file, err := folders.Read(p)
@@ -52,10 +56,39 @@ func isViewed(folders *tree.Folders, db string) bool {
 		defer file.Close()
 		return inUse(file)
 	}
-	return locked(db, sqlite.DatabaseInUse) || locked(db+sqlite.IndexSuffix, sqlite.IndexInUse)
+	if wal, _ := folders.Stat(db + sqlite.WALSuffix); wal != nil && locked(db, sqlite.DatabaseInUse) {
+		return true
+	}
+	return locked(db+sqlite.IndexSuffix, sqlite.IndexInUse)
 }
 
-func replaceByCopy(folders *tree.Folders, p string) error {
+var errViewed = errors.New("the database cannot be updated under them")
+
+// detach takes the index last, so that isViewed finds an interrupted attempt.
+func detach(folders *tree.Folders, db string, goes func(p string) bool) error {
+	root, name := folders.Locate(db)
+	dbInfo, dbErr := root.Lstat(name)
+	walInfo, walErr := root.Lstat(name + sqlite.WALSuffix)
+	if errors.Join(dbErr, walErr) != nil {
+		return errViewed
+	}
+	safe := func() bool { return sqlite.AllUseWAL(dbInfo, walInfo) }
+	if !safe() {
+		return errViewed
+	}
+	for _, file := range []string{db, db + sqlite.WALSuffix, db + sqlite.IndexSuffix} {
+		if goes(file) {
+			continue
+		}
+		if err := replaceByCopy(folders, file, func() bool { return file != db || safe() }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replaceByCopy asks stillSafe once the copy is complete, which may take minutes.
+func replaceByCopy(folders *tree.Folders, p string, stillSafe func() bool) error {
 	e, _ := folders.Stat(p) // a name may be too long, and then there is none
 	if !e.Is(tree.File) {
 		return nil
@@ -82,6 +115,9 @@ func replaceByCopy(folders *tree.Folders, p string) error {
 	}
 	if folders.Differs(p, e) {
 		return errChangedOutside
+	}
+	if !stillSafe() {
+		return errViewed
 	}
 	if err := root.Rename(detachedName, name); err != nil {
 		return err

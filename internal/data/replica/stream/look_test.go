@@ -2,7 +2,6 @@ package stream
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"slices"
@@ -153,33 +152,4 @@ func TestRestoreWithoutCommitChangesNothing(t *testing.T) {
 	intent := p.store.Intents()[0]
 	check(t, p.store.Restore(t.Context(), intent.Point, intent.ID, committed))
 	p.expectRows(t, true, "1", "old")
-}
-
-// The viewer has the WAL from before the replay, which it would write into the database as it closes.
-func TestViewerCannotTakeAReplayBack(t *testing.T) {
-	p := newPair(t, t.TempDir())
-	sql(t, p.from+"/db", ".dbconfig no_ckpt_on_close on", "pragma journal_mode=wal; create table t(x); insert into t values(1)")
-	check(t, writeAt(p.from+"/config", 0, []byte("old")))
-	check(t, os.Remove(p.from+"/db-shm"))
-	p.connect()
-	p.converge()
-	viewer := exec.CommandContext(t.Context(), "sqlite3", p.to+"/db")
-	in, err := viewer.StdinPipe()
-	check(t, err)
-	out, err := viewer.StdoutPipe()
-	check(t, err)
-	check(t, viewer.Start())
-	_, err = fmt.Fprintln(in, "select count(*) from t;")
-	check(t, err)
-	_, err = out.Read(make([]byte, 1))
-	check(t, err)
-
-	sql(t, p.from+"/db", "insert into t values(2)")
-	p.send()
-	check(t, p.store.Checkpoint(t.Context()))
-	p.expectRows(t, true, "2", "old")
-	sql(t, p.to+"/db", ".dbconfig no_ckpt_on_close on", "insert into t values(3)") // the program, after a takeover
-	check(t, in.Close())
-	check(t, viewer.Wait())
-	p.expectRows(t, true, "3", "old")
 }

@@ -1,0 +1,80 @@
+package stream
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
+)
+
+// view opens a database, and returns when the command has printed something.
+func view(t *testing.T, db, command string) (closeViewer func()) {
+	viewer := exec.CommandContext(t.Context(), "sqlite3", db)
+	in, err := viewer.StdinPipe()
+	check(t, err)
+	out, err := viewer.StdoutPipe()
+	check(t, err)
+	check(t, viewer.Start())
+	_, err = fmt.Fprintln(in, command)
+	check(t, err)
+	_, err = out.Read(make([]byte, 1))
+	check(t, err)
+	return func() {
+		check(t, in.Close())
+		check(t, viewer.Wait())
+	}
+}
+
+func TestViewersOfAStandby(t *testing.T) {
+	testenv.Root(t)
+	const (
+		queried = "select count(*) from t;"
+		reading = "begin; " + queried
+		unused  = ".print open"
+		keepWAL = ".dbconfig no_ckpt_on_close on"
+	)
+	for name, c := range map[string]struct {
+		mode            string
+		viewers         []string
+		copies, refuses bool
+	}{
+		"WAL":              {mode: "wal", viewers: []string{queried, reading}, copies: true},
+		"no query yet":     {mode: "wal", viewers: []string{unused}},
+		"exclusive":        {mode: "wal", viewers: []string{".once /dev/null\npragma locking_mode=exclusive;\n" + queried}, copies: true},
+		"both":             {mode: "wal", viewers: []string{queried, unused}, refuses: true},
+		"rollback journal": {mode: "delete", viewers: []string{queried, reading}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPair(t, t.TempDir())
+			sql(t, p.from+"/db", keepWAL, "pragma journal_mode="+c.mode+"; create table t(x); insert into t values(1)")
+			check(t, writeAt(p.from+"/config", 0, []byte("old")))
+			check(t, os.RemoveAll(p.from+"/db-shm"))
+			p.connect()
+			p.converge()
+			before, err := os.Stat(p.to + "/db")
+			check(t, err)
+			var viewers []func()
+			for _, command := range c.viewers {
+				viewers = append(viewers, view(t, p.to+"/db", command))
+			}
+
+			sql(t, p.from+"/db", keepWAL, "insert into t values(2)")
+			check(t, os.RemoveAll(p.from+"/db-shm"))
+			p.send()
+			refusal := p.store.Checkpoint(t.Context())
+			after, err := os.Stat(p.to + "/db")
+			check(t, err)
+			if copied := !os.SameFile(before, after); copied != c.copies || (refusal != nil) != c.refuses {
+				t.Fatalf("copied: %t; the replay says: %v", copied, refusal)
+			}
+			for _, closeViewer := range slices.Backward(viewers) {
+				closeViewer()
+				p.reopen()
+				p.expectRows(t, true, "2", "old")
+			}
+		})
+	}
+}
