@@ -118,7 +118,11 @@ func (f stateFlags) check() error {
 
 func (f stateFlags) find(name string, copies []replica.DeviceCopy) (replica.Saved, error) {
 	if *f.id != 0 {
-		return findSaved(name, copies, *f.id)
+		s, err := findSaved(name, copies, *f.id)
+		if s.Reason == history.Unreadable {
+			return s, fmt.Errorf("the card has destroyed state %d; remove it from the list with: %s --id %[1]d", s.ID, format.Command("sudo edgeraft data drop %s", name))
+		}
+		return s, err
 	}
 	at, err := parsePast(*f.at, time.Now())
 	if err != nil {

@@ -106,5 +106,5 @@ func (c verifiedCopy) problems(service string) (lines []string) {
 	if c.NoRoom {
 		lines = append(lines, c.DeviceName+" has too little room to fetch them from another device, which takes twice their size beyond the reserve.")
 	}
-	return append(lines, "To get the other files of such a state, type: "+format.Command("sudo edgeraft data export %s --id ID FILE", service))
+	return append(lines, "`data drop` ends this report for a state. To get its other files first, type: "+format.Command("sudo edgeraft data export %s --id ID FILE", service))
 }

@@ -123,6 +123,8 @@ func (v view) historyTrouble() string {
 			format.Size(uint64(v.migration/step+1)*step))
 	case time.Since(v.notes.ShortenedAt) < shortenedFor:
 		return "restore points have ended early or lost removed files, because the device had too little room"
+	case lacking >= 0 && v.points[lacking].Reason == history.Unreadable:
+		return "the card has destroyed a saved state, which is listed until you drop it"
 	case lacking >= 0:
 		return "a saved state is only for export, because it has lost a part of " + format.Printable(v.points[lacking].Lacks)
 	}
@@ -156,6 +158,9 @@ func (r *Replica) missingFolder(broken error) string {
 
 // needsReminder is false for old stock files, so that the data of a person stands out. An edit has a warning of its own.
 func needsReminder(p store.Point) bool {
+	if p.Reason == history.Unreadable {
+		return false
+	}
 	return p.Kept && p.Edit == "" && (p.Reason != history.Initial || time.Since(p.Made) < initialFor)
 }
 

@@ -323,7 +323,7 @@ func (w *world) judgeWarning(d *device, warning api.ServiceWarning) {
 		torn := slices.ContainsFunc(w.judge.torn, func(abs string) bool { return strings.Contains(warning.Text, abs+" on ") })
 		damaged = torn || w.judge.likeFsck || len(w.where(func(other *device) bool { return other.flipped })) > 0
 	}
-	short := !d.tightSince.IsZero() || (strings.Contains(warning.Text, "only for export") && d.mayBorrow())
+	short := !d.tightSince.IsZero() || (strings.Contains(warning.Text, "a saved state") && d.mayBorrow())
 	if (warning.Code == api.WarningDataDamaged && !damaged) || (warning.Code == api.WarningDataHistory && !short) {
 		w.violate("false alarm on %s: %s: %s", d, warning.Code, warning.Text)
 	}
