@@ -93,7 +93,7 @@ func (w *world) undo(m mistake, meanwhile func(standby *device)) {
 
 // churn writes and removes temporary files, which together exceed the room of a crowded card.
 func (w *world) churn() {
-	const size = 12 * block
+	size := (24 + w.rand.IntN(12)) * block
 	for content := range slices.Chunk(w.text(1<<20), size) {
 		w.edit("write", "tmp", func(abs string) error { return writeAt(abs, 0, content) })
 		w.sleep(2 * time.Second)
@@ -113,9 +113,7 @@ func (c *campaign) blunder() {
 		case 1:
 			c.must(c.move(standby))
 		case 2:
-			if c.journalBytes > 0 { // the default is larger than the room of the card
-				c.churn()
-			}
+			c.churn()
 		}
 	})
 }
@@ -132,7 +130,7 @@ func TestMistakeBeyondTheFreeSpaceIsUndone(t *testing.T) {
 }
 
 func TestTemporaryFilesLeaveTheWayBack(t *testing.T) {
-	scene(t, setup{devices: 2, copyBytes: 32 * block, journalBytes: 8 * block}, ledger, func(w *world, _, _ *device) {
+	scene(t, setup{devices: 2, copyBytes: 32 * block}, ledger, func(w *world, _, _ *device) {
 		w.addVideo()
 		w.undo(mistakes[0], func(*device) { w.churn() })
 	})

@@ -31,9 +31,10 @@ type State struct {
 
 // Shortage is the room that the restore points must give up.
 type Shortage struct {
-	Bytes  int64
-	Level  Level
-	Spared uint64 // the number of a point that ends only if the Level is Urgent, or 0
+	Bytes int64
+	Level Level
+	// Spared is the number of a point that takes the place of the newest one as the last to go, or 0.
+	Spared uint64
 }
 
 // Level says who needs the room.
@@ -71,7 +72,9 @@ func Decide(states []State, short Shortage) map[uint64]Cause {
 	newest := func(p State) bool { return p.Number == points[len(points)-1].Number || p.Number == newestSound }
 	yieldsAt := func(p State) Level {
 		switch {
-		case newest(p), p.Number == newestUnique, p.Number == short.Spared:
+		case p.Number == newestUnique || p.Number == short.Spared:
+			return Urgent
+		case newest(p) && short.Spared == 0:
 			return Urgent
 		case p.Guards:
 			return Pressing

@@ -14,18 +14,19 @@ func TestDecide(t *testing.T) {
 		short  Shortage
 		want   map[uint64]Cause
 	}{
-		"age":                             {states: []State{{Age: old}, {Age: MaxAge}, {}}, want: map[uint64]Cause{1: Expired}},
-		"age spares the newest":           {states: []State{{Age: old}, {Age: old}, {Kept: true}}, want: map[uint64]Cause{1: Expired}},
-		"and the newest sound one":        {states: []State{{Age: old}, {Age: old, Weak: true}, {Age: old, Weak: true}}, want: map[uint64]Cause{2: Expired}},
-		"kept":                            {states: []State{{Age: old, Kept: true}}, short: Shortage{99, Urgent, 0}},
-		"no more than needed":             {three, Shortage{10, Urgent, 0}, map[uint64]Cause{1: NoRoom}},
-		"room spares the newest":          {three, Shortage{99, Tidy, 0}, map[uint64]Cause{1: NoRoom, 2: NoRoom}},
-		"no loss without a gain":          {three, Shortage{999, Tidy, 0}, nil},
-		"and the way back from a restore": {[]State{{Size: 9, Unique: true}, {Size: 9}, {}}, Shortage{50, Tidy, 0}, map[uint64]Cause{2: NoRoom}},
-		"and the way back from a removal": {[]State{{Size: 9, Guards: true}, {Size: 9}, {}}, Shortage{50, Tidy, 0}, map[uint64]Cause{2: NoRoom}},
-		"until a program needs the room":  {[]State{{Size: 9, Guards: true}, {Size: 9}, {}}, Shortage{9, Pressing, 0}, map[uint64]Cause{1: NoRoom}},
-		"unless it is urgent":             {three, Shortage{99, Urgent, 0}, map[uint64]Cause{1: NoRoom, 2: NoRoom, 3: NoRoom}},
-		"expired room counts":             {[]State{{Age: old, Size: 10}, {}, {}}, Shortage{10, Urgent, 0}, map[uint64]Cause{1: Expired}},
+		"age":                                     {states: []State{{Age: old}, {Age: MaxAge}, {}}, want: map[uint64]Cause{1: Expired}},
+		"age spares the newest":                   {states: []State{{Age: old}, {Age: old}, {Kept: true}}, want: map[uint64]Cause{1: Expired}},
+		"and the newest sound one":                {states: []State{{Age: old}, {Age: old, Weak: true}, {Age: old, Weak: true}}, want: map[uint64]Cause{2: Expired}},
+		"kept":                                    {states: []State{{Age: old, Kept: true}}, short: Shortage{99, Urgent, 0}},
+		"no more than needed":                     {three, Shortage{10, Urgent, 0}, map[uint64]Cause{1: NoRoom}},
+		"room spares the newest":                  {three, Shortage{99, Tidy, 0}, map[uint64]Cause{1: NoRoom, 2: NoRoom}},
+		"no loss without a gain":                  {three, Shortage{999, Tidy, 0}, nil},
+		"and the way back from a restore":         {[]State{{Size: 9, Unique: true}, {Size: 9}, {}}, Shortage{50, Tidy, 0}, map[uint64]Cause{2: NoRoom}},
+		"and the way back from a removal":         {[]State{{Size: 9, Guards: true}, {Size: 9}, {}}, Shortage{50, Tidy, 0}, map[uint64]Cause{2: NoRoom}},
+		"until a program needs the room":          {[]State{{Size: 9, Guards: true}, {Size: 9}, {}}, Shortage{9, Pressing, 0}, map[uint64]Cause{1: NoRoom}},
+		"the largest removal outlasts the newest": {three, Shortage{99, Pressing, 1}, map[uint64]Cause{2: NoRoom, 3: NoRoom}},
+		"unless it is urgent":                     {three, Shortage{99, Urgent, 0}, map[uint64]Cause{1: NoRoom, 2: NoRoom, 3: NoRoom}},
+		"expired room counts":                     {[]State{{Age: old, Size: 10}, {}, {}}, Shortage{10, Urgent, 0}, map[uint64]Cause{1: Expired}},
 	} {
 		for i := range c.states {
 			c.states[i].Number = uint64(i + 1)
