@@ -125,3 +125,10 @@ func TestDamagedCopyWaitsForAFullOne(t *testing.T) {
 		w.expectEverywhere(good)
 	})
 }
+
+func TestPointLeavesTheLastInode(t *testing.T) {
+	scene(t, setup{devices: 2}, ledger, func(w *world, _, b *device) {
+		w.squeeze(b, cardBytes, 2)
+		w.must(w.use(b, false, w.judge.unknown, nil))
+	})
+}

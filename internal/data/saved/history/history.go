@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
@@ -178,10 +179,25 @@ func (h *History) Save(s State, index *tree.Index, lent map[string]bool) error {
 	if s.Kept && borrowed > 0 {
 		return fmt.Errorf("keep a state: %w", ErrMissingBlock)
 	}
+	if err := h.spareInode(); err != nil {
+		return err
+	}
 	if err := h.writeState(s); err != nil {
 		return fmt.Errorf("write a saved state: %w", err)
 	}
 	h.states = slices.Insert(h.states, at, s)
+	return nil
+}
+
+// spareInode refuses a new file that would take the last inode, without which the device cannot replace any file.
+func (h *History) spareInode() error {
+	var st syscall.Statfs_t
+	if err := syscall.Statfs(filepath.Dir(h.dir), &st); err != nil {
+		return fmt.Errorf("count the free inodes: %w", err)
+	}
+	if st.Files > 0 && st.Ffree <= 1 { // btrfs and others have no limit
+		return fmt.Errorf("add a file to %s: %w", h.dir, syscall.ENOSPC)
+	}
 	return nil
 }
 

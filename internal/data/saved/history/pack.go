@@ -111,12 +111,18 @@ func (h *History) appendBlob(b blob) error {
 
 func (h *History) beginDraft() error {
 	if len(h.packs) == 0 {
+		if err := h.spareInode(); err != nil {
+			return err
+		}
 		if err := os.MkdirAll(h.dir, 0o700); err != nil {
 			return err
 		}
 		if err := smallfile.SyncDir(filepath.Dir(h.dir)); err != nil {
 			return err
 		}
+	}
+	if err := h.spareInode(); err != nil {
+		return err
 	}
 	h.lastPack++
 	number := uint64(h.lastPack)
