@@ -29,7 +29,7 @@ func (t *Trash) SameDisk(place, p string) bool {
 func deviceOf(root *os.Root, name string) uint64 {
 	for ; ; name = path.Dir(name) {
 		if info, err := root.Lstat(name); err == nil {
-			return info.Sys().(*syscall.Stat_t).Dev
+			return uint64(info.Sys().(*syscall.Stat_t).Dev) // it has 32 bits on MIPS
 		}
 		if name == "." {
 			return 0
