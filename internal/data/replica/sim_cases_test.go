@@ -300,7 +300,7 @@ func TestStandbyThatWasOffIsNotCurrent(t *testing.T) {
 		good := w.judge.last.state
 		a.cutPower()
 		b.boot()
-		w.sleep(time.Minute) // the judge would refuse a start on b
+		w.sleep(bootsWithin + time.Minute) // the judge would refuse a start on b
 		a.boot()
 		w.expectEverywhere(good)
 	})
