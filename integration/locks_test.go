@@ -89,10 +89,13 @@ func TestLockedProgram(t *testing.T) {
 			"EDGERAFT_TIMING_HEARTBEAT=200ms", "EDGERAFT_TIMING_ELECTION=1s"))
 	}
 	c.form()
-	for _, a := range c.agents {
+	// A device that loses the race for a free lock writes an entry too, possibly after the winner's program has started.
+	c.startWrapper(c.agents[rand.IntN(len(c.agents))])
+	owner, worker := c.owner(0)
+	c.awaitLogOf(owner)
+	for _, a := range c.others(owner) {
 		c.startWrapper(a)
 	}
-	owner, worker := c.owner(0)
 	c.writesNothing()
 	var faults []int
 	for range *lockRounds {
@@ -109,6 +112,27 @@ func TestLockedProgram(t *testing.T) {
 		owner, worker = next, successor
 	}
 	c.judge()
+}
+
+// awaitLogOf waits until all devices have stored and applied the entries that one of them has.
+func (c *locked) awaitLogOf(first *agent) {
+	c.t.Helper()
+	want, err := first.status()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	for _, a := range c.agents {
+		lab.Eventually(c.t, a.name()+" has the whole log", 30*time.Second*slowness, func() error {
+			st, err := a.status()
+			if err != nil {
+				return err
+			}
+			if min(st.Node.Stable, st.Node.Applied) < want.Node.Last {
+				return fmt.Errorf("it lacks entry %d: %+v", want.Node.Last, st.Node)
+			}
+			return nil
+		})
+	}
 }
 
 // writesNothing checks that no device writes to its log while the lock is held.
