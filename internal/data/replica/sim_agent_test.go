@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/data/replica"
+	"github.com/edgeraft/edgeraft/internal/data/replica/stream"
 	"github.com/edgeraft/edgeraft/internal/service/catalog"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -119,6 +120,9 @@ func (a *agent) Status(ctx context.Context) (status api.Status, err error) {
 }
 
 func (a *agent) CallProgram(ctx context.Context, name, topic, to string, request []byte) ([]byte, error) {
+	if topic == stream.Topic {
+		a.w.locked(func() { a.w.judge.noteSent(request) })
+	}
 	if err := a.travel(ctx, "call"); err != nil {
 		return nil, err
 	}

@@ -28,6 +28,8 @@ type judge struct {
 	chosen []string        // the IDs that have committed since the last start
 	byHand map[string]bool // the files that a person has edited on a standby
 	losses []loss          // that no warning has had to name yet
+	// sentOn has the key of the last state whose changes each version can have.
+	sentOn map[takeover.Version]string
 	// claimed is the set that the last holder found, with the ID that it started on. A choice may come after the acquire.
 	claimed api.DataSet
 	// likeFsck: a run has ended on a card that has lacked the room to record its removals.
@@ -65,7 +67,10 @@ type acquisition struct {
 }
 
 func newJudge() judge {
-	return judge{existed: map[string]*state{}, excused: map[int]bool{}, wishes: map[string]wish{}, byHand: map[string]bool{}}
+	return judge{
+		existed: map[string]*state{}, excused: map[int]bool{}, wishes: map[string]wish{}, byHand: map[string]bool{},
+		sentOn: map[takeover.Version]string{},
+	}
 }
 
 // noteCall ties a new ID to the command that has made it up, as it may commit after later commands.

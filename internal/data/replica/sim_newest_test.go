@@ -1,6 +1,9 @@
 package replica_test
 
 import (
+	"bytes"
+	"encoding/json"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -130,11 +133,28 @@ func (d *device) mayAwaitBoot() bool {
 	})
 }
 
+// noteSent notes the program's state when a version first leaves the holder.
+func (j *judge) noteSent(request []byte) {
+	head, _, _ := bytes.Cut(request, []byte("\n"))
+	var message struct {
+		Commit *takeover.Copy `json:"commit"`
+	}
+	if json.Unmarshal(head, &message) != nil || message.Commit == nil {
+		return
+	}
+	if version := message.Commit.Version; j.last != nil && j.sentOn[version] == "" {
+		j.sentOn[version] = j.last.state.key
+	}
+}
+
 // noteLosses is called when the program starts on a device, on the state s.
 func (w *world) noteLosses(d *device, s *state) {
 	j := &w.judge
 	if j.last != nil && j.last.dataID == j.claimed.ID && j.last.state.key != s.key {
 		for _, l := range d.outdates {
+			if j.sentOn[l.version] == s.key { // the program has made its further changes after that version
+				continue
+			}
 			l.usual = l.version == l.version.Live() && j.last.ended.Sub(j.last.replaced[s.key]) < usualLoss
 			j.losses = append(j.losses, l)
 		}
@@ -206,4 +226,44 @@ func TestLastHolderDoesNotWaitForACutOffStandby(t *testing.T) {
 		w.isolate(b)
 		w.awaitRun(a) // the judge refuses a wait
 	})
+}
+
+// The first version of a run is newer than the last one of the run before, but has the same files.
+func TestNewerVersionIsALossOnlyWithOtherFiles(t *testing.T) {
+	for _, copied := range []bool{false, true} {
+		t.Run(fmt.Sprint("the write was copied: ", copied), func(t *testing.T) {
+			scene(t, setup{devices: 3}, ledger, func(w *world, a, b *device) {
+				c := w.devices[2]
+				b.hinder(drained)
+				c.hinder(drained)
+				w.stopService()
+				w.sleep(ttl)
+				w.startService()
+				for w.judge.running() != a {
+					w.sleep(time.Millisecond)
+				}
+				w.isolate(b)
+				w.sleep(2 * time.Second)
+				w.write("ledger", 0, 100)
+				if copied {
+					w.sleep(2 * time.Second)
+				}
+				a.cutPower()
+				b.observe()
+				c.observe()
+				if !c.newerThan(b) {
+					w.fail("c has %v, and b %v", c.confirmed, b.confirmed)
+				}
+				w.reconnect(b)
+				b.hinder(able)
+				w.awaitRun(b)
+				demanded := slices.ContainsFunc(w.judge.losses, func(l loss) bool { return l.device == c })
+				c.hinder(able)
+				warned := w.warnsSince(c, api.WarningDataLost, w.began)
+				if demanded != copied || warned != copied {
+					w.fail("the judge demands a warning: %t; c warns: %t", demanded, warned)
+				}
+			})
+		})
+	}
 }
