@@ -41,16 +41,16 @@ var mistakes = []mistake{
 		}
 		w.edit("remove", "media", os.RemoveAll)
 	}},
+	{"renamed and changed first", removeRenamedVideo},
 }
 
-// lateMistake leads back to an ordinary point, which only lasts while the points are within their share.
-var lateMistake = mistake{"renamed and changed first", func(w *world) {
+func removeRenamedVideo(w *world) {
 	w.edit("rename", "media/video", func(abs string) error { return os.Rename(abs, abs+".old") })
 	w.sleep(3 * time.Second)
 	w.write("media/video.old", 0, 100)
 	w.sleep(3 * time.Second)
 	w.edit("remove", "media", os.RemoveAll)
-}}
+}
 
 // addVideo returns when all folders have it, and no journal.
 func (w *world) addVideo() {
@@ -65,7 +65,8 @@ func (w *world) addVideo() {
 }
 
 // undo makes a mistake on crowded cards, lets time and some faults pass, and checks that a standby takes it back.
-func (w *world) undo(m mistake, meanwhile func(standby *device)) {
+// It returns the state that it has restored. A rename is no removal, so the point from before that may end for its share.
+func (w *world) undo(m mistake, meanwhile func(standby *device)) *state {
 	good := w.judge.last.state
 	for _, d := range w.devices {
 		w.squeeze(d, crowdedBytes, cardInodes)
@@ -81,14 +82,19 @@ func (w *world) undo(m mistake, meanwhile func(standby *device)) {
 	w.sleep(time.Minute)
 	w.settle()
 	ways := w.look()
-	i := slices.IndexFunc(ways, func(y *way) bool { return y.device == standby && y.whole() && y.state.key == good.key })
+	ways = slices.DeleteFunc(ways, func(y *way) bool { return y.device != standby || !y.whole() })
+	i := slices.IndexFunc(ways, func(y *way) bool { return y.state.key == good.key })
+	if i < 0 {
+		i = slices.IndexFunc(ways, func(y *way) bool { return y.state.entries["media/video.old"].size == good.entries["media/video"].size })
+	}
 	if i < 0 {
 		w.fail("rule 8: %s has no way back from the mistake, but only %v", standby, ways)
 	}
 	if err := w.restore(ways[i], nil); err != nil {
 		w.fail("rule 8: %v cannot be restored: %v", ways[i], err)
 	}
-	w.expectEverywhere(good)
+	w.expectEverywhere(ways[i].state)
+	return ways[i].state
 }
 
 // churn writes and removes temporary files, which together exceed the room of a crowded card.
@@ -119,11 +125,14 @@ func (c *campaign) blunder() {
 }
 
 func TestMistakeBeyondTheFreeSpaceIsUndone(t *testing.T) {
-	for _, m := range append(slices.Clone(mistakes), lateMistake) {
+	for _, m := range mistakes {
 		t.Run(m.name, func(t *testing.T) {
 			scene(t, setup{devices: 3, copyBytes: 32 * block, journalBytes: 8 * block}, ledger, func(w *world, _, _ *device) {
 				w.addVideo()
-				w.undo(m, func(*device) {})
+				good := w.judge.last.state
+				if wrong := exactly(good)(w.undo(m, func(*device) {})); wrong != "" {
+					w.fail("the point from before the first step has ended: %s", wrong)
+				}
 			})
 		})
 	}
