@@ -116,7 +116,7 @@ func (k *Keeper) endStates(frees map[uint64]int64, short retention.Shortage) err
 		spared := converted || state.Number == k.chosen()
 		states = append(states, retention.State{
 			Number: state.Number, Age: k.Runtime() - state.Runtime, Size: frees[state.Number], Kept: state.Kept || spared,
-			Routine: state.Reason == history.Routine, Guards: k.guards(state),
+			Routine: state.Reason == history.Routine, Guards: k.guards(state), Data: state.Used,
 			Weak:   state.Lacks != "" || state.Reason == history.Damaged || state.Reason == history.Takeover,
 			Unique: state.Reason == history.Replaced || state.Reason == history.Failover,
 		})

@@ -1,6 +1,8 @@
 package retention
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"time"
 )
@@ -20,6 +22,7 @@ type State struct {
 	Number  uint64
 	Age     time.Duration
 	Size    int64 // that its end frees, once the older points have ended
+	Data    int64 // the bytes of its files
 	Kept    bool
 	Routine bool // nothing but time or volume was its occasion
 	// Weak is true if it is no way back: it has damaged content, lacks a file, or is what the program has started on.
@@ -112,17 +115,35 @@ func Decide(states []State, short Shortage) map[uint64]Cause {
 	return ends
 }
 
-// leastMissed returns the place of the point whose end leaves the smallest gap. Routine points go first.
+// miss is what the end of a point costs. Its fields count in their order.
+type miss struct {
+	removed int64         // the bytes by which the data has shrunk after it
+	gap     time.Duration // between its neighbours; that of a routine point counts as shorter than any other
+}
+
+func missOf(earlier, point, later State) miss {
+	m := miss{gap: earlier.Age - later.Age}
+	if point.Guards {
+		m.removed = max(point.Data-later.Data, 0)
+	}
+	if !point.Routine || point.Guards {
+		m.gap += MaxAge
+	}
+	return m
+}
+
+func (m miss) less(other miss) bool {
+	return cmp.Or(cmp.Compare(m.removed, other.removed), cmp.Compare(m.gap, other.gap)) < 0
+}
+
+// leastMissed returns the place of the point whose end costs least.
 func leastMissed(points []State, spared uint64) (least int) {
-	var smallest time.Duration
+	smallest := miss{removed: math.MaxInt64}
 	for i := 1; i < len(points)-recentPoints; i++ {
-		gap := points[i-1].Age - points[i+1].Age
-		if !points[i].Routine || points[i].Guards {
-			gap += MaxAge
-		}
-		if points[i].Number != spared && (least == 0 || gap < smallest) {
+		m := missOf(points[i-1], points[i], points[i+1])
+		if points[i].Number != spared && m.less(smallest) {
 			least = i
-			smallest = gap
+			smallest = m
 		}
 	}
 	return least

@@ -2,6 +2,7 @@ package retention
 
 import (
 	"maps"
+	"math/rand/v2"
 	"testing"
 	"time"
 )
@@ -48,6 +49,25 @@ func TestThinningTakesRoutineAndClosePoints(t *testing.T) {
 	}
 	if got := Decide(states, Shortage{}); !maps.Equal(got, map[uint64]Cause{300: Thinned, 500: Thinned}) {
 		t.Error(got)
+	}
+}
+
+// A program that removes a temporary file every few minutes makes more points in a week than a device may have.
+func TestThinningLeavesTheWayBackFromARemoval(t *testing.T) {
+	for seed := range uint64(10) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		mistake := 1 + random.Uint64N(MaxPoints)
+		var states []State
+		for n := range uint64(2 * MaxPoints) {
+			s := State{Number: n, Age: MaxAge - time.Duration(n)*5*time.Minute, Guards: true, Data: random.Int64N(1 << 20)}
+			if n <= mistake {
+				s.Data += 1 << 30
+			}
+			states = append(states, s)
+		}
+		if ends := Decide(states, Shortage{}); len(ends) != MaxPoints || ends[mistake] != 0 {
+			t.Errorf("seed %d: %d points end, and the one before the mistake for the cause %d", seed, len(ends), ends[mistake])
+		}
 	}
 }
 
