@@ -52,7 +52,7 @@ func (s *Store) chooseTrashed(affected effects) {
 	}
 	skipped := s.skippedByReplay()
 	for _, p := range affected.removals() {
-		if _, placed := s.keeper.Trash().PlaceFor(p); placed && !skipped(p) {
+		if !skipped(p) {
 			affected[p].trashed = true
 		}
 	}
@@ -78,7 +78,7 @@ func (s *Store) planTrash(affected effects, recovered []trash.Move) error {
 		}
 		f := trash.File{Point: s.keeper.LastNumber(), Path: tree.HashText(p), Size: e.old.Size}
 		f.First, _ = e.firstRemoved()
-		f.Place, _ = s.keeper.Trash().PlaceFor(p)
+		f.Place = s.keeper.Trash().PlaceFor(p)
 		f.Used = (f.End() - f.First) * tree.BlockSize
 		if s.hashesFit() {
 			known := s.hashes.Get(p).OrEmpty()

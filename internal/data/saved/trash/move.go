@@ -11,30 +11,24 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 )
 
-// PlaceFor returns the place to which a path can be renamed. There is none for a disk that is mounted within a folder.
-func (t *Trash) PlaceFor(p string) (place string, exists bool) {
+// PlaceFor returns the place to which a path can be renamed.
+func (t *Trash) PlaceFor(p string) string {
 	folder := t.parent(tree.RootOf(p))
 	if tree.MountOf(folder) != tree.MountOf(t.shown) || tree.BindOf(folder) != tree.BindOf(t.shown) {
-		place = tree.RootOf(p)
+		return tree.RootOf(p)
 	}
-	return place, t.SameDisk(place, p)
+	return ""
 }
 
-// SameDisk reports whether a place is on the disk of a path, which need not exist.
+// SameDisk reports whether a place is on the disk of a path. No replicated path is on another disk than its folder.
 func (t *Trash) SameDisk(place, p string) bool {
-	return deviceOf(t.folders.Locate(p)) == deviceOf(t.dir(place).root, ".")
-}
-
-// deviceOf returns that of a name, or of the nearest directory above it that exists.
-func deviceOf(root *os.Root, name string) uint64 {
-	for ; ; name = path.Dir(name) {
-		if info, err := root.Lstat(name); err == nil {
-			return uint64(info.Sys().(*syscall.Stat_t).Dev) // it has 32 bits on MIPS
-		}
-		if name == "." {
-			return 0
-		}
+	own, ownErr := t.dir(place).root.Stat(".")
+	folder, _ := t.folders.Locate(p)
+	other, err := folder.Stat(".")
+	if errors.Join(ownErr, err) != nil {
+		return false
 	}
+	return own.Sys().(*syscall.Stat_t).Dev == other.Sys().(*syscall.Stat_t).Dev
 }
 
 func (t *Trash) makePlace(place string) error {
