@@ -10,6 +10,10 @@ import (
 // prefetchBytes is the size of one read. The program's own reads wait behind it.
 const prefetchBytes = 256 << 10
 
+// prefetchPasses is two, because Linux first drops the pages that were read only once. The second pass is quick, and brings
+// back what the page cache has lost during the first.
+const prefetchPasses = 2
+
 // Followed returns the files that Last will read whole although no Capture does: the open databases and their WALs.
 // They are in the order of those reads.
 func (s *Source) Followed() (paths []string) {
@@ -24,8 +28,11 @@ func (s *Source) Followed() (paths []string) {
 // Prefetch reads files into the page cache, up to limit bytes in all. It keeps nothing, so no version relies on it.
 func (s *Source) Prefetch(ctx context.Context, paths []string, limit int64) {
 	buffer := make([]byte, prefetchBytes)
-	for _, p := range paths {
-		limit -= s.prefetchFile(ctx, p, buffer, limit)
+	for range prefetchPasses {
+		left := limit
+		for _, p := range paths {
+			left -= s.prefetchFile(ctx, p, buffer, left)
+		}
 	}
 }
 
