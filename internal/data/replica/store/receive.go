@@ -135,8 +135,8 @@ func (s *Store) reserveFor(ops []tree.Op) error {
 			need.inodes++
 		}
 	}
-	onlyRemoves := !slices.ContainsFunc(ops, func(op tree.Op) bool { return op.Verb != tree.Remove })
-	if onlyRemoves && s.roomForPoint() > 0 {
+	adds := need.inodes > 0 || slices.ContainsFunc(ops, func(op tree.Op) bool { return op.Verb == tree.Write || op.Verb == tree.Move })
+	if !adds && s.roomForPoint() > 0 {
 		return nil
 	}
 	if need.inodes > 0 {

@@ -151,6 +151,18 @@ func TestRemovalNeedsNoRoomBeyondTheReserve(t *testing.T) {
 	a.expectRestore(a.removePhotos())
 }
 
+func TestTruncationNeedsNoRoomBeyondTheReserve(t *testing.T) {
+	card := newTmpfs(t)
+	a := newAlbum(t, card+"/data", card+"/private", 1)
+	a.leave(card, a.Reserve)
+	empty := a.index.Get("0/photo0").Meta
+	empty.Size = 0
+	check(t, a.Receive(t.Context(), []tree.Op{{Verb: tree.Put, Path: "0/photo0", Meta: empty}}))
+	check(t, a.Commit(t.Context(), commitOf(4, a.index.Sums())))
+	check(t, a.Checkpoint(t.Context()))
+	a.expectRestore(a.keeper.LastNumber())
+}
+
 func TestListNoticesALostTrash(t *testing.T) {
 	a := newAlbum(t, newTmpfs(t)+"/data", newTmpfs(t)+"/private", 1)
 	a.removePhotos()
