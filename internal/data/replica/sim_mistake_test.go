@@ -81,8 +81,7 @@ func (w *world) undo(m mistake, meanwhile func(standby *device)) *state {
 	meanwhile(standby)
 	w.sleep(time.Minute)
 	w.settle()
-	ways := w.look()
-	ways = slices.DeleteFunc(ways, func(y *way) bool { return y.device != standby || !y.whole() })
+	ways := w.wholeWaysOn(standby)
 	i := slices.IndexFunc(ways, func(y *way) bool { return y.state.key == good.key })
 	if i < 0 {
 		i = slices.IndexFunc(ways, func(y *way) bool { return y.state.entries["media/video.old"].size == good.entries["media/video"].size })
@@ -108,11 +107,41 @@ func (w *world) churn() {
 	}
 }
 
+// blunderAgain removes a file that no state from before the first mistake has, and that is larger than those of churn.
+func (w *world) blunderAgain(standby *device) {
+	const size = 48 * block
+	w.squeeze(standby, crowdedBytes+2*size, cardInodes)
+	w.edit("write", "letter", func(abs string) error { return writeAt(abs, 0, w.text(size)) })
+	w.settle()
+	w.stopService() // which ends the journal
+	w.sleep(noticeWithin)
+	w.startService()
+	w.settle()
+	if w.judge.running() == standby {
+		w.must(w.move(pick(w, w.where((*device).ready))))
+		w.settle()
+	}
+	good := w.judge.last.state
+	w.edit("remove", "letter", os.Remove)
+	w.sleep(noticeWithin)
+	w.churn()
+	w.churn()
+	w.sleep(noticeWithin)
+	ways := w.wholeWaysOn(standby)
+	if !slices.ContainsFunc(ways, func(y *way) bool { return y.state.key == good.key }) {
+		w.fail("rule 8: %s has no way back from the second mistake, but only %v", standby, ways)
+	}
+}
+
+func (w *world) wholeWaysOn(d *device) []*way {
+	return slices.DeleteFunc(w.look(), func(y *way) bool { return y.device != d || !y.whole() })
+}
+
 // blunder needs a healed cluster.
 func (c *campaign) blunder() {
 	c.addVideo()
 	c.undo(pick(c.world, mistakes), func(standby *device) {
-		switch c.rand.IntN(4) {
+		switch c.rand.IntN(5) {
 		case 0:
 			c.cutAfter(standby, 1+c.rand.IntN(8))
 			standby.boot()
@@ -120,6 +149,8 @@ func (c *campaign) blunder() {
 			c.must(c.move(standby))
 		case 2:
 			c.churn()
+		case 3:
+			c.blunderAgain(standby)
 		}
 	})
 }
@@ -142,6 +173,13 @@ func TestTemporaryFilesLeaveTheWayBack(t *testing.T) {
 	scene(t, setup{devices: 2, copyBytes: 32 * block}, ledger, func(w *world, _, _ *device) {
 		w.addVideo()
 		w.undo(mistakes[0], func(*device) { w.churn() })
+	})
+}
+
+func TestTemporaryFilesLeaveTheWayBackFromASecondMistake(t *testing.T) {
+	scene(t, setup{devices: 2, copyBytes: 32 * block}, ledger, func(w *world, _, _ *device) {
+		w.addVideo()
+		w.undo(mistakes[0], w.blunderAgain)
 	})
 }
 

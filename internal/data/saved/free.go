@@ -41,15 +41,15 @@ func (k *Keeper) hasPacksOn(dir string) bool {
 	return tree.MountOf(dir) == tree.MountOf(k.config.Shown)
 }
 
-// Free gives up room as far as it can, and returns the bytes that are still missing. The way back from the largest
-// removal goes last, or files that come and go would take its room although the data does not grow.
+// Free gives up room as far as it can, and returns the bytes that are still missing. The ways back from unreplaced
+// removals go last, or files that come and go would take their room although the data does not grow.
 func (k *Keeper) Free(ctx context.Context, need Need) (missing int64, err error) {
 	f := freeing{Keeper: k, Need: need}
 	f.goal = f.taken() - need.Bytes
 	if err := f.endPoints(ctx, retention.Shortage{Level: retention.Tidy}); err != nil {
 		return 0, err
 	}
-	if err := f.giveUpSmallerRemovals(ctx); err != nil {
+	if err := f.giveUpRemovals(ctx); err != nil {
 		return 0, err
 	}
 	if err := f.trim(nil); err != nil {
@@ -79,28 +79,34 @@ func (f freeing) endPoints(ctx context.Context, short retention.Shortage) error 
 	return f.shrink(ctx, history.Cleaning{Lender: history.Lender{Index: f.Spared}, Goal: goal, Urgent: true}, short)
 }
 
-func (f freeing) trim(spared map[trash.File]bool) error {
+func (f freeing) trim(spared func(trash.File) bool) error {
 	if f.missing() == 0 {
 		return nil
 	}
 	return f.TrimTrash(f.Dir, trash.Amount{Bytes: max(f.missing(), f.trash.Taken(f.Dir).Bytes/leastOfTrash)}, spared)
 }
 
-func (f freeing) giveUpSmallerRemovals(ctx context.Context) error {
+// giveUpRemovals takes the replaced ones first, and then the others from the newest on, as growing data would reach their
+// sizes. It leaves the oldest.
+func (f freeing) giveUpRemovals(ctx context.Context) error {
 	if f.missing() == 0 {
 		return nil
 	}
-	largest, err := f.largestRemoval(ctx)
-	if err != nil {
-		return fmt.Errorf("find the largest removal: %w", err)
+	ways := &waysBack{files: map[trash.File]uint64{}}
+	for _, point := range f.unreplaced() {
+		if err := f.addWayBack(ctx, ways, point); err != nil {
+			return fmt.Errorf("find the files of a removal: %w", err)
+		}
 	}
-	if largest.point == 0 {
-		return nil
+	for ; len(ways.points) > 0; ways.points = ways.points[:len(ways.points)-1] {
+		if err := f.trim(ways.needs); err != nil {
+			return err
+		}
+		if err := f.endPoints(ctx, retention.Shortage{Level: retention.Pressing, Spared: ways.points}); err != nil {
+			return err
+		}
 	}
-	if err := f.trim(largest.files); err != nil {
-		return err
-	}
-	return f.endPoints(ctx, retention.Shortage{Level: retention.Pressing, Spared: largest.point})
+	return nil
 }
 
 // wayPause follows a MakeWay that could not free enough.

@@ -1,11 +1,13 @@
 package saved
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
 
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/data/saved/retention"
 	"github.com/edgeraft/edgeraft/internal/data/saved/trash"
 )
 
@@ -40,33 +42,28 @@ func (k *Keeper) guards(s history.State) bool {
 	return s.Reason == history.Deletion || slices.Contains(k.ledger.Guards, s.Number)
 }
 
-// fullestGuard returns the last point before a removal that had the most data, if that is more than there is now.
-func (k *Keeper) fullestGuard() history.State {
-	fullest := history.State{Used: k.host.Content().Index.Used() + 1}
-	for _, state := range k.history.List() {
-		if k.guards(state) && state.Used >= fullest.Used {
-			fullest = state
-		}
-	}
-	return fullest
+// maxUnreplaced limits the lists that a shortage reads.
+const maxUnreplaced = 16
+
+func (k *Keeper) unreplaced() []retention.State {
+	points := retention.Unreplaced(k.describeStates(nil), k.host.Content().Index.Used())
+	return points[:min(len(points), maxUnreplaced)]
 }
 
-// removal is the way back from one.
-type removal struct {
-	point uint64
-	files map[trash.File]bool
+// waysBack has the points from before the unreplaced removals, oldest first, and what they need of the trash.
+type waysBack struct {
+	points []uint64
+	files  map[trash.File]uint64 // with the oldest of those points that needs each
 }
 
-// largestRemoval returns that of the fullestGuard. There is none once new data has replaced most of what that point has
-// lost, as with a camera that removes its oldest recordings.
-func (k *Keeper) largestRemoval(ctx context.Context) (removal, error) {
-	fullest := k.fullestGuard()
-	if fullest.Number == 0 {
-		return removal{}, nil
-	}
-	reader, err := k.OpenSnapshot(ctx, fullest.Number)
+func (w *waysBack) needs(f trash.File) bool { return slices.Contains(w.points, w.files[f]) }
+
+// addWayBack leaves a point out once new data has replaced most of what it has lost, as with a camera that removes its
+// oldest recordings.
+func (k *Keeper) addWayBack(ctx context.Context, ways *waysBack, point retention.State) error {
+	reader, err := k.OpenSnapshot(ctx, point.Number)
 	if err != nil {
-		return removal{}, err
+		return err
 	}
 	defer reader.Close()
 	present := k.host.Content().Index
@@ -78,17 +75,17 @@ func (k *Keeper) largestRemoval(ctx context.Context) (removal, error) {
 			lost += shrunk
 		}
 	}
-	if fullest.Used-present.Used() < lost/2 {
-		return removal{}, nil
+	if point.Data-present.Used() < lost/2 {
+		return nil
 	}
 	reader.SearchTrash(ctx, paths)
-	largest := removal{fullest.Number, map[trash.File]bool{}}
+	ways.points = append(ways.points, point.Number)
 	for _, p := range paths {
 		for _, f := range reader.Trashed(p) {
-			largest.files[f] = true
+			ways.files[f] = cmp.Or(ways.files[f], point.Number)
 		}
 	}
-	return largest, nil
+	return nil
 }
 
 // expireTrash deletes the files whose last restore point has ended, and those for which there is no memory.
@@ -114,7 +111,7 @@ func (k *Keeper) expireTrash() error {
 }
 
 // TrimTrash gives up the oldest removed files on the disk of a directory. Their states stay, and lack them.
-func (k *Keeper) TrimTrash(dir string, wanted trash.Amount, spared map[trash.File]bool) error {
+func (k *Keeper) TrimTrash(dir string, wanted trash.Amount, spared func(trash.File) bool) error {
 	if max(wanted.Bytes, wanted.Files) <= 0 || k.trash.Taken(dir).Files == 0 {
 		return nil
 	}

@@ -59,7 +59,11 @@ func (k *Keeper) tidy(ctx context.Context) error {
 		return nil
 	}
 	c.Urgent = true
-	return k.shrink(ctx, c, retention.Shortage{Level: retention.Pressing, Spared: k.fullestGuard().Number})
+	short := retention.Shortage{Level: retention.Pressing}
+	if points := k.unreplaced(); len(points) > 0 {
+		short.Spared = []uint64{points[0].Number}
+	}
+	return k.shrink(ctx, c, short)
 }
 
 // shrink first frees the room of dead blocks, and then that of the oldest restore points. The Goal decides the bytes of the shortage.
@@ -108,9 +112,8 @@ func (k *Keeper) clean(ctx context.Context, c history.Cleaning) (history.Cleaned
 	return cleaned, nil
 }
 
-// endStates carries out the decision of package retention.
-func (k *Keeper) endStates(frees map[uint64]int64, short retention.Shortage) error {
-	var states []retention.State
+// describeStates takes the bytes that the end of each state frees.
+func (k *Keeper) describeStates(frees map[uint64]int64) (states []retention.State) {
 	for _, state := range k.history.List() {
 		converted := k.Migrating() && state.Number <= k.ledger.Anchor.Number
 		spared := converted || state.Number == k.chosen()
@@ -121,7 +124,12 @@ func (k *Keeper) endStates(frees map[uint64]int64, short retention.Shortage) err
 			Unique: state.Reason == history.Replaced || state.Reason == history.Failover,
 		})
 	}
-	ends := retention.Decide(states, short)
+	return states
+}
+
+// endStates carries out the decision of package retention.
+func (k *Keeper) endStates(frees map[uint64]int64, short retention.Shortage) error {
+	ends := retention.Decide(k.describeStates(frees), short)
 	for _, number := range slices.Sorted(maps.Keys(ends)) {
 		if ends[number] == retention.NoRoom {
 			k.host.Shortened()

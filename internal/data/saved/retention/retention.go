@@ -36,8 +36,8 @@ type State struct {
 type Shortage struct {
 	Bytes int64
 	Level Level
-	// Spared is the number of a point that takes the place of the newest one as the last to go, or 0.
-	Spared uint64
+	// Spared has the numbers of points that take the place of the newest one as the last to go.
+	Spared []uint64
 }
 
 // Level says who needs the room.
@@ -75,9 +75,9 @@ func Decide(states []State, short Shortage) map[uint64]Cause {
 	newest := func(p State) bool { return p.Number == points[len(points)-1].Number || p.Number == newestSound }
 	yieldsAt := func(p State) Level {
 		switch {
-		case p.Number == newestUnique || p.Number == short.Spared:
+		case p.Number == newestUnique || slices.Contains(short.Spared, p.Number):
 			return Urgent
-		case newest(p) && short.Spared == 0:
+		case newest(p) && len(short.Spared) == 0:
 			return Urgent
 		case p.Guards:
 			return Pressing

@@ -3,6 +3,7 @@ package retention
 import (
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 )
@@ -18,16 +19,16 @@ func TestDecide(t *testing.T) {
 		"age":                                     {states: []State{{Age: old}, {Age: MaxAge}, {}}, want: map[uint64]Cause{1: Expired}},
 		"age spares the newest":                   {states: []State{{Age: old}, {Age: old}, {Kept: true}}, want: map[uint64]Cause{1: Expired}},
 		"and the newest sound one":                {states: []State{{Age: old}, {Age: old, Weak: true}, {Age: old, Weak: true}}, want: map[uint64]Cause{2: Expired}},
-		"kept":                                    {states: []State{{Age: old, Kept: true}}, short: Shortage{99, Urgent, 0}},
-		"no more than needed":                     {three, Shortage{10, Urgent, 0}, map[uint64]Cause{1: NoRoom}},
-		"room spares the newest":                  {three, Shortage{99, Tidy, 0}, map[uint64]Cause{1: NoRoom, 2: NoRoom}},
-		"no loss without a gain":                  {three, Shortage{999, Tidy, 0}, nil},
-		"and the way back from a restore":         {[]State{{Size: 9, Unique: true}, {Size: 9}, {}}, Shortage{50, Tidy, 0}, map[uint64]Cause{2: NoRoom}},
-		"and the way back from a removal":         {[]State{{Size: 9, Guards: true}, {Size: 9}, {}}, Shortage{50, Tidy, 0}, map[uint64]Cause{2: NoRoom}},
-		"until a program needs the room":          {[]State{{Size: 9, Guards: true}, {Size: 9}, {}}, Shortage{9, Pressing, 0}, map[uint64]Cause{1: NoRoom}},
-		"the largest removal outlasts the newest": {three, Shortage{99, Pressing, 1}, map[uint64]Cause{2: NoRoom, 3: NoRoom}},
-		"unless it is urgent":                     {three, Shortage{99, Urgent, 0}, map[uint64]Cause{1: NoRoom, 2: NoRoom, 3: NoRoom}},
-		"expired room counts":                     {[]State{{Age: old, Size: 10}, {}, {}}, Shortage{10, Urgent, 0}, map[uint64]Cause{1: Expired}},
+		"kept":                                    {states: []State{{Age: old, Kept: true}}, short: Shortage{99, Urgent, nil}},
+		"no more than needed":                     {three, Shortage{10, Urgent, nil}, map[uint64]Cause{1: NoRoom}},
+		"room spares the newest":                  {three, Shortage{99, Tidy, nil}, map[uint64]Cause{1: NoRoom, 2: NoRoom}},
+		"no loss without a gain":                  {three, Shortage{999, Tidy, nil}, nil},
+		"and the way back from a restore":         {[]State{{Size: 9, Unique: true}, {Size: 9}, {}}, Shortage{50, Tidy, nil}, map[uint64]Cause{2: NoRoom}},
+		"and the way back from a removal":         {[]State{{Size: 9, Guards: true}, {Size: 9}, {}}, Shortage{50, Tidy, nil}, map[uint64]Cause{2: NoRoom}},
+		"until a program needs the room":          {[]State{{Size: 9, Guards: true}, {Size: 9}, {}}, Shortage{9, Pressing, nil}, map[uint64]Cause{1: NoRoom}},
+		"the largest removal outlasts the newest": {three, Shortage{99, Pressing, []uint64{1}}, map[uint64]Cause{2: NoRoom, 3: NoRoom}},
+		"unless it is urgent":                     {three, Shortage{99, Urgent, nil}, map[uint64]Cause{1: NoRoom, 2: NoRoom, 3: NoRoom}},
+		"expired room counts":                     {[]State{{Age: old, Size: 10}, {}, {}}, Shortage{10, Urgent, nil}, map[uint64]Cause{1: Expired}},
 	} {
 		for i := range c.states {
 			c.states[i].Number = uint64(i + 1)
@@ -67,6 +68,30 @@ func TestThinningLeavesTheWayBackFromARemoval(t *testing.T) {
 		}
 		if ends := Decide(states, Shortage{}); len(ends) != MaxPoints || ends[mistake] != 0 {
 			t.Errorf("seed %d: %d points end, and the one before the mistake for the cause %d", seed, len(ends), ends[mistake])
+		}
+	}
+}
+
+func TestUnreplaced(t *testing.T) {
+	const present = 10
+	for name, c := range map[string]struct {
+		data []int64
+		want []uint64
+	}{
+		"temporary files":         {[]int64{12, 12, 12}, []uint64{2}},
+		"two mistakes among them": {[]int64{12, 90, 12, 30, 12, 12}, []uint64{1, 3, 5}},
+		"the data has regrown":    {[]int64{8, present}, nil},
+	} {
+		var states []State
+		for i, data := range c.data {
+			states = append(states, State{Number: uint64(i), Guards: true, Data: data})
+		}
+		var got []uint64
+		for _, p := range Unreplaced(states, present) {
+			got = append(got, p.Number)
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%s: %v", name, got)
 		}
 	}
 }

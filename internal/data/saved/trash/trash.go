@@ -178,14 +178,14 @@ func (t *Trash) Taken(dir string) (sum Amount) {
 	return sum
 }
 
-// Trim deletes the oldest files on the disk of a directory, until it has freed an amount or all.
-func (t *Trash) Trim(dir string, wanted Amount, spared map[File]bool) error {
+// Trim deletes the oldest files on the disk of a directory, until it has freed an amount or all. spared may be nil.
+func (t *Trash) Trim(dir string, wanted Amount, spared func(File) bool) error {
 	places := t.placesOn(dir)
 	return t.delete(func(f File) bool {
 		if max(wanted.Bytes, wanted.Files) <= 0 {
 			return false
 		}
-		if spared[f] || !slices.Contains(places, f.Place) {
+		if stays := spared != nil && spared(f); stays || !slices.Contains(places, f.Place) {
 			return false
 		}
 		wanted.Bytes -= f.Used
