@@ -96,7 +96,7 @@ func merged(all []found, text string) []found {
 	}
 	return []found{{
 		text:   text,
-		detail: "It is that of " + strings.Join(places, ", ") + ".",
+		detail: "This concerns " + strings.Join(places, ", ") + ".",
 		next:   format.Command("sudo edgeraft data list %s", all[0].service),
 	}}
 }
