@@ -40,7 +40,7 @@ func (s *Store) beginFilling(ctx context.Context, growth int64) error {
 	if err := s.saveBeforeFilling(ctx, growth); err != nil {
 		return err
 	}
-	if err := s.detachViewers(s.index.Paths(), func(string) bool { return false }); err != nil {
+	if err := s.refuseViewed(s.index.Paths()); err != nil {
 		return err
 	}
 	if err := s.markFilling(0); err != nil {

@@ -96,7 +96,7 @@ func (s *Store) prepareReplay(ctx context.Context, recovered []trash.Move) (effe
 		s.preserveTainted(ctx, affected)
 	}
 	if err == nil {
-		err = s.detachViewers(maps.Keys(affected), func(p string) bool { return affected[p] != nil && affected[p].replaced })
+		err = s.refuseViewed(maps.Keys(affected))
 	}
 	if err != nil && (s.state.Phase.Unique() || s.restoring) && s.state.Phase != origin.Tainted {
 		// No version in this journal was confirmed, and the old content must remain usable.

@@ -155,8 +155,11 @@ func (s *Store) receivesOn(dir string) bool {
 	return true
 }
 
-// Obstacle returns the reason why a takeover would fail for lack of room, or nil.
+// Obstacle returns the reason why a takeover would fail, or nil.
 func (s *Store) Obstacle() error {
+	if err := s.viewerObstacle(); err != nil {
+		return err
+	}
 	return s.fitReplay(s.growth, func(dir string, missing int64) error {
 		if s.keeper.Freeable(dir) >= missing {
 			return nil

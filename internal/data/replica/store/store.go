@@ -73,6 +73,7 @@ type Store struct {
 	applier     applier
 	hashes      hashes // of the folders without the journal
 	extent      Extent
+	viewed      []string          // the databases that had a viewer at the last walk, and their WALs
 	verdicts    []storage.Verdict // on the folders, and last on the private directory
 
 	onlySaved bool // see OpenSaved

@@ -27,7 +27,9 @@ func (s *Store) isTrace(p string, e *tree.Entry) bool {
 
 // walk visits all entries of the folders but the traces of a reader, which may still have them open.
 func (s *Store) walk(ctx context.Context, visit func(p string, e *tree.Entry) error) error {
+	s.viewed = nil
 	return s.folders.WalkAll(ctx, func(p string, e *tree.Entry) error {
+		s.noteViewer(p)
 		if s.isTrace(p, e) {
 			return nil
 		}

@@ -6,8 +6,6 @@ import (
 	"os/exec"
 	"slices"
 	"testing"
-
-	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
 // view opens a database, and returns when the command has printed something.
@@ -29,7 +27,6 @@ func view(t *testing.T, db, command string) (closeViewer func()) {
 }
 
 func TestViewersOfAStandby(t *testing.T) {
-	testenv.Root(t)
 	const (
 		queried = "select count(*) from t;"
 		reading = "begin; " + queried
@@ -37,13 +34,13 @@ func TestViewersOfAStandby(t *testing.T) {
 		keepWAL = ".dbconfig no_ckpt_on_close on"
 	)
 	for name, c := range map[string]struct {
-		mode            string
-		viewers         []string
-		copies, refuses bool
+		mode    string
+		viewers []string
+		refuses bool
 	}{
-		"WAL":              {mode: "wal", viewers: []string{queried, reading}, copies: true},
+		"WAL":              {mode: "wal", viewers: []string{queried, reading}, refuses: true},
 		"no query yet":     {mode: "wal", viewers: []string{unused}},
-		"exclusive":        {mode: "wal", viewers: []string{".once /dev/null\npragma locking_mode=exclusive;\n" + queried}, copies: true},
+		"exclusive":        {mode: "wal", viewers: []string{".once /dev/null\npragma locking_mode=exclusive;\n" + queried}, refuses: true},
 		"both":             {mode: "wal", viewers: []string{queried, unused}, refuses: true},
 		"rollback journal": {mode: "delete", viewers: []string{queried, reading}},
 	} {
@@ -64,17 +61,39 @@ func TestViewersOfAStandby(t *testing.T) {
 			sql(t, p.from+"/db", keepWAL, "insert into t values(2)")
 			check(t, os.RemoveAll(p.from+"/db-shm"))
 			p.send()
-			refusal := p.store.Checkpoint(t.Context())
+			check(t, p.store.Verify(t.Context()))
+			if obstacle := p.store.Obstacle(); (obstacle != nil) != c.refuses {
+				t.Errorf("the obstacle is %v", obstacle)
+			}
+			if refusal := p.store.Checkpoint(t.Context()); (refusal != nil) != c.refuses {
+				t.Errorf("the replay says: %v", refusal)
+			}
 			after, err := os.Stat(p.to + "/db")
 			check(t, err)
-			if copied := !os.SameFile(before, after); copied != c.copies || (refusal != nil) != c.refuses {
-				t.Fatalf("copied: %t; the replay says: %v", copied, refusal)
+			if !os.SameFile(before, after) {
+				t.Error("the viewers have another file than the next program, so its locks would not stop them")
 			}
 			for _, closeViewer := range slices.Backward(viewers) {
 				closeViewer()
-				p.reopen()
-				p.expectRows(t, true, "2", "old")
 			}
+			check(t, p.store.Obstacle())
+			p.reopen()
+			p.connect()
+			p.converge()
+			p.expectRows(t, true, "2", "old")
 		})
 	}
+}
+
+func TestViewerOfAnUnchangedDatabaseIsNoObstacle(t *testing.T) {
+	p := newPair(t, t.TempDir())
+	sql(t, p.from+"/db", "pragma journal_mode=wal; create table t(x)")
+	p.connect()
+	p.converge()
+	defer view(t, p.to+"/db", "select count(*) from t;")()
+	check(t, writeAt(p.from+"/config", 0, []byte("new")))
+	p.send()
+	check(t, p.store.Verify(t.Context()))
+	check(t, p.store.Obstacle())
+	check(t, p.store.Checkpoint(t.Context()))
 }
