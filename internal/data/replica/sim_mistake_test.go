@@ -112,15 +112,7 @@ func (w *world) blunderAgain(standby *device) {
 	const size = 48 * block
 	w.squeeze(standby, crowdedBytes+2*size, cardInodes)
 	w.edit("write", "letter", func(abs string) error { return writeAt(abs, 0, w.text(size)) })
-	w.settle()
-	w.stopService() // which ends the journal
-	w.sleep(noticeWithin)
-	w.startService()
-	w.settle()
-	if w.judge.running() == standby {
-		w.must(w.move(pick(w, w.where((*device).ready))))
-		w.settle()
-	}
+	w.replayOn(standby)
 	good := w.judge.last.state
 	w.edit("remove", "letter", os.Remove)
 	w.sleep(noticeWithin)
@@ -130,6 +122,19 @@ func (w *world) blunderAgain(standby *device) {
 	ways := w.wholeWaysOn(standby)
 	if !slices.ContainsFunc(ways, func(y *way) bool { return y.state.key == good.key }) {
 		w.fail("rule 8: %s has no way back from the second mistake, but only %v", standby, ways)
+	}
+}
+
+// replayOn empties the journal of a standby by a stop of the service, and leaves it a standby.
+func (w *world) replayOn(standby *device) {
+	w.settle()
+	w.stopService()
+	w.sleep(noticeWithin)
+	w.startService()
+	w.settle()
+	if w.judge.running() == standby {
+		w.must(w.move(pick(w, w.where((*device).ready))))
+		w.settle()
 	}
 }
 
@@ -180,6 +185,24 @@ func TestTemporaryFilesLeaveTheWayBackFromASecondMistake(t *testing.T) {
 	scene(t, setup{devices: 2, copyBytes: 32 * block}, ledger, func(w *world, _, _ *device) {
 		w.addVideo()
 		w.undo(mistakes[0], w.blunderAgain)
+	})
+}
+
+func TestTemporaryFilesInTheJournalLeaveAPackedWayBack(t *testing.T) {
+	scene(t, setup{devices: 2}, ledger, func(w *world, _, _ *device) {
+		w.addVideo()
+		standby := w.where((*device).ready)[0]
+		good := w.judge.last.state
+		mistakes[0].make(w)
+		w.replayOn(standby)
+		w.squeeze(standby, crowdedBytes, cardInodes)
+		for range 4 { // beyond the points that removals get in an hour
+			w.churn()
+		}
+		ways := w.wholeWaysOn(standby)
+		if !slices.ContainsFunc(ways, func(y *way) bool { return y.state.key == good.key }) {
+			w.fail("rule 8: there are only %v", ways)
+		}
 	})
 }
 

@@ -314,7 +314,7 @@ func (s *Store) commitJournal(ctx context.Context, c Commit) error {
 		return err
 	}
 	s.written += s.journal.Committed() - before
-	s.urgent = s.urgent || s.crowdsTrash()
+	s.urgent = s.urgent || s.journalCrowds()
 	// Unique content may turn out to have no room to be kept, and then the version must not be confirmed.
 	if s.state.Phase.Unique() || s.urgent || s.journal.Reaches(s.JournalBytes) || time.Since(s.oldest) >= pointEvery {
 		return s.Checkpoint(ctx)

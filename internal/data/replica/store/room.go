@@ -100,6 +100,17 @@ func (s *Store) freeBytes(dir string, missing int64) error {
 	return nil
 }
 
+// journalCrowds reports whether the versions in the journal hold so much room that the next ones might take that of the
+// restore points. Until the replay, new files count twice, and removed ones cannot be given up.
+func (s *Store) journalCrowds() bool {
+	const share = 8
+	if !s.hashesFit() {
+		return false
+	}
+	held := max(s.growth.bytes+s.journal.Committed(), s.hashes.Used()-s.index.Used())
+	return held > max(s.room(), tree.MaxBatch)/share
+}
+
 // MakeWay gives the programs their reserve back once they have used a quarter of it. It may be called while the program runs.
 func (s *Store) MakeWay(ctx context.Context) error {
 	for _, dir := range append([]string{s.Dir}, s.Layout.Dirs...) {

@@ -90,7 +90,7 @@ type Store struct {
 	growth  demand        // room that the replay will take
 	oldest  time.Time     // of the first commit in the journal
 	written int64
-	// urgent says that the journal has a Move, fills the trash, or removes a WAL or a rollback journal. A person who opened
+	// urgent says that the journal has a Move, crowds the disk, or removes a WAL or a rollback journal. A person who opened
 	// that database would change it by its recovery, so the folders must not stay in that state.
 	urgent bool
 	// replayed has the bytes of the last replay that the history has not followed yet, and packed its writes so far.

@@ -58,17 +58,6 @@ func (s *Store) chooseTrashed(affected effects) {
 	}
 }
 
-// crowdsTrash reports whether the versions in the journal hold so much room that the next ones might take that of the
-// trash. Until the replay, new files count twice, and removed ones cannot be given up.
-func (s *Store) crowdsTrash() bool {
-	const share = 8
-	if len(s.keeper.Trash().Files()) == 0 || !s.hashesFit() {
-		return false
-	}
-	held := max(s.growth.bytes+s.journal.Committed(), s.hashes.Used()-s.index.Used())
-	return held > max(s.room(), tree.MaxBatch)/share
-}
-
 // planTrash stores the moves. The content of the folders must have got its saved state.
 func (s *Store) planTrash(affected effects, recovered []trash.Move) error {
 	plan := trash.Plan{Recover: recovered}
