@@ -3,9 +3,12 @@ package replica_test
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
 )
 
 // The steps and cases for rule 8.
@@ -202,6 +205,28 @@ func TestTemporaryFilesInTheJournalLeaveAPackedWayBack(t *testing.T) {
 		ways := w.wholeWaysOn(standby)
 		if !slices.ContainsFunc(ways, func(y *way) bool { return y.state.key == good.key }) {
 			w.fail("rule 8: there are only %v", ways)
+		}
+	})
+}
+
+func TestCameraLeavesTheFilesOfARemoval(t *testing.T) {
+	const recordings, size = 4, 24 * block
+	scene(t, setup{devices: 2, copyBytes: 1}, map[string]int{"letter": 2 * size}, func(w *world, _, b *device) {
+		w.squeeze(b, crowdedBytes+recordings*size, cardInodes)
+		for i := range 30 {
+			w.edit("write", fmt.Sprint("film", i), func(abs string) error { return writeAt(abs, 0, w.text(size)) })
+			if i >= recordings {
+				w.edit("remove", fmt.Sprint("film", i-recordings), os.Remove)
+			}
+			w.sleep(3 * time.Second)
+			if i == recordings {
+				w.edit("remove", "letter", os.Remove)
+				w.sleep(3 * time.Second)
+			}
+		}
+		w.expectWarning(b, api.WarningDataHistory)
+		if letters, _ := filepath.Glob(fmt.Sprint(b.private, "/trash/*-", 2*size)); len(letters) != 1 {
+			w.fail("the trash has only %v", w.list(b.private+"/trash"))
 		}
 	})
 }

@@ -58,8 +58,8 @@ type waysBack struct {
 
 func (w *waysBack) needs(f trash.File) bool { return slices.Contains(w.points, w.files[f]) }
 
-// addWayBack leaves a point out once new data has replaced most of what it has lost, as with a camera that removes its
-// oldest recordings.
+// addWayBack takes all files that the point has lost. Once new data has replaced most of those, as with a camera that removes
+// its oldest recordings, it takes only those of the removal itself.
 func (k *Keeper) addWayBack(ctx context.Context, ways *waysBack, point retention.State) error {
 	reader, err := k.OpenSnapshot(ctx, point.Number)
 	if err != nil {
@@ -75,14 +75,14 @@ func (k *Keeper) addWayBack(ctx context.Context, ways *waysBack, point retention
 			lost += shrunk
 		}
 	}
-	if point.Data-present.Used() < lost/2 {
-		return nil
-	}
+	takesAll := point.Data-present.Used() >= lost/2
 	reader.SearchTrash(ctx, paths)
 	ways.points = append(ways.points, point.Number)
 	for _, p := range paths {
 		for _, f := range reader.Trashed(p) {
-			ways.files[f] = cmp.Or(ways.files[f], point.Number)
+			if takesAll || f.Point == point.Number {
+				ways.files[f] = cmp.Or(ways.files[f], point.Number)
+			}
 		}
 	}
 	return nil
