@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
+	"github.com/edgeraft/edgeraft/internal/data/saved"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
@@ -222,7 +223,7 @@ func (t *tenure) confirm(force bool) error {
 func (r *Replica) stopFor(ctx context.Context, t *tenure, number uint64) (resume func(), err error) {
 	done := make(chan struct{})
 	resume = func() { close(done) }
-	if err := r.withStoreMetadata(ctx, func(ctx context.Context, s *store.Store) error { return s.Restorable(ctx, number) }); err != nil {
+	if err := r.withStoreMetadata(ctx, func(ctx context.Context, s *store.Store) error { return s.Restorable(ctx, number, saved.Holder) }); err != nil {
 		return resume, err
 	}
 	t.locked(func() {

@@ -74,7 +74,7 @@ func (r *Replica) checkChoice(ctx context.Context, c chooseRequest) error {
 	err := r.withStorePreempting(ctx, func(s *store.Store) (err error) {
 		switch {
 		case c.Point != 0:
-			refusal = s.Restorable(ctx, c.Point)
+			refusal = s.Restorable(ctx, c.Point, saved.Standby)
 		case !c.Force && !usable(s.Copy(), s.Filled()):
 			refusal = takeover.ErrNoCopy
 		}

@@ -58,6 +58,9 @@ func (s *Store) restore(ctx context.Context, number uint64, id string, commit fu
 	if err != nil {
 		return err
 	}
+	if err := s.refuseViewedRestore(job); err != nil {
+		return err
+	}
 	result, err := s.dryRunRestore(job, read)
 	if err != nil {
 		return err
@@ -135,7 +138,7 @@ func (s *Store) prepareRestore(ctx context.Context, id string) (skipsJournal boo
 }
 
 // Restorable returns the reason why a saved state cannot be restored, as far as the running program lets it tell.
-func (s *Store) Restorable(ctx context.Context, number uint64) error {
+func (s *Store) Restorable(ctx context.Context, number uint64, role saved.Role) error {
 	reader, err := s.keeper.OpenSnapshot(ctx, number)
 	if err != nil {
 		return err
@@ -151,6 +154,11 @@ func (s *Store) Restorable(ctx context.Context, number uint64) error {
 	job, err := s.planRestore(ctx, reader, reader.Index, saved.BySum)
 	if err != nil {
 		return err
+	}
+	if role != saved.Holder { // or the connection may be the program's own
+		if err := s.refuseViewedRestore(job); err != nil {
+			return err
+		}
 	}
 	_, err = s.dryRunRestore(job, func(string, int64, *tree.Block) error { return ctx.Err() })
 	return err

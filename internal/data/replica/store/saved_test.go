@@ -110,7 +110,7 @@ func TestStateOfOtherFoldersIsOnlyExported(t *testing.T) {
 	a := newStandby(t)
 	a.Layout.Dirs = []string{t.TempDir(), a.folder}
 	a.reopen()
-	err := a.Restorable(t.Context(), a.keeper.Points()[0].Number)
+	err := a.Restorable(t.Context(), a.keeper.Points()[0].Number, saved.Standby)
 	if got := firstBytes(t, a); !strings.HasPrefix(got, "oab") || !strings.Contains(fmt.Sprint(err), "other folders") {
 		t.Errorf("the points have %q, and a restore says: %v", got, err)
 	}

@@ -45,6 +45,15 @@ func (s *Store) viewerObstacle() error {
 	return s.refuseViewed(slices.Values(changing))
 }
 
+// refuseViewedRestore returns the refusal that a restore would meet, before it has saved anything.
+func (s *Store) refuseViewedRestore(job restoreJob) error {
+	if err := s.viewerObstacle(); err != nil {
+		return err
+	}
+	stays := func(p string) bool { return job.partial && job.target.Get(p) == nil }
+	return s.refuseViewed(slices.Values(slices.DeleteFunc(s.hashes.Differing(job.target), stays)))
+}
+
 // databaseOf returns p, unless that is the name of a file beside a database.
 func databaseOf(p string) string {
 	for _, suffix := range tree.CompanionSuffixes {

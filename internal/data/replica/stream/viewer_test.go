@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"slices"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/data/saved"
 )
 
 // view opens a database, and returns when the command has printed something.
@@ -96,4 +98,24 @@ func TestViewerOfAnUnchangedDatabaseIsNoObstacle(t *testing.T) {
 	check(t, p.store.Verify(t.Context()))
 	check(t, p.store.Obstacle())
 	check(t, p.store.Checkpoint(t.Context()))
+}
+
+func TestRestoreUnderAViewerIsRefusedInAdvance(t *testing.T) {
+	p := newPair(t, t.TempDir())
+	sql(t, p.from+"/db", "pragma journal_mode=wal; create table t(x)")
+	p.connect()
+	p.converge()
+	sql(t, p.from+"/db", "insert into t values(1)")
+	p.converge()
+	points := p.store.States().Points()
+	number := points[len(points)-1].Number
+	check(t, p.store.Restorable(t.Context(), number, saved.Standby))
+	defer view(t, p.to+"/db", "select count(*) from t;")()
+	if p.store.Restorable(t.Context(), number, saved.Standby) == nil {
+		t.Error("the program would be stopped in vain")
+	}
+	err := p.store.Restore(t.Context(), number, p.store.Copy().ID+".1", func() error { return nil })
+	if after := p.store.States().Points(); err == nil || len(after) != len(points) {
+		t.Errorf("the restore says %v, and leaves the states %+v", err, after)
+	}
 }
