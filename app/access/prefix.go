@@ -17,6 +17,14 @@ const NoKeys = "\x00"
 // Covers reports whether a key begins with one of the prefixes. No prefix covers edgeraft's own keys.
 func Covers(prefixes []string, key string) bool { return below(key, prefixes) && !Reserved(key) }
 
+// Covered returns those of the keys that the prefixes cover.
+func Covered(prefixes []string, keys kv.Selection) kv.Selection {
+	for _, own := range ownPrefixes {
+		keys = keys.Without(own)
+	}
+	return keys.Within(prefixes)
+}
+
 // Reserved reports whether a key belongs to edgeraft itself.
 func Reserved(key string) bool { return below(key, ownPrefixes) }
 

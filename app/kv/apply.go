@@ -106,6 +106,7 @@ func (s *Store) perform(ops []Operation, e raft.Entry, lock raft.Index) []Event 
 // set stores a new or changed key.
 func (s *Store) set(key string, it item) {
 	if old, there := s.items[key]; there {
+		s.past.keep(version{old, key, s.applied})
 		s.bytes -= old.cost(key)
 		s.deadlines.remove(old.deadline, key)
 		s.ephemeral.remove(old.lock, key)
@@ -121,6 +122,7 @@ func (s *Store) set(key string, it item) {
 // remove deletes an existing key.
 func (s *Store) remove(key string) {
 	old := s.items[key]
+	s.past.keep(version{old, key, s.applied})
 	s.bytes -= old.cost(key)
 	s.deadlines.remove(old.deadline, key)
 	s.ephemeral.remove(old.lock, key)

@@ -71,6 +71,34 @@ func (o *order) from(start string) iter.Seq[string] {
 	}
 }
 
+// first returns the first key from start on.
+func (o *order) first(start string) (key string, ok bool) {
+	for key := range o.from(start) {
+		return key, true
+	}
+	return "", false
+}
+
+// unionFrom is from for the keys of two sets.
+func (o *order) unionFrom(other *order, start string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		extra, ok := other.first(start)
+		for key := range o.from(start) {
+			for ; ok && extra <= key; extra, ok = other.first(successor(extra)) {
+				if extra < key && !yield(extra) {
+					return
+				}
+			}
+			if !yield(key) {
+				return
+			}
+		}
+		if ok {
+			other.from(extra)(yield)
+		}
+	}
+}
+
 // before returns the number of keys that sort before key.
 func (o *order) before(key string) int {
 	c, n, _ := o.locate(key)

@@ -96,6 +96,7 @@ func (s *Store) replace(fresh *Store) {
 	s.bytes, s.applied = fresh.bytes, fresh.applied
 	s.ephemeral = fresh.ephemeral
 	s.recent = fresh.recent
+	s.past.forget()
 	s.mu.Unlock()
 	s.restored(fresh.applied)
 }

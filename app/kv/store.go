@@ -82,6 +82,7 @@ type Store struct {
 	deadlines deadlines
 	ephemeral ephemeral
 	recent    recent
+	past      past
 	bytes     int // limited by MaxStateBytes
 	reserved  int // the part of MaxStateBytes that other state takes
 	applied   raft.Index
@@ -104,6 +105,10 @@ func cost(key string, value []byte, expires bool) int {
 }
 
 func (it *item) cost(key string) int { return cost(key, it.value, it.deadline != 0 || it.lock != 0) }
+
+func (it *item) exported(key string) Item {
+	return Item{Key: key, Value: it.value, Index: it.index, Deadline: it.deadline, Ephemeral: it.lock != 0}
+}
 
 // New returns an empty Store.
 func New(o Options) *Store {
@@ -134,7 +139,7 @@ func (s *Store) Lookup(key string) (Item, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	it, ok := s.items[key]
-	return Item{Key: key, Value: it.value, Index: it.index, Deadline: it.deadline, Ephemeral: it.lock != 0}, ok
+	return it.exported(key), ok
 }
 
 // Stats is the size of the state.
@@ -233,20 +238,13 @@ func (s *Store) list(q ListQuery, limit, maxBytes int) List {
 	defer s.mu.RUnlock()
 	list := List{Applied: s.applied}
 	size := 0
-	for key := range s.order.from(max(q.Prefix, q.After)) {
-		if !strings.HasPrefix(key, q.Prefix) || isPrivate(key) {
-			break
-		}
-		if key == q.After || !Matches(key, q.Prefix) {
-			continue
-		}
-		it := s.items[key]
-		size += len(key) + len(it.value)
+	for it := range s.itemsAt(newest, Select(q.Prefix).After(q.After)) {
+		size += len(it.Key) + len(it.Value)
 		if n := len(list.Items); n == limit || n > 0 && size > maxBytes {
 			list.More = true
 			break
 		}
-		list.Items = append(list.Items, Item{Key: key, Value: it.value, Index: it.index, Deadline: it.deadline, Ephemeral: it.lock != 0})
+		list.Items = append(list.Items, it)
 	}
 	return list
 }
