@@ -190,8 +190,11 @@ func (a *agent) serverConfig(d *device) server.Config {
 			AcceptSnapshot:  a.program.acceptsSnapshot,
 			Founding:        foundingConfig(a.cfg, id),
 			MaxCommandBytes: a.cfg.Limits.CommandBytes + kv.MaxOverhead + envelope.MaxOverhead,
-			MaxLogBytes:     a.cfg.Limits.LogBytes,
-			MaxTrailBytes:   a.cfg.Limits.LogBytes / trailShare,
+			// The sockets decide whom to refuse, so there is room for what they admit together.
+			MaxProposals:     4 * raft.DefaultMaxProposals,
+			MaxProposalBytes: 2 * raft.DefaultMaxProposalBytes,
+			MaxLogBytes:      a.cfg.Limits.LogBytes,
+			MaxTrailBytes:    a.cfg.Limits.LogBytes / trailShare,
 		},
 		Tick:           tick,
 		Name:           a.cfg.Name,

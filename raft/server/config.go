@@ -174,7 +174,7 @@ const DefaultSnapshotBytes = 8 << 20
 // Limits on waiting work in a Server. Beyond them callers get raft.ErrBusy, or
 // wait.
 const (
-	maxReaders    = 1024 // callers of Barrier
+	maxReaders    = 4096 // callers of Barrier, and as many of PlainBarrier
 	maxReadRounds = 3    // unanswered read requests to the leader; more than 1, because messages may be lost
 	maxRequests   = 256  // calls that the loop has not started yet
 	maxBatch      = 256  // inputs between two calls of Core.Ready

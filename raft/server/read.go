@@ -30,7 +30,7 @@ func (s *Server) barrier(ctx context.Context, plain bool) error {
 	r := &reader{done: make(chan error, 1), plain: plain}
 	busy := false
 	err := s.do(ctx, func() {
-		if busy = len(s.readers) >= maxReaders; !busy {
+		if busy = s.hasAllReaders(plain); !busy {
 			s.readers = append(s.readers, r)
 		}
 	})
@@ -47,6 +47,21 @@ func (s *Server) barrier(ctx context.Context, plain bool) error {
 		return fmt.Errorf("read: no leader confirmed it in time: %w", raft.ErrNoLeader)
 	}
 	return err
+}
+
+// hasAllReaders counts the two kinds apart, so that plain reads never keep a
+// lease from being renewed.
+func (s *Server) hasAllReaders(plain bool) bool {
+	if len(s.readers) < maxReaders {
+		return false
+	}
+	n := 0
+	for _, r := range s.readers {
+		if r.plain == plain {
+			n++
+		}
+	}
+	return n >= maxReaders
 }
 
 // startReads sends one read request to the leader for all new readers. While

@@ -1,10 +1,13 @@
 package server
 
 import (
+	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 // Readers that arrive faster than the leader answers share its answers.
@@ -86,6 +89,24 @@ func TestReadersAskNewLeaderAtOnce(t *testing.T) {
 		}
 		if took := time.Since(began); took > 2*testTick {
 			t.Errorf("the readers waited %v for the new leader", took)
+		}
+	})
+}
+
+func TestPlainReadersLeaveRoomForRenewals(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		w := start(t, 3)
+		defer w.haltAll()
+		follower := w.followers()[0]
+		for range maxReaders {
+			go func() { _ = follower.PlainBarrier(t.Context()) }()
+		}
+		synctest.Wait()
+		if err := follower.PlainBarrier(t.Context()); !errors.Is(err, raft.ErrBusy) {
+			t.Errorf("one plain read too many: %v", err)
+		}
+		if err := follower.Barrier(t.Context()); err != nil {
+			t.Errorf("a renewal: %v", err)
 		}
 	})
 }
