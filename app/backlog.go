@@ -12,7 +12,7 @@ import (
 // Limits of one read of a backlog. They bound the dropped changes that a watcher still holds while
 // its write is blocked.
 const (
-	batchBytes   = 64 << 10 // a read returns at least one change
+	batchBytes   = partBytes // a read returns at least one change
 	batchChanges = 256
 )
 

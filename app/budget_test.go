@@ -1,7 +1,6 @@
 package app
 
 import (
-	"context"
 	"strings"
 	"testing"
 )
@@ -16,8 +15,7 @@ func TestBodiesWaitForRoom(t *testing.T) {
 	for range clients {
 		go func() { answers <- s.call("PUT", "/v1/kv/a?timeout=60s", strings.Repeat("x", size)) }()
 	}
-	for s.server.bodies.room.TryAcquire(1) {
-		s.server.bodies.room.Release(1)
+	for s.server.main.bodies.inUse() < 4*size {
 		if got := s.call("GET", "/v1/kv?consistency=stale", ""); got.status != 200 {
 			t.Fatalf("a read beside them: %+v", got)
 		}
@@ -35,11 +33,7 @@ func TestBodiesWaitForRoom(t *testing.T) {
 
 func TestLargeRelayedCallsTakeNoRoomFromChanges(t *testing.T) {
 	s := serve(t, limits{}, historyBytes)
-	release, err := s.server.relayed.take(context.Background(), maxRelayedBytes)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer release()
+	s.server.main.relayed.tryTake(caller{}, maxRelayedBytes)
 	const path = "/v1/locks/a/call?timeout=1ms"
 	large := strings.Repeat("x", maxSmallBody+1)
 	if got := s.call("POST", path, large); got.status != 429 {
@@ -57,15 +51,12 @@ func TestLargeRelayedCallsTakeNoRoomFromChanges(t *testing.T) {
 func TestAnswersWaitForRoom(t *testing.T) {
 	s := serve(t, limits{}, historyBytes)
 	_, events := s.lines("/v1/watch")
-	release, err := s.server.answers.take(context.Background(), maxAnswerBytes)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.call("PUT", "/v1/kv/a", "x")
+	all := s.server.budget.pieces.tryTake(caller{}, maxPiecesBytes)
+	s.call("PUT", "/v1/kv/a", strings.Repeat("x", maxShortPart))
 	if got := s.call("GET", "/v1/kv?timeout=1ms", ""); got.status != 429 || got.code(t) != "too_many_requests" {
 		t.Errorf("a list without the time to wait: %+v", got)
 	}
-	release()
+	all.free()
 	if got := next(t, events); !strings.Contains(got, `"a"`) {
 		t.Errorf("the event that waited: %q", got)
 	}

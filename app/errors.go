@@ -1,12 +1,9 @@
 package app
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strconv"
 
@@ -160,23 +157,10 @@ func readFailure(err error) error {
 // writeFailure sends the error as api.Error. With its length, the answer is whole before the handler returns.
 func writeFailure(w http.ResponseWriter, err error) {
 	f := failureOf(err)
-	var body bytes.Buffer
-	encodeJSON(&body, api.Error{Error: f.ErrorDetail})
+	var body output
+	_ = body.line(api.Error{Error: f.ErrorDetail}) // strings and numbers always encode
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Content-Length", strconv.Itoa(body.Len()))
 	w.WriteHeader(f.status)
 	_, _ = body.WriteTo(w) // the caller has disconnected
-}
-
-// writeJSON sends v. An encoding error means that the caller has disconnected, so it is ignored.
-func writeJSON(w http.ResponseWriter, status int, v any) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	encodeJSON(w, v)
-}
-
-func encodeJSON(w io.Writer, v any) {
-	enc := json.NewEncoder(w)
-	enc.SetEscapeHTML(false)
-	_ = enc.Encode(v)
 }

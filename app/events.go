@@ -1,7 +1,6 @@
 package app
 
 import (
-	"bytes"
 	"context"
 	"time"
 
@@ -16,13 +15,13 @@ const maxEvents = 1024
 // Events holds the newest changes of role and membership for callers of /v1/events. All methods may
 // be called from any goroutine.
 type Events struct {
-	backlog[api.ClusterEvent]                  // each event counts as one byte
-	state                     api.ClusterEvent // the present role, term and leader
+	backlog[*api.ClusterEvent]                  // each event counts as one byte
+	state                      api.ClusterEvent // the present role, term and leader
 }
 
 // NewEvents returns the Events of a device that knows no leader yet.
 func NewEvents() *Events {
-	e := &Events{backlog: backlog[api.ClusterEvent]{limit: maxEvents}}
+	e := &Events{backlog: backlog[*api.ClusterEvent]{limit: maxEvents}}
 	e.restart(1)
 	e.Publish(api.ClusterEvent{Role: raft.Follower.String()})
 	return e
@@ -35,7 +34,7 @@ func (e *Events) Publish(state api.ClusterEvent, events ...api.ClusterEvent) {
 	at := time.Now().UTC().Format(time.RFC3339Nano)
 	for _, event := range events {
 		event.Seq, event.Time = e.next, at
-		e.add(change[api.ClusterEvent]{event.Seq, 1, event})
+		e.add(change[*api.ClusterEvent]{event.Seq, 1, &event})
 	}
 	e.state = state
 	e.state.Kind, e.state.Seq, e.state.Time = api.EventState, e.next-1, at
@@ -68,7 +67,7 @@ func (w *watcher) sendEvents(ctx context.Context) error {
 	// A caller that is ahead has its position from before a restart of the agent.
 	if state := events.now(); w.next == 0 || w.next > state.Seq+1 {
 		w.next = state.Seq + 1
-		if err := w.sendLine(state); err != nil {
+		if err := w.sendEvent(&state); err != nil {
 			return err
 		}
 	}
@@ -78,12 +77,13 @@ func (w *watcher) sendEvents(ctx context.Context) error {
 			return err
 		}
 		w.next = b.next
-		if err := w.send(b.size, func(out *bytes.Buffer) {
-			for _, e := range b.changes {
-				appendLine(out, e)
-			}
-		}); err != nil {
+		if err := w.sendHeader(); err != nil {
 			return err
+		}
+		for _, e := range b.changes {
+			if err := w.sendEvent(e); err != nil {
+				return err
+			}
 		}
 		select {
 		case <-ctx.Done():
@@ -91,4 +91,9 @@ func (w *watcher) sendEvents(ctx context.Context) error {
 		case <-b.changed:
 		}
 	}
+}
+
+// sendEvent counts each event as long, because it may have a service or all members.
+func (w *watcher) sendEvent(e *api.ClusterEvent) error {
+	return w.send(partBytes, func(out *output) error { return w.appendLine(out, e) })
 }

@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"net/http"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -13,24 +12,6 @@ import (
 
 // maxOpen is the longest time for which the cluster may admit new devices.
 const maxOpen = 12 * time.Hour
-
-func (s *Server) nodeStatus(req *request) (api.Status, error) {
-	ctx, cancel := context.WithTimeout(req.r.Context(), statusTimeout)
-	defer cancel()
-	status, err := s.Node.Status(ctx)
-	if ctx.Err() != nil {
-		return api.Status{}, fail(http.StatusServiceUnavailable, api.CodeInternal,
-			"the agent did not tell its status within %v; it is overloaded or stuck, see its log", statusTimeout)
-	}
-	return req.visibleStatus(status), err
-}
-
-func (s *Server) status(_ context.Context, req *request) (any, error) { return s.nodeStatus(req) }
-
-func (s *Server) members(_ context.Context, req *request) (any, error) {
-	status, err := s.nodeStatus(req)
-	return api.Members{Members: status.Members}, err
-}
 
 // probe tests the network path to each other member.
 func (s *Server) probe(ctx context.Context, _ *request) (any, error) {
@@ -114,32 +95,6 @@ func (s *Server) openPage(ctx context.Context, req *request) (any, error) {
 		return nil, badRequest("port=%s: give a TCP port, or 0 to close the page", req.query["port"])
 	}
 	return s.Node.OpenPage(ctx, int(port))
-}
-
-// healthz reports whether the agent is alive: the main loop answers. It does not check the cluster.
-func (s *Server) healthz(_ context.Context, req *request) (any, error) {
-	_, err := s.nodeStatus(req)
-	return api.Health{Status: "ok"}, err
-}
-
-// readyz reports whether the device can serve calls that need the cluster.
-func (s *Server) readyz(_ context.Context, req *request) (any, error) {
-	status, err := s.nodeStatus(req)
-	switch {
-	case err != nil:
-		return nil, err
-	case status.Cluster.ID == "":
-		return nil, raft.ErrNotFounded
-	case status.Node.State == "removed":
-		return nil, raft.ErrRemoved
-	case status.Node.State != "member":
-		return nil, fail(http.StatusServiceUnavailable, api.CodeNoLeader, "this device's state is %s; see edgeraft status", status.Node.State)
-	case status.Cluster.Leader == "":
-		return nil, fail(http.StatusServiceUnavailable, api.CodeNoLeader, "%v; see edgeraft status", raft.ErrNoLeader).retryAfter(retryNoLeaderMS)
-	case status.Node.Behind:
-		return nil, fail(http.StatusServiceUnavailable, api.CodeNoLeader, "this device is behind its leader, and catches up; see edgeraft status").retryAfter(retryNoLeaderMS)
-	}
-	return api.Health{Status: "ok"}, nil
 }
 
 // nodeID checks a member's ID from a caller.

@@ -23,9 +23,12 @@ func (s *Server) getData(ctx context.Context, req *request) (any, error) {
 	if err := s.Node.Barrier(ctx); err != nil {
 		return nil, readFailure(err)
 	}
+	cluster, err := s.clusterID(ctx)
+	if err != nil {
+		return nil, readFailure(err)
+	}
 	s.awaitLocks(ctx, func() bool { return s.showData(req.name, "").Tag != req.query["after"] })
-	status, err := s.nodeStatus(req)
-	return s.showData(req.name, status.Cluster.ID), err
+	return s.showData(req.name, cluster), nil
 }
 
 func (s *Server) showData(name, cluster string) api.DataSet {
@@ -47,16 +50,16 @@ func (s *Server) showData(name, cluster string) api.DataSet {
 }
 
 func (s *Server) changeData(ctx context.Context, req *request, change api.DataChange) (any, error) {
-	status, err := s.nodeStatus(req)
+	cluster, err := s.clusterID(ctx)
 	if err != nil {
 		return nil, err
 	}
-	next := lock.Data{ID: change.ID, BeganEmpty: change.BeganEmpty, Cluster: status.Cluster.ID, Revision: raft.Index(change.Revision)}
+	next := lock.Data{ID: change.ID, BeganEmpty: change.BeganEmpty, Cluster: cluster, Revision: raft.Index(change.Revision)}
 	for _, device := range change.Current {
 		next.Current = append(next.Current, raft.NodeID(device))
 	}
 	err = s.Services.Catalog.ChangeData(ctx, lock.Held{Name: req.name, Token: raft.Index(change.Token)}, next)
-	return s.showData(req.name, status.Cluster.ID), err
+	return s.showData(req.name, cluster), err
 }
 
 // awaitData is awaitUnbarred for a caller without the current data.

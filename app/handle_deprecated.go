@@ -81,17 +81,17 @@ func (s *Server) foundOnce(ctx context.Context, req *request) (api.Setup, error)
 	first := &s.keyedInit
 	first.mu.Lock()
 	defer first.mu.Unlock()
-	status, err := s.nodeStatus(req)
+	cluster, err := s.clusterID(ctx)
 	switch {
 	case err != nil:
 		return api.Setup{}, err
-	case status.Cluster.ID == "":
+	case cluster == "":
 		first.key = req.key
 		first.setup, err = s.Node.Init(ctx)
 		return first.setup, err
 	case req.key == first.key:
 		req.w.Header().Set(api.HeaderRepeated, "true")
-		first.setup.ClusterID = status.Cluster.ID // the first call may have timed out
+		first.setup.ClusterID = cluster // the first call may have timed out
 		return first.setup, nil
 	}
 	return s.Node.Init(ctx)

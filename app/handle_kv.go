@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 // prepareRead waits until the state is linearizable (thesis §6.4). For a stale read it
@@ -50,25 +52,25 @@ func (s *Server) get(ctx context.Context, req *request) (any, error) {
 	header := req.w.Header()
 	header.Set(api.HeaderIndex, strconv.FormatUint(uint64(it.Index), 10))
 	if it.Deadline != 0 {
-		header.Set(api.HeaderExpiresIn, strconv.FormatInt(s.expiresIn(it), 10))
+		header.Set(api.HeaderExpiresIn, strconv.FormatInt(expiresIn(it, s.Node.ClusterTime()), 10))
 	}
 	if it.Ephemeral {
 		header.Set(api.HeaderEphemeral, "true")
 	}
-	header.Set("Content-Type", "application/octet-stream")
-	header.Set("Content-Length", strconv.Itoa(len(it.Value)))
-	// An error means that the caller has disconnected.
-	_, _ = req.w.Write(it.Value)
-	return nil, nil
+	req.describe(bytesType, len(it.Value))
+	return nil, req.sendSized(ctx, len(it.Value), func(out *output) error {
+		_, err := out.Write(it.Value)
+		return err
+	})
 }
 
 // expiresIn returns the approximate remaining life of a key in milliseconds. It is 0 without a
 // deadline and at least 1 with one.
-func (s *Server) expiresIn(it kv.Item) int64 {
+func expiresIn(it kv.Item, now raft.Time) int64 {
 	if it.Deadline == 0 {
 		return 0
 	}
-	return int64(it.Deadline - min(s.Node.ClusterTime(), it.Deadline-1))
+	return int64(it.Deadline - min(now, it.Deadline-1))
 }
 
 func (s *Server) list(ctx context.Context, req *request) (any, error) {
@@ -83,26 +85,11 @@ func (s *Server) list(ctx context.Context, req *request) (any, error) {
 	if err := s.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
-	found := s.readablePage(req, kv.ListQuery{Prefix: prefix, After: after, Limit: int(limit)})
-	size := 0
-	for _, it := range found.Items {
-		size += eventOverhead + len(it.Key) + len(it.Value)
-	}
-	release, err := req.takeRoom(s.capacityFor(req.r).answers, sentFactor*size)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	answer := api.List{Applied: uint64(found.Applied), Items: make([]api.KeyValue, len(found.Items))}
-	for i, it := range found.Items {
-		answer.Items[i] = api.KeyValue{
-			Key: it.Key, Bytes: api.BytesOf(it.Value), Index: uint64(it.Index), ExpiresInMS: s.expiresIn(it),
-		}
-	}
-	if found.More {
-		answer.Next = found.Items[len(found.Items)-1].Key
-	}
-	return answer, nil
+	keys := s.Store.Cursor(req.readable(prefix).After(after))
+	defer keys.Close()
+	req.w.Header().Set("Content-Type", jsonType)
+	first := page{maxItems: cmp.Or(int(limit), kv.MaxListItems), maxBytes: kv.MaxListBytes}
+	return nil, s.sendKeys(ctx, req, keys, first, asList(keys.Index()))
 }
 
 func (s *Server) put(ctx context.Context, req *request) (any, error) {

@@ -15,11 +15,7 @@ func (s *Server) listLocks(ctx context.Context, req *request) (any, error) {
 	if err := s.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
-	status, err := s.nodeStatus(req)
-	if err != nil {
-		return nil, err
-	}
-	return api.Locks{Locks: status.Locks}, nil
+	return nil, s.sendStatus(req, jsonType, func(out *output, status api.Status) error { return out.line(api.Locks{Locks: status.Locks}) })
 }
 
 // ShowLock describes a lock at cluster time now.

@@ -80,7 +80,7 @@ func TestAJobRunsOnTimeAfterAnOutage(t *testing.T) {
 			runs  bool
 		}{{0, true}, {53 * time.Minute, false}, {7 * time.Minute, true}, {time.Minute, false}} {
 			<-time.After(try.after)
-			_, err := s.startOnce(t.Context(), &request{name: "backup", query: map[string]string{"every": "1h"}, w: httptest.NewRecorder()})
+			_, err := s.startOnce(t.Context(), &request{socket: s.main, name: "backup", query: map[string]string{"every": "1h"}, w: httptest.NewRecorder()})
 			if (err == nil) != try.runs {
 				t.Errorf("after a further %v: %v", try.after, err)
 			}
@@ -90,7 +90,7 @@ func TestAJobRunsOnTimeAfterAnOutage(t *testing.T) {
 
 func TestAnOutageIsTakenOffTheKeyOfAJob(t *testing.T) {
 	inSimulatedTime(t, func(_ net.Conn, s *Server, _ *History) {
-		if _, err := s.startOnce(t.Context(), &request{name: "backup", query: map[string]string{"every": "1h"}, w: httptest.NewRecorder()}); err != nil {
+		if _, err := s.startOnce(t.Context(), &request{socket: s.main, name: "backup", query: map[string]string{"every": "1h"}, w: httptest.NewRecorder()}); err != nil {
 			t.Fatal(err)
 		}
 		node := s.Node.(*instantNode)
@@ -99,7 +99,7 @@ func TestAnOutageIsTakenOffTheKeyOfAJob(t *testing.T) {
 		node.fail(nil)
 		<-time.After(time.Minute / 2)
 		it, _ := s.Store.Lookup(onceKey("backup"))
-		if left := time.Duration(s.expiresIn(it)) * time.Millisecond; left.Round(time.Minute) != 34*time.Minute {
+		if left := time.Duration(expiresIn(it, s.Node.ClusterTime())) * time.Millisecond; left.Round(time.Minute) != 34*time.Minute {
 			t.Errorf("20 minutes into a pause of 54, the key has %v left", left)
 		}
 	})

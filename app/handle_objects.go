@@ -53,6 +53,10 @@ func (s *Server) listObjects(ctx context.Context, req *request) (any, error) {
 		return nil, err
 	}
 	cluster, err := s.clusterID(ctx)
+	return lazy(func() (any, error) { return s.visibleObjects(req, cluster), nil }), err
+}
+
+func (s *Server) visibleObjects(req *request, cluster string) api.Objects {
 	answer := api.Objects{Objects: []api.Object{}}
 	if s.Objects != nil {
 		for _, o := range s.Objects.State.List() {
@@ -61,7 +65,7 @@ func (s *Server) listObjects(ctx context.Context, req *request) (any, error) {
 			}
 		}
 	}
-	return answer, err
+	return answer
 }
 
 func (s *Server) getObject(ctx context.Context, req *request) (any, error) {
@@ -72,12 +76,14 @@ func (s *Server) getObject(ctx context.Context, req *request) (any, error) {
 }
 
 func (s *Server) showObject(ctx context.Context, name string) (any, error) {
-	o, ok, _ := s.Objects.State.Get(name)
-	if !ok {
-		return nil, s.objectRefusal(name, object.Absent)
-	}
 	cluster, err := s.clusterID(ctx)
-	return DescribeObject(cluster, o, s.Store), err
+	return lazy(func() (any, error) {
+		o, ok, _ := s.Objects.State.Get(name)
+		if !ok {
+			return nil, s.objectRefusal(name, object.Absent)
+		}
+		return DescribeObject(cluster, o, s.Store), nil
+	}), err
 }
 
 // version reads the version of a program's code. It is 0 if the parameter is missing.

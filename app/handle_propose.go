@@ -34,5 +34,8 @@ func (s *Server) propose(ctx context.Context, req *request) (any, error) {
 	if json.Valid(applied.Data) && utf8.Valid(applied.Data) { // json.Valid allows any bytes in a string
 		answer.Result = applied.Data
 	}
+	if len(applied.Data) > maxShortPart {
+		return lazy(func() (any, error) { return answer, nil }), nil
+	}
 	return answer, nil
 }

@@ -56,7 +56,9 @@ func (s *Server) listQueues(ctx context.Context, req *request) (any, error) {
 	if err := s.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
-	return api.Queues{Queues: only(DescribeQueues(s.Queues), func(q api.Queue) bool { return req.allows(access.Queue, q.Name) })}, nil
+	return lazy(func() (any, error) {
+		return api.Queues{Queues: only(DescribeQueues(s.Queues), func(q api.Queue) bool { return req.allows(access.Queue, q.Name) })}, nil
+	}), nil
 }
 
 func (s *Server) listJobs(ctx context.Context, req *request) (any, error) {
@@ -75,16 +77,10 @@ func (s *Server) listJobs(ctx context.Context, req *request) (any, error) {
 	if err := s.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
-	jobs, more := s.Queues.List(req.name, state, after, int(limit))
-	size := 0
-	for _, j := range jobs {
-		size += eventOverhead + len(j.Value) + len(j.Reason)
-	}
-	release, err := req.takeRoom(s.capacityFor(req.r).answers, sentFactor*size)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
+	return lazy(func() (any, error) { return describeJobs(s.Queues.List(req.name, state, after, int(limit))), nil }), nil
+}
+
+func describeJobs(jobs []queue.Job, more bool) api.Jobs {
 	answer := api.Jobs{Jobs: []api.Job{}}
 	for _, j := range jobs {
 		answer.Jobs = append(answer.Jobs, describeJob(j))
@@ -92,8 +88,7 @@ func (s *Server) listJobs(ctx context.Context, req *request) (any, error) {
 	if more {
 		answer.Next = jobs[len(jobs)-1].ID
 	}
-	writeJSON(req.w, http.StatusOK, answer)
-	return nil, nil
+	return answer
 }
 
 // jobState returns 0 if the parameter is missing.

@@ -194,8 +194,7 @@ func (s *Server) callProgram(ctx context.Context, req *request) (any, error) {
 	if err != nil {
 		return nil, fail(http.StatusBadGateway, api.CodeNoAnswer, "%v", err)
 	}
-	req.writeBytes(answer)
-	return nil, nil
+	return nil, req.sendReady(bytesType, answer)
 }
 
 func (s *Server) serveProgram(ctx context.Context, req *request) (any, error) {
@@ -208,9 +207,8 @@ func (s *Server) serveProgram(ctx context.Context, req *request) (any, error) {
 	}
 	req.w.Header().Set(api.HeaderCall, strconv.FormatUint(call, 10))
 	req.w.Header().Set(api.HeaderFrom, string(from))
-	req.writeBytes(body)
-	bulk.Put(body)
-	return nil, nil
+	defer bulk.Put(body)
+	return nil, req.sendReady(bytesType, body)
 }
 
 // streamArrivals sends a line with the topic of each call that waits for serveProgram.
@@ -241,10 +239,4 @@ func (s *Server) answerProgram(_ context.Context, req *request) (any, error) {
 	}
 	s.Services.Relay.Answer(req.name, call, req.body, req.query["failed"] == "true")
 	return done{}, nil
-}
-
-func (req *request) writeBytes(body []byte) {
-	req.w.Header().Set("Content-Type", "application/octet-stream")
-	req.w.Header().Set("Content-Length", strconv.Itoa(len(body)))
-	_ = req.write(body) // fails only if the caller has disconnected
 }

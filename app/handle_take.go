@@ -39,7 +39,7 @@ func (s *Server) takeJob(ctx context.Context, req *request) (any, error) {
 	return s.awaitJob(ctx, req, held, time.Now().Add(wait))
 }
 
-func (s *Server) awaitJob(ctx context.Context, req *request, held lock.Held, until time.Time) (api.Taken, error) {
+func (s *Server) awaitJob(ctx context.Context, req *request, held lock.Held, until time.Time) (any, error) {
 	var readySince time.Time
 	for {
 		now := max(s.Node.ClusterTime(), clockSlack) - clockSlack
@@ -48,9 +48,7 @@ func (s *Server) awaitJob(ctx context.Context, req *request, held lock.Held, unt
 			return api.Taken{}, lockLost(held)
 		}
 		if p.Job != nil {
-			job := describeJob(*p.Job)
-			job.Receipt = uint64(p.Job.Receipt)
-			return api.Taken{Job: &job}, nil
+			return taken(*p.Job), nil
 		}
 		if p.Ready == 0 {
 			readySince = time.Time{}
@@ -70,6 +68,14 @@ func (s *Server) awaitJob(ctx context.Context, req *request, held lock.Held, unt
 		if err != nil {
 			return api.Taken{}, err
 		}
+	}
+}
+
+func taken(j queue.Job) lazy {
+	return func() (any, error) {
+		job := describeJob(j)
+		job.Receipt = uint64(j.Receipt)
+		return api.Taken{Job: &job}, nil
 	}
 }
 

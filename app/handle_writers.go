@@ -77,12 +77,14 @@ func (s *Server) listWriters(ctx context.Context, req *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	writers := s.writers(req.name)
-	o, ok, _ := s.Objects.State.Get(req.name)
-	if !ok {
-		return nil, s.objectRefusal(req.name, object.Absent)
-	}
-	return api.Writers{Object: DescribeObject(cluster, o, s.Store), Writers: writers, Self: string(s.Objects.Self), Following: s.held.following(req.name)}, nil
+	return lazy(func() (any, error) {
+		writers := s.writers(req.name)
+		o, ok, _ := s.Objects.State.Get(req.name)
+		if !ok {
+			return nil, s.objectRefusal(req.name, object.Absent)
+		}
+		return api.Writers{Object: DescribeObject(cluster, o, s.Store), Writers: writers, Self: string(s.Objects.Self), Following: s.held.following(req.name)}, nil
+	}), nil
 }
 
 // want writes only news, so that a program that systemd keeps restarting spares the cards.

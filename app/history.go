@@ -1,8 +1,6 @@
 package app
 
 import (
-	"slices"
-
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -40,14 +38,11 @@ func (h *History) Restored(i raft.Index) {
 	h.restart(uint64(i) + 1)
 }
 
-// readCommands is History.read without the changes of keys. Where those have pushed commands out of the History, or a
-// snapshot has replaced it, the Store has the newest ones.
+// readCommands is History.read for a watch that shows only commands. Where changes of keys have pushed them out of the
+// History, or a snapshot has replaced it, the Store has the newest ones.
 func (s *Server) readCommands(from uint64) (batch[kv.Change], error) {
 	b, err := s.History.read(from)
 	if err == nil {
-		for i, c := range b.changes {
-			b.changes[i].Events = slices.DeleteFunc(slices.Clone(c.Events), func(e kv.Event) bool { return e.Kind != kv.EventCommand })
-		}
 		return b, nil
 	}
 	kept := s.Store.Commands(raft.Index(from), batchBytes)

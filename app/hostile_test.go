@@ -74,7 +74,7 @@ func TestRequestsInFlightAreBounded(t *testing.T) {
 			done <- err
 		}()
 	}
-	for len(s.server.requests) < cap(s.server.requests) {
+	for s.server.main.slots[requestLane].inUse() < cap(done) {
 		// Both proposals must be in flight. The status calls give them time to arrive.
 		if got := s.call("GET", "/v1/status", ""); got.status != 200 {
 			t.Fatalf("status of a busy agent: %+v", got)
@@ -216,12 +216,12 @@ func TestAStuckWatcherIsDropped(t *testing.T) {
 		}
 		synctest.Wait() // the watcher writes the header, and the caller does not read it
 		history.Publish(kv.Change{Index: 1, Events: []kv.Event{{Kind: kv.EventCommand, Value: []byte("x")}}})
-		if n := len(s.watchers); n != 1 {
+		if n := s.main.slots[streamLane].inUse(); n != 1 {
 			t.Errorf("%d watchers", n)
 		}
 		<-time.After(writeTimeout + time.Second) // simulated
 		synctest.Wait()
-		if n := len(s.watchers); n != 0 {
+		if n := s.main.slots[streamLane].inUse(); n != 0 {
 			t.Errorf("%d watchers after the deadline for writing", n)
 		}
 	})
@@ -236,7 +236,7 @@ func TestShutdown(t *testing.T) {
 		_, err := s.client.Propose(context.Background(), []byte("x"))
 		proposed <- err
 	}()
-	for len(s.server.requests) == 0 {
+	for s.server.main.slots[requestLane].inUse() == 0 {
 		s.call("GET", "/healthz", "")
 	}
 	stopped := make(chan struct{})
@@ -262,8 +262,8 @@ func TestShutdownDoesNotWaitForEver(t *testing.T) {
 			t.Error(err)
 		}
 		synctest.Wait()
-		if len(s.requests) != 1 {
-			t.Errorf("%d requests in flight", len(s.requests))
+		if s.main.slots[requestLane].inUse() != 1 {
+			t.Errorf("%d requests in flight", s.main.slots[requestLane].inUse())
 		}
 	}) // returning ends Serve, and synctest fails if a goroutine is still blocked
 }

@@ -1,7 +1,6 @@
 package app
 
 import (
-	"bytes"
 	"fmt"
 	"strings"
 	"testing"
@@ -157,11 +156,8 @@ func TestKeysExpire(t *testing.T) {
 	if err != nil || len(b.changes) != 2 {
 		t.Fatalf("%+v, %v", b, err)
 	}
-	var watched bytes.Buffer
-	for _, c := range b.changes {
-		encodeChange(&watched, "", c)
-	}
-	if got, want := watched.String(), `{"index":3,"term":3,"kind":"expire","key":"a"}`+"\n"+`{"index":4,"term":3,"kind":"expire","key":"b"}`+"\n"; got != want {
+	_, watched := s.lines("/v1/watch?from=3")
+	if got, want := next(t, watched)+next(t, watched), `{"index":3,"term":3,"kind":"expire","key":"a"}`+"\n"+`{"index":4,"term":3,"kind":"expire","key":"b"}`+"\n"; got != want {
 		t.Errorf("watched %s, want %s", got, want)
 	}
 }

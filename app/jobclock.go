@@ -65,7 +65,9 @@ func (j *jobClock) end(key jobKey) (end time.Time, known bool) {
 
 // timeJobs runs the jobClock until ctx ends.
 func (s *Server) timeJobs(ctx context.Context) {
-	left := func(it kv.Item) time.Duration { return time.Duration(s.expiresIn(it)) * time.Millisecond }
+	left := func(it kv.Item) time.Duration {
+		return time.Duration(expiresIn(it, s.Node.ClusterTime())) * time.Millisecond
+	}
 	for clock.Sleep(ctx, jobPoll) {
 		items := s.Store.List(kv.ListQuery{Prefix: api.KeyJobRan}).Items
 		for _, it := range s.jobs.note(items, left, time.Now()) {

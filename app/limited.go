@@ -16,58 +16,16 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// The limits of one limited socket. They act like those in limits.go, and take nothing from them. A body or an
-// answer that exceeds its budget is served alone.
+// The limits of one limited socket. They act like those in limits.go, and take nothing from them. A body that
+// exceeds its limit is served alone.
 const (
-	// limitedSlots is the size of each lane. The requests of all grants together take half of the proposals and
-	// reads that may wait in package raft.
+	// limitedSlots is the size of each lane. All grants together have half as many requests as the main socket.
 	limitedSlots = maxRequests / 2 / access.MaxGrants
 	// limitedConnections leaves room for status, health and refusals beside full lanes.
 	limitedConnections = (int(lanes) + 1) * limitedSlots
 	limitedBodyBytes   = 128 << 10
 	limitedUploadBytes = 512 << 10
-	limitedAnswerBytes = 512 << 10
 )
-
-// capacity has the slots and the budgets of one socket.
-type capacity struct {
-	slots                             [lanes]chan struct{}
-	bodies, uploads, relayed, answers budget
-}
-
-// limitedSocket travels in the context of each request at a limited socket.
-type limitedSocket struct {
-	grant    access.Grant
-	capacity capacity
-}
-
-type limitedSocketKey struct{}
-
-func newLimitedSocket(grant access.Grant) *limitedSocket {
-	bodies := newBudget(limitedBodyBytes)
-	c := capacity{bodies: bodies, relayed: bodies, uploads: newBudget(limitedUploadBytes), answers: newBudget(limitedAnswerBytes)}
-	for l := range lanes {
-		c.slots[l] = make(chan struct{}, limitedSlots)
-	}
-	return &limitedSocket{grant, c}
-}
-
-// grant returns nil at the main socket.
-func (req *request) grant() *access.Grant {
-	if socket, ok := req.r.Context().Value(limitedSocketKey{}).(*limitedSocket); ok {
-		return &socket.grant
-	}
-	return nil
-}
-
-// capacityFor returns the capacity of the socket at which a request has arrived.
-func (s *Server) capacityFor(r *http.Request) capacity {
-	if socket, ok := r.Context().Value(limitedSocketKey{}).(*limitedSocket); ok {
-		return socket.capacity
-	}
-	slots := [lanes]chan struct{}{requestLane: s.requests, renewalLane: s.requests, waiterLane: s.requests, streamLane: s.watchers}
-	return capacity{slots: slots, bodies: s.bodies, uploads: s.uploads, relayed: s.relayed, answers: s.answers}
-}
 
 // ServeLimited answers the requests on l that a grant allows, whoever sends them. It runs beside Serve, and
 // ends with it in the same orderly way. The end of ctx revokes the grant: l and all its connections are
@@ -75,7 +33,7 @@ func (s *Server) capacityFor(r *http.Request) capacity {
 func (s *Server) ServeLimited(ctx context.Context, l net.Listener, grant access.Grant) error {
 	base, abandon := context.WithCancel(context.WithoutCancel(ctx))
 	defer abandon()
-	server := s.httpServer(context.WithValue(base, limitedSocketKey{}, newLimitedSocket(grant)), s)
+	server := s.httpServer(context.WithValue(base, socketKey{}, newLimitedSocket(grant)), s)
 	server.SetKeepAlivesEnabled(false) // idle connections would leave none for a renewal
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(netutil.LimitListener(peerListener{l}, limitedConnections)) }()

@@ -5,29 +5,34 @@ import "time"
 // Limits of the resources that callers of the socket use. Memory is scarce, and a waiting caller costs
 // only about 22 KiB. So many callers may wait, while request bodies and answers have limits in bytes.
 const (
-	// maxRequests is the number of requests in flight, without watchers, status and health. It equals
-	// the number of proposals and reads that may wait in package raft and raft/server. Further
-	// requests get 429.
+	// maxRequests is the number of requests in flight, without watchers, status and health. Renewals
+	// have as many slots of their own. Further requests get 429.
 	maxRequests = 1024
 	// maxWatchers is the number of connected watchers. Further watchers get 429.
 	maxWatchers = 1024
-	// maxConnections is the number of open connections. It leaves room for status and health, which
-	// always answer. Further connections wait to be accepted.
-	maxConnections = maxRequests + maxWatchers + 256
+	// reservedSlots come on top of each of these limits, for processes that have no more than a grant may.
+	reservedSlots = 256
+	// maxConnections is the number of open connections. It leaves room for renewals, status and health.
+	// Further connections wait, up to maxWaitingConnections, and the ones beyond those are closed.
+	maxConnections        = maxRequests + maxWatchers + 256
+	maxWaitingConnections = 1024
+	// reservedConnections come on top of that, for processes with up to smallConnections.
+	reservedConnections = 2 * reservedSlots
+	smallConnections    = 2 * limitedSlots
 	// maxBodyBytes is the total size of the bodies in flight, less than raft.DefaultMaxProposalBytes,
 	// which bounds the commands made from the bodies. Further bodies stay unread in their sockets
 	// until enough bytes are free. A request gets 429 when its timeout ends first.
 	maxBodyBytes = 3 << 20
-	// maxUploadBytes is the same for checkpoints of objects.
+	// reservedBodyBytes come on top of that, for processes with up to smallBodiesBytes.
+	reservedBodyBytes = 512 << 10
+	smallBodiesBytes  = 64 << 10
+	// maxUploadBytes is like maxBodyBytes, for checkpoints of objects.
 	maxUploadBytes = 8 << 20
 	// maxRelayedBytes is the same for relayed calls with more than maxSmallBody bytes. It holds what
 	// four copies of a service's data have in flight.
 	maxRelayedBytes = 5 << 20
-	// maxAnswerBytes is the total memory of lists and events that are being sent. Further answers
-	// wait. A list gets 429 when its timeout ends first.
-	maxAnswerBytes = 8 << 20
-	maxSmallBody   = 4 << 10  // for bodies that hold a few names; a larger body gets 413
-	maxHeaderBytes = 16 << 10 // a key of 512 bytes has 1536 when escaped; a larger header gets 431
+	maxSmallBody    = 4 << 10  // for bodies that hold a few names; a larger body gets 413
+	maxHeaderBytes  = 16 << 10 // a key of 512 bytes has 1536 when escaped; a larger header gets 431
 
 	callTimeout    = 10 * time.Second // for the cluster, without ?timeout=
 	maxCallTimeout = 60 * time.Second // the largest ?timeout=
@@ -39,6 +44,28 @@ const (
 	idleTimeout   = 60 * time.Second // for a connection between requests; then the server closes it
 	statusTimeout = 5 * time.Second  // for the status of the agent; then 503
 	shutdownGrace = 5 * time.Second  // for requests in flight when the agent stops
+)
+
+// Limits of answers and streams, for all sockets together (see budget).
+const (
+	// maxPiecesBytes and maxWholesBytes are the memory of answers that are being sent. Further answers wait. A read
+	// gets 429 when its timeout ends first.
+	maxPiecesBytes = 2 << 20
+	maxWholesBytes = 6 << 20
+	// reservedReadyBytes come on top of maxRelayedBytes for relayed answers, for callers with up to half as many.
+	reservedReadyBytes = 2 << 20
+	// maxPiece is the largest write, in bytes (see awaitWritable).
+	maxPiece = 128 << 10
+	// partBytes is the usual size of a part of a list or a stream. It bounds the length of a turn, and what the
+	// kernel holds for a caller that does not read.
+	partBytes = 16 << 10
+	// maxShortAnswer is the room that each connection has to itself, so that renewals and changes wait for nobody.
+	maxShortAnswer = 6 << 10
+	// maxShortPart is the size of the keys and values that surely fit there. JSON takes up to 6 bytes for one.
+	maxShortPart = maxShortAnswer / 6
+	// stallTimeout is how long a caller may read nothing of an answer whose room another caller needs. It is then
+	// disconnected.
+	stallTimeout = time.Second
 )
 
 // maxTxnBody is the size of the largest transaction in JSON: the values in base64, and 128 KiB for

@@ -19,13 +19,10 @@ const metricsType = "text/plain; version=0.0.4; charset=utf-8"
 
 // metrics sends the status in the Prometheus text format.
 func (s *Server) metrics(_ context.Context, req *request) (any, error) {
-	status, err := s.nodeStatus(req)
-	if err != nil {
-		return nil, err
-	}
-	req.w.Header().Set("Content-Type", metricsType)
-	_, _ = req.w.Write(exposition(status)) // an error means that the caller has disconnected
-	return nil, nil
+	return nil, s.sendStatus(req, metricsType, func(out *output, status api.Status) error {
+		_, err := out.Write(exposition(status))
+		return err
+	})
 }
 
 // exposed collects the metrics. The samples of a metric follow its help and type.

@@ -204,7 +204,7 @@ type socket struct {
 // limits are smaller limits than usual. 0 means the usual one.
 type limits struct{ valueBytes, bodyBytes, requests, watchers int }
 
-func serve(t *testing.T, l limits, history int) *socket {
+func serve(t *testing.T, l limits, history int, adapt ...func(*instantNode, *Config)) *socket {
 	t.Helper()
 	s := &socket{t: t, path: filepath.Join(t.TempDir(), "s")}
 	s.history = NewHistory(history)
@@ -212,10 +212,16 @@ func serve(t *testing.T, l limits, history int) *socket {
 	log := slog.New(slog.NewTextHandler(panicSpotter{t}, nil))
 	config := s.node.config(s.history)
 	config.MaxValueBytes, config.Log = cmp.Or(l.valueBytes, config.MaxValueBytes), log
+	for _, f := range adapt {
+		f(s.node, &config)
+	}
 	s.server = New(config)
-	s.server.bodies = newBudget(cmp.Or(l.bodyBytes, maxBodyBytes))
-	s.server.requests = make(chan struct{}, cmp.Or(l.requests, maxRequests))
-	s.server.watchers = make(chan struct{}, cmp.Or(l.watchers, maxWatchers))
+	main := s.server.main
+	for p, limit := range map[*pool]int{main.bodies: l.bodyBytes, main.slots[requestLane]: l.requests, main.slots[streamLane]: l.watchers} {
+		if limit != 0 {
+			p.quota = quota{limit: limit}
+		}
+	}
 	listener, err := Listen(s.path, "edgeraft")
 	if err != nil {
 		t.Fatal(err)

@@ -25,6 +25,9 @@ type request struct {
 	w       http.ResponseWriter
 	r       *http.Request
 	control *http.ResponseController
+	socket  *apiSocket
+	budget  *budget
+	sending sending
 	name    string            // the key, lock name or member ID from the path
 	query   map[string]string // the given query parameters of the endpoint
 	body    []byte
@@ -87,7 +90,7 @@ func (req *request) readQuery(params []string) error {
 
 // readBody reads the whole body before the call begins. It first waits for free bytes. The caller
 // frees them with release at the end of the request.
-func (req *request) readBody(limit int, room budget) (release func(), err error) {
+func (req *request) readBody(limit int, room *pool) (release func(), err error) {
 	size := int(min(req.r.ContentLength, int64(limit)+1))
 	switch {
 	case size > limit:
@@ -108,6 +111,22 @@ func (req *request) readBody(limit int, room budget) (release func(), err error)
 		return nil, err
 	}
 	return release, nil
+}
+
+// takeRoom waits for room for a body. The wait is part of the request's timeout.
+func (req *request) takeRoom(p *pool, size int) (release func(), err error) {
+	if room := p.tryTake(req.caller(), size); room != nil { // the usual case needs no timer
+		return room.free, nil
+	}
+	ctx, cancel := req.context()
+	defer cancel()
+	began := time.Now()
+	room, err := p.take(ctx, req.caller(), size)
+	if err != nil {
+		return nil, tooMany("the requests in flight take all of the %d bytes that they may; surely not applied; try again, more slowly", p.limit)
+	}
+	req.timeout -= time.Since(began)
+	return room.free, nil
 }
 
 func (req *request) receiveBody(limit int) error {
@@ -152,12 +171,6 @@ func (req *request) discardBody() {
 	if req.refused && req.control.Flush() == nil {
 		_, _ = io.Copy(io.Discard, req.r.Body) // the answer is out
 	}
-}
-
-// write sends a part of the answer. The caller has writeTimeout to read it.
-func (req *request) write(part []byte) error {
-	_, err := req.w.Write(part)
-	return err
 }
 
 // context ends after the timeout of the call, or when the caller disconnects.

@@ -48,18 +48,18 @@ func (r *restorer) run(body io.Reader) (restored api.Restored, err error) {
 	if r.from, err = backup.NewReader(body); err != nil {
 		return restored, err
 	}
-	status, err := r.server.nodeStatus(r.req)
+	ctx, cancel := r.req.context()
+	defer cancel()
+	cluster, err := r.server.clusterID(ctx)
 	if err != nil {
-		return restored, err
+		return restored, readFailure(err)
 	}
 	h := r.from.Header
 	if h.Size == 0 {
 		return restored, fmt.Errorf("%w: it has no data", backup.ErrDamaged)
 	}
-	r.plan = envelope.RestorePlan{Size: int(h.Size), Taken: raft.Time(h.TimeMS), Foreign: h.ClusterID != status.Cluster.ID}
+	r.plan = envelope.RestorePlan{Size: int(h.Size), Taken: raft.Time(h.TimeMS), Foreign: h.ClusterID != cluster}
 	rand.Read(r.plan.ID[:]) // rand.Read never returns an error; it ends the program instead
-	ctx, cancel := r.req.context()
-	defer cancel()
 	if node, ok := r.server.Node.(programNode); ok {
 		if err := node.PrepareProgram(ctx); err != nil {
 			return restored, err

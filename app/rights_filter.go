@@ -1,72 +1,21 @@
 package app
 
 import (
-	"cmp"
-	"slices"
-
 	"github.com/edgeraft/edgeraft/app/access"
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/kv"
 )
 
-// readablePage is Store.List with only the keys that the request may read.
-func (s *Server) readablePage(req *request, q kv.ListQuery) kv.List {
-	grant := req.grant()
-	if grant == nil {
-		return s.Store.List(q)
+// readable returns the keys with a prefix that the request may read.
+func (req *request) readable(prefix string) kv.Selection {
+	if grant := req.grant(); grant != nil {
+		return access.Covered(grant.Read, kv.Select(prefix))
 	}
-	if prefix, exact := access.Narrow(grant.Read, q.Prefix); exact {
-		q.Prefix = prefix
-		return s.Store.List(q)
-	}
-	// One list for each prefix would not show one moment.
-	return pageOf(s.readableKeys(req, q.Prefix), q)
+	return kv.Select(prefix)
 }
 
-// readableKeys is Store.Present with only the keys that the request may read.
-func (s *Server) readableKeys(req *request, prefix string) kv.List {
-	grant := req.grant()
-	if grant == nil {
-		return s.Store.Present(prefix)
-	}
-	prefix, _ = access.Narrow(grant.Read, prefix)
-	all := s.Store.Present(prefix)
-	all.Items = slices.DeleteFunc(all.Items, func(it kv.Item) bool { return !grant.Allows(access.Read, it.Key) })
-	return all
-}
-
-// pageOf cuts a page from all keys, within the limits of Store.List.
-func pageOf(all kv.List, q kv.ListQuery) kv.List {
-	page := kv.List{Applied: all.Applied}
-	size := 0
-	for _, it := range all.Items {
-		if it.Key <= q.After {
-			continue
-		}
-		size += len(it.Key) + len(it.Value)
-		if n := len(page.Items); n == cmp.Or(q.Limit, kv.MaxListItems) || (n > 0 && size > kv.MaxListBytes) {
-			page.More = true
-			break
-		}
-		page.Items = append(page.Items, it)
-	}
-	return page
-}
-
-// visibleChange returns a change with only the events that the request may see.
-func (req *request) visibleChange(c kv.Change) kv.Change {
-	grant := req.grant()
-	if grant == nil {
-		return c
-	}
-	c.Events = only(c.Events, func(e kv.Event) bool {
-		if e.Kind == kv.EventCommand {
-			return grant.Propose
-		}
-		return grant.Allows(access.Read, e.Key)
-	})
-	return c
-}
+// seesCommands reports whether a watch of the request may show commands.
+func (req *request) seesCommands() bool { return req.grant() == nil || req.grant().Propose }
 
 // visibleStatus returns the part of the status that the request may see. It copies the allowed fields, so a
 // new field is hidden.

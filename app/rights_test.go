@@ -243,8 +243,7 @@ func TestGrantFiltersStatus(t *testing.T) {
 }
 
 func TestGrantLimitsReports(t *testing.T) {
-	ctx := context.WithValue(t.Context(), limitedSocketKey{}, newLimitedSocket(access.Grant{Name: "g"}))
-	req := &request{r: new(http.Request).WithContext(ctx)}
+	req := &request{socket: newLimitedSocket(access.Grant{Name: "g"})}
 	got := req.permittedReport(api.ProgramReport{Token: 1, Alone: true, Data: new(api.DataReport), Warnings: []api.ServiceWarning{{Next: "sudo x"}}})
 	if !reflect.DeepEqual(got, api.ProgramReport{Token: 1}) {
 		t.Errorf("got %+v", got)

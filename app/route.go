@@ -25,8 +25,8 @@ type endpoint struct {
 	exempt     bool              // not counted in maxRequests
 	lane       lane              // the kind of its slot, unless it is exempt
 	right      right             // what a limited socket needs for the call; nil: only the main socket has it
-	// serve returns the answer, which is sent as JSON, or nil if it has sent the answer itself. ctx
-	// ends after the timeout of the call, or when the caller disconnects.
+	// serve returns the answer, which is sent as JSON, or nil if it has sent the answer itself. An answer
+	// that grows with the state must be lazy. ctx ends after the timeout of the call, or when the caller disconnects.
 	serve handler
 }
 

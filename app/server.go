@@ -12,8 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/net/netutil"
-
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/queue"
@@ -42,12 +40,8 @@ type Config struct {
 type Server struct {
 	Config
 
-	requests chan struct{} // a slot for each request in flight
-	bodies   budget
-	answers  budget
-	relayed  budget        // for the large bodies of relayed calls, which must not hold up changes or answers
-	uploads  budget        // for the bodies of checkpoints, which must not hold up other changes
-	watchers chan struct{} // a slot for each watcher
+	main     *apiSocket
+	budget   *budget
 	backups  chan struct{} // one slot
 	restores chan struct{} // one slot
 	// unfinished is the command that aborts the last restore, or nil if that one has surely ended.
@@ -75,12 +69,8 @@ func New(c Config) *Server {
 	stopping, endWatchers := context.WithCancel(context.Background())
 	return &Server{
 		Config:      c,
-		requests:    make(chan struct{}, maxRequests),
-		bodies:      newBudget(maxBodyBytes),
-		uploads:     newBudget(maxUploadBytes),
-		relayed:     newBudget(maxRelayedBytes),
-		answers:     newBudget(maxAnswerBytes),
-		watchers:    make(chan struct{}, maxWatchers),
+		main:        newMainSocket(),
+		budget:      newBudget(),
 		backups:     make(chan struct{}, 1),
 		restores:    make(chan struct{}, 1),
 		held:        newHeldStates(),
@@ -107,7 +97,8 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 	tasks.Go(func() { s.timeJobs(s.stopping) })
 	tasks.Go(func() { s.keepCommandsOnDemand(s.stopping) })
 	served := make(chan error, 1)
-	go func() { served <- server.Serve(netutil.LimitListener(peerListener{l}, maxConnections)) }()
+	connections := quota{limit: maxConnections, reserve: reservedConnections, small: smallConnections}
+	go func() { served <- server.Serve(newFairListener(peerListener{l}, connections)) }()
 	select {
 	case err := <-served:
 		return fmt.Errorf("serving the socket %s: %w", l.Addr(), errors.Join(err, server.Close()))
@@ -148,15 +139,19 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
 	w.Header()["Date"] = nil // the clock of a device may be wrong (RFC 9110, 6.6.1)
-	req := &request{w: w, r: r, control: http.NewResponseController(w)}
-	if err := s.answer(req); err != nil {
+	req := &request{w: w, r: r, control: http.NewResponseController(w), socket: s.socketOf(r), budget: s.budget}
+	err := s.answer(req)
+	if req.sending == broken {
+		panic(http.ErrAbortHandler) // after a return, net/http would end the answer as if it were whole
+	}
+	if err != nil {
 		writeFailure(w, err)
 		req.discardBody()
 	}
 }
 
 func (s *Server) answer(req *request) error {
-	w, r := req.w, req.r
+	r := req.r
 	if err := req.limitBody(); err != nil {
 		return err
 	}
@@ -178,7 +173,7 @@ func (s *Server) answer(req *request) error {
 		return req.refuse(err)
 	}
 	if !e.stream {
-		release, err := req.readBody(e.maxBody(s), s.roomFor(e, r))
+		release, err := req.readBody(e.maxBody(s), req.socket.roomFor(e, r.ContentLength))
 		if err != nil {
 			return req.refuse(err)
 		}
@@ -191,18 +186,7 @@ func (s *Server) answer(req *request) error {
 	}
 	answer, err := e.serve(s, ctx, req)
 	if err == nil && answer != nil {
-		writeJSON(w, http.StatusOK, answer)
+		return req.sendJSON(ctx, answer)
 	}
 	return req.keyedFailure(err)
-}
-
-// roomFor returns the budget for the body of a request.
-func (s *Server) roomFor(e endpoint, r *http.Request) budget {
-	switch {
-	case e.upload:
-		return s.capacityFor(r).uploads
-	case e.relayed && (r.ContentLength < 0 || r.ContentLength > maxSmallBody):
-		return s.capacityFor(r).relayed
-	}
-	return s.capacityFor(r).bodies
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/edgeraft/edgeraft/app/lock"
 )
 
-// lane is the kind of slot that a call takes. A limited socket has few slots, so it keeps the lanes apart: calls that
-// wait must not keep a holder from renewing its lock. At the main socket, all but streams share maxRequests.
+// lane is the kind of slot that a call takes. The lanes are apart, so that no other call keeps a holder from renewing
+// its lock. At the main socket, requests and waiters share their slots.
 type lane int
 
 const (
@@ -31,18 +31,18 @@ func (s *Server) takeSlot(req *request, l lane) (free func(), err error) {
 	if l == waiterLane && lock.IsSession(req.name) { // nobody waits for a session
 		l = requestLane
 	}
-	slots := s.capacityFor(req.r).slots[l]
-	if acquire(slots) {
-		return func() { release(slots) }, nil
+	slots := req.socket.slots[l]
+	if slot := slots.tryTake(req.caller(), 1); slot != nil {
+		return slot.free, nil
 	}
 	grant := req.grant()
 	switch {
 	case grant == nil && l == streamLane:
-		return nil, tooMany("%d watchers are connected, which is the limit; end one first", cap(slots))
+		return nil, tooMany("%d watchers are connected, which is the limit; end one first", slots.limit)
 	case grant == nil:
-		return nil, tooMany("%d requests are in flight, which is the limit; try again, more slowly", cap(slots))
+		return nil, tooMany("%d requests are in flight, which is the limit; try again, more slowly", slots.limit)
 	}
-	full := fmt.Sprintf("the grant %s has %d %s, which is its limit", grant.Name, cap(slots), laneContents[l])
+	full := fmt.Sprintf("the grant %s has %d %s, which is its limit", grant.Name, slots.limit, laneContents[l])
 	if l == requestLane || l == renewalLane { // these end by themselves
 		return nil, tooMany("%s; try again, more slowly", full)
 	}

@@ -76,7 +76,7 @@ func TestSlowAgentStillAnswers(t *testing.T) {
 // A client that cannot send its body reports the broken pipe, and not the refusal.
 func TestWaitForRoomLeavesTimeForTheBody(t *testing.T) {
 	inSimulatedTime(t, func(conn net.Conn, s *Server, _ *History) {
-		s.bodies.room.TryAcquire(maxBodyBytes)
+		s.main.bodies.tryTake(caller{}, maxBodyBytes)
 		fmt.Fprint(conn, "PUT /v1/kv/a?timeout=30s HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\n")
 		expectAnswer(t, conn, "a write without room", http.StatusTooManyRequests)
 		if _, err := io.WriteString(conn, "x"); err != nil {

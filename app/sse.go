@@ -1,8 +1,6 @@
 package app
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"math"
 	"strconv"
@@ -54,26 +52,23 @@ func wasRecovered(cluster string) bool {
 	return err == nil && id.Recovered()
 }
 
-// asSSE frames the JSON lines of a stream as server-sent events. An event gets an id only if the
+// appendSSE frames a line of a stream as a server-sent event. An event gets an id only if the
 // stream can resume after it. idSuffix follows the index in each id.
-func asSSE(lines []byte, idSuffix string) ([]byte, error) {
-	var out []byte
-	for line := range bytes.Lines(lines) {
-		var e struct {
-			Index, Seq uint64 // of a change, or of a cluster event
-			Kind       string
-			More       bool
-			Error      *api.ErrorDetail
+func appendSSE(out *output, line any, idSuffix string) error {
+	switch e := line.(type) {
+	case api.Error:
+		out.WriteString("event: end\n")
+	case *api.ClusterEvent:
+		fmt.Fprintf(out, "id: %d\n", e.Seq)
+	case *api.Event:
+		hasPosition := e.Kind != api.KindPresent && e.Kind != api.KindNoLeader
+		if hasPosition && !e.More {
+			fmt.Fprintf(out, "id: %d%s\n", e.Index, idSuffix)
 		}
-		switch err := json.Unmarshal(line, &e); {
-		case err != nil:
-			return nil, err
-		case e.Error != nil:
-			out = append(out, "event: end\n"...)
-		case !e.More && e.Kind != api.KindPresent && e.Kind != api.KindNoLeader:
-			out = fmt.Appendf(out, "id: %d%s\n", max(e.Index, e.Seq), idSuffix)
-		}
-		out = fmt.Appendf(out, "data: %s\n", line)
 	}
-	return out, nil
+	out.WriteString("data: ")
+	if err := out.line(line); err != nil {
+		return err
+	}
+	return out.WriteByte('\n')
 }

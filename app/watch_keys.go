@@ -1,22 +1,24 @@
 package app
 
 import (
-	"bytes"
 	"context"
 	"net/http"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
-	"github.com/edgeraft/edgeraft/app/kv"
 )
 
 // progressEvery is the shortest time between two lines of kind progress.
 const progressEvery = 50 * time.Millisecond
 
+// largeChange is the size in bytes from which a change gets a line of kind progress at once.
+const largeChange = 32 << 10
+
 // keyWatcher streams the changes of the keys, and the commands.
 type keyWatcher struct {
 	*watcher
 	prefix   string
+	filter   filter
 	from     uint64 // 0: only new changes
 	cluster  string // whose index from is; "" if the caller does not say
 	view     string // in which the caller has got the present keys; see viewOf
@@ -54,8 +56,11 @@ func (s *Server) watch(ctx context.Context, req *request) (any, error) {
 	case c != "" && c != "linearizable" && !w.stale:
 		return nil, badRequest("consistency=%s: give stale or linearizable", c)
 	}
+	w.filter.commands = w.prefix == "" && req.seesCommands()
 	if w.commands {
 		acquire(s.commandsRead)
+	} else {
+		w.filter.keys = req.readable(w.prefix)
 	}
 	if w.stale {
 		if err := s.prepareRead(ctx, req); err != nil {
@@ -138,7 +143,7 @@ func (w *keyWatcher) begin(ctx context.Context, confirmed bool) error {
 func (w *keyWatcher) unknownPosition(format string, args ...any) error {
 	// The Python module of release 0.3 sends no User-Agent. It starts over in a new cluster, but only after status 200.
 	if w.req.r.UserAgent() == "" && !w.progress {
-		if err := w.send(0, func(*bytes.Buffer) {}); err != nil {
+		if err := w.sendHeader(); err != nil {
 			return err
 		}
 	}
@@ -152,13 +157,7 @@ func (w *keyWatcher) follow(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := w.send(b.size, func(out *bytes.Buffer) {
-			for _, c := range b.changes {
-				if encodeChange(out, w.prefix, w.req.visibleChange(c)) {
-					w.told = uint64(c.Index) + 1
-				}
-			}
-		}); err != nil {
+		if err := w.sendChanges(b.changes); err != nil {
 			return err
 		}
 		w.next = b.next
@@ -168,7 +167,7 @@ func (w *keyWatcher) follow(ctx context.Context) error {
 			w.markAt = 0
 			err = w.sendMark(api.KindCurrent)
 		case !w.progress || w.told == w.next:
-		case wait <= 0 || b.size >= batchBytes/2: // large changes soon lead to a compaction
+		case wait <= 0 || b.size >= largeChange: // large changes soon lead to a compaction
 			err = w.sendMark(api.KindProgress)
 		default:
 			later = time.After(wait)
@@ -187,13 +186,6 @@ func (w *keyWatcher) follow(ctx context.Context) error {
 			}
 		}
 	}
-}
-
-func (w *keyWatcher) read() (batch[kv.Change], error) {
-	if w.commands {
-		return w.server.readCommands(w.next)
-	}
-	return w.server.History.read(w.next)
 }
 
 func (w *keyWatcher) takeNews(n leaderNews) error {
@@ -229,50 +221,13 @@ func (w *keyWatcher) sendMark(kind string) error {
 // sendPresent sends the present keys, and then an event with their index. The stream continues with
 // the next index.
 func (w *keyWatcher) sendPresent() error {
-	present := w.server.readableKeys(w.req, w.prefix)
-	w.applied = uint64(present.Applied)
-	for items := present.Items; len(items) > 0; {
-		// A large batch is encoded several times, so the clock is read here.
-		var expires []int64
-		size := 0
-		for len(expires) < len(items) && size < batchBytes {
-			it := items[len(expires)]
-			size += eventOverhead + len(it.Key) + len(it.Value)
-			expires = append(expires, w.server.expiresIn(it))
-		}
-		if err := w.send(size, func(out *bytes.Buffer) {
-			for i, it := range items[:len(expires)] {
-				appendLine(out, &api.Event{Index: uint64(it.Index), Kind: api.KindPresent, Key: it.Key, Bytes: api.BytesOf(it.Value), ExpiresInMS: expires[i]})
-			}
-		}); err != nil {
-			return err
-		}
-		items = items[len(expires):]
+	keys := w.server.Store.Cursor(w.filter.keys)
+	defer keys.Close()
+	w.applied = uint64(keys.Index())
+	w.setHeader()
+	if err := w.server.sendKeys(w.req.r.Context(), w.req, keys, allKeys, w.asPresent); err != nil {
+		return err
 	}
 	w.next = w.applied + 1
 	return w.sendMark(api.KindCurrent)
-}
-
-// encodeChange appends the lines for the events of a change that match the prefix, and reports whether
-// there were any.
-func encodeChange(out *bytes.Buffer, prefix string, c kv.Change) bool {
-	var last *api.Event
-	for i := range c.Events {
-		e := &c.Events[i]
-		if (prefix != "" && e.Kind == kv.EventCommand) || !kv.Matches(e.Key, prefix) {
-			continue
-		}
-		if last != nil {
-			last.More = true
-			appendLine(out, last)
-		}
-		last = &api.Event{Index: uint64(c.Index), Term: uint64(c.Term), Kind: string(e.Kind), Key: e.Key}
-		if e.Kind == kv.EventCommand || e.Kind == kv.EventPut {
-			last.Bytes = api.BytesOf(e.Value)
-		}
-	}
-	if last != nil {
-		appendLine(out, last)
-	}
-	return last != nil
 }

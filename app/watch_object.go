@@ -1,14 +1,17 @@
 package app
 
 import (
-	"bytes"
 	"context"
 	"encoding/hex"
+	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/object"
 )
+
+// checkpointLine is the number of bytes of a checkpoint in one line.
+const checkpointLine = 64 << 10
 
 // objectWatcher streams the history of one object.
 type objectWatcher struct {
@@ -133,20 +136,46 @@ func (w *objectWatcher) sendWanted(o *object.Object) error {
 	return w.sendLine(&api.ObjectEvent{Kind: api.KindWanted, Number: wanted.Number, Due: wanted.Whole})
 }
 
+// sendCheckpoint looks the data up for each line, so that slow callers keep no replaced checkpoints in memory. A caller
+// whose checkpoint is replaced meanwhile is disconnected, and gets the new one when it follows again.
 func (w *objectWatcher) sendCheckpoint(lineage string, c object.Checkpoint) error {
 	w.told = c.Number
 	w.at = object.Position{Lineage: lineage, Number: c.Number}
-	for rest, more := c.Data, true; more; {
-		piece := rest[:min(batchBytes, len(rest))]
-		rest = rest[len(piece):]
-		more = len(rest) > 0
-		if err := w.send(len(piece), func(out *bytes.Buffer) {
-			appendLine(out, &api.ObjectEvent{Kind: api.KindCheckpoint, Number: c.Number, Lineage: lineage, Version: c.Version, Bytes: api.BytesOf(piece), More: more})
-		}); err != nil {
+	head := api.ObjectEvent{Kind: api.KindCheckpoint, Number: c.Number, Lineage: lineage, Version: c.Version}
+	size := len(c.Data)
+	data := w.checkpointData(c)
+	for sent := 0; sent == 0 || sent < size; sent += checkpointLine {
+		end := min(sent+checkpointLine, size)
+		err := w.send(end-sent, func(out *output) error {
+			whole, err := data()
+			if err != nil {
+				return err
+			}
+			line := head
+			line.Bytes = api.BytesOf(whole[sent:end])
+			line.More = end < size
+			return out.line(&line)
+		})
+		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// checkpointData returns the function that finds the data of c again. It keeps only data that fit into one line.
+func (w *objectWatcher) checkpointData(c object.Checkpoint) func() ([]byte, error) {
+	if data := c.Data; len(data) <= checkpointLine {
+		return func() ([]byte, error) { return data, nil }
+	}
+	sum := c.Sum
+	return func() ([]byte, error) {
+		o, _, _ := w.server.Objects.State.Get(w.req.name)
+		if o.Checkpoint.Sum != sum {
+			return nil, tooMany("the checkpoint was replaced before it was sent; follow the object again")
+		}
+		return o.Checkpoint.Data, nil
+	}
 }
 
 // sendCommands sends one batch from the beginning of commands.
@@ -157,14 +186,18 @@ func (w *objectWatcher) sendCommands(commands []object.Command) error {
 		size += eventOverhead + len(commands[n].Data)
 	}
 	w.at.Number = commands[n-1].Number
-	return w.send(size, func(out *bytes.Buffer) {
-		for _, c := range commands[:n] {
+	part := slices.Clone(commands[:n]) // a slow caller must not keep the others in memory
+	return w.send(size, func(out *output) error {
+		for _, c := range part {
 			e := api.ObjectEvent{Kind: api.KindVersion, Number: c.Number, Version: c.Version, TimeMS: uint64(c.Time), Due: c.Due}
 			if c.Version == 0 {
 				e.Kind = api.KindCommand
 				e.Bytes = api.BytesOf(c.Data)
 			}
-			appendLine(out, &e)
+			if err := out.line(&e); err != nil {
+				return err
+			}
 		}
+		return nil
 	})
 }

@@ -1,0 +1,174 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"os"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// This file has the ways in which an answer leaves the agent:
+//
+//   - sendPart, for streams, lists and values. A reader that stalls holds no memory.
+//   - sendWhole, for other answers that grow with the state. A reader that stalls gives way to others.
+//   - sendReady, for short answers, and for bytes that another part of the agent has made. It waits for nobody.
+
+const (
+	jsonType  = "application/json"
+	bytesType = "application/octet-stream"
+)
+
+// sending is how far an answer has got.
+type sending int
+
+const (
+	unsent sending = iota
+	begun          // the header is written
+	broken         // the answer cannot be completed, so the connection must end
+)
+
+// lazy is a handler's answer that grows with the state. It is made only within the budget, perhaps several times.
+type lazy func() (any, error)
+
+func (answer lazy) encode(out *output) error {
+	v, err := answer()
+	if err != nil {
+		return err
+	}
+	return out.line(v)
+}
+
+// sendJSON sends what a handler has returned.
+func (req *request) sendJSON(ctx context.Context, answer any) error {
+	if answer, ok := answer.(lazy); ok {
+		if req.r.Method != http.MethodGet {
+			ctx = req.r.Context() // a refusal would say that nothing was changed
+		}
+		return req.sendWhole(ctx, req.budget.state, jsonType, answer.encode)
+	}
+	var out output
+	if err := out.line(answer); err != nil {
+		return err
+	}
+	return req.sendReady(jsonType, out.Bytes())
+}
+
+// sendReady sends an answer that exists already. Waiting for room would only keep it in memory for longer, and a refusal
+// would say that nothing was changed. So a caller without room is disconnected.
+func (req *request) sendReady(contentType string, body []byte) error {
+	req.describe(contentType, len(body))
+	if len(body) <= maxShortAnswer {
+		return req.write(body)
+	}
+	room := req.budget.ready.tryTake(req.caller(), len(body))
+	if room == nil {
+		return req.breakOn(errNoRoom())
+	}
+	defer room.free()
+	return req.writeHolding(body, room)
+}
+
+// sendWhole makes an answer within the budget, and sends it. It waits for room until ctx ends.
+func (req *request) sendWhole(ctx context.Context, at *workspace, contentType string, encode encoding) error {
+	if err := req.awaitReader(); err != nil {
+		return err
+	}
+	return req.budget.spend(ctx, req.caller(), at, encode, func(body []byte, room *claim) error {
+		req.describe(contentType, len(body))
+		return req.writeHolding(body, room)
+	})
+}
+
+// sendPart sends the next part of an answer, which should have about partBytes. It takes room only while the socket
+// can take the bytes. So a part above maxPiece is encoded again for each piece, and encode must then append the
+// same bytes, or fail. Once the answer has begun, the end of ctx no longer ends the wait for room.
+func (req *request) sendPart(ctx context.Context, encode encoding) error {
+	size := 0
+	for sent := 0; sent == 0 || sent < size; sent += maxPiece {
+		if err := req.awaitReader(); err != nil {
+			return err
+		}
+		if req.sending == begun {
+			ctx = req.r.Context()
+		}
+		piece := func(out *output) error {
+			if err := encode(out); err != nil {
+				return err
+			}
+			size = out.Len()
+			out.Next(sent)
+			out.Truncate(min(out.Len(), maxPiece))
+			return nil
+		}
+		err := req.budget.spend(ctx, req.caller(), req.budget.state, piece, func(body []byte, _ *claim) error { return req.write(body) })
+		if err != nil && req.sending == begun {
+			return req.breakOn(err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sendSized is sendPart for a part with about size bytes of keys and values. A short one waits for nobody.
+func (req *request) sendSized(ctx context.Context, size int, encode encoding) error {
+	if size > maxShortPart {
+		return req.sendPart(ctx, encode)
+	}
+	var out output
+	if err := encode(&out); err != nil {
+		return req.breakOn(err)
+	}
+	return req.write(out.Bytes())
+}
+
+func (req *request) describe(contentType string, size int) {
+	req.w.Header().Set("Content-Type", contentType)
+	req.w.Header().Set("Content-Length", strconv.Itoa(size))
+}
+
+// writeHolding writes a body that takes room until the caller has read it.
+func (req *request) writeHolding(body []byte, room *claim) error {
+	deadline := time.Now().Add(writeTimeout)
+	for piece := range slices.Chunk(body, maxPiece) {
+		if err := req.awaitReaderHolding(room, deadline); err != nil {
+			return req.breakOn(err)
+		}
+		if err := req.write(piece); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (req *request) awaitReaderHolding(room *claim, deadline time.Time) error {
+	for time.Now().Before(deadline) {
+		err := req.awaitWritable(stallTimeout)
+		if !errors.Is(err, os.ErrDeadlineExceeded) || room.isInTheWay() {
+			return err
+		}
+	}
+	return os.ErrDeadlineExceeded
+}
+
+// awaitReader waits until the socket takes a piece at once.
+func (req *request) awaitReader() error { return req.breakOn(req.awaitWritable(writeTimeout)) }
+
+// write sends a part of the answer. The caller has writeTimeout to read it.
+func (req *request) write(part []byte) error {
+	req.sending = begun
+	_, err := req.w.Write(part)
+	return req.breakOn(err)
+}
+
+// breakOn returns err, and gives the answer up unless it is nil.
+func (req *request) breakOn(err error) error {
+	if err != nil {
+		req.sending = broken
+	}
+	return err
+}

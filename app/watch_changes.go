@@ -1,0 +1,94 @@
+package app
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/kv"
+)
+
+// filter decides which events a watch shows.
+type filter struct {
+	keys     kv.Selection
+	commands bool
+}
+
+func (f filter) shows(e kv.Event) bool {
+	if e.Kind == kv.EventCommand {
+		return f.commands
+	}
+	return f.keys.Has(e.Key)
+}
+
+// unsentEvents is the rest of a batch. One change can have as many events as the state has keys, so they are
+// neither copied nor sent at once.
+type unsentEvents struct {
+	changes []kv.Change
+	skip    int // the events of the first change that are done
+}
+
+// nextPart calls visit for the next events that f shows, and returns their size and what follows them.
+// more means that the change has another such event.
+func (u unsentEvents) nextPart(f filter, visit func(c kv.Change, e kv.Event, more bool)) (size int, rest unsentEvents) {
+	for len(u.changes) > 0 && size < partBytes {
+		c := u.changes[0]
+		i := slices.IndexFunc(c.Events[u.skip:], f.shows)
+		if i < 0 {
+			u = unsentEvents{changes: u.changes[1:]}
+			continue
+		}
+		e := c.Events[u.skip+i]
+		u.skip += i + 1
+		size += itemFraming + len(e.Key) + len(e.Value)
+		visit(c, e, slices.ContainsFunc(c.Events[u.skip:], f.shows))
+	}
+	return size, u
+}
+
+// measure is nextPart without a visit.
+func (u unsentEvents) measure(f filter) (size int, rest unsentEvents) {
+	return u.nextPart(f, func(kv.Change, kv.Event, bool) {})
+}
+
+// read returns the next changes. It does not hold them while it waits for a slow caller, because the History may
+// drop them meanwhile.
+func (w *keyWatcher) read() (batch[kv.Change], error) {
+	read := w.server.History.read
+	if w.commands {
+		read = w.server.readCommands
+	}
+	b, err := read(w.next)
+	if size, _ := (unsentEvents{changes: b.changes}).measure(w.filter); size <= maxShortPart {
+		return b, err
+	}
+	if err := w.req.awaitReader(); err != nil {
+		return batch[kv.Change]{}, err
+	}
+	return read(w.next)
+}
+
+func (w *keyWatcher) sendChanges(changes []kv.Change) error {
+	for events := (unsentEvents{changes: changes}); ; {
+		size, rest := events.measure(w.filter)
+		if size == 0 {
+			return w.sendHeader()
+		}
+		if err := w.send(size, func(out *output) error { return w.appendChanges(out, events) }); err != nil {
+			return err
+		}
+		events = rest
+	}
+}
+
+func (w *keyWatcher) appendChanges(out *output, events unsentEvents) (err error) {
+	events.nextPart(w.filter, func(c kv.Change, e kv.Event, more bool) {
+		line := api.Event{Index: uint64(c.Index), Term: uint64(c.Term), Kind: string(e.Kind), Key: e.Key, More: more}
+		if e.Kind == kv.EventCommand || e.Kind == kv.EventPut {
+			line.Bytes = api.BytesOf(e.Value)
+		}
+		err = errors.Join(err, w.appendLine(out, &line))
+		w.told = line.Index + 1
+	})
+	return err
+}
