@@ -163,7 +163,8 @@ func configurationPage() []byte {
 		"Every setting has a default that fits most clusters. To change one, add its line to `/etc/edgeraft/edgeraft.toml`, and type\n" +
 		"`sudo systemctl restart edgeraft`:\n\n" +
 		"```toml\nlog.level = \"debug\"\ntiming.election = \"3s\"\n```\n\n" +
-		"Times have a unit, such as `500ms`. An unknown name or a value outside of its limits is an error that names the line.\n\n" +
+		"Times have a unit, such as `500ms`. An unknown name or a value outside of its limits is an error that names the line.\n" +
+		"The file may have up to 64 KiB, and 256 keys, tables and lists in all.\n\n" +
 		"The file is TOML, so `udp.listen` may also be written as `listen` below a header `[udp]`. The packaged files up to release 0.4 have such headers.\n" +
 		"If your file has them, a line at its end belongs to the last header. Then edit the setting's own line in place of adding one.\n\n" +
 		"A setting can also be an environment variable or a flag of `edgeraft run`. A flag wins over a variable, and a variable over the file.\n" +

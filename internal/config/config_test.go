@@ -231,7 +231,8 @@ func TestFileErrors(t *testing.T) {
 		{"dotted under nothing known", "\nfrob.x.y = 1\n", []string{"line 2: frob.x.y: no such key"}},
 		{"inline table", "\nudp = { listen = 70000 }\n", []string{`line 2: udp.listen: ":70000" has port`}},
 		{"list of tables", "[[udp]]\nlisten = \":1\"\n", []string{"line 1: udp: has the wrong type: it must be a table"}},
-		{"deep nonsense", strings.Repeat("a.", 500) + "a = 1\n", []string{": a.a.a.", "...: no such key"}},
+		{"deep nonsense", strings.Repeat("a.", 100) + "a = 1\n", []string{": a.a.a.", "...: no such key"}},
+		{"too deep to parse", "\n" + strings.Repeat("a.", 500) + "a = 1\n", []string{"line 2: the file has more than 256 keys"}},
 		{"syntax", "name = \"a\"\ncluster = \n", []string{"line 2: "}},
 		{"top level below a table", "[log]\nlevel = \"info\"\npeers = [\"a:1\"]\n", []string{"line 3: log.peers: no such key; peers belongs above the first [table] of the file, but stands below [log]"}},
 		{"a setting below another table", "[udp]\nlog.level = \"info\"\n", []string{"line 2: udp.log.level: no such key; log.level belongs above the first [table] of the file, but stands below [udp]"}},
@@ -292,6 +293,9 @@ func TestEnvironmentAndFlagErrors(t *testing.T) {
 }
 
 func TestConfigFileLimits(t *testing.T) {
+	if n := len(Accepted()); 3*n > maxConfigParts {
+		t.Errorf("a file with all %d settings may exceed maxConfigParts", n)
+	}
 	path := writeConfig(t, "# "+strings.Repeat("x", maxConfigFile))
 	if _, _, err := Load(Source{Host: userHost(t), File: path}); err == nil || !strings.Contains(err.Error(), "larger than") {
 		t.Errorf("a file over the limit: %v", err)

@@ -9,18 +9,20 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/BurntSushi/toml"
-
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/parse"
+	"github.com/edgeraft/edgeraft/internal/sys/toml"
 )
 
 // maxConfigFile is the size limit of a configuration file in bytes. A larger file is certainly the
 // wrong file.
 const maxConfigFile = 64 << 10
 
+// maxConfigParts limits the keys, tables and lists of a file. A setting needs at most three.
+const maxConfigParts = 256
+
 // maxKey is the number of bytes of a key that are read and displayed. Every known key is much
-// shorter. The limit also bounds the depth of nested tables.
+// shorter.
 const maxKey = 64
 
 // maxFileProblems is the number of reported problems of one file.
@@ -53,7 +55,7 @@ func (l *loader) readFile(path string, wanted bool) {
 // readTOML applies the text of a configuration file. path is for messages.
 func (l *loader) readTOML(path, text string) {
 	var top map[string]toml.Primitive
-	md, err := toml.Decode(text, &top)
+	md, err := toml.Decode(text, maxConfigParts, &top)
 	if syntax, ok := errors.AsType[toml.ParseError](err); ok {
 		message := format.Printable(syntax.Message)
 		if strings.HasPrefix(message, "expected value but found \"") { // that text may be a password

@@ -14,16 +14,19 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/BurntSushi/toml"
-
 	"github.com/edgeraft/edgeraft/app/access"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+	"github.com/edgeraft/edgeraft/internal/sys/toml"
 )
 
 const (
 	fileFormat   = 1
 	fileSuffix   = ".toml"
-	maxFileBytes = 512 << 10 // more than the largest valid grant
+	maxFileBytes = 512 << 10            // more than the largest valid grant
+	maxFileParts = 24                   // keys, tables and lists; a grant with every option has 15
+	maxFiles     = 4 * access.MaxGrants // leaves room for broken ones
+	// maxErrorLength cuts an error of the parser, which quotes the file and becomes a part of the status.
+	maxErrorLength = 300
 )
 
 // Store is the place of one agent's grants. The zero Store has none.
@@ -60,7 +63,8 @@ type file struct {
 // File returns the path of a grant.
 func (s Store) File(name string) string { return filepath.Join(s.Dir, name+fileSuffix) }
 
-// Names returns the names of all stored grants, including broken ones.
+// Names returns the names of all stored grants, including broken ones. Of too many, it returns the first ones
+// with an error, so that stray files do not close every socket.
 func (s Store) Names() (names []string, err error) {
 	entries, err := os.ReadDir(s.Dir)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
@@ -73,6 +77,9 @@ func (s Store) Names() (names []string, err error) {
 		if name, ok := strings.CutSuffix(entry.Name(), fileSuffix); ok && !strings.HasPrefix(entry.Name(), ".") {
 			names = append(names, name)
 		}
+	}
+	if len(names) > maxFiles {
+		return names[:maxFiles], fmt.Errorf("%s has %d grant files, and only the first %d are read; delete those that you do not need", s.Dir, len(names), maxFiles)
 	}
 	return names, nil
 }
@@ -102,9 +109,9 @@ func (s Store) checkName(name string) error {
 
 func decode(name string, text []byte) (access.Grant, error) {
 	f := file{Format: fileFormat}
-	meta, err := toml.Decode(string(text), &f)
+	meta, err := toml.Decode(string(text), maxFileParts, &f)
 	if err != nil {
-		return access.Grant{}, err
+		return access.Grant{}, fmt.Errorf("%.*s", maxErrorLength, err)
 	}
 	if f.Format != fileFormat {
 		return access.Grant{}, fmt.Errorf("it has format %d, and this version of edgeraft reads format %d", f.Format, fileFormat)

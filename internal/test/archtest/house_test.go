@@ -50,6 +50,9 @@ func TestRulesComplain(t *testing.T) {
 		{"imports", "raft/a.go", `package raft; import "slices"`, ""},
 		{"imports", "raft/a_test.go", `package raft; import "time"`, ""},
 
+		{"one reader of TOML", "app/a.go", `package app; import "github.com/BurntSushi/toml"`, "import internal/sys/toml"},
+		{"one reader of TOML", "app/a.go", `package app; import "` + module + `/internal/sys/toml"`, ""},
+
 		{"core is pure", "raft/a.go", "package raft\nfunc f() { go f() }", "a goroutine"},
 		{"core is pure", "raft/a.go", "package raft\nvar f float32", "floating point"},
 		{"core is pure", "raft/a.go", "package raft\nvar f = 0.5", "floating point"},

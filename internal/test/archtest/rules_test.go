@@ -20,11 +20,29 @@ type rule struct {
 
 var rules = []rule{
 	{"imports", checkImports},
+	{"one reader of TOML", checkTOML},
 	{"core is pure", checkCore},
 	{"origin is pure", checkOrigin},
 	{"origin owns the state", checkStateWrites},
 	{"package comments", checkPackageComments},
 	{"nothing left for later", checkLater},
+}
+
+// checkTOML checks that no text reaches a parser of TOML without the limits of the one reader.
+func checkTOML(sources []source) []string {
+	const reader = "internal/sys/toml"
+	var out []string
+	for _, s := range sources {
+		if s.dir == reader || s.test {
+			continue
+		}
+		for _, i := range s.imports() {
+			if i.below == "" && strings.Contains(i.path, "toml") {
+				out = append(out, s.at(i.spec, "import %s in place of %s", reader, i.path))
+			}
+		}
+	}
+	return out
 }
 
 // checkCore checks that package raft starts no goroutine and uses integers only. checkImports limits
