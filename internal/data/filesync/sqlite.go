@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/sys/command"
 	"github.com/edgeraft/edgeraft/internal/sys/safepath"
 )
 
@@ -96,18 +97,17 @@ func backUpSQLite(ctx context.Context, root *os.Root, name string, file stamp) (
 		return nil, err
 	}
 	defer target.Close()
-	program := exec.CommandContext(ctx, "sqlite3", "-bail", "-nofollow", "-cmd", ".timeout 5000", filepath.Join(folder.Name(), name), ".backup copy")
-	program.Dir = dir
+	program := command.With{Dir: dir}
 	// SQLite opens the file with O_NOFOLLOW, but checks the folders above it only beforehand. Their
 	// owner could swap one for a symbolic link meanwhile, so sqlite3 gets no more rights than the owner.
 	if (path.Dir(name) != "." || folder.Movable()) && os.Geteuid() == 0 && file.uid != 0 {
 		if err := os.Chown(dir, int(file.uid), int(file.gid)); err != nil {
 			return nil, err
 		}
-		program.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: file.uid, Gid: file.gid}}
+		program.User = &syscall.Credential{Uid: file.uid, Gid: file.gid}
 	}
-	if output, err := program.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("sqlite3 cannot copy it: %w: %s", err, bytes.TrimSpace(output))
+	if _, err := program.Tail(ctx, "sqlite3", "-bail", "-nofollow", "-cmd", ".timeout 5000", filepath.Join(folder.Name(), name), ".backup copy"); err != nil {
+		return nil, fmt.Errorf("sqlite3 cannot copy it: %w", err)
 	}
 	content, _, err := readPlain(target, "copy")
 	return content, err

@@ -3,11 +3,11 @@ package diagnosis
 import (
 	"context"
 	"os"
-	"os/exec"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
+	"github.com/edgeraft/edgeraft/internal/sys/command"
 )
 
 // checkService adds the state of the service, if systemd runs and has the service.
@@ -54,6 +54,6 @@ func checkService(ctx context.Context, l *health.Offline) {
 // lastError returns the agent's last error among the matching lines of the journal. It is empty if this user
 // may not read the journal. Without --reverse, --since makes journalctl count the lines from the oldest one.
 func lastError(ctx context.Context, matches ...string) string {
-	out, _ := exec.CommandContext(ctx, "journalctl", append(matches, "--priority=err", "--reverse", "--lines=1", "--output=cat", "--quiet")...).Output()
+	out, _ := command.Output(ctx, "journalctl", append(matches, "--priority=err", "--reverse", "--lines=1", "--output=cat", "--quiet")...)
 	return strings.TrimSpace(string(out))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/sys/command"
 )
 
 // Adopt returns the way in which the containers of a Compose file were started: the name, files and
@@ -108,7 +109,7 @@ func withoutDefaults(spec service.Spec, l api.ComposeProject) api.ComposeProject
 // makes a difference, the result that is nearest to the containers and folders of this device wins.
 func chooseOwner(ctx context.Context, spec service.Spec) (resolution, error) {
 	best, failure := resolve(ctx, spec, nil)
-	if launch(spec).Home != "" {
+	if launch(spec).Home != "" || command.Exceeded(failure) {
 		return best, failure
 	}
 	for _, owner := range owners(spec.Compose) {

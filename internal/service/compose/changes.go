@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/sys/command"
 	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
@@ -124,9 +126,10 @@ func wouldRecreate(ctx context.Context, spec service.Spec, parts []string, flags
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	args := slices.Concat([]string{"--ansi", "never", "--dry-run", "up", "--no-start", "--no-build", "--pull", "never"}, flags, []string{"--"}, parts)
-	output, progress, _ := original(ctx, spec, nil, args...)
-	if ctx.Err() != nil {
-		return nil, fmt.Errorf("ask Compose which containers differ from their files: %w", ctx.Err())
+	with, args := original(spec, nil, args...)
+	output, progress, err := with.Run(ctx, "docker", args...)
+	if ctx.Err() != nil || command.Exceeded(err) {
+		return nil, fmt.Errorf("ask Compose which containers differ from their files: %w", cmp.Or(ctx.Err(), err))
 	}
 	for _, match := range recreated().FindAllSubmatch(append(output, progress...), -1) {
 		names = append(names, string(match[1]))

@@ -222,7 +222,7 @@ func (p *Project) awaited(name string) bool {
 func (c container) lastWords(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
-	log, err := command.Combined(ctx, "docker", "--host", "unix://"+engineSocket, "logs", "--tail", "1", c.ID)
+	log, err := command.Tail(ctx, "docker", "--host", "unix://"+engineSocket, "logs", "--tail", "1", c.ID)
 	if err != nil {
 		return ""
 	}

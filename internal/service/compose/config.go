@@ -10,7 +10,10 @@ import (
 	"strings"
 )
 
-const maxConfigBytes = 1 << 20
+const (
+	maxConfigBytes   = 1 << 20 // of a file of the user
+	maxAcceptedBytes = 2 << 20 // of the stored configuration
+)
 
 // Labels of containers.
 const (

@@ -16,7 +16,7 @@ import (
 // lie in a replicated folder.
 func (p *Project) compose(ctx context.Context, limit time.Duration, args ...string) ([]byte, error) {
 	return whileAnswered(ctx, limit, func(ctx context.Context) ([]byte, error) {
-		return command.With{Env: p.config.variables()}.Combined(ctx, "docker", append([]string{
+		return command.With{Env: p.config.variables()}.Tail(ctx, "docker", append([]string{
 			"--host", "unix://" + engineSocket, "compose", "--ansi", "never", "--file", service.ComposeFile(p.spec.Name),
 			"--project-name", p.config.Name, "--project-directory", Directory(p.spec), "--env-file", "/dev/null",
 		}, args...)...)
@@ -96,8 +96,8 @@ func (p *Project) removeFormerParts(ctx context.Context, all []container) error 
 // Release makes the containers of a stopped project those of the user's file again.
 func Release(ctx context.Context, spec service.Spec) error {
 	_, err := whileAnswered(ctx, startTimeout, func(ctx context.Context) ([]byte, error) {
-		output, _, err := original(ctx, spec, nil, "up", "--no-start", "--no-build", "--pull", "never")
-		return output, err
+		with, args := original(spec, nil, "up", "--no-start", "--no-build", "--pull", "never")
+		return with.Tail(ctx, "docker", args...)
 	})
 	return err
 }
@@ -106,6 +106,7 @@ func Release(ctx context.Context, spec service.Spec) error {
 func Resume(ctx context.Context, spec service.Spec, parts ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	_, _, err := original(ctx, spec, nil, append([]string{"up", "--detach", "--no-build", "--pull", "never", "--"}, parts...)...)
+	with, args := original(spec, nil, append([]string{"up", "--detach", "--no-build", "--pull", "never", "--"}, parts...)...)
+	_, err := with.Tail(ctx, "docker", args...)
 	return err
 }

@@ -48,7 +48,7 @@ func New(spec service.Spec, resolved []byte) (*Project, error) {
 
 // Load returns the accepted project of a service.
 func Load(spec service.Spec) (*Project, error) {
-	resolved, err := smallfile.Read(service.ComposeFile(spec.Name), 2*maxConfigBytes)
+	resolved, err := smallfile.Read(service.ComposeFile(spec.Name), maxAcceptedBytes)
 	if err != nil {
 		return nil, fmt.Errorf("read the Compose configuration of %s: %w", spec.Name, err)
 	}

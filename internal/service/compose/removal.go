@@ -30,7 +30,7 @@ func (p *Project) HasContainers(ctx context.Context) (bool, error) {
 // Without is Reread for files that only leave out some of these parts. That needs no consent, because root then runs
 // less than it has accepted.
 func (p *Project) Without(ctx context.Context, missing []string) (next *Project, resolved []byte, err error) {
-	stored, err := smallfile.Read(service.ComposeFile(p.spec.Name), 2*maxConfigBytes)
+	stored, err := smallfile.Read(service.ComposeFile(p.spec.Name), maxAcceptedBytes)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"os/user"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
@@ -20,9 +21,17 @@ import (
 // unsetVariable matches the warning of Compose, in both forms of its log.
 var unsetVariable = lazy.Regexp(`The \\?"(\w+)\\?" variable is not set`)
 
-// original runs Compose on the user's files, with the variables of their owner. extra, if not nil, is a
-// further file.
-func original(ctx context.Context, spec service.Spec, extra []byte, args ...string) (output, warnings []byte, err error) {
+// Limits of Compose while it reads the user's files. Their size says little about the work, because aliases,
+// variables and includes multiply it.
+const (
+	maxComposeMiB       = 192 // a project that resolves to 1 MiB needs about 70
+	maxResolveProcessor = 20 * time.Second
+	maxResolveTime      = time.Minute
+)
+
+// original returns how docker runs Compose on the user's files, with the variables of their owner. extra, if
+// not nil, is a further file.
+func original(spec service.Spec, extra []byte, args ...string) (command.With, []string) {
 	l := launch(spec)
 	l.Files = Sources(spec)
 	if extra != nil {
@@ -38,7 +47,8 @@ func original(ctx context.Context, spec service.Spec, extra []byte, args ...stri
 		"DOCKER_CONFIG=" + cmp.Or(os.Getenv("DOCKER_CONFIG"), rootHome+"/.docker"),
 		"COMPOSE_REMOVE_ORPHANS=false",
 	}}
-	return with.Run(ctx, "docker", slices.Concat([]string{"compose"}, options(l), args)...)
+	with.Limits.MemoryMiB = maxComposeMiB
+	return with, slices.Concat([]string{"compose"}, options(l), args)
 }
 
 // resolution is the result of `docker compose config`.
@@ -49,10 +59,20 @@ type resolution struct {
 }
 
 func resolve(ctx context.Context, spec service.Spec, extra []byte) (r resolution, err error) {
+	if _, err := Sum(spec); err != nil { // it checks the kind and the size of each file
+		return r, err
+	}
+	with, args := original(spec, extra, "config", "--format", "json")
+	with.Limits.Processor = maxResolveProcessor
+	with.Limits.Time = maxResolveTime
 	var warnings []byte
-	if r.text, warnings, err = original(ctx, spec, extra, "config", "--format", "json"); err != nil {
+	r.text, warnings, err = with.Run(ctx, "docker", args...)
+	if command.Exceeded(err) {
+		return r, fmt.Errorf("resolve %s: %w; check its YAML aliases, its variables and the files that it names", spec.Compose, err)
+	}
+	if err != nil {
 		// Compose quotes the line of an env file that it cannot read.
-		return r, cmp.Or[error](missingDocker(ctx), ctx.Err(), service.QuotedError{Failure: "Compose cannot read " + spec.Compose, Quote: err.Error()})
+		return r, cmp.Or[error](missingDocker(ctx), service.QuotedError{Failure: "Compose cannot read " + spec.Compose, Quote: err.Error()})
 	}
 	for _, match := range unsetVariable().FindAllSubmatch(warnings, -1) {
 		r.unset = append(r.unset, string(match[1]))
@@ -63,9 +83,12 @@ func resolve(ctx context.Context, spec service.Spec, extra []byte) (r resolution
 	return r, err
 }
 
-// missingDocker explains the failure of a call, if Docker or Compose is not installed.
+// missingDocker explains the failure of a call, if Docker or Compose is not installed. Once ctx has
+// ended it cannot know, and returns the error of ctx.
 func missingDocker(ctx context.Context) error {
 	switch _, err := command.Output(ctx, "docker", "compose", "version"); {
+	case ctx.Err() != nil:
+		return ctx.Err()
 	case errors.Is(err, exec.ErrNotFound):
 		return errors.New("--compose needs Docker, which is not installed")
 	case err != nil:
@@ -96,6 +119,9 @@ func ResolveWithParents(ctx context.Context, spec service.Spec) ([]byte, map[str
 			"as %s= if it is to be empty", spec.Compose, strings.Join(r.unset, ", "), envFile(spec), r.unset[0])
 	}
 	resolved, err := confine(r.text, spec.Name)
+	if len(resolved) > maxAcceptedBytes {
+		return nil, nil, fmt.Errorf("with edgeraft's labels, %s resolves to more than %d MiB, which is the limit; split the project", spec.Compose, maxAcceptedBytes>>20)
+	}
 	return resolved, r.config.ownParents(), err
 }
 

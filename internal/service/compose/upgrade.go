@@ -49,7 +49,7 @@ func (p *Project) MakeFromFiles(ctx context.Context) error {
 }
 
 func (p *Project) checkAccepted(ctx context.Context) error {
-	accepted, err := smallfile.Read(service.ComposeFile(p.spec.Name), 2*maxConfigBytes)
+	accepted, err := smallfile.Read(service.ComposeFile(p.spec.Name), maxAcceptedBytes)
 	if err != nil {
 		return fmt.Errorf("read the accepted configuration: %w", err)
 	}

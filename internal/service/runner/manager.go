@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service/lease"
+	"github.com/edgeraft/edgeraft/internal/sys/command"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -89,7 +89,7 @@ func isRestarting(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), jobTimeout)
 	defer cancel()
-	jobs, err := exec.CommandContext(ctx, "systemctl", "list-jobs", "--no-legend", path.Base(string(group[:end]))+suffix).Output()
+	jobs, err := command.Output(ctx, "systemctl", "list-jobs", "--no-legend", path.Base(string(group[:end]))+suffix)
 	return err == nil && strings.Contains(string(jobs), " restart ")
 }
 

@@ -143,5 +143,5 @@ func (u *Unit) watch(ctx context.Context, changed func()) {
 
 // Logs implements service.Resource.
 func (u *Unit) Logs(ctx context.Context, lines int) ([]byte, error) {
-	return command.Output(ctx, "journalctl", "--quiet", "--no-pager", "--lines="+strconv.Itoa(lines), "--unit="+u.Name)
+	return command.Tail(ctx, "journalctl", "--quiet", "--no-pager", "--lines="+strconv.Itoa(lines), "--unit="+u.Name)
 }

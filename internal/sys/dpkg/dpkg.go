@@ -16,6 +16,7 @@ import (
 const (
 	statusFile = "/var/lib/dpkg/status"
 	lockFile   = "/var/lib/dpkg/lock-frontend"
+	maxListMiB = 16 // some 200,000 paths; of a longer list, nothing is known
 )
 
 // Package is an installed package. Its zero value stands for software from elsewhere.
@@ -69,13 +70,14 @@ func search(ctx context.Context, file string) Package {
 	if !found {
 		return Package{}
 	}
-	table, _ := command.Output(ctx, "dpkg-query", "--show", `--showformat=${Package} ${binary:Package} ${source:Package} ${source:Upstream-Version}\n`)
+	long := command.With{Limits: command.Limits{OutputMiB: maxListMiB}}
+	table, _, _ := long.Run(ctx, "dpkg-query", "--show", `--showformat=${Package} ${binary:Package} ${source:Package} ${source:Upstream-Version}\n`)
 	p, relatives := pick(string(table), name)
 	if len(relatives) == 0 {
 		return p
 	}
 	// The command fails for a package that was removed, and lists the others.
-	lists, _ := command.Output(ctx, "dpkg-query", append([]string{"--listfiles", "--"}, relatives...)...)
+	lists, _, _ := long.Run(ctx, "dpkg-query", append([]string{"--listfiles", "--"}, relatives...)...)
 	for path := range strings.Lines(string(lists)) {
 		if strings.HasPrefix(path, "/etc/") || strings.HasPrefix(path, "/var/") || strings.HasPrefix(path, "/srv/") {
 			p.Paths = append(p.Paths, strings.Clone(strings.TrimSuffix(path, "\n")))
