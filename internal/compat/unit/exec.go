@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/internal/sys/proctree"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
 // execName is the first argument of a process that runs all commands of a unit under a lock, as
@@ -209,6 +210,8 @@ func (s *service) findDaemon() (int, error) {
 	}
 }
 
+const maxPIDFileBytes = 4 << 10
+
 func (s *service) daemonPID() (int, error) {
 	path := s.value("PIDFile")
 	if path == "" {
@@ -218,7 +221,7 @@ func (s *service) daemonPID() (int, error) {
 		}
 		return children[0], nil
 	}
-	text, err := os.ReadFile(path)
+	text, err := smallfile.Read(path, maxPIDFileBytes)
 	if err != nil {
 		return 0, err
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -24,6 +25,18 @@ func stoppedDevice(t *testing.T) Device {
 	c.KeyFile = filepath.Join(c.DataDir, "cluster.key")
 	c.Socket = filepath.Join(c.DataDir, "s")
 	return Device{Config: c, Timeout: time.Minute, ActAsOwner: func() error { return nil }}
+}
+
+func TestPipeInPlaceOfTheKey(t *testing.T) {
+	d := stoppedDevice(t)
+	if err := syscall.Mkfifo(d.Config.KeyFile, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var found health.Offline
+	d.checkFiles(t.Context(), &found)
+	if !strings.Contains(found.Key, "not a regular file") {
+		t.Errorf("got %q", found.Key)
+	}
 }
 
 func TestAgentAnswers(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/config"
@@ -36,7 +37,7 @@ func (d Device) checkFiles(ctx context.Context, l *health.Offline) {
 		l.Stopped = string(text)
 	}
 	l.Storage, l.StorageText = checkStorage(ctx, c)
-	if f, err := os.Open(c.KeyFile); err == nil { // otherwise the file is absent, or this user may not read it
+	if f, err := os.OpenFile(c.KeyFile, os.O_RDONLY|syscall.O_NONBLOCK, 0); err == nil { // otherwise the file is absent, or this user may not read it
 		f.Close()
 		if _, err := seal.ReadKeyFile(c.KeyFile); err != nil {
 			l.Key = err.Error()
