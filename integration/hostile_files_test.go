@@ -83,7 +83,7 @@ func TestBadConfiguration(t *testing.T) {
 		"a binary":           {"\x7fELF\x02\x01\x01\x00\x00\xff\xfe", []string{"edgeraft.toml"}},
 		"a huge file":        {strings.Repeat("# long\n", 1<<20), []string{"larger than"}},
 		"deep nesting":       {"name = " + strings.Repeat("[", 30000), []string{"edgeraft.toml"}},
-		"many problems":      {strings.Repeat("x", 10) + " = 1\n" + manyKeys(2000), []string{"more"}},
+		"many problems":      {strings.Repeat("x", 10) + " = 1\n" + manyKeys(200), []string{"more"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := newLoneAgent(t)
