@@ -19,9 +19,9 @@ export GORACE="atexit_sleep_ms=0 ${GORACE:-}"
 # These packages run without it.
 single_threaded=(./raft ./raft/wire ./raft/rafttest ./app/envelope ./internal/test/archtest ./internal/data/replica/takeover)
 # In these packages only the long sequential tests run without it.
-mixed=(./boltlog ./app/kv ./internal/monitor/health ./internal/test/powercut ./internal/data/replica ./internal/data/replica/stream)
+mixed=(./app ./boltlog ./app/kv ./internal/monitor/health ./internal/test/powercut ./internal/data/replica ./internal/data/replica/stream)
 long_tests='AgainstAModel|SnapshotRoundTrip|FlippedBits|RandomPages|RandomSaves|Every(Operation|Call)Fails|DiskFullIsAMode'
-long_tests+='|Inspect(AgreesWithOpen|While|Damage)|WeeksWithoutAWrongAlarm'
+long_tests+='|Inspect(AgreesWithOpen|While|Damage)|WeeksWithoutAWrongAlarm|SlowCallersOnTheRouteTable'
 long_tests+='|^TestSQLite$|^TestRandomChanges$|^TestPowerCuts$|FirstCopyResumes|FullDiskAndIdle'
 long_tests+='|RenameCostsNoContent|OnlyTheTailOfALogIsRead|EndOfADatabaseCostsItsLastPages'
 long_tests+='|^TestSimulation$|OutlastsCrashLoop|OutlastsLargeRewrite|RestoreOfLargeDeletion|FailoversDoNotUseUpCard|DamageUnderRunningProgram'
