@@ -44,11 +44,14 @@ func TestFullTableOfKeys(t *testing.T) {
 		_, err := p.socket.WithKey(client.Key{Text: key}).Put(s.ctx, "door", []byte("open"), client.PutOptions{})
 		return err
 	}
-	if err := put("replaces the key with since"); err != nil {
-		t.Fatal(err)
+	err := put("finds the reserve")
+	s.check(err)
+	for i := 0; err == nil && i < 1000; i++ {
+		err = put("more " + strconv.Itoa(i))
 	}
-	if err := put("finds no room"); client.Code(err) != api.CodeTooManyKeys {
+	if client.Code(err) != api.CodeTooManyKeys {
 		t.Fatalf("got %v, want too_many_keys", err)
 	}
+	s.check(put("finds the reserve"))
 	p.finding("idempotency_full", "Edgeraft-Key-Since")
 }

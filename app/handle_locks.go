@@ -3,9 +3,11 @@ package app
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -64,8 +66,9 @@ func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 	ctx, cancel := s.untilStop(ctx)
 	defer cancel()
 	if lock.IsSession(req.name) {
-		return s.openSession(ctx, wanted)
+		return s.openSession(ctx, req, wanted)
 	}
+	wanted.Admit = s.lockAdmission(ctx, &s.shares.locks, req.user(), wanted.Name)
 	if err := s.awaitUnbarred(ctx, req.name, wanted.Wait); err != nil {
 		return nil, err
 	}
@@ -94,21 +97,43 @@ func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 	return shown, nil
 }
 
-// openSession looks for room before it proposes, because a program without a session asks again and again.
-func (s *Server) openSession(ctx context.Context, wanted lock.Request) (any, error) {
+// lockAdmission returns the Admit of a request for a lock or a session.
+func (s *Server) lockAdmission(ctx context.Context, gate *fair.Gate, user []string, name string) func(take func() error) error {
+	state := s.Locks.State()
+	n := need{gate: gate, user: user, cost: 1}
+	n.room = func() (free, held int) { return state.Room(name, s.Node.ClusterTime()), 0 }
+	n.exists = func() bool {
+		l := state.Lock(name)
+		return l.Owner != "" || s.Node.ClusterTime() < l.Until
+	}
+	return func(take func() error) error {
+		err := s.admit(ctx, n, take)
+		if errors.Is(err, fair.ErrNoRoom) {
+			return fmt.Errorf("%w, and %w", lock.ErrTooMany, err)
+		}
+		return err
+	}
+}
+
+func (s *Server) openSession(ctx context.Context, req *request, wanted lock.Request) (any, error) {
 	const subject = "session"
 	if err := s.needQueueLevel(ctx); err != nil {
 		return nil, err
 	}
-	if s.Locks.State().HasRoom(wanted.Name) {
-		wanted.Refuse = nil // a drain is for services
-		l, err := s.Locks.Acquire(ctx, wanted)
-		if !errors.Is(err, lock.ErrTooMany) {
-			s.refused.note(subject, nil, "")
-			return s.showLock(l), err
-		}
+	if err := lock.CheckNameOrSession(req.name); err != nil {
+		return nil, err
 	}
-	err := tooMany("the cluster has %d workers and present programs, which is the limit; end some of them", lock.MaxSessions)
+	wanted.Name = req.scopedSession(req.name)
+	wanted.Refuse = nil // a drain is for services
+	wanted.Admit = s.lockAdmission(ctx, &s.shares.sessions, req.user(), wanted.Name)
+	l, err := s.Locks.Acquire(ctx, wanted)
+	if !errors.Is(err, lock.ErrTooMany) {
+		s.refused.note(subject, nil, "")
+		l.Name = req.name
+		return s.showLock(l), err
+	}
+	err = tooMany("the cluster is at its limit of about %d workers and present programs, and has no room for another one of %s; stop a program that has many, or remove its grant",
+		lock.MaxSessions, req.user()[0])
 	s.refused.note(subject, err, "sudo ss -xp   (on each device, to find the programs)")
 	return nil, err
 }
@@ -124,7 +149,7 @@ func (s *Server) renewLock(ctx context.Context, req *request) (any, error) {
 	if req.flag("late") || lock.IsSession(req.name) {
 		renew = s.Locks.RenewLate
 	}
-	held, err := req.held()
+	held, err := s.storedLock(ctx, req, req.name)
 	if err != nil {
 		return nil, err
 	}
@@ -132,18 +157,19 @@ func (s *Server) renewLock(ctx context.Context, req *request) (any, error) {
 	if err != nil {
 		return nil, readFailure(err)
 	}
+	l.Name = req.name
 	return s.showLock(l), nil
 }
 
 func (s *Server) releaseLock(ctx context.Context, req *request) (any, error) {
-	held, err := req.held()
+	held, err := s.storedLock(ctx, req, req.name)
 	if err != nil {
 		return nil, err
 	}
 	if err := s.Locks.Release(ctx, held); err != nil {
 		return nil, err
 	}
-	return api.Lock{Name: held.Name, State: api.LockFree}, nil
+	return api.Lock{Name: req.name, State: api.LockFree}, nil
 }
 
 // moveLock asks the owner to hand the lock to the device that the query names. A program must wait

@@ -9,6 +9,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/access"
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/envelope"
+	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/object"
@@ -118,11 +119,30 @@ func (s *Server) openObject(ctx context.Context, req *request) (any, error) {
 		if err := s.Objects.Prepare(ctx); err != nil {
 			return nil, err
 		}
-		if _, _, err := s.changeObject(ctx, req.name, object.OpenAs(req.name, encoding, version, s.Objects.Self), s.submitterFor(req)); err != nil {
+		if err := s.commitOpen(ctx, req, object.OpenAs(req.name, encoding, version, s.Objects.Self)); err != nil {
 			return nil, err
 		}
 	}
 	return s.showObject(ctx, req.name)
+}
+
+// commitOpen commits a command that may create the object.
+func (s *Server) commitOpen(ctx context.Context, req *request, command []byte) error {
+	name := req.name
+	n := need{gate: &s.shares.objects, user: req.user(), cost: 1}
+	n.room = func() (free, held int) { return s.Objects.State.Vacancies(), 0 }
+	n.exists = func() bool {
+		_, exists, _ := s.Objects.State.Get(name)
+		return exists
+	}
+	err := s.admit(ctx, n, func() error {
+		_, _, err := s.changeObject(ctx, name, command, s.submitterFor(req))
+		return err
+	})
+	if errors.Is(err, fair.ErrNoRoom) {
+		return s.objectRefusal(name, object.TooMany)
+	}
+	return err
 }
 
 func (s *Server) appendToObject(ctx context.Context, req *request) (any, error) {
@@ -217,7 +237,8 @@ func (s *Server) objectRefusal(name string, outcome object.Outcome) error {
 		o, _, _ := s.Objects.State.Get(name)
 		return fail(http.StatusConflict, api.CodeConflict, "the object %q belongs to another program, with the encoding %q; nothing was changed; choose another name", name, o.Encoding)
 	case object.TooMany:
-		return fail(http.StatusInsufficientStorage, api.CodeStateFull, "there are %d objects, which is the limit; remove one: edgeraft objects delete NAME", object.MaxObjects)
+		return fail(http.StatusInsufficientStorage, api.CodeStateFull,
+			"there are %d objects, which is the limit for this program; remove one: edgeraft objects delete NAME", len(s.Objects.State.List()))
 	case object.StateFull:
 		return fail(http.StatusInsufficientStorage, api.CodeStateFull, "keys and objects would exceed their limit of %d bytes; nothing was changed; delete something first", kv.MaxStateBytes)
 	case object.BacklogFull:

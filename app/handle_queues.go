@@ -109,7 +109,7 @@ func (s *Server) putJob(ctx context.Context, req *request) (any, error) {
 	if !given {
 		attempts = api.DefaultAttempts
 	}
-	result, err := s.changeQueue(ctx, req, queue.Command{Kind: queue.Put, Value: req.body, Attempts: attempts})
+	result, err := s.storeJob(ctx, req, queue.Command{Kind: queue.Put, Queue: req.name, Value: req.body, Attempts: attempts})
 	if err == nil || s.isUnreported(req.name, result.Outcome) {
 		s.refused.note("queue "+req.name, err, "edgeraft queue list")
 	}
@@ -211,10 +211,10 @@ func queueRefusal(c queue.Command, outcome queue.Outcome) error {
 		return nil
 	case queue.Full:
 		return fail(http.StatusInsufficientStorage, api.CodeQueueFull,
-			"the queue %s is full, or keys have taken its room, so the job was not stored; start a worker, or remove jobs or keys", c.Queue)
+			"the job was not stored, because the queue %s would exceed its share of the room that other queues and keys leave; start workers, or remove jobs or keys; see edgeraft queue list", c.Queue)
 	case queue.TooMany:
 		return fail(http.StatusInsufficientStorage, api.CodeQueueFull,
-			"%d queues have jobs, which is the limit, so the job was not stored; see edgeraft queue list", queue.MaxQueues)
+			"about %d queues have jobs, which is the limit for this program, so the job was not stored; see edgeraft queue list", queue.MaxQueues)
 	case queue.LockLost:
 		return lockLost(lock.Held{Name: c.Lock, Token: c.Token})
 	case queue.JobLost:

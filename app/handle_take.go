@@ -23,7 +23,7 @@ const (
 // takeJob answers with the job of the caller's lock, and waits for one if the lock has none.
 func (s *Server) takeJob(ctx context.Context, req *request) (any, error) {
 	wait := time.Duration(req.milliseconds("wait", "0s")) * time.Millisecond
-	held, err := req.heldLock(req.query["lock"])
+	held, err := s.fenceOf(ctx, req)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (s *Server) awaitJob(ctx context.Context, req *request, held lock.Held, unt
 		now := max(s.Node.ClusterTime(), clockSlack) - clockSlack
 		p := s.Queues.Prospect(req.name, held.Token, now)
 		if !s.Locks.State().Holds(held.Name, held.Token) {
-			return api.Taken{}, lockLost(held)
+			return api.Taken{}, lockLost(lock.Held{Name: req.query["lock"], Token: held.Token})
 		}
 		if p.Job != nil {
 			return taken(*p.Job), nil

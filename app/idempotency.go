@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/envelope"
+	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -48,7 +50,7 @@ func (s *Server) submit(ctx context.Context, req *request, data []byte) (envelop
 	if err != nil {
 		return envelope.Result{}, err
 	}
-	r, err := s.Node.Propose(ctx, command)
+	r, err := s.proposeKeyed(ctx, req, command)
 	if err != nil {
 		return envelope.Result{}, err
 	}
@@ -57,6 +59,57 @@ func (s *Server) submit(ctx context.Context, req *request, data []byte) (envelop
 	}
 	return r, refusal(r)
 }
+
+// keyedNode is a Node that shows its table of idempotency keys.
+type keyedNode interface{ KeyTable() *envelope.App }
+
+// proposeKeyed admits the key of a request. One with since needs no share, because it may be forgotten at any time.
+func (s *Server) proposeKeyed(ctx context.Context, req *request, command []byte) (envelope.Result, error) {
+	propose := func() (envelope.Result, error) { return s.Node.Propose(ctx, command) }
+	if req.key != "" && req.since == 0 {
+		return s.admitKey(ctx, req.writer(), req.key, propose)
+	}
+	r, err := propose()
+	if r.Status == envelope.TooManyKeys && s.addReserves(ctx) { // an earlier release has filled the table
+		return propose()
+	}
+	return r, err
+}
+
+// AdmitOwnKey calls propose, unless the program that contains this agent has had its share of the idempotency keys.
+// An empty key needs no room.
+func (s *Server) AdmitOwnKey(ctx context.Context, key string, propose func() (envelope.Result, error)) (envelope.Result, error) {
+	return s.admitKey(ctx, []string{"the agent's program"}, key, propose)
+}
+
+// admitKey admits a command whose key must be kept for an hour.
+func (s *Server) admitKey(ctx context.Context, user []string, key string, propose func() (envelope.Result, error)) (r envelope.Result, err error) {
+	node, showsKeys := s.Node.(keyedNode)
+	if !showsKeys || key == "" {
+		return propose()
+	}
+	table := node.KeyTable()
+	n := need{gate: &s.shares.keys, user: user, cost: 1, until: s.Node.ClusterTime() + envelope.KeepAtLeast}
+	n.exists = func() bool { return table.Knows(key) }
+	n.room = func() (free, held int) {
+		free, _ = table.Room(s.Node.ClusterTime())
+		return free, 0
+	}
+	err = s.admit(ctx, n, func() (err error) {
+		r, err = propose()
+		return err
+	})
+	if !errors.Is(err, fair.ErrNoRoom) {
+		return r, err
+	}
+	now := s.Node.ClusterTime()
+	_, wait := table.Room(now)
+	s.shares.keysRefusedUntil.Store(uint64(now + wait))
+	return envelope.Result{Status: envelope.TooManyKeys, RetryAfter: wait}, nil
+}
+
+// KeysRefusedUntil returns the cluster time at which the program that was last refused an idempotency key may find room.
+func (s *Server) KeysRefusedUntil() raft.Time { return raft.Time(s.shares.keysRefusedUntil.Load()) }
 
 // refusal returns the error for a command that had no effect, and nil for an applied command.
 func refusal(r envelope.Result) error {
@@ -73,8 +126,8 @@ func refusal(r envelope.Result) error {
 			r.Index, api.HeaderKeySince)
 	case envelope.TooManyKeys:
 		f = fail(http.StatusTooManyRequests, api.CodeTooManyKeys,
-			"no further %s can be remembered for now; surely not applied; try again later, and give %s with keys, so that they can be forgotten earlier",
-			api.HeaderKey, api.HeaderKeySince)
+			"the cluster has no room for a further idempotency key of this program, because it keeps each for an hour; surely not applied; try again in %v, send more with each change, or let edgeraft's client choose the keys",
+			(time.Duration(r.RetryAfter) * time.Millisecond).Round(time.Second))
 	case envelope.SinceAhead:
 		f = badRequest("%s: %d is ahead of the log; give an index that you had seen in this cluster before you used the key", api.HeaderKeySince, r.Index)
 	case envelope.RestoreBusy:

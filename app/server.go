@@ -49,6 +49,7 @@ type Server struct {
 	unfinished []byte
 
 	held      *heldStates
+	shares    *shares
 	jobs      jobClock
 	keyedInit keyedInit
 	cluster   atomic.Pointer[string] // its ID, once it is known
@@ -74,6 +75,7 @@ func New(c Config) *Server {
 		backups:     make(chan struct{}, 1),
 		restores:    make(chan struct{}, 1),
 		held:        newHeldStates(),
+		shares:      newShares(),
 		stopping:    stopping,
 		endWatchers: endWatchers,
 

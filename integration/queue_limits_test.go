@@ -2,6 +2,7 @@ package integration
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -10,35 +11,78 @@ import (
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/queue"
+	"github.com/edgeraft/edgeraft/integration/lab"
 )
+
+// takeAll repeats a call until it is refused with a code, which must not happen within the limit.
+func takeAll(t *testing.T, limit int, code string, take func(name string) error) {
+	t.Helper()
+	for i := range 2 * limit {
+		err := take(fmt.Sprint(i))
+		if err == nil {
+			continue
+		}
+		if i < limit || client.Code(err) != code {
+			t.Fatalf("after %d of %d: %v", i, limit, err)
+		}
+		return
+	}
+	t.Fatalf("no refusal with %s", code)
+}
 
 func TestQueueLimitsAreFindings(t *testing.T) {
 	t.Parallel()
 	a := loneAgent(t)
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	var last api.Lock
-	for i := range lock.MaxSessions {
-		var err error
-		last, err = a.client.AcquireLock(t.Context(), fmt.Sprint("~", i), client.AcquireOptions{TTL: 15 * time.Minute})
-		must(err)
-	}
-	a.run("present", "here", "yes")
+	takeAll(t, lock.MaxSessions, api.CodeTooMany, func(name string) error {
+		_, err := a.client.AcquireLock(t.Context(), "~"+name, client.AcquireOptions{TTL: 15 * time.Minute})
+		return err
+	})
 	a.awaitFinding("program_refused", "512 workers")
-	must(a.client.ReleaseLock(t.Context(), last.Name, last.Token))
+	a.run("present", "here", "yes")
 	a.awaitCLI("get", "here")
 	if found := fmt.Sprint(a.mustStatus().Findings); strings.Contains(found, "program_refused") {
 		t.Errorf("the finding stays: %s", found)
 	}
 
-	for i := range queue.MaxQueues {
-		_, err := a.client.PutJob(t.Context(), fmt.Sprint(i), nil, client.JobOptions{})
-		must(err)
-	}
-	a.expect(1, "queue_full", "queue", "put", testQueue, "bed 1")
+	takeAll(t, queue.MaxQueues, api.CodeQueueFull, func(name string) error {
+		_, err := a.client.PutJob(t.Context(), name, nil, client.JobOptions{})
+		return err
+	})
 	a.awaitFinding("program_refused", "256 queues")
+	a.must("queue", "put", testQueue, "bed 1")
+}
+
+func TestSessionsEndWithTheirGrant(t *testing.T) {
+	t.Parallel()
+	a := newLoneAgent(t)
+	a.startAlone()
+	a.must("init")
+	for _, name := range []string{"removed", "deleted", "kept"} {
+		limited := a.grant(name, "--write "+name)
+		session, err := limited.client.AcquireLock(t.Context(), "~s", client.AcquireOptions{TTL: 15 * time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
+		limited.must("put", "--lock", session.Name, "--token", fmt.Sprint(session.Token), "--ephemeral", name, "here")
+		limited.must("put", name+"/data", "stays")
+	}
+	awaitGone := func(key string) {
+		lab.Eventually(t, "the end of the session", time.Minute*slowness, func() error {
+			if _, err := a.client.Get(t.Context(), key, client.GetOptions{}); client.Code(err) != api.CodeNotFound {
+				return fmt.Errorf("the key %s is not gone: %v", key, err)
+			}
+			return nil
+		})
+		a.must("get", key+"/data")
+		a.must("get", "kept")
+	}
+	a.must("access", "remove", "removed")
+	awaitGone("removed")
+
+	a.proc.Kill()
+	if err := os.Remove(a.path("access/deleted.toml")); err != nil {
+		t.Fatal(err)
+	}
+	a.startAlone()
+	awaitGone("deleted")
 }

@@ -16,7 +16,7 @@
 //
 // A full table forgets the oldest key that it may forget. Below LevelOutOfOrder, or with an inner App
 // that is not Leveled, it looks only at the oldest key of all, and refuses new keys while that one
-// must be kept.
+// must be kept. An agent stops proposing keys without since before the table is full of them (App.Room).
 //
 // # Restores
 //

@@ -1,6 +1,7 @@
 package envelope
 
 import (
+	"sync"
 	"sync/atomic"
 
 	"github.com/edgeraft/edgeraft/raft"
@@ -35,10 +36,11 @@ type Leveled interface {
 // must be kept. It equals lock.LevelObjects. Members of a lower level would decide differently.
 const LevelOutOfOrder = 3
 
-// App implements the App interface of raft/server. Its methods are for one goroutine, except Keys
-// and RefusesUntil.
+// App implements the App interface of raft/server. Its methods are for one goroutine, except Keys,
+// RefusesUntil, Room and Knows.
 type App struct {
 	inner  Inner
+	mu     sync.Mutex // held to change the table, and by other goroutines to read it
 	table  table
 	keys   atomic.Int64 // the number of keys in the table, for Keys
 	staged *staged      // nil: no restore is under way
@@ -65,11 +67,16 @@ func (a *App) Keys() int { return int(a.keys.Load()) }
 // be called from any goroutine.
 func (a *App) RefusesUntil() raft.Time { return raft.Time(a.refusesUntil.Load()) }
 
-// outOfOrder reports whether the cluster has reached LevelOutOfOrder.
-func (a *App) outOfOrder() bool {
-	inner, ok := a.inner.(Leveled)
-	return ok && inner.Level() >= LevelOutOfOrder
+// level returns the level of the cluster, or 0 if the inner App knows none.
+func (a *App) level() int {
+	if inner, ok := a.inner.(Leveled); ok {
+		return inner.Level()
+	}
+	return 0
 }
+
+// outOfOrder reports whether the cluster has reached LevelOutOfOrder.
+func (a *App) outOfOrder() bool { return a.level() >= LevelOutOfOrder }
 
 // Apply applies the next committed entry. For a command it returns an encoded Result. The leader
 // itself proposes a command without data when a deadline passes (raft/server).
@@ -115,7 +122,9 @@ func (a *App) applyCommand(c command, e raft.Entry) Result {
 		return Result{Index: e.Index, Term: e.Term, Data: a.inner.Apply(e)}
 	}
 	next := recordOf(c, e)
-	r := a.table.check(&next, c.since, a.outOfOrder())
+	a.mu.Lock()
+	r := a.table.check(&next, c.since, a.level())
+	a.mu.Unlock()
 	if r.Status == TooManyKeys {
 		a.refusesUntil.Store(uint64(e.Time + r.RetryAfter))
 	}
@@ -125,7 +134,9 @@ func (a *App) applyCommand(c command, e raft.Entry) Result {
 	}
 	e.Data = c.data
 	r.Data = a.inner.Apply(e)
+	a.mu.Lock()
 	a.table.remember(next, r.Data)
+	a.mu.Unlock()
 	a.refusesUntil.Store(0)
 	a.keys.Store(int64(len(a.table.byKey)))
 	return r

@@ -173,7 +173,9 @@ func (a *App) adopt(s *staged, e raft.Entry) error {
 		return err
 	}
 	if s.plan.Foreign {
-		a.table.adopt(&from.table, e)
+		a.mu.Lock()
+		a.table.adopt(&from.table, e, a.level())
+		a.mu.Unlock()
 		a.keys.Store(int64(len(a.table.byKey)))
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -107,7 +108,9 @@ func (a *App) Restore(data []byte) error {
 	if err := a.inner.Restore(s.inner); err != nil {
 		return err
 	}
+	a.mu.Lock()
 	a.table, a.last, a.staged = s.table, s.last, s.staged
+	a.mu.Unlock()
 	a.refusesUntil.Store(0)
 	a.keys.Store(int64(len(a.table.byKey)))
 	return nil
@@ -143,9 +146,10 @@ func decodeSnapshot(data []byte, l Limits) (snapshot, error) {
 
 // read fills an empty table.
 func (t *table) read(r *reader) error {
+	most := t.limits.at(fair.Level) // the level follows later in the snapshot
 	t.floor = raft.Index(r.Number())
 	n := r.Number()
-	if r.Failed || n > uint64(t.limits.Keys) {
+	if r.Failed || n > uint64(most.Keys) {
 		return fmt.Errorf("%w: it cannot have %d keys", ErrBadSnapshot, n)
 	}
 	var last record
@@ -156,7 +160,7 @@ func (t *table) read(r *reader) error {
 			return fmt.Errorf("%w: key %d of %d is cut off or impossible", ErrBadSnapshot, i+1, n)
 		case t.find(last.key) != nil:
 			return fmt.Errorf("%w: key %d is there twice", ErrBadSnapshot, i+1)
-		case len(last.result) > t.limits.ResultBytes || t.bytes+last.cost() > t.limits.TableBytes:
+		case len(last.result) > t.limits.ResultBytes || t.bytes+last.cost() > most.TableBytes:
 			return fmt.Errorf("%w: key %d exceeds the limits in bytes", ErrBadSnapshot, i+1)
 		}
 		t.add(last)

@@ -12,7 +12,7 @@ import (
 
 // Limits of the table of keys.
 const (
-	// MaxKeys is the number of keys in the table.
+	// MaxKeys is the number of keys in the table, without the reserve (room.go).
 	MaxKeys = 1 << 16
 	// KeepAtLeast is the shortest time for which a key without since is kept: one hour, in
 	// milliseconds of cluster time. 18 such commands per second for an hour fill a table of
@@ -89,6 +89,8 @@ type table struct {
 	// floor is the index of the newest forgotten key, or of the last restore that added the keys of
 	// another cluster: a since below that may be an index of the other cluster's log. 0: none.
 	floor raft.Index
+
+	promised [periods + 2]promises // a ring; a period has begun at each end
 }
 
 func newTable(l Limits) table {
@@ -127,7 +129,7 @@ func recordOf(c command, e raft.Entry) record {
 
 // check decides whether a command with a key is applied. The caller applies it if the Status is
 // Applied and Repeated is false. The table then has space for its record.
-func (t *table) check(next *record, since raft.Index, outOfOrder bool) Result {
+func (t *table) check(next *record, since raft.Index, level int) Result {
 	if r := t.find(next.key); r != nil {
 		if r.sum != next.sum {
 			return Result{Status: KeyReused, Index: r.index, Term: r.term}
@@ -140,7 +142,7 @@ func (t *table) check(next *record, since raft.Index, outOfOrder bool) Result {
 	case since != 0 && since < t.floor:
 		return Result{Status: KeyForgotten, Index: t.floor}
 	}
-	if wait, ok := t.makeRoom(next.time, outOfOrder); !ok {
+	if wait, ok := t.makeRoom(next.time, level); !ok {
 		return Result{Status: TooManyKeys, RetryAfter: wait}
 	}
 	return Result{Index: next.index, Term: next.term}
@@ -155,16 +157,17 @@ func (t *table) remember(r record, result []byte) {
 }
 
 // makeRoom forgets the oldest keys until the table has space for one more record with the longest
-// result. With outOfOrder it skips the keys that must be kept. If it can forget no more, it returns
+// result. From LevelOutOfOrder on it skips the keys that must be kept. If it can forget no more, it returns
 // the remaining time of the oldest key in milliseconds.
-func (t *table) makeRoom(now raft.Time, outOfOrder bool) (wait raft.Time, ok bool) {
-	for len(t.byKey) >= t.limits.Keys || len(t.byKey) > 0 && t.bytes+recordCost+t.limits.ResultBytes > t.limits.TableBytes {
+func (t *table) makeRoom(now raft.Time, level int) (wait raft.Time, ok bool) {
+	most := t.limits.at(level)
+	for len(t.byKey) >= most.Keys || len(t.byKey) > 0 && t.bytes+recordCost+most.ResultBytes > most.TableBytes {
 		oldest := &t.slots[t.after(noSlot)]
 		age := max(now, oldest.time) - oldest.time
 		switch {
 		case oldest.guarded || age > t.limits.KeepAtLeast: // times are rounded down, so one more millisecond must pass
 			t.forgetAfter(noSlot)
-		case outOfOrder && t.seekGuarded(): // the other unguarded records are even younger
+		case level >= LevelOutOfOrder && t.seekGuarded(): // the other unguarded records are even younger
 			t.forgetAfter(t.passed)
 		default:
 			return t.limits.KeepAtLeast - age + 1, false
@@ -218,11 +221,15 @@ func (t *table) add(r record) {
 	t.newest = s
 	t.byKey[r.key] = s
 	t.bytes += r.cost()
+	if !r.guarded {
+		t.countPromise(&r)
+	}
 }
 
 // adopt adds the keys of another cluster, as if they were first used at entry e, the commit of the
 // restore. It skips known keys. If the table has too little space, it skips the oldest keys.
-func (t *table) adopt(from *table, e raft.Entry) {
+func (t *table) adopt(from *table, e raft.Entry, level int) {
+	most := t.limits.at(level)
 	t.floor = e.Index
 	size := 0
 	var unknown []record
@@ -233,7 +240,7 @@ func (t *table) adopt(from *table, e raft.Entry) {
 			size += r.cost()
 		}
 	}
-	for len(t.byKey)+len(unknown) > t.limits.Keys || t.bytes+size > t.limits.TableBytes {
+	for len(t.byKey)+len(unknown) > most.Keys || t.bytes+size > most.TableBytes {
 		size -= unknown[0].cost()
 		unknown = unknown[1:]
 	}

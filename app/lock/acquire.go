@@ -54,6 +54,8 @@ type Request struct {
 	// Refuse, if not nil, is called before and after the device takes the lock, and after each change
 	// of a lock. Its error ends the call.
 	Refuse func() error
+	// Admit, if not nil, gets each proposal to take the lock. It calls take, or returns why not.
+	Admit func(take func() error) error
 }
 
 // Acquire takes a lock. It waits for a lock that is not free, but at most half of the TTL. The
@@ -72,6 +74,9 @@ func (a *Agent) Acquire(ctx context.Context, r Request) (l Lock, err error) {
 	}
 	if r.Refuse == nil {
 		r.Refuse = func() error { return nil }
+	}
+	if r.Admit == nil {
+		r.Admit = func(take func() error) error { return take() }
 	}
 	if a.state.Level() < LevelLeases || r.Lease >= r.TTL {
 		r.Lease = 0
@@ -101,7 +106,7 @@ func (a *Agent) Acquire(ctx context.Context, r Request) (l Lock, err error) {
 		if l, err := a.awaitFree(ctx, r, timeout, alone); err != nil || l.Owner != "" {
 			return l, err
 		}
-		err := a.take(ctx, began.Add(part(takeUntil)), command)
+		err := r.Admit(func() error { return a.take(ctx, began.Add(part(takeUntil)), command) })
 		if err != nil && !errors.Is(err, ErrNotFree) { // ErrNotFree: another device was faster
 			return Lock{}, err
 		}

@@ -1,9 +1,13 @@
 package lock
 
 import (
+	"context"
+	"errors"
 	"regexp"
+	"slices"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -13,7 +17,7 @@ import (
 const SessionPrefix = "~"
 
 // MaxSessions is apart from MaxLocks, so that sessions cannot keep a service from its lock. It is a constant of
-// the format.
+// the format. LevelReserves adds a reserve to both.
 const MaxSessions = 512
 
 var sessionNames = regexp.MustCompile(`^` + SessionPrefix + `[A-Za-z0-9_-]+$`)
@@ -30,14 +34,19 @@ func CheckNameOrSession(name string) error {
 }
 
 // HasRoom reports whether a lock or session of this name may be added.
-func (s *State) HasRoom(name string) bool { return hasRoom(s.Locks(), name) }
+func (s *State) HasRoom(name string) bool { return room(s.Locks(), name, s.Level()) > 0 }
 
-func hasRoom(locks []Lock, name string) bool {
+// Room returns how many more locks may be added at a cluster time, or how many sessions if name is that of one.
+func (s *State) Room(name string, now raft.Time) int {
+	return room(withoutFree(slices.Clone(s.Locks()), now), name, s.Level())
+}
+
+func room(locks []Lock, name string, level int) int {
 	firstSession, _ := find(locks, SessionPrefix)
 	if IsSession(name) {
-		return len(locks)-firstSession < MaxSessions
+		return MaxSessions + fair.Sessions.Extra(level) - (len(locks) - firstSession)
 	}
-	return firstSession < MaxLocks
+	return MaxLocks + fair.Locks.Extra(level) - firstSession
 }
 
 // Holds reports whether a lock is held with this token.
@@ -60,4 +69,20 @@ func (a *App) reportEnded(before []Lock) {
 			ended(l.Token)
 		}
 	}
+}
+
+// Inherited reports whether an earlier run of this device's agent has taken a lock that is still held.
+func (a *Agent) Inherited(name string) bool {
+	l := a.state.Lock(name)
+	return l.Owner == a.self && l.Agent != a.start.Agent
+}
+
+// EndSessions releases sessions whose programs can renew them no more.
+func (a *Agent) EndSessions(ctx context.Context, sessions []Held) error {
+	for some := range slices.Chunk(sessions, MaxRelease) {
+		if err := a.release(ctx, some...); err != nil && !errors.Is(err, ErrLost) {
+			return err
+		}
+	}
+	return nil
 }

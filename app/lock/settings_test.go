@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
@@ -90,7 +91,7 @@ func TestLargestStateFitsOneRecord(t *testing.T) {
 	setting := Setting{strings.Repeat("k", MaxSettingKeyBytes), make([]byte, MaxSettingBytes), most}
 	largest := stored{
 		Level:    KnownLevel(),
-		Locks:    slices.Concat(slices.Repeat([]Lock{full}, MaxLocks), slices.Repeat([]Lock{session}, MaxSessions)),
+		Locks:    slices.Concat(slices.Repeat([]Lock{full}, MaxLocks+fair.Locks.Reserve), slices.Repeat([]Lock{session}, MaxSessions+fair.Sessions.Reserve)),
 		Settings: slices.Repeat([]Setting{setting}, MaxSettings),
 	}
 	if _, _, err := split(largest.encode()); err != nil {

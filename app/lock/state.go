@@ -187,7 +187,7 @@ func (s *State) acquire(r record, e raft.Entry) Outcome {
 		return NotFree
 	case !s.data(r.Name).Admits(r.Device, r.DataID):
 		return NotFree
-	case !there && !hasRoom(locks, r.Name):
+	case !there && room(locks, r.Name, s.level) <= 0:
 		return TooMany
 	case !there:
 		locks = slices.Insert(locks, i, Lock{})

@@ -3,6 +3,7 @@ package queue
 import (
 	"cmp"
 
+	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -30,18 +31,14 @@ func (a *App) apply(e raft.Entry) Result {
 	return a.retryOrDrop(c)
 }
 
-// fits reports whether a queue may grow by cost, given the room in the state.
-func fits(queueBytes, cost, room int) bool { return room-cost >= max(queueBytes+cost, ReservedBytes) }
-
 func (a *App) put(c Command, index raft.Index) Result {
 	j := Job{Queue: c.Queue, ID: max(a.jobs.lastID()+1, uint64(index)), Value: c.Value}
 	j.MaxFailures = uint16(c.Attempts)
-	x, exists := a.jobs.queues[c.Queue]
-	if !exists && len(a.jobs.queues) >= MaxQueues {
+	room := a.room(c.Queue)
+	if room.Held == 0 && room.Queues <= 0 {
 		return Result{Outcome: TooMany}
 	}
-	cost := a.jobs.keys.Cost(jobKey(j.Queue, j.ID), j.encode())
-	if !fits(x.bytes, cost, a.jobs.keys.Room()) {
+	if !a.fits(room, c.Cost()) {
 		return Result{Outcome: Full}
 	}
 	a.jobs.setLastID(j.ID)
@@ -99,9 +96,9 @@ func (a *App) endAttempt(c Command, now raft.Time) Result {
 	return Result{}
 }
 
-// ifRoom leaves out a reason that would take the last room of the keys.
+// ifRoom leaves out a reason that would take the last room of the keys, or of small queues.
 func (a *App) ifRoom(reason string) string {
-	if a.jobs.keys.Room() < ReservedBytes/2 {
+	if a.jobs.keys.Room() < (ReservedBytes+fair.JobBytes.Extra(a.locks.Level()))/2 {
 		return ""
 	}
 	return reason

@@ -19,7 +19,7 @@ const (
 	MaxQueues      = 256 // with jobs
 	MaxAttempts    = 1000
 	MaxReasonBytes = 200
-	// ReservedBytes is the room in the state that queues leave to keys and objects.
+	// ReservedBytes is the room in the state that large queues leave to keys and objects.
 	ReservedBytes = 2 << 20
 	// maxBatch bounds the jobs that one entry looks at, so that a long queue does not block the main loop.
 	maxBatch = 512
@@ -118,6 +118,8 @@ func Describe(data []byte) (op, name, text string, ok bool) {
 		text = fmt.Sprintf("%.200q", c.Value)
 	case c.Kind == Take:
 		text = fmt.Sprintf("under the lock %s (token %d)", c.Lock, c.Token)
+	case c.ID == noJob:
+		return "queue put", c.Queue, "is refused", true
 	case c.State != 0:
 		text = "all jobs of one state"
 	default:

@@ -26,7 +26,7 @@ func (a *App) Summaries() (all []Summary) {
 	for _, name := range a.jobs.names() {
 		x := a.jobs.queues[name]
 		all = append(all, Summary{
-			Name: name, Bytes: x.bytes, Full: !fits(x.bytes, x.bytes/fullShare, a.jobs.keys.Room()),
+			Name: name, Bytes: x.bytes, Full: a.isFull(name),
 			Waiting: len(x.byState[Waiting]), Running: len(x.byState[Running]), Paused: len(x.byState[Paused]), Failed: len(x.byState[Failed]),
 		})
 	}
@@ -60,6 +60,16 @@ func (a *App) List(queue string, state State, after uint64, limit int) (jobs []J
 		jobs = append(jobs, j)
 	}
 	return jobs, false
+}
+
+// Busy returns the tokens of the locks that have a job.
+func (a *App) Busy() (tokens []raft.Index) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, j := range a.jobs.inState(Running) {
+		tokens = append(tokens, j.Token)
+	}
+	return tokens
 }
 
 // Prospect is what a queue has for one worker.

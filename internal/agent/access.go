@@ -8,18 +8,21 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app"
 	"github.com/edgeraft/edgeraft/app/access"
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/grants"
+	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
 
 // accessTask serves a limited socket for each grant. It reads the grants at the start, and when a command
 // asks for it.
 type accessTask struct {
-	agent *agent
-	store grants.Store
+	agent    *agent
+	store    grants.Store
+	reloaded wakeup.Signal
 
 	reloading sync.Mutex // guards sockets and stopped
 	sockets   map[string]*limitedSocket
@@ -37,7 +40,7 @@ type limitedSocket struct {
 }
 
 func newAccessTask(a *agent, store grants.Store) *accessTask {
-	return &accessTask{agent: a, store: store, sockets: map[string]*limitedSocket{}, outcomes: map[string]error{}}
+	return &accessTask{agent: a, store: store, reloaded: wakeup.New(), sockets: map[string]*limitedSocket{}, outcomes: map[string]error{}}
 }
 
 // run waits for the sockets, which close together with the main one.
@@ -80,6 +83,36 @@ func (t *accessTask) reload() {
 	t.outcomes = outcomes
 	t.served = maps.Clone(t.sockets)
 	t.agent.health.changed.Wake()
+	t.reloaded.Wake()
+}
+
+// endSessions ends the sessions of removed grants. It follows the locks, because a session may appear after the
+// removal: in a replay of the log, or by a proposal that was under way.
+func (t *accessTask) endSessions(ctx context.Context) error {
+	for ctx.Err() == nil {
+		changed := t.agent.locks.State().Changed()
+		var retry <-chan time.Time
+		if t.agent.socket.EndOrphanedSessions(ctx, t.names) != nil {
+			retry = time.After(time.Second)
+		}
+		select {
+		case <-changed:
+		case <-t.reloaded:
+		case <-retry:
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+// names returns the grants that had a file at the last reload, also the broken ones. It waits for a reload, whose
+// new sockets already serve calls.
+func (t *accessTask) names() (names []string, known bool) {
+	t.reloading.Lock()
+	defer t.reloading.Unlock()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Collect(maps.Keys(t.outcomes)), t.outcomes[""] == nil
 }
 
 func (t *accessTask) apply(name string) error {

@@ -135,6 +135,7 @@ func (a *agent) run(ctx context.Context, socket net.Listener) error {
 	err := runTasks(running,
 		func(ctx context.Context) error { return a.socket.Serve(ctx, socket) },
 		a.access.run,
+		a.access.endSessions,
 		a.device.run,
 		func(ctx context.Context) error { return a.program.begin(ctx, a) },
 		a.locks.Run,

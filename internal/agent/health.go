@@ -163,7 +163,7 @@ func (a *agent) judge(ctx context.Context) (health.Facts, error) {
 
 // keysRefusedFor returns the time until the table of idempotency keys has room again, or 0.
 func (a *agent) keysRefusedFor() time.Duration {
-	until := a.app.RefusesUntil()
+	until := max(a.app.RefusesUntil(), a.socket.KeysRefusedUntil())
 	return time.Duration(until-min(until, a.ClusterTime())) * time.Millisecond
 }
 

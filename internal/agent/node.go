@@ -78,6 +78,9 @@ func (a *agent) commit(ctx context.Context, command []byte) (envelope.Result, er
 	return envelope.ParseResult(applied.Result)
 }
 
+// KeyTable lets the socket share the idempotency keys among programs.
+func (a *agent) KeyTable() *envelope.App { return a.app.App }
+
 // Barrier implements app.Node.
 func (a *agent) Barrier(ctx context.Context) error {
 	d := a.current()

@@ -161,10 +161,14 @@ func (p *Program) Propose(ctx context.Context, key string, command []byte, logge
 		if err := r.PrepareProgram(ctx); err != nil {
 			return err
 		}
-		applied, err := d.server.ProposeLogged(ctx, data, logged)
-		if err == nil {
-			result, err = envelope.ParseResult(applied.Result)
-		}
+		var err error
+		result, err = r.socket.AdmitOwnKey(ctx, key, func() (envelope.Result, error) {
+			applied, err := d.server.ProposeLogged(ctx, data, logged)
+			if err != nil {
+				return envelope.Result{}, err
+			}
+			return envelope.ParseResult(applied.Result)
+		})
 		return err
 	})
 	return result, err

@@ -244,7 +244,7 @@ func idempotencyFull(f *Facts) []found {
 		return nil
 	}
 	return []found{{
-		text: "Changes with a new idempotency key are refused, because the table of keys is full.",
+		text: "A program's changes are refused, because the table of idempotency keys has no more room for it.",
 		detail: "It has room again in " + format.Duration(f.KeysRefusedFor) + ". A key that is sent without Edgeraft-Key-Since is kept for an hour." +
 			" With a member of an earlier release, the keys after it are kept as long.",
 		next: "edgeraft watch   (to find the program that makes so many changes)",

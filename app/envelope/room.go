@@ -1,0 +1,69 @@
+package envelope
+
+import (
+	"github.com/edgeraft/edgeraft/app/internal/fair"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+const (
+	// From fair.Level on, the table is larger by this part. That is fair.Keys.Reserve, and the spare slots.
+	extraPart = 8
+	// sparePart is the part of the table that Room leaves to keys with since. In fewer slots they would be
+	// forgotten before their first repetition.
+	sparePart = 32
+	// periods is the number of steps in which Room sees KeepAtLeast pass.
+	periods = 120
+)
+
+// at returns the limits at a level of the cluster.
+func (l Limits) at(level int) Limits {
+	if level >= fair.Level {
+		l.Keys += l.Keys / extraPart
+		l.TableBytes += l.TableBytes / extraPart
+	}
+	return l
+}
+
+// promises counts the keys without since whose time is over at about the same moment. No command depends on it.
+type promises struct {
+	end         raft.Time
+	keys, bytes int
+}
+
+// countPromise needs no counterpart, because the record stays until its time is over.
+func (t *table) countPromise(r *record) {
+	length := t.limits.KeepAtLeast/periods + 1
+	period := (r.time+t.limits.KeepAtLeast)/length + 1
+	p := &t.promised[period%raft.Time(len(t.promised))]
+	if end := period * length; p.end != end {
+		*p = promises{end: end}
+	}
+	p.keys++
+	p.bytes += r.cost()
+}
+
+// Room returns how many more keys without since should be proposed at a cluster time, and the milliseconds until
+// that number grows. It may be called from any goroutine.
+func (a *App) Room(now raft.Time) (keys int, growsIn raft.Time) {
+	level := a.level()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	base := a.table.limits
+	left := base.at(level)
+	growsIn = base.KeepAtLeast
+	for _, p := range a.table.promised {
+		if p.end > now {
+			left.Keys -= p.keys
+			left.TableBytes -= p.bytes
+			growsIn = min(growsIn, p.end-now)
+		}
+	}
+	return min(left.Keys, left.TableBytes/(MaxTableBytes/MaxKeys)) - base.Keys/sparePart, growsIn
+}
+
+// Knows reports whether a command with this key would be a repetition. It may be called from any goroutine.
+func (a *App) Knows(key string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.table.find(digestOf([]byte(key))) != nil
+}

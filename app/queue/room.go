@@ -1,0 +1,59 @@
+package queue
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"math"
+
+	"github.com/edgeraft/edgeraft/app/internal/fair"
+	"github.com/edgeraft/edgeraft/app/kv"
+)
+
+// Room is what the hard limits leave to one queue.
+type Room struct {
+	Queues int // how many more queues may get jobs
+	Bytes  int // for the jobs of all queues
+	Held   int // the bytes of this queue
+}
+
+// Room returns the room of a queue.
+func (a *App) Room(queue string) Room {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.room(queue)
+}
+
+func (a *App) room(queue string) Room {
+	level := a.locks.Level()
+	return Room{
+		Queues: MaxQueues + fair.Queues.Extra(level) - len(a.jobs.queues),
+		Bytes:  a.jobs.keys.Room() - ReservedBytes + fair.JobBytes.Extra(level),
+		Held:   a.jobs.queues[queue].bytes,
+	}
+}
+
+// fits reports whether the hard limits let a queue grow by cost. The caller holds mu.
+func (a *App) fits(r Room, cost int) bool {
+	return cost <= r.Bytes && a.jobs.keys.Room()-cost >= r.Held+cost
+}
+
+// isFull is Summary.Full. The caller holds mu.
+func (a *App) isFull(queue string) bool {
+	r := a.room(queue)
+	more := r.Held / fullShare
+	return !a.fits(r, more) || !fair.JobBytes.Admits(a.locks.Level(), r.Bytes, more, r.Held)
+}
+
+// Cost returns the bytes that the job of a Put takes.
+func (c Command) Cost() int {
+	return kv.Private{}.Cost(jobKey(c.Queue, 0), Job{}.encode()) + len(c.Value)
+}
+
+// noJob is beyond the ID of every job.
+const noJob = math.MaxUint64
+
+// Refusal returns a command that stands for a refused Put under its idempotency key. It changes nothing, in every
+// release that has queues.
+func (c Command) Refusal() Command {
+	return Command{Kind: Retry, Queue: c.Queue, ID: noJob, Attempts: c.Attempts, Reason: fmt.Sprintf("%x", sha256.Sum256(c.Value))}
+}

@@ -1,0 +1,90 @@
+package app
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/app/lock"
+)
+
+// The session of a grant is stored under a name that has a hash of the grant's name, and one of the program's name
+// for it. So a grant cannot name another's session, and the state tells whose a session is, in every release.
+var scopedSessions = regexp.MustCompile(`^` + lock.SessionPrefix + `grant-([0-9a-f]{24})-[0-9a-f]{24}$`)
+
+func nameHash(name string) string { return fmt.Sprintf("%.12x", sha256.Sum256([]byte(name))) }
+
+// scopedSession returns the stored form of the name of a lock or session.
+func (req *request) scopedSession(name string) string {
+	grant := req.grant()
+	if grant == nil || !lock.IsSession(name) {
+		return name
+	}
+	return lock.SessionPrefix + "grant-" + nameHash(grant.Name) + "-" + nameHash(name)
+}
+
+// storedLock is heldLock with the name that the state has. Release 0.5 stored the sessions of grants under their
+// plain names, and such a session lasts through the upgrade.
+func (s *Server) storedLock(ctx context.Context, req *request, name string) (lock.Held, error) {
+	plain, err := req.heldLock(name)
+	if err != nil {
+		return lock.Held{}, err
+	}
+	scoped := lock.Held{Name: req.scopedSession(name), Token: plain.Token}
+	if scoped == plain || s.Locks.State().Holds(scoped.Name, scoped.Token) {
+		return scoped, nil
+	}
+	if !s.Locks.Inherited(name) {
+		// An agent that has just started may not know its locks yet.
+		if err := s.Node.Barrier(ctx); err != nil {
+			return lock.Held{}, readFailure(err)
+		}
+	}
+	if s.Locks.Inherited(name) && !scopedSessions.MatchString(name) {
+		return plain, nil
+	}
+	return scoped, nil
+}
+
+// EndOrphanedSessions ends this device's sessions whose grant is not among those that grants returns.
+//
+// A session with a job is left to its TTL, like a lock. Its program relies on that time, and would otherwise work
+// beside its successor.
+func (s *Server) EndOrphanedSessions(ctx context.Context, grants func() (names []string, known bool)) error {
+	if len(s.orphanedSessions(grants)) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	if err := s.Node.Barrier(ctx); err != nil { // an old state could lack a job
+		return err
+	}
+	return s.Locks.EndSessions(ctx, s.orphanedSessions(grants))
+}
+
+func (s *Server) orphanedSessions(grants func() ([]string, bool)) (orphans []lock.Held) {
+	locks := s.Locks.State().Locks() // first, so that no session is newer than the list of grants
+	names, known := grants()
+	if !known {
+		return nil
+	}
+	granted := map[string]bool{}
+	for _, name := range names {
+		granted[nameHash(name)] = true
+	}
+	for _, l := range locks {
+		if l.Owner != s.Locks.Self() {
+			continue
+		}
+		if parts := scopedSessions.FindStringSubmatch(l.Name); parts != nil && !granted[parts[1]] {
+			orphans = append(orphans, lock.Held{Name: l.Name, Token: l.Token})
+		}
+	}
+	if len(orphans) == 0 || s.Queues == nil {
+		return orphans
+	}
+	busy := s.Queues.Busy()
+	return slices.DeleteFunc(orphans, func(h lock.Held) bool { return slices.Contains(busy, h.Token) })
+}

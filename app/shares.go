@@ -1,0 +1,134 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/app/internal/fair"
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// reservesTimeout leaves a call the time to be refused after a member has not told its level.
+const reservesTimeout = 3 * time.Second
+
+// shares has a gate for each resource of the cluster that one program could use up.
+type shares struct {
+	keys, sessions, locks, objects, queues, jobBytes fair.Gate
+
+	nextRaise        atomic.Uint64 // the cluster time before which addReserves does not ask the members again
+	keysRefusedUntil atomic.Uint64 // a cluster time
+}
+
+func newShares() *shares {
+	return &shares{
+		keys:     fair.Gate{Pool: fair.Keys},
+		sessions: fair.Gate{Pool: fair.Sessions},
+		locks:    fair.Gate{Pool: fair.Locks},
+		objects:  fair.Gate{Pool: fair.Objects},
+		queues:   fair.Gate{Pool: fair.Queues},
+		jobBytes: fair.Gate{Pool: fair.JobBytes},
+	}
+}
+
+// user returns the caller as fair.Claim names it. A grant is one user. At the main socket a user is a process, and
+// its group is its Unix session, which has all the processes of a shell loop or of a systemd service.
+func (req *request) user() []string {
+	if grant := req.grant(); grant != nil {
+		return []string{"the grant " + grant.Name}
+	}
+	pid := int(req.process())
+	session, _ := unix.Getsid(pid) // the callers that have ended form one group
+	return []string{"the process " + strconv.Itoa(pid), strconv.Itoa(session)}
+}
+
+// writer is user with a further group, for the processes of a session that write below the same name. So a shell
+// loop leaves room for the other commands of its shell.
+func (req *request) writer() []string {
+	user := req.user()
+	if req.grant() != nil {
+		return user
+	}
+	top, _, _ := strings.Cut(req.name, "/")
+	return []string{user[0], user[1] + " " + top, user[1]}
+}
+
+// need is the room that a proposal takes.
+type need struct {
+	gate *fair.Gate
+	user []string
+	cost int
+	room func() (free, held int)
+	// exists reports whether the state has what the proposal would add. It then takes no room.
+	exists func() bool
+	until  raft.Time // the cluster time at which the room is free again in any case, or 0
+}
+
+// admit calls propose if there is room for the user, and otherwise returns fair.ErrNoRoom.
+func (s *Server) admit(ctx context.Context, n need, propose func() error) error {
+	if err := s.awaitReplay(ctx); err != nil {
+		return err
+	}
+	if err := s.pass(ctx, n, propose); !errors.Is(err, fair.ErrNoRoom) {
+		return err
+	}
+	// An old state could lack the first attempt of a repetition, or the room that has come back.
+	if err := s.Node.Barrier(ctx); err != nil {
+		return fmt.Errorf("look for room: %v: %w", err, raft.ErrNoLeader) // nothing was proposed
+	}
+	s.addReserves(ctx)
+	return s.pass(ctx, n, propose)
+}
+
+// pass decides by the state that this device has now.
+func (s *Server) pass(ctx context.Context, n need, propose func() error) error {
+	if n.exists() {
+		return propose()
+	}
+	var unsureUntil raft.Time // a proposal may take effect after its caller has given up
+	claim := fair.Claim{User: n.user, Cost: n.cost}
+	claim.Look = func() (level, free, held int) {
+		free, held = n.room()
+		return s.Locks.State().Level(), free, held
+	}
+	claim.Lasts = func() bool {
+		now := s.Node.ClusterTime()
+		if n.until != 0 && now > n.until {
+			return false
+		}
+		return now < unsureUntil || n.exists()
+	}
+	return n.gate.Pass(ctx, claim, func() error {
+		err := propose()
+		if errors.Is(err, raft.ErrOutcomeUnknown) {
+			unsureUntil = s.clusterTimeIn(callTimeout)
+		}
+		return err
+	})
+}
+
+// addReserves tries to put the reserves on top of the limits, and reports whether they are there. Earlier releases
+// cannot follow that step, so it waits until a program needs the room.
+func (s *Server) addReserves(ctx context.Context) bool {
+	if uint64(s.Node.ClusterTime()) < s.shares.nextRaise.Load() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, reservesTimeout)
+	defer cancel()
+	err := s.useLevel(ctx, lock.LevelReserves)
+	if errors.Is(err, ErrUpgradeNeeded) {
+		s.shares.nextRaise.Store(uint64(s.clusterTimeIn(levelRetry)))
+	}
+	return err == nil
+}
+
+func (s *Server) clusterTimeIn(d time.Duration) raft.Time {
+	return s.Node.ClusterTime() + raft.Time(d.Milliseconds())
+}
