@@ -68,7 +68,7 @@ type need struct {
 	room func() (free, held int)
 	// exists reports whether the state has what the proposal would add. It then takes no room.
 	exists func() bool
-	until  raft.Time // the cluster time at which the room is free again in any case, or 0
+	until  raft.Time // the cluster time up to which it is kept, if that is fixed, or 0
 }
 
 // admit calls propose if there is room for the user, and otherwise returns fair.ErrNoRoom.
@@ -93,6 +93,7 @@ func (s *Server) pass(ctx context.Context, n need, propose func() error) error {
 		return propose()
 	}
 	var unsureUntil raft.Time // a proposal may take effect after its caller has given up
+	var stored bool
 	claim := fair.Claim{User: n.user, Cost: n.cost}
 	claim.Look = func() (level, free, held int) {
 		free, held = n.room()
@@ -100,10 +101,11 @@ func (s *Server) pass(ctx context.Context, n need, propose func() error) error {
 	}
 	claim.Lasts = func() bool {
 		now := s.Node.ClusterTime()
-		if n.until != 0 && now > n.until {
-			return false
+		if stored && n.until != 0 { // spares each call thousands of lookups
+			return now <= n.until
 		}
-		return now < unsureUntil || n.exists()
+		stored = n.exists()
+		return stored || now < unsureUntil
 	}
 	return n.gate.Pass(ctx, claim, func() error {
 		err := propose()

@@ -97,14 +97,12 @@ type sharedResource struct {
 	take  func(s *socket, user string, i int) answer
 }
 
-const keysBefore = 60_000
-
 func takeByPath(method, path string) func(*socket, string, int) answer {
 	return func(s *socket, user string, i int) answer { return s.call(method, fmt.Sprintf(path, user, i), "") }
 }
 
 var sharedResources = map[string]sharedResource{
-	"keys": {envelope.MaxKeys - keysBefore, api.CodeTooManyKeys, func(s *socket, user string, i int) answer {
+	"keys": {envelope.MaxKeys, api.CodeTooManyKeys, func(s *socket, user string, i int) answer {
 		return s.call("PUT", "/v1/kv/"+user, "", fmt.Sprint("Idempotency-Key: ", i))
 	}},
 	"sessions": {lock.MaxSessions, api.CodeTooMany, takeByPath("POST", "/v1/locks/~%s-%d/acquire")},
@@ -150,10 +148,12 @@ func TestSmallUserFindsRoom(t *testing.T) {
 		for seed := range 4 {
 			t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) {
 				n := newStackedNode(t, lock.LevelQueues+seed%2)
-				if name == "keys" {
-					n.fillKeys(keysBefore)
+				var total int
+				if name == "keys" { // a call for each would take too long
+					total = 60_000 + seed%2*5000
+					n.fillKeys(total)
 				}
-				total := r.exhaust(n, rand.New(rand.NewPCG(uint64(seed), 0)), 1+seed/2*5)
+				total += r.exhaust(n, rand.New(rand.NewPCG(uint64(seed), 0)), 1+seed/2*5)
 				if n.most == fair.Level && total < r.limit {
 					t.Errorf("greedy programs got %d, and %d in release 0.5", total, r.limit)
 				}
