@@ -202,3 +202,23 @@ func (d *device) randomStep(rng *rand.Rand, worker *lock.Held) {
 		}
 	}
 }
+
+func TestListGoesOnPageByPage(t *testing.T) {
+	d := newDevice(t)
+	var want []uint64
+	for range 9 {
+		want = append(want, d.put("job").ID)
+	}
+	d.take(d.session())
+	for limit := 1; limit <= 10; limit++ {
+		var got []uint64
+		var page []Job
+		for after, more := uint64(0), true; more; after = got[len(got)-1] {
+			page, more = d.queues.List("q", 0, after, limit)
+			for _, j := range page {
+				got = append(got, j.ID)
+			}
+		}
+		d.equal(fmt.Sprint(got), fmt.Sprint(want))
+	}
+}

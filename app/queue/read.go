@@ -43,6 +43,13 @@ func (a *App) List(queue string, state State, after uint64, limit int) (jobs []J
 		if state != 0 && State(s) != state {
 			continue
 		}
+		if inOrderOfID := State(s) == Waiting || State(s) == Failed; inOrderOfID {
+			ps = ps[ps.before(place{id: after}):]
+			const beside = 2 // the job with the ID after, and one that tells whether more follow
+			if limit >= 0 && len(ps)-beside > limit {
+				ps = ps[:limit+beside]
+			}
+		}
 		for _, p := range ps {
 			if p.id > after {
 				ids = append(ids, p.id)
