@@ -12,13 +12,13 @@ import (
 
 // fenced adds the condition of ?lock= and ?token= to a command on keys, if the request has one.
 func (s *Server) fenced(ctx context.Context, req *request, command []byte) ([]byte, error) {
-	_, hasLock := req.query["lock"]
+	name, hasLock := req.query["lock"]
 	_, hasToken := req.query["token"]
 	ephemeral := req.flag("ephemeral")
 	if !hasLock && !hasToken && !ephemeral {
 		return command, req.invalid
 	}
-	held, err := s.fenceOf(ctx, req)
+	held, err := s.storedLock(ctx, req, name)
 	if err != nil {
 		return nil, err
 	}
@@ -27,15 +27,6 @@ func (s *Server) fenced(ctx context.Context, req *request, command []byte) ([]by
 		return nil, err
 	}
 	return command, s.needQueueLevel(ctx)
-}
-
-// fenceOf returns the lock of ?lock= and ?token=, if it is the caller's to use.
-func (s *Server) fenceOf(ctx context.Context, req *request) (lock.Held, error) {
-	held, err := s.storedLock(ctx, req, req.query["lock"])
-	if err != nil {
-		return lock.Held{}, err
-	}
-	return held, s.mayFence(ctx, req, held.Name)
 }
 
 // heldLock reads the token of the lock or session with this name.

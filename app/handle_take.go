@@ -23,7 +23,7 @@ const (
 // takeJob answers with the job of the caller's lock, and waits for one if the lock has none.
 func (s *Server) takeJob(ctx context.Context, req *request) (any, error) {
 	wait := time.Duration(req.milliseconds("wait", "0s")) * time.Millisecond
-	held, err := s.fenceOf(ctx, req)
+	held, err := s.storedLock(ctx, req, req.query["lock"])
 	if err != nil {
 		return nil, err
 	}

@@ -70,8 +70,8 @@ func toWatch(s *Server, ctx context.Context, req *request) error {
 	return nil
 }
 
-// toHold is toUseLock, and also allows a session to a grant that has a use for one. The names of its sessions
-// are its own (scopedSession).
+// toHold is toUseLock, and also allows a session to a grant that has a use for one. No answer reveals the name of
+// another program's session.
 func toHold(s *Server, ctx context.Context, req *request) error {
 	if !lock.IsSession(req.name) {
 		return toUseLock(s, ctx, req)
@@ -118,22 +118,6 @@ func (s *Server) mayUseLock(ctx context.Context, req *request, name string) erro
 		}
 		if s.Services.Catalog.Order(name).Spec != nil {
 			return req.neverGranted("the lock of the service " + name)
-		}
-	}
-	return req.may(access.Lock, name)
-}
-
-// mayFence is may for a lock that a call only names as its condition. A service gets the token of its lock for that.
-func (s *Server) mayFence(ctx context.Context, req *request, name string) error {
-	if lock.IsSession(name) || req.allows(access.Lock, name) {
-		return nil
-	}
-	if s.Services != nil {
-		if err := s.awaitReplay(ctx); err != nil {
-			return err
-		}
-		if spec := s.Services.Catalog.Order(name).Spec; spec != nil && spec.Access == req.grant().Name {
-			return nil
 		}
 	}
 	return req.may(access.Lock, name)

@@ -1,17 +1,19 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/edgeraft/edgeraft/app/lock"
 )
 
 // The session of a grant is stored under a name that has a hash of the grant's name, and one of the program's name
-// for it. So a grant cannot name another's session, and the state tells whose a session is, in every release.
+// for it. So the state tells whose a session is, in every release.
 var scopedSessions = regexp.MustCompile(`^` + lock.SessionPrefix + `grant-([0-9a-f]{24})-[0-9a-f]{24}$`)
 
 func nameHash(name string) string { return fmt.Sprintf("%.12x", sha256.Sum256([]byte(name))) }
@@ -25,27 +27,35 @@ func (req *request) scopedSession(name string) string {
 	return lock.SessionPrefix + "grant-" + nameHash(grant.Name) + "-" + nameHash(name)
 }
 
-// storedLock is heldLock with the name that the state has. Release 0.5 stored the sessions of grants under their
-// plain names, and such a session lasts through the upgrade.
+// storedLock is heldLock with the name that the state has. Whoever knows the name and the token of a session may use it,
+// at any socket.
 func (s *Server) storedLock(ctx context.Context, req *request, name string) (lock.Held, error) {
-	plain, err := req.heldLock(name)
-	if err != nil {
-		return lock.Held{}, err
+	held, err := req.heldLock(name)
+	if err != nil || !lock.IsSession(name) {
+		return held, err
 	}
-	scoped := lock.Held{Name: req.scopedSession(name), Token: plain.Token}
-	if scoped == plain || s.Locks.State().Holds(scoped.Name, scoped.Token) {
-		return scoped, nil
-	}
-	if !s.Locks.Inherited(name) {
-		// An agent that has just started may not know its locks yet.
+	if req.grant() != nil && s.storedName(held) == "" {
+		// An agent that has just started may not know its sessions yet.
 		if err := s.Node.Barrier(ctx); err != nil {
 			return lock.Held{}, readFailure(err)
 		}
 	}
-	if s.Locks.Inherited(name) && !scopedSessions.MatchString(name) {
-		return plain, nil
+	// A change that is repeated after the end of its session must be the same command.
+	held.Name = cmp.Or(s.storedName(held), req.scopedSession(name))
+	return held, nil
+}
+
+// storedName returns "" for a session that the state lacks.
+func (s *Server) storedName(session lock.Held) string {
+	for _, l := range s.Locks.State().Locks() {
+		if l.Token != session.Token || !lock.IsSession(l.Name) {
+			continue
+		}
+		if l.Name == session.Name || strings.HasSuffix(l.Name, nameHash(session.Name)) {
+			return l.Name
+		}
 	}
-	return scoped, nil
+	return ""
 }
 
 // EndOrphanedSessions ends this device's sessions whose grant is not among those that grants returns.

@@ -220,13 +220,14 @@ func (s *socket) hold(name string) string {
 	return fmt.Sprintf("?lock=%s&token=%d", name, l.Token)
 }
 
-func TestGrantNamesOnlyItsOwnLocks(t *testing.T) {
+func TestGrantFencesWithAnyTokenThatItKnows(t *testing.T) {
 	n := newStackedNode(t, lock.LevelQueues)
 	own := n.program("own")
 	other := n.program("other")
-	for query, status := range map[string]int{own.hold("own-0"): 200, own.hold("~a"): 200, other.hold("other-0"): 403, other.hold("~b"): 409} {
-		own.expect("PUT /v1/kv/own"+query, status, "")
-		own.expect("POST /v1/queues/own-0/take"+query, status, "")
+	for _, query := range []string{own.hold("own-0"), own.hold("~a"), other.hold("other-0"), other.hold("~a")} {
+		own.expect("PUT /v1/kv/own"+query, 200, "")
+		own.expect("POST /v1/queues/own-0/take"+query, 200, "")
+		own.expect("PUT /v1/kv/own"+strings.Replace(query, "&", "x&", 1), 409, api.CodeLockLost)
 	}
 }
 

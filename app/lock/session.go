@@ -71,12 +71,6 @@ func (a *App) reportEnded(before []Lock) {
 	}
 }
 
-// Inherited reports whether an earlier run of this device's agent has taken a lock that is still held.
-func (a *Agent) Inherited(name string) bool {
-	l := a.state.Lock(name)
-	return l.Owner == a.self && l.Agent != a.start.Agent
-}
-
 // EndSessions releases sessions whose programs can renew them no more.
 func (a *Agent) EndSessions(ctx context.Context, sessions []Held) error {
 	for some := range slices.Chunk(sessions, MaxRelease) {
