@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/backup"
@@ -17,7 +18,7 @@ import (
 
 // fullTable returns a backup of another cluster with a full table of idempotency keys. Only the
 // newest key has since.
-func (s *site) fullTable() []byte {
+func (s *site) fullTable(age time.Duration) []byte {
 	state := envelope.New(lock.New(kv.New(kv.Options{})))
 	for i := raft.Index(1); i <= envelope.MaxKeys; i++ {
 		var since raft.Index
@@ -29,7 +30,8 @@ func (s *site) fullTable() []byte {
 		state.Apply(raft.Entry{Index: i, Term: 1, Time: 1, Kind: raft.EntryCommand, Data: command})
 	}
 	data := state.Backup()
-	before, after, _, err := backup.Encode(backup.Header{Cluster: "other", ClusterID: "other", Index: envelope.MaxKeys, Term: 1, TimeMS: 1}, data)
+	before, after, _, err := backup.Encode(backup.Header{Cluster: "other", ClusterID: "other", Index: envelope.MaxKeys, Term: 1, TimeMS: 1,
+		Taken: time.Now().Add(-age).Format(time.RFC3339)}, data)
 	s.check(err)
 	return slices.Concat(before, data, after)
 }
@@ -39,19 +41,32 @@ func TestFullTableOfKeys(t *testing.T) {
 	s := newHeavySite(t, 1, 1)
 	p := s.foundPackaged(0)
 	p.voters(1)
-	s.check(p.restore(s.fullTable()))
+	s.check(p.restore(s.fullTable(0)))
 	put := func(key string) error {
 		_, err := p.socket.WithKey(client.Key{Text: key}).Put(s.ctx, "door", []byte("open"), client.PutOptions{})
 		return err
 	}
-	err := put("finds the reserve")
+	list, err := p.socket.List(s.ctx, "", client.ListOptions{})
 	s.check(err)
-	for i := 0; err == nil && i < 1000; i++ {
-		err = put("more " + strconv.Itoa(i))
+	// This one replaces the key with since.
+	if _, err := p.socket.WithKey(client.Key{Text: "k", Since: list.Applied}).Put(s.ctx, "door", nil, client.PutOptions{}); err != nil {
+		t.Fatal(err)
 	}
-	if client.Code(err) != api.CodeTooManyKeys {
+	if err := put("finds no room"); client.Code(err) != api.CodeTooManyKeys {
 		t.Fatalf("got %v, want too_many_keys", err)
 	}
-	s.check(put("finds the reserve"))
 	p.finding("idempotency_full", "Edgeraft-Key-Since")
+}
+
+func TestRestoreWithdrawsNoPromisedKey(t *testing.T) {
+	testenv.Slow(t)
+	s := newHeavySite(t, 1, 1)
+	p := s.foundPackaged(0)
+	p.voters(1)
+	_, err := p.socket.WithKey(client.Key{Text: "own"}).Put(s.ctx, "door", nil, client.PutOptions{})
+	s.check(err)
+	if err := p.restore(s.fullTable(0)); client.Code(err) != api.CodeConflict {
+		t.Fatalf("got %v, want conflict", err)
+	}
+	s.check(p.restore(s.fullTable(time.Hour)))
 }

@@ -132,8 +132,8 @@ func (s *Server) openSession(ctx context.Context, req *request, wanted lock.Requ
 		l.Name = req.name
 		return s.showLock(l), err
 	}
-	err = tooMany("the cluster is at its limit of about %d workers and present programs, and has no room for another one of %s; stop a program that has many, or remove its grant",
-		lock.MaxSessions, req.user()[0])
+	err = tooMany("%s gets no session, because the limit of %d workers and present programs is near, and %v; stop a program that has many, or remove its grant",
+		req.user()[0], lock.MaxSessions, fair.ErrNoRoom)
 	s.refused.note(subject, err, "sudo ss -xp   (on each device, to find the programs)")
 	return nil, err
 }

@@ -129,8 +129,13 @@ func (s *Server) openObject(ctx context.Context, req *request) (any, error) {
 // commitOpen commits a command that may create the object.
 func (s *Server) commitOpen(ctx context.Context, req *request, command []byte) error {
 	name := req.name
+	grant := req.grant()
 	n := need{gate: &s.shares.objects, user: req.user(), cost: 1}
-	n.room = func() (free, held int) { return s.Objects.State.Vacancies(), 0 }
+	n.room = func() (free, held int) {
+		all := s.Objects.State.List()
+		granted := only(all, func(o object.Object) bool { return grant != nil && grant.Allows(access.Object, o.Name) })
+		return object.MaxObjects - len(all), len(granted)
+	}
 	n.exists = func() bool {
 		_, exists, _ := s.Objects.State.Get(name)
 		return exists
@@ -238,7 +243,7 @@ func (s *Server) objectRefusal(name string, outcome object.Outcome) error {
 		return fail(http.StatusConflict, api.CodeConflict, "the object %q belongs to another program, with the encoding %q; nothing was changed; choose another name", name, o.Encoding)
 	case object.TooMany:
 		return fail(http.StatusInsufficientStorage, api.CodeStateFull,
-			"there are %d objects, which is the limit for this program; remove one: edgeraft objects delete NAME", len(s.Objects.State.List()))
+			"there are %d of %d objects, and %v; remove one: edgeraft objects delete NAME", len(s.Objects.State.List()), object.MaxObjects, fair.ErrNoRoom)
 	case object.StateFull:
 		return fail(http.StatusInsufficientStorage, api.CodeStateFull, "keys and objects would exceed their limit of %d bytes; nothing was changed; delete something first", kv.MaxStateBytes)
 	case object.BacklogFull:

@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/access"
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/queue"
@@ -214,7 +215,7 @@ func queueRefusal(c queue.Command, outcome queue.Outcome) error {
 			"the job was not stored, because the queue %s would exceed its share of the room that other queues and keys leave; start workers, or remove jobs or keys; see edgeraft queue list", c.Queue)
 	case queue.TooMany:
 		return fail(http.StatusInsufficientStorage, api.CodeQueueFull,
-			"about %d queues have jobs, which is the limit for this program, so the job was not stored; see edgeraft queue list", queue.MaxQueues)
+			"the job was not stored, because the limit of %d queues with jobs is near, and %v; see edgeraft queue list", queue.MaxQueues, fair.ErrNoRoom)
 	case queue.LockLost:
 		return lockLost(lock.Held{Name: c.Lock, Token: c.Token})
 	case queue.JobLost:

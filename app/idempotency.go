@@ -69,11 +69,7 @@ func (s *Server) proposeKeyed(ctx context.Context, req *request, command []byte)
 	if req.key != "" && req.since == 0 {
 		return s.admitKey(ctx, req.writer(), req.key, propose)
 	}
-	r, err := propose()
-	if r.Status == envelope.TooManyKeys && s.addReserves(ctx) { // an earlier release has filled the table
-		return propose()
-	}
-	return r, err
+	return propose()
 }
 
 // AdmitOwnKey calls propose, unless the program that contains this agent has had its share of the idempotency keys.
@@ -126,7 +122,7 @@ func refusal(r envelope.Result) error {
 			r.Index, api.HeaderKeySince)
 	case envelope.TooManyKeys:
 		f = fail(http.StatusTooManyRequests, api.CodeTooManyKeys,
-			"the cluster has no room for a further idempotency key of this program, because it keeps each for an hour; surely not applied; try again in %v, send more with each change, or let edgeraft's client choose the keys",
+			"the cluster has no room for a further idempotency key of this program, because it keeps each for an hour; surely not applied; try again in %v; a program that sends many keys of its own should put more into each change, or leave the keys to edgeraft's client",
 			(time.Duration(r.RetryAfter) * time.Millisecond).Round(time.Second))
 	case envelope.SinceAhead:
 		f = badRequest("%s: %d is ahead of the log; give an index that you had seen in this cluster before you used the key", api.HeaderKeySince, r.Index)

@@ -7,23 +7,17 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/app/internal/fair"
-	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
 )
-
-// reservesTimeout leaves a call the time to be refused after a member has not told its level.
-const reservesTimeout = 3 * time.Second
 
 // shares has a gate for each resource of the cluster that one program could use up.
 type shares struct {
 	keys, sessions, locks, objects, queues, jobBytes fair.Gate
 
-	nextRaise        atomic.Uint64 // the cluster time before which addReserves does not ask the members again
 	keysRefusedUntil atomic.Uint64 // a cluster time
 }
 
@@ -49,15 +43,15 @@ func (req *request) user() []string {
 	return []string{"the process " + strconv.Itoa(pid), strconv.Itoa(session)}
 }
 
-// writer is user with a further group, for the processes of a session that write below the same name. So a shell
-// loop leaves room for the other commands of its shell.
+// writer is user with a further group, for the processes that write below the same name. A key outlasts its process, so
+// a program that starts again and again would otherwise get a new share each time.
 func (req *request) writer() []string {
 	user := req.user()
 	if req.grant() != nil {
 		return user
 	}
 	top, _, _ := strings.Cut(req.name, "/")
-	return []string{user[0], user[1] + " " + top, user[1]}
+	return []string{user[0], top, user[1]}
 }
 
 // need is the room that a proposal takes.
@@ -83,7 +77,6 @@ func (s *Server) admit(ctx context.Context, n need, propose func() error) error 
 	if err := s.Node.Barrier(ctx); err != nil {
 		return fmt.Errorf("look for room: %v: %w", err, raft.ErrNoLeader) // nothing was proposed
 	}
-	s.addReserves(ctx)
 	return s.pass(ctx, n, propose)
 }
 
@@ -94,11 +87,7 @@ func (s *Server) pass(ctx context.Context, n need, propose func() error) error {
 	}
 	var unsureUntil raft.Time // a proposal may take effect after its caller has given up
 	var stored bool
-	claim := fair.Claim{User: n.user, Cost: n.cost}
-	claim.Look = func() (level, free, held int) {
-		free, held = n.room()
-		return s.Locks.State().Level(), free, held
-	}
+	claim := fair.Claim{User: n.user, Cost: n.cost, Look: n.room}
 	claim.Lasts = func() bool {
 		now := s.Node.ClusterTime()
 		if stored && n.until != 0 { // spares each call thousands of lookups
@@ -110,27 +99,8 @@ func (s *Server) pass(ctx context.Context, n need, propose func() error) error {
 	return n.gate.Pass(ctx, claim, func() error {
 		err := propose()
 		if errors.Is(err, raft.ErrOutcomeUnknown) {
-			unsureUntil = s.clusterTimeIn(callTimeout)
+			unsureUntil = s.Node.ClusterTime() + raft.Time(callTimeout.Milliseconds())
 		}
 		return err
 	})
-}
-
-// addReserves tries to put the reserves on top of the limits, and reports whether they are there. Earlier releases
-// cannot follow that step, so it waits until a program needs the room.
-func (s *Server) addReserves(ctx context.Context) bool {
-	if uint64(s.Node.ClusterTime()) < s.shares.nextRaise.Load() {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, reservesTimeout)
-	defer cancel()
-	err := s.useLevel(ctx, lock.LevelReserves)
-	if errors.Is(err, ErrUpgradeNeeded) {
-		s.shares.nextRaise.Store(uint64(s.clusterTimeIn(levelRetry)))
-	}
-	return err == nil
-}
-
-func (s *Server) clusterTimeIn(d time.Duration) raft.Time {
-	return s.Node.ClusterTime() + raft.Time(d.Milliseconds())
 }

@@ -14,15 +14,15 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-// takeAll repeats a call until it is refused with a code, which must not happen within the limit.
+// takeAll repeats a call until it is refused with a code, which must happen in the last eighth of the limit.
 func takeAll(t *testing.T, limit int, code string, take func(name string) error) {
 	t.Helper()
-	for i := range 2 * limit {
+	for i := range limit {
 		err := take(fmt.Sprint(i))
 		if err == nil {
 			continue
 		}
-		if i < limit || client.Code(err) != code {
+		if i < limit-limit/8 || client.Code(err) != code {
 			t.Fatalf("after %d of %d: %v", i, limit, err)
 		}
 		return

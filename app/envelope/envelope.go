@@ -67,16 +67,11 @@ func (a *App) Keys() int { return int(a.keys.Load()) }
 // be called from any goroutine.
 func (a *App) RefusesUntil() raft.Time { return raft.Time(a.refusesUntil.Load()) }
 
-// level returns the level of the cluster, or 0 if the inner App knows none.
-func (a *App) level() int {
-	if inner, ok := a.inner.(Leveled); ok {
-		return inner.Level()
-	}
-	return 0
-}
-
 // outOfOrder reports whether the cluster has reached LevelOutOfOrder.
-func (a *App) outOfOrder() bool { return a.level() >= LevelOutOfOrder }
+func (a *App) outOfOrder() bool {
+	inner, ok := a.inner.(Leveled)
+	return ok && inner.Level() >= LevelOutOfOrder
+}
 
 // Apply applies the next committed entry. For a command it returns an encoded Result. The leader
 // itself proposes a command without data when a deadline passes (raft/server).
@@ -123,7 +118,7 @@ func (a *App) applyCommand(c command, e raft.Entry) Result {
 	}
 	next := recordOf(c, e)
 	a.mu.Lock()
-	r := a.table.check(&next, c.since, a.level())
+	r := a.table.check(&next, c.since, a.outOfOrder())
 	a.mu.Unlock()
 	if r.Status == TooManyKeys {
 		a.refusesUntil.Store(uint64(e.Time + r.RetryAfter))

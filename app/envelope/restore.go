@@ -174,7 +174,7 @@ func (a *App) adopt(s *staged, e raft.Entry) error {
 	}
 	if s.plan.Foreign {
 		a.mu.Lock()
-		a.table.adopt(&from.table, e, a.level())
+		a.table.adopt(&from.table, e)
 		a.mu.Unlock()
 		a.keys.Store(int64(len(a.table.byKey)))
 	}

@@ -1,28 +1,16 @@
 package envelope
 
 import (
-	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 const (
-	// From fair.Level on, the table is larger by this part. That is fair.Keys.Reserve, and the spare slots.
-	extraPart = 8
 	// sparePart is the part of the table that Room leaves to keys with since. In fewer slots they would be
 	// forgotten before their first repetition.
 	sparePart = 32
 	// periods is the number of steps in which Room sees KeepAtLeast pass.
 	periods = 120
 )
-
-// at returns the limits at a level of the cluster.
-func (l Limits) at(level int) Limits {
-	if level >= fair.Level {
-		l.Keys += l.Keys / extraPart
-		l.TableBytes += l.TableBytes / extraPart
-	}
-	return l
-}
 
 // promises counts the keys without since whose time is over at about the same moment. No command depends on it.
 type promises struct {
@@ -45,11 +33,10 @@ func (t *table) countPromise(r *record) {
 // Room returns how many more keys without since should be proposed at a cluster time, and the milliseconds until
 // that number grows. It may be called from any goroutine.
 func (a *App) Room(now raft.Time) (keys int, growsIn raft.Time) {
-	level := a.level()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	base := a.table.limits
-	left := base.at(level)
+	left := base
 	growsIn = base.KeepAtLeast
 	for _, p := range a.table.promised {
 		if p.end > now {
@@ -66,4 +53,25 @@ func (a *App) Knows(key string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.table.find(digestOf([]byte(key))) != nil
+}
+
+// Displaced returns the time for which the other cluster had still promised the keys of a staged backup that do not
+// fit into the table, counted from the moment of the backup. It is 0 if the restore would withdraw no promise.
+func (a *App) Displaced() (promisedFor raft.Time) {
+	if a.staged == nil || !a.staged.plan.Foreign {
+		return 0
+	}
+	from, err := decodeSnapshot(a.staged.data, a.table.limits)
+	if err != nil {
+		return 0 // the commit refuses it
+	}
+	taken := a.staged.plan.Taken
+	end := taken
+	skipped, _ := a.table.split(&from.table)
+	for _, r := range skipped {
+		if !r.guarded {
+			end = max(end, r.time+a.table.limits.KeepAtLeast)
+		}
+	}
+	return end - taken
 }

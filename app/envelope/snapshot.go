@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -146,10 +145,9 @@ func decodeSnapshot(data []byte, l Limits) (snapshot, error) {
 
 // read fills an empty table.
 func (t *table) read(r *reader) error {
-	most := t.limits.at(fair.Level) // the level follows later in the snapshot
 	t.floor = raft.Index(r.Number())
 	n := r.Number()
-	if r.Failed || n > uint64(most.Keys) {
+	if r.Failed || n > uint64(t.limits.Keys) {
 		return fmt.Errorf("%w: it cannot have %d keys", ErrBadSnapshot, n)
 	}
 	var last record
@@ -160,7 +158,7 @@ func (t *table) read(r *reader) error {
 			return fmt.Errorf("%w: key %d of %d is cut off or impossible", ErrBadSnapshot, i+1, n)
 		case t.find(last.key) != nil:
 			return fmt.Errorf("%w: key %d is there twice", ErrBadSnapshot, i+1)
-		case len(last.result) > t.limits.ResultBytes || t.bytes+last.cost() > most.TableBytes:
+		case len(last.result) > t.limits.ResultBytes || t.bytes+last.cost() > t.limits.TableBytes:
 			return fmt.Errorf("%w: key %d exceeds the limits in bytes", ErrBadSnapshot, i+1)
 		}
 		t.add(last)

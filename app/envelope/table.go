@@ -12,7 +12,7 @@ import (
 
 // Limits of the table of keys.
 const (
-	// MaxKeys is the number of keys in the table, without the reserve (room.go).
+	// MaxKeys is the number of keys in the table.
 	MaxKeys = 1 << 16
 	// KeepAtLeast is the shortest time for which a key without since is kept: one hour, in
 	// milliseconds of cluster time. 18 such commands per second for an hour fill a table of
@@ -129,7 +129,7 @@ func recordOf(c command, e raft.Entry) record {
 
 // check decides whether a command with a key is applied. The caller applies it if the Status is
 // Applied and Repeated is false. The table then has space for its record.
-func (t *table) check(next *record, since raft.Index, level int) Result {
+func (t *table) check(next *record, since raft.Index, outOfOrder bool) Result {
 	if r := t.find(next.key); r != nil {
 		if r.sum != next.sum {
 			return Result{Status: KeyReused, Index: r.index, Term: r.term}
@@ -142,7 +142,7 @@ func (t *table) check(next *record, since raft.Index, level int) Result {
 	case since != 0 && since < t.floor:
 		return Result{Status: KeyForgotten, Index: t.floor}
 	}
-	if wait, ok := t.makeRoom(next.time, level); !ok {
+	if wait, ok := t.makeRoom(next.time, outOfOrder); !ok {
 		return Result{Status: TooManyKeys, RetryAfter: wait}
 	}
 	return Result{Index: next.index, Term: next.term}
@@ -157,17 +157,16 @@ func (t *table) remember(r record, result []byte) {
 }
 
 // makeRoom forgets the oldest keys until the table has space for one more record with the longest
-// result. From LevelOutOfOrder on it skips the keys that must be kept. If it can forget no more, it returns
+// result. With outOfOrder it skips the keys that must be kept. If it can forget no more, it returns
 // the remaining time of the oldest key in milliseconds.
-func (t *table) makeRoom(now raft.Time, level int) (wait raft.Time, ok bool) {
-	most := t.limits.at(level)
-	for len(t.byKey) >= most.Keys || len(t.byKey) > 0 && t.bytes+recordCost+most.ResultBytes > most.TableBytes {
+func (t *table) makeRoom(now raft.Time, outOfOrder bool) (wait raft.Time, ok bool) {
+	for len(t.byKey) >= t.limits.Keys || len(t.byKey) > 0 && t.bytes+recordCost+t.limits.ResultBytes > t.limits.TableBytes {
 		oldest := &t.slots[t.after(noSlot)]
 		age := max(now, oldest.time) - oldest.time
 		switch {
 		case oldest.guarded || age > t.limits.KeepAtLeast: // times are rounded down, so one more millisecond must pass
 			t.forgetAfter(noSlot)
-		case level >= LevelOutOfOrder && t.seekGuarded(): // the other unguarded records are even younger
+		case outOfOrder && t.seekGuarded(): // the other unguarded records are even younger
 			t.forgetAfter(t.passed)
 		default:
 			return t.limits.KeepAtLeast - age + 1, false
@@ -228,23 +227,29 @@ func (t *table) add(r record) {
 
 // adopt adds the keys of another cluster, as if they were first used at entry e, the commit of the
 // restore. It skips known keys. If the table has too little space, it skips the oldest keys.
-func (t *table) adopt(from *table, e raft.Entry, level int) {
-	most := t.limits.at(level)
+func (t *table) adopt(from *table, e raft.Entry) {
 	t.floor = e.Index
+	_, fitting := t.split(from)
+	for _, r := range fitting {
+		r.index, r.term, r.time = e.Index, e.Term, e.Time
+		t.add(r)
+	}
+}
+
+// split returns the unknown keys of another table: the oldest ones, for which there is no space, and the others.
+func (t *table) split(from *table) (skipped, fitting []record) {
 	size := 0
 	var unknown []record
 	for r := range from.records() {
 		if t.find(r.key) == nil {
-			r.index, r.term, r.time = e.Index, e.Term, e.Time
 			unknown = append(unknown, r)
 			size += r.cost()
 		}
 	}
-	for len(t.byKey)+len(unknown) > most.Keys || t.bytes+size > most.TableBytes {
-		size -= unknown[0].cost()
-		unknown = unknown[1:]
+	n := 0
+	for len(t.byKey)+len(unknown)-n > t.limits.Keys || t.bytes+size > t.limits.TableBytes {
+		size -= unknown[n].cost()
+		n++
 	}
-	for _, r := range unknown {
-		t.add(r)
-	}
+	return unknown[:n], unknown[n:]
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -17,7 +16,7 @@ import (
 const SessionPrefix = "~"
 
 // MaxSessions is apart from MaxLocks, so that sessions cannot keep a service from its lock. It is a constant of
-// the format. LevelReserves adds a reserve to both.
+// the format.
 const MaxSessions = 512
 
 var sessionNames = regexp.MustCompile(`^` + SessionPrefix + `[A-Za-z0-9_-]+$`)
@@ -34,19 +33,21 @@ func CheckNameOrSession(name string) error {
 }
 
 // HasRoom reports whether a lock or session of this name may be added.
-func (s *State) HasRoom(name string) bool { return room(s.Locks(), name, s.Level()) > 0 }
+func (s *State) HasRoom(name string) bool { return hasRoom(s.Locks(), name) }
+
+func hasRoom(locks []Lock, name string) bool { return room(locks, name) > 0 }
 
 // Room returns how many more locks may be added at a cluster time, or how many sessions if name is that of one.
 func (s *State) Room(name string, now raft.Time) int {
-	return room(withoutFree(slices.Clone(s.Locks()), now), name, s.Level())
+	return room(withoutFree(slices.Clone(s.Locks()), now), name)
 }
 
-func room(locks []Lock, name string, level int) int {
+func room(locks []Lock, name string) int {
 	firstSession, _ := find(locks, SessionPrefix)
 	if IsSession(name) {
-		return MaxSessions + fair.Sessions.Extra(level) - (len(locks) - firstSession)
+		return MaxSessions - (len(locks) - firstSession)
 	}
-	return MaxLocks + fair.Locks.Extra(level) - firstSession
+	return MaxLocks - firstSession
 }
 
 // Holds reports whether a lock is held with this token.

@@ -18,7 +18,6 @@ const (
 	LevelObjects  = 3 // replicated objects, versions of a program, and idempotency keys that expire out of order
 	LevelLeases   = 4 // short leases
 	LevelQueues   = 5 // sessions, fenced writes, queues, and snapshots with the newest commands
-	LevelReserves = 6 // more idempotency keys, locks, sessions, objects and jobs, as a reserve for small users
 	// Level is the level that release 0.3 has.
 	//
 	// Deprecated: Use KnownLevel.
@@ -30,7 +29,7 @@ const (
 )
 
 // KnownLevel returns the level of this version. It is a function, because a released constant keeps its value.
-func KnownLevel() int { return LevelReserves }
+func KnownLevel() int { return LevelQueues }
 
 // Limits of settings. All of them together fit into one record of package wire.
 const (

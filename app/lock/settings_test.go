@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
@@ -91,7 +90,7 @@ func TestLargestStateFitsOneRecord(t *testing.T) {
 	setting := Setting{strings.Repeat("k", MaxSettingKeyBytes), make([]byte, MaxSettingBytes), most}
 	largest := stored{
 		Level:    KnownLevel(),
-		Locks:    slices.Concat(slices.Repeat([]Lock{full}, MaxLocks+fair.Locks.Reserve), slices.Repeat([]Lock{session}, MaxSessions+fair.Sessions.Reserve)),
+		Locks:    slices.Concat(slices.Repeat([]Lock{full}, MaxLocks), slices.Repeat([]Lock{session}, MaxSessions)),
 		Settings: slices.Repeat([]Setting{setting}, MaxSettings),
 	}
 	if _, _, err := split(largest.encode()); err != nil {

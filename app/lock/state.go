@@ -187,7 +187,7 @@ func (s *State) acquire(r record, e raft.Entry) Outcome {
 		return NotFree
 	case !s.data(r.Name).Admits(r.Device, r.DataID):
 		return NotFree
-	case !there && room(locks, r.Name, s.level) <= 0:
+	case !there && !hasRoom(locks, r.Name):
 		return TooMany
 	case !there:
 		locks = slices.Insert(locks, i, Lock{})

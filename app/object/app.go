@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
@@ -107,17 +106,6 @@ func (a *App) bytes() (total int) {
 // room returns how many more bytes the state may have. Checkpoints can make it negative.
 func (a *App) room() int { return kv.MaxStateBytes - a.keys.Stats().Bytes - a.bytes() }
 
-// Vacancies returns how many more objects there may be.
-func (a *App) Vacancies() int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.vacancies()
-}
-
-func (a *App) vacancies() int {
-	return MaxObjects + fair.Objects.Extra(a.keys.Level()) - len(a.objects)
-}
-
 func (a *App) apply(r record, e raft.Entry) Result {
 	o := a.objects[r.name]
 	switch {
@@ -142,7 +130,7 @@ func (a *App) apply(r record, e raft.Entry) Result {
 // open needs no room, because a new version is the way out for a program that stores no checkpoint.
 func (a *App) open(o *Object, r record, e raft.Entry) Result {
 	if o == nil {
-		if a.vacancies() <= 0 {
+		if len(a.objects) >= MaxObjects {
 			return Result{Outcome: TooMany}
 		}
 		o = &Object{Name: r.name, Born: e.Index, Encoding: string(r.data)}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
@@ -102,7 +101,7 @@ func split(data []byte) (objects map[string]*Object, s *staged, inner []byte, er
 	if in.Byte() != snapshotVersion {
 		return nil, nil, nil, errors.Join(ErrBadSnapshot, wire.ErrVersion)
 	}
-	for range in.Size(MaxObjects + fair.Objects.Reserve) {
+	for range in.Size(MaxObjects) {
 		o := readObject(&in)
 		objects[o.Name] = o
 	}

@@ -3,7 +3,6 @@ package queue
 import (
 	"cmp"
 
-	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -31,14 +30,18 @@ func (a *App) apply(e raft.Entry) Result {
 	return a.retryOrDrop(c)
 }
 
+// fits reports whether a queue may grow by cost, given the room in the state.
+func fits(queueBytes, cost, room int) bool { return room-cost >= max(queueBytes+cost, ReservedBytes) }
+
 func (a *App) put(c Command, index raft.Index) Result {
 	j := Job{Queue: c.Queue, ID: max(a.jobs.lastID()+1, uint64(index)), Value: c.Value}
 	j.MaxFailures = uint16(c.Attempts)
-	room := a.room(c.Queue)
-	if room.Held == 0 && room.Queues <= 0 {
+	x, exists := a.jobs.queues[c.Queue]
+	if !exists && len(a.jobs.queues) >= MaxQueues {
 		return Result{Outcome: TooMany}
 	}
-	if !a.fits(room, c.Cost()) {
+	cost := a.jobs.keys.Cost(jobKey(j.Queue, j.ID), j.encode())
+	if !fits(x.bytes, cost, a.jobs.keys.Room()) {
 		return Result{Outcome: Full}
 	}
 	a.jobs.setLastID(j.ID)
@@ -96,9 +99,9 @@ func (a *App) endAttempt(c Command, now raft.Time) Result {
 	return Result{}
 }
 
-// ifRoom leaves out a reason that would take the last room of the keys, or of small queues.
+// ifRoom leaves out a reason that would take the last room of the keys.
 func (a *App) ifRoom(reason string) string {
-	if a.jobs.keys.Room() < (ReservedBytes+fair.JobBytes.Extra(a.locks.Level()))/2 {
+	if a.jobs.keys.Room() < ReservedBytes/2 {
 		return ""
 	}
 	return reason

@@ -19,7 +19,7 @@ const (
 	MaxQueues      = 256 // with jobs
 	MaxAttempts    = 1000
 	MaxReasonBytes = 200
-	// ReservedBytes is the room in the state that large queues leave to keys and objects.
+	// ReservedBytes is the room in the state that queues leave to keys and objects.
 	ReservedBytes = 2 << 20
 	// maxBatch bounds the jobs that one entry looks at, so that a long queue does not block the main loop.
 	maxBatch = 512

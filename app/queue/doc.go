@@ -22,7 +22,6 @@
 //
 // A queue grows only while it is smaller than the room that is left in the state, and while that room is more than
 // ReservedBytes. So one queue gets half of the state at most, and leaves room for others. No later step needs room.
-// From lock.LevelReserves on, jobs may take half of ReservedBytes. Agents propose that only for small queues.
 //
 // All limits and pauses are constants of the format. Commands need lock.LevelQueues.
 package queue

@@ -24,24 +24,18 @@ func (a *App) Room(queue string) Room {
 }
 
 func (a *App) room(queue string) Room {
-	level := a.locks.Level()
 	return Room{
-		Queues: MaxQueues + fair.Queues.Extra(level) - len(a.jobs.queues),
-		Bytes:  a.jobs.keys.Room() - ReservedBytes + fair.JobBytes.Extra(level),
+		Queues: MaxQueues - len(a.jobs.queues),
+		Bytes:  a.jobs.keys.Room() - ReservedBytes,
 		Held:   a.jobs.queues[queue].bytes,
 	}
-}
-
-// fits reports whether the hard limits let a queue grow by cost. The caller holds mu.
-func (a *App) fits(r Room, cost int) bool {
-	return cost <= r.Bytes && a.jobs.keys.Room()-cost >= r.Held+cost
 }
 
 // isFull is Summary.Full. The caller holds mu.
 func (a *App) isFull(queue string) bool {
 	r := a.room(queue)
 	more := r.Held / fullShare
-	return !a.fits(r, more) || !fair.JobBytes.Admits(a.locks.Level(), r.Bytes, more, r.Held)
+	return !fits(r.Held, more, a.jobs.keys.Room()) || !fair.JobBytes.Admits(r.Bytes, more, r.Held)
 }
 
 // Cost returns the bytes that the job of a Put takes.

@@ -1,49 +1,35 @@
-// Package fair decides who gets the last room of a resource that all programs of a cluster use.
+// Package fair decides who gets the last room of a resource that all programs use.
 //
 // There is one rule, Pool.Admits: a user must leave free a multiple of what it holds, or else the whole reserve. So
 // the reserve is closed to whoever holds much, and each further user can take only a fraction of what is left of it.
 //
-// An agent applies the rule before it proposes (Gate), because only the agent knows its callers, and because members
-// of earlier releases must compute the same result for each command. The state machines have only a hard limit.
+// For the replicated state, an agent applies the rule before it proposes (Gate). Only the agent knows its callers, and
+// members of every release must compute the same result for each command. So these reserves lie within the limits.
 package fair
-
-// Level is the level of the cluster from which each hard limit grows by a reserve. It equals lock.LevelReserves.
-const Level = 6
 
 // Pool is a resource, counted in its own unit.
 type Pool struct {
-	Reserve int // for small users; a constant of the format
+	Reserve int // the last room, which is for small users
 	Factor  int // how many times what it holds a user must leave free
 }
 
-// The pools.
+// The pools of the replicated state.
 var (
-	Keys     = Pool{Reserve: 6144, Factor: 16} // idempotency keys that must be kept
-	Sessions = Pool{Reserve: 128, Factor: 16}
-	Locks    = Pool{Reserve: 64, Factor: 16}
-	Objects  = Pool{Reserve: 16, Factor: 8}
-	Queues   = Pool{Reserve: 32, Factor: 16}
+	Keys     = Pool{Reserve: 3072, Factor: 16} // idempotency keys that must be kept
+	Sessions = Pool{Reserve: 64, Factor: 8}
+	Locks    = Pool{Reserve: 32, Factor: 8}
+	Objects  = Pool{Reserve: 6, Factor: 4}
+	Queues   = Pool{Reserve: 16, Factor: 8}
 	// The factor of JobBytes leaves room for a short job after all other queues have taken what they may.
-	JobBytes = Pool{Reserve: 1 << 20, Factor: 100}
+	JobBytes = Pool{Reserve: 512 << 10, Factor: 100}
 )
 
 // groupSize is about how many greedy users it takes to use up the share of their group.
 const groupSize = 4
 
-// Extra returns what a level adds to the hard limit of the earlier ones.
-func (p Pool) Extra(level int) int {
-	if level < Level {
-		return 0
-	}
-	return p.Reserve
-}
-
-// kept returns the size of the reserve. Below Level it is taken from the room of large users, so it is smaller.
-func (p Pool) kept(level int) int { return max(p.Extra(level), p.Reserve/2) }
-
 // Admits reports whether a user may take cost out of the room that is free below the hard limit. held has what the
 // user holds, and then what each group around it holds, from the smallest group on.
-func (p Pool) Admits(level, free, cost int, held ...int) bool {
+func (p Pool) Admits(free, cost int, held ...int) bool {
 	mustLeave := 0
 	factor := p.Factor
 	for _, h := range held {
@@ -51,5 +37,5 @@ func (p Pool) Admits(level, free, cost int, held ...int) bool {
 		mustLeave = max(mustLeave, factor*beyondFirst)
 		factor = max(factor/groupSize, 1)
 	}
-	return free-cost >= min(mustLeave, p.kept(level))
+	return free-cost >= min(mustLeave, p.Reserve)
 }

@@ -17,31 +17,31 @@ func TestGreedyUsersThatAReserveOutlasts(t *testing.T) {
 		first, greedy int
 		small         int
 	}{
-		{Keys, 362, 100, 1},
-		{Sessions, 8, 40, 1},
-		{Locks, 4, 30, 1},
-		{Objects, 2, 10, 1},
-		{Queues, 2, 20, 1},
-		{JobBytes, 10_382, 287, 500},
+		{Keys, 181, 90, 1},
+		{Sessions, 8, 20, 1},
+		{Locks, 4, 15, 1},
+		{Objects, 2, 4, 1},
+		{Queues, 2, 10, 1},
+		{JobBytes, 5191, 255, 400},
 	} {
 		free := c.pool.Reserve
 		for user := range c.greedy {
 			held := 0
-			for ; c.pool.Admits(Level, free, 1, held); held++ {
+			for ; c.pool.Admits(free, 1, held); held++ {
 				free--
 			}
 			if user == 0 && held != c.first {
 				t.Errorf("%+v: the first user gets %d, want %d", c.pool, held, c.first)
 			}
 		}
-		if !c.pool.Admits(Level, free, c.small, 0) {
+		if !c.pool.Admits(free, c.small, 0) {
 			t.Errorf("%+v: only %d are left", c.pool, free)
 		}
 	}
 }
 
 func claimOn(free *atomic.Int64, user ...string) Claim {
-	return Claim{User: user, Cost: 1, Lasts: func() bool { return true }, Look: func() (int, int, int) { return Level, int(free.Load()), 0 }}
+	return Claim{User: user, Cost: 1, Lasts: func() bool { return true }, Look: func() (int, int) { return int(free.Load()), 0 }}
 }
 
 func TestLoopOfProcessesCountsAsItsGroup(t *testing.T) {

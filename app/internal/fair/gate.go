@@ -11,14 +11,14 @@ import (
 const crowd = 8
 
 // ErrNoRoom means that the user has had its share.
-var ErrNoRoom = errors.New("the remaining room is for programs that use less")
+var ErrNoRoom = errors.New("any room that is left is for programs that use less than this one and its shell or service")
 
 // Claim is a user's wish for room.
 type Claim struct {
 	User []string // the user, and then the groups around it, from the smallest on
 	Cost int
 	// Look reads the replicated state. held is what the state itself books to the user.
-	Look func() (level, free, held int)
+	Look func() (free, held int)
 	// Lasts reports, after the proposal, whether the Gate should still book the cost to the user.
 	Lasts func() bool
 }
@@ -65,15 +65,15 @@ func (g *Gate) Pass(ctx context.Context, c Claim, propose func() error) error {
 func (g *Gate) enter(b *booking) (wait <-chan struct{}, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	level, free, own := b.Look()
+	free, own := b.Look()
 	surelyFree := free - crowd*g.inFlight
-	if surelyFree-b.Cost < g.Pool.kept(level) {
+	if surelyFree-b.Cost < g.Pool.Reserve {
 		held := g.heldBy(b.User)
 		held[0] += own
-		if !g.Pool.Admits(level, free, b.Cost, held...) {
+		if !g.Pool.Admits(free, b.Cost, held...) {
 			return nil, ErrNoRoom
 		}
-		if !g.Pool.Admits(level, surelyFree, b.Cost, held...) {
+		if !g.Pool.Admits(surelyFree, b.Cost, held...) {
 			return g.nextLanding(), nil
 		}
 		g.bookings = append(g.bookings, b)
