@@ -2,13 +2,51 @@ package app
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
 	"strconv"
 	"strings"
+
+	"github.com/edgeraft/edgeraft/app/kv"
 )
+
+// maxJSONValues is more than the largest transaction has. A value of two bytes can take 100 when it is decoded.
+const maxJSONValues = 4096
+
+// decode is json within limits. A long body waits for a turn, like an answer.
+func (req *request) decode(ctx context.Context, v any) error {
+	if len(req.body) <= maxShortPart {
+		return req.json(v)
+	}
+	turn, err := req.budget.state.turns.take(ctx, req.caller(), 1)
+	if err != nil {
+		return errNoRoom()
+	}
+	defer turn.free()
+	if countCommas(req.body) >= maxJSONValues {
+		return badRequest("the body has more than %d values of JSON; a transaction may have %d elements in each list", maxJSONValues, kv.MaxSteps)
+	}
+	return req.json(v)
+}
+
+// countCommas leaves out those in strings.
+func countCommas(text []byte) (n int) {
+	inString := false
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			inString = !inString
+		case c == ',' && !inString:
+			n++
+		}
+	}
+	return n
+}
 
 // jsonProblem describes an error of the decoder in the terms of JSON, not of Go.
 func jsonProblem(err error) string {

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/app/kv"
 )
 
 func TestTypedJSON(t *testing.T) {
@@ -23,4 +25,12 @@ func TestTypedJSON(t *testing.T) {
 	if list := s.call("GET", "/v1/kv", "").body; !regexp.MustCompile(`"expires_in_ms":[123]\d{4}\b`).MatchString(list) {
 		t.Errorf("a TTL of 30 is not 30 s: %s", list)
 	}
+}
+
+func TestValuesAreCountedBeforeTheyAreDecoded(t *testing.T) {
+	s := serve(t, limits{}, historyBytes)
+	list := func(element string, n int) string { return "[" + strings.Repeat(element+",", n-1) + element + "]" }
+	s.expect(`POST /v1/txn {"then":`+list("{}", 40_000)+"}", 400, "4096 values")
+	puts := list(`{"op":"put","key":"k","ttl":"1h","value_base64":null,"value":"\"`+strings.Repeat(",", 100)+`\\"}`, kv.MaxSteps)
+	s.expect(`POST /v1/txn {"compare":`+list(`{"key":"k","index":0}`, kv.MaxSteps)+`,"then":`+puts+`,"else":`+puts+"}", 200, "")
 }

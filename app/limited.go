@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 
-	"golang.org/x/net/netutil"
 	"golang.org/x/sys/unix"
 
 	"github.com/edgeraft/edgeraft/app/access"
@@ -33,10 +32,10 @@ const (
 func (s *Server) ServeLimited(ctx context.Context, l net.Listener, grant access.Grant) error {
 	base, abandon := context.WithCancel(context.WithoutCancel(ctx))
 	defer abandon()
-	server := s.httpServer(context.WithValue(base, socketKey{}, newLimitedSocket(grant)), s)
-	server.SetKeepAlivesEnabled(false) // idle connections would leave none for a renewal
+	socket := newLimitedSocket(grant)
+	server := s.httpServer(context.WithValue(base, socketKey{}, socket), s)
 	served := make(chan error, 1)
-	go func() { served <- server.Serve(netutil.LimitListener(peerListener{l}, limitedConnections)) }()
+	go func() { served <- server.Serve(newFairListener(peerListener{l}, socket, s.budget)) }()
 	select {
 	case err := <-served:
 		return fmt.Errorf("serve the socket %s: %w", l.Addr(), errors.Join(err, server.Close()))

@@ -1,6 +1,11 @@
 package app
 
-import "time"
+import (
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/internal/fair"
+	"github.com/edgeraft/edgeraft/app/object"
+)
 
 // Limits of the resources that callers of the socket use. Memory is scarce, and a waiting caller costs
 // only about 22 KiB. So many callers may wait, while request bodies and answers have limits in bytes.
@@ -10,22 +15,14 @@ const (
 	maxRequests = 1024
 	// maxWatchers is the number of connected watchers. Further watchers get 429.
 	maxWatchers = 1024
-	// reservedSlots come on top of each of these limits, for processes that have no more than a grant may.
-	reservedSlots = 256
 	// maxConnections is the number of open connections. It leaves room for renewals, status and health.
 	// Further connections wait, up to maxWaitingConnections, and the ones beyond those are closed.
 	maxConnections        = maxRequests + maxWatchers + 256
 	maxWaitingConnections = 1024
-	// reservedConnections come on top of that, for processes with up to smallConnections.
-	reservedConnections = 2 * reservedSlots
-	smallConnections    = 2 * limitedSlots
 	// maxBodyBytes is the total size of the bodies in flight, less than raft.DefaultMaxProposalBytes,
 	// which bounds the commands made from the bodies. Further bodies stay unread in their sockets
 	// until enough bytes are free. A request gets 429 when its timeout ends first.
 	maxBodyBytes = 3 << 20
-	// reservedBodyBytes come on top of that, for processes with up to smallBodiesBytes.
-	reservedBodyBytes = 512 << 10
-	smallBodiesBytes  = 64 << 10
 	// maxUploadBytes is like maxBodyBytes, for checkpoints of objects.
 	maxUploadBytes = 8 << 20
 	// maxRelayedBytes is the same for relayed calls with more than maxSmallBody bytes. It holds what
@@ -52,10 +49,17 @@ const (
 	// gets 429 when its timeout ends first.
 	maxPiecesBytes = 2 << 20
 	maxWholesBytes = 6 << 20
-	// reservedReadyBytes come on top of maxRelayedBytes for relayed answers, for callers with up to half as many.
-	reservedReadyBytes = 2 << 20
-	// maxPiece is the largest write, in bytes (see awaitWritable).
-	maxPiece = 128 << 10
+	// maxHeldCheckpointBytes is the size of the checkpoints that stay in memory for their readers, even if
+	// they are replaced. The reader of a further one is disconnected in that case.
+	maxHeldCheckpointBytes = 2 * object.MaxCheckpointBytes
+	// maxWideBuffers is the number of connections whose buffer in the kernel has wideBuffer bytes, the default
+	// of Linux. Further ones get narrowBuffer.
+	maxWideBuffers = 192
+	wideBuffer     = 208 << 10
+	narrowBuffer   = 20 << 10
+	// maxPiece and narrowPiece are the largest writes to them, in bytes (see awaitWritable).
+	maxPiece    = 128 << 10
+	narrowPiece = 8 << 10
 	// partBytes is the usual size of a part of a list or a stream. It bounds the length of a turn, and what the
 	// kernel holds for a caller that does not read.
 	partBytes = 16 << 10
@@ -66,6 +70,15 @@ const (
 	// stallTimeout is how long a caller may read nothing of an answer whose room another caller needs. It is then
 	// disconnected.
 	stallTimeout = time.Second
+)
+
+// The reserves on top of these limits, for callers that use little.
+var (
+	reservedSlots       = fair.Pool{Reserve: 256, Factor: 7} // of each lane
+	reservedConnections = fair.Pool{Reserve: 512, Factor: 7}
+	reservedBuffers     = fair.Pool{Reserve: 64, Factor: 7}
+	reservedBodyBytes   = fair.Pool{Reserve: 512 << 10, Factor: 7}
+	reservedAnswerBytes = fair.Pool{Reserve: 2 << 20, Factor: 1} // for relayed answers, and for checkpoints
 )
 
 // maxTxnBody is the size of the largest transaction in JSON: the values in base64, and 128 KiB for

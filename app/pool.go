@@ -5,6 +5,8 @@ import (
 	"context"
 	"slices"
 	"sync"
+
+	"github.com/edgeraft/edgeraft/app/internal/fair"
 )
 
 // caller tells apart the programs that share a pool: a grant, or a process at the main socket.
@@ -13,9 +15,13 @@ type caller struct {
 	process int32
 }
 
-// quota is the size of a pool. Anyone may fill it up to limit. The reserve comes on top of that, for callers that
-// then hold no more than small.
-type quota struct{ limit, reserve, small int }
+// quota is the size of a pool. Anyone may fill it up to limit. The reserve of small comes on top of that.
+type quota struct {
+	limit int
+	small fair.Pool
+}
+
+func (q quota) total() int { return q.limit + q.small.Reserve }
 
 // pool shares out something scarce: slots, connections, bytes or turns. Of the callers that wait, the one that
 // holds least goes first, and equal ones take turns. All methods may be called from any goroutine.
@@ -112,13 +118,13 @@ func (p *pool) enqueue(c *claim) {
 
 // The callers of the following methods hold mu.
 
-func (p *pool) isSmall(c *claim) bool { return p.held[c.caller]+c.size <= p.small }
+// isSmall reports whether a claim would fit into the reserve alone.
+func (p *pool) isSmall(c *claim) bool {
+	return p.small.Admits(p.small.Reserve, c.size, p.held[c.caller])
+}
 
 func (p *pool) fits(c *claim) bool {
-	if p.isSmall(c) {
-		return p.used+c.size <= p.limit+p.reserve
-	}
-	return p.used == 0 || p.used+c.size <= p.limit
+	return p.used == 0 || p.small.Admits(p.total()-p.used, c.size, p.held[c.caller])
 }
 
 func (p *pool) book(who caller, size int) {

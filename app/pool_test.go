@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/app/internal/fair"
 )
 
 // ask is take without its wait.
@@ -35,7 +37,7 @@ func (p *pool) waiters() (n int) {
 }
 
 func TestPoolKeepsItsAccounts(t *testing.T) {
-	q := quota{limit: 100, reserve: 20, small: 5}
+	q := quota{100, fair.Pool{Reserve: 20, Factor: 3}}
 	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		p := newPool(q)
@@ -54,13 +56,13 @@ func TestPoolKeepsItsAccounts(t *testing.T) {
 					held += c.size
 				}
 			}
-			if held != p.used || held > q.limit+q.reserve {
+			if held != p.used || held > q.total() {
 				t.Fatalf("seed %d: the claims hold %d, and the pool counts %d", seed, held, p.used)
 			}
 			if p.waiters() > 0 && held+30 <= q.limit {
 				t.Fatalf("seed %d: claims wait although only %d are held", seed, held)
 			}
-			small := p.tryTake(caller{grant: "small"}, q.small)
+			small := p.tryTake(caller{grant: "small"}, 2)
 			if small == nil {
 				t.Fatalf("seed %d: three greedy callers leave no room for a small one", seed)
 			}

@@ -36,7 +36,7 @@ type handler func(s *Server, ctx context.Context, req *request) (answer any, err
 func withJSON[T any](serve func(s *Server, ctx context.Context, req *request, body T) (any, error)) handler {
 	return func(s *Server, ctx context.Context, req *request) (any, error) {
 		var body T
-		if err := req.json(&body); err != nil {
+		if err := req.decode(ctx, &body); err != nil {
 			return nil, err
 		}
 		return serve(s, ctx, req, body)

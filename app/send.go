@@ -76,18 +76,18 @@ func (req *request) sendWhole(ctx context.Context, at *workspace, contentType st
 	if err := req.awaitReader(); err != nil {
 		return err
 	}
-	return req.budget.spend(ctx, req.caller(), at, encode, func(body []byte, room *claim) error {
+	return req.spend(ctx, at, encode, func(body []byte, room *claim) error {
 		req.describe(contentType, len(body))
 		return req.writeHolding(body, room)
 	})
 }
 
 // sendPart sends the next part of an answer, which should have about partBytes. It takes room only while the socket
-// can take the bytes. So a part above maxPiece is encoded again for each piece, and encode must then append the
+// can take the bytes. So a large part is encoded again for each piece, and encode must then append the
 // same bytes, or fail. Once the answer has begun, the end of ctx no longer ends the wait for room.
 func (req *request) sendPart(ctx context.Context, encode encoding) error {
 	size := 0
-	for sent := 0; sent == 0 || sent < size; sent += maxPiece {
+	for sent := 0; sent == 0 || sent < size; sent += req.pieceBytes() {
 		if err := req.awaitReader(); err != nil {
 			return err
 		}
@@ -100,10 +100,10 @@ func (req *request) sendPart(ctx context.Context, encode encoding) error {
 			}
 			size = out.Len()
 			out.Next(sent)
-			out.Truncate(min(out.Len(), maxPiece))
+			out.Truncate(min(out.Len(), req.pieceBytes()))
 			return nil
 		}
-		err := req.budget.spend(ctx, req.caller(), req.budget.state, piece, func(body []byte, _ *claim) error { return req.write(body) })
+		err := req.spend(ctx, req.budget.state, piece, func(body []byte, _ *claim) error { return req.write(body) })
 		if err != nil && req.sending == begun {
 			return req.breakOn(err)
 		}
@@ -134,7 +134,7 @@ func (req *request) describe(contentType string, size int) {
 // writeHolding writes a body that takes room until the caller has read it.
 func (req *request) writeHolding(body []byte, room *claim) error {
 	deadline := time.Now().Add(writeTimeout)
-	for piece := range slices.Chunk(body, maxPiece) {
+	for piece := range slices.Chunk(body, req.pieceBytes()) {
 		if err := req.awaitReaderHolding(room, deadline); err != nil {
 			return req.breakOn(err)
 		}

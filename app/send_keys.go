@@ -34,7 +34,7 @@ const (
 var allKeys = page{maxItems: math.MaxInt, maxBytes: math.MaxInt}
 
 // nextPart returns the next keys, and the page after them. The same page gives the same part again.
-func (p page) nextPart(keys *kv.Cursor) (part []kv.Item, after page, err error) {
+func (p page) nextPart(keys *kv.Cursor, aboutBytes int) (part []kv.Item, after page, err error) {
 	before := p.bytes
 	p.state = pageComplete
 	err = keys.Peek(func(it kv.Item) bool {
@@ -43,7 +43,7 @@ func (p page) nextPart(keys *kv.Cursor) (part []kv.Item, after page, err error) 
 		case p.items == p.maxItems, p.items > 0 && p.bytes+size > p.maxBytes:
 			p.state = pageFull
 			return false
-		case p.bytes-before+len(part)*itemFraming >= partBytes:
+		case p.bytes-before+len(part)*itemFraming >= aboutBytes:
 			p.state = pageOpen
 			return false
 		}
@@ -65,7 +65,7 @@ func (s *Server) sendKeys(ctx context.Context, req *request, keys *kv.Cursor, p 
 		before := p
 		now := s.Node.ClusterTime() // each encoding of a part must give the same bytes
 		err := req.sendPart(ctx, func(out *output) error {
-			part, after, err := before.nextPart(keys)
+			part, after, err := before.nextPart(keys, min(partBytes, req.pieceBytes()*3/4))
 			if err != nil {
 				return tooMany("%v; try again", err)
 			}

@@ -99,8 +99,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 	tasks.Go(func() { s.timeJobs(s.stopping) })
 	tasks.Go(func() { s.keepCommandsOnDemand(s.stopping) })
 	served := make(chan error, 1)
-	connections := quota{limit: maxConnections, reserve: reservedConnections, small: smallConnections}
-	go func() { served <- server.Serve(newFairListener(peerListener{l}, connections)) }()
+	go func() { served <- server.Serve(newFairListener(peerListener{l}, s.main, s.budget)) }()
 	select {
 	case err := <-served:
 		return fmt.Errorf("serving the socket %s: %w", l.Addr(), errors.Join(err, server.Close()))
@@ -130,6 +129,9 @@ func (s *Server) httpServer(base context.Context, handler http.Handler) *http.Se
 		// Answer OPTIONS * with an api.Error too.
 		DisableGeneralOptionsHandler: true,
 		BaseContext:                  func(net.Listener) context.Context { return base },
+		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
+			return context.WithValue(ctx, connectionKey{}, c)
+		},
 	}
 }
 
@@ -142,6 +144,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
 	w.Header()["Date"] = nil // the clock of a device may be wrong (RFC 9110, 6.6.1)
 	req := &request{w: w, r: r, control: http.NewResponseController(w), socket: s.socketOf(r), budget: s.budget}
+	if c := req.connection(); c != nil && !c.keepAlive {
+		w.Header().Set("Connection", "close")
+	}
 	err := s.answer(req)
 	if req.sending == broken {
 		panic(http.ErrAbortHandler) // after a return, net/http would end the answer as if it were whole

@@ -165,7 +165,18 @@ func (s *socket) stall(n int, request string) (callers []net.Conn, end func()) {
 func (s *socket) memoryPools() []*pool {
 	b := s.server.budget
 	main := s.server.main
-	return []*pool{b.pieces, b.wholes, b.ready, main.bodies, main.uploads, main.relayed}
+	return []*pool{b.pieces, b.wholes, b.ready, b.checkpoints, main.bodies, main.uploads, main.relayed}
+}
+
+func unreadBytes(callers []net.Conn) (total int) {
+	for _, conn := range callers {
+		raw, _ := conn.(*net.UnixConn).SyscallConn()
+		_ = raw.Control(func(fd uintptr) {
+			n, _ := unix.IoctlGetInt(int(fd), unix.SIOCINQ)
+			total += n
+		})
+	}
+	return total
 }
 
 func liveBytes() int {
@@ -217,12 +228,15 @@ func (s *socket) checkSlowCallers(e endpoint, target, token string) {
 	booked := len(s.server.backups) * kv.MaxStateBytes
 	for _, p := range s.memoryPools() {
 		booked += p.inUse()
-		if p.inUse() > p.limit+p.reserve {
+		if p.inUse() > p.total() {
 			s.t.Errorf("%s: %d bytes are taken of %+v", call, p.inUse(), p.quota)
 		}
 	}
 	if each := (liveBytes() - before - booked) / len(callers); each > connectionBytes {
 		s.t.Errorf("%s: each caller holds %d bytes outside the budget", call, each)
+	}
+	if unread := unreadBytes(callers); unread > maxWideBuffers*wideBuffer+len(callers)*narrowBuffer {
+		s.t.Errorf("%s: the kernel holds %d bytes", call, unread)
 	}
 	served := slices.ContainsFunc(callers, func(conn net.Conn) bool { start, _ := peek(conn); return start == "HTTP/1.1 200" })
 	if mustServe := e.method == http.MethodGet || !strings.HasSuffix(target, "?"); mustServe && !served {
@@ -234,7 +248,7 @@ func (s *socket) checkSlowCallers(e endpoint, target, token string) {
 	other.stop()
 	end()
 	eventually(s.t, "all room is free after "+call, func() bool {
-		all := slices.Concat(s.memoryPools(), s.server.main.slots[:])
+		all := slices.Concat(s.memoryPools(), s.server.main.slots[:], []*pool{s.server.main.connections, s.server.budget.buffers})
 		return !slices.ContainsFunc(all, func(p *pool) bool { return p.inUse() != 0 })
 	})
 }
@@ -252,7 +266,7 @@ func TestRenewalNeedsNothingThatOthersHold(t *testing.T) {
 	main := s.server.main
 	b := s.server.budget
 	for _, p := range append(s.memoryPools(), b.state.turns, b.status.turns, main.slots[requestLane], main.slots[streamLane]) {
-		if _, err := p.take(t.Context(), caller{grant: "greedy"}, p.limit+p.reserve); err != nil {
+		if _, err := p.take(t.Context(), caller{grant: "greedy"}, p.total()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -273,4 +287,24 @@ func TestSmallProcessFindsRoomAtTheMainSocket(t *testing.T) {
 		}
 	}
 	s.expect("GET /v1/watch", 429, "")
+}
+
+func TestSlowFollowerKeepsItsCheckpointWithinTheBudget(t *testing.T) {
+	for _, hasRoom := range []bool{true, false} {
+		s, _ := serveFull(t)
+		if held := s.server.budget.checkpoints; !hasRoom {
+			held.tryTake(caller{}, held.total())
+		}
+		_, lines := s.lines("/v1/objects/x/follow")
+		var at api.Appended
+		decode(t, s.expect("POST /v1/objects/x/append y", 200, "").body, &at)
+		s.expect(fmt.Sprintf("PUT /v1/objects/x/checkpoint?lineage=%s&number=%d new", at.Lineage, at.Number), 200, "")
+		line := next(t, lines)
+		for strings.Contains(line, api.KindCheckpoint) {
+			line = next(t, lines)
+		}
+		if strings.Contains(line, api.KindCurrent) != hasRoom {
+			t.Errorf("room: %v; after the checkpoint comes %.100q", hasRoom, line)
+		}
+	}
 }

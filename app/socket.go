@@ -8,11 +8,15 @@ import (
 
 // apiSocket has the rights and the capacity of the main socket, or of a limited one.
 type apiSocket struct {
-	grant   *access.Grant // nil at the main socket
-	slots   [lanes]*pool
-	bodies  *pool
-	relayed *pool // for the large bodies of relayed calls, which must not hold up changes
-	uploads *pool // for the bodies of checkpoints, which must not hold up other changes
+	grant       *access.Grant // nil at the main socket
+	connections *pool
+	// keptAlive is the number of connections up to which a new one may carry several requests. More idle ones
+	// would leave no place for a renewal.
+	keptAlive int
+	slots     [lanes]*pool
+	bodies    *pool
+	relayed   *pool // for the large bodies of relayed calls, which must not hold up changes
+	uploads   *pool // for the bodies of checkpoints, which must not hold up other changes
 }
 
 // socketKey is the key of a limited socket in the context of its requests.
@@ -20,20 +24,23 @@ type socketKey struct{}
 
 func newMainSocket() *apiSocket {
 	slots := func(limit int) *pool {
-		return newPool(quota{limit: limit, reserve: reservedSlots, small: limitedSlots})
+		return newPool(quota{limit, reservedSlots})
 	}
 	requests := slots(maxRequests)
 	return &apiSocket{
-		slots:   [lanes]*pool{requestLane: requests, waiterLane: requests, renewalLane: slots(maxRequests), streamLane: slots(maxWatchers)},
-		bodies:  newPool(quota{limit: maxBodyBytes, reserve: reservedBodyBytes, small: smallBodiesBytes}),
-		relayed: newPool(quota{limit: maxRelayedBytes}),
-		uploads: newPool(quota{limit: maxUploadBytes}),
+		connections: newPool(quota{maxConnections, reservedConnections}),
+		keptAlive:   maxRequests,
+		slots:       [lanes]*pool{requestLane: requests, waiterLane: requests, renewalLane: slots(maxRequests), streamLane: slots(maxWatchers)},
+		bodies:      newPool(quota{maxBodyBytes, reservedBodyBytes}),
+		relayed:     newPool(quota{limit: maxRelayedBytes}),
+		uploads:     newPool(quota{limit: maxUploadBytes}),
 	}
 }
 
 func newLimitedSocket(grant access.Grant) *apiSocket {
 	bodies := newPool(quota{limit: limitedBodyBytes})
 	socket := &apiSocket{grant: &grant, bodies: bodies, relayed: bodies, uploads: newPool(quota{limit: limitedUploadBytes})}
+	socket.connections = newPool(quota{limit: limitedConnections})
 	for l := range lanes {
 		socket.slots[l] = newPool(quota{limit: limitedSlots})
 	}
@@ -63,9 +70,11 @@ func (socket *apiSocket) roomFor(e endpoint, length int64) *pool {
 // grant returns nil at the main socket.
 func (req *request) grant() *access.Grant { return req.socket.grant }
 
-func (req *request) caller() caller {
-	if grant := req.grant(); grant != nil {
-		return caller{grant: grant.Name}
+func (req *request) caller() caller { return req.socket.callerOf(req.process()) }
+
+func (socket *apiSocket) callerOf(process int32) caller {
+	if socket.grant != nil {
+		return caller{grant: socket.grant.Name}
 	}
-	return caller{process: req.process()}
+	return caller{process: process}
 }

@@ -136,14 +136,14 @@ func (w *objectWatcher) sendWanted(o *object.Object) error {
 	return w.sendLine(&api.ObjectEvent{Kind: api.KindWanted, Number: wanted.Number, Due: wanted.Whole})
 }
 
-// sendCheckpoint looks the data up for each line, so that slow callers keep no replaced checkpoints in memory. A caller
-// whose checkpoint is replaced meanwhile is disconnected, and gets the new one when it follows again.
 func (w *objectWatcher) sendCheckpoint(lineage string, c object.Checkpoint) error {
 	w.told = c.Number
 	w.at = object.Position{Lineage: lineage, Number: c.Number}
 	head := api.ObjectEvent{Kind: api.KindCheckpoint, Number: c.Number, Lineage: lineage, Version: c.Version}
 	size := len(c.Data)
-	data := w.checkpointData(c)
+	room := w.server.budget.checkpoints.tryTake(w.req.caller(), size)
+	defer room.free()
+	data := w.checkpointData(c, room)
 	for sent := 0; sent == 0 || sent < size; sent += checkpointLine {
 		end := min(sent+checkpointLine, size)
 		err := w.send(end-sent, func(out *output) error {
@@ -163,9 +163,10 @@ func (w *objectWatcher) sendCheckpoint(lineage string, c object.Checkpoint) erro
 	return nil
 }
 
-// checkpointData returns the function that finds the data of c again. It keeps only data that fit into one line.
-func (w *objectWatcher) checkpointData(c object.Checkpoint) func() ([]byte, error) {
-	if data := c.Data; len(data) <= checkpointLine {
+// checkpointData returns the function that finds the data of c again. Without room it must not keep them in
+// memory, so it fails once the checkpoint is replaced.
+func (w *objectWatcher) checkpointData(c object.Checkpoint, room *claim) func() ([]byte, error) {
+	if data := c.Data; room != nil || len(data) == 0 {
 		return func() ([]byte, error) { return data, nil }
 	}
 	sum := c.Sum

@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// awaitWritable waits until the socket takes maxPiece bytes without blocking, or until the timeout
-// has passed. Linux calls a Unix socket writable while three quarters of its buffer are free, which has
-// 208 KiB by default. On other connections awaitWritable returns at once.
+// awaitWritable waits until the socket takes a piece without blocking, or until the timeout
+// has passed. Linux calls a Unix socket writable while three quarters of its buffer are free.
+// On other connections awaitWritable returns at once.
 func (req *request) awaitWritable(timeout time.Duration) error {
 	peer, ok := req.r.Context().Value(http.LocalAddrContextKey).(peerAddr)
 	if !ok {

@@ -1,0 +1,109 @@
+package app
+
+import (
+	"context"
+	"net"
+	"sync"
+)
+
+// fairListener limits the open connections of a socket. It accepts each one at once, to learn whose it is: in the
+// kernel's queue, a renewal would stand behind the connections of a program that has too many.
+type fairListener struct {
+	net.Listener
+	socket   *apiSocket
+	buffers  *pool
+	waiting  chan struct{} // a slot for each connection that waits for a place
+	admitted chan admission
+	closed   context.Context
+	cancel   context.CancelFunc
+	tasks    sync.WaitGroup
+}
+
+// admission is a result of Accept.
+type admission struct {
+	conn net.Conn
+	err  error
+}
+
+func newFairListener(inner net.Listener, socket *apiSocket, b *budget) *fairListener {
+	l := &fairListener{Listener: inner, socket: socket, buffers: b.buffers, waiting: make(chan struct{}, maxWaitingConnections), admitted: make(chan admission)}
+	l.closed, l.cancel = context.WithCancel(context.Background())
+	l.tasks.Go(l.acceptAll)
+	return l
+}
+
+func (l *fairListener) acceptAll() {
+	for l.closed.Err() == nil {
+		conn, err := l.Listener.Accept()
+		if err != nil {
+			l.deliver(admission{err: err})
+			continue
+		}
+		l.admit(conn)
+	}
+}
+
+func (l *fairListener) admit(conn net.Conn) {
+	peer, _ := conn.LocalAddr().(peerAddr)
+	who := l.socket.callerOf(peer.pid)
+	switch place := l.socket.connections.tryTake(who, 1); {
+	case place != nil:
+		l.open(conn, place)
+	case l.socket.grant != nil: // all others are of the same caller, so they can stay in the kernel's queue
+		l.awaitPlace(conn, who)
+	case acquire(l.waiting):
+		l.tasks.Go(func() {
+			defer release(l.waiting)
+			l.awaitPlace(conn, who)
+		})
+	default:
+		_ = conn.Close() // nothing was read or written
+	}
+}
+
+func (l *fairListener) awaitPlace(conn net.Conn, who caller) {
+	place, err := l.socket.connections.take(l.closed, who, 1)
+	if err != nil {
+		_ = conn.Close()
+		return
+	}
+	l.open(conn, place)
+}
+
+func (l *fairListener) open(conn net.Conn, place *claim) {
+	peer, _ := conn.LocalAddr().(peerAddr)
+	c := &connection{
+		Conn: conn, unix: peer.conn, place: place, serving: l.closed,
+		buffer:    l.buffers.tryTake(place.caller, 1),
+		keepAlive: l.socket.connections.inUse() <= l.socket.keptAlive,
+	}
+	c.sizeBuffer()
+	l.deliver(admission{conn: c})
+}
+
+func (l *fairListener) deliver(a admission) {
+	select {
+	case l.admitted <- a:
+	case <-l.closed.Done():
+		if a.conn != nil {
+			_ = a.conn.Close()
+		}
+	}
+}
+
+// Accept implements net.Listener.
+func (l *fairListener) Accept() (net.Conn, error) {
+	select {
+	case a := <-l.admitted:
+		return a.conn, a.err
+	case <-l.closed.Done():
+		return nil, net.ErrClosed
+	}
+}
+
+// Close implements net.Listener. It also closes the connections that wait.
+func (l *fairListener) Close() error {
+	l.cancel()
+	defer l.tasks.Wait()
+	return l.Listener.Close()
+}

@@ -1,0 +1,99 @@
+package app
+
+import (
+	"context"
+	"net"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
+)
+
+// connection is an accepted connection with its room.
+//
+// The kernel charges the agent for what a caller has not read, even after the agent has closed its end. So only some
+// connections get the usual buffer, and each keeps its room until those bytes are gone.
+type connection struct {
+	net.Conn
+	unix      *net.UnixConn // nil for another kind
+	place     *claim
+	buffer    *claim          // nil: the buffer is narrow
+	keepAlive bool            // it may carry several requests
+	serving   context.Context // ends with the listener
+	closing   sync.Once
+}
+
+// connectionKey is the key of the connection in the context of a request.
+type connectionKey struct{}
+
+// connection returns nil if another server has accepted the request.
+func (req *request) connection() *connection {
+	c, _ := req.r.Context().Value(connectionKey{}).(*connection)
+	return c
+}
+
+// pieceBytes returns how much the socket of the request takes at once when it is writable.
+func (req *request) pieceBytes() int {
+	if c := req.connection(); c != nil && c.buffer == nil {
+		return narrowPiece
+	}
+	return maxPiece
+}
+
+// sizeBuffer makes the kernel's buffer hold a piece beside the quarter up to which the socket is writable.
+func (c *connection) sizeBuffer() {
+	if c.unix == nil {
+		return
+	}
+	size := wideBuffer
+	if c.buffer == nil {
+		size = narrowBuffer
+	}
+	// Linux doubles the number. A failure shows at the first read or write.
+	_ = c.unix.SetWriteBuffer(size / 2)
+}
+
+// Close implements net.Conn. The caller sees the end at once.
+func (c *connection) Close() error {
+	c.closing.Do(func() {
+		if c.unread() <= maxShortAnswer {
+			c.release()
+			return
+		}
+		_ = c.unix.CloseRead() // these fail only if the caller has gone
+		_ = c.unix.CloseWrite()
+		go c.linger()
+	})
+	return nil
+}
+
+// linger polls, because a socket that is shut down reports no further events.
+func (c *connection) linger() {
+	defer c.release()
+	for pause := time.Millisecond; c.unread() > maxShortAnswer; pause = min(2*pause, time.Second) {
+		if !clock.Sleep(c.serving, pause) {
+			return
+		}
+	}
+}
+
+func (c *connection) release() {
+	_ = c.Conn.Close() // nothing more is sent
+	c.buffer.free()
+	c.place.free()
+}
+
+// unread returns the bytes that the kernel holds for the caller, or 0 if it does not tell.
+func (c *connection) unread() (bytes int) {
+	if c.unix == nil {
+		return 0
+	}
+	raw, err := c.unix.SyscallConn()
+	if err != nil {
+		return 0
+	}
+	_ = raw.Control(func(fd uintptr) { bytes, _ = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) })
+	return bytes
+}
