@@ -76,7 +76,7 @@ func (s *Server) ServeScrapes(ctx context.Context, l net.Listener) error {
 		case "/metrics", "/healthz", "/readyz":
 			s.ServeHTTP(w, r)
 		default:
-			writeFailure(w, fail(http.StatusNotFound, api.CodeNotFound,
+			s.newRequest(w, r).sendFailure(fail(http.StatusNotFound, api.CodeNotFound,
 				"this port serves only /metrics, /healthz and /readyz; send %s to the Unix socket", path))
 		}
 	}))

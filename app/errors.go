@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/backup"
@@ -152,15 +151,4 @@ func readFailure(err error) error {
 			"%v: no leader with a quorum confirmed the read in time; try again, or read with consistency=stale", err).retryAfter(retryNoLeaderMS)
 	}
 	return err
-}
-
-// writeFailure sends the error as api.Error. With its length, the answer is whole before the handler returns.
-func writeFailure(w http.ResponseWriter, err error) {
-	f := failureOf(err)
-	var body output
-	_ = body.line(api.Error{Error: f.ErrorDetail}) // strings and numbers always encode
-	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("Content-Length", strconv.Itoa(body.Len()))
-	w.WriteHeader(f.status)
-	_, _ = body.WriteTo(w) // the caller has disconnected
 }

@@ -194,7 +194,7 @@ func (s *Server) callProgram(ctx context.Context, req *request) (any, error) {
 	if err != nil {
 		return nil, fail(http.StatusBadGateway, api.CodeNoAnswer, "%v", err)
 	}
-	return nil, req.sendReady(bytesType, answer)
+	return nil, req.sendReady(http.StatusOK, bytesType, answer)
 }
 
 func (s *Server) serveProgram(ctx context.Context, req *request) (any, error) {
@@ -208,7 +208,7 @@ func (s *Server) serveProgram(ctx context.Context, req *request) (any, error) {
 	req.w.Header().Set(api.HeaderCall, strconv.FormatUint(call, 10))
 	req.w.Header().Set(api.HeaderFrom, string(from))
 	defer bulk.Put(body)
-	return nil, req.sendReady(bytesType, body)
+	return nil, req.sendReady(http.StatusOK, bytesType, body)
 }
 
 // streamArrivals sends a line with the topic of each call that waits for serveProgram.

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
 )
 
 // This file has the ways in which an answer leaves the agent:
@@ -53,13 +55,24 @@ func (req *request) sendJSON(ctx context.Context, answer any) error {
 	if err := out.line(answer); err != nil {
 		return err
 	}
-	return req.sendReady(jsonType, out.Bytes())
+	return req.sendReady(http.StatusOK, jsonType, out.Bytes())
+}
+
+// sendFailure sends the error as api.Error. It may be long, because it quotes the request.
+func (req *request) sendFailure(err error) {
+	f := failureOf(err)
+	var out output
+	_ = out.line(api.Error{Error: f.ErrorDetail}) // strings and numbers always encode
+	if req.sendReady(f.status, jsonType, out.Bytes()) == nil {
+		req.discardBody()
+	}
 }
 
 // sendReady sends an answer that exists already. Waiting for room would only keep it in memory for longer, and a refusal
 // would say that nothing was changed. So a caller without room is disconnected.
-func (req *request) sendReady(contentType string, body []byte) error {
+func (req *request) sendReady(status int, contentType string, body []byte) error {
 	req.describe(contentType, len(body))
+	req.w.WriteHeader(status)
 	if len(body) <= maxShortAnswer {
 		return req.write(body)
 	}

@@ -143,18 +143,20 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
 	w.Header()["Date"] = nil // the clock of a device may be wrong (RFC 9110, 6.6.1)
-	req := &request{w: w, r: r, control: http.NewResponseController(w), socket: s.socketOf(r), budget: s.budget}
+	req := s.newRequest(w, r)
 	if c := req.connection(); c != nil && !c.keepAlive {
 		w.Header().Set("Connection", "close")
 	}
-	err := s.answer(req)
+	if err := s.answer(req); err != nil && req.sending != broken {
+		req.sendFailure(err)
+	}
 	if req.sending == broken {
 		panic(http.ErrAbortHandler) // after a return, net/http would end the answer as if it were whole
 	}
-	if err != nil {
-		writeFailure(w, err)
-		req.discardBody()
-	}
+}
+
+func (s *Server) newRequest(w http.ResponseWriter, r *http.Request) *request {
+	return &request{w: w, r: r, control: http.NewResponseController(w), socket: s.socketOf(r), budget: s.budget}
 }
 
 func (s *Server) answer(req *request) error {

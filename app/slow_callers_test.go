@@ -308,3 +308,13 @@ func TestSlowFollowerKeepsItsCheckpointWithinTheBudget(t *testing.T) {
 		}
 	}
 }
+
+func TestLongErrorsAreInTheBudget(t *testing.T) {
+	s := serve(t, limits{}, historyBytes)
+	body := `{"` + strings.Repeat("x", 250_000) + `":1}`
+	_, end := s.stall(1, fmt.Sprintf("POST /v1/txn HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", len(body), body))
+	defer end()
+	if booked := s.server.budget.ready.inUse(); booked < len(body) {
+		t.Errorf("an error that quotes the body takes %d bytes", booked)
+	}
+}

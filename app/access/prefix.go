@@ -34,6 +34,8 @@ func below(key string, prefixes []string) bool {
 
 // Narrow returns a prefix of all covered keys that begin with wanted. If exact is false, it also has keys
 // that are not covered.
+//
+// Deprecated: Use Covered, which is always exact.
 func Narrow(prefixes []string, wanted string) (prefix string, exact bool) {
 	if !below(wanted, prefixes) {
 		switch inner := within(prefixes, wanted); len(inner) {
