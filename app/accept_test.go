@@ -76,7 +76,7 @@ func TestIdleConnectionsLeavePlaces(t *testing.T) {
 func TestUnreadBytesKeepTheirRoom(t *testing.T) {
 	s := serve(t, limits{}, historyBytes)
 	places := s.server.main.connections
-	s.expect("PUT /v1/kv/a "+strings.Repeat("x", 60_000), 200, "")
+	s.expect("PUT /v1/kv/a "+strings.Repeat("x", 100), 200, "")
 	eventually(t, "the put has ended", func() bool { return places.inUse() == 0 })
 	conn := s.dial("GET /v1/kv/a HTTP/1.0\r\n\r\n")
 	defer conn.Close()
@@ -91,8 +91,28 @@ func TestUnreadBytesKeepTheirRoom(t *testing.T) {
 	if places.inUse() != 1 || s.server.budget.buffers.inUse() != 1 {
 		t.Error("the kernel holds an answer that no account has")
 	}
-	if all, err := io.ReadAll(conn); err != nil || len(all) < 60_000 {
+	if all, err := io.ReadAll(conn); err != nil || len(all) < 100 {
 		t.Errorf("%d bytes, %v", len(all), err)
 	}
 	eventually(t, "the room is free", func() bool { return places.inUse() == 0 })
+}
+
+func TestSlowWatchOnANarrowBufferOutlastsTheTimeout(t *testing.T) {
+	testenv.Slow(t)
+	s := serve(t, limits{}, historyBytes)
+	s.server.budget.buffers.tryTake(caller{}, s.server.budget.buffers.total())
+	s.expect("PUT /v1/kv/large "+strings.Repeat("x", 60_000), 200, "")
+	_, lines := s.lines("/v1/watch")
+	const events = 150
+	for range events {
+		s.expect("PUT /v1/kv/a x", 200, "")
+	}
+	_, end := s.stall(1, "GET /v1/kv/large HTTP/1.0\r\n\r\n")
+	defer end()
+	eventually(t, "a later reader has timed out", func() bool { return s.server.main.slots[requestLane].inUse() == 0 })
+	for i := range events {
+		if next(t, lines) == "" {
+			t.Fatalf("the watch ends after %d events", i)
+		}
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -23,6 +24,9 @@ type connection struct {
 	keepAlive bool            // it may carry several requests
 	serving   context.Context // ends with the listener
 	closing   sync.Once
+
+	answering atomic.Bool // the header of the present request has been read
+	headLines atomic.Int32
 }
 
 // connectionKey is the key of the connection in the context of a request.
@@ -58,7 +62,7 @@ func (c *connection) sizeBuffer() {
 // Close implements net.Conn. The caller sees the end at once.
 func (c *connection) Close() error {
 	c.closing.Do(func() {
-		if c.unread() <= maxShortAnswer {
+		if c.unread() == 0 {
 			c.release()
 			return
 		}
@@ -72,7 +76,7 @@ func (c *connection) Close() error {
 // linger polls, because a socket that is shut down reports no further events.
 func (c *connection) linger() {
 	defer c.release()
-	for pause := time.Millisecond; c.unread() > maxShortAnswer; pause = min(2*pause, time.Second) {
+	for pause := time.Millisecond; c.unread() > 0; pause = min(2*pause, time.Second) {
 		if !clock.Sleep(c.serving, pause) {
 			return
 		}

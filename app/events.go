@@ -72,6 +72,9 @@ func (w *watcher) sendEvents(ctx context.Context) error {
 		}
 	}
 	for {
+		if err := w.awaitSlowReader(ctx); err != nil {
+			return err
+		}
 		b, err := events.read(w.next)
 		if err != nil {
 			return err

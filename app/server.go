@@ -129,6 +129,7 @@ func (s *Server) httpServer(base context.Context, handler http.Handler) *http.Se
 		// Answer OPTIONS * with an api.Error too.
 		DisableGeneralOptionsHandler: true,
 		BaseContext:                  func(net.Listener) context.Context { return base },
+		ConnState:                    noteState,
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, connectionKey{}, c)
 		},
@@ -163,6 +164,9 @@ func (s *Server) answer(req *request) error {
 	r := req.r
 	if err := req.limitBody(); err != nil {
 		return err
+	}
+	if err := req.checkHead(); err != nil {
+		return req.refuse(err)
 	}
 	if err := CheckSite(r); err != nil {
 		return req.refuse(err)

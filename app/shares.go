@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
@@ -43,15 +42,13 @@ func (req *request) user() []string {
 	return []string{"the process " + strconv.Itoa(pid), strconv.Itoa(session)}
 }
 
-// writer is user with a further group, for the processes that write below the same name. A key outlasts its process, so
-// a program that starts again and again would otherwise get a new share each time.
+// writer is user with the main socket as a further group. A key outlasts its process, and nothing tells a program that
+// starts again and again from many small ones. So only a bound on all of them keeps room for grants and other devices.
 func (req *request) writer() []string {
-	user := req.user()
 	if req.grant() != nil {
-		return user
+		return req.user()
 	}
-	top, _, _ := strings.Cut(req.name, "/")
-	return []string{user[0], top, user[1]}
+	return append(req.user(), "the main socket")
 }
 
 // need is the room that a proposal takes.

@@ -2,7 +2,9 @@ package app
 
 import (
 	"context"
+	"errors"
 	"net/http"
+	"os"
 	"strconv"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -53,6 +55,20 @@ func (w *watcher) serve(run func(context.Context) error) error {
 func (s *Server) Streams() (open, limit int) {
 	streams := s.main.slots[streamLane]
 	return streams.inUse(), streams.limit
+}
+
+// awaitSlowReader waits until a narrow buffer has room, without a timeout: it holds too few events to tell a slow
+// reader from a stuck one. A stream calls it before it looks for news, so it holds nothing meanwhile.
+func (w *watcher) awaitSlowReader(ctx context.Context) error {
+	if w.req.pieceBytes() != narrowPiece {
+		return nil
+	}
+	for ctx.Err() == nil {
+		if err := w.req.awaitWritable(stallTimeout); !errors.Is(err, os.ErrDeadlineExceeded) {
+			return w.req.breakOn(err)
+		}
+	}
+	return ctx.Err()
 }
 
 // awaitLeader waits until the state of this device is as new as a linearizable read. It gives up only if

@@ -153,6 +153,9 @@ func (w *keyWatcher) unknownPosition(format string, args ...any) error {
 // follow sends the changes, and the marks between them.
 func (w *keyWatcher) follow(ctx context.Context) error {
 	for {
+		if err := w.awaitSlowReader(ctx); err != nil {
+			return err
+		}
 		b, err := w.read()
 		if err != nil {
 			return err

@@ -71,6 +71,9 @@ func (w *objectWatcher) run(ctx context.Context) error {
 	mark := object.Mark{Wanted: !w.stale}
 	staleMark := object.Mark{Wanted: w.stale}
 	for {
+		if err := w.awaitSlowReader(ctx); err != nil {
+			return err
+		}
 		o, ok, changed := s.Objects.State.Get(w.req.name)
 		if !ok {
 			return s.objectRefusal(w.req.name, object.Absent)

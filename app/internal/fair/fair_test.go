@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
+	"time"
 
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
@@ -57,26 +57,36 @@ func TestLoopOfProcessesCountsAsItsGroup(t *testing.T) {
 	}
 }
 
+// Each commit takes the same time on all devices.
 func TestProposalsInFlightLeaveTheReserve(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		var free atomic.Int64
 		free.Store(300)
-		commit := make(chan struct{})
 		var callers sync.WaitGroup
 		const devices = 3
 		for range devices {
 			g := &Gate{Pool: Sessions}
 			for range 300 {
 				callers.Go(func() {
-					_ = g.Pass(t.Context(), claimOn(&free, "greedy"), func() error { <-commit; free.Add(-1); return nil })
+					_ = g.Pass(t.Context(), claimOn(&free, "greedy"), func() error { <-time.After(time.Millisecond); free.Add(-1); return nil })
 				})
 			}
 		}
-		synctest.Wait()
-		close(commit)
 		callers.Wait()
 		if left := int(free.Load()); left > Sessions.Reserve || left < Sessions.Reserve/2 {
 			t.Errorf("%d are left", left)
 		}
 	})
+}
+
+func TestEndlessNewUsersStayWithinTheirOutermostGroup(t *testing.T) {
+	g := Gate{Pool: Keys}
+	var free atomic.Int64
+	free.Store(int64(Keys.Reserve))
+	for i := range Keys.Reserve {
+		_ = g.Pass(t.Context(), claimOn(&free, fmt.Sprint(i), fmt.Sprint(i), "socket"), func() error { free.Add(-1); return nil })
+	}
+	if left := int(free.Load()); left != Keys.Reserve/2 {
+		t.Errorf("%d are left", left)
+	}
 }

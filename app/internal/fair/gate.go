@@ -8,6 +8,7 @@ import (
 )
 
 // crowd is how many times a proposal in flight counts, because other devices admit theirs at the same time.
+// Proposals that are delayed while other devices take all other room still land in the reserve.
 const crowd = 8
 
 // ErrNoRoom means that the user has had its share.
