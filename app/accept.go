@@ -2,8 +2,10 @@ package app
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"sync"
+	"time"
 )
 
 // fairListener limits the open connections of a socket. It accepts each one at once, to learn whose it is: in the
@@ -12,6 +14,7 @@ type fairListener struct {
 	net.Listener
 	socket   *apiSocket
 	buffers  *pool
+	refused  *lastRefusal
 	waiting  chan struct{} // a slot for each connection that waits for a place
 	admitted chan admission
 	closed   context.Context
@@ -25,8 +28,11 @@ type admission struct {
 	err  error
 }
 
-func newFairListener(inner net.Listener, socket *apiSocket, b *budget) *fairListener {
-	l := &fairListener{Listener: inner, socket: socket, buffers: b.buffers, waiting: make(chan struct{}, maxWaitingConnections), admitted: make(chan admission)}
+func (s *Server) newFairListener(inner net.Listener, socket *apiSocket) *fairListener {
+	l := &fairListener{
+		Listener: inner, socket: socket, buffers: s.budget.buffers, refused: &s.refused,
+		waiting: make(chan struct{}, maxWaitingConnections), admitted: make(chan admission),
+	}
 	l.closed, l.cancel = context.WithCancel(context.Background())
 	l.tasks.Go(l.acceptAll)
 	return l
@@ -62,7 +68,13 @@ func (l *fairListener) admit(conn net.Conn) {
 }
 
 func (l *fairListener) awaitPlace(conn net.Conn, who caller) {
+	// No answer can tell the program why it waits.
+	report := time.AfterFunc(callTimeout, func() {
+		full := fmt.Errorf("%v gets no further connection, because too many are open or have unread answers; close them", who)
+		l.refused.note("connections", full, "sudo ss -xp   (to find the program with the most connections)")
+	})
 	place, err := l.socket.connections.take(l.closed, who, 1)
+	report.Stop()
 	if err != nil {
 		_ = conn.Close()
 		return

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -26,7 +27,8 @@ func TestConnectionsOfOneProcessKeepNoOtherOut(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		const greedy, modest = 1, 2
 		inner := &pipeListener{conns: make(chan net.Conn), done: make(chan struct{})}
-		l := newFairListener(inner, &apiSocket{connections: newPool(quota{1, fair.Pool{Reserve: 1, Factor: 1}})}, newBudget())
+		s := New(Config{})
+		l := s.newFairListener(inner, &apiSocket{connections: newPool(quota{1, fair.Pool{Reserve: 1, Factor: 1}})})
 		connect := func(pid int32) net.Conn {
 			ours, theirs := net.Pipe()
 			inner.conns <- connOfProcess{theirs, pid}
@@ -52,6 +54,10 @@ func TestConnectionsOfOneProcessKeepNoOtherOut(t *testing.T) {
 			synctest.Wait()
 		}
 		expectClosed(connect(greedy))
+		<-time.After(2 * callTimeout)
+		if reason, _ := s.Refusal(); !strings.Contains(reason, "the process 1 ") {
+			t.Errorf("the finding is %q", reason)
+		}
 		connect(modest)
 		accept(modest).Close()
 		first.Close()

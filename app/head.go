@@ -36,7 +36,7 @@ func noteState(conn net.Conn, state http.ConnState) {
 
 // checkHead refuses what has passed Read in one piece, and a query before it is parsed.
 func (req *request) checkHead() error {
-	if len(req.r.Header) > maxHeadParts {
+	if len(req.r.Header) >= maxHeadParts { // net/http has taken Host out
 		req.r.Header = nil // the refusal may wait for the rest of the body
 		return badRequest("the header may have %d fields", maxHeadParts)
 	}

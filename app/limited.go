@@ -35,7 +35,7 @@ func (s *Server) ServeLimited(ctx context.Context, l net.Listener, grant access.
 	socket := newLimitedSocket(grant)
 	server := s.httpServer(context.WithValue(base, socketKey{}, socket), s)
 	served := make(chan error, 1)
-	go func() { served <- server.Serve(newFairListener(peerListener{l}, socket, s.budget)) }()
+	go func() { served <- server.Serve(s.newFairListener(peerListener{l}, socket)) }()
 	select {
 	case err := <-served:
 		return fmt.Errorf("serve the socket %s: %w", l.Addr(), errors.Join(err, server.Close()))

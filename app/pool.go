@@ -3,6 +3,7 @@ package app
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 
@@ -13,6 +14,13 @@ import (
 type caller struct {
 	grant   string
 	process int32
+}
+
+func (c caller) String() string {
+	if c.grant != "" {
+		return "the grant " + c.grant
+	}
+	return fmt.Sprint("the process ", c.process)
 }
 
 // quota is the size of a pool. Anyone may fill it up to limit. The reserve of small comes on top of that.

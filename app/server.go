@@ -99,7 +99,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 	tasks.Go(func() { s.timeJobs(s.stopping) })
 	tasks.Go(func() { s.keepCommandsOnDemand(s.stopping) })
 	served := make(chan error, 1)
-	go func() { served <- server.Serve(newFairListener(peerListener{l}, s.main, s.budget)) }()
+	go func() { served <- server.Serve(s.newFairListener(peerListener{l}, s.main)) }()
 	select {
 	case err := <-served:
 		return fmt.Errorf("serving the socket %s: %w", l.Addr(), errors.Join(err, server.Close()))

@@ -34,12 +34,12 @@ func newShares() *shares {
 // user returns the caller as fair.Claim names it. A grant is one user. At the main socket a user is a process, and
 // its group is its Unix session, which has all the processes of a shell loop or of a systemd service.
 func (req *request) user() []string {
-	if grant := req.grant(); grant != nil {
-		return []string{"the grant " + grant.Name}
+	who := req.caller()
+	if req.grant() != nil {
+		return []string{who.String()}
 	}
-	pid := int(req.process())
-	session, _ := unix.Getsid(pid) // the callers that have ended form one group
-	return []string{"the process " + strconv.Itoa(pid), strconv.Itoa(session)}
+	session, _ := unix.Getsid(int(who.process)) // the callers that have ended form one group
+	return []string{who.String(), strconv.Itoa(session)}
 }
 
 // writer is user with the main socket as a further group. A key outlasts its process, and nothing tells a program that
