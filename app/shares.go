@@ -56,6 +56,7 @@ type need struct {
 	gate *fair.Gate
 	user []string
 	cost int
+	name string // see fair.Claim
 	room func() (free, held int)
 	// exists reports whether the state has what the proposal would add. It then takes no room.
 	exists func() bool
@@ -79,12 +80,9 @@ func (s *Server) admit(ctx context.Context, n need, propose func() error) error 
 
 // pass decides by the state that this device has now.
 func (s *Server) pass(ctx context.Context, n need, propose func() error) error {
-	if n.exists() {
-		return propose()
-	}
 	var unsureUntil raft.Time // a proposal may take effect after its caller has given up
 	var stored bool
-	claim := fair.Claim{User: n.user, Cost: n.cost, Look: n.room}
+	claim := fair.Claim{User: n.user, Cost: n.cost, Name: n.name, Exists: n.exists, Look: n.room}
 	claim.Lasts = func() bool {
 		now := s.Node.ClusterTime()
 		if stored && n.until != 0 { // spares each call thousands of lookups
@@ -93,11 +91,15 @@ func (s *Server) pass(ctx context.Context, n need, propose func() error) error {
 		stored = n.exists()
 		return stored || now < unsureUntil
 	}
-	return n.gate.Pass(ctx, claim, func() error {
+	err := n.gate.Pass(ctx, claim, func() error {
 		err := propose()
 		if errors.Is(err, raft.ErrOutcomeUnknown) {
 			unsureUntil = s.Node.ClusterTime() + raft.Time(callTimeout.Milliseconds())
 		}
 		return err
 	})
+	if errors.Is(err, fair.ErrNoTurn) {
+		return fmt.Errorf("%v: %w", err, raft.ErrNoLeader) // nothing was proposed
+	}
+	return err
 }

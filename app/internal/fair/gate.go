@@ -8,8 +8,10 @@ import (
 )
 
 // crowd is how many times a proposal in flight counts, because other devices admit theirs at the same time.
-// Proposals that are delayed while other devices take all other room still land in the reserve.
 const crowd = 8
+
+// ErrNoTurn means that the caller's time ended before its proposal was made.
+var ErrNoTurn = errors.New("earlier changes of this device are not committed yet")
 
 // ErrNoRoom means that the user has had its share.
 var ErrNoRoom = errors.New("any room that is left is for programs that use less than this one and its shell or service")
@@ -18,15 +20,20 @@ var ErrNoRoom = errors.New("any room that is left is for programs that use less 
 type Claim struct {
 	User []string // the user, and then the groups around it, from the smallest on
 	Cost int
+	// Name, if not empty, says what the proposal adds. Proposals in flight with one Name take room only once.
+	Name string
+	// Exists reports whether the replicated state has what the proposal would add. It then takes no room.
+	Exists func() bool
 	// Look reads the replicated state. held is what the state itself books to the user.
 	Look func() (free, held int)
 	// Lasts reports, after the proposal, whether the Gate should still book the cost to the user.
 	Lasts func() bool
 }
 
-type booking struct {
+// ticket is a claim on its way through a Gate.
+type ticket struct {
 	Claim
-	inFlight bool
+	inFlight bool // it was admitted, and its proposal has not ended
 }
 
 // Gate applies the rule to the proposals of one device. It books only what users take from the reserve, so the
@@ -35,63 +42,106 @@ type Gate struct {
 	Pool Pool
 
 	mu       sync.Mutex
-	bookings []*booking
-	inFlight int           // the cost of the admitted proposals that have not ended
-	landed   chan struct{} // closed when one of them ends; nil while nobody waits
+	line     []*ticket     // the calls of Pass, in order of arrival
+	bookings []Claim       // those that ended within the reserve
+	inFlight int           // the cost of the tickets in flight
+	landed   chan struct{} // closed when a ticket leaves the line; nil while nobody waits
 }
 
 // Pass calls propose if the claim finds room, and otherwise returns ErrNoRoom. It waits while that depends on
-// proposals in flight.
+// proposals in flight, and returns ErrNoTurn if ctx ends first.
 func (g *Gate) Pass(ctx context.Context, c Claim, propose func() error) error {
-	b := &booking{Claim: c, inFlight: true}
+	if c.Exists() {
+		return propose()
+	}
+	t := g.arrive(c)
+	defer g.leave(t)
 	for {
-		wait, err := g.enter(b)
+		wait, err := g.enter(t)
 		if err != nil {
 			return err
 		}
 		if wait == nil {
-			break
+			return propose()
 		}
 		select {
 		case <-wait:
 		case <-ctx.Done():
-			return ErrNoRoom
+			return ErrNoTurn
 		}
 	}
-	defer g.leave(b)
-	return propose()
 }
 
-// enter returns neither a channel nor an error if it has admitted the claim.
-func (g *Gate) enter(b *booking) (wait <-chan struct{}, err error) {
+func (g *Gate) arrive(c Claim) *ticket {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	free, own := b.Look()
+	t := &ticket{Claim: c}
+	g.line = append(g.line, t)
+	return t
+}
+
+// enter returns neither a channel nor an error if the proposal may be made.
+func (g *Gate) enter(t *ticket) (wait <-chan struct{}, err error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if t.Exists() || g.isAdding(t.Name) {
+		t.Cost = 0 // so that nobody waits behind it
+		return nil, nil
+	}
+	if !g.hasTurn(t) {
+		return g.nextLanding(), nil
+	}
+	free, own := t.Look()
 	surelyFree := free - crowd*g.inFlight
-	if surelyFree-b.Cost < g.Pool.Reserve {
-		held := g.heldBy(b.User)
+	if surelyFree-t.Cost < g.Pool.Reserve {
+		held := g.heldBy(t.User)
 		held[0] += own
-		if !g.Pool.Admits(free, b.Cost, held...) {
+		if !g.Pool.Admits(free, t.Cost, held...) {
 			return nil, ErrNoRoom
 		}
-		if !g.Pool.Admits(surelyFree, b.Cost, held...) {
+		if !g.Pool.Admits(surelyFree, t.Cost, held...) {
 			return g.nextLanding(), nil
 		}
-		g.bookings = append(g.bookings, b)
 	}
-	g.inFlight += b.Cost
+	t.inFlight = true
+	g.inFlight += t.Cost
 	return nil, nil
 }
 
-// heldBy returns what is booked to a user and to each of its groups. The caller holds mu.
+// isAdding reports whether a proposal in flight has this name. The caller holds mu.
+func (g *Gate) isAdding(name string) bool {
+	return name != "" && slices.ContainsFunc(g.line, func(t *ticket) bool { return t.inFlight && t.Name == name })
+}
+
+// hasTurn keeps what is in flight small beside the reserve, however much room is free: any proposal may be delayed
+// until other devices have taken all the rest. The caller holds mu.
+func (g *Gate) hasTurn(t *ticket) bool {
+	ownAhead := 0
+	for _, earlier := range g.line[:slices.Index(g.line, t)] {
+		if earlier.User[0] == t.User[0] {
+			ownAhead += earlier.Cost
+		}
+	}
+	return ownAhead < max(g.Pool.Reserve/crowd, 1) && g.inFlight < g.Pool.Reserve/2
+}
+
+// heldBy returns what a user and each of its groups have booked or in flight. The caller holds mu.
 func (g *Gate) heldBy(user []string) []int {
-	g.bookings = slices.DeleteFunc(g.bookings, func(b *booking) bool { return !b.inFlight && !b.Lasts() })
 	held := make([]int, len(user))
-	for _, b := range g.bookings {
-		for i := range min(len(user), len(b.User)) {
-			if user[i] == b.User[i] {
-				held[i] += b.Cost
+	count := func(c Claim) {
+		for i := range min(len(user), len(c.User)) {
+			if user[i] == c.User[i] {
+				held[i] += c.Cost
 			}
+		}
+	}
+	g.bookings = slices.DeleteFunc(g.bookings, func(c Claim) bool { return !c.Lasts() })
+	for _, c := range g.bookings {
+		count(c)
+	}
+	for _, t := range g.line {
+		if t.inFlight {
+			count(t.Claim)
 		}
 	}
 	return held
@@ -105,11 +155,16 @@ func (g *Gate) nextLanding() <-chan struct{} {
 	return g.landed
 }
 
-func (g *Gate) leave(b *booking) {
+func (g *Gate) leave(t *ticket) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	b.inFlight = false
-	g.inFlight -= b.Cost
+	g.line = slices.DeleteFunc(g.line, func(other *ticket) bool { return other == t })
+	if t.inFlight {
+		g.inFlight -= t.Cost
+		if free, _ := t.Look(); free < g.Pool.Reserve {
+			g.bookings = append(g.bookings, t.Claim)
+		}
+	}
 	if g.landed != nil {
 		close(g.landed)
 		g.landed = nil
