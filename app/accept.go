@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"net"
 	"sync"
-	"time"
+
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // fairListener limits the open connections of a socket. It accepts each one at once, to learn whose it is: in the
@@ -68,18 +69,23 @@ func (l *fairListener) admit(conn net.Conn) {
 }
 
 func (l *fairListener) awaitPlace(conn net.Conn, who caller) {
-	// No answer can tell the program why it waits.
-	report := time.AfterFunc(callTimeout, func() {
-		full := fmt.Errorf("%v gets no further connection, because too many are open or have unread answers; close them", who)
-		l.refused.note("connections", full, "sudo ss -xp   (to find the program with the most connections)")
-	})
+	waiting, stop := context.WithCancel(l.closed)
+	l.tasks.Go(func() { l.reportWait(waiting, who) })
 	place, err := l.socket.connections.take(l.closed, who, 1)
-	report.Stop()
+	stop()
 	if err != nil {
 		_ = conn.Close()
 		return
 	}
 	l.open(conn, place)
+}
+
+// reportWait keeps a finding alive until ctx ends, because no answer can tell the program why it waits.
+func (l *fairListener) reportWait(ctx context.Context, who caller) {
+	for clock.Sleep(ctx, callTimeout) {
+		full := fmt.Errorf("%v gets no further connection, because too many are open or have unread answers; close them", who)
+		l.refused.note("connections", full, "sudo ss -xp   (to find the program with the most connections)")
+	}
 }
 
 func (l *fairListener) open(conn net.Conn, place *claim) {

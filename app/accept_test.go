@@ -54,7 +54,7 @@ func TestConnectionsOfOneProcessKeepNoOtherOut(t *testing.T) {
 			synctest.Wait()
 		}
 		expectClosed(connect(greedy))
-		<-time.After(2 * callTimeout)
+		<-time.After(2 * refusalShownFor)
 		if reason, _ := s.Refusal(); !strings.Contains(reason, "the process 1 ") {
 			t.Errorf("the finding is %q", reason)
 		}

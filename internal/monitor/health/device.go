@@ -27,7 +27,7 @@ type Device struct {
 	StateLoss string
 	// BehindFor is the time for which the device has lagged too far behind its leader to answer reads.
 	BehindFor time.Duration
-	// Streams counts the open watches and objects at the socket, of at most StreamLimit.
+	// Streams counts the open watches and objects at the socket. The reserve for small users begins at StreamLimit.
 	Streams, StreamLimit int
 	// ProgramRefusal says why a program has lately got no job stored, no session or no fenced write.
 	ProgramRefusal, RefusalNext string
@@ -136,8 +136,8 @@ func logFull(f *Facts) []found {
 }
 
 func streamsFull(f *Facts) []found {
-	return f.when(f.Device.StreamLimit != 0 && f.Device.Streams >= f.Device.StreamLimit, "The agent of "+f.self()+" refuses further watches and objects.",
-		fmt.Sprintf("Programs have %d streams open, which is the limit. Probably one of them opens watches or objects and never closes them. Restart it.", f.Device.Streams),
+	return f.when(f.Device.StreamLimit != 0 && f.Device.Streams >= f.Device.StreamLimit, "The agent of "+f.self()+" refuses further watches and objects to programs that have many.",
+		fmt.Sprintf("Programs have %d streams open, so only the reserve is left. Probably one of them opens watches or objects and never closes them. Restart it.", f.Device.Streams),
 		"sudo ss -xp   (on "+f.self()+", to find the program with the most connections)")
 }
 
