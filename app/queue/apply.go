@@ -40,8 +40,7 @@ func (a *App) put(c Command, index raft.Index) Result {
 	if !exists && len(a.jobs.queues) >= MaxQueues {
 		return Result{Outcome: TooMany}
 	}
-	cost := a.jobs.keys.Cost(jobKey(j.Queue, j.ID), j.encode())
-	if !fits(x.bytes, cost, a.jobs.keys.Room()) {
+	if !fits(x.bytes, c.Cost(), a.jobs.keys.Room()) {
 		return Result{Outcome: Full}
 	}
 	a.jobs.setLastID(j.ID)
