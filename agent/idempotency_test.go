@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/backup"
@@ -18,7 +17,7 @@ import (
 
 // fullTable returns a backup of another cluster with a full table of idempotency keys. Only the
 // newest key has since.
-func (s *site) fullTable(age time.Duration) []byte {
+func (s *site) fullTable() []byte {
 	state := envelope.New(lock.New(kv.New(kv.Options{})))
 	for i := raft.Index(1); i <= envelope.MaxKeys; i++ {
 		var since raft.Index
@@ -30,8 +29,7 @@ func (s *site) fullTable(age time.Duration) []byte {
 		state.Apply(raft.Entry{Index: i, Term: 1, Time: 1, Kind: raft.EntryCommand, Data: command})
 	}
 	data := state.Backup()
-	before, after, _, err := backup.Encode(backup.Header{Cluster: "other", ClusterID: "other", Index: envelope.MaxKeys, Term: 1, TimeMS: 1,
-		Taken: time.Now().Add(-age).Format(time.RFC3339)}, data)
+	before, after, _, err := backup.Encode(backup.Header{Cluster: "other", ClusterID: "other", Index: envelope.MaxKeys, Term: 1, TimeMS: 1}, data)
 	s.check(err)
 	return slices.Concat(before, data, after)
 }
@@ -41,7 +39,7 @@ func TestFullTableOfKeys(t *testing.T) {
 	s := newHeavySite(t, 1, 1)
 	p := s.foundPackaged(0)
 	p.voters(1)
-	s.check(p.restore(s.fullTable(0)))
+	s.check(p.restore(s.fullTable()))
 	put := func(key string) error {
 		_, err := p.socket.WithKey(client.Key{Text: key}).Put(s.ctx, "door", []byte("open"), client.PutOptions{})
 		return err
@@ -60,13 +58,26 @@ func TestFullTableOfKeys(t *testing.T) {
 
 func TestRestoreWithdrawsNoPromisedKey(t *testing.T) {
 	testenv.Slow(t)
-	s := newHeavySite(t, 1, 1)
-	p := s.foundPackaged(0)
-	p.voters(1)
-	_, err := p.socket.WithKey(client.Key{Text: "own"}).Put(s.ctx, "door", nil, client.PutOptions{})
-	s.check(err)
-	if err := p.restore(s.fullTable(0)); client.Code(err) != api.CodeConflict {
-		t.Fatalf("got %v, want conflict", err)
+	for ownKeys, want := range map[int]string{1: "", 2: api.CodeConflict} {
+		t.Run(strconv.Itoa(ownKeys), func(t *testing.T) {
+			s := newHeavySite(t, 1, 1)
+			p := s.foundPackaged(0)
+			p.voters(1)
+			put := func(key client.Key) error {
+				_, err := p.socket.WithKey(key).Put(s.ctx, "door", nil, client.PutOptions{})
+				return err
+			}
+			s.check(put(client.Key{Text: "forgettable", Since: 1}))
+			for i := range ownKeys {
+				s.check(put(client.Key{Text: "own" + strconv.Itoa(i)}))
+			}
+			if err := p.restore(s.fullTable()); client.Code(err) != want {
+				t.Fatalf("got %v, want %q", err, want)
+			}
+			err := put(client.Key{Text: "1"})
+			if known := client.Code(err) == api.CodeKeyReused; known != (want == "") {
+				t.Errorf("the backup's oldest key got %v", err)
+			}
+		})
 	}
-	s.check(p.restore(s.fullTable(time.Hour)))
 }

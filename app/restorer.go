@@ -77,10 +77,6 @@ func (r *restorer) run(body io.Reader) (restored api.Restored, err error) {
 		r.abort()
 		return restored, err
 	}
-	if err := r.checkPromises(); err != nil {
-		r.abort()
-		return restored, err
-	}
 	if err := r.useLevel(); err != nil {
 		r.abort()
 		return restored, err
@@ -117,33 +113,6 @@ func (r *restorer) stage() (sum [sha256.Size]byte, err error) {
 		return sum, err
 	}
 	return [sha256.Size]byte(hash.Sum(nil)), nil
-}
-
-// promisingNode is a Node that can call envelope.App.Displaced.
-type promisingNode interface {
-	DisplacedKeys(ctx context.Context) (promisedFor time.Duration, err error)
-}
-
-// checkPromises refuses a staged backup while a program may still repeat a change whose idempotency key would be lost.
-func (r *restorer) checkPromises() error {
-	node, ok := r.server.Node.(promisingNode)
-	if !ok {
-		return nil
-	}
-	ctx, cancel := r.req.context()
-	defer cancel()
-	promisedFor, err := node.DisplacedKeys(ctx)
-	if err != nil {
-		return err
-	}
-	// Two clusters share only the wall clock. One that is wrong must not keep a backup out for good.
-	taken, _ := time.Parse(time.RFC3339, r.from.Header.Taken)
-	age := time.Since(taken)
-	if age.Abs() >= promisedFor {
-		return nil
-	}
-	return fmt.Errorf("%w: this cluster has no room for all idempotency keys of the backup, so a repeated change could take effect twice; restore it into a new cluster, or here in %v",
-		ErrRefused, (promisedFor - age).Round(time.Second))
 }
 
 // useLevel makes sure that all members can read the staged state.

@@ -29,7 +29,9 @@
 // All keys get the index of the restore, so an older compare-and-set cannot succeed. Each TTL
 // continues with the time that was left. The table of idempotency keys stays, because a change made
 // before the restore must not be repeated after it. A backup of another cluster also adds its
-// idempotency keys to the table, and the index of the restore becomes the floor.
+// idempotency keys to the table, and the index of the restore becomes the floor. From LevelPromises
+// on, keys that may be forgotten make way for promised ones, and the commit is refused if those do
+// not fit. Below it, the backup's oldest keys are left out; App.StagedLevel tells when that matters.
 //
 // # Format
 //

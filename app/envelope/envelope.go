@@ -67,11 +67,13 @@ func (a *App) Keys() int { return int(a.keys.Load()) }
 // be called from any goroutine.
 func (a *App) RefusesUntil() raft.Time { return raft.Time(a.refusesUntil.Load()) }
 
-// outOfOrder reports whether the cluster has reached LevelOutOfOrder.
-func (a *App) outOfOrder() bool {
+// reached reports whether the cluster has reached a level.
+func (a *App) reached(level int) bool {
 	inner, ok := a.inner.(Leveled)
-	return ok && inner.Level() >= LevelOutOfOrder
+	return ok && inner.Level() >= level
 }
+
+func (a *App) outOfOrder() bool { return a.reached(LevelOutOfOrder) }
 
 // Apply applies the next committed entry. For a command it returns an encoded Result. The leader
 // itself proposes a command without data when a deadline passes (raft/server).

@@ -119,7 +119,7 @@ func (a *App) applyRestore(c command, e raft.Entry) Result {
 	case c.kind == kindAbort:
 		a.staged = nil
 	case c.kind == kindCommit:
-		status = a.commit(c.sum, e)
+		return a.commit(c.sum, e)
 	}
 	if status != Applied {
 		return Result{Status: status}
@@ -140,45 +140,66 @@ func (a *App) begin(p RestorePlan, e raft.Entry) Result {
 }
 
 // commit replaces the state if all pieces have arrived.
-func (a *App) commit(sum [sha256.Size]byte, e raft.Entry) Status {
+func (a *App) commit(sum [sha256.Size]byte, e raft.Entry) Result {
 	s := a.staged
 	if len(s.data) < s.plan.Size {
-		return RestoreIncomplete
+		return Result{Status: RestoreIncomplete}
 	}
 	a.staged = nil
 	if sha256.Sum256(s.data) != sum {
-		return RestoreDamaged
+		return Result{Status: RestoreDamaged}
 	}
-	if a.adopt(s, e) != nil {
-		return RestoreUnreadable
-	}
-	a.last = restored{s.plan.ID, e.Index, e.Term}
-	return Applied
-}
-
-// adopt replaces the state of the inner App by the staged state. The table of keys stays: a change
-// that this cluster made before the restore must not be repeated after it. A backup of another
-// cluster adds the keys of the changes that it brings.
-func (a *App) adopt(s *staged, e raft.Entry) error {
 	from, err := decodeSnapshot(s.data, a.table.limits)
 	if err != nil {
-		return err
+		return Result{Status: RestoreUnreadable}
 	}
+	addKeys, wait := a.prepareKeys(&from.table, s.plan, e)
+	if wait > 0 {
+		return Result{Status: RestoreNoRoom, RetryAfter: wait}
+	}
+	if a.adopt(from.inner, s.plan.Taken, e) != nil {
+		return Result{Status: RestoreUnreadable}
+	}
+	a.mu.Lock()
+	addKeys()
+	a.mu.Unlock()
+	a.keys.Store(int64(len(a.table.byKey)))
+	a.last = restored{s.plan.ID, e.Index, e.Term}
+	return Result{Index: e.Index, Term: e.Term}
+}
+
+// prepareKeys returns the change of the table of keys, or the milliseconds until it is possible. The table stays: a
+// change that this cluster made before the restore must not be repeated after it. A backup of another cluster adds
+// the keys of the changes that it brings.
+func (a *App) prepareKeys(from *table, p RestorePlan, e raft.Entry) (change func(), wait raft.Time) {
+	switch {
+	case !p.Foreign:
+		return func() {}, 0
+	case !a.reached(LevelPromises):
+		return func() { a.table.adopt(from, e) }, 0
+	}
+	merged, wait := a.table.merge(from, p.Taken, e)
+	return func() { a.table = merged }, wait
+}
+
+// adopt replaces the state of the inner App.
+func (a *App) adopt(state []byte, taken raft.Time, e raft.Entry) error {
 	if inner, ok := a.inner.(Adopter); ok {
-		err = inner.Adopt(from.inner, s.plan.Taken, e)
-	} else {
-		err = a.inner.Restore(from.inner)
+		return inner.Adopt(state, taken, e)
 	}
-	if err != nil {
-		return err
+	return a.inner.Restore(state)
+}
+
+// StagedLevel returns the level that the keys of a restore need once its pieces have all arrived, or 0.
+func (a *App) StagedLevel() int {
+	if a.staged == nil || !a.staged.plan.Foreign {
+		return 0
 	}
-	if s.plan.Foreign {
-		a.mu.Lock()
-		a.table.adopt(&from.table, e)
-		a.mu.Unlock()
-		a.keys.Store(int64(len(a.table.byKey)))
+	from, err := decodeSnapshot(a.staged.data, a.table.limits)
+	if err != nil || !from.table.needsMerge(a.staged.plan.Taken) { // the commit reports the error
+		return 0
 	}
-	return nil
+	return LevelPromises
 }
 
 // Staged returns the inner App's part of a restore whose pieces have all arrived, or nil.

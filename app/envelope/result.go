@@ -41,6 +41,9 @@ const (
 	// RestoreUnreadable means that the pieces match their checksum, but the App cannot read the
 	// state in them. The pieces are dropped.
 	RestoreUnreadable Status = 10
+	// RestoreNoRoom means that the keys which the two clusters must keep do not fit into one table for
+	// Result.RetryAfter. The pieces are dropped.
+	RestoreNoRoom Status = 11
 )
 
 var statusTexts = [...]string{
@@ -55,6 +58,7 @@ var statusTexts = [...]string{
 	RestoreIncomplete: "a piece of the restore is missing",
 	RestoreDamaged:    "the restored state does not have its checksum",
 	RestoreUnreadable: "the restored state cannot be read by this version",
+	RestoreNoRoom:     "the keys of the restore find no room",
 }
 
 func (s Status) String() string {

@@ -54,24 +54,3 @@ func (a *App) Knows(key string) bool {
 	defer a.mu.Unlock()
 	return a.table.find(digestOf([]byte(key))) != nil
 }
-
-// Displaced returns the time for which the other cluster had still promised the keys of a staged backup that do not
-// fit into the table, counted from the moment of the backup. It is 0 if the restore would withdraw no promise.
-func (a *App) Displaced() (promisedFor raft.Time) {
-	if a.staged == nil || !a.staged.plan.Foreign {
-		return 0
-	}
-	from, err := decodeSnapshot(a.staged.data, a.table.limits)
-	if err != nil {
-		return 0 // the commit refuses it
-	}
-	taken := a.staged.plan.Taken
-	end := taken
-	skipped, _ := a.table.split(&from.table)
-	for _, r := range skipped {
-		if !r.guarded {
-			end = max(end, r.time+a.table.limits.KeepAtLeast)
-		}
-	}
-	return end - taken
-}

@@ -60,7 +60,7 @@ type record struct {
 	time    raft.Time
 	sum     uint64 // CRC-64 of the command; detects a key that is reused by mistake
 	result  string
-	guarded bool // the command had since, so the record may be forgotten at any time
+	guarded bool // the record may be forgotten at any time: the command had since, or the key had expired in a backup
 	lost    bool // the result was longer than Limits.ResultBytes
 	next    slot // of the following record in a table
 }
@@ -156,20 +156,28 @@ func (t *table) remember(r record, result []byte) {
 	t.add(r)
 }
 
+// promisedFor returns for how many more milliseconds a record must be kept, or 0.
+func (t *table) promisedFor(r *record, now raft.Time) raft.Time {
+	age := max(now, r.time) - r.time
+	if r.guarded || age > t.limits.KeepAtLeast { // times are rounded down, so one more millisecond must pass
+		return 0
+	}
+	return t.limits.KeepAtLeast - age + 1
+}
+
 // makeRoom forgets the oldest keys until the table has space for one more record with the longest
 // result. With outOfOrder it skips the keys that must be kept. If it can forget no more, it returns
 // the remaining time of the oldest key in milliseconds.
 func (t *table) makeRoom(now raft.Time, outOfOrder bool) (wait raft.Time, ok bool) {
 	for len(t.byKey) >= t.limits.Keys || len(t.byKey) > 0 && t.bytes+recordCost+t.limits.ResultBytes > t.limits.TableBytes {
-		oldest := &t.slots[t.after(noSlot)]
-		age := max(now, oldest.time) - oldest.time
+		wait = t.promisedFor(&t.slots[t.after(noSlot)], now)
 		switch {
-		case oldest.guarded || age > t.limits.KeepAtLeast: // times are rounded down, so one more millisecond must pass
+		case wait == 0:
 			t.forgetAfter(noSlot)
 		case outOfOrder && t.seekGuarded(): // the other unguarded records are even younger
 			t.forgetAfter(t.passed)
 		default:
-			return t.limits.KeepAtLeast - age + 1, false
+			return wait, false
 		}
 	}
 	return 0, true
@@ -226,30 +234,24 @@ func (t *table) add(r record) {
 }
 
 // adopt adds the keys of another cluster, as if they were first used at entry e, the commit of the
-// restore. It skips known keys. If the table has too little space, it skips the oldest keys.
+// restore. It skips known keys. If the table has too little space, it skips the oldest keys. From
+// LevelPromises on, merge takes its place.
 func (t *table) adopt(from *table, e raft.Entry) {
 	t.floor = e.Index
-	_, fitting := t.split(from)
-	for _, r := range fitting {
-		r.index, r.term, r.time = e.Index, e.Term, e.Time
-		t.add(r)
-	}
-}
-
-// split returns the unknown keys of another table: the oldest ones, for which there is no space, and the others.
-func (t *table) split(from *table) (skipped, fitting []record) {
 	size := 0
 	var unknown []record
 	for r := range from.records() {
 		if t.find(r.key) == nil {
+			r.index, r.term, r.time = e.Index, e.Term, e.Time
 			unknown = append(unknown, r)
 			size += r.cost()
 		}
 	}
-	n := 0
-	for len(t.byKey)+len(unknown)-n > t.limits.Keys || t.bytes+size > t.limits.TableBytes {
-		size -= unknown[n].cost()
-		n++
+	for len(t.byKey)+len(unknown) > t.limits.Keys || t.bytes+size > t.limits.TableBytes {
+		size -= unknown[0].cost()
+		unknown = unknown[1:]
 	}
-	return unknown[:n], unknown[n:]
+	for _, r := range unknown {
+		t.add(r)
+	}
 }

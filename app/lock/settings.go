@@ -18,6 +18,7 @@ const (
 	LevelObjects  = 3 // replicated objects, versions of a program, and idempotency keys that expire out of order
 	LevelLeases   = 4 // short leases
 	LevelQueues   = 5 // sessions, fenced writes, queues, and snapshots with the newest commands
+	LevelPromises = 6 // restores that keep the promised idempotency keys of both clusters
 	// Level is the level that release 0.3 has.
 	//
 	// Deprecated: Use KnownLevel.
@@ -29,7 +30,7 @@ const (
 )
 
 // KnownLevel returns the level of this version. It is a function, because a released constant keeps its value.
-func KnownLevel() int { return LevelQueues }
+func KnownLevel() int { return LevelPromises }
 
 // Limits of settings. All of them together fit into one record of package wire.
 const (

@@ -70,7 +70,7 @@ func (a *agent) UseLevelOfRestore(ctx context.Context) error {
 		return a.errNotUp("restore")
 	}
 	var level int
-	if err := d.server.Look(ctx, func(server.At) { level = lock.LevelToAdopt(a.app.Staged()) }); err != nil {
+	if err := d.server.Look(ctx, func(server.At) { level = max(lock.LevelToAdopt(a.app.Staged()), a.app.StagedLevel()) }); err != nil {
 		return fmt.Errorf("read the level of the backup: %w", err)
 	}
 	return a.UseLevel(ctx, level)

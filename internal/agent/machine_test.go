@@ -37,3 +37,9 @@ func TestTheEnvelopeFollowsTheLevelOfTheLocks(t *testing.T) {
 		t.Errorf("a new cluster has level %d, the envelope asks for %d, and Propose raises to %d", locks.Level(), envelope.LevelOutOfOrder, lock.LevelObjects)
 	}
 }
+
+func TestLevelOfPromisesIsTheSameInBothPackages(t *testing.T) {
+	if envelope.LevelPromises != lock.LevelPromises {
+		t.Errorf("the envelope asks for level %d, and the locks call it %d", envelope.LevelPromises, lock.LevelPromises)
+	}
+}

@@ -81,19 +81,6 @@ func (a *agent) commit(ctx context.Context, command []byte) (envelope.Result, er
 // KeyTable lets the socket share the idempotency keys among programs.
 func (a *agent) KeyTable() *envelope.App { return a.app.App }
 
-// DisplacedKeys tells the socket whether the staged restore would withdraw a promise.
-func (a *agent) DisplacedKeys(ctx context.Context) (time.Duration, error) {
-	d := a.current()
-	if d == nil {
-		return 0, a.errNotUp("restore")
-	}
-	var promisedFor raft.Time
-	if err := d.server.Look(ctx, func(server.At) { promisedFor = a.app.Displaced() }); err != nil {
-		return 0, fmt.Errorf("read the idempotency keys of the backup: %w", err)
-	}
-	return time.Duration(promisedFor) * time.Millisecond, nil
-}
-
 // Barrier implements app.Node.
 func (a *agent) Barrier(ctx context.Context) error {
 	d := a.current()
