@@ -58,7 +58,7 @@ func TestFullTableOfKeys(t *testing.T) {
 
 func TestRestoreWithdrawsNoPromisedKey(t *testing.T) {
 	testenv.Slow(t)
-	for ownKeys, want := range map[int]string{1: "", 2: api.CodeConflict} {
+	for ownKeys, want := range map[int]string{0: "", 1: api.CodeConflict} {
 		t.Run(strconv.Itoa(ownKeys), func(t *testing.T) {
 			s := newHeavySite(t, 1, 1)
 			p := s.foundPackaged(0)
@@ -68,6 +68,7 @@ func TestRestoreWithdrawsNoPromisedKey(t *testing.T) {
 				return err
 			}
 			s.check(put(client.Key{Text: "forgettable", Since: 1}))
+			s.check(put(client.Key{Text: "forgettable, too", Since: 1}))
 			for i := range ownKeys {
 				s.check(put(client.Key{Text: "own" + strconv.Itoa(i)}))
 			}

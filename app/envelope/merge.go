@@ -8,62 +8,57 @@ import (
 // It equals lock.LevelPromises.
 const LevelPromises = 6
 
-// merge returns a table with the keys of t and those of another cluster's backup, which was taken at that cluster's
-// time taken. e is the commit of the restore. If the promised keys of both do not fit, merge returns only the
-// milliseconds until they would.
-func (t *table) merge(from *table, taken raft.Time, e raft.Entry) (merged table, wait raft.Time) {
-	added := make([]record, 0, len(from.byKey))
-	replaced := make(map[digest]bool)
+// smallUsersPart is the part of the table that a restore keeps free of promises. It covers the spare part and the
+// reserve of the agents.
+const smallUsersPart = 12
+
+// merger adds the keys of another cluster's backup to a table.
+type merger struct {
+	into     *table
+	commit   raft.Entry
+	added    []record
+	replaced map[digest]bool // the keys of added that the table has already
+	theirs   space           // of all keys that the other cluster had promised
+}
+
+// newMerger changes nothing. taken is the other cluster's time of the backup.
+func newMerger(into, from *table, taken raft.Time, commit raft.Entry) *merger {
+	m := &merger{into: into, commit: commit, added: make([]record, 0, len(from.byKey)), replaced: make(map[digest]bool)}
 	for r := range from.records() {
-		if r, ok := t.arrival(r, taken, e); ok {
-			added = append(added, r)
-			replaced[r.key] = true
+		promised := from.promisedFor(&r, taken) > 0
+		if promised {
+			m.theirs.add(r)
+		}
+		next, ok := m.arrival(r, promised)
+		if !ok {
+			continue
+		}
+		m.added = append(m.added, next)
+		if into.find(r.key) != nil {
+			m.replaced[r.key] = true
 		}
 	}
-	own := make([]record, 0, len(t.byKey))
-	for r := range t.records() {
-		if !replaced[r.key] {
-			own = append(own, r)
-		}
-	}
-
-	room := space{keys: t.limits.Keys, bytes: t.limits.TableBytes}
-	room.take(own)
-	room.take(added)
-	added = t.shed(&room, added, e.Time) // first, because repetitions of this cluster's keys may be under way
-	own = t.shed(&room, own, e.Time)
-	if room.overdrawn() {
-		return table{}, t.timeToFit(room, own, e.Time)
-	}
-
-	merged = newTable(t.limits)
-	merged.floor = e.Index
-	for _, r := range own {
-		merged.add(r)
-	}
-	for _, r := range added {
-		merged.add(r)
-	}
-	return merged, 0
+	return m
 }
 
 // arrival returns the record that a key of the backup gets in this cluster. ok is false if the present one will do.
 // Two clusters have no common clock, so a promise that was open at the backup begins anew.
-func (t *table) arrival(r record, taken raft.Time, e raft.Entry) (_ record, ok bool) {
-	promised := t.promisedFor(&r, taken) > 0
-	switch known := t.find(r.key); {
+func (m *merger) arrival(r record, promised bool) (_ record, ok bool) {
+	switch known := m.into.find(r.key); {
 	case known == nil:
 	case !promised || known.sameUse(r):
 		return record{}, false
-	case t.promisedFor(known, e.Time) > 0:
+	case m.promised(*known):
 		r = *known // both have promised it, and this cluster's result stands
 	}
 	r.guarded = !promised
-	r.index = e.Index
-	r.term = e.Term
-	r.time = e.Time
+	r.index = m.commit.Index
+	r.term = m.commit.Term
+	r.time = m.commit.Time
 	return r, true
 }
+
+func (m *merger) promised(r record) bool { return m.into.promisedFor(&r, m.commit.Time) > 0 }
 
 // sameUse reports whether two records stem from one entry, as in a cluster and the one that was recovered from it.
 func (r *record) sameUse(other record) bool {
@@ -71,45 +66,83 @@ func (r *record) sameUse(other record) bool {
 	return *r == other
 }
 
-// shed removes the oldest records that may be forgotten, while space is lacking.
-func (t *table) shed(room *space, records []record, now raft.Time) []record {
-	kept := records[:0]
-	for _, r := range records {
-		if room.overdrawn() && t.promisedFor(&r, now) == 0 {
-			room.reclaim(r)
-			continue
-		}
-		kept = append(kept, r)
-	}
-	return kept
-}
-
-// timeToFit returns the milliseconds until enough of these promised records may be forgotten.
-func (t *table) timeToFit(room space, promised []record, now raft.Time) raft.Time {
-	for _, r := range promised {
-		room.reclaim(r)
-		if !room.overdrawn() {
-			return t.promisedFor(&r, now)
+// wait returns the milliseconds until the promised keys of both clusters leave room for small users, or 0. A backup
+// that leaves none by itself may still enter a cluster without promises.
+func (m *merger) wait() raft.Time {
+	var used space
+	for _, r := range m.added {
+		if m.promised(r) {
+			used.add(r)
 		}
 	}
-	return t.limits.KeepAtLeast + 1
+	if used.keys == 0 {
+		return 0
+	}
+	stays := func(r record) bool { return m.promised(r) && !m.replaced[r.key] }
+	for r := range m.into.records() {
+		if stays(r) {
+			used.add(r)
+		}
+	}
+	limits := m.into.limits
+	most := space{
+		keys:  max(limits.Keys-limits.Keys/smallUsersPart, m.theirs.keys),
+		bytes: max(limits.TableBytes-limits.TableBytes/smallUsersPart, m.theirs.bytes),
+	}
+	var wait raft.Time
+	for r := range m.into.records() {
+		if used.exceeds(most) && stays(r) {
+			used.remove(r)
+			wait = m.into.promisedFor(&r, m.commit.Time)
+		}
+	}
+	if used.exceeds(most) { // this cluster has longer results for common keys
+		return limits.KeepAtLeast + 1
+	}
+	return wait
 }
 
-// space is what is left of the limits of a table.
+// merge changes the table, after wait has returned 0. The oldest keys that may be forgotten make way.
+func (m *merger) merge() {
+	t := m.into
+	t.floor = m.commit.Index
+	t.forgetIf(func(r record) bool { return m.replaced[r.key] })
+	used := space{keys: len(t.byKey), bytes: t.bytes}
+	for _, r := range m.added {
+		used.add(r)
+	}
+	makesWay := func(r record) bool {
+		if m.promised(r) || !used.exceeds(space{keys: t.limits.Keys, bytes: t.limits.TableBytes}) {
+			return false
+		}
+		used.remove(r)
+		return true
+	}
+	kept := m.added[:0]
+	for _, r := range m.added { // these first, because repetitions of this cluster's keys may be under way
+		if !makesWay(r) {
+			kept = append(kept, r)
+		}
+	}
+	t.forgetIf(makesWay)
+	for _, r := range kept {
+		t.add(r)
+	}
+}
+
+// space is what records take of the limits of a table.
 type space struct{ keys, bytes int }
 
-func (s *space) overdrawn() bool { return s.keys < 0 || s.bytes < 0 }
+func (s *space) exceeds(most space) bool { return s.keys > most.keys || s.bytes > most.bytes }
 
-func (s *space) take(records []record) {
-	for _, r := range records {
-		s.keys--
-		s.bytes -= r.cost()
-	}
-}
-
-func (s *space) reclaim(r record) {
+func (s *space) add(r record) {
 	s.keys++
 	s.bytes += r.cost()
+}
+
+func (s *space) remove(r record) {
+	s.keys--
+	s.bytes -= r.cost()
 }
 
 // needsMerge reports whether adopt could do harm with the table of a backup. It may drop any key. It also promises

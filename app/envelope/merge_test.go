@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/app/internal/fair"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -104,7 +105,7 @@ func TestRestoreKeepsThePromisesOfBothClusters(t *testing.T) {
 			limits := Limits{Keys: fit, KeepAtLeast: 100, ResultBytes: 8}
 			if seed%2 == 0 {
 				limits.Keys = 100
-				limits.TableBytes = fit * (recordCost + limits.ResultBytes)
+				limits.TableBytes = (fit + 1) * (recordCost + limits.ResultBytes) // with the part of small users
 			}
 			here := newPromiser(t, limits)
 			there := newPromiser(t, limits)
@@ -115,9 +116,10 @@ func TestRestoreKeepsThePromisesOfBothClusters(t *testing.T) {
 
 			both := here.open()
 			maps.Copy(both, there.open())
+			most := max(fit, len(there.open()))
 			before := fmt.Sprint(here.app.table.append(nil), here.commands())
 			r := here.apply(commit)
-			if len(both) > fit {
+			if len(there.open()) > 0 && len(both) > most {
 				refusals++
 				if r.Status != RestoreNoRoom || before != fmt.Sprint(here.app.table.append(nil), here.commands()) {
 					t.Fatalf("%d promises: %+v, or the state has changed", len(both), r)
@@ -187,5 +189,25 @@ func TestOnlyKeysAtRiskAskForTheLevel(t *testing.T) {
 		if got := here.app.StagedLevel(); got != c.want {
 			t.Errorf("%s: level %d, want %d", name, got, c.want)
 		}
+	}
+}
+
+func TestRestoreLeavesTheReserveOfKeys(t *testing.T) {
+	here := newPromiser(t, Limits{})
+	there := newPromiser(t, Limits{})
+	there.last.Term++
+	for i := range MaxKeys - MaxKeys/smallUsersPart {
+		here.use(fmt.Sprint(i), 0)
+		if i < 1000 {
+			there.use(fmt.Sprint(i), 0)
+		}
+	}
+	r := here.apply(here.stage(there))
+	if room, _ := here.app.Room(here.last.Time); r.Status != Applied || room < fair.Keys.Reserve {
+		t.Errorf("%+v, and room for %d", r, room)
+	}
+	there.use("one more", 0)
+	if r := here.apply(here.stage(there)); r.Status != RestoreNoRoom {
+		t.Errorf("%+v", r)
 	}
 }

@@ -178,8 +178,8 @@ func (a *App) prepareKeys(from *table, p RestorePlan, e raft.Entry) (change func
 	case !a.reached(LevelPromises):
 		return func() { a.table.adopt(from, e) }, 0
 	}
-	merged, wait := a.table.merge(from, p.Taken, e)
-	return func() { a.table = merged }, wait
+	m := newMerger(&a.table, from, p.Taken, e)
+	return m.merge, m.wait()
 }
 
 // adopt replaces the state of the inner App.

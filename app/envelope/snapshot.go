@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -150,6 +151,8 @@ func (t *table) read(r *reader) error {
 	if r.Failed || n > uint64(t.limits.Keys) {
 		return fmt.Errorf("%w: it cannot have %d keys", ErrBadSnapshot, n)
 	}
+	t.slots = slices.Grow(t.slots, int(n))
+	t.byKey = make(map[digest]slot, n)
 	var last record
 	for i := range n {
 		last = r.record(last)

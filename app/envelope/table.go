@@ -213,6 +213,22 @@ func (t *table) forgetAfter(before slot) {
 	t.free = s
 }
 
+// forgetIf asks about each record, from the oldest on. It counts the promises anew.
+func (t *table) forgetIf(unwanted func(record) bool) {
+	clear(t.promised[:])
+	for before := noSlot; t.after(before) != noSlot; {
+		r := &t.slots[t.after(before)]
+		if unwanted(*r) {
+			t.forgetAfter(before)
+			continue
+		}
+		if !r.guarded {
+			t.countPromise(r)
+		}
+		before = t.after(before)
+	}
+}
+
 // add appends a record. The caller ensures that the key is new and that the table has space.
 func (t *table) add(r record) {
 	r.next = noSlot
@@ -235,7 +251,7 @@ func (t *table) add(r record) {
 
 // adopt adds the keys of another cluster, as if they were first used at entry e, the commit of the
 // restore. It skips known keys. If the table has too little space, it skips the oldest keys. From
-// LevelPromises on, merge takes its place.
+// LevelPromises on, a merger takes its place.
 func (t *table) adopt(from *table, e raft.Entry) {
 	t.floor = e.Index
 	size := 0
