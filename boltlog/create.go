@@ -31,6 +31,7 @@ type identityFile struct {
 	Replaces []raft.NodeID // as in Identity
 
 	exists, valid bool
+	barred        bool // it is written with formatBarred
 }
 
 // readIdentity reads DIR/identity. An unreadable content is no error, because
@@ -45,6 +46,10 @@ func readIdentity(dir string) (identityFile, error) {
 	}
 	var id identityFile
 	err = wire.DecodeStored(b, format, &id)
+	if errors.Is(err, wire.ErrVersion) {
+		err = wire.DecodeStored(b, formatBarred, &id)
+		id.barred = true
+	}
 	if errors.Is(err, wire.ErrVersion) {
 		return identityFile{}, unreadable("the identity file", err)
 	}
@@ -65,7 +70,7 @@ func writeIdentity(dir string, f identityFile) error {
 
 // prepareIdentity writes the identity file under its temporary name.
 func prepareIdentity(dir string, f identityFile) error {
-	b, err := wire.AppendStored(nil, format, &f)
+	b, err := wire.AppendStored(nil, f.format(), &f)
 	if err != nil {
 		return fmt.Errorf("write the identity: %w", err)
 	}

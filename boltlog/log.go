@@ -22,6 +22,7 @@ type Log struct {
 	db     *bolt.DB
 	file   *os.File // the file descriptor that db uses
 	lock   *os.File // the locked directory
+	dir    string
 	disk   *disk
 	failed error // the first error of a save, final
 	closed bool

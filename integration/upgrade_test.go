@@ -200,6 +200,11 @@ func TestNewCommandsWaitForAllMembers(t *testing.T) {
 	old.release = released
 	old.start()
 	old.awaitFinding("not_admitted", "newer version")
+	status, err := old.client.Status(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	two.fails([]string{"members", "add", status.Node.ID, "--name", "late"}, exitNo, "upgrade the device")
 }
 
 // The earlier release cannot read an acquire with a short lease. It would take the lock for free, and run a second copy.

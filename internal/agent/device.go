@@ -161,6 +161,7 @@ func (a *agent) newDevice(invitation seal.Key) (*device, error) {
 	d.long = newLongNotices(d)
 	post := func(to raft.NodeID, head, body []byte) <-chan bool { return d.comms.PostWithReceipt(to, head, body) }
 	d.calls = peercall.New(post, map[string]peercall.Handler{
+		topicBar:     a.serveBar,
 		topicBridge:  a.brokers.answerLeader,
 		topicProgram: a.services.relay.Receive,
 		topicHistory: a.history.serve,
@@ -202,6 +203,7 @@ func (a *agent) serverConfig(d *device) server.Config {
 		Level:          lock.KnownLevel(),
 		UsedLevel:      a.locks.State().Level,
 		SnapshotLevel:  lock.LevelLeases,
+		BarredLevel:    lock.LevelPromises,
 		AppVersion:     a.program.appVersion(),
 		Refuse:         a.program.refusal,
 		AppFailed:      a.program.failure,

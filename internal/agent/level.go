@@ -60,6 +60,11 @@ func (a *agent) UseLevel(ctx context.Context, level int) error {
 	if a.locks.State().Level() >= level {
 		return nil // it was raised meanwhile
 	}
+	if level >= lock.LevelPromises {
+		if err := a.barEarlierReleases(ctx); err != nil {
+			return err
+		}
+	}
 	return a.locks.Raise(ctx, level)
 }
 

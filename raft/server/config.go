@@ -106,6 +106,9 @@ type Config struct {
 	// SnapshotLevel, if not 0, is the UsedLevel from which each new level causes a snapshot at once. A release of a
 	// lower level would skip the commands that it does not know, but it stops at such a snapshot.
 	SnapshotLevel int
+	// BarredLevel, if not 0, is the UsedLevel from which the caller keeps lower releases off the members by other
+	// means. The snapshot for such a level waits while DelaySnapshot is true.
+	BarredLevel int
 	// AppVersion is for raft.Join. Refuse, if not nil, returns why a leader does not admit a device, or "".
 	AppVersion int
 	Refuse     func(raft.Join) string

@@ -146,6 +146,7 @@ func (s *Server) receiveJoin(m raft.Message, b raft.Join) {
 		s.say(m.From, answer)
 		return
 	}
+	s.peer(m.From).level = max(b.Level, 1)
 	_, known := st.Config.Member(m.From)
 	if !known && !b.Member && s.closed() {
 		p := s.peer(m.From)
@@ -163,7 +164,7 @@ func (s *Server) receiveJoin(m raft.Message, b raft.Join) {
 	case known && st.Role == raft.Leader && b.Replaces != "":
 		answer.Reason = s.replace(st, m.From, b.Replaces)
 	case known || st.Role != raft.Leader:
-	case s.cfg.UsedLevel != nil && max(b.Level, 1) < s.cfg.UsedLevel():
+	case s.lacksLevel(m.From):
 		answer.Reason = "the cluster needs a newer version of edgeraft; upgrade this device"
 	case s.cfg.Refuse != nil && s.cfg.Refuse(b) != "":
 		answer.Reason = clip(s.cfg.Refuse(b), raft.MaxReasonLen)
@@ -180,6 +181,15 @@ func (s *Server) receiveJoin(m raft.Message, b raft.Join) {
 		}
 	}
 	s.say(m.From, answer)
+}
+
+// lacksLevel reports whether a device has asked to join with a lower level than the cluster has used.
+func (s *Server) lacksLevel(id raft.NodeID) bool {
+	p := s.peers[id]
+	if p == nil || s.cfg.UsedLevel == nil {
+		return false
+	}
+	return p.level != 0 && p.level < s.cfg.UsedLevel()
 }
 
 // closed reports whether new devices have to wait for an operator.

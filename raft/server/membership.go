@@ -25,7 +25,7 @@ func (s *Server) Found(ctx context.Context, cluster raft.ClusterID) error {
 // raft.ErrChangePending or raft.ErrBehind, and the change was not made.
 func (s *Server) ChangeMember(ctx context.Context, ch raft.Change) error {
 	for {
-		_, err := s.submit(ctx, "change the membership", nil, func() (raft.ProposalID, error) { return s.core.RequestChange(ch) })
+		_, err := s.submit(ctx, "change the membership", nil, func() (raft.ProposalID, error) { return s.requestChange(ch) })
 		if errors.Is(err, raft.ErrRemoved) && ch.Kind == raft.Remove && ch.ID == s.cfg.Core.ID {
 			return nil // a removed device learns of its removal, but not which request caused it
 		}
@@ -36,6 +36,13 @@ func (s *Server) ChangeMember(ctx context.Context, ch raft.Change) error {
 			return err
 		}
 	}
+}
+
+func (s *Server) requestChange(ch raft.Change) (id raft.ProposalID, err error) {
+	if ch.Kind == raft.AddLearner && s.lacksLevel(ch.ID) {
+		return id, fmt.Errorf("%w: the cluster needs a newer version of edgeraft; upgrade the device %s first", raft.ErrBadChange, ch.ID)
+	}
+	return s.core.RequestChange(ch)
 }
 
 // pause waits for half a heartbeat: a change takes about one round trip. It

@@ -18,6 +18,7 @@ type PeerInfo struct {
 	Notice   string
 	exchange exchange
 	volatile bool // as in Config
+	level    int  // as in Config, from its last request to join; 0 if unknown
 
 	copied time.Time // when a copy of the device was last refused
 	left   time.Time // when the device last announced its stop

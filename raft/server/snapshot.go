@@ -62,7 +62,7 @@ func (s *Server) snapshotAfter() int {
 		return min(usual/shortShare, s.cfg.Core.MaxUnsavedBytes/2)
 	case s.disk.compaction.Load() != nil:
 		return math.MaxInt // a newer snapshot would start the work again
-	case s.snapshotLevel < s.levelToSnapshot():
+	case s.levelNeedsSnapshot():
 		return 0
 	case s.snapshotLossy():
 		return maxDelay * usual
@@ -75,6 +75,15 @@ func (s *Server) snapshotAfter() int {
 }
 
 func (s *Server) snapshotLossy() bool { return s.cfg.SnapshotLossy != nil && s.cfg.SnapshotLossy() }
+
+func (s *Server) levelNeedsSnapshot() bool {
+	level := s.levelToSnapshot()
+	barred := s.cfg.BarredLevel != 0 && level >= s.cfg.BarredLevel
+	if barred && s.snapshotDelayed {
+		return false
+	}
+	return s.snapshotLevel < level
+}
 
 // levelToSnapshot returns the used level, or 0 below Config.SnapshotLevel.
 func (s *Server) levelToSnapshot() int {
