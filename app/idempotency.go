@@ -135,7 +135,7 @@ func refusal(r envelope.Result) error {
 			"this restore was given up meanwhile, since it made no progress for too long; nothing was changed; try again")
 	case envelope.RestoreNoRoom:
 		f = fail(http.StatusConflict, api.CodeConflict,
-			"this cluster and the backup have more idempotency keys of their last hour than one cluster has room for; nothing was changed; restore into a new cluster, or stop the programs that send keys of their own and try again in %v",
+			"this cluster and the backup have more idempotency keys of their last hour than one cluster has room for; nothing was restored; restore into a new cluster, or stop the programs that send keys of their own and try again in %v",
 			(time.Duration(r.RetryAfter) * time.Millisecond).Round(time.Second))
 	case envelope.RestoreUnreadable:
 		f = badRequest("the backup is whole, but its state cannot be read by the version of edgeraft that runs here; nothing was changed; restore it with the version that made it, or a later one")

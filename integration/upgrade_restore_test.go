@@ -1,9 +1,7 @@
 package integration
 
 import (
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/integration/lab"
@@ -29,16 +27,12 @@ func TestNoMemberMissesTheLevelOfARestore(t *testing.T) {
 	one.awaitCLI("members", "transfer", one.name())
 	one.awaitCLI("queue", "put", "jobs", "all have told their level")
 	back.proc.Kill()
-	one.fails(restore, exitNo, back.name()+" has not confirmed its version")
+	one.fails(restore, exitNo, "no word from "+back.name())
 	back.start()
 	one.awaitCLI(restore...)
 	back.proc.Kill()
 
-	back.release = lab.ReleaseBinary(t, lab.FifthRelease)
-	back.proc = c.net.Start(back.i, lab.Command{Name: "the earlier release", Args: back.commandLine("run"), Env: back.env})
-	if err := back.proc.Wait(30 * time.Second * slowness); err == nil || !strings.Contains(back.proc.Log(), "the identity file") {
-		t.Fatalf("the earlier release ended with: %v", err)
-	}
+	c.expectNoDowngrade(t, back, lab.FifthRelease, "the identity file")
 	back.upgrade()
 	back.awaitCLI("get", "door")
 }

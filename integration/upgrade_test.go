@@ -207,6 +207,16 @@ func TestNewCommandsWaitForAllMembers(t *testing.T) {
 	two.fails([]string{"members", "add", status.Node.ID, "--name", "late"}, exitNo, "upgrade the device")
 }
 
+// expectNoDowngrade starts a stopped agent with an earlier release, which must end for this reason.
+func (c *cluster) expectNoDowngrade(t *testing.T, back *agent, release, reason string) {
+	t.Helper()
+	back.release = lab.ReleaseBinary(t, release)
+	back.proc = c.net.Start(back.i, lab.Command{Name: "the earlier release", Args: back.commandLine("run"), Env: back.env})
+	if err := back.proc.Wait(30 * time.Second * slowness); err == nil || !strings.Contains(back.proc.Log(), reason) {
+		t.Fatalf("the earlier release ended with: %v", err)
+	}
+}
+
 // The earlier release cannot read an acquire with a short lease. It would take the lock for free, and run a second copy.
 func TestNoDowngradeAfterFast(t *testing.T) {
 	t.Parallel()
@@ -219,11 +229,7 @@ func TestNoDowngradeAfterFast(t *testing.T) {
 	back.awaitCLI("get", "after")
 	back.proc.Terminate(30 * time.Second * slowness)
 
-	back.release = lab.ReleaseBinary(t, lab.ThirdRelease)
-	back.proc = c.net.Start(back.i, lab.Command{Name: "the earlier release", Args: back.commandLine("run"), Env: back.env})
-	if err := back.proc.Wait(30 * time.Second * slowness); err == nil || !strings.Contains(back.proc.Log(), "another version of edgeraft") {
-		t.Fatalf("the earlier release ended with: %v", err)
-	}
+	c.expectNoDowngrade(t, back, lab.ThirdRelease, "another version of edgeraft")
 	back.upgrade()
 	back.awaitCLI("get", "after")
 }

@@ -43,10 +43,18 @@ func (a *agent) requireLevel(ctx context.Context, level int) error {
 		case <-ctx.Done():
 		}
 		if len(older) > 0 {
-			return fmt.Errorf("%w: upgrade edgeraft on %s", app.ErrUpgradeNeeded, strings.Join(older, ", "))
+			return errOlder(older...)
 		}
-		return fmt.Errorf("%w: no word from %s; start it, or type: edgeraft members remove NAME", app.ErrUpgradeNeeded, strings.Join(unknown, ", "))
+		return errNoWord(unknown...)
 	}
+}
+
+func errOlder(names ...string) error {
+	return fmt.Errorf("%w: upgrade edgeraft on %s", app.ErrUpgradeNeeded, strings.Join(names, ", "))
+}
+
+func errNoWord(names ...string) error {
+	return fmt.Errorf("%w: no word from %s; start it, or type: edgeraft members remove NAME", app.ErrUpgradeNeeded, strings.Join(names, ", "))
 }
 
 // UseLevel raises the level of the cluster, so that commands of this level may follow.
@@ -61,9 +69,7 @@ func (a *agent) UseLevel(ctx context.Context, level int) error {
 		return nil // it was raised meanwhile
 	}
 	if level >= lock.LevelPromises {
-		if err := a.barEarlierReleases(ctx); err != nil {
-			return err
-		}
+		return a.raiseBehindBar(ctx, level)
 	}
 	return a.locks.Raise(ctx, level)
 }
@@ -78,5 +84,16 @@ func (a *agent) UseLevelOfRestore(ctx context.Context) error {
 	if err := d.server.Look(ctx, func(server.At) { level = max(lock.LevelToAdopt(a.app.Staged()), a.app.StagedLevel()) }); err != nil {
 		return fmt.Errorf("read the level of the backup: %w", err)
 	}
-	return a.UseLevel(ctx, level)
+	if err := a.UseLevel(ctx, level); err != nil {
+		return err
+	}
+	// A member that has got in below the cluster's level would restore another state.
+	f, err := a.facts(ctx)
+	if err != nil {
+		return err
+	}
+	if older, _ := f.Below(a.locks.State().Level()); len(older) > 0 {
+		return errOlder(older...)
+	}
+	return nil
 }

@@ -16,7 +16,7 @@ import (
 // The topics of calls between agents.
 const (
 	topicProgram = "program" // a call that the agent relays to a wrapper
-	topicBar     = "bar-0.5" // see barEarlierReleases
+	topicBar     = "bar-0.5" // see raiseBehindBar
 	topicHistory = "history"
 	topicReport  = "report"  // the whole notice of a follower
 	topicSummary = "summary" // the whole notice of a leader
