@@ -2,8 +2,9 @@ package boltlog
 
 import "fmt"
 
-// formatBarred is the version of the identity file after BarEarlierReleases. The content is the same.
-const formatBarred = 2
+// formatBarred is the version of the identity file after BarEarlierReleases, numbered after release 0.6. The content
+// is the same.
+const formatBarred = 6
 
 func (f identityFile) format() byte {
 	if f.barred {
