@@ -129,10 +129,9 @@ const (
 	// maxAddressAge is the time after the last packet of a device for which its address is
 	// sent to other devices.
 	maxAddressAge = 10 * time.Minute
-	// resolveTimeout limits one lookup of a name, and resolvePause is the time between two. Names
+	// resolvePause is the time between two lookups of a name. Names
 	// are resolved only during a search for a device.
-	resolveTimeout = 5 * time.Second
-	resolvePause   = 10 * time.Second
+	resolvePause = 10 * time.Second
 )
 
 const (

@@ -9,13 +9,15 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/edgeraft/edgeraft/internal/sys/resolve"
 )
 
 // seeds has the configured addresses and those from before the restart. Names are resolved in the
 // background if the addresses are needed and the last lookup is too old.
 type seeds struct {
 	logger *slog.Logger
-	lookUp func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	lookUp func(ctx context.Context, host string) ([]netip.Addr, error)
 
 	mu   sync.Mutex
 	list []*seed
@@ -36,7 +38,7 @@ func newSeeds(texts []string, logger *slog.Logger) (*seeds, error) {
 	if len(texts) > maxSeeds {
 		return nil, fmt.Errorf("%d peers are configured, the limit is %d; a few suffice, the others are learned from them", len(texts), maxSeeds)
 	}
-	s := &seeds{logger: logger, lookUp: net.DefaultResolver.LookupNetIP}
+	s := &seeds{logger: logger, lookUp: resolve.Host}
 	for _, text := range texts {
 		host, portText, err := net.SplitHostPort(text)
 		if err != nil {
@@ -85,9 +87,7 @@ func (s *seeds) again() {
 
 // resolve looks up the name of a seed once.
 func (s *seeds) resolve(ctx context.Context, entry *seed) {
-	limited, cancel := context.WithTimeout(ctx, resolveTimeout)
-	defer cancel()
-	ips, err := s.lookUp(limited, "ip", entry.host)
+	ips, err := s.lookUp(ctx, entry.host)
 	if ctx.Err() != nil {
 		return
 	}

@@ -23,7 +23,7 @@ func TestSeedsResolveInTheBackground(t *testing.T) {
 		failed error
 		asked  int
 	)
-	s.lookUp = func(_ context.Context, _, host string) ([]netip.Addr, error) {
+	s.lookUp = func(_ context.Context, host string) ([]netip.Addr, error) {
 		asked++
 		if host != "pi.local" {
 			t.Errorf("%q is looked up", host)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/grandcat/zeroconf"
 	"github.com/miekg/dns"
+
+	"github.com/edgeraft/edgeraft/internal/sys/mdns"
 )
 
 // Another implementation of DNS-SD stands for the device, so only the entries of the resolver can make it a peer.
@@ -74,7 +76,7 @@ func TestSearchLeavesUnicastToOthers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	avahi, err := net.ListenMulticastUDP("udp4", eth0, &net.UDPAddr{IP: net.IPv4(224, 0, 0, 251), Port: mdnsPort})
+	avahi, err := net.ListenMulticastUDP("udp4", eth0, &net.UDPAddr{IP: net.IPv4(224, 0, 0, 251), Port: mdns.Port})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,23 +1,18 @@
 package discovery
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
-	"os"
-	"syscall"
 
 	"github.com/miekg/dns"
+
+	"github.com/edgeraft/edgeraft/internal/sys/mdns"
 )
 
 const (
-	mdnsPort = 5353
 	// maxPacket is the longest mDNS packet (RFC 6762 §17), in bytes.
-	maxPacket = 9000
-	// ipMulticastAll is IP_MULTICAST_ALL of ip(7), which package syscall does not name.
-	ipMulticastAll = 49
+	maxPacket = mdns.MaxPacket
 )
 
 // socket sends and receives packets of the mDNS group of one IP version on one link.
@@ -42,64 +37,16 @@ func (s *socket) ask(names ...string) {
 func (l link) open() ([]*socket, error) {
 	var sockets []*socket
 	var errs []error
-	for _, group := range []string{"224.0.0.251", "ff02::fb"} {
-		ip := netip.MustParseAddr(group)
+	for _, ip := range mdns.Groups() {
 		if !l.has(ip.Is4()) {
 			continue
 		}
-		s, err := l.openGroup(ip)
+		s, err := mdns.Open(l.Interface, ip)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("listen for mDNS on %s at %s: %w", l.Name, ip, err))
 			continue
 		}
-		sockets = append(sockets, s)
+		sockets = append(sockets, &socket{s.UDPConn, s.Group})
 	}
 	return sockets, errors.Join(errs...)
-}
-
-// openGroup opens a socket for an mDNS group. The socket also receives the packets of other
-// programs on this device.
-//
-// It is bound to the address of the group. Package net would bind the wildcard address, and the socket
-// would take the unicast queries away from avahi: only one socket gets those (RFC 6762 §15.1).
-func (l link) openGroup(ip netip.Addr) (*socket, error) {
-	family, join := syscall.AF_INET, l.join4
-	if ip.Is6() {
-		family, join = syscall.AF_INET6, l.join6
-	}
-	fd, err := syscall.Socket(family, syscall.SOCK_DGRAM|syscall.SOCK_CLOEXEC, 0)
-	if err != nil {
-		return nil, os.NewSyscallError("socket", err)
-	}
-	file := os.NewFile(uintptr(fd), "mDNS")
-	defer file.Close() // the connection has a duplicate
-	if err := cmp.Or(syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1), join(fd, ip)); err != nil {
-		return nil, err
-	}
-	conn, err := net.FilePacketConn(file)
-	if err != nil {
-		return nil, err
-	}
-	return &socket{conn.(*net.UDPConn), net.UDPAddrFromAddrPort(netip.AddrPortFrom(ip.WithZone(l.Name), mdnsPort))}, nil
-}
-
-func (l link) join4(fd int, group netip.Addr) error {
-	membership := &syscall.IPMreqn{Multiaddr: group.As4(), Ifindex: int32(l.Index)}
-	return cmp.Or(
-		syscall.SetsockoptInt(fd, syscall.IPPROTO_IP, ipMulticastAll, 0),
-		syscall.SetsockoptInt(fd, syscall.IPPROTO_IP, syscall.IP_MULTICAST_TTL, 255),
-		syscall.SetsockoptIPMreqn(fd, syscall.IPPROTO_IP, syscall.IP_MULTICAST_IF, membership),
-		syscall.SetsockoptIPMreqn(fd, syscall.IPPROTO_IP, syscall.IP_ADD_MEMBERSHIP, membership),
-		syscall.Bind(fd, &syscall.SockaddrInet4{Addr: group.As4(), Port: mdnsPort}),
-	)
-}
-
-func (l link) join6(fd int, group netip.Addr) error {
-	membership := &syscall.IPv6Mreq{Multiaddr: group.As16(), Interface: uint32(l.Index)}
-	return cmp.Or(
-		syscall.SetsockoptInt(fd, syscall.IPPROTO_IPV6, syscall.IPV6_MULTICAST_HOPS, 255),
-		syscall.SetsockoptInt(fd, syscall.IPPROTO_IPV6, syscall.IPV6_MULTICAST_IF, l.Index),
-		syscall.SetsockoptIPv6Mreq(fd, syscall.IPPROTO_IPV6, syscall.IPV6_JOIN_GROUP, membership),
-		syscall.Bind(fd, &syscall.SockaddrInet6{Addr: group.As16(), Port: mdnsPort, ZoneId: uint32(l.Index)}),
-	)
 }

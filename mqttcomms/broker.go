@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/sys/parse"
+	"github.com/edgeraft/edgeraft/internal/sys/resolve"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -144,21 +145,29 @@ func (a Access) read() (password []byte, secure *tls.Config, err error) {
 	return password, secure, nil
 }
 
-// dial connects to the broker within dialTimeout. expires is the end of the broker's certificate.
+// dial resolves the broker's name, and then connects within dialTimeout. expires is the end of the
+// broker's certificate.
 func (b broker) dial(ctx context.Context, secure *tls.Config) (c net.Conn, expires time.Time, err error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	if b.tls {
-		secure.ServerName = b.host
-		c, err = (&tls.Dialer{Config: secure}).DialContext(ctx, "tcp", b.address)
-	} else {
-		c, err = new(net.Dialer).DialContext(ctx, "tcp", b.address)
-	}
+	addrs, err := resolve.Host(ctx, b.host)
 	if err != nil {
 		return nil, expires, err
 	}
-	if x, ok := c.(*tls.Conn); ok {
-		expires = x.ConnectionState().PeerCertificates[0].NotAfter
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	_, port, _ := net.SplitHostPort(b.address) // parseBroker has joined them
+	c, err = resolve.Dial(ctx, addrs, port)
+	if err != nil {
+		return nil, expires, err
+	}
+	if b.tls {
+		secure.ServerName = b.host
+		encrypted := tls.Client(c, secure)
+		if err := encrypted.HandshakeContext(ctx); err != nil {
+			c.Close()
+			return nil, expires, err
+		}
+		expires = encrypted.ConnectionState().PeerCertificates[0].NotAfter
+		c = encrypted
 	}
 	if b.web != nil {
 		c, err = upgrade(ctx, c, b.web)

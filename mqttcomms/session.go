@@ -86,6 +86,9 @@ func (l *Link) run() {
 }
 
 func isAbsent(err error) bool {
+	if has[*net.DNSError](err) {
+		return true
+	}
 	failed, ok := errors.AsType[*net.OpError](err)
 	return ok && failed.Op == "dial"
 }

@@ -22,7 +22,7 @@ type brokerRemedy struct {
 var brokerRemedies = map[mqttcomms.Fault]brokerRemedy{
 	mqttcomms.FaultFiles:       {Error, "correct the file, or its rights", ""},
 	mqttcomms.FaultDenied:      {Note, "the file is the agent's alone, as it should be", "sudo edgeraft doctor"},
-	mqttcomms.FaultName:        {Error, "give an IP address in mqtt.brokers, or put the name into /etc/hosts; names in .local are found only where DNS knows them (systemd-resolved: MulticastDNS=yes)", "getent hosts HOST"},
+	mqttcomms.FaultName:        {Error, "give an IP address in mqtt.brokers, or put the name into /etc/hosts; mDNS finds a name in .local only in the same network, and needs UDP port 5353", "getent hosts HOST"},
 	mqttcomms.FaultRefused:     {Error, "start the broker, or correct the port in mqtt.brokers; on the broker's host:", "sudo ss -lntp 'sport = :PORT'"},
 	mqttcomms.FaultUnreachable: {Error, "is the host up, the address right, and does no firewall in between keep TCP port PORT out?", "ping -c 3 HOST"},
 	mqttcomms.FaultAuthority:   {Error, "name the file of the authority that signed the broker's certificate in mqtt.ca_file", "openssl s_client -connect HOST:PORT -showcerts </dev/null"},

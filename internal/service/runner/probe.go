@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,8 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+
+	"github.com/edgeraft/edgeraft/internal/sys/resolve"
 )
 
 // isProbe reports whether a health check is a URL. No shell command begins like one.
@@ -36,6 +39,19 @@ func parseProbe(check string) (*url.URL, error) {
 	return u, nil
 }
 
+// dialHost opens a TCP connection. An address without a host means this device, as in package net.
+func dialHost(ctx context.Context, _, address string) (net.Conn, error) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	addrs, err := resolve.Host(ctx, cmp.Or(host, "127.0.0.1"))
+	if err != nil {
+		return nil, err
+	}
+	return resolve.Dial(ctx, addrs, port)
+}
+
 // probe succeeds if a TCP port accepts a connection, or if a GET has a status below 400. It uses no proxy
 // and follows no redirect, because either would check another server.
 func probe(ctx context.Context, check string) error {
@@ -44,7 +60,7 @@ func probe(ctx context.Context, check string) error {
 		return err
 	}
 	if u.Scheme == "tcp" {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", u.Host)
+		conn, err := dialHost(ctx, "tcp", u.Host)
 		if err != nil {
 			return err
 		}
@@ -55,7 +71,7 @@ func probe(ctx context.Context, check string) error {
 		return err
 	}
 	direct := http.Client{
-		Transport:     &http.Transport{DisableKeepAlives: true},
+		Transport:     &http.Transport{DisableKeepAlives: true, DialContext: dialHost},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	answer, err := direct.Do(request)
