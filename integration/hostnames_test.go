@@ -12,8 +12,6 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-func neverAnswer(dns.ResponseWriter, *dns.Msg) {}
-
 func answerWith(addr string) dns.HandlerFunc {
 	return func(w dns.ResponseWriter, query *dns.Msg) {
 		reply := new(dns.Msg).SetReply(query)
@@ -40,8 +38,9 @@ func (b *broker) awaitLogin() {
 func TestBrokerBehindDeadNameServers(t *testing.T) {
 	t.Parallel()
 	net := lab.New(t, 3)
-	net.ServeNames(3, neverAnswer)
-	stopSecond := net.ServeNames(2, answerWith(net.Addr(2)))
+	net.ListenDNS(3)
+	second := net.ListenDNS(2)
+	go func() { _ = dns.ActivateAndServe(nil, second, answerWith(net.Addr(2))) }() // it ends with the socket
 	net.UseNameServers(1, 3, 2)
 	b := newBroker(t, net, 2, false)
 	b.start()
@@ -50,7 +49,7 @@ func TestBrokerBehindDeadNameServers(t *testing.T) {
 	a.must("init")
 	b.awaitLogin()
 
-	stopSecond()
+	second.Close()
 	b.proc.Kill()
 	b.start()
 	b.awaitLogin()
@@ -62,7 +61,7 @@ func TestNamesOfAvahi(t *testing.T) {
 	lab.NeedCommand(t, "avahi-daemon", "avahi-daemon")
 	lab.NeedCommand(t, "dbus-daemon", "dbus")
 	net := lab.New(t, 3)
-	net.ServeNames(3, neverAnswer)
+	net.ListenDNS(3)
 	for i := 1; i <= 3; i++ {
 		net.UseNameServers(i, 3)
 	}

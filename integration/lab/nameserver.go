@@ -4,8 +4,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-
-	"github.com/miekg/dns"
 )
 
 // UseNameServers names devices in the resolv.conf of the programs that start on device i from now on.
@@ -25,15 +23,13 @@ func (n *Network) UseNameServers(i int, servers ...int) {
 	}
 }
 
-// ServeNames runs a name server on device i until stop is called or the test ends.
-func (n *Network) ServeNames(i int, handler dns.HandlerFunc) (stop func()) {
+// ListenDNS opens the socket of a name server on device i. If nothing reads it, that server is dead.
+func (n *Network) ListenDNS(i int) net.PacketConn {
 	n.t.Helper()
 	conn, err := inNamespace(n, i, func() (net.PacketConn, error) { return net.ListenPacket("udp4", ":53") })
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	go func() { _ = dns.ActivateAndServe(nil, conn, handler) }() // it fails when conn is closed
-	stop = func() { conn.Close() }
-	n.t.Cleanup(stop)
-	return stop
+	n.t.Cleanup(func() { conn.Close() })
+	return conn
 }
