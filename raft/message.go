@@ -246,6 +246,9 @@ type JoinAnswer struct {
 	// higher one. It shows that the device runs on a copy of its database, or on an
 	// old database. Otherwise it is zero.
 	Known Run `cbor:"3,keyasint,omitempty"`
+	// Name and LeaderName are the names of the sender and of Leader, for a device that knows no members.
+	Name       string `cbor:"8,keyasint,omitempty"`
+	LeaderName string `cbor:"9,keyasint,omitempty"`
 }
 
 // Run identifies one run of a device: the boot number, and a random number that

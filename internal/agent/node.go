@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"sync"
 	"time"
 
@@ -192,7 +191,7 @@ func (a *agent) Probe(ctx context.Context) ([]api.Probe, error) {
 	if err != nil {
 		return nil, err
 	}
-	members := slices.DeleteFunc(slices.Clone(st.Config.Members), func(m raft.Member) bool { return m.ID == d.self })
+	members := d.probeTargets(st)
 	probes := make([]api.Probe, len(members)) // at most raft.MaxMembers
 	var all sync.WaitGroup
 	for i, m := range members {

@@ -31,6 +31,8 @@ type lan struct {
 	mu    sync.Mutex
 	inbox map[raft.NodeID]chan raft.Message
 	cut   map[raft.NodeID]bool
+	// unlisted gets no message to all devices, as if its address were unknown.
+	unlisted raft.NodeID
 	// readRequests counts the read requests of followers.
 	readRequests atomic.Int64
 	// joins counts the messages to all reachable devices.
@@ -91,6 +93,9 @@ func (p *port) Send(m raft.Message) {
 		defer p.lan.mu.Unlock()
 		for id, in := range p.lan.inbox {
 			if id == p.id || m.To != "" && m.To != id || p.lan.cut[id] || p.lan.cut[p.id] {
+				continue
+			}
+			if m.To == "" && id == p.lan.unlisted {
 				continue
 			}
 			select {

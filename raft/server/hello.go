@@ -78,6 +78,7 @@ func (s *Server) receiveJoinAnswer(m raft.Message, b raft.JoinAnswer) {
 		return
 	}
 	s.join.answered(m.From, b)
+	s.followReferral(m.From, b)
 	s.core.HearCluster()
 	if cluster.IsZero() {
 		return

@@ -19,6 +19,7 @@ type joiner struct {
 	gap    int // least ticks between two Joins; grows with each early one
 	pause  int // pause after the next Join, in ticks
 	active bool
+	round  int    // Joins sent to all devices
 	hellos int    // Joins sent as a member since the start
 	reason string // reason of the last refusal
 }
@@ -98,6 +99,7 @@ func (s *Server) askToJoin() {
 	if member {
 		s.join.hellos++
 	}
+	s.join.round++
 	s.sayHello("")
 }
 
@@ -119,6 +121,10 @@ func (s *Server) Discovered(ctx context.Context, id raft.NodeID) error {
 func (s *Server) DoubtRemoval(ctx context.Context) error {
 	return s.do(ctx, s.core.DoubtRemoval)
 }
+
+// RefusedOldRelease is the Status.JoinReason of a device that lacks the level of the cluster. Other releases
+// send the same words, so they must not change.
+const RefusedOldRelease = "the cluster needs a newer version of edgeraft; upgrade this device"
 
 // receiveJoin handles a Join. A leader admits the sender as a learner. Followers
 // name the leader.
@@ -146,6 +152,8 @@ func (s *Server) receiveJoin(m raft.Message, b raft.Join) {
 		s.say(m.From, answer)
 		return
 	}
+	answer.Name = s.memberName(st.ID)
+	answer.LeaderName = s.memberName(st.Leader)
 	s.peer(m.From).level = max(b.Level, 1)
 	_, known := st.Config.Member(m.From)
 	if !known && !b.Member && s.closed() {
@@ -165,7 +173,7 @@ func (s *Server) receiveJoin(m raft.Message, b raft.Join) {
 		answer.Reason = s.replace(st, m.From, b.Replaces)
 	case known || st.Role != raft.Leader:
 	case s.lacksLevel(m.From):
-		answer.Reason = "the cluster needs a newer version of edgeraft; upgrade this device"
+		answer.Reason = RefusedOldRelease
 	case s.cfg.Refuse != nil && s.cfg.Refuse(b) != "":
 		answer.Reason = clip(s.cfg.Refuse(b), raft.MaxReasonLen)
 	case s.cfg.ManualJoin:

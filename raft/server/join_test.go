@@ -89,3 +89,31 @@ func TestClosedCluster(t *testing.T) {
 		w.haltAll()
 	})
 }
+
+func TestJoinThroughAFollower(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		w := start(t, 3)
+		leader := w.leader().id
+		w.lan.mu.Lock()
+		w.lan.unlisted = leader
+		w.lan.mu.Unlock()
+		garage := &device{id: testID(9), card: &card{delay: time.Millisecond}}
+		w.devices = append(w.devices, garage)
+		w.boot(garage, nil)
+		w.eventually("it follows the leader", func() bool { return w.status(garage).Leader == leader })
+		w.haltAll()
+	})
+}
+
+func TestReferralsEndWhenMembersFallSilent(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		w := startWith(t, 1, func(w *world) { w.manualJoin = true })
+		garage := &device{id: testID(9), card: &card{delay: time.Millisecond}}
+		w.devices = append(w.devices, garage)
+		w.boot(garage, nil)
+		w.eventually("it hears the member", func() bool { return len(w.status(garage).Referrals) == 1 })
+		w.lan.setCut(garage.id, true)
+		w.eventually("it hears nobody", func() bool { return len(w.status(garage).Referrals) == 0 })
+		w.haltAll()
+	})
+}

@@ -27,6 +27,10 @@ type PeerInfo struct {
 	tellings int
 	asked    time.Time // when the device last asked to join a closed cluster
 	name     string    // that it gave then
+
+	referral     Referral
+	referralEnds int // the joiner's round in which referral is outdated
+	askedInRound int // the joiner's last round with a Join to this device alone
 }
 
 // Holding is the position of the last entry of a log.

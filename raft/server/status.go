@@ -19,6 +19,8 @@ type Status struct {
 	// Known has the information about other devices.
 	Known      map[raft.NodeID]PeerInfo
 	JoinReason string // why the cluster has not admitted this device yet, if a member told
+	// Referrals are the recent answers of members while this device searches for its leader.
+	Referrals []Referral
 	// Applicants are devices that wait for an operator to admit them.
 	Applicants []Applicant
 	// Writing is the duration of the current write to the log, 0 if there is none.
@@ -36,7 +38,7 @@ func (s *Server) Status(ctx context.Context) (Status, error) {
 	err := s.do(ctx, func() {
 		st = Status{
 			Status: s.core.Status(), Applied: s.applied, Drops: s.drops, TooLarge: s.tooLarge, Known: s.peerInfos(),
-			JoinReason: s.join.reason, Applicants: s.applicants(), Writing: s.disk.writingFor(),
+			JoinReason: s.join.reason, Referrals: s.referrals(), Applicants: s.applicants(), Writing: s.disk.writingFor(),
 		}
 	})
 	if err != nil {

@@ -101,6 +101,8 @@ func TestDecodeMessageRefuses(t *testing.T) {
 		{"no addressee", raw(t, messageVersion, fields{1: 3, 3: alice, 6: fields{}}), ErrMalformed},
 		{"long name", rawMessage(t, kindJoin, fields{1: strings.Repeat("x", raft.MaxNameLen+1)}), ErrTooLarge},
 		{"long reason", rawMessage(t, kindJoinAnswer, fields{2: strings.Repeat("x", raft.MaxReasonLen+1)}), ErrTooLarge},
+		{"long name in an answer", rawMessage(t, kindJoinAnswer, fields{8: strings.Repeat("x", raft.MaxNameLen+1)}), ErrTooLarge},
+		{"long name of the leader", rawMessage(t, kindJoinAnswer, fields{9: strings.Repeat("x", raft.MaxNameLen+1)}), ErrTooLarge},
 		{"leader is no ID", rawMessage(t, kindJoinAnswer, fields{1: "x"}), ErrMalformed},
 		{"unknown refusal", rawMessage(t, kindForwardRefused, fields{1: 1, 2: 1, 3: 200}), ErrMalformed},
 		{"large proposal", rawMessage(t, kindForward, fields{2: []any{fields{1: 1, 2: 1, 3: big}}}), ErrTooLarge},

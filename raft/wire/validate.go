@@ -40,6 +40,7 @@ func checkMessage(m raft.Message) error {
 		return checkIDOrNone("successor", b.Successor)
 	case raft.JoinAnswer:
 		return cmp.Or(checkIDOrNone("leader", b.Leader),
+			checkText("the name", b.Name, raft.MaxNameLen), checkText("the leader's name", b.LeaderName, raft.MaxNameLen),
 			checkText("the version", b.Version, raft.MaxVersionLen), checkText("the reason", b.Reason, raft.MaxReasonLen))
 	}
 	return checkFounding(m.Body)

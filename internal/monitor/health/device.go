@@ -38,9 +38,13 @@ type Device struct {
 	// search.
 	Looking   time.Duration
 	LookingBy string
-	Refused   string   // the reason why the cluster does not admit the device
-	Stranger  Stranger // the sender of unreadable packets
-	Others    []string // names of other clusters near a device that finds none
+	Refused   string // the reason why the cluster does not admit the device
+	// Heard are the members that answer a device without a cluster. Unheard are the leaders that they name,
+	// and that do not answer.
+	Heard, Unheard []string
+	HearsLeader    bool
+	Stranger       Stranger // the sender of unreadable packets
+	Others         []string // names of other clusters near a device that finds none
 
 	AlarmError         string   // why the program of on_alarm does not work
 	HomeAssistantError string   // why this device cannot publish there

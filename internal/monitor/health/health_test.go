@@ -173,6 +173,13 @@ var cases = []struct {
 	{"removed", facts(stateOf("removed")), "attic was removed"},
 	{"looking_for_cluster", facts(stateOf("waiting_for_cluster"), device(func(d *Device) { d.LookingBy = "mDNS" })), `attic is looking for the cluster "home". Search: mDNS.`},
 	{"no_cluster", facts(stateOf("waiting_for_cluster"), device(func(d *Device) { d.Looking = time.Hour })), `attic finds no device of the cluster "home" with its invitation.`},
+	{"looking_for_cluster", facts(stateOf("waiting_for_cluster"), device(func(d *Device) { d.Heard = []string{"shed"} })), "attic hears shed, but the cluster has no leader"},
+	{"no_cluster", facts(stateOf("waiting_for_cluster"), device(func(d *Device) {
+		d.Looking = time.Hour
+		d.Heard = []string{"shed"}
+		d.Unheard = []string{"barn"}
+		d.Others = []string{"garden"}
+	})), "attic hears shed, but not the leader barn."},
 	{"not_admitted", facts(stateOf("waiting_for_cluster"), device(func(d *Device) { d.Refused = "by hand" })), "not admitted attic. by hand."},
 	{"wrong_key", facts(stateOf("waiting_for_cluster"), device(func(d *Device) { d.Stranger = Stranger{From: "10.0.0.9:1", Reason: "another key"} })), "its invitation may be the wrong one. Packets"},
 	{"wrong_name", facts(stateOf("waiting_for_cluster"), device(func(d *Device) { d.Others = []string{"garden", "barn"} })), "garden and barn"},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/raft/server"
 )
 
 // The findings in this file are about a device that is not an active member of its cluster, and
@@ -30,9 +31,33 @@ func noKey(f *Facts) []found {
 	}}
 }
 
-// isLooking reports whether this device has a key but no cluster.
+// isApplying reports whether this device has a key, and no cluster has admitted or refused it.
+func (f *Facts) isApplying() bool {
+	if f.Status.Node.State != "waiting_for_cluster" {
+		return false
+	}
+	return f.Device.Refused == "" && f.Device.OldLog == ""
+}
+
+// isLooking reports whether this device has a key, but hears no cluster and founds none.
 func (f *Facts) isLooking() bool {
-	return f.Status.Node.State == "waiting_for_cluster" && f.Status.Founding == nil && f.Device.Refused == "" && f.Device.OldLog == ""
+	if len(f.Device.Heard) > 0 {
+		return false
+	}
+	return f.isApplying() && f.Status.Founding == nil
+}
+
+// whomItHears describes a device that hears members, and has not been admitted yet.
+func (f *Facts) whomItHears() []found {
+	hears := f.self() + " hears " + list(f.Device.Heard)
+	switch {
+	case f.Device.HearsLeader:
+		return f.one(hears+", and waits to be admitted.", "", "edgeraft status   (on a member)")
+	case len(f.Device.Unheard) > 0:
+		return f.one(hears+", but not the leader "+list(f.Device.Unheard)+".",
+			"Only the leader admits devices. Check the route and the firewall between the two.", "sudo edgeraft doctor")
+	}
+	return f.one(hears+", but the cluster has no leader that could admit it.", "", "edgeraft why   (on a member)")
 }
 
 func wrongName(f *Facts) []found {
@@ -59,7 +84,13 @@ func wrongKey(f *Facts) []found {
 
 // lookFor returns the finding of a device that finds no cluster.
 func (f *Facts) lookFor(final bool) []found {
-	if !f.isLooking() || final != (f.Device.Looking >= MissingAfter) {
+	if !f.isApplying() || final != (f.Device.Looking >= MissingAfter) {
+		return nil
+	}
+	if len(f.Device.Heard) > 0 {
+		return f.whomItHears()
+	}
+	if !f.isLooking() {
 		return nil
 	}
 	text := fmt.Sprintf("%s is looking for the cluster %q.", f.self(), f.Status.Cluster.Name)
@@ -85,6 +116,8 @@ func notAdmitted(f *Facts) []found {
 	switch f.Device.Refused {
 	case RefusedProgram, RefusedPackaged, RefusedOlderProgram:
 		next = "edgeraft status   (here, once this device runs the same program as the members)"
+	case server.RefusedOldRelease:
+		next = "edgeraft version   (on a member; then install that release here)"
 	}
 	return f.when(f.Status.Node.State == "waiting_for_cluster" && f.Device.Refused != "", "The cluster has not admitted "+f.self()+".", f.Device.Refused+".", next)
 }
@@ -101,6 +134,9 @@ func (f *Facts) admitSelf() string {
 func founding(f *Facts) []found {
 	s := f.Status.Founding
 	if s == nil || f.Device.Refused != "" {
+		return nil
+	}
+	if len(f.Device.Heard) > 0 { // lookFor says whom it hears
 		return nil
 	}
 	x := found{
