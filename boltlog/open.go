@@ -57,6 +57,8 @@ type Options struct {
 	Preallocate int
 	// AfterBoot makes Identity.Boot greater than this number. It is for storage that has forgotten boots.
 	AfterBoot uint64
+	// Renew, if not nil, is asked whether the Unused device with this ID gets a new key pair and ID.
+	Renew func(raft.NodeID) bool
 
 	tap tap
 	now func() time.Time // nil: time.Now
@@ -91,7 +93,7 @@ func (o *Options) slots() int { return o.RingSize / sectorSize }
 // Identity is the stored identity of the device.
 type Identity struct {
 	ID raft.NodeID // a hash of the public key
-	// Key is the device's private key (X25519). It is created with the database.
+	// Key is the device's private key (X25519). It is created with the database, or after Options.Renew.
 	Key [32]byte
 	// Boot increases each time the database is opened, and is durable before Open
 	// returns. So IDs that are derived from Boot are never used twice.
@@ -147,6 +149,7 @@ func lockDir(dir string) (*os.File, error) {
 func openLocked(dir string, opt Options) (*Log, Opened, error) {
 	known, err := findDatabase(dir)
 	if errors.Is(err, fs.ErrNotExist) {
+		opt.Renew = nil
 		var d device
 		if d, err = newDevice(opt.ClusterName); err == nil {
 			err = create(dir, d, opt)
@@ -167,7 +170,15 @@ func openLocked(dir string, opt Options) (*Log, Opened, error) {
 	if err != nil {
 		return nil, Opened{}, errors.Join(err, l.detach(err))
 	}
-	return l, opened, nil
+	if !opt.renews(opened) {
+		return l, opened, nil
+	}
+	err = l.renew(opened.Identity)
+	if err := errors.Join(err, l.detach(err)); err != nil {
+		return nil, Opened{}, fmt.Errorf("renew the identity: %w", err)
+	}
+	opt.Renew = nil
+	return openLocked(dir, opt)
 }
 
 // findDatabase reads the identity file, and checks that the database exists. The

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -41,6 +42,12 @@ type Config struct {
 	// Met, if not nil, is called for each new session with a device, about once per hour. It
 	// must not block.
 	Met func(raft.NodeID)
+	// Meeting, if not nil, is called before Met, and before the messages leave that have waited for the
+	// session. The link receives nothing until it returns.
+	Meeting func()
+	// Twin, if not nil, is called when another device has proved that it has this device's key. The address
+	// is invalid on a link without addresses. Twin must not block.
+	Twin func(netip.AddrPort)
 	// Told, if not nil, is called with the data that another device sent with Tell. It must
 	// neither block nor keep the data.
 	Told func(from raft.NodeID, data []byte)

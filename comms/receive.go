@@ -15,6 +15,9 @@ import (
 func (c *Comms) receivePacket(l *link, packet []byte, src netip.AddrPort, now time.Time) bool {
 	c.stats.received(len(packet))
 	in := l.sealer.Receive(packet)
+	if in.Met && c.cfg.Meeting != nil {
+		c.cfg.Meeting()
+	}
 	for _, reply := range in.Replies {
 		if in.Routed {
 			c.sendControl(in.ReplyTo, control{link: l, sealed: reply})
@@ -52,6 +55,9 @@ func (c *Comms) countRefused(l *link, in seal.Received, src netip.AddrPort, now 
 		refusal = seal.ErrAuth
 	}
 	c.stats.drop(drop(refusal.Name))
+	if refusal == seal.ErrTwin && c.cfg.Twin != nil {
+		c.cfg.Twin(src)
+	}
 	if !refusal.Stranger {
 		return
 	}

@@ -137,3 +137,16 @@ func (c *Comms) receiveAddress(l *link, from netip.AddrPort, id raft.NodeID, add
 		c.queueControl(p, control{link: l, packet: appendWhereIs(nil, id), to: []netip.AddrPort{addr}})
 	}
 }
+
+// AskTwin asks whether the device at an address has this device's key. An invalid address stands for the links
+// without addresses. The answer goes to Config.Twin. AskTwin never blocks.
+func (c *Comms) AskTwin(at netip.AddrPort) {
+	question := c.trust.Announcement()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, l := range c.links {
+		if l.Addressed() == at.IsValid() {
+			c.queueControl(c.broadcasts, control{link: l, sealed: question, to: []netip.AddrPort{at}})
+		}
+	}
+}

@@ -45,6 +45,9 @@ type Config struct {
 
 	// Found is called for each answer of a device, because its address may change.
 	Found func(Peer)
+	// Namesake, if not nil, is called with the source of another announcement of Self. That may be a copy of
+	// this device, or its own second interface.
+	Namesake func(netip.Addr)
 	// Missing reports whether a device of the cluster is missing. nil means always. Only then, Run
 	// repeats its queries. Otherwise it asks once at its start, and after each announcement that is new to it.
 	Missing func() bool
@@ -94,7 +97,7 @@ func Run(ctx context.Context, cfg Config) error {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	s := &search{
 		cfg: cfg, label: clusterLabel(cfg.Cluster), announced: make(chan announcement, maxHeard),
-		noticed: make(chan checksum, maxHeard), known: map[checksum]bool{}, heard: map[announcement]time.Time{},
+		noticed: make(chan sighting, maxHeard), known: map[checksum]bool{}, heard: map[announcement]time.Time{},
 	}
 	s.run(ctx)
 	return nil
@@ -106,7 +109,7 @@ type search struct {
 	label      string
 	links      []link
 	responders []*responder // one per link; empty if this device is not announced
-	noticed    chan checksum
+	noticed    chan sighting
 	known      map[checksum]bool // the announcements that have caused a round; at most maxHeard
 
 	browser   *browser // nil without links
@@ -131,8 +134,11 @@ func (s *search) run(ctx context.Context) {
 		case a := <-s.announced:
 			s.handle(a, time.Now())
 			continue
-		case sum := <-s.noticed:
-			s.notice(sum)
+		case seen := <-s.noticed:
+			s.notice(seen.sum)
+			if seen.ownID && s.cfg.Namesake != nil {
+				s.cfg.Namesake(seen.from)
+			}
 			continue
 		case <-changed:
 		case <-timer.C:

@@ -43,22 +43,30 @@ const (
 // conflicts of its names, because they contain the random node ID (§8.1).
 type responder struct {
 	link    link
+	self    raft.NodeID
 	records []dns.RR
 	sockets []*socket
-	noticed chan<- checksum // gets the announcements of other devices, while it has room
+	noticed chan<- sighting // gets the announcements of other devices, while it has room
 	running sync.WaitGroup
 }
 
 // checksum tells the announcements of devices apart. Each device repeats the same packet until its records change.
 type checksum uint32
 
+// sighting is an announcement that differs from the responder's own.
+type sighting struct {
+	sum   checksum
+	from  netip.Addr
+	ownID bool
+}
+
 // newResponder starts a responder on l.
-func newResponder(l link, self raft.NodeID, label string, port int, noticed chan<- checksum) (*responder, error) {
+func newResponder(l link, self raft.NodeID, label string, port int, noticed chan<- sighting) (*responder, error) {
 	sockets, err := l.open()
 	if len(sockets) == 0 {
 		return nil, fmt.Errorf("announcing this device by mDNS on %s: %w", l.Name, err)
 	}
-	r := &responder{link: l, records: l.records(self, label, port), sockets: sockets, noticed: noticed}
+	r := &responder{link: l, self: self, records: l.records(self, label, port), sockets: sockets, noticed: noticed}
 	for _, s := range sockets {
 		r.running.Go(func() { r.serve(s) })
 	}
@@ -102,7 +110,7 @@ func (r *responder) serve(s *socket) {
 		}
 		if isResponse(buf[:n]) && bytes.Contains(buf[:n], []byte(serviceLabel)) && !bytes.Equal(buf[:n], packet) {
 			select {
-			case r.noticed <- checksum(crc32.ChecksumIEEE(buf[:n])):
+			case r.noticed <- sighting{checksum(crc32.ChecksumIEEE(buf[:n])), from.Addr(), bytes.Contains(buf[:n], []byte(r.self))}:
 			default: // a flood, which has caused a round already
 			}
 		}

@@ -51,7 +51,7 @@ func TestMulticastLimit(t *testing.T) {
 	s := sockets[0]
 	defer s.Close()
 	began := time.Now() // the responder sends its first packet at once
-	r, err := newResponder(links[0], selfID, "barn", 7777, make(chan checksum))
+	r, err := newResponder(links[0], selfID, "barn", 7777, make(chan sighting))
 	if err != nil {
 		t.Fatal(err)
 	}

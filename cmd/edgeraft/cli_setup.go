@@ -6,14 +6,17 @@ import (
 	"flag"
 	"fmt"
 	"io/fs"
+	"slices"
 	"syscall"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/agent"
 	"github.com/edgeraft/edgeraft/internal/config"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 var initCommand = command{
@@ -87,10 +90,13 @@ func (inv *invocation) startOver(ctx context.Context, file string, yes bool) err
 		fmt.Fprintln(inv.stderr, "This device leaves its cluster. Its data are put aside, and it joins as a new device.")
 	case err != nil:
 		return err
+	case status.Cluster.ID == "" && hasTwin(status):
+		fmt.Fprintln(inv.stderr, "Another device has the identity of this one. This device takes a new identity, and waits to join a cluster.")
+		status.Cluster.ID = raft.ClusterID{}.String()
 	case status.Cluster.ID == "" && file != "":
 		return inv.join(ctx, key)
 	case status.Cluster.ID == "":
-		inv.note("this device belongs to no cluster, so it is new already, and nothing was changed")
+		inv.note("this device belongs to no cluster and hears no other device with its identity, so nothing was changed")
 		return nil
 	default:
 		fmt.Fprintf(inv.stderr, "This device leaves the cluster %s (%s). What it has, entries up to %d, is put aside, and it takes no part in that\ncluster any more; it joins as a new device.\n",
@@ -112,6 +118,10 @@ func (inv *invocation) startOver(ctx context.Context, file string, yes bool) err
 			return api.Setup{}, agent.StartOverOffline(ctx, c, key)
 		},
 		inv.sayJoined)
+}
+
+func hasTwin(s api.Status) bool {
+	return slices.ContainsFunc(s.Findings, func(f api.Finding) bool { return f.Code == health.SameIdentity })
 }
 
 // setUp calls online if an agent answers, and offline otherwise. It prints the outcome with say.

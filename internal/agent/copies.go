@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/raft/server"
 )
@@ -60,7 +61,11 @@ func (d *device) judgeCopy(err error) error {
 		d.log.Info("the data directory lies in memory, and has forgotten earlier boots; the agent starts again", "known_boot", copied.Boot)
 		return errReopen
 	}
-	return markCopy(d.cfg.DataDir, err)
+	err = markCopy(d.cfg.DataDir, err)
+	if errors.Is(err, server.ErrCopied) && d.startedUnused {
+		return errRenew // refuseCopy ends it if it has stored anything since
+	}
+	return err
 }
 
 // errCopy tells the operator of a copy the next step.
@@ -69,12 +74,21 @@ func errCopy(dir string) error {
 		server.ErrCopied, dir)
 }
 
-// refuseCopy returns an error if markCopy has marked this device.
-func refuseCopy(dir string) error {
-	if _, err := os.Stat(filepath.Join(dir, config.CopiedName)); errors.Is(err, fs.ErrNotExist) {
+// refuseCopy returns an error if markCopy has marked this device, unless it is unused and can take a new identity.
+func refuseCopy(ctx context.Context, dir string) error {
+	if !isMarkedCopy(dir) {
 		return nil
 	}
-	return errCopy(dir)
+	in, err := boltlog.Inspect(ctx, dir) // Open would count a boot, and so overtake the original
+	if err != nil || !boltlog.Unused(in.Identity, in.Stored) {
+		return errCopy(dir)
+	}
+	return releaseIdentity(dir)
+}
+
+func isMarkedCopy(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, config.CopiedName))
+	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // markCopy marks this device as a copy if err says so, so that it does not start again with the

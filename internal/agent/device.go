@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/envelope"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/identity"
 	"github.com/edgeraft/edgeraft/internal/peercall"
@@ -63,6 +64,7 @@ func (t *deviceTask) run(ctx context.Context) error {
 	return runTasks(ctx,
 		d.runServer,
 		d.awaitCopy,
+		d.twins.run,
 		d.trust.Run,
 		d.discovery.run,
 		d.addresses.run,
@@ -132,6 +134,7 @@ type device struct {
 	cancel    context.CancelFunc // ends the device
 	hurried   atomic.Bool        // it stops while leases run out, so it stores no hints
 
+	startedUnused bool        // see boltlog.Unused
 	backInCluster atomic.Bool // the cluster has listed one of replaces
 	hasLed        atomic.Bool
 
@@ -140,6 +143,7 @@ type device struct {
 	trust     *trust.Keeper
 	discovery *discoveryTask
 	addresses *addressTask
+	twins     *twinTask
 	calls     *peercall.Endpoint
 	long      *longNotices
 
@@ -158,6 +162,8 @@ func (a *agent) newDevice(invitation seal.Key) (*device, error) {
 	d.trust = d.newTrust(invitation)
 	d.addresses = &addressTask{device: d, moved: wakeup.New()}
 	d.discovery = &discoveryTask{device: d}
+	d.twins = newTwinTask(d)
+	d.startedUnused = boltlog.Unused(id, a.opened.Stored)
 	d.long = newLongNotices(d)
 	post := func(to raft.NodeID, head, body []byte) <-chan bool { return d.comms.PostWithReceipt(to, head, body) }
 	d.calls = peercall.New(post, map[string]peercall.Handler{
@@ -169,7 +175,7 @@ func (a *agent) newDevice(invitation seal.Key) (*device, error) {
 		topicSummary: d.long.handler(topicSummary),
 	})
 	var err error
-	if d.comms, err = openTransports(a.cfg, id, invitation, d.trust, d.calls.Receive, a.log); err != nil {
+	if d.comms, err = d.openTransports(id, invitation); err != nil {
 		return nil, err
 	}
 	d.trust.Connect(d.comms)

@@ -39,10 +39,11 @@ func (t *discoveryTask) run(ctx context.Context) error {
 			d.comms.AddAddresses(p.ID, []netip.AddrPort{p.Addr})
 			_ = d.server.Discovered(ctx, p.ID) // it fails only during shutdown
 		},
-		Changed: func() { t.moved(ctx) },
-		Missing: func() bool { return d.missing(ctx) },
-		Report:  func(s discovery.Status) { t.status.Store(&s) },
-		Logger:  d.log,
+		Namesake: func(ip netip.Addr) { d.twins.suspect(netip.AddrPortFrom(ip, uint16(d.comms.udp.Port()))) },
+		Changed:  func() { t.moved(ctx) },
+		Missing:  func() bool { return d.missing(ctx) },
+		Report:   func(s discovery.Status) { t.status.Store(&s) },
+		Logger:   d.log,
 	})
 }
 

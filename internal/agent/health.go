@@ -177,6 +177,7 @@ func (d *device) fillFacts(f *health.Device, st server.Status) {
 	if len(st.Config.Members) > 0 {
 		f.Refused = ""
 	}
+	f.Twin = d.twins.place()
 	fillReferrals(f, st.Referrals)
 	for _, a := range st.Applicants {
 		f.Applicants = append(f.Applicants, health.Applicant{ID: string(a.ID), Name: a.Name})

@@ -19,7 +19,7 @@ import (
 func InitOffline(cfg config.Config) (setup api.Setup, err error) {
 	u := upgrade{cfg, slog.New(slog.DiscardHandler)}
 	db, opened, err := u.open(func() (*boltlog.Log, boltlog.Opened, error) {
-		return boltlog.Open(cfg.DataDir, boltlog.Options{ClusterName: cfg.Cluster})
+		return boltlog.Open(cfg.DataDir, storageOptions(cfg, false))
 	})
 	if err != nil {
 		return api.Setup{}, fmt.Errorf("found a cluster: %w", err)
@@ -70,11 +70,14 @@ func StartOverOffline(ctx context.Context, cfg config.Config, key seal.Key) erro
 	case errors.Is(err, boltlog.ErrLostDatabase): // an earlier call was interrupted
 	case err != nil:
 		return fmt.Errorf("join as a new device, and nothing was changed: %w", err)
+	case isMarkedCopy(cfg.DataDir) && !boltlog.Unused(in.Identity, in.Stored):
 	case in.Stored.State.Cluster.IsZero():
 		if !key.IsZero() {
-			err = seal.WriteKeyFile(cfg.KeyFile, key, false)
+			if err := seal.WriteKeyFile(cfg.KeyFile, key, false); err != nil {
+				return err
+			}
 		}
-		return err
+		return releaseIdentity(cfg.DataDir)
 	}
 	return startOverFiles(cfg, key)
 }

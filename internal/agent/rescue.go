@@ -5,8 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -200,7 +198,8 @@ func (a *agent) startOver(ctx context.Context, r api.JoinRequest) error {
 	if err != nil {
 		return err
 	}
-	if st.Cluster.String() != r.LeaveCluster || st.Cluster.IsZero() {
+	nothingToLeave := st.Cluster.IsZero() && d.twins.place() == ""
+	if st.Cluster.String() != r.LeaveCluster || nothingToLeave {
 		return fmt.Errorf("join as a new device: this device belongs to the cluster %v, not to %s: %w", st.Cluster, r.LeaveCluster, app.ErrRefused)
 	}
 	var key seal.Key
@@ -241,10 +240,7 @@ func startOverFiles(cfg config.Config, key seal.Key) error {
 		return err
 	}
 	// The new device has an identity of its own, so it is no copy any more.
-	if err := os.Remove(filepath.Join(cfg.DataDir, config.CopiedName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
+	return releaseIdentity(cfg.DataDir)
 }
 
 // votersHeard counts the voters that are not silent. It includes this device, if that is a voter.

@@ -24,7 +24,8 @@ type options struct {
 	stderr  io.Writer
 	env     map[string]string
 	program *Program // the program that contains the agent, or nil
-	// forgotten is set by runAgents.
+	// These are set by runAgents.
+	shared    bool // the last agent ended with errRenew
 	forgotten *forgottenBoots
 }
 
@@ -48,6 +49,7 @@ func runAgents(ctx context.Context, o options) error {
 	o.forgotten = new(forgottenBoots)
 	for {
 		err := runAgentOnce(ctx, o)
+		o.shared = errors.Is(err, errRenew)
 		switch {
 		case !errors.Is(err, errReopen):
 			return err
@@ -66,10 +68,12 @@ func runAgentOnce(ctx context.Context, o options) (err error) {
 			return fmt.Errorf("start the agent: %w", err)
 		}
 	}
-	if err := refuseCopy(cfg.DataDir); err != nil {
+	if err := refuseCopy(ctx, cfg.DataDir); err != nil {
 		return fmt.Errorf("start the agent: %w", err)
 	}
-	db, opened, err := upgrade{cfg, logger}.open(func() (*boltlog.Log, boltlog.Opened, error) { return openStorage(cfg, o.forgotten.last(), logger) })
+	opt := storageOptions(cfg, o.shared)
+	opt.AfterBoot = o.forgotten.last()
+	db, opened, err := upgrade{cfg, logger}.open(func() (*boltlog.Log, boltlog.Opened, error) { return openStorage(cfg, opt, logger) })
 	if err != nil {
 		return fmt.Errorf("start the agent: %w", explainStorage(err, cfg.DataDir))
 	}

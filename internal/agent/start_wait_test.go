@@ -26,7 +26,7 @@ func stuckAgent(t *testing.T, invited bool) *agent {
 		t.Fatal(err)
 	}
 	logger := slog.New(slog.DiscardHandler)
-	db, opened, err := openStorage(cfg, 0, logger)
+	db, opened, err := openStorage(cfg, storageOptions(cfg, false), logger)
 	if err != nil {
 		t.Fatal(err)
 	}

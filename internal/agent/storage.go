@@ -16,8 +16,7 @@ import (
 
 // openStorage opens the database. If it is damaged or gone, the device gets a new identity, and takes
 // its old place in the cluster with that. The other members have all data that it lost.
-func openStorage(cfg config.Config, afterBoot uint64, logger *slog.Logger) (*boltlog.Log, boltlog.Opened, error) {
-	opt := boltlog.Options{ClusterName: cfg.Cluster, AfterBoot: afterBoot}
+func openStorage(cfg config.Config, opt boltlog.Options, logger *slog.Logger) (*boltlog.Log, boltlog.Opened, error) {
 	db, opened, err := boltlog.Open(cfg.DataDir, opt)
 	if !errors.Is(err, boltlog.ErrDamaged) && !errors.Is(err, boltlog.ErrLostDatabase) {
 		return db, opened, err

@@ -2,7 +2,7 @@ package agent
 
 import (
 	"errors"
-	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -10,9 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/comms"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/seal"
-	"github.com/edgeraft/edgeraft/internal/trust"
 	"github.com/edgeraft/edgeraft/mqttcomms"
-	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/udpcomms"
 )
 
@@ -25,7 +23,8 @@ type transports struct {
 }
 
 // openTransports opens the configured links.
-func openTransports(cfg config.Config, id boltlog.Identity, invitation seal.Key, keeper *trust.Keeper, posted func(raft.NodeID, []byte), logger *slog.Logger) (*transports, error) {
+func (d *device) openTransports(id boltlog.Identity, invitation seal.Key) (*transports, error) {
+	cfg := d.cfg
 	t := &transports{hints: make(chan hint, maxHints)}
 	var links []comms.Link
 	for _, name := range cfg.Transports {
@@ -42,7 +41,7 @@ func openTransports(cfg config.Config, id boltlog.Identity, invitation seal.Key,
 			t.mqtt, err = mqttcomms.New(mqttcomms.Config{
 				Cluster: cfg.Cluster, Self: id.ID, Access: cfg.MQTT.Access,
 				KeepAlive: cfg.KeepAlive(), Expiry: cfg.Timing.Election,
-				Found: t.hint(true), Logger: logger,
+				Found: t.hint(true), Logger: d.log,
 			})
 			if err == nil {
 				links = append(links, t.mqtt)
@@ -59,10 +58,12 @@ func openTransports(cfg config.Config, id boltlog.Identity, invitation seal.Key,
 		// left for another link.
 		AnswerTimeout: (cfg.Timing.Election - cfg.Timing.Heartbeat) / 2,
 		Lost:          t.hint(false),
-		Met:           keeper.Met,
-		Told:          keeper.Told,
-		Posted:        posted,
-		Logger:        logger,
+		Met:           d.trust.Met,
+		Meeting:       sync.OnceFunc(d.keepIdentity),
+		Twin:          d.twins.proved,
+		Told:          d.trust.Told,
+		Posted:        d.calls.Receive,
+		Logger:        d.log,
 	})
 	if err != nil {
 		return nil, errors.Join(err, closeAll(links))

@@ -65,7 +65,7 @@ func folderOf(t *testing.T, fixture string) config.Config {
 
 func openUpgraded(cfg config.Config) (boltlog.Opened, error) {
 	log := slog.New(slog.DiscardHandler)
-	db, opened, err := upgrade{cfg, log}.open(func() (*boltlog.Log, boltlog.Opened, error) { return openStorage(cfg, 0, log) })
+	db, opened, err := upgrade{cfg, log}.open(func() (*boltlog.Log, boltlog.Opened, error) { return openStorage(cfg, storageOptions(cfg, false), log) })
 	if err != nil {
 		return opened, err
 	}

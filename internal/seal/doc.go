@@ -26,7 +26,8 @@
 //	hello         kind 2, sender (10), receiver (10), boot (8), run (8), number (4),
 //	              index of the sender's session (4), public key (32), Noise message 1 (48), MAC (16)
 //	answer        kind 3, index of the receiver's session (4), of the sender's (4), Noise message 2 (32 + 24 + 16), MAC (16)
-//	introduction  kind 4, key ID (4), flags (1), receiver (10), public key (32), MAC (16), zeros
+//	introduction  kind 4, key ID (4), flags (1), receiver (10), public key (32), MAC (16), zeros,
+//	              proof for a twin (32; see twin.go) or zeros
 //	lost          kind 5, the first 12 bytes of a data packet without their kind
 //
 // Numbers are big-endian. The receiver 0 stands for all devices. A Sealer drops packets of

@@ -26,6 +26,8 @@ var (
 	ErrBlocked = &Refusal{"blocked", false, "the device was removed as stolen"}
 	// ErrOwn: this device sent the packet itself.
 	ErrOwn = &Refusal{"own", false, "our own packet"}
+	// ErrTwin: another running device has the key pair of this one.
+	ErrTwin = &Refusal{"twin", false, "another device has the identity of this one"}
 	// ErrNotForUs: the packet is sealed for another device.
 	ErrNotForUs = &Refusal{"not_for_us", false, "sealed for another device"}
 	// ErrNoSession: the session of the packet has ended, or belonged to an earlier run.

@@ -264,7 +264,7 @@ func (s *Sealer) receiveIntroduction(packet []byte, now time.Time) Received {
 	_, _ = binary.Decode(packet[1:], binary.BigEndian, &sender) // the packet is long enough
 	switch {
 	case sender.Public == s.trust.public:
-		return Received{Err: ErrOwn}
+		return s.trust.receiveOwnKey(packet, sender.Flags)
 	case sender.To != s.trust.self && sender.To != allDevices:
 		return Received{Err: ErrNotForUs}
 	}

@@ -96,7 +96,7 @@ func (s *Sealer) sealToAll(dst, plaintext []byte, now time.Time) []byte {
 		s.broadcasts = slices.Delete(s.broadcasts, 0, 1)
 	}
 	s.broadcasts = append(s.broadcasts, pendingBroadcast{pendingPacket{slices.Clone(plaintext), now}, map[deviceID]bool{}})
-	return append(dst, s.trust.introduction(allDevices, wantsAnswer)...)
+	return append(dst, s.trust.Announcement()...)
 }
 
 // beginSession returns an introduction or a hello, or nil while it is too early to repeat

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"sync"
 
 	"github.com/edgeraft/edgeraft/internal/identity"
@@ -30,6 +31,7 @@ type Trust struct {
 	cluster         string
 	private, public [identity.KeyLen]byte
 	self            deviceID
+	nonce           uint64 // tells this run from a twin; never 0
 
 	mu         sync.RWMutex
 	keyID      KeyID  // of the invitation
@@ -62,7 +64,7 @@ func NewTrust(private [identity.KeyLen]byte, cluster string, invitation Key) (*T
 		return nil, fmt.Errorf("prepare encryption: %w", err)
 	}
 	t := &Trust{
-		cluster: cluster, private: private, public: public, self: pack(identity.ID(public)),
+		cluster: cluster, private: private, public: public, self: pack(identity.ID(public)), nonce: rand.Uint64() | 1,
 		contacts: map[deviceID]*contact{}, isSuperseded: make(chan struct{}),
 	}
 	return t, t.SetInvitation(invitation)

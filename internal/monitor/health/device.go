@@ -55,6 +55,7 @@ type Device struct {
 
 	Lossy   []LossyLink
 	Foreign Foreign
+	Twin    string   // where another device with the identity of this one runs, or ""
 	Copies  []string // members with a refused copy
 	// Applicants are devices that wait for their admission.
 	Applicants []Applicant

@@ -158,6 +158,7 @@ var cases = []struct {
 	{"recovered_without", facts(leaderless(time.Hour), device(func(d *Device) { d.Foreign = Foreign{Relation: ForeignSuccessor} })), "recovered without attic."},
 	{"storage_volatile", facts(device(func(d *Device) { d.Volatile = true })), "The data of attic lie in memory"},
 	{"copied_device", facts(device(func(d *Device) { d.Copies = []string{"shed"} })), "a copy of the data of shed was refused"},
+	{"same_identity", facts(device(func(d *Device) { d.Twin = "10.0.0.9" })), "the identity of attic. It answers at 10.0.0.9."},
 	{"wants_to_join", facts(device(func(d *Device) { d.Applicants = []Applicant{{"dddddddddddddddd", "garage"}} })), "garage wants to join."},
 	{"new_identity", facts(device(func(d *Device) { d.Was = "dddddddddddddddd" })), "attic joins as a new device"},
 	{"trust_damaged", facts(device(func(d *Device) { d.DamagedTrust = "/data/trust.damaged" })), "lost their join times"},

@@ -10,6 +10,7 @@ var online = []entry{
 	// This device is not an active member.
 	{"starting", api.LevelWait, ofDevice, starting},
 	{"no_key", api.LevelNew, ofDevice, noKey},
+	{SameIdentity, api.LevelLook, ofDevice, sameIdentity},
 	{"recovered_without", api.LevelLook, ofDevice, recoveredWithout},
 	{"wrong_name", api.LevelLook, ofDevice, wrongName},
 	{"wrong_key", api.LevelLook, ofDevice, wrongKey},

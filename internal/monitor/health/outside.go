@@ -224,6 +224,14 @@ func copiedDevice(f *Facts) []found {
 	return all
 }
 
+// SameIdentity is the code of the finding that another running device has the identity of this one.
+const SameIdentity = "same_identity"
+
+func sameIdentity(f *Facts) []found {
+	return f.when(f.Device.Twin != "", "Another device has the identity of "+f.self()+".",
+		"It answers at "+f.Device.Twin+". One card is a copy of the other.", "sudo edgeraft join --as-new   (on the copy)")
+}
+
 func newIdentity(f *Facts) []found {
 	return f.when(f.Device.Was != "", f.self()+" joins as a new device.",
 		fmt.Sprintf("It was %s. Its old data are kept in %s.", format.ShortID(f.Device.Was), f.Device.DataDir), "edgeraft members list")
