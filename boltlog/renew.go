@@ -19,10 +19,7 @@ func (l *Log) renew(old Identity) error {
 		return err
 	}
 	fresh.Boot = old.Boot
-	if err := discard(filepath.Join(l.dir, identityName)); err != nil {
-		return fmt.Errorf("remove the identity file: %w", err)
-	}
-	if err := smallfile.SyncDir(l.dir); err != nil {
+	if err := removeIdentityFile(l.dir); err != nil {
 		return err
 	}
 	return l.seal(sealing{first: l.first, last: l.last, boot: &fresh})
@@ -34,4 +31,17 @@ func (o *Options) renews(found Opened) bool {
 		return false
 	}
 	return o.Renew(found.Identity.ID)
+}
+
+// ForgetEarlierIDs empties Identity.Replaces after Replace. It is for a copy, which must not take the place of
+// its original. The database must not be open.
+func ForgetEarlierIDs(dir string) error {
+	return locked(dir, "forget the earlier IDs in", func() error { return removeIdentityFile(dir) })
+}
+
+func removeIdentityFile(dir string) error {
+	if err := discard(filepath.Join(dir, identityName)); err != nil {
+		return fmt.Errorf("remove the identity file: %w", err)
+	}
+	return smallfile.SyncDir(dir)
 }

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/integration/lab"
@@ -21,7 +22,13 @@ func TestJoinThroughAFollower(t *testing.T) {
 	clustertest.Join(t, fresh, leader.must("invite"))
 	fresh.start()
 	fresh.awaitFinding("looking_for_cluster", "hears "+follower.name(), "but not the leader "+leader.name())
+	report, _ := fresh.cli("", "doctor") // its exit code also depends on this machine
+	for _, want := range []string{door + " answers", "does not answer by UDP"} {
+		if !strings.Contains(report, want) {
+			t.Errorf("doctor does not say %q:\n%s", want, report)
+		}
+	}
 
 	net.ClientIsolation(false, leader.i, fresh.i)
-	clustertest.AwaitLeader(t, settleTime, append(c.agents, fresh))
+	c.awaitLeader(append(c.agents, fresh))
 }

@@ -217,7 +217,17 @@ func (a *agent) startOver(ctx context.Context, r api.JoinRequest) error {
 // leave puts the data of this device aside and starts it as a new device. The new device searches
 // for the cluster of the key. If key is zero, it keeps its present key.
 func (a *agent) leave(ctx context.Context, cluster raft.ClusterID, key seal.Key) error {
-	if err := a.restartWith(ctx, func() error { return startOverFiles(a.cfg, key) }); err != nil {
+	hasTwin := a.current().twins.place() != ""
+	err := a.restartWith(ctx, func() error {
+		if err := startOverFiles(a.cfg, key); err != nil {
+			return err
+		}
+		if hasTwin { // it keeps the old ID and its place
+			return boltlog.ForgetEarlierIDs(a.cfg.DataDir)
+		}
+		return nil
+	})
+	if err != nil {
 		return fmt.Errorf("join as a new device: %w", err)
 	}
 	a.log.Warn("this device left its cluster and joins as a new one", "was_cluster_id", cluster, "kept_as", filepath.Join(a.cfg.DataDir, boltlog.LeftName))

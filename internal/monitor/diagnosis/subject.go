@@ -74,6 +74,7 @@ func subjectOf(c config.Config) doctor.Subject {
 	}
 	if c.Uses(config.TransportUDP) {
 		s.UDP = c.UDP.Listen
+		s.Peers = c.Peers
 		s.Interfaces = c.UDP.Interfaces
 		s.Multicast = c.Discovery != config.DiscoveryOff
 	}

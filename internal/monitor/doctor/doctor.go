@@ -56,6 +56,7 @@ type Subject struct {
 	UDP              string   // udp.listen; "" if UDP is no transport
 	Multicast        bool     // discovery uses it
 	Interfaces       []string // udp.interfaces
+	Peers            []string // the setting peers
 	Brokers          mqttcomms.Access
 	MQTT             bool             // MQTT is a transport
 	HomeAssistant    mqttcomms.Access // without brokers if home_assistant is not set

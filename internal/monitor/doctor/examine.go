@@ -84,6 +84,7 @@ func sections(h host, s Subject) []section {
 		{groupStorage, checkSpeed, func(context.Context) []Finding { return speed(s.DataDir) }, Error, "not one synced write came back in time: the disk is stuck"},
 		{groupNetwork, checkMulticast, func(ctx context.Context) []Finding { return multicast(ctx, s) }, Note, "asking by multicast did not end in time"},
 		{groupNetwork, "members", func(ctx context.Context) []Finding { return reach(ctx, s) }, Note, "asking the other devices did not end in time"},
+		{groupNetwork, checkPeers, func(ctx context.Context) []Finding { return peers(ctx, s) }, Warning, "trying the configured peers did not end in time"},
 		{groupBroker, "broker", func(ctx context.Context) []Finding { return brokers(ctx, s) }, Error, "the brokers did not answer in time"},
 		{groupBroker, "home_assistant", func(ctx context.Context) []Finding { return logIn(ctx, s, "home_assistant", s.HomeAssistant) }, Error, "the broker did not answer in time"},
 		{groupBroker, "bridge.broker", func(ctx context.Context) []Finding { return logIn(ctx, s, "bridge.broker", s.Bridge) }, Error, "the broker did not answer in time"},
