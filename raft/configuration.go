@@ -133,6 +133,8 @@ const (
 	Promote    ChangeKind = 2 // learner to voter
 	Demote     ChangeKind = 3 // voter to learner; the leader may promote it again
 	Remove     ChangeKind = 4
+	// Rename must not be requested while a member runs release 0.5 or older, which cannot read the request.
+	Rename ChangeKind = 5
 )
 
 // Change is a requested change of one member.
@@ -140,13 +142,13 @@ type Change struct {
 	_    struct{} `cbor:",toarray"`
 	Kind ChangeKind
 	ID   NodeID
-	Name string // AddLearner only
+	Name string // AddLearner and Rename only
 }
 
 // Valid reports whether the kind, the ID and the name are possible in any
 // cluster.
 func (c Change) Valid() bool {
-	return c.Kind >= AddLearner && c.Kind <= Remove && c.ID.Valid() && len(c.Name) <= MaxNameLen && utf8.ValidString(c.Name)
+	return c.Kind >= AddLearner && c.Kind <= Rename && c.ID.Valid() && len(c.Name) <= MaxNameLen && utf8.ValidString(c.Name)
 }
 
 // confAt is a configuration and the index of its entry.

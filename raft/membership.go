@@ -207,6 +207,12 @@ func (c *Configuration) apply(ch Change) (*Configuration, error) {
 		}
 		m.Role = Learner
 		return c.with(m), nil
+	case Rename:
+		if !ch.Valid() {
+			return bad("would have a name that is too long or no UTF-8")
+		}
+		m.Name = ch.Name
+		return c.with(m), nil
 	case Remove:
 		if lastVoter {
 			return bad("is the last voter")

@@ -107,7 +107,7 @@ func TestDecodeMessageRefuses(t *testing.T) {
 		{"unknown refusal", rawMessage(t, kindForwardRefused, fields{1: 1, 2: 1, 3: 200}), ErrMalformed},
 		{"large proposal", rawMessage(t, kindForward, fields{2: []any{fields{1: 1, 2: 1, 3: big}}}), ErrTooLarge},
 		{"proposal of 2 fields", rawMessage(t, kindForward, fields{2: []any{[]any{1, 1}}}), ErrMalformed},
-		{"unknown change", rawMessage(t, kindForward, fields{2: []any{fields{1: 1, 4: []any{5, bob, ""}}}}), ErrMalformed},
+		{"unknown change", rawMessage(t, kindForward, fields{2: []any{fields{1: 1, 4: []any{6, bob, ""}}}}), ErrMalformed},
 		{"change of no member", rawMessage(t, kindForward, fields{2: []any{fields{1: 1, 4: []any{4, "x", ""}}}}), ErrMalformed},
 		{"too many proposals", rawMessage(t, kindForward, fields{2: make([]int, MaxItems+1)}), ErrMalformed},
 		{"entry index 0", rawMessage(t, kindAppendRequest, fields{3: []any{noop(0, 1)}}), ErrMalformed},
