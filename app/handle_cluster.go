@@ -10,8 +10,8 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// maxOpen is the longest time for which the cluster may admit new devices.
-const maxOpen = 12 * time.Hour
+// maxOpen is the longest time for which the cluster may admit new devices: enough for a spare that goes by post.
+const maxOpen = 30 * 24 * time.Hour
 
 // probe tests the network path to each other member.
 func (s *Server) probe(ctx context.Context, _ *request) (any, error) {
@@ -24,6 +24,10 @@ func (s *Server) addMember(ctx context.Context, req *request, body api.MemberReq
 		return nil, badRequest("the name may have %d bytes of UTF-8", raft.MaxNameLen)
 	}
 	return s.changeMember(ctx, req, body.ID, raft.Change{Kind: raft.AddLearner, Name: body.Name})
+}
+
+func (s *Server) renameMember(ctx context.Context, req *request, body api.RenameRequest) (any, error) {
+	return s.changeMember(ctx, req, req.name, raft.Change{Kind: raft.Rename, Name: body.Name})
 }
 
 func (s *Server) removeMember(ctx context.Context, req *request) (any, error) {
@@ -64,6 +68,22 @@ func (s *Server) found(ctx context.Context, req *request) (any, error) {
 	if req.key != "" {
 		return s.foundOnce(ctx, req)
 	}
+	return s.initNode(ctx, req)
+}
+
+// cautiousFounder is a Node whose Init refuses on a device that was told to join a cluster.
+type cautiousFounder interface {
+	InitAnyway(ctx context.Context) (api.Setup, error)
+}
+
+func (s *Server) initNode(ctx context.Context, req *request) (api.Setup, error) {
+	anyway := req.flag("anyway")
+	if req.invalid != nil {
+		return api.Setup{}, req.invalid
+	}
+	if founder, ok := s.Node.(cautiousFounder); ok && anyway {
+		return founder.InitAnyway(ctx)
+	}
 	return s.Node.Init(ctx)
 }
 
@@ -77,9 +97,12 @@ func (s *Server) join(ctx context.Context, _ *request, body api.JoinRequest) (an
 
 func (s *Server) invite(ctx context.Context, _ *request, body api.InvitationRequest) (any, error) {
 	if body.OpenMS < 0 || body.OpenMS > maxOpen.Milliseconds() {
-		return nil, badRequest("open_ms is %d; give 0 to %d", body.OpenMS, maxOpen.Milliseconds())
+		return nil, badRequest("open_ms is %d; give 0 to %d, which is 30 days", body.OpenMS, maxOpen.Milliseconds())
 	}
 	body.Use = strings.TrimSpace(body.Use)
+	if body.Replace && body.Use != "" {
+		return nil, badRequest("give either use or replace")
+	}
 	return s.Node.Invite(ctx, body)
 }
 

@@ -87,14 +87,14 @@ func (s *Server) foundOnce(ctx context.Context, req *request) (api.Setup, error)
 		return api.Setup{}, err
 	case cluster == "":
 		first.key = req.key
-		first.setup, err = s.Node.Init(ctx)
+		first.setup, err = s.initNode(ctx, req)
 		return first.setup, err
 	case req.key == first.key:
 		req.w.Header().Set(api.HeaderRepeated, "true")
 		first.setup.ClusterID = cluster // the first call may have timed out
 		return first.setup, nil
 	}
-	return s.Node.Init(ctx)
+	return s.initNode(ctx, req)
 }
 
 func (x *exposed) deprecated(s api.Status) {

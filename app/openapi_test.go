@@ -17,7 +17,7 @@ var administratorPaths = strings.Fields(`
 	/metrics /v1/access /v1/backup /v1/events /v1/init /v1/invitation /v1/join /v1/keys /v1/probe /v1/recover /v1/restore
 	/v1/shutdown /v1/transfer /v1/web /v1/services/{name}
 	/v1/members /v1/members/{name} /v1/members/{name}/demote /v1/members/{name}/drain /v1/members/{name}/lead
-	/v1/members/{name}/promote /v1/members/{name}/stolen
+	/v1/members/{name}/promote /v1/members/{name}/rename /v1/members/{name}/stolen
 	/v1/locks/{name}/answer /v1/locks/{name}/arrivals /v1/locks/{name}/call /v1/locks/{name}/data /v1/locks/{name}/move /v1/locks/{name}/pin
 	/v1/locks/{name}/report /v1/locks/{name}/serve /v1/locks/{name}/unpin`)
 

@@ -79,7 +79,7 @@ var fixedPaths = map[string][]endpoint{
 	"/v1/objects":    {{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: anyGrant, serve: (*Server).listObjects}},
 	"/v1/queues":     {{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: anyGrant, serve: (*Server).listQueues}},
 	"/v1/transfer":   {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).transfer}},
-	"/v1/init":       {{method: http.MethodPost, params: []string{"timeout"}, repeatable: true, serve: (*Server).found}},
+	"/v1/init":       {{method: http.MethodPost, params: []string{"anyway", "timeout"}, repeatable: true, serve: (*Server).found}},
 	"/v1/join":       {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, repeatable: true, serve: withJSON((*Server).join)}},
 	"/v1/invitation": {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, serve: withJSON((*Server).invite)}},
 	"/v1/keys":       {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, serve: withJSON((*Server).changeKeys)}},
@@ -112,6 +112,7 @@ var memberCalls = map[string][]endpoint{
 	"lead":    {{method: http.MethodPost, params: []string{"timeout"}, repeatable: true, serve: (*Server).transfer}},
 	"promote": {{method: http.MethodPost, params: []string{"timeout"}, repeatable: true, serve: (*Server).promoteMember}},
 	"demote":  {{method: http.MethodPost, params: []string{"timeout"}, repeatable: true, serve: (*Server).demoteMember}},
+	"rename":  {{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, repeatable: true, serve: withJSON((*Server).renameMember)}},
 	"stolen":  {{method: http.MethodPost, params: []string{"timeout"}, serve: (*Server).shutOut}},
 	"drain": {
 		{method: http.MethodPut, params: []string{"timeout"}, serve: withServices(forRoot((*Server).drain))},

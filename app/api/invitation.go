@@ -6,6 +6,8 @@ type InvitationRequest struct {
 	OpenMS int64 `json:"open_ms,omitempty"`
 	// Use is an invitation that replaces the one of a device without a leader. It may be empty.
 	Use string `json:"use,omitempty"`
+	// Replace gives the cluster a new invitation. The old one admits no device any more.
+	Replace bool `json:"replace,omitempty"`
 }
 
 // Invitation is the answer to POST /v1/invitation.

@@ -42,6 +42,12 @@ func (c *Client) DemoteMember(ctx context.Context, id string) error {
 	return c.changeMember(ctx, http.MethodPost, id, "/demote")
 }
 
+// RenameMember gives a member another name.
+func (c *Client) RenameMember(ctx context.Context, id, name string) error {
+	_, err := ask[api.MemberChanged](ctx, c, call{method: http.MethodPost, path: "/v1/members/" + url.PathEscape(id) + "/rename", json: api.RenameRequest{Name: name}})
+	return err
+}
+
 // RemoveMember removes a device from the cluster.
 func (c *Client) RemoveMember(ctx context.Context, id string) error {
 	return c.changeMember(ctx, http.MethodDelete, id, "")
@@ -68,6 +74,11 @@ func (c *Client) Init(ctx context.Context) (api.Setup, error) {
 	return ask[api.Setup](ctx, c, call{method: http.MethodPost, path: "/v1/init"})
 }
 
+// InitAnyway is Init, also on a device that was told to join a cluster.
+func (c *Client) InitAnyway(ctx context.Context) (api.Setup, error) {
+	return ask[api.Setup](ctx, c, call{method: http.MethodPost, path: "/v1/init", query: url.Values{"anyway": {"true"}}})
+}
+
 // Join gives this device the key of a cluster, so that it joins that cluster.
 func (c *Client) Join(ctx context.Context, key string) (api.Setup, error) {
 	return c.StartOver(ctx, "", key)
@@ -89,6 +100,11 @@ func (c *Client) Recover(ctx context.Context, r api.RecoverRequest) (api.Recover
 // Invite returns the invitation and admits new devices for the given time.
 func (c *Client) Invite(ctx context.Context, open time.Duration) (api.Invitation, error) {
 	return ask[api.Invitation](ctx, c, call{method: http.MethodPost, path: "/v1/invitation", json: api.InvitationRequest{OpenMS: open.Milliseconds()}})
+}
+
+// ReplaceInvitation is Invite with a new invitation. The old one admits no device any more.
+func (c *Client) ReplaceInvitation(ctx context.Context, open time.Duration) (api.Invitation, error) {
+	return ask[api.Invitation](ctx, c, call{method: http.MethodPost, path: "/v1/invitation", json: api.InvitationRequest{OpenMS: open.Milliseconds(), Replace: true}})
 }
 
 // UseInvitation replaces the invitation of a device that finds no leader.

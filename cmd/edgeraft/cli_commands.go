@@ -31,7 +31,7 @@ var tasks = []task{
 	{"Maintain devices", []command{
 		drainCommand, undrainCommand,
 		membersListCommand, membersAddCommand, membersRemoveCommand, membersPromoteCommand, membersDemoteCommand,
-		membersTransferCommand,
+		membersRenameCommand, membersTransferCommand,
 	}},
 	{"Back up, repair", []command{backupCommand, restoreCommand, recoverCommand, logVerifyCommand, logDumpCommand}},
 	{"Other", []command{runCommand, announceShutdownCommand, keygenCommand, completionCommand, versionCommand}},

@@ -166,7 +166,7 @@ func (inv *invocation) changeKeys(ctx context.Context, change api.KeyChange) err
 	if isAbsent(err) {
 		var c config.Config
 		if c, err = inv.localConfig(); err == nil {
-			changed, err = agent.ChangeKeysOffline(c, change)
+			changed, err = agent.ChangeKeysOffline(ctx, c, change)
 		}
 	}
 	if err != nil {

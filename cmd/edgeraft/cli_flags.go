@@ -190,3 +190,8 @@ func change[T any](ctx context.Context, inv *invocation, k *keyed, do func(conte
 	})
 	return answer, err
 }
+
+// ifNeededFlag defines --if-needed, with which a script can run twice.
+func ifNeededFlag(fs *flag.FlagSet, state string) *bool {
+	return fs.Bool("if-needed", false, "succeed without a change if "+state)
+}

@@ -24,26 +24,43 @@ const maxInvitation = 8 << 10
 var inviteCommand = command{
 	name: "invite", scope: scopeAgent, json: true,
 	summary: "let new devices join for 15 minutes, and print the invitation",
-	details: "Keep the invitation secret: during this time, a device that has it can join, and then read and change everything.",
-	example: "sudo edgeraft invite\nsudo edgeraft invite --for 1h",
+	details: "Keep the invitation secret: during this time, a device that has it can join, and then read and change everything.\n\n" +
+		"--replace is for an invitation that has leaked. All members stay, and links to the web page change. It lets devices\n" +
+		"join only together with --for.",
+	example: "sudo edgeraft invite\nsudo edgeraft invite --for 1h\nsudo edgeraft invite --replace",
 	define: func(flags *flag.FlagSet) action {
-		open := durationFlag(flags, "for", 15*time.Minute, "new devices may join for this `TIME`")
+		open := durationFlag(flags, "for", 15*time.Minute, "new devices may join for this `TIME`, at most 30 days; 0 only prints the invitation")
+		replace := flags.Bool("replace", false, "make a new invitation; the old one admits no device any more")
 		return ask(
 			func(agent *client.Client, ctx context.Context) (api.Invitation, error) {
-				return agent.Invite(ctx, *open)
+				if !*replace {
+					return agent.Invite(ctx, *open)
+				}
+				if ifGiven(flags, "for", open) == nil {
+					*open = 0
+				}
+				return agent.ReplaceInvitation(ctx, *open)
 			},
 			func(inv *invocation, invitation api.Invitation) {
-				inv.say("%s", invitation.Key)
-				if isTerminal(inv.stdout) {
-					fmt.Fprintln(inv.stderr, "On the new device, type this, and paste the invitation when it asks:\n  sudo edgeraft join")
+				if *replace {
+					fmt.Fprintln(inv.stderr, "The invitation was replaced. Check that you know all members: edgeraft members list")
 				}
-				if invitation.OpenMS == 0 {
-					fmt.Fprintln(inv.stderr, "No device can join now. `edgeraft status` says why. Then type again: sudo edgeraft invite")
-					return
-				}
-				fmt.Fprintf(inv.stderr, "New devices may join for %s.\n", format.Duration(milliseconds(invitation.OpenMS)))
+				inv.sayInvitation(invitation, *open)
 			})
 	},
+}
+
+func (inv *invocation) sayInvitation(invitation api.Invitation, wanted time.Duration) {
+	inv.say("%s", invitation.Key)
+	if wanted > 0 && isTerminal(inv.stdout) {
+		fmt.Fprintln(inv.stderr, "On the new device, type this, and paste the invitation when it asks:\n  sudo edgeraft join")
+	}
+	switch {
+	case invitation.OpenMS > 0:
+		fmt.Fprintf(inv.stderr, "New devices may join for %s.\n", format.Duration(milliseconds(invitation.OpenMS)))
+	case wanted > 0:
+		fmt.Fprintln(inv.stderr, "No device can join now. `edgeraft status` says why. Then type again: sudo edgeraft invite")
+	}
 }
 
 // readInvitation reads the cluster's key from a file or from standard input. On a terminal it asks for the

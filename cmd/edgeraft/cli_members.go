@@ -3,8 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -30,12 +32,22 @@ var membersAddCommand = command{
 	example: "edgeraft members add k3jd72mqpa4xw5ze --name attic",
 	define: func(fs *flag.FlagSet) action {
 		name := fs.String("name", "", "a `LABEL` for people")
+		ifNeeded := ifNeededFlag(fs, "the device is a member")
 		return func(ctx context.Context, inv *invocation) error {
 			id := inv.args[0]
 			if !raft.NodeID(id).Valid() {
 				return usageError{fmt.Sprintf("%q is not the ID of a device: it has %d characters of a-z and 2-7", id, raft.NodeIDLen)}
 			}
 			return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
+				if *ifNeeded {
+					members, err := listMembers(ctx, agent, true)
+					if err != nil {
+						return err
+					}
+					if i := slices.IndexFunc(members, func(m api.Member) bool { return m.ID == id }); i >= 0 {
+						return inv.memberUnchanged(members[i], "is a member already")
+					}
+				}
 				if err := agent.AddMember(ctx, id, *name); err != nil {
 					return err
 				}
@@ -56,17 +68,24 @@ var membersRemoveCommand = command{
 		stolen := flags.Bool("stolen", false, "shut the device out at once, and replace the invitation")
 		yes := flags.Bool("yes", false, "do not ask")
 		since := durationFlag(flags, "since", 7*24*time.Hour, "with --stolen: list the devices that joined within the last `TIME`")
+		ifNeeded := ifNeededFlag(flags, "there is no such member")
 		return func(ctx context.Context, inv *invocation) error {
+			if *stolen && *ifNeeded {
+				return usageError{"a device that is no member may still have the invitation, so --stolen is always needed; leave out --if-needed, and give the ID"}
+			}
 			if *stolen {
 				return inv.do(ctx, func(ctx context.Context, agent *client.Client) error { return inv.shutOut(ctx, agent, *since) })
 			}
 			var m api.Member
 			var stranded bool
-			err := inv.withMember(ctx, inv.args[0], func(ctx context.Context, agent *client.Client, found api.Member) (err error) {
+			err := inv.withListedMember(ctx, inv.args[0], *ifNeeded, func(ctx context.Context, agent *client.Client, found api.Member) (err error) {
 				m = found
 				stranded, err = inv.warnStranded(ctx, agent, m)
 				return err
 			})
+			if *ifNeeded && errors.Is(err, service.ErrNoMember) {
+				return inv.show(memberOutcome{Unchanged: true}, func() { inv.say("There is no member %q.", inv.args[0]) })
+			}
 			if err == nil && stranded && !*yes {
 				err = inv.confirm(ctx, cmp.Or(m.Name, m.ID), "--yes")
 			}
@@ -160,8 +179,17 @@ var membersTransferCommand = command{
 
 // withMember calls do with the member that text names.
 func (inv *invocation) withMember(ctx context.Context, text string, do func(context.Context, *client.Client, api.Member) error) error {
+	return inv.withListedMember(ctx, text, false, do)
+}
+
+// withListedMember is withMember with the argument current of listMembers.
+func (inv *invocation) withListedMember(ctx context.Context, text string, current bool, do func(context.Context, *client.Client, api.Member) error) error {
 	return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
-		_, m, err := findMember(ctx, agent, text)
+		members, err := listMembers(ctx, agent, current)
+		if err != nil {
+			return err
+		}
+		m, err := service.PickMember(members, text)
 		if err != nil {
 			return err
 		}
@@ -178,10 +206,36 @@ func findMember(ctx context.Context, agent control.Observer, arg ...string) (all
 	return members.Members, m, err
 }
 
+// listMembers returns the members. A command that may do nothing because of the list needs the current
+// one, which takes a quorum.
+func listMembers(ctx context.Context, agent *client.Client, current bool) ([]api.Member, error) {
+	if current {
+		if err := catchUp(ctx, agent); err != nil {
+			return nil, err
+		}
+	}
+	members, err := agent.Members(ctx)
+	return members.Members, err
+}
+
+// memberOutcome is the JSON of a command on a member.
+type memberOutcome struct {
+	ID        string `json:"id"`
+	Unchanged bool   `json:"unchanged,omitempty"`
+}
+
 func (inv *invocation) memberChanged(m api.Member, outcome string) error {
+	return inv.show(memberOutcome{ID: m.ID}, func() { inv.sayOfMember(m, outcome) })
+}
+
+func (inv *invocation) memberUnchanged(m api.Member, state string) error {
+	return inv.show(memberOutcome{ID: m.ID, Unchanged: true}, func() { inv.sayOfMember(m, state) })
+}
+
+func (inv *invocation) sayOfMember(m api.Member, outcome string) {
 	label := format.Printable(m.ID)
 	if m.Name != "" {
 		label = fmt.Sprintf("%s (%s)", format.Printable(m.Name), label)
 	}
-	return inv.show(api.MemberChanged{ID: m.ID}, func() { inv.say("%s %s.", label, outcome) })
+	inv.say("%s %s.", label, outcome)
 }

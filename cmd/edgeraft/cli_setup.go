@@ -23,10 +23,24 @@ var initCommand = command{
 	name: "init", scope: scopeSetup, json: true,
 	summary: "create a cluster on this device",
 	details: "Prints the invitation for the other devices. Works with and without a running agent.",
-	example: "sudo edgeraft init",
-	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
-		return inv.setUp(ctx, (*client.Client).Init, agent.InitOffline, inv.sayFounded)
-	}),
+	example: "sudo edgeraft init\nsudo edgeraft init --if-needed",
+	define: func(flags *flag.FlagSet) action {
+		ifNeeded := ifNeededFlag(flags, "this device belongs to a cluster")
+		anyway := flags.Bool("anyway", false, "create a cluster although this device was told to join one")
+		return func(ctx context.Context, inv *invocation) error {
+			if *ifNeeded {
+				if done, err := inv.showIfFounded(ctx); done || err != nil {
+					return err
+				}
+			}
+			online := (*client.Client).Init
+			if *anyway {
+				online = (*client.Client).InitAnyway
+			}
+			offline := func(c config.Config) (api.Setup, error) { return agent.InitOffline(c, *anyway) }
+			return inv.setUp(ctx, online, offline, inv.sayFounded)
+		}
+	},
 }
 
 var joinCommand = command{
@@ -35,40 +49,69 @@ var joinCommand = command{
 	details: "It asks for the invitation, which `edgeraft invite` prints on a member. Scripts give it on standard input or as a\n" +
 		"file. Avoid it as an argument, because other users of this device can read arguments. A device that was removed from\n" +
 		"its cluster comes back as a new device.",
-	example: "sudo edgeraft join\nsudo edgeraft join --file /media/usb/invitation\nssh kitchen sudo edgeraft invite | sudo edgeraft join",
+	example: "sudo edgeraft join\nsudo edgeraft join --file /media/usb/invitation --wait 2m\nssh kitchen sudo edgeraft invite | sudo edgeraft join",
 	define: func(flags *flag.FlagSet) action {
 		file := flags.String("file", "", "read the invitation from `FILE`; - is standard input")
 		replace := flags.Bool("replace-key", false, "replace the wrong invitation of a device that finds no leader")
 		asNew := flags.Bool("as-new", false, "leave the present cluster, keep its data aside, and join as a new device, with the same invitation unless --file is given")
 		yes := flags.Bool("yes", false, "do not ask, with --as-new")
-		return func(ctx context.Context, inv *invocation) error {
+		ifNeeded := ifNeededFlag(flags, "this device is a member with that invitation")
+		wait := waitFlag(flags, "fail unless this device is a member within this `TIME`")
+		return func(ctx context.Context, inv *invocation) (err error) {
 			switch {
 			case *replace && *asNew:
 				return usageError{"--replace-key and --as-new do different things; give one of them"}
+			case *ifNeeded && *asNew:
+				return usageError{"--as-new always leaves the cluster; leave out --if-needed"}
 			case *asNew:
-				return inv.startOver(ctx, *file, *yes)
+				err = inv.startOver(ctx, *file, *yes)
+			default:
+				err = inv.takeInvitation(ctx, *file, *replace, *ifNeeded)
 			}
-			key, err := inv.readInvitation(ctx, *file)
-			if err != nil {
+			if err != nil || *wait == 0 {
 				return err
 			}
-			if !*replace {
-				return inv.join(ctx, key)
+			if _, err := inv.awaitGoal(ctx, goalMember, *wait); err != nil {
+				return fmt.Errorf("this device keeps trying to join, but %w", err)
 			}
-			return inv.setUp(ctx,
-				func(agent *client.Client, ctx context.Context) (api.Setup, error) {
-					return api.Setup{}, agent.UseInvitation(ctx, key.Text())
-				},
-				func(c config.Config) (api.Setup, error) { return api.Setup{}, agent.UseInvitationOffline(c, key) },
-				inv.sayJoined)
+			if !inv.json {
+				inv.say("It is a member.")
+			}
+			return nil
 		}
 	},
+}
+
+func (inv *invocation) takeInvitation(ctx context.Context, file string, replace, ifNeeded bool) error {
+	key, err := inv.readInvitation(ctx, file)
+	if err != nil {
+		return err
+	}
+	if ifNeeded {
+		present, err := inv.presentSetup(ctx)
+		if err != nil {
+			return err
+		}
+		if present.ClusterID != "" && present.Key == key.Text() {
+			return inv.show(unchangedSetup{Unchanged: true}, func() { inv.say("This device has that invitation already.") })
+		}
+		replace = replace && present.Key != ""
+	}
+	if !replace {
+		return inv.join(ctx, key)
+	}
+	return inv.setUp(ctx,
+		func(agent *client.Client, ctx context.Context) (api.Setup, error) {
+			return api.Setup{}, agent.UseInvitation(ctx, key.Text())
+		},
+		func(c config.Config) (api.Setup, error) { return api.Setup{}, agent.UseInvitationOffline(ctx, c, key) },
+		inv.sayJoined)
 }
 
 func (inv *invocation) join(ctx context.Context, key seal.Key) error {
 	return inv.setUp(ctx,
 		func(agent *client.Client, ctx context.Context) (api.Setup, error) { return agent.Join(ctx, key.Text()) },
-		func(c config.Config) (api.Setup, error) { return agent.JoinOffline(c, key) },
+		func(c config.Config) (api.Setup, error) { return agent.JoinOffline(ctx, c, key) },
 		inv.sayJoined)
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -19,11 +20,20 @@ import (
 var statusCommand = command{
 	name: "status", scope: scopeAgent, json: true,
 	summary: "say whether everything is fine, and show the devices",
-	details: "Exit code 1 means that a problem needs your attention. It is the same on every device that hears the leader.",
-	example: "edgeraft status\nwatch edgeraft status      # refreshes until Ctrl-C",
+	details: "Exit code 1 means that a problem needs your attention. It is the same on every device that hears the leader.\n\n" +
+		"With --wait, exit code 0 means that the state of --until holds, and that a quorum has just answered.",
+	example: "edgeraft status\nwatch edgeraft status      # refreshes until Ctrl-C\nedgeraft status --wait 2m --until member",
 	define: func(fs *flag.FlagSet) action {
 		verbose := fs.Bool("verbose", false, "also show addresses, log, storage and traffic, with their names in the JSON")
+		wait := waitFlag(fs, "wait at most this `TIME` for the state of --until")
+		until := fs.String("until", string(goalFine), "the `STATE` for --wait: fine, or member")
 		return func(ctx context.Context, inv *invocation) error {
+			if *wait > 0 {
+				return inv.awaitStatus(ctx, goal(*until), *wait, *verbose)
+			}
+			if ifGiven(fs, "until", until) != nil {
+				return usageError{"--until needs a time limit, such as --wait 2m"}
+			}
 			status, err := call(ctx, inv, (*client.Client).Status)
 			if err != nil {
 				return err
@@ -35,6 +45,18 @@ var statusCommand = command{
 			return err
 		}
 	},
+}
+
+// awaitStatus is status --wait. It prints the last status, also one that lacks the state.
+func (inv *invocation) awaitStatus(ctx context.Context, g goal, limit time.Duration, verbose bool) error {
+	if g != goalFine && g != goalMember {
+		return usageError{fmt.Sprintf("--until takes %s or %s, not %q", goalFine, goalMember, g)}
+	}
+	status, err := inv.awaitGoal(ctx, g, limit)
+	if status == nil {
+		return err
+	}
+	return errors.Join(err, inv.showStatus(*status, verbose))
 }
 
 // showStatus prints a status as JSON or for people.

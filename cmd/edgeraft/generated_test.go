@@ -24,11 +24,11 @@ var packaged = config.Host{Root: true, Name: "HOSTNAME"}
 
 // settingNotes has the limits of the settings, and advice. They follow the help of a setting.
 var settingNotes = map[string]string{
-	"name":                       "The default is the host name. Set it before the device joins, because a member keeps the name with which it joined. Two devices may have the same name, since the cluster knows a device by its ID.",
+	"name":                       "The default is the host name. It counts when the device joins. Later, use `edgeraft members rename`. Two devices may have the same name, since the cluster knows a device by its ID.",
 	"cluster":                    "1 to 32 of a-z, 0-9 and -. The same on all devices of a cluster.",
 	"data_dir":                   "The file system must support mmap and fsync. For a directory outside of /var/lib/edgeraft, the service also needs ReadWritePaths= (see docs/operations.md).",
 	"socket":                     "The socket has the group edgeraft and the mode 0660. Users and programs in this group can use it.",
-	"key_file":                   "Mode 0600. `edgeraft init` and `edgeraft join` write this file. If only data_dir is set, the file is cluster.key in that directory.",
+	"key_file":                   "Mode 0600. `edgeraft init` and `edgeraft join` write this file. On a member it is only a copy, which the agent renews at its start. If only data_dir is set, the file is cluster.key in that directory.",
 	"udp.listen":                 "Without an address, the agent listens on all addresses, IPv4 and IPv6. With port 0 the system chooses a port, and other devices can only find it by mDNS.",
 	"udp.interfaces":             "This limits only mDNS discovery, which uses at most 8 interfaces. Packets to known devices take any interface.",
 	"mqtt.keepalive":             "2s if MQTT is the only transport, 20s beside UDP.",

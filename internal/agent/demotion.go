@@ -8,18 +8,18 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// demotedKey exists while an operator wants a member to stay a learner. Without it, the leader would
+// DemotedKey exists while an operator wants a member to stay a learner. Without it, the leader would
 // give the vote back at once.
-func demotedKey(id raft.NodeID) string { return "edgeraft/demoted/" + string(id) }
+func DemotedKey(id raft.NodeID) string { return "edgeraft/demoted/" + string(id) }
 
 func (a *agent) mayPromote(id raft.NodeID) bool {
-	_, demoted := a.store.Lookup(demotedKey(id))
+	_, demoted := a.store.Lookup(DemotedKey(id))
 	return !demoted
 }
 
 func (a *agent) demote(ctx context.Context, d *device, id raft.NodeID) error {
 	first := a.mayPromote(id)
-	command, err := kv.Put(demotedKey(id), nil, nil)
+	command, err := kv.Put(DemotedKey(id), nil, nil)
 	if err = a.changeKey(ctx, command, err); err != nil {
 		return err
 	}
@@ -34,8 +34,8 @@ func (a *agent) forgetDemotion(ctx context.Context, id raft.NodeID) {
 	if a.mayPromote(id) {
 		return
 	}
-	command, err := kv.Delete(demotedKey(id), nil)
+	command, err := kv.Delete(DemotedKey(id), nil)
 	if err = a.changeKey(ctx, command, err); err != nil {
-		a.log.Warn("a device is not promoted automatically until this key is deleted", "key", demotedKey(id), "error", err)
+		a.log.Warn("a device is not promoted automatically until this key is deleted", "key", DemotedKey(id), "error", err)
 	}
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/seal"
-	"github.com/edgeraft/edgeraft/internal/trust"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -62,7 +61,8 @@ func fillWarnings(s *api.Status) {
 func (a *agent) fillDeprecated(s *api.Status) {
 	fillWarnings(s)
 	if d := a.current(); d != nil {
-		s.Keys = &api.Keys{Preferred: d.trust.Invitation().ID().String()}
+		key, _ := d.trust.Invitation()
+		s.Keys = &api.Keys{Preferred: key.ID().String()}
 	}
 	// Writes are not counted by purpose. All count as the log's, which keeps the sum right.
 	if w := s.Storage.Written; w != nil {
@@ -96,7 +96,8 @@ func (a *agent) ChangeKeys(ctx context.Context, change api.KeyChange) (api.KeyCh
 	if d == nil {
 		return api.KeyChanged{}, fmt.Errorf("%w: there is none yet; type: sudo edgeraft join", app.ErrKeysInUse)
 	}
-	key, changed, err := nextInvitation(d.trust.Invitation(), change)
+	present, _ := d.trust.Invitation()
+	key, changed, err := nextInvitation(present, change)
 	switch {
 	case err != nil:
 		return changed, err
@@ -105,20 +106,21 @@ func (a *agent) ChangeKeys(ctx context.Context, change api.KeyChange) (api.KeyCh
 	case change.Action == api.KeyReplace:
 		return changed, a.useInvitation(ctx, change.Key)
 	}
-	return changed, d.trust.Rotate(key)
+	return changed, explainReplaced(d.trust.Rotate(key))
 }
 
 // ChangeKeysOffline is a step of a rotation while no agent runs.
-func ChangeKeysOffline(cfg config.Config, change api.KeyChange) (api.KeyChanged, error) {
-	present, err := seal.ReadKeyFile(cfg.KeyFile)
-	if err != nil {
+func ChangeKeysOffline(ctx context.Context, cfg config.Config, change api.KeyChange) (api.KeyChanged, error) {
+	if _, err := seal.ReadKeyFile(cfg.KeyFile); err != nil {
 		return api.KeyChanged{}, err
 	}
+	keeper := offlineTrust(ctx, cfg)
+	present, _ := keeper.Invitation()
 	key, changed, err := nextInvitation(present, change)
-	if err != nil {
+	if err != nil || change.Action == api.KeyDropOld {
 		return changed, err
 	}
-	return changed, trust.RotateOffline(cfg.DataDir, cfg.KeyFile, present, key)
+	return changed, keeper.Rotate(key)
 }
 
 // nextInvitation returns the invitation after a change, and the answer to the caller.

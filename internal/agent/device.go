@@ -74,10 +74,14 @@ func (t *deviceTask) run(ctx context.Context) error {
 	)
 }
 
-// awaitInvitation reads the invitation from its file, or waits for Init or Join.
+// awaitInvitation reads the invitation from its file, or waits for Init or Join. A member never waits.
 func (t *deviceTask) awaitInvitation(ctx context.Context) (seal.Key, error) {
 	a := t.agent
-	key, err := seal.ReadKeyFile(a.cfg.KeyFile)
+	read := seal.ReadKeyFile
+	if a.founded {
+		read = readKeyCopy
+	}
+	key, err := read(a.cfg.KeyFile)
 	if err == nil {
 		return key, nil
 	}
@@ -153,13 +157,14 @@ type device struct {
 	notices  string // the newest that the server has; used by healthTask alone
 }
 
-func (a *agent) newDevice(invitation seal.Key) (*device, error) {
+func (a *agent) newDevice(inFile seal.Key) (*device, error) {
 	id := a.opened.Identity
 	d := &device{cfg: a.cfg, log: a.log, self: id.ID, replaces: id.Replaces, started: time.Now(), judge: a.health.changed}
 	if a.volatile {
 		d.forgotten = a.forgotten
 	}
-	d.trust = d.newTrust(invitation)
+	d.trust = d.newTrust(inFile)
+	invitation, _ := d.trust.Credential()
 	d.addresses = &addressTask{device: d, moved: wakeup.New()}
 	d.discovery = &discoveryTask{device: d}
 	d.twins = newTwinTask(d)
@@ -249,9 +254,11 @@ func (d *device) Changed(c server.Change) {
 	if c.Config != d.reported.Config {
 		d.trust.SetMembers(c.Config)
 		d.noteFormerMember(c.Config)
+		d.noteRename(d.reported.Config, c.Config)
 		d.long.keepOnly(c.Config)
 		d.log.Info("the configuration is", "cluster_id", c.Cluster, "members", len(c.Config.Members), "voters", c.Config.Voters())
 	}
+	d.noteLeader(c.Config, c.Leader)
 	d.judge.Wake()
 	d.reported = c
 }

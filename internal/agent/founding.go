@@ -3,35 +3,33 @@ package agent
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 
 	"github.com/edgeraft/edgeraft/app"
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/trust"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 // Init implements app.Node. It creates a key unless there is one, founds the cluster, and waits
 // until the cluster works.
-func (a *agent) Init(ctx context.Context) (api.Setup, error) {
+func (a *agent) Init(ctx context.Context) (api.Setup, error) { return a.found(ctx, false) }
+
+// InitAnyway is Init, also on a device that was told to join a cluster.
+func (a *agent) InitAnyway(ctx context.Context) (api.Setup, error) { return a.found(ctx, true) }
+
+func (a *agent) found(ctx context.Context, anyway bool) (api.Setup, error) {
 	a.setup.Lock()
 	defer a.setup.Unlock()
-	if a.upgrade().has(pendingName) {
-		return api.Setup{}, errAwaitsMigration
+	d, err := a.deviceToFound(ctx)
+	if err != nil {
+		return api.Setup{}, err
 	}
-	d := a.current()
-	if d == nil {
-		key, err := initialKey(a.cfg)
-		if err != nil {
-			return api.Setup{}, err
-		}
-		if d, err = a.device.start(ctx, key); err != nil {
+	if !anyway {
+		if err := d.refuseSecondCluster(ctx); err != nil {
 			return api.Setup{}, err
 		}
 	}
@@ -43,7 +41,28 @@ func (a *agent) Init(ctx context.Context) (api.Setup, error) {
 	if err := d.server.Barrier(ctx); err != nil {
 		return api.Setup{}, fmt.Errorf("wait for the new cluster: %w", err)
 	}
-	return api.Setup{ClusterID: cluster.String(), Key: d.trust.Invitation().Text()}, nil
+	key, _ := d.trust.Invitation() // a founder has one
+	return api.Setup{ClusterID: cluster.String(), Key: key.Text()}, nil
+}
+
+// deviceToFound returns the running device. It makes a key only for a device that can found a cluster.
+func (a *agent) deviceToFound(ctx context.Context) (*device, error) {
+	expect := foundingConfig(a.cfg, a.opened.Identity).Expect
+	switch {
+	case a.upgrade().has(pendingName):
+		return nil, errAwaitsMigration
+	case a.current() != nil:
+		return a.current(), nil
+	case a.founded:
+		return nil, fmt.Errorf("found a cluster: %w", raft.ErrAlreadyFounded)
+	case expect > 0:
+		return nil, fmt.Errorf("found a cluster: it expects %d devices: %w", expect, raft.ErrFounding)
+	}
+	key, err := initialKey(a.cfg)
+	if err != nil {
+		return nil, err
+	}
+	return a.device.start(ctx, key)
 }
 
 // Join implements app.Node. It stores the key, with which the device then searches for its
@@ -67,17 +86,35 @@ func (a *agent) Join(ctx context.Context, r api.JoinRequest) (api.Setup, error) 
 		if st.Removed {
 			return api.Setup{}, a.leave(ctx, st.Cluster, key)
 		}
-		if d.trust.Invitation().Equal(key) {
-			return api.Setup{}, nil
-		}
-		return api.Setup{}, fmt.Errorf("%w, or waits for one, and has another invitation (%s). If that invitation was wrong, add --replace-key. "+
-			"To leave the present cluster, add --as-new --file FILE", raft.ErrAlreadyFounded, a.cfg.KeyFile)
+		return api.Setup{}, joinAgain(a.cfg, d.trust, key)
 	}
-	if err := storeKey(a.cfg, key); err != nil {
+	if err := storeKeyToJoin(a.cfg, key); err != nil {
 		return api.Setup{}, fmt.Errorf("join: %w", err)
 	}
 	_, err = a.device.start(ctx, key)
 	return api.Setup{}, err
+}
+
+// joinAgain is Join on a device that has an invitation.
+func joinAgain(cfg config.Config, keeper *trust.Keeper, key seal.Key) error {
+	if err := keeper.RefuseReplaced(key); err != nil {
+		return explainReplaced(err)
+	}
+	if present, _ := keeper.Credential(); !present.Equal(key) {
+		return fmt.Errorf("%w, or waits for one, and has another invitation (%s). If that invitation was wrong, add --replace-key. "+
+			"To leave the present cluster, add --as-new --file FILE", raft.ErrAlreadyFounded, cfg.KeyFile)
+	}
+	if keeper.IsMember() {
+		return nil
+	}
+	return noteJoining(cfg, key)
+}
+
+func storeKeyToJoin(cfg config.Config, key seal.Key) error {
+	if err := storeKey(cfg, key); err != nil {
+		return err
+	}
+	return noteJoining(cfg, key)
 }
 
 func parseKey(text string) (seal.Key, error) {
@@ -86,27 +123,6 @@ func parseKey(text string) (seal.Key, error) {
 		return key, fmt.Errorf("%w: %w", app.ErrBadKey, err)
 	}
 	return key, nil
-}
-
-// initialKey returns the key in the configured file, or creates one there.
-func initialKey(cfg config.Config) (seal.Key, error) {
-	key, err := seal.ReadKeyFile(cfg.KeyFile)
-	if errors.Is(err, fs.ErrNotExist) {
-		key = seal.NewKey()
-		err = storeKey(cfg, key)
-	}
-	if err != nil {
-		return seal.Key{}, fmt.Errorf("make the invitation: %w", err)
-	}
-	return key, nil
-}
-
-// storeKey writes the key to its file. It never replaces another key.
-func storeKey(cfg config.Config, key seal.Key) error {
-	if err := os.MkdirAll(filepath.Dir(cfg.KeyFile), 0o700); err != nil {
-		return fmt.Errorf("make the directory of the key: %w", err)
-	}
-	return seal.WriteKeyFile(cfg.KeyFile, key, false)
 }
 
 func newClusterID() raft.ClusterID {

@@ -185,6 +185,11 @@ func (d *device) fillFacts(f *health.Device, st server.Status) {
 	if x := st.Founding; x != nil {
 		f.FoundingWith, f.FoundingExpect, f.FoundingHeld = string(x.Other), x.Odd, x.Hold
 	}
+	_, known := d.trust.Invitation()
+	f.InvitationLost = !known
+	if d.cfg.NameIsSet {
+		f.NameSetting = d.cfg.Name
+	}
 	f.Stranger = strangerOf(d.comms.stranger())
 	for _, p := range d.comms.Peers() {
 		for _, link := range p.Links {

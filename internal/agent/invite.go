@@ -45,13 +45,45 @@ func (a *agent) Invite(ctx context.Context, r api.InvitationRequest) (api.Invita
 	if d == nil {
 		return api.Invitation{}, a.errNotUp("invite")
 	}
+	if r.Replace {
+		if err := d.replaceInvitation(ctx); err != nil {
+			return api.Invitation{}, fmt.Errorf("replace the invitation: %w", err)
+		}
+	}
+	key, known := d.trust.Invitation()
+	if !known {
+		return api.Invitation{}, errInvitationLost
+	}
 	if wanted := time.Duration(r.OpenMS) * time.Millisecond; wanted > a.openFor() {
 		command, err := kv.PutTTL(openKey, nil, kv.TTL(r.OpenMS), nil)
 		if err = a.changeKey(ctx, command, err); err != nil {
 			a.log.Warn("no new device can join now", "error", err)
 		}
 	}
-	return api.Invitation{Key: d.trust.Invitation().Text(), OpenMS: a.openFor().Milliseconds()}, nil
+	return api.Invitation{Key: key.Text(), OpenMS: a.openFor().Milliseconds()}, nil
+}
+
+var errInvitationLost = fmt.Errorf("this member has lost the invitation, and no other has sent it; "+
+	"type sudo edgeraft invite on another member, or make a new one with sudo edgeraft invite --replace; %w", app.ErrRefused)
+
+// replaceInvitation needs a quorum. On a member that is cut off, the old invitation would seem replaced
+// while the leader still admits devices with it.
+func (d *device) replaceInvitation(ctx context.Context) error {
+	if !d.trust.IsMember() {
+		return raft.ErrNotFounded
+	}
+	if err := d.server.PlainBarrier(ctx); err != nil {
+		return err
+	}
+	return d.trust.Rotate(seal.NewKey())
+}
+
+// explainReplaced makes trust.ErrReplaced a refusal of the socket.
+func explainReplaced(err error) error {
+	if errors.Is(err, trust.ErrReplaced) {
+		return fmt.Errorf("%w; %w", err, app.ErrRefused)
+	}
+	return err
 }
 
 // useInvitation replaces the invitation of a device that finds no leader.
@@ -73,12 +105,31 @@ func (a *agent) useInvitation(ctx context.Context, text string) error {
 	if st.Leader != "" {
 		return fmt.Errorf("%w: this device has a leader, so its invitation is right; to take it to another cluster type: sudo edgeraft join --as-new --file FILE", app.ErrKeysInUse)
 	}
-	return d.trust.UseInvitation(key)
+	if err := d.trust.UseInvitation(key); err != nil {
+		return explainReplaced(err)
+	}
+	if st, err := d.server.Status(ctx); err == nil { // a leader may have appeared meanwhile
+		d.noteLeader(st.Config, st.Leader)
+	}
+	return noteJoining(a.cfg, key)
+}
+
+// noteLeader tells the keeper of a leader that is a member, and so needs no invitation.
+func (d *device) noteLeader(c *raft.Configuration, leader raft.NodeID) {
+	if _, member := c.Member(leader); member {
+		d.trust.LeaderFound()
+	}
 }
 
 // UseInvitationOffline replaces the invitation while no agent runs.
-func UseInvitationOffline(cfg config.Config, key seal.Key) error {
-	return seal.WriteKeyFile(cfg.KeyFile, key, true)
+func UseInvitationOffline(ctx context.Context, cfg config.Config, key seal.Key) error {
+	if keeper := offlineTrust(ctx, cfg); keeper.IsMember() {
+		return keeper.UseInvitation(key)
+	}
+	if err := seal.WriteKeyFile(cfg.KeyFile, key, true); err != nil {
+		return err
+	}
+	return noteJoining(cfg, key)
 }
 
 // ShutOut implements app.Node. The device is shut out first, on all members that can

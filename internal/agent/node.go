@@ -28,7 +28,7 @@ func (a *agent) invited() bool {
 		return false
 	}
 	_, err := os.Stat(a.cfg.KeyFile)
-	return err == nil
+	return a.founded || err == nil
 }
 
 // errNotUp is the error of calls that need the cluster before the device runs.
@@ -98,27 +98,6 @@ func (n lockNode) Barrier(ctx context.Context) error {
 		return n.errNotUp("read")
 	}
 	return d.server.Barrier(ctx)
-}
-
-// ChangeMember implements app.Node.
-func (a *agent) ChangeMember(ctx context.Context, change raft.Change) error {
-	d := a.current()
-	if d == nil {
-		return a.errNotUp("change the membership")
-	}
-	if change.Kind == raft.AddLearner {
-		if err := d.trust.Admit(change.ID); err != nil {
-			return err
-		}
-	}
-	if change.Kind == raft.Demote {
-		return a.demote(ctx, d, change.ID)
-	}
-	if err := d.server.ChangeMember(ctx, change); err != nil {
-		return err
-	}
-	a.forgetDemotion(ctx, change.ID)
-	return nil
 }
 
 // Transfer implements app.Node.

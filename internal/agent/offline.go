@@ -16,7 +16,8 @@ import (
 
 // InitOffline founds a cluster while no agent runs. It writes the key and the first entry of the log.
 // It fails if an agent runs, because that has locked the database.
-func InitOffline(cfg config.Config) (setup api.Setup, err error) {
+// anyway also lets a device found one that was told to join.
+func InitOffline(cfg config.Config, anyway bool) (setup api.Setup, err error) {
 	u := upgrade{cfg, slog.New(slog.DiscardHandler)}
 	db, opened, err := u.open(func() (*boltlog.Log, boltlog.Opened, error) {
 		return boltlog.Open(cfg.DataDir, storageOptions(cfg, false))
@@ -44,6 +45,11 @@ func InitOffline(cfg config.Config) (setup api.Setup, err error) {
 	if err != nil {
 		return api.Setup{}, err
 	}
+	if !anyway {
+		if err := refuseSecondCluster(cfg, key); err != nil {
+			return api.Setup{}, err
+		}
+	}
 	rd := core.Ready()
 	if err := db.Save(*rd.Save); err != nil {
 		return api.Setup{}, fmt.Errorf("found a cluster: %w", err)
@@ -52,8 +58,11 @@ func InitOffline(cfg config.Config) (setup api.Setup, err error) {
 }
 
 // JoinOffline stores the key while no agent runs.
-func JoinOffline(cfg config.Config, key seal.Key) (api.Setup, error) {
-	if err := storeKey(cfg, key); err != nil {
+func JoinOffline(ctx context.Context, cfg config.Config, key seal.Key) (api.Setup, error) {
+	if keeper := offlineTrust(ctx, cfg); keeper.IsMember() {
+		return api.Setup{}, joinAgain(cfg, keeper, key)
+	}
+	if err := storeKeyToJoin(cfg, key); err != nil {
 		return api.Setup{}, fmt.Errorf("join: %w", err)
 	}
 	return api.Setup{}, nil
@@ -73,11 +82,22 @@ func StartOverOffline(ctx context.Context, cfg config.Config, key seal.Key) erro
 	case isMarkedCopy(cfg.DataDir) && !boltlog.Unused(in.Identity, in.Stored):
 	case in.Stored.State.Cluster.IsZero():
 		if !key.IsZero() {
-			if err := seal.WriteKeyFile(cfg.KeyFile, key, false); err != nil {
+			if err := storeKeyToJoin(cfg, key); err != nil {
 				return err
 			}
 		}
 		return releaseIdentity(cfg.DataDir)
 	}
-	return startOverFiles(cfg, key)
+	return startOverFiles(cfg, keyToStartOver(offlineTrust(ctx, cfg), key))
+}
+
+// PresentOffline returns the cluster and the invitation of a device whose agent does not run. Both may be "".
+func PresentOffline(ctx context.Context, cfg config.Config) (present api.Setup) {
+	if status, err := StatusOffline(ctx, cfg); err == nil { // the command that follows reports a bad database
+		present.ClusterID = status.Cluster.ID
+	}
+	if key, known := offlineTrust(ctx, cfg).Credential(); known {
+		present.Key = key.Text()
+	}
+	return present
 }

@@ -108,7 +108,8 @@ func (a *agent) Token() (token string, needed bool) {
 	if d == nil {
 		return "", a.invited()
 	}
-	return d.trust.Invitation().ReadToken(a.cfg.Cluster), true
+	key, _ := d.trust.Invitation()
+	return key.ReadToken(a.cfg.Cluster), true
 }
 
 // Changed implements web.Source.

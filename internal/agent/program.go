@@ -86,7 +86,7 @@ func (p *Program) begin(ctx context.Context, a *agent) error {
 	p.mu.Unlock()
 	// A device that was in a cluster before joins that again.
 	if p.alone && !a.founded && len(a.opened.Identity.Replaces) == 0 {
-		if _, err := a.Init(ctx); err != nil && ctx.Err() == nil {
+		if _, err := a.InitAnyway(ctx); err != nil && ctx.Err() == nil {
 			return fmt.Errorf("found a cluster of one device: %w", err)
 		}
 	}

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/trust"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/server"
 )
@@ -176,7 +178,8 @@ func recoverFiles(ctx context.Context, cfg config.Config, cluster string, others
 	var random [16]byte
 	rand.Read(random[:]) // never fails: it ends the program instead
 	fresh := raft.SuccessorID(old, random)
-	save, err := raft.Recover(opened.Stored, raft.Member{ID: opened.Identity.ID, Name: cfg.Name}, fresh)
+	name := cmp.Or(nameOf(opened.Stored.Config(), opened.Identity.ID), cfg.Name)
+	save, err := raft.Recover(opened.Stored, raft.Member{ID: opened.Identity.ID, Name: name}, fresh)
 	if err != nil {
 		return api.Recovered{}, err
 	}
@@ -211,7 +214,15 @@ func (a *agent) startOver(ctx context.Context, r api.JoinRequest) error {
 	if err := a.checkQuorumWithout(ctx, st); err != nil {
 		return fmt.Errorf("join as a new device: %w", err)
 	}
-	return a.leave(ctx, st.Cluster, key)
+	return a.leave(ctx, st.Cluster, keyToStartOver(d.trust, key))
+}
+
+// keyToStartOver returns the given key, or else the present invitation, which the key file may lack.
+func keyToStartOver(keeper *trust.Keeper, given seal.Key) seal.Key {
+	if present, known := keeper.Credential(); known && given.IsZero() {
+		return present
+	}
+	return given
 }
 
 // leave puts the data of this device aside and starts it as a new device. The new device searches
@@ -238,11 +249,14 @@ func (a *agent) leave(ctx context.Context, cluster raft.ClusterID, key seal.Key)
 // cut at any time leaves the device unchanged, with boltlog.ErrLostDatabase, or new. After that, and
 // after any error, startOverFiles can be called again.
 //
-// A new key is written first. If the power fails then, the old device has the new key and reaches no
+// A new key is written first. If the power fails then, the old member ignores it, and stays in its
 // cluster. In the other order, a new device with the old key would join the old cluster.
 func startOverFiles(cfg config.Config, key seal.Key) error {
 	if !key.IsZero() {
 		if err := seal.WriteKeyFile(cfg.KeyFile, key, true); err != nil {
+			return err
+		}
+		if err := noteJoining(cfg, key); err != nil {
 			return err
 		}
 	}

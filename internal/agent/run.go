@@ -61,6 +61,7 @@ func runAgents(ctx context.Context, o options) error {
 
 // runAgentOnce runs one agent. It returns errReopen if another one must follow in this process.
 func runAgentOnce(ctx context.Context, o options) (err error) {
+	o.config.Name = nameAsNewMember(o.config)
 	cfg := o.config
 	logger := newLogger(cfg.LogLevel, o.stderr, o.env)
 	if o.program != nil { // a recovery may have replaced the log

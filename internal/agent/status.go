@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"slices"
@@ -117,7 +118,8 @@ func fillNode(s *api.Status, st server.Status) {
 	n.Commit, n.Applied, n.Last, n.Stable = uint64(st.Commit), uint64(st.Applied), uint64(st.Last), uint64(st.Stable)
 	n.LastTerm = uint64(st.LastTerm)
 	n.Behind = st.Behind && st.Leader != ""
-	_, member := st.Config.Member(st.ID)
+	self, member := st.Config.Member(st.ID)
+	n.Name = cmp.Or(self.Name, n.Name)
 	switch {
 	case st.Removed:
 		n.State = "removed"

@@ -317,7 +317,7 @@ func TestOldKeyIsAdopted(t *testing.T) {
 	cfg.Deprecated.KeyFile = filepath.Join(t.TempDir(), "cluster.key")
 	must(t, os.WriteFile(cfg.Deprecated.KeyFile, []byte(string(key)+seal.NewKey().Text()+"\n"), 0o600))
 	must(t, os.Remove(cfg.KeyFile))
-	if _, err := InitOffline(cfg); !errors.Is(err, errAwaitsMigration) {
+	if _, err := InitOffline(cfg, false); !errors.Is(err, errAwaitsMigration) {
 		t.Errorf("init on a former member: %v", err)
 	}
 	if !bytes.Equal(contentOf(t, cfg.KeyFile), key) {

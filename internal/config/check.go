@@ -40,12 +40,15 @@ const (
 	maxHistoryBytes = 1 << 28
 )
 
-func checkName(c *Config) error {
-	if n := len(c.Name); n == 0 || n > raft.MaxNameLen {
+func checkName(c *Config) error { return CheckName(c.Name) }
+
+// CheckName refuses a text that cannot be the name of a device.
+func CheckName(name string) error {
+	if n := len(name); n == 0 || n > raft.MaxNameLen {
 		return fmt.Errorf("has %d bytes; give it 1 to %d", n, raft.MaxNameLen)
 	}
-	if !utf8.ValidString(c.Name) || strings.ContainsFunc(c.Name, func(r rune) bool { return !unicode.IsPrint(r) }) {
-		return fmt.Errorf("%q has characters that can't be shown; use letters, digits and dashes", c.Name)
+	if !utf8.ValidString(name) || strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return fmt.Errorf("%q has characters that can't be shown; use letters, digits and dashes", name)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 // has one row in the table Settings.
 type Config struct {
 	Name       string   // the device's label, 1 to raft.MaxNameLen bytes
+	NameIsSet  bool     // Name is not the default; this is no setting
 	Cluster    string   // the name of the cluster, [a-z0-9-]{1,32}
 	DataDir    string   // directory of the database
 	Socket     string   // path of the Unix socket

@@ -56,6 +56,7 @@ func Load(from Source) (Config, map[string]string, error) {
 		}
 	}
 	err := l.finish() // it changes the configuration
+	l.config.NameIsSet = l.origins["name"] != ""
 	l.config.Deprecated = deprecatedOf(from.Host, l.origins)
 	return l.config, l.origins, err
 }

@@ -16,6 +16,9 @@ var ErrAmbiguous = errors.New("ambiguous name")
 // minIDPrefix is the least number of characters that stand for an ID, so that a typo seldom names a member.
 const minIDPrefix = 4
 
+// ErrNoMember means that a typed text names no member.
+var ErrNoMember = errors.New("there is no member")
+
 // PickMember returns the member that a typed name, ID or start of an ID means. A whole ID has priority,
 // because another member may have this ID as its name.
 func PickMember(members []api.Member, text string) (found api.Member, err error) {
@@ -35,7 +38,7 @@ func PickMember(members []api.Member, text string) (found api.Member, err error)
 	}
 	switch len(ids) {
 	case 0:
-		return found, fmt.Errorf("there is no member %q; see `edgeraft members list`", text)
+		return found, fmt.Errorf("%w %q; see `edgeraft members list`", ErrNoMember, text)
 	case 1:
 		return found, nil
 	}

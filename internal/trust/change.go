@@ -19,8 +19,7 @@ func (k *Keeper) Block(id raft.NodeID) error {
 		next := s.count(id, s.Blocked[id]|1, known)
 		full = next.Blocked[id]%2 == 0
 		if !full {
-			next.Epoch++
-			next.Invitation = seal.NewKey()
+			return next.rotatedTo(seal.NewKey())
 		}
 		return next
 	})
@@ -32,35 +31,16 @@ func (k *Keeper) Block(id raft.NodeID) error {
 
 // Admit lifts the block of a device, which the operator wants as a member again.
 func (k *Keeper) Admit(id raft.NodeID) error {
-	if k.current().Blocked[id]%2 == 0 {
+	if !k.IsBlocked(id) {
 		return nil
 	}
 	return k.change(func(s state) state { return s.count(id, (s.Blocked[id]+1)&^1, nil) })
 }
 
-// UseInvitation takes an invitation that a person has brought from another member.
-func (k *Keeper) UseInvitation(key seal.Key) error {
-	return k.change(func(s state) state {
-		s.Invitation = key
-		s.Epoch = 0 // the members know better how often it was replaced
-		s.EpochLost = false
-		return s
-	})
+// UndoAdmit blocks a device again that has not become a member, and so has not learned the invitation.
+func (k *Keeper) UndoAdmit(id raft.NodeID) error {
+	return k.change(func(s state) state { return s.count(id, s.Blocked[id]|1, nil) })
 }
 
-// Rotate makes a key the next invitation of all members.
-func (k *Keeper) Rotate(key seal.Key) error {
-	return k.change(func(s state) state { return s.rotatedTo(key) })
-}
-
-// RotateOffline is Rotate while no agent runs. present is the invitation in the key file.
-func RotateOffline(dataDir, keyFile string, present, next seal.Key) error {
-	s, err := readFile(dataDir, present)
-	if err != nil {
-		return err
-	}
-	if err := writeFile(dataDir, s.rotatedTo(next)); err != nil {
-		return err
-	}
-	return seal.WriteKeyFile(keyFile, next, true)
-}
+// IsBlocked reports whether a device is shut out.
+func (k *Keeper) IsBlocked(id raft.NodeID) bool { return k.current().Blocked[id]%2 == 1 }

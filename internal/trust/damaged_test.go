@@ -15,14 +15,14 @@ func TestDamagedTrustNeverAdoptsAnOlderInvitation(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, fileName), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	damaged, _ := readFile(dir, present)
-	if err := errors.Join(keepDamaged(dir), writeFile(dir, damaged)); err != nil {
+	damaged, _ := readFile(Config{DataDir: dir}, present)
+	if err := errors.Join(keepDamaged(dir), writeFile(Config{DataDir: dir}, damaged)); err != nil {
 		t.Fatal(err)
 	}
 	if kept, err := os.ReadFile(filepath.Join(dir, DamagedName)); string(kept) != "{" {
 		t.Errorf("the damaged file has %q: %v", kept, err)
 	}
-	restarted, err := readFile(dir, present)
+	restarted, err := readFile(Config{DataDir: dir}, present)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package trust
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,8 +14,8 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-// fileName is the file in the data directory that keeps which devices were removed as stolen, how
-// often the invitation was replaced, and when the members joined.
+// fileName is the file in the data directory that keeps the invitation, how often it was replaced,
+// which devices were removed as stolen, and when the members joined.
 const fileName = "trust"
 
 // DamagedName keeps a file fileName that this version could not read.
@@ -26,7 +27,7 @@ const (
 	maxFileBytes = 16 << 10
 )
 
-// storedState is the file fileName. The invitation is in the key file.
+// storedState is the file fileName.
 type storedState struct {
 	Version    int                       `json:"version"`
 	Epoch      uint64                    `json:"epoch"`
@@ -34,14 +35,19 @@ type storedState struct {
 	Blocked    map[raft.NodeID]uint64    `json:"blocked"`
 	Joined     map[raft.NodeID]raft.Time `json:"joined"`
 	EpochLost  bool                      `json:"epoch_lost,omitempty"`
+
+	// Releases up to 0.5 ignore these fields, and do not write them.
+	Member   raft.NodeID `json:"member,omitempty"`
+	Secret   string      `json:"invitation,omitempty"`
+	Brought  string      `json:"brought,omitempty"`
+	Replaced []string    `json:"replaced,omitempty"`
 }
 
-// readFile returns the state that belongs to an invitation. Another invitation than that of
-// the file was brought by hand, so any other member knows better.
-func readFile(dir string, invitation seal.Key) (state, error) {
-	s := state{Invitation: invitation, Blocked: map[raft.NodeID]uint64{}}
+// readFile returns the state of a device whose key file has inFile, which may be zero.
+func readFile(c Config, inFile seal.Key) (state, error) {
+	s := state{Invitation: inFile, Blocked: map[raft.NodeID]uint64{}}
 	var f storedState
-	err := smallfile.ReadJSON(filepath.Join(dir, fileName), maxFileBytes, &f)
+	err := smallfile.ReadJSON(filepath.Join(c.DataDir, fileName), maxFileBytes, &f)
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, nil
 	}
@@ -49,32 +55,71 @@ func readFile(dir string, invitation seal.Key) (state, error) {
 		s.EpochLost = true
 		return s, fmt.Errorf("read which devices were removed as stolen: %w", errors.Join(err, errMalformed))
 	}
-	if f.Invitation == invitation.ID().String() {
-		s.Epoch = f.Epoch
-		s.EpochLost = f.EpochLost
-	}
-	s.Joined = f.Joined
+	return f.stateOf(c.Self).withKeyFile(inFile), nil
+}
+
+// stateOf returns the stored state. A device that has taken another ID since is no member.
+func (f storedState) stateOf(self raft.NodeID) state {
+	s := state{Epoch: f.Epoch, EpochLost: f.EpochLost, Blocked: map[raft.NodeID]uint64{}, Joined: f.Joined, Replaced: f.Replaced}
 	for id, n := range f.Blocked {
 		if id.Valid() && len(s.Blocked) < maxBlocked {
 			s.Blocked[id] = n
 		}
 	}
-	return s, nil
+	_, s.Member = f.Joined[self]
+	if f.Member != "" {
+		s.Member = f.Member == self
+	}
+	var err error
+	if s.Invitation, err = seal.ParseKey(f.Secret); err != nil {
+		s.LostID = f.Invitation
+	}
+	s.Brought, _ = seal.ParseKey(f.Brought) // zero if there is none
+	return s
 }
 
-// writeFile writes the file.
-func writeFile(dir string, s state) error {
-	text, err := json.Marshal(storedState{
-		Version: fileVersion, Epoch: s.Epoch, Invitation: s.Invitation.ID().String(), Blocked: s.Blocked, Joined: s.Joined,
-		EpochLost: s.EpochLost,
-	})
-	if err == nil {
-		err = smallfile.Replace(filepath.Join(dir, fileName), append(text, '\n'))
+// withKeyFile returns the stored state with what the key file adds to it.
+func (s state) withKeyFile(inFile seal.Key) state {
+	switch {
+	case inFile.IsZero():
+		return s
+	case !s.Member:
+		return s.bring(inFile)
+	case s.LostID == inFile.ID().String():
+		return s.withInvitation(inFile)
 	}
+	return s
+}
+
+// writeFile writes the file, unless that has the state already.
+func writeFile(c Config, s state) error {
+	f := storedState{
+		Version: fileVersion, Epoch: s.Epoch, Invitation: s.invitationID(), Blocked: s.Blocked, Joined: s.Joined,
+		EpochLost: s.EpochLost, Secret: textOf(s.Invitation), Brought: textOf(s.Brought), Replaced: s.Replaced,
+	}
+	if s.Member {
+		f.Member = c.Self
+	}
+	text, err := json.Marshal(f)
 	if err != nil {
-		return fmt.Errorf("store the removed devices: %w", err)
+		return fmt.Errorf("encode the invitation and the removed devices: %w", err)
+	}
+	text = append(text, '\n')
+	path := filepath.Join(c.DataDir, fileName)
+	if present, err := smallfile.Read(path, maxFileBytes); err == nil && bytes.Equal(present, text) {
+		return nil
+	}
+	if err := smallfile.Replace(path, text); err != nil {
+		return fmt.Errorf("store the invitation and the removed devices: %w", err)
 	}
 	return nil
+}
+
+func textOf(key seal.Key) string {
+	if key.IsZero() {
+		return ""
+	}
+	return key.Text()
 }
 
 // keepDamaged links the file instead of renaming it, because a missing file would hide the damage

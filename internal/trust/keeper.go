@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -63,6 +62,7 @@ type event struct {
 // Keeper exchanges the state of a running device with the other members.
 type Keeper struct {
 	cfg       Config
+	standIn   seal.Key      // takes the place of a lost invitation
 	transport Transport     // set by Connect
 	events    chan event    // at most maxEvents
 	changed   wakeup.Signal // the state is to be told to all members
@@ -79,10 +79,11 @@ type Keeper struct {
 }
 
 // New returns the Keeper of a device, with the stored state. A damaged file does not stop the device.
-func New(c Config, invitation seal.Key) *Keeper {
-	k := &Keeper{cfg: c, events: make(chan event, maxEvents), changed: wakeup.New(), unsaved: wakeup.New(), inFile: invitation}
+// inFile is the content of the key file, which is zero on a member without one.
+func New(c Config, inFile seal.Key) *Keeper {
+	k := &Keeper{cfg: c, events: make(chan event, maxEvents), changed: wakeup.New(), unsaved: wakeup.New(), inFile: inFile, standIn: seal.NewKey()}
 	var err error
-	if k.state, err = readFile(c.DataDir, invitation); err != nil {
+	if k.state, err = readFile(c, inFile); err != nil {
 		c.Log.Error("the list of stolen devices is lost until another member sends it, and so are the times at which members joined",
 			"error", errors.Join(err, keepDamaged(c.DataDir)))
 	}
@@ -126,9 +127,6 @@ func (k *Keeper) current() state {
 	return k.state
 }
 
-// Invitation returns the present invitation of the cluster.
-func (k *Keeper) Invitation() seal.Key { return k.current().Invitation }
-
 // Joined returns the cluster time at which this device first saw each member, or 0 for a member that joined
 // before it. The caller must not change the map.
 func (k *Keeper) Joined() map[raft.NodeID]raft.Time { return k.current().Joined }
@@ -156,6 +154,7 @@ func (k *Keeper) SetMembers(c *raft.Configuration) {
 		}
 	}
 	k.members = ids
+	k.state.Member = k.state.Member || slices.Contains(ids, k.cfg.Self)
 	k.changed.Wake()
 }
 
@@ -183,30 +182,38 @@ func (k *Keeper) replace(next func(state) state) error {
 	k.state = now
 	k.mu.Unlock()
 	var err error
+	if !now.credential().Equal(was.credential()) {
+		key, _ := k.orStandIn(now.credential())
+		err = k.transport.SetInvitation(key.Text())
+	}
 	if !now.Invitation.Equal(was.Invitation) {
-		err = k.transport.SetInvitation(now.Invitation.Text())
 		k.cfg.Log.Info("the invitation was replaced", "invitation_id", now.Invitation.ID())
 	}
 	k.changed.Wake()
 	return err
 }
 
-// save stores the newest state. It writes the key file only for a new invitation: a person may have put
-// another key there for the next start.
+// save stores the newest state, and its invitation in the key file.
 func (k *Keeper) save() error {
 	k.saving.Lock()
 	defer k.saving.Unlock()
 	s := k.current()
-	if err := writeFile(k.cfg.DataDir, s); err != nil {
+	if err := writeFile(k.cfg, s); err != nil {
 		return err
 	}
-	if s.Invitation.Equal(k.inFile) {
+	if s.Invitation.IsZero() || s.Invitation.Equal(k.inFile) {
 		return nil
 	}
-	if err := seal.WriteKeyFile(k.cfg.KeyFile, s.Invitation, true); err != nil {
+	err := seal.WriteKeyFile(k.cfg.KeyFile, s.Invitation, true)
+	switch {
+	case err == nil:
+		k.cfg.Log.Info("the key file has the present invitation now", "key_file", k.cfg.KeyFile)
+		k.inFile = s.Invitation
+	case s.Member: // the file may be a read-only secret of a container
+		k.cfg.Log.Warn("the key file lacks the present invitation; this member works without it", "error", err)
+	default:
 		return err
 	}
-	k.inFile = s.Invitation
 	return nil
 }
 
@@ -219,7 +226,7 @@ func (k *Keeper) saveLater() {
 	}
 }
 
-// recordMembers records when each new member joined.
+// recordMembers records when each new member joined, and has the state stored.
 func (k *Keeper) recordMembers() {
 	now := k.cfg.Cluster.ClusterTime()
 	k.mu.Lock()
@@ -227,11 +234,8 @@ func (k *Keeper) recordMembers() {
 	if len(k.members) == 0 {
 		return // the server has not reported a configuration yet
 	}
-	joined := joinTimes(k.state.Joined, k.members, k.cfg.Self, now)
-	if !maps.Equal(joined, k.state.Joined) {
-		k.state.Joined = joined
-		k.unsaved.Wake()
-	}
+	k.state.Joined = joinTimes(k.state.Joined, k.members, k.cfg.Self, now)
+	k.unsaved.Wake()
 }
 
 // take merges the report of another member.
@@ -243,7 +247,8 @@ func (k *Keeper) take(e event) {
 	}
 	ours := k.current()
 	known := k.known()
-	if next := ours.merge(theirs, known); !next.equal(ours) || ours.EpochLost {
+	mendsEpoch := ours.EpochLost && !theirs.Invitation.IsZero()
+	if next := ours.merge(theirs, known); !next.equal(ours) || mendsEpoch {
 		k.cfg.Log.Info("a member reports removed devices or another invitation", "from", e.from, "removed", next.blocked())
 		if err := k.replace(func(s state) state { return s.learn(theirs, known) }); err != nil {
 			k.cfg.Log.Error("the new invitation of a member cannot be used", "from", e.from, "error", err)

@@ -19,7 +19,15 @@ const (
 	entryBytes = raft.NodeIDLen + 8
 )
 
+// noInvitation, with epoch 0, is in the report of a member that has lost the invitation. In every release
+// it loses against any other.
+var noInvitation = seal.KeyFrom([seal.KeyLen]byte{seal.KeyLen - 1: 1})
+
 func (s state) encode(kind byte) []byte {
+	if s.Invitation.IsZero() {
+		s.Epoch = 0
+		s.Invitation = noInvitation
+	}
 	secret := s.Invitation.Secret()
 	b := binary.BigEndian.AppendUint64([]byte{kind}, s.Epoch)
 	b = append(b, secret[:]...)
@@ -49,6 +57,9 @@ func decode(b []byte) (s state, err error) {
 	}
 	if s.Invitation.IsZero() {
 		return s, errMalformed
+	}
+	if s.Invitation.Equal(noInvitation) {
+		return state{Blocked: s.Blocked}, nil
 	}
 	return s, nil
 }

@@ -13,8 +13,8 @@ import (
 // stolen. It does not go through the log, because a thief may hold the majority or lead. Two
 // states merge to the same result on every device, in whatever order they arrive.
 type state struct {
-	Epoch      uint64 // counts the invitations
-	Invitation seal.Key
+	Epoch      uint64   // counts the invitations
+	Invitation seal.Key // zero while a member has lost it
 	// EpochLost is true from the damage of the file until the first report of a member.
 	EpochLost bool
 	// Blocked counts how often a device was blocked and admitted again. Odd means blocked.
@@ -23,6 +23,12 @@ type state struct {
 	// before this device has 0. People need the times after a theft, because the thief may have
 	// admitted other devices. So each device has its own, and they are not in the reports.
 	Joined map[raft.NodeID]raft.Time
+
+	// These fields are not in the reports either.
+	Member   bool     // a configuration has listed this device
+	LostID   string   // the ID of the lost invitation, or ""
+	Replaced []string // the IDs of earlier invitations, at most maxReplaced
+	Brought  seal.Key // see Keeper.UseInvitation; mostly zero
 }
 
 // joinTimes returns the new value of Joined for the present members.
@@ -62,7 +68,7 @@ func (s state) merge(o state, known []raft.NodeID) state {
 	other := o.Invitation.Secret()
 	if o.Epoch > s.Epoch || (o.Epoch == s.Epoch && bytes.Compare(other[:], secret[:]) > 0) {
 		s.Epoch = raise(s.Epoch, o.Epoch)
-		s.Invitation = o.Invitation
+		s = s.withInvitation(o.Invitation)
 	}
 	s.Blocked = maps.Clone(s.Blocked)
 	if s.Blocked == nil {
@@ -84,19 +90,22 @@ func (s state) merge(o state, known []raft.NodeID) state {
 	return s
 }
 
-// learn merges the state of another member. If the newer invitation comes from a member that had not
-// heard of a theft, the thief may know it. Then learn replaces it.
+// learn merges the state of another member. It replaces the resulting invitation if a thief may know that.
 func (s state) learn(o state, known []raft.NodeID) state {
 	next := s.merge(o, known)
-	next.EpochLost = false
+	next.EpochLost = s.EpochLost && o.Invitation.IsZero()
 	if s.Invitation.Equal(o.Invitation) {
 		return next
 	}
-	if s.EpochLost { // either invitation may be the stolen one
+	rivals := !s.Invitation.IsZero() && !o.Invitation.IsZero()
+	if s.EpochLost && rivals { // either invitation may be the stolen one
 		next.Epoch += lostEpochLead
-		next.Invitation = seal.NewKey()
-		return next
+		return next.rotatedTo(seal.NewKey())
 	}
+	if s.hasReplaced(next.Invitation) { // a member that joined later cannot know that
+		return next.rotatedTo(seal.NewKey())
+	}
+	// The newer invitation may come from a member that had not heard of a theft.
 	winner := s
 	loser := o
 	if next.Invitation.Equal(o.Invitation) {
@@ -105,9 +114,7 @@ func (s state) learn(o state, known []raft.NodeID) state {
 	}
 	for _, id := range loser.blocked() {
 		if slices.Contains(known, id) && loser.Blocked[id] > winner.Blocked[id] {
-			next.Epoch++
-			next.Invitation = seal.NewKey()
-			break
+			return next.rotatedTo(seal.NewKey())
 		}
 	}
 	return next
@@ -117,15 +124,6 @@ func (s state) learn(o state, known []raft.NodeID) state {
 func (s state) count(id raft.NodeID, n uint64, known []raft.NodeID) state {
 	o := state{Epoch: s.Epoch, Invitation: s.Invitation, Blocked: map[raft.NodeID]uint64{id: n}}
 	return s.merge(o, append(slices.Clone(known), id))
-}
-
-// rotatedTo returns the state with a key as the next invitation.
-func (s state) rotatedTo(key seal.Key) state {
-	if !s.Invitation.Equal(key) {
-		s.Epoch++
-		s.Invitation = key
-	}
-	return s
 }
 
 func (s state) equal(o state) bool {

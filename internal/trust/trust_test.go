@@ -111,7 +111,7 @@ func TestTrustSurvivesARestart(t *testing.T) {
 	dir := t.TempDir()
 	keyFile := filepath.Join(dir, "cluster.key")
 	s := state{Epoch: 3, Invitation: seal.NewKey()}.count(deviceID(1), 1, nil)
-	k := &Keeper{cfg: Config{DataDir: dir, KeyFile: keyFile}, state: s}
+	k := &Keeper{cfg: Config{DataDir: dir, KeyFile: keyFile, Log: slog.New(slog.DiscardHandler)}, state: s}
 	if err := k.save(); err != nil {
 		t.Fatal(err)
 	}
@@ -129,17 +129,17 @@ func TestTrustSurvivesARestart(t *testing.T) {
 	if now, err := seal.ReadKeyFile(keyFile); err != nil || now.Equal(key) {
 		t.Errorf("the new key was overwritten (%v)", err)
 	}
-	if got, err := readFile(dir, key); err != nil || !got.equal(s) {
+	if got, err := readFile(Config{DataDir: dir}, key); err != nil || !got.equal(s) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	// An invitation that was brought by hand is older than that of any member.
-	if got, err := readFile(dir, seal.NewKey()); err != nil || got.Epoch != 0 || !maps.Equal(got.Blocked, s.Blocked) {
+	if got, err := readFile(Config{DataDir: dir}, seal.NewKey()); err != nil || got.Epoch != 0 || !maps.Equal(got.Blocked, s.Blocked) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	if err := os.WriteFile(filepath.Join(dir, fileName), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := readFile(dir, key); err == nil || !got.Invitation.Equal(key) {
+	if got, err := readFile(Config{DataDir: dir}, key); err == nil || !got.Invitation.Equal(key) {
 		t.Errorf("a damaged file: %+v, %v", got, err)
 	}
 }
@@ -181,16 +181,16 @@ func TestJoinTimes(t *testing.T) {
 	}{
 		{[]raft.NodeID{before}, 500}, {[]raft.NodeID{before, self}, 1000}, {[]raft.NodeID{before, self, later}, 5000}, {[]raft.NodeID{before, self, later}, 6000},
 	} {
-		s, err := readFile(dir, key) // as after a restart
+		s, err := readFile(Config{DataDir: dir}, key) // as after a restart
 		if err != nil {
 			t.Fatal(err)
 		}
 		s.Joined = joinTimes(s.Joined, step.members, self, step.now)
-		if err := writeFile(dir, s); err != nil {
+		if err := writeFile(Config{DataDir: dir}, s); err != nil {
 			t.Fatal(err)
 		}
 	}
-	s, err := readFile(dir, key)
+	s, err := readFile(Config{DataDir: dir}, key)
 	if want := map[raft.NodeID]raft.Time{before: 0, self: 1000, later: 5000}; err != nil || !maps.Equal(s.Joined, want) {
 		t.Errorf("the members joined at %v, want %v (%v)", s.Joined, want, err)
 	}
@@ -223,10 +223,10 @@ func connected(c Config, invitation seal.Key) (*Keeper, *alone) {
 func TestBlockAndAdmit(t *testing.T) {
 	c, stolen, thief := newConfig(t), seal.NewKey(), deviceID(1)
 	k, transport := connected(c, stolen)
-	if err := k.Block(thief); err != nil || k.Invitation().Equal(stolen) || !slices.Contains(transport.blocked, thief) {
-		t.Fatalf("blocked are %v, with the invitation %s: %v", transport.blocked, k.Invitation().ID(), err)
+	if err := k.Block(thief); err != nil || k.current().Invitation.Equal(stolen) || !slices.Contains(transport.blocked, thief) {
+		t.Fatalf("blocked are %v, with the invitation %s: %v", transport.blocked, k.current().Invitation.ID(), err)
 	}
-	k, transport = connected(c, k.Invitation())
+	k, transport = connected(c, k.current().Invitation)
 	if !slices.Contains(transport.blocked, thief) {
 		t.Errorf("after a restart, blocked are %v", transport.blocked)
 	}
@@ -251,7 +251,7 @@ func TestJoinJustBeforeAStop(t *testing.T) {
 		if err := k.Run(stopped); err != nil {
 			t.Fatal(err)
 		}
-		if s, err := readFile(c.DataDir, invitation); err != nil || len(s.Joined) != len(members) {
+		if s, err := readFile(c, invitation); err != nil || len(s.Joined) != len(members) {
 			t.Fatalf("the file has the times of %d members, want %d (%v)", len(s.Joined), len(members), err)
 		}
 	}
@@ -279,7 +279,7 @@ func TestTrustDespiteStuckDisk(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Error(err)
 	}
-	s, err := readFile(c.DataDir, k.current().Invitation)
+	s, err := readFile(c, k.current().Invitation)
 	if err != nil || s.Epoch != 1 || len(s.Joined) != 2 {
 		t.Errorf("after the end the file has %+v, %v", s, err)
 	}

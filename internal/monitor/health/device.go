@@ -70,7 +70,9 @@ type Device struct {
 	Damaged string // the file with the rest of a damaged database
 	Healed  bool   // the data of that database have come back from the cluster
 
-	DamagedTrust string // a trust file that could not be read
+	DamagedTrust   string // a trust file that could not be read
+	InvitationLost bool   // this member has no copy of the invitation
+	NameSetting    string // the setting name; "" if it is not set
 
 	OldLog     string   // a database of release 623af0f that waits for its migration
 	OldBackups []string // data of that release that are not in this cluster
@@ -228,6 +230,19 @@ func trustDamaged(f *Facts) []found {
 	return f.when(f.Device.DamagedTrust != "", "The list of stolen devices on "+f.self()+" was damaged.",
 		"The other members send it again, and the invitation may change. After a theft, check the members on another device: this one has lost their join times.",
 		format.Command("sudo rm %s", f.Device.DamagedTrust))
+}
+
+// invitationLost waits, because any other member sends the invitation at the first contact.
+func invitationLost(f *Facts) []found {
+	return f.when(f.Device.InvitationLost && f.Device.Looking >= MissingAfter, f.self()+" has lost the invitation, and no other member has sent it.",
+		"The members work without it, but new devices cannot join.", "sudo edgeraft invite --replace")
+}
+
+func nameDiffers(f *Facts) []found {
+	setting := f.Device.NameSetting
+	return f.when(setting != "" && setting != f.Status.Node.Name, fmt.Sprintf("The setting name of %s is %q.", f.self(), setting),
+		"The setting counts only when a device joins. Change it, or rename the member.",
+		format.Command("sudo edgeraft members rename %s %s", f.Status.Node.ID, setting))
 }
 
 func storageVolatile(f *Facts) []found {

@@ -161,6 +161,8 @@ var cases = []struct {
 	{"same_identity", facts(device(func(d *Device) { d.Twin = "10.0.0.9" })), "the identity of attic. It answers at 10.0.0.9."},
 	{"wants_to_join", facts(device(func(d *Device) { d.Applicants = []Applicant{{"dddddddddddddddd", "garage"}} })), "garage wants to join."},
 	{"new_identity", facts(device(func(d *Device) { d.Was = "dddddddddddddddd" })), "attic joins as a new device"},
+	{"name_differs", facts(device(func(d *Device) { d.NameSetting = "shed" })), `is "shed"`},
+	{"invitation_lost", facts(device(func(d *Device) { d.InvitationLost = true }), device(func(d *Device) { d.Looking = time.Hour })), "has lost the invitation"},
 	{"trust_damaged", facts(device(func(d *Device) { d.DamagedTrust = "/data/trust.damaged" })), "lost their join times"},
 	{"storage_kept", facts(device(func(d *Device) { d.Damaged, d.Healed = "/data/x", true })), "has healed"},
 	{"storage_set_aside", facts(device(func(d *Device) { d.Damaged = "/data/x" })), "may not have come back"},

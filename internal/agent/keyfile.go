@@ -1,0 +1,59 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/edgeraft/edgeraft/boltlog"
+	"github.com/edgeraft/edgeraft/internal/config"
+	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/trust"
+)
+
+// readKeyCopy reads the key file of a member, which can do without: the key is zero if the file is missing
+// or empty. Other text is an error, because the setting may name a file that must not be overwritten.
+func readKeyCopy(path string) (seal.Key, error) {
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return seal.Key{}, nil
+	}
+	if err == nil && isEmptyFile(info) {
+		return seal.Key{}, nil
+	}
+	return seal.ReadKeyFile(path)
+}
+
+func isEmptyFile(info fs.FileInfo) bool { return info.Mode().IsRegular() && info.Size() == 0 }
+
+// offlineTrust returns the invitation's keeper while no agent runs. It leaves out what it cannot read,
+// because its callers also serve to repair those files.
+func offlineTrust(ctx context.Context, cfg config.Config) *trust.Keeper {
+	in, _ := boltlog.Inspect(ctx, cfg.DataDir)
+	inFile, _ := seal.ReadKeyFile(cfg.KeyFile)
+	return trust.Offline(in.Identity.ID, cfg.DataDir, cfg.KeyFile, inFile)
+}
+
+// initialKey returns the key in the configured file, or creates one there.
+func initialKey(cfg config.Config) (seal.Key, error) {
+	key, err := seal.ReadKeyFile(cfg.KeyFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		key = seal.NewKey()
+		err = storeKey(cfg, key)
+	}
+	if err != nil {
+		return seal.Key{}, fmt.Errorf("make the invitation: %w", err)
+	}
+	return key, nil
+}
+
+// storeKey writes the key to its file. It never replaces another key.
+func storeKey(cfg config.Config, key seal.Key) error {
+	if err := os.MkdirAll(filepath.Dir(cfg.KeyFile), 0o700); err != nil {
+		return fmt.Errorf("make the directory of the key: %w", err)
+	}
+	return seal.WriteKeyFile(cfg.KeyFile, key, false)
+}

@@ -1,0 +1,23 @@
+package trust
+
+import (
+	"log/slog"
+
+	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// Offline returns a Keeper for the files of a device whose agent does not run. It must not be run.
+// self may be "", and inFile zero.
+func Offline(self raft.NodeID, dataDir, keyFile string, inFile seal.Key) *Keeper {
+	k := New(Config{Self: self, DataDir: dataDir, KeyFile: keyFile, Log: slog.New(slog.DiscardHandler)}, inFile)
+	k.Connect(noTransport{})
+	return k
+}
+
+type noTransport struct{}
+
+func (noTransport) SetMembers([]raft.NodeID)   {}
+func (noTransport) SetBlocked([]raft.NodeID)   {}
+func (noTransport) SetInvitation(string) error { return nil }
+func (noTransport) Tell(raft.NodeID, []byte)   {}
