@@ -1,7 +1,7 @@
 #!/bin/sh
 # test-deps.sh - install what the tests need besides Go, where it is missing:
 # iproute2, iputils-ping, nftables, avahi-daemon and dbus (discovery, integration), qemu-user-static
-# (the three-process test as ARM code), mmdebstrap, systemd-container and systemd
+# (the three-process test as ARM code), mmdebstrap, ansible-core, systemd-container and systemd
 # (integration/systemd), zsh and fish (their completion), python3 and nodejs (the
 # examples in docs), FastAPI, gunicorn and uvicorn (the bank on the web),
 # mosquitto, mosquitto-clients and ejabberd (MQTT; their services are stopped again), e2fsprogs and
@@ -30,6 +30,7 @@ need xz xz-utils
 need mmdebstrap mmdebstrap
 [ -e /usr/share/keyrings/debian-archive-keyring.gpg ] || missing="$missing debian-archive-keyring" # for mmdebstrap on Ubuntu
 need systemd-nspawn systemd-container
+need ansible-playbook ansible-core
 need podman podman
 need runc runc
 need skopeo skopeo
