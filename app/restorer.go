@@ -123,7 +123,11 @@ func (r *restorer) useLevel() error {
 	}
 	ctx, cancel := r.req.context()
 	defer cancel()
-	return node.UseLevelOfRestore(ctx)
+	err := node.UseLevelOfRestore(ctx)
+	if noRoom, ok := errors.AsType[envelope.NoRoomError](err); ok {
+		return refusal(envelope.Result{Status: envelope.RestoreNoRoom, RetryAfter: noRoom.RetryAfter})
+	}
+	return err
 }
 
 // commit applies one command of the restore within the request's timeout.

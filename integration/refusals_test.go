@@ -30,7 +30,7 @@ var refusals = map[string][]string{
 	"init":             {"", "--anyway"},
 	"invite":           {"--replace --for 31d"},
 	"join":             {"--file DIR/other.key", "--file DIR/other.key --replace-key", "--file DIR/other.key --as-new", "--file DIR/text --as-new --yes"},
-	"web":              {"--port 70000"},
+	"web":              {"--port 9100"},
 	"service add":      {"edgeraft-no-such-unit"},
 	"service test":     {"none"},
 	"service move":     {"none"},
@@ -79,7 +79,7 @@ var withoutRefusal = []string{
 
 func TestARefusedCommandChangesNothing(t *testing.T) {
 	t.Parallel()
-	a := newAgent(t, lab.New(t, 1), 1)
+	a := newAgent(t, lab.New(t, 1), 1, "EDGERAFT_METRICS_LISTEN=:9100") // a port that is taken
 	a.start()
 	a.must("init")
 	a.must("put", "door", "closed", "--idempotency-key", "used")

@@ -202,12 +202,20 @@ func TestRestoreLeavesTheReserveOfKeys(t *testing.T) {
 			there.use(fmt.Sprint(i), 0)
 		}
 	}
-	r := here.apply(here.stage(there))
+	commit := here.stage(there)
+	if err := here.app.CheckStagedRoom(here.last.Time); err != nil {
+		t.Error(err)
+	}
+	r := here.apply(commit)
 	if room, _ := here.app.Room(here.last.Time); r.Status != Applied || room < fair.Keys.Reserve {
 		t.Errorf("%+v, and room for %d", r, room)
 	}
 	there.use("one more", 0)
-	if r := here.apply(here.stage(there)); r.Status != RestoreNoRoom {
+	commit = here.stage(there)
+	if here.app.CheckStagedRoom(here.last.Time) == nil {
+		t.Error("the refusal is not foretold")
+	}
+	if r := here.apply(commit); r.Status != RestoreNoRoom {
 		t.Errorf("%+v", r)
 	}
 }

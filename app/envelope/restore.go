@@ -202,6 +202,27 @@ func (a *App) StagedLevel() int {
 	return LevelPromises
 }
 
+// NoRoomError foretells the status RestoreNoRoom.
+type NoRoomError struct{ RetryAfter raft.Time }
+
+func (NoRoomError) Error() string { return "there is no room for the idempotency keys of the backup" }
+
+// CheckStagedRoom returns a NoRoomError if LevelPromises would refuse the staged restore at this time. A
+// level cannot be lowered again, so callers ask before they raise it.
+func (a *App) CheckStagedRoom(now raft.Time) error {
+	if a.staged == nil || !a.staged.plan.Foreign {
+		return nil
+	}
+	from, err := decodeSnapshot(a.staged.data, a.table.limits)
+	if err != nil {
+		return nil // the commit reports it
+	}
+	if wait := newMerger(&a.table, &from.table, a.staged.plan.Taken, raft.Entry{Time: now}).wait(); wait > 0 {
+		return NoRoomError{wait}
+	}
+	return nil
+}
+
 // Staged returns the inner App's part of a restore whose pieces have all arrived, or nil.
 func (a *App) Staged() []byte {
 	if a.staged == nil {

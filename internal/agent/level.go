@@ -81,8 +81,19 @@ func (a *agent) UseLevelOfRestore(ctx context.Context) error {
 		return a.errNotUp("restore")
 	}
 	var level int
-	if err := d.server.Look(ctx, func(server.At) { level = max(lock.LevelToAdopt(a.app.Staged()), a.app.StagedLevel()) }); err != nil {
+	var noRoom error
+	used := a.locks.State().Level()
+	err := d.server.Look(ctx, func(at server.At) {
+		level = max(lock.LevelToAdopt(a.app.Staged()), a.app.StagedLevel())
+		if used < lock.LevelPromises && level >= lock.LevelPromises {
+			noRoom = a.app.CheckStagedRoom(at.Time)
+		}
+	})
+	if err != nil {
 		return fmt.Errorf("read the level of the backup: %w", err)
+	}
+	if noRoom != nil {
+		return noRoom
 	}
 	if err := a.UseLevel(ctx, level); err != nil {
 		return err

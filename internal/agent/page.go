@@ -42,6 +42,9 @@ func (a *agent) pagePort() int {
 // OpenPage implements app.Node.
 func (a *agent) OpenPage(ctx context.Context, port int) (api.Page, error) {
 	page := api.Page{Port: port, Links: []string{}}
+	if err := a.web.CheckPort(port); err != nil { // before all devices leave their present port
+		return page, err
+	}
 	a.webPort.Store(0)
 	if port != a.pagePort() {
 		if err := a.storePagePort(ctx, port); err != nil {

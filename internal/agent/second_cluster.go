@@ -57,7 +57,7 @@ func refuseSecondCluster(cfg config.Config, key seal.Key) error {
 	return err
 }
 
-// refuseSecondCluster also knows whether a leader has answered this device.
+// refuseSecondCluster also knows whether a member has answered this device.
 func (d *device) refuseSecondCluster(ctx context.Context) error {
 	st, err := d.server.Status(ctx)
 	switch {
@@ -65,7 +65,7 @@ func (d *device) refuseSecondCluster(ctx context.Context) error {
 		return err
 	case !st.Cluster.IsZero(), st.Founding != nil:
 		return nil // the core refuses, with a better reason
-	case st.JoinReason != "":
+	case len(st.Referrals) > 0:
 		return errSecondCluster
 	}
 	key, _ := d.trust.Invitation()

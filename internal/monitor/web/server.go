@@ -112,9 +112,9 @@ func (s *Server) Listen(port int) error {
 	if port == 0 {
 		return nil
 	}
-	l, err := net.Listen("tcp", fmt.Sprintf(":%d", port))
+	l, err := listen(port)
 	if err != nil {
-		if err = fmt.Errorf("open the web page: %w; another port may be free: edgeraft web --port %d", err, port+1); err.Error() != s.failed {
+		if err.Error() != s.failed {
 			s.failed = err.Error()
 			s.log.Warn(s.failed)
 		}
@@ -132,6 +132,28 @@ func (s *Server) Listen(port int) error {
 		}
 	}(s.server)
 	return nil
+}
+
+// CheckPort returns the error that Listen would have, and leaves the page where it is.
+func (s *Server) CheckPort(port int) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if port == 0 || port == s.port {
+		return nil
+	}
+	l, err := listen(port)
+	if err != nil {
+		return err
+	}
+	return l.Close()
+}
+
+func listen(port int) (net.Listener, error) {
+	l, err := net.Listen("tcp", fmt.Sprintf(":%d", port))
+	if err != nil {
+		return nil, fmt.Errorf("open the web page: %w; another port may be free: edgeraft web --port %d", err, port+1)
+	}
+	return l, nil
 }
 
 // ServeHTTP implements http.Handler.
