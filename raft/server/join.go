@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -172,21 +171,8 @@ func (s *Server) receiveJoin(m raft.Message, b raft.Join) {
 	case known && st.Role == raft.Leader && b.Replaces != "":
 		answer.Reason = s.replace(st, m.From, b.Replaces)
 	case known || st.Role != raft.Leader:
-	case s.lacksLevel(m.From):
-		answer.Reason = RefusedOldRelease
-	case s.cfg.Refuse != nil && s.cfg.Refuse(b) != "":
-		answer.Reason = clip(s.cfg.Refuse(b), raft.MaxReasonLen)
-	case s.cfg.ManualJoin:
-		answer.Reason = "this cluster admits devices by hand: edgeraft members add " + string(m.From)
-	case s.closed() && !s.comesBack(st, b.Replaces):
-		answer.Reason = "the cluster is closed to new devices"
 	default:
-		ch := raft.Change{Kind: raft.AddLearner, ID: m.From, Name: clip(b.Name, raft.MaxNameLen)}
-		// While an earlier change is pending, the device is not refused, because it
-		// asks again soon.
-		if err := s.core.ProposeChange(ch); err != nil && !errors.Is(err, raft.ErrChangePending) {
-			answer.Reason = clip(err.Error(), raft.MaxReasonLen)
-		}
+		answer.Reason = s.admit(st, application{m.From, b, time.Now()})
 	}
 	s.say(m.From, answer)
 }

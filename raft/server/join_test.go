@@ -117,3 +117,26 @@ func TestReferralsEndWhenMembersFallSilent(t *testing.T) {
 		w.haltAll()
 	})
 }
+
+// A leader admits one device at a time. Devices that ask together must not each wait for their next Join.
+func TestACrowdIsAdmittedWithoutPauses(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		const crowd, flush = 11, time.Second
+		w := start(t, 1)
+		leader := w.leader()
+		leader.card.set(flush, nil)
+		began := time.Now()
+		for i := range crowd {
+			d := &device{id: testID(i + 1), card: &card{delay: flush}}
+			w.devices = append(w.devices, d)
+			w.boot(d, nil)
+		}
+		for members := 2; members <= 1+crowd; members++ {
+			w.eventually("another one is admitted", func() bool { return len(w.status(leader).Config.Members) >= members })
+		}
+		if took := time.Since(began); took > 2*crowd*flush { // in virtual time
+			t.Errorf("the admissions took %v", took)
+		}
+		w.haltAll()
+	})
+}

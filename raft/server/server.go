@@ -39,6 +39,7 @@ type Server struct {
 	unstored        bool  // the last snapshot has failed in the App
 	failed          error // final error; nil while the device may continue
 	join            joiner
+	admissions      []application // see admit
 	hello           hello
 	notices         notices
 	drops           Drops
@@ -277,6 +278,7 @@ func (s *Server) tick() {
 		s.passTick()
 	}
 	s.proposeMembership()
+	s.admitNext()
 	s.askToJoin()
 }
 
