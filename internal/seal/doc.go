@@ -46,7 +46,7 @@
 // session needs fresh randomness from both devices. So a device that restarted refuses all
 // recorded packets, because it does not know their session. It answers that the session is lost.
 // The other device then makes a new session. A hello is accepted once: its boot, run and number
-// must be new.
+// must be new. A repeated hello gets the same answer again, until its session is used.
 //
 // # Copies
 //

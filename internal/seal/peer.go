@@ -73,6 +73,34 @@ type handshake struct {
 	*noise.HandshakeState
 	index uint32 // of the session that it makes
 	reply bool   // an introduction caused it
+	hello []byte
+	began time.Time
+}
+
+// repeatableHello returns the newest hello while it may be sent again, or nil. A repeat costs neither side a
+// computation on the curve, and outdates no answer, so a device that is behind with its packets catches up.
+// Releases up to 0.5 do not repeat a lost answer, so new hellos follow, after growing pauses.
+func (p *peer) repeatableHello(reply bool, now time.Time) []byte {
+	if len(p.handshakes) == 0 {
+		return nil
+	}
+	last := p.handshakes[len(p.handshakes)-1]
+	if last.reply && !reply { // a stranger may have got it, and used it up
+		return nil
+	}
+	if now.Sub(last.began) >= time.Duration(min(len(p.handshakes), maxHandshakes))*maxHelloPause {
+		return nil
+	}
+	return slices.Clone(last.hello)
+}
+
+// repeatedAnswer returns the answer to a known hello, as long as the other device has not used its session.
+func (p *peer) repeatedAnswer(h hello, now time.Time) [][]byte {
+	i := slices.IndexFunc(p.sessions, func(x *session) bool { return x.remote == h.Index && x.heard.IsZero() })
+	if i < 0 || now.Sub(p.sessions[i].began) < minHelloPause/2 { // one hello goes to several addresses
+		return nil
+	}
+	return [][]byte{slices.Clone(p.sessions[i].answer)}
 }
 
 // addHandshake stores a handshake. Beyond maxHandshakes it drops the oldest one with the same cause.
@@ -110,6 +138,7 @@ type session struct {
 	began         time.Time
 	renewAt       time.Time // when this device replaces the session
 	boot          uint64    // of the other device
+	answer        []byte    // to the hello; nil if this device sent the hello
 
 	counter uint64 // of the last sent packet
 	window  window

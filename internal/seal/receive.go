@@ -3,6 +3,7 @@ package seal
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/identity"
@@ -157,7 +158,7 @@ func (s *Sealer) receiveHello(packet []byte, now time.Time) Received {
 	p := s.peerOf(h.From, now)
 	outdated := h.Boot < p.boot
 	if !outdated && !p.isNew(h) {
-		return Received{Err: ErrReplay}
+		return Received{Err: ErrReplay, ReplyTo: in.ReplyTo, Replies: p.repeatedAnswer(h, now)}
 	}
 	if outdated && now.Sub(s.outdatedAt) < outdatedPause {
 		return Received{Err: ErrOldBoot}
@@ -195,7 +196,8 @@ func (s *Sealer) answerHello(p *peer, c *contact, h hello, packet []byte, now ti
 		return nil, nil, err
 	}
 	x.receive, x.send = theirs.Cipher(), ours.Cipher()
-	return x, appendMAC(reply, c.mac), nil
+	x.answer = appendMAC(reply, c.mac)
+	return x, slices.Clone(x.answer), nil
 }
 
 // receiveAnswer handles the second message of a handshake, and returns the packets that
@@ -299,7 +301,7 @@ func (s *Sealer) receiveIntroduction(packet []byte, now time.Time) Received {
 	if now.Before(p.nextReply) {
 		return in
 	}
-	if hello := s.newHello(p, true); hello != nil {
+	if hello := s.helloTo(p, true, now); hello != nil {
 		p.nextReply = now.Add(minHelloPause)
 		in.Replies = [][]byte{hello}
 	}

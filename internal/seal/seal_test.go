@@ -6,8 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/flynn/noise"
-
 	"github.com/edgeraft/edgeraft/internal/identity"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 	"github.com/edgeraft/edgeraft/raft"
@@ -462,23 +460,10 @@ func TestBlockedDuringAHandshake(t *testing.T) {
 	}
 }
 
-// countedDH counts computations on the curve.
-type countedDH struct {
-	noise.DHFunc
-	n int
-}
-
-func (c *countedDH) DH(private, public []byte) ([]byte, error) {
-	c.n++
-	return c.DHFunc.DH(private, public)
-}
-
 // A stranger that saw a hello can forge an answer. The check must not cost a small device much
 // time.
 func TestForgedHandshakesAreCheap(t *testing.T) {
-	counted := &countedDH{DHFunc: noise.DH25519}
-	defer func(was noise.CipherSuite) { suite = was }(suite)
-	suite = noise.NewCipherSuite(counted, noise.CipherChaChaPoly, noise.HashSHA256)
+	counted := countMultiplications(t)
 	a, b := newDevice(t, invitation), newDevice(t, invitation)
 	n := newNetwork(t, a, b)
 	n.send(b, a.id, "one")
@@ -488,15 +473,15 @@ func TestForgedHandshakesAreCheap(t *testing.T) {
 		t.Fatal(err)
 	}
 	answer := b.Receive(bytes.Clone(hello)).Replies[0]
-	counted.n = 0
+	*counted = 0
 	for _, packet := range [][]byte{hello, answer} {
 		packet[len(packet)-1]++
 	}
-	if in := a.Receive(answer); !errors.Is(in.Err, ErrAuth) || counted.n != 0 {
-		t.Errorf("a forged answer: %v, %d computations", in.Err, counted.n)
+	if in := a.Receive(answer); !errors.Is(in.Err, ErrAuth) || *counted != 0 {
+		t.Errorf("a forged answer: %v, %d computations", in.Err, *counted)
 	}
-	if in := b.Receive(hello); !errors.Is(in.Err, ErrAuth) || counted.n != 0 {
-		t.Errorf("a forged hello: %v, %d computations", in.Err, counted.n)
+	if in := b.Receive(hello); !errors.Is(in.Err, ErrAuth) || *counted != 0 {
+		t.Errorf("a forged hello: %v, %d computations", in.Err, *counted)
 	}
 }
 

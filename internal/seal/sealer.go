@@ -38,8 +38,6 @@ type pendingBroadcast struct {
 	sentTo map[deviceID]bool
 }
 
-var suite = noise.NewCipherSuite(noise.DH25519, chaChaPoly, noise.HashSHA256)
-
 // New creates a Sealer. boot must grow with every start of the device, and must be on stable
 // storage before the call.
 func New(t *Trust, boot uint64) *Sealer {
@@ -105,10 +103,11 @@ func (s *Sealer) beginSession(p *peer, now time.Time) []byte {
 	if !p.mayRetry(now) {
 		return nil
 	}
-	if hello := s.newHello(p, false); hello != nil {
+	first := len(p.handshakes) == 0
+	if hello := s.helloTo(p, false, now); hello != nil {
 		// The first hello is usually answered. Later ones may go to a false address, so they must
 		// not delay the hello to a device that a search finds.
-		if len(p.handshakes) == 1 {
+		if first {
 			p.nextReply = now.Add(p.retryPause)
 		}
 		return hello
@@ -116,12 +115,15 @@ func (s *Sealer) beginSession(p *peer, now time.Time) []byte {
 	return s.trust.introduction(p.id, wantsAnswer)
 }
 
-// newHello starts a handshake. It returns nil if the device is blocked or its public key is
+// helloTo starts or repeats a handshake. It returns nil if the device is blocked or its public key is
 // unknown. reply is true if an introduction causes the hello. The caller holds mu.
-func (s *Sealer) newHello(p *peer, reply bool) []byte {
+func (s *Sealer) helloTo(p *peer, reply bool, now time.Time) []byte {
 	c := s.trust.contact(p.id)
 	if c == nil {
 		return nil
+	}
+	if again := p.repeatableHello(reply, now); again != nil {
+		return again
 	}
 	s.number++
 	h := hello{
@@ -135,13 +137,15 @@ func (s *Sealer) newHello(p *peer, reply bool) []byte {
 	if err != nil {
 		return nil // the public key belongs to no private key
 	}
-	p.addHandshake(handshake{state, h.Index, reply})
-	return appendMAC(packet, c.mac)
+	packet = appendMAC(packet, c.mac)
+	p.addHandshake(handshake{state, h.Index, reply, packet, now})
+	return slices.Clone(packet)
 }
 
 // handshake prepares one side of Noise_KK. The prologue binds the handshake to the cluster and
 // to the header of the hello.
 func (t *Trust) handshake(c *contact, header []byte, initiator bool) (*noise.HandshakeState, error) {
+	suite := noise.NewCipherSuite(&curve{DHFunc: noise.DH25519, static: t.static, peer: c}, chaChaPoly, noise.HashSHA256)
 	return noise.NewHandshakeState(noise.Config{
 		CipherSuite: suite, Pattern: noise.HandshakeKK, Initiator: initiator,
 		Prologue:      append([]byte("edgeraft session 1 "+t.cluster+"\x00"), header...),

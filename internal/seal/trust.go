@@ -2,6 +2,7 @@ package seal
 
 import (
 	"bytes"
+	"crypto/ecdh"
 	"crypto/hkdf"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -30,6 +31,7 @@ const (
 type Trust struct {
 	cluster         string
 	private, public [identity.KeyLen]byte
+	static          *ecdh.PrivateKey
 	self            deviceID
 	nonce           uint64 // tells this run from a twin; never 0
 
@@ -48,6 +50,7 @@ type Trust struct {
 // contact has the public key of a device. It is immutable.
 type contact struct {
 	public [identity.KeyLen]byte
+	shared []byte // the secret of the two static key pairs
 	mac    []byte // the key for MACs between this device and the other one
 }
 
@@ -59,12 +62,13 @@ func NewTrust(private [identity.KeyLen]byte, cluster string, invitation Key) (*T
 	if private == ([identity.KeyLen]byte{}) {
 		return nil, errors.New("prepare encryption: the device has no key")
 	}
-	public, err := identity.Public(private)
+	static, err := ecdh.X25519().NewPrivateKey(private[:])
 	if err != nil {
 		return nil, fmt.Errorf("prepare encryption: %w", err)
 	}
+	public := [identity.KeyLen]byte(static.PublicKey().Bytes())
 	t := &Trust{
-		cluster: cluster, private: private, public: public, self: pack(identity.ID(public)), nonce: rand.Uint64() | 1,
+		cluster: cluster, private: private, public: public, static: static, self: pack(identity.ID(public)), nonce: rand.Uint64() | 1,
 		contacts: map[deviceID]*contact{}, isSuperseded: make(chan struct{}),
 	}
 	return t, t.SetInvitation(invitation)
@@ -167,7 +171,7 @@ func (t *Trust) addContact(public [identity.KeyLen]byte, introduction []byte) (d
 	if c := t.contacts[id]; err != nil || c != nil {
 		return id, c, err
 	}
-	shared, err := suite.DH(t.private[:], public[:])
+	shared, err := multiply(t.static, public[:])
 	if err != nil {
 		return id, nil, fmt.Errorf("%w: %w", ErrAuth, err)
 	}
@@ -178,7 +182,7 @@ func (t *Trust) addContact(public [identity.KeyLen]byte, introduction []byte) (d
 	if len(t.contacts) >= maxContacts {
 		t.evictContact()
 	}
-	t.contacts[id] = &contact{public: public, mac: key}
+	t.contacts[id] = &contact{public: public, shared: shared, mac: key}
 	return id, t.contacts[id], nil
 }
 
