@@ -89,7 +89,8 @@ type Comms struct {
 	nextMessage uint64                     // the ID of the next fragmented message
 	backlog     backlog                    // of received
 	// soughtUnknown is the last search for a device that is no member and was never heard.
-	soughtUnknown time.Time
+	soughtUnknown    time.Time
+	soughtEverywhere time.Time // the last search that went to all addresses
 }
 
 // New creates a Comms and starts to receive from all links.

@@ -20,11 +20,24 @@ func (c *Comms) search(l *link, p *peer, now time.Time) {
 		}
 		c.soughtUnknown = now
 	}
-	c.queueControl(c.broadcasts, control{link: l, packet: appendWhereIs(nil, p.id), to: c.broadcastAddrs(p, now)})
+	question := appendWhereIs(nil, p.id)
+	if now.Sub(c.soughtEverywhere) >= minSearchPause {
+		c.soughtEverywhere = now
+		c.queueControl(c.broadcasts, control{link: l, packet: question, to: c.broadcastAddrs(p, now)})
+		return
+	}
+	// After a power cut all devices miss all others, so searches share a broadcast. The devices that
+	// answer it from now on get this question, too. Those that have answered need it sent.
+	c.queueControl(c.broadcasts, control{link: l, packet: question, to: append([]netip.AddrPort{}, p.candidates...)})
+	for _, other := range c.peers {
+		if !other.heardAtAddr.Before(c.soughtEverywhere) {
+			c.queueControl(other, control{link: l, packet: question, to: []netip.AddrPort{other.addr}})
+		}
+	}
 }
 
 // broadcastAddrs returns up to maxBroadcast addresses in this order: those of the first device, the
-// confirmed addresses of all devices, the seeds, and the candidates. The caller holds mu.
+// confirmed addresses of all devices, the seeds, and the candidates of silent devices. The caller holds mu.
 func (c *Comms) broadcastAddrs(first *peer, now time.Time) (addrs []netip.AddrPort) {
 	all := append([]netip.AddrPort{first.addr}, first.candidates...)
 	for _, p := range c.peers {
@@ -32,7 +45,9 @@ func (c *Comms) broadcastAddrs(first *peer, now time.Time) (addrs []netip.AddrPo
 	}
 	all = c.seeds.appendTo(c.ctx, all, now, c.spawn)
 	for _, p := range c.peers {
-		all = append(all, p.candidates...)
+		if now.Sub(p.heardAtAddr) > silentAfter {
+			all = append(all, p.candidates...)
+		}
 	}
 	for _, a := range all {
 		if a.IsValid() && len(addrs) < maxBroadcast && !slices.Contains(addrs, a) {
