@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/sys/pace"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -26,6 +27,8 @@ type address struct {
 
 	nextSearch  time.Time // when the next search may start
 	searchPause time.Duration
+
+	pace pace.Pace
 }
 
 // usableAddr unmaps an address, and reports whether packets can be sent to it.
@@ -51,7 +54,7 @@ func (p *address) addCandidate(a netip.AddrPort) bool {
 func (p *address) moveTo(src netip.AddrPort, now time.Time) (moved bool) {
 	old := p.addr
 	worse := src.Addr().IsLinkLocalUnicast() && old.IsValid() && !old.Addr().IsLinkLocalUnicast()
-	if old != src && !(worse && now.Sub(p.heardAtAddr) <= silentAfter) {
+	if old != src && !(worse && now.Sub(p.heardAtAddr) <= p.pace.Stretch(silentAfter)) {
 		moved = true
 		p.addr = src
 		p.candidates = slices.DeleteFunc(p.candidates, func(a netip.AddrPort) bool { return a == src })
@@ -80,7 +83,7 @@ func (p *address) better(now time.Time) []netip.AddrPort {
 		}
 	}
 	if better != nil {
-		p.nextBetter = now.Add(maxSearchPause)
+		p.nextBetter = now.Add(p.pace.Stretch(maxSearchPause))
 	}
 	return better
 }
@@ -92,14 +95,14 @@ func (p *address) better(now time.Time) []netip.AddrPort {
 // longer answers at its address, packets go to the candidates only as often as a search is
 // due.
 func (p *address) targets(dst []netip.AddrPort, now time.Time) (_ []netip.AddrPort, search bool) {
-	if p.unansweredSince.IsZero() || now.Sub(p.sent) > silentAfter {
+	if p.unansweredSince.IsZero() || now.Sub(p.sent) > p.pace.Stretch(silentAfter) {
 		p.unansweredSince = now // a late answer before a pause does not count
 	}
 	p.sent = now
 	known := p.addr.IsValid()
 	if known {
 		dst = append(dst, p.addr)
-		if now.Sub(p.unansweredSince) <= silentAfter {
+		if now.Sub(p.unansweredSince) <= p.pace.Stretch(silentAfter) {
 			return dst, false
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/sys/pace"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -50,8 +51,8 @@ func overdue(since, now time.Time, timeout time.Duration) bool {
 }
 
 // works reports whether the link is known to work in both directions.
-func (pl *peerLink) works(now time.Time) bool {
-	return pl.confirmed && !pl.heard.IsZero() && now.Sub(pl.heard) < linkTimeout
+func (pl *peerLink) works(now time.Time, beat pace.Pace) bool {
+	return pl.confirmed && !pl.heard.IsZero() && now.Sub(pl.heard) < beat.Stretch(linkTimeout)
 }
 
 // recordRequest records that a message leaves now, after which the device is expected to send
@@ -66,17 +67,17 @@ func (pl *peerLink) recordRequest(always bool, now time.Time) {
 }
 
 // scheduleProbe sets the number of a probe that leaves now, and the time of the next one.
-func (pl *peerLink) scheduleProbe(now time.Time, timeout time.Duration) {
+func (pl *peerLink) scheduleProbe(now time.Time, timeout time.Duration, beat pace.Pace) {
 	pl.probe, pl.probeSent = rand.Uint64()|1, now
 	if pl.broken {
-		pl.probePause = min(max(2*pl.probePause, minRepairPause), maxRepairPause)
+		pl.probePause = min(max(2*pl.probePause, minRepairPause), beat.Stretch(maxRepairPause))
 		pl.nextProbe = now.Add(jitter(pl.probePause))
 		return
 	}
 	if !pl.waitingSince.IsZero() && now.Sub(pl.waitingSince) <= timeout {
-		pl.nextProbe = now.Add(minRepairPause)
+		pl.nextProbe = now.Add(beat.Stretch(minRepairPause))
 	} else {
-		pl.nextProbe = now.Add(jitter(probeInterval))
+		pl.nextProbe = now.Add(jitter(beat.Stretch(probeInterval)))
 	}
 	pl.recordRequest(true, now)
 }
@@ -112,7 +113,7 @@ func (c *Comms) linksTo(p *peer, best int, now time.Time) linkSet {
 
 // presenceTimeout returns the time after its last packet for which a device counts as present.
 func (c *Comms) presenceTimeout() time.Duration {
-	return max(minPresenceTimeout, 10*c.cfg.AnswerTimeout)
+	return max(c.pace().Stretch(minPresenceTimeout), 10*c.cfg.AnswerTimeout)
 }
 
 // recentLinks returns the links on which the device sent a message lately.
@@ -130,7 +131,7 @@ func (c *Comms) bestLink(p *peer, now time.Time) int {
 	for i := range p.links {
 		p.links[i].checkTimeout(now, c.cfg.AnswerTimeout)
 	}
-	return slices.IndexFunc(p.links, func(pl peerLink) bool { return pl.works(now) })
+	return slices.IndexFunc(p.links, func(pl peerLink) bool { return pl.works(now, c.pace()) })
 }
 
 // isAnswer reports whether a message is an answer, which gets no answer itself.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/sys/pace"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -32,6 +33,9 @@ type Config struct {
 	// should be well below the election timeout minus the heartbeat interval. Then a change of
 	// the link causes no election.
 	AnswerTimeout time.Duration
+	// Heartbeat is the time between two heartbeats of the leader, or 0. Above a second, it stretches
+	// the pauses between probes, and the times after which a device counts as silent.
+	Heartbeat time.Duration
 	// Seeds are at most 64 addresses in the form "host:port", for links with addresses. They
 	// are tried in addition to learned addresses. Names are resolved repeatedly in the
 	// background.
@@ -124,6 +128,7 @@ func New(cfg Config) (*Comms, error) {
 	}
 	for i, l := range cfg.Links {
 		c.links = append(c.links, &link{Link: l, index: i, sealer: seal.New(trust, cfg.Boot)})
+		c.links[i].sealer.Pace = c.pace()
 		if l.Addressed() {
 			c.addressed = c.links[i]
 		}
@@ -139,6 +144,8 @@ func New(cfg Config) (*Comms, error) {
 	c.wg.Go(c.maintain)
 	return c, nil
 }
+
+func (c *Comms) pace() pace.Pace { return pace.Pace(c.cfg.Heartbeat) }
 
 // Received returns the channel of authentic messages to this device. A Join may be addressed
 // to all devices. If the reader is too slow, new messages are dropped. The channel is never

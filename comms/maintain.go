@@ -41,14 +41,14 @@ func (c *Comms) sendDueProbes(now time.Time) time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range c.peers {
-		if now.Sub(p.active) > activeTimeout {
+		if now.Sub(p.active) > c.pace().Stretch(activeTimeout) {
 			continue
 		}
 		for i := range p.links {
 			pl := &p.links[i]
 			pl.checkTimeout(now, c.cfg.AnswerTimeout)
 			if !now.Before(pl.nextProbe) {
-				pl.scheduleProbe(now, c.cfg.AnswerTimeout)
+				pl.scheduleProbe(now, c.cfg.AnswerTimeout, c.pace())
 				c.queueControl(p, control{link: c.links[i], packet: appendProbe(nil, kindProbe, pl.probe, probeLen)})
 			}
 			next = earlier(next, pl.nextProbe)

@@ -69,6 +69,7 @@ func (c *Comms) lookUp(id raft.NodeID, now time.Time) *peer {
 			return nil
 		}
 		p = newPeer(id, len(c.cfg.Links), now)
+		p.pace = c.pace()
 		c.peers[id] = p
 	}
 	p.used = now

@@ -148,7 +148,7 @@ func (c *Comms) receiveAddress(l *link, from netip.AddrPort, id raft.NodeID, add
 		return
 	}
 	c.addCandidates(p, []netip.AddrPort{addr}, now)
-	if addr != p.addr && !p.unansweredSince.IsZero() && now.Sub(p.sent) < silentAfter {
+	if addr != p.addr && !p.unansweredSince.IsZero() && now.Sub(p.sent) < p.pace.Stretch(silentAfter) {
 		c.queueControl(p, control{link: l, packet: appendWhereIs(nil, id), to: []netip.AddrPort{addr}})
 	}
 }

@@ -1239,3 +1239,4 @@ components:
         leader: {type: string}
         leader_name: {type: string}
         leader_contact_ms: {type: integer, format: int64}
+        heartbeat_ms: {type: integer, format: int64}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/eclipse/paho.golang/paho"
 
+	"github.com/edgeraft/edgeraft/internal/sys/pace"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -30,6 +31,9 @@ type Config struct {
 	// Expiry is the greatest age of a packet in the queue. The broker applies the same limit
 	// again, rounded up to whole seconds. Use about the election timeout.
 	Expiry time.Duration
+	// Heartbeat is the time between two heartbeats of the leader, or 0. Above a second, it stretches
+	// the pauses between connections, and the times after which a device counts as silent.
+	Heartbeat time.Duration
 	// Found, if not nil, is called for each device that the broker announces as connected. The
 	// announcement may be forged. Found must not block.
 	Found func(raft.NodeID)
@@ -39,11 +43,16 @@ type Config struct {
 	preferredRetry time.Duration // tests set it to replace the constant
 }
 
+func (c *Config) pace() pace.Pace { return pace.Pace(c.Heartbeat) }
+
 // Link carries packets through a broker. It implements comms.Link.
 type Link struct {
 	cfg    Config
 	topics topics
 	queue  chan item // the packets that wait for the connection
+
+	// logins has an element for each broker. It belongs to run, and during a session to tryPreferred.
+	logins []refusedLogins
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -77,9 +86,10 @@ func New(cfg Config) (*Link, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start MQTT: %w", err)
 	}
-	cfg.preferredRetry = cmp.Or(cfg.preferredRetry, preferredRetry)
+	cfg.preferredRetry = cmp.Or(cfg.preferredRetry, cfg.pace().Stretch(preferredRetry))
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	l := &Link{cfg: cfg, topics: topicsOf(cfg.Cluster), queue: make(chan item, maxQueue), since: time.Now()}
+	l.logins = make([]refusedLogins, len(cfg.Access.Brokers))
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l, nil
 }

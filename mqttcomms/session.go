@@ -76,9 +76,9 @@ func (l *Link) run() {
 			index = (index + 1) % len(brokers)
 		}
 		if index == 0 {
-			pause = nextBackoff(pause)
+			pause = nextBackoff(pause, l.cfg.pace().Stretch(maxBackoff))
 			if isAbsent(err) {
-				pause = min(pause, absentBackoff)
+				pause = min(pause, l.cfg.pace().Stretch(absentBackoff))
 			}
 			clock.Sleep(l.ctx, jitter(pause))
 		}
@@ -98,8 +98,8 @@ func isTakenOver(err error) bool {
 	return ok && r.code == codeTakenOver
 }
 
-func nextBackoff(last time.Duration) time.Duration {
-	return min(max(2*last, firstBackoff), maxBackoff)
+func nextBackoff(last, limit time.Duration) time.Duration {
+	return min(max(2*last, firstBackoff), limit)
 }
 
 // jitter returns a random duration between 0.5 d and 1.5 d. It spreads devices that started
@@ -124,7 +124,7 @@ func (l *Link) open(index int) (*session, error) {
 	packet.WillMessage = &paho.WillMessage{Topic: l.topics.presence(l.cfg.Self), Payload: presenceOffline, Retain: true}
 	packet.WillProperties = &paho.WillProperties{WillDelayInterval: &zero, MessageExpiry: &expiry}
 	var err error
-	if s.client, err = l.cfg.Access.connect(l.ctx, url, packet, l.handlePublication); err != nil {
+	if s.client, err = l.connect(l.ctx, index, packet, l.handlePublication); err != nil {
 		return nil, err
 	}
 	if p := s.ack.Properties; p != nil {
@@ -146,6 +146,15 @@ func (l *Link) open(index int) (*session, error) {
 	return s, nil
 }
 
+// connect logs in at a broker, unless that broker has refused it a short time ago.
+func (l *Link) connect(ctx context.Context, index int, packet *paho.Connect, received func(*client, *paho.Publish)) (c *client, err error) {
+	err = l.logins[index].try(func() error {
+		c, err = l.cfg.Access.connect(ctx, l.cfg.Access.Brokers[index], packet, received)
+		return err
+	})
+	return c, err
+}
+
 // connectPacket asks for a session that ends with the connection. The broker keeps no packets for a
 // disconnected device, because they would arrive too late.
 func connectPacket(clientID string, keepAlive time.Duration) *paho.Connect {
@@ -164,7 +173,7 @@ func (s *session) serve(moves int) error {
 	wg.Go(func() { s.test(ctx) })
 	wg.Go(func() { s.write(ctx) })
 	if len(s.link.cfg.Access.Brokers) > 1 {
-		wg.Go(func() { s.detectNoPeers(ctx, movePause(peerTimeout, moves)) })
+		wg.Go(func() { s.detectNoPeers(ctx, movePause(s.link.cfg.pace().Stretch(peerTimeout), moves)) })
 		wg.Go(func() { s.tryPreferred(ctx, movePause(s.link.cfg.preferredRetry, moves)) })
 	}
 	var err error
@@ -200,7 +209,7 @@ func (s *session) clearPresence() {
 
 // movePause returns a pause that doubles with each move to another broker.
 func movePause(first time.Duration, moves int) time.Duration {
-	return jitter(min(first<<min(moves, 10), maxMovePause))
+	return jitter(min(first<<min(moves, 10), max(first, maxMovePause)))
 }
 
 // test announces this device, and records what the broker does not allow.
@@ -239,15 +248,16 @@ func (s *session) detectNoPeers(ctx context.Context, timeout time.Duration) {
 // broker that refuses only this ID works, too.
 func (s *session) tryPreferred(ctx context.Context, pause time.Duration) {
 	for s.index > 0 && clock.Sleep(ctx, pause) {
-		for _, url := range s.link.cfg.Access.Brokers[:s.index] {
+		for index := range s.index {
 			packet := connectPacket(string(testClientID()), MaxKeepAlive)
-			c, err := s.link.cfg.Access.connect(ctx, url, packet, func(*client, *paho.Publish) {})
+			c, err := s.link.connect(ctx, index, packet, func(*client, *paho.Publish) {})
 			if refused, _ := errors.AsType[faultError](err); err != nil && refused.Fault != FaultClientID {
 				continue
 			}
 			if c != nil {
 				c.close(0)
 			}
+			s.link.logins[index] = refusedLogins{} // a refusal of the trial's ID must not hold up the real one
 			s.end(errPreferredBack)
 			return
 		}

@@ -70,9 +70,10 @@ type Subscription struct {
 func (s *SharedClient) Retry(ctx context.Context, attempt func() error) {
 	var pause time.Duration
 	var out outage
+	var logins refusedLogins
 	for {
 		began := time.Now()
-		err := attempt()
+		err := logins.try(attempt)
 		if err == nil || ctx.Err() != nil {
 			return
 		}
@@ -86,7 +87,7 @@ func (s *SharedClient) Retry(ctx context.Context, attempt func() error) {
 		if out.mayLog(err.Error()) {
 			s.Logger.Warn("could not publish to the MQTT broker; will retry", "broker", s.Access.Brokers[0], "error", err)
 		}
-		pause = nextBackoff(pause)
+		pause = nextBackoff(pause, maxBackoff)
 		if isAbsent(err) {
 			pause = min(pause, sharedAbsentBackoff)
 		}

@@ -239,6 +239,8 @@ type Cluster struct {
 	// LeaderContactMS is the time since the last message of a leader. It is 0 on the leader. It is
 	// absent if no message has arrived since the start.
 	LeaderContactMS *int64 `json:"leader_contact_ms,omitempty"`
+	// HeartbeatMS is this device's timing.heartbeat, against which the age of a contact is judged.
+	HeartbeatMS int64 `json:"heartbeat_ms,omitempty"`
 
 	// Deprecated: Use Member.Version.
 	Level uint32 `json:"level,omitempty"`

@@ -53,7 +53,7 @@ func survivorJSONOf(st api.Status) survivorJSON {
 	s.RecoveredElsewhere = slices.ContainsFunc(st.Findings, func(f api.Finding) bool { return f.Code == "recovered_without" })
 	voters := 0
 	for _, m := range st.Members {
-		heard := (m.Self && s.Running) || (m.LastContactMS != nil && *m.LastContactMS < heardLatelyMS)
+		heard := (m.Self && s.Running) || heardLately(st, m)
 		if m.Role == raft.Voter.String() {
 			voters++
 			if heard {

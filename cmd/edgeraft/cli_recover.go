@@ -5,10 +5,12 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/agent"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -109,8 +111,11 @@ func (inv *invocation) recover(ctx context.Context, send recoverFunc, request ap
 	return nil
 }
 
-// heardLatelyMS is the greatest age of a contact with a living device.
-const heardLatelyMS = 5_000
+// heardLately reports whether the last contact with a member is as recent as that with a living device.
+func heardLately(s api.Status, m api.Member) bool {
+	const within = 5 * time.Second
+	return m.LastContactMS != nil && *m.LastContactMS < health.PaceOf(s).Stretch(within).Milliseconds()
+}
 
 // showSurvivors prints the last log entry of this device and of the devices that it hears.
 func (inv *invocation) showSurvivors(s api.Status) {
@@ -120,7 +125,7 @@ func (inv *invocation) showSurvivors(s api.Status) {
 		memberName(s.Node.Name, s.Node.ID), s.Node.Last, s.Node.LastTerm, s.Node.Commit)
 	for _, m := range s.Members {
 		line := "silent"
-		switch heard := m.LastContactMS != nil && *m.LastContactMS < heardLatelyMS; {
+		switch heard := heardLately(s, m); {
 		case m.Self:
 			continue
 		case !heard && m.Role != raft.Voter.String():

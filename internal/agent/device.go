@@ -15,6 +15,7 @@ import (
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/identity"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/peercall"
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/internal/sys/release"
@@ -151,10 +152,11 @@ type device struct {
 	calls     *peercall.Endpoint
 	long      *longNotices
 
-	judge    wakeup.Signal // has healthTask judge the status
-	reported server.Change // the last state that the server reported; used by Changed alone
-	view     view
-	notices  string // the newest that the server has; used by healthTask alone
+	judge     wakeup.Signal // has healthTask judge the status
+	reported  server.Change // the last state that the server reported; used by Changed alone
+	view      view
+	notices   string           // the newest that the server has; used by healthTask alone
+	announced []health.Absence // at the last SendSummary; only the healthTask uses it
 }
 
 func (a *agent) newDevice(inFile seal.Key) (*device, error) {

@@ -173,7 +173,7 @@ func (d *device) fillFacts(f *health.Device, st server.Status) {
 	f.SnapshotRefused = st.RefusedSnapshot > st.Commit
 	f.BehindFor = time.Duration(st.BehindTicks) * d.tick()
 	f.Looking, f.LookingBy = time.Since(d.started), d.discovery.text()
-	f.Foreign, f.Copies = foreignOf(st), copiesOf(st)
+	f.Foreign, f.Copies = foreignOf(st, d.cfg.Pace()), copiesOf(st)
 	if len(st.Config.Members) > 0 {
 		f.Refused = ""
 	}

@@ -21,7 +21,7 @@ func (a *agent) checkQuorumWithout(ctx context.Context, st server.Status) error 
 	if st.Leader == "" || !st.Config.IsVoter(st.ID) || len(st.Config.Members) == 1 {
 		return nil
 	}
-	if twin := foreignOf(st).Relation; twin == health.ForeignSecond || twin == health.ForeignSuccessor {
+	if twin := foreignOf(st, a.cfg.Pace()).Relation; twin == health.ForeignSecond || twin == health.ForeignSuccessor {
 		return nil // a split brain ends by dissolving one of the clusters
 	}
 	// The status shows a death only after some seconds.

@@ -15,6 +15,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/sys/pace"
 	"github.com/edgeraft/edgeraft/internal/trust"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/server"
@@ -61,7 +62,7 @@ func (a *agent) Recover(ctx context.Context, r api.RecoverRequest) (api.Recovere
 	if done, err := checkClusterID(st.Cluster, r.ClusterID); err != nil || done.Already {
 		return done, err
 	}
-	reason := reasonNotToRecover(st, d.votersHeard(st), r.AlthoughBehind)
+	reason := reasonNotToRecover(st, d.votersHeard(st), r.AlthoughBehind, a.cfg.Pace())
 	if wait := listenFirst*a.cfg.Timing.Election - time.Since(a.started); reason == "" && wait > 0 {
 		reason = fmt.Sprintf("this agent has just started, and may not have heard the others yet; try again in %v", wait.Round(time.Second)+time.Second)
 	}
@@ -94,14 +95,14 @@ func (a *agent) Recover(ctx context.Context, r api.RecoverRequest) (api.Recovere
 const listenFirst = 5
 
 // reasonNotToRecover returns why this device must not recover the cluster, or "".
-func reasonNotToRecover(st server.Status, heard int, althoughBehind bool) string {
+func reasonNotToRecover(st server.Status, heard int, althoughBehind bool, beat pace.Pace) string {
 	switch {
 	case st.Removed:
 		return "this device was removed from the cluster; take a backup of it (edgeraft backup --stale), found a new cluster and restore into that"
 	case st.Leader != "":
 		return "the cluster has a leader, so it works; to remove lost members: edgeraft members remove"
 	}
-	if f := foreignOf(st); f.Relation == health.ForeignSuccessor {
+	if f := foreignOf(st, beat); f.Relation == health.ForeignSuccessor {
 		return fmt.Sprintf("another device has already recovered this cluster, as %s; to join that one: edgeraft join --as-new. If it is lost, too, restart the agent here, and recover again",
 			f.Other)
 	}

@@ -31,7 +31,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	f := health.Facts{Now: time.Now(), Device: health.Device{DataDir: a.cfg.DataDir, LogLimit: uint64(a.cfg.Limits.LogBytes), DeadAfter: a.cfg.DeadAfter}, Status: api.Status{
 		Version: release.Version(), UptimeMS: time.Since(a.started).Milliseconds(),
 		Node:     api.Node{ID: string(a.opened.Identity.ID), Name: a.cfg.Name, PID: os.Getpid(), State: "waiting_for_key"},
-		Cluster:  api.Cluster{Name: a.cfg.Cluster},
+		Cluster:  api.Cluster{Name: a.cfg.Cluster, HeartbeatMS: a.cfg.Timing.Heartbeat.Milliseconds()},
 		Findings: []api.Finding{}, Members: []api.Member{}, Locks: []api.Lock{}, Services: []api.Service{},
 		Traffic: api.Traffic{Dropped: map[string]uint64{}}, State: a.state(),
 	}}

@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/comms"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/sys/pace"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 	"github.com/edgeraft/edgeraft/udpcomms"
 )
@@ -20,12 +21,13 @@ type transports struct {
 	udp   *udpcomms.Link  // nil if UDP is not configured
 	mqtt  *mqttcomms.Link // nil if MQTT is not configured
 	hints chan hint       // at most maxHints
+	pace  pace.Pace
 }
 
 // openTransports opens the configured links.
 func (d *device) openTransports(id boltlog.Identity, invitation seal.Key) (*transports, error) {
 	cfg := d.cfg
-	t := &transports{hints: make(chan hint, maxHints)}
+	t := &transports{hints: make(chan hint, maxHints), pace: cfg.Pace()}
 	var links []comms.Link
 	for _, name := range cfg.Transports {
 		var err error
@@ -40,7 +42,7 @@ func (d *device) openTransports(id boltlog.Identity, invitation seal.Key) (*tran
 		case config.TransportMQTT:
 			t.mqtt, err = mqttcomms.New(mqttcomms.Config{
 				Cluster: cfg.Cluster, Self: id.ID, Access: cfg.MQTT.Access,
-				KeepAlive: cfg.KeepAlive(), Expiry: cfg.Timing.Election,
+				KeepAlive: cfg.KeepAlive(), Expiry: cfg.Timing.Election, Heartbeat: cfg.Timing.Heartbeat,
 				Found: t.hint(true), Logger: d.log,
 			})
 			if err == nil {
@@ -57,6 +59,7 @@ func (d *device) openTransports(id boltlog.Identity, invitation seal.Key) (*tran
 		// This is half of the time between a heartbeat and an election. The other half is
 		// left for another link.
 		AnswerTimeout: (cfg.Timing.Election - cfg.Timing.Heartbeat) / 2,
+		Heartbeat:     cfg.Timing.Heartbeat,
 		Lost:          t.hint(false),
 		Met:           d.trust.Met,
 		Meeting:       sync.OnceFunc(d.keepIdentity),
@@ -126,7 +129,7 @@ func sinceMS(t time.Time) *int64 {
 // strangerFor, or without such a sender, reason is nil.
 func (t *transports) stranger() (from string, reason error) {
 	s := t.Stats().LastStranger
-	if s.Reason == nil || s.Ago >= strangerFor {
+	if s.Reason == nil || s.Ago >= t.pace.Stretch(strangerFor) {
 		return "", nil
 	}
 	if s.From == config.TransportMQTT {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
+	"github.com/edgeraft/edgeraft/internal/sys/pace"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/server"
 )
@@ -75,7 +76,7 @@ func (v *view) leadsNewly(now time.Time) bool {
 // is no leader.
 func (v *view) contact(f *health.Facts, st server.Status, m *api.Member, tick time.Duration) health.Contact {
 	id := raft.NodeID(m.ID)
-	c := health.Contact{Before: v.absent[id]}
+	c := health.Contact{Before: v.absent[id], Pace: health.PaceOf(f.Status)}
 	if a, ok := st.Known[id]; ok {
 		c.Left, c.Said = a.Left()
 	}
@@ -106,7 +107,7 @@ func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millis
 func (v *view) absences() []health.Absence {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return slices.Collect(maps.Values(v.absent))
+	return slices.SortedFunc(maps.Values(v.absent), func(a, b health.Absence) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 const (
@@ -124,19 +125,19 @@ const (
 )
 
 // foreignOf returns the other cluster with the same name and key, if this device hears one.
-func foreignOf(st server.Status) health.Foreign {
+func foreignOf(st server.Status, beat pace.Pace) health.Foreign {
 	ago, ok := st.Drops.ForeignAgo()
 	other := st.Drops.LastForeign
 	// A device whose cluster was recovered without it stays out until it joins the new cluster,
 	// also while the devices of that cluster are off.
-	if fenced := st.Fenced && other.Succeeds(st.Cluster); !ok || ago >= foreignFor && !fenced {
+	if fenced := st.Fenced && other.Succeeds(st.Cluster); !ok || ago >= beat.Extend(foreignFor) && !fenced {
 		return health.Foreign{}
 	}
 	f := health.Foreign{Relation: health.ForeignSecond, Other: other.String(), From: string(st.Drops.LastForeignFrom)}
 	switch {
 	case other.Succeeds(st.Cluster):
 		f.Relation = health.ForeignSuccessor
-	case st.Cluster.Succeeds(other) && ago >= formerFor:
+	case st.Cluster.Succeeds(other) && ago >= beat.Stretch(formerFor):
 		return health.Foreign{}
 	case st.Cluster.Succeeds(other):
 		f.Relation = health.ForeignPredecessor

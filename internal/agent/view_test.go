@@ -16,14 +16,14 @@ func TestNoSecondRecovery(t *testing.T) {
 	st := server.Status{Status: raft.Status{Cluster: old, Fenced: true}}
 	st.Config = &raft.Configuration{Members: []raft.Member{{ID: "aaaaaaaaaaaaaaaa", Role: raft.Voter}, {ID: "bbbbbbbbbbbbbbbb", Role: raft.Voter}}}
 	st.Drops = server.Drops{Foreign: 1, LastForeign: raft.SuccessorID(old, [16]byte{2})} // heard long ago
-	if f := foreignOf(st); f.Relation != health.ForeignSuccessor {
+	if f := foreignOf(st, 0); f.Relation != health.ForeignSuccessor {
 		t.Errorf("the other cluster is %+v", f)
 	}
-	if why := reasonNotToRecover(st, 1, true); !strings.Contains(why, "already recovered") {
+	if why := reasonNotToRecover(st, 1, true, 0); !strings.Contains(why, "already recovered") {
 		t.Errorf("a second recovery is refused because of %q", why)
 	}
 	st.Fenced = false // after a restart of the agent
-	if f, why := foreignOf(st), reasonNotToRecover(st, 1, true); f.Relation != "" || why != "" {
+	if f, why := foreignOf(st, 0), reasonNotToRecover(st, 1, true, 0); f.Relation != "" || why != "" {
 		t.Errorf("after a restart the other cluster is %+v, and a recovery is refused because of %q", f, why)
 	}
 }

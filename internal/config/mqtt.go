@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/sys/pace"
 	"github.com/edgeraft/edgeraft/internal/sys/parse"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
@@ -36,11 +37,25 @@ func (c *Config) settle(origins map[string]string) {
 	if origins["data_dir"] != "" && origins["key_file"] == "" {
 		c.KeyFile = joinBelow(c.DataDir, keyName)
 	}
+	c.followHeartbeat(origins)
 	if !c.Uses(TransportMQTT) {
 		return
 	}
 	if origins["timing.heartbeat"] == "" && origins["timing.election"] == "" {
 		c.Timing.Heartbeat, c.Timing.Election = mqttHeartbeat, mqttElection
+	}
+}
+
+// Pace derives periods and thresholds from timing.heartbeat.
+func (c *Config) Pace() pace.Pace { return pace.Pace(c.Timing.Heartbeat) }
+
+// followHeartbeat raises the defaults that are too short for the heartbeat.
+func (c *Config) followHeartbeat(origins map[string]string) {
+	if origins["timing.election"] == "" && c.Timing.Election < 2*c.Timing.Heartbeat {
+		c.Timing.Election = c.Pace().Stretch(mqttElection)
+	}
+	if origins["dead_after"] == "" {
+		c.DeadAfter = max(c.DeadAfter, minDeaths*c.Timing.Election)
 	}
 }
 
@@ -74,13 +89,14 @@ func checkHomeAssistant(c *Config) error {
 
 // KeepAlive returns the keep-alive interval to request from the broker.
 func (c *Config) KeepAlive() time.Duration {
+	alone := c.Pace().Stretch(keepAliveAlone).Round(time.Second)
 	switch {
 	case c.MQTT.KeepAlive != 0:
 		return c.MQTT.KeepAlive
 	case c.Uses(TransportUDP):
-		return keepAliveSecond
+		return max(keepAliveSecond, alone) // stretched, it would outlast the memory of many NAT routers
 	}
-	return keepAliveAlone
+	return alone
 }
 
 func checkBrokers(c *Config) error {

@@ -291,7 +291,7 @@ func (s *Sealer) receiveIntroduction(packet []byte, now time.Time) Received {
 	if len(p.pending) == 0 {
 		return in
 	}
-	if x := p.currentSession(now); x != nil && now.Sub(x.heard) < silentAfter {
+	if x := p.currentSession(now); x != nil && now.Sub(x.heard) < s.Pace.Stretch(silentAfter) {
 		in.Replies, in.Routed = s.sealPending(x, now), true
 		return in
 	}

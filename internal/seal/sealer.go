@@ -11,12 +11,16 @@ import (
 	"github.com/flynn/noise"
 
 	"github.com/edgeraft/edgeraft/internal/identity"
+	"github.com/edgeraft/edgeraft/internal/sys/pace"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 // Sealer encrypts and decrypts the packets of one link during one run of the agent. All
 // methods are safe for concurrent use.
 type Sealer struct {
+	// Pace may be set before the first call.
+	Pace pace.Pace
+
 	trust *Trust
 	boot  uint64
 	run   uint64

@@ -48,6 +48,19 @@ func (s *Server) SetNotices(ctx context.Context, report, summary string) error {
 	return s.do(ctx, func() { s.notices = notices{report, summary} })
 }
 
+// SendSummary makes a leader send its notice now, and not with the next heartbeat.
+func (s *Server) SendSummary(ctx context.Context) error {
+	return s.do(ctx, func() {
+		if s.core.Role() != raft.Leader {
+			return
+		}
+		for _, p := range s.peers {
+			p.exchange.sent = time.Time{}
+		}
+		s.core.PlainRead() // its round of append requests carries the notice
+	})
+}
+
 // ownNotice returns the notice for the current role.
 func (s *Server) ownNotice() string {
 	if s.core.Role() == raft.Leader {

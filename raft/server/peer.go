@@ -5,6 +5,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/edgeraft/edgeraft/internal/sys/pace"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -95,8 +96,9 @@ const applicantFor = 2 * time.Minute
 
 // applicants returns the devices that asked to join lately and are no members.
 func (s *Server) applicants() (waiting []Applicant) {
+	beat := pace.Pace(time.Duration(s.cfg.Core.HeartbeatTicks) * s.cfg.Tick)
 	for id, p := range s.peers {
-		if !s.isMember(id) && time.Since(p.asked) < applicantFor {
+		if !s.isMember(id) && time.Since(p.asked) < beat.Stretch(applicantFor) {
 			waiting = append(waiting, Applicant{id, p.name})
 		}
 	}

@@ -101,7 +101,7 @@ func awaitingQuorum(f *Facts) []found { return f.withoutQuorum(false) }
 func (f *Facts) withoutLeader(final bool) []found {
 	since, leaderless := f.leaderless()
 	all, heard, _, _ := f.voters()
-	if !leaderless || heard < all/2+1 || final != (since >= electionTakes) {
+	if !leaderless || heard < all/2+1 || final != (since >= f.pace().Stretch(electionTakes)) {
 		return nil
 	}
 	if !final {

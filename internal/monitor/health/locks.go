@@ -67,7 +67,7 @@ func run(n int) string {
 
 func lockFree(f *Facts) (all []found) {
 	for _, l := range f.Status.Locks {
-		if f.permanent(l.Name) || l.State != api.LockFree || len(l.Waiting) == 0 || milliseconds(l.SinceMS-l.TTLMS) < lockFreeFor || f.Status.Cluster.Leader == "" {
+		if f.permanent(l.Name) || l.State != api.LockFree || len(l.Waiting) == 0 || milliseconds(l.SinceMS-l.TTLMS) < f.pace().Extend(lockFreeFor) || f.Status.Cluster.Leader == "" {
 			continue
 		}
 		all = append(all, found{
@@ -82,7 +82,7 @@ func lockFree(f *Facts) (all []found) {
 // lockAlone returns findings about locks that no other device would take over.
 func lockAlone(f *Facts) (all []found) {
 	for _, l := range f.Status.Locks {
-		if f.permanent(l.Name) || l.State != api.LockHeld || len(l.Waiting) > 0 || milliseconds(l.SinceMS) < lockAloneFor || !f.AllTold || len(f.Status.Members) < 2 {
+		if f.permanent(l.Name) || l.State != api.LockHeld || len(l.Waiting) > 0 || milliseconds(l.SinceMS) < f.pace().Extend(lockAloneFor) || !f.AllTold || len(f.Status.Members) < 2 {
 			continue
 		}
 		all = append(all, found{

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/pace"
 )
 
 // The stages of a silent member. All outputs use them.
@@ -17,6 +18,11 @@ const (
 	// file system or install an upgrade.
 	RestartTakes = 5 * time.Minute
 )
+
+// PaceOf returns the pace of the agent that gave a status.
+func PaceOf(s api.Status) pace.Pace { return pace.Pace(milliseconds(s.Cluster.HeartbeatMS)) }
+
+func (f *Facts) pace() pace.Pace { return PaceOf(f.Status) }
 
 // Absence describes a silent member.
 type Absence struct {
@@ -36,14 +42,15 @@ type Contact struct {
 	Said bool
 	// Before is the absence that was known before Listening began. It is zero for a living member.
 	Before Absence
+	Pace   pace.Pace
 }
 
 const (
 	// leftMargin is how much earlier than the last message the announcement of a stop may arrive.
 	leftMargin = 2 * time.Second
-	// sinceMargin is the tolerance for the start of an absence in seconds. The start is computed
+	// sinceMargin is the tolerance for the start of an absence. The start is computed
 	// again each time, so it varies slightly.
-	sinceMargin = 2
+	sinceMargin = 2 * time.Second
 )
 
 // Absence returns the absence of a member. Its state is api.MemberAlive if the member is not
@@ -51,15 +58,15 @@ const (
 func (c Contact) Absence(id string, now time.Time, deadAfter time.Duration) Absence {
 	silent, unheard := min(c.Heard, c.Listening), c.Heard >= c.Listening
 	said := c.Said && c.Left <= silent+leftMargin || unheard && c.Before.State == api.MemberRestarting
-	a := Absence{ID: id, State: stage(silent, said, deadAfter), Since: now.Add(-silent).Unix()}
-	d := a.Since - c.Before.Since
+	a := Absence{ID: id, State: stage(silent, said, deadAfter, c.Pace), Since: now.Add(-silent).Unix()}
+	d := time.Duration(a.Since-c.Before.Since) * time.Second
 	switch {
 	case c.Before.State == "":
 	case unheard:
 		// An absence continues under a new leader. The clocks of the two leaders may differ, so
 		// only Listening counts for the next stage.
 		a.Since, a.State = c.Before.Since, later(a.State, c.Before.State)
-	case -sinceMargin <= d && d <= sinceMargin:
+	case d.Abs() <= c.Pace.Stretch(sinceMargin):
 		a.Since = c.Before.Since
 	}
 	if a.State == api.MemberAlive {
@@ -85,13 +92,13 @@ func later(a, b string) string {
 
 // stage returns the state of a member that has been silent for a time. said reports whether the
 // member announced its stop.
-func stage(silent time.Duration, said bool, deadAfter time.Duration) string {
+func stage(silent time.Duration, said bool, deadAfter time.Duration, beat pace.Pace) string {
 	switch {
-	case said && silent < RestartTakes:
+	case said && silent < beat.Extend(RestartTakes):
 		return api.MemberRestarting
-	case silent < SilentAfter:
+	case silent < beat.Stretch(SilentAfter):
 		return api.MemberAlive
-	case silent < MissingAfter:
+	case silent < beat.Extend(MissingAfter):
 		return api.MemberSilent
 	case deadAfter > 0 && silent >= deadAfter:
 		return api.MemberGone

@@ -84,7 +84,7 @@ func wrongKey(f *Facts) []found {
 
 // lookFor returns the finding of a device that finds no cluster.
 func (f *Facts) lookFor(final bool) []found {
-	if !f.isApplying() || final != (f.Device.Looking >= MissingAfter) {
+	if !f.isApplying() || final != (f.Device.Looking >= f.pace().Extend(MissingAfter)) {
 		return nil
 	}
 	if len(f.Device.Heard) > 0 {

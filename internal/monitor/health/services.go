@@ -83,19 +83,19 @@ func inTransit(s service.Status) bool {
 	return s.Permanent && slices.Contains([]string{api.ServiceStarting, api.ServicePaused, api.ServiceStopping, api.ServiceUnknown}, s.State)
 }
 
-func overdue(s service.Status) bool {
+func (f *Facts) overdue(s service.Status) bool {
 	if s.Awaited != "" { // that wait ends by itself
-		return s.Down >= startsFor
+		return s.Down >= f.pace().Extend(startsFor)
 	}
 	if s.Device == "" || ((s.Pinned || service.WaitsForHolder(s.Service)) && s.State == api.ServiceUnknown) {
-		return s.Down >= downFor
+		return s.Down >= f.pace().Extend(downFor)
 	}
-	return s.Down >= startsFor
+	return s.Down >= f.pace().Extend(startsFor)
 }
 
 func serviceDown(f *Facts, s service.Status) []found {
 	switch {
-	case !inTransit(s) || !overdue(s) || dataOutdated(f, s) != nil:
+	case !inTransit(s) || !f.overdue(s) || dataOutdated(f, s) != nil:
 		return nil
 	case s.Device == "":
 		return []found{{text: s.Name + " runs on no device.", detail: whyNotReady(s), next: showService(s)}}
@@ -113,7 +113,7 @@ func serviceDown(f *Facts, s service.Status) []found {
 }
 
 func serviceStarting(f *Facts, s service.Status) []found {
-	if !inTransit(s) || overdue(s) || (s.Spec == nil && s.Down < settlesFor) || dataOutdated(f, s) != nil {
+	if !inTransit(s) || f.overdue(s) || (s.Spec == nil && s.Down < settlesFor) || dataOutdated(f, s) != nil {
 		return nil
 	}
 	if s.Awaited != "" {
@@ -145,14 +145,14 @@ func alone(f *Facts, s service.Status, text string) []found {
 }
 
 func noStandby(f *Facts, s service.Status) []found {
-	if s.Alone < lockAloneFor || lacksOnlyRoom(s) {
+	if s.Alone < f.pace().Extend(lockAloneFor) || lacksOnlyRoom(s) {
 		return nil
 	}
 	return alone(f, s, " has no ready standby.")
 }
 
 func awaitingStandby(f *Facts, s service.Status) []found {
-	if s.Alone >= lockAloneFor || (s.Spec == nil && s.Alone < settlesFor) {
+	if s.Alone >= f.pace().Extend(lockAloneFor) || (s.Spec == nil && s.Alone < settlesFor) {
 		return nil
 	}
 	return alone(f, s, " waits for a standby.")

@@ -1,0 +1,41 @@
+package mqttcomms
+
+import (
+	"io"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
+)
+
+func TestOnlyARefusedLoginBacksOff(t *testing.T) {
+	const rounds = int(time.Hour / maxBackoff)
+	for name, c := range map[string]struct {
+		cause       error
+		least, most int // logins in an hour
+	}{
+		"wrong password":      {refusal{code: codeBadPassword}, 30, 40},
+		"refused certificate": {&net.OpError{Op: "remote error", Err: io.EOF}, 30, 40},
+		"busy broker":         {refusal{code: 0x89}, rounds, rounds},
+		"absent broker":       {&net.OpError{Op: "dial", Err: io.EOF}, rounds, rounds},
+	} {
+		testenv.Bubble(t, func(t *testing.T) {
+			var r refusedLogins
+			logins := 0
+			for range rounds {
+				err := r.try(func() error {
+					logins++
+					return faultError{error: c.cause}
+				})
+				if err == nil {
+					t.Fatalf("%s: the reason is lost", name)
+				}
+				<-time.After(maxBackoff)
+			}
+			if logins < c.least || logins > c.most {
+				t.Errorf("%s: %d logins in an hour", name, logins)
+			}
+		})
+	}
+}
