@@ -59,6 +59,7 @@ type Agent struct {
 
 	mu         sync.Mutex
 	holder     *Holder
+	gathering  *sharedRead          // has not started yet; may be nil
 	waitsUntil map[string]time.Time // by the name of a lock; at most MaxLocks
 }
 
@@ -133,10 +134,14 @@ func (a *Agent) expire(ctx context.Context, step Expiry) {
 // not know whether it holds the lock, and asks again.
 func (a *Agent) Renew(ctx context.Context, held Held) (Lock, error) {
 	a.mu.Lock()
+	read := a.node.Barrier
+	if a.holder.renewsWithOthers(held.Token) {
+		read = a.readTogether
+	}
 	valid := a.holder.Claim(held, a.now())
 	a.mu.Unlock()
 	if valid {
-		if err := a.node.Barrier(ctx); err != nil {
+		if err := read(ctx); err != nil {
 			return Lock{}, err
 		}
 		a.mu.Lock()

@@ -17,6 +17,7 @@
 // and then looks at the state (Agent.Renew). Let s be the time on the wrapper's clock just
 // before it asked. If the answer is yes, the wrapper owns the lock until 80 % of the TTL have
 // passed since s (Tenure). An acquire command alone does not start a program.
+// Questions that arrive together share one read, which starts after the last of them.
 //
 // # Loss
 //
