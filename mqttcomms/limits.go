@@ -72,7 +72,7 @@ const (
 	absentBackoff = 600 * time.Millisecond
 	// sharedAbsentBackoff is that limit for a SharedClient, on which the cluster does not depend.
 	sharedAbsentBackoff = 2 * time.Second
-	// refusedBackoff is the limit at a broker that refuses the login.
+	// refusedBackoff is the limit at a broker that refuses the login, and for a maxBackoff that the heartbeat stretches.
 	refusedBackoff = 2 * time.Minute
 	// takenOverBackoff follows when another client has connected with this device's client ID.
 	// It keeps the two clients from disconnecting each other all the time.

@@ -76,7 +76,7 @@ func (l *Link) run() {
 			index = (index + 1) % len(brokers)
 		}
 		if index == 0 {
-			pause = nextBackoff(pause, l.cfg.pace().Stretch(maxBackoff))
+			pause = nextBackoff(pause, min(l.cfg.pace().Stretch(maxBackoff), refusedBackoff))
 			if isAbsent(err) {
 				pause = min(pause, l.cfg.pace().Stretch(absentBackoff))
 			}
