@@ -88,12 +88,6 @@ func TestMQTT(t *testing.T) {
 			commits := 0
 			in, out, up := moved(t, c, leader, func() { commits = len(agents.Repeat(t, 1, *lasts, propose(t, leader))) })
 			fmt.Printf("%8d %10d %10d %14d\n", n, in/commits, out/commits, up/commits)
-			if n == 3 {
-				in, out, up := moved(t, c, leader, func() { pause(*idle) })
-				minutes := idle.Minutes()
-				fmt.Printf("idle, 3 devices, bytes of MQTT a minute: broker in %.0f, out %.0f, the leader sends %.0f\n",
-					float64(in)/minutes, float64(out)/minutes, float64(up)/minutes)
-			}
 		})
 	}
 }
