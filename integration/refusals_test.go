@@ -79,7 +79,7 @@ var withoutRefusal = []string{
 
 func TestARefusedCommandChangesNothing(t *testing.T) {
 	t.Parallel()
-	a := newAgent(t, lab.New(t, 1), 1, "EDGERAFT_METRICS_LISTEN=:9100") // a port that is taken
+	a := newAgent(t, lab.New(t, 1), 1, "EDGERAFT_METRICS_LISTEN=127.0.0.1:9100") // a port that is taken
 	a.start()
 	a.must("init")
 	a.must("put", "door", "closed", "--idempotency-key", "used")
