@@ -198,7 +198,6 @@ func TestBadKeyFile(t *testing.T) {
 	}{
 		"that others may read": {func(path string) error { return os.Chmod(path, 0o644) }, "chmod 600"},
 		"that holds noise":     {func(path string) error { return os.WriteFile(path, []byte("\x00\xffnoise"), 0o600) }, "the text is malformed"},
-		"that is empty":        {func(path string) error { return os.WriteFile(path, nil, 0o600) }, "the text is malformed"},
 		"that is huge":         {func(path string) error { return os.WriteFile(path, make([]byte, 1<<20), 0o600) }, "more than 4096 bytes"},
 		"that is a directory":  {func(path string) error { return errors.Join(os.Remove(path), os.Mkdir(path, 0o700)) }, "regular file"},
 		"that is a named pipe": {func(path string) error { return errors.Join(os.Remove(path), syscall.Mkfifo(path, 0o600)) }, "regular file"},

@@ -85,3 +85,20 @@ func TestRefusalsWithoutQuorum(t *testing.T) {
 		t.Errorf("the files changed from\n%s\nto\n%s", before, after)
 	}
 }
+
+// A script that is interrupted leaves an empty key file. Only a member can do without the key.
+func TestEmptyKeyFile(t *testing.T) {
+	t.Parallel()
+	a := newAgent(t, lab.New(t, 1), 1)
+	writeFile(t, a.path("cluster.key"), nil)
+	a.refuses(exitNo, a.path("cluster.key"), "the text is malformed")
+
+	key := a.awaitCLI("keygen")
+	writeFile(t, a.path("cluster.key"), []byte(key))
+	a.start()
+	a.must("init")
+	a.proc.Terminate(30 * time.Second * slowness)
+	writeFile(t, a.path("cluster.key"), nil)
+	a.start()
+	(&cluster{t: t, agents: []*agent{a}}).awaitInvitation(key)
+}

@@ -84,7 +84,7 @@ func wrongKeysAndNames(t *testing.T) []whyFault {
 		{"nobody to be found", func() { joins(five, "EDGERAFT_DISCOVERY=off") }, five, "looking_for_cluster",
 			[]string{`device-5 is looking for the cluster "default".`, "discovery is off"}, "sudo edgeraft doctor", nil, nil},
 		{"a second cluster was founded", func() {
-			five.must("init") // a mistake: the device should have joined
+			five.must("init", "--anyway") // a mistake: the device should have joined
 			five.proc.Terminate(30 * time.Second * slowness)
 			five.env = five.env[:len(five.env)-1]
 			five.start()

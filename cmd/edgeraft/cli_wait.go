@@ -10,6 +10,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
@@ -42,13 +43,34 @@ func waitFlag(flags *flag.FlagSet, usage string) *time.Duration {
 	return &limit
 }
 
-// shownBy reports whether a status has the state.
-func (g goal) shownBy(s api.Status) bool {
-	member := s.Node.State == "member" && s.Cluster.Leader != ""
-	if g == goalMember {
-		return member
+// obstacleIn returns why a status lacks the state, or nil.
+func (g goal) obstacleIn(s api.Status) error {
+	answer := fmt.Errorf("%s %s\nsee: edgeraft why", s.Answer.Text, s.Answer.Detail)
+	switch {
+	case s.Node.State != "member", s.Cluster.Leader == "":
+		return answer
+	case g == goalMember:
+		return nil
+	case s.Answer.Level != api.LevelFine:
+		return answer
 	}
-	return member && s.Answer.Level == api.LevelFine
+	for _, m := range s.Members {
+		if m.State == api.MemberRestarting { // that needs no person, but a script must not restart the next one
+			return fmt.Errorf("%s has stopped, and is not back yet", health.Label(s.Members, m.ID))
+		}
+	}
+	return nil
+}
+
+// confirm is obstacleIn with a question to the quorum, because a status needs some heartbeats to show an outage.
+func (g goal) confirm(ctx context.Context, agent *client.Client, s api.Status) error {
+	if err := g.obstacleIn(s); err != nil {
+		return err
+	}
+	if catchUp(ctx, agent) != nil {
+		return errors.New("no quorum answers; see: edgeraft why")
+	}
+	return nil
 }
 
 // awaitGoal returns the first status that has the state. After the limit, it returns the last status, if
@@ -69,14 +91,12 @@ func (inv *invocation) awaitGoal(ctx context.Context, g goal, limit time.Duratio
 		case err != nil && waiting.Err() != nil: // the earlier obstacle says more
 		case err != nil:
 			obstacle = err
-		case !g.shownBy(status):
-			last = &status
-			obstacle = fmt.Errorf("%s %s\nsee: edgeraft why", status.Answer.Text, status.Answer.Detail)
-		case catchUp(waiting, agent) != nil: // a status needs some seconds to show an outage
-			last = &status
-			obstacle = errors.New("no quorum answers; see: edgeraft why")
 		default:
-			return &status, nil
+			last = &status
+			obstacle = g.confirm(waiting, agent, status)
+		}
+		if obstacle == nil {
+			return last, nil
 		}
 		clock.Sleep(waiting, askEvery)
 	}

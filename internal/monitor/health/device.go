@@ -234,7 +234,7 @@ func trustDamaged(f *Facts) []found {
 
 // invitationLost waits, because any other member sends the invitation at the first contact.
 func invitationLost(f *Facts) []found {
-	return f.when(f.Device.InvitationLost && f.Device.Looking >= MissingAfter, f.self()+" has lost the invitation, and no other member has sent it.",
+	return f.when(f.Device.InvitationLost && f.Device.Looking >= f.pace().Extend(MissingAfter), f.self()+" has lost the invitation, and no other member has sent it.",
 		"The members work without it, but new devices cannot join.", "sudo edgeraft invite --replace")
 }
 
