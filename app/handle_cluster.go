@@ -97,7 +97,7 @@ func (s *Server) join(ctx context.Context, _ *request, body api.JoinRequest) (an
 
 func (s *Server) invite(ctx context.Context, _ *request, body api.InvitationRequest) (any, error) {
 	if body.OpenMS < 0 || body.OpenMS > maxOpen.Milliseconds() {
-		return nil, badRequest("open_ms is %d; give 0 to %d, which is 30 days", body.OpenMS, maxOpen.Milliseconds())
+		return nil, badRequest("devices may join for 30 days at most: open_ms is %d; give 0 to %d", body.OpenMS, maxOpen.Milliseconds())
 	}
 	body.Use = strings.TrimSpace(body.Use)
 	if body.Replace && body.Use != "" {

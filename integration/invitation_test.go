@@ -102,3 +102,31 @@ func TestEmptyKeyFile(t *testing.T) {
 	a.start()
 	(&cluster{t: t, agents: []*agent{a}}).awaitInvitation(key)
 }
+
+// Whatever the key file has, a member that has lost its database returns to its cluster, and founds no other.
+func TestInvitationOutlastsTheDatabase(t *testing.T) {
+	t.Parallel()
+	c := releasedCluster(t, "")
+	a := c.agents[2]
+	leaked := a.invitation()
+	fresh := a.awaitCLI("invite", "--replace")
+	c.awaitInvitation(fresh)
+	writeFile(t, a.path("leaked"), []byte(leaked))
+	a.fails([]string{"join", "--as-new", "--yes", "--file", a.path("leaked")}, exitNo, "has replaced this invitation")
+	for _, text := range []string{leaked, "", "some other secret"} {
+		a.proc.Kill()
+		writeFile(t, a.path("cluster.key"), []byte(text))
+		writeFile(t, a.path("data/log.db"), []byte("noise"))
+		a.start()
+		a.fails([]string{"init"}, exitNo)
+		a.must("status", "--wait", "2m", "--until", "member")
+		c.awaitMembers()
+		if got := a.invitation(); got != fresh {
+			t.Errorf("with %q in its file, it has the invitation %s", text, got)
+		}
+	}
+	a.awaitFinding("key_copy_bad", "malformed")
+	if text, err := os.ReadFile(a.path("cluster.key")); string(text) != "some other secret" {
+		t.Errorf("a file without an invitation was changed to %q: %v", text, err)
+	}
+}

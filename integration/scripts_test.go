@@ -35,7 +35,8 @@ func TestScriptRunsTwice(t *testing.T) {
 	two.twice("join", "--file", file, "--replace-key", "--if-needed", "--wait", "2m")
 	two.must("put", "door", "closed")
 
-	two.twice("members", "rename", "attic")
+	two.twice("members", "rename", "shed")
+	one.twice("members", "rename", "shed", "attic")
 	two.awaitFinding("name_differs", "device-2")
 	one.must("members", "promote", "--if-needed", "attic")
 	one.twice("members", "demote", "--if-needed", "attic")

@@ -84,7 +84,7 @@ func TestCompletion(t *testing.T) {
 				{"edgeraft sta", "status"},
 				{"edgeraft mem", "members"},
 				{"edgeraft members tr", "transfer"},
-				{"edgeraft members ", "add demote list promote remove transfer"},
+				{"edgeraft members ", "add demote list promote remove rename transfer"},
 				{"edgeraft members list --js", "--json"},
 				{"edgeraft status --v", "--verbose"},
 				{"edgeraft completion ", "bash fish zsh"},

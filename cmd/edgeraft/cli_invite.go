@@ -25,8 +25,8 @@ var inviteCommand = command{
 	name: "invite", scope: scopeAgent, json: true,
 	summary: "let new devices join for 15 minutes, and print the invitation",
 	details: "Keep the invitation secret: during this time, a device that has it can join, and then read and change everything.\n\n" +
-		"--replace is for an invitation that has leaked. All members stay, and links to the web page change. It lets devices\n" +
-		"join only together with --for.",
+		"--replace is for an invitation that has leaked. All members stay, and links to the web page change. It begins a time\n" +
+		"for joining only together with --for.",
 	example: "sudo edgeraft invite\nsudo edgeraft invite --for 1h\nsudo edgeraft invite --replace",
 	define: func(flags *flag.FlagSet) action {
 		open := durationFlag(flags, "for", 15*time.Minute, "new devices may join for this `TIME`, at most 30 days; 0 only prints the invitation")

@@ -24,6 +24,9 @@ var membersRenameCommand = command{
 				return err
 			}
 			m, err := memberOrSelf(members, inv.args[:len(inv.args)-1])
+			if i := slices.IndexFunc(members, func(m api.Member) bool { return m.Name == name }); i >= 0 && errors.Is(err, service.ErrNoMember) {
+				return inv.memberUnchanged(members[i], "has this name already, and no member has the old one")
+			}
 			if err != nil {
 				return err
 			}

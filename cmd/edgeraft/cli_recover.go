@@ -108,6 +108,7 @@ func (inv *invocation) recover(ctx context.Context, send recoverFunc, request ap
 	inv.say("\nTo let the other devices in, type here: sudo edgeraft invite")
 	inv.say("Then type on each device of the old cluster, also on those that come back later:\n  edgeraft join --as-new")
 	inv.say("On new devices: sudo edgeraft join. The invitation is the same as before.")
+	inv.say("If it was replaced while this device was off, first type sudo edgeraft invite --replace, and add --file FILE to join.")
 	return nil
 }
 

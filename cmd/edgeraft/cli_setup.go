@@ -52,7 +52,7 @@ var joinCommand = command{
 	example: "sudo edgeraft join\nsudo edgeraft join --file /media/usb/invitation --wait 2m\nssh kitchen sudo edgeraft invite | sudo edgeraft join",
 	define: func(flags *flag.FlagSet) action {
 		file := flags.String("file", "", "read the invitation from `FILE`; - is standard input")
-		replace := flags.Bool("replace-key", false, "replace the wrong invitation of a device that finds no leader")
+		replace := flags.Bool("replace-key", false, "replace the wrong invitation of a new device; a member without a leader uses it only to find one")
 		asNew := flags.Bool("as-new", false, "leave the present cluster, keep its data aside, and join as a new device, with the same invitation unless --file is given")
 		yes := flags.Bool("yes", false, "do not ask, with --as-new")
 		ifNeeded := ifNeededFlag(flags, "this device is a member with that invitation")
@@ -105,7 +105,10 @@ func (inv *invocation) takeInvitation(ctx context.Context, file string, replace,
 			return api.Setup{}, agent.UseInvitation(ctx, key.Text())
 		},
 		func(c config.Config) (api.Setup, error) { return api.Setup{}, agent.UseInvitationOffline(ctx, c, key) },
-		inv.sayJoined)
+		func(c config.Config, setup api.Setup, running bool) {
+			inv.sayJoined(c, setup, running)
+			inv.say("If it is a member already, it uses this invitation only to find its leader. To change that of the cluster: sudo edgeraft invite --replace")
+		})
 }
 
 func (inv *invocation) join(ctx context.Context, key seal.Key) error {

@@ -22,6 +22,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/internal/sys/storage"
 	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
+	"github.com/edgeraft/edgeraft/internal/trust"
 )
 
 // agent has the parts of a running agent. It answers the requests of the socket (app.Node) and of the
@@ -35,6 +36,8 @@ type agent struct {
 	blank   bool           // the database was empty at the start
 	founded bool           // it had a cluster
 	program *Program       // the program that contains this agent, or nil
+
+	keepsInvitation bool // the key file was only a copy at the start
 
 	inMemory  bool // the data directory lies in memory
 	volatile  bool // it does, and the settings do not allow that
@@ -84,6 +87,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 		inMemory: storage.Judge(cfg.DataDir).Lifetime == storage.InMemory,
 	}
 	a.volatile = a.inMemory && cfg.VolatileStorage != config.VolatileAllow
+	a.keepsInvitation = !trust.Offline(trustConfig(cfg, opened.Identity), seal.Key{}).NeedsKeyFile()
 	a.foundedAlone = make(chan struct{})
 	a.awaitsFounders.Store(o.program != nil && !a.founded && foundingConfig(cfg, opened.Identity).Expect > 1)
 	a.store = kv.New(kv.Options{Restored: a.watchers.Restored, Observe: a.keysChanged})

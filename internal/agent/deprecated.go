@@ -151,7 +151,7 @@ func StatusOffline(ctx context.Context, cfg config.Config) (api.Status, error) {
 	s := api.Status{
 		Cluster: api.Cluster{Name: in.Identity.Cluster, ID: in.Stored.State.Cluster.String()},
 		Node: api.Node{
-			ID: string(in.Identity.ID), Name: cfg.Name,
+			ID: string(in.Identity.ID), Name: cmp.Or(nameOf(in.Stored.Config(), in.Identity.ID), cfg.Name),
 			Last: uint64(end.Index), LastTerm: uint64(end.Term), Commit: uint64(in.Stored.State.Commit),
 		},
 	}

@@ -78,11 +78,7 @@ func (t *deviceTask) run(ctx context.Context) error {
 // awaitInvitation reads the invitation from its file, or waits for Init or Join. A member never waits.
 func (t *deviceTask) awaitInvitation(ctx context.Context) (seal.Key, error) {
 	a := t.agent
-	read := seal.ReadKeyFile
-	if a.founded {
-		read = readKeyCopy
-	}
-	key, err := read(a.cfg.KeyFile)
+	key, err := a.readKeyFile()
 	if err == nil {
 		return key, nil
 	}
@@ -139,6 +135,7 @@ type device struct {
 	cancel    context.CancelFunc // ends the device
 	hurried   atomic.Bool        // it stops while leases run out, so it stores no hints
 
+	badKeyFile    bool        // at the start
 	startedUnused bool        // see boltlog.Unused
 	backInCluster atomic.Bool // the cluster has listed one of replaces
 	hasLed        atomic.Bool
@@ -165,7 +162,7 @@ func (a *agent) newDevice(inFile seal.Key) (*device, error) {
 	if a.volatile {
 		d.forgotten = a.forgotten
 	}
-	d.trust = d.newTrust(inFile)
+	d.trust = d.newTrust(id, inFile)
 	invitation, _ := d.trust.Credential()
 	d.addresses = &addressTask{device: d, moved: wakeup.New()}
 	d.discovery = &discoveryTask{device: d}

@@ -24,7 +24,7 @@ func (a *agent) InitAnyway(ctx context.Context) (api.Setup, error) { return a.fo
 func (a *agent) found(ctx context.Context, anyway bool) (api.Setup, error) {
 	a.setup.Lock()
 	defer a.setup.Unlock()
-	d, err := a.deviceToFound(ctx)
+	d, err := a.deviceToFound(ctx, anyway)
 	if err != nil {
 		return api.Setup{}, err
 	}
@@ -46,7 +46,7 @@ func (a *agent) found(ctx context.Context, anyway bool) (api.Setup, error) {
 }
 
 // deviceToFound returns the running device. It makes a key only for a device that can found a cluster.
-func (a *agent) deviceToFound(ctx context.Context) (*device, error) {
+func (a *agent) deviceToFound(ctx context.Context, anyway bool) (*device, error) {
 	expect := foundingConfig(a.cfg, a.opened.Identity).Expect
 	switch {
 	case a.upgrade().has(pendingName):
@@ -55,6 +55,8 @@ func (a *agent) deviceToFound(ctx context.Context) (*device, error) {
 		return a.current(), nil
 	case a.founded:
 		return nil, fmt.Errorf("found a cluster: %w", raft.ErrAlreadyFounded)
+	case len(a.opened.Identity.Replaces) > 0 && !anyway:
+		return nil, errSecondCluster
 	case expect > 0:
 		return nil, fmt.Errorf("found a cluster: it expects %d devices: %w", expect, raft.ErrFounding)
 	}

@@ -187,6 +187,8 @@ func (d *device) fillFacts(f *health.Device, st server.Status) {
 	}
 	_, known := d.trust.Invitation()
 	f.InvitationLost = !known
+	f.KeyFile = d.cfg.KeyFile
+	f.KeyFileProblem = d.keyFileProblem()
 	if d.cfg.NameIsSet {
 		f.NameSetting = d.cfg.Name
 	}

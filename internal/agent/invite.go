@@ -123,8 +123,19 @@ func (d *device) noteLeader(c *raft.Configuration, leader raft.NodeID) {
 
 // UseInvitationOffline replaces the invitation while no agent runs.
 func UseInvitationOffline(ctx context.Context, cfg config.Config, key seal.Key) error {
-	if keeper := offlineTrust(ctx, cfg); keeper.IsMember() {
+	keeper := offlineTrust(ctx, cfg)
+	if keeper.IsMember() {
 		return keeper.UseInvitation(key)
+	}
+	return storeOtherKey(cfg, keeper, key)
+}
+
+// storeOtherKey gives a device the invitation that it will use as a new device. No agent may run.
+func storeOtherKey(cfg config.Config, keeper *trust.Keeper, key seal.Key) error {
+	if keeper.IsStored() {
+		if err := keeper.UseInvitation(key); err != nil {
+			return err
+		}
 	}
 	if err := seal.WriteKeyFile(cfg.KeyFile, key, true); err != nil {
 		return err

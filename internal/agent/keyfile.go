@@ -14,8 +14,19 @@ import (
 	"github.com/edgeraft/edgeraft/internal/trust"
 )
 
-// readKeyCopy reads the key file of a member, which can do without: the key is zero if the file is missing
-// or empty. Other text is an error, because the setting may name a file that must not be overwritten.
+// readKeyFile returns the content of the key file, or zero if the device can start without it.
+func (a *agent) readKeyFile() (seal.Key, error) {
+	switch {
+	case a.keepsInvitation:
+		key, _ := readKeyCopy(a.cfg.KeyFile) // a finding reports the error
+		return key, nil
+	case a.founded: // the other members send the invitation
+		return readKeyCopy(a.cfg.KeyFile)
+	}
+	return seal.ReadKeyFile(a.cfg.KeyFile)
+}
+
+// readKeyCopy is seal.ReadKeyFile, but returns zero for a file that is missing or empty.
 func readKeyCopy(path string) (seal.Key, error) {
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -34,7 +45,7 @@ func isEmptyFile(info fs.FileInfo) bool { return info.Mode().IsRegular() && info
 func offlineTrust(ctx context.Context, cfg config.Config) *trust.Keeper {
 	in, _ := boltlog.Inspect(ctx, cfg.DataDir)
 	inFile, _ := seal.ReadKeyFile(cfg.KeyFile)
-	return trust.Offline(in.Identity.ID, cfg.DataDir, cfg.KeyFile, inFile)
+	return trust.Offline(trustConfig(cfg, in.Identity), inFile)
 }
 
 // initialKey returns the key in the configured file, or creates one there.

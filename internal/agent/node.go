@@ -27,8 +27,11 @@ func (a *agent) invited() bool {
 	if a.device.waiting.Load() {
 		return false
 	}
+	if a.founded || a.keepsInvitation {
+		return true
+	}
 	_, err := os.Stat(a.cfg.KeyFile)
-	return a.founded || err == nil
+	return err == nil
 }
 
 // errNotUp is the error of calls that need the cluster before the device runs.

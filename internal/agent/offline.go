@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/seal"
+	"github.com/edgeraft/edgeraft/internal/trust"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -40,11 +41,15 @@ func InitOffline(cfg config.Config, anyway bool) (setup api.Setup, err error) {
 	if err := core.Found(cluster, cfg.Name); err != nil {
 		return api.Setup{}, err
 	}
+	if len(opened.Identity.Replaces) > 0 && !anyway {
+		return api.Setup{}, errSecondCluster
+	}
 	// The key is written first, because no device could join a cluster without a key.
 	key, err := initialKey(cfg)
 	if err != nil {
 		return api.Setup{}, err
 	}
+	key, _ = trust.Offline(trustConfig(cfg, opened.Identity), key).Invitation()
 	if !anyway {
 		if err := refuseSecondCluster(cfg, key); err != nil {
 			return api.Setup{}, err
@@ -59,7 +64,7 @@ func InitOffline(cfg config.Config, anyway bool) (setup api.Setup, err error) {
 
 // JoinOffline stores the key while no agent runs.
 func JoinOffline(ctx context.Context, cfg config.Config, key seal.Key) (api.Setup, error) {
-	if keeper := offlineTrust(ctx, cfg); keeper.IsMember() {
+	if keeper := offlineTrust(ctx, cfg); keeper.IsMember() || !keeper.NeedsKeyFile() {
 		return api.Setup{}, joinAgain(cfg, keeper, key)
 	}
 	if err := storeKeyToJoin(cfg, key); err != nil {
@@ -82,13 +87,13 @@ func StartOverOffline(ctx context.Context, cfg config.Config, key seal.Key) erro
 	case isMarkedCopy(cfg.DataDir) && !boltlog.Unused(in.Identity, in.Stored):
 	case in.Stored.State.Cluster.IsZero():
 		if !key.IsZero() {
-			if err := storeKeyToJoin(cfg, key); err != nil {
+			if _, err := JoinOffline(ctx, cfg, key); err != nil {
 				return err
 			}
 		}
 		return releaseIdentity(cfg.DataDir)
 	}
-	return startOverFiles(cfg, keyToStartOver(offlineTrust(ctx, cfg), key))
+	return startOverFiles(cfg, key)
 }
 
 // PresentOffline returns the cluster and the invitation of a device whose agent does not run. Both may be "".

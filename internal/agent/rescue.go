@@ -16,7 +16,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/internal/sys/pace"
-	"github.com/edgeraft/edgeraft/internal/trust"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/server"
 )
@@ -215,20 +214,15 @@ func (a *agent) startOver(ctx context.Context, r api.JoinRequest) error {
 	if err := a.checkQuorumWithout(ctx, st); err != nil {
 		return fmt.Errorf("join as a new device: %w", err)
 	}
-	return a.leave(ctx, st.Cluster, keyToStartOver(d.trust, key))
-}
-
-// keyToStartOver returns the given key, or else the present invitation, which the key file may lack.
-func keyToStartOver(keeper *trust.Keeper, given seal.Key) seal.Key {
-	if present, known := keeper.Credential(); known && given.IsZero() {
-		return present
-	}
-	return given
+	return a.leave(ctx, st.Cluster, key)
 }
 
 // leave puts the data of this device aside and starts it as a new device. The new device searches
 // for the cluster of the key. If key is zero, it keeps its present key.
 func (a *agent) leave(ctx context.Context, cluster raft.ClusterID, key seal.Key) error {
+	if err := a.current().trust.RefuseReplaced(key); err != nil {
+		return explainReplaced(err)
+	}
 	hasTwin := a.current().twins.place() != ""
 	err := a.restartWith(ctx, func() error {
 		if err := startOverFiles(a.cfg, key); err != nil {
@@ -250,14 +244,11 @@ func (a *agent) leave(ctx context.Context, cluster raft.ClusterID, key seal.Key)
 // cut at any time leaves the device unchanged, with boltlog.ErrLostDatabase, or new. After that, and
 // after any error, startOverFiles can be called again.
 //
-// A new key is written first. If the power fails then, the old member ignores it, and stays in its
+// A new key is written first. If the power fails then, the old member stays in its
 // cluster. In the other order, a new device with the old key would join the old cluster.
 func startOverFiles(cfg config.Config, key seal.Key) error {
 	if !key.IsZero() {
-		if err := seal.WriteKeyFile(cfg.KeyFile, key, true); err != nil {
-			return err
-		}
-		if err := noteJoining(cfg, key); err != nil {
+		if err := storeOtherKey(cfg, offlineTrust(context.Background(), cfg), key); err != nil {
 			return err
 		}
 	}

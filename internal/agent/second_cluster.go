@@ -20,7 +20,7 @@ const joiningName = "joining"
 
 const maxJoiningBytes = 64
 
-var errSecondCluster = fmt.Errorf("found a cluster: this device has the invitation of an existing cluster, and edgeraft status says why it has not joined; "+
+var errSecondCluster = fmt.Errorf("found a cluster: this device is meant for an existing cluster, and edgeraft status says why it has not joined; "+
 	"if that cluster is gone or has never existed, type: sudo edgeraft init --anyway; %w", app.ErrRefused)
 
 // noteJoining records that a key belongs to an existing cluster.
@@ -57,7 +57,7 @@ func refuseSecondCluster(cfg config.Config, key seal.Key) error {
 	return err
 }
 
-// refuseSecondCluster also knows whether a member has answered this device.
+// refuseSecondCluster also knows whether a member has answered this device, and whether it was one itself.
 func (d *device) refuseSecondCluster(ctx context.Context) error {
 	st, err := d.server.Status(ctx)
 	switch {
@@ -65,7 +65,7 @@ func (d *device) refuseSecondCluster(ctx context.Context) error {
 		return err
 	case !st.Cluster.IsZero(), st.Founding != nil:
 		return nil // the core refuses, with a better reason
-	case len(st.Referrals) > 0:
+	case len(st.Referrals) > 0, len(d.replaces) > 0:
 		return errSecondCluster
 	}
 	key, _ := d.trust.Invitation()

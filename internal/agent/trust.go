@@ -3,13 +3,37 @@ package agent
 import (
 	"context"
 
+	"github.com/edgeraft/edgeraft/boltlog"
+	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/internal/trust"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
-func (d *device) newTrust(invitation seal.Key) *trust.Keeper {
-	return trust.New(trust.Config{Self: d.self, DataDir: d.cfg.DataDir, KeyFile: d.cfg.KeyFile, Cluster: trustCluster{d}, Log: d.log}, invitation)
+func trustConfig(cfg config.Config, id boltlog.Identity) trust.Config {
+	return trust.Config{Self: id.ID, HadOtherID: len(id.Replaces) > 0, DataDir: cfg.DataDir, KeyFile: cfg.KeyFile}
+}
+
+func (d *device) newTrust(id boltlog.Identity, inFile seal.Key) *trust.Keeper {
+	c := trustConfig(d.cfg, id)
+	c.Cluster = trustCluster{d}
+	c.Log = d.log
+	if _, err := readKeyCopy(c.KeyFile); err != nil {
+		d.badKeyFile = true
+		c.KeyFile = "" // the setting may name a file that must not be overwritten
+	}
+	return trust.New(c, inFile)
+}
+
+// keyFileProblem returns what is still wrong with a key file that was unusable at the start, or "".
+func (d *device) keyFileProblem() string {
+	if !d.badKeyFile {
+		return ""
+	}
+	if _, err := readKeyCopy(d.cfg.KeyFile); err != nil {
+		return err.Error()
+	}
+	return ""
 }
 
 // trustCluster implements trust.Cluster with the server of a device, which is created after the Keeper.

@@ -306,7 +306,7 @@ func TestNewClusterIsNotHealed(t *testing.T) {
 	cfg := folderOf(t, "9c539d0/single")
 	must(t, os.Truncate(filepath.Join(cfg.DataDir, "log.db"), 9000))
 	s := serve(t, cfg)
-	s.expect("POST /v1/init", "", "", "cluster_id")
+	s.expect("POST /v1/init?anyway=true", "", "", "cluster_id")
 	s.expectFindings("storage_set_aside")
 }
 

@@ -37,6 +37,7 @@ type storedState struct {
 	EpochLost  bool                      `json:"epoch_lost,omitempty"`
 
 	// Releases up to 0.5 ignore these fields, and do not write them.
+	Owned    bool        `json:"owned,omitempty"`
 	Member   raft.NodeID `json:"member,omitempty"`
 	Secret   string      `json:"invitation,omitempty"`
 	Brought  string      `json:"brought,omitempty"`
@@ -55,21 +56,20 @@ func readFile(c Config, inFile seal.Key) (state, error) {
 		s.EpochLost = true
 		return s, fmt.Errorf("read which devices were removed as stolen: %w", errors.Join(err, errMalformed))
 	}
-	return f.stateOf(c.Self).withKeyFile(inFile), nil
+	return f.stateOf(c).withKeyFile(inFile), nil
 }
 
-// stateOf returns the stored state. A device that has taken another ID since is no member.
-func (f storedState) stateOf(self raft.NodeID) state {
+// stateOf returns the stored state.
+func (f storedState) stateOf(c Config) state {
 	s := state{Epoch: f.Epoch, EpochLost: f.EpochLost, Blocked: map[raft.NodeID]uint64{}, Joined: f.Joined, Replaced: f.Replaced}
 	for id, n := range f.Blocked {
 		if id.Valid() && len(s.Blocked) < maxBlocked {
 			s.Blocked[id] = n
 		}
 	}
-	_, s.Member = f.Joined[self]
-	if f.Member != "" {
-		s.Member = f.Member == self
-	}
+	s.Member = f.lists(c.Self)
+	inherited := f.Owned && c.HadOtherID
+	s.Owned = s.Member || inherited
 	var err error
 	if s.Invitation, err = seal.ParseKey(f.Secret); err != nil {
 		s.LostID = f.Invitation
@@ -78,12 +78,23 @@ func (f storedState) stateOf(self raft.NodeID) state {
 	return s
 }
 
+// lists reports whether the file is that of a member with this ID. "" stands for an ID that cannot be read.
+func (f storedState) lists(self raft.NodeID) bool {
+	if f.Member != "" {
+		return self == "" || self == f.Member
+	}
+	_, joined := f.Joined[self]
+	return joined
+}
+
 // withKeyFile returns the stored state with what the key file adds to it.
 func (s state) withKeyFile(inFile seal.Key) state {
 	switch {
+	case !s.Member && !s.Brought.IsZero(): // the member has left its cluster with this invitation
+		return s.bring(s.Brought)
 	case inFile.IsZero():
 		return s
-	case !s.Member:
+	case !s.Owned:
 		return s.bring(inFile)
 	case s.LostID == inFile.ID().String():
 		return s.withInvitation(inFile)
@@ -95,7 +106,8 @@ func (s state) withKeyFile(inFile seal.Key) state {
 func writeFile(c Config, s state) error {
 	f := storedState{
 		Version: fileVersion, Epoch: s.Epoch, Invitation: s.invitationID(), Blocked: s.Blocked, Joined: s.Joined,
-		EpochLost: s.EpochLost, Secret: textOf(s.Invitation), Brought: textOf(s.Brought), Replaced: s.Replaced,
+		EpochLost: s.EpochLost, Owned: s.Owned && !s.Invitation.IsZero(),
+		Secret: textOf(s.Invitation), Brought: textOf(s.Brought), Replaced: s.Replaced,
 	}
 	if s.Member {
 		f.Member = c.Self

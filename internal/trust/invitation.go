@@ -89,12 +89,18 @@ func (k *Keeper) orStandIn(key seal.Key) (_ seal.Key, known bool) {
 	return key, true
 }
 
-// IsMember reports whether a cluster owns the invitation of this device.
+// NeedsKeyFile is false if the device has the invitation of its cluster.
+func (k *Keeper) NeedsKeyFile() bool {
+	s := k.current()
+	return !s.Owned || s.Invitation.IsZero()
+}
+
+// IsMember reports whether a configuration has listed this device.
 func (k *Keeper) IsMember() bool { return k.current().Member }
 
-// RefuseReplaced returns ErrReplaced if the cluster of this member has replaced an invitation.
+// RefuseReplaced returns ErrReplaced if the cluster of this device has replaced an invitation.
 func (k *Keeper) RefuseReplaced(key seal.Key) error {
-	if s := k.current(); s.Member && s.hasReplaced(key) {
+	if s := k.current(); s.Owned && s.hasReplaced(key) {
 		return ErrReplaced
 	}
 	return nil

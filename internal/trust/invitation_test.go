@@ -18,6 +18,7 @@ type site struct {
 	t       *testing.T
 	keepers [3]*Keeper
 	members raft.Configuration
+	ids     int // given to members that lost their database
 }
 
 func newSite(t *testing.T, first seal.Key) *site {
@@ -53,6 +54,18 @@ func (s *site) restart(i int, inFile seal.Key) {
 	k.recordMembers()
 	s.must(k.save())
 	s.keepers[i] = k
+}
+
+// loseDatabase restarts a member under a new ID.
+func (s *site) loseDatabase(i int, inFile seal.Key) {
+	k := s.keepers[i]
+	k.LeaderFound()
+	s.must(k.save())
+	s.ids++
+	k.cfg.Self = deviceID(len(s.keepers) + s.ids)
+	k.cfg.HadOtherID = true
+	s.members.Members[i].ID = k.cfg.Self
+	s.restart(i, inFile)
 }
 
 // downgrade leaves in the file what release 0.5 writes.
@@ -111,6 +124,8 @@ func TestOnlyACommandReplacesTheInvitation(t *testing.T) {
 				case 2:
 					s.downgrade(1 + i%2)
 					s.restart(1+i%2, key)
+				case 5:
+					s.loseDatabase(0, key)
 				case 3, 4:
 					s.tell(i, (i+1+random.IntN(2))%3)
 				default:

@@ -48,9 +48,11 @@ type Cluster interface {
 type Config struct {
 	Self    raft.NodeID
 	DataDir string
-	KeyFile string
-	Cluster Cluster
-	Log     *slog.Logger
+	KeyFile string // "": no copy is written
+	// HadOtherID: the device has lost its database, or has left its cluster. It keeps the invitation.
+	HadOtherID bool
+	Cluster    Cluster
+	Log        *slog.Logger
 }
 
 // event is a new session with a device, or its report.
@@ -154,7 +156,10 @@ func (k *Keeper) SetMembers(c *raft.Configuration) {
 		}
 	}
 	k.members = ids
-	k.state.Member = k.state.Member || slices.Contains(ids, k.cfg.Self)
+	if slices.Contains(ids, k.cfg.Self) {
+		k.state.Member = true
+		k.state.Owned = true
+	}
 	k.changed.Wake()
 }
 
@@ -201,6 +206,9 @@ func (k *Keeper) save() error {
 	if err := writeFile(k.cfg, s); err != nil {
 		return err
 	}
+	if k.cfg.KeyFile == "" {
+		return nil
+	}
 	if s.Invitation.IsZero() || s.Invitation.Equal(k.inFile) {
 		return nil
 	}
@@ -209,7 +217,7 @@ func (k *Keeper) save() error {
 	case err == nil:
 		k.cfg.Log.Info("the key file has the present invitation now", "key_file", k.cfg.KeyFile)
 		k.inFile = s.Invitation
-	case s.Member: // the file may be a read-only secret of a container
+	case s.Owned: // the file may be a read-only secret of a container
 		k.cfg.Log.Warn("the key file lacks the present invitation; this member works without it", "error", err)
 	default:
 		return err

@@ -1,16 +1,21 @@
 package trust
 
 import (
+	"errors"
+	"io/fs"
 	"log/slog"
+	"os"
+	"path/filepath"
 
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 // Offline returns a Keeper for the files of a device whose agent does not run. It must not be run.
-// self may be "", and inFile zero.
-func Offline(self raft.NodeID, dataDir, keyFile string, inFile seal.Key) *Keeper {
-	k := New(Config{Self: self, DataDir: dataDir, KeyFile: keyFile, Log: slog.New(slog.DiscardHandler)}, inFile)
+// c needs neither Cluster nor Log. Its Self may be "", and inFile zero.
+func Offline(c Config, inFile seal.Key) *Keeper {
+	c.Log = slog.New(slog.DiscardHandler)
+	k := New(c, inFile)
 	k.Connect(noTransport{})
 	return k
 }
@@ -21,3 +26,9 @@ func (noTransport) SetMembers([]raft.NodeID)   {}
 func (noTransport) SetBlocked([]raft.NodeID)   {}
 func (noTransport) SetInvitation(string) error { return nil }
 func (noTransport) Tell(raft.NodeID, []byte)   {}
+
+// IsStored reports whether the device has a stored state, which may overrule its key file.
+func (k *Keeper) IsStored() bool {
+	_, err := os.Stat(filepath.Join(k.cfg.DataDir, fileName))
+	return !errors.Is(err, fs.ErrNotExist)
+}

@@ -26,6 +26,7 @@ type state struct {
 
 	// These fields are not in the reports either.
 	Member   bool     // a configuration has listed this device
+	Owned    bool     // it has, or one has listed an earlier ID of it; then the key file is only a copy
 	LostID   string   // the ID of the lost invitation, or ""
 	Replaced []string // the IDs of earlier invitations, at most maxReplaced
 	Brought  seal.Key // see Keeper.UseInvitation; mostly zero

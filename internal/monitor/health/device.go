@@ -72,6 +72,8 @@ type Device struct {
 
 	DamagedTrust   string // a trust file that could not be read
 	InvitationLost bool   // this member has no copy of the invitation
+	KeyFile        string
+	KeyFileProblem string // why that file is unusable on a device that runs without it
 	NameSetting    string // the setting name; "" if it is not set
 
 	OldLog     string   // a database of release 623af0f that waits for its migration
@@ -236,6 +238,12 @@ func trustDamaged(f *Facts) []found {
 func invitationLost(f *Facts) []found {
 	return f.when(f.Device.InvitationLost && f.Device.Looking >= f.pace().Extend(MissingAfter), f.self()+" has lost the invitation, and no other member has sent it.",
 		"The members work without it, but new devices cannot join.", "sudo edgeraft invite --replace")
+}
+
+func keyCopyBad(f *Facts) []found {
+	return f.when(f.Device.KeyFileProblem != "", "The key file of "+f.self()+" is unusable or not secret.",
+		f.Device.KeyFileProblem+". The device works without it, and writes a missing one at its next start.",
+		format.Command("sudo rm %s   (unless key_file names the wrong file)", f.Device.KeyFile))
 }
 
 func nameDiffers(f *Facts) []found {

@@ -161,6 +161,7 @@ var cases = []struct {
 	{"same_identity", facts(device(func(d *Device) { d.Twin = "10.0.0.9" })), "the identity of attic. It answers at 10.0.0.9."},
 	{"wants_to_join", facts(device(func(d *Device) { d.Applicants = []Applicant{{"dddddddddddddddd", "garage"}} })), "garage wants to join."},
 	{"new_identity", facts(device(func(d *Device) { d.Was = "dddddddddddddddd" })), "attic joins as a new device"},
+	{"key_copy_bad", facts(device(func(d *Device) { d.KeyFileProblem = "malformed" })), "works without it"},
 	{"name_differs", facts(device(func(d *Device) { d.NameSetting = "shed" })), `is "shed"`},
 	{"invitation_lost", facts(device(func(d *Device) { d.InvitationLost = true }), device(func(d *Device) { d.Looking = time.Hour })), "has lost the invitation"},
 	{"trust_damaged", facts(device(func(d *Device) { d.DamagedTrust = "/data/trust.damaged" })), "lost their join times"},

@@ -31,6 +31,7 @@ var online = []entry{
 	{"awaiting_quorum", api.LevelWait, ofCluster, awaitingQuorum},
 	{"election", api.LevelWait, ofCluster, election},
 	{"invitation_lost", api.LevelLook, ofDevice, invitationLost},
+	{"key_copy_bad", api.LevelLook, ofDevice, keyCopyBad},
 	{"second_cluster", api.LevelLook, ofDevice, secondCluster},
 	{"former_cluster", api.LevelLook, ofDevice, formerCluster},
 	{"packets_too_large", api.LevelLook, ofDevice, packetsTooLarge},
