@@ -129,6 +129,9 @@ func New(cfg Config) (*Comms, error) {
 	for i, l := range cfg.Links {
 		c.links = append(c.links, &link{Link: l, index: i, sealer: seal.New(trust, cfg.Boot)})
 		c.links[i].sealer.Pace = c.pace()
+		if notes, ok := l.(noteLink); ok {
+			notes.ExchangeNotes(trust.TwinNote, c.readTwinNote)
+		}
 		if l.Addressed() {
 			c.addressed = c.links[i]
 		}

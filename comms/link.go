@@ -42,6 +42,18 @@ type BatchLink interface {
 	SendBatch(packets []byte, size int, to raft.NodeID, at netip.AddrPort) (sent int, err error)
 }
 
+// noteLink is a Link that connects only one device of an identity at a time. Twins cannot exchange
+// packets there, so each leaves a note for the next.
+type noteLink interface {
+	ExchangeNotes(write func() []byte, read func(note []byte))
+}
+
+func (c *Comms) readTwinNote(note []byte) {
+	if c.trust.ReadTwinNote(note) && c.cfg.Twin != nil {
+		c.cfg.Twin(netip.AddrPort{})
+	}
+}
+
 // link is a Link with its state.
 type link struct {
 	Link

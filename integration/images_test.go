@@ -106,3 +106,21 @@ func TestTwinsSaySo(t *testing.T) {
 		t.Error("the copy wants the place of its original")
 	}
 }
+
+// The copies have one client ID, so the broker never connects both at once.
+func TestTwinsSaySoThroughABroker(t *testing.T) {
+	t.Parallel()
+	net := lab.New(t, 3)
+	b := newBroker(t, net, 3, true)
+	b.start()
+	agents := withKey(t, net, 2, b.settings("mqtt")...)
+	original := agents[0]
+	clone := agents[1]
+	original.start()
+	original.must("init")
+	original.copyCardTo(clone)
+	original.start()
+	clone.start()
+	original.awaitFinding("same_identity", "the MQTT broker")
+	clone.awaitFinding("same_identity", "the MQTT broker")
+}

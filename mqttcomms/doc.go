@@ -19,6 +19,9 @@
 // clears it. If the connection is lost, the broker replaces it with the device's will. Presence is only a hint, like mDNS discovery:
 // any client that may publish to the topic can forge it, so no decision depends on it.
 //
+// Devices with one identity have one client ID, so they are never connected at once. They find each other by an
+// authenticated note at the end of the presence message.
+//
 // # The broker
 //
 // The device tries its brokers in the configured order, with a growing random backoff.

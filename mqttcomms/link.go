@@ -59,6 +59,9 @@ type Link struct {
 	take   func(packet []byte, from netip.AddrPort) bool // the arguments of Receive
 	lost   func(id raft.NodeID, at netip.AddrPort)
 
+	writeNote func() []byte // the arguments of ExchangeNotes
+	readNote  func([]byte)
+
 	mu        sync.Mutex
 	lastHeard time.Time // the last packet from any peer, or the begin of the connection
 	status    Status
@@ -90,6 +93,7 @@ func New(cfg Config) (*Link, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	l := &Link{cfg: cfg, topics: topicsOf(cfg.Cluster), queue: make(chan item, maxQueue), since: time.Now()}
 	l.logins = make([]refusedLogins, len(cfg.Access.Brokers))
+	l.ExchangeNotes(func() []byte { return nil }, func([]byte) {})
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l, nil
 }
@@ -117,6 +121,16 @@ func (l *Link) Receive(take func([]byte, netip.AddrPort) bool, lost func(raft.No
 	l.run()
 	return net.ErrClosed
 }
+
+// ExchangeNotes makes each connection leave the result of write at the broker, and pass to read what
+// connections with this ID have left. Package comms calls it before Receive. Neither function may block.
+func (l *Link) ExchangeNotes(write func() []byte, read func(note []byte)) {
+	l.writeNote = write
+	l.readNote = read
+}
+
+// presence returns a presence message of this device.
+func (l *Link) presence(state []byte) []byte { return slices.Concat(state, l.writeNote()) }
 
 var errNotConnected = errors.New("there is no connection to a broker")
 
@@ -155,6 +169,7 @@ func (l *Link) handlePublication(c *client, p *paho.Publish) {
 		present := bytes.HasPrefix(p.Payload, presenceOnline)
 		switch {
 		case id == l.cfg.Self:
+			l.readNote(p.Payload[min(len(p.Payload), len(presenceOnline)):])
 			c.recordEcho(p)
 		case present && l.cfg.Found != nil:
 			l.cfg.Found(id)

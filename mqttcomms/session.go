@@ -28,7 +28,8 @@ var (
 	errNoDelivery = errors.New("the broker delivers nothing to this device (check its access control; it may also have lost the subscriptions)")
 )
 
-// A presence message has two bytes: its version, 1, and 1 if the device is connected.
+// A presence message begins with two bytes: its version, 1, and 1 if the device is connected. The note of
+// ExchangeNotes follows. The will has it too, because a broker may publish the will when a twin takes over.
 var (
 	presenceOnline  = []byte{1, 1}
 	presenceOffline = []byte{1, 0}
@@ -121,7 +122,7 @@ func (l *Link) open(index int) (*session, error) {
 	s := &session{link: l, index: index, status: Status{Connected: true, Broker: url, MaxPacket: maxPacket, KeepAlive: l.cfg.KeepAlive}}
 	packet := connectPacket(string(l.cfg.Self), l.cfg.KeepAlive)
 	zero, expiry := uint32(0), uint32(willExpiry/time.Second)
-	packet.WillMessage = &paho.WillMessage{Topic: l.topics.presence(l.cfg.Self), Payload: presenceOffline, Retain: true}
+	packet.WillMessage = &paho.WillMessage{Topic: l.topics.presence(l.cfg.Self), Payload: l.presence(presenceOffline), Retain: true}
 	packet.WillProperties = &paho.WillProperties{WillDelayInterval: &zero, MessageExpiry: &expiry}
 	var err error
 	if s.client, err = l.connect(l.ctx, index, packet, l.handlePublication); err != nil {
@@ -214,7 +215,7 @@ func movePause(first time.Duration, moves int) time.Duration {
 
 // test announces this device, and records what the broker does not allow.
 func (s *session) test(ctx context.Context) {
-	refused, silent, deaf, err := s.testRights(ctx, s.link.topics, s.link.cfg.Self, presenceOnline)
+	refused, silent, deaf, err := s.testRights(ctx, s.link.topics, s.link.cfg.Self, s.link.presence(presenceOnline))
 	for _, operation := range append(s.refused, refused...) {
 		s.link.addRefused(operation)
 	}

@@ -12,6 +12,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 
 	"github.com/edgeraft/edgeraft/internal/identity"
 	"github.com/edgeraft/edgeraft/raft"
@@ -33,7 +34,8 @@ type Trust struct {
 	private, public [identity.KeyLen]byte
 	static          *ecdh.PrivateKey
 	self            deviceID
-	nonce           uint64 // tells this run from a twin; never 0
+	nonce           uint64        // tells this run from a twin; never 0
+	noted           atomic.Uint64 // the nonce in the last note of another run, or 0
 
 	mu         sync.RWMutex
 	keyID      KeyID  // of the invitation

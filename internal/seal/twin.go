@@ -38,3 +38,25 @@ func (t *Trust) receiveOwnKey(packet []byte, flags byte) Received {
 	}
 	return Received{Err: ErrTwin}
 }
+
+// TwinNote returns the same three fields without an introduction, for a twin that reads them later.
+// They answer the last note of another run.
+func (t *Trust) TwinNote() []byte {
+	note := binary.BigEndian.AppendUint64(nil, t.nonce)
+	note = binary.BigEndian.AppendUint64(note, t.noted.Load())
+	return appendMAC(note, t.private[:])
+}
+
+// ReadTwinNote reports whether a note proves a twin.
+func (t *Trust) ReadTwinNote(note []byte) bool {
+	const signed = offTwinMAC - offTwinNonce
+	if len(note) < signed || !validMAC(note[:signed], note[signed:], t.private[:]) {
+		return false
+	}
+	nonce := binary.BigEndian.Uint64(note)
+	if nonce == t.nonce {
+		return false
+	}
+	t.noted.Store(nonce)
+	return binary.BigEndian.Uint64(note[offTwinEcho-offTwinNonce:]) == t.nonce
+}

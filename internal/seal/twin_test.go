@@ -35,3 +35,34 @@ func TestTwins(t *testing.T) {
 	binary.BigEndian.PutUint64(answer[offTwinEcho:], later.trust.nonce)
 	expect("a changed recording", later, answer, ErrOwn, 0)
 }
+
+func TestTwinNotes(t *testing.T) {
+	private := newDevice(t, invitation).private
+	run := func() *Trust {
+		trust, err := NewTrust(private, "test", invitation)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return trust
+	}
+	expect := func(what string, reader *Trust, note []byte, want bool) {
+		t.Helper()
+		if reader.ReadTwinNote(note) != want {
+			t.Errorf("%s: want %v", what, want)
+		}
+	}
+	a := run()
+	b := run()
+	expect("no note", a, nil, false)
+	expect("its own note", a, a.TwinNote(), false)
+	expect("its own note again", a, a.TwinNote(), false)
+	expect("the question", b, a.TwinNote(), false)
+	expect("the answer", a, b.TwinNote(), true)
+	expect("the answer to that", b, a.TwinNote(), true)
+
+	later := run()
+	old := a.TwinNote()
+	expect("the note of an earlier run", later, old, false)
+	binary.BigEndian.PutUint64(old[8:], later.nonce)
+	expect("a changed note", later, old, false)
+}
