@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"net/url"
 	"strings"
 	"time"
@@ -145,13 +146,9 @@ func (a Access) read() (password []byte, secure *tls.Config, err error) {
 	return password, secure, nil
 }
 
-// dial resolves the broker's name, and then connects within dialTimeout. expires is the end of the
+// dial connects to one of the broker's addresses within dialTimeout. expires is the end of the
 // broker's certificate.
-func (b broker) dial(ctx context.Context, secure *tls.Config) (c net.Conn, expires time.Time, err error) {
-	addrs, err := resolve.Host(ctx, b.host)
-	if err != nil {
-		return nil, expires, err
-	}
+func (b broker) dial(ctx context.Context, addrs []netip.Addr, secure *tls.Config) (c net.Conn, expires time.Time, err error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	_, port, _ := net.SplitHostPort(b.address) // parseBroker has joined them

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/eclipse/paho.golang/paho"
 	"github.com/eclipse/paho.golang/paho/session/state"
 
+	"github.com/edgeraft/edgeraft/internal/sys/resolve"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -47,10 +49,30 @@ func (a Access) connectFor(ctx context.Context, url string, packet *paho.Connect
 	if err != nil {
 		return nil, faultError{Fault: fileFault(err), error: err}
 	}
-	raw, expires, err := b.dial(ctx, secure)
+	var c *client
+	err = resolve.Reach(ctx, b.host, func(addrs []netip.Addr) (netip.Addr, error) {
+		raw, expires, err := b.dial(ctx, addrs, secure)
+		if err != nil {
+			return netip.Addr{}, err
+		}
+		c = newClient(raw, expires, maxPayload, received)
+		err = a.logIn(ctx, c, b, packet, password)
+		if err != nil && !has[refusal](err) {
+			return netip.Addr{}, err
+		}
+		remote, _ := raw.RemoteAddr().(*net.TCPAddr) // all schemes use TCP
+		return remote.AddrPort().Addr().Unmap(), err
+	})
+	if has[faultError](err) {
+		return nil, err
+	}
 	if err != nil {
 		return nil, faultError{Fault: dialFault(err, time.Now()), error: fmt.Errorf("connect: %w", err)}
 	}
+	return c, nil
+}
+
+func newClient(raw net.Conn, expires time.Time, maxPayload int, received func(*client, *paho.Publish)) *client {
 	c := &client{conn: newConn(raw), ended: make(chan error, 1), echoes: make(chan string, maxEchoes), expires: expires}
 	c.pinger = pinger{paho.NewDefaultPinger(), c.end}
 	// On a slow link, the answer to a ping may wait behind a large message. So all bytes count as an answer.
@@ -58,6 +80,8 @@ func (a Access) connectFor(ctx context.Context, url string, packet *paho.Connect
 	patience := packetTimeout
 	if maxPayload > 0 {
 		patience = backlogTimeout
+		c.conn.cutAt = maxPayload + maxPacket
+		c.conn.in.Reset(quickAcks(raw))
 	}
 	c.Client = paho.NewClient(paho.ClientConfig{
 		Conn: c.conn, Session: lateAcks{state.NewInMemory()}, PingHandler: c.pinger, AuthHandler: noAuth{}, PacketTimeout: patience,
@@ -68,28 +92,31 @@ func (a Access) connectFor(ctx context.Context, url string, packet *paho.Connect
 			return true, nil
 		}},
 	})
+	return c
+}
+
+// logIn returns a faultError after a failure, and then the connection is closed.
+func (a Access) logIn(ctx context.Context, c *client, b broker, packet *paho.Connect, password []byte) (err error) {
 	limit, window := uint32(maxReceived), uint16(receiveMaximum)
 	packet.Username, packet.UsernameFlag = a.User, a.User != ""
 	packet.Password, packet.PasswordFlag = password, password != nil
 	packet.Properties.MaximumPacketSize, packet.Properties.ReceiveMaximum, packet.Properties.RequestProblemInfo = &limit, &window, true
-	if maxPayload > 0 {
+	if c.conn.cutAt > 0 {
 		// A broker would silently drop what exceeds an announced limit, and nobody could count it.
 		packet.Properties.MaximumPacketSize = nil
 		window = MaxUnacknowledged
-		c.conn.cutAt = maxPayload + maxPacket
-		c.conn.in.Reset(quickAcks(raw))
 	}
 	ctx, cancel := context.WithTimeout(ctx, packetTimeout)
 	defer cancel()
 	c.ack, err = c.Connect(ctx, packet)
 	if c.ack != nil && c.ack.ReasonCode >= codeFirstError {
-		return nil, faultError{loginFault(c.ack.ReasonCode), a.refusedLogin(c.ack), c.expires}
+		return faultError{loginFault(c.ack.ReasonCode), a.refusedLogin(c.ack), c.expires}
 	} else if errors.Is(err, errOldBroker) {
-		return nil, faultError{FaultProtocol, errOldBroker, c.expires}
+		return faultError{FaultProtocol, errOldBroker, c.expires}
 	} else if err != nil {
-		return nil, faultError{FaultEnded, unanswered(b, err), c.expires}
+		return faultError{FaultEnded, unanswered(b, err), c.expires}
 	}
-	return c, nil
+	return nil
 }
 
 // refusedLogin names the settings that a person may have to correct.

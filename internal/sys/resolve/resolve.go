@@ -56,8 +56,9 @@ type resolver struct {
 
 // entry is what the process knows about one name.
 type entry struct {
-	addrs []netip.Addr // the last good ones
-	err   error        // of the last lookup
+	addrs  []netip.Addr // the last good ones
+	err    error        // of the last lookup
+	proven netip.Addr   // of the last success of Reach
 	// ready is closed when callers need not wait for the running lookup. It is nil while none runs.
 	ready chan struct{}
 }
@@ -80,6 +81,16 @@ func (r *resolver) host(ctx context.Context, host string) ([]netip.Addr, error) 
 		return nil, e.err
 	}
 	return nil, &net.DNSError{Name: host, Err: "no name server has answered", UnwrapErr: ctx.Err(), IsTimeout: true}
+}
+
+// known returns a copy of the entry of a name. It is empty before the first lookup.
+func (r *resolver) known(host string) entry {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if e := r.names[host]; e != nil {
+		return *e
+	}
+	return entry{}
 }
 
 // begin starts a lookup unless one runs.

@@ -95,3 +95,40 @@ func TestSilentIPv6DoesNotUseUpTheDeadline(t *testing.T) {
 		}
 	})
 }
+
+func TestReachKeepsTheAddressOfTheLastSuccess(t *testing.T) {
+	const old, portal, moved = "192.0.2.1", "192.0.2.2", "192.0.2.3"
+	refused := errors.New("refused")
+	absent := errors.New("absent")
+	testenv.Bubble(t, func(t *testing.T) {
+		r := resolver{names: map[string]*entry{}}
+		for i, step := range []struct {
+			dns     string
+			servers map[string]error
+			tried   []string
+			want    error
+		}{
+			{portal, nil, []string{portal}, absent},
+			{old, map[string]error{old: nil}, []string{old}, nil},
+			{old, nil, []string{old}, absent},
+			{portal, nil, []string{portal, old}, absent},
+			{"", map[string]error{old: nil}, []string{portal, old}, nil},
+			{moved, map[string]error{old: nil, moved: refused}, []string{moved}, refused},
+			{moved, map[string]error{old: nil, moved: nil}, []string{moved}, nil},
+			{moved, map[string]error{old: nil}, []string{moved}, absent},
+		} {
+			r.system = answer{addr: step.dns}.lookUp
+			var tried []string
+			err := r.reach(t.Context(), "pi.test", func(addrs []netip.Addr) (netip.Addr, error) {
+				tried = append(tried, addrs[0].String())
+				if err, runs := step.servers[addrs[0].String()]; runs {
+					return addrs[0], err
+				}
+				return netip.Addr{}, absent
+			})
+			if err != step.want || !slices.Equal(tried, step.tried) {
+				t.Errorf("step %d: %v after %v", i, err, tried)
+			}
+		}
+	})
+}
