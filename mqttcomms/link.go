@@ -92,6 +92,7 @@ func New(cfg Config) (*Link, error) {
 	cfg.preferredRetry = cmp.Or(cfg.preferredRetry, cfg.pace().Stretch(preferredRetry))
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	l := &Link{cfg: cfg, topics: topicsOf(cfg.Cluster), queue: make(chan item, maxQueue), since: time.Now()}
+	l.status.Broker = cfg.Access.Brokers[0]
 	l.logins = make([]refusedLogins, len(cfg.Access.Brokers))
 	l.ExchangeNotes(func() []byte { return nil }, func([]byte) {})
 	l.ctx, l.cancel = context.WithCancel(context.Background())

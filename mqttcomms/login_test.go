@@ -39,3 +39,15 @@ func TestOnlyARefusedLoginBacksOff(t *testing.T) {
 		})
 	}
 }
+
+func TestStatusNamesTheBrokerBeforeTheFirstLogin(t *testing.T) {
+	const url = "mqtt://broker.test"
+	l, err := New(Config{Cluster: "test", Self: alice, Access: Access{Brokers: []string{url}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	if got := l.Status().Broker; got != url {
+		t.Errorf("got %q", got)
+	}
+}

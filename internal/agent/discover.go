@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/discovery"
 	"github.com/edgeraft/edgeraft/internal/config"
+	"github.com/edgeraft/edgeraft/internal/sys/resolve"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -62,8 +63,17 @@ func (t *discoveryTask) current() discovery.Status {
 	return discovery.Status{}
 }
 
-// text describes the search for other devices.
+// text describes the search for other devices. Of the peers without an address, it names the first.
 func (t *discoveryTask) text() string {
+	for _, peer := range t.device.cfg.Peers {
+		if err := resolve.Failure(peer); err != nil {
+			return fmt.Sprintf("%s; the peer %s has no address (%v)", t.method(), peer, err)
+		}
+	}
+	return t.method()
+}
+
+func (t *discoveryTask) method() string {
 	if t.device.comms.udp == nil {
 		return "asking through the MQTT broker"
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/internal/sys/pace"
+	"github.com/edgeraft/edgeraft/internal/sys/resolve"
 	"github.com/edgeraft/edgeraft/mqttcomms"
 	"github.com/edgeraft/edgeraft/udpcomms"
 )
@@ -144,6 +145,9 @@ func (t *transports) brokerStatus() *api.MQTT {
 		return nil
 	}
 	s := t.mqtt.Status()
+	if err := resolve.Failure(mqttcomms.BrokerAddress(s.Broker)); err != nil && s.Error == "" {
+		s.Error = err.Error() // the first attempt still waits for the name
+	}
 	return &api.MQTT{
 		Connected: s.Connected, Broker: s.Broker, ForMS: s.For.Milliseconds(), Error: s.Error, Refused: s.Refused,
 		MaxPacket: s.MaxPacket, KeepAliveMS: s.KeepAlive.Milliseconds(),

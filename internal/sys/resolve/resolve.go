@@ -35,6 +35,13 @@ func Host(ctx context.Context, host string) ([]netip.Addr, error) {
 	return process.host(ctx, host)
 }
 
+// Failure returns why the name in a host:port has no address at present. It starts no lookup, and
+// returns nil before the first one.
+func Failure(address string) error {
+	host, _, _ := net.SplitHostPort(address) // a malformed address was never looked up
+	return process.failure(host)
+}
+
 // askSystem has no deadline besides those of resolv.conf. LookupNetIP would drop the zone of an address.
 func askSystem(host string) ([]netip.Addr, error) {
 	found, err := net.DefaultResolver.LookupIPAddr(context.Background(), host)
@@ -74,13 +81,26 @@ func (r *resolver) host(ctx context.Context, host string) ([]netip.Addr, error) 
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	return slices.Clone(e.addrs), e.failure(host, ctx.Err())
+}
+
+func (r *resolver) failure(host string) error {
+	e := r.known(host)
+	if e.ready == nil && e.err == nil {
+		return nil
+	}
+	return e.failure(host, nil)
+}
+
+// failure returns why there is no address. cause is why the caller waits no longer, or nil.
+func (e entry) failure(host string, cause error) error {
 	switch {
 	case len(e.addrs) > 0:
-		return slices.Clone(e.addrs), nil
+		return nil
 	case e.err != nil:
-		return nil, e.err
+		return e.err
 	}
-	return nil, &net.DNSError{Name: host, Err: "no name server has answered", UnwrapErr: ctx.Err(), IsTimeout: true}
+	return &net.DNSError{Name: host, Err: "no name server has answered", UnwrapErr: cause, IsTimeout: true}
 }
 
 // known returns a copy of the entry of a name. It is empty before the first lookup.

@@ -64,6 +64,9 @@ func TestHost(t *testing.T) {
 					began := time.Now()
 					addrs, err := r.host(ctx, c.host)
 					cancel()
+					if failure := r.failure(c.host); (failure == nil) != (err == nil) {
+						t.Errorf("call %d: the failure is %v after %v", i, failure, err)
+					}
 					got := answer{after: time.Since(began)}
 					if _, failed := errors.AsType[*net.DNSError](err); !failed {
 						got.addr = addrs[0].String()
