@@ -11,6 +11,7 @@ import (
 type refusedLogins struct {
 	err   error     // of the last attempt; nil unless it was refused
 	since time.Time // the first refusal in a row
+	last  time.Time // the last one
 	next  time.Time // the earliest next attempt
 }
 
@@ -30,8 +31,19 @@ func (r *refusedLogins) try(login func() error) error {
 		r.since = now
 	}
 	r.err = err
+	r.last = now
 	r.next = now.Add(min(now.Sub(r.since)/2, refusedBackoff))
 	return err
+}
+
+// limitPause shortens a pause, so that no broker waits longer than refusedBackoff after its refusal.
+func limitPause(pause time.Duration, logins []refusedLogins) time.Duration {
+	for _, r := range logins {
+		if left := time.Until(r.last.Add(refusedBackoff)); left > 0 {
+			pause = min(pause, left)
+		}
+	}
+	return pause
 }
 
 // isRefusedLogin includes the TLS alert with which a broker refuses this device's certificate.

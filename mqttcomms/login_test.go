@@ -51,3 +51,20 @@ func TestStatusNamesTheBrokerBeforeTheFirstLogin(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestAStretchedPauseDoesNotDelayARefusedLogin(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		logins := make([]refusedLogins, 2)
+		last := time.Now()
+		for range 100 {
+			_ = logins[1].try(func() error {
+				if pause := time.Since(last); pause > refusedBackoff {
+					t.Fatalf("a pause of %v", pause)
+				}
+				last = time.Now()
+				return faultError{error: refusal{code: codeBadPassword}}
+			})
+			<-time.After(limitPause(jitter(refusedBackoff), logins))
+		}
+	})
+}

@@ -81,7 +81,7 @@ func (l *Link) run() {
 			if isAbsent(err) {
 				pause = min(pause, l.cfg.pace().Stretch(absentBackoff))
 			}
-			clock.Sleep(l.ctx, jitter(pause))
+			clock.Sleep(l.ctx, limitPause(jitter(pause), l.logins))
 		}
 	}
 }
