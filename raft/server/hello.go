@@ -57,7 +57,8 @@ func (s *Server) recordRun(id raft.NodeID, run raft.Run, version string) raft.Ru
 	}
 	p := s.peer(id)
 	if p.Run != (raft.Run{}) && run != p.Run && run.Boot <= p.Run.Boot {
-		if !p.volatile { // that one repeats its boot number after each reboot
+		// A volatile device repeats its boot number after each reboot, and the copy of a new device needs no person.
+		if !p.volatile && s.isMember(id) {
 			p.copied = time.Now()
 		}
 		return p.Run

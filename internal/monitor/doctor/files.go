@@ -62,7 +62,7 @@ func judgeKey(key, dir entry) Finding {
 		return found(groupFiles, check, Error, "%v", key.err)
 	case perm&0o077 != 0:
 		return found(groupFiles, check, Error, "%s may be used by others (mode %04o), and a device with this key can join the cluster", key.path, perm).
-			do("if strangers may have read it, change the key, too: edgeraft keygen --help").typing("sudo chmod go= %s", key.path)
+			do("if strangers may have read it, change the key, too: sudo edgeraft invite --replace").typing("sudo chmod go= %s", key.path)
 	case dir.err == nil && dir.uid != 0 && dir.uid != key.uid:
 		return found(groupFiles, check, Error, "%s belongs to %s, but the agent runs as %s, whose %s is, and cannot read it", key.path, userName(key.uid), userName(dir.uid), dir.path).
 			typing("sudo chown %s %s", userName(dir.uid), key.path)
