@@ -191,6 +191,9 @@ var cases = []struct {
 	{"founding", facts(stateOf("waiting_for_cluster"), status(func(s *api.Status) {
 		s.Founding = &api.Founding{Expect: 3, Heard: []api.Founder{{ID: "a", Name: "attic"}}}
 	})), "1 of 3 devices are there."},
+	{"founding", facts(stateOf("waiting_for_cluster"), status(func(s *api.Status) {
+		s.Founding = &api.Founding{Expect: 2, Heard: []api.Founder{{ID: "a", Name: "attic"}, {ID: "b", Name: "barn"}}}
+	})), "They first listen for an existing cluster"},
 
 	{"disk_not_mounted", down(Offline{Service: "inactive", Unmounted: "/var/lib/edgeraft"}), "for /var/lib/edgeraft could not be mounted"},
 	{"memory_exhausted", down(Offline{Service: "activating", NoMemory: true}), "because memory ran out"},

@@ -166,6 +166,9 @@ func founding(f *Facts) []found {
 		x.detail = fmt.Sprintf("If they are gone for good, stop all agents and delete %s on each device.", f.Device.DataDir)
 	case s.Expect == 0:
 		x.text, x.detail = "bootstrap_expect was removed while a cluster was being founded.", "Set it again."
+	case len(s.Heard) >= s.Expect:
+		x.detail = "They first listen for an existing cluster, for twice timing.election after their start. " + x.detail
+		x.next = "edgeraft status --wait 10m"
 	}
 	return []found{x}
 }
