@@ -28,7 +28,7 @@ const (
 	// each lost answer would cause an election.
 	hintCooldown = 10
 	// silenceMemory is the number of heartbeat intervals after which the longest
-	// known silence of a living leader is reduced by one tick.
+	// known silence of a living leader is reduced by a tenth of a heartbeat.
 	silenceMemory = 100
 )
 
@@ -113,7 +113,7 @@ func (c *Core) heardLeader() {
 	case c.elapsed > w.longest:
 		w.longest, w.calm = c.elapsed, 0
 	case w.calm >= silenceMemory*c.cfg.HeartbeatTicks:
-		w.longest, w.calm = max(w.longest-1, 0), 0
+		w.longest, w.calm = max(w.longest-c.questionTicks()/2, 0), 0
 	}
 	if w.reported != 0 && w.reported == c.hard.Term {
 		w.reported, w.cooldown = 0, hintCooldown*c.cfg.ElectionTicks

@@ -15,7 +15,6 @@ import (
 	"github.com/edgeraft/edgeraft/boltlog"
 	"github.com/edgeraft/edgeraft/internal/config"
 	"github.com/edgeraft/edgeraft/internal/identity"
-	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/peercall"
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/internal/sys/release"
@@ -149,11 +148,10 @@ type device struct {
 	calls     *peercall.Endpoint
 	long      *longNotices
 
-	judge     wakeup.Signal // has healthTask judge the status
-	reported  server.Change // the last state that the server reported; used by Changed alone
-	view      view
-	notices   string           // the newest that the server has; used by healthTask alone
-	announced []health.Absence // at the last SendSummary; only the healthTask uses it
+	judge    wakeup.Signal // has healthTask judge the status
+	reported server.Change // the last state that the server reported; used by Changed alone
+	view     view
+	notices  string // the newest that the server has; used by healthTask alone
 }
 
 func (a *agent) newDevice(inFile seal.Key) (*device, error) {
@@ -268,9 +266,10 @@ func nameOf(c *raft.Configuration, id raft.NodeID) string {
 	return m.Name
 }
 
-// tick returns the unit in which the core counts time.
+// tick returns the unit in which the core counts time. It does not grow with a slow heartbeat,
+// because it is also the shortest pause, and sets the rate of a snapshot.
 func (d *device) tick() time.Duration {
-	return max(d.cfg.Timing.Heartbeat/ticksPerHeartbeat, time.Millisecond)
+	return max(d.cfg.Pace().Brief()/ticksPerHeartbeat, time.Millisecond)
 }
 
 // heardLately returns this device, and all devices of which it received a packet within the last two

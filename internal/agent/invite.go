@@ -175,7 +175,7 @@ func (a *agent) ShutOut(ctx context.Context, id raft.NodeID) error {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%s is shut out by every member that can be reached; it is listed until there is a leader: %w", id, raft.ErrNoLeader)
-		case <-time.After(d.cfg.Timing.Heartbeat):
+		case <-time.After(d.cfg.Pace().Brief()):
 		}
 	}
 }

@@ -24,19 +24,13 @@ func (a *agent) setNotices(ctx context.Context, f health.Facts) {
 	traits := a.traits(f.Status)
 	traits.Device = ""
 	report := d.long.publish(topicReport, health.Summary{Reports: health.ReportsOf(own, ""), Traits: []health.Traits{traits}})
-	absent := d.view.absences()
 	summary := d.long.publish(topicSummary, health.Summary{
-		Absent: absent, Reports: append(health.ReportsOf(own, string(d.self)), others...), Traits: f.Traits,
+		Absent: d.view.absences(), Reports: append(health.ReportsOf(own, string(d.self)), others...), Traits: f.Traits,
 	})
 	if notices := report + summary; notices != d.notices {
 		if err := d.server.SetNotices(ctx, report, summary); err == nil { // it fails only during shutdown
 			d.notices = notices
 		}
-	}
-	// Otherwise a member that has returned would read for a whole heartbeat that the leader does not hear it.
-	if a.cfg.Pace().Slow() && !slices.Equal(absent, d.announced) {
-		d.announced = absent
-		_ = d.server.SendSummary(ctx) // it fails only during shutdown
 	}
 }
 

@@ -181,7 +181,7 @@ func (a *agent) fillLocks(f *health.Facts, members *raft.Configuration, traits [
 			switch {
 			case own && l.Pin == 0 && *contact >= int64(l.TTL):
 				shown.State, shown.SinceMS = api.LockStopped, *contact
-			case !own && *contact >= health.SilentAfter.Milliseconds():
+			case !own && *contact >= a.cfg.Pace().Stretch(health.SilentAfter).Milliseconds():
 				shown.State, shown.SinceMS = api.LockUnknown, *contact
 			}
 		}

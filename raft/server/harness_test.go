@@ -240,6 +240,7 @@ type world struct {
 	snapshotBytes, trailBytes, unsavedBytes int
 	logBytes                                int // raft.Config.MaxLogBytes
 	appendBytes                             int // raft.Config.MaxAppendBytes; 0: 1 KiB
+	heartbeatTicks                          int // 0: 10
 	manualJoin                              bool
 	lan                                     *lan
 	devices                                 []*device
@@ -287,9 +288,10 @@ func (w *world) boot(d *device, m Monitor) {
 	if w.newLessor != nil {
 		lessor = w.newLessor(d)
 	}
+	beat := cmp.Or(w.heartbeatTicks, 10)
 	s, err := New(Config{
 		Core: raft.Config{
-			ID: d.id, ElectionTicks: 30, HeartbeatTicks: 10, StallTicks: 200,
+			ID: d.id, ElectionTicks: 3 * beat, HeartbeatTicks: beat, StallTicks: 20 * beat,
 			Random: rng.Intn, Boot: d.boot, ProposalBase: h.Sum64(), MaxTrailBytes: w.trailBytes, MaxUnsavedBytes: w.unsavedBytes, MaxAppendBytes: cmp.Or(w.appendBytes, 1<<10),
 			MaxLogBytes: w.logBytes,
 			Founding:    raft.FoundingConfig{Expect: d.expect, Name: "device", MaxVoters: 5},

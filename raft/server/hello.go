@@ -93,7 +93,19 @@ func (s *Server) receiveJoinAnswer(m raft.Message, b raft.JoinAnswer) {
 	}
 	s.hello.confirmedBy[m.From] = true
 	if len(s.hello.confirmedBy) >= max(s.core.Config().Quorum()-1, 1) {
-		s.hello.copyCheck = 0
+		s.passCopyCheck()
+	}
+}
+
+// passCopyCheck lets this device take part. It has dropped all heartbeats until now, so it asks for
+// another one if they are rare.
+func (s *Server) passCopyCheck() {
+	if s.hello.copyCheck == 0 {
+		return
+	}
+	s.hello.copyCheck = 0
+	if leader := s.outsiders.leader; s.pace().Slow() && leader != s.cfg.Core.ID {
+		s.sayHello(leader)
 	}
 }
 

@@ -23,7 +23,8 @@ type joiner struct {
 	reason string // reason of the last refusal
 }
 
-// The pauses between two Joins, in heartbeat intervals.
+// The pauses between two Joins, in heartbeat intervals. Somebody may wait for the end of
+// firstJoinWait and maxRefusedWait, so these two count in briefTicks.
 const (
 	firstJoinWait = 1
 	maxJoinWait   = 16
@@ -86,15 +87,16 @@ func (s *Server) askToJoin() {
 	if !s.join.active || s.join.wait > 0 {
 		return
 	}
-	longest := maxJoinWait
+	brief := s.briefTicks()
+	longest := maxJoinWait * beat
 	switch {
 	case !member && s.join.reason != "":
-		longest = maxRefusedWait
+		longest = maxRefusedWait * brief
 	case s.core.Founds():
-		longest = maxFoundingWait
+		longest = maxFoundingWait * beat
 	}
-	s.join.pause = min(max(2*s.join.pause, firstJoinWait*beat), longest*beat)
-	s.join.wait, s.join.since = s.join.pause+s.cfg.Core.Random(beat), 0
+	s.join.pause = min(max(2*s.join.pause, firstJoinWait*brief), longest)
+	s.join.wait, s.join.since = s.join.pause+s.cfg.Core.Random(brief), 0
 	if member {
 		s.join.hellos++
 	}
@@ -175,6 +177,9 @@ func (s *Server) receiveJoin(m raft.Message, b raft.Join) {
 		answer.Reason = s.admit(st, application{m.From, b, time.Now()})
 	}
 	s.say(m.From, answer)
+	if known && st.Role == raft.Leader {
+		s.beatNow() // a member follows a leader only after a heartbeat
+	}
 }
 
 // lacksLevel reports whether a device has asked to join with a lower level than the cluster has used.

@@ -45,12 +45,12 @@ func (s *Server) requestChange(ch raft.Change) (id raft.ProposalID, err error) {
 	return s.core.RequestChange(ch)
 }
 
-// pause waits for half a heartbeat: a change takes about one round trip. It
+// pause waits briefly: a change takes about one round trip. It
 // returns false if ctx ends. The pauses need no jitter, because there are few
 // callers, and only the loop may use the core's random source.
 func (s *Server) pause(ctx context.Context) bool {
 	select {
-	case <-time.After(time.Duration(s.cfg.Core.HeartbeatTicks) * s.cfg.Tick / 2):
+	case <-time.After(s.pace().Brief() / 2):
 		return true
 	case <-ctx.Done():
 		return false

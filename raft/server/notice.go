@@ -28,6 +28,8 @@ type exchange struct {
 	owed bool      // the received notice is not confirmed yet
 	has  uint32    // checksum that the peer confirmed
 	sent time.Time // when the notice was last sent
+	// offered is the checksum of the notice that is on its way or has arrived, 0 for none.
+	offered uint32
 }
 
 // noNotice is the checksum that requests a notice.
@@ -48,17 +50,37 @@ func (s *Server) SetNotices(ctx context.Context, report, summary string) error {
 	return s.do(ctx, func() { s.notices = notices{report, summary} })
 }
 
-// SendSummary makes a leader send its notice now, and not with the next heartbeat.
-func (s *Server) SendSummary(ctx context.Context) error {
-	return s.do(ctx, func() {
-		if s.core.Role() != raft.Leader {
-			return
+// hurryNotice keeps a notice from waiting for a slow heartbeat. It tries once for each notice and
+// receiver, so a silent member causes no further traffic.
+func (s *Server) hurryNotice() {
+	own := s.ownNotice()
+	if !s.pace().Slow() || own == "" {
+		return
+	}
+	sum := sumOf(own)
+	news := false
+	for _, m := range s.core.Config().Members {
+		if !s.getsNotice(m.ID) {
+			continue
 		}
-		for _, p := range s.peers {
-			p.exchange.sent = time.Time{}
+		if x := &s.noticePeer(m.ID).exchange; x.offered != sum {
+			x.offered = sum
+			x.sent = time.Time{}
+			news = true
 		}
-		s.core.PlainRead() // its round of append requests carries the notice
-	})
+	}
+	if news {
+		s.beatNow()
+		s.drain()
+	}
+}
+
+// getsNotice reports whether the notice of this device is for a member.
+func (s *Server) getsNotice(id raft.NodeID) bool {
+	if s.core.Role() == raft.Leader {
+		return id != s.cfg.Core.ID
+	}
+	return id == s.core.Leader()
 }
 
 // ownNotice returns the notice for the current role.
@@ -100,9 +122,10 @@ func (s *Server) addNotices(ms []raft.Message) {
 		}
 		// Several requests may be sent in one round trip. Only one of them carries
 		// the notice.
-		pause := time.Duration(s.cfg.Core.HeartbeatTicks) * s.cfg.Tick / 2
+		pause := s.pace().Brief() / 2
 		if p.exchange.has != sum && time.Since(p.exchange.sent) >= pause {
 			ms[i].Notice, p.exchange.sent = own, time.Now()
+			p.exchange.offered = sum
 		}
 	}
 }
@@ -116,6 +139,9 @@ func (s *Server) receiveNotice(m raft.Message) {
 	p := s.noticePeer(m.From)
 	if m.NoticeSeen != 0 {
 		p.exchange.has = m.NoticeSeen
+		if m.NoticeSeen != p.exchange.offered {
+			p.exchange.offered = 0
+		}
 	}
 	if m.Notice != "" {
 		if m.Notice != p.Notice {
@@ -148,7 +174,22 @@ func (s *Server) sayLeaving() {
 // receiveLeaving notes that a member stops on purpose.
 func (s *Server) receiveLeaving(m raft.Message) {
 	if s.isMember(m.From) && m.Cluster == s.core.State().Cluster {
-		s.peer(m.From).left = time.Now()
+		p := s.peer(m.From)
+		p.left = time.Now()
+		p.leftRun = p.Run
+		s.healthChanged()
+	}
+}
+
+// noteReturn forgets the stop of a member that takes part in a new run. Otherwise only a later
+// heartbeat would tell a quick restart from the last messages before the stop.
+func (s *Server) noteReturn(id raft.NodeID) {
+	p := s.peers[id]
+	if p == nil || p.left.IsZero() {
+		return
+	}
+	if s.pace().Slow() && p.Run != p.leftRun {
+		p.left = time.Time{}
 		s.healthChanged()
 	}
 }

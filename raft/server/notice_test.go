@@ -130,21 +130,3 @@ func TestADeviceThatStopsSaysSo(t *testing.T) {
 		w.haltAll()
 	})
 }
-
-func TestSummaryNeedNotWaitForAHeartbeat(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
-		w := start(t, 3)
-		leader := w.leader()
-		for _, summary := range []string{"first", "second", "third"} {
-			w.tell(leader, "", summary)
-			if err := leader.SendSummary(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-			<-time.After(testTick)
-			if got := w.status(w.followers()[0]).Known[leader.id].Notice; got != summary {
-				t.Errorf("a follower has %q, want %q", got, summary)
-			}
-		}
-		w.haltAll()
-	})
-}

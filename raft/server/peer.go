@@ -5,7 +5,6 @@ import (
 	"sort"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/sys/pace"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -21,9 +20,10 @@ type PeerInfo struct {
 	volatile bool // as in Config
 	level    int  // as in Config, from its last request to join; 0 if unknown
 
-	copied time.Time // when a copy of the device was last refused
-	left   time.Time // when the device last announced its stop
-	told   time.Time // when tellForeign last introduced this device
+	copied  time.Time // when a copy of the device was last refused
+	left    time.Time // when the device last announced its stop
+	leftRun raft.Run  // the run that announced it
+	told    time.Time // when tellForeign last introduced this device
 	// tellings is the number of introductions that remain after a discovery.
 	tellings int
 	asked    time.Time // when the device last asked to join a closed cluster
@@ -96,9 +96,8 @@ const applicantFor = 2 * time.Minute
 
 // applicants returns the devices that asked to join lately and are no members.
 func (s *Server) applicants() (waiting []Applicant) {
-	beat := pace.Pace(time.Duration(s.cfg.Core.HeartbeatTicks) * s.cfg.Tick)
 	for id, p := range s.peers {
-		if !s.isMember(id) && time.Since(p.asked) < beat.Stretch(applicantFor) {
+		if !s.isMember(id) && time.Since(p.asked) < s.pace().Stretch(applicantFor) {
 			waiting = append(waiting, Applicant{id, p.name})
 		}
 	}

@@ -253,6 +253,7 @@ func (s *Server) receive(m raft.Message) {
 	switch err := s.core.Step(m); {
 	case err == nil:
 		s.noteLeader(m)
+		s.noteReturn(m.From)
 		s.receiveNotice(m)
 	case errors.Is(err, raft.ErrForeign):
 		s.foreign(m)
@@ -322,6 +323,7 @@ func (s *Server) sleep() time.Duration {
 func (s *Server) settle() {
 	s.startReads()
 	s.drain()
+	s.hurryNotice()
 	s.snapshot()
 	s.core.TrimFullLog()
 	s.proposeDue()

@@ -2,6 +2,9 @@
 //
 // Each package states its times for a heartbeat of one second, which is the longest default. A shorter
 // heartbeat leaves them as they are, because it makes neither networks nor devices faster.
+//
+// Only idle periods and thresholds of silence follow a longer heartbeat. What somebody waits for is
+// driven by events, or counts in Brief.
 package pace
 
 import "time"
@@ -19,6 +22,9 @@ type Pace time.Duration
 
 // Slow reports whether the heartbeat changes any time.
 func (p Pace) Slow() bool { return time.Duration(p) > usual }
+
+// Brief returns the heartbeat, but at most one second. It is for pauses during which somebody waits.
+func (p Pace) Brief() time.Duration { return min(time.Duration(p), usual) }
 
 // Stretch makes one heartbeat of each second of d. It is for the period of a packet, and for the
 // silence after which such packets are missed.

@@ -1,0 +1,80 @@
+package server
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/test/testenv"
+)
+
+func slowHeartbeat(w *world) { w.heartbeatTicks = int(30 * time.Second / testTick) }
+
+// within fails if f takes longer than limit in virtual time.
+func (w *world) within(limit time.Duration, what string, f func()) {
+	w.t.Helper()
+	began := time.Now()
+	f()
+	if took := time.Since(began); took > limit {
+		w.t.Errorf("%s took %v, want at most %v", what, took, limit)
+	}
+}
+
+func TestNobodyWaitsForASlowHeartbeat(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		w := startWith(t, 5, slowHeartbeat)
+		defer w.haltAll()
+		exchange := func() {
+			for _, d := range w.devices {
+				w.tell(d, "report of "+string(d.id), "summary of "+string(d.id))
+			}
+			w.awaitNotices("with a slow heartbeat")
+		}
+		w.within(time.Second, "the first exchange", exchange)
+		w.within(time.Second, "a transfer", func() {
+			if _, err := w.leader().Transfer(t.Context(), ""); err != nil {
+				t.Error(err)
+			}
+			exchange()
+		})
+		follower := w.followers()[0]
+		w.lan.answersLate = testTick // so the first heartbeat arrives during the copy check
+		w.halt(follower)
+		<-time.After(time.Second)
+		w.boot(follower, nil)
+		w.within(time.Second/2, "a restart", exchange)
+		known := w.status(w.leader()).Known[follower.id]
+		if _, left := known.Left(); left {
+			t.Error("a member that is back counts as stopped")
+		}
+
+		<-time.After(time.Minute) // for the last confirmations
+		w.lan.setCut(follower.id, true)
+		before := w.lan.notices.Load()
+		w.tell(w.leader(), "", "news")
+		<-time.After(10 * time.Minute)
+		if n := w.lan.notices.Load() - before; n > 30 {
+			t.Errorf("%d messages in 20 heartbeats have notices, with one silent member", n)
+		}
+	})
+}
+
+func TestRefusedDeviceMeetsAnInvitation(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		var open atomic.Bool
+		w := startWith(t, 1, func(w *world) {
+			slowHeartbeat(w)
+			w.mayJoin = open.Load
+		})
+		defer w.haltAll()
+		late := &device{id: testID(1), card: &card{}}
+		w.devices = append(w.devices, late)
+		w.boot(late, nil)
+		<-time.After(3 * time.Hour)
+		open.Store(true)
+		<-time.After(70 * time.Second)
+		if w.status(late).Leader == "" {
+			t.Error("the device has not joined")
+		}
+	})
+}
