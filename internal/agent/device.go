@@ -24,7 +24,7 @@ import (
 	"github.com/edgeraft/edgeraft/raft/server"
 )
 
-// ticksPerHeartbeat is the resolution of the core's clock.
+// ticksPerHeartbeat is the resolution of the core's clock, up to a heartbeat of one second.
 const ticksPerHeartbeat = 10
 
 // snapshotShare is the part of limits.log_bytes after which a snapshot replaces the log. The log

@@ -63,6 +63,9 @@ func (s *Server) recordRun(id raft.NodeID, run raft.Run, version string) raft.Ru
 		}
 		return p.Run
 	}
+	if restarted := p.Run != (raft.Run{}) && run != p.Run; restarted && s.pace().Slow() {
+		s.core.SuspectLeader(id) // if it was the leader, nobody need wait for its next heartbeat
+	}
 	p.Run, p.Version = run, version
 	return raft.Run{}
 }
@@ -93,19 +96,7 @@ func (s *Server) receiveJoinAnswer(m raft.Message, b raft.JoinAnswer) {
 	}
 	s.hello.confirmedBy[m.From] = true
 	if len(s.hello.confirmedBy) >= max(s.core.Config().Quorum()-1, 1) {
-		s.passCopyCheck()
-	}
-}
-
-// passCopyCheck lets this device take part. It has dropped all heartbeats until now, so it asks for
-// another one if they are rare.
-func (s *Server) passCopyCheck() {
-	if s.hello.copyCheck == 0 {
-		return
-	}
-	s.hello.copyCheck = 0
-	if leader := s.outsiders.leader; s.pace().Slow() && leader != s.cfg.Core.ID {
-		s.sayHello(leader)
+		s.hello.copyCheck = 0
 	}
 }
 

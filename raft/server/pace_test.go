@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -30,6 +31,7 @@ func TestNobodyWaitsForASlowHeartbeat(t *testing.T) {
 			}
 			w.awaitNotices("with a slow heartbeat")
 		}
+		<-time.After(time.Minute) // until the cluster is idle
 		w.within(time.Second, "the first exchange", exchange)
 		w.within(time.Second, "a transfer", func() {
 			if _, err := w.leader().Transfer(t.Context(), ""); err != nil {
@@ -37,12 +39,14 @@ func TestNobodyWaitsForASlowHeartbeat(t *testing.T) {
 			}
 			exchange()
 		})
-		follower := w.followers()[0]
 		w.lan.answersLate = testTick // so the first heartbeat arrives during the copy check
-		w.halt(follower)
-		<-time.After(time.Second)
-		w.boot(follower, nil)
-		w.within(time.Second/2, "a restart", exchange)
+		for _, d := range w.followers() {
+			w.halt(d)
+			<-time.After(5 * time.Second)
+			w.boot(d, nil)
+			w.within(time.Second/2, "a restart", exchange)
+		}
+		follower := w.followers()[0]
 		known := w.status(w.leader()).Known[follower.id]
 		if _, left := known.Left(); left {
 			t.Error("a member that is back counts as stopped")
@@ -56,6 +60,23 @@ func TestNobodyWaitsForASlowHeartbeat(t *testing.T) {
 		if n := w.lan.notices.Load() - before; n > 30 {
 			t.Errorf("%d messages in 20 heartbeats have notices, with one silent member", n)
 		}
+	})
+}
+
+func TestRestartOfACrashedLeaderStartsAnElection(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		w := startWith(t, 3, slowHeartbeat)
+		defer w.haltAll()
+		<-time.After(time.Minute) // until the cluster is idle
+		old := w.leader()
+		w.mustPropose(old, "before")
+		old.card.set(0, errors.New("broken")) // it ends without a handover
+		_, _ = w.propose(old, "fatal", time.Second)
+		<-old.ended
+		<-time.After(time.Second) // its last messages arrive
+		old.card.set(0, nil)
+		w.boot(old, nil)
+		w.within(2*time.Second, "the election", func() { w.leader() })
 	})
 }
 
