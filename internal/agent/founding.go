@@ -102,14 +102,18 @@ func joinAgain(cfg config.Config, keeper *trust.Keeper, key seal.Key) error {
 	if err := keeper.RefuseReplaced(key); err != nil {
 		return explainReplaced(err)
 	}
-	if present, _ := keeper.Credential(); !present.Equal(key) {
-		return fmt.Errorf("%w, or waits for one, and has another invitation (%s). If that invitation was wrong, add --replace-key. "+
-			"To leave the present cluster, add --as-new --file FILE", raft.ErrAlreadyFounded, cfg.KeyFile)
-	}
-	if keeper.IsMember() {
+	present, _ := keeper.Credential()
+	switch same := present.Equal(key); {
+	case same && keeper.IsMember():
 		return nil
+	case same:
+		return noteJoining(cfg, key)
+	case keeper.IsMember():
+		return fmt.Errorf("%w, and has another invitation. If it was removed, or is to leave its cluster, add --as-new --file FILE. "+
+			"If it only knows none of the present members, add --replace-key", raft.ErrAlreadyFounded)
 	}
-	return noteJoining(cfg, key)
+	return fmt.Errorf("%w, or waits for one, and has another invitation (%s). To use the new one, type: sudo edgeraft join --replace-key",
+		raft.ErrAlreadyFounded, cfg.KeyFile)
 }
 
 func storeKeyToJoin(cfg config.Config, key seal.Key) error {

@@ -105,13 +105,18 @@ func (a *agent) useInvitation(ctx context.Context, text string) error {
 	if st.Leader != "" {
 		return fmt.Errorf("%w: this device has a leader, so its invitation is right; to take it to another cluster type: sudo edgeraft join --as-new --file FILE", app.ErrKeysInUse)
 	}
+	if !d.trust.IsMember() {
+		if err := storeOtherKey(a.cfg, d.trust, key); err != nil {
+			return explainReplaced(err)
+		}
+	}
 	if err := d.trust.UseInvitation(key); err != nil {
 		return explainReplaced(err)
 	}
 	if st, err := d.server.Status(ctx); err == nil { // a leader may have appeared meanwhile
 		d.noteLeader(st.Config, st.Leader)
 	}
-	return noteJoining(a.cfg, key)
+	return nil
 }
 
 // noteLeader tells the keeper of a leader that is a member, and so needs no invitation.
@@ -130,14 +135,15 @@ func UseInvitationOffline(ctx context.Context, cfg config.Config, key seal.Key) 
 	return storeOtherKey(cfg, keeper, key)
 }
 
-// storeOtherKey gives a device the invitation that it will use as a new device. No agent may run.
+// storeOtherKey gives a device the invitation that it will use as a new device.
 func storeOtherKey(cfg config.Config, keeper *trust.Keeper, key seal.Key) error {
-	if keeper.IsStored() {
-		if err := keeper.UseInvitation(key); err != nil {
-			return err
-		}
+	if err := keeper.RefuseReplaced(key); err != nil {
+		return err
 	}
-	if err := seal.WriteKeyFile(cfg.KeyFile, key, true); err != nil {
+	if err := seal.WriteKeyFile(cfg.KeyFile, key, true); err != nil { // first, because it may be read-only
+		return err
+	}
+	if err := keeper.Disown(); err != nil {
 		return err
 	}
 	return noteJoining(cfg, key)

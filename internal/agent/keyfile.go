@@ -43,9 +43,13 @@ func isEmptyFile(info fs.FileInfo) bool { return info.Mode().IsRegular() && info
 // offlineTrust returns the invitation's keeper while no agent runs. It leaves out what it cannot read,
 // because its callers also serve to repair those files.
 func offlineTrust(ctx context.Context, cfg config.Config) *trust.Keeper {
-	in, _ := boltlog.Inspect(ctx, cfg.DataDir)
+	in, err := boltlog.Inspect(ctx, cfg.DataDir)
+	c := trustConfig(cfg, in.Identity)
+	if errors.Is(err, boltlog.ErrDamaged) || errors.Is(err, boltlog.ErrLostDatabase) {
+		c.HadOtherID = true // as from its next start
+	}
 	inFile, _ := seal.ReadKeyFile(cfg.KeyFile)
-	return trust.Offline(trustConfig(cfg, in.Identity), inFile)
+	return trust.Offline(c, inFile)
 }
 
 // initialKey returns the key in the configured file, or creates one there.

@@ -74,14 +74,16 @@ func (f storedState) stateOf(c Config) state {
 	if s.Invitation, err = seal.ParseKey(f.Secret); err != nil {
 		s.LostID = f.Invitation
 	}
-	s.Brought, _ = seal.ParseKey(f.Brought) // zero if there is none
+	if s.Member {
+		s.Brought, _ = seal.ParseKey(f.Brought) // zero if there is none
+	}
 	return s
 }
 
-// lists reports whether the file is that of a member with this ID. "" stands for an ID that cannot be read.
+// lists reports whether the file is that of a member with this ID.
 func (f storedState) lists(self raft.NodeID) bool {
 	if f.Member != "" {
-		return self == "" || self == f.Member
+		return self == f.Member
 	}
 	_, joined := f.Joined[self]
 	return joined
@@ -90,8 +92,6 @@ func (f storedState) lists(self raft.NodeID) bool {
 // withKeyFile returns the stored state with what the key file adds to it.
 func (s state) withKeyFile(inFile seal.Key) state {
 	switch {
-	case !s.Member && !s.Brought.IsZero(): // the member has left its cluster with this invitation
-		return s.bring(s.Brought)
 	case inFile.IsZero():
 		return s
 	case !s.Owned:

@@ -136,3 +136,16 @@ func (k *Keeper) Rotate(key seal.Key) error {
 	}
 	return k.change(func(s state) state { return s.rotatedTo(key) })
 }
+
+// Disown makes the key file count again once this device has another ID. A member that starts under its
+// present ID undoes that.
+func (k *Keeper) Disown() error {
+	k.saving.Lock()
+	defer k.saving.Unlock()
+	s := k.current()
+	if !s.Owned {
+		return nil
+	}
+	s.Owned = false
+	return writeFile(k.cfg, s)
+}

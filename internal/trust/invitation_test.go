@@ -59,8 +59,6 @@ func (s *site) restart(i int, inFile seal.Key) {
 // loseDatabase restarts a member under a new ID.
 func (s *site) loseDatabase(i int, inFile seal.Key) {
 	k := s.keepers[i]
-	k.LeaderFound()
-	s.must(k.save())
 	s.ids++
 	k.cfg.Self = deviceID(len(s.keepers) + s.ids)
 	k.cfg.HadOtherID = true
@@ -200,5 +198,22 @@ func TestTheFirstInvitationIsNeverForgotten(t *testing.T) {
 	}
 	if len(s.Replaced) != maxReplaced || !s.hasReplaced(first) {
 		t.Errorf("%d invitations are remembered, the first: %v", len(s.Replaced), s.hasReplaced(first))
+	}
+}
+
+// Only Disown lets a member take another cluster's invitation along, and only if it then leaves.
+func TestWhichInvitationANewIDGets(t *testing.T) {
+	own := seal.NewKey()
+	other := seal.NewKey()
+	s := newSite(t, own)
+	s.must(s.keepers[0].UseInvitation(other))
+	s.must(s.keepers[1].Disown())
+	s.restart(1, other)
+	s.must(s.keepers[2].Disown())
+	for i, want := range []seal.Key{own, own, other} {
+		s.loseDatabase(i, other)
+		if used, _ := s.keepers[i].Credential(); !used.Equal(want) {
+			t.Errorf("device %d uses %s, want %s", i, used.ID(), want.ID())
+		}
 	}
 }

@@ -1,11 +1,7 @@
 package trust
 
 import (
-	"errors"
-	"io/fs"
 	"log/slog"
-	"os"
-	"path/filepath"
 
 	"github.com/edgeraft/edgeraft/internal/seal"
 	"github.com/edgeraft/edgeraft/raft"
@@ -26,9 +22,3 @@ func (noTransport) SetMembers([]raft.NodeID)   {}
 func (noTransport) SetBlocked([]raft.NodeID)   {}
 func (noTransport) SetInvitation(string) error { return nil }
 func (noTransport) Tell(raft.NodeID, []byte)   {}
-
-// IsStored reports whether the device has a stored state, which may overrule its key file.
-func (k *Keeper) IsStored() bool {
-	_, err := os.Stat(filepath.Join(k.cfg.DataDir, fileName))
-	return !errors.Is(err, fs.ErrNotExist)
-}
