@@ -83,6 +83,9 @@ func (v *view) contact(f *health.Facts, st server.Status, m *api.Member, tick ti
 	if st.Role == raft.Leader {
 		// Silent is rounded down to whole ticks.
 		c.Listening, c.Heard = f.Now.Sub(v.leadsSince), time.Duration(st.Peers[id].Silent+1)*tick
+		if m.LastContactMS == nil || milliseconds(*m.LastContactMS) > c.Listening {
+			c.Heard = max(c.Heard, c.Listening) // a late tick must not pass for a sign of life
+		}
 		if id == v.followed && m.LastContactMS != nil && milliseconds(*m.LastContactMS) > c.Listening {
 			// This device also heard the former leader before it led.
 			c.Heard = milliseconds(*m.LastContactMS)
