@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,9 @@ func (s *Server) ChangeMember(ctx context.Context, ch raft.Change) error {
 func (s *Server) requestChange(ch raft.Change) (id raft.ProposalID, err error) {
 	if ch.Kind == raft.AddLearner && s.lacksLevel(ch.ID) {
 		return id, fmt.Errorf("%w: the cluster needs a newer version of edgeraft; upgrade the device %s first", raft.ErrBadChange, ch.ID)
+	}
+	if p := s.peers[ch.ID]; p != nil && ch.Kind == raft.AddLearner {
+		ch.Name = cmp.Or(ch.Name, p.name) // that with which it has asked to join
 	}
 	return s.core.RequestChange(ch)
 }
