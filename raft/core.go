@@ -20,6 +20,9 @@ type Config struct {
 	// HeartbeatTicks is the interval between heartbeats. It must be well below
 	// ElectionTicks.
 	HeartbeatTicks int
+	// RollCallTicks is the time in which a member answers a leader. Set it if heartbeats are much rarer than
+	// that: a change of the voters and a transfer then ask who is there. With 0 they rely on the heartbeats.
+	RollCallTicks int
 	// StallTicks is the time after which a leader with uncommitted entries steps
 	// down if it commits nothing, or if its disk has no room for entries. Otherwise
 	// its heartbeats would keep a useless leader in office for ever. Progress of a
@@ -350,6 +353,9 @@ func (c *Core) TicksUntilWork() int {
 	n := c.timeout - c.elapsed
 	if c.role == Leader {
 		n = min(c.cfg.HeartbeatTicks-max(c.lead.sinceHeartbeat, c.lead.sinceCheck), c.ticksUntilRepeatedBeat())
+		if c.cfg.RollCallTicks > 0 && c.Transferring() {
+			n = 1 // for tickSuccessor
+		}
 		if c.lead.snapshotBytes <= 0 {
 			n = 1 // a snapshot is being sent, and each tick allows further pieces
 		}

@@ -62,19 +62,19 @@ func (c *Core) planChange(ch Change) (next *Configuration, first NodeID, err err
 // checkReach refuses a configuration whose voters cannot commit it. The
 // configuration is in force as soon as it is appended, so the cluster would stop
 // until a missing voter returns. A voter counts if it has acknowledged entries
-// of this leader and was heard within two heartbeats. A voter that died since is
+// of this leader and was heard within presenceTicks. A voter that died since is
 // not detected. If too few count, but enough were heard within the election
 // timeout, the change has to wait.
 func (c *Core) checkReach(next *Configuration) error {
 	if next.Voters() == c.conf().Voters() {
 		return nil // the voters have not changed, because a change affects one member
 	}
-	heard := c.count(next, func(p *progress) bool { return p.match > 0 && p.silent <= 2*c.cfg.HeartbeatTicks })
+	heard := c.count(next, func(p *progress) bool { return p.match > 0 && p.silent <= c.presenceTicks() })
 	if heard >= next.Quorum() {
 		return nil
 	}
 	why := ErrNoQuorum
-	if c.count(next, c.alive) >= next.Quorum() {
+	if over := c.callRoll(); !over && c.count(next, c.alive) >= next.Quorum() {
 		why = ErrChangePending
 	}
 	return fmt.Errorf("%d of %d voters would be heard: %w", heard, next.Voters(), why)

@@ -267,9 +267,9 @@ func (c *Core) onItsWay(p *proposal) bool { return p.term == c.hard.Term && !p.i
 const maxBackoff = 2
 
 // repeatTicks returns the ticks after which a forwarded proposal is repeated:
-// two heartbeats, then four, then eight.
+// two heartbeats or roll calls, then four, then eight.
 func (c *Core) repeatTicks(p *proposal) int {
-	return 2 * c.cfg.HeartbeatTicks << min(p.tries-1, maxBackoff)
+	return c.presenceTicks() << min(p.tries-1, maxBackoff)
 }
 
 // ticksUntilRepeat returns the ticks until forwardProposals repeats a proposal.

@@ -80,11 +80,21 @@ func (c *Core) successor() NodeID {
 		if p == nil || m.Role != Voter || !c.alive(p) {
 			continue
 		}
-		if b := c.lead.peers[best]; b == nil || b.short && !p.short || b.short == p.short && p.match > b.match {
+		if b := c.lead.peers[best]; b == nil || c.succeedsBetter(p, b) {
 			best = m.ID
 		}
 	}
 	return best
+}
+
+func (c *Core) succeedsBetter(p, other *progress) bool {
+	switch {
+	case p.short != other.short:
+		return other.short
+	case p.match != other.match:
+		return p.match > other.match
+	}
+	return c.cfg.RollCallTicks > 0 && p.silent < other.silent // the other one may have missed a roll call
 }
 
 // Transferring reports whether this device is handing over leadership. Then it
@@ -106,6 +116,7 @@ func (c *Core) tickTransfer() {
 	if c.lead.sinceTransfer++; c.lead.sinceTransfer >= c.cfg.ElectionTicks || c.lead.peers[c.lead.successor] == nil {
 		c.lead.successor = ""
 	}
+	c.tickSuccessor()
 }
 
 // receiveTimeoutNow starts a campaign without a pre-vote, because the leader

@@ -22,6 +22,9 @@ const (
 	trailShare    = 16
 )
 
+// rollCall allows for a round trip through a broker on a mobile link.
+const rollCall = 2 * time.Second
+
 // setDefaults fills in the unset fields. raft.New does so for those that only the core reads.
 func (cfg *Config) setDefaults() {
 	cfg.setDefaultTiming()
@@ -59,6 +62,9 @@ func (cfg *Config) setDefaultTiming() {
 	}
 	if core.ElectionTicks == 0 {
 		core.ElectionTicks = max(int(defaultElection/cfg.Tick), (core.HeartbeatTicks*24+9)/10)
+	}
+	if core.RollCallTicks == 0 && time.Duration(core.HeartbeatTicks)*cfg.Tick > rollCall {
+		core.RollCallTicks = max(int(rollCall/cfg.Tick), 1)
 	}
 	if core.Holdover == 0 {
 		core.Holdover = raft.Time(time.Duration(core.ElectionTicks) * cfg.Tick / time.Millisecond)

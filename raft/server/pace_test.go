@@ -2,11 +2,13 @@ package server
 
 import (
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 func slowHeartbeat(w *world) { w.heartbeatTicks = int(30 * time.Second / testTick) }
@@ -98,4 +100,44 @@ func TestRefusedDeviceMeetsAnInvitation(t *testing.T) {
 			t.Error("the device has not joined")
 		}
 	})
+}
+
+// Whenever in the pause between two heartbeats a follower has died, no command relies on it.
+func TestNoCommandReliesOnADeadMember(t *testing.T) {
+	for name, command := range map[string]func(w *world, leader, living, dead *device){
+		"remove the other": func(w *world, leader, living, _ *device) {
+			err := leader.ChangeMember(timeout(w.t, 10*time.Second), raft.Change{Kind: raft.Remove, ID: living.id})
+			if !errors.Is(err, raft.ErrNoQuorum) {
+				w.t.Errorf("the removal: %v", err)
+			}
+		},
+		"remove it": func(w *world, _, living, dead *device) {
+			if err := living.ChangeMember(timeout(w.t, 10*time.Second), raft.Change{Kind: raft.Remove, ID: dead.id}); err != nil {
+				w.t.Error(err)
+			}
+		},
+		"transfer": func(w *world, leader, _, dead *device) { _, _ = leader.Transfer(timeout(w.t, time.Second), dead.id) },
+		"restart": func(w *world, leader, _, _ *device) {
+			w.halt(leader)
+			w.boot(leader, nil)
+		},
+	} {
+		for phase := range 10 {
+			t.Run(fmt.Sprint(name, phase), func(t *testing.T) {
+				testenv.Bubble(t, func(t *testing.T) {
+					w := startWith(t, 3, slowHeartbeat)
+					defer w.haltAll()
+					<-time.After(time.Minute + time.Duration(3*phase)*time.Second)
+					living := w.followers()[phase%2]
+					dead := w.followers()[1-phase%2]
+					w.lan.setCut(dead.id, true)
+					<-time.After(5 * time.Second)
+					w.within(10*time.Second, "the command and a write", func() {
+						command(w, w.leader(), living, dead)
+						w.mustPropose(living, "after")
+					})
+				})
+			})
+		}
+	}
 }

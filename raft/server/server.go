@@ -132,19 +132,6 @@ func (s *Server) loop(ctx context.Context, goOn func() bool) error {
 	return nil
 }
 
-// handOver transfers the leadership before this device stops, so that the
-// cluster does not wait for an election timeout (§3.10). It takes a few round
-// trips. If no voter takes over, it ends after about an election timeout.
-func (s *Server) handOver() error {
-	if s.core.Transfer("") != nil {
-		return nil // not the leader, or no voter that could take over
-	}
-	s.settle()
-	ctx, cancel := context.WithTimeout(context.Background(), s.stopTimeout())
-	defer cancel()
-	return s.loop(ctx, s.core.Transferring)
-}
-
 // stopTimeout limits each step of a stop.
 func (s *Server) stopTimeout() time.Duration {
 	return time.Duration(2*s.cfg.Core.ElectionTicks) * s.cfg.Tick
