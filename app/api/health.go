@@ -34,6 +34,12 @@ type Finding struct {
 	Also   []Step `json:"also,omitempty"`   // alternatives to Next
 	// Service is the name of the service that the finding is about, if it is about one.
 	Service string `json:"service,omitempty"`
+	// Services names all of them, if one cause hits several.
+	Services []string `json:"services,omitempty"`
+	// Cause is the code of the reason, and Subject names what it is about, such as a queue. Both stay the
+	// same as long as the reason lasts.
+	Cause   string `json:"cause,omitempty"`
+	Subject string `json:"subject,omitempty"`
 }
 
 // NeedsPerson reports whether a person has to act.

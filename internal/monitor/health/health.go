@@ -12,7 +12,7 @@
 package health
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
 	"sort"
 	"time"
@@ -71,6 +71,7 @@ type found struct {
 	device, text, detail, next string
 	also                       []api.Step
 	service                    string
+	cause, subject             string // as in api.Finding; without a cause, the code of the entry stands for it
 }
 
 // Judge returns the findings, sorted by urgency, and the resulting answer.
@@ -94,7 +95,10 @@ func Judge(f *Facts) ([]api.Finding, api.Answer) {
 func (e *entry) judge(f *Facts) []api.Finding {
 	var all []api.Finding
 	for _, x := range e.find(f) {
-		all = append(all, api.Finding{Code: e.code, Level: e.level, Device: x.device, Text: x.text, Detail: x.detail, Next: x.next, Also: x.also, Service: x.service})
+		all = append(all, api.Finding{
+			Code: e.code, Level: e.level, Cause: cmp.Or(x.cause, e.code), Subject: x.subject, Device: x.device, Service: x.service,
+			Text: x.text, Detail: x.detail, Next: x.next, Also: x.also,
+		})
 	}
 	for _, r := range f.Reports {
 		if r.Code != e.code || e.scope == ofCluster || slices.ContainsFunc(all, func(x api.Finding) bool { return x.Text == r.Text }) {
@@ -109,67 +113,6 @@ func (e *entry) judge(f *Facts) []api.Finding {
 
 // urgency orders the levels.
 var urgency = map[string]int{api.LevelFine: 0, api.LevelWait: 1, api.LevelNew: 2, api.LevelLook: 3, api.LevelDown: 4}
-
-// answer returns the two-line answer: whether the cluster is healthy, and the most urgent finding.
-func answer(f *Facts, all []api.Finding) api.Answer {
-	reason := api.Finding{Level: api.LevelFine}
-	if len(all) > 0 {
-		reason = all[0]
-	}
-	a := api.Answer{Level: reason.Level, Detail: reason.Text}
-	switch a.Level {
-	case api.LevelFine:
-		a.Text, a.Detail = "Everything is fine.", f.about()
-		if reason.Code == "service_stopped" || reason.Code == "service_pinned" { // on purpose, so no alarm
-			a.Text, a.Detail = f.services("The cluster works."), reason.Text
-		}
-	case api.LevelWait:
-		a.Text, a.Detail = reason.Text, reason.Detail
-		if reason.Code == "awaiting_quorum" {
-			a.Text, a.Detail = "No word from "+f.silentVoters()+".", "They may be restarting."
-			if len(f.Status.Members) == 2 {
-				a.Detail = "It may be restarting."
-			}
-		}
-	case api.LevelNew:
-		a.Text = "This device is new."
-	case api.LevelLook:
-		a.Text = f.services("The cluster works.")
-		if f.Status.Cluster.Leader == "" {
-			a.Text = "This device does not take part."
-		}
-	case api.LevelDown:
-		a.Text = "The cluster does not work here."
-		pinnedHere := func(l api.Lock) bool { return l.Pin != 0 && l.Owner == f.Status.Node.ID }
-		if len(f.Status.Locks) > 0 && f.Status.Cluster.Leader == "" && !slices.ContainsFunc(f.Status.Locks, pinnedHere) {
-			a.Text = "No service runs here."
-		}
-		if reason.Code == "no_quorum" {
-			a.Detail = "No word from " + f.silentVoters() + "."
-		}
-	}
-	return a
-}
-
-// about describes a healthy cluster.
-func (f *Facts) about() string {
-	switch n := len(f.Status.Members); n {
-	case 0:
-		return ""
-	case 1:
-		return "This is the only device."
-	case 2:
-		return "But neither of the 2 devices may fail."
-	default:
-		if held, _ := f.countLocks(); held > 0 {
-			return fmt.Sprintf("%s on %d devices.", run(held), n)
-		}
-		if f.Status.Cluster.LeaderName == "" { // for a moment
-			return fmt.Sprintf("%d devices.", n)
-		}
-		return fmt.Sprintf("%d devices, and %s leads.", n, Labelled(f.Status).Cluster.LeaderName)
-	}
-}
 
 // nameOf returns the name of a member. It adds the ID if another member has the same name.
 func (f *Facts) nameOf(id string) string { return Label(f.Status.Members, id) }
