@@ -60,8 +60,7 @@ func (a Access) connectFor(ctx context.Context, url string, packet *paho.Connect
 		if err != nil && !has[refusal](err) {
 			return netip.Addr{}, err
 		}
-		remote, _ := raw.RemoteAddr().(*net.TCPAddr) // all schemes use TCP
-		return remote.AddrPort().Addr().Unmap(), err
+		return ipOf(raw.RemoteAddr()), err
 	})
 	if has[faultError](err) {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -139,4 +140,16 @@ func checkType(first byte) error {
 	default:
 		return fmt.Errorf("%w: a packet of type %d", errBadPacket, kind)
 	}
+}
+
+// isLocal reports whether the other end is on this device. Linux gives such a connection its destination
+// as its source.
+func (c *conn) isLocal() bool {
+	remote := ipOf(c.RemoteAddr())
+	return remote.IsLoopback() || remote == ipOf(c.LocalAddr())
+}
+
+func ipOf(end net.Addr) netip.Addr {
+	tcp, _ := end.(*net.TCPAddr) // all schemes use TCP
+	return tcp.AddrPort().Addr().Unmap()
 }

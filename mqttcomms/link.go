@@ -205,6 +205,8 @@ type Status struct {
 	// the broker demands. Both are 0 before the first connection.
 	MaxPacket int
 	KeepAlive time.Duration
+	// Local means that the last connection went to an address of this device.
+	Local bool
 }
 
 // Status returns the present state of the connection.

@@ -128,6 +128,7 @@ func (l *Link) open(index int) (*session, error) {
 	if s.client, err = l.connect(l.ctx, index, packet, l.handlePublication); err != nil {
 		return nil, err
 	}
+	s.status.Local = s.conn.isLocal()
 	if p := s.ack.Properties; p != nil {
 		if p.MaximumPacketSize != nil {
 			s.status.MaxPacket = int(min(*p.MaximumPacketSize, maxPacket))
