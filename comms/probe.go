@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/seal"
@@ -75,9 +76,6 @@ func (c *Comms) receiveProbe(l *link, in seal.Received, src netip.AddrPort, now 
 // length. With full, the probe has the length of the longest packets. Ping repeats the probe
 // until an echo arrives or ctx ends. It returns the time since the last probe.
 func (c *Comms) Ping(ctx context.Context, id raft.NodeID, full bool) (time.Duration, error) {
-	if !id.Valid() || id == c.self {
-		return 0, fmt.Errorf("there is no other device %q to ping", string(id))
-	}
 	l := c.addressed
 	if l == nil {
 		return 0, errNoAddresses
@@ -85,6 +83,23 @@ func (c *Comms) Ping(ctx context.Context, id raft.NodeID, full bool) (time.Durat
 	size := probeLen
 	if full {
 		size = l.maxPlain()
+	}
+	return c.ping(ctx, l, id, size)
+}
+
+// PingOver is Ping for a short probe over the link with this name.
+func (c *Comms) PingOver(ctx context.Context, id raft.NodeID, name string) error {
+	i := slices.IndexFunc(c.links, func(l *link) bool { return l.Name() == name })
+	if i < 0 {
+		return fmt.Errorf("there is no link %q", name)
+	}
+	_, err := c.ping(ctx, c.links[i], id, probeLen)
+	return err
+}
+
+func (c *Comms) ping(ctx context.Context, l *link, id raft.NodeID, size int) (time.Duration, error) {
+	if !id.Valid() || id == c.self {
+		return 0, fmt.Errorf("there is no other device %q to ping", string(id))
 	}
 	echoed := make(chan struct{}, 1)
 	n := rand.Uint64() | 1

@@ -114,6 +114,7 @@ func TestDoctorOfCluster(t *testing.T) {
 	net.NoIPv6() // the expected texts have IPv4 addresses
 	c := newCluster(t, net)
 	c.form()
+	c.awaitFine()
 
 	var all []report
 	lab.Eventually(t, "all is well", 60*time.Second*slowness, func() error {

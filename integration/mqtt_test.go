@@ -40,6 +40,7 @@ func TestThreeDevicesThroughABroker(t *testing.T) {
 	c.form()
 	c.load = startLoad(t, c.agents)
 	c.awaitProgress(c.agents)
+	c.awaitFine()
 	for _, a := range c.agents {
 		st, err := a.status()
 		if err != nil || st.MQTT == nil || !st.MQTT.Connected || len(st.MQTT.Refused) > 0 || st.Answer.Level != api.LevelFine {

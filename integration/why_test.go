@@ -266,7 +266,7 @@ func TestPulledPlug(t *testing.T) {
 			if err != nil || !slices.ContainsFunc(st.Members, func(m api.Member) bool { return m.Name == off.name() && m.State == api.MemberRestarting }) {
 				return fmt.Errorf("%s: %+v, %v", a.name(), st.Members, err)
 			}
-			if st.Answer.Level != api.LevelFine {
+			if st.Answer.Level != api.LevelWait {
 				t.Errorf("%s: %+v", a.name(), st.Answer)
 			}
 		}

@@ -274,6 +274,9 @@ type Member struct {
 	LastTerm  uint64 `json:"last_term,omitempty"`
 	// Version is the last known program version of the member. It is absent while it is unknown.
 	Version string `json:"version,omitempty"`
+	// MayFail tells whether the cluster would go on if this member failed now. It is absent for a member that
+	// is away, and while it is not known.
+	MayFail *bool `json:"may_fail,omitempty"`
 	// Drained is true while the member acquires no lock, for maintenance.
 	Drained bool `json:"drained,omitempty"`
 	// JoinedMS is the time since this device first saw the member in the configuration. It is

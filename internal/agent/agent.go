@@ -70,6 +70,7 @@ type agent struct {
 	alarms  *alarm.Notifier
 	brokers brokerTasks
 	paths   *pathTask
+	expiry  *certificateTask
 	absence *absenceTask
 	access  *accessTask
 	manager *managerTask
@@ -117,6 +118,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.brokers = newBrokerTasks(a)
 	a.access = newAccessTask(a, o.grants)
 	a.paths = newPathTask(a)
+	a.expiry = newCertificateTask(&a.cfg)
 	a.manager = newManagerTask(a.progress, logger)
 	a.reopen = wakeup.New()
 	return a
@@ -150,6 +152,7 @@ func (a *agent) run(ctx context.Context, socket net.Listener) error {
 		a.alarms.Run,
 		a.brokers.run,
 		a.paths.run,
+		a.expiry.run,
 		a.absence.run,
 		a.manager.run,
 		a.serveMetrics,

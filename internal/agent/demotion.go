@@ -17,6 +17,16 @@ func (a *agent) mayPromote(id raft.NodeID) bool {
 	return !demoted
 }
 
+// demoted returns health.Facts.Demoted.
+func (a *agent) demoted(c *raft.Configuration) (ids []string) {
+	for _, m := range c.Members {
+		if !a.mayPromote(m.ID) {
+			ids = append(ids, string(m.ID))
+		}
+	}
+	return ids
+}
+
 func (a *agent) demote(ctx context.Context, d *device, id raft.NodeID) error {
 	first := a.mayPromote(id)
 	command, err := kv.Put(DemotedKey(id), nil, nil)

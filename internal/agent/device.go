@@ -71,6 +71,7 @@ func (t *deviceTask) run(ctx context.Context) error {
 		d.passHints,
 		d.calls.Run,
 		d.long.run,
+		d.reach.run,
 	)
 }
 
@@ -147,6 +148,7 @@ type device struct {
 	twins     *twinTask
 	calls     *peercall.Endpoint
 	long      *longNotices
+	reach     *reachTask
 
 	judge    wakeup.Signal // has healthTask judge the status
 	reported server.Change // the last state that the server reported; used by Changed alone
@@ -181,6 +183,7 @@ func (a *agent) newDevice(inFile seal.Key) (*device, error) {
 		return nil, err
 	}
 	d.trust.Connect(d.comms)
+	d.reach = newReachTask(d)
 	if d.server, err = server.New(a.serverConfig(d), server.Parts{Comms: d.comms, Log: a.db, App: a.app, Lessor: a.lessor, Monitor: d}, a.opened.Stored); err != nil {
 		return nil, errors.Join(err, d.comms.Close())
 	}

@@ -109,13 +109,16 @@ func (t *healthTask) update(ctx context.Context) time.Duration {
 	a.alarms.Update(f.Status)
 	a.brokers.update(f.Status, a.history.LockNames)
 	a.paths.update(f.Status)
+	if d := a.current(); d != nil {
+		d.reach.update(f.Status)
+	}
 	a.program.observe(f)
 	t.showStatus(f.Status)
 	a.setNotices(ctx, f)
 	switch d := a.current(); {
 	case d != nil && d.view.leadsNewly(f.Now):
 		return judgeOften
-	case f.Status.Answer.Level == api.LevelWait || f.Status.Answer.Level == api.LevelFine && f.Status.Cluster.Leader == "":
+	case f.Status.Answer.Level == api.LevelWait:
 		return judgeSoon
 	}
 	return judgeEvery

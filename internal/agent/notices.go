@@ -21,7 +21,7 @@ func (a *agent) setNotices(ctx context.Context, f health.Facts) {
 	others := f.Reports
 	f.Reports = nil
 	own, _ := health.Judge(&f)
-	traits := a.traits(f.Status)
+	traits := a.traits(d, f.Status)
 	traits.Device = ""
 	report := d.long.publish(topicReport, health.Summary{Reports: health.ReportsOf(own, ""), Traits: []health.Traits{traits}})
 	summary := d.long.publish(topicSummary, health.Summary{
@@ -35,11 +35,14 @@ func (a *agent) setNotices(ctx context.Context, f health.Facts) {
 }
 
 // traits returns the facts about this device that all devices show.
-func (a *agent) traits(s api.Status) health.Traits {
+func (a *agent) traits(d *device, s api.Status) health.Traits {
 	t := health.Traits{Device: s.Node.ID, Waits: a.locks.Waiting(), Level: lock.KnownLevel(), Programs: a.services.reports()}
 	a.absence.addDoubts(t.Programs)
 	t.App = a.program.traits()
 	t.Bridge = a.brokers.bridgeSum()
+	t.Reach = d.reach.reach()
+	t.Broker = d.brokerPlace()
+	t.OneVoter = a.cfg.MaxVoters == 1
 	if s.Storage.Forecast != nil {
 		t.CardYears = health.RoundYears(s.Storage.Forecast.Years)
 	}

@@ -79,7 +79,9 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	others := d.view.update(&f, st, d.long, d.tick())
 	f.Reports = others.Reports
 	f.Files = filestatus.Read(a.nextKey)
-	a.fillLocks(&f, st.Config, append(others.Traits, a.traits(*s)))
+	a.fillLocks(&f, st.Config, append(others.Traits, a.traits(d, *s)))
+	f.Demoted = a.demoted(st.Config)
+	f.AddMayFail()
 	a.services.fill(&f)
 	f.FailedJobs = health.ReadFailedJobs(a.nextKey)
 	f.KeysRefusedFor = a.keysRefusedFor()
@@ -87,6 +89,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 	f.Device.ProgramRefusal, f.Device.RefusalNext = a.socket.Refusal()
 	f.Device.AccessProblems = a.Access().Problems
 	f.Device.AlarmError = a.alarms.Problem()
+	a.expiry.fill(&f.Device)
 	a.brokers.fill(&f, st.Role == raft.Leader)
 	if st.Role == raft.Leader {
 		f.Device.NarrowPaths = a.paths.narrow()

@@ -88,6 +88,7 @@ func Default(h Host) Config {
 		Cluster:         "default",
 		Transports:      []string{TransportUDP},
 		UDP:             UDPConfig{Listen: ":" + usualPort, Batches: true},
+		MQTT:            MQTTConfig{ExpiryWarning: usualExpiryWarning},
 		Discovery:       discoveryMDNS,
 		Join:            joinAuto,
 		VolatileStorage: volatileDemote,

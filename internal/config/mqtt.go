@@ -15,6 +15,8 @@ import (
 type MQTTConfig struct {
 	mqttcomms.Access
 	KeepAlive time.Duration // 0: depends on the transports
+	// ExpiryWarning is the time before its end from which a certificate is a finding; 0: never.
+	ExpiryWarning time.Duration
 }
 
 // Default timing for messages through a broker. A device may need two keep-alive intervals to detect

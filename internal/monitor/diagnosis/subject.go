@@ -64,7 +64,7 @@ func subjectOf(c config.Config) doctor.Subject {
 	}
 	s := doctor.Subject{
 		DataDir: c.DataDir, KeyFile: c.KeyFile, Cluster: c.Cluster,
-		MQTT: c.Uses(config.TransportMQTT), Brokers: c.MQTT.Access, OnAlarm: c.OnAlarm,
+		MQTT: c.Uses(config.TransportMQTT), Brokers: c.MQTT.Access, ExpiryWarning: c.MQTT.ExpiryWarning, OnAlarm: c.OnAlarm,
 	}
 	if access, err := c.HomeAssistantAccess(); err == nil { // it is an error if none is set
 		s.HomeAssistant = access

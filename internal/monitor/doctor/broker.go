@@ -9,9 +9,6 @@ import (
 	"github.com/edgeraft/edgeraft/mqttcomms"
 )
 
-// soon is the time before the end of a certificate in which there is a warning.
-const soon = 14 * 24 * time.Hour
-
 // brokerRemedy has the level, the remedy and the command of a fault. HOST and PORT are replaced by the
 // address of the broker.
 type brokerRemedy struct {
@@ -58,10 +55,20 @@ func judgeBroker(x mqttcomms.Examination, s Subject, now time.Time) []Finding {
 	default:
 		out = append(out, brokerFinding(x, s, fmt.Sprint(x.Err)))
 	}
-	if left := x.Expires.Sub(now); !x.Expires.IsZero() && x.Fault != mqttcomms.FaultExpired && left < soon {
+	if left := x.Expires.Sub(now); !x.Expires.IsZero() && x.Fault != mqttcomms.FaultExpired && left < s.ExpiryWarning {
 		out = append(out, say(Warning, "its certificate expires on %s; after that no device connects", x.Expires.UTC().Format(time.DateOnly)).do("give the broker a new one before that"))
 	}
 	return out
+}
+
+// ownCertificate leaves a file that cannot be read to judgeBroker.
+func ownCertificate(s Subject) []Finding {
+	c, _ := s.Brokers.OwnCertificate()
+	if c == nil || time.Until(c.NotAfter) >= s.ExpiryWarning {
+		return nil
+	}
+	end := c.NotAfter.UTC().Format(time.DateOnly)
+	return []Finding{found(groupBroker, "broker", Warning, "this device's certificate is valid only until %s", end).do("renew %s", s.Brokers.CertFile)}
 }
 
 func brokerFinding(x mqttcomms.Examination, s Subject, text string) Finding {

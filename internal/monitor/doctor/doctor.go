@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
@@ -58,6 +59,7 @@ type Subject struct {
 	Interfaces       []string // udp.interfaces
 	Peers            []string // the setting peers
 	Brokers          mqttcomms.Access
+	ExpiryWarning    time.Duration
 	MQTT             bool             // MQTT is a transport
 	HomeAssistant    mqttcomms.Access // without brokers if home_assistant is not set
 	Bridge           mqttcomms.Access // without brokers unless the bridge has one of its own

@@ -118,7 +118,7 @@ func brokers(ctx context.Context, s Subject) []Finding {
 		return nil
 	}
 	s.asOwner = lookAt(s.DataDir).uid == os.Geteuid()
-	var out []Finding
+	out := ownCertificate(s)
 	for _, x := range mqttcomms.Examine(ctx, s.Brokers, s.Cluster) {
 		out = append(out, judgeBroker(x, s, time.Now())...)
 	}

@@ -308,12 +308,13 @@ func TestJudgeBroker(t *testing.T) {
 	}
 	closed := mqttcomms.Examination{Broker: url, Fault: mqttcomms.FaultDenied, Err: cause}
 	want{Error, "chown edgeraft"}.holds(t, "a file that the agent may not read", judgeBroker(closed, Subject{asOwner: true}, now)[0])
+	const soon = 14 * 24 * time.Hour
 	well := mqttcomms.Examination{Broker: url, Took: time.Millisecond, Expires: now.Add(soon)}
-	if fs := judgeBroker(well, Subject{}, now); len(fs) != 1 || fs[0].Level != OK {
+	if fs := judgeBroker(well, Subject{ExpiryWarning: soon}, now); len(fs) != 1 || fs[0].Level != OK {
 		t.Errorf("well: %+v", fs)
 	}
 	well.Expires = now.Add(soon - time.Second)
-	if fs := judgeBroker(well, Subject{}, now); len(fs) != 2 || fs[1].Level != Warning {
+	if fs := judgeBroker(well, Subject{ExpiryWarning: soon}, now); len(fs) != 2 || fs[1].Level != Warning {
 		t.Errorf("expires soon: %+v", fs)
 	}
 }

@@ -17,7 +17,7 @@ func answer(f *Facts, all []api.Finding) api.Answer {
 	switch a.Level {
 	case api.LevelFine:
 		a.Text, a.Detail = "Everything is fine.", f.about()
-		if reason.Code == "service_stopped" || reason.Code == "service_pinned" { // on purpose, so no alarm
+		if slices.Contains([]string{"service_stopped", "service_pinned", codeRedundancyUnknown}, reason.Code) { // on purpose, so no alarm
 			a.Text, a.Detail = f.services("The cluster works."), reason.Text
 		}
 	case api.LevelWait:

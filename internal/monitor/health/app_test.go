@@ -4,8 +4,9 @@ import "github.com/edgeraft/edgeraft/app/api"
 
 func apps(of ...*App) *Facts {
 	return facts(func(f *Facts) {
+		f.Traits = f.Traits[:len(of)]
 		for i, app := range of {
-			f.Traits = append(f.Traits, Traits{Device: f.Status.Members[i].ID, Level: appLevel, App: app})
+			f.Traits[i].App = app
 		}
 	})
 }

@@ -16,7 +16,7 @@ import (
 const electionTakes = 15 * time.Second
 
 // leaderless returns the time since this member last heard a leader. It returns false if the member
-// hears a leader, or lost the leader only a moment ago.
+// hears a leader, or another finding explains why it does not.
 func (f *Facts) leaderless() (time.Duration, bool) {
 	s := f.Status
 	if !f.isMember() || s.Cluster.Leader != "" || f.Device.Foreign.Relation == ForeignSuccessor || f.isCause() {
@@ -25,8 +25,7 @@ func (f *Facts) leaderless() (time.Duration, bool) {
 	if s.Cluster.LeaderContactMS == nil {
 		return milliseconds(s.UptimeMS), true
 	}
-	ago := milliseconds(*s.Cluster.LeaderContactMS)
-	return ago, ago >= SilentAfter
+	return milliseconds(*s.Cluster.LeaderContactMS), true
 }
 
 // voters counts the voters. expected is the number of silent voters that may only be restarting.
@@ -177,6 +176,7 @@ func (f *Facts) absent(state string, say func(m api.Member, name, since string) 
 		}
 		x := say(m, f.nameOf(m.ID), since)
 		x.device = f.nameOf(m.ID)
+		x.detail += f.whileAway(m)
 		if m.Self { // this device hears the leader, but the leader does not hear this device
 			x.detail = fmt.Sprintf("It hears the leader, %s, but its own packets do not arrive there.", f.Status.Cluster.LeaderName)
 			x.next = "sudo edgeraft doctor"
@@ -229,12 +229,14 @@ func reach(address, name string) string {
 }
 
 // list joins names: "a", "a and b", "a, b and c".
-func list(names []string) string {
+func list(names []string) string { return joined(names, " and ") }
+
+func joined(names []string, beforeLast string) string {
 	if len(names) < 2 {
 		return strings.Join(names, "")
 	}
 	last := len(names) - 1
-	return strings.Join(names[:last], ", ") + " and " + names[last]
+	return strings.Join(names[:last], ", ") + beforeLast + names[last]
 }
 
 func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millisecond }

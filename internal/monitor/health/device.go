@@ -53,6 +53,9 @@ type Device struct {
 	BridgeRefusal      string   // why a recent request to the bridge failed
 	NarrowPaths        []string // IDs of the members that answer only short packets
 
+	Certificates      []Certificate
+	CertificateNotice time.Duration // mqtt.expiry_warning
+
 	Lossy   []LossyLink
 	Foreign Foreign
 	Twin    string   // where another device with the identity of this one runs, or ""

@@ -34,6 +34,8 @@ type Facts struct {
 	// devices are known.
 	Traits  []Traits
 	AllTold bool
+	// Demoted has the IDs of the members that a person wants to have no vote.
+	Demoted []string
 	// Files are the reports about folders in the replicated state.
 	Files []filestatus.Report
 	// Services has the services in the order of their names, and Level the level of the replicated format in use.

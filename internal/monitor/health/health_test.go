@@ -30,6 +30,7 @@ func facts(changes ...func(*Facts)) *Facts {
 			{ID: "cccccccccccccccc", Name: "shed", Role: "voter", State: "alive"},
 		},
 	}}
+	meshed(f)
 	for _, change := range changes {
 		change(f)
 	}
@@ -78,8 +79,7 @@ var cases = []struct {
 	says  string
 }{
 	{"fine", facts(), "Everything is fine. 3 devices, and cellar leads."},
-	{"fine", facts(leaderless(2 * time.Second)), "Everything is fine."},
-	{"fine", facts(member(2, api.MemberRestarting, time.Minute)), "Everything is fine."},
+	{"election", facts(leaderless(2 * time.Second)), "elect a leader"},
 	{"member_silent", facts(member(2, api.MemberSilent, time.Minute)), "No word from shed. It may be restarting."},
 	{"member_silent", facts(member(0, api.MemberSilent, time.Minute)), "No word from attic. It hears the leader, cellar, but its own packets do not arrive there."},
 	{"member_missing", facts(member(2, api.MemberMissing, 10*time.Minute)), "shed has been missing since 11:50. Check its power"},
@@ -110,6 +110,11 @@ var cases = []struct {
 	{"clock_wrong", facts(status(func(s *api.Status) { s.Clock = &api.Clock{Time: "1970"} })), "The clock of attic is wrong. It says 1970."},
 	{"fine", facts(status(func(s *api.Status) { s.Clock, s.UptimeMS = &api.Clock{Time: "1970"}, 60_000 })), "Everything is fine."},
 	{"fine", facts(locks(held(time.Hour, "shed"), held(time.Minute))), "Everything is fine. 2 services run on 3 devices."},
+	{"single_point", facts(reaches(0, 2, notAtAll)), "if cellar fails. attic and shed do not reach each other"},
+	{"awaiting_redundancy", facts(member(2, "restarting", time.Minute)), "if attic or cellar fails"},
+	{"redundancy_unknown", facts(ofOlderRelease(0), ofOlderRelease(2)), "whether cellar may fail"},
+	{"voters_apart", facts(five, reaches(0, 2, notAtAll)), "attic and shed"},
+	{"certificate_expires", facts(certificateFor(1)), "expires on 2026-12-1"},
 	{"two_devices", facts(func(f *Facts) { f.Status.Members = f.Status.Members[:2] }), "With a third device"},
 	{"lock_free", facts(locks(held(time.Hour, "shed"), api.Lock{Name: "boiler", State: api.LockFree, TTLMS: 10_000, SinceMS: 70_000, Waiting: []string{"attic", "shed"}})),
 		"boiler runs on no device. Its program ends again and again, or cannot start. These devices wait to run it: attic and shed."},

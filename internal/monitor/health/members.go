@@ -75,13 +75,6 @@ func (c Contact) Absence(id string, now time.Time, deadAfter time.Duration) Abse
 	return a
 }
 
-func twoDevices(f *Facts) []found {
-	if len(f.Status.Members) != 2 || !f.isMember() {
-		return nil
-	}
-	return []found{{text: "With a third device, any one may fail.", next: "sudo edgeraft invite   (this prints the invitation for it)"}}
-}
-
 // stages has the states of a member in the order in which they occur.
 var stages = []string{api.MemberAlive, api.MemberRestarting, api.MemberSilent, api.MemberMissing, api.MemberGone}
 

@@ -29,8 +29,9 @@ func warned(code string) *Facts {
 
 func levels(of ...int) func(*Facts) {
 	return func(f *Facts) {
+		f.Traits = f.Traits[:len(of)]
 		for i, level := range of {
-			f.Traits = append(f.Traits, Traits{Device: f.Status.Members[i].ID, Level: level})
+			f.Traits[i].Level = level
 		}
 	}
 }

@@ -30,6 +30,7 @@ func (s Summary) Shortened(whole uint32) Summary {
 	for i := range s.Traits {
 		s.Traits[i].Programs = nil
 		s.Traits[i].App = nil
+		s.Traits[i].Reach = nil
 	}
 	return s
 }
@@ -66,7 +67,7 @@ func (s Summary) Encode(limit int) string {
 	})
 	s.Traits = slices.Clone(s.Traits)
 	for i, t := range s.Traits {
-		s.Traits[i].Device = t.Device[:min(len(t.Device), traitIDLen)]
+		s.Traits[i].Device = TraitID(t.Device)
 	}
 	sort.Slice(s.Traits, func(i, j int) bool { return s.Traits[i].Device < s.Traits[j].Device })
 	for {

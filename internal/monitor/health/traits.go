@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/monitor/tolerance"
 )
 
 // Traits has facts about a device that the other devices receive in addition to its findings.
@@ -20,7 +21,24 @@ type Traits struct {
 	Programs map[string]api.ProgramReport `json:"p,omitempty"`
 	App      *App                         `json:"a,omitempty"`
 	Bridge   uint32                       `json:"b,omitempty"` // the sum of the settings of its bridge; 0: it has none
+	// Reach has the paths from a voter to the other voters, by their TraitID.
+	Reach    map[string]tolerance.Reach `json:"r,omitempty"`
+	Broker   BrokerPlace                `json:"m,omitempty"`
+	OneVoter bool                       `json:"o,omitempty"` // max_voters is 1
 }
+
+// BrokerPlace tells where the only MQTT broker of a device runs.
+type BrokerPlace int
+
+// The places.
+const (
+	NoSingleBroker BrokerPlace = iota // the device is connected to none, or has a spare
+	BrokerElsewhere
+	BrokerHere
+)
+
+// TraitID shortens an ID for a notice.
+func TraitID(id string) string { return id[:min(len(id), traitIDLen)] }
 
 const (
 	// traitIDLen is the number of ID characters that distinguish 64 members.

@@ -1,0 +1,215 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/monitor/tolerance"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+// weakness is the reason why a device may not fail. It is the cause of the finding.
+type weakness string
+
+const (
+	noWeakness    weakness = ""
+	fewDevices    weakness = "few_devices"
+	votesWithheld weakness = "votes_withheld"
+	votesPending  weakness = "votes_pending"
+	pathsCut      weakness = "paths_cut"
+	brokerOnOne   weakness = "broker_on_member"
+	votersAway    weakness = "voters_away"
+	pathsInDoubt  weakness = "paths_in_doubt"
+	pathsUntold   weakness = "paths_untold"
+)
+
+// weakness returns why a device may not fail, and the IDs of such devices. It adds one kind of fault after
+// the other to a flawless cluster, the lasting ones first. The first one that makes a device
+// indispensable is the reason.
+func (f *Facts) weakness() (weakness, []string) {
+	if !f.hasLeader() {
+		return noWeakness, nil
+	}
+	if len(f.Status.Members) < RedundantVoters {
+		return fewDevices, tolerance.Indispensable(f.flawless())
+	}
+	withBroker := f.withLastingCuts()
+	withBroker.BrokerHost = f.brokerHost()
+	doubt := pathsInDoubt
+	if len(f.olderVoters()) > 0 {
+		doubt = pathsUntold
+	}
+	for _, step := range []struct {
+		reason  weakness
+		cluster tolerance.Cluster
+	}{
+		{votesWithheld, f.withAllowedVotes()},
+		{votesPending, f.flawless()},
+		{pathsCut, f.withLastingCuts()},
+		{brokerOnOne, withBroker},
+		{votersAway, f.atBest()},
+		{doubt, f.confirmed()},
+	} {
+		if ids := tolerance.Indispensable(step.cluster); len(ids) > 0 {
+			return step.reason, ids
+		}
+	}
+	return noWeakness, nil
+}
+
+func (f *Facts) hasLeader() bool { return f.isMember() && f.Status.Cluster.Leader != "" }
+
+// AddMayFail sets MayFail of each running member of which it is known.
+func (f *Facts) AddMayFail() {
+	if !f.hasLeader() {
+		return
+	}
+	surely := tolerance.Indispensable(f.atBest())
+	perhaps := tolerance.Indispensable(f.confirmed())
+	for i, m := range f.Status.Members {
+		needed := slices.Contains(surely, m.ID)
+		if isAlive(m) && needed == slices.Contains(perhaps, m.ID) {
+			f.Status.Members[i].MayFail = new(!needed)
+		}
+	}
+}
+
+// singlePoint has the reasons that only a person ends.
+func singlePoint(f *Facts) []found {
+	reason, ids := f.weakness()
+	x := found{cause: string(reason), text: f.stopsWithout(ids)}
+	switch reason {
+	case votesWithheld:
+		x.detail, x.next = f.withheldVotes()
+	case pathsCut:
+		x.detail, x.next = f.cutPaths()
+	case brokerOnOne:
+		x.detail = "The others reach each other only through its MQTT broker. Add udp to transports, or a second broker to mqtt.brokers."
+		x.next = "sudo nano /etc/edgeraft/edgeraft.toml   (on each device; then restart its agent)"
+	default:
+		return nil
+	}
+	return []found{x}
+}
+
+// awaitingRedundancy has the reasons that end by themselves, or that become other findings.
+func awaitingRedundancy(f *Facts) []found {
+	reason, ids := f.weakness()
+	x := found{cause: string(reason), text: f.stopsWithout(ids), next: "edgeraft status"}
+	switch reason {
+	case votesPending:
+		learners := f.membersThat(func(m api.Member) bool { return !isVoter(m) })
+		x.detail = "This ends when " + either(f.namesOf(learners)) + " has got a vote."
+	case votersAway:
+		away := f.membersThat(func(m api.Member) bool { return isVoter(m) && m.State == api.MemberRestarting })
+		if len(away) == 0 { // the finding about a silent member says it
+			return nil
+		}
+		x.detail = x.text
+		x.text = "Waiting for " + list(f.namesOf(away)) + " to start again."
+	case pathsInDoubt:
+		x.text = "The devices check whether they reach each other."
+		x.detail = "It is not known yet whether " + either(f.namesOf(ids)) + " may fail."
+	default:
+		return nil
+	}
+	return []found{x}
+}
+
+// codeRedundancyUnknown has the level fine, because a script that upgrades one device after the other
+// waits for that level.
+const codeRedundancyUnknown = "redundancy_unknown"
+
+func redundancyUnknown(f *Facts) []found {
+	reason, ids := f.weakness()
+	if reason != pathsUntold {
+		return nil
+	}
+	older := f.olderVoters()
+	return []found{{
+		text:   "It is not known whether " + either(f.namesOf(ids)) + " may fail.",
+		detail: "The release on " + list(older) + " does not tell who reaches whom.",
+		next:   "sudo apt install ./edgeraft_*.deb   (on " + older[0] + ")",
+	}}
+}
+
+func twoDevices(f *Facts) []found {
+	reason, ids := f.weakness()
+	if reason != fewDevices || len(f.Status.Members) == 1 {
+		return nil
+	}
+	return []found{{
+		text: "With a third device, any one may fail.", detail: f.stopsWithout(ids),
+		next: "sudo edgeraft invite   (this prints the invitation for it)",
+	}}
+}
+
+// votersApart tells of lasting cuts that the cluster can bear.
+func votersApart(f *Facts) []found {
+	detail, next := f.cutPaths()
+	if reason, _ := f.weakness(); reason == pathsCut || detail == "" {
+		return nil
+	}
+	return []found{{text: "Not all voters reach each other.", detail: detail + " A device is cut off while it does not reach the leader.", next: next}}
+}
+
+// whileAway returns a sentence for the finding about an absent member, if others may not fail for that reason.
+func (f *Facts) whileAway(m api.Member) string {
+	reason, ids := f.weakness()
+	if reason != votersAway || !isVoter(m) {
+		return ""
+	}
+	return " " + f.stopsWithout(ids)
+}
+
+func (f *Facts) stopsWithout(ids []string) string {
+	return "The cluster may stop if " + either(f.namesOf(ids)) + " fails."
+}
+
+func (f *Facts) withheldVotes() (detail, next string) {
+	demoted := f.membersThat(func(m api.Member) bool { return !isVoter(m) && slices.Contains(f.Demoted, m.ID) })
+	if len(demoted) == 0 {
+		return "It needs three voters, but max_voters is 1.", "sudo nano /etc/edgeraft/edgeraft.toml   (on each device; then restart its agent)"
+	}
+	return "It needs three voters, but `members demote` has taken the vote of " + list(f.namesOf(demoted)) + ".",
+		format.Command("sudo edgeraft members promote %s", demoted[0])
+}
+
+// cutPaths names the pairs of voters without a path, and the cures. It returns "" if there are none.
+func (f *Facts) cutPaths() (detail, next string) {
+	var sentences []string
+	voters := f.membersThat(isVoter)
+	for i, a := range voters {
+		for _, b := range voters[:i] {
+			if f.reach(a, b).Possible == tolerance.None {
+				sentences = append(sentences, list(f.namesOf([]string{a, b}))+" do not reach each other.")
+				next = fmt.Sprintf("sudo edgeraft doctor   (on %s)", f.nameOf(a))
+			}
+		}
+	}
+	if len(sentences) == 0 {
+		return "", ""
+	}
+	slices.Sort(sentences)
+	return strings.Join(sentences, " ") + " Look for client isolation in the Wi-Fi, or for a firewall. A cable or an MQTT broker for all devices also cures it.", next
+}
+
+// olderVoters returns the names of the voters that tell nothing about their paths.
+func (f *Facts) olderVoters() []string {
+	older, _ := f.Below(reachLevel)
+	return slices.DeleteFunc(f.namesOf(f.membersThat(isVoter)), func(name string) bool { return !slices.Contains(older, name) })
+}
+
+// namesOf returns the names of members in alphabetical order.
+func (f *Facts) namesOf(ids []string) (names []string) {
+	for _, id := range ids {
+		names = append(names, f.nameOf(id))
+	}
+	slices.Sort(names)
+	return names
+}
+
+// either joins names: "a", "a or b", "a, b or c".
+func either(names []string) string { return joined(names, " or ") }
