@@ -49,6 +49,8 @@ type Facts struct {
 	UnsavedVersionFor map[string]time.Duration
 	// Offline is set if no agent answers. Then only Now and Offline are set.
 	Offline *Offline
+
+	weak weakSpot // Judge sets it once for all rules
 }
 
 // entry is a row of a table. Among findings of the same level, the first row of the table comes
@@ -85,6 +87,7 @@ func Judge(f *Facts) ([]api.Finding, api.Answer) {
 		}
 		return all, answer(f, all)
 	}
+	f.weak = f.findWeakSpot()
 	for _, e := range online {
 		all = append(all, e.judge(f)...)
 	}

@@ -25,15 +25,20 @@ const (
 	pathsUntold   weakness = "paths_untold"
 )
 
-// weakness returns why a device may not fail, and the IDs of such devices. It adds one kind of fault after
-// the other to a flawless cluster, the lasting ones first. The first one that makes a device
-// indispensable is the reason.
-func (f *Facts) weakness() (weakness, []string) {
+// weakSpot has the devices that may not fail, and the reason.
+type weakSpot struct {
+	reason weakness
+	ids    []string
+}
+
+// findWeakSpot adds one kind of fault after the other to a flawless cluster, the lasting ones first. The
+// first one that makes a device indispensable is the reason.
+func (f *Facts) findWeakSpot() weakSpot {
 	if !f.hasLeader() {
-		return noWeakness, nil
+		return weakSpot{reason: noWeakness}
 	}
 	if len(f.Status.Members) < RedundantVoters {
-		return fewDevices, tolerance.Indispensable(f.flawless())
+		return weakSpot{fewDevices, tolerance.Indispensable(f.flawless())}
 	}
 	withBroker := f.withLastingCuts()
 	withBroker.BrokerHost = f.brokerHost()
@@ -53,10 +58,10 @@ func (f *Facts) weakness() (weakness, []string) {
 		{doubt, f.confirmed()},
 	} {
 		if ids := tolerance.Indispensable(step.cluster); len(ids) > 0 {
-			return step.reason, ids
+			return weakSpot{step.reason, ids}
 		}
 	}
-	return noWeakness, nil
+	return weakSpot{reason: noWeakness}
 }
 
 func (f *Facts) hasLeader() bool { return f.isMember() && f.Status.Cluster.Leader != "" }
@@ -78,9 +83,8 @@ func (f *Facts) AddMayFail() {
 
 // singlePoint has the reasons that only a person ends.
 func singlePoint(f *Facts) []found {
-	reason, ids := f.weakness()
-	x := found{cause: string(reason), text: f.stopsWithout(ids)}
-	switch reason {
+	x := found{cause: string(f.weak.reason), text: f.stopsWithout(f.weak.ids)}
+	switch f.weak.reason {
 	case votesWithheld:
 		x.detail, x.next = f.withheldVotes()
 	case pathsCut:
@@ -96,9 +100,8 @@ func singlePoint(f *Facts) []found {
 
 // awaitingRedundancy has the reasons that end by themselves, or that become other findings.
 func awaitingRedundancy(f *Facts) []found {
-	reason, ids := f.weakness()
-	x := found{cause: string(reason), text: f.stopsWithout(ids), next: "edgeraft status"}
-	switch reason {
+	x := found{cause: string(f.weak.reason), text: f.stopsWithout(f.weak.ids), next: "edgeraft status"}
+	switch f.weak.reason {
 	case votesPending:
 		learners := f.membersThat(func(m api.Member) bool { return !isVoter(m) })
 		x.detail = "This ends when " + either(f.namesOf(learners)) + " has got a vote."
@@ -111,7 +114,7 @@ func awaitingRedundancy(f *Facts) []found {
 		x.text = "Waiting for " + list(f.namesOf(away)) + " to start again."
 	case pathsInDoubt:
 		x.text = "The devices check whether they reach each other."
-		x.detail = "It is not known yet whether " + either(f.namesOf(ids)) + " may fail."
+		x.detail = "It is not known yet whether " + either(f.namesOf(f.weak.ids)) + " may fail."
 	default:
 		return nil
 	}
@@ -123,25 +126,23 @@ func awaitingRedundancy(f *Facts) []found {
 const codeRedundancyUnknown = "redundancy_unknown"
 
 func redundancyUnknown(f *Facts) []found {
-	reason, ids := f.weakness()
-	if reason != pathsUntold {
+	if f.weak.reason != pathsUntold {
 		return nil
 	}
 	older := f.olderVoters()
 	return []found{{
-		text:   "It is not known whether " + either(f.namesOf(ids)) + " may fail.",
+		text:   "It is not known whether " + either(f.namesOf(f.weak.ids)) + " may fail.",
 		detail: "The release on " + list(older) + " does not tell who reaches whom.",
 		next:   "sudo apt install ./edgeraft_*.deb   (on " + older[0] + ")",
 	}}
 }
 
 func twoDevices(f *Facts) []found {
-	reason, ids := f.weakness()
-	if reason != fewDevices || len(f.Status.Members) == 1 {
+	if f.weak.reason != fewDevices || len(f.Status.Members) == 1 {
 		return nil
 	}
 	return []found{{
-		text: "With a third device, any one may fail.", detail: f.stopsWithout(ids),
+		text: "With a third device, any one may fail.", detail: f.stopsWithout(f.weak.ids),
 		next: "sudo edgeraft invite   (this prints the invitation for it)",
 	}}
 }
@@ -149,7 +150,7 @@ func twoDevices(f *Facts) []found {
 // votersApart tells of lasting cuts that the cluster can bear.
 func votersApart(f *Facts) []found {
 	detail, next := f.cutPaths()
-	if reason, _ := f.weakness(); reason == pathsCut || detail == "" {
+	if f.weak.reason == pathsCut || detail == "" {
 		return nil
 	}
 	return []found{{text: "Not all voters reach each other.", detail: detail + " A device is cut off while it does not reach the leader.", next: next}}
@@ -157,11 +158,10 @@ func votersApart(f *Facts) []found {
 
 // whileAway returns a sentence for the finding about an absent member, if others may not fail for that reason.
 func (f *Facts) whileAway(m api.Member) string {
-	reason, ids := f.weakness()
-	if reason != votersAway || !isVoter(m) {
+	if f.weak.reason != votersAway || !isVoter(m) {
 		return ""
 	}
-	return " " + f.stopsWithout(ids)
+	return " " + f.stopsWithout(f.weak.ids)
 }
 
 func (f *Facts) stopsWithout(ids []string) string {

@@ -90,10 +90,10 @@ func TestWhichDeviceMayNotFailAndWhy(t *testing.T) {
 		"five, two demoted":    {facts(five, demoted(3), demoted(4)), noWeakness, "", "fine"},
 		"five, one cut":        {facts(five, reaches(0, 2, notAtAll)), noWeakness, "", "fine"},
 	} {
-		reason, ids := c.facts.weakness()
+		weak := c.facts.findWeakSpot()
 		all, answer := Judge(c.facts)
-		if devices := list(c.facts.namesOf(ids)); reason != c.reason || devices != c.devices {
-			t.Errorf("%s: %q may not fail because of %q", name, devices, reason)
+		if devices := list(c.facts.namesOf(weak.ids)); weak.reason != c.reason || devices != c.devices {
+			t.Errorf("%s: %q may not fail because of %q", name, devices, weak.reason)
 		}
 		if answer.Level != c.level || len(all) > 1 {
 			t.Errorf("%s: the answer is %+v, with the findings %+v", name, answer, all)

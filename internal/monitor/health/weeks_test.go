@@ -84,13 +84,14 @@ func TestWeeksWithoutAWrongAlarm(t *testing.T) {
 					c.Heard = now - o.from
 				}
 			}
-			id := fmt.Sprintf("%016d", i)
+			id := fmt.Sprintf("%d000000000000000", i)
 			a := c.Absence(id, f.Now, 10*time.Minute)
 			if before[i] = a; a.State == api.MemberAlive {
 				before[i] = Absence{}
 			}
 			f.Status.Members = append(f.Status.Members, api.Member{ID: id, Name: fmt.Sprint("device-", i), Role: "voter", Leader: i == 0, State: a.State, Since: since(0)})
 		}
+		meshed(f)
 		_, answer := Judge(f)
 		levels[answer.Level]++
 		switch {
