@@ -215,9 +215,11 @@ func (x *exposed) services(status api.Status) {
 	x.family("edgeraft_service_finding", gauge, "1 for each finding about a service.")
 	seen := map[[2]string]bool{}
 	for _, f := range status.Findings {
-		if key := [2]string{f.Code, f.Service}; f.Service != "" && !seen[key] {
-			seen[key] = true
-			x.sample("edgeraft_service_finding", 1, "service", f.Service, "code", f.Code, "level", f.Level)
+		for _, name := range f.Hits() {
+			if key := [2]string{f.Code, name}; !seen[key] {
+				seen[key] = true
+				x.sample("edgeraft_service_finding", 1, "service", name, "code", f.Code, "level", f.Level)
+			}
 		}
 	}
 }

@@ -35,6 +35,8 @@ type DataChange struct {
 // DataReport is the part of a ProgramReport about replicated folders.
 type DataReport struct {
 	NotReady string           `json:"not_ready,omitempty"` // why the program cannot start on this device's copy
+	Cause    string           `json:"cause,omitempty"`     // the code of NotReady
+	Subject  string           `json:"subject,omitempty"`
 	Warnings []ServiceWarning `json:"warnings,omitempty"`
 	// WrittenPerDay is the rate at which the copying has written to this device in the last full hour, in bytes.
 	WrittenPerDay int64 `json:"written_per_day,omitempty"`

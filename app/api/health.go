@@ -45,6 +45,22 @@ type Finding struct {
 // NeedsPerson reports whether a person has to act.
 func (f Finding) NeedsPerson() bool { return Answer{Level: f.Level}.NeedsPerson() }
 
+// Hits returns the names of the services that the finding is about.
+func (f Finding) Hits() []string {
+	if f.Service != "" {
+		return []string{f.Service}
+	}
+	return f.Services
+}
+
+// Same reports whether two findings are one, perhaps at different times and in other words.
+func (f Finding) Same(other Finding) bool { return f.Code == other.Code && f.SameCause(other) }
+
+// SameCause reports whether two findings have one reason.
+func (f Finding) SameCause(other Finding) bool {
+	return f.Cause == other.Cause && f.Subject == other.Subject
+}
+
 // Step is one of several alternatives.
 type Step struct {
 	Text    string `json:"text"`    // when to choose it

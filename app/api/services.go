@@ -92,9 +92,11 @@ type ServiceOrder struct {
 
 // Service is the state of a supervised service, or of a program under a plain lock.
 type Service struct {
-	Name   string `json:"name"`
-	State  string `json:"state"`            // starting, running, failing, paused, stopping, stopped or unknown
-	Detail string `json:"detail,omitempty"` // the last error, or what the service waits for
+	Name    string `json:"name"`
+	State   string `json:"state"`            // starting, running, failing, paused, stopping, stopped or unknown
+	Detail  string `json:"detail,omitempty"` // the last error, or what the service waits for
+	Cause   string `json:"cause,omitempty"`  // the code of Detail
+	Subject string `json:"subject,omitempty"`
 	// Device is the ID of the device that has the lock, and DeviceName its label.
 	Device     string           `json:"device,omitempty"`
 	DeviceName string           `json:"device_name,omitempty"`
@@ -114,6 +116,9 @@ type Standby struct {
 	DeviceName string        `json:"device_name"`
 	Ready      bool          `json:"ready"`
 	Reason     string        `json:"reason,omitempty"` // why it is not ready
+	Cause      string        `json:"cause,omitempty"`  // the code of Reason
+	Subject    string        `json:"subject,omitempty"`
+	Failed     bool          `json:"failed,omitempty"` // the service has failed there
 	Data       *DataProgress `json:"data,omitempty"`
 	Version    string        `json:"version,omitempty"`
 	// Differs names an older program or other configuration than the holder's. Such a standby goes last.
@@ -125,8 +130,10 @@ type ServiceWarning struct {
 	DeviceName string `json:"device_name,omitempty"`
 	Code       string `json:"code,omitempty"` // for programs; absent for most warnings
 	Text       string `json:"text"`
-	Next       string `json:"next,omitempty"` // the command to type on that device
-	Full       bool   `json:"full,omitempty"` // the reason is a full disk
+	Next       string `json:"next,omitempty"`  // the command to type on that device
+	Full       bool   `json:"full,omitempty"`  // the reason is a full disk
+	Cause      string `json:"cause,omitempty"` // the code of Text
+	Subject    string `json:"subject,omitempty"`
 }
 
 // WarningUnprotected is the code of the warning that a device runs a unit of the service without the lock.
@@ -142,6 +149,8 @@ const WarningNoPacketGate = "no_packet_gate"
 type ProgramReport struct {
 	State     string           `json:"state"` // standby, not_ready, starting, running, failing, paused or stopping
 	Detail    string           `json:"detail,omitempty"`
+	Cause     string           `json:"cause,omitempty"` // the code of Detail
+	Subject   string           `json:"subject,omitempty"`
 	Token     uint64           `json:"token,omitempty"`   // of the lock, while the wrapper has it
 	Restart   bool             `json:"restart,omitempty"` // the program is to run all the time
 	Data      *DataReport      `json:"data,omitempty"`

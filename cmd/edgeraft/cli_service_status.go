@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
@@ -56,7 +55,7 @@ func printService(out io.Writer, s api.Service) {
 		switch {
 		case !b.Ready:
 			line("  %s: not ready: %s", b.DeviceName, b.Reason)
-			if s.Spec != nil && strings.HasPrefix(b.Reason, service.FailedHere) {
+			if s.Spec != nil && b.Failed {
 				line("    It is ready again when edgeraft sees a repair, or after you type there: sudo edgeraft service add %s", s.Name)
 			}
 		case b.Differs != "":

@@ -98,7 +98,7 @@ func TestOwnerChangesData(t *testing.T) {
 		s.Holder("notes", two, one, three)
 		one.Says("echo mine >/srv/card/notes/config")
 		edited := s.awaitTroubles("data_edited")[0]
-		if !strings.Contains(edited.Text, "/srv/card/notes/config") {
+		if !strings.Contains(edited.Detail, "/srv/card/notes/config") {
 			t.Fatalf("%+v", edited)
 		}
 		two.Says("echo 2 >>/srv/card/notes/list")

@@ -77,7 +77,7 @@ func eventsOf(before, after api.Status) (out []api.ClusterEvent) {
 // newFindings returns the findings in now that are not in before.
 func newFindings(before, now []api.Finding) []api.Finding {
 	return slices.DeleteFunc(slices.Clone(now), func(x api.Finding) bool {
-		return slices.ContainsFunc(before, func(y api.Finding) bool { return x.Code == y.Code && x.Text == y.Text })
+		return slices.ContainsFunc(before, x.Same)
 	})
 }
 
@@ -88,7 +88,7 @@ func changedServices(before, now []api.Service) (changed []api.Service) {
 		last[before[i].Name] = &before[i]
 	}
 	for _, s := range now {
-		if was := last[s.Name]; was == nil || service.Describe(*was) != service.Describe(s) || !slices.EqualFunc(was.Standbys, s.Standbys, service.SameStandby) {
+		if was := last[s.Name]; was == nil || !service.SameState(*was, s) {
 			changed = append(changed, s)
 		}
 		delete(last, s.Name)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/compat/wording"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
@@ -134,9 +135,9 @@ func (t *healthTask) publish(s api.Status) {
 		case e.Kind == api.EventFindingOver:
 			t.agent.log.Info("over: "+x.Text, "code", x.Code)
 		case x.NeedsPerson():
-			t.agent.log.Warn(x.Text, "code", x.Code, "next", x.Next)
+			t.agent.log.Warn(x.Text, "code", x.Code, "detail", x.Detail, "next", x.Next)
 		default:
-			t.agent.log.Info(x.Text, "code", x.Code, "next", x.Next)
+			t.agent.log.Info(x.Text, "code", x.Code, "detail", x.Detail, "next", x.Next)
 		}
 	}
 	t.agent.events.Publish(stateEvent(s), events...)
@@ -173,6 +174,7 @@ func (a *agent) keysRefusedFor() time.Duration {
 // fillFacts adds the facts that are not in the status.
 func (d *device) fillFacts(f *health.Device, st server.Status) {
 	f.TooLarge, f.Refused = st.TooLarge, st.JoinReason
+	f.RefusedFor = wording.Derive(st.JoinReason).Cause // the released message of Raft has no room for a code
 	f.SnapshotRefused = st.RefusedSnapshot > st.Commit
 	f.BehindFor = time.Duration(st.BehindTicks) * d.tick()
 	f.Looking, f.LookingBy = time.Since(d.started), d.discovery.text()

@@ -146,7 +146,7 @@ func homeAssistantMessages(s api.Status) map[string]string {
 		state[id+"-detail"] = clipState(x.Detail)
 		state[id+"-standbys"] = clipState(service.DescribeStandbys(x))
 		state[id+"-pinned"] = onOff(x.Pinned)
-		state[id+"-problem"] = onOff(slices.ContainsFunc(s.Findings, func(f api.Finding) bool { return f.Service == x.Name && f.NeedsPerson() }))
+		state[id+"-problem"] = onOff(slices.ContainsFunc(s.Findings, func(f api.Finding) bool { return slices.Contains(f.Hits(), x.Name) && f.NeedsPerson() }))
 	}
 	set[t.state()] = string(toJSON(state))
 	return set

@@ -37,6 +37,7 @@ func (s *Status) assessAddress(holder Device) {
 		if w, lacks := NoAddress(s.Service, b.DeviceName); lacks && b.Ready {
 			b.Ready = false
 			b.Reason = w.Text
+			b.Cause = api.WarningNoAddress
 			s.Warnings = slices.DeleteFunc(s.Warnings, func(other api.ServiceWarning) bool { return other == w })
 		}
 	}

@@ -95,11 +95,9 @@ func DescribeProgress(p api.DataProgress) string {
 // Copying reports whether a standby is on its way to a current copy.
 func Copying(b api.Standby) bool { return b.Data != nil && b.Data.State != api.DataFollowing }
 
-// SameStandby reports whether two states of a standby differ only in lag or progress.
+// SameStandby reports whether two states of a standby differ only in lag, progress or the wording of the reason.
 func SameStandby(a, b api.Standby) bool {
-	if Copying(a) && Copying(b) {
-		a.Reason = b.Reason
-	}
+	a.Reason = b.Reason
 	a.Data = b.Data
 	return a == b
 }
@@ -150,15 +148,21 @@ func (s *Status) assessData(holder Device, devices []Device) (atHand string) {
 		switch {
 		case own == nil:
 			b.Reason = "it was started without --data"
+			b.Cause = api.CauseWithoutData
 		case Copying(*b):
 			b.Reason = DescribeProgress(*b.Data)
+			b.Cause = api.CauseCopying
 		case s.Pinned:
 			b.Reason = "the service is pinned"
+			b.Cause = api.CausePinned
 		case own.NotReady != "":
 			b.Reason = own.NotReady
+			b.Cause = own.Cause
+			b.Subject = own.Subject
 			s.Outdated = append(s.Outdated, d.Name)
 		case !current && (hasData || s.Device != ""):
 			b.Reason = "its copy of the data is not current"
+			b.Cause = api.CauseNotCurrent
 		}
 		b.Ready = b.Reason == ""
 	}
@@ -172,8 +176,7 @@ func (s *Status) assessWait() {
 	betweenRuns := s.State == api.ServiceStarting || s.State == api.ServiceStopping
 	if i := slices.IndexFunc(s.Warnings, isWait); i >= 0 && betweenRuns {
 		s.Awaited = s.Warnings[i].Text
-		s.State = api.ServiceStarting
-		s.Detail = s.Awaited
+		s.setState(api.ProgramReport{State: api.ServiceStarting, Cause: api.WarningDataAwaited, Detail: s.Awaited})
 	}
 	s.Warnings = slices.DeleteFunc(s.Warnings, isWait)
 }

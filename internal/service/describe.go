@@ -23,6 +23,16 @@ func Describe(s api.Service) string {
 	return text
 }
 
+// SameState reports whether nothing but words and figures has changed in the state of a service and of its standbys.
+func SameState(a, b api.Service) bool {
+	type state struct {
+		state, device, cause, subject string
+		pinned                        bool
+	}
+	of := func(s api.Service) state { return state{s.State, s.DeviceName, s.Cause, s.Subject, s.Pinned} }
+	return of(a) == of(b) && slices.EqualFunc(a.Standbys, b.Standbys, SameStandby)
+}
+
 // DescribeStandbys says of each standby that it is ready, or why it is not.
 func DescribeStandbys(s api.Service) string {
 	var parts []string

@@ -8,12 +8,6 @@ import (
 	"github.com/edgeraft/edgeraft/app/lock"
 )
 
-// SupervisorStarts is the reason why a standby is not ready before its first inspection.
-const SupervisorStarts = "its supervisor starts"
-
-// Undefined begins the reason why a standby is not ready while the cluster lacks the definition.
-const Undefined = "the cluster has no such service"
-
 // SupervisorGeneration grows with each release whose supervisor follows options or avoids faults that the one
 // before does not. The supervisors up to release 0.4 report none.
 const SupervisorGeneration = 1
@@ -27,6 +21,8 @@ const (
 // Clip returns a report within the limits, with each text in one line.
 func Clip(r api.ProgramReport) api.ProgramReport {
 	r.Detail = clip(r.Detail)
+	r.Cause = clip(r.Cause)
+	r.Subject = clip(r.Subject)
 	r.Version = clip(r.Version)
 	r.Differs = clip(r.Differs)
 	r.NoLease = clip(r.NoLease)
@@ -34,6 +30,8 @@ func Clip(r api.ProgramReport) api.ProgramReport {
 	if r.Data != nil {
 		data := *r.Data
 		data.NotReady = clip(data.NotReady)
+		data.Cause = clip(data.Cause)
+		data.Subject = clip(data.Subject)
 		data.Warnings = clipWarnings(data.Warnings)
 		if len(data.Standbys) > lock.MaxCopies {
 			data.Standbys = nil
@@ -46,7 +44,7 @@ func Clip(r api.ProgramReport) api.ProgramReport {
 func clipWarnings(all []api.ServiceWarning) []api.ServiceWarning {
 	all = slices.Clone(all[:min(len(all), maxWarnings)])
 	for i, w := range all {
-		all[i] = api.ServiceWarning{Code: clip(w.Code), Text: clip(w.Text), Next: clip(w.Next), Full: w.Full}
+		all[i] = api.ServiceWarning{Code: clip(w.Code), Text: clip(w.Text), Next: clip(w.Next), Full: w.Full, Cause: clip(w.Cause), Subject: clip(w.Subject)}
 	}
 	return all
 }

@@ -14,9 +14,6 @@ import (
 // wrapper in it may not report itself.
 const StateWrapped = "wrapped"
 
-// FailedHere begins the reason of a standby on which the service has failed.
-const FailedHere = "it failed here: "
-
 // Device is a member, and what it has told about its programs.
 type Device struct {
 	ID, Name       string
@@ -158,7 +155,7 @@ func assess(spec *Spec, l api.Lock, devices []Device) Status {
 		Name: l.Name, Spec: spec, Device: l.Owner, DeviceName: l.Owner, Token: l.Token, Pinned: pinned, Standbys: []api.Standby{},
 	}}
 	var holder Device
-	var failure string
+	var failure api.ProgramReport
 	for _, d := range devices {
 		report := d.Reports[l.Name]
 		if d.ID == l.Owner {
@@ -179,7 +176,7 @@ func assess(spec *Spec, l api.Lock, devices []Device) Status {
 			s.NoLease = report.NoLease
 		}
 		if report.State == api.ServiceFailing {
-			failure = failureOf(report)
+			failure = report
 		}
 		if report.Data != nil {
 			report.Warnings = slices.Concat(report.Warnings, report.Data.Warnings)
@@ -199,18 +196,18 @@ func assess(spec *Spec, l api.Lock, devices []Device) Status {
 	atHand := s.assessData(holder, devices)
 	switch {
 	case l.Owner != "":
-		s.State, s.Detail = heldState(l, holder, spec != nil)
+		s.setState(heldState(l, holder, spec != nil))
 		s.Recovered = s.State == api.ServiceRunning && holder.Reports[l.Name].Recovered == l.Token
 	case !s.Permanent || (spec != nil && spec.Stopped):
 		s.State = api.ServiceStopped
-	case failure != "":
-		s.State = api.ServiceFailing
-		s.Detail = failure
+	case failureOf(failure) != "":
+		s.setState(failure)
 	case HasStandby(s.Service):
 		s.State = api.ServiceStarting
 	default:
 		s.State = api.ServiceStarting
 		s.Detail = "no device is ready"
+		s.Cause = api.CauseNoneReady
 		if use := s.UseCommand(); use != "" && s.DrainedCopy != "" {
 			s.Detail += "; a drained device has the current data, so type: " + s.UndrainCommand()
 		} else if use != "" && atHand != "" {
@@ -225,24 +222,33 @@ func assess(spec *Spec, l api.Lock, devices []Device) Status {
 	return s
 }
 
+// setState takes the state and its reason from a report.
+func (s *Status) setState(report api.ProgramReport) {
+	s.State = report.State
+	s.Detail = report.Detail
+	s.Cause = report.Cause
+	s.Subject = report.Subject
+	if report.State == api.ServiceFailing {
+		s.Detail = failureOf(report)
+	}
+}
+
 // heldState returns the state of a service whose lock has an owner.
-func heldState(l api.Lock, holder Device, supervised bool) (state, detail string) {
+func heldState(l api.Lock, holder Device, supervised bool) api.ProgramReport {
 	report := holder.Reports[l.Name]
 	switch {
 	case report.State == api.ServicePaused && report.Token == l.Token && holder.Alive && l.State != api.LockUnknown:
-		return report.State, report.Detail
+		return report
 	case l.State == api.LockStopped:
-		return api.ServiceUnknown, "it was stopped here, because this device has no quorum"
+		return api.ProgramReport{State: api.ServiceUnknown, Cause: api.CauseNoQuorum, Detail: "it was stopped here, because this device has no quorum"}
 	case l.State != api.LockHeld || !holder.Alive:
-		return api.ServiceUnknown, "no word from its device"
-	case report.State == api.ServiceFailing:
-		return report.State, failureOf(report)
-	case report.Token == l.Token:
-		return report.State, report.Detail
+		return api.ProgramReport{State: api.ServiceUnknown, Cause: api.CauseAbsent, Detail: "no word from its device"}
+	case report.State == api.ServiceFailing || report.Token == l.Token:
+		return report
 	case report.State == StateWrapped || (!supervised && !report.Restart):
-		return api.ServiceRunning, "" // a program with a lock of its own, which tells nothing more
+		return api.ProgramReport{State: api.ServiceRunning} // a program with a lock of its own, which tells nothing more
 	}
-	return api.ServiceStarting, ""
+	return api.ProgramReport{State: api.ServiceStarting}
 }
 
 // failureOf returns the last error of a program, and the difference of its device, which may be the cause.
@@ -263,16 +269,24 @@ func standby(d Device, name string) (b api.Standby, ok bool) {
 		return b, false
 	case !d.Alive:
 		b.Reason = "no word from the device"
+		b.Cause = api.CauseAbsent
 	case d.Drained:
 		b.Reason = "the device is drained"
+		b.Cause = api.CauseDrained
 	case report.State == api.ProgramNotReady:
 		b.Reason = report.Detail
+		b.Cause = report.Cause
+		b.Subject = report.Subject
 	case report.State == api.ServiceFailing:
-		b.Reason = FailedHere + failureOf(report)
+		b.Reason = "it failed here: " + failureOf(report)
+		b.Cause = report.Cause
+		b.Subject = report.Subject
+		b.Failed = true
 	case report.State == api.ProgramStandby || waits:
 		b.Ready = true
 	default:
 		b.Reason = "it does not wait for the lock"
+		b.Cause = api.CauseNotWaiting
 	}
 	return b, true
 }

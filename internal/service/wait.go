@@ -3,7 +3,6 @@ package service
 import (
 	"cmp"
 	"path/filepath"
-	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
@@ -11,14 +10,12 @@ import (
 
 const maxWaitBytes = 64 << 10
 
-// NotStopped is in the detail of a service of which a unit is slow to stop.
-const NotStopped = " has not stopped yet; "
-
 // WaitsFor is in the detail of a service of which a part waits for a person. The command for that person follows.
+// Releases up to 0.5 look for these words.
 const WaitsFor = "waits for `"
 
 // AwaitsPerson reports whether the holder of a service leaves its start to a person.
-func AwaitsPerson(s api.Service) bool { return s.Device != "" && strings.Contains(s.Detail, WaitsFor) }
+func AwaitsPerson(s api.Service) bool { return s.Device != "" && s.Cause == api.CauseAwaitsPerson }
 
 // Wait is what the next run on a device must know of one that has waited for a person.
 type Wait struct {

@@ -72,7 +72,8 @@ func (v view) losses(name string) (all []api.ServiceWarning) {
 	affected := "Affected: " + format.Printable(v.notes.Swap.Folder)
 	if time.Since(v.notes.Swap.Vacant) < vacantFor && v.copy.Whole {
 		all = append(all, api.ServiceWarning{
-			Code: api.WarningDataLost,
+			Code:  api.WarningDataLost,
+			Cause: api.CauseFolderEmptied,
 			Text: fmt.Sprintf("a folder was emptied, and edgeraft has undone that. To start without its files, type `%s`, and empty it on the last holder. %s",
 				format.Command("sudo edgeraft service stop %s", name), affected),
 		})
@@ -84,19 +85,22 @@ func (v view) losses(name string) (all []api.ServiceWarning) {
 		id := savedID(number, *v.notes.Tag)
 		loss := v.notes.Loss
 		w := api.ServiceWarning{
-			Code: api.WarningDataLost,
+			Code:  api.WarningDataLost,
+			Cause: api.WarningDataLost, Subject: fmt.Sprint(id),
 			Text: fmt.Sprintf("a failover has lost the changes %s; this device had them, and has saved them as state %d", period(loss.From, loss.To), id),
 			Next: format.Command("sudo edgeraft data export %s --id %d lost.tar", name, id),
 		}
 		if loss.Unsent && loss.To.Sub(loss.From) < usualLoss {
 			w.Code = api.WarningDataUnsent
+			w.Cause = api.WarningDataUnsent
 		}
 		all = append(all, w)
 	}
 	if p, replaced := v.replacedEdit(); replaced {
 		id := savedID(p.Number, *v.notes.Tag)
 		all = append(all, api.ServiceWarning{
-			Code: api.WarningDataEdited,
+			Code:  api.WarningDataEdited,
+			Cause: api.WarningDataEdited, Subject: p.Edit,
 			Text: fmt.Sprintf("an edit of %s was replaced by the data of the holder; restore it, or dismiss it with `%s`",
 				format.Printable(p.Edit), format.Command("sudo edgeraft data drop %s --id %d", name, id)),
 			Next: format.Command("sudo edgeraft data restore %s --id %d", name, id),
@@ -105,7 +109,8 @@ func (v view) losses(name string) (all []api.ServiceWarning) {
 	if number := v.swappedState(); number != 0 {
 		id := savedID(number, *v.notes.Tag)
 		all = append(all, api.ServiceWarning{
-			Code: api.WarningDataLost,
+			Code:  api.WarningDataLost,
+			Cause: api.CauseFolderReplaced,
 			Text: fmt.Sprintf("a folder was replaced, and edgeraft has undone that. Restore state %d only to give up the old data for it, or else drop it. %s",
 				id, affected),
 			Next: format.Command("sudo edgeraft data restore %s --id %d", name, id),
@@ -114,7 +119,8 @@ func (v view) losses(name string) (all []api.ServiceWarning) {
 	if number := v.missedState(); number != 0 {
 		id := savedID(number, *v.notes.Tag)
 		all = append(all, api.ServiceWarning{
-			Code: api.WarningDataLost,
+			Code:  api.WarningDataLost,
+			Cause: api.CauseMissedWrite,
 			Text: fmt.Sprintf("an earlier release has missed a write to %s, so the service may run on a corrupt copy; the file of this device is kept as state %d",
 				format.Printable(v.notes.Missed.File), id),
 			Next: format.Command("sudo edgeraft data restore %s --id %d", name, id),

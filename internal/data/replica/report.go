@@ -14,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/capture"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/data/saved/history"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/internal/sys/storage"
@@ -58,7 +59,12 @@ func (r *Replica) keepReporting(ctx context.Context) {
 
 func (r *Replica) report(v view) (report api.DataReport) {
 	warn := func(code, text, next string) {
-		report.Warnings = append(report.Warnings, api.ServiceWarning{Code: code, Text: text, Next: next})
+		report.Warnings = append(report.Warnings, api.ServiceWarning{Code: code, Cause: code, Text: text, Next: next})
+	}
+	warnStuck := func(why reason.Reason, text, next string) {
+		report.Warnings = append(report.Warnings, api.ServiceWarning{
+			Code: api.WarningDataStuck, Cause: why.Cause, Subject: why.Subject, Text: text, Next: next, Full: why.Cause == api.CauseDiskFull,
+		})
 	}
 	if v.yielding.goesOn(v.set, time.Now()) {
 		warn(api.WarningDataAwaited, v.yielding.cause.Error(), "")
@@ -69,22 +75,24 @@ func (r *Replica) report(v view) (report api.DataReport) {
 		v.tenure.locked(func() { v.wear = v.tenure.wear })
 	} else {
 		report.NotReady = v.explain()
+		why := r.reasonOf(v.notReady())
+		report.Cause = why.Cause
+		report.Subject = why.Subject
 		stuck = cmp.Or(stuck, v.obstacle)
 	}
 	if v.hasOtherHolder() {
 		stuck = cmp.Or(stuck, v.stuck)
 	}
 	if dir := r.missingFolder(v.broken); dir != "" {
-		warn(api.WarningDataStuck, "a folder is missing, so mount its disk if it has one, or else make it anew for a fresh copy: "+v.broken.Error(),
+		warnStuck(r.reasonOf(v.broken), "a folder is missing, so mount its disk if it has one, or else make it anew for a fresh copy: "+v.broken.Error(),
 			cmp.Or(r.MakeFolders, format.Command("mkdir %s", dir)))
 	} else if stuck != nil && !errors.Is(stuck, errOpening) && !errors.Is(stuck, context.Canceled) && !errors.Is(stuck, errNotChosen) {
-		w := api.ServiceWarning{Code: api.WarningDataStuck, Text: "the data is not copied: " + stuck.Error(), Full: store.IsFull(stuck)}
-		report.Warnings = append(report.Warnings, w)
+		warnStuck(r.reasonOf(stuck), "the data is not copied: "+stuck.Error(), "")
 	} else if v.full {
-		report.Warnings = append(report.Warnings, api.ServiceWarning{Code: api.WarningDataStuck, Text: store.ErrFull.Error(), Full: true})
+		warnStuck(reason.Reason{Cause: api.CauseDiskFull}, store.ErrFull.Error(), "")
 	}
 	if stuck == nil && v.tenure == nil && v.unwatchable != nil {
-		warn(api.WarningDataStuck, "after a takeover the data would not be copied: "+v.unwatchable.Error(), "")
+		warnStuck(reason.Reason{Cause: api.CauseUnwatchable}, "after a takeover the data would not be copied: "+v.unwatchable.Error(), "")
 	}
 	report.Warnings = append(report.Warnings, storageWarnings(v.storage)...)
 	list := format.Command("sudo edgeraft data list %s", r.Name)
@@ -135,13 +143,13 @@ func (v view) historyTrouble() string {
 func storageWarnings(verdicts []storage.Verdict) (all []api.ServiceWarning) {
 	for _, v := range verdicts[:max(len(verdicts)-1, 0)] {
 		if err := v.CheckData(); err != nil {
-			all = append(all, api.ServiceWarning{Code: api.WarningDataStuck, Text: err.Error()})
+			all = append(all, api.ServiceWarning{Code: api.WarningDataStuck, Cause: api.CauseUnfitStorage, Text: err.Error()})
 			break
 		}
 	}
 	for _, v := range verdicts {
 		if text := v.Volatility(); text != "" {
-			return append(all, api.ServiceWarning{Code: api.WarningDataVolatile, Text: text})
+			return append(all, api.ServiceWarning{Code: api.WarningDataVolatile, Cause: api.WarningDataVolatile, Text: text})
 		}
 	}
 	return all

@@ -80,7 +80,7 @@ func (r *Replica) take(ctx context.Context, token uint64, pinned bool, admit fun
 		return refusal
 	}
 	if err = cmp.Or(err, refusal); err != nil {
-		return fmt.Errorf("the data is not in place: %w", err)
+		return fmt.Errorf("the data is not in place: %w", r.withReason(err))
 	}
 	return nil
 }

@@ -17,7 +17,9 @@ import (
 // TestAlarmChoice: of three devices the leader raises an alarm. Each device without a leader raises its
 // own. After a change of leader no alarm is repeated.
 func TestAlarmChoice(t *testing.T) {
-	finding := func(text string) api.Finding { return api.Finding{Code: "x", Level: api.LevelLook, Text: text} }
+	finding := func(text string) api.Finding {
+		return api.Finding{Code: "x", Level: api.LevelLook, Cause: text, Text: text}
+	}
 	missing, gone, quorum := finding("attic is missing."), finding("attic is missing."), finding("There is no quorum.")
 	gone.Code = "member_gone"
 	wait := api.Finding{Level: api.LevelWait, Text: "No word from attic."}
@@ -66,7 +68,7 @@ func withServices(x, y string) api.Status {
 	s.Services = []api.Service{{Name: "x", State: x}, {Name: "y", State: y}}
 	for _, one := range s.Services {
 		if one.State == api.ServiceFailing {
-			s.Findings = append(s.Findings, api.Finding{Code: "service_failing", Level: api.LevelLook, Service: one.Name, Text: one.Name + " is failing."})
+			s.Findings = append(s.Findings, api.Finding{Code: "service_failing", Level: api.LevelLook, Cause: "service_failing", Subject: one.Name, Service: one.Name, Text: one.Name + " is failing."})
 		}
 	}
 	return s
@@ -126,7 +128,8 @@ type situation struct {
 
 func TestOneCauseIsOneAlarm(t *testing.T) {
 	look := func(code, device, name, text string) []api.Finding {
-		return []api.Finding{{Code: code, Level: api.LevelLook, Device: device, Service: name, Text: text}}
+		cause := cmp.Or(map[string]string{"disk_low": api.CauseDiskFull, "data_stuck": api.CauseFolderMissing}[code], code)
+		return []api.Finding{{Code: code, Level: api.LevelLook, Cause: cause, Subject: cmp.Or(name, device), Device: device, Service: name, Text: text}}
 	}
 	low := look("disk_low", "attic", "", "The disk of attic is nearly full.")
 	missing := look("member_missing", "attic", "", "attic is missing.")
@@ -167,7 +170,7 @@ func TestOneCauseIsOneAlarm(t *testing.T) {
 		"the devices get stuck one by one": {
 			[]situation{
 				{lasts: minute, findings: stuck("shed", "shed")},
-				{lasts: time.Hour, standby: api.Standby{Reason: "no folder"}, findings: append(stuck("annex", "annex, attic and shed"), alone...)},
+				{lasts: time.Hour, standby: api.Standby{Cause: api.CauseFolderMissing}, findings: append(stuck("annex", "annex, attic and shed"), alone...)},
 				{lasts: minute, findings: stuck("attic", "attic")},
 			}, "+data_stuck-data_stuck",
 		},
@@ -184,7 +187,7 @@ func TestOneCauseIsOneAlarm(t *testing.T) {
 				{lasts: minute, state: api.ServiceFailing, findings: look("service_failing", "", "x", "x is failing.")},
 				outdated,
 				{lasts: 3 * time.Second, findings: stuck("attic", "attic")},
-			}, "+service_failing+data_outdated-data_outdated-service_failing",
+			}, "+service_failing+data_outdated-service_failing-data_outdated",
 		},
 		"an outage changes its reason": {[]situation{down, outdated, down}, "+service_down-service_down"},
 		// The story ends a minute later, which is before reportsAfter.
@@ -236,7 +239,7 @@ func alarmsOf(t *testing.T, story []situation) (got string) {
 
 func TestFormatOfMemory(t *testing.T) {
 	const want = `{"format":1,"announced":[{"code":"no_quorum","level":"down","text":"x","alone":true}]}`
-	if got := encodeMemory([]announced{{api.Finding{Code: "no_quorum", Level: api.LevelDown, Text: "x"}, true}}); string(got) != want {
+	if got := encodeMemory([]announced{{Finding: api.Finding{Code: "no_quorum", Level: api.LevelDown, Text: "x"}, Alone: true}}); string(got) != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }

@@ -1,7 +1,6 @@
 package alarm
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -9,7 +8,6 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
 const (
@@ -24,36 +22,14 @@ const (
 
 // choice decides which device raises the alarm for a finding. All devices that hear the leader
 // have the same findings, so the leader raises it. A device without a leader raises its own alarms.
-type choice struct{ known map[cause]*knownFinding }
-
-// cause is the same for a finding as long as its reason lasts. It has no code, because a member that is missing for
-// longer gets another one.
-type cause string
-
-// quantity matches a number that stands by itself, with its unit. The digits in a name do not match.
-var quantity = lazy.Regexp(`(^|[ (])\d[\d.:-]*( ?(%|([KMGT]i)?B\b|bytes?\b|(ms|s|min|m|h|d|days?)\b))?`)
-
-func causeOf(x api.Finding) cause {
-	if isOutage(x) && x.Device == "" { // it changes its code with the reasons of the standbys
-		return cause("no holder\n" + x.Service)
-	}
-	text := quantity().ReplaceAllString(strings.ReplaceAll(x.Text, "nearly full", "full"), " #")
-	if _, reason, ok := strings.Cut(text, ": "); ok && x.Code == "data_stuck" { // the devices meet it one after the other
-		return cause(reason + "\n" + x.Service)
-	}
-	if strings.Contains(x.Text, x.Device) { // a crash loop stays the same on each device
-		text += "\n" + x.Device
-	}
-	return cause(text + "\n" + x.Service)
-}
-
-// isOutage reports whether a finding says that its service does not run.
-func isOutage(x api.Finding) bool { return x.Code == "service_down" || x.Code == "data_outdated" }
+type choice struct{ known []*knownFinding }
 
 // announced is a finding for which there was an alarm.
 type announced struct {
 	api.Finding
 	Alone bool `json:"alone,omitempty"` // this device raised it without a leader
+	// Covers has the findings that the alarm has last stood for, without their texts.
+	Covers []api.Finding `json:"covers,omitempty"`
 }
 
 // knownFinding is a finding that needs a person.
@@ -67,16 +43,19 @@ type knownFinding struct {
 
 // resume takes the findings for which there was an alarm before the agent started.
 func (c *choice) resume(all []announced, at time.Time) {
-	c.known = map[cause]*knownFinding{}
+	c.known = nil
 	for _, x := range all {
-		c.known[causeOf(x.Finding)] = &knownFinding{announced: x, lasted: true, overAt: at.Add(reportsAfter)}
+		if len(x.Covers) == 0 { // as in the file of release 0.5
+			x.Covers = []api.Finding{x.Finding}
+		}
+		c.known = append(c.known, &knownFinding{announced: x, lasted: true, overAt: at.Add(reportsAfter)})
 	}
 }
 
 // announced returns the argument of a later resume.
 func (c *choice) announced() (all []announced) {
-	for _, key := range slices.Sorted(maps.Keys(c.known)) {
-		if k := c.known[key]; k.lasted {
+	for _, k := range c.known {
+		if k.lasted {
 			all = append(all, k.announced)
 		}
 	}
@@ -85,89 +64,123 @@ func (c *choice) announced() (all []announced) {
 
 // update returns the alarms that this device raises after a change of the status.
 func (c *choice) update(s api.Status, at time.Time) (raise []alarm) {
-	if c.known == nil {
-		c.known = map[cause]*knownFinding{}
-	}
 	led := s.Cluster.Leader != ""
 	leads := s.Cluster.Leader == s.Node.ID
-	present := map[cause]bool{}
-	for _, x := range s.Findings {
-		if !raisesAlarm(x) {
+	present := c.assign(s.Findings, at)
+	for _, k := range c.known {
+		if !present[k] {
 			continue
-		}
-		key := causeOf(x)
-		present[key] = true
-		k := c.known[key]
-		if k == nil {
-			k = &knownFinding{began: at}
-			c.known[key] = k
 		}
 		k.overAt = at.Add(alarmAfter)
 		if !k.lasted {
-			k.Finding = x
-			k.postpone(s, at)
+			c.postpone(k, s, at)
 		}
 		if !k.lasted && !at.Before(k.due) {
 			k.lasted = true
 			k.Alone = !led
 			if leads || !led {
-				raise = append(raise, alarm{x, false})
+				raise = append(raise, alarm{k.Finding, false})
 			}
 		}
 		k.Alone = k.Alone && !led
 	}
-	for _, key := range slices.Sorted(maps.Keys(c.known)) {
-		k := c.known[key]
-		if present[key] || k.mayReturn(s, at) {
-			continue
-		}
-		delete(c.known, key)
-		if k.lasted && (leads || k.Alone) {
+	var kept []*knownFinding
+	for _, k := range c.known {
+		endsHere := leads || k.Alone
+		if present[k] || k.mayReturn(s, at) {
+			kept = append(kept, k)
+		} else if k.lasted && endsHere {
 			raise = append(raise, alarm{k.Finding, true})
 		}
 	}
+	c.known = kept
 	return raise
 }
 
 func raisesAlarm(x api.Finding) bool { return x.Level == api.LevelLook || x.Level == api.LevelDown }
 
-// postpone sets the time of the alarm. The lack of a standby gets none while its reason has one.
-func (k *knownFinding) postpone(s api.Status, at time.Time) {
+// postpone sets the time of the alarm. A cause gets none while the alarm for an outage tells of it, and the lack of a
+// standby gets none while its reason has one.
+func (c *choice) postpone(k *knownFinding, s api.Status, at time.Time) {
 	k.due = later(k.due, k.began.Add(alarmAfter))
-	found, _ := service.Find(s.Services, k.Service)
-	if k.Code != "no_standby" || len(found.Standbys) == 0 {
+	tellsOfIt := func(other *knownFinding) bool {
+		return harmOf(other.Finding).stopsService() && other.SameCause(k.Finding)
+	}
+	if !harmOf(k.Finding).stopsService() && slices.ContainsFunc(c.known, tellsOfIt) {
+		k.due = later(k.due, at.Add(alarmAfter))
+	}
+	if harmOf(k.Finding) != noStandby {
 		return
 	}
-	unexplained := func(b api.Standby) bool {
-		warned := func(x api.Finding) bool {
-			shares := x.Code == "data_stuck" && b.Reason != "" && strings.Contains(x.Text, b.Reason) // Device is only the first one
-			return raisesAlarm(x) && x.Service == k.Service && (x.Device == b.DeviceName || shares)
+	explained := true
+	copying := false
+	for _, one := range k.services(s) {
+		unexplained := func(b api.Standby) bool { return !hasOwnAlarm(s, one, b) }
+		if len(one.Standbys) == 0 || slices.ContainsFunc(one.Standbys, unexplained) {
+			explained = false
 		}
-		return !isAway(s, b.DeviceName) && !slices.ContainsFunc(s.Findings, warned)
+		copying = copying || slices.ContainsFunc(one.Standbys, service.Copying)
 	}
-	if !slices.ContainsFunc(found.Standbys, unexplained) {
+	if explained {
 		k.due = at.Add(catchUpFor)
-	} else if slices.ContainsFunc(found.Standbys, service.Copying) {
+	} else if copying {
 		k.due = later(k.due, k.began.Add(catchUpFor))
 	}
 }
 
+// hasOwnAlarm reports whether another finding tells why a standby is not ready.
+func hasOwnAlarm(status api.Status, s api.Service, b api.Standby) bool {
+	tells := func(x api.Finding) bool {
+		switch {
+		case !raisesAlarm(x) || harmOf(x) == noStandby:
+			return false
+		case x.SameCause(api.Finding{Cause: b.Cause, Subject: b.DeviceName}):
+			return true
+		}
+		shares := x.Cause == b.Cause && b.Cause != api.CauseOther // Device is only the first one
+		onDevice := x.Device == b.DeviceName || shares
+		return onDevice && slices.Contains(x.Hits(), s.Name)
+	}
+	return isAway(status, b.DeviceName) || slices.ContainsFunc(status.Findings, tells)
+}
+
+// services returns the services that the finding has last hit.
+func (k *knownFinding) services(status api.Status) (all []api.Service) {
+	for _, s := range status.Services {
+		if slices.ContainsFunc(k.Covers, func(x api.Finding) bool { return slices.Contains(x.Hits(), s.Name) }) {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// unsettled reports whether it cannot be told yet that the finding is over for a service. In a crash loop, a
+// service starts on each new device, and runs there for a moment.
+func (k *knownFinding) unsettled(status api.Status, s api.Service) bool {
+	waits := func(x api.Finding) bool {
+		inTransit := x.Level == api.LevelWait && x.Code != "data_behind"
+		return inTransit && slices.Contains(x.Hits(), s.Name)
+	}
+	switch {
+	case !k.lasted:
+		return s.State == api.ServiceStarting && k.Code != api.WarningDataStuck
+	case s.State == api.ServiceFailing && k.Code == api.WarningDataStuck: // the finding of the failure may stand for it
+		return true
+	}
+	return s.State == api.ServiceStarting || slices.ContainsFunc(status.Findings, waits)
+}
+
 // mayReturn reports whether it is too early to call a finding over that does not apply now.
 func (k *knownFinding) mayReturn(status api.Status, at time.Time) bool {
-	// In a crash loop, a service starts on each new device, and runs there for a moment.
-	s, exists := service.Find(status.Services, k.Service)
-	waits := func(x api.Finding) bool {
-		return x.Level == api.LevelWait && x.Service == k.Service && x.Code != "data_behind"
-	}
-	unsettled := exists && (s.State == api.ServiceStarting || (k.lasted && slices.ContainsFunc(status.Findings, waits)))
-	if k.Code == "data_stuck" { // the finding of a service that does not run may stand for it
-		unsettled = k.lasted && (unsettled || s.State == api.ServiceFailing)
-	}
-	away := isAway(status, k.Device)
+	services := k.services(status)
+	exists := len(services) > 0
+	unsettled := slices.ContainsFunc(services, func(s api.Service) bool { return k.unsettled(status, s) })
+	allRun := exists && !slices.ContainsFunc(services, func(s api.Service) bool { return s.State != api.ServiceRunning })
+	away := slices.ContainsFunc(k.Covers, func(x api.Finding) bool { return isAway(status, x.Device) })
 	switch {
 	case k.Alone || (!k.lasted && !exists):
 		return false
-	case isOutage(k.Finding) && s.State == api.ServiceRunning && status.Cluster.Leader != "": // no late report can change that
+	case harmOf(k.Finding) == outage && allRun && status.Cluster.Leader != "": // no late report can change that
 		k.overAt = earlier(k.overAt, at.Add(alarmAfter))
 	case away && k.lasted && !strings.HasPrefix(k.Code, "member_"): // the findings of that device are unknown
 		k.overAt = at.Add(reportsAfter)

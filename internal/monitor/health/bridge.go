@@ -8,7 +8,7 @@ func bridgeFailed(f *Facts) []found {
 }
 
 func bridgeRefused(f *Facts) []found {
-	return f.when(f.Device.BridgeRefusal != "", "The bridge on "+f.self()+" has refused or delayed requests of MQTT clients, or could not answer them.",
+	return f.when(f.Device.BridgeRefusal != "", "The bridge on "+f.self()+" has not served all requests of MQTT clients.",
 		f.Device.BridgeRefusal+".", "edgeraft status --verbose   (on that device; it counts them)")
 }
 
@@ -33,7 +33,7 @@ func bridgeDiffers(f *Facts) []found {
 
 func passwordExposed(f *Facts) []found {
 	keys := f.Device.PasswordExposedBy
-	return f.when(len(keys) > 0, f.self()+" sends the password for an encrypted MQTT broker over an unencrypted connection.",
+	return f.when(len(keys) > 0, f.self()+" sends the password of a TLS broker without encryption.",
 		"The broker of "+list(keys)+" has no TLS and no login of its own, so it gets mqtt.password_file whenever this device leads. "+
 			"Set home_assistant_user or bridge.user, or write mqtt://@HOST for no login. Then change that password.",
 		"sudo systemctl restart edgeraft   (after the change)")

@@ -182,7 +182,8 @@ func (f *Facts) absent(state string, say func(m api.Member, name, since string) 
 			x.next = "sudo edgeraft doctor"
 			for _, l := range f.Status.Members {
 				if l.Leader {
-					x.next = reach(l.Address, l.Name) + "; then look for a firewall: sudo nft list ruleset"
+					x.next = reach(l.Address, l.Name)
+					x.also = []api.Step{{Text: "Then look for a firewall:", Command: "sudo nft list ruleset"}}
 				}
 			}
 		}
@@ -246,8 +247,8 @@ func idempotencyFull(f *Facts) []found {
 		return nil
 	}
 	return []found{{
-		text: "A program's changes are refused, because the table of idempotency keys has no more room for it.",
-		detail: "It has room again in " + format.Duration(f.KeysRefusedFor) + ". A key that is sent without Edgeraft-Key-Since is kept for an hour." +
+		text: "A program's changes are refused for lack of room for idempotency keys.",
+		detail: "Their table has room again in " + format.Duration(f.KeysRefusedFor) + ". A key that is sent without Edgeraft-Key-Since is kept for an hour." +
 			" With a member of an earlier release, the keys after it are kept as long.",
 		next: "edgeraft watch   (to find the program that makes so many changes)",
 	}}

@@ -36,9 +36,10 @@ type Device struct {
 
 	// Looking is how long a device without a cluster has searched for one. LookingBy describes the
 	// search.
-	Looking   time.Duration
-	LookingBy string
-	Refused   string // the reason why the cluster does not admit the device
+	Looking    time.Duration
+	LookingBy  string
+	Refused    string // the reason why the cluster does not admit the device
+	RefusedFor string // its cause
 	// Heard are the members that answer a device without a cluster. Unheard are the leaders that they name,
 	// and that do not answer.
 	Heard, Unheard []string
@@ -148,13 +149,19 @@ func logFull(f *Facts) []found {
 }
 
 func streamsFull(f *Facts) []found {
-	return f.when(f.Device.StreamLimit != 0 && f.Device.Streams >= f.Device.StreamLimit, "The agent of "+f.self()+" refuses further watches and objects to programs that have many.",
-		fmt.Sprintf("Programs have %d streams open, so only the reserve is left. Probably one of them opens watches or objects and never closes them. Restart it.", f.Device.Streams),
+	return f.when(f.Device.StreamLimit != 0 && f.Device.Streams >= f.Device.StreamLimit, "The agent of "+f.self()+" refuses further watches and objects.",
+		fmt.Sprintf("Programs have %d streams open, so only those with few get more. Probably one of them opens watches or objects and never closes them. Restart it.", f.Device.Streams),
 		"sudo ss -xp   (on "+f.self()+", to find the program with the most connections)")
 }
 
 func snapshotTooLarge(f *Facts) []found {
-	return f.when(f.Device.TooLarge, "The state is too large for a snapshot.", "The log cannot be shortened, and will be full one day. Delete keys.", "edgeraft list")
+	if !f.Device.TooLarge {
+		return nil
+	}
+	return []found{{
+		device: f.self(), subject: "state", extent: wholeCluster,
+		text: "The state is too large for a snapshot.", detail: "The log cannot be shortened, and will be full one day. Delete keys.", next: "edgeraft list",
+	}}
 }
 
 func cardWorn(f *Facts) []found {
@@ -198,7 +205,7 @@ func (f *Facts) brokerDown() time.Duration {
 
 func (f *Facts) noBroker() []found {
 	m := f.Status.MQTT
-	x := found{text: "There is no connection to the MQTT broker " + m.Broker + ".", next: "sudo edgeraft doctor   (it tries the broker)"}
+	x := found{subject: m.Broker, text: "There is no connection to the MQTT broker " + m.Broker + ".", next: "sudo edgeraft doctor   (it tries the broker)"}
 	if m.Error != "" {
 		x.detail = m.Error + "."
 	}
@@ -275,10 +282,11 @@ func homeAssistantFailed(f *Facts) []found {
 func packetsTooLarge(f *Facts) (all []found) {
 	for _, id := range f.Device.NarrowPaths {
 		all = append(all, found{
-			device: f.nameOf(id),
-			text:   fmt.Sprintf("The network drops large packets between %s and %s.", f.self(), f.nameOf(id)),
-			detail: "Large changes do not arrive. Look for an interface, tunnel or VPN with a small MTU.",
-			next:   "sudo edgeraft doctor",
+			device:  f.nameOf(id),
+			subject: f.self(),
+			text:    fmt.Sprintf("The network drops large packets between %s and %s.", f.self(), f.nameOf(id)),
+			detail:  "Large changes do not arrive. Look for an interface, tunnel or VPN with a small MTU.",
+			next:    "sudo edgeraft doctor",
 		})
 	}
 	return all

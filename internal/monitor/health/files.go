@@ -20,7 +20,10 @@ func aboutFiles(kind filestatus.Kind, describe func(fileProblem) found) func(*Fa
 		for _, r := range f.Files {
 			for _, p := range r.Problems {
 				if p.Kind == kind {
-					all = append(all, describe(f.fileProblem(r, p)))
+					problem := f.fileProblem(r, p)
+					x := describe(problem)
+					x.subject = problem.lock + ":" + problem.device + ":" + format.Printable(path.Join(r.Dir, p.File))
+					all = append(all, x)
 				}
 			}
 		}

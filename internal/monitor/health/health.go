@@ -19,6 +19,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/filestatus"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -75,7 +76,15 @@ type found struct {
 	device, text, detail, next string
 	also                       []api.Step
 	service                    string
-	cause, subject             string // as in api.Finding; without a cause, the code of the entry stands for it
+	// cause is as in api.Finding. Without one, the code of the entry stands for it. subject tells apart the findings
+	// that have one cause and one extent.
+	cause, subject string
+	extent         extent
+	// effect is true if the cause may have a finding of its own, below which this one stays.
+	effect bool
+	// title and nextForAll replace text and next if the cause hits several services or devices.
+	title      func(services, devices string) string
+	nextForAll string
 }
 
 // Judge returns the findings, sorted by urgency, and the resulting answer.
@@ -83,36 +92,36 @@ func Judge(f *Facts) ([]api.Finding, api.Answer) {
 	all := []api.Finding{}
 	if f.Offline != nil { // few facts are known, so only the first cause is returned
 		for i := 0; len(all) == 0; i++ {
-			all = offline[i].judge(f)
+			all = mergeByCause(offline[i].judge(f))
 		}
 		return all, answer(f, all)
 	}
 	f.weak = f.findWeakSpot()
+	var hits []hit
 	for _, e := range online {
-		all = append(all, e.judge(f)...)
+		hits = append(hits, e.judge(f)...)
 	}
+	all = mergeByCause(hits)
 	sort.SliceStable(all, func(i, j int) bool { return urgency[all[i].Level] > urgency[all[j].Level] })
 	return all, answer(f, all)
 }
 
-// judge returns the findings of one entry without duplicate texts. All devices sort them in the
-// same order.
-func (e *entry) judge(f *Facts) []api.Finding {
-	var all []api.Finding
+// judge returns what one entry finds, and what other devices report for it. All devices sort that in the same order.
+func (e *entry) judge(f *Facts) (all []hit) {
 	for _, x := range e.find(f) {
-		all = append(all, api.Finding{
-			Code: e.code, Level: e.level, Cause: cmp.Or(x.cause, e.code), Subject: x.subject, Device: x.device, Service: x.service,
-			Text: x.text, Detail: x.detail, Next: x.next, Also: x.also,
-		})
+		all = append(all, hit{x, e.code, e.level, x.identity(e.code)})
 	}
 	for _, r := range f.Reports {
-		if r.Code != e.code || e.scope == ofCluster || slices.ContainsFunc(all, func(x api.Finding) bool { return x.Text == r.Text }) {
+		if r.Code != e.code || e.scope == ofCluster {
 			continue
 		}
 		name := f.nameOf(r.Device)
-		all = append(all, api.Finding{Code: e.code, Level: e.level, Device: name, Text: r.Text, Next: "edgeraft why   (on " + name + ")"})
+		x := found{device: name, text: r.Text, next: "edgeraft why   (on " + name + ")"}
+		all = append(all, hit{x, e.code, e.level, reason.Reason{Cause: cmp.Or(r.Cause, causeOfCode(e.code)), Subject: cmp.Or(r.Subject, name)}})
 	}
-	sort.SliceStable(all, func(i, j int) bool { return all[i].Text < all[j].Text })
+	slices.SortStableFunc(all, func(a, b hit) int {
+		return cmp.Or(cmp.Compare(a.why.Subject, b.why.Subject), cmp.Compare(a.why.Cause, b.why.Cause))
+	})
 	return all
 }
 

@@ -103,7 +103,7 @@ var cases = []struct {
 	{"fine", facts(device(func(d *Device) { d.BehindFor = 3 * time.Second })), "Everything is fine."},
 	{"program_refused", facts(device(func(d *Device) { d.ProgramRefusal, d.RefusalNext = "full", "edgeraft queue list" })), "A program on attic was lately refused"},
 	{"access_failed", facts(device(func(d *Device) { d.AccessProblems = map[string]string{"pump": "unknown key"} })), "A grant on attic is not in force."},
-	{"streams_full", facts(device(func(d *Device) { d.Streams, d.StreamLimit = 1024, 1024 })), "The agent of attic refuses further watches and objects to programs that have many."},
+	{"streams_full", facts(device(func(d *Device) { d.Streams, d.StreamLimit = 1024, 1024 })), "The agent of attic refuses further watches and objects."},
 	{"catching_up", facts(device(func(d *Device) { d.BehindFor = 5 * time.Second })), "attic catches up with the others."},
 	{"member_behind", facts(device(func(d *Device) { d.BehindFor = 2 * time.Minute })), "attic is too far behind the others to answer reads."},
 	{"card_worn", facts(status(func(s *api.Status) { s.Storage.Card = &api.Card{Device: "mmcblk0", LifeUsedPercent: 110} })), "The card of attic is worn out. mmcblk0 reports that 100 %"},
@@ -280,7 +280,8 @@ func TestEqualNames(t *testing.T) {
 func TestSummaryIsBounded(t *testing.T) {
 	var s Summary
 	for range 20 {
-		s.Reports = append(s.Reports, Report{"cccccccccccccccc", "card_worn", "The card of shed is worn out."}, Report{"bbbbbbbbbbbbbbbb", "disk_stuck", "The disk of cellar is stuck."})
+		s.Reports = append(s.Reports, Report{Device: "cccccccccccccccc", Code: "card_worn", Text: "The card of shed is worn out."},
+			Report{Device: "bbbbbbbbbbbbbbbb", Code: "disk_stuck", Text: "The disk of cellar is stuck."})
 	}
 	s.Absent = []Absence{{"cccccccccccccccc", api.MemberMissing, 1}, {"bbbbbbbbbbbbbbbb", api.MemberSilent, 2}}
 	text := s.Encode(900)

@@ -26,10 +26,11 @@ func jobFailed(f *Facts) (all []found) {
 	for _, j := range f.FailedJobs {
 		job, member, _ := strings.Cut(strings.TrimPrefix(j.Key, api.KeyJobFailed), "/")
 		all = append(all, found{
-			device: f.nameOf(member),
-			text:   fmt.Sprintf("The job %s could not start on %s.", job, f.nameOf(member)),
-			detail: "Its error: " + j.Cause,
-			next:   format.Command("edgeraft delete %s", j.Key) + "   (to dismiss this before its next run)",
+			device:  f.nameOf(member),
+			subject: job,
+			text:    fmt.Sprintf("The job %s could not start on %s.", job, f.nameOf(member)),
+			detail:  "Its error: " + j.Cause,
+			next:    format.Command("edgeraft delete %s", j.Key) + "   (to dismiss this before its next run)",
 		})
 	}
 	return all

@@ -71,9 +71,10 @@ func lockFree(f *Facts) (all []found) {
 			continue
 		}
 		all = append(all, found{
-			text:   fmt.Sprintf("%s runs on no device.", l.Name),
-			detail: fmt.Sprintf("Its program ends again and again, or cannot start. These devices wait to run it: %s.", list(l.Waiting)),
-			next:   "journalctl --since=-10min   (on " + l.Waiting[0] + ")",
+			subject: l.Name,
+			text:    fmt.Sprintf("%s runs on no device.", l.Name),
+			detail:  fmt.Sprintf("Its program ends again and again, or cannot start. These devices wait to run it: %s.", list(l.Waiting)),
+			next:    "journalctl --since=-10min   (on " + l.Waiting[0] + ")",
 		})
 	}
 	return all
@@ -86,9 +87,10 @@ func lockAlone(f *Facts) (all []found) {
 			continue
 		}
 		all = append(all, found{
-			text:   fmt.Sprintf("Only %s can run %s.", l.OwnerName, l.Name),
-			detail: "No program on another device waits for this lock.",
-			next:   format.Command("edgeraft lock %s -- COMMAND", l.Name) + "   (on another device)",
+			subject: l.Name,
+			text:    fmt.Sprintf("Only %s can run %s.", l.OwnerName, l.Name),
+			detail:  "No program on another device waits for this lock.",
+			next:    format.Command("edgeraft lock %s -- COMMAND", l.Name) + "   (on another device)",
 		})
 	}
 	return all

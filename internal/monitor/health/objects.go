@@ -17,9 +17,10 @@ func objectDiffers(f *Facts) (all []found) {
 		}
 		if len(names) > 0 {
 			all = append(all, found{
-				text:   fmt.Sprintf("The object %s has another state on %s than its checkpoint.", o.Name, list(names)),
-				detail: "The devices run different code, or a command does not do the same on each device. The checkpoint counts.",
-				next:   "edgeraft objects list   (then correct the program, and restart it on each device)",
+				subject: o.Name,
+				text:    fmt.Sprintf("The object %s has another state on %s than its checkpoint.", o.Name, list(names)),
+				detail:  "The devices run different code, or a command does not do the same on each device. The checkpoint counts.",
+				next:    "edgeraft objects list   (then correct the program, and restart it on each device)",
 			})
 		}
 	}
@@ -48,10 +49,11 @@ func (f *Facts) programReports(object string, reports []api.ObjectReport, proble
 		}
 		device := f.nameOf(report.Device)
 		all = append(all, found{
-			device: device,
-			text:   fmt.Sprintf("The program of the object %s %s on %s.", object, problem, device),
-			detail: "It says: " + format.Printable(report.Reason),
-			next:   fmt.Sprintf("edgeraft objects dismiss %s   (%s)", object, whenToDismiss),
+			device:  device,
+			subject: object,
+			text:    fmt.Sprintf("The program of the object %s %s on %s.", object, problem, device),
+			detail:  "It says: " + format.Printable(report.Reason),
+			next:    fmt.Sprintf("edgeraft objects dismiss %s   (%s)", object, whenToDismiss),
 		})
 	}
 	return all
@@ -67,15 +69,18 @@ func objectUnsaved(f *Facts) (all []found) {
 		switch {
 		case f.UnsavedVersionFor[o.Name] > upgradePatience:
 			all = append(all, found{
-				text:   fmt.Sprintf("No program has stored a checkpoint of version %d of the object %s.", o.Version, o.Name),
-				detail: "Its upgrade has failed, or its program has ended. Programs with an earlier version cannot run any more. No command is dropped.",
-				next:   "edgeraft objects list   (then read the log of its program, correct that, and start it)",
+				subject: fmt.Sprint(o.Name, ":", o.Version),
+				text:    fmt.Sprintf("No program has stored a checkpoint of version %d of the object %s.", o.Version, o.Name),
+				detail:  "Its upgrade has failed, or its program has ended. Programs with an earlier version cannot run any more. No command is dropped.",
+				next:    "edgeraft objects list   (then read the log of its program, correct that, and start it)",
 			})
 		case o.CommandBytes > (o.CheckpointBytes+o.LimitBytes)/2:
 			all = append(all, found{
-				text:   fmt.Sprintf("No program stores a checkpoint of the object %s, which takes no more commands at %s.", o.Name, format.Size(uint64(o.LimitBytes))),
-				detail: "Its program does not run, its state is too large or of a type that cannot be stored, or the cluster has no room. No command is dropped.",
-				next:   "edgeraft objects list   (then start its program, and read its log)",
+				subject: o.Name,
+				text:    fmt.Sprintf("No program stores a checkpoint of the object %s.", o.Name),
+				detail: "Its program does not run, its state is too large or of a type that cannot be stored, or the cluster has no room. " +
+					"No command is dropped, but the object takes no more at " + format.Size(uint64(o.LimitBytes)) + ".",
+				next: "edgeraft objects list   (then start its program, and read its log)",
 			})
 		}
 	}

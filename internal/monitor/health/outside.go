@@ -8,7 +8,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
-	"github.com/edgeraft/edgeraft/raft/server"
 )
 
 // The findings in this file are about a device that is not an active member of its cluster, and
@@ -113,10 +112,10 @@ const (
 
 func notAdmitted(f *Facts) []found {
 	next := f.admitSelf()
-	switch f.Device.Refused {
-	case RefusedProgram, RefusedPackaged, RefusedOlderProgram:
+	switch f.Device.RefusedFor {
+	case api.CauseOtherProgram:
 		next = "edgeraft status   (here, once this device runs the same program as the members)"
-	case server.RefusedOldRelease:
+	case api.CauseOldRelease:
 		next = "edgeraft version   (on a member; then install that release here)"
 	}
 	return f.when(f.Status.Node.State == "waiting_for_cluster" && f.Device.Refused != "", "The cluster has not admitted "+f.self()+".", f.Device.Refused+".", next)
@@ -191,9 +190,10 @@ func secondCluster(f *Facts) []found {
 		return nil
 	}
 	return []found{{
-		text:   "A second cluster with this name and invitation exists: " + f.Device.Foreign.Other + ".",
-		detail: fmt.Sprintf("It was heard from %s. The two never mix, so give one up.", f.Device.Foreign.From),
-		next:   "edgeraft join --as-new   (on each device of the one to be given up)",
+		subject: f.Device.Foreign.Other,
+		text:    "A second cluster with this name and invitation exists: " + f.Device.Foreign.Other + ".",
+		detail:  fmt.Sprintf("It was heard from %s. The two never mix, so give one up.", f.Device.Foreign.From),
+		next:    "edgeraft join --as-new   (on each device of the one to be given up)",
 	}}
 }
 
@@ -202,16 +202,17 @@ func formerCluster(f *Facts) []found {
 		return nil
 	}
 	return []found{{
-		text:   "A device of the former cluster is back: " + f.Device.Foreign.From + ".",
-		detail: "This cluster was recovered without it. If it has just joined again, this finding ends within two minutes.",
-		next:   "sudo edgeraft join --as-new   (on that device)",
+		subject: f.Device.Foreign.From,
+		text:    "A device of the former cluster is back: " + f.Device.Foreign.From + ".",
+		detail:  "This cluster was recovered without it. If it has just joined again, this finding ends within two minutes.",
+		next:    "sudo edgeraft join --as-new   (on that device)",
 	}}
 }
 
 func wantsToJoin(f *Facts) []found {
 	var all []found
 	for _, a := range f.Device.Applicants {
-		all = append(all, found{text: cmp.Or(a.Name, a.ID) + " wants to join.", detail: "Its ID is " + a.ID + ".", next: "sudo edgeraft members add " + a.ID})
+		all = append(all, found{subject: a.ID, text: cmp.Or(a.Name, a.ID) + " wants to join.", detail: "Its ID is " + a.ID + ".", next: "sudo edgeraft members add " + a.ID})
 	}
 	return all
 }
@@ -220,8 +221,9 @@ func copiedDevice(f *Facts) []found {
 	var all []found
 	for _, name := range f.Device.Copies {
 		all = append(all, found{
-			text:   "A second device with a copy of the data of " + name + " was refused.",
-			detail: "Stop the agent there and delete its data directory. It then joins as a new device.", next: "edgeraft why   (on that device)",
+			subject: name,
+			text:    "A second device with a copy of the data of " + name + " was refused.",
+			detail:  "Stop the agent there and delete its data directory. It then joins as a new device.", next: "edgeraft why   (on that device)",
 		})
 	}
 	return all
@@ -250,8 +252,9 @@ func otherName(f *Facts) []found {
 		return nil
 	}
 	return []found{{
-		text: "Packets with this invitation and another cluster name arrive from " + f.Device.Stranger.From + ".",
-		next: "edgeraft why   (on that device)",
+		subject: f.Device.Stranger.From,
+		text:    "Packets with this invitation and another cluster name arrive from " + f.Device.Stranger.From + ".",
+		next:    "edgeraft why   (on that device)",
 	}}
 }
 
@@ -260,7 +263,8 @@ func stranger(f *Facts) []found {
 		return nil
 	}
 	return []found{{
-		text:   "Packets that cannot be read arrive from " + f.Device.Stranger.From + ".",
-		detail: "Most likely it is a device with another invitation. Reason for the refusal: " + strings.TrimSuffix(f.Device.Stranger.Reason, ".") + ".", next: "edgeraft why   (on that device)",
+		subject: f.Device.Stranger.From,
+		text:    "Packets that cannot be read arrive from " + f.Device.Stranger.From + ".",
+		detail:  "Most likely it is a device with another invitation. Reason for the refusal: " + strings.TrimSuffix(f.Device.Stranger.Reason, ".") + ".", next: "edgeraft why   (on that device)",
 	}}
 }

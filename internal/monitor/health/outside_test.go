@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/compat/wording"
 	"github.com/edgeraft/edgeraft/raft/server"
 )
 
@@ -11,6 +12,7 @@ func TestAnOldReleaseIsToldToUpgrade(t *testing.T) {
 	var f Facts
 	f.Status.Node.State = "waiting_for_cluster"
 	f.Device.Refused = server.RefusedOldRelease
+	f.Device.RefusedFor = wording.Derive(f.Device.Refused).Cause
 	if next := notAdmitted(&f)[0].next; !strings.Contains(next, "install that release") {
 		t.Errorf("the next step is %q", next)
 	}

@@ -12,9 +12,10 @@ func queueFailed(f *Facts) (all []found) {
 			continue
 		}
 		all = append(all, found{
-			text:   fmt.Sprintf("The queue %s has set jobs aside, because they kept failing.", q.Name),
-			detail: fmt.Sprintf("Failed jobs: %d. They stay until you type edgeraft queue retry or edgeraft queue drop.", q.Failed),
-			next:   format.Command("edgeraft queue list %s failed", q.Name),
+			subject: q.Name,
+			text:    fmt.Sprintf("The queue %s has set jobs aside, because they kept failing.", q.Name),
+			detail:  fmt.Sprintf("Failed jobs: %d. They stay until you type edgeraft queue retry or edgeraft queue drop.", q.Failed),
+			next:    format.Command("edgeraft queue list %s failed", q.Name),
 		})
 	}
 	return all[:min(len(all), maxFailedJobs)]
@@ -26,9 +27,10 @@ func queueFull(f *Facts) (all []found) {
 			continue
 		}
 		all = append(all, found{
-			text:   fmt.Sprintf("The queue %s is full, or nearly.", q.Name),
-			detail: "A full queue refuses new jobs. Start a worker, or remove jobs or keys.",
-			next:   format.Command("edgeraft queue list %s", q.Name),
+			subject: q.Name,
+			text:    fmt.Sprintf("The queue %s is full, or nearly.", q.Name),
+			detail:  "A full queue refuses new jobs. Start a worker, or remove jobs or keys.",
+			next:    format.Command("edgeraft queue list %s", q.Name),
 		})
 	}
 	return all[:min(len(all), maxFailedJobs)]

@@ -75,7 +75,10 @@ func serviceFailing(_ *Facts, s service.Status) []found {
 	if w, lacks := service.NoAddress(s.Service, s.DeviceName); lacks {
 		x.detail = "The cause may be that " + w.Text + ". " + x.detail
 	}
-	return []found{x}
+	if s.Device == "" {
+		return x.dueTo(onStandbys(s), "are failing")
+	}
+	return x.dueTo(onHolder(s), "are failing")
 }
 
 // inTransit reports whether a service is expected to run, and neither runs nor fails.
@@ -94,22 +97,27 @@ func (f *Facts) overdue(s service.Status) bool {
 }
 
 func serviceDown(f *Facts, s service.Status) []found {
+	waitForHolder := "wait for " + s.DeviceName + ", which does not answer"
 	switch {
 	case !inTransit(s) || !f.overdue(s) || dataOutdated(f, s) != nil:
 		return nil
 	case s.Device == "":
-		return []found{{text: s.Name + " runs on no device.", detail: whyNotReady(s), next: showService(s)}}
+		x := found{text: s.Name + " runs on no device.", detail: whyNotReady(s)}
+		return x.showing(s).dueTo(onStandbys(s), "run on no device")
 	case s.Pinned && s.State == api.ServiceUnknown:
-		return []found{{
+		x := found{
 			text:   fmt.Sprintf("%s is pinned to %s, which does not answer.", s.Name, s.DeviceName),
 			detail: "No other device takes over. Unpin it only if that device is off.",
 			next:   "sudo edgeraft service unpin --force " + s.Name,
-		}}
+		}
+		return x.dueTo(onHolder(s), waitForHolder)
 	case s.State == api.ServiceUnknown && service.WaitsForHolder(s.Service):
 		text := fmt.Sprintf("%s waits for %s, which does not answer.", s.Name, s.DeviceName)
-		return []found{{device: s.DeviceName, text: text, detail: whyNotReady(s), next: showService(s)}}
+		x := found{device: s.DeviceName, text: text, detail: whyNotReady(s)}
+		return x.showing(s).dueTo(onHolder(s), waitForHolder)
 	}
-	return []found{{device: s.DeviceName, text: fmt.Sprintf("%s is stuck on %s.", s.Name, s.DeviceName), detail: s.Detail, next: showService(s)}}
+	x := found{device: s.DeviceName, text: fmt.Sprintf("%s is stuck on %s.", s.Name, s.DeviceName), detail: s.Detail}
+	return x.showing(s).dueTo(onHolder(s), "are stuck on "+s.DeviceName)
 }
 
 func serviceStarting(f *Facts, s service.Status) []found {
@@ -117,45 +125,53 @@ func serviceStarting(f *Facts, s service.Status) []found {
 		return nil
 	}
 	if s.Awaited != "" {
-		return []found{{text: fmt.Sprintf("%s is starting: %s.", s.Name, s.Awaited), next: showService(s)}}
+		return []found{{cause: s.Cause, text: s.Name + " waits for a device that may have newer data.", detail: s.Awaited, next: showService(s)}}
 	}
 	text := fmt.Sprintf("%s is %s.", s.Name, s.State)
 	if s.State == api.ServiceUnknown {
 		text = fmt.Sprintf("No word from %s on %s.", s.Name, s.DeviceName)
 	}
-	return []found{{text: text, detail: s.Detail, next: showService(s)}}
+	x := found{text: text, detail: s.Detail}.showing(s)
+	if s.Device != "" {
+		return x.dueTo(onHolder(s), "wait for "+s.DeviceName)
+	}
+	if service.HasStandby(s.Service) {
+		return []found{x}
+	}
+	return x.dueTo(onStandbys(s), "wait for a device")
 }
 
 // alone returns a finding about a service that runs, and would not fail over. A cluster of one device
 // is that way on purpose.
-func alone(f *Facts, s service.Status, text string) []found {
+func alone(f *Facts, s service.Status, text, plural string) []found {
 	shouldFailOver := s.Permanent && !s.Pinned && len(f.Status.Members) >= 2
 	if !shouldFailOver || s.State != api.ServiceRunning || service.HasStandby(s.Service) {
 		return nil
 	}
-	x := found{text: s.Name + text, detail: onlyOn(s) + whyNotReady(s), next: showService(s)}
+	x := found{text: s.Name + text, detail: onlyOn(s) + whyNotReady(s)}.showing(s)
 	if len(s.Standbys) == 0 {
 		x.detail = "Only " + s.DeviceName + " can run it."
+		x.nextForAll = ""
 		x.next = "sudo edgeraft service add " + s.Name + "   (on another device)"
 		if s.Spec == nil {
 			x.next = "edgeraft lock --restart " + s.Name + " -- COMMAND   (on another device)"
 		}
 	}
-	return []found{x}
+	return x.dueTo(onStandbys(s), plural)
 }
 
 func noStandby(f *Facts, s service.Status) []found {
 	if s.Alone < f.pace().Extend(lockAloneFor) || lacksOnlyRoom(s) {
 		return nil
 	}
-	return alone(f, s, " has no ready standby.")
+	return alone(f, s, " has no ready standby.", "have no ready standby")
 }
 
 func awaitingStandby(f *Facts, s service.Status) []found {
 	if s.Alone >= f.pace().Extend(lockAloneFor) || (s.Spec == nil && s.Alone < settlesFor) {
 		return nil
 	}
-	return alone(f, s, " waits for a standby.")
+	return alone(f, s, " waits for a standby.", "wait for a standby")
 }
 
 func standbyNotReady(_ *Facts, s service.Status) []found {
@@ -163,7 +179,8 @@ func standbyNotReady(_ *Facts, s service.Status) []found {
 	if why == "" || s.Spec == nil || !service.HasStandby(s.Service) {
 		return nil
 	}
-	return []found{{text: "Not all standbys of " + s.Name + " are ready.", detail: why, next: showService(s)}}
+	x := found{text: "Not all standbys of " + s.Name + " are ready.", detail: why}
+	return x.showing(s).dueTo(onStandbys(s), "have a standby that is not ready")
 }
 
 // unequal returns a finding about the ready standbys that differ from the holder.
@@ -190,27 +207,6 @@ func standbyDiffers(_ *Facts, s service.Status) []found {
 		return nil
 	}
 	return unequal(s, "Not all standbys would run "+s.Name+" as it runs now.")
-}
-
-func serviceWarning(_ *Facts, s service.Status) (all []found) {
-	for _, w := range s.Warnings {
-		next := showService(s)
-		if w.Next != "" {
-			next = w.Next + "   (on " + w.DeviceName + ")"
-		}
-		all = append(all, found{device: w.DeviceName, text: fmt.Sprintf("%s on %s: %s.", s.Name, w.DeviceName, w.Text), next: next})
-	}
-	return all
-}
-
-// noPacketGate returns one finding for each device, because its services lack the gate for the same reason.
-func noPacketGate(f *Facts) (all []found) {
-	for _, x := range warnings(api.WarningNoPacketGate)(f) {
-		if !slices.ContainsFunc(all, func(other found) bool { return other.device == x.device }) {
-			all = append(all, x)
-		}
-	}
-	return all
 }
 
 func serviceVersions(_ *Facts, s service.Status) (all []found) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/compat/wording"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -61,7 +62,7 @@ func init() {
 			for _, device := range []string{"cellar", "shed"} {
 				s.Warnings = append(s.Warnings, api.ServiceWarning{DeviceName: device, Code: api.WarningNoAddress, Text: "another network"})
 			}
-		}), "redis runs without its virtual IP. redis on cellar: another network."},
+		}), "The virtual IP is missing for redis. redis on cellar: another network."},
 		{"service_failing", redis(func(s *service.Status) {
 			s.State = api.ServiceFailing
 			s.Warnings = []api.ServiceWarning{{DeviceName: "cellar", Code: api.WarningNoAddress, Text: "it lacks its address"}}
@@ -136,7 +137,7 @@ func TestBelowNamesTheDevicesToUpgrade(t *testing.T) {
 func TestNoOlderCopyIsAdvisedBesideADrainedOne(t *testing.T) {
 	s := service.Status{Service: api.Service{Name: "redis", State: api.ServiceStarting}, Down: downFor, Outdated: []string{"attic"}, DrainedCopy: "bbbb"}
 	s.Permanent = true
-	if all := dataOutdated(nil, s); len(all) != 1 || all[0].next != "sudo edgeraft undrain bbbb" {
+	if all := dataOutdated(facts(), s); len(all) != 1 || all[0].next != "sudo edgeraft undrain bbbb" {
 		t.Errorf("%+v", all)
 	}
 }
@@ -179,36 +180,40 @@ func TestOneReasonThatStopsTheCopiesIsOneFinding(t *testing.T) {
 		holder  string
 		want    string
 	}{
-		"one standby":  {reasons: map[string]string{"attic": "x"}, want: "data_stuck: redis on attic: the data is not copied: x."},
-		"two standbys": {reasons: map[string]string{"attic": "x", "shed": "x"}, want: "data_stuck: redis on attic and shed: the data is not copied: x."},
+		"one standby":  {reasons: map[string]string{"attic": "x"}, want: "data_stuck: The data of redis is not copied on attic."},
+		"two standbys": {reasons: map[string]string{"attic": "x", "shed": "x"}, want: "data_stuck: The data of redis is not copied on 2 devices."},
 		"two reasons": {
 			reasons: map[string]string{"attic": "x", "shed": "y"},
-			want:    "data_stuck: redis on attic: the data is not copied: x. data_stuck: redis on shed: the data is not copied: y.",
+			want:    "data_stuck: The data of redis is not copied on attic. data_stuck: The data of redis is not copied on shed.",
 		},
 		"all devices":        {reasons: everywhere, down: settlesFor, want: "data_outdated: redis waits for its current data."},
 		"all, and for long":  {reasons: everywhere, down: time.Hour, want: "data_outdated: redis waits for its current data."},
 		"a start has failed": {reasons: everywhere, down: time.Hour, failure: "the data is not in place: " + missing, want: "service_failing: redis is failing."},
 		"it waits for a person": {
-			reasons: map[string]string{"cellar": "the program was stopped"}, down: time.Hour, failure: service.WaitsFor + "up`", holder: "a",
+			reasons: map[string]string{"cellar": "the program was stopped; x"}, down: time.Hour, failure: service.WaitsFor + "up`", holder: "a",
 			want: "service_failing: redis is failing.",
 		},
 		"another failure": {
 			reasons: map[string]string{"attic": "x"}, down: time.Hour, failure: "exit code 1",
-			want: "data_stuck: redis on attic: the data is not copied: x. service_failing: redis is failing.",
+			want: "data_stuck: The data of redis is not copied on attic. service_failing: redis is failing.",
 		},
 	} {
 		all, _ := Judge(redis(func(s *service.Status) {
 			s.Standbys = nil
 			for _, device := range slices.Sorted(maps.Keys(c.reasons)) {
-				s.Standbys = append(s.Standbys, api.Standby{DeviceName: device, Reason: c.reasons[device]})
+				why := wording.Derive(c.reasons[device])
+				s.Standbys = append(s.Standbys, api.Standby{DeviceName: device, Reason: c.reasons[device], Cause: why.Cause, Subject: why.Subject})
 				s.Outdated = append(s.Outdated, device)
-				s.Warnings = append(s.Warnings, api.ServiceWarning{DeviceName: device, Code: api.WarningDataStuck, Text: "the data is not copied: " + c.reasons[device]})
+				s.Warnings = append(s.Warnings, api.ServiceWarning{DeviceName: device, Code: api.WarningDataStuck, Text: c.reasons[device], Cause: why.Cause, Subject: why.Subject})
 			}
 			if s.Down = c.down; c.down > 0 {
 				s.State = api.ServiceStarting
 				s.Device = c.holder
 			}
 			if s.Detail = c.failure; c.failure != "" {
+				why := wording.Derive(c.failure)
+				s.Cause = why.Cause
+				s.Subject = why.Subject
 				s.State = api.ServiceFailing
 			}
 		}))

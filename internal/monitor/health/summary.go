@@ -7,6 +7,7 @@ import (
 	"sort"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/compat/wording"
 )
 
 // Summary is the notice from the leader to all devices.
@@ -40,6 +41,9 @@ type Report struct {
 	Device string `json:"d,omitempty"` // the ID of the device; empty in the device's own report
 	Code   string `json:"c"`
 	Text   string `json:"t"`
+	// Cause is absent if it follows from the code, and Subject if it is the name of the device.
+	Cause   string `json:"k,omitempty"`
+	Subject string `json:"s,omitempty"`
 }
 
 // ReportsOf returns the findings that a device reports to the others.
@@ -47,10 +51,21 @@ func ReportsOf(all []api.Finding, self string) []Report {
 	var out []Report
 	for _, x := range all {
 		if row := rowOf(x.Code); row >= 0 && online[row].scope == ofDevice {
-			out = append(out, Report{Device: self, Code: x.Code, Text: x.Text})
+			out = append(out, reportOf(x, self))
 		}
 	}
 	return out
+}
+
+func reportOf(x api.Finding, self string) Report {
+	r := Report{Device: self, Code: x.Code, Text: x.Text}
+	if x.Cause != causeOfCode(x.Code) {
+		r.Cause = x.Cause
+	}
+	if x.Subject != x.Device {
+		r.Subject = x.Subject
+	}
+	return r
 }
 
 // rowOf returns the row of a finding in the table online, or -1.
@@ -63,7 +78,7 @@ func (s Summary) Encode(limit int) string {
 	sort.Slice(s.Absent, func(i, j int) bool { return s.Absent[i].ID < s.Absent[j].ID })
 	sort.Slice(s.Reports, func(i, j int) bool {
 		a, b := s.Reports[i], s.Reports[j]
-		return cmp.Or(cmp.Compare(rowOf(a.Code), rowOf(b.Code)), cmp.Compare(a.Text, b.Text), cmp.Compare(a.Device, b.Device)) < 0
+		return cmp.Or(cmp.Compare(rowOf(a.Code), rowOf(b.Code)), cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Cause, b.Cause), cmp.Compare(a.Device, b.Device)) < 0
 	})
 	s.Traits = slices.Clone(s.Traits)
 	for i, t := range s.Traits {
@@ -88,11 +103,21 @@ func (s Summary) Encode(limit int) string {
 }
 
 // Decode decodes the Summary of another device. It returns an empty Summary for unreadable text,
-// which comes from another version.
+// which comes from another version. It adds the causes that an earlier release has not sent, or has dropped as leader.
 func Decode(text string) Summary {
 	var s Summary
 	if json.Unmarshal([]byte(text), &s) != nil {
 		return Summary{}
+	}
+	for i, r := range s.Reports {
+		if r.Subject == "" {
+			s.Reports[i].Subject = wording.SubjectOfFinding(r.Code, r.Text)
+		}
+	}
+	for _, t := range s.Traits {
+		for name, report := range t.Programs {
+			t.Programs[name] = wording.Report(report)
+		}
 	}
 	return s
 }

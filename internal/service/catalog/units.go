@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"fmt"
 	"os"
 	"slices"
 
@@ -27,7 +28,7 @@ func AddUnits(reports map[string]api.ProgramReport, specs []service.Spec) {
 		supervisor := service.SupervisorUnit(spec.Name)
 		old := wrapped(spec.Name)
 		if !old && exists(activeUnits+supervisor) {
-			report.Warnings = slices.Concat(report.Warnings, oldSupervisor(spec.Name, report))
+			report.Warnings = slices.Concat(report.Warnings, oldSupervisor(spec, report))
 		}
 		switch {
 		case report.State != "":
@@ -35,18 +36,20 @@ func AddUnits(reports map[string]api.ProgramReport, specs []service.Spec) {
 			report.State = service.StateWrapped
 		case exists(service.UnitDir + "/" + supervisor):
 			report.State = api.ProgramNotReady
+			report.Cause = api.CauseNoSupervisor
 			report.Detail = "its supervisor does not run: sudo systemctl restart " + supervisor
 		}
-		warn := func(code, text string) {
-			report.Warnings = append(slices.Clip(report.Warnings), api.ServiceWarning{Code: code, Text: text, Next: "sudo edgeraft service add " + spec.Name})
+		warn := func(w api.ServiceWarning) {
+			w.Next = "sudo edgeraft service add " + spec.Name
+			report.Warnings = append(slices.Clip(report.Warnings), w)
 		}
 		if old {
-			warn("", "it has the drop-in of an earlier release, which does not follow the definition")
+			warn(api.ServiceWarning{Cause: api.CauseOldDropIn, Text: "it has the drop-in of an earlier release, which does not follow the definition"})
 		}
 		for _, unit := range spec.Units {
 			protected := exists(service.GateDropIn(unit)) || (old && unit == spec.Name+".service")
 			if !protected && exists(activeUnits+unit) {
-				warn(api.WarningUnprotected, unit+" runs unprotected, so there may be two copies")
+				warn(api.ServiceWarning{Code: api.WarningUnprotected, Cause: api.WarningUnprotected, Subject: unit, Text: unit + " runs unprotected, so there may be two copies"})
 			}
 		}
 		if report.State != "" || len(report.Warnings) > 0 {
@@ -56,13 +59,18 @@ func AddUnits(reports map[string]api.ProgramReport, specs []service.Spec) {
 }
 
 // oldSupervisor warns of a supervisor that has run since before an upgrade.
-func oldSupervisor(name string, report api.ProgramReport) []api.ServiceWarning {
+func oldSupervisor(spec service.Spec, report api.ProgramReport) []api.ServiceWarning {
 	if report.State == "" || report.Generation >= service.SupervisorGeneration {
 		return nil
 	}
-	next := "sudo systemctl restart " + service.SupervisorUnit(name)
-	if report.Token != 0 {
+	next := "sudo systemctl restart " + service.SupervisorUnit(spec.Name)
+	switch {
+	case report.Token == 0:
+	case len(spec.Data) > 0: // a plain restart may move the service to a copy that this supervisor has left corrupt
+		next = fmt.Sprintf("sudo edgeraft service stop %[1]s && %[2]s && sudo edgeraft service start %[1]s", spec.Name, next)
+		next += "   after a backup, once all devices are upgraded"
+	default:
 		next += "   which restarts the service"
 	}
-	return []api.ServiceWarning{{Text: "its supervisor is of an earlier release, and ignores newer options", Next: next}}
+	return []api.ServiceWarning{{Cause: api.CauseOldSupervisor, Text: "its supervisor is of an earlier release, and ignores newer options", Next: next}}
 }

@@ -19,7 +19,7 @@ func TestWarningOfAnOldSupervisor(t *testing.T) {
 		{api.ProgramReport{State: api.ProgramStandby}, "systemctl restart edgeraft-service@wiki.service"},
 		{api.ProgramReport{State: api.ServiceRunning, Token: 7}, "restarts the service"},
 	} {
-		if got := fmt.Sprint(oldSupervisor("wiki", c.report)); !strings.Contains(got, c.want) {
+		if got := fmt.Sprint(oldSupervisor(service.Spec{Name: "wiki"}, c.report)); !strings.Contains(got, c.want) {
 			t.Errorf("%+v: %s", c.report, got)
 		}
 	}

@@ -9,6 +9,9 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/reason"
 )
 
 const (
@@ -47,7 +50,7 @@ func ask(ctx context.Context, method, path string) (*http.Response, error) {
 	if err != nil {
 		// The outer *url.Error only adds a made-up URL. The cause is not wrapped: callers would take a missing
 		// socket for a missing file of theirs, and engineTimeout for their own deadline.
-		return nil, fmt.Errorf("dockerd does not answer (%v); see: systemctl status docker", errors.Unwrap(err))
+		return nil, reason.With(api.CauseDockerOff, "", fmt.Errorf("dockerd does not answer (%v); see: systemctl status docker", errors.Unwrap(err)))
 	}
 	if answer.StatusCode == http.StatusOK {
 		return answer, nil

@@ -14,6 +14,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/compat/wording"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
@@ -34,7 +35,8 @@ type Cluster struct {
 	Say func(format string, args ...any)
 }
 
-// Status refuses the status of a limited socket, whose list of services is always empty.
+// Status refuses the status of a limited socket, whose list of services is always empty. It adds the causes that
+// an agent of an earlier release leaves out.
 func (c Cluster) Status(ctx context.Context) (api.Status, error) {
 	status, err := c.Agent.Status(ctx)
 	if err != nil {
@@ -43,6 +45,7 @@ func (c Cluster) Status(ctx context.Context) (api.Status, error) {
 	if status.Grant != "" {
 		return api.Status{}, fmt.Errorf("this socket is limited to the grant %s, and shows no services; use the main socket, as `sudo edgeraft` does", status.Grant)
 	}
+	wording.CompleteServices(status.Services)
 	return status, nil
 }
 
@@ -72,12 +75,13 @@ func (c Cluster) Find(ctx context.Context, name string) (api.Service, error) {
 func (c Cluster) Await(ctx context.Context, name string, reached func(api.Service) (bool, error)) (api.Service, error) {
 	s := api.Service{State: api.ServiceUnknown}
 	for sound := time.Now(); ; {
-		status, err := c.Agent.Status(ctx)
+		status, err := c.Status(ctx)
 		if err == nil {
 			var done bool
-			told := s.Detail
+			told := s
 			s, _ = service.Find(status.Services, name)
-			if s.Detail != told && strings.Contains(s.Detail, service.NotStopped) {
+			isNews := s.Cause != told.Cause || s.Subject != told.Subject
+			if isNews && s.Cause == api.CauseSlowStop {
 				c.Say("%s", s.Detail)
 			}
 			if done, err = reached(s); done {

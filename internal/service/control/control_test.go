@@ -72,7 +72,7 @@ func TestCommands(t *testing.T) {
 		usual   setUp = func(*fakeAgent) {}
 		pinned  setUp = func(a *fakeAgent) { a.wiki.Pinned = true }
 		alone   setUp = func(a *fakeAgent) { a.noStandbyIsReady("no image") }
-		failed  setUp = func(a *fakeAgent) { a.noStandbyIsReady(service.FailedHere + "exit code 7") }
+		failed  setUp = func(a *fakeAgent) { a.noStandbyIsReady("it failed here: " + "exit code 7") }
 		differs setUp = func(a *fakeAgent) { a.wiki.Standbys[0].Differs = "/etc/wiki.conf differs" }
 		silent  setUp = func(a *fakeAgent) { a.silent = true }
 		lost    setUp = func(a *fakeAgent) { pinned(a); silent(a) }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -78,7 +77,7 @@ func notReady(s api.Service, set api.DataSet) error {
 // ForgetFailures makes standbys of the devices on which the service has failed with the data from before.
 func (c Cluster) ForgetFailures(ctx context.Context, name string) error {
 	s, _ := c.Find(ctx, name) // after an error there is no definition
-	failed := func(b api.Standby) bool { return strings.HasPrefix(b.Reason, service.FailedHere) }
+	failed := func(b api.Standby) bool { return b.Failed }
 	if s.Spec == nil || !slices.ContainsFunc(s.Standbys, failed) {
 		return nil
 	}

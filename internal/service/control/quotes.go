@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -33,7 +32,7 @@ func (c Cluster) Quoted(ctx context.Context, s api.Service) api.Service {
 	}
 	s.Standbys = slices.Clone(s.Standbys)
 	for i, b := range s.Standbys {
-		if !strings.HasPrefix(b.Reason, service.FailedHere) {
+		if !b.Failed {
 			continue
 		}
 		quotes := ask(b.Device)

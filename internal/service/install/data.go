@@ -197,7 +197,7 @@ func (d *draft) lookAtData(ctx context.Context) error {
 func refuseLeftovers(name string, standbys []api.Standby) error {
 	var devices []string
 	for _, b := range standbys {
-		if strings.HasPrefix(b.Reason, service.Undefined) {
+		if b.Cause == api.CauseUndefined {
 			devices = append(devices, b.DeviceName)
 		}
 	}

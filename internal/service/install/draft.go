@@ -67,7 +67,7 @@ func (d *Device) draft(ctx context.Context, name string, options Options) (*draf
 	if err != nil {
 		return nil, err
 	}
-	status, err := d.Agent.Status(ctx)
+	status, err := d.Status(ctx)
 	if err != nil {
 		return nil, err
 	}

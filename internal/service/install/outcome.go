@@ -44,7 +44,7 @@ func (d *Device) awaitRun(ctx context.Context, draft *draft, restarted bool) (ap
 			return time.Since(down) >= proof, nil
 		}
 		down = time.Now()
-		if b, _ := service.StandbyOn(s, draft.device); d.showCopy(b) || b.Reason == service.SupervisorStarts {
+		if b, _ := service.StandbyOn(s, draft.device); d.showCopy(b) || b.Cause == api.CauseSupervisorStarts {
 			return false, nil
 		} else if !b.Ready {
 			return false, errNotReady

@@ -2,6 +2,7 @@ package lease
 
 import (
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -56,6 +57,7 @@ type (
 	Report struct {
 		State, Detail string
 		Token         uint64
+		Why           reason.Reason
 	}
 	// Recovered tells the agent that the program runs well under a token, after it has failed on this device.
 	Recovered struct{ Token uint64 }

@@ -2,6 +2,7 @@ package lease
 
 import (
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -52,9 +53,13 @@ type (
 		Up      bool
 		Failing bool   // a part of it is in a crash loop
 		Detail  string // what it waits for
+		Why     reason.Reason
 	}
 	// StopDelayed tells which part of the program is slow to stop, and what a person can do about it.
-	StopDelayed struct{ Detail string }
+	StopDelayed struct {
+		Detail string
+		Why    reason.Reason
+	}
 	// Checked is the result of one health check.
 	Checked struct{ Err error }
 	// Hung says that the health check has failed too often.

@@ -22,7 +22,7 @@ func (s *scene) freezingTerm() Term {
 }
 
 func TestPausedProgramThawsAfterAFreshRenewal(t *testing.T) {
-	s := paused(t).does(Report{api.ServicePaused, "it waits for the renewal of its lease", 7})
+	s := paused(t).does(Report{State: api.ServicePaused, Detail: "it waits for the renewal of its lease", Token: 7})
 	s.pass(minute).send(Beat{}).does(late)
 	s.pass(6 * second).send(freezing).is(Paused)
 	s.send(Beat{}, freezing).is(Running).does(Check{On: true}, Watchdog{At: s.clock + 7500}, Resume{s.freezingTerm()})

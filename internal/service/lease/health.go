@@ -1,10 +1,10 @@
 package lease
 
 import (
-	"cmp"
 	"fmt"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -23,12 +23,13 @@ type run struct {
 	wasUp      bool // and has passed its check
 	partFails  bool
 	healthy    bool
-	wasHealthy bool      // since it last came up
-	unhealthy  int       // failed checks in a row, after one that passed
-	waitsFor   string    // why it is not healthy
-	stopDelay  string    // why its stop takes long; it replaces any other detail
-	killedFor  error     // why the machine has killed it
-	recoverAt  raft.Time // when its earlier failures cease to count
+	wasHealthy bool          // since it last came up
+	unhealthy  int           // failed checks in a row, after one that passed
+	waitsFor   string        // why it is not healthy
+	why        reason.Reason // of waitsFor
+	stopDelay  StopDelayed   // why its stop takes long; it replaces any other detail
+	killedFor  error         // why the machine has killed it
+	recoverAt  raft.Time     // when its earlier failures cease to count
 }
 
 // progressed runs the health check while the program is up. A restart by the package manager must not count
@@ -37,7 +38,7 @@ func (m *Machine) progressed(p Progressed) {
 	if m.run.partFails && !p.Failing && !p.Up { // that part has recovered, and another may wait for a person for ever
 		m.history.failures.failing = false
 	}
-	m.run = run{began: m.run.began, wasUp: m.run.wasUp, killedFor: m.run.killedFor, up: p.Up, partFails: p.Failing, waitsFor: p.Detail}
+	m.run = run{began: m.run.began, wasUp: m.run.wasUp, killedFor: m.run.killedFor, up: p.Up, partFails: p.Failing, waitsFor: p.Detail, why: p.Why}
 	if m.state == Paused {
 		m.run.healthy = p.Up && !m.cfg.Checked
 		return
@@ -55,6 +56,7 @@ func (m *Machine) progressed(p Progressed) {
 
 func (m *Machine) checked(err error) {
 	r := &m.run
+	r.why = reason.Reason{}
 	if err != nil {
 		r.healthy = false
 		r.recoverAt = 0
@@ -83,7 +85,10 @@ func (m *Machine) hung(err error) {
 // report tells the agent of a change in the state of the program.
 func (m *Machine) report() {
 	r := m.condition()
-	r.Detail = cmp.Or(m.run.stopDelay, r.Detail)
+	if delay := m.run.stopDelay; delay.Detail != "" {
+		r.Detail = delay.Detail
+		r.Why = delay.Why
+	}
 	if r != m.reported {
 		m.reported = r
 		m.do(r)
@@ -109,23 +114,23 @@ func (m *Machine) condition() Report {
 	case m.state == Waiting:
 		return f.orElse(Report{State: api.ProgramStandby})
 	case m.state == HandingOver && m.hold.handover.step == sending:
-		return f.orElse(Report{api.ServiceStopping, "it sends the last changes of its data", token})
+		return f.orElse(Report{api.ServiceStopping, "it sends the last changes of its data", token, reason.Reason{}})
 	case m.state >= HandingOver:
 		return m.reported
 	case m.state == Paused:
-		return Report{api.ServicePaused, "it waits for the renewal of its lease", token}
+		return Report{api.ServicePaused, "it waits for the renewal of its lease", token, reason.Reason{}}
 	case m.hold.leaving:
-		return Report{api.ServiceStopping, m.run.waitsFor, token}
+		return Report{api.ServiceStopping, m.run.waitsFor, token, m.run.why}
 	case m.run.partFails:
-		return Report{api.ServiceFailing, m.run.waitsFor, token}
+		return Report{api.ServiceFailing, m.run.waitsFor, token, m.run.why}
 	case f.failing:
-		return Report{api.ServiceFailing, f.last, token}
+		return Report{api.ServiceFailing, f.last, token, f.why}
 	case m.run.unhealthy > 1:
-		return Report{api.ServiceFailing, m.run.waitsFor, token}
+		return Report{api.ServiceFailing, m.run.waitsFor, token, m.run.why}
 	case m.run.healthy:
-		return Report{api.ServiceRunning, "", token}
+		return Report{api.ServiceRunning, "", token, reason.Reason{}}
 	case m.state == Backoff:
-		return Report{api.ServiceStarting, f.last, token}
+		return Report{api.ServiceStarting, f.last, token, f.why}
 	}
-	return Report{api.ServiceStarting, m.run.waitsFor, token}
+	return Report{api.ServiceStarting, m.run.waitsFor, token, m.run.why}
 }

@@ -2,6 +2,7 @@ package lease
 
 import (
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -51,7 +52,8 @@ type history struct {
 // program fails does not pass for a ready standby.
 type failures struct {
 	failing bool
-	last    string // the cause of the last failure; "" before the first
+	last    string        // the cause of the last failure; "" before the first
+	why     reason.Reason // of last
 	lastRun raft.Time
 	// lackedData: the data was not in place, and this device calls for the lock again only when it is.
 	lackedData bool
@@ -60,7 +62,7 @@ type failures struct {
 // orElse returns the report of a program in a crash loop, and otherwise r.
 func (f failures) orElse(r Report) Report {
 	if f.failing {
-		return Report{State: api.ServiceFailing, Detail: f.last, Token: r.Token}
+		return Report{State: api.ServiceFailing, Detail: f.last, Token: r.Token, Why: f.why}
 	}
 	return r
 }
@@ -72,9 +74,9 @@ func newHistory() history { return history{pause: firstPause, limit: firstStarts
 func (h *history) crashed(e Exited, ran raft.Time, why string) (pause raft.Time, here bool) {
 	pause, here = h.restartPause(ran)
 	looping := ran == 0 || (h.failures.last != "" && ran < loopRun)
-	h.failures = failures{failing: looping, last: why, lastRun: ran}
+	h.failures = failures{failing: looping, last: why, why: reason.Of(e.Err), lastRun: ran}
 	if e.Restarts > 0 {
-		h.failures = failures{failing: true, last: why, lastRun: e.Looped / raft.Time(e.Restarts)}
+		h.failures = failures{failing: true, last: why, why: reason.Of(e.Err), lastRun: e.Looped / raft.Time(e.Restarts)}
 	}
 	for i := 0; i < e.Restarts && here; i++ {
 		pause, here = h.restartPause(0)

@@ -161,7 +161,7 @@ func (m *Machine) handle(e Event) {
 	case Progressed:
 		m.progressed(e)
 	case StopDelayed:
-		m.run.stopDelay = e.Detail
+		m.run.stopDelay = e
 	case Checked:
 		m.checked(e.Err)
 	case Hung:

@@ -47,7 +47,7 @@ func (m *Machine) prepared(e Prepared) {
 		m.hold.yielded = true
 		m.handOver(e.Err)
 	case m.state == Preparing:
-		m.fail(Exited{}, 0, restart{why: e.Err.Error(), result: e.Err, unprepared: true})
+		m.fail(Exited{Err: e.Err}, 0, restart{why: e.Err.Error(), result: e.Err, unprepared: true})
 	case m.state == Paused:
 		m.freezeFailed(e.Err)
 	}
@@ -55,7 +55,7 @@ func (m *Machine) prepared(e Prepared) {
 
 func (m *Machine) started(err error) {
 	if err != nil {
-		m.fail(Exited{}, 0, restart{why: err.Error(), result: err})
+		m.fail(Exited{Err: err}, 0, restart{why: err.Error(), result: err})
 		return
 	}
 	m.enter(Running)
@@ -93,7 +93,7 @@ func (m *Machine) exited(e Exited) {
 		ran = max(lasted, 1) - min(e.Looped, max(lasted, 1))
 	}
 	if ended.partFails { // also if a move has ended the run
-		m.history.failures = failures{failing: true, last: ended.waitsFor}
+		m.history.failures = failures{failing: true, last: ended.waitsFor, why: ended.why}
 	}
 	m.history.interrupted = e.Final
 	why := cmp.Or(ended.killedFor, e.Err, fmt.Errorf("the program ended with exit code %d", e.Code))

@@ -13,7 +13,7 @@ func TestProgramRestartsUnderItsLock(t *testing.T) {
 	s := running(t, Config{Restart: true})
 	s.send(Exited{Code: 1}, fit).is(Backoff).does(Restarting{"the program ended with exit code 1", second})
 	s.passRenewed(second).does(Prepare{Again: true})
-	s.send(Prepared{}, Started{}, Progressed{Up: true}, Exited{Code: 1}, fit).does(Report{api.ServiceFailing, "the program ended with exit code 1", 7})
+	s.send(Prepared{}, Started{}, Progressed{Up: true}, Exited{Code: 1}, fit).does(Report{State: api.ServiceFailing, Detail: "the program ended with exit code 1", Token: 7})
 	s.passRenewed(2*second).send(Prepared{}, Started{}, Progressed{Up: true})
 	s.passRenewed(minRecovery).does(Report{State: api.ServiceRunning, Token: 7})
 	s.send(Exited{}, Assessed{Fit: false}).is(HandingOver)
@@ -65,7 +65,7 @@ func TestRestartsOfAPartCountTowardsTheMove(t *testing.T) {
 	for _, looped := range []raft.Time{12 * second, 2 * soundAfter} {
 		end := Exited{Err: errTest, Restarts: 3, Looped: looped}
 		s := running(t, Config{Restart: true})
-		s.passRenewed(looped+second).send(end, fit).is(Backoff).does(Report{api.ServiceFailing, "it failed", 7})
+		s.passRenewed(looped+second).send(end, fit).is(Backoff).does(Report{State: api.ServiceFailing, Detail: "it failed", Token: 7})
 		s.passRenewed(8*second).send(Prepared{}, Started{}, Progressed{Up: true})
 		s.passRenewed(looped + second).send(end).is(HandingOver)
 	}
@@ -154,13 +154,13 @@ func TestRepairEndsAFailureWhileAnotherPartIsStopped(t *testing.T) {
 	s := running(t, Config{Restart: true})
 	s.send(failing, Exited{}).is(Backoff)
 	s.passRenewed(8*second).send(Prepared{}, Started{}, failing)
-	s.send(Progressed{Detail: "worker waits"}).does(Report{api.ServiceStarting, "worker waits", 7})
+	s.send(Progressed{Detail: "worker waits"}).does(Report{State: api.ServiceStarting, Detail: "worker waits", Token: 7})
 }
 
 func TestDelayedStopIsReportedAndHidesNoFailure(t *testing.T) {
 	s := running(t, Config{Restart: true})
 	s.send(Progressed{Failing: true, Detail: "app ended"}, Beat{}, Renewed{Lock: api.Lock{Successor: "cellar"}})
-	s.send(StopDelayed{"db refuses"}).does(Report{api.ServiceStopping, "db refuses", 7})
+	s.send(StopDelayed{Detail: "db refuses"}).does(Report{State: api.ServiceStopping, Detail: "db refuses", Token: 7})
 	s.send(Exited{}, Saved{}, Released{}).is(Waiting).does(Report{State: api.ServiceFailing, Detail: "app ended"})
 }
 

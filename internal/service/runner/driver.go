@@ -139,10 +139,10 @@ func (d *driver) await() lease.Event {
 		return lease.Hurry{}
 	case p := <-d.progress:
 		if p.StopDelayed {
-			return lease.StopDelayed{Detail: p.Detail}
+			return lease.StopDelayed{Detail: p.Detail, Why: p.Why}
 		}
 		d.patient = p.Patient
-		return lease.Progressed{Up: p.Up, Failing: p.Failing, Detail: p.Detail}
+		return lease.Progressed{Up: p.Up, Failing: p.Failing, Detail: p.Detail, Why: p.Why}
 	case err := <-d.checks.results:
 		return lease.Checked{Err: err}
 	case err := <-d.checks.hangs:
@@ -268,7 +268,7 @@ func (d *driver) tell(action lease.Action) {
 		}
 	case lease.Report:
 		if d.Reporter != nil {
-			d.Reporter.Set(a.State, a.Detail, a.Token)
+			d.Reporter.Set(a.State, a.Detail, a.Why, a.Token)
 		}
 	case lease.Recovered:
 		if d.Reporter != nil {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/compat/wording"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
@@ -48,10 +50,12 @@ func (r *Reporter) Close() {
 }
 
 // Set reports the state of the program. token is 0 while this device does not have the lock.
-func (r *Reporter) Set(state, detail string, token uint64) {
+func (r *Reporter) Set(state, detail string, why reason.Reason, token uint64) {
 	r.Update(func(report *api.ProgramReport) {
 		report.State = state
 		report.Detail = detail
+		report.Cause = why.Cause
+		report.Subject = why.Subject
 		report.Token = token
 	})
 }
@@ -96,7 +100,7 @@ func (r *Reporter) send(ctx context.Context, wrapper, seq uint64) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r.mu.Lock()
-	report := service.Clip(r.report)
+	report := wording.Unread(service.Clip(r.report))
 	r.interrupt = cancel
 	r.mu.Unlock()
 	if report.State == "" {
@@ -105,6 +109,10 @@ func (r *Reporter) send(ctx context.Context, wrapper, seq uint64) {
 	}
 	next := time.After(reportPause)
 	l, err := r.agent.ReportProgram(ctx, r.name, wrapper, seq, report)
+	if plain := wording.WithoutCauses(report); client.Code(err) == api.CodeBadRequest && !reflect.DeepEqual(plain, report) {
+		report = plain
+		l, err = r.agent.ReportProgram(ctx, r.name, wrapper, seq, report)
+	}
 	if report.Generation != 0 && client.Code(err) == api.CodeBadRequest { // agents up to release 0.4 refuse this field
 		report.Generation = 0
 		l, err = r.agent.ReportProgram(ctx, r.name, wrapper, seq, report)

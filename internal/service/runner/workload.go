@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -66,6 +67,7 @@ type Progress struct {
 	Up      bool
 	Failing bool   // a part of it is in a crash loop
 	Detail  string // what it waits for
+	Why     reason.Reason
 	// Patient is true if the first health check may take any time to pass.
 	Patient bool
 	// StopDelayed is true if Detail explains a slow stop. The other fields then have no meaning.

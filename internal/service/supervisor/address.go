@@ -138,8 +138,9 @@ func (i *inspector) addressWarnings(reason error) []api.ServiceWarning {
 		reason = elsewhere // without the advice, which Next gives
 	}
 	return []api.ServiceWarning{{
-		Code: api.WarningNoAddress,
-		Text: fmt.Sprintf("it cannot have the virtual IP %s: %v", service.IP(*spec), reason),
-		Next: "sudo edgeraft service add " + i.name + " --ip ADDRESS",
+		Code:  api.WarningNoAddress,
+		Cause: api.WarningNoAddress,
+		Text:  fmt.Sprintf("it cannot have the virtual IP %s: %v", service.IP(*spec), reason),
+		Next:  "sudo edgeraft service add " + i.name + " --ip ADDRESS",
 	}}
 }

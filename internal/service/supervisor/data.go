@@ -12,6 +12,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/replication"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
@@ -43,7 +44,7 @@ func (s *supervisor) startData() (stop func()) {
 	s.data = data
 	s.onChosenData = data.BeganOnChoice
 	return func() {
-		s.reporter.Set(api.ProgramNotReady, "its supervisor ends", 0)
+		s.reporter.Set(api.ProgramNotReady, "its supervisor ends", reason.Reason{Cause: api.CauseNoSupervisor}, 0)
 		// The last version and the replay of the journal may take longer than systemd allows for a stop.
 		extension := replication.MaxLinger + time.Minute
 		_, _ = daemon.SdNotify(false, fmt.Sprint("EXTEND_TIMEOUT_USEC=", extension.Microseconds()))

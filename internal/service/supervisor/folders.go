@@ -108,7 +108,7 @@ func lostData(spec service.Spec, lost []places.Decision) []api.ServiceWarning {
 		} else {
 			text += " (" + format.Printable(d.Newest) + ")"
 		}
-		return []api.ServiceWarning{{Text: text, Next: next}}
+		return []api.ServiceWarning{{Cause: api.CauseStaysBehind, Subject: d.Label(), Text: text, Next: next}}
 	}
 	return nil
 }
@@ -122,7 +122,10 @@ func refusedFolders(spec service.Spec) []api.ServiceWarning {
 			if slices.Contains(spec.Files, folder) {
 				flag = "--files= --data auto"
 			}
-			return []api.ServiceWarning{{Text: "each standby overwrites its own files: " + err.Error(), Next: "sudo edgeraft service add " + spec.Name + " " + flag}}
+			return []api.ServiceWarning{{
+				Cause: api.CauseRefusedFolder, Subject: folder,
+				Text: "each standby overwrites its own files: " + err.Error(), Next: "sudo edgeraft service add " + spec.Name + " " + flag,
+			}}
 		}
 	}
 	return nil
@@ -135,6 +138,7 @@ func misreadFolders(spec service.Spec) []api.ServiceWarning {
 		follows := fspath.WithinAny(mounted, spec.Data...)
 		if spec.Compose != "" && !follows && !service.Meant(spec, mounted) && service.Missing([]string{mounted}) == nil {
 			return []api.ServiceWarning{{
+				Cause: api.CauseStaysBehind, Subject: mounted,
 				Text: fmt.Sprintf("data in %s stays behind at a failover, because %s is copied in its place", mounted, folder),
 				Next: format.Command("sudo edgeraft service add %s --data %s   where it runs", spec.Name, mounted),
 			}}

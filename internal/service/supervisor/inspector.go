@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/conffile"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
@@ -169,10 +170,10 @@ func (i *inspector) publish(ctx context.Context, o observation) readiness {
 	i.inspected.Store(&v)
 	warnings := slices.Concat(i.addressWarnings(o.address), i.warnings(ctx), leftBehind, i.folderWarnings(ctx))
 	for _, fault := range o.faults.Without(i.meant()) {
-		warnings = append(warnings, api.ServiceWarning{Text: fault.Text})
+		warnings = append(warnings, api.ServiceWarning{Cause: api.CauseSetupFault, Subject: fault.Subject, Text: fault.Text})
 	}
 	if kept != nil {
-		warnings = append(warnings, api.ServiceWarning{Text: kept.Error()})
+		warnings = append(warnings, api.ServiceWarning{Cause: api.CauseProfileUnsaved, Text: kept.Error()})
 	}
 	warnings = append(warnings, i.gateWarnings()...) // last, because a report has room for only a few
 	i.reporter.Update(func(r *api.ProgramReport) {
@@ -233,13 +234,14 @@ func (i *inspector) warnings(ctx context.Context) (all []api.ServiceWarning) {
 	if err := f.notReady(); err == nil || !f.holds || f.shutsDown() {
 		i.lastFine = time.Now()
 	} else if time.Since(i.lastFine) >= warnAfter && (len(all) == 0 || f.older == nil) {
-		all = append(all, api.ServiceWarning{Text: err.Error()})
+		why := reason.Of(err)
+		all = append(all, api.ServiceWarning{Cause: why.Cause, Subject: why.Subject, Text: err.Error()})
 	}
 	if spec, why := i.spec(), i.readiness().unfreezable; spec != nil && service.Freezes(*spec) && why != nil {
-		all = append(all, api.ServiceWarning{Text: "--freeze has no effect: " + why.Error(), Next: accept + " --freeze=false --fast=false"})
+		all = append(all, api.ServiceWarning{Cause: api.CauseUnfreezable, Text: "--freeze has no effect: " + why.Error(), Next: accept + " --freeze=false --fast=false"})
 	}
 	if i.runsDocker() {
-		all = append(all, api.ServiceWarning{Text: systemd.ErrEscapes.Error()})
+		all = append(all, api.ServiceWarning{Cause: api.CauseEscapes, Text: systemd.ErrEscapes.Error()})
 	}
 	state := i.reporter.State()
 	down := i.ranUnder.Load() != 0 && !i.stopped() && (!f.holds || state == api.ServiceFailing)

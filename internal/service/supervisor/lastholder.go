@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
@@ -89,7 +90,7 @@ func (s *supervisor) letLastHolderStart(ctx context.Context) {
 	if s.order.Load() == nil || s.heldLast() {
 		return
 	}
-	s.reporter.Set(api.ProgramStandby, "", 0) // an older image no longer keeps it out
+	s.reporter.Set(api.ProgramStandby, "", reason.Reason{}, 0) // an older image no longer keeps it out
 	for over := time.After(headStart); s.order.Load().Holder == ""; {
 		select {
 		case <-s.replan:

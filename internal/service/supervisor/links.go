@@ -35,6 +35,7 @@ func unknownLinks(spec service.Spec, found map[string]string) []api.ServiceWarni
 			continue
 		}
 		return []api.ServiceWarning{{
+			Cause: api.CauseUnknownLink, Subject: link,
 			Text: fmt.Sprintf("%s leads to its data, and a standby without that link may start on other files", format.Printable(link)),
 			Next: format.Command("sudo edgeraft service add %s   or, if the program does not use it: --accept %s", spec.Name, link),
 		}}

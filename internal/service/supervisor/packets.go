@@ -38,9 +38,10 @@ func (w *workload) gateWarnings() []api.ServiceWarning {
 		return nil
 	}
 	return []api.ServiceWarning{{
-		Code: api.WarningNoPacketGate,
-		Text: "it has no packet gate, so its old TCP data may arrive after a failover: " + w.ungated.Error(),
-		Next: "sudo edgeraft doctor",
+		Code:  api.WarningNoPacketGate,
+		Cause: api.WarningNoPacketGate,
+		Text:  "it has no packet gate, so its old TCP data may arrive after a failover: " + w.ungated.Error(),
+		Next:  "sudo edgeraft doctor",
 	}}
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -80,6 +82,14 @@ func (m circumstances) awaitsPerson(phase service.Phase) bool {
 	return phase == service.Suspended || phase == service.Removed || phase == service.Aborted || (phase == service.Halted && m.waits)
 }
 
+// reasonOf returns the reason for the verdict on a part.
+func (m circumstances) reasonOf(p *part) reason.Reason {
+	if m.awaitsPerson(p.phase) && !p.upgrade {
+		return reason.Reason{Cause: api.CauseAwaitsPerson}
+	}
+	return reason.Reason{}
+}
+
 // part is the history of one unit or container in one run of its service. It reads no clock and does no I/O.
 type part struct {
 	phase      service.Phase
@@ -89,6 +99,7 @@ type part struct {
 	startSince time.Time // zero if it has been up since it last changed
 	upgrade    bool      // it was halted while packages changed
 	wasUp      bool
+	why        reason.Reason // at the last look that was not presumed
 
 	due       time.Time // of its restart; zero unless it waits for one
 	resting   bool      // between two rounds of a program that works in rounds

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -30,6 +31,7 @@ type facts struct {
 type plan struct {
 	compete  bool
 	notReady string // "" if it competes, or if the service is stopped
+	why      reason.Reason
 
 	ttl      time.Duration
 	fast     bool
@@ -54,7 +56,7 @@ func (f facts) plan() plan {
 	err := f.notReady()
 	switch {
 	case err != nil && (spec == nil || spec.Stopped || !keeps):
-		return plan{notReady: err.Error()}
+		return plan{notReady: err.Error(), why: reason.Of(err)}
 	case spec.Stopped:
 		return plan{}
 	}
@@ -86,9 +88,10 @@ func (f facts) notReady() error {
 	case f.order == nil || f.lone == listening:
 		return errUnheard
 	case f.order.Spec == nil:
-		return fmt.Errorf(service.Undefined+"; if its failover was ended, type `sudo edgeraft service remove %s`, and otherwise: sudo edgeraft service add %[1]s", f.accepted.Name)
+		err := fmt.Errorf("the cluster has no such service; if its failover was ended, type `sudo edgeraft service remove %s`, and otherwise: sudo edgeraft service add %[1]s", f.accepted.Name)
+		return reason.With(api.CauseUndefined, "", err)
 	case f.order.Drained:
-		return errors.New("the device is drained")
+		return reason.New(api.CauseDrained, "the device is drained")
 	case f.order.Shutdown:
 		return errors.New("the quorum ends with devices that shut down")
 	case f.order.Pin != 0 && f.pinned == nil && !f.holds:
@@ -99,7 +102,8 @@ func (f facts) notReady() error {
 		if f.order.Spec.ComposeSum != f.accepted.ComposeSum && f.order.Spec.Compose != "" {
 			accept += " --fetch"
 		}
-		return fmt.Errorf("the definition has changed (%s); to accept it, type there: sudo edgeraft service add %s", strings.Join(parts, ", "), accept)
+		err := fmt.Errorf("the definition has changed (%s); to accept it, type there: sudo edgeraft service add %s", strings.Join(parts, ", "), accept)
+		return reason.With(api.CauseUnaccepted, "", err)
 	}
 	if f.byHand { // both are about the configuration that these containers replace
 		return nil

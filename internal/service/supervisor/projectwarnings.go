@@ -49,23 +49,25 @@ func (i *inspector) projectWarnings(ctx context.Context, f facts) (all []api.Ser
 	switch why := i.project.unadopted.Load(); {
 	case i.frozenFor() > warnAfter || (f.spec() == nil && i.frozenFor() > 0):
 		all = append(all, api.ServiceWarning{
+			Cause: api.CauseStartedByHand, Subject: "frozen",
 			Text: "its containers were started by hand, and are frozen until this device has the lock",
 			Next: "edgeraft status",
 		})
 	case f.byHand: // the next run adopts the files
 	case why != nil && f.holds:
 		all = append(all, api.ServiceWarning{
+			Cause: api.CauseStartedByHand, Subject: "running",
 			Text: "containers were started by hand, and their next start would differ: " + (*why).Error(),
 			Next: "docker compose up -d   with the variables of your shell in .env",
 		})
 	case err != nil:
 	case sum != spec.ComposeSum:
-		all = append(all, api.ServiceWarning{Text: spec.Compose + " was changed, and the change is not in use", Next: apply})
+		all = append(all, api.ServiceWarning{Cause: api.CauseChangeUnused, Text: spec.Compose + " was changed, and the change is not in use", Next: apply})
 	case i.variables.changed(ctx, spec):
-		all = append(all, api.ServiceWarning{Text: "an env file of " + spec.Compose + " was changed, and the change is not in use", Next: apply})
+		all = append(all, api.ServiceWarning{Cause: api.CauseChangeUnused, Text: "an env file of " + spec.Compose + " was changed, and the change is not in use", Next: apply})
 	}
 	if i.unsent != nil {
-		all = append(all, api.ServiceWarning{Text: i.unsent.Error()})
+		all = append(all, api.ServiceWarning{Cause: api.CauseImagesUnsent, Text: i.unsent.Error()})
 	}
 	stopped := i.stopped()
 	if f.holds || (i.wasStopped && !stopped) {
@@ -76,7 +78,10 @@ func (i *inspector) projectWarnings(ctx context.Context, f facts) (all []api.Ser
 		if stopped {
 			accept = "sudo edgeraft service start " + i.name
 		}
-		all = append(all, api.ServiceWarning{Text: "its containers were started by hand, and edgeraft has stopped them: " + last.why.Error(), Next: accept})
+		all = append(all, api.ServiceWarning{
+			Cause: api.CauseStartedByHand, Subject: "stopped",
+			Text: "its containers were started by hand, and edgeraft has stopped them: " + last.why.Error(), Next: accept,
+		})
 	}
 	return all
 }

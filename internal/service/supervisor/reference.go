@@ -193,6 +193,7 @@ func (r *reference) leftBehind(differences profile.Differences) []api.ServiceWar
 		return nil
 	}
 	return []api.ServiceWarning{{
+		Cause: api.CauseChangeUnused, Subject: differences[i].Subject,
 		Text: fmt.Sprintf("%s runs it without this device's change of %s; when that is correct, move it back", r.theirs.Holder.Name, differences[i].Subject),
 		Next: format.Command("sudo edgeraft service move %s %s", r.name, r.theirs.Former),
 	}}

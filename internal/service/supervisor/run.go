@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/fence"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
@@ -138,7 +140,7 @@ func (r *run) start(ctx context.Context) error {
 			return err
 		}
 		logf("%v; the other parts keep running, and the next start is in %v", err, delay)
-		r.progress <- runner.Progress{Failing: true, Detail: err.Error()}
+		r.progress <- runner.Progress{Failing: true, Detail: err.Error(), Why: reason.Of(err)}
 		r.pausable.Store(r)
 		if !clock.Sleep(ctx, delay) {
 			return ctx.Err()
@@ -163,7 +165,7 @@ func (r *run) startInOrder(ctx context.Context) error {
 // end stops the resources in reverse order, each with its own time, and kills what is left.
 func (r *run) end(alive context.Context, cause error) {
 	if cause != nil {
-		r.progress <- runner.Progress{Failing: errors.As(cause, new(loopError)), Detail: cause.Error()}
+		r.progress <- runner.Progress{Failing: errors.As(cause, new(loopError)), Detail: cause.Error(), Why: reason.Of(cause)}
 	}
 	r.setSteady(false)
 	err := r.gate.Close()
@@ -198,10 +200,10 @@ func (r *run) stopResource(ctx context.Context, resource service.Resource) error
 		return err
 	case <-time.After(slowStop):
 	}
-	detail := format.Command("%[1]s"+service.NotStopped+"see `systemctl status %[1]s` on the holder. If it refuses, remove the cause, "+
+	detail := format.Command("%[1]s has not stopped yet; see `systemctl status %[1]s` on the holder. If it refuses, remove the cause, "+
 		"and ask again there: `sudo systemctl kill %[1]s`", unit.Name)
 	logf("%s", detail)
-	r.progress <- runner.Progress{StopDelayed: true, Detail: detail}
+	r.progress <- runner.Progress{StopDelayed: true, Detail: detail, Why: reason.Reason{Cause: api.CauseSlowStop, Subject: unit.Name}}
 	defer func() { r.progress <- runner.Progress{StopDelayed: true} }()
 	return <-stopped
 }

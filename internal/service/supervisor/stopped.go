@@ -63,14 +63,16 @@ func (w *workload) stopWarnings(down bool) (all []api.ServiceWarning) {
 	}
 	if wait := w.wait.Load(); unstored != nil && wait != nil && wait.Lasts {
 		all = append(all, api.ServiceWarning{
-			Text: "a reboot may start what you have stopped: " + unstored.Error(),
-			Next: "df -h " + service.AcceptedDir,
+			Cause: api.CauseStopUnsaved,
+			Text:  "a reboot may start what you have stopped: " + unstored.Error(),
+			Next:  "df -h " + service.AcceptedDir,
 		})
 	}
 	if unheard != nil && down {
 		all = append(all, api.ServiceWarning{
-			Text: "`docker stop` does not keep a container down that has ended already: " + unheard.Error(),
-			Next: compose.CommandLine(w.acceptedSpec(), "down") + "   (before a restore)",
+			Cause: api.CauseStopUnheard,
+			Text:  "`docker stop` does not keep a container down that has ended already: " + unheard.Error(),
+			Next:  compose.CommandLine(w.acceptedSpec(), "down") + "   (before a restore)",
 		})
 	}
 	return all

@@ -20,6 +20,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/data/filesync"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/fetch"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
@@ -255,7 +256,7 @@ func (s *supervisor) readiness() readiness {
 	if v := s.inspected.Load(); v != nil {
 		return *v
 	}
-	return readiness{problem: errors.New(service.SupervisorStarts)}
+	return readiness{problem: reason.New(api.CauseSupervisorStarts, "its supervisor starts")}
 }
 
 // idle waits for a change while this device does not compete for the lock.
@@ -263,9 +264,9 @@ func (s *supervisor) idle(ctx context.Context, p plan) {
 	status := "is stopped"
 	if p.notReady != "" {
 		status = "is not ready: " + p.notReady
-		s.reporter.Set(api.ProgramNotReady, p.notReady, 0)
+		s.reporter.Set(api.ProgramNotReady, p.notReady, p.why, 0)
 	} else {
-		s.reporter.Set(api.ProgramStandby, "", 0)
+		s.reporter.Set(api.ProgramStandby, "", reason.Reason{}, 0)
 	}
 	// Without messages systemd restarts the supervisor, which is safe.
 	_, _ = daemon.SdNotify(false, "READY=1\nWATCHDOG=1\nSTATUS="+format.Printable(status))
@@ -325,7 +326,7 @@ func (s *supervisor) compete(ctx context.Context, spec service.Spec, survivor *r
 			if err != nil && running.Err() == nil && !s.halted.Load() {
 				s.idle(ctx, plan{notReady: err.Error()})
 			} else {
-				s.reporter.Set(api.ProgramStandby, "", 0)
+				s.reporter.Set(api.ProgramStandby, "", reason.Reason{}, 0)
 			}
 			return
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
@@ -45,7 +46,8 @@ func (d retryingData) Take(ctx context.Context, token uint64, pinned bool) error
 		if _, lacks := d.LacksFolders(); err == nil || !lacks || !stopped {
 			return err
 		}
-		d.s.reporter.Set(api.ServiceStarting, "it was stopped, and a folder is empty or missing; after the restore it "+d.s.waitsFor(), token)
+		detail := "it was stopped, and a folder is empty or missing; after the restore it " + d.s.waitsFor()
+		d.s.reporter.Set(api.ServiceStarting, detail, reason.Reason{Cause: api.CauseAwaitsPerson}, token)
 		if !clock.Sleep(ctx, lookLater) {
 			return ctx.Err()
 		}

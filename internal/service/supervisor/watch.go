@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/sys/tick"
@@ -124,7 +126,11 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 		if err != nil {
 			return progress, 0, err
 		}
+		if !w.presumes {
+			p.why = m.reasonOf(p)
+		}
 		if v.standing > worst.standing {
+			progress.Why = p.why
 			worst = v
 		}
 		if m.awaitsPerson(p.phase) {
@@ -142,6 +148,7 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 		why := complaint(w.noteWait(all, m))
 		if why != "" && w.opening == startNothing && w.slice.Empty() && worst.standing != failing {
 			worst = verdict{leave, failing, why + w.waitsFor()}
+			progress.Why = reason.Reason{Cause: api.CauseAwaitsPerson}
 		}
 	}
 	w.pausable.Store(pausable)

@@ -17,6 +17,7 @@ var layers = [][]part{
 		{"app"}, {"raft/server"}, {"boltlog"}, {"comms"}, {"udpcomms"}, {"mqttcomms"}, {"discovery"},
 		{"internal/absence"}, {"internal/peercall"}, {"internal/trust"},
 	},
+	{{"internal/reason", "internal/compat/wording"}},
 	{{"internal/data", "internal/compat/undochain"}, {"internal/grants"}, {"internal/compat/firstrelease"}},
 	{{"internal/service", "internal/compat/unit"}},
 	{{"internal/monitor", "internal/bridge", "internal/config"}},

@@ -1,0 +1,73 @@
+package api
+
+// A cause is the code of a reason. It travels beside the text, which is only for people. A subject, such as a path, tells
+// two reasons with one cause apart. Later releases may add causes.
+const (
+	CauseOther    = "other"    // the sender has no code for it, so two such reasons may differ
+	CauseUnstated = "unstated" // an earlier release has sent only a text; the subject is a checksum of it
+)
+
+// The causes that lie in a device, and hit all of its services.
+const (
+	CauseAbsent        = "device_absent"
+	CauseDrained       = "device_drained"
+	CauseDiskFull      = "disk_full"
+	CauseDockerOff     = "docker_off"
+	CauseOldSupervisor = "old_supervisor"
+)
+
+// The causes for which a service does not run, or a standby is not ready.
+const (
+	CauseAwaitsPerson     = "awaits_person" // a person has stopped it, and is to start it
+	CauseSlowStop         = "slow_stop"     // the subject is the unit
+	CauseNoneReady        = "none_ready"
+	CauseNoOtherDevice    = "no_other_device" // that is known to have the service
+	CauseNoQuorum         = "no_quorum"
+	CauseSupervisorStarts = "supervisor_starts"
+	CauseNoSupervisor     = "no_supervisor"
+	CauseUndefined        = "undefined"  // the cluster has no such service
+	CauseUnaccepted       = "unaccepted" // the device has not accepted the definition
+	CauseNotWaiting       = "not_waiting"
+	CausePinned           = "pinned"
+)
+
+// The causes that lie in replicated folders.
+const (
+	CauseWithoutData    = "without_data" // the wrapper was started without --data
+	CauseCopying        = "copying"
+	CauseNotCurrent     = "not_current"
+	CauseFolderMissing  = "folder_missing" // the subject is the folder
+	CauseFileError      = "file_error"     // the subject is the file
+	CauseProgramStopped = "program_stopped"
+	CauseOnlyMQTT       = "only_mqtt"
+	CauseRestless       = "restless" // a file changes faster than it can be read
+	CauseTooManyFiles   = "too_many_files"
+	CauseUnwatchable    = "unwatchable"
+	CauseUnfitStorage   = "unfit_storage"
+	CauseFolderEmptied  = "folder_emptied"
+	CauseFolderReplaced = "folder_replaced"
+	CauseMissedWrite    = "missed_write"
+)
+
+// The causes of warnings about the setup of a service on a device.
+const (
+	CauseOldDropIn      = "old_drop_in"
+	CauseStaysBehind    = "stays_behind" // the subject is a folder that is not copied
+	CauseRefusedFolder  = "refused_folder"
+	CauseUnknownLink    = "unknown_link"
+	CauseSetupFault     = "setup_fault"
+	CauseProfileUnsaved = "profile_unsaved"
+	CauseUnfreezable    = "unfreezable"
+	CauseEscapes        = "escapes" // a unit starts containers, which the fence does not reach
+	CauseStartedByHand  = "started_by_hand"
+	CauseChangeUnused   = "change_unused"
+	CauseImagesUnsent   = "images_unsent"
+	CauseStopUnsaved    = "stop_unsaved"
+	CauseStopUnheard    = "stop_unheard"
+)
+
+// The causes for which a cluster does not admit a device.
+const (
+	CauseOtherProgram = "other_program"
+	CauseOldRelease   = "old_release"
+)
