@@ -37,11 +37,11 @@ func networkFaults(t *testing.T) []whyFault {
 	formOf(t, one, two, three)
 	return []whyFault{
 		{"it is cut off", func() { net.Isolate(3) }, three, "awaiting_quorum",
-			[]string{"There is no quorum: 2 of 3 voters are needed, and device-3 does not hear device-1 and device-2."}, "edgeraft status", func(string) { net.Heal() }, nil},
+			[]string{"There is no quorum: 2 of 3 voters are needed. device-3 does not hear device-1 and device-2."}, "edgeraft status", func(string) { net.Heal() }, nil},
 		{"it hears nothing, though it is heard", func() { net.Deafen(3, true) }, three, "awaiting_quorum",
-			[]string{"There is no quorum: 2 of 3 voters are needed, and device-3 does not hear device-1 and device-2."}, "edgeraft status", func(string) { net.Deafen(3, false) }, nil},
+			[]string{"There is no quorum: 2 of 3 voters are needed. device-3 does not hear device-1 and device-2."}, "edgeraft status", func(string) { net.Deafen(3, false) }, nil},
 		{"two of three are off", func() { two.proc.Kill(); three.proc.Kill() }, one, "awaiting_quorum",
-			[]string{"2 of 3 voters are needed, and device-1 does not hear device-2 and device-3."}, "edgeraft status", func(string) { two.start(); three.start() }, nil},
+			[]string{"2 of 3 voters are needed. device-1 does not hear device-2 and device-3."}, "edgeraft status", func(string) { two.start(); three.start() }, nil},
 	}
 }
 
@@ -134,7 +134,7 @@ func brokerFaults(t *testing.T) []whyFault {
 			awaitSilent(t, one, two) // so that there are two possible causes
 		}, one, "mqtt_connecting",
 			[]string{"There is no connection to the MQTT broker mqtts://10.77.0.3:8883", "refused"}, "sudo edgeraft doctor", nil, nil},
-		{"then only the device is", b.start, one, "awaiting_quorum", []string{"2 of 2 voters are needed, and device-1 does not hear device-2."}, "edgeraft status",
+		{"then only the device is", b.start, one, "awaiting_quorum", []string{"2 of 2 voters are needed. device-1 does not hear device-2."}, "edgeraft status",
 			func(string) { two.start() }, nil},
 		{"the password is wrong", func() {
 			b.write("password", "wrong\n")

@@ -67,15 +67,18 @@ func (v view) keptAfter(number uint64, reason history.Reason) uint64 {
 }
 
 // losses returns the warnings about data that this device had, and that the service runs without.
-func (v view) losses(name string) (all []api.ServiceWarning) {
+func (v view) losses(name string, supervised bool) (all []api.ServiceWarning) {
 	// The folders come last, because a report cuts a long text.
 	affected := "Affected: " + format.Printable(v.notes.Swap.Folder)
 	if time.Since(v.notes.Swap.Vacant) < vacantFor && v.copy.Whole {
+		stop := "end `edgeraft lock` on the standbys and then on the holder"
+		if supervised {
+			stop = format.Command("type `sudo edgeraft service stop %s`", name)
+		}
 		all = append(all, api.ServiceWarning{
 			Code:  api.WarningDataLost,
 			Cause: api.CauseFolderEmptied,
-			Text: fmt.Sprintf("a folder was emptied, and edgeraft has undone that. To start without its files, type `%s`, and empty it on the last holder. %s",
-				format.Command("sudo edgeraft service stop %s", name), affected),
+			Text:  fmt.Sprintf("a folder was emptied, and edgeraft has undone that. To start without its files, %s, and empty it on the last holder. %s", stop, affected),
 		})
 	}
 	if v.notes.Tag == nil {

@@ -64,8 +64,8 @@ type Config struct {
 	Outdated func(ctx context.Context) error
 	// Move asks for a planned move of the lock to a device. It may be nil.
 	Move func(ctx context.Context, device string) error
-	// MakeFolders is the command that makes missing folders anew, or "" for mkdir.
-	MakeFolders string
+	// Supervised is false under a plain lock, for which the advice cannot use the commands of services.
+	Supervised bool
 	// Allowance replaces that of capture.Source, unless it is 0.
 	Allowance int64
 	Former    Former

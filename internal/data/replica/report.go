@@ -84,8 +84,11 @@ func (r *Replica) report(v view) (report api.DataReport) {
 		stuck = cmp.Or(stuck, v.stuck)
 	}
 	if dir := r.missingFolder(v.broken); dir != "" {
-		warnStuck(r.reasonOf(v.broken), "a folder is missing, so mount its disk if it has one, or else make it anew for a fresh copy: "+v.broken.Error(),
-			cmp.Or(r.MakeFolders, format.Command("mkdir %s", dir)))
+		next := format.Command("mkdir %s", dir)
+		if r.Supervised {
+			next = format.Command("sudo edgeraft service add %s", r.Name)
+		}
+		warnStuck(r.reasonOf(v.broken), "a folder is missing, so mount its disk if it has one, or else make it anew for a fresh copy: "+v.broken.Error(), next)
 	} else if stuck != nil && !errors.Is(stuck, errOpening) && !errors.Is(stuck, context.Canceled) && !errors.Is(stuck, errNotChosen) {
 		warnStuck(r.reasonOf(stuck), "the data is not copied: "+stuck.Error(), "")
 	} else if v.full {
@@ -102,7 +105,7 @@ func (r *Replica) report(v view) (report api.DataReport) {
 	if text := v.damage(); text != "" {
 		warn(api.WarningDataDamaged, text, list)
 	}
-	report.Warnings = append(report.Warnings, v.losses(r.Name)...)
+	report.Warnings = append(report.Warnings, v.losses(r.Name, r.Supervised)...)
 	if text := v.historyTrouble(); text != "" {
 		warn(api.WarningDataHistory, text, list)
 	}

@@ -56,12 +56,13 @@ func (f *Facts) withoutQuorum(final bool) []found {
 	if !leaderless || heard >= needed || final != (heard+expected < needed) {
 		return nil
 	}
+	unheard := f.self() + " does not hear " + list(missing) + "."
 	x := found{
-		text:   fmt.Sprintf("There is no quorum: %d of %d voters are needed, and %s does not hear %s.", needed, all, f.self(), list(missing)),
-		detail: "This ends by itself if they are only restarting.", next: "edgeraft status",
+		text:   fmt.Sprintf("There is no quorum: %d of %d voters are needed.", needed, all),
+		detail: unheard + " This ends by itself if they are only restarting.", next: "edgeraft status",
 	}
 	if final {
-		x.detail = "Start them, or check the network of this device."
+		x.detail = unheard + " Start them, or check the network of this device."
 		for _, m := range f.Status.Members {
 			if m.Role == "voter" && !m.Self && m.State != api.MemberAlive {
 				x.next = reach(m.Address, m.Name)

@@ -87,9 +87,9 @@ var cases = []struct {
 	{"election", facts(leaderless(5 * time.Second)), "elect a leader"},
 	{"no_leader", facts(leaderless(time.Minute)), "There is no leader, though attic hears 3 of 3 voters."},
 	{"awaiting_quorum", facts(leaderless(time.Minute), member(1, api.MemberSilent, time.Minute), member(2, api.MemberMissing, time.Hour)),
-		"There is no quorum: 2 of 3 voters are needed, and attic does not hear cellar and shed. This ends by itself"},
+		"There is no quorum: 2 of 3 voters are needed. attic does not hear cellar and shed. This ends by itself"},
 	{"no_quorum", facts(leaderless(time.Hour), member(1, api.MemberMissing, time.Hour), member(2, api.MemberMissing, time.Hour)),
-		"There is no quorum: 2 of 3 voters are needed, and attic does not hear cellar and shed. Start them, or check the network of this device."},
+		"There is no quorum: 2 of 3 voters are needed. attic does not hear cellar and shed. Start them, or check the network of this device."},
 	{"majority_full", facts(func(f *Facts) {
 		f.Status.Storage.Disk = &api.Disk{Mode: api.DiskFull}
 		f.Reports = []Report{{Device: "cccccccccccccccc", Code: "disk_full", Text: "The disk of shed is full."}}

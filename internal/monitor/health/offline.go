@@ -65,7 +65,7 @@ const noRoom = 1 << 20
 var offline = []entry{
 	{"disk_not_mounted", api.LevelDown, ofDevice, func(f *Facts) []found {
 		return f.when(f.Offline.Unmounted != "", "The disk for "+f.Offline.Unmounted+" could not be mounted.",
-			"It is not plugged in, damaged, or named wrongly in /etc/fstab.", format.Command("sudo mount %s", f.Offline.Unmounted))
+			"So the agent does not start. The disk is not plugged in, damaged, or named wrongly in /etc/fstab.", format.Command("sudo mount %s", f.Offline.Unmounted))
 	}},
 	{"memory_exhausted", api.LevelDown, ofDevice, func(f *Facts) []found {
 		return f.when(f.Offline.NoMemory, "The kernel killed the agent because memory ran out.", "Other programs on this device, or its limit, leave too little.",
@@ -88,7 +88,7 @@ var offline = []entry{
 	{"config_wrong", api.LevelDown, ofDevice, func(f *Facts) []found {
 		return f.when(f.Offline.Config != "", "The agent cannot start with its configuration: "+f.Offline.Config, "", "sudo nano "+f.Offline.ConfigFile)
 	}},
-	{"database_copied", api.LevelDown, ofDevice, storageIs(StorageCopied, "The data in %s are a copy of another device's.", "sudo edgeraft join --as-new")},
+	{"database_copied", api.LevelDown, ofDevice, storageIs(StorageCopied, "The data in %s are a copy of another device's, so the agent does not start.", "sudo edgeraft join --as-new")},
 	{"database_damaged", api.LevelDown, ofDevice, storageIs(StorageDamaged, "The database in %s is damaged.",
 		"sudo systemctl restart edgeraft   (it then puts the database aside and gets the data from the others)")},
 	{"database_lost", api.LevelDown, ofDevice, storageIs(StorageLost, "The database in %s is gone.",

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/compat/wording"
 	"github.com/edgeraft/edgeraft/raft/server"
 )
@@ -15,5 +16,13 @@ func TestAnOldReleaseIsToldToUpgrade(t *testing.T) {
 	f.Device.RefusedFor = wording.Derive(f.Device.Refused).Cause
 	if next := notAdmitted(&f)[0].next; !strings.Contains(next, "install that release") {
 		t.Errorf("the next step is %q", next)
+	}
+}
+
+func TestEachRefusalOfAProgramHasItsCause(t *testing.T) {
+	for _, text := range []string{RefusedProgram, RefusedPackaged, RefusedOlderProgram} {
+		if why := wording.Derive(text); why.Cause != api.CauseOtherProgram {
+			t.Errorf("%+v for %q", why, text)
+		}
 	}
 }

@@ -4,11 +4,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/compat/wording"
 )
 
 func TestEachFindingHasAShortTitleAndOneCommand(t *testing.T) {
 	const width = 80
-	programs := []string{"edgeraft", "sudo", "systemctl", "journalctl", "timedatectl", "dmesg", "df", "ping", "ip", "free"}
+	programs := []string{"edgeraft", "sudo", "systemctl", "journalctl", "timedatectl", "dmesg", "df", "ping", "ip", "free", "openssl"}
 	for _, c := range cases { // TestJudge checks that they cover the tables
 		all, _ := Judge(c.facts)
 		for _, x := range all {
@@ -30,6 +33,28 @@ func TestEachFindingHasAShortTitleAndOneCommand(t *testing.T) {
 		for _, kind := range kinds {
 			if title := strings.NewReplacer("SERVICE", "home-assistant", "DEVICE", "raspberrypi").Replace(kind.title); len(title) > width {
 				t.Errorf("the title is too long: %s", title)
+			}
+		}
+	}
+}
+
+// A finding must stay the same one when another device becomes the leader, also one of an earlier release.
+func TestReportKeepsTheCause(t *testing.T) {
+	for _, c := range cases {
+		own := *c.facts
+		own.Reports = nil
+		all, _ := Judge(&own)
+		for _, x := range all {
+			for _, r := range ReportsOf([]api.Finding{x}, "aaaaaaaaaaaaaaaa") {
+				forms := []Report{r}
+				if wording.SubjectOfFinding(r.Code, r.Text) != "" && r.Code != "wants_to_join" { // whose text lacks the ID
+					forms = append(forms, Report{Device: r.Device, Code: r.Code, Text: r.Text})
+				}
+				received, _ := Judge(facts(func(f *Facts) { f.Reports = Decode(Summary{Reports: forms}.Encode(1000)).Reports }))
+				received = slices.DeleteFunc(received, func(y api.Finding) bool { return y.Code != x.Code })
+				if len(received) != 1 || !received[0].Same(x) {
+					t.Errorf("%+v arrives as %+v", x, received)
+				}
 			}
 		}
 	}

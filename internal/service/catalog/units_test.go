@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/compat/wording"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
@@ -41,5 +42,13 @@ func TestReportOfARestartedStandby(t *testing.T) {
 		if got := p.Reports()["wiki"].Version; got != want {
 			t.Errorf("the first call has ended: %t; got version %s", ended, got)
 		}
+	}
+}
+
+func TestOldHolderWithDataIsStoppedFirst(t *testing.T) {
+	const want = "sudo edgeraft service stop wiki && sudo systemctl restart edgeraft-service@wiki.service && sudo edgeraft service start wiki   "
+	w := oldSupervisor(service.Spec{Name: "wiki", Data: []string{"/srv"}}, api.ProgramReport{State: api.ServiceRunning, Token: 7})[0]
+	if !strings.HasPrefix(w.Next, want) || w.Cause != wording.Derive(w.Text).Cause {
+		t.Errorf("%+v", w)
 	}
 }

@@ -3,15 +3,20 @@ package control
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
+	"github.com/edgeraft/edgeraft/internal/compat/wording"
 	"github.com/edgeraft/edgeraft/internal/service"
 )
 
 // fakeAgent is a cluster with the service wiki, whose supervisors do at once what they are told. The ID of a
 // device is its name.
 type fakeAgent struct {
+	// babbles: it sends causes with gibberish. Otherwise it sends only texts, like release 0.5.
+	babbles bool
+
 	wiki      api.Service
 	set       api.DataSet
 	conflicts int    // the next changes of the definition fail so often
@@ -64,7 +69,15 @@ func (a *fakeAgent) Status(ctx context.Context) (api.Status, error) {
 		s.State = api.ServiceUnknown
 	}
 	members, err := a.Members(ctx)
-	return api.Status{Services: []api.Service{s}, Members: members.Members}, err
+	services := []api.Service{s}
+	if a.babbles {
+		wording.CompleteServices(services)
+		services[0].Detail = strings.Repeat("x", len(s.Detail))
+		for i, b := range s.Standbys {
+			s.Standbys[i].Reason = strings.Repeat("x", len(b.Reason))
+		}
+	}
+	return api.Status{Services: services, Members: members.Members}, err
 }
 
 func (a *fakeAgent) Members(context.Context) (all api.Members, err error) {

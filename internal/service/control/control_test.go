@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -72,7 +73,7 @@ func TestCommands(t *testing.T) {
 		usual   setUp = func(*fakeAgent) {}
 		pinned  setUp = func(a *fakeAgent) { a.wiki.Pinned = true }
 		alone   setUp = func(a *fakeAgent) { a.noStandbyIsReady("no image") }
-		failed  setUp = func(a *fakeAgent) { a.noStandbyIsReady("it failed here: " + "exit code 7") }
+		failed  setUp = func(a *fakeAgent) { a.noStandbyIsReady("it failed here: exit code 7") }
 		differs setUp = func(a *fakeAgent) { a.wiki.Standbys[0].Differs = "/etc/wiki.conf differs" }
 		silent  setUp = func(a *fakeAgent) { a.silent = true }
 		lost    setUp = func(a *fakeAgent) { pinned(a); silent(a) }
@@ -166,6 +167,26 @@ func TestCommands(t *testing.T) {
 			if !strings.Contains(said.String(), c.says) || (err != nil) != strings.HasPrefix(c.says, "error: ") || agent.wiki.Device != c.holder {
 				t.Errorf("%s: the holder is %q, want %q; it should say %q:\n%s", what, agent.wiki.Device, c.holder, c.says, &said)
 			}
+
+			again := newFakeAgent()
+			again.babbles = true
+			c.setUp(again)
+			otherErr := runSilently(t, again, c.command)
+			sameEnd := (otherErr == nil) == (err == nil)
+			if !sameEnd || !reflect.DeepEqual(again.wiki, agent.wiki) {
+				t.Errorf("%s, with gibberish: %+v and %v, want %+v and %v", what, again.wiki, otherErr, agent.wiki, err)
+			}
 		})
 	}
+}
+
+func runSilently(t *testing.T, agent *fakeAgent, run command) error {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	cluster := Cluster{Agent: agent, Say: func(string, ...any) {}}
+	s, err := cluster.Find(ctx, "wiki")
+	if err != nil {
+		return err
+	}
+	return run(cluster, ctx, s)
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -86,7 +87,7 @@ func TestRunThatNeverPassesItsCheckHasFailed(t *testing.T) {
 	for first, want := range map[error]string{nil: api.ServiceStarting, errTest: api.ServiceFailing} {
 		s := running(t, Config{Restart: true, Checked: true})
 		s.send(Checked{first}).passRenewed(4*minute).send(Checked{errTest}, Hung{errTest}, Exited{})
-		s.does(Report{want, "the health check failed: it failed", 7})
+		s.does(Report{State: want, Detail: "the health check failed: it failed", Token: 7})
 	}
 }
 
@@ -168,4 +169,15 @@ func TestStopEndsTheHealthCheck(t *testing.T) {
 	s := running(t, Config{Restart: true, Checked: true}).does(Check{On: true})
 	s.send(Beat{}, Renewed{Lock: api.Lock{Successor: "cellar"}}).is(Stopping).does(Check{On: false})
 	s.send(Progressed{Up: true}).does(Check{On: false})
+}
+
+func TestReportHasTheReasonOfItsDetail(t *testing.T) {
+	why := reason.Reason{Cause: "cause", Subject: "subject"}
+	err := reason.With(why.Cause, why.Subject, errTest)
+	report := func(state string) Report { return Report{State: state, Detail: err.Error(), Token: 7, Why: why} }
+	restarts := Config{Restart: true}
+	running(t, restarts).send(Progressed{Detail: err.Error(), Why: why}).does(report(api.ServiceStarting))
+	running(t, restarts).send(StopDelayed{Detail: err.Error(), Why: why}).does(report(api.ServiceRunning))
+	running(t, restarts).send(Exited{Err: err, Restarts: 1}).does(report(api.ServiceFailing))
+	newScene(t, restarts).send(Begin{}, Surveyed{}, Acquired{Lock: boiler}, Renewed{}, Prepared{Err: err}).does(report(api.ServiceFailing))
 }

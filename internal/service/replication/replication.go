@@ -41,9 +41,9 @@ type Config struct {
 	Store   store.Config
 	Program Program
 	// The next two are those of replica.Config, and may be zero.
-	Outdated    func(context.Context) error
-	MakeFolders string
-	Reporter    *runner.Reporter
+	Outdated   func(context.Context) error
+	Supervised bool
+	Reporter   *runner.Reporter
 	// MayMove returns an error if the program should stay on a full disk. It may be nil.
 	MayMove func(context.Context) error
 	Log     func(format string, args ...any)
@@ -55,12 +55,12 @@ func New(c Config) *replica.Replica {
 	c.Store.Boot = bootID()
 	return replica.New(replica.Config{
 		Config: c.Store, Agent: c.Agent, Name: c.Name, Program: reported{c.Program, c.Reporter}, Report: c.Reporter.ReportData, Log: c.Log,
-		MaxLoss:     func() time.Duration { return service.MaxLoss(c.Newest()) },
-		OverMQTT:    func() bool { return c.Newest().DataOverMQTT },
-		Outdated:    c.Outdated,
-		MakeFolders: c.MakeFolders,
-		Move:        c.move,
-		Former:      filesync.Former{Cluster: c.Agent, Lock: c.Name, Dirs: c.Spec.Data, Staying: c.Spec.Files, Device: c.Device, Log: c.Log},
+		MaxLoss:    func() time.Duration { return service.MaxLoss(c.Newest()) },
+		OverMQTT:   func() bool { return c.Newest().DataOverMQTT },
+		Outdated:   c.Outdated,
+		Supervised: c.Supervised,
+		Move:       c.move,
+		Former:     filesync.Former{Cluster: c.Agent, Lock: c.Name, Dirs: c.Spec.Data, Staying: c.Spec.Files, Device: c.Device, Log: c.Log},
 	})
 }
 

@@ -22,7 +22,7 @@ func TestReportReachesAnEarlierAgent(t *testing.T) {
 	taken := make(chan string, 1)
 	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		body, _ := io.ReadAll(req.Body)
-		if strings.Contains(string(body), "generation") {
+		if strings.Contains(string(body), "generation") || strings.Contains(string(body), "cause") {
 			http.Error(w, `{"error":{"code":"bad_request","message":"unknown field"}}`, http.StatusBadRequest)
 			return
 		}
@@ -31,7 +31,7 @@ func TestReportReachesAnEarlierAgent(t *testing.T) {
 	})}}
 	server.Start()
 	defer server.Close()
-	r := &Reporter{agent: client.New(socket), name: "wiki", report: api.ProgramReport{State: api.ProgramStandby, Generation: 1}}
+	r := &Reporter{agent: client.New(socket), name: "wiki", report: api.ProgramReport{State: api.ProgramStandby, Detail: "x", Generation: 1}}
 	r.send(t.Context(), 1, 1)
 	if len(taken) == 0 {
 		t.Error("the agent has taken no report")

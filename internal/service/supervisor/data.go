@@ -16,7 +16,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/replication"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
-	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // startData replicates the accepted folders for as long as the supervisor lives. So a device that is
@@ -38,7 +37,7 @@ func (s *supervisor) startData() (stop func()) {
 		Agent: s.agent, Name: s.name, Device: host, Spec: accepted, Newest: newest,
 		Store:   store.Config{Layout: layout, Dir: service.DataStateDir(s.name)},
 		Program: s.workload, Reporter: s.reporter, Log: logf, Outdated: s.checkFolders,
-		MakeFolders: format.Command("sudo edgeraft service add %s", s.name), MayMove: s.mayLeaveFullDisk,
+		Supervised: true, MayMove: s.mayLeaveFullDisk,
 	})
 	data.Start()
 	s.data = data

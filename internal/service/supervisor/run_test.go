@@ -370,7 +370,7 @@ func TestStoppedPartOutlastsTheCrashLoopOfAnother(t *testing.T) {
 			r.app.phase = service.Ended
 			r.app.startsAs = service.Ended
 		})
-		r.expect("restart app", runner.Progress{Detail: "db ended, and waits for `systemctl start`"})
+		r.expect("restart app", runner.Progress{Detail: "db ended, and waits for `systemctl start`", Why: forPerson})
 		r.after(time.Minute, func() {
 			r.db.phase = service.Up
 			r.app.startsAs = service.Up

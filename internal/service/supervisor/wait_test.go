@@ -128,7 +128,7 @@ func TestWaitAcrossRunsAndPauses(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		r := newRig(t)
 		r.onStopWait = true
-		waits := runner.Progress{Detail: "db ended, and waits for `systemctl start`"}
+		waits := runner.Progress{Detail: "db ended, and waits for `systemctl start`", Why: forPerson}
 		p, wait := r.start()
 		r.after(time.Minute, func() {
 			r.db.phase = service.Halted

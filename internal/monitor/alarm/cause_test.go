@@ -1,0 +1,157 @@
+package alarm
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/test/household"
+)
+
+type faults = []household.Fault
+
+var everyService = household.Services
+
+func warns(device string, services []string, w api.ServiceWarning) household.Fault {
+	return household.Fault{Device: device, Services: services, Warning: w}
+}
+
+func notReady(services []string, w api.ServiceWarning) household.Fault {
+	return household.Fault{Device: household.Standby, Services: services, Warning: w, State: api.ProgramNotReady}
+}
+
+func absent(device string) household.Fault { return household.Fault{Device: device, Absent: true} }
+
+func signed(one alarm) string {
+	return map[bool]string{false: "+", true: "-"}[one.over] + one.finding.Code
+}
+
+func TestGibberishChangesNoAlarm(t *testing.T) {
+	decide := func(words household.Words) (all []string) {
+		var leader choice
+		household.Play(household.RandomScenes(20), words, func(s api.Status, at time.Time) {
+			for _, one := range leader.update(s, at) {
+				all = append(all, fmt.Sprintln(at.Unix(), one.over, household.Decided(one.finding)))
+			}
+		})
+		return all
+	}
+	want := decide(household.Plain)
+	if len(want) < 40 {
+		t.Errorf("%d alarms prove little", len(want))
+	}
+	for _, words := range household.Gibberish {
+		if got := decide(words); !slices.Equal(got, want) {
+			t.Errorf("%v\nwant:\n%v", got, want)
+		}
+	}
+}
+
+// Each story is told by this release, by an earlier one, and by both in turn.
+func TestOneCauseForManyServices(t *testing.T) {
+	const holder, standby = household.Holder, household.Standby
+	old := func(device string, services []string) household.Fault {
+		return warns(device, services, household.OldSupervisor)
+	}
+	dockerOff := warns(holder, everyService, household.DockerOff)
+	failing := household.Fault{Device: holder, Services: everyService[:5], Warning: household.DockerOff, State: api.ServiceFailing}
+	full := faults{warns(standby, everyService, household.NoRoom), notReady(everyService, household.NoRoom)}
+	unfreezable := warns(holder, everyService[:1], household.Unfreezable)
+	broker := faults{{Device: holder, Report: household.NoBroker}, {Device: standby, Report: household.NoBroker}}
+	for name, c := range map[string]struct {
+		story    []faults
+		findings string // the longest list
+		alarms   string
+	}{
+		"an upgrade": {
+			[]faults{{old(holder, everyService[:1])}, {old(holder, everyService), old(standby, everyService)}, {old(standby, everyService[9:])}},
+			"service_warning", "+service_warning-service_warning",
+		},
+		"Docker is off":            {[]faults{{dockerOff}, {dockerOff}}, "service_warning", "+service_warning-service_warning"},
+		"services fail without it": {[]faults{{dockerOff, failing}}, "service_warning service_failing", "+service_failing-service_failing"},
+		"they fail later": {
+			[]faults{{dockerOff}, {dockerOff, failing}}, "service_warning service_failing", "+service_warning+service_failing-service_warning-service_failing",
+		},
+		"it is off on a standby": {
+			[]faults{{notReady(everyService[:2], household.DockerOff)}, {notReady(everyService, household.DockerOff)}}, "no_standby", "+no_standby-no_standby",
+		},
+		"a disk fills up":       {[]faults{full, append(faults{{Device: standby, Report: household.DiskLow}}, full...)}, "data_stuck", "+data_stuck-data_stuck"},
+		"the standby is absent": {[]faults{{absent(standby)}}, "member_missing no_standby", "+member_missing-member_missing"},
+		"the broker is off":     {[]faults{broker, broker[1:]}, "mqtt_disconnected", "+mqtt_disconnected-mqtt_disconnected"},
+		"two queues": {
+			[]faults{{{Queue: "101"}}, {{Queue: "101"}, {Queue: "102"}}}, "queue_failed queue_failed", "+queue_failed+queue_failed-queue_failed-queue_failed",
+		},
+		"two causes in one place": {
+			[]faults{{unfreezable}, {unfreezable}, {unfreezable, dockerOff}},
+			"service_warning service_warning", "+service_warning+service_warning-service_warning-service_warning",
+		},
+	} {
+		for _, uncoded := range [][2]bool{{false, false}, {true, true}, {true, false}} {
+			var scenes []household.Scene
+			for i, faults := range c.story {
+				scenes = append(scenes, household.Scene{Faults: faults, Uncoded: uncoded[min(i, 1)]})
+			}
+			if findings, alarms := play(scenes); findings != c.findings || alarms != c.alarms {
+				t.Errorf("%s, uncoded %v: findings %q and alarms %q, want %q and %q", name, uncoded, findings, alarms, c.findings, c.alarms)
+			}
+		}
+	}
+}
+
+func play(scenes []household.Scene) (findings, alarms string) {
+	var leader choice
+	household.Play(scenes, household.Plain, func(s api.Status, at time.Time) {
+		var codes []string
+		for _, x := range s.Findings {
+			if raisesAlarm(x) {
+				codes = append(codes, x.Code)
+			}
+		}
+		if len(codes) > len(strings.Fields(findings)) {
+			findings = strings.Join(codes, " ")
+		}
+		for _, one := range leader.update(s, at) {
+			alarms += signed(one)
+		}
+	})
+	return findings, alarms
+}
+
+func TestAbsentHolderIsOneOutage(t *testing.T) {
+	findings, alarms := play([]household.Scene{{Faults: faults{absent(household.Holder), notReady(everyService, household.Crash)}}})
+	if findings != "member_missing service_down" || alarms != "+service_down-service_down" {
+		t.Errorf("findings %q, alarms %q", findings, alarms)
+	}
+}
+
+func TestAlarmsOfTheFifthReleaseGoOn(t *testing.T) {
+	file := memory{path: "testdata/alarms-0.5.json"}
+	stored, err := file.load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var leader choice
+	leader.resume(stored, time.Unix(0, 0))
+	scene := household.Scene{Faults: faults{
+		{Queue: "10"}, {Queue: "101"}, absent(household.Standby), {Device: household.Holder, Report: household.NoBroker},
+		warns(household.Holder, everyService[:2], household.OldSupervisor), warns(household.Holder, everyService[:1], household.Unfreezable),
+		warns(household.Holder, everyService[2:], household.NoRoom), warns(household.Holder, everyService[:1], household.NoFolder),
+	}}
+	var meanwhile []string
+	afterwards := 0
+	household.Play([]household.Scene{scene}, household.Gibberish[0], func(s api.Status, at time.Time) {
+		for _, one := range leader.update(s, at) {
+			if len(s.Queues) > 0 {
+				meanwhile = append(meanwhile, signed(one)+" "+one.finding.Subject)
+			} else {
+				afterwards++
+			}
+		}
+	})
+	if !slices.Equal(meanwhile, []string{"+queue_failed 10"}) || afterwards != len(stored)+1 {
+		t.Errorf("%q while the faults last, and %d alarms afterwards", meanwhile, afterwards)
+	}
+}

@@ -1,0 +1,19 @@
+package compose
+
+import (
+	"context"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/compat/wording"
+	"github.com/edgeraft/edgeraft/internal/reason"
+)
+
+func TestSilentEngineHasItsCause(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel() // so nothing is dialled
+	err := ping(ctx)
+	if why := reason.Of(err); why.Cause != api.CauseDockerOff || wording.Derive(err.Error()) != why {
+		t.Errorf("%+v for %v", why, err)
+	}
+}
