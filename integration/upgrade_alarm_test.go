@@ -1,0 +1,43 @@
+package integration
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/integration/lab"
+)
+
+// The wrapper is of this release, so the old agents refuse its causes.
+func TestAlarmsOutlastAnUpgrade(t *testing.T) {
+	t.Parallel()
+	script := filepath.Join(t.TempDir(), "alarm")
+	told := filepath.Join(t.TempDir(), "told")
+	record := func(pattern string) {
+		text := "#!/bin/sh\necho \"$1 $EDGERAFT_NEXT\" | grep -E '" + pattern + "' >>" + told + "\nexit 0\n"
+		if err := os.WriteFile(script, []byte(text), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	record("queue|crash")
+	c := releasedCluster(t, lab.FifthRelease, "EDGERAFT_ON_ALARM="+script)
+	one := c.agents[0]
+	failJob := func(queue string) {
+		one.awaitCLI("queue", "put", "--attempts", "1", queue, "x")
+		one.run("queue", "work", queue, "--", "false")
+	}
+	failJob("101")
+	want := "problem edgeraft queue list 101 failed\n"
+	awaitText(t, told, want)
+	// Meanwhile the followers, too, note the first alarm.
+	one.run("lock", "--restart", "crash", "--", "false")
+	awaitText(t, told, want+"problem edgeraft service status crash\n")
+	record("queue") // a follower may stop before it has noted the second one
+
+	for _, a := range c.agents {
+		a.upgrade()
+		a.awaitFinding("service_failing", "exit code 1")
+	}
+	failJob("102")
+	awaitText(t, told, want+"problem edgeraft service status crash\nproblem edgeraft queue list 102 failed\n")
+}
