@@ -57,7 +57,14 @@ func (c notes) outrun(holder, older, newer *agent) {
 	}
 	c.proc[older].Kill()
 	before := version()
-	c.write(holder, "second")
+	file, err := os.OpenFile(c.dirs[holder]+"/list", os.O_WRONLY, 0) // a truncation could be a version of its own
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer file.Close()
+	if _, err := file.WriteString("second"); err != nil {
+		c.t.Fatal(err)
+	}
 	lab.Eventually(c.t, "the standby has the change", time.Minute, func() error {
 		if now := version(); now <= before {
 			return fmt.Errorf("it has version %d", now)
