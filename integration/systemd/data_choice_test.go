@@ -91,7 +91,7 @@ func TestWrongFirstDevice(t *testing.T) {
 			m.Says("systemctl start redis-server; ! redis-cli ping")
 		}
 		s.AwaitState(kitchen, name, "has former standbys", func(found api.Service) bool {
-			return slices.ContainsFunc(found.Standbys, func(b api.Standby) bool { return strings.HasPrefix(b.Reason, service.Undefined) })
+			return slices.ContainsFunc(found.Standbys, func(b api.Standby) bool { return strings.HasPrefix(b.Reason, "the cluster has no such service") })
 		})
 		kitchen.refuses("edgeraft service add "+name+" --data /var/lib/redis", "would start on the older data of")
 		attic.Says("systemctl disable redis-server && edgeraft service remove " + name + " && ! redis-cli ping")
