@@ -67,38 +67,74 @@ var serviceStartCommand = command{
 	},
 }
 
+var errServiceOrAll = usageError{"give either the name of a service or --all"}
+
 var servicePinCommand = command{
-	name: "service pin", args: "SERVICE", min: 1, max: 1, scope: scopeAgent, timeout: serviceTimeout,
+	name: "service pin", args: "[SERVICE]", max: 1, scope: scopeAgent, timeout: serviceTimeout,
 	summary: "keep a service on its device, where it then runs without a quorum",
 	details: "Use it before work on the network. A pinned service does not fail over.",
-	example: "sudo edgeraft service pin redis-server",
+	example: "sudo edgeraft service pin redis-server\nsudo edgeraft service pin --force --all",
 	define: func(fs *flag.FlagSet) action {
+		all := fs.Bool("all", false, "pin all services that are not stopped, and name those that are refused")
 		force := fs.Bool("force", false, "the other devices are off already: run the service on this one, its last holder, until they return")
 		yes := fs.Bool("yes", false, "with --force: do not ask whether they are off")
 		return func(ctx context.Context, inv *invocation) error {
+			if *all == (len(inv.args) > 0) {
+				return errServiceOrAll
+			}
+			if *all {
+				return inv.pinAll(ctx, *force, *yes)
+			}
 			return inv.withService(ctx, func(cluster control.Cluster, ctx context.Context, s api.Service) error {
 				if !*force || cluster.HasQuorum(ctx, s.Name) {
 					return cluster.Pin(ctx, s)
 				}
-				return cluster.ForcePin(ctx, s, func() error {
-					if *yes {
-						return nil
-					}
-					return inv.confirm(ctx, "they are off", "--yes")
-				})
+				return inv.forcePin(ctx, cluster, []api.Service{s}, *yes)
 			})
 		}
 	},
 }
 
+func (inv *invocation) pinAll(ctx context.Context, force, yes bool) error {
+	return inv.do(ctx, func(ctx context.Context, agent *client.Client) error {
+		cluster := inv.cluster(agent)
+		all, err := cluster.Pinnable(ctx)
+		if err != nil {
+			return err
+		}
+		if !force || cluster.HasQuorum(ctx, all[0].Name) {
+			return cluster.PinAll(ctx, all)
+		}
+		return inv.forcePin(ctx, cluster, all, yes)
+	})
+}
+
+func (inv *invocation) forcePin(ctx context.Context, cluster control.Cluster, all []api.Service, yes bool) error {
+	return cluster.ForcePin(ctx, all, func() error {
+		if yes {
+			return nil
+		}
+		return inv.confirm(ctx, "they are off", "--yes")
+	})
+}
+
 var serviceUnpinCommand = command{
-	name: "service unpin", args: "SERVICE", min: 1, max: 1, scope: scopeAgent, timeout: serviceTimeout,
+	name: "service unpin", args: "[SERVICE]", max: 1, scope: scopeAgent, timeout: serviceTimeout,
 	summary: "let a pinned service fail over again",
 	example: "sudo edgeraft service unpin redis-server",
 	define: func(fs *flag.FlagSet) action {
+		all := fs.Bool("all", false, "unpin all pinned services")
 		force := fs.Bool("force", false, "the device with the pin is dead: start the service on a standby")
 		yes := fs.Bool("yes", false, "with --force: do not ask whether that device is off")
 		return func(ctx context.Context, inv *invocation) error {
+			switch {
+			case *all == (len(inv.args) > 0):
+				return errServiceOrAll
+			case *all && *force:
+				return usageError{"--force needs the name of a service, because you vouch that its device is off"}
+			case *all:
+				return inv.do(ctx, func(ctx context.Context, agent *client.Client) error { return inv.cluster(agent).UnpinAll(ctx) })
+			}
 			return inv.withService(ctx, func(cluster control.Cluster, ctx context.Context, s api.Service) error {
 				if !*force || !s.Pinned || s.State == api.ServiceRunning {
 					return cluster.Unpin(ctx, s)

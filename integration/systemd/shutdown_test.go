@@ -79,7 +79,8 @@ func TestShutdownAndLoneHolder(t *testing.T) {
 	s.step("the last holder runs alone, also after a reboot", func() {
 		holder.refuses("edgeraft service remove diary --keep-running", "service pin --force diary")
 		holder.refuses("edgeraft service pin --force diary", "two copies")
-		holder.Says("edgeraft service pin --force --yes diary", "runs on device-1")
+		holder.Soon("edgeraft status; true", "service pin --force --all")
+		holder.Says("edgeraft service pin --force --yes --all", "runs on device-1")
 		holder.expectWholeDiary(2)
 		holder.powerOff()
 		s.PowerOn(holder)

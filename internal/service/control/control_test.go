@@ -30,7 +30,7 @@ func drain(force bool) command {
 
 func forcePin(answer error) command {
 	return func(c Cluster, ctx context.Context, s api.Service) error {
-		return c.ForcePin(ctx, s, func() error { return answer })
+		return c.ForcePin(ctx, []api.Service{s}, func() error { return answer })
 	}
 }
 

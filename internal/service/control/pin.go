@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -13,6 +14,8 @@ import (
 
 // quorumTimeout allows for an election.
 const quorumTimeout = 3 * time.Second
+
+var errUnpinAlone = errors.New("a pin ends only with a quorum, and a forced one then ends by itself; start the other devices")
 
 // HasQuorum reports whether the cluster answers a question about a service.
 func (c Cluster) HasQuorum(ctx context.Context, name string) bool {
@@ -27,11 +30,16 @@ func RunAloneHint(name string) string {
 	return "if the other devices are off, run it on its last holder with: sudo edgeraft service pin --force " + name
 }
 
-// ForcePin runs a service on this device without a quorum. confirm asks a person whether the other devices are off.
-func (c Cluster) ForcePin(ctx context.Context, s api.Service, confirm func() error) error {
-	if s.Pinned && s.State == api.ServiceRunning {
-		c.Say("%s is pinned to %s already.", s.Name, s.DeviceName)
-		return nil
+// ForcePin runs services on this device without a quorum. confirm asks a person once whether the other devices
+// are off. A service that is refused does not hold up the others, and the error names each.
+func (c Cluster) ForcePin(ctx context.Context, all []api.Service, confirm func() error) error {
+	var wanted []api.Service
+	for _, s := range all {
+		if s.Pinned && s.State == api.ServiceRunning {
+			c.Say("%s is pinned to %s already.", s.Name, s.DeviceName)
+			continue
+		}
+		wanted = append(wanted, s)
 	}
 	members, err := c.Agent.Members(ctx)
 	if err != nil {
@@ -42,24 +50,36 @@ func (c Cluster) ForcePin(ctx context.Context, s api.Service, confirm func() err
 		return errors.New("this device is not a member of a cluster")
 	}
 	self := members.Members[i]
-	ask := func(request string) error {
+	ask := func(s api.Service, request string) error {
 		if _, err := c.Agent.CallProgram(ctx, s.Name, service.TopicForcePin, self.ID, []byte(request)); err != nil {
 			return fmt.Errorf("run %s alone on %s: %w", s.Name, self.Name, err)
 		}
 		return nil
 	}
-	if err := ask(""); err != nil {
-		return err
+	allowed, refused := those(wanted, func(s api.Service) error { return ask(s, "") })
+	if len(allowed) == 0 {
+		return refused
 	}
-	c.Say("The other devices must be off, and must reach %s when they start again. Otherwise there are two copies of %s.", self.Name, s.Name)
-	c.Say("If one of them has run it while %s was off, it starts on older data here, and its new changes are set aside later.", self.Name)
+	var names []string
+	for _, s := range allowed {
+		names = append(names, s.Name)
+	}
+	if refused != nil {
+		c.Say("Only %d of %d services can run on %s. The reasons follow at the end.", len(allowed), len(wanted), self.Name)
+	}
+	c.Say("The other devices must be off, and must reach %s when they start again. Otherwise there are two copies of %s.", self.Name, strings.Join(names, ", "))
+	c.Say("If one of them has run a service while %s was off, it starts on older data here, and its new changes are set aside later.", self.Name)
 	if err := confirm(); err != nil {
-		return err
+		return errors.Join(err, refused)
 	}
-	if err := ask(service.ForcePinConfirmed); err != nil {
-		return err
-	}
-	_, err = c.Await(ctx, s.Name, func(now api.Service) (bool, error) {
+	// All start before the first is awaited, because one may need another.
+	started, unstarted := those(allowed, func(s api.Service) error { return ask(s, service.ForcePinConfirmed) })
+	_, failed := those(started, func(s api.Service) error { return c.awaitAlone(ctx, s, self) })
+	return errors.Join(refused, unstarted, failed)
+}
+
+func (c Cluster) awaitAlone(ctx context.Context, s api.Service, self api.Member) error {
+	_, err := c.Await(ctx, s.Name, func(now api.Service) (bool, error) {
 		if now.State == api.ServiceFailing {
 			return false, Failure(now)
 		}
@@ -100,7 +120,7 @@ func (c Cluster) pinTo(ctx context.Context, name, device string) error {
 // Unpin asks the holder of a service to give up its pin.
 func (c Cluster) Unpin(ctx context.Context, s api.Service) error {
 	if !c.HasQuorum(ctx, s.Name) {
-		return errors.New("a pin ends only with a quorum, and a forced one then ends by itself; start the other devices")
+		return errUnpinAlone
 	}
 	if err := c.pinTo(ctx, s.Name, ""); err != nil {
 		return err
