@@ -64,10 +64,11 @@ func (inv *invocation) showStatus(status api.Status, verbose bool) error {
 	if inv.json {
 		return inv.sayJSON(status)
 	}
-	printStatus(inv.stdout, status, time.Now(), terminalWidth(inv.stdout))
 	if !verbose {
+		fitStatus(inv.stdout, status, time.Now(), terminalWidth(inv.stdout), terminalHeight(inv.stdout))
 		return nil
 	}
+	printStatus(inv.stdout, status, time.Now(), terminalWidth(inv.stdout))
 	fmt.Fprintln(inv.stdout)
 	if len(status.Members) > 0 {
 		printMembers(inv.stdout, status.Members)

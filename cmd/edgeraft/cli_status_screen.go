@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -17,62 +18,50 @@ import (
 // maxNameColumn limits the characters of a name in the list of devices.
 const maxNameColumn = 28
 
-// maxAlike limits the findings with one code about services. The table has all services.
-const maxAlike = 3
-
-// printStatus prints the answer, the findings with their remedies, the devices, the services and the storage.
-// Commands are not folded, so their lines may be longer than width.
+// printStatus prints the whole status.
 func printStatus(out io.Writer, s api.Status, now time.Time, width int) {
-	fmt.Fprintln(out, fold(s.Answer.Text, "", width))
-	if s.Answer.Detail != "" {
-		fmt.Fprintln(out, fold(s.Answer.Detail, "", width))
-	}
+	fitStatus(out, s, now, width, 0)
+}
+
+// fitStatus prints the answer with its command, the tables, and then the other findings. It prints only the
+// titles of those if the answer would scroll out of a terminal with height lines. 0 is no limit.
+func fitStatus(out io.Writer, s api.Status, now time.Time, width, height int) {
 	s = health.Labelled(s)
-	alike := map[string]int{}
-	omitted := 0
-	for _, f := range s.Findings {
-		if alike[f.Code]++; f.Service != "" && alike[f.Code] > maxAlike {
-			omitted++
-			continue
-		}
-		text := f.Text
-		switch text {
-		case s.Answer.Text:
-			text = ""
-			if f.Detail == s.Answer.Detail {
-				f.Detail = ""
-			}
-		case s.Answer.Detail:
-			text = ""
-		}
-		if text != "" {
-			fmt.Fprintln(out, "\n"+fold(text, "", width))
-		}
-		if f.Detail != "" {
-			fmt.Fprintln(out, fold(f.Detail, "  ", width))
-		}
-		if f.Next != "" && f.Next != "edgeraft status" {
-			command, about, _ := strings.Cut(f.Next, "   (")
-			fmt.Fprintln(out, "  $ "+format.Printable(command)) // not folded, so that it can be copied
-			if about != "" {
-				fmt.Fprintln(out, fold("("+about, "    ", width))
-			}
-		}
-		for _, step := range f.Also {
-			fmt.Fprintln(out, fold(step.Text, "  ", width))
-			fmt.Fprintln(out, "  $ "+format.Printable(step.Command))
-		}
+	layout := health.Arrange(s)
+	var top, details, foot strings.Builder
+	fmt.Fprintln(&top, fold(s.Answer.Text, "", width))
+	if layout.Reason != "" {
+		fmt.Fprintln(&top, fold(layout.Reason, "", width))
 	}
-	if omitted > 0 {
-		fmt.Fprintf(out, "\nAnd %d more about services.\n  $ edgeraft service status\n", omitted)
+	printAdvice(&top, layout.Advice, width)
+	printTables(&top, s, now)
+	printServiceNotes(&details, s, width)
+	printInFull(&details, layout.Rest, width)
+	printSummaries(&foot, s, width)
+	past := ""
+	if len(layout.Past) > 0 {
+		past = fmt.Sprintf("Notes about the past: %d. See: sudo edgeraft history\n", len(layout.Past))
 	}
+
+	fmt.Fprint(out, top.String())
+	room := height - 1 - countLines(top.String()+past) // the prompt takes a line
+	fits := height == 0 || countLines(details.String()+foot.String()) <= room
+	if fits || details.Len() == 0 {
+		fmt.Fprint(out, details.String(), foot.String())
+	} else {
+		printTitles(out, layout.Rest, width, room)
+	}
+	fmt.Fprint(out, past)
+}
+
+func printTables(out io.Writer, s api.Status, now time.Time) {
 	if len(s.Members) > 0 {
 		fmt.Fprintln(out)
 		printDevices(out, s.Members, now)
 	}
 	if len(s.Services) > 0 {
 		fmt.Fprintln(out)
-		printServices(out, s, now, width)
+		printServices(out, s, now)
 	} else if len(s.Locks) > 0 { // the agent is of an earlier release
 		fmt.Fprintln(out)
 		printLocks(out, s.Locks, now)
@@ -85,6 +74,9 @@ func printStatus(out io.Writer, s api.Status, now time.Time, width int) {
 		fmt.Fprintln(out)
 		printObjects(out, s.Objects)
 	}
+}
+
+func printSummaries(out io.Writer, s api.Status, width int) {
 	if s.Bridge != nil {
 		fmt.Fprintf(out, "\n%s\n", fold(bridgeSummary(*s.Bridge), "", width))
 	}
@@ -173,10 +165,9 @@ func someNames(names []string) string {
 	return format.Printable(text)
 }
 
-// printServices prints a row for each service, and below it the last error and the standbys that are not ready.
-func printServices(out io.Writer, status api.Status, now time.Time, width int) {
-	var aligned strings.Builder
-	table := tabwriter.NewWriter(&aligned, 0, 0, 2, ' ', 0)
+// printServices prints a row for each service.
+func printServices(out io.Writer, status api.Status, now time.Time) {
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "SERVICE\tSTATE\tDEVICE\tSINCE\tADDRESS\tREADY")
 	for _, s := range status.Services {
 		state := s.State
@@ -192,16 +183,18 @@ func printServices(out io.Writer, status api.Status, now time.Time, width int) {
 			orDash(s.DeviceName), since, orDash(l.Address), someNames(service.Ready(s)))
 	}
 	table.Flush()
-	// The notes stay out of the tabwriter, which would begin new columns after each.
-	rows := strings.Split(aligned.String(), "\n")
-	fmt.Fprintln(out, rows[0])
-	for i, s := range status.Services {
-		fmt.Fprintln(out, rows[i+1])
-		if s.Detail != "" {
-			fmt.Fprintln(out, fold(s.Detail, "  ", width))
-		}
-		for _, note := range append(service.Unequal(s), service.NotReady(s)...) {
-			fmt.Fprintln(out, fold(note, "  ", width))
+}
+
+// printServiceNotes prints the last error of each service, and its standbys that are not ready.
+func printServiceNotes(out io.Writer, status api.Status, width int) {
+	gap := "\n"
+	for _, s := range status.Services {
+		s = health.WithoutAbsences(s, status.Members)
+		for _, note := range slices.Concat([]string{s.Detail}, service.Unequal(s), service.NotReady(s)) {
+			if note != "" {
+				fmt.Fprintln(out, gap+foldBehind(s.Name+": "+note, 2, width))
+				gap = ""
+			}
 		}
 	}
 }

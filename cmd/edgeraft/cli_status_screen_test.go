@@ -1,7 +1,7 @@
 package main
 
 import (
-	"slices"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -18,21 +18,18 @@ func TestStatusScreenShowsServices(t *testing.T) {
 				Standbys: []api.Standby{{DeviceName: "pi (bbbb)", Reason: "the device is drained"}}},
 			{Name: "wiki", State: api.ServiceStopped, Standbys: []api.Standby{{DeviceName: "pi (aaaa)", Ready: true}}},
 		},
-		Findings: slices.Repeat([]api.Finding{{Code: "service_failing", Service: "redis", Text: "redis is failing."}}, 100),
 	}
 	const want = `
-And 97 more about services.
-  $ edgeraft service status
-
 DEVICE     STATE       SINCE
 pi (aaaa)  alive
 pi (bbbb)  alive       (drained)
 
 SERVICE  STATE            DEVICE     SINCE  ADDRESS      READY
 redis    failing, pinned  pi (aaaa)  02:27  192.168.1.5  -
-  exit code 1
-  pi (bbbb) is not ready: the device is drained
 wiki     stopped          -          -      -            pi (aaaa)
+
+redis: exit code 1
+redis: pi (bbbb) is not ready: the device is drained
 `
 	var screen strings.Builder
 	printStatus(&screen, s, time.Date(2026, 12, 17, 2, 27, 0, 0, time.Local), 80)
@@ -53,5 +50,57 @@ func TestBridgeSummaryCountsKeysOnlyWhileOnline(t *testing.T) {
 func TestBridgeSummaryGivesTheLastFailure(t *testing.T) {
 	if got := bridgeSummary(api.Bridge{State: api.BridgeOffline, Error: "connection refused"}); !strings.Contains(got, "connection refused") {
 		t.Error(got)
+	}
+}
+
+// badWeek returns three devices and five services, with 30 wordy findings and 24 about the past.
+func badWeek() api.Status {
+	words := strings.Repeat("many words ", 60) + "and their end"
+	s := api.Status{
+		Answer:  api.Answer{Level: api.LevelLook, Text: "No service runs.", Detail: "Trouble 0."},
+		Members: []api.Member{{ID: "a", Name: "attic"}, {ID: "c", Name: "cellar"}, {ID: "k", Name: "kitchen"}},
+	}
+	for i := range 5 {
+		s.Services = append(s.Services, api.Service{Name: fmt.Sprint("wiki", i), State: api.ServiceFailing, Detail: words})
+	}
+	for i := range 30 {
+		s.Findings = append(s.Findings, api.Finding{
+			Code: "service_failing", Level: api.LevelLook, Service: "wiki0", Text: fmt.Sprintf("Trouble %d.", i), Detail: words,
+			Next: fmt.Sprint("cure ", i), Also: []api.Step{{Text: "Or:", Command: fmt.Sprint("other ", i)}},
+		})
+	}
+	for range 24 {
+		s.Findings = append(s.Findings, api.Finding{Code: "data_unsent", Level: api.LevelFine, Text: "Bygone."})
+	}
+	return s
+}
+
+func TestStatusFitsATerminal(t *testing.T) {
+	var screen strings.Builder
+	fitStatus(&screen, badWeek(), time.Now(), 80, 24)
+	if n := countLines(screen.String()); n > 23 {
+		t.Errorf("%d lines push the verdict out:\n%s", n, &screen)
+	}
+	for _, want := range []string{"No service runs.\nTrouble 0.\n", "$ cure 0\n", "\nkitchen", "\nwiki4 ", "And 27 more, with 27 to act on.", "past: 24."} {
+		if !strings.Contains(screen.String(), want) {
+			t.Errorf("no %q in\n%s", want, &screen)
+		}
+	}
+}
+
+func TestStatusInAPipeHasTheTablesFirstAndAllFindings(t *testing.T) {
+	var screen strings.Builder
+	printStatus(&screen, badWeek(), time.Now(), 80)
+	above, below, _ := strings.Cut(screen.String(), "\nwiki4 ")
+	if countLines(above) > 22 {
+		t.Errorf("the tables end below the first screen:\n%s", above)
+	}
+	for i := range 30 {
+		if want := fmt.Sprintf("end\n  $ cure %d\n  Or:\n  $ other %[1]d\n", i); !strings.Contains(below, want) {
+			t.Errorf("%q is missing", want)
+		}
+	}
+	if strings.Contains(below, "Bygone.") {
+		t.Error("the past is listed")
 	}
 }

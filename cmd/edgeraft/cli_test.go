@@ -264,8 +264,6 @@ attic is missing.
   $ ping -c 3 10.0.0.2
     (does attic answer?)
 
-Packets arrive.
-
 DEVICE `
 	if got = agent.run(t, "", "status"); got.code != 1 || got.stderr != "" || !strings.HasPrefix(got.stdout, want) {
 		t.Errorf("a person is needed: %+v", got)

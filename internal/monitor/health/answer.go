@@ -3,49 +3,74 @@ package health
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/edgeraft/edgeraft/app/api"
 )
 
-// answer returns the two-line answer: whether the cluster is healthy, and the most urgent finding.
-func answer(f *Facts, all []api.Finding) api.Answer {
-	reason := api.Finding{Level: api.LevelFine}
-	if len(all) > 0 {
-		reason = all[0]
+// leading returns the position of the finding of which the answer tells, or -1.
+func leading(all []api.Finding) int {
+	if len(all) == 0 {
+		return -1
 	}
-	a := api.Answer{Level: reason.Level, Detail: reason.Text}
-	switch a.Level {
+	switch first := all[0]; first.Level {
 	case api.LevelFine:
-		a.Text, a.Detail = "Everything is fine.", f.about()
-		if slices.Contains([]string{"service_stopped", "service_pinned", codeRedundancyUnknown}, reason.Code) { // on purpose, so no alarm
-			a.Text, a.Detail = f.services("The cluster works."), reason.Text
+		if !slices.Contains([]string{"service_stopped", "service_pinned", codeRedundancyUnknown}, first.Code) {
+			return -1
 		}
-	case api.LevelWait:
-		a.Text, a.Detail = reason.Text, reason.Detail
-		if reason.Code == "awaiting_quorum" {
-			a.Text, a.Detail = "No word from "+f.silentVoters()+".", "They may be restarting."
-			if len(f.Status.Members) == 2 {
-				a.Detail = "It may be restarting."
-			}
-		}
-	case api.LevelNew:
+	case api.LevelLook: // a lost quorum stops the services long before it needs a person
+		return max(slices.IndexFunc(all, lacksQuorum), 0)
+	}
+	return 0
+}
+
+func lacksQuorum(x api.Finding) bool { return x.Code == "no_quorum" || x.Code == "awaiting_quorum" }
+
+// answer returns the verdict, and the reason for it. Arrange relies on which texts of a finding it quotes.
+func answer(f *Facts, all []api.Finding) api.Answer {
+	first := leading(all)
+	if first < 0 {
+		return api.Answer{Level: api.LevelFine, Text: "Everything is fine.", Detail: f.about()}
+	}
+	reason := all[first]
+	a := api.Answer{Level: all[0].Level, Detail: reason.Text}
+	switch {
+	case lacksQuorum(reason):
+		a.Text = f.verdictWithoutQuorum()
+		a.Detail = "No word from " + f.silentVoters() + "."
+	case a.Level == api.LevelWait && f.serving() == servesNothing:
+		a.Text = f.services()
+		a.Detail = strings.TrimSpace(reason.Text + " " + reason.Detail)
+	case a.Level == api.LevelWait:
+		a.Text = reason.Text
+		a.Detail = reason.Detail
+	case a.Level == api.LevelNew:
 		a.Text = "This device is new."
-	case api.LevelLook:
-		a.Text = f.services("The cluster works.")
-		if f.Status.Cluster.Leader == "" {
-			a.Text = "This device does not take part."
-		}
-	case api.LevelDown:
+	case f.serving() == servesNothingHere:
+		a.Text = nothingHere
+	case a.Level == api.LevelDown:
 		a.Text = "The cluster does not work here."
-		pinnedHere := func(l api.Lock) bool { return l.Pin != 0 && l.Owner == f.Status.Node.ID }
-		if len(f.Status.Locks) > 0 && f.Status.Cluster.Leader == "" && !slices.ContainsFunc(f.Status.Locks, pinnedHere) {
-			a.Text = "No service runs here."
-		}
-		if reason.Code == "no_quorum" {
-			a.Detail = "No word from " + f.silentVoters() + "."
-		}
+	case !f.isMember() || f.Status.Cluster.Leader == "":
+		a.Text = "This device does not take part."
+	default:
+		a.Text = f.services()
 	}
 	return a
+}
+
+// nothingHere claims nothing about the other devices, which may have a quorum among themselves.
+const nothingHere = "No service runs here."
+
+func (f *Facts) verdictWithoutQuorum() string {
+	switch {
+	case f.runningHere() > 0:
+		return run(f.runningHere()) + " here, but too few devices answer."
+	case f.serving() != servesNothingHere:
+		return "The cluster does not work here."
+	case f.mayRunAlone():
+		return nothingHere + " Bring the other devices back, or pin all services."
+	}
+	return nothingHere + " Bring the other devices back."
 }
 
 // about describes a healthy cluster.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
@@ -67,22 +68,27 @@ func (f *Facts) withoutQuorum(final bool) []found {
 			if m.Role == "voter" && !m.Self && m.State != api.MemberAlive {
 				x.next = reach(m.Address, m.Name)
 				x.also = []api.Step{{Text: "Only if the quorum is lost for good, go on without the missing devices:", Command: "sudo edgeraft recover"}}
-				x.also = append(f.runAlone(), x.also...)
 				break
 			}
 		}
 	}
+	if f.mayRunAlone() {
+		x.next = "sudo edgeraft service pin --force --all   (only if they are off, run this device's services without them)"
+	}
 	return []found{x}
 }
 
-// runAlone returns the step that runs a service without a quorum, if one is down.
-func (f *Facts) runAlone() []api.Step {
-	for _, s := range f.Services {
-		if !s.Pinned && s.Spec != nil && !s.Spec.Stopped {
-			return []api.Step{{Text: "If they are off, run each service on its last holder:", Command: "sudo edgeraft service pin --force " + s.Name}}
+// mayRunAlone reports whether a service is down that this device may have been the last to run.
+func (f *Facts) mayRunAlone() bool {
+	return slices.ContainsFunc(f.Services, func(s service.Status) bool {
+		if s.Spec == nil || s.Spec.Stopped {
+			return false
 		}
-	}
-	return nil
+		if s.Pinned || s.State == api.ServiceRunning {
+			return false
+		}
+		return s.Device == "" || s.Device == f.Status.Node.ID
+	})
 }
 
 // silentVoters returns the names of up to two silent voters, or their number.

@@ -299,12 +299,10 @@ func TestAnswerNamesServices(t *testing.T) {
 	two := locks(held(time.Hour, "shed"), held(time.Hour, "shed"))
 	free := api.Lock{Name: "boiler", State: api.LockFree}
 	for want, f := range map[string]*Facts{
-		"No word from cellar and shed.": facts(two, leaderless(time.Minute), member(1, api.MemberSilent, time.Minute), member(2, api.MemberMissing, time.Hour)),
-		"All 2 services run.":           facts(two, member(2, api.MemberMissing, time.Hour)),
-		"1 service runs.":               facts(locks(held(time.Hour, "shed")), member(2, api.MemberMissing, time.Hour)),
-		"1 of 2 services run.":          facts(locks(held(time.Hour, "shed"), free), member(2, api.MemberMissing, time.Hour)),
-		"The cluster works.":            facts(member(2, api.MemberMissing, time.Hour)),
-		"No service runs here.":         facts(two, leaderless(time.Hour), member(1, api.MemberMissing, time.Hour), member(2, api.MemberMissing, time.Hour)),
+		"All 2 services run.":  facts(two, member(2, api.MemberMissing, time.Hour)),
+		"1 service runs.":      facts(locks(held(time.Hour, "shed")), member(2, api.MemberMissing, time.Hour)),
+		"1 of 2 services run.": facts(locks(held(time.Hour, "shed"), free), member(2, api.MemberMissing, time.Hour)),
+		"The cluster works.":   facts(member(2, api.MemberMissing, time.Hour)),
 	} {
 		if _, answer := Judge(f); answer.Text != want {
 			t.Errorf("%+v, want %s", answer, want)

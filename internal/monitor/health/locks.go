@@ -40,15 +40,57 @@ func (f *Facts) countLocks() (held, free int) {
 	return held, free
 }
 
-// services returns the number of running services as a sentence. It returns otherwise if no program
-// uses a lock.
-func (f *Facts) services(otherwise string) string {
+// serving is what a device knows about the services as a whole.
+type serving int
+
+const (
+	servesAsAsked     serving = iota // a service runs, or there is none
+	servesNothing                    // on any device
+	servesNothingHere                // without a leader, the other devices are unknown
+	servesUnknown                    // only silent devices may still run a service
+)
+
+func (f *Facts) serving() serving {
+	if !f.isMember() || len(f.Services) == 0 {
+		return servesAsAsked
+	}
+	if f.Status.Cluster.Leader == "" {
+		if f.runningHere() == 0 {
+			return servesNothingHere
+		}
+		return servesAsAsked
+	}
+	held, _ := f.countLocks()
+	switch {
+	case held > 0:
+		return servesAsAsked
+	case slices.ContainsFunc(f.Services, func(s service.Status) bool { return s.State == api.ServiceUnknown }):
+		return servesUnknown
+	case slices.ContainsFunc(f.Services, func(s service.Status) bool { return s.Permanent || s.State == api.ServiceFailing }):
+		return servesNothing
+	}
+	return servesAsAsked
+}
+
+func (f *Facts) runningHere() (n int) {
+	for _, s := range f.Services {
+		if s.State == api.ServiceRunning && s.Device == f.Status.Node.ID {
+			n++
+		}
+	}
+	return n
+}
+
+// services returns the number of running services as a sentence, for a device that hears a leader.
+func (f *Facts) services() string {
 	held, free := f.countLocks()
 	switch {
-	case held == 0 && slices.ContainsFunc(f.Services, func(s service.Status) bool { return s.State == api.ServiceFailing || inTransit(s) }):
+	case f.serving() == servesNothing:
 		return "No service runs."
+	case f.serving() == servesUnknown:
+		return "No service is known to run."
 	case held == 0:
-		return otherwise
+		return "The cluster works."
 	case free > 0:
 		return fmt.Sprintf("%d of %d services run.", held, held+free)
 	case held > 1:

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"golang.org/x/term"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
+)
+
+// terminalHeight returns 0 if the output is not a terminal.
+func terminalHeight(out *checkedWriter) int {
+	f, ok := out.w.(*os.File)
+	if !ok {
+		return 0
+	}
+	_, height, err := term.GetSize(int(f.Fd()))
+	if err != nil {
+		return 0
+	}
+	return height
+}
+
+func countLines(text string) int { return strings.Count(text, "\n") }
+
+func printInFull(out io.Writer, findings []api.Finding, width int) {
+	for _, f := range findings {
+		fmt.Fprintln(out, "\n"+fold(f.Text, "", width))
+		printAdvice(out, f, width)
+	}
+}
+
+// printAdvice prints a finding without its title. Commands are not folded, so that they can be copied.
+func printAdvice(out io.Writer, f api.Finding, width int) {
+	if f.Detail != "" {
+		fmt.Fprintln(out, fold(f.Detail, "  ", width))
+	}
+	if f.Next != "" && f.Next != "edgeraft status" {
+		command, about, _ := strings.Cut(f.Next, "   (")
+		fmt.Fprintln(out, "  $ "+format.Printable(command))
+		if about != "" {
+			fmt.Fprintln(out, fold("("+about, "    ", width))
+		}
+	}
+	for _, step := range f.Also {
+		fmt.Fprintln(out, fold(step.Text, "  ", width))
+		fmt.Fprintln(out, "  $ "+format.Printable(step.Command))
+	}
+}
+
+// printTitles prints the titles that fit into room lines, and counts the other findings.
+func printTitles(out io.Writer, findings []api.Finding, width, room int) {
+	fmt.Fprintln(out)
+	room -= 2 // that line, and the last one
+	for len(findings) > 0 {
+		title := fold(findings[0].Text, "", width) + "\n"
+		room -= countLines(title)
+		if room < 0 {
+			break
+		}
+		fmt.Fprint(out, title)
+		findings = findings[1:]
+	}
+	urgent := 0
+	for _, f := range findings {
+		if f.NeedsPerson() {
+			urgent++
+		}
+	}
+	if len(findings) > 0 {
+		fmt.Fprintf(out, "And %d more, with %d to act on. ", len(findings), urgent)
+	}
+	fmt.Fprintln(out, "All details: sudo edgeraft status | less")
+}
