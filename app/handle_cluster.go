@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"net/http"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -127,4 +128,17 @@ func nodeID(text string) (raft.NodeID, error) {
 		return "", badRequest("%q is not a device's ID, which has %d characters of a-z and 2-7; see edgeraft members list", text, raft.NodeIDLen)
 	}
 	return id, nil
+}
+
+// historyNode is a Node that keeps a history.
+type historyNode interface {
+	History() api.History
+}
+
+func (s *Server) pastWeek(context.Context, *request) (any, error) {
+	node, ok := s.Node.(historyNode)
+	if !ok {
+		return nil, fail(http.StatusNotFound, api.CodeNotFound, "this agent keeps no history")
+	}
+	return lazy(func() (any, error) { return node.History(), nil }), nil
 }

@@ -66,6 +66,7 @@ var fixedPaths = map[string][]endpoint{
 	"/v1/watch":   {{method: http.MethodGet, params: []string{"from", "cluster", "prefix", "commands", "current", "progress", "consistency", "timeout"}, exempt: true, right: toWatch, serve: (*Server).watch}},
 	"/v1/events":  {{method: http.MethodGet, params: []string{"from"}, exempt: true, serve: (*Server).events}},
 	"/v1/status":  {{method: http.MethodGet, exempt: true, right: anyGrant, serve: (*Server).status}},
+	"/v1/history": {{method: http.MethodGet, serve: (*Server).pastWeek}},
 	"/v1/members": {
 		{method: http.MethodGet, serve: (*Server).members},
 		{method: http.MethodPost, params: []string{"timeout"}, body: smallBody, repeatable: true, serve: withJSON((*Server).addMember)},

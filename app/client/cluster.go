@@ -16,6 +16,11 @@ func (c *Client) Status(ctx context.Context) (api.Status, error) {
 	return ask[api.Status](ctx, c, call{method: http.MethodGet, path: "/v1/status"})
 }
 
+// History returns the outages and events of the last week.
+func (c *Client) History(ctx context.Context) (api.History, error) {
+	return ask[api.History](ctx, c, call{method: http.MethodGet, path: "/v1/history"})
+}
+
 // Members lists the members as this device sees them.
 func (c *Client) Members(ctx context.Context) (api.Members, error) {
 	return ask[api.Members](ctx, c, call{method: http.MethodGet, path: "/v1/members"})

@@ -18,7 +18,7 @@ var tasks = []task{
 		objectsListCommand, objectsDismissCommand, objectsDeleteCommand,
 	}},
 	{"Create a cluster", []command{demoCommand, initCommand, inviteCommand, joinCommand}},
-	{"Check it", []command{statusCommand, whyCommand, doctorCommand, eventsCommand, webCommand}},
+	{"Check it", []command{statusCommand, whyCommand, historyCommand, doctorCommand, eventsCommand, webCommand}},
 	{"Fail services over", []command{
 		serviceAddCommand, serviceStatusCommand, serviceTestCommand, serviceMoveCommand, serviceLogsCommand,
 		serviceStartCommand, serviceStopCommand, serviceRestartCommand, servicePinCommand, serviceUnpinCommand,

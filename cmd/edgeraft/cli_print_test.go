@@ -16,7 +16,7 @@ func TestStatusFitsATerminal(t *testing.T) {
 	long := strings.Repeat("something is wrong, ", 20)
 	s := api.Status{
 		Answer:   api.Answer{Level: api.LevelLook, Text: long, Detail: long + "!"},
-		Findings: []api.Finding{{Text: long + "?", Detail: long, Next: "edgeraft members remove abcdefghijklmnop   (" + long + ")"}},
+		Findings: []api.Finding{{Level: api.LevelFine, Text: long + "?", Detail: long, Next: "edgeraft members remove abcdefghijklmnop   (" + long + ")"}},
 		Cluster:  api.Cluster{ID: "9a6dfbcc-c2d3-4174-b950-bc0a9caac8b5", Name: "default", Leader: "abcdefghijklmnop", LeaderName: "kitchen"},
 		Members:  []api.Member{{Name: strings.Repeat("küche-", 10), State: api.MemberRestarting, Since: "2026-01-02T03:04:05Z", Self: true}},
 		Storage:  api.Storage{Card: &api.Card{FileSystemBytes: 1 << 40}, Forecast: &api.Forecast{Years: 5}},

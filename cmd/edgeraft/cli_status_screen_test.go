@@ -75,7 +75,7 @@ func badWeek() api.Status {
 	return s
 }
 
-func TestStatusFitsATerminal(t *testing.T) {
+func TestVerdictStaysOnTheScreen(t *testing.T) {
 	var screen strings.Builder
 	fitStatus(&screen, badWeek(), time.Now(), 80, 24)
 	if n := countLines(screen.String()); n > 23 {

@@ -114,6 +114,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.locks.Contended = a.health.contended
 	a.lessor.Spared = a.health.spares
 	a.history = &historyTask{agent: a, members: make(chan []api.Member)}
+	a.history.Resumed = opened.Stored.Holding().Index > 1 // `init` writes the first entry without an agent
 	a.alarms = alarm.New(cfg.OnAlarm, filepath.Join(cfg.DataDir, "alarms.json"), logger)
 	a.brokers = newBrokerTasks(a)
 	a.access = newAccessTask(a, o.grants)

@@ -3,11 +3,14 @@ package agent
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/monitor/history"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -17,10 +20,11 @@ const (
 	// fetchTimeout and maxFetches limit the requests of a restarted device for the history.
 	fetchTimeout = 5 * time.Second
 	maxFetches   = 6
+	fetchPause   = time.Second
 )
 
-// historyTask keeps the history that the web page shows. After a start of the agent it fetches the
-// earlier history from another device.
+// historyTask keeps the history. After a start of the agent, and after a time without a leader, it asks
+// the other devices for what it has missed.
 type historyTask struct {
 	history.Chronicle
 	agent   *agent
@@ -28,41 +32,60 @@ type historyTask struct {
 	leader  string            // the one with which the state was last up to date; used by healthTask alone
 }
 
+// historyRequest asks for a history that knows more. Release 0.5 and earlier neither send nor read it.
+type historyRequest struct {
+	Witnessed raft.Time `json:"witnessed"`
+}
+
+func (t *historyTask) now() raft.Time { return history.Clock(time.Since(t.agent.started)) }
+
+// History serves GET /v1/history.
+func (a *agent) History() api.History { return a.history.Past(a.history.now()).Report(time.Now()) }
+
 func (t *historyTask) run(ctx context.Context) error {
-	for range maxFetches {
+	for tries := 1; ; tries++ {
 		select {
 		case members := <-t.members:
-			if t.fetchFrom(ctx, members) {
-				return nil
+			if all := t.fetchFrom(ctx, members); all || tries == maxFetches {
+				t.Settle(all)
+				tries = 0
+			} else {
+				clock.Sleep(ctx, t.agent.cfg.Pace().Stretch(fetchPause))
 			}
 		case <-ctx.Done():
 			return nil
 		}
 	}
-	return nil
 }
 
-// fetchFrom adds the history of the first member that sends it.
-func (t *historyTask) fetchFrom(ctx context.Context, members []api.Member) (fetched bool) {
+// fetchFrom adopts the best history of the living members.
+func (t *historyTask) fetchFrom(ctx context.Context, members []api.Member) (allAnswered bool) {
+	allAnswered = true
 	for _, m := range members {
-		if m.Self || m.State != api.MemberAlive {
+		expected := m.Leader || m.State == api.MemberAlive
+		if m.Self || !expected {
 			continue
 		}
 		past, err := t.fetch(ctx, raft.NodeID(m.ID))
-		if err == nil {
-			t.Adopt(past)
-			return true
+		if err != nil {
+			t.agent.log.Debug("a device does not send its history", "device", m.Name, "error", err)
+			allAnswered = false
+			continue
 		}
-		t.agent.log.Debug("a device does not send its history", "device", m.Name, "error", err)
+		t.Adopt(past, t.now(), t.agent.ClusterTime())
 	}
-	return false
+	return allAnswered
 }
 
 // fetch requests the history from another device.
 func (t *historyTask) fetch(ctx context.Context, from raft.NodeID) (past history.Past, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	answer, err := t.agent.current().calls.Call(ctx, from, topicHistory, nil)
+	request, err := json.Marshal(historyRequest{t.Past(t.now()).Witnessed()})
+	if err != nil {
+		return past, err
+	}
+	answer, err := t.agent.current().calls.Call(ctx, from, topicHistory, request)
 	if err != nil {
 		return past, err
 	}
@@ -71,8 +94,22 @@ func (t *historyTask) fetch(ctx context.Context, from raft.NodeID) (past history
 }
 
 // serve answers the fetch of another device.
-func (t *historyTask) serve(context.Context, raft.NodeID, []byte) ([]byte, error) {
-	return json.Marshal(t.Past())
+func (t *historyTask) serve(_ context.Context, _ raft.NodeID, body []byte) ([]byte, error) {
+	if len(body) == 0 {
+		return json.Marshal(t.agent.Past())
+	}
+	var request historyRequest
+	if err := json.Unmarshal(body, &request); err != nil {
+		return nil, fmt.Errorf("read the request for the history: %w", err)
+	}
+	past := t.Past(t.now())
+	if past.InGap() {
+		return nil, errors.New("this device has yet to hear the leader")
+	}
+	if !past.Exceeds(request.Witnessed) {
+		past = history.Past{}
+	}
+	return json.Marshal(past)
 }
 
 // update records a new status, and reports the locks that have moved.
@@ -88,7 +125,10 @@ func (t *historyTask) update(ctx context.Context, f health.Facts) {
 		a.health.changed.Wake() // the status f is older than the barrier
 		return
 	}
-	for _, m := range t.See(health.Labelled(f.Status), a.ClusterTime()) {
+	seen := history.Observation{
+		Now: t.now(), Cluster: a.ClusterTime(), Pace: a.cfg.Pace(), Status: health.Labelled(f.Status), Services: f.Services, AllTold: f.AllTold,
+	}
+	for _, m := range t.Observe(seen) {
 		a.log.Info(m.Text, "lock", m.Lock.Name, "device", m.Lock.Owner, "token", m.Lock.Token)
 		event := clusterEvent(api.EventLock, f.Status)
 		event.Lock, event.Text = &m.Lock, m.Text
@@ -96,11 +136,10 @@ func (t *historyTask) update(ctx context.Context, f health.Facts) {
 	}
 	traffic, disk := f.Status.Traffic, a.db.Stats()
 	t.Measure(f.Now, history.Counters{TrafficBytes: traffic.SentBytes + traffic.ReceivedBytes, Writes: disk.Saves, Writing: disk.Saving})
-	// Only the web page shows the history, so it is not fetched before the page is open.
-	if f.Status.Cluster.Leader != "" && a.pagePort() != 0 {
+	if f.Status.Cluster.Leader != "" && !t.Settled() {
 		select {
 		case t.members <- f.Status.Members:
-		default: // run is busy, or has ended
+		default: // run is busy
 		}
 	}
 }

@@ -118,8 +118,8 @@ func (a *agent) Token() (token string, needed bool) {
 // Changed implements web.Source.
 func (a *agent) Changed() <-chan struct{} { return a.events.Changed() }
 
-// Past implements web.Source.
-func (a *agent) Past() history.Past { return a.history.Past() }
+// Past implements web.Source. It counts in cluster time, as its readers of earlier releases do.
+func (a *agent) Past() history.Past { return a.history.Past(a.history.now()).By(a.ClusterTime()) }
 
 // Facts implements web.Source.
 func (a *agent) Facts(ctx context.Context) (web.Facts, error) {
@@ -128,7 +128,7 @@ func (a *agent) Facts(ctx context.Context) (web.Facts, error) {
 		return web.Facts{}, err
 	}
 	f := web.Facts{
-		Now: time.Now(), Cluster: a.ClusterTime(), Status: health.Labelled(status), Past: a.history.Past(),
+		Now: time.Now(), Cluster: a.ClusterTime(), Status: health.Labelled(status), Past: a.history.Past(a.history.now()),
 		Measured: web.Measured{Measured: a.history.Measured()}, Applied: uint64(a.store.Applied()),
 	}
 	f.Measured.Card = a.db.Stats().Days

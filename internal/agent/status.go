@@ -194,7 +194,7 @@ func (a *agent) fillLocks(f *health.Facts, members *raft.Configuration, traits [
 	for i := range s.Locks {
 		// The replicated state forgets free locks, but not the history.
 		if at, ok := a.history.LastHeld(s.Locks[i].Name); ok && s.Locks[i].State == api.LockFree {
-			s.Locks[i].SinceMS = int64(max(now, at) - at)
+			s.Locks[i].SinceMS = int64(max(a.history.now(), at) - at)
 		}
 	}
 }

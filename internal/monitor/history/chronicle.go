@@ -1,10 +1,11 @@
 // Package history keeps the history of the last days for people: the owners of the locks, the
-// absences of devices, and events. It also keeps measurements of this device.
+// absences of devices, outages, and events. It also keeps measurements of this device.
 //
 // Each device derives the history from its own status, without packets or writes to the card. All
 // devices derive the same history, so a restarted device can copy it from another one.
 //
-// All times are cluster times, so wrong wall clocks do not matter.
+// All times are by Clock, which is monotonic. The wall clock may be wrong, and cluster time stands still in
+// the very outages that the history is to show.
 package history
 
 import (
@@ -36,8 +37,9 @@ const (
 	findingPause = raft.Time(24 * 60 * 60 * 1000) // milliseconds
 )
 
-// Span is a time in which a device held a lock or was away.
+// Span is a time in which a device held a lock or was away, or in which something did not run.
 type Span struct {
+	Kind   string    `json:"k,omitempty"` // of an api.Outage, or Stopped
 	Device string    `json:"d,omitempty"` // the name of the lock's owner; "" for an absence
 	From   raft.Time `json:"f"`
 	Until  raft.Time `json:"u,omitempty"` // 0 if the span has not ended
@@ -45,21 +47,33 @@ type Span struct {
 
 // Event is a line of text for people.
 type Event struct {
-	Time raft.Time `json:"t"`
-	Text string    `json:"x"`
+	Time    raft.Time `json:"t"`
+	Text    string    `json:"x"`
+	Finding string    `json:"f,omitempty"` // identifies the finding of which it tells
 }
 
 // Past is the part of the history that is the same on all devices.
 type Past struct {
 	Cluster string            `json:"cluster"` // the ID of the cluster
-	Since   raft.Time         `json:"since"`   // the history has no gap after this time
+	Since   raft.Time         `json:"since"`   // the history begins at this time
 	Locks   map[string][]Span `json:"locks"`   // by the name of the lock, the oldest span first
 	Away    map[string][]Span `json:"away"`    // by the ID of the device, the oldest span first
 	Events  []Event           `json:"events"`  // the newest event last
+
+	// Now is the time of this copy. Release 0.5 and earlier count in cluster time, and lack the fields from here on.
+	Now  raft.Time         `json:"now,omitempty"`
+	Down map[string][]Span `json:"down,omitempty"` // by the name of the service, the oldest span first
+	Gaps []Span            `json:"gaps,omitempty"` // the times without a leader, the oldest first
+	// Resumed means that the cluster is older than the history, and Blackout that it was down before Since.
+	Resumed  bool `json:"resumed,omitempty"`
+	Blackout bool `json:"blackout,omitempty"`
 }
 
 // Chronicle is the history of one device. It is safe for concurrent use.
 type Chronicle struct {
+	// Resumed means that the agent has run in its cluster before. Set it before the first use.
+	Resumed bool
+
 	mu       sync.Mutex
 	past     Past
 	measured Measured
@@ -67,7 +81,12 @@ type Chronicle struct {
 	before   api.Status // of the last call of See; empty before the first one in this cluster
 	// owners has the ID of the last known owner of each lock. Two devices may have one name, and the
 	// spans of further locks than maxLocks are not kept. At most maxOwners, and those of held locks.
-	owners map[string]string
+	owners  map[string]string
+	tokens  map[string]uint64 // of the services, at the last observation
+	led     clocks            // at the last observation with a leader
+	settled bool
+	// undated means that a device has answered in cluster time. That may go back, so the age of its history is unknown.
+	undated bool
 }
 
 // Move is a lock with another owner than before.
@@ -85,7 +104,11 @@ func (c *Chronicle) See(s api.Status, now raft.Time) (moves []Move) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.past.Cluster != s.Cluster.ID {
-		c.past, c.before = Past{Cluster: s.Cluster.ID, Locks: map[string][]Span{}, Away: map[string][]Span{}}, api.Status{}
+		resumed := c.Resumed && c.past.Cluster == ""
+		c.past = Past{Cluster: s.Cluster.ID, Resumed: resumed, Locks: map[string][]Span{}, Away: map[string][]Span{}, Down: map[string][]Span{}}
+		c.before = api.Status{}
+		c.led = clocks{}
+		c.settled = false
 		c.owners = nil
 	}
 	if c.before.Cluster.ID == "" {
@@ -117,13 +140,24 @@ func (c *Chronicle) addNews(s api.Status, now raft.Time) {
 	}
 	c.addDecisions(s, now)
 	for _, x := range s.Findings {
-		same := func(y api.Finding) bool { return y.Text == x.Text }
+		id := identify(x)
+		same := func(y api.Finding) bool { return identify(y) == id }
 		// The same finding is reported again after a restart of the agent or a change of the leader.
-		lately := func(e Event) bool { return e.Text == x.Text && now < e.Time+findingPause }
+		lately := func(e Event) bool { return e.Finding == id && now < e.Time+findingPause }
 		if x.NeedsPerson() && !slices.ContainsFunc(c.before.Findings, same) && !slices.ContainsFunc(c.past.Events, lately) {
 			c.add(x.Text, now)
+			c.past.Events[len(c.past.Events)-1].Finding = id
 		}
 	}
+}
+
+// identify returns what stays the same while a finding lasts.
+func identify(x api.Finding) string {
+	if x.Service != "" {
+		x.Device = "" // a crash loop moves from device to device
+	}
+	id := strings.Join([]string{x.Code, x.Cause, x.Subject, x.Device, x.Service}, "/")
+	return id[:min(len(id), maxText)]
 }
 
 // addDecisions adds an event for each drain, pin and stop, and for its end.
@@ -147,7 +181,7 @@ func (c *Chronicle) addDecisions(s api.Status, now raft.Time) {
 	}
 }
 
-// before returns the cluster time ms milliseconds before now.
+// before returns the time ms milliseconds before now.
 func before(now raft.Time, ms int64) raft.Time { return now - min(raft.Time(max(ms, 0)), now) }
 
 func (c *Chronicle) updateLocks(locks []api.Lock, now raft.Time) (moves []Move) {
@@ -284,7 +318,7 @@ func (c *Chronicle) updateMembers(members []api.Member, now raft.Time) {
 }
 
 func (c *Chronicle) add(text string, now raft.Time) {
-	c.past.Events = append(c.past.Events, Event{now, text[:min(len(text), maxText)]})
+	c.past.Events = append(c.past.Events, Event{Time: now, Text: text[:min(len(text), maxText)]})
 	c.past.Events = c.past.Events[max(len(c.past.Events)-maxEvents, 0):]
 }
 
@@ -292,46 +326,12 @@ func (c *Chronicle) add(text string, now raft.Time) {
 func (c *Chronicle) dropOld(now raft.Time) {
 	oldest := before(now, maxAge.Milliseconds())
 	old := func(s Span) bool { return s.Until != 0 && s.Until < oldest }
-	for _, all := range []map[string][]Span{c.past.Locks, c.past.Away} {
+	c.past.Gaps = slices.DeleteFunc(c.past.Gaps, old)
+	for _, all := range []map[string][]Span{c.past.Locks, c.past.Away, c.past.Down} {
 		for name, spans := range all {
 			if all[name] = slices.DeleteFunc(spans, old); len(all[name]) == 0 {
 				delete(all, name)
 			}
 		}
 	}
-}
-
-// Past returns a copy of the history.
-func (c *Chronicle) Past() Past {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.past.clone()
-}
-
-func (p Past) clone() Past {
-	p.Locks, p.Away, p.Events = maps.Clone(p.Locks), maps.Clone(p.Away), slices.Clone(p.Events)
-	for _, all := range []map[string][]Span{p.Locks, p.Away} {
-		for name, spans := range all {
-			all[name] = slices.Clone(spans)
-		}
-	}
-	return p
-}
-
-// Adopt takes over the history of another device, if that is complete since an earlier time than the
-// own one. The next call of See adds the changes since then.
-func (c *Chronicle) Adopt(other Past) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if other.Cluster == c.past.Cluster && other.Since < c.past.Since && other.valid() {
-		c.past, c.owners = other, nil
-	}
-}
-
-// valid checks the limits of a history from another device.
-func (p Past) valid() bool {
-	tooLong := func(spans []Span) bool { return len(spans) > maxSpans }
-	return p.Locks != nil && len(p.Locks) <= maxLocks && !slices.ContainsFunc(slices.Collect(maps.Values(p.Locks)), tooLong) &&
-		p.Away != nil && len(p.Away) <= raft.MaxMembers && !slices.ContainsFunc(slices.Collect(maps.Values(p.Away)), tooLong) &&
-		len(p.Events) <= maxEvents
 }

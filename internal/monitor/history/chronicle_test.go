@@ -69,15 +69,15 @@ const whole = "attic 50-100, cellar 100-0, away 9-20, zigbee moved from attic to
 func TestChronicle(t *testing.T) {
 	var c Chronicle
 	observe(&c, 60, 300)
-	if got := c.Past().text(); got != whole {
+	if got := c.Past(300 * second).text(); got != whole {
 		t.Errorf("%s", got)
 	}
 	c.See(api.Status{}, 9999*second) // no leader
-	if got := c.Past().text(); got != whole {
+	if got := c.Past(300 * second).text(); got != whole {
 		t.Errorf("without a leader: %s", got)
 	}
 	c.See(status("cellar", 900_000*second, 0), 1_000_000*second)
-	if got := c.Past(); len(got.Locks["zigbee"]) != 1 || len(got.Away["attic"]) != 0 {
+	if got := c.Past(1_000_000 * second); len(got.Locks["zigbee"]) != 1 || len(got.Away["attic"]) != 0 {
 		t.Errorf("after more than a week: %+v", got)
 	}
 }
@@ -147,7 +147,7 @@ func TestNews(t *testing.T) {
 	s.Findings = []api.Finding{{Level: api.LevelLook, Text: "The disk of attic is full."}, {Level: api.LevelWait, Text: "No word from attic."}}
 	c.See(s, 2*second)
 	c.See(s, 3*second)
-	if got, want := c.Past().text(), "shed joined., cellar was removed., cellar leads, in place of attic., The disk of attic is full."; got != want {
+	if got, want := c.Past(300*second).text(), "shed joined., cellar was removed., cellar leads, in place of attic., The disk of attic is full."; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
@@ -157,13 +157,13 @@ func TestAdopt(t *testing.T) {
 	var other, late Chronicle
 	observe(&other, 60, 300)
 	observe(&late, 270, 300)
-	late.Adopt(other.Past())
+	late.Adopt(other.Past(300*second), 300*second, 0)
 	observe(&late, 300, 320)
-	if got := late.Past().text(); got != whole {
+	if got := late.Past(300 * second).text(); got != whole {
 		t.Errorf("after a reboot: %s", got)
 	}
-	late.Adopt(Past{Cluster: "another"})
-	if got := late.Past().text(); got != whole {
+	late.Adopt(Past{Cluster: "another"}, 300*second, 0)
+	if got := late.Past(300 * second).text(); got != whole {
 		t.Errorf("with the history of another device: %s", got)
 	}
 }

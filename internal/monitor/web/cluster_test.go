@@ -42,7 +42,7 @@ type testCluster struct {
 // newTestCluster returns a healthy cluster. The first device leads, and the last one is the source of
 // the facts.
 func newTestCluster(names ...string) *testCluster {
-	h := &testCluster{Facts: Facts{Now: testTime, Cluster: since(0), Past: history.Past{Locks: map[string][]history.Span{}, Away: map[string][]history.Span{}}}}
+	h := &testCluster{Facts: Facts{Now: testTime, Cluster: since(0), Past: history.Past{Cluster: "c", Since: since(30 * day), Locks: map[string][]history.Span{}, Away: map[string][]history.Span{}}}}
 	contact := int64(100)
 	h.Status = api.Status{
 		Version: "1.4.0", UptimeMS: day.Milliseconds(), Node: api.Node{Name: names[len(names)-1], ID: names[len(names)-1], State: "member"},
@@ -104,6 +104,7 @@ func three() *testCluster {
 
 // moved adds the lock zigbee2mqtt, which moved to cellar because attic was silent.
 func moved(h *testCluster) *testCluster {
+	h.Past.Down = map[string][]history.Span{"zigbee2mqtt": {down(api.OutageNoHolder, 14*minute+12*time.Second, 12*time.Second)}}
 	return h.lock("zigbee2mqtt", "cellar", 14*minute, history.Span{Device: "cellar", From: since(10 * day), Until: since(41 * hour)}, history.Span{Device: "attic", From: since(41 * hour), Until: since(14 * minute)}).
 		event(14*minute, "zigbee2mqtt moved from attic to cellar: attic was silent for 10 s.")
 }
@@ -177,6 +178,7 @@ func young() *testCluster {
 	const age = 25 * minute
 	h := newTestCluster("cellar", "attic", "kitchen").lock("mosquitto", "kitchen", 20*minute).replicate("mosquitto", map[string]time.Duration{"attic": time.Second})
 	h.Cluster = raft.Time(age.Milliseconds())
+	h.Past.Since = 1
 	h.Past.Locks["mosquitto"][0].From = raft.Time((age - 20*minute).Milliseconds())
 	return h
 }

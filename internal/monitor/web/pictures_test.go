@@ -20,7 +20,7 @@ func writeManualPictures(t *testing.T, dir string) {
 		parts         []string
 	}{
 		{"web-desktop", 1440, 900, []string{"missing-1440-day"}},
-		{"web-phone", 360, 800, []string{"fine-360-day", "eleven-360-day", "quorum-360-day", "eighteen-off-360-night"}},
+		{"web-phone", 360, 800, []string{"fine-360-day", "night-360-day", "quorum-360-day", "eighteen-off-360-night"}},
 	} {
 		all := image.NewRGBA(image.Rect(0, 0, len(sheet.parts)*(sheet.width+gap)-gap, sheet.height))
 		for i, name := range sheet.parts {

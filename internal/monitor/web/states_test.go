@@ -30,6 +30,9 @@ const overlaps = `[...document.querySelectorAll('.head .s span+span')].filter(e 
 // squeezed counts the names that have been pressed into more than two lines.
 const squeezed = `[...document.querySelectorAll('li .n')].filter(e => e.offsetHeight > 50).length`
 
+// tablesInSight tells whether the first strip is on the first screen of a small phone, with room for more.
+const tablesInSight = `(document.querySelector('#services li .s') || $('services')).getBoundingClientRect().top + scrollY < 540`
+
 // state is a state of the page, with the answer that the page must show.
 type state struct {
 	answer  string
@@ -72,6 +75,8 @@ func states() map[string]state {
 		"young":        {"Everything is fine.", young()},
 		"eighteen":     {"Everything is fine.", eighteen(newTestCluster("cellar", "attic", "kitchen"))},
 		"eighteen-off": {"All 18 services run.", eighteen(newTestCluster("cellar", "attic", "kitchen").away("attic", api.MemberMissing, 14*minute))},
+		"night":        {"mosquitto was failing for 1m0s.", badNight()},
+		"blackout":     {"The length is unknown.", blackout()},
 		"first":        {"This device is new.", first},
 		"bare":         {"Everything is fine.", bare},
 	}
@@ -143,6 +148,9 @@ func TestStates(t *testing.T) {
 				if n := p.Eval(squeezed); n != "0" {
 					t.Errorf("%s at %d px: %s names have no room", name, width, n)
 				}
+				if p.Eval(tablesInSight) != "true" {
+					t.Errorf("%s at %d px: the services begin below the first screen", name, width)
+				}
 				if *pictures != "" {
 					file := filepath.Join(*pictures, fmt.Sprintf("%s-%d-%s.png", name, width, map[bool]string{false: "day", true: "night"}[dark]))
 					if err := os.WriteFile(file, p.Picture(), 0o644); err != nil {
@@ -162,10 +170,12 @@ func TestStates(t *testing.T) {
 		p.Await(testTimeout, words)
 	}
 	source.set(states()["eighteen-off"].cluster)
-	p.Await(testTimeout, "12 services have no ready standby.")
+	p.Await(testTimeout, "no ready standby")
 	if text := p.Eval(`$('answer').innerText + $('services').innerText`); strings.Contains(text, "no word") || strings.Count(text, "missing") != 1 {
 		t.Errorf("the page should say once that attic is off: %s", text)
 	}
+	source.set(badNight())
+	checkBadNight(t, p)
 	source.set(young())
 	p.Await(testTimeout, "created 02:02")
 	// mosquitto has run for 20 of the cluster's 25 minutes.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/monitor/history"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/raft"
@@ -28,12 +29,29 @@ type View struct {
 	Created  int64      `json:"created"`         // the cluster time is 0 at this time
 	Known    int64      `json:"known,omitempty"` // the history begins at this time
 	Zone     int        `json:"zone"`            // seconds by which the device's clock is ahead of UTC
+
+	Reason  string      `json:"reason,omitempty"` // the detail of the answer, shortened
+	Outages []Outage    `json:"outages"`          // the newest first
+	Queues  []api.Queue `json:"queues,omitempty"`
+}
+
+// Outage is an api.Outage with the times of a View.
+type Outage struct {
+	Service string `json:"service,omitempty"`
+	Kind    string `json:"kind"`
+	From    int64  `json:"from,omitempty"`
+	Until   int64  `json:"until,omitempty"`
+	Text    string `json:"text"`
 }
 
 // Finding is a finding of the status, without the text that the answer already has.
 type Finding struct {
 	Text string `json:"text,omitempty"`
 	Next string `json:"next,omitempty"` // a command
+
+	Place  string `json:"place"`
+	Title  string `json:"title,omitempty"`  // the beginning of Text
+	Urgent bool   `json:"urgent,omitempty"` // it needs a person
 }
 
 // Span is a time in which a device held a lock or was away.
@@ -65,6 +83,7 @@ type Lock struct {
 	Address string   `json:"address,omitempty"`
 	Waiting []string `json:"waiting"`
 	Held    []Span   `json:"held"`
+	Stopped []Span   `json:"stopped"` // on purpose
 
 	Service  string   `json:"service"` // the state of the service; State is that of its lock
 	Detail   string   `json:"detail,omitempty"`
@@ -101,8 +120,9 @@ type Facts struct {
 
 // viewer creates views. Two views are equal unless the state of the cluster has changed.
 type viewer struct {
-	offset int64            // between the wall clock and the cluster time, in milliseconds
-	since  map[string]int64 // the times in the last view since which the locks have their states
+	offset  int64            // between the wall clock and that of the history, in milliseconds
+	created int64            // between the wall clock and the cluster time
+	since   map[string]int64 // the times in the last view since which the locks have their states
 	// measured changes with each write, so views get new values once a minute only.
 	measured   Measured
 	measuredAt time.Time
@@ -123,7 +143,10 @@ func steady(last, ms int64) int64 {
 // view returns the view for f.
 func (v *viewer) view(f Facts) View {
 	s, since := f.Status, map[string]int64{}
-	v.offset = steady(v.offset, f.Now.UnixMilli()-int64(f.Cluster))
+	f.Past.Now = cmp.Or(f.Past.Now, f.Cluster)
+	v.offset = steady(v.offset, f.Now.UnixMilli()-int64(f.Past.Now))
+	v.created = steady(v.created, f.Now.UnixMilli()-int64(f.Cluster))
+	layout := health.Arrange(s)
 	wallTime := func(t raft.Time) int64 {
 		if t == 0 {
 			return 0
@@ -138,8 +161,9 @@ func (v *viewer) view(f Facts) View {
 		return out
 	}
 	out := View{
-		Version: s.Version, Cluster: s.Cluster.Name, Node: s.Node.Name, Answer: s.Answer, Findings: findings(s),
-		Members: []Member{}, Locks: []Lock{}, Events: []Event{}, Created: v.offset, Known: wallTime(f.Past.Since),
+		Version: s.Version, Cluster: s.Cluster.Name, Node: s.Node.Name, Answer: s.Answer, Findings: findings(layout),
+		Members: []Member{}, Locks: []Lock{}, Events: []Event{}, Created: v.created, Known: wallTime(f.Past.Since),
+		Reason: layout.Reason, Queues: s.Queues, Outages: outages(f.Past.Report(time.UnixMilli(wallTime(f.Past.Now)))),
 	}
 	if _, out.Zone = f.Now.Zone(); f.Now.Sub(v.measuredAt) >= time.Minute || len(f.Measured.Traffic) != len(v.measured.Traffic) {
 		v.measured, v.measuredAt = f.Measured, f.Now
@@ -164,6 +188,7 @@ func (v *viewer) view(f Facts) View {
 			since[state] = cmp.Or(v.since[state], since[state])
 		}
 		one := Lock{Name: l.Name, State: l.State, Owner: l.OwnerName, Since: since[state], Address: l.Address, Waiting: append([]string{}, l.Waiting...), Held: spans(f.Past.Locks[l.Name])}
+		one.Stopped = spans(slices.DeleteFunc(slices.Clone(f.Past.Down[x.Name]), func(s history.Span) bool { return s.Kind != history.Stopped }))
 		one.fixHeld()
 		one.setService(x, s)
 		out.Locks = append(out.Locks, one)
@@ -175,19 +200,32 @@ func (v *viewer) view(f Facts) View {
 	return out
 }
 
+func outages(h api.History) []Outage {
+	milliseconds := func(t time.Time) int64 {
+		if t.IsZero() {
+			return 0
+		}
+		return t.UnixMilli()
+	}
+	out := []Outage{}
+	for _, o := range h.Outages {
+		out = append(out, Outage{o.Service, o.Kind, milliseconds(o.From), milliseconds(o.Until), o.Text})
+	}
+	return out
+}
+
 func (l *Lock) setService(s api.Service, status api.Status) {
+	s = health.WithoutAbsences(s, status.Members)
 	l.Service = s.State
 	l.Detail = s.Detail
 	l.Pinned = s.Pinned
 	l.Ready = service.ReadyWithLag(s)
 	l.HasLag = slices.ContainsFunc(s.Standbys, func(b api.Standby) bool { return b.Ready && b.Data != nil })
-	// The row of a device says once that it is away.
-	if isAway(s.Device, status.Members) {
-		l.Detail = ""
-	}
-	s.Standbys = presentStandbys(s, status.Members)
 	l.NotReady = append(service.Unequal(s), service.NotReady(s)...)
-	l.Trouble = slices.ContainsFunc(status.Findings, func(x api.Finding) bool { return x.Service == s.Name && x.NeedsPerson() })
+	l.Trouble = slices.ContainsFunc(status.Findings, func(x api.Finding) bool {
+		concerned := x.Service == s.Name || slices.Contains(x.Services, s.Name)
+		return concerned && x.NeedsPerson()
+	})
 }
 
 // fixHeld makes the last span agree with the state of the lock. The history may be older.

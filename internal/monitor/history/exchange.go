@@ -1,0 +1,145 @@
+package history
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+const (
+	// origin is the time of Clock at the start of an agent. It leaves 34 years for the history of other devices.
+	origin = raft.Time(1) << 40
+	// leastGain keeps devices from copying a history that differs only by the delay of its transfer.
+	leastGain = raft.Time(1000) // milliseconds
+)
+
+// Clock returns the time for the history of an agent.
+func Clock(uptime time.Duration) raft.Time { return origin + raft.Time(uptime.Milliseconds()) }
+
+// Past returns a copy of the history.
+func (c *Chronicle) Past(now raft.Time) Past {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := c.past
+	p.Now = now
+	return p.By(now)
+}
+
+// By returns a copy with the times of another clock, which shows now. Times before its start become 1.
+func (p Past) By(now raft.Time) Past {
+	was := p.Now
+	shift := func(t raft.Time) raft.Time {
+		if t == 0 {
+			return 0
+		}
+		return max(min(t, was)+now, was+1) - was
+	}
+	shiftSpans := func(spans []Span) []Span {
+		spans = slices.Clone(spans)
+		for i, s := range spans {
+			spans[i].From = shift(max(s.From, 1))
+			spans[i].Until = shift(s.Until)
+		}
+		return spans
+	}
+	for _, all := range []*map[string][]Span{&p.Locks, &p.Away, &p.Down} {
+		shifted := map[string][]Span{}
+		for name, spans := range *all {
+			shifted[name] = shiftSpans(spans)
+		}
+		*all = shifted
+	}
+	p.Events = slices.Clone(p.Events)
+	for i, e := range p.Events {
+		p.Events[i].Time = shift(max(e.Time, 1))
+	}
+	p.Gaps = shiftSpans(p.Gaps)
+	p.Since = shift(p.Since)
+	p.Now = now
+	return p
+}
+
+// InGap reports whether the device has lost its leader, and does not know yet what the cluster did meanwhile.
+func (p Past) InGap() bool { return lasting(p.Gaps) != nil }
+
+// Witnessed returns for how much of the last week the history knows what the cluster did.
+func (p Past) Witnessed() raft.Time {
+	if p.Cluster == "" {
+		return 0
+	}
+	oldest := max(p.Since, before(p.Now, maxAge.Milliseconds()))
+	known := Span{From: oldest, Until: p.Now}.length()
+	for _, gap := range p.Gaps {
+		if gap.Kind != api.OutageNoQuorum {
+			gap.From = max(gap.From, oldest)
+			known -= min(gap.length(), known)
+		}
+	}
+	return known
+}
+
+// Exceeds reports whether the history is worth a copy for a device that has witnessed so much.
+func (p Past) Exceeds(witnessed raft.Time) bool { return p.Witnessed() > witnessed+leastGain }
+
+// Adopt takes over the history of another device if that knows more. cluster is the cluster time at now.
+func (c *Chronicle) Adopt(other Past, now, cluster raft.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if other.Cluster != c.past.Cluster || !other.valid() {
+		return
+	}
+	c.past.Now = now
+	if other.Now == 0 {
+		c.undated = true
+		other.Now = cluster
+		other.Since = max(other.Since, 1)
+		c.adoptWithoutOutages(other.By(now))
+	} else if !c.past.InGap() && other.Exceeds(c.past.Witnessed()) {
+		c.past = other.By(now)
+		c.owners = nil
+		c.tokens = nil
+	}
+}
+
+// adoptWithoutOutages takes what a device of release 0.5 or earlier knows, and keeps the own outages.
+func (c *Chronicle) adoptWithoutOutages(other Past) {
+	if other.Since+leastGain >= c.past.Since || len(c.past.Gaps) >= maxSpans {
+		return
+	}
+	other.Down = c.past.Down
+	other.Gaps = append([]Span{{Kind: api.OutageUnrecorded, From: other.Since, Until: c.past.Since}}, c.past.Gaps...)
+	c.past = other
+	c.owners = nil
+}
+
+// Settled reports whether the other devices have been asked since the start and since the last gap.
+func (c *Chronicle) Settled() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.settled
+}
+
+// Settle ends the asking. If all living devices have answered, and the best history still begins with the restart
+// of an agent, then no agent of the present quorum ran before it.
+func (c *Chronicle) Settle(allAnswered bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.settled = true
+	if allAnswered && !c.undated {
+		c.past.Blackout = c.past.Resumed
+	}
+}
+
+// valid checks the limits of a history from another device.
+func (p Past) valid() bool {
+	fits := func(all map[string][]Span, limit int) bool {
+		tooLong := func(spans []Span) bool { return len(spans) > maxSpans }
+		return len(all) <= limit && !slices.ContainsFunc(slices.Collect(maps.Values(all)), tooLong)
+	}
+	return !slices.Contains([]bool{
+		fits(p.Locks, maxLocks), fits(p.Down, maxLocks), fits(p.Away, raft.MaxMembers), len(p.Gaps) <= maxSpans, len(p.Events) <= maxEvents,
+	}, false)
+}

@@ -1,0 +1,129 @@
+package history
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// witness is a device that observes the service wiki every five seconds.
+type witness struct {
+	Chronicle
+	date    time.Duration // since midnight
+	uptime  time.Duration
+	cluster raft.Time
+	token   uint64
+}
+
+func (w *witness) pass(d time.Duration) {
+	w.date += d
+	w.uptime += d
+}
+
+func (w *witness) sees(state string, d time.Duration) *witness {
+	wiki := api.Service{Name: "wiki", State: state, Device: "attic", Token: w.token, Spec: &service.Spec{Stopped: state == api.ServiceStopped}}
+	for range d / (5 * time.Second) {
+		w.Observe(Observation{Now: Clock(w.uptime), Cluster: w.cluster, Status: status("", 0, 0), Services: []service.Status{{Service: wiki, Permanent: true}}, AllTold: true})
+		w.pass(5 * time.Second)
+		w.cluster += 5 * second
+	}
+	return w
+}
+
+func (w *witness) runs(d time.Duration) *witness { return w.sees(api.ServiceRunning, d) }
+
+// alone passes a time without a leader, in which the cluster time changes by counted.
+func (w *witness) alone(d, counted time.Duration) *witness {
+	w.pass(d)
+	w.Observe(Observation{Now: Clock(w.uptime), Status: api.Status{Cluster: api.Cluster{LeaderContactMS: new(d.Milliseconds())}}})
+	w.cluster += raft.Time(counted.Milliseconds())
+	return w
+}
+
+func (w *witness) asks(other *witness) *witness {
+	w.Adopt(other.Past(Clock(other.uptime)), Clock(w.uptime), w.cluster)
+	w.Settle(true)
+	return w
+}
+
+func (w *witness) tells() string {
+	var lines []string
+	for _, o := range w.Past(Clock(w.uptime)).Report(time.Unix(0, 0).Add(w.date)).Outages {
+		lines = append(lines, o.From.Format("15:04 ")+o.Text)
+	}
+	return strings.Join(lines, " ")
+}
+
+func TestWhatWasDown(t *testing.T) {
+	const minute, hour = time.Minute, time.Hour
+	atOne := func() *witness { return new(witness).runs(hour) }
+	failed := func() *witness { return atOne().sees(api.ServiceFailing, minute).runs(59 * minute) }
+	rebooted := func() *witness { return (&witness{Chronicle: Chronicle{Resumed: true}, date: 2 * hour}).runs(minute) }
+	failedOver := atOne().sees(api.ServiceUnknown, minute)
+	failedOver.token++
+	const failure = "01:00 wiki was failing for 1m0s."
+	const house = "The whole cluster was down, without a quorum, for "
+	for name, c := range map[string]struct {
+		w    *witness
+		want string
+	}{
+		"a stop on purpose":      {atOne().sees(api.ServiceStopped, hour), ""},
+		"a crash loop":           {atOne().sees(api.ServiceFailing, 25*time.Second).runs(5*time.Second).sees(api.ServiceFailing, 30*time.Second), failure},
+		"a silent holder":        {atOne().sees(api.ServiceUnknown, minute), "01:00 wiki may have been down: its device was silent for 1m0s."},
+		"a failover":             {failedOver.sees(api.ServiceStarting, minute), "01:00 wiki ran on no device for 2m0s."},
+		"an election":            {atOne().alone(2*time.Second, time.Second), ""},
+		"no quorum":              {failed().alone(3*hour, time.Second), "02:00 " + house + "3h0m. " + failure},
+		"cluster time goes back": {failed().alone(3*hour, -hour), "02:00 " + house + "up to 3h0m. " + failure},
+		"cut off":                {atOne().alone(hour, hour), "01:00 Outages were not recorded for 1h0m."},
+		"cut off, and told":      {atOne().alone(hour, hour).runs(minute).asks(failed().runs(minute)), failure},
+		"one reboot":             {rebooted().asks(failed().runs(minute)), failure},
+		"before anyone answers":  {rebooted(), ""},
+		"a power cut":            {rebooted().asks(rebooted()), "00:00 " + blackoutText},
+		"a new cluster":          {atOne().asks(atOne()), ""},
+	} {
+		if got := c.w.runs(minute).tells(); got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+	w := failed()
+	for range 2 * maxSpans {
+		w.sees(api.ServiceStarting, 5*time.Second).runs(minute)
+	}
+	if !strings.HasSuffix(w.tells(), failure) || !w.past.valid() {
+		t.Errorf("after many restarts: %s", w.tells())
+	}
+}
+
+func TestHistoryOfAnEarlierRelease(t *testing.T) {
+	var old Past
+	const sent = `{"cluster":"c","since":60000,"locks":{"zigbee":[{"d":"attic","f":50000,"u":100000}]},"away":{},"events":[{"t":70000,"x":"shed joined."}]}`
+	if err := json.Unmarshal([]byte(sent), &old); err != nil {
+		t.Fatal(err)
+	}
+	w := &witness{Chronicle: Chronicle{Resumed: true}, date: time.Hour, cluster: 3600 * second}
+	w.sees(api.ServiceFailing, time.Minute)
+	w.Adopt(old, Clock(w.uptime), w.cluster)
+	w.Settle(true)
+	if got := w.runs(time.Minute).tells(); got != "01:00 wiki was failing for 1m0s. 00:01 Outages were not recorded for 59m0s." {
+		t.Error(got)
+	}
+	if got := w.Past(Clock(w.uptime)).By(w.cluster).text(); got != old.text() {
+		t.Errorf("in cluster time: %s", got)
+	}
+}
+
+// A restarted leader sets the cluster time back, so the history of an earlier release seems to have just begun.
+func TestUpgradeIsNoPowerCut(t *testing.T) {
+	w := &witness{Chronicle: Chronicle{Resumed: true}, cluster: second}
+	w.runs(time.Minute)
+	w.Adopt(Past{Cluster: "c", Since: second}, Clock(w.uptime), w.cluster)
+	w.Settle(true)
+	if got := w.tells(); got != "" {
+		t.Error(got)
+	}
+}

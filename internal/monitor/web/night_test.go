@@ -1,0 +1,59 @@
+package web
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/browser"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
+	"github.com/edgeraft/edgeraft/internal/monitor/history"
+)
+
+func down(kind string, ago, length time.Duration) history.Span {
+	return history.Span{Kind: kind, From: since(ago), Until: since(ago - length)}
+}
+
+// badNight returns a cluster with many findings, in which mosquitto failed for a minute eight hours ago.
+func badNight() *testCluster {
+	h := moved(three())
+	h.Past.Gaps = []history.Span{down(api.OutageNoQuorum, 3*hour, 40*minute)}
+	h.Past.Down["mosquitto"] = []history.Span{down(api.OutageFailing, 8*hour, minute)}
+	h.Past.Down["home-assistant"] = []history.Span{down(history.Stopped, hour, 50*minute)}
+	for i := range 8 {
+		h.Past.Down["zigbee2mqtt"] = append(h.Past.Down["zigbee2mqtt"], down(api.OutageStarting, time.Duration(13-i)*minute, time.Second))
+		h.Status.Queues = append(h.Status.Queues, api.Queue{Name: fmt.Sprint("camera-", i), Waiting: 12, Running: 1, Failed: 2})
+	}
+	h.Status.Queues[7].Name = "<photos>"
+	h.health.Reports = []health.Report{{Device: "attic", Code: "storage_kept", Text: "The storage of attic was damaged, and has healed."}}
+	return h
+}
+
+// blackout returns a cluster whose devices all started five hours ago.
+func blackout() *testCluster {
+	h := newTestCluster("cellar", "attic", "kitchen").lock("mosquitto", "cellar", 5*hour)
+	h.Past.Since = since(5 * hour)
+	h.Past.Blackout = true
+	return h
+}
+
+func checkBadNight(t *testing.T, p *browser.Page) {
+	t.Helper()
+	p.Look(360, false)
+	p.Await(testTimeout, "mosquitto was failing")
+	for _, claim := range []string{
+		`/Wed 18:27\s+mosquitto was failing for 1m0s/.test($('outages').innerText)`,
+		`/Wed 23:27\s+The whole cluster was down.* 40m0s/.test($('outages').innerText)`,
+		`[...document.querySelectorAll('#services li')].map(row => row.querySelectorAll('.out').length).join() === '1,2,10'`,
+		`[...document.querySelectorAll('#services .out')].every(mark => mark.offsetWidth >= 4)`,
+		`document.querySelector('#services li .idle').textContent === 'stopped'`,
+		`/<photos>\s+12 waiting, 1 running, 2 failed/.test($('queues').innerText)`,
+		`/camera-1/.test($('rest').innerText) && /problems below/.test($('find').innerText)`,
+		`/has healed/.test($('past').innerText) && !/has healed/.test($('rest').innerText)`,
+	} {
+		if p.Eval(claim) != "true" {
+			t.Errorf("not true: %s", claim)
+		}
+	}
+}
