@@ -29,7 +29,7 @@ func TestHistoryTellsOfTheWholeHouse(t *testing.T) {
 	c := quietCluster(t)
 	survivor := c.agents[0]
 	c.net.Start(survivor.i, lab.Command{Name: "wiki", Env: survivor.env, Args: append(slices.Clone(program), "lock", "--restart", "wiki", "--", "false")})
-	survivor.awaitHistory("wiki is failing")
+	survivor.awaitHistory("wiki: still failing")
 
 	for _, a := range c.others(survivor) {
 		a.proc.Kill()
@@ -39,7 +39,7 @@ func TestHistoryTellsOfTheWholeHouse(t *testing.T) {
 		a.start()
 	}
 	for _, a := range c.agents {
-		if screen := a.awaitHistory(`(?s)without a quorum, for.*wiki (is|was) failing.*What happened`); strings.Contains(screen, "power cut") {
+		if screen := a.awaitHistory(`(?s)without a quorum, for.*wiki: (still )?failing`); strings.Contains(screen, "power cut") {
 			t.Errorf("one device stayed on, but %s says:\n%s", a.name(), screen)
 		}
 	}

@@ -9,13 +9,13 @@ type History struct {
 	Events  []HistoryEvent `json:"events"`         // the newest first
 }
 
-// Outage is a time in which a service or the whole cluster did not work, or is not known to have worked.
+// Outage is a time in which services or the whole cluster did not work, or is not known to have worked.
 type Outage struct {
-	Service string    `json:"service,omitempty"` // absent for the whole cluster
-	Kind    string    `json:"kind"`              // one of the constants below
-	From    time.Time `json:"from,omitzero"`     // absent if it is unknown
-	Until   time.Time `json:"until,omitzero"`    // absent while it lasts
-	Text    string    `json:"text"`              // one sentence, with the length
+	Services []string  `json:"services,omitempty"` // absent for the whole cluster
+	Kind     string    `json:"kind"`               // one of the constants below
+	From     time.Time `json:"from,omitzero"`      // absent if it is unknown
+	Until    time.Time `json:"until,omitzero"`     // absent while it lasts
+	Text     string    `json:"text"`               // one sentence, with the length
 }
 
 // The kinds of outages of a service.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/term"
 
@@ -25,7 +26,14 @@ func terminalHeight(out *checkedWriter) int {
 	return height
 }
 
-func countLines(text string) int { return strings.Count(text, "\n") }
+// countLines includes the lines that a terminal adds where it wraps a table or a command.
+func countLines(text string, width int) (n int) {
+	for line := range strings.Lines(text) {
+		letters := utf8.RuneCountInString(strings.TrimSuffix(line, "\n"))
+		n += max((letters+width-1)/width, 1)
+	}
+	return n
+}
 
 func printInFull(out io.Writer, findings []api.Finding, width int) {
 	for _, f := range findings {
@@ -58,7 +66,7 @@ func printTitles(out io.Writer, findings []api.Finding, width, room int) {
 	room -= 2 // that line, and the last one
 	for len(findings) > 0 {
 		title := fold(findings[0].Text, "", width) + "\n"
-		room -= countLines(title)
+		room -= countLines(title, width)
 		if room < 0 {
 			break
 		}

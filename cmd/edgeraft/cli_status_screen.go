@@ -44,8 +44,8 @@ func fitStatus(out io.Writer, s api.Status, now time.Time, width, height int) {
 	}
 
 	fmt.Fprint(out, top.String())
-	room := height - 1 - countLines(top.String()+past) // the prompt takes a line
-	fits := height == 0 || countLines(details.String()+foot.String()) <= room
+	room := height - 1 - countLines(top.String()+past, width) // the prompt takes a line
+	fits := height == 0 || countLines(details.String()+foot.String(), width) <= room
 	if fits || details.Len() == 0 {
 		fmt.Fprint(out, details.String(), foot.String())
 	} else {

@@ -78,7 +78,7 @@ func badWeek() api.Status {
 func TestVerdictStaysOnTheScreen(t *testing.T) {
 	var screen strings.Builder
 	fitStatus(&screen, badWeek(), time.Now(), 80, 24)
-	if n := countLines(screen.String()); n > 23 {
+	if n := countLines(screen.String(), 80); n > 23 {
 		t.Errorf("%d lines push the verdict out:\n%s", n, &screen)
 	}
 	for _, want := range []string{"No service runs.\nTrouble 0.\n", "$ cure 0\n", "\nkitchen", "\nwiki4 ", "And 27 more, with 27 to act on.", "past: 24."} {
@@ -92,7 +92,7 @@ func TestStatusInAPipeHasTheTablesFirstAndAllFindings(t *testing.T) {
 	var screen strings.Builder
 	printStatus(&screen, badWeek(), time.Now(), 80)
 	above, below, _ := strings.Cut(screen.String(), "\nwiki4 ")
-	if countLines(above) > 22 {
+	if countLines(above, 80) > 22 {
 		t.Errorf("the tables end below the first screen:\n%s", above)
 	}
 	for i := range 30 {

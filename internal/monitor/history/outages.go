@@ -141,7 +141,7 @@ func (c *Chronicle) updateServices(o Observation) {
 		kind := kindOf(s)
 		at := o.Now
 		if away := lasting(c.past.Away[s.Device]); away != nil && kind == api.OutageUnheard {
-			at = max(away.From, c.past.Since) // silence is noticed some seconds late
+			at = max(away.From, c.past.unbrokenSince()) // silence is noticed some seconds late
 		}
 		if spans = advance(spans, kind, at); len(spans) > 0 {
 			c.past.Down[s.Name] = spans
@@ -154,6 +154,13 @@ func (c *Chronicle) updateServices(o Observation) {
 		}
 	}
 	c.tokens = tokens
+}
+
+func (p Past) unbrokenSince() raft.Time {
+	if n := len(p.Gaps); n > 0 {
+		return p.Gaps[n-1].Until
+	}
+	return p.Since
 }
 
 // loseHolder makes an outage of a silence, because the holder has lost the lock over it.

@@ -66,7 +66,7 @@ func TestWhatWasDown(t *testing.T) {
 	rebooted := func() *witness { return (&witness{Chronicle: Chronicle{Resumed: true}, date: 2 * hour}).runs(minute) }
 	failedOver := atOne().sees(api.ServiceUnknown, minute)
 	failedOver.token++
-	const failure = "01:00 wiki was failing for 1m0s."
+	const failure = "01:00 wiki: failing for 1m0s."
 	const house = "The whole cluster was down, without a quorum, for "
 	for name, c := range map[string]struct {
 		w    *witness
@@ -74,8 +74,8 @@ func TestWhatWasDown(t *testing.T) {
 	}{
 		"a stop on purpose":      {atOne().sees(api.ServiceStopped, hour), ""},
 		"a crash loop":           {atOne().sees(api.ServiceFailing, 25*time.Second).runs(5*time.Second).sees(api.ServiceFailing, 30*time.Second), failure},
-		"a silent holder":        {atOne().sees(api.ServiceUnknown, minute), "01:00 wiki may have been down: its device was silent for 1m0s."},
-		"a failover":             {failedOver.sees(api.ServiceStarting, minute), "01:00 wiki ran on no device for 2m0s."},
+		"a silent holder":        {atOne().sees(api.ServiceUnknown, minute), "01:00 wiki: perhaps down, on a silent device, for 1m0s."},
+		"a failover":             {failedOver.sees(api.ServiceStarting, minute), "01:00 wiki: on no device for 2m0s."},
 		"an election":            {atOne().alone(2*time.Second, time.Second), ""},
 		"no quorum":              {failed().alone(3*hour, time.Second), "02:00 " + house + "3h0m. " + failure},
 		"cluster time goes back": {failed().alone(3*hour, -hour), "02:00 " + house + "up to 3h0m. " + failure},
@@ -109,7 +109,7 @@ func TestHistoryOfAnEarlierRelease(t *testing.T) {
 	w.sees(api.ServiceFailing, time.Minute)
 	w.Adopt(old, Clock(w.uptime), w.cluster)
 	w.Settle(true)
-	if got := w.runs(time.Minute).tells(); got != "01:00 wiki was failing for 1m0s. 00:01 Outages were not recorded for 59m0s." {
+	if got := w.runs(time.Minute).tells(); got != "01:00 wiki: failing for 1m0s. 00:01 Outages were not recorded for 59m0s." {
 		t.Error(got)
 	}
 	if got := w.Past(Clock(w.uptime)).By(w.cluster).text(); got != old.text() {
@@ -125,5 +125,16 @@ func TestUpgradeIsNoPowerCut(t *testing.T) {
 	w.Settle(true)
 	if got := w.tells(); got != "" {
 		t.Error(got)
+	}
+}
+
+func TestServicesShareAnOutage(t *testing.T) {
+	p := Past{Cluster: "c", Now: 99 * second, Down: map[string][]Span{
+		"blog": {{Kind: api.OutageNoHolder, From: second, Until: 11 * second}},
+		"mail": {{Kind: api.OutageNoHolder, From: second, Until: 61 * second}},
+		"wiki": {{Kind: api.OutageNoHolder, From: second, Until: 11*second + 200}},
+	}}
+	if got := p.Report(time.Now()).Outages; len(got) != 2 || got[0].Text != "blog, wiki: on no device for 10s." {
+		t.Errorf("%+v", got)
 	}
 }

@@ -2,7 +2,10 @@ package history
 
 import (
 	"cmp"
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -10,12 +13,18 @@ import (
 	"github.com/edgeraft/edgeraft/raft"
 )
 
+const (
+	// resolution is about the time in which a report reaches the other devices.
+	resolution = raft.Time(1000) // milliseconds
+	maxNamed   = 4               // services in the text of an outage
+)
+
 // wordings has the words for an outage that lasts, and those before the length of one that has ended.
 var wordings = map[string]struct{ lasts, ended string }{
-	api.OutageUnheard:      {" may be down: its device is silent", " may have been down: its device was silent for "},
-	api.OutageStarting:     {" is down while it starts or moves", " was down while it started or moved, for "},
-	api.OutageNoHolder:     {" runs on no device", " ran on no device for "},
-	api.OutageFailing:      {" is failing", " was failing for "},
+	api.OutageUnheard:      {"perhaps down, on a silent device", "perhaps down, on a silent device, for "},
+	api.OutageStarting:     {"still starting or moving", "starting or moving for "},
+	api.OutageNoHolder:     {"still on no device", "on no device for "},
+	api.OutageFailing:      {"still failing", "failing for "},
 	api.OutageNoQuorum:     {"", "The whole cluster was down, without a quorum, for "},
 	api.OutageQuorumWithin: {"", "The whole cluster was down, without a quorum, for up to "},
 	api.OutageUnrecorded:   {"This device has lost contact with the cluster", "Outages were not recorded for "},
@@ -38,25 +47,67 @@ func (p Past) Report(now time.Time) api.History {
 	}
 	oldest := before(p.Now, maxAge.Milliseconds())
 	h.Since = date(max(p.Since, oldest))
-	add := func(name string, spans []Span) {
-		for _, s := range spans {
-			if _, isOutage := wordings[s.Kind]; isOutage {
-				h.Outages = append(h.Outages, api.Outage{Service: name, Kind: s.Kind, From: date(s.From), Until: date(s.Until), Text: name + s.words()})
-			}
-		}
-	}
-	add("", p.Gaps)
-	for name, spans := range p.Down {
-		add(name, spans)
+	for _, o := range p.outages() {
+		h.Outages = append(h.Outages, api.Outage{Services: o.services, Kind: o.Kind, From: date(o.From), Until: date(o.Until), Text: o.label() + o.words()})
 	}
 	if p.Blackout && p.Since >= oldest {
 		h.Outages = append(h.Outages, api.Outage{Kind: api.OutageBlackout, Until: h.Since, Text: blackoutText})
 	}
-	slices.SortFunc(h.Outages, func(a, b api.Outage) int { return cmp.Or(b.From.Compare(a.From), cmp.Compare(a.Service, b.Service)) })
 	for _, e := range slices.Backward(p.Events) {
 		h.Events = append(h.Events, api.HistoryEvent{Time: date(e.Time), Text: e.Text})
 	}
 	return h
+}
+
+// outage is a span with the services that it has hit, or with none for the whole cluster.
+type outage struct {
+	Span
+	services []string
+}
+
+// outages returns the newest first. Services that went and came back together share one.
+func (p Past) outages() (all []outage) {
+	for _, name := range slices.Sorted(maps.Keys(p.Down)) {
+		others := len(all)
+		for _, s := range p.Down[name] {
+			if !s.isOutage() {
+				continue
+			}
+			if i := slices.IndexFunc(all[:others], func(o outage) bool { return o.coincides(s) }); i >= 0 {
+				all[i].services = slices.Compact(append(all[i].services, name))
+			} else {
+				all = append(all, outage{s, []string{name}})
+			}
+		}
+	}
+	for _, gap := range p.Gaps {
+		all = append(all, outage{Span: gap})
+	}
+	slices.SortStableFunc(all, func(a, b outage) int { return cmp.Compare(b.From, a.From) })
+	return all
+}
+
+// isOutage is false for a start so short that it may be only the delay of a report.
+func (s Span) isOutage() bool {
+	if s.Kind == api.OutageStarting && s.Until != 0 {
+		return s.length() >= resolution
+	}
+	return severity[s.Kind] > 0
+}
+
+func (s Span) coincides(other Span) bool {
+	apart := func(a, b raft.Time) raft.Time { return max(a, b) - min(a, b) }
+	return max(apart(s.From, other.From), apart(s.Until, other.Until)) <= resolution && s.Kind == other.Kind
+}
+
+func (o outage) label() string {
+	switch n := len(o.services); {
+	case n == 0:
+		return ""
+	case n > maxNamed:
+		return fmt.Sprintf("%s and %d more: ", strings.Join(o.services[:maxNamed-1], ", "), n-maxNamed+1)
+	}
+	return strings.Join(o.services, ", ") + ": "
 }
 
 func (s Span) words() string {

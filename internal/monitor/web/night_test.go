@@ -41,9 +41,9 @@ func blackout() *testCluster {
 func checkBadNight(t *testing.T, p *browser.Page) {
 	t.Helper()
 	p.Look(360, false)
-	p.Await(testTimeout, "mosquitto was failing")
+	p.Await(testTimeout, "mosquitto: failing")
 	for _, claim := range []string{
-		`/Wed 18:27\s+mosquitto was failing for 1m0s/.test($('outages').innerText)`,
+		`/Wed 18:27\s+mosquitto: failing for 1m0s/.test($('outages').innerText)`,
 		`/Wed 23:27\s+The whole cluster was down.* 40m0s/.test($('outages').innerText)`,
 		`[...document.querySelectorAll('#services li')].map(row => row.querySelectorAll('.out').length).join() === '1,2,10'`,
 		`[...document.querySelectorAll('#services .out')].every(mark => mark.offsetWidth >= 4)`,

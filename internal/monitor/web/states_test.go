@@ -31,7 +31,7 @@ const overlaps = `[...document.querySelectorAll('.head .s span+span')].filter(e 
 const squeezed = `[...document.querySelectorAll('li .n')].filter(e => e.offsetHeight > 50).length`
 
 // tablesInSight tells whether the first strip is on the first screen of a small phone, with room for more.
-const tablesInSight = `(document.querySelector('#services li .s') || $('services')).getBoundingClientRect().top + scrollY < 540`
+const tablesInSight = `(document.querySelector('#services li .s') || $('services')).getBoundingClientRect().top + scrollY < 500`
 
 // state is a state of the page, with the answer that the page must show.
 type state struct {
@@ -51,6 +51,8 @@ func states() map[string]state {
 		}
 		l.Waiting = nil
 	}
+	noQuorum.specs = []api.ServiceSpec{{Name: "home-assistant"}}
+	noQuorum.Past.Gaps = []history.Span{{Kind: api.OutageUnrecorded, From: since(6 * minute)}}
 	twelve := newTestCluster("garage", "attic", "barn", "cellar", "gate", "greenhouse", "kitchen", "laundry", "porch", "pump-house", "workshop", "office")
 	for i, s := range []string{"backup barn", "frigate garage", "home-assistant kitchen", "irrigation pump-house", "mosquitto cellar", "node-red office", "pihole attic", "wireguard gate"} {
 		name, on, _ := strings.Cut(s, " ")
@@ -75,7 +77,7 @@ func states() map[string]state {
 		"young":        {"Everything is fine.", young()},
 		"eighteen":     {"Everything is fine.", eighteen(newTestCluster("cellar", "attic", "kitchen"))},
 		"eighteen-off": {"All 18 services run.", eighteen(newTestCluster("cellar", "attic", "kitchen").away("attic", api.MemberMissing, 14*minute))},
-		"night":        {"mosquitto was failing for 1m0s.", badNight()},
+		"night":        {"mosquitto: failing for 1m0s.", badNight()},
 		"blackout":     {"The length is unknown.", blackout()},
 		"first":        {"This device is new.", first},
 		"bare":         {"Everything is fine.", bare},
@@ -170,7 +172,7 @@ func TestStates(t *testing.T) {
 		p.Await(testTimeout, words)
 	}
 	source.set(states()["eighteen-off"].cluster)
-	p.Await(testTimeout, "no ready standby")
+	p.Await(testTimeout, "12 services have no ready standby.")
 	if text := p.Eval(`$('answer').innerText + $('services').innerText`); strings.Contains(text, "no word") || strings.Count(text, "missing") != 1 {
 		t.Errorf("the page should say once that attic is off: %s", text)
 	}

@@ -37,11 +37,11 @@ type View struct {
 
 // Outage is an api.Outage with the times of a View.
 type Outage struct {
-	Service string `json:"service,omitempty"`
-	Kind    string `json:"kind"`
-	From    int64  `json:"from,omitempty"`
-	Until   int64  `json:"until,omitempty"`
-	Text    string `json:"text"`
+	Services []string `json:"services,omitempty"`
+	Kind     string   `json:"kind"`
+	From     int64    `json:"from,omitempty"`
+	Until    int64    `json:"until,omitempty"`
+	Text     string   `json:"text"`
 }
 
 // Finding is a finding of the status, without the text that the answer already has.
@@ -209,7 +209,7 @@ func outages(h api.History) []Outage {
 	}
 	out := []Outage{}
 	for _, o := range h.Outages {
-		out = append(out, Outage{o.Service, o.Kind, milliseconds(o.From), milliseconds(o.Until), o.Text})
+		out = append(out, Outage{o.Services, o.Kind, milliseconds(o.From), milliseconds(o.Until), o.Text})
 	}
 	return out
 }
