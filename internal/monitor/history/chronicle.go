@@ -141,10 +141,9 @@ func (c *Chronicle) addNews(s api.Status, now raft.Time) {
 	c.addDecisions(s, now)
 	for _, x := range s.Findings {
 		id := identify(x)
-		same := func(y api.Finding) bool { return identify(y) == id }
 		// The same finding is reported again after a restart of the agent or a change of the leader.
 		lately := func(e Event) bool { return e.Finding == id && now < e.Time+findingPause }
-		if x.NeedsPerson() && !slices.ContainsFunc(c.before.Findings, same) && !slices.ContainsFunc(c.past.Events, lately) {
+		if x.NeedsPerson() && !slices.ContainsFunc(c.before.Findings, x.Same) && !slices.ContainsFunc(c.past.Events, lately) {
 			c.add(x.Text, now)
 			c.past.Events[len(c.past.Events)-1].Finding = id
 		}
@@ -153,10 +152,7 @@ func (c *Chronicle) addNews(s api.Status, now raft.Time) {
 
 // identify returns what stays the same while a finding lasts.
 func identify(x api.Finding) string {
-	if x.Service != "" {
-		x.Device = "" // a crash loop moves from device to device
-	}
-	id := strings.Join([]string{x.Code, x.Cause, x.Subject, x.Device, x.Service}, "/")
+	id := strings.Join([]string{x.Code, x.Cause, x.Subject}, "/")
 	return id[:min(len(id), maxText)]
 }
 

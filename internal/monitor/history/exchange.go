@@ -73,9 +73,12 @@ func (p Past) Witnessed() raft.Time {
 	oldest := max(p.Since, before(p.Now, maxAge.Milliseconds()))
 	known := Span{From: oldest, Until: p.Now}.length()
 	for _, gap := range p.Gaps {
-		if gap.Kind != api.OutageNoQuorum {
-			gap.From = max(gap.From, oldest)
+		gap.From = max(gap.From, oldest)
+		switch gap.Kind {
+		case api.OutageUnrecorded:
 			known -= min(gap.length(), known)
+		case api.OutageQuorumWithin: // better than nothing, and worse than a device that knows the times
+			known -= min(gap.length()/2, known)
 		}
 	}
 	return known

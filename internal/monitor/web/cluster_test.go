@@ -2,6 +2,7 @@ package web
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/monitor/history"
+	"github.com/edgeraft/edgeraft/internal/monitor/tolerance"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -206,5 +208,15 @@ func (h *testCluster) assess() {
 	h.Status.Services = nil
 	for _, s := range h.health.Services {
 		h.Status.Services = append(h.Status.Services, s.Service)
+	}
+}
+
+// mesh has each member tell that it reaches all others.
+func (h *testCluster) mesh() {
+	reach := map[string]tolerance.Reach{}
+	h.health.Traits = nil
+	for _, m := range h.Status.Members {
+		reach[health.TraitID(m.ID)] = tolerance.Reach{Sure: tolerance.Direct, Possible: tolerance.Direct}
+		h.health.Traits = append(h.health.Traits, health.Traits{Device: m.ID, Level: math.MaxInt8, Reach: reach})
 	}
 }

@@ -25,7 +25,7 @@ func badNight() *testCluster {
 		h.Past.Down["zigbee2mqtt"] = append(h.Past.Down["zigbee2mqtt"], down(api.OutageStarting, time.Duration(13-i)*minute, time.Second))
 		h.Status.Queues = append(h.Status.Queues, api.Queue{Name: fmt.Sprint("camera-", i), Waiting: 12, Running: 1, Failed: 2})
 	}
-	h.Status.Queues[7].Name = "<photos>"
+	h.Status.Queues[7].Name = "photos<b>"
 	h.health.Reports = []health.Report{{Device: "attic", Code: "storage_kept", Text: "The storage of attic was damaged, and has healed."}}
 	return h
 }
@@ -48,7 +48,7 @@ func checkBadNight(t *testing.T, p *browser.Page) {
 		`[...document.querySelectorAll('#services li')].map(row => row.querySelectorAll('.out').length).join() === '1,2,10'`,
 		`[...document.querySelectorAll('#services .out')].every(mark => mark.offsetWidth >= 4)`,
 		`document.querySelector('#services li .idle').textContent === 'stopped'`,
-		`/<photos>\s+12 waiting, 1 running, 2 failed/.test($('queues').innerText)`,
+		`/photos<b>\s+12 waiting, 1 running, 2 failed/.test($('queues').innerText)`,
 		`/camera-1/.test($('rest').innerText) && /problems below/.test($('find').innerText)`,
 		`/has healed/.test($('past').innerText) && !/has healed/.test($('rest').innerText)`,
 	} {

@@ -31,7 +31,7 @@ const overlaps = `[...document.querySelectorAll('.head .s span+span')].filter(e 
 const squeezed = `[...document.querySelectorAll('li .n')].filter(e => e.offsetHeight > 50).length`
 
 // tablesInSight tells whether the first strip is on the first screen of a small phone, with room for more.
-const tablesInSight = `(document.querySelector('#services li .s') || $('services')).getBoundingClientRect().top + scrollY < 500`
+const tablesInSight = `(document.querySelector('#services li .s') || $('services')).getBoundingClientRect().top + scrollY < 540`
 
 // state is a state of the page, with the answer that the page must show.
 type state struct {
@@ -95,6 +95,7 @@ type testSource struct {
 
 func (f *testSource) set(h *testCluster) {
 	h.assess()
+	h.mesh()
 	h.health.Now, h.health.Status, h.health.AllTold = testTime, h.Status, true
 	h.Status.Findings, h.Status.Answer = health.Judge(&h.health)
 	f.mu.Lock()

@@ -222,10 +222,7 @@ func (l *Lock) setService(s api.Service, status api.Status) {
 	l.Ready = service.ReadyWithLag(s)
 	l.HasLag = slices.ContainsFunc(s.Standbys, func(b api.Standby) bool { return b.Ready && b.Data != nil })
 	l.NotReady = append(service.Unequal(s), service.NotReady(s)...)
-	l.Trouble = slices.ContainsFunc(status.Findings, func(x api.Finding) bool {
-		concerned := x.Service == s.Name || slices.Contains(x.Services, s.Name)
-		return concerned && x.NeedsPerson()
-	})
+	l.Trouble = slices.ContainsFunc(status.Findings, func(x api.Finding) bool { return slices.Contains(x.Hits(), s.Name) && x.NeedsPerson() })
 }
 
 // fixHeld makes the last span agree with the state of the lock. The history may be older.
