@@ -111,11 +111,14 @@ func merge(group []hit) api.Finding {
 	if first.title != nil {
 		x.Text = first.title(nameOrCount(services, "services"), nameOrCount(devices, "devices"))
 	}
-	if first.effect { // its detail may name no service
-		x.Detail = strings.TrimSpace("This concerns " + listSome(services) + ". " + x.Detail)
-	} else {
-		x.Detail = strings.TrimSpace(x.Detail + " This also concerns " + listSome(others) + ".")
+	if first.effect { // its detail may name no service, and may end with an error text
+		x.Detail = "This concerns " + listSome(services) + "."
+		if first.detail != "" {
+			x.Detail += " For " + first.service + ": " + first.detail
+		}
+		return x
 	}
+	x.Detail = strings.TrimSpace(x.Detail + " This also concerns " + listSome(others) + ".")
 	if first.service != "" && first.nextForAll == "" {
 		x.Detail += " The command is for " + first.place() + ", and the next one may differ."
 	}
