@@ -60,10 +60,13 @@ func printAdvice(out io.Writer, f api.Finding, width int) {
 	}
 }
 
+// linesAroundTitles are an empty line, the count, and the command.
+const linesAroundTitles = 3
+
 // printTitles prints the titles that fit into room lines, and counts the other findings.
 func printTitles(out io.Writer, findings []api.Finding, width, room int) {
 	fmt.Fprintln(out)
-	room -= 2 // that line, and the last one
+	room -= linesAroundTitles
 	for len(findings) > 0 {
 		title := fold(findings[0].Text, "", width) + "\n"
 		room -= countLines(title, width)
@@ -80,7 +83,7 @@ func printTitles(out io.Writer, findings []api.Finding, width, room int) {
 		}
 	}
 	if len(findings) > 0 {
-		fmt.Fprintf(out, "And %d more, with %d to act on. ", len(findings), urgent)
+		fmt.Fprintf(out, "And %d more, with %d to act on.\n", len(findings), urgent)
 	}
 	fmt.Fprintln(out, "All details: sudo edgeraft status | less")
 }

@@ -23,8 +23,8 @@ func printStatus(out io.Writer, s api.Status, now time.Time, width int) {
 	fitStatus(out, s, now, width, 0)
 }
 
-// fitStatus prints the answer with its command, the tables, and then the other findings. It prints only the
-// titles of those if the answer would scroll out of a terminal with height lines. 0 is no limit.
+// fitStatus prints the answer with its command, the tables, and then the other findings. It shortens both if
+// the answer would scroll out of a terminal with height lines. 0 is no limit.
 func fitStatus(out io.Writer, s api.Status, now time.Time, width, height int) {
 	s = health.Labelled(s)
 	layout := health.Arrange(s)
@@ -34,7 +34,6 @@ func fitStatus(out io.Writer, s api.Status, now time.Time, width, height int) {
 		fmt.Fprintln(&top, fold(layout.Reason, "", width))
 	}
 	printAdvice(&top, layout.Advice, width)
-	printTables(&top, s, now)
 	printServiceNotes(&details, s, width)
 	printInFull(&details, layout.Rest, width)
 	printSummaries(&foot, s, width)
@@ -45,35 +44,39 @@ func fitStatus(out io.Writer, s api.Status, now time.Time, width, height int) {
 
 	fmt.Fprint(out, top.String())
 	room := height - 1 - countLines(top.String()+past, width) // the prompt takes a line
-	fits := height == 0 || countLines(details.String()+foot.String(), width) <= room
-	if fits || details.Len() == 0 {
-		fmt.Fprint(out, details.String(), foot.String())
-	} else {
-		printTitles(out, layout.Rest, width, room)
+	everything := wholeTables(s, now) + details.String() + foot.String()
+	if height == 0 {
+		fmt.Fprint(out, everything, past)
+		return
 	}
+	tables, whole := fitTables(s, now, width, room-linesAroundTitles)
+	room -= countLines(tables, width)
+	if whole && countLines(details.String()+foot.String(), width) <= room {
+		fmt.Fprint(out, everything, past)
+		return
+	}
+	fmt.Fprint(out, tables)
+	printTitles(out, layout.Rest, width, room)
 	fmt.Fprint(out, past)
 }
 
-func printTables(out io.Writer, s api.Status, now time.Time) {
-	if len(s.Members) > 0 {
-		fmt.Fprintln(out)
-		printDevices(out, s.Members, now)
+// tablesOf returns the tables that have rows.
+func tablesOf(s api.Status, now time.Time) (tables []string) {
+	add := func(rows int, write func(io.Writer)) {
+		if rows > 0 {
+			var table strings.Builder
+			write(&table)
+			tables = append(tables, table.String())
+		}
 	}
-	if len(s.Services) > 0 {
-		fmt.Fprintln(out)
-		printServices(out, s, now)
-	} else if len(s.Locks) > 0 { // the agent is of an earlier release
-		fmt.Fprintln(out)
-		printLocks(out, s.Locks, now)
+	add(len(s.Members), func(out io.Writer) { printDevices(out, s.Members, now) })
+	add(len(s.Services), func(out io.Writer) { printServices(out, s, now) })
+	if len(s.Services) == 0 { // the agent is of an earlier release
+		add(len(s.Locks), func(out io.Writer) { printLocks(out, s.Locks, now) })
 	}
-	if len(s.Queues) > 0 {
-		fmt.Fprintln(out)
-		printQueues(out, s.Queues)
-	}
-	if len(s.Objects) > 0 {
-		fmt.Fprintln(out)
-		printObjects(out, s.Objects)
-	}
+	add(len(s.Queues), func(out io.Writer) { printQueues(out, s.Queues) })
+	add(len(s.Objects), func(out io.Writer) { printObjects(out, s.Objects) })
+	return tables
 }
 
 func printSummaries(out io.Writer, s api.Status, width int) {

@@ -81,7 +81,7 @@ func TestVerdictStaysOnTheScreen(t *testing.T) {
 	if n := countLines(screen.String(), 80); n > 23 {
 		t.Errorf("%d lines push the verdict out:\n%s", n, &screen)
 	}
-	for _, want := range []string{"No service runs.\nTrouble 0.\n", "$ cure 0\n", "\nkitchen", "\nwiki4 ", "And 27 more, with 27 to act on.", "past: 24."} {
+	for _, want := range []string{"No service runs.\nTrouble 0.\n", "$ cure 0\n", "\nkitchen", "\nwiki4 ", "And 28 more, with 28 to act on.", "past: 24."} {
 		if !strings.Contains(screen.String(), want) {
 			t.Errorf("no %q in\n%s", want, &screen)
 		}
@@ -102,5 +102,29 @@ func TestStatusInAPipeHasTheTablesFirstAndAllFindings(t *testing.T) {
 	}
 	if strings.Contains(below, "Bygone.") {
 		t.Error("the past is listed")
+	}
+}
+
+func TestLongTablesKeepTheTroubledRows(t *testing.T) {
+	s := badWeek()
+	s.Services = nil
+	for i := range 40 {
+		s.Services = append(s.Services, api.Service{Name: fmt.Sprint("home-assistant-", i), State: api.ServiceRunning, DeviceName: "küche"})
+	}
+	s.Services[39].State = api.ServiceFailing
+	for width, height := range map[int]int{80: 24, 45: 28} {
+		var screen strings.Builder
+		fitStatus(&screen, s, time.Now(), width, height)
+		if countLines(screen.String(), width) >= height {
+			t.Errorf("the verdict scrolls out of %d lines:\n%s", height, &screen)
+		}
+		for _, want := range []string{"-39  failing  küche", "Rows left out: 3", "status | less"} {
+			if !strings.Contains(screen.String(), want) {
+				t.Errorf("no %q in\n%s", want, &screen)
+			}
+		}
+		if strings.Contains(screen.String(), "READY") != (width == 80) {
+			t.Errorf("wrong columns for a width of %d:\n%s", width, &screen)
+		}
 	}
 }
