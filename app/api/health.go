@@ -34,7 +34,7 @@ type Finding struct {
 	Also   []Step `json:"also,omitempty"`   // alternatives to Next
 	// Service is the name of the service that the finding is about, if it is about one.
 	Service string `json:"service,omitempty"`
-	// Services names all of them, if one cause hits several.
+	// Services names all of them, if one cause hits several. Service is then the one of which Detail tells.
 	Services []string `json:"services,omitempty"`
 	// Cause is the code of the reason, and Subject names what it is about, such as a queue. Both stay the
 	// same as long as the reason lasts.
@@ -47,7 +47,7 @@ func (f Finding) NeedsPerson() bool { return Answer{Level: f.Level}.NeedsPerson(
 
 // Hits returns the names of the services that the finding is about.
 func (f Finding) Hits() []string {
-	if f.Service != "" {
+	if len(f.Services) == 0 && f.Service != "" {
 		return []string{f.Service}
 	}
 	return f.Services

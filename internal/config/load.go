@@ -28,6 +28,7 @@ var programEnv = []string{
 	envPrefix + "LOCK", envPrefix + "TOKEN", // of a lock
 	envPrefix + "QUEUE", envPrefix + "JOB", envPrefix + "ATTEMPT", // of a job
 	envPrefix + "CODE", envPrefix + "DEVICE", envPrefix + "SERVICE", envPrefix + "NEXT", // of an alarm
+	envPrefix + "SERVICES", envPrefix + "CAUSE", envPrefix + "SUBJECT", // also of an alarm
 }
 
 // Source has the sources of a configuration other than the defaults.

@@ -128,7 +128,8 @@ func runAlarm(ctx context.Context, program string, one alarm, log *slog.Logger) 
 	var out head
 	err := executable.Start([]string{program, state, strings.TrimSpace(x.Text + " " + x.Detail)}, func(path string, argv []string) error {
 		cmd = exec.CommandContext(ctx, path, argv[1:]...)
-		cmd.Env = append(os.Environ(), "EDGERAFT_CODE="+x.Code, "EDGERAFT_DEVICE="+x.Device, "EDGERAFT_SERVICE="+x.Service, "EDGERAFT_NEXT="+x.Next)
+		cmd.Env = append(os.Environ(), "EDGERAFT_CODE="+x.Code, "EDGERAFT_DEVICE="+x.Device, "EDGERAFT_SERVICE="+x.Service, "EDGERAFT_NEXT="+x.Next,
+			"EDGERAFT_SERVICES="+strings.Join(x.Hits(), " "), "EDGERAFT_CAUSE="+x.Cause, "EDGERAFT_SUBJECT="+x.Subject)
 		cmd.Stdout = &out
 		cmd.Stderr = &out
 		cmd.WaitDelay = time.Second // for its child processes that still run

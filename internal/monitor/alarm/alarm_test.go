@@ -102,15 +102,16 @@ func TestEachCrashLoopIsOneAlarm(t *testing.T) {
 func TestRunAlarm(t *testing.T) {
 	dir := t.TempDir()
 	program, out := filepath.Join(dir, "tell"), filepath.Join(dir, "out")
-	script := fmt.Sprintf("#!/bin/sh\necho \"$1: $2 ($EDGERAFT_CODE on $EDGERAFT_DEVICE: $EDGERAFT_NEXT)\" >> %s\n", out)
+	script := fmt.Sprintf("#!/bin/sh\necho \"$1: $2 ($EDGERAFT_CODE on $EDGERAFT_DEVICE: $EDGERAFT_NEXT) $EDGERAFT_SERVICE/$EDGERAFT_SERVICES/$EDGERAFT_CAUSE/$EDGERAFT_SUBJECT\" >> %s\n", out)
 	if err := os.WriteFile(program, []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	x := api.Finding{Code: "disk_full", Device: "attic", Text: "The disk of attic is full.", Detail: "Free 4 MiB.", Next: "df -h"}
+	x := api.Finding{Code: "disk_full", Device: "attic", Text: "The disk of attic is full.", Detail: "Free 4 MiB.", Next: "df -h",
+		Service: "a", Services: []string{"a", "b"}, Cause: "disk_full", Subject: "attic"}
 	runAlarm(t.Context(), program, alarm{finding: x}, slog.New(slog.DiscardHandler))
 	runAlarm(t.Context(), program, alarm{finding: x, over: true}, slog.New(slog.DiscardHandler))
 	got, err := os.ReadFile(out)
-	const alarm = ": The disk of attic is full. Free 4 MiB. (disk_full on attic: df -h)\n"
+	const alarm = ": The disk of attic is full. Free 4 MiB. (disk_full on attic: df -h) a/a b/disk_full/attic\n"
 	if err != nil || string(got) != "problem"+alarm+"over"+alarm {
 		t.Errorf("%q, %v", got, err)
 	}

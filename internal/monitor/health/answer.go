@@ -86,9 +86,6 @@ func (f *Facts) about() string {
 		if held, _ := f.countLocks(); held > 0 {
 			return fmt.Sprintf("%s on %d devices.", run(held), n)
 		}
-		if f.Status.Cluster.LeaderName == "" { // for a moment
-			return fmt.Sprintf("%d devices.", n)
-		}
 		return fmt.Sprintf("%d devices, and %s leads.", n, Labelled(f.Status).Cluster.LeaderName)
 	}
 }

@@ -30,10 +30,14 @@ func Arrange(s api.Status) Layout {
 	l := Layout{Reason: s.Answer.Detail}
 	first := leading(s.Findings)
 	if first >= 0 {
-		l.lead(s.Findings[first], len(s.Members) > 0)
+		x := s.Findings[first]
+		if cause := causeOf(x, s.Findings); cause >= 0 {
+			l.Reason = s.Findings[cause].Text + " " + l.Reason
+		}
+		l.lead(x, len(s.Members) > 0)
 	}
-	for i, x := range s.Findings {
-		switch {
+	for _, i := range causesFirst(s.Findings) {
+		switch x := s.Findings[i]; {
 		case i == first:
 		case slices.Contains(pastCodes, x.Code):
 			l.Past = append(l.Past, x)
@@ -42,6 +46,27 @@ func Arrange(s api.Status) Layout {
 		}
 	}
 	return l
+}
+
+// causesFirst returns the positions of findings in the order for people. A status sorts by urgency, and a device
+// that has just fallen silent is less urgent than the services that wait for it.
+func causesFirst(all []api.Finding) (order []int) {
+	for i, x := range all {
+		for _, next := range []int{causeOf(x, all), i} {
+			if next >= 0 && !slices.Contains(order, next) {
+				order = append(order, next)
+			}
+		}
+	}
+	return order
+}
+
+// causeOf returns the position of the finding about a device from which one about services follows, or -1.
+func causeOf(effect api.Finding, all []api.Finding) int {
+	if effect.Cause == "" || len(effect.Hits()) == 0 { // agents up to release 0.5 state no causes
+		return -1
+	}
+	return slices.IndexFunc(all, func(x api.Finding) bool { return x.SameCause(effect) && len(x.Hits()) == 0 })
 }
 
 // lead places the finding of which the answer tells.

@@ -104,7 +104,6 @@ func merge(group []hit) api.Finding {
 		return x
 	}
 	if !slices.Equal(services, x.Hits()) {
-		x.Service = ""
 		x.Services = services
 		x.Next = cmp.Or(first.nextForAll, x.Next)
 	}

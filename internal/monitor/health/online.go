@@ -100,10 +100,10 @@ var online = []entry{
 	// These findings end without help, or are only information.
 	{"member_silent", api.LevelWait, ofCluster, memberSilent},
 	{"catching_up", api.LevelWait, ofDevice, catchingUp},
+	{"awaiting_redundancy", api.LevelWait, ofCluster, awaitingRedundancy},
 	{"service_starting", api.LevelWait, ofCluster, perService(serviceStarting)},
 	{"awaiting_standby", api.LevelWait, ofCluster, perService(awaitingStandby)},
 	{"data_behind", api.LevelWait, ofCluster, perService(dataBehind)},
-	{"awaiting_redundancy", api.LevelWait, ofCluster, awaitingRedundancy},
 	{codeRedundancyUnknown, api.LevelFine, ofCluster, redundancyUnknown},
 	{"service_stopped", api.LevelFine, ofCluster, perService(serviceStopped)},
 	{"service_pinned", api.LevelFine, ofCluster, perService(servicePinned)},

@@ -235,8 +235,11 @@ func servicePinned(_ *Facts, s service.Status) []found {
 		return nil
 	}
 	return []found{{
-		text: fmt.Sprintf("%s is pinned to %s, and does not fail over.", s.Name, s.DeviceName),
-		next: "sudo edgeraft service unpin " + s.Name,
+		text:   fmt.Sprintf("%s is pinned to %s, and does not fail over.", s.Name, s.DeviceName),
+		next:   "sudo edgeraft service unpin " + s.Name,
+		extent: wholeCluster, effect: true,
+		title:      func(services, _ string) string { return services + " are pinned, and do not fail over." },
+		nextForAll: "sudo edgeraft service unpin --all",
 	}}
 }
 

@@ -142,7 +142,9 @@ func (p Past) valid() bool {
 		tooLong := func(spans []Span) bool { return len(spans) > maxSpans }
 		return len(all) <= limit && !slices.ContainsFunc(slices.Collect(maps.Values(all)), tooLong)
 	}
-	return !slices.Contains([]bool{
-		fits(p.Locks, maxLocks), fits(p.Down, maxLocks), fits(p.Away, raft.MaxMembers), len(p.Gaps) <= maxSpans, len(p.Events) <= maxEvents,
-	}, false)
+	if len(p.Gaps) > maxSpans || len(p.Events) > maxEvents {
+		return false
+	}
+	servicesFit := fits(p.Locks, maxLocks) && fits(p.Down, maxLocks)
+	return servicesFit && fits(p.Away, raft.MaxMembers)
 }
