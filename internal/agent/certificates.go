@@ -68,19 +68,21 @@ func (t *certificateTask) run(ctx context.Context) error {
 // follow keeps the last certificate after an error. The connections meet the same error, and report it.
 func (t *certificateTask) follow(ctx context.Context, i int) {
 	source := t.sources[i]
+	began := time.Now()
 	for {
-		pause := certificateSoon
+		pause := min(time.Since(began)/2+time.Second, source.pace.Stretch(certificateSoon)) // a broker may boot later
 		if raw, err := source.read(ctx); err == nil {
 			if raw == nil {
 				return
 			}
 			c := source.describe(raw)
 			t.record(i, c)
-			if !c.EndsWithin(t.notice+source.pace.Stretch(certificateEvery), time.Now()) {
-				pause = certificateEvery
+			pause = source.pace.Stretch(certificateEvery)
+			if c.EndsWithin(t.notice+pause, time.Now()) {
+				pause = source.pace.Stretch(certificateSoon)
 			}
 		}
-		if !clock.Sleep(ctx, source.pace.Stretch(pause)) {
+		if !clock.Sleep(ctx, pause) {
 			return
 		}
 	}

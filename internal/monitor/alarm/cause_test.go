@@ -155,3 +155,26 @@ func TestAlarmsOfTheFifthReleaseGoOn(t *testing.T) {
 		t.Errorf("%q while the faults last, and %d alarms afterwards", meanwhile, afterwards)
 	}
 }
+
+func TestAnAlarmIsNotOverWhileNobodyCanTell(t *testing.T) {
+	for _, code := range []string{"single_point", "certificate_expires"} {
+		problem := api.Finding{Code: code, Cause: code, Level: api.LevelLook}
+		noBroker := api.Finding{Code: "mqtt_connecting", Level: api.LevelWait}
+		var c choice
+		at := time.Now()
+		for i, step := range []struct {
+			shown           api.Finding
+			minutes, alarms int
+		}{{problem, 1, 1}, {noBroker, 10, 0}, {api.Finding{}, 1, 0}, {problem, 1, 0}, {api.Finding{}, 1, 1}} {
+			s := api.Status{Node: api.Node{ID: "a"}, Cluster: api.Cluster{Leader: "a"}, Findings: []api.Finding{step.shown}}
+			var raised []alarm
+			for range 60 * step.minutes {
+				at = at.Add(time.Second)
+				raised = append(raised, c.update(s, at)...)
+			}
+			if len(raised) != step.alarms {
+				t.Errorf("%s, step %d: %+v", code, i, raised)
+			}
+		}
+	}
+}

@@ -170,6 +170,16 @@ func (k *knownFinding) unsettled(status api.Status, s api.Service) bool {
 	return s.State == api.ServiceStarting || slices.ContainsFunc(status.Findings, waits)
 }
 
+// hiddenBy has, by the code of a finding, those during which nobody knows whether it still applies.
+var hiddenBy = map[string][]string{
+	"single_point":        {"awaiting_redundancy", "member_silent", "member_missing", "mqtt_connecting", "mqtt_disconnected"},
+	"certificate_expires": {"mqtt_connecting", "mqtt_disconnected"},
+}
+
+func (k *knownFinding) isHidden(status api.Status) bool {
+	return slices.ContainsFunc(status.Findings, func(x api.Finding) bool { return slices.Contains(hiddenBy[k.Code], x.Code) })
+}
+
 // mayReturn reports whether it is too early to call a finding over that does not apply now.
 func (k *knownFinding) mayReturn(status api.Status, at time.Time) bool {
 	services := k.services(status)
@@ -178,6 +188,8 @@ func (k *knownFinding) mayReturn(status api.Status, at time.Time) bool {
 	allRun := exists && !slices.ContainsFunc(services, func(s api.Service) bool { return s.State != api.ServiceRunning })
 	away := slices.ContainsFunc(k.Covers, func(x api.Finding) bool { return isAway(status, x.Device) })
 	switch {
+	case k.lasted && k.isHidden(status):
+		k.overAt = at.Add(reportsAfter)
 	case k.Alone || (!k.lasted && !exists):
 		return false
 	case harmOf(k.Finding) == outage && allRun && status.Cluster.Leader != "": // no late report can change that
