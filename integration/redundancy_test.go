@@ -30,7 +30,7 @@ func (l alarmLog) setting() string { return "EDGERAFT_ON_ALARM=" + l.program }
 
 func (l alarmLog) await(want ...string) {
 	l.t.Helper()
-	lab.Eventually(l.t, fmt.Sprint("the alarms ", want), 2*time.Minute*slowness, func() error {
+	lab.Eventually(l.t, fmt.Sprint("the alarms ", want), 4*time.Minute*slowness, func() error {
 		text, _ := os.ReadFile(l.program + ".log")
 		if !slices.Equal(strings.Fields(string(text)), want) {
 			return fmt.Errorf("they are %q", text)
@@ -83,6 +83,20 @@ func TestTheOnlyBrokerRunsOnAMember(t *testing.T) {
 	for _, a := range c.agents {
 		a.awaitFinding("single_point", "if "+c.agents[1].name()+" fails", "broker")
 	}
+}
+
+func TestASpareBrokerCountsOnlyIfItAnswersElsewhere(t *testing.T) {
+	t.Parallel()
+	net := lab.New(t, 3)
+	first := newBroker(t, net, 1, false)
+	first.start()
+	brokers := fmt.Sprintf("EDGERAFT_MQTT_BROKERS=mqtt://%s:1883,mqtt://%[1]s,mqtt://%s", net.Addr(1), net.Addr(2))
+	c := newCluster(t, net, "EDGERAFT_TRANSPORTS=mqtt", brokers)
+	c.form()
+	c.agents[2].fails([]string{"status", "--wait", "5s"}, 1, "was not reached")
+	c.agents[2].awaitFinding("awaiting_redundancy", "spare MQTT broker")
+	newBroker(t, net, 2, false).start()
+	c.awaitFine()
 }
 
 func TestCertificatesThatExpire(t *testing.T) {

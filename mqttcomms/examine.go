@@ -53,6 +53,7 @@ type Examination struct {
 	Refused []string      // refused operations, such as "to publish to a/b: not authorized"
 	Silent  []string      // topics from which the client's accepted publications did not come back
 	Took    time.Duration // to connect and log in
+	Local   bool          // the login has succeeded at an address of this device
 }
 
 // Examine tests all brokers at the same time. It connects, logs in, and subscribes and publishes
@@ -93,6 +94,7 @@ func tryLogin(ctx context.Context, access Access, url string, self raft.NodeID) 
 		return nil, x
 	}
 	x.Expires = c.expires
+	x.Local = c.conn.isLocal()
 	// Such a broker refuses the retained will of an agent (MQTT 5 §3.2.2.3.5).
 	if p := c.ack.Properties; p != nil && !p.RetainAvailable {
 		c.close(0)

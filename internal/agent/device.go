@@ -72,6 +72,7 @@ func (t *deviceTask) run(ctx context.Context) error {
 		d.calls.Run,
 		d.long.run,
 		d.reach.run,
+		d.spare.run,
 	)
 }
 
@@ -149,6 +150,7 @@ type device struct {
 	calls     *peercall.Endpoint
 	long      *longNotices
 	reach     *reachTask
+	spare     *spareTask
 
 	judge    wakeup.Signal // has healthTask judge the status
 	reported server.Change // the last state that the server reported; used by Changed alone
@@ -184,6 +186,7 @@ func (a *agent) newDevice(inFile seal.Key) (*device, error) {
 	}
 	d.trust.Connect(d.comms)
 	d.reach = newReachTask(d)
+	d.spare = &spareTask{device: d, needed: wakeup.New()}
 	if d.server, err = server.New(a.serverConfig(d), server.Parts{Comms: d.comms, Log: a.db, App: a.app, Lessor: a.lessor, Monitor: d}, a.opened.Stored); err != nil {
 		return nil, errors.Join(err, d.comms.Close())
 	}

@@ -41,7 +41,7 @@ func (a *agent) traits(d *device, s api.Status) health.Traits {
 	t.App = a.program.traits()
 	t.Bridge = a.brokers.bridgeSum()
 	t.Reach = d.reach.reach()
-	t.Broker = d.brokerPlace()
+	t.Broker = d.spare.place()
 	t.OneVoter = a.cfg.MaxVoters == 1
 	if s.Storage.Forecast != nil {
 		t.CardYears = health.RoundYears(s.Storage.Forecast.Years)

@@ -26,16 +26,19 @@ const (
 	// reachPatience is the time after which a path counts as cut. Before that, the leader has told of a
 	// device that is merely off.
 	reachPatience = 30 * time.Second
+	// shortProbes is the number of short probes after one of full size has passed. Some tunnels drop only long packets.
+	shortProbes = 9
 )
 
 // reachTask finds out which other voters this one reaches. Followers send each other nothing until the
 // leader fails, and then it is too late to notice.
 type reachTask struct {
-	probe   func(context.Context, raft.NodeID) tolerance.Path
-	best    tolerance.Path // that the transports of this device allow
-	pace    pace.Pace
-	judge   wakeup.Signal
-	changed wakeup.Signal // there is a new status
+	probe       func(ctx context.Context, id raft.NodeID, full bool) tolerance.Path
+	lacksBroker func() bool
+	best        tolerance.Path // that the transports of this device allow
+	pace        pace.Pace
+	judge       wakeup.Signal
+	changed     wakeup.Signal // there is a new status
 
 	mu     sync.Mutex
 	voters map[string]bool // see otherVoters
@@ -43,7 +46,7 @@ type reachTask struct {
 }
 
 func newReachTask(d *device) *reachTask {
-	t := &reachTask{probe: d.comms.findPath, best: tolerance.Direct, pace: d.cfg.Pace(), judge: d.judge, changed: wakeup.New()}
+	t := &reachTask{probe: d.comms.findPath, lacksBroker: d.comms.lacksBroker, best: tolerance.Direct, pace: d.cfg.Pace(), judge: d.judge, changed: wakeup.New()}
 	if d.comms.udp == nil {
 		t.best = tolerance.Brokered
 	}
@@ -119,14 +122,23 @@ func (t *reachTask) beginRound() (ids []string) {
 
 // watch probes one voter until ctx ends.
 func (t *reachTask) watch(ctx context.Context, id string) {
+	passed := 0 // direct probes in a row
 	for {
 		began := time.Now()
-		found := t.probe(ctx, raft.NodeID(id))
+		found := t.probe(ctx, raft.NodeID(id), passed%(shortProbes+1) == 0)
 		if ctx.Err() != nil {
 			return
 		}
+		passed++
+		if found != tolerance.Direct {
+			passed = 0
+		}
+		took := time.Since(began)
+		if t.lacksBroker() { // not all paths were tried, so the doubt stays
+			took = 0
+		}
 		pause := reachEvery
-		switch reach := t.record(id, found, time.Since(began)); {
+		switch reach := t.record(id, found, took); {
 		case reach.InDoubt():
 			continue
 		case found == tolerance.None:
@@ -161,38 +173,36 @@ func (t *reachTask) reach() map[string]tolerance.Reach {
 	return all
 }
 
-// findPath returns the best path on which a device answers now.
-func (t *transports) findPath(ctx context.Context, id raft.NodeID) tolerance.Path {
+// findPath returns the best path on which a device answers now. With full, a direct path must also carry
+// the longest packets.
+func (t *transports) findPath(ctx context.Context, id raft.NodeID, full bool) tolerance.Path {
+	direct := func(ctx context.Context) error {
+		err := t.PingOver(ctx, id, t.udp.Name()) // so a dead path costs only short packets
+		if err == nil && full {
+			_, err = t.Ping(ctx, id, true)
+		}
+		return err
+	}
+	brokered := func(ctx context.Context) error { return t.PingOver(ctx, id, t.mqtt.Name()) }
 	switch {
-	case t.udp != nil && t.answers(ctx, id, t.udp.Name()):
+	case t.udp != nil && passes(ctx, direct):
 		return tolerance.Direct
-	case t.mqtt != nil && t.answers(ctx, id, t.mqtt.Name()):
+	case t.mqtt != nil && passes(ctx, brokered):
 		return tolerance.Brokered
 	}
 	return tolerance.None
 }
 
-// answers takes reachTimeout for every failure, so its caller may try again at once.
-func (t *transports) answers(ctx context.Context, id raft.NodeID, link string) bool {
+// passes takes reachTimeout for every failure, so its caller may try again at once.
+func passes(ctx context.Context, ping func(context.Context) error) bool {
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
 	defer cancel()
-	err := t.PingOver(ctx, id, link)
+	err := ping(ctx)
 	if err != nil {
 		<-ctx.Done()
 	}
 	return err == nil
 }
 
-// brokerPlace returns health.Traits.Broker.
-func (d *device) brokerPlace() health.BrokerPlace {
-	if d.comms.mqtt == nil || len(d.cfg.MQTT.Brokers) > 1 {
-		return health.NoSingleBroker
-	}
-	switch s := d.comms.mqtt.Status(); {
-	case !s.Connected:
-		return health.NoSingleBroker
-	case s.Local:
-		return health.BrokerHere
-	}
-	return health.BrokerElsewhere
-}
+// lacksBroker reports whether this device waits for its broker, which has a finding of its own.
+func (t *transports) lacksBroker() bool { return t.mqtt != nil && !t.mqtt.Status().Connected }

@@ -18,8 +18,8 @@ func TestAPathIsCutOnlyIfBothEndsRun(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		var answers atomic.Bool
 		var probes atomic.Int32
-		task := &reachTask{best: tolerance.Direct, judge: wakeup.New(), changed: wakeup.New()}
-		task.probe = func(ctx context.Context, id raft.NodeID) tolerance.Path {
+		task := &reachTask{best: tolerance.Direct, lacksBroker: func() bool { return false }, judge: wakeup.New(), changed: wakeup.New()}
+		task.probe = func(ctx context.Context, id raft.NodeID, _ bool) tolerance.Path {
 			probes.Add(1)
 			if id == "leader" || answers.Load() {
 				return tolerance.Direct
@@ -59,4 +59,25 @@ func TestAPathIsCutOnlyIfBothEndsRun(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAPathThatBeginsToDropLongPackets(t *testing.T) {
+	for lacksBroker, want := range map[bool]tolerance.Reach{false: {}, true: tolerance.Unknown} {
+		testenv.Bubble(t, func(t *testing.T) {
+			began := time.Now()
+			task := &reachTask{lacksBroker: func() bool { return lacksBroker }, judge: wakeup.New(), known: map[string]tolerance.Probes{}}
+			task.probe = func(ctx context.Context, _ raft.NodeID, full bool) tolerance.Path {
+				if !full || time.Since(began) < time.Minute {
+					return tolerance.Direct
+				}
+				clock.Sleep(ctx, reachTimeout)
+				return tolerance.None
+			}
+			go task.watch(t.Context(), "other")
+			time.Sleep(15 * time.Minute)
+			if got := task.reach()["other"]; got != want {
+				t.Errorf("lacks its broker: %v; %+v", lacksBroker, got)
+			}
+		})
+	}
 }

@@ -184,6 +184,10 @@ func (f *Facts) absent(state string, say func(m api.Member, name, since string) 
 		x := say(m, f.nameOf(m.ID), since)
 		x.device = f.nameOf(m.ID)
 		x.detail += f.whileAway(m)
+		if better, ok := f.betterLeader(m); ok {
+			x.detail = fmt.Sprintf("It may well run, but has no path to %s, which leads now. Let %s lead.", f.nameOf(f.Status.Cluster.Leader), f.nameOf(better))
+			x.next = format.Command("sudo edgeraft members transfer %s", better)
+		}
 		if m.Self { // this device hears the leader, but the leader does not hear this device
 			x.detail = fmt.Sprintf("It hears the leader, %s, but its own packets do not arrive there.", f.Status.Cluster.LeaderName)
 			x.next = "sudo edgeraft doctor"

@@ -46,13 +46,14 @@ func (f *Facts) withLastingCuts() tolerance.Cluster {
 func (f *Facts) atBest() tolerance.Cluster {
 	c := f.withLastingCuts()
 	c.Running = f.membersThat(isAlive)
-	c.BrokerHost = f.brokerHost()
+	c.BrokerHost = f.brokerHost(BrokerOnlyHere)
 	return c
 }
 
 // confirmed returns the present cluster with only the paths that are known to work.
 func (f *Facts) confirmed() tolerance.Cluster {
 	c := f.atBest()
+	c.BrokerHost = f.brokerHost(BrokerSpareInDoubt)
 	c.Path = func(a, b string) tolerance.Path { return f.reach(a, b).Sure }
 	return c
 }
@@ -79,12 +80,12 @@ func (f *Facts) toldReach(from, to string) (tolerance.Reach, bool) {
 	return r, told
 }
 
-// brokerHost returns the member whose broker the others use, or "". If several connect to themselves,
-// they have tunnels or bridged brokers, and what those depend on is not known.
-func (f *Facts) brokerHost() string {
+// brokerHost returns the member whose broker the others use, if it has at least this place, or "". If several
+// connect to themselves, they have tunnels or bridged brokers, and what those depend on is not known.
+func (f *Facts) brokerHost(least BrokerPlace) string {
 	hosts := f.membersThat(func(m api.Member) bool {
 		t, _ := f.traitsOf(m.ID)
-		return t.Broker == BrokerHere
+		return t.Broker >= least
 	})
 	hasGuests := slices.ContainsFunc(f.Traits, func(t Traits) bool { return t.Broker == BrokerElsewhere })
 	if len(hosts) != 1 || !hasGuests {

@@ -41,7 +41,7 @@ func (f *Facts) findWeakSpot() weakSpot {
 		return weakSpot{fewDevices, tolerance.Indispensable(f.flawless())}
 	}
 	withBroker := f.withLastingCuts()
-	withBroker.BrokerHost = f.brokerHost()
+	withBroker.BrokerHost = f.brokerHost(BrokerOnlyHere)
 	doubt := pathsInDoubt
 	if len(f.olderVoters()) > 0 {
 		doubt = pathsUntold
@@ -90,8 +90,8 @@ func singlePoint(f *Facts) []found {
 	case pathsCut:
 		x.detail, x.next = f.cutPaths()
 	case brokerOnOne:
-		x.detail = "The others reach each other only through its MQTT broker. Add udp to transports, or a second broker to mqtt.brokers."
-		x.next = "sudo nano /etc/edgeraft/edgeraft.toml   (on each device; then restart its agent)"
+		x.detail = "Other voters reach each other only through its MQTT broker. They need a path over UDP (transports), or a working spare on another host (mqtt.brokers)."
+		x.next = "sudo edgeraft doctor   (on another device; it tries both)"
 	default:
 		return nil
 	}
@@ -115,6 +115,9 @@ func awaitingRedundancy(f *Facts) []found {
 	case pathsInDoubt:
 		x.text = "The devices check whether they reach each other."
 		x.detail = "It is not known yet whether " + either(f.namesOf(f.weak.ids)) + " may fail."
+		if host := f.brokerHost(BrokerSpareInDoubt); host != f.brokerHost(BrokerOnlyHere) {
+			x.text = f.nameOf(host) + " waits for a spare MQTT broker on another host."
+		}
 	default:
 		return nil
 	}
@@ -164,6 +167,21 @@ func (f *Facts) whileAway(m api.Member) string {
 	return " " + f.stopsWithout(f.weak.ids)
 }
 
+// betterLeader returns a running voter with a path to all others, if a member has none to the present leader.
+func (f *Facts) betterLeader(m api.Member) (id string, ok bool) {
+	c := f.atBest()
+	if c.Path(c.Leader, m.ID) != tolerance.None {
+		return "", false
+	}
+	for _, id := range c.Voters {
+		isCut := func(other string) bool { return c.Path(id, other) == tolerance.None }
+		if slices.Contains(c.Running, id) && !slices.ContainsFunc(c.Voters, isCut) {
+			return id, true
+		}
+	}
+	return "", false
+}
+
 func (f *Facts) stopsWithout(ids []string) string {
 	return "The cluster may stop if " + either(f.namesOf(ids)) + " fails."
 }
@@ -193,7 +211,7 @@ func (f *Facts) cutPaths() (detail, next string) {
 		return "", ""
 	}
 	slices.Sort(sentences)
-	return strings.Join(sentences, " ") + " Look for client isolation in the Wi-Fi, or for a firewall. A cable or an MQTT broker for all devices also cures it.", next
+	return strings.Join(sentences, " ") + " Check Wi-Fi isolation, firewall, IPv4/IPv6 and MTU, or use a cable or an MQTT broker.", next
 }
 
 // olderVoters returns the names of the voters that tell nothing about their paths.

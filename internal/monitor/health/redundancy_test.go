@@ -59,13 +59,16 @@ func brokerOn(hosts ...int) func(*Facts) {
 			f.Traits[i].Broker = BrokerElsewhere
 		}
 		for _, i := range hosts {
-			f.Traits[i].Broker = BrokerHere
+			f.Traits[i].Broker = BrokerOnlyHere
 		}
 	}
 }
 
 // The members are attic, cellar (the leader) and shed.
 func TestWhichDeviceMayNotFailAndWhy(t *testing.T) {
+	spare := func(p BrokerPlace) *Facts {
+		return facts(brokerOn(), reaches(0, 1, byBroker), func(f *Facts) { f.Traits[2].Broker = p })
+	}
 	oneVoter := func(f *Facts) { f.Traits[1].OneVoter = true }
 	for name, c := range map[string]struct {
 		facts          *Facts
@@ -85,6 +88,8 @@ func TestWhichDeviceMayNotFailAndWhy(t *testing.T) {
 		"two older followers":  {facts(ofOlderRelease(0), ofOlderRelease(2)), pathsUntold, "cellar", "fine"},
 		"a broker beside UDP":  {facts(brokerOn(2)), noWeakness, "", "fine"},
 		"a broker on a member": {facts(brokerOn(2), reaches(0, 1, byBroker)), brokerOnOne, "shed", "look"},
+		"a spare broker":       {spare(BrokerHereWithSpare), noWeakness, "", "fine"},
+		"a silent spare":       {spare(BrokerSpareInDoubt), pathsInDoubt, "shed", "wait"},
 		"a broker outside":     {facts(brokerOn(), reaches(0, 1, byBroker)), noWeakness, "", "fine"},
 		"five, one restarts":   {facts(five, member(2, "restarting", 0)), noWeakness, "", "fine"},
 		"five, two demoted":    {facts(five, demoted(3), demoted(4)), noWeakness, "", "fine"},
@@ -131,5 +136,12 @@ func TestFineMeansThatAnyDeviceMayFail(t *testing.T) {
 	}
 	if fine == 0 {
 		t.Error("no cluster was fine")
+	}
+}
+
+func TestAMemberWithoutAPathToTheLeaderNeedsAnotherOne(t *testing.T) {
+	all, _ := Judge(facts(reaches(1, 2, notAtAll), member(2, api.MemberMissing, time.Hour)))
+	if all[0].Next != "sudo edgeraft members transfer aaaaaaaaaaaaaaaa" {
+		t.Errorf("%+v", all)
 	}
 }

@@ -154,7 +154,7 @@ func alone(f *Facts, s service.Status, text, plural string) []found {
 		x.nextForAll = ""
 		x.next = "sudo edgeraft service add " + s.Name + "   (on another device)"
 		if s.Spec == nil {
-			x.next = "edgeraft lock --restart " + s.Name + " -- COMMAND   (on another device)"
+			x.next = "edgeraft lock --restart " + s.Name + " -- COMMAND   (on another device, with the same options as on " + s.DeviceName + ", such as --data)"
 		}
 	}
 	return x.dueTo(onStandbys(s), plural)

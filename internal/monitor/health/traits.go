@@ -27,14 +27,16 @@ type Traits struct {
 	OneVoter bool                       `json:"o,omitempty"` // max_voters is 1
 }
 
-// BrokerPlace tells where the only MQTT broker of a device runs.
+// BrokerPlace tells where the MQTT broker of a device runs. A greater one depends more on the device.
 type BrokerPlace int
 
 // The places.
 const (
-	NoSingleBroker BrokerPlace = iota // the device is connected to none, or has a spare
+	BrokerUnknown BrokerPlace = iota // the device has had no connection
 	BrokerElsewhere
-	BrokerHere
+	BrokerHereWithSpare
+	BrokerSpareInDoubt // it runs here, and no other one has answered lately
+	BrokerOnlyHere
 )
 
 // TraitID shortens an ID for a notice.
