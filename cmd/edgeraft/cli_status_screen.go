@@ -56,7 +56,7 @@ func fitStatus(out io.Writer, s api.Status, now time.Time, width, height int) {
 		return
 	}
 	fmt.Fprint(out, tables)
-	printTitles(out, layout.Rest, width, room)
+	printTitles(out, layout.Rest[layout.Repeated:], width, room)
 	fmt.Fprint(out, past)
 }
 

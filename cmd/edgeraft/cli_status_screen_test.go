@@ -81,7 +81,7 @@ func TestVerdictStaysOnTheScreen(t *testing.T) {
 	if n := countLines(screen.String(), 80); n > 23 {
 		t.Errorf("%d lines push the verdict out:\n%s", n, &screen)
 	}
-	for _, want := range []string{"No service runs.\nTrouble 0.\n", "$ cure 0\n", "\nkitchen", "\nwiki4 ", "And 28 more, with 28 to act on.", "past: 24."} {
+	for _, want := range []string{"No service runs.\nTrouble 0.\n", "$ cure 0\n", "\nkitchen", "\nwiki4 ", "\n\nTrouble 1.\n", "And 27 more, with 27 to act on.", "past: 24."} {
 		if !strings.Contains(screen.String(), want) {
 			t.Errorf("no %q in\n%s", want, &screen)
 		}

@@ -34,11 +34,12 @@ func answer(f *Facts, all []api.Finding) api.Answer {
 	}
 	reason := all[first]
 	a := api.Answer{Level: all[0].Level, Detail: reason.Text}
+	noneRuns := f.serving() == servesNothing || f.serving() == servesUnknown
 	switch {
 	case lacksQuorum(reason):
 		a.Text = f.verdictWithoutQuorum()
 		a.Detail = "No word from " + f.silentVoters() + "."
-	case a.Level == api.LevelWait && f.serving() == servesNothing:
+	case a.Level == api.LevelWait && noneRuns:
 		a.Text = f.services()
 		a.Detail = strings.TrimSpace(reason.Text + " " + reason.Detail)
 	case a.Level == api.LevelWait:
@@ -63,12 +64,14 @@ const nothingHere = "No service runs here."
 
 func (f *Facts) verdictWithoutQuorum() string {
 	switch {
-	case f.runningHere() > 0:
+	case f.runningHere() > 0 && f.runningHere() == len(f.Services):
 		return run(f.runningHere()) + " here, but too few devices answer."
+	case f.runningHere() > 0:
+		return fmt.Sprintf("%d of %d services run here, and too few devices answer.", f.runningHere(), len(f.Services))
 	case f.serving() != servesNothingHere:
 		return "The cluster does not work here."
 	case f.mayRunAlone():
-		return nothingHere + " Bring the other devices back, or pin all services."
+		return nothingHere + " Bring the others back, or pin this device's services."
 	}
 	return nothingHere + " Bring the other devices back."
 }

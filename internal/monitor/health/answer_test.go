@@ -23,8 +23,12 @@ func TestFirstLineSaysWhatIsServed(t *testing.T) {
 			member(2, state, 25*time.Second)(f)
 		}
 	}
+	leftOver := func(f *Facts) {
+		s := api.Service{Name: "zigbee", Spec: &service.Spec{}, State: api.ServiceStarting}
+		f.Services = append(f.Services, service.Status{Service: s, Permanent: true})
+	}
 	chore := func(f *Facts) { f.Device.AlarmError = "exit code 1" }
-	const pin = "No service runs here. Bring the other devices back, or pin all services."
+	const pin = "No service runs here. Bring the others back, or pin this device's services."
 	for name, c := range map[string]struct {
 		facts *Facts
 		want  string
@@ -34,6 +38,9 @@ func TestFirstLineSaysWhatIsServed(t *testing.T) {
 		"for good":         {facts(cutOff(api.MemberMissing), wiki(api.ServiceUnknown, 0)), pin},
 		"on a standby":     {facts(cutOff(api.MemberSilent), wiki(api.ServiceUnknown, 1)), "No service runs here. Bring the other devices back."},
 		"under a pin":      {facts(cutOff(api.MemberMissing), wiki(api.ServiceRunning, 0)), "1 service runs here, but too few devices answer."},
+		"after a shutdown": {facts(cutOff(api.MemberRestarting), leftOver), pin},
+		"and then a pin":   {facts(cutOff(api.MemberRestarting), wiki(api.ServiceRunning, 0), leftOver), "1 of 2 services run here, and too few devices answer."},
+		"just died":        {facts(wiki(api.ServiceUnknown, 2), member(2, api.MemberSilent, 0)), "No service is known to run."},
 		"without services": {facts(cutOff(api.MemberSilent)), "The cluster does not work here."},
 		"starting":         {facts(wiki(api.ServiceStarting, 1)), "No service runs."},
 		"stopped":          {facts(wiki(api.ServiceStopped, 1)), "No service runs."},

@@ -64,6 +64,9 @@ func (f *Facts) withoutQuorum(final bool) []found {
 	}
 	if final {
 		x.detail = unheard + " Start them, or check the network of this device."
+		if f.serving() == servesNothingHere { // an alarm has no verdict
+			x.detail += " " + nothingHere
+		}
 		for _, m := range f.Status.Members {
 			if m.Role == "voter" && !m.Self && m.State != api.MemberAlive {
 				x.next = reach(m.Address, m.Name)
@@ -73,7 +76,7 @@ func (f *Facts) withoutQuorum(final bool) []found {
 		}
 	}
 	if f.mayRunAlone() {
-		x.next = "sudo edgeraft service pin --force --all   (only if they are off, run this device's services without them)"
+		x.next = "sudo edgeraft service pin --force --all   (only if you have seen that they are off; a loose cable here looks the same)"
 	}
 	return []found{x}
 }
@@ -87,7 +90,10 @@ func (f *Facts) mayRunAlone() bool {
 		if s.Pinned || s.State == api.ServiceRunning {
 			return false
 		}
-		return s.Device == "" || s.Device == f.Status.Node.ID
+		if s.Device == "" { // an orderly shutdown frees the locks, and what a pin has left over is not of this device
+			return f.runningHere() == 0
+		}
+		return s.Device == f.Status.Node.ID
 	})
 }
 

@@ -21,6 +21,8 @@ type Layout struct {
 	Advice api.Finding
 	// Rest goes below the tables. It begins with the finding of Advice, if that did not fit above them.
 	Rest []api.Finding
+	// Repeated is 1 in that case, and otherwise 0.
+	Repeated int
 	// Past belongs into the history.
 	Past []api.Finding
 }
@@ -35,6 +37,7 @@ func Arrange(s api.Status) Layout {
 			l.Reason = s.Findings[cause].Text + " " + l.Reason
 		}
 		l.lead(x, len(s.Members) > 0)
+		l.Repeated = len(l.Rest)
 	}
 	for _, i := range causesFirst(s.Findings) {
 		switch x := s.Findings[i]; {

@@ -131,6 +131,9 @@ func serviceStarting(f *Facts, s service.Status) []found {
 	if s.State == api.ServiceUnknown {
 		text = fmt.Sprintf("No word from %s on %s.", s.Name, s.DeviceName)
 	}
+	if service.AwaitsPerson(s.Service) {
+		text = fmt.Sprintf("%s waits for you to start it on %s.", s.Name, s.DeviceName)
+	}
 	x := found{text: text, detail: s.Detail}.showing(s)
 	if s.Device != "" {
 		return x.dueTo(onHolder(s), "wait for "+s.DeviceName)

@@ -42,6 +42,8 @@ var kindsOfCauses = map[string]warningKind{
 	api.CauseOldSupervisor: {title: "An earlier release still supervises SERVICE.", extent: wholeCluster},
 	api.CauseOldDropIn:     {title: "An earlier release still wraps SERVICE.", extent: wholeCluster},
 	api.CauseOnlyMQTT:      {title: "The data of SERVICE has no direct path to DEVICE.", extent: wholeDevice},
+	api.CauseStopUnheard:   {title: "DEVICE may miss a `docker stop` of SERVICE.", extent: wholeDevice},
+	api.CauseStopUnsaved:   {title: "DEVICE cannot record the stop of SERVICE.", extent: wholeDevice},
 	api.CauseUnaccepted:    {title: "DEVICE has not accepted the new definition of SERVICE."},
 	api.CauseStaysBehind:   {title: "A failover would leave data of SERVICE behind on DEVICE."},
 	api.CauseStartedByHand: {title: "Containers of SERVICE were started by hand on DEVICE."},
