@@ -39,7 +39,7 @@ func TestHistoryTellsOfTheWholeHouse(t *testing.T) {
 		a.start()
 	}
 	for _, a := range c.agents {
-		if screen := a.awaitHistory("without a quorum, for"); strings.Contains(screen, "power cut") {
+		if screen := a.awaitHistory("had no quorum for"); strings.Contains(screen, "power cut") {
 			t.Errorf("one device stayed on, but %s says:\n%s", a.name(), screen)
 		}
 	}

@@ -11,7 +11,7 @@ type History struct {
 
 // Outage is a time in which services or the whole cluster did not work, or is not known to have worked.
 type Outage struct {
-	Services []string  `json:"services,omitempty"` // absent for the whole cluster
+	Services []string  `json:"services,omitempty"` // in an outage of the cluster, those known to have been down
 	Kind     string    `json:"kind"`               // one of the constants below
 	From     time.Time `json:"from,omitzero"`      // absent if it is unknown
 	Until    time.Time `json:"until,omitzero"`     // absent while it lasts

@@ -39,17 +39,19 @@ const (
 
 // Span is a time in which a device held a lock or was away, or in which something did not run.
 type Span struct {
-	Kind   string    `json:"k,omitempty"` // of an api.Outage, or Stopped
+	Kind   string    `json:"k,omitempty"` // of an api.Outage, stopped or added
 	Device string    `json:"d,omitempty"` // the name of the lock's owner; "" for an absence
 	From   raft.Time `json:"f"`
 	Until  raft.Time `json:"u,omitempty"` // 0 if the span has not ended
+	// Token is that of a silent holder which cannot run the service without its lease.
+	Token uint64 `json:"t,omitempty"`
 }
 
 // Event is a line of text for people.
 type Event struct {
 	Time    raft.Time `json:"t"`
 	Text    string    `json:"x"`
-	Finding string    `json:"f,omitempty"` // identifies the finding of which it tells
+	Finding string    `json:"f,omitempty"` // identifies the finding or the return of which it tells
 }
 
 // Past is the part of the history that is the same on all devices.
@@ -82,8 +84,8 @@ type Chronicle struct {
 	// owners has the ID of the last known owner of each lock. Two devices may have one name, and the
 	// spans of further locks than maxLocks are not kept. At most maxOwners, and those of held locks.
 	owners  map[string]string
-	tokens  map[string]uint64 // of the services, at the last observation
-	led     clocks            // at the last observation with a leader
+	known   map[string]bool // the services of the last observation; nil before the first
+	led     clocks          // at the last observation with a leader
 	settled bool
 	// undated means that a device has answered in cluster time. That may go back, so the age of its history is unknown.
 	undated bool
@@ -110,6 +112,7 @@ func (c *Chronicle) See(s api.Status, now raft.Time) (moves []Move) {
 		c.led = clocks{}
 		c.settled = false
 		c.owners = nil
+		c.known = nil
 	}
 	if c.before.Cluster.ID == "" {
 		c.past.Since = now
@@ -300,7 +303,7 @@ func (c *Chronicle) updateMembers(members []api.Member, now raft.Time) {
 		if m.State != api.MemberAlive {
 			since, err := time.Parse(time.RFC3339, m.Since)
 			if err == nil {
-				c.past.Away[m.ID] = open(spans, Span{From: before(now, time.Since(since).Milliseconds())})
+				c.beginAbsence(m.ID, before(now, time.Since(since).Milliseconds()))
 			}
 			continue
 		}
@@ -308,9 +311,27 @@ func (c *Chronicle) updateMembers(members []api.Member, now raft.Time) {
 			c.past.Away[m.ID] = closeLast(spans, now)
 			away := time.Duration(now-min(spans[n-1].From, now)) * time.Millisecond
 			c.add(fmt.Sprintf("%s is back after %s.", m.Name, format.Duration(away.Round(time.Second))), now)
+			c.past.Events[len(c.past.Events)-1].Finding = returnOf(m.ID)
 		}
 	}
 	maps.DeleteFunc(c.past.Away, func(id string, _ []Span) bool { return !exists[id] })
+}
+
+func returnOf(device string) string { return "back/" + device }
+
+// beginAbsence takes a return back if the device has not been heard since.
+func (c *Chronicle) beginAbsence(device string, heard raft.Time) {
+	spans := c.past.Away[device]
+	if lasting(spans) != nil {
+		return
+	}
+	if len(spans) == 0 || spans[len(spans)-1].Until < heard {
+		c.past.Away[device] = keepLongest(spans, Span{From: heard})
+		return
+	}
+	last := &spans[len(spans)-1]
+	c.past.Events = slices.DeleteFunc(c.past.Events, func(e Event) bool { return e.Finding == returnOf(device) && e.Time == last.Until })
+	last.Until = 0
 }
 
 func (c *Chronicle) add(text string, now raft.Time) {

@@ -103,7 +103,10 @@ func (c *Chronicle) Adopt(other Past, now, cluster raft.Time) {
 	} else if !c.past.InGap() && other.Exceeds(c.past.Witnessed()) {
 		c.past = other.By(now)
 		c.owners = nil
-		c.tokens = nil
+		c.known = map[string]bool{}
+		for _, s := range c.before.Services {
+			c.known[s.Name] = true
+		}
 	}
 }
 

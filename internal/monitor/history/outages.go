@@ -16,13 +16,7 @@ const (
 	electionSlack = 5 * time.Second
 	// asleepAfter is several times the pause between two observations.
 	asleepAfter = 30 * time.Second
-
-	// Stopped is the kind of a span in which a person had stopped the service, which is no outage.
-	Stopped = "stopped"
 )
-
-// severity orders the kinds. One outage passes through several, and is known by the worst.
-var severity = map[string]int{api.OutageUnheard: 1, api.OutageStarting: 2, api.OutageNoHolder: 3, api.OutageFailing: 4}
 
 // Observation is what a device knows at one moment.
 type Observation struct {
@@ -52,11 +46,15 @@ func (c *Chronicle) Observe(o Observation) []Move {
 	if o.Status.Cluster.Leader == "" {
 		if ago := o.Status.Cluster.LeaderContactMS; ago != nil && raft.Time(*ago) >= o.stretch(electionSlack) {
 			c.beginGap(before(o.Now, *ago))
+			c.updateServices(o)
 		}
 		return moves
 	}
-	if c.led.own != 0 && o.Now > c.led.own+o.stretch(asleepAfter) {
+	if c.hasSlept(o) {
 		c.beginGap(c.led.own)
+		for name := range c.known {
+			c.store(name, advance(c.past.Down[name], Span{Kind: api.OutageUnrecorded, From: c.led.own}))
+		}
 	}
 	c.endGap(o)
 	c.led = clocks{o.Now, o.Cluster}
@@ -64,6 +62,14 @@ func (c *Chronicle) Observe(o Observation) []Move {
 		c.updateServices(o)
 	}
 	return moves
+}
+
+// hasSlept reports whether a time has passed without any observation.
+func (c *Chronicle) hasSlept(o Observation) bool {
+	if c.led.own == 0 || c.past.InGap() {
+		return false
+	}
+	return o.Now > c.led.own+o.stretch(asleepAfter)
 }
 
 // lasting returns the span that has not ended, or nil.
@@ -74,15 +80,12 @@ func lasting(spans []Span) *Span {
 	return nil
 }
 
-// beginGap begins a time in which this device knows nothing of the cluster.
+// beginGap begins a time in which this device knows only what it runs itself.
 func (c *Chronicle) beginGap(at raft.Time) {
 	if c.past.InGap() {
 		return
 	}
 	c.past.Gaps = keepLongest(c.past.Gaps, Span{Kind: api.OutageUnrecorded, From: at})
-	for _, spans := range c.past.Down {
-		closeLast(spans, at)
-	}
 }
 
 func (c *Chronicle) endGap(o Observation) {
@@ -108,100 +111,6 @@ func kindOfGap(length, missed, slack int64) string {
 	return api.OutageQuorumWithin
 }
 
-// kindOf returns "" for a service that runs, and for a job that need not run.
-func kindOf(s service.Status) string {
-	switch {
-	case s.State == api.ServiceUnknown:
-		return api.OutageUnheard
-	case s.State == api.ServiceRunning || !s.Permanent:
-		return ""
-	case s.Spec != nil && s.Spec.Stopped:
-		return Stopped
-	case s.State == api.ServiceFailing:
-		return api.OutageFailing
-	case service.AwaitsPerson(s.Service):
-		return Stopped
-	case s.Device == "" && !service.HasStandby(s.Service):
-		return api.OutageNoHolder
-	}
-	return api.OutageStarting
-}
-
-func (c *Chronicle) updateServices(o Observation) {
-	tokens := map[string]uint64{}
-	for _, s := range o.Services {
-		tokens[s.Name] = s.Token
-		spans, known := c.past.Down[s.Name]
-		if !known && len(c.past.Down) >= maxLocks {
-			continue
-		}
-		if token, seen := c.tokens[s.Name]; seen && token != s.Token {
-			loseHolder(spans)
-		}
-		kind := kindOf(s)
-		at := o.Now
-		if away := lasting(c.past.Away[s.Device]); away != nil && kind == api.OutageUnheard {
-			at = max(away.From, c.past.unbrokenSince()) // silence is noticed some seconds late
-		}
-		if spans = advance(spans, kind, at); len(spans) > 0 {
-			c.past.Down[s.Name] = spans
-		}
-	}
-	for name, spans := range c.past.Down {
-		if _, exists := tokens[name]; !exists {
-			loseHolder(spans)
-			closeLast(spans, o.Now)
-		}
-	}
-	c.tokens = tokens
-}
-
-func (p Past) unbrokenSince() raft.Time {
-	if n := len(p.Gaps); n > 0 {
-		return p.Gaps[n-1].Until
-	}
-	return p.Since
-}
-
-// loseHolder makes an outage of a silence, because the holder has lost the lock over it.
-func loseHolder(spans []Span) {
-	if last := lasting(spans); last != nil && last.Kind == api.OutageUnheard {
-		last.Kind = api.OutageNoHolder
-	}
-}
-
-// advance returns the spans of a service whose state is of this kind from a time on.
-func advance(spans []Span, kind string, at raft.Time) []Span {
-	if kind == "" {
-		return closeLast(spans, at)
-	}
-	if len(spans) == 0 {
-		return []Span{{Kind: kind, From: at}}
-	}
-	last := &spans[len(spans)-1]
-	if !last.continuesWith(kind, at) {
-		return keepLongest(closeLast(spans, at), Span{Kind: kind, From: at})
-	}
-	last.Until = 0
-	if severity[kind] > severity[last.Kind] {
-		last.Kind = kind
-	}
-	return spans
-}
-
-// continuesWith makes one outage of a crash loop, in which the service runs for moments.
-func (s Span) continuesWith(kind string, at raft.Time) bool {
-	switch {
-	case (s.Kind == Stopped) != (kind == Stopped):
-		return false
-	case s.Until == 0:
-		return true
-	case s.Kind != api.OutageFailing:
-		return false
-	}
-	return kind == api.OutageFailing && at <= s.Until+maxGap
-}
-
 // keepLongest appends a span to those that have ended. At the limit the shortest goes, so that many restarts do
 // not push out the outage of last night.
 func keepLongest(spans []Span, next Span) []Span {
@@ -217,3 +126,6 @@ func keepLongest(spans []Span, next Span) []Span {
 
 // length is 0 for a span that has not ended.
 func (s Span) length() raft.Time { return max(s.Until, s.From) - s.From }
+
+// end is far in the future for a span that has not ended.
+func (s Span) end() raft.Time { return cmp.Or(s.Until, 1<<62) }

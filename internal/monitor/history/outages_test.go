@@ -26,7 +26,7 @@ func (w *witness) pass(d time.Duration) {
 }
 
 func (w *witness) sees(state string, d time.Duration) *witness {
-	wiki := api.Service{Name: "wiki", State: state, Device: "attic", Token: w.token, Spec: &service.Spec{Stopped: state == api.ServiceStopped}}
+	wiki := api.Service{Name: "wiki", State: state, Device: "attic", Token: w.token + 1, Spec: &service.Spec{Stopped: state == api.ServiceStopped}}
 	for range d / (5 * time.Second) {
 		w.Observe(Observation{Now: Clock(w.uptime), Cluster: w.cluster, Status: status("", 0, 0), Services: []service.Status{{Service: wiki, Permanent: true}}, AllTold: true})
 		w.pass(5 * time.Second)
@@ -67,24 +67,25 @@ func TestWhatWasDown(t *testing.T) {
 	failedOver := atOne().sees(api.ServiceUnknown, minute)
 	failedOver.token++
 	const failure = "01:00 wiki: failing for 1m0s."
-	const house = "The whole cluster was down, without a quorum, for "
+	const house = "The cluster had no quorum for "
 	for name, c := range map[string]struct {
 		w    *witness
 		want string
 	}{
-		"a stop on purpose":      {atOne().sees(api.ServiceStopped, hour), ""},
-		"a crash loop":           {atOne().sees(api.ServiceFailing, 25*time.Second).runs(5*time.Second).sees(api.ServiceFailing, 30*time.Second), failure},
-		"a silent holder":        {atOne().sees(api.ServiceUnknown, minute), "01:00 wiki: perhaps down, on a silent device, for 1m0s."},
-		"a failover":             {failedOver.sees(api.ServiceStarting, minute), "01:00 wiki: on no device for 2m0s."},
-		"an election":            {atOne().alone(2*time.Second, time.Second), ""},
-		"no quorum":              {failed().alone(3*hour, time.Second), "02:00 " + house + "3h0m. " + failure},
-		"cluster time goes back": {failed().alone(3*hour, -hour), "02:00 " + house + "up to 3h0m. " + failure},
-		"cut off":                {atOne().alone(hour, hour), "01:00 Outages were not recorded for 1h0m."},
-		"cut off, and told":      {atOne().alone(hour, hour).runs(minute).asks(failed().runs(minute)), failure},
-		"one reboot":             {rebooted().asks(failed().runs(minute)), failure},
-		"before anyone answers":  {rebooted(), ""},
-		"a power cut":            {rebooted().asks(rebooted()), "00:00 " + blackoutText},
-		"a new cluster":          {atOne().asks(atOne()), ""},
+		"a stop on purpose":         {atOne().sees(api.ServiceStopped, hour), ""},
+		"a crash loop":              {atOne().sees(api.ServiceFailing, 25*time.Second).runs(5*time.Second).sees(api.ServiceFailing, 30*time.Second), failure},
+		"a silent holder":           {atOne().sees(api.ServiceUnknown, minute), "01:00 wiki: perhaps down, on a silent device, for 1m0s."},
+		"a failover":                {failedOver.sees(api.ServiceStarting, minute), "01:00 wiki: down for 2m0s."},
+		"an election":               {atOne().alone(2*time.Second, time.Second), ""},
+		"no quorum":                 {failed().alone(3*hour, time.Second), "02:00 " + house + "3h0m. " + failure},
+		"cluster time goes back":    {failed().alone(3*hour, -hour), "02:00 " + house + "up to 3h0m. " + failure},
+		"cut off":                   {atOne().alone(hour, hour), "01:00 Outages were not recorded for 1h0m."},
+		"cut off, and told":         {atOne().alone(hour, hour).runs(minute).asks(failed().runs(minute)), failure},
+		"one reboot":                {rebooted().asks(failed().runs(minute)), failure},
+		"before anyone answers":     {rebooted(), ""},
+		"a power cut":               {rebooted().asks(rebooted()), "00:00 " + blackoutText},
+		"a start after a power cut": {(&witness{Chronicle: Chronicle{Resumed: true}}).sees(api.ServiceStarting, minute).asks(rebooted()), "00:00 " + blackoutText + " wiki: down for another 1m0s."},
+		"a new cluster":             {atOne().asks(atOne()), ""},
 	} {
 		if got := c.w.runs(minute).tells(); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
@@ -131,10 +132,33 @@ func TestUpgradeIsNoPowerCut(t *testing.T) {
 func TestServicesShareAnOutage(t *testing.T) {
 	p := Past{Cluster: "c", Now: 99 * second, Down: map[string][]Span{
 		"blog": {{Kind: api.OutageNoHolder, From: second, Until: 11 * second}},
-		"mail": {{Kind: api.OutageNoHolder, From: second, Until: 61 * second}},
+		"mail": {{Kind: api.OutageNoHolder, From: second, Until: 91 * second}},
 		"wiki": {{Kind: api.OutageNoHolder, From: second, Until: 11*second + 200}},
 	}}
-	if got := p.Report(time.Now()).Outages; len(got) != 2 || got[0].Text != "blog, wiki: on no device for 10s." {
+	if got := p.Report(time.Now()).Outages; len(got) != 2 || got[0].Text != "blog, wiki: down for 10s." {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestCrashLoopKeepsToItself(t *testing.T) {
+	p := Past{Cluster: "c", Now: 999 * second, Gaps: []Span{{Kind: api.OutageNoQuorum, From: 100 * second, Until: 132 * second}}, Down: map[string][]Span{
+		"blog": {{Kind: api.OutageFailing, From: second, Until: 900 * second}},
+		"mail": {{Kind: api.OutageNoHolder, From: second, Until: 11 * second}},
+		"wiki": {{Kind: api.OutageNoHolder, From: 100 * second, Until: 145 * second}},
+	}}
+	if got := p.Report(time.Now()).Outages; len(got) != 3 || got[0].Text != "The cluster had no quorum for 32s. wiki: down for 45s." {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestEachAbsenceHasOneReturn(t *testing.T) {
+	for silence, want := range map[raft.Time]int{5 * second: 2, 25 * second: 1} {
+		var c Chronicle
+		for i, away := range []raft.Time{5 * second, 0, silence, 0} {
+			c.See(status("", 0, away), timeOf(10*i))
+		}
+		if len(c.past.Away["attic"]) != want || len(c.past.Events) != want {
+			t.Errorf("want %d absences: %+v", want, c.past)
+		}
 	}
 }

@@ -14,19 +14,23 @@ import (
 )
 
 const (
-	// resolution is about the time in which a report reaches the other devices.
-	resolution = raft.Time(1000) // milliseconds
-	maxNamed   = 4               // services in the text of an outage
+	// The outages of one incident begin and end within these times, in milliseconds. Both are well above the
+	// seconds by which the records of two devices differ.
+	beginTogether = raft.Time(10_000)
+	endTogether   = raft.Time(60_000)
+	// notable is longer than a planned move or the restart of an agent.
+	notable  = raft.Time(5000)
+	maxNamed = 4 // services in the text of an outage
 )
 
 // wordings has the words for an outage that lasts, and those before the length of one that has ended.
 var wordings = map[string]struct{ lasts, ended string }{
 	api.OutageUnheard:      {"perhaps down, on a silent device", "perhaps down, on a silent device, for "},
 	api.OutageStarting:     {"still starting or moving", "starting or moving for "},
-	api.OutageNoHolder:     {"still on no device", "on no device for "},
+	api.OutageNoHolder:     {"still down", "down for "},
 	api.OutageFailing:      {"still failing", "failing for "},
-	api.OutageNoQuorum:     {"", "The whole cluster was down, without a quorum, for "},
-	api.OutageQuorumWithin: {"", "The whole cluster was down, without a quorum, for up to "},
+	api.OutageNoQuorum:     {"", "The cluster had no quorum for "},
+	api.OutageQuorumWithin: {"", "The cluster had no quorum for up to "},
 	api.OutageUnrecorded:   {"This device has lost contact with the cluster", "Outages were not recorded for "},
 }
 
@@ -47,11 +51,10 @@ func (p Past) Report(now time.Time) api.History {
 	}
 	oldest := before(p.Now, maxAge.Milliseconds())
 	h.Since = date(max(p.Since, oldest))
-	for _, o := range p.outages() {
-		h.Outages = append(h.Outages, api.Outage{Services: o.services, Kind: o.Kind, From: date(o.From), Until: date(o.Until), Text: o.label() + o.words()})
-	}
-	if p.Blackout && p.Since >= oldest {
-		h.Outages = append(h.Outages, api.Outage{Kind: api.OutageBlackout, Until: h.Since, Text: blackoutText})
+	for _, x := range p.incidents() {
+		if x.end() >= oldest {
+			h.Outages = append(h.Outages, api.Outage{Services: x.services(), Kind: x.Kind, From: date(x.From), Until: date(x.Until), Text: x.text()})
+		}
 	}
 	for _, e := range slices.Backward(p.Events) {
 		h.Events = append(h.Events, api.HistoryEvent{Time: date(e.Time), Text: e.Text})
@@ -59,61 +62,127 @@ func (p Past) Report(now time.Time) api.History {
 	return h
 }
 
-// outage is a span with the services that it has hit, or with none for the whole cluster.
+// outage is a span of one service.
 type outage struct {
 	Span
-	services []string
+	service string
 }
 
-// outages returns the newest first. Services that went and came back together share one.
+// incident is a line of the report. Its span is a gap of the cluster, or else covers its outages.
+type incident struct {
+	Span
+	down map[string]raft.Time // for how long, by the name of the service
+}
+
+// outages returns the oldest first.
 func (p Past) outages() (all []outage) {
 	for _, name := range slices.Sorted(maps.Keys(p.Down)) {
-		others := len(all)
-		for _, s := range p.Down[name] {
-			if !s.isOutage() {
-				continue
-			}
-			if i := slices.IndexFunc(all[:others], func(o outage) bool { return o.coincides(s) }); i >= 0 {
-				all[i].services = slices.Compact(append(all[i].services, name))
-			} else {
-				all = append(all, outage{s, []string{name}})
+		for _, s := range p.Interruptions(name) {
+			if s.isOutage() {
+				all = append(all, outage{s, name})
 			}
 		}
 	}
-	for _, gap := range p.Gaps {
-		all = append(all, outage{Span: gap})
-	}
-	slices.SortStableFunc(all, func(a, b outage) int { return cmp.Compare(b.From, a.From) })
+	slices.SortStableFunc(all, func(a, b outage) int { return cmp.Compare(a.From, b.From) })
 	return all
 }
 
-// isOutage is false for a start so short that it may be only the delay of a report.
-func (s Span) isOutage() bool {
-	if s.Kind == api.OutageStarting && s.Until != 0 {
-		return s.length() >= resolution
+// incidents returns the newest first.
+func (p Past) incidents() (all []incident) {
+	begin := func(s Span) { all = append(all, incident{s, map[string]raft.Time{}}) }
+	for _, gap := range slices.Backward(p.Gaps) {
+		begin(gap)
 	}
-	return severity[s.Kind] > 0
+	if p.Blackout {
+		begin(Span{Kind: api.OutageBlackout, Until: p.Since})
+	}
+	for _, o := range p.outages() {
+		i := slices.IndexFunc(all, func(x incident) bool { return x.includes(o.Span) })
+		if i < 0 {
+			i = len(all)
+			begin(o.Span)
+		}
+		all[i].add(o)
+	}
+	all = slices.DeleteFunc(all, incident.isBrief)
+	slices.SortStableFunc(all, func(a, b incident) int { return cmp.Compare(b.From, a.From) })
+	return all
 }
 
-func (s Span) coincides(other Span) bool {
-	apart := func(a, b raft.Time) raft.Time { return max(a, b) - min(a, b) }
-	return max(apart(s.From, other.From), apart(s.Until, other.Until)) <= resolution && s.Kind == other.Kind
+func (x incident) ofCluster() bool { return !x.isOutage() }
+
+// includes reports whether an outage belongs to the incident. One that outlasts it has a cause of its own.
+func (x incident) includes(s Span) bool {
+	switch {
+	case x.Kind == api.OutageUnrecorded || s.end() > x.end()+endTogether:
+		return false
+	case x.ofCluster():
+		return x.From <= s.From+beginTogether && s.From <= x.end()+notable
+	case s.From > x.From+beginTogether || x.end() > s.end()+endTogether:
+		return false
+	case x.isWait():
+		return s.isWait()
+	}
+	return x.Kind == s.Kind
 }
 
-func (o outage) label() string {
-	switch n := len(o.services); {
+func (x *incident) add(o outage) {
+	if !x.ofCluster() {
+		x.Kind = worse(x.Kind, o.Kind)
+		x.Until = max(x.Until, o.Until)
+	} else if !o.isDown() {
+		return
+	}
+	x.down[o.service] += o.length()
+}
+
+func (x incident) isBrief() bool {
+	if x.ofCluster() || x.Kind == api.OutageFailing {
+		return false
+	}
+	return x.Until != 0 && slices.Max(x.lengths()) < notable
+}
+
+func (x incident) services() []string { return slices.Sorted(maps.Keys(x.down)) }
+
+func (x incident) lengths() []raft.Time { return slices.Collect(maps.Values(x.down)) }
+
+func (x incident) text() string {
+	words := wordings[x.Kind]
+	if x.Until == 0 {
+		return label(x.services()) + words.lasts + "."
+	}
+	if !x.ofCluster() {
+		return label(x.services()) + words.ended + spread(x.lengths()...) + "."
+	}
+	cause := blackoutText
+	if x.Kind != api.OutageBlackout {
+		cause = words.ended + spread(x.length()) + "."
+	}
+	if len(x.down) == 0 {
+		return cause
+	}
+	effect := "down for another "
+	if x.Kind == api.OutageNoQuorum {
+		effect = "down for "
+	}
+	return cause + " " + label(x.services()) + effect + spread(x.lengths()...) + "."
+}
+
+func label(services []string) string {
+	switch n := len(services); {
 	case n == 0:
 		return ""
 	case n > maxNamed:
-		return fmt.Sprintf("%s and %d more: ", strings.Join(o.services[:maxNamed-1], ", "), n-maxNamed+1)
+		return fmt.Sprintf("%s and %d more: ", strings.Join(services[:maxNamed-1], ", "), n-maxNamed+1)
 	}
-	return strings.Join(o.services, ", ") + ": "
+	return strings.Join(services, ", ") + ": "
 }
 
-func (s Span) words() string {
-	if s.Until == 0 {
-		return wordings[s.Kind].lasts + "."
+// spread returns the shortest and the longest of some lengths, as in "3s to 12s".
+func spread(lengths ...raft.Time) string {
+	words := func(t raft.Time) string {
+		return format.Duration(max((time.Duration(t) * time.Millisecond).Round(time.Second), time.Second))
 	}
-	length := time.Duration(s.length()) * time.Millisecond
-	return wordings[s.Kind].ended + format.Duration(max(length.Round(time.Second), time.Second)) + "."
+	return strings.Join(slices.Compact([]string{words(slices.Min(lengths)), words(slices.Max(lengths))}), " to ")
 }

@@ -19,8 +19,8 @@ func down(kind string, ago, length time.Duration) history.Span {
 func badNight() *testCluster {
 	h := moved(three())
 	h.Past.Gaps = []history.Span{down(api.OutageNoQuorum, 3*hour, 40*minute)}
-	h.Past.Down["mosquitto"] = []history.Span{down(api.OutageFailing, 8*hour, minute)}
-	h.Past.Down["home-assistant"] = []history.Span{down(history.Stopped, hour, 50*minute)}
+	h.Past.Down["mosquitto"] = []history.Span{down(api.OutageFailing, 8*hour, minute), down(api.OutageNoHolder, 3*hour, 41*minute)}
+	h.Past.Down["home-assistant"] = []history.Span{down("stopped", hour, 50*minute)}
 	for i := range 8 {
 		h.Past.Down["zigbee2mqtt"] = append(h.Past.Down["zigbee2mqtt"], down(api.OutageStarting, time.Duration(13-i)*minute, time.Second))
 		h.Status.Queues = append(h.Status.Queues, api.Queue{Name: fmt.Sprint("camera-", i), Waiting: 12, Running: 1, Failed: 2})
@@ -44,8 +44,8 @@ func checkBadNight(t *testing.T, p *browser.Page) {
 	p.Await(testTimeout, "mosquitto: failing")
 	for _, claim := range []string{
 		`/Wed 18:27\s+mosquitto: failing for 1m0s/.test($('outages').innerText)`,
-		`/Wed 23:27\s+The whole cluster was down.* 40m0s/.test($('outages').innerText)`,
-		`[...document.querySelectorAll('#services li')].map(row => row.querySelectorAll('.out').length).join() === '1,2,10'`,
+		`/Wed 23:27\s+The cluster had no quorum for 40m0s. mosquitto: down for 41m0s/.test($('outages').innerText)`,
+		`[...document.querySelectorAll('#services li')].map(row => row.querySelectorAll('.out').length).join() === '0,2,9'`,
 		`[...document.querySelectorAll('#services .out')].every(mark => mark.offsetWidth >= 4)`,
 		`document.querySelector('#services li .idle').textContent === 'stopped'`,
 		`/photos<b>\s+12 waiting, 1 running, 2 failed/.test($('queues').innerText)`,
@@ -54,6 +54,21 @@ func checkBadNight(t *testing.T, p *browser.Page) {
 	} {
 		if p.Eval(claim) != "true" {
 			t.Errorf("not true: %s", claim)
+		}
+	}
+}
+
+func checkTroubleStandsOut(t *testing.T, p *browser.Page, source *testSource) {
+	t.Helper()
+	for name, claim := range map[string]string{
+		"eleven": `/failing/.test(document.querySelector('#services li').innerText)`,
+		"quorum": `data.answer.level = 'wait', show(), $('answer').className === 'look'`,
+	} {
+		state := states()[name]
+		source.set(state.cluster)
+		p.Await(testTimeout, state.answer)
+		if p.Eval(claim) != "true" {
+			t.Errorf("%s: not true: %s", name, claim)
 		}
 	}
 }

@@ -53,6 +53,9 @@ func states() map[string]state {
 	}
 	noQuorum.specs = []api.ServiceSpec{{Name: "home-assistant"}}
 	noQuorum.Past.Gaps = []history.Span{{Kind: api.OutageUnrecorded, From: since(6 * minute)}}
+	for _, l := range noQuorum.Status.Locks {
+		noQuorum.Past.Down[l.Name] = append(noQuorum.Past.Down[l.Name], history.Span{Kind: api.OutageUnheard, From: since(6 * minute)})
+	}
 	twelve := newTestCluster("garage", "attic", "barn", "cellar", "gate", "greenhouse", "kitchen", "laundry", "porch", "pump-house", "workshop", "office")
 	for i, s := range []string{"backup barn", "frigate garage", "home-assistant kitchen", "irrigation pump-house", "mosquitto cellar", "node-red office", "pihole attic", "wireguard gate"} {
 		name, on, _ := strings.Cut(s, " ")
@@ -177,6 +180,7 @@ func TestStates(t *testing.T) {
 	if text := p.Eval(`$('answer').innerText + $('services').innerText`); strings.Contains(text, "no word") || strings.Count(text, "missing") != 1 {
 		t.Errorf("the page should say once that attic is off: %s", text)
 	}
+	checkTroubleStandsOut(t, p, source)
 	source.set(badNight())
 	checkBadNight(t, p)
 	source.set(young())

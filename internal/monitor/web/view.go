@@ -30,9 +30,11 @@ type View struct {
 	Known    int64      `json:"known,omitempty"` // the history begins at this time
 	Zone     int        `json:"zone"`            // seconds by which the device's clock is ahead of UTC
 
-	Reason  string      `json:"reason,omitempty"` // the detail of the answer, shortened
-	Outages []Outage    `json:"outages"`          // the newest first
-	Queues  []api.Queue `json:"queues,omitempty"`
+	Reason  string   `json:"reason,omitempty"` // the detail of the answer, shortened
+	Outages []Outage `json:"outages"`          // the newest first
+	// Leaderless means that no standby can take over, whatever its state.
+	Leaderless bool        `json:"leaderless,omitempty"`
+	Queues     []api.Queue `json:"queues,omitempty"`
 }
 
 // Outage is an api.Outage with the times of a View.
@@ -54,11 +56,12 @@ type Finding struct {
 	Urgent bool   `json:"urgent,omitempty"` // it needs a person
 }
 
-// Span is a time in which a device held a lock or was away.
+// Span is a time in which a device held a lock or was away, or in which a service was interrupted.
 type Span struct {
 	Name  string `json:"name,omitempty"` // the name of the lock's owner; "" for an absence
 	From  int64  `json:"from"`
 	Until int64  `json:"until,omitempty"` // 0 if the span has not ended
+	Kind  string `json:"kind,omitempty"`  // of an interruption
 }
 
 // Member is a device.
@@ -83,10 +86,11 @@ type Lock struct {
 	Address string   `json:"address,omitempty"`
 	Waiting []string `json:"waiting"`
 	Held    []Span   `json:"held"`
-	Stopped []Span   `json:"stopped"` // on purpose
+	Breaks  []Span   `json:"breaks"` // the times in which it is not known to have run
 
 	Service  string   `json:"service"` // the state of the service; State is that of its lock
 	Detail   string   `json:"detail,omitempty"`
+	Device   string   `json:"device,omitempty"` // differs from Owner under a forced pin
 	Pinned   bool     `json:"pinned,omitempty"`
 	Ready    []string `json:"ready,omitempty"`     // names of standbys
 	HasLag   bool     `json:"has_lag,omitempty"`   // Ready also has their lags
@@ -156,14 +160,15 @@ func (v *viewer) view(f Facts) View {
 	spans := func(all []history.Span) []Span {
 		out := []Span{}
 		for _, s := range all {
-			out = append(out, Span{s.Device, wallTime(s.From), wallTime(s.Until)})
+			out = append(out, Span{s.Device, wallTime(s.From), wallTime(s.Until), s.Kind})
 		}
 		return out
 	}
 	out := View{
 		Version: s.Version, Cluster: s.Cluster.Name, Node: s.Node.Name, Answer: s.Answer, Findings: findings(layout),
 		Members: []Member{}, Locks: []Lock{}, Events: []Event{}, Created: v.created, Known: wallTime(f.Past.Since),
-		Reason: layout.Reason, Queues: s.Queues, Outages: outages(f.Past.Report(time.UnixMilli(wallTime(f.Past.Now)))),
+		Leaderless: s.Cluster.Leader == "",
+		Reason:     layout.Reason, Queues: s.Queues, Outages: outages(f.Past.Report(time.UnixMilli(wallTime(f.Past.Now)))),
 	}
 	if _, out.Zone = f.Now.Zone(); f.Now.Sub(v.measuredAt) >= time.Minute || len(f.Measured.Traffic) != len(v.measured.Traffic) {
 		v.measured, v.measuredAt = f.Measured, f.Now
@@ -188,7 +193,7 @@ func (v *viewer) view(f Facts) View {
 			since[state] = cmp.Or(v.since[state], since[state])
 		}
 		one := Lock{Name: l.Name, State: l.State, Owner: l.OwnerName, Since: since[state], Address: l.Address, Waiting: append([]string{}, l.Waiting...), Held: spans(f.Past.Locks[l.Name])}
-		one.Stopped = spans(slices.DeleteFunc(slices.Clone(f.Past.Down[x.Name]), func(s history.Span) bool { return s.Kind != history.Stopped }))
+		one.Breaks = spans(f.Past.Interruptions(x.Name))
 		one.fixHeld()
 		one.setService(x, s)
 		out.Locks = append(out.Locks, one)
@@ -218,6 +223,7 @@ func (l *Lock) setService(s api.Service, status api.Status) {
 	s = health.WithoutAbsences(s, status.Members)
 	l.Service = s.State
 	l.Detail = s.Detail
+	l.Device = s.DeviceName
 	l.Pinned = s.Pinned
 	l.Ready = service.ReadyWithLag(s)
 	l.HasLag = slices.ContainsFunc(s.Standbys, func(b api.Standby) bool { return b.Ready && b.Data != nil })
