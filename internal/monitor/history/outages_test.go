@@ -162,3 +162,10 @@ func TestEachAbsenceHasOneReturn(t *testing.T) {
 		}
 	}
 }
+
+func TestLateReportDoesNotSplitAnOutage(t *testing.T) {
+	spans := []Span{{Kind: api.OutageUnheard, From: second, Until: 11 * second, Token: 1}, {Kind: api.OutageStarting, From: 12 * second}}
+	if got := loseHolder(spans, 2, 18*second); len(got) != 1 || !got[0].isDown() {
+		t.Errorf("%+v", got)
+	}
+}

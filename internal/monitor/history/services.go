@@ -15,6 +15,9 @@ const (
 	added   = "added"   // it waits for its very first run
 )
 
+// reportDelay is the time for which a service may seem to run on a restarted device that has yet to report on it.
+const reportDelay = raft.Time(2000) // milliseconds
+
 // severity orders the kinds in which a service is known to be down. An outage is named after its worst.
 var severity = map[string]int{api.OutageStarting: 1, api.OutageNoHolder: 2, api.OutageFailing: 3}
 
@@ -61,7 +64,7 @@ func (c *Chronicle) updateServices(o Observation) {
 			last := lasting(spans)
 			*last = Span{Kind: api.OutageUnheard, From: last.From}
 		} else {
-			spans = loseHolder(spans, s.Token)
+			spans = loseHolder(spans, s.Token, o.Now)
 		}
 		next := c.past.spanOf(s, o.Now)
 		switch {
@@ -75,7 +78,7 @@ func (c *Chronicle) updateServices(o Observation) {
 	}
 	for name, spans := range c.past.Down {
 		if !known[name] {
-			c.past.Down[name] = closeLast(loseHolder(spans, 0), o.Now)
+			c.past.Down[name] = closeLast(loseHolder(spans, 0, o.Now), o.Now)
 		}
 	}
 	c.known = known
@@ -141,10 +144,10 @@ func (p Past) ranUnseen(s service.Status, self string) bool {
 }
 
 // loseHolder makes an outage of a silence if the holder has lost its token before the service was seen to run again.
-func loseHolder(spans []Span, token uint64) []Span {
-	var until raft.Time
+func loseHolder(spans []Span, token uint64, now raft.Time) []Span {
+	until := now
 	for i, s := range slices.Backward(spans) {
-		if s.Until != until || !s.isOutage() {
+		if s.end()+reportDelay < until || !s.isOutage() {
 			break
 		}
 		if s.Token != 0 && s.Token != token {
@@ -177,7 +180,7 @@ func advance(spans []Span, next Span) []Span {
 
 // continuesWith also makes one outage of a crash loop, in which the service runs for moments.
 func (s Span) continuesWith(next Span) bool {
-	if next.From <= s.end() {
+	if next.From <= s.end()+reportDelay {
 		bothDown := s.isDown() && next.isDown()
 		return bothDown || s.Kind == next.Kind
 	}

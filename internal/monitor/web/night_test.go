@@ -49,6 +49,7 @@ func checkBadNight(t *testing.T, p *browser.Page) {
 		`[...document.querySelectorAll('#services .out')].every(mark => mark.offsetWidth >= 4)`,
 		`document.querySelector('#services li .idle').textContent === 'stopped'`,
 		`/photos<b>\s+12 waiting, 1 running, 2 failed/.test($('queues').innerText)`,
+		`getSelection().selectAllChildren($('find').querySelector('code')), getSelection() + '' === data.findings[0].next`,
 		`/camera-1/.test($('rest').innerText) && /problems below/.test($('find').innerText)`,
 		`/has healed/.test($('past').innerText) && !/has healed/.test($('rest').innerText)`,
 	} {
@@ -56,6 +57,7 @@ func checkBadNight(t *testing.T, p *browser.Page) {
 			t.Errorf("not true: %s", claim)
 		}
 	}
+	p.Eval(`getSelection().removeAllRanges(), true`)
 }
 
 func checkTroubleStandsOut(t *testing.T, p *browser.Page, source *testSource) {
