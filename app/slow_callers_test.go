@@ -45,6 +45,10 @@ func (fullNode) Arrivals(_ context.Context, _ string, tell func([]string) error)
 	return tell(nil)
 }
 
+func (fullNode) History() api.History {
+	return api.History{Events: []api.HistoryEvent{{Text: strings.Repeat("x", 300<<10)}}}
+}
+
 func (fullNode) Call(context.Context, raft.NodeID, string, string, []byte) ([]byte, error) {
 	return make([]byte, api.MaxRelayBytes), nil
 }

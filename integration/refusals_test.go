@@ -72,7 +72,7 @@ var refusals = map[string][]string{
 
 // withoutRefusal are the commands that change nothing on a device, or never refuse.
 var withoutRefusal = []string{
-	"watch", "get", "list", "queue list", "objects list", "demo", "status", "why", "doctor", "events", "service status", "service logs",
+	"watch", "get", "list", "queue list", "objects list", "demo", "status", "why", "doctor", "events", "history", "service status", "service logs",
 	"data list", "locks", "access list", "members list", "log verify", "log dump", "completion", "version", "files",
 	"announce-shutdown", "service",
 }
