@@ -169,3 +169,16 @@ func TestLateReportDoesNotSplitAnOutage(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestALengthIsGivenOnlyIfAllOfItIsKnown(t *testing.T) {
+	silent := Span{Kind: api.OutageUnheard, From: 10_000, Until: 47_000}
+	p := Past{Cluster: "c", Now: 99_000, Gaps: []Span{{Kind: api.OutageNoQuorum, From: 10_000, Until: 47_000}}, Down: map[string][]Span{
+		"cam":   {silent},
+		"notes": {silent, {Kind: api.OutageStarting, From: 47_000, Until: 48_000}},
+		"wiki":  {{Kind: api.OutageNoHolder, From: 10_000, Until: 50_000}},
+	}}
+	const want = "The cluster had no quorum for 37s. wiki: down for 40s. cam, notes: perhaps down, on a silent device."
+	if got := p.Report(time.Now()).Outages; len(got) != 1 || got[0].Text != want {
+		t.Errorf("%+v", got)
+	}
+}

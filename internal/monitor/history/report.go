@@ -72,6 +72,8 @@ type outage struct {
 type incident struct {
 	Span
 	down map[string]raft.Time // for how long, by the name of the service
+	// unheard has the services that were on a silent device during the gap, so their lengths are not known.
+	unheard map[string]bool
 }
 
 // outages returns the oldest first.
@@ -89,7 +91,7 @@ func (p Past) outages() (all []outage) {
 
 // incidents returns the newest first.
 func (p Past) incidents() (all []incident) {
-	begin := func(s Span) { all = append(all, incident{s, map[string]raft.Time{}}) }
+	begin := func(s Span) { all = append(all, incident{s, map[string]raft.Time{}, map[string]bool{}}) }
 	for _, gap := range slices.Backward(p.Gaps) {
 		begin(gap)
 	}
@@ -117,7 +119,8 @@ func (x incident) includes(s Span) bool {
 	case x.Kind == api.OutageUnrecorded || s.end() > x.end()+endTogether:
 		return false
 	case x.ofCluster():
-		return x.From <= s.From+beginTogether && s.From <= x.end()+notable
+		touches := x.From < s.end() && s.From <= x.end()+notable
+		return touches && x.From <= s.From+beginTogether
 	case s.From > x.From+beginTogether || x.end() > s.end()+endTogether:
 		return false
 	case x.isWait():
@@ -131,6 +134,7 @@ func (x *incident) add(o outage) {
 		x.Kind = worse(x.Kind, o.Kind)
 		x.Until = max(x.Until, o.Until)
 	} else if !o.isDown() {
+		x.unheard[o.service] = true
 		return
 	}
 	x.down[o.service] += o.length()
@@ -159,14 +163,24 @@ func (x incident) text() string {
 	if x.Kind != api.OutageBlackout {
 		cause = words.ended + spread(x.length()) + "."
 	}
-	if len(x.down) == 0 {
-		return cause
-	}
+	return cause + x.effects()
+}
+
+// effects tells what an outage of the cluster did to the services.
+func (x incident) effects() (text string) {
+	known := incident{down: maps.Clone(x.down)}
+	maps.DeleteFunc(known.down, func(name string, _ raft.Time) bool { return x.unheard[name] })
 	effect := "down for another "
 	if x.Kind == api.OutageNoQuorum {
 		effect = "down for "
 	}
-	return cause + " " + label(x.services()) + effect + spread(x.lengths()...) + "."
+	if len(known.down) > 0 {
+		text += " " + label(known.services()) + effect + spread(known.lengths()...) + "."
+	}
+	if len(x.unheard) > 0 {
+		text += " " + label(slices.Sorted(maps.Keys(x.unheard))) + wordings[api.OutageUnheard].lasts + "."
+	}
+	return text
 }
 
 func label(services []string) string {

@@ -119,6 +119,10 @@ func (h *house) step(r *rand.Rand) {
 		h.pass(15+r.IntN(60), cutOff)
 	case 5:
 		h.faults++
+		if r.IntN(2) == 0 { // a planned move just before
+			h.restart(api.ServiceStarting, 2, p)
+			h.pass(4, connected)
+		}
 		h.pass(15+r.IntN(60), noQuorum)
 		if !p.Pinned && r.IntN(2) == 0 { // a forced pin
 			p.Pinned = true
