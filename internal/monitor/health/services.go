@@ -120,7 +120,20 @@ func serviceDown(f *Facts, s service.Status) []found {
 	return x.showing(s).dueTo(onHolder(s), "are stuck on "+s.DeviceName)
 }
 
+// onTrial reports whether a service has just come from a device on which it failed. Even a program that always
+// crashes runs for a moment.
+func (f *Facts) onTrial(s service.Status) bool {
+	l, held := service.LockOf(f.Status, s.Name)
+	if !held || milliseconds(l.SinceMS) >= settlesFor {
+		return false
+	}
+	return s.State == api.ServiceRunning && slices.ContainsFunc(s.Standbys, func(b api.Standby) bool { return b.Failed })
+}
+
 func serviceStarting(f *Facts, s service.Status) []found {
+	if f.onTrial(s) {
+		return []found{{text: s.Name + " is starting.", next: showService(s)}}
+	}
 	if !inTransit(s) || f.overdue(s) || (s.Spec == nil && s.Down < settlesFor) || dataOutdated(f, s) != nil {
 		return nil
 	}

@@ -266,3 +266,13 @@ func TestFullDiskIsOneFinding(t *testing.T) {
 		}
 	}
 }
+
+func TestACrashLoopThatHasJustMovedIsNotFine(t *testing.T) {
+	for held, want := range map[time.Duration]string{time.Second: api.LevelWait, time.Minute: api.LevelFine} {
+		f := redis(func(s *service.Status) { s.Standbys = append(s.Standbys, api.Standby{Failed: true}) })
+		f.Status.Locks = []api.Lock{{Name: "redis", SinceMS: held.Milliseconds()}}
+		if _, answer := Judge(f); answer.Level != want {
+			t.Errorf("after %v: %+v", held, answer)
+		}
+	}
+}
