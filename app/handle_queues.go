@@ -38,7 +38,7 @@ func onQueue(serve handler) handler {
 func DescribeQueues(queues *queue.App) []api.Queue {
 	all := []api.Queue{}
 	for _, q := range queues.Summaries() {
-		all = append(all, api.Queue(q))
+		all = append(all, api.Queue{Name: q.Name, Waiting: q.Waiting, Running: q.Running, Paused: q.Paused, Failed: q.Failed, Bytes: q.Bytes, Full: q.Full})
 	}
 	return all
 }

@@ -3,15 +3,16 @@ package api
 // Codes of errors of queues.
 const (
 	CodeQueueFull = "queue_full" // 507: the job was not stored
-	CodeJobLost   = "job_lost"   // 409: the job has been handed out again
+	CodeJobLost   = "job_lost"   // 409: the job was handed out again, was removed, or is too late to begin
 )
 
 // The states of a Job.
 const (
-	JobWaiting = "waiting"
-	JobRunning = "running"
-	JobPaused  = "paused" // after a failed attempt
-	JobFailed  = "failed" // set aside until it is retried or dropped
+	JobWaiting   = "waiting"
+	JobRunning   = "running"
+	JobPaused    = "paused"    // after a failed attempt
+	JobFailed    = "failed"    // set aside until it is retried or dropped
+	JobScheduled = "scheduled" // put for a later time
 )
 
 // DefaultAttempts is the number of failures after which a job is set aside, unless its put gives another.
@@ -26,11 +27,21 @@ type Queue struct {
 	Failed  int    `json:"failed"`
 	Bytes   int    `json:"bytes"`
 	Full    bool   `json:"full,omitempty"` // it refuses jobs, or nearly does
+
+	Scheduled int `json:"scheduled,omitempty"`
+	// Untracked means that the cluster does not record the following yet, because a member is not upgraded.
+	Untracked bool `json:"untracked,omitempty"`
+	Workers   int  `json:"workers"`
+	// OldestMS is the age of the oldest job that is waiting, running or paused.
+	OldestMS int64 `json:"oldest_ms,omitempty"`
+	// StillMS is the time for which there have been such jobs, and no present worker has got a job or finished one.
+	StillMS int64 `json:"still_ms,omitempty"`
 }
 
 // Queues is the answer of GET /v1/queues. A queue exists while it has jobs.
 type Queues struct {
 	Queues []Queue `json:"queues"`
+	Idle   []Queue `json:"idle,omitempty"` // the names on which workers wait, and that have no jobs
 }
 
 // Job is one job of a queue.
@@ -43,6 +54,12 @@ type Job struct {
 	Receipt  uint64 `json:"receipt,omitempty"` // names this attempt; only its worker gets it
 	Device   string `json:"device,omitempty"`  // the ID of the device of the last attempt
 	Error    string `json:"error,omitempty"`   // why the last failed attempt has failed
+
+	Ordered   bool  `json:"ordered,omitempty"`    // later jobs wait until it is done or set aside
+	AgeMS     int64 `json:"age_ms,omitempty"`     // since its put, or since the time for which it was scheduled
+	RunningMS int64 `json:"running_ms,omitempty"` // since its worker got it
+	DueInMS   int64 `json:"due_in_ms,omitempty"`  // until a scheduled or paused job may begin
+	WithinMS  int64 `json:"within_ms,omitempty"`  // the age at which it is set aside
 }
 
 // Jobs is the answer of GET /v1/queues/NAME.
@@ -53,7 +70,9 @@ type Jobs struct {
 
 // Queued is the answer of a put.
 type Queued struct {
-	ID uint64 `json:"id"`
+	ID uint64 `json:"id,omitempty"`
+	// Outbox means that the job is not committed yet. Only this device has it, and it has no ID.
+	Outbox bool `json:"outbox,omitempty"`
 }
 
 // Taken is the answer of a take.

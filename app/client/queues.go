@@ -44,14 +44,34 @@ func (c *Client) Jobs(ctx context.Context, queue, state string) ([]api.Job, erro
 // JobOptions has the options of PutJob.
 type JobOptions struct {
 	Attempts int // the job is set aside after so many failures; 0: api.DefaultAttempts
+	// After keeps the job from beginning earlier. Time without a quorum does not count.
+	After time.Duration
+	// Within sets the job aside unless it is known to begin within this time, counted from the end of After. 0: no limit.
+	Within time.Duration
+	// Ordered makes later jobs wait until this one is done or set aside.
+	Ordered bool
+}
+
+func (o JobOptions) query() url.Values {
+	query := url.Values{}
+	if o.Attempts != 0 {
+		query.Set("attempts", strconv.Itoa(o.Attempts))
+	}
+	if o.After != 0 {
+		query.Set("after", o.After.String())
+	}
+	if o.Within != 0 {
+		query.Set("within", o.Within.String())
+	}
+	if o.Ordered {
+		query.Set("ordered", "true")
+	}
+	return query
 }
 
 // PutJob adds a job to a queue, and returns its ID. Call it within Retry to get through a change of the leader.
 func (c *Client) PutJob(ctx context.Context, queue string, value []byte, opts JobOptions) (uint64, error) {
-	r := queueCall(queue, "put", url.Values{})
-	if opts.Attempts != 0 {
-		r.query.Set("attempts", strconv.Itoa(opts.Attempts))
-	}
+	r := queueCall(queue, "put", opts.query())
 	r.body = bytes.NewReader(value)
 	r.keyed = true
 	queued, err := ask[api.Queued](ctx, c, r)

@@ -19,6 +19,7 @@ const (
 	LevelLeases   = 4 // short leases
 	LevelQueues   = 5 // sessions, fenced writes, queues, and snapshots with the newest commands
 	LevelPromises = 6 // restores that keep the promised idempotency keys of both clusters
+	LevelWorkers  = 7 // queues that know their workers, and the times of jobs
 	// Level is the level that release 0.3 has.
 	//
 	// Deprecated: Use KnownLevel.
