@@ -1,0 +1,37 @@
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os/exec"
+
+	"github.com/edgeraft/edgeraft/app/queue"
+	"github.com/edgeraft/edgeraft/internal/service/runner"
+)
+
+var queueWorkCommand = command{
+	name: "queue work", args: "NAME -- COMMAND...", min: 2, max: maxWords, scope: scopeAgent,
+	summary: "run a command for each job of a queue, until Ctrl-C",
+	details: "The command gets the value on standard input, and the variables EDGERAFT_QUEUE, EDGERAFT_JOB (the ID) and\n" +
+		"EDGERAFT_ATTEMPT. The job is done if the command exits with 0. Otherwise it is tried again after a pause.\n" +
+		"Start any number of workers, on any devices. Each has one job at a time.",
+	example: "edgeraft queue work water -- python3 water.py\nedgeraft queue work --max-time 5m print -- lp",
+	define: func(fs *flag.FlagSet) action {
+		ttl := durationFlag(fs, "ttl", 0, ttlHelp)
+		maxTime := durationFlag(fs, "max-time", 0, "stop the command after this `TIME`, and count a failure (default: never)")
+		return func(ctx context.Context, inv *invocation) error {
+			if err := queue.CheckName(inv.args[0]); err != nil {
+				return usageError{err.Error()}
+			}
+			if _, err := exec.LookPath(inv.args[1]); err != nil {
+				return fmt.Errorf("find the command: %w", err)
+			}
+			agent, err := inv.agent()
+			if err != nil {
+				return err
+			}
+			return runner.Worker{Agent: agent, Queue: inv.args[0], Command: inv.args[1:], TTL: *ttl, MaxTime: *maxTime, Log: inv.note}.Run(ctx)
+		}
+	},
+}
