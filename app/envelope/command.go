@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc64"
 
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -16,7 +17,11 @@ const (
 	kindPiece   = 3
 	kindCommit  = 4
 	kindAbort   = 5
+	kindVariant = 6
 )
+
+// levelVariants is the level from which kindVariant is applied. It equals lock.LevelWorkers.
+const levelVariants = 7
 
 const (
 	// MaxKeyBytes is the length of the longest idempotency key.
@@ -43,12 +48,35 @@ func Command(key string, since raft.Index, data []byte) ([]byte, error) {
 	return append(b, data...), nil
 }
 
+// Variant is Command for data that differs between repetitions, for example by a timestamp. Under one key, all
+// variants with the same essence count as one command. It is 9 bytes longer, and needs lock.LevelWorkers.
+// Without an essence it returns a plain Command.
+func Variant(key string, since raft.Index, data, essence []byte) ([]byte, error) {
+	plain, err := Command(key, since, data)
+	if err != nil || essence == nil {
+		return plain, err
+	}
+	head := binary.BigEndian.AppendUint64([]byte{kindVariant}, checksum(essence))
+	return append(head, plain...), nil
+}
+
+func checksum(data []byte) uint64 { return crc64.Checksum(data, crc64.MakeTable(crc64.ECMA)) }
+
+// identity tells a repetition from another command with the same key.
+func (c *command) identity() uint64 {
+	if c.essence != nil {
+		return binary.BigEndian.Uint64(c.essence)
+	}
+	return checksum(c.data)
+}
+
 // command is a decoded command. It shares memory with the stored command.
 type command struct {
 	kind byte
 	// Fields of kindCommand. key is nil if the command has none.
-	key   []byte
-	since raft.Index
+	key     []byte
+	since   raft.Index
+	essence []byte // the checksum of a Variant, or nil
 	// data is the App's command, or the bytes of a piece.
 	data []byte
 	// Fields of the commands of a restore.
@@ -60,7 +88,13 @@ type command struct {
 
 func decode(stored []byte) (c command, ok bool) {
 	r := readerOf(stored)
-	if c.kind = r.Byte(); c.kind == kindCommand {
+	if c.kind = r.Byte(); c.kind == kindVariant {
+		c.essence = r.Take(crc64.Size)
+		if c.kind = r.Byte(); c.kind != kindCommand {
+			return command{}, false
+		}
+	}
+	if c.kind == kindCommand {
 		if n := int(r.Byte()); n > 0 {
 			c.key = r.Take(n)
 		}

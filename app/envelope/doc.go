@@ -44,6 +44,7 @@
 //	3  piece: ID, offset, and its bytes; pieces come in order
 //	4  commit: ID, and the SHA-256 of the state
 //	5  abort: ID
+//	6  variant: the CRC-64 by which repetitions are compared (8 bytes), and a command of kind 1
 //
 // Numbers are uvarints. All limits are constants of the format, because every device must reach the
 // same state.

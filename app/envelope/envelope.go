@@ -89,6 +89,9 @@ func (a *App) Apply(e raft.Entry) []byte {
 		return nil
 	}
 	c, ok := decode(e.Data)
+	if c.essence != nil && !a.reached(levelVariants) {
+		ok = false
+	}
 	if ok && c.kind == kindCommand {
 		r := a.applyCommand(c, e)
 		if a.RefusesUntil() != 0 && a.outOfOrder() && a.table.seekGuarded() {

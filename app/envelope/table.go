@@ -3,7 +3,6 @@ package envelope
 import (
 	"cmp"
 	"crypto/sha256"
-	"hash/crc64"
 	"iter"
 	"unique"
 
@@ -122,7 +121,7 @@ func (t *table) find(key digest) *record {
 // recordOf returns the record of a command with a key, without its result.
 func recordOf(c command, e raft.Entry) record {
 	return record{
-		key: digestOf(c.key), sum: crc64.Checksum(c.data, crc64.MakeTable(crc64.ECMA)), guarded: c.since != 0,
+		key: digestOf(c.key), sum: c.identity(), guarded: c.since != 0,
 		index: e.Index, term: e.Term, time: e.Time,
 	}
 }
