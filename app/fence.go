@@ -26,7 +26,7 @@ func (s *Server) fenced(ctx context.Context, req *request, command []byte) ([]by
 	if err != nil {
 		return nil, err
 	}
-	return command, s.needQueueLevel(ctx)
+	return command, s.needLevel(ctx, lock.LevelQueues)
 }
 
 // heldLock reads the token of the lock or session with this name.

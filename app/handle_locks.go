@@ -117,7 +117,7 @@ func (s *Server) lockAdmission(ctx context.Context, gate *fair.Gate, user []stri
 
 func (s *Server) openSession(ctx context.Context, req *request, wanted lock.Request) (any, error) {
 	const subject = "session"
-	if err := s.needQueueLevel(ctx); err != nil {
+	if err := s.needLevel(ctx, lock.LevelQueues); err != nil {
 		return nil, err
 	}
 	if err := lock.CheckNameOrSession(req.name); err != nil {
@@ -153,6 +153,7 @@ func (s *Server) renewLock(ctx context.Context, req *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.hearHolder(held)
 	l, err := renew(ctx, held)
 	if err != nil {
 		return nil, readFailure(err)

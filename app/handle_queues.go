@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/edgeraft/edgeraft/app/access"
 	"github.com/edgeraft/edgeraft/app/api"
@@ -34,19 +32,39 @@ func onQueue(serve handler) handler {
 	}
 }
 
-// DescribeQueues returns the queues as the status shows them.
-func DescribeQueues(queues *queue.App) []api.Queue {
-	all := []api.Queue{}
+// DescribeQueues returns the queues that have jobs, without their ages.
+func DescribeQueues(queues *queue.App) []api.Queue { return DescribeQueuesAt(queues, 0).Queues }
+
+// DescribeQueuesAt returns the queues at a cluster time.
+func DescribeQueuesAt(queues *queue.App, now raft.Time) api.Queues {
+	all := api.Queues{Queues: []api.Queue{}}
 	for _, q := range queues.Summaries() {
-		all = append(all, api.Queue{Name: q.Name, Waiting: q.Waiting, Running: q.Running, Paused: q.Paused, Failed: q.Failed, Bytes: q.Bytes, Full: q.Full})
+		all.Queues = append(all.Queues, describeQueue(q, now))
+	}
+	for _, q := range queues.Idle() {
+		all.Idle = append(all.Idle, describeQueue(q, now))
 	}
 	return all
 }
 
-func describeJob(j queue.Job) api.Job {
+func describeQueue(q queue.Summary, now raft.Time) api.Queue {
+	shown := api.Queue{
+		Name: q.Name, Bytes: q.Bytes, Full: q.Full, Untracked: !q.Tracked, Workers: q.Workers,
+		Waiting: q.Waiting, Running: q.Running, Paused: q.Paused, Failed: q.Failed, Scheduled: q.Scheduled,
+	}
+	if q.Oldest != 0 {
+		shown.OldestMS = int64(now - min(now, q.Oldest))
+		shown.StillMS = int64(now - min(now, max(q.Oldest, q.Active)))
+	}
+	return shown
+}
+
+func (s *Server) describeJob(j queue.Job) api.Job {
+	t := s.Queues.Times(j, s.Node.ClusterTime())
 	return api.Job{
 		Queue: j.Queue, ID: j.ID, State: j.State.String(), Bytes: api.BytesOf(j.Value),
-		Attempts: int(j.Attempts), Device: string(j.Device()), Error: j.Reason,
+		Attempts: int(j.Attempts), Device: string(j.Device()), Error: j.Reason, Ordered: j.Ordered,
+		AgeMS: int64(t.Age), RunningMS: int64(t.Running), DueInMS: int64(t.DueIn), WithinMS: int64(j.Within),
 	}
 }
 
@@ -58,7 +76,9 @@ func (s *Server) listQueues(ctx context.Context, req *request) (any, error) {
 		return nil, err
 	}
 	return lazy(func() (any, error) {
-		return api.Queues{Queues: only(DescribeQueues(s.Queues), func(q api.Queue) bool { return req.allows(access.Queue, q.Name) })}, nil
+		all := DescribeQueuesAt(s.Queues, s.Node.ClusterTime())
+		allowed := func(q api.Queue) bool { return req.allows(access.Queue, q.Name) }
+		return api.Queues{Queues: only(all.Queues, allowed), Idle: only(all.Idle, allowed)}, nil
 	}), nil
 }
 
@@ -78,13 +98,13 @@ func (s *Server) listJobs(ctx context.Context, req *request) (any, error) {
 	if err := s.prepareRead(ctx, req); err != nil {
 		return nil, err
 	}
-	return lazy(func() (any, error) { return describeJobs(s.Queues.List(req.name, state, after, int(limit))), nil }), nil
+	return lazy(func() (any, error) { return s.describeJobs(s.Queues.List(req.name, state, after, int(limit))), nil }), nil
 }
 
-func describeJobs(jobs []queue.Job, more bool) api.Jobs {
+func (s *Server) describeJobs(jobs []queue.Job, more bool) api.Jobs {
 	answer := api.Jobs{Jobs: []api.Job{}}
 	for _, j := range jobs {
-		answer.Jobs = append(answer.Jobs, describeJob(j))
+		answer.Jobs = append(answer.Jobs, s.describeJob(j))
 	}
 	if more {
 		answer.Next = jobs[len(jobs)-1].ID
@@ -97,46 +117,9 @@ func (req *request) jobState() queue.State {
 	name, given := req.query["state"]
 	state, known := queue.ParseState(name)
 	if given && !known {
-		req.refuseValue(badRequest("state=%s: give waiting, running, paused or failed", name))
+		req.refuseValue(badRequest("state=%s: give scheduled, waiting, running, paused or failed", name))
 	}
 	return state
-}
-
-func (s *Server) putJob(ctx context.Context, req *request) (any, error) {
-	attempts, given := req.uint("attempts")
-	if req.invalid != nil {
-		return nil, req.invalid
-	}
-	if !given {
-		attempts = api.DefaultAttempts
-	}
-	result, err := s.storeJob(ctx, req, queue.Command{Kind: queue.Put, Queue: req.name, Value: req.body, Attempts: attempts})
-	if err == nil || s.isUnreported(req.name, result.Outcome) {
-		s.refused.note("queue "+req.name, err, "edgeraft queue list")
-	}
-	return api.Queued{ID: result.ID}, err
-}
-
-// isUnreported reports whether a put has found no room, although the status shows no such full queue.
-func (s *Server) isUnreported(name string, outcome queue.Outcome) bool {
-	if outcome != queue.Full && outcome != queue.TooMany {
-		return false
-	}
-	return !slices.ContainsFunc(s.Queues.Summaries(), func(q queue.Summary) bool { return q.Name == name && q.Full })
-}
-
-// endAttempt returns the handler of done, fail or return.
-func endAttempt(kind queue.Kind) handler {
-	return func(s *Server, ctx context.Context, req *request) (any, error) {
-		id, _ := req.uint("id")
-		receipt, _ := req.uint("receipt")
-		if req.invalid != nil {
-			return nil, req.invalid
-		}
-		reason := strings.ToValidUTF8(string(req.body[:min(len(req.body), queue.MaxReasonBytes)]), "")
-		_, err := s.changeQueue(ctx, req, queue.Command{Kind: kind, ID: id, Receipt: raft.Index(receipt), Reason: reason})
-		return done{}, err
-	}
 }
 
 // changeJobs returns the handler of retry or drop.
@@ -190,19 +173,24 @@ func (s *Server) changeInBatches(ctx context.Context, req request, c queue.Comma
 // changeQueue commits a command for the queue of the request. Each outcome but OK is an error.
 func (s *Server) changeQueue(ctx context.Context, req *request, c queue.Command) (queue.Result, error) {
 	c.Queue = req.name
-	command, err := c.Encode()
+	if err := s.needLevel(ctx, c.Level()); err != nil {
+		return queue.Result{}, err
+	}
+	s.wantWorkerLevel(ctx)
+	command, err := s.timed(ctx, c).Encode()
 	if err != nil {
 		return queue.Result{}, err
 	}
-	if err := s.needQueueLevel(ctx); err != nil {
-		return queue.Result{}, err
-	}
-	applied, err := s.submit(ctx, req, command)
+	applied, err := s.submitVariant(ctx, req, command, c.Essence())
 	if err != nil {
 		return queue.Result{}, err
 	}
 	req.w.Header().Set(api.HeaderIndex, strconv.FormatUint(uint64(applied.Index), 10))
 	result := queue.ParseResult(applied.Data)
+	if repeatsPut := applied.Repeated && c.Kind == queue.Put; repeatsPut && s.Queues.MayBeRemoved(c, result.ID) {
+		return result, fail(http.StatusConflict, api.CodeJobLost,
+			"this put has stored job %d before, but a restore has removed that job unless it was done by then; to put it again, use a new %s", result.ID, api.HeaderKey)
+	}
 	return result, queueRefusal(c, result.Outcome)
 }
 
@@ -219,7 +207,7 @@ func queueRefusal(c queue.Command, outcome queue.Outcome) error {
 	case queue.LockLost:
 		return lockLost(lock.Held{Name: c.Lock, Token: c.Token})
 	case queue.JobLost:
-		return fail(http.StatusConflict, api.CodeJobLost, "job %d of the queue %s was handed out again, or the receipt is wrong; go on with the next one", c.ID, c.Queue)
+		return jobLost(c.Queue, c.ID, "was handed out again, or the receipt is wrong")
 	}
 	return errors.New("this device could not read the command it proposed")
 }

@@ -20,20 +20,29 @@ const (
 	clockSlack = raft.Time(50)
 )
 
+// wait reads how long a worker's call may wait for news.
+func (req *request) wait() time.Duration {
+	wait := time.Duration(req.milliseconds("wait", "0s")) * time.Millisecond
+	if wait > maxCallTimeout {
+		req.refuseValue(badRequest("wait=%v: give at most %v, and then ask again", wait, maxCallTimeout))
+	}
+	return wait
+}
+
 // takeJob answers with the job of the caller's lock, and waits for one if the lock has none.
 func (s *Server) takeJob(ctx context.Context, req *request) (any, error) {
-	wait := time.Duration(req.milliseconds("wait", "0s")) * time.Millisecond
+	wait := req.wait()
 	held, err := s.storedLock(ctx, req, req.query["lock"])
 	if err != nil {
 		return nil, err
 	}
-	if wait > maxCallTimeout {
-		return nil, badRequest("wait=%v: give at most %v, and then ask again", wait, maxCallTimeout)
-	}
+	s.workers.Asks(req.name, held.Token)
+	s.hearHolder(held)
 	// An old state could show a job that is done.
 	if err := s.Node.Barrier(ctx); err != nil {
 		return nil, readFailure(err)
 	}
+	s.wantWorkerLevel(ctx)
 	ctx, cancel := context.WithTimeout(req.r.Context(), wait+req.timeout)
 	defer cancel()
 	return s.awaitJob(ctx, req, held, time.Now().Add(wait))
@@ -41,14 +50,23 @@ func (s *Server) takeJob(ctx context.Context, req *request) (any, error) {
 
 func (s *Server) awaitJob(ctx context.Context, req *request, held lock.Held, until time.Time) (any, error) {
 	var readySince time.Time
+	mayEnlist := time.Until(until) > 0 // once in a call, because a full list drops workers
 	for {
 		now := max(s.Node.ClusterTime(), clockSlack) - clockSlack
-		p := s.Queues.Prospect(req.name, held.Token, now)
+		p, take := s.workers.Prospect(req.name, held, now)
 		if !s.Locks.State().Holds(held.Name, held.Token) {
 			return api.Taken{}, lockLost(lock.Held{Name: req.query["lock"], Token: held.Token})
 		}
 		if p.Job != nil {
-			return taken(*p.Job), nil
+			inTime, err := s.expireIfLate(ctx, req, *p.Job)
+			if err != nil {
+				return api.Taken{}, err
+			}
+			if !inTime {
+				continue
+			}
+			s.workers.Sends(*p.Job)
+			return s.taken(*p.Job), nil
 		}
 		if p.Ready == 0 {
 			readySince = time.Time{}
@@ -58,12 +76,15 @@ func (s *Server) awaitJob(ctx context.Context, req *request, held lock.Held, unt
 		wait := min(untilTurn(p, now, time.Since(readySince)), time.Until(until))
 		var err error
 		switch {
+		case p.Unlisted && mayEnlist:
+			mayEnlist = false
+			_, err = s.changeQueue(ctx, req, take)
 		case wait > 0:
 			err = s.awaitChange(ctx, p.Changed, wait)
 		case p.Ready == 0:
 			return api.Taken{}, nil
 		default:
-			_, err = s.changeQueue(ctx, req, queue.Command{Kind: queue.Take, Lock: held.Name, Token: held.Token})
+			_, err = s.changeQueue(ctx, req, take)
 		}
 		if err != nil {
 			return api.Taken{}, err
@@ -71,9 +92,9 @@ func (s *Server) awaitJob(ctx context.Context, req *request, held lock.Held, unt
 	}
 }
 
-func taken(j queue.Job) lazy {
+func (s *Server) taken(j queue.Job) lazy {
 	return func() (any, error) {
-		job := describeJob(j)
+		job := s.describeJob(j)
 		job.Receipt = uint64(j.Receipt)
 		return api.Taken{Job: &job}, nil
 	}
@@ -87,10 +108,14 @@ func untilTurn(p queue.Prospect, now raft.Time, readyFor time.Duration) time.Dur
 	case p.Ready > 0:
 		return time.Duration(min(p.Ahead, maxTurns))*turnTime - readyFor
 	case p.NextDue != 0:
-		// The lower bound spares the processor while cluster time stands still.
-		return time.Duration(max(p.NextDue-now, clockSlack)) * time.Millisecond
+		return untilClusterTime(p.NextDue, now)
 	}
 	return maxCallTimeout
+}
+
+// untilClusterTime has a lower bound, which spares the processor while cluster time stands still.
+func untilClusterTime(at, now raft.Time) time.Duration {
+	return time.Duration(max(at, now+clockSlack)-now) * time.Millisecond
 }
 
 // awaitChange returns nil after a change, or after the time.

@@ -46,7 +46,12 @@ func (req *request) readKey(e endpoint) error {
 // submit commits a command of the key/value state. With an idempotency key it takes
 // effect once.
 func (s *Server) submit(ctx context.Context, req *request, data []byte) (envelope.Result, error) {
-	command, err := envelope.Command(req.key, req.since, data)
+	return s.submitVariant(ctx, req, data, nil)
+}
+
+// submitVariant is submit for a command whose repetitions may share only an essence.
+func (s *Server) submitVariant(ctx context.Context, req *request, data, essence []byte) (envelope.Result, error) {
+	command, err := envelope.Variant(req.key, req.since, data, essence)
 	if err != nil {
 		return envelope.Result{}, err
 	}

@@ -13,6 +13,9 @@ import (
 // levelRetry is the pause after a member was too old for a level, or was off.
 const levelRetry = time.Minute
 
+// levelWait is how long a call waits for a level that it can do without.
+const levelWait = 500 * time.Millisecond
+
 // leveledNode is a Node that knows the versions of the members.
 type leveledNode interface {
 	// UseLevel raises the level of the cluster, or returns ErrUpgradeNeeded.
@@ -29,11 +32,11 @@ func (s *Server) useLevel(ctx context.Context, level int) error {
 	return fmt.Errorf("%w: this agent cannot ask the members for their versions", ErrUpgradeNeeded)
 }
 
-// needQueueLevel is useLevel for a call that fails without the level.
-func (s *Server) needQueueLevel(ctx context.Context) error {
-	err := s.useLevel(ctx, lock.LevelQueues)
+// needLevel is useLevel for a call that fails without the level.
+func (s *Server) needLevel(ctx context.Context, level int) error {
+	err := s.useLevel(ctx, level)
 	if err == nil || errors.Is(err, ErrUpgradeNeeded) {
-		s.refused.note("level", err, "edgeraft members list")
+		s.refused.note(fmt.Sprint("level ", level), err, "edgeraft members list")
 	}
 	return err
 }
@@ -41,15 +44,41 @@ func (s *Server) needQueueLevel(ctx context.Context) error {
 // keepCommandsOnDemand has snapshots include the newest commands, once a program has read commands. Earlier releases
 // cannot read such snapshots, so a cluster without such a program stays free to go back.
 func (s *Server) keepCommandsOnDemand(ctx context.Context) {
+	s.raiseOnDemand(ctx, lock.LevelQueues, s.commandsRead, func() {})
+}
+
+// trackWorkersOnDemand raises the level once a program has used a queue, and all members know the level. Until then
+// queues go by the rules that all members have.
+func (s *Server) trackWorkersOnDemand(ctx context.Context) {
+	s.raiseOnDemand(ctx, lock.LevelWorkers, s.workers.used, s.workers.endFirstTry)
+}
+
+// wantWorkerLevel lets the first calls on queues wait a moment for lock.LevelWorkers, so that they get its rules.
+func (s *Server) wantWorkerLevel(ctx context.Context) {
+	if s.Locks.State().Level() >= lock.LevelWorkers {
+		return
+	}
+	acquire(s.workers.used)
 	select {
-	case <-s.commandsRead:
+	case <-s.workers.firstTry:
+	case <-time.After(levelWait):
+		s.workers.endFirstTry()
+	case <-ctx.Done():
+	}
+}
+
+// raiseOnDemand tries to raise the level from the first demand on, and calls tried after each try.
+func (s *Server) raiseOnDemand(ctx context.Context, level int, demand <-chan struct{}, tried func()) {
+	select {
+	case <-demand:
 	case <-ctx.Done():
 		return
 	}
 	for {
 		try, cancel := context.WithTimeout(ctx, callTimeout)
-		err := s.useLevel(try, lock.LevelQueues)
+		err := s.useLevel(try, level)
 		cancel()
+		tried()
 		if err == nil {
 			return
 		}

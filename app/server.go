@@ -15,10 +15,11 @@ import (
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/queue"
+	"github.com/edgeraft/edgeraft/app/stamp"
 	"github.com/edgeraft/edgeraft/internal/sys/httpwrite"
 )
 
-// Config has the parts of a Server. Log, Services, Objects, Queues and LeaderSilence are optional.
+// Config has the parts of a Server. Log, Services, Objects, Queues, Clocks and LeaderSilence are optional.
 type Config struct {
 	Node     Node
 	Store    *kv.Store
@@ -28,6 +29,7 @@ type Config struct {
 	Services *Services
 	Objects  *Objects
 	Queues   *queue.App
+	Clocks   *stamp.Keeper // for the times of jobs
 	// LeaderSilence is the time without a leader after which streams report that.
 	LeaderSilence time.Duration
 	// MaxValueBytes is the size of a value or an opaque command, at most kv.MaxValueBytes. A larger
@@ -51,6 +53,7 @@ type Server struct {
 	held      *heldStates
 	shares    *shares
 	jobs      jobClock
+	workers   *workers
 	keyedInit keyedInit
 	cluster   atomic.Pointer[string] // its ID, once it is known
 
@@ -76,6 +79,7 @@ func New(c Config) *Server {
 		restores:    make(chan struct{}, 1),
 		held:        newHeldStates(),
 		shares:      newShares(),
+		workers:     newWorkers(c.Queues),
 		stopping:    stopping,
 		endWatchers: endWatchers,
 
@@ -98,6 +102,8 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 	tasks.Go(func() { s.storeWhenDue(s.stopping) })
 	tasks.Go(func() { s.timeJobs(s.stopping) })
 	tasks.Go(func() { s.keepCommandsOnDemand(s.stopping) })
+	tasks.Go(func() { s.trackWorkersOnDemand(s.stopping) })
+	tasks.Go(func() { s.tendQueues(s.stopping) })
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(s.newFairListener(peerListener{l}, s.main)) }()
 	select {

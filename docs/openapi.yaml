@@ -349,6 +349,18 @@ paths:
           in: query
           description: The number of failures after which the job is set aside. 5 by default.
           schema: {type: integer, minimum: 1, maximum: 1000}
+        - name: after
+          in: query
+          description: The job does not begin earlier. Time without a quorum does not count.
+          schema: {$ref: "#/components/schemas/Duration"}
+        - name: within
+          in: query
+          description: The job is set aside unless it is known to begin within this time, counted from the end of `after`.
+          schema: {$ref: "#/components/schemas/Duration"}
+        - name: ordered
+          in: query
+          description: Later jobs wait until this one is done or set aside.
+          schema: {type: boolean}
         - $ref: "#/components/parameters/idempotencyKey"
         - $ref: "#/components/parameters/keySince"
         - $ref: "#/components/parameters/timeout"
@@ -369,7 +381,7 @@ paths:
       summary: Take the oldest job
       description: >-
         A lock gets the same job until that is finished, so repeat the call after any break. When the lock ends, its job returns, which counts
-        as a failure. If you abandon this call, release the lock.
+        as a failure if the job had begun. If you abandon this call, release the lock.
       parameters:
         - name: lock
           in: query
@@ -386,6 +398,42 @@ paths:
         "200":
           description: The job, or no field if none came.
           content: {application/json: {schema: {$ref: "#/components/schemas/Taken"}}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /v1/queues/{name}/begin:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    post:
+      operationId: beginJob
+      summary: Ask whether the work may still begin
+      description: Call it just before the work. After `job_lost` the job is gone or too late, so take the next one. Safe to repeat.
+      parameters:
+        - $ref: "#/components/parameters/jobID"
+        - $ref: "#/components/parameters/receipt"
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: Begin now.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Empty"}}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /v1/queues/{name}/watch:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    post:
+      operationId: watchJob
+      summary: Wait until the job is gone
+      description: Keep this call open during the work, and stop after `job_lost`. Each call also shows that the worker is alive.
+      parameters:
+        - $ref: "#/components/parameters/jobID"
+        - $ref: "#/components/parameters/receipt"
+        - name: wait
+          in: query
+          description: How long to wait. 0s by default, and at most 60s.
+          schema: {$ref: "#/components/schemas/Duration"}
+        - $ref: "#/components/parameters/timeout"
+      responses:
+        "200":
+          description: The job is still there. Call again at once, because another worker may be waiting for that.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Empty"}}}
         default: {$ref: "#/components/responses/Error"}
 
   /v1/queues/{name}/done:
@@ -428,6 +476,10 @@ paths:
       summary: Give a job back without counting a failure, up to ten times
       description: Safe to repeat.
       parameters:
+        - name: started
+          in: query
+          description: Give false if the job has not run. Such a return never counts.
+          schema: {type: boolean}
         - $ref: "#/components/parameters/jobID"
         - $ref: "#/components/parameters/receipt"
         - $ref: "#/components/parameters/timeout"
@@ -944,7 +996,7 @@ components:
 
   schemas:
     Duration: {type: string, description: "A number with a unit, such as 500ms, 10s or 24h.", example: 10s}
-    JobState: {type: string, enum: [waiting, running, paused, failed]}
+    JobState: {type: string, enum: [waiting, running, paused, failed, scheduled]}
     Empty: {type: object}
     Error:
       type: object
@@ -1059,10 +1111,16 @@ components:
         failed: {type: integer, format: int64}
         bytes: {type: integer, format: int64}
         full: {type: boolean, description: "It refuses jobs, or nearly does."}
+        scheduled: {type: integer, format: int64}
+        untracked: {type: boolean, description: Workers and ages are unknown until all members are upgraded.}
+        workers: {type: integer, format: int64}
+        oldest_ms: {type: integer, format: int64, description: "The age of the oldest job that is waiting, running or paused."}
+        still_ms: {type: integer, format: int64, description: "For so long there have been such jobs, and no present worker has got or ended one."}
     Queues:
       type: object
       required: [queues]
       properties:
+        idle: {type: array, items: {$ref: "#/components/schemas/Queue"}, description: The names that have workers and no jobs.}
         queues: {type: array, items: {$ref: "#/components/schemas/Queue"}}
     Job:
       type: object
@@ -1077,6 +1135,11 @@ components:
         receipt: {type: integer, format: int64, description: Names this attempt. Only /take gives it.}
         device: {type: string, description: The ID of the device of the last attempt.}
         error: {type: string, description: The reason of the last failure.}
+        ordered: {type: boolean}
+        age_ms: {type: integer, format: int64, description: "Since its put, or since the time for which it was scheduled."}
+        running_ms: {type: integer, format: int64, description: Since its worker got it.}
+        due_in_ms: {type: integer, format: int64, description: Until a scheduled or paused job may begin.}
+        within_ms: {type: integer, format: int64, description: The age at which it is set aside.}
     Jobs:
       type: object
       required: [jobs]

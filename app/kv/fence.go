@@ -86,7 +86,9 @@ func (s *Store) expireEphemeral() (events []Event) {
 	for _, token := range s.ended {
 		for _, key := range s.ephemeral.of(token) {
 			s.remove(key)
-			events = append(events, Event{Kind: EventExpire, Key: key})
+			if !isPrivate(key) {
+				events = append(events, Event{Kind: EventExpire, Key: key})
+			}
 		}
 	}
 	s.ended = nil

@@ -3,6 +3,8 @@ package kv
 import (
 	"iter"
 	"strings"
+
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 // privatePrefix is no UTF-8, so no command, list or watch can name a key that begins with it. It sorts last.
@@ -40,6 +42,23 @@ func (p Private) Set(key string, value []byte) {
 	p.s.mu.Lock()
 	defer p.s.mu.Unlock()
 	p.s.set(privatePrefix+key, item{value: value, index: p.s.applied})
+}
+
+// maxAttachedBytes bounds the key and the value of Attach together.
+const maxAttachedBytes = 144
+
+// Attach stores a key of up to 144 bytes, with its value, that ends with a held lock. Like its lock, it outlasts the
+// restore of a backup, and needs no room. So the caller must limit the number of such keys.
+func (p Private) Attach(key string, value []byte, token raft.Index) {
+	p.s.mu.Lock()
+	defer p.s.mu.Unlock()
+	p.s.set(privatePrefix+key, item{value: value, index: p.s.applied, lock: token})
+}
+
+// Changed returns the index of the last change of a key.
+func (p Private) Changed(key string) raft.Index {
+	_, index, _ := p.s.Get(privatePrefix + key)
+	return index
 }
 
 // Delete removes an existing key.

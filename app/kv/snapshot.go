@@ -51,7 +51,7 @@ func (s *Store) encode(head []byte, share bool) []byte {
 	version := byte(snapshotVersion)
 	if s.knowsFences() {
 		version = fencesVersion
-		size += numberBytes + s.recent.bytes
+		size += numberBytes + s.recent.bytes + s.ephemeral.byToken.n*(keyOverhead+maxAttachedBytes)
 	}
 	b := append(append(make([]byte, 0, size), head...), version)
 	b = binary.AppendUvarint(b, uint64(s.applied))

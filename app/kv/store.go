@@ -104,7 +104,12 @@ func cost(key string, value []byte, expires bool) int {
 	return n
 }
 
-func (it *item) cost(key string) int { return cost(key, it.value, it.deadline != 0 || it.lock != 0) }
+func (it *item) cost(key string) int {
+	if it.lock != 0 && isPrivate(key) {
+		return 0 // see Private.Attach
+	}
+	return cost(key, it.value, it.deadline != 0 || it.lock != 0)
+}
 
 func (it *item) exported(key string) Item {
 	return Item{Key: key, Value: it.value, Index: it.index, Deadline: it.deadline, Ephemeral: it.lock != 0}

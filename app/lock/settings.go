@@ -31,7 +31,7 @@ const (
 )
 
 // KnownLevel returns the level of this version. It is a function, because a released constant keeps its value.
-func KnownLevel() int { return LevelPromises }
+func KnownLevel() int { return LevelWorkers }
 
 // Limits of settings. All of them together fit into one record of package wire.
 const (

@@ -1,8 +1,6 @@
 package queue
 
 import (
-	"bytes"
-	"slices"
 	"sync"
 
 	"github.com/edgeraft/edgeraft/app/kv"
@@ -15,9 +13,11 @@ import (
 type App struct {
 	lock.Inner
 	locks *lock.State
+	ended []raft.Index // the tokens of the locks that the next entry frees
 
 	mu      sync.Mutex
 	jobs    table
+	crews   crews
 	idle    line
 	changed chan struct{} // closed with the next change; nil while nobody waits
 }
@@ -25,18 +25,20 @@ type App struct {
 // WithLocks stacks queues on inner, and locks on the queues. Entries go to the locks. keys is the store within
 // inner. The end of a lock returns its jobs, and removes its ephemeral keys.
 func WithLocks(inner lock.Inner, keys *kv.Store) (*lock.App, *App) {
-	a := &App{Inner: inner, jobs: readTable(keys.Private())}
+	a := &App{Inner: inner, jobs: readTable(keys.Private()), crews: readCrews(keys.Private())}
 	locks := lock.New(a)
 	a.locks = &locks.State
 	keys.UseLocks(locks)
 	locks.OnEnd(keys.LockEnded)
-	locks.OnEnd(a.lockEnded)
+	locks.OnEnd(func(token raft.Index) { a.ended = append(a.ended, token) })
 	return locks, a
 }
 
 // Apply takes the next committed entry. For a command of this package it returns an encoded Result.
 func (a *App) Apply(e raft.Entry) []byte {
 	if e.Kind != raft.EntryCommand || !isCommand(e.Data) {
+		a.reclaimEnded(e.Time)
+		defer a.noteLevel(e.Time)
 		return a.Inner.Apply(e)
 	}
 	empty := e
@@ -48,10 +50,37 @@ func (a *App) Apply(e raft.Entry) []byte {
 	return a.apply(e).encode()
 }
 
-func (a *App) lockEnded(token raft.Index) {
+func (a *App) reclaimEnded(now raft.Time) {
+	if len(a.ended) == 0 {
+		return
+	}
 	a.mu.Lock()
 	defer a.publish()
-	a.reclaim(token)
+	for _, token := range a.ended {
+		a.reclaim(token, now)
+	}
+	a.ended = nil
+}
+
+// noteLevel brings the rules of lock.LevelWorkers into force, with the entry that raises the level.
+func (a *App) noteLevel(now raft.Time) {
+	if a.isTracked() || a.locks.Level() < lock.LevelWorkers {
+		return
+	}
+	a.mu.Lock()
+	defer a.publish()
+	a.jobs.setTracked(now)
+}
+
+// isTracked reports whether the rules of lock.LevelWorkers are in force. Other goroutines than that of Apply hold mu.
+func (a *App) isTracked() bool { return a.jobs.tracked != 0 }
+
+// nextChange returns a channel that the next change closes. The caller holds mu.
+func (a *App) nextChange() <-chan struct{} {
+	if a.changed == nil {
+		a.changed = make(chan struct{})
+	}
+	return a.changed
 }
 
 // publish wakes the readers, and unlocks mu.
@@ -71,34 +100,7 @@ func (a *App) Restore(data []byte) error {
 		return err
 	}
 	a.jobs = readTable(a.jobs.keys)
+	a.crews = readCrews(a.jobs.keys)
 	a.idle = nil
-	return nil
-}
-
-// Adopt replaces the jobs by those in a backup. Its locks and pauses are of another time, so its jobs wait again.
-// But a job that runs now stays with its worker.
-func (a *App) Adopt(data []byte, taken raft.Time, e raft.Entry) error {
-	a.mu.Lock()
-	defer a.publish()
-	running := a.jobs.inState(Running)
-	lastID := a.jobs.lastID()
-	if err := a.Inner.Adopt(data, taken, e); err != nil {
-		return err
-	}
-	a.jobs = readTable(a.jobs.keys)
-	if lastID > a.jobs.lastID() {
-		a.jobs.setLastID(lastID)
-	}
-	for _, j := range slices.Concat(a.jobs.inState(Running), a.jobs.inState(Paused)) {
-		j.Receipt = 0
-		a.jobs.store(j.waiting())
-	}
-	for _, now := range running {
-		j, there := a.jobs.job(now.Queue, now.ID)
-		if there && bytes.Equal(j.Value, now.Value) { // another cluster has other jobs under the same IDs
-			j.Progress = now.Progress
-			a.jobs.store(j)
-		}
-	}
 	return nil
 }

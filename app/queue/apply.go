@@ -3,25 +3,26 @@ package queue
 import (
 	"cmp"
 
-	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/raft"
-)
-
-// The reasons of failures that no worker has reported.
-const (
-	workerGone    = "the worker ended, or lost contact with the cluster"
-	oftenReturned = "its workers were interrupted again and again"
 )
 
 // apply carries out a command. The caller of each method in this file holds mu.
 func (a *App) apply(e raft.Entry) Result {
-	c, ok := decode(e.Data)
-	if !ok || a.locks.Level() < lock.LevelQueues {
+	c, ok := Decode(e.Data)
+	if !ok || a.locks.Level() < c.Level() {
 		return Result{Outcome: Malformed}
 	}
 	switch {
 	case c.Kind == Put:
-		return a.put(c, e.Index)
+		return a.put(c, e)
+	case c.Kind == PutMany:
+		return a.putMany(c, e)
+	case c.Kind == Alive:
+		a.noteSigns(c)
+		return Result{}
+	case c.Kind == Advance:
+		a.advance(c.Queue, e.Time)
+		return Result{}
 	case c.Kind == Take:
 		return a.take(c, e)
 	case c.endsAttempt():
@@ -33,19 +34,51 @@ func (a *App) apply(e raft.Entry) Result {
 // fits reports whether a queue may grow by cost, given the room in the state.
 func fits(queueBytes, cost, room int) bool { return room-cost >= max(queueBytes+cost, ReservedBytes) }
 
-func (a *App) put(c Command, index raft.Index) Result {
-	j := Job{Queue: c.Queue, ID: max(a.jobs.lastID()+1, uint64(index)), Value: c.Value}
+// newJob returns the job of a Put that is applied at a cluster time.
+func (c Command) newJob(now raft.Time) Job {
+	j := Job{Queue: c.Queue, Value: c.Value}.waiting()
 	j.MaxFailures = uint16(c.Attempts)
+	j.Terms = Terms{Since: minus(now+c.After, c.Waited), Within: c.Within, Ordered: c.Ordered, stored: true}
+	if c.Within != 0 && c.Stamp != nil {
+		j.Deadline = c.Stamp.Add(c.After + c.Within)
+	}
+	if j.Since > now {
+		j.State = Scheduled
+		j.Due = j.Since + 1 // cluster times are rounded down
+	}
+	return j
+}
+
+// minus subtracts down to 0.
+func minus(t, d raft.Time) raft.Time { return t - min(t, d) }
+
+func (a *App) put(c Command, e raft.Entry) Result {
+	j := c.newJob(e.Time)
+	j.ID = max(a.jobs.lastID()+1, uint64(e.Index))
+	j.stored = a.isTracked()
 	x, exists := a.jobs.queues[c.Queue]
 	if !exists && len(a.jobs.queues) >= MaxQueues {
 		return Result{Outcome: TooMany}
 	}
-	if !fits(x.bytes, c.Cost(), a.jobs.keys.Room()) {
+	if !fits(x.bytes, j.cost(), a.jobs.keys.Room()) {
 		return Result{Outcome: Full}
 	}
 	a.jobs.setLastID(j.ID)
-	a.jobs.store(j.waiting())
+	a.jobs.store(j)
 	return Result{ID: j.ID}
+}
+
+// putMany fails only if it stores no job. The result has the ID of the last one.
+func (a *App) putMany(c Command, e raft.Entry) (all Result) {
+	for _, put := range c.Jobs {
+		one := a.put(put, e)
+		if one.Outcome != OK {
+			return cmp.Or(all, one)
+		}
+		all.ID = one.ID
+		all.Count++
+	}
+	return all
 }
 
 func (a *App) take(c Command, e raft.Entry) Result {
@@ -55,65 +88,71 @@ func (a *App) take(c Command, e raft.Entry) Result {
 	if j, has := a.jobs.runningUnder(c.Queue, c.Token); has {
 		return Result{ID: j.ID}
 	}
-	due := a.jobs.queues[c.Queue].due(e.Time)
-	for _, j := range a.jobs.at(c.Queue, due[:min(len(due), maxBatch)]...) {
-		a.jobs.store(j.waiting())
+	w := worker{c.Queue, c.Token}
+	device := a.locks.Lock(c.Lock).Owner
+	a.makeRoomFor(w)
+	a.track(w, func(r *record) {
+		r.Heard = max(r.Heard, c.Heard)
+		copy(r.Device[:], device)
+	})
+	a.advance(c.Queue, e.Time)
+	if a.isTracked() && a.jobs.queues[c.Queue].due(e.Time) > 0 {
+		return Result{} // the next batch may have an older job
 	}
-	waiting := a.jobs.queues[c.Queue].byState[Waiting]
-	if len(waiting) == 0 {
-		a.idle.join(worker{c.Queue, c.Token})
+	o := a.offer(w, e.Time)
+	if !a.isOpen(c.Queue, o) {
+		a.idle.join(w)
 		return Result{}
 	}
-	j, _ := a.jobs.job(c.Queue, waiting[0].id)
-	a.jobs.store(j.taken(a.locks.Lock(c.Lock).Owner, c.Token, e.Index))
-	a.idle.served(worker{c.Queue, c.Token})
+	j, _ := a.jobs.job(c.Queue, o.job)
+	a.jobs.store(j.taken(device, c.Token, e.Index))
+	a.track(w, func(r *record) { r.Active = e.Time })
+	a.idle.served(w)
 	return Result{ID: j.ID}
 }
 
-func (a *App) endAttempt(c Command, now raft.Time) Result {
-	j, there := a.jobs.job(c.Queue, c.ID)
-	if !there {
-		return Result{} // a repetition, or another worker has done it
+// track changes the record of a worker, from lock.LevelWorkers on.
+func (a *App) track(w worker, change func(*record)) {
+	if a.isTracked() {
+		a.crews.update(w, change)
 	}
-	if j.Receipt != c.Receipt {
-		return Result{Outcome: JobLost}
+}
+
+func (a *App) makeRoomFor(w worker) {
+	if a.crews.size < maxWorkers || a.crews.has(w) {
+		return
 	}
-	if j.State == Running {
-		a.idle.join(worker{j.Queue, j.Token})
+	for _, other := range a.crews.under(w.token) {
+		if _, busy := a.jobs.queues[other.queue].runningUnder(w.token); !busy {
+			a.crews.remove(other)
+			return
+		}
 	}
-	switch {
-	case c.Kind == Done:
-		a.jobs.remove(j)
-	case j.State != Running: // the attempt has ended before
-	case c.Kind == Return && j.Returns < freeReturns:
-		j.Returns++
+}
+
+func (a *App) noteSigns(c Command) {
+	for _, s := range c.Signs {
+		if _, busy := a.jobs.queues[c.Queue].runningUnder(s.Token); !busy {
+			continue // its lock may have ended
+		}
+		a.track(worker{c.Queue, s.Token}, func(r *record) {
+			r.Heard = max(r.Heard, s.Heard)
+			r.Begun = max(r.Begun, s.Begun)
+		})
+	}
+}
+
+// advance changes a batch of the jobs whose time has come. Cluster time never runs ahead, so it can tell that a job
+// is late. Whether a job is in time is for the agent of its worker to say (Expire).
+func (a *App) advance(queue string, now raft.Time) {
+	for _, j := range a.jobs.at(queue, a.jobs.queues[queue].expiring.due(now)...) {
+		a.jobs.store(j.setAside(a.ifRoom(tooLate)))
+	}
+	for _, j := range a.jobs.at(queue, a.jobs.queues[queue].byState[Paused].due(now)...) {
 		a.jobs.store(j.waiting())
-	default:
-		if c.Kind == Return {
-			c.Reason = oftenReturned
-		}
-		j.Due = now + j.pause()
-		a.jobs.store(j.failed(Paused, a.ifRoom(c.Reason)))
 	}
-	return Result{}
-}
-
-// ifRoom leaves out a reason that would take the last room of the keys.
-func (a *App) ifRoom(reason string) string {
-	if a.jobs.keys.Room() < ReservedBytes/2 {
-		return ""
-	}
-	return reason
-}
-
-// reclaim takes the jobs back from a lock that has ended. That counts as a failure, because the job may be
-// what kills its workers.
-func (a *App) reclaim(token raft.Index) {
-	a.idle.leave(token)
-	for _, name := range a.jobs.names() {
-		if j, has := a.jobs.runningUnder(name, token); has {
-			a.jobs.store(j.failed(Waiting, a.ifRoom(workerGone)))
-		}
+	for _, j := range a.jobs.at(queue, a.jobs.queues[queue].byState[Scheduled].due(now)...) {
+		a.jobs.store(j.requeued())
 	}
 }
 
@@ -137,9 +176,12 @@ func (a *App) retryOrDrop(c Command) Result {
 			a.jobs.remove(j)
 			result.Count++
 		case j.State == Failed || j.State == Paused:
+			if j.State == Failed {
+				j.Within = 0 // a person wants it to run now
+			}
 			j.Failures = 0
 			j.Returns = 0
-			a.jobs.store(j.waiting())
+			a.requeue(j)
 			result.Count++
 		}
 	}

@@ -4,9 +4,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/app/stamp"
 	"github.com/edgeraft/edgeraft/raft"
 	"github.com/edgeraft/edgeraft/raft/wire"
 )
@@ -19,6 +21,9 @@ const (
 	MaxQueues      = 256 // with jobs
 	MaxAttempts    = 1000
 	MaxReasonBytes = 200
+	MaxJobsInPut   = 256
+	// MaxWait bounds After and Within. It is ten years.
+	MaxWait = raft.Time(10 * 365 * 24 * 3600 * 1000)
 	// ReservedBytes is the room in the state that queues leave to keys and objects.
 	ReservedBytes = 2 << 20
 	// maxBatch bounds the jobs that one entry looks at, so that a long queue does not block the main loop.
@@ -40,9 +45,18 @@ const (
 	Return Kind = 5 // ID, Receipt
 	Retry  Kind = 6 // the jobs from ID to Last in State
 	Drop   Kind = 7 // the same
+
+	// These need lock.LevelWorkers.
+	PutMany Kind = 8  // Jobs; it stores them in order, up to the first that has no room
+	Alive   Kind = 9  // Signs
+	Advance Kind = 10 // it only does what has fallen due
+	Expire  Kind = 11 // ID, Receipt; it sets aside a job that its worker must not begin
 )
 
-var kindNames = [...]string{Put: "put", Take: "take", Done: "done", Fail: "fail", Return: "return", Retry: "retry", Drop: "drop"}
+var kindNames = [...]string{
+	Put: "put", Take: "take", Done: "done", Fail: "fail", Return: "return", Retry: "retry", Drop: "drop",
+	PutMany: "put", Alive: "alive", Advance: "advance", Expire: "expire",
+}
 
 // Command is a change of one queue.
 type Command struct {
@@ -57,6 +71,52 @@ type Command struct {
 	Reason   string     `cbor:"9,keyasint,omitempty"`
 	Last     uint64     `cbor:"10,keyasint,omitempty"` // 0: the newest job
 	State    State      `cbor:"11,keyasint,omitempty"` // 0: any
+
+	// The further fields need lock.LevelWorkers. Times are in milliseconds.
+	Ordered   bool         `cbor:"12,keyasint,omitempty"` // Put: later jobs wait through its failures
+	After     raft.Time    `cbor:"13,keyasint,omitempty"` // Put
+	Within    raft.Time    `cbor:"14,keyasint,omitempty"` // Put: counted from the end of After; 0: no limit
+	Stamp     *stamp.Stamp `cbor:"15,keyasint,omitempty"` // Put: when the agent got it; Within needs that
+	Waited    raft.Time    `cbor:"16,keyasint,omitempty"` // Put: what has surely passed between the Stamp and the proposal
+	Jobs      []Command    `cbor:"17,keyasint,omitempty"`
+	Heard     raft.Index   `cbor:"18,keyasint,omitempty"` // Take: as in a Sign
+	Signs     []Sign       `cbor:"19,keyasint,omitempty"`
+	Unstarted bool         `cbor:"20,keyasint,omitempty"` // Return: the job has not run
+}
+
+// Sign is an agent's report on a worker that has a job.
+type Sign struct {
+	Token raft.Index `cbor:"1,keyasint"`
+	Heard raft.Index `cbor:"2,keyasint"`           // the worker was alive after this entry
+	Begun raft.Index `cbor:"3,keyasint,omitempty"` // it was alive with the attempt of this receipt in hand
+}
+
+// Level returns the level that the cluster needs for the command.
+func (c Command) Level() int {
+	uses := []bool{
+		c.Kind > Drop, c.Ordered, c.After != 0, c.Within != 0, c.Stamp != nil, c.Waited != 0,
+		c.Jobs != nil, c.Heard != 0, c.Signs != nil, c.Unstarted,
+	}
+	if slices.Contains(uses, true) {
+		return lock.LevelWorkers
+	}
+	return lock.LevelQueues
+}
+
+// Essence returns what all repetitions of the command have in common (envelope.Variant), or nil if they are equal.
+func (c Command) Essence() []byte {
+	if c.Kind != PutMany && c.Stamp == nil {
+		return nil
+	}
+	return append(fmt.Appendln(nil, uint8(c.Kind), c.Queue, c.Attempts, c.Ordered, uint64(c.After), uint64(c.Within)), c.Value...)
+}
+
+// Puts returns the commands for the single jobs of a Put or PutMany.
+func (c Command) Puts() []Command {
+	if c.Kind == Put {
+		return []Command{c}
+	}
+	return c.Jobs
 }
 
 // CheckName returns an error that wraps ErrBadCommand if name is not a valid name of a queue.
@@ -81,7 +141,8 @@ func (c Command) Encode() ([]byte, error) {
 
 func isCommand(data []byte) bool { return len(data) > 0 && data[0] == format }
 
-func decode(data []byte) (c Command, ok bool) {
+// Decode is the reverse of Command.Encode.
+func Decode(data []byte) (c Command, ok bool) {
 	if !isCommand(data) {
 		return Command{}, false
 	}
@@ -91,12 +152,14 @@ func decode(data []byte) (c Command, ok bool) {
 	return c, c.check() == nil
 }
 
-func (c Command) endsAttempt() bool { return c.Kind == Done || c.Kind == Fail || c.Kind == Return }
+func (c Command) endsAttempt() bool {
+	return slices.Contains([]Kind{Done, Fail, Return, Expire}, c.Kind)
+}
 
 // check validates a command before encoding and after decoding.
 func (c Command) check() error {
 	switch {
-	case c.Kind < Put || c.Kind > Drop:
+	case c.Kind < Put || c.Kind > Expire:
 		return fmt.Errorf("%w: unknown kind of command %d", ErrBadCommand, c.Kind)
 	case c.Kind == Put && (c.Attempts < 1 || c.Attempts > MaxAttempts):
 		return fmt.Errorf("%w: a job gets 1 to %d attempts, not %d", ErrBadCommand, MaxAttempts, c.Attempts)
@@ -104,13 +167,27 @@ func (c Command) check() error {
 		return fmt.Errorf("%w: give the id and the receipt that came with the job", ErrBadCommand)
 	case len(c.Value) > kv.MaxValueBytes || len(c.Reason) > MaxReasonBytes:
 		return fmt.Errorf("%w: the value or the reason is too long", ErrBadCommand)
+	case max(c.After, c.Within, c.Waited) > MaxWait:
+		return fmt.Errorf("%w: the times of a job may be ten years at most", ErrBadCommand)
+	case c.Within != 0 && c.Stamp == nil:
+		return fmt.Errorf("%w: a job with a deadline needs the time of its put", ErrBadCommand)
+	case len(c.Jobs) > MaxJobsInPut:
+		return fmt.Errorf("%w: one command puts at most %d jobs", ErrBadCommand, MaxJobsInPut)
+	}
+	for _, put := range c.Jobs {
+		if put.Kind != Put || put.Queue != c.Queue {
+			return fmt.Errorf("%w: the jobs of one command must be puts into its queue", ErrBadCommand)
+		}
+		if err := put.check(); err != nil {
+			return err
+		}
 	}
 	return CheckName(c.Queue)
 }
 
 // Describe describes a stored command for people. It reports false for a command of another package.
 func Describe(data []byte) (op, name, text string, ok bool) {
-	c, ok := decode(data)
+	c, ok := Decode(data)
 	switch {
 	case !ok:
 		return "", "", "", false
@@ -118,6 +195,12 @@ func Describe(data []byte) (op, name, text string, ok bool) {
 		text = fmt.Sprintf("%.200q", c.Value)
 	case c.Kind == Take:
 		text = fmt.Sprintf("under the lock %s (token %d)", c.Lock, c.Token)
+	case c.Kind == PutMany:
+		text = fmt.Sprintf("%d jobs", len(c.Jobs))
+	case c.Kind == Alive:
+		text = fmt.Sprintf("%d workers", len(c.Signs))
+	case c.Kind == Advance:
+		text = "the jobs that are due"
 	case c.ID == noJob:
 		return "queue put", c.Queue, "is refused", true
 	case c.State != 0:
@@ -148,7 +231,7 @@ type Result struct {
 	// command has to go on from ID to Last.
 	ID    uint64
 	Last  uint64
-	Count uint64 // of the jobs that Retry or Drop has changed
+	Count uint64 // of the jobs that Retry or Drop has changed, or PutMany has stored
 }
 
 func (r Result) encode() []byte {

@@ -1,11 +1,10 @@
 package queue
 
 import (
-	"encoding/binary"
 	"strings"
 
+	"github.com/edgeraft/edgeraft/app/stamp"
 	"github.com/edgeraft/edgeraft/raft"
-	"github.com/edgeraft/edgeraft/raft/wire"
 )
 
 // State is the state of a job. The numbers are stored.
@@ -13,19 +12,20 @@ type State uint8
 
 // The states.
 const (
-	Waiting State = 1
-	Running State = 2
-	Paused  State = 3 // after a failed attempt
-	Failed  State = 4 // set aside until a person retries or drops it
+	Waiting   State = 1
+	Running   State = 2
+	Paused    State = 3 // after a failed attempt
+	Failed    State = 4 // set aside until a person retries or drops it
+	Scheduled State = 5 // put for a later time
 )
 
-var stateNames = [...]string{Waiting: "waiting", Running: "running", Paused: "paused", Failed: "failed"}
+var stateNames = [...]string{Waiting: "waiting", Running: "running", Paused: "paused", Failed: "failed", Scheduled: "scheduled"}
 
 func (s State) String() string { return stateNames[s] }
 
 // ParseState is the reverse of State.String.
 func ParseState(name string) (State, bool) {
-	for s := Waiting; s <= Failed; s++ {
+	for s := Waiting; s <= Scheduled; s++ {
 		if s.String() == name {
 			return s, true
 		}
@@ -48,8 +48,19 @@ type Job struct {
 	Queue string
 	ID    uint64
 	Progress
+	Terms
 	Reason string // of the last failure
 	Value  []byte // it shares memory with the state
+}
+
+// Terms is what a put has asked for, from lock.LevelWorkers on.
+type Terms struct {
+	Since    raft.Time   // the cluster time of the put, or the one for which the job was scheduled
+	Within   raft.Time   // no attempt begins later than this after Since; 0: no limit
+	Deadline stamp.Stamp // the end of Within, on a clock that loses no time
+	Ordered  bool
+
+	stored bool // false for a job from before that level, which has no room for its Terms
 }
 
 // Progress is stored in a fixed size, so that a job goes through its states in a full state, too.
@@ -61,7 +72,7 @@ type Progress struct {
 	Returns     uint8                // since the put or the last retry, up to freeReturns
 	Token       raft.Index           // of the last worker's lock
 	Receipt     raft.Index           // of the last attempt
-	Due         raft.Time            // the end of the pause
+	Due         raft.Time            // the end of the pause, or of the time as Scheduled
 	Worker      [raft.NodeIDLen]byte // the device of the last attempt
 }
 
@@ -84,6 +95,18 @@ func (j Job) waiting() Job {
 	return j
 }
 
+// requeued returns the job in its old place, for any worker. A job that waits after a pause keeps its Due instead.
+func (j Job) requeued() Job {
+	j.Due = 0
+	return j.waiting()
+}
+
+func (j Job) setAside(reason string) Job {
+	j.State = Failed
+	j.Reason = reason
+	return j
+}
+
 // failed returns the job after a failed attempt. next is its state if attempts are left.
 func (j Job) failed(next State, reason string) Job {
 	j.State = next
@@ -96,50 +119,3 @@ func (j Job) failed(next State, reason string) Job {
 }
 
 func (j Job) pause() raft.Time { return firstPause << min(j.Failures, maxDoublings) }
-
-// The key of a job is jobKeys, the name of its queue, a slash, and the ID in 8 bytes. Its value is jobVersion, the
-// length of the reason in one byte, the Progress, the reason, and the value. Numbers are big-endian.
-const (
-	jobKeys    = "job/"
-	jobVersion = 1
-	idBytes    = 8
-	// lastIDKey has the highest ID so far. A restore can bring IDs that are beyond the indexes of the log.
-	lastIDKey = "last-job"
-)
-
-func queueKeys(queue string) string { return jobKeys + queue + "/" }
-
-func jobKey(queue string, id uint64) string {
-	return string(binary.BigEndian.AppendUint64([]byte(queueKeys(queue)), id))
-}
-
-func (j Job) encode() []byte {
-	b := make([]byte, 0, 2+binary.Size(j.Progress)+len(j.Reason)+len(j.Value))
-	b = append(b, jobVersion, byte(len(j.Reason)))
-	b, err := binary.Append(b, binary.BigEndian, j.Progress)
-	if err != nil {
-		panic("queue: a struct of a fixed size did not encode: " + err.Error())
-	}
-	b = append(b, j.Reason...)
-	return append(b, j.Value...)
-}
-
-// decodeJob reports false for a key that is no job, or is absent.
-func decodeJob(key string, stored []byte) (Job, bool) {
-	rest, isJob := strings.CutPrefix(key, jobKeys)
-	queue, id, _ := strings.Cut(rest, "/")
-	if !isJob || len(id) != idBytes {
-		return Job{}, false
-	}
-	j := Job{Queue: queue, ID: binary.BigEndian.Uint64([]byte(id))}
-	r := wire.Reader{Rest: stored}
-	version := r.Byte()
-	reasonBytes := int(r.Byte())
-	if _, err := binary.Decode(r.Take(binary.Size(j.Progress)), binary.BigEndian, &j.Progress); err != nil {
-		return Job{}, false
-	}
-	j.Reason = string(r.Take(reasonBytes))
-	j.Value = r.Rest
-	knownState := j.State >= Waiting && j.State <= Failed
-	return j, !r.Failed && version == jobVersion && knownState
-}

@@ -1,9 +1,12 @@
 package queue
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/stamp"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -14,6 +17,15 @@ type Summary struct {
 	Bytes                            int
 	// Full means that the queue has room for less than a twentieth more.
 	Full bool
+
+	Scheduled int
+	// Tracked means that the cluster has reached lock.LevelWorkers. The further fields are 0 until then.
+	Tracked bool
+	Workers int
+	// Oldest is the Since of the first job that is waiting, running or paused, or 0 if there is none.
+	Oldest raft.Time
+	// Active is when one of the present workers last got a job or ended an attempt, or 0.
+	Active raft.Time
 }
 
 // fullShare is the twentieth of Summary.Full.
@@ -28,9 +40,94 @@ func (a *App) Summaries() (all []Summary) {
 		all = append(all, Summary{
 			Name: name, Bytes: x.bytes, Full: a.isFull(name),
 			Waiting: len(x.byState[Waiting]), Running: len(x.byState[Running]), Paused: len(x.byState[Paused]), Failed: len(x.byState[Failed]),
+			Scheduled: len(x.byState[Scheduled]), Tracked: a.isTracked(), Workers: len(a.crews.of[name]),
+			Oldest: a.oldest(name), Active: a.crews.of[name].lastActive(),
 		})
 	}
 	return all
+}
+
+// oldest is Summary.Oldest. The caller holds mu.
+func (a *App) oldest(queue string) (since raft.Time) {
+	if !a.isTracked() {
+		return 0
+	}
+	for _, s := range []State{Waiting, Running, Paused} {
+		if ps := a.jobs.queues[queue].byState[s]; len(ps) > 0 {
+			first := slices.MinFunc(ps, func(p, q place) int { return cmp.Compare(p.id, q.id) })
+			j, _ := a.jobs.job(queue, first.id)
+			since = earliest(since, max(j.Since, 1))
+		}
+	}
+	return since
+}
+
+func (c crew) lastActive() (last raft.Time) {
+	for _, r := range c {
+		last = max(last, r.Active)
+	}
+	return last
+}
+
+// Idle returns the queues that have workers and no jobs, in the order of their names.
+func (a *App) Idle() (all []Summary) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(a.crews.of)) {
+		if _, hasJobs := a.jobs.queues[name]; !hasJobs {
+			all = append(all, Summary{Name: name, Tracked: true, Workers: len(a.crews.of[name])})
+		}
+	}
+	return all
+}
+
+// Times is how long a job has been waiting and running, and how long it is still held back.
+type Times struct{ Age, Running, DueIn raft.Time }
+
+// Times leaves out what the cluster has not recorded.
+func (a *App) Times(j Job, now raft.Time) (t Times) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.isTracked() {
+		t.Age = minus(now, j.Since)
+	}
+	if taken := a.crews.record(j.worker()).Active; j.State == Running && taken != 0 {
+		t.Running = minus(now, taken)
+	}
+	if j.State == Paused || j.State == Scheduled {
+		t.DueIn = minus(j.Due, now)
+	}
+	return t
+}
+
+// Attempt returns a job while the attempt with this receipt is its last.
+func (a *App) Attempt(queue string, id uint64, receipt raft.Index) (j Job, isLast bool, changed <-chan struct{}) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	j, there := a.jobs.job(queue, id)
+	return j, there && j.Receipt == receipt, a.nextChange()
+}
+
+// Clocks returns the clocks on which jobs have their deadlines.
+func (a *App) Clocks() []stamp.Clock {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.Sorted(maps.Keys(a.jobs.clocks))
+}
+
+// Overdue returns an Advance for each queue in which a scheduled time or a deadline has come, and the next such time,
+// or 0. App.Due would do this too, but with writes on the way there.
+func (a *App) Overdue(now raft.Time) (commands []Command, next raft.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for name, x := range a.jobs.queues {
+		at := earliest(x.byState[Scheduled].firstTime(), x.expiring.firstTime())
+		if at != 0 && at <= now {
+			commands = append(commands, Command{Kind: Advance, Queue: name})
+		}
+		next = earliest(next, at)
+	}
+	return commands, next
 }
 
 // List returns up to limit jobs after an ID, oldest first, and ends with the one that reaches kv.MaxListBytes.
@@ -81,25 +178,30 @@ func (a *App) Busy() (tokens []raft.Index) {
 
 // Prospect is what a queue has for one worker.
 type Prospect struct {
-	Job     *Job            // the job that the worker has, or nil
-	Ready   int             // the jobs that a Take could get
-	Ahead   int             // the idle workers that should go first
-	NextDue raft.Time       // the next end of a pause, or 0
-	Changed <-chan struct{} // closed when a queue changes, or a lock ends
+	Job      *Job            // the job that the worker has, or nil
+	Ready    int             // the jobs that a Take could get
+	Ahead    int             // the idle workers that should go first
+	NextDue  raft.Time       // when time alone may next bring a job, or 0
+	Changed  <-chan struct{} // closed when a queue changes, or a lock ends
+	Unlisted bool            // the cluster knows the worker only after a Take, even if that gets no job
+
+	proof raft.Index
 }
 
 // Prospect looks at a queue for the worker whose lock has this token.
 func (a *App) Prospect(queue string, token raft.Index, now raft.Time) Prospect {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.changed == nil {
-		a.changed = make(chan struct{})
-	}
+	w := worker{queue, token}
 	x := a.jobs.queues[queue]
-	due := len(x.due(now))
-	p := Prospect{Ready: len(x.byState[Waiting]) + due, Ahead: a.idle.ahead(worker{queue, token}), Changed: a.changed}
-	if later := x.byState[Paused][due:]; len(later) > 0 {
-		p.NextDue = raft.Time(later[0].rank)
+	o := a.offer(w, now)
+	p := Prospect{Ready: x.due(now), Ahead: a.idle.ahead(w), Changed: a.nextChange(), proof: o.proof}
+	p.Unlisted = a.isTracked() && !a.crews.has(w)
+	if p.Ready == 0 {
+		p.NextDue = earliest(x.byState[Paused].firstTime(), x.byState[Scheduled].firstTime(), o.lapses)
+	}
+	if a.isOpen(queue, o) {
+		p.Ready += x.takeable()
 	}
 	if j, has := a.jobs.runningUnder(queue, token); has {
 		p.Job = &j

@@ -38,9 +38,16 @@ func (a *App) isFull(queue string) bool {
 	return !fits(r.Held, more, a.jobs.keys.Room()) || !fair.JobBytes.Admits(r.Bytes, more, r.Held)
 }
 
-// Cost returns the bytes that the job of a Put takes.
-func (c Command) Cost() int {
-	return kv.Private{}.Cost(jobKey(c.Queue, 0), Job{}.encode()) + len(c.Value)
+// Cost returns the bytes that the jobs of a Put or PutMany take.
+func (c Command) Cost() (bytes int) {
+	for _, put := range c.Puts() {
+		bytes += put.newJob(0).cost()
+	}
+	return bytes
+}
+
+func (j Job) cost() int {
+	return kv.Private{}.Cost(jobKey(j.Queue, 0), Job{Terms: j.Terms}.encode()) + len(j.Value)
 }
 
 // noJob is beyond the ID of every job.

@@ -1,7 +1,6 @@
 package queue
 
 import (
-	"cmp"
 	"encoding/binary"
 	"iter"
 	"maps"
@@ -9,61 +8,23 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/stamp"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
 // table has the jobs in their keys, and an index of each queue that follows from these keys alone.
 type table struct {
 	keys   kv.Private
-	queues map[string]index // those with jobs; at most MaxQueues
-}
-
-// index finds the next job of a queue without looking at the others.
-type index struct {
-	byState [Failed + 1]places
-	bytes   int
-}
-
-// place orders the jobs of one state: running ones by token, paused ones by time, and all by age.
-type place struct{ rank, id uint64 }
-
-func placeOf(j Job) place {
-	switch j.State {
-	case Running:
-		return place{uint64(j.Token), j.ID}
-	case Paused:
-		return place{uint64(j.Due), j.ID}
-	}
-	return place{0, j.ID}
-}
-
-// places is a sorted set.
-type places []place
-
-// before returns the number of places before p.
-func (ps places) before(p place) int {
-	i, _ := slices.BinarySearchFunc(ps, p, func(a, b place) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.id, b.id)) })
-	return i
-}
-
-func (ps places) with(p place) places { return slices.Insert(ps, ps.before(p), p) }
-
-func (ps places) without(p place) places {
-	i := ps.before(p)
-	if i == 0 {
-		return ps[1:] // the usual case moves no memory
-	}
-	return slices.Delete(ps, i, i+1)
-}
-
-// due returns the paused jobs whose pause is over.
-func (x index) due(now raft.Time) places {
-	paused := x.byState[Paused]
-	return paused[:paused.before(place{rank: uint64(now) + 1})]
+	queues map[string]index    // those with jobs; at most MaxQueues
+	clocks map[stamp.Clock]int // how many jobs have a deadline on each
+	// tracked is the time of trackedKey, or 0 below lock.LevelWorkers.
+	tracked raft.Time
 }
 
 func readTable(keys kv.Private) table {
-	t := table{keys: keys, queues: map[string]index{}}
+	t := table{keys: keys, queues: map[string]index{}, clocks: map[stamp.Clock]int{}}
+	tracked, _ := binary.Uvarint(keys.Get(trackedKey))
+	t.tracked = raft.Time(tracked)
 	for key, stored := range keys.From(jobKeys) {
 		if j, ok := decodeJob(key, stored); ok {
 			t.addToIndex(j, keys.Cost(key, stored))
@@ -74,7 +35,8 @@ func readTable(keys kv.Private) table {
 
 func (t *table) addToIndex(j Job, cost int) {
 	x := t.queues[j.Queue]
-	x.byState[j.State] = x.byState[j.State].with(placeOf(j))
+	x.change(j, places.with)
+	t.countClock(j, 1)
 	x.bytes += cost
 	t.queues[j.Queue] = x
 }
@@ -87,11 +49,23 @@ func (t *table) removeFromIndex(key string) {
 		return
 	}
 	x := t.queues[j.Queue]
-	x.byState[j.State] = x.byState[j.State].without(placeOf(j))
+	x.change(j, places.without)
+	t.countClock(j, -1)
 	x.bytes -= t.keys.Cost(key, stored)
 	t.queues[j.Queue] = x
 	if x.bytes == 0 {
 		delete(t.queues, j.Queue)
+	}
+}
+
+func (t *table) countClock(j Job, change int) {
+	if j.Within == 0 || j.State == Failed {
+		return
+	}
+	clock := j.Deadline.Clock
+	t.clocks[clock] += change
+	if t.clocks[clock] == 0 {
+		delete(t.clocks, clock)
 	}
 }
 
@@ -112,7 +86,11 @@ func (t *table) remove(j Job) {
 
 func (t *table) job(queue string, id uint64) (Job, bool) {
 	key := jobKey(queue, id)
-	return decodeJob(key, t.keys.Get(key))
+	j, there := decodeJob(key, t.keys.Get(key))
+	if !j.stored {
+		j.Since = t.tracked
+	}
+	return j, there
 }
 
 // at returns the jobs at places of a queue's index.
@@ -137,12 +115,11 @@ func (t *table) names() []string { return slices.Sorted(maps.Keys(t.queues)) }
 
 // runningUnder returns the job of a lock.
 func (t *table) runningUnder(queue string, token raft.Index) (Job, bool) {
-	running := t.queues[queue].byState[Running]
-	i := running.before(place{rank: uint64(token)})
-	if i == len(running) || running[i].rank != uint64(token) {
+	id, has := t.queues[queue].runningUnder(token)
+	if !has {
 		return Job{}, false
 	}
-	return t.job(queue, running[i].id)
+	return t.job(queue, id)
 }
 
 // from returns the jobs of a queue from an ID on, oldest first. The loop must not call the table.
@@ -165,3 +142,8 @@ func (t *table) lastID() uint64 {
 }
 
 func (t *table) setLastID(id uint64) { t.keys.Set(lastIDKey, binary.AppendUvarint(nil, id)) }
+
+func (t *table) setTracked(since raft.Time) {
+	t.tracked = max(since, 1)
+	t.keys.Set(trackedKey, binary.AppendUvarint(nil, uint64(t.tracked)))
+}

@@ -101,7 +101,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.socket = app.New(app.Config{
 		Node: a, Store: a.store, Locks: a.locks, History: a.watchers, Events: a.events, Log: logger,
 		MaxValueBytes: cfg.Limits.CommandBytes, Services: a.services.forSocket(), LeaderSilence: 2 * cfg.Timing.Election,
-		Queues: a.app.queues,
+		Queues: a.app.queues, Clocks: newClocks(a),
 		Objects: &app.Objects{
 			State: a.app.objects, Self: opened.Identity.ID,
 			Prepare: func(ctx context.Context) error { return a.UseLevel(ctx, lock.LevelObjects) },

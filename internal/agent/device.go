@@ -175,6 +175,7 @@ func (a *agent) newDevice(inFile seal.Key) (*device, error) {
 	d.calls = peercall.New(post, map[string]peercall.Handler{
 		topicBar:     a.serveBar,
 		topicBridge:  a.brokers.answerLeader,
+		topicClock:   a.socket.Clocks.Serve,
 		topicProgram: a.services.relay.Receive,
 		topicHistory: a.history.serve,
 		topicReport:  d.long.handler(topicReport),

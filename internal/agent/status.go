@@ -65,7 +65,7 @@ func (a *agent) facts(ctx context.Context) (health.Facts, error) {
 		s.Objects = append(s.Objects, app.DescribeObject(s.Cluster.ID, o, a.store))
 		s.State.Bytes += uint64(o.Bytes())
 	}
-	s.Queues = app.DescribeQueues(a.app.queues)
+	s.Queues = app.DescribeQueuesAt(a.app.queues, a.ClusterTime()).Queues
 	s.Founding = apiFounding(st.Founding, s.Node)
 	if ago, ok := d.server.LeaderContact(); ok {
 		ms := ago.Milliseconds()

@@ -1,0 +1,73 @@
+package app
+
+import (
+	"context"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/queue"
+)
+
+// readPut returns the checked command of a put. Its times count from now.
+func (s *Server) readPut(req *request) (queue.Command, error) {
+	put := queue.Command{
+		Kind: queue.Put, Queue: req.name, Value: req.body, Attempts: api.DefaultAttempts, Ordered: req.flag("ordered"),
+		After: req.milliseconds("after", "0s"), Within: req.milliseconds("within", "0s"),
+	}
+	if attempts, given := req.uint("attempts"); given {
+		put.Attempts = attempts
+	}
+	if req.invalid != nil {
+		return put, req.invalid
+	}
+	if text, given := req.query["within"]; given && put.Within == 0 {
+		return put, badRequest("within=%s: no job can begin in that time; leave it out for a job without a deadline", text)
+	}
+	if hasTimes := put.After != 0 || put.Within != 0; hasTimes && s.Clocks != nil {
+		put.Stamp = new(s.Clocks.Now())
+	}
+	_, err := put.Encode()
+	return put, err
+}
+
+// timed prepares the jobs of a command for their proposal: it notes how long they have waited on this device, and has
+// the other devices follow the clock of their deadlines.
+func (s *Server) timed(ctx context.Context, c queue.Command) queue.Command {
+	if s.Clocks == nil {
+		return c
+	}
+	if slices.ContainsFunc(c.Puts(), func(put queue.Command) bool { return put.Within != 0 }) {
+		s.Clocks.Share(ctx)
+	}
+	noteWait := func(put *queue.Command) {
+		if put.Stamp != nil {
+			put.Waited = min(s.Clocks.SurelyPassed(*put.Stamp), queue.MaxWait)
+		}
+	}
+	noteWait(&c)
+	c.Jobs = slices.Clone(c.Jobs)
+	for i := range c.Jobs {
+		noteWait(&c.Jobs[i])
+	}
+	return c
+}
+
+func (s *Server) putJob(ctx context.Context, req *request) (any, error) {
+	put, err := s.readPut(req)
+	if err != nil {
+		return nil, err
+	}
+	result, err := s.storeJob(ctx, req, put)
+	if err == nil || s.isUnreported(req.name, result.Outcome) {
+		s.refused.note("queue "+req.name, err, "edgeraft queue list")
+	}
+	return api.Queued{ID: result.ID}, err
+}
+
+// isUnreported reports whether a put has found no room, although the status shows no such full queue.
+func (s *Server) isUnreported(name string, outcome queue.Outcome) bool {
+	if outcome != queue.Full && outcome != queue.TooMany {
+		return false
+	}
+	return !slices.ContainsFunc(s.Queues.Summaries(), func(q queue.Summary) bool { return q.Name == name && q.Full })
+}
