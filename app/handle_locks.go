@@ -50,7 +50,7 @@ func (s *Server) acquireLock(ctx context.Context, req *request) (any, error) {
 		Name: req.name, TTL: req.milliseconds("ttl", "0s"), Address: req.text("address"), Priority: priority, DataID: req.text("data"),
 		Wait: time.Duration(req.milliseconds("wait", req.timeout.String())) * time.Millisecond,
 		Last: req.query["priority"] == "last", Failed: req.query["priority"] == "failed",
-		Lease: req.milliseconds("lease", "0s"),
+		Lease: req.milliseconds("lease", "0s"), NoLeader: s.hearsNoLeader,
 	}
 	every := req.milliseconds("every", "0s")
 	wanted.Refuse = func() error {

@@ -55,10 +55,16 @@ func (s *Server) watchLeader(ctx context.Context) <-chan leaderNews {
 	return news
 }
 
+// hearsNoLeader is also true from the start of the agent until it has heard one.
+func (s *Server) hearsNoLeader() bool {
+	ago, heard := s.Node.LeaderContact()
+	return !heard || ago >= s.LeaderSilence
+}
+
 func (s *Server) confirm(ctx context.Context) error {
 	// A device that is catching up needs longer for a read than it takes to notice a lost leader.
 	patience := s.LeaderSilence
-	if ago, ok := s.Node.LeaderContact(); ok && ago < s.LeaderSilence {
+	if !s.hearsNoLeader() {
 		patience = max(patience, callTimeout)
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)

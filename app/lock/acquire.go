@@ -56,6 +56,8 @@ type Request struct {
 	Refuse func() error
 	// Admit, if not nil, gets each proposal to take the lock. It calls take, or returns why not.
 	Admit func(take func() error) error
+	// NoLeader, if not nil, reports whether this device hears no leader.
+	NoLeader func() bool
 }
 
 // Acquire takes a lock. It waits for a lock that is not free, but at most half of the TTL. The
@@ -74,6 +76,9 @@ func (a *Agent) Acquire(ctx context.Context, r Request) (l Lock, err error) {
 	}
 	if r.Refuse == nil {
 		r.Refuse = func() error { return nil }
+	}
+	if r.NoLeader == nil {
+		r.NoLeader = func() bool { return false }
 	}
 	if r.Admit == nil {
 		r.Admit = func(take func() error) error { return take() }
@@ -106,7 +111,7 @@ func (a *Agent) Acquire(ctx context.Context, r Request) (l Lock, err error) {
 		if l, err := a.awaitFree(ctx, r, timeout, alone); err != nil || l.Owner != "" {
 			return l, err
 		}
-		err := r.Admit(func() error { return a.take(ctx, began.Add(part(takeUntil)), command) })
+		err := r.Admit(func() error { return a.take(ctx, r, began.Add(part(takeUntil)), command) })
 		if err != nil && !errors.Is(err, ErrNotFree) { // ErrNotFree: another device was faster
 			return Lock{}, err
 		}
@@ -135,11 +140,17 @@ func (a *Agent) CheckTTL(ttl raft.Time) error {
 }
 
 // take proposes to take a lock. The end of ctx does not end the proposal, because the command could
-// still take effect. No program would run under the lock until the next call.
-func (a *Agent) take(ctx context.Context, until time.Time, command record) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(time.Until(until), releaseTimeout))
+// still take effect. No program would run under the lock until the next call. It does end it if there is no leader
+// to wait for, and for a session, which keeps nobody else waiting.
+func (a *Agent) take(ctx context.Context, r Request, until time.Time, command record) error {
+	proposing, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(time.Until(until), releaseTimeout))
 	defer cancel()
-	return a.propose(ctx, command)
+	defer context.AfterFunc(ctx, func() {
+		if IsSession(r.Name) || r.NoLeader() {
+			cancel()
+		}
+	})()
+	return a.propose(proposing, command)
 }
 
 // deliver is Holder.Deliver.
@@ -166,7 +177,7 @@ func (a *Agent) awaitFree(ctx context.Context, r Request, timeout <-chan time.Ti
 		}
 		free := l.FreeFor(a.self, now)
 		if ctx.Err() != nil {
-			return Lock{}, a.notFree(l) // the caller may be gone
+			return Lock{}, a.notFree(r, l) // the caller may be gone
 		}
 		if l, ok := a.deliver(r.Name); ok {
 			return l, nil
@@ -205,9 +216,9 @@ func (a *Agent) awaitFree(ctx context.Context, r Request, timeout <-chan time.Ti
 		case <-changed:
 			delayed = r.Priority >= High
 		case <-end:
-			return Lock{}, a.notFree(l)
+			return Lock{}, a.notFree(r, l)
 		case <-ctx.Done():
-			return Lock{}, a.notFree(l)
+			return Lock{}, a.notFree(r, l)
 		}
 	}
 }
@@ -237,9 +248,12 @@ func (a *Agent) proposeForSelf(ctx context.Context, k kind, l Lock) {
 	_ = a.propose(ctx, record{Kind: k, Name: l.Name, Token: l.Token, Device: a.self})
 }
 
-func (a *Agent) notFree(l Lock) error {
+func (a *Agent) notFree(r Request, l Lock) error {
 	switch l.Owner {
 	case "":
+		if r.NoLeader() {
+			return fmt.Errorf("lock %s: %w", l.Name, raft.ErrNoLeader)
+		}
 		return fmt.Errorf("lock %s: %w yet", l.Name, ErrNotFree)
 	case a.self:
 		return fmt.Errorf("lock %s: %w: another program of this device has it", l.Name, ErrNotFree)
