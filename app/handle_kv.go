@@ -30,6 +30,9 @@ func (s *Server) prepareRead(ctx context.Context, req *request) error {
 			contact = strconv.FormatInt(ago.Milliseconds(), 10)
 		}
 		req.w.Header().Set(api.HeaderLeaderContact, contact)
+		if s.hearsNoLeader() {
+			req.w.Header().Set(api.HeaderNoLeader, "true")
+		}
 	default:
 		return badRequest("consistency=%s: give stale or linearizable", c)
 	}
@@ -46,6 +49,9 @@ func (s *Server) get(ctx context.Context, req *request) (any, error) {
 		return nil, err
 	}
 	it, ok := s.Store.Lookup(req.name)
+	if !ok && req.w.Header().Get(api.HeaderNoLeader) != "" {
+		return nil, fail(http.StatusNotFound, api.CodeNotFound, "there is no key %q on this device, which hears no leader and may lack changes", req.name)
+	}
 	if !ok {
 		return nil, fail(http.StatusNotFound, api.CodeNotFound, "there is no key %q", req.name)
 	}
@@ -93,6 +99,9 @@ func (s *Server) list(ctx context.Context, req *request) (any, error) {
 }
 
 func (s *Server) put(ctx context.Context, req *request) (any, error) {
+	if asOf, given := req.uint("as_of"); given {
+		return s.putNewest(ctx, req, asOf)
+	}
 	var ttl kv.TTL
 	if text, given := req.query["ttl"]; given {
 		var err error

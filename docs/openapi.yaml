@@ -34,6 +34,7 @@ paths:
           headers:
             Edgeraft-Applied: {$ref: "#/components/headers/Applied"}
             Edgeraft-Leader-Contact-Ms: {$ref: "#/components/headers/LeaderContactMs"}
+            Edgeraft-No-Leader: {$ref: "#/components/headers/NoLeader"}
           content: {application/json: {schema: {$ref: "#/components/schemas/List"}}}
         default: {$ref: "#/components/responses/Error"}
 
@@ -54,6 +55,7 @@ paths:
             Edgeraft-Expires-In-Ms: {$ref: "#/components/headers/ExpiresInMs"}
             Edgeraft-Applied: {$ref: "#/components/headers/Applied"}
             Edgeraft-Leader-Contact-Ms: {$ref: "#/components/headers/LeaderContactMs"}
+            Edgeraft-No-Leader: {$ref: "#/components/headers/NoLeader"}
           content: {application/octet-stream: {schema: {type: string, format: binary}}}
         default: {$ref: "#/components/responses/Error"}
     put:
@@ -68,6 +70,10 @@ paths:
         - $ref: "#/components/parameters/lock"
         - $ref: "#/components/parameters/token"
         - $ref: "#/components/parameters/ephemeral"
+        - name: as_of
+          in: query
+          description: The index at which the caller knew the body. A value that was put later wins. Only with `ephemeral`.
+          schema: {type: integer, format: int64}
         - $ref: "#/components/parameters/idempotencyKey"
         - $ref: "#/components/parameters/keySince"
         - $ref: "#/components/parameters/timeout"
@@ -177,6 +183,7 @@ paths:
             Edgeraft-Cluster: {$ref: "#/components/headers/Cluster"}
             Edgeraft-Applied: {$ref: "#/components/headers/Applied"}
             Edgeraft-Leader-Contact-Ms: {$ref: "#/components/headers/LeaderContactMs"}
+            Edgeraft-No-Leader: {$ref: "#/components/headers/NoLeader"}
           content:
             application/x-ndjson:
               schema: {oneOf: [{$ref: "#/components/schemas/Event"}, {$ref: "#/components/schemas/Error"}]}
@@ -197,6 +204,7 @@ paths:
           headers:
             Edgeraft-Applied: {$ref: "#/components/headers/Applied"}
             Edgeraft-Leader-Contact-Ms: {$ref: "#/components/headers/LeaderContactMs"}
+            Edgeraft-No-Leader: {$ref: "#/components/headers/NoLeader"}
           content: {application/json: {schema: {$ref: "#/components/schemas/Locks"}}}
         default: {$ref: "#/components/responses/Error"}
 
@@ -310,6 +318,7 @@ paths:
           headers:
             Edgeraft-Applied: {$ref: "#/components/headers/Applied"}
             Edgeraft-Leader-Contact-Ms: {$ref: "#/components/headers/LeaderContactMs"}
+            Edgeraft-No-Leader: {$ref: "#/components/headers/NoLeader"}
           content: {application/json: {schema: {$ref: "#/components/schemas/Queues"}}}
         default: {$ref: "#/components/responses/Error"}
 
@@ -336,6 +345,7 @@ paths:
           headers:
             Edgeraft-Applied: {$ref: "#/components/headers/Applied"}
             Edgeraft-Leader-Contact-Ms: {$ref: "#/components/headers/LeaderContactMs"}
+            Edgeraft-No-Leader: {$ref: "#/components/headers/NoLeader"}
           content: {application/json: {schema: {$ref: "#/components/schemas/Jobs"}}}
         default: {$ref: "#/components/responses/Error"}
 
@@ -552,6 +562,7 @@ paths:
           headers:
             Edgeraft-Applied: {$ref: "#/components/headers/Applied"}
             Edgeraft-Leader-Contact-Ms: {$ref: "#/components/headers/LeaderContactMs"}
+            Edgeraft-No-Leader: {$ref: "#/components/headers/NoLeader"}
           content: {application/json: {schema: {$ref: "#/components/schemas/Objects"}}}
         default: {$ref: "#/components/responses/Error"}
 
@@ -569,6 +580,7 @@ paths:
           headers:
             Edgeraft-Applied: {$ref: "#/components/headers/Applied"}
             Edgeraft-Leader-Contact-Ms: {$ref: "#/components/headers/LeaderContactMs"}
+            Edgeraft-No-Leader: {$ref: "#/components/headers/NoLeader"}
           content: {application/json: {schema: {$ref: "#/components/schemas/Object"}}}
         default: {$ref: "#/components/responses/Error"}
     put:
@@ -650,6 +662,7 @@ paths:
           headers:
             Edgeraft-Applied: {$ref: "#/components/headers/Applied"}
             Edgeraft-Leader-Contact-Ms: {$ref: "#/components/headers/LeaderContactMs"}
+            Edgeraft-No-Leader: {$ref: "#/components/headers/NoLeader"}
           content:
             application/x-ndjson:
               schema: {oneOf: [{$ref: "#/components/schemas/ObjectEvent"}, {$ref: "#/components/schemas/Error"}]}
@@ -740,6 +753,7 @@ paths:
           headers:
             Edgeraft-Applied: {$ref: "#/components/headers/Applied"}
             Edgeraft-Leader-Contact-Ms: {$ref: "#/components/headers/LeaderContactMs"}
+            Edgeraft-No-Leader: {$ref: "#/components/headers/NoLeader"}
           content: {application/json: {schema: {$ref: "#/components/schemas/Writers"}}}
         default: {$ref: "#/components/responses/Error"}
 
@@ -954,6 +968,9 @@ components:
     Cluster:
       description: The ID of the cluster to which the indexes belong. A watch at a limited socket may add a suffix; give it back unchanged.
       schema: {type: string}
+    NoLeader:
+      description: In a stale read, the device hears no leader, so newer values may exist.
+      schema: {type: boolean}
     LeaderContactMs:
       description: In a stale read, the time since a leader was heard, or `unknown`.
       schema: {type: string}

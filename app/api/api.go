@@ -81,6 +81,8 @@ type List struct {
 	Items   []KeyValue `json:"items"`
 	// Next is set if more keys follow. The next request gives it as after=Next.
 	Next string `json:"next,omitempty"`
+	// NoLeader is the HeaderNoLeader of a stale list.
+	NoLeader bool `json:"-"`
 }
 
 // Event is one line of GET /v1/watch: a committed command or change.

@@ -33,3 +33,7 @@ const (
 
 // HeaderEphemeral is "true" in the answer to a read of a key that ends with a lock.
 const HeaderEphemeral = "Edgeraft-Ephemeral"
+
+// HeaderNoLeader is "true" in the answer to a stale read if the device hears no leader. Newer values may then exist,
+// and after a power cut the device may even have shown them before.
+const HeaderNoLeader = "Edgeraft-No-Leader"

@@ -164,15 +164,20 @@ func readAnswer(resp *http.Response) ([]byte, error) {
 }
 
 // ask sends a call and decodes its answer, which is JSON.
-func ask[T any](ctx context.Context, c *Client, r call) (answer T, err error) {
-	body, _, err := c.read(ctx, r)
+func ask[T any](ctx context.Context, c *Client, r call) (T, error) {
+	answer, _, err := askWithHeader[T](ctx, c, r)
+	return answer, err
+}
+
+func askWithHeader[T any](ctx context.Context, c *Client, r call) (answer T, header http.Header, err error) {
+	body, header, err := c.read(ctx, r)
 	if err != nil {
-		return answer, err
+		return answer, nil, err
 	}
 	if err := json.Unmarshal(body, &answer); err != nil {
-		return answer, fmt.Errorf("%v: the answer is not the expected JSON: %w", r, err)
+		return answer, nil, fmt.Errorf("%v: the answer is not the expected JSON: %w", r, err)
 	}
-	return answer, nil
+	return answer, header, nil
 }
 
 // failure converts a transport error to the error that the caller gets.

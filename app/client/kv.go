@@ -21,6 +21,8 @@ type Staleness struct {
 	// reads with LeaderContactKnown.
 	LeaderContact      time.Duration
 	LeaderContactKnown bool
+	// NoLeader means that the read was stale and the device hears no leader, so a newer value may exist.
+	NoLeader bool
 }
 
 // GetOptions has the options of Get.
@@ -69,12 +71,18 @@ type PutOptions struct {
 	IfIndex *uint64
 	// TTL is the life of the key, such as "30s". Empty means no expiry.
 	TTL string
+	// AsOf is the index at which the caller knew the value. A value that was put later wins, even if the key has been
+	// removed since. It needs a Fence with Ephemeral.
+	AsOf *uint64
 }
 
 // Put sets one key and returns the index of the change.
 func (c *Client) Put(ctx context.Context, key string, value []byte, opts PutOptions) (uint64, error) {
 	q := url.Values{}
 	setIfIndex(q, opts.IfIndex)
+	if opts.AsOf != nil {
+		q.Set("as_of", strconv.FormatUint(*opts.AsOf, 10))
+	}
 	if opts.TTL != "" {
 		q.Set("ttl", opts.TTL)
 	}
@@ -122,7 +130,9 @@ func (c *Client) List(ctx context.Context, prefix string, opts ListOptions) (api
 	if opts.Limit > 0 {
 		q.Set("limit", strconv.Itoa(opts.Limit))
 	}
-	return ask[api.List](ctx, c, call{method: http.MethodGet, path: "/v1/kv", query: q})
+	list, header, err := askWithHeader[api.List](ctx, c, call{method: http.MethodGet, path: "/v1/kv", query: q})
+	list.NoLeader = stalenessOf(header).NoLeader
+	return list, err
 }
 
 // listTimeout is how long the watch of ListAll waits for a leader, like any other read.
@@ -138,7 +148,7 @@ func (c *Client) ListAll(ctx context.Context, prefix string, opts ListOptions) (
 		return all, err
 	}
 	// Each page has another index, but a watch begins with all keys at one.
-	all = api.List{Items: []api.KeyValue{}}
+	all = api.List{Items: []api.KeyValue{}, NoLeader: all.NoLeader}
 	collect := func(e api.Event) error {
 		if e.Kind == api.KindCurrent {
 			all.Applied = e.Index
@@ -185,7 +195,7 @@ func setIfIndex(q url.Values, index *uint64) {
 
 // stalenessOf reads the headers. A missing or malformed header counts as unknown.
 func stalenessOf(h http.Header) Staleness {
-	var s Staleness
+	s := Staleness{NoLeader: h.Get(api.HeaderNoLeader) == "true"}
 	s.Applied, _ = strconv.ParseUint(h.Get(api.HeaderApplied), 10, 64)
 	if ms, err := strconv.ParseInt(h.Get(api.HeaderLeaderContact), 10, 64); err == nil {
 		s.LeaderContact, s.LeaderContactKnown = time.Duration(ms)*time.Millisecond, true

@@ -63,6 +63,9 @@ var getCommand = command{
 				if *stale {
 					inv.note("%s", staleness(got.Staleness))
 				}
+				if got.NoLeader {
+					inv.note(mayBeOutdated)
+				}
 				switch {
 				case inv.json:
 					return inv.sayJSON(api.KeyValue{
@@ -81,6 +84,8 @@ var getCommand = command{
 		}
 	},
 }
+
+const mayBeOutdated = "this device hears no leader, so newer values may exist"
 
 // staleness describes the age of a stale answer.
 func staleness(s client.Staleness) string {
@@ -208,6 +213,9 @@ var listCommand = command{
 			all, err := inv.list(ctx, inv.prefix(prefix), *stale)
 			if err != nil {
 				return err
+			}
+			if all.NoLeader {
+				inv.note(mayBeOutdated)
 			}
 			if inv.json {
 				return inv.sayJSON(all)

@@ -50,16 +50,27 @@ async function* events(answer) {
 
 // Yields {kind, key, data} for the present keys, and then for each change, without gap or repeat. The kind `reset`
 // comes before the present keys: at the start, and again if the agent no longer has the changes that were missed.
-export async function* watch(prefix, signal) {
+// After the kind `no_leader`, the keys may be outdated until the kind `current` comes. With `stale`, the watch begins
+// with what this device has, also without a leader.
+export async function* watch(prefix, signal, { stale = false } = {}) {
   let position;
+  let noLeader = false;
   while (!signal.aborted) {
     let cluster = position?.cluster;
     let batch = position ? [] : [{ kind: 'reset' }];
     try {
-      const query = { prefix, progress: true, ...(position ?? { current: true }) };
+      const query = { prefix, progress: true, consistency: stale ? 'stale' : 'linearizable', ...(position ?? { current: true }) };
       for await (const event of events(await open('GET', '/v1/watch', query, { signal }))) {
         if (event.error) throw toError(event.error);
         if (event.key) batch.push({ kind: event.kind, key: event.key, data: bytesOf(event) });
+        if (event.kind === 'no_leader' && !noLeader) {
+          noLeader = true;
+          yield { kind: 'no_leader' };
+        }
+        if (event.kind === 'current' && noLeader) {
+          noLeader = false;
+          batch.push({ kind: 'current' });
+        }
         // A watch cannot resume within a transaction or the present keys, so these wait until they are complete.
         if (event.more || event.kind === 'present' || event.kind === 'no_leader') continue;
         cluster = event.cluster ?? cluster;

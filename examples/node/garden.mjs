@@ -11,7 +11,9 @@ process.once('SIGTERM', () => stop.abort());
 
 async function follow() {
   for await (const { kind, key, data } of watch('garden/', stop.signal)) {
-    console.log(kind === 'reset' ? kind : `${kind} ${key} ${data}`);
+    if (kind === 'no_leader') console.error('this device hears no leader, so the keys may be outdated');
+    else if (kind === 'current') console.error('the keys are current again');
+    else console.log(kind === 'reset' ? kind : `${kind} ${key} ${data}`);
   }
 }
 

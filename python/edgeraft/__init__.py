@@ -144,9 +144,10 @@ class Edgeraft:
         """Returns a lock for `with`, which waits until no other program has it, or `wait` seconds."""
         return Lock(self._agent, name, ttl, wait)
 
-    def present(self, key: str, value: Value, *, ttl: Optional[float] = None) -> Presence:
-        """Keeps a key during a `with` block, without further writes. It expires about `ttl` seconds after the program dies."""
-        return Presence(self._calls.present(key, value, ttl=ttl))
+    def present(self, key: str, value: Value, *, ttl: Optional[float] = None, wait: bool = True) -> Presence:
+        """Keeps a key during a `with` block, without further writes. It expires about `ttl` seconds after the program dies.
+        With `wait=False` the block begins at once, also without a leader, and the key appears as soon as it can."""
+        return Presence(self._calls.present(key, value, ttl=ttl, wait=wait))
 
     def queue(self, name: str, *, ttl: Optional[float] = None) -> Queue:
         """Returns a queue. The job of a worker that dies goes back to it after about `ttl` seconds."""

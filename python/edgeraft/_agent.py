@@ -5,11 +5,12 @@ import json
 import os
 import random
 import urllib.parse
-from typing import Any
+from typing import Any, Callable
 
 from ._http import FIRST_PAUSE, LAST_PAUSE, Answer, advice
 from ._item import Error, to_error
 from ._lease import clock
+from ._notices import Outage
 
 AGENT_TIMEOUT = 10  # seconds for which the agent waits for the cluster, unless a request says otherwise
 # A request that failed with one of these codes is repeated.
@@ -29,6 +30,8 @@ class Agent:
         self.path = path
         self.timeout = timeout
         self.starting: set[Any] = set()  # the tasks that find where `commands` begins
+        self.appearing: set[Callable[[int], None]] = set()  # presences that need an index from before the next change
+        self.outage = Outage("stale reads may miss newer values")
         self._reached = False
         self._give_up: float | None = None  # when the wait for an agent that has never answered ends
         self._seen = 0  # an index of the log, for Edgeraft-Key-Since
@@ -44,6 +47,10 @@ class Agent:
             raise ValueError("an idempotency key has printable characters only")
         if self.starting:
             await self.io.finish(self.starting)
+        if appearing := self.appearing.copy():
+            index = await self.now()
+            for begin_at in appearing:
+                begin_at(index)
         if key:  # an earlier run of the program may have used it
             return dict(json.loads((await self.call(method, path, query, body, {"Idempotency-Key": key}))[1]))
         try:
@@ -110,6 +117,8 @@ class Agent:
         try:
             await answer.begin(_request(method, path, query, body, headers))
             self._reached = True
+            if "edgeraft-applied" in answer.headers and path != "/v1/watch":  # a watch has a warning of its own
+                self.outage.note("edgeraft-no-leader" in answer.headers)
             if answer.status >= 300:
                 raise to_error(json.loads(await answer.body())["error"])
         except BaseException:

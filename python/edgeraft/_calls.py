@@ -109,8 +109,8 @@ class AsyncEdgeraft:
     def lock(self, name: str, *, ttl: Optional[float] = None, wait: Optional[float] = None) -> AsyncLock:
         return AsyncLock(self._agent, name, ttl, wait)
 
-    def present(self, key: str, value: Value, *, ttl: Optional[float] = None) -> AsyncPresence:
-        return AsyncPresence(self._agent, key, value, ttl)
+    def present(self, key: str, value: Value, *, ttl: Optional[float] = None, wait: bool = True) -> AsyncPresence:
+        return AsyncPresence(self._agent, key, value, ttl, wait)
 
     def queue(self, name: str, *, ttl: Optional[float] = None) -> AsyncQueue:
         return AsyncQueue(self._agent, name, ttl)

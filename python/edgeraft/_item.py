@@ -50,6 +50,7 @@ class Item(_Fields):
 
     position = ""  # in a stream: the index with its cluster, for `commands(since=...)`
     age = 0.0  # in a stale read: the seconds since the device heard a leader
+    no_leader = False  # in a stale read: the device hears none, so a newer value may exist
 
     @property
     def data(self) -> bytes:
@@ -83,6 +84,7 @@ def to_item(event: Dict[str, Any]) -> Item:
 
 
 def aged(item: Item, headers: Dict[str, str]) -> Item:
+    item.no_leader = "edgeraft-no-leader" in headers
     contact = headers.get("edgeraft-leader-contact-ms")
     if contact:
         item.age = float("inf") if contact == "unknown" else int(contact) / 1000

@@ -11,6 +11,7 @@ from ._agent import Agent, Query, milliseconds, route
 from ._http import FIRST_PAUSE, Blocking, run
 from ._item import Error
 from ._lease import LONGEST_WAIT, Lease, clock
+from ._notices import Outage
 
 ASK_SECONDS = 5.0  # for which one request waits for the lock
 
@@ -25,6 +26,7 @@ class Tenure:
         self._ttl = 0.0
         self._asked = 0.0  # just before the newest renewal that succeeded was asked for
         self._released = self._io.Event()
+        self._outage = Outage(f"the lock {name!r} has to wait")
         self.token = 0
 
     async def begin(self, ttl: float | None, until: float | None) -> None:
@@ -83,6 +85,7 @@ class Tenure:
             is_late = until is not None and clock() >= until
             if is_late or not (is_held or self._agent.is_transient(error)):
                 raise
+            self._outage.note(error.code == "no_leader")
             if not is_held:
                 await self._io.sleep(max(error.retry_after, FIRST_PAUSE))
             return False

@@ -32,3 +32,16 @@ class Notices:
         text = self._finding
         self._finding = ""
         return text
+
+
+class Outage:
+    """A warning that is logged once each time the device loses its leader."""
+
+    def __init__(self, consequence: str) -> None:
+        self._consequence = consequence
+        self._is_told = False
+
+    def note(self, no_leader: bool) -> None:
+        if no_leader and not self._is_told:
+            log.warning("this device hears no leader, so %s", self._consequence)
+        self._is_told = no_leader

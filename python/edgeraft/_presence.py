@@ -2,14 +2,23 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import threading
+from typing import NamedTuple
 
-from ._agent import Agent, consistency, route
+from ._agent import Agent, Query, consistency, route
 from ._background import PARTING_SECONDS, Background
 from ._http import run
-from ._item import Error, Value, to_bytes
+from ._item import Error, NotFound, Value, to_bytes
 from ._lease import clock
+from ._notices import Outage
 from ._session import TRY_SECONDS, Backoff, Session, ask, blocking, is_passing
+
+
+class Found(NamedTuple):
+    changed_at: int  # an index; 0 for a missing key
+    data: bytes
+    is_ephemeral: bool
 
 
 class Keeper:
@@ -18,7 +27,13 @@ class Keeper:
     def __init__(self, agent: Agent, key: str, data: bytes, ttl: float | None) -> None:
         self._agent = blocking(agent)
         self._path = route("kv", key)
+        self._agent.outage = Outage(f"the presence {key!r} may expire until it does")
         self._data = data
+        self._as_of: int | None = None  # the index at which `_data` was the newest value
+        self._put_at = 0  # the index of the last put that was made or seen; a state before it is outdated
+        self._guard = threading.Lock()
+        self._appearing = agent.appearing
+        self._appearing.add(self._begin_at)
         self._ttl = ttl
         self._session: Session | None = None
         self._is_put = False  # under this session
@@ -47,10 +62,11 @@ class Keeper:
 
     def leave(self) -> None:
         self._leaving.set()
+        self._appearing.discard(self._begin_at)
         self.background.post(self._release)
 
     def _release(self) -> None:
-        if self._is_put:
+        if self._as_of is not None:
             self._remove_unbound()
         if self._session:
             self._session.release()
@@ -58,42 +74,82 @@ class Keeper:
 
     def _remove_unbound(self) -> None:
         """A key that a plain put has made since the last look would outlast the session. It may come from any device."""
-        index, _ = self._find_unbound(stale=False) or (0, b"")
-        if index:
-            with contextlib.suppress(Error):
-                ask(self._agent, "DELETE", self._path, {"if_index": index})
+        with contextlib.suppress(Error):
+            found = self._read(stale=False)
+            if found.changed_at >= self._put_at and not found.is_ephemeral:
+                ask(self._agent, "DELETE", self._path, {"if_index": found.changed_at})
+
+    def _begin_at(self, index: int) -> None:
+        """Dates the first value. Any thread calls this before a change, which thereby counts as newer."""
+        with self._guard:
+            if self._as_of is None:
+                self._put_at = index + 1
+                self._as_of = index
+        self._appearing.discard(self._begin_at)
 
     def _ensure(self) -> Session:
+        if self._as_of is None:
+            self._begin_at(json.loads(ask(self._agent, "GET", "/v1/kv", {"prefix": "\0"}))["applied"])
+        if self._is_put:
+            self._look()
         if self._session is None or self._session.ended.is_set():
             self._is_put = False
             self._session = Session(self._agent, self._ttl)
-        bound = {**self._session.fence, "ephemeral": "true"}
         if not self._is_put:
-            ask(self._agent, "PUT", self._path, bound, self._data)
+            self._put_at = json.loads(self._put({**self._session.fence, "ephemeral": "true"}))["index"]
             self._is_put = True
-        elif unbound := self._find_unbound(stale=True):
-            index, data = unbound
-            ask(self._agent, "PUT", self._path, {**bound, "if_index": index}, data)
         self._backoff.reset()
         return self._session
 
-    def _find_unbound(self, *, stale: bool) -> tuple[int, bytes] | None:
-        """Returns the index and the value for a key that is missing, or that a plain put has made anew since."""
+    def _look(self) -> None:
+        """Remembers the value, which the agent's history has only for a while, and notices a missing or permanent key."""
+        with contextlib.suppress(Error):  # also `forbidden`, for a program that may only write the key
+            found = self._read(stale=True)
+            self._is_put = found.is_ephemeral
+            if found.changed_at >= self._put_at:
+                self._data = found.data
+                self._as_of = found.changed_at
+                self._put_at = found.changed_at
+
+    def _put(self, bound: Query) -> bytes:
+        """Serves the first put, a new session and a missing key. The agent prefers any newer value."""
+        try:
+            return ask(self._agent, "PUT", self._path, {**bound, "as_of": self._as_of}, self._data)
+        except Error as error:
+            if error.code != "bad_request":
+                raise
+        return self._compare_and_put(bound)
+
+    def _compare_and_put(self, bound: Query) -> bytes:
+        """Is `_put` for an agent of release 0.5, which does not know as_of."""
+        while True:
+            try:
+                found = self._read(stale=False)
+                data = found.data if found.changed_at > (self._as_of or 0) else self._data
+                return ask(self._agent, "PUT", self._path, {**bound, "if_index": found.changed_at}, data)
+            except Error as error:
+                if error.code == "forbidden":
+                    return ask(self._agent, "PUT", self._path, bound, self._data)
+                if error.code != "compare_failed":
+                    raise
+
+    def _read(self, *, stale: bool) -> Found:
         try:
             headers, data = run(self._agent.attempt("GET", self._path, consistency(stale), clock() + TRY_SECONDS))
-        except Error as error:  # also `forbidden`, for a program that may only write the key
-            return (0, self._data) if error.code == "not_found" else None
-        return None if headers.get("edgeraft-ephemeral") else (int(headers["edgeraft-index"]), data)
+        except NotFound:
+            return Found(0, b"", is_ephemeral=False)
+        return Found(int(headers["edgeraft-index"]), data, "edgeraft-ephemeral" in headers)
 
 
 class AsyncPresence:
     """`Presence` for `async with`."""
 
-    def __init__(self, agent: Agent, key: str, value: Value, ttl: float | None) -> None:
+    def __init__(self, agent: Agent, key: str, value: Value, ttl: float | None, wait: bool = True) -> None:
         self._agent = agent
         self._key = key
         self._data = to_bytes(value)
         self._ttl = ttl
+        self._wait = wait
         self._keeper: Keeper | None = None
 
     async def __aenter__(self) -> None:
@@ -101,7 +157,8 @@ class AsyncPresence:
             raise RuntimeError(f"the presence {self._key!r} is in use; call present() for each with block")
         self._keeper = keeper = Keeper(self._agent, self._key, self._data, self._ttl)
         try:
-            await keeper.background.call(self._agent.io, keeper.appear)
+            if self._wait:
+                await keeper.background.call(self._agent.io, keeper.appear)
         except BaseException:
             self._keeper = None
             keeper.leave()

@@ -10,10 +10,18 @@ from ._agent import Agent, consistency
 from ._http import FIRST_PAUSE, LAST_PAUSE, Answer, run, when_dropped
 from ._item import Error, Item, aged
 from ._lease import clock
+from ._notices import Outage
 from ._position import MARKS, Position
 
 log = logging.getLogger("edgeraft")
 QUIET_SECONDS = 10  # for which an agent may be away without a line in the log, as it is during a restart
+
+
+def _without_leader(prefix: str, stale: bool, commands: bool) -> str:
+    if commands:
+        return "no commands arrive"
+    outdated = f"the watch of {prefix!r} gets no changes, and what it has shown may be outdated"
+    return outdated if stale else f"{outdated}; only a watch with stale=True begins without a leader"
 
 
 class Stream:
@@ -31,6 +39,7 @@ class Stream:
         self._pause = FIRST_PAUSE
         self._away_since: float | None = None  # the agent has not answered since then
         self._warned = False
+        self._outage = Outage(_without_leader(prefix, stale, commands))
         self._wakeup: Any = None  # an event that ends the pause between two connections
         self.ended = False
 
@@ -75,6 +84,8 @@ class Stream:
                 return
             answer.deadline = self._deadline
             async for event in answer.events():
+                if event["kind"] in ("no_leader", "current"):
+                    self._outage.note(event["kind"] == "no_leader")
                 for item in position.take(event):
                     self._pause = FIRST_PAUSE
                     yield aged(item, answer.headers) if item.kind == "present" else item

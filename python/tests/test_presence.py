@@ -1,5 +1,10 @@
 """Presence and fenced writes, against a real agent."""
+import asyncio
+import threading
+from unittest import mock
+
 import edgeraft
+from edgeraft._presence import Keeper
 from own_agent import FOREVER, SHORT, OwnAgentTest
 
 
@@ -25,7 +30,34 @@ class TestPresence(OwnAgentTest):
             self.assertEqual([change(), change()], ["expire", "put"])
             with self.er.present("here", "second", ttl=FOREVER):
                 self.assertEqual(change(), "put")
-            self.assertEqual([change(), change(), self.er["here"]], ["expire", "put", "first"])
+            self.assertEqual([change(), change(), self.er["here"]], ["expire", "put", "second"])
+
+    def test_the_newest_value_returns(self):
+        self.er["here"] = "of an earlier run"
+        with self.er.present("here", "starting", ttl=SHORT):
+            self.assertEqual(self.er["here"], "starting")
+            change = self.watch("here")
+            self.er.transaction(edgeraft.Put("here", "ready"), edgeraft.Delete("here"))  # no look can see the value
+            self.assertEqual([change(), change(), change(), self.er["here"]], ["put", "delete", "put", "ready"])
+            self.revoke(self.session())
+            self.er["here"] = "busy"
+            self.assertEqual([change(), change(), change(), self.er["here"]], ["expire", "put", "put", "busy"])
+        self.assertEqual(change(), "expire")
+
+    def test_a_put_before_the_key_has_appeared_is_newer(self):
+        may_appear = threading.Event()
+        stay = Keeper.stay
+
+        async def main():
+            async with self.aer.present("here", "starting", ttl=FOREVER, wait=False):
+                await self.aer.put("here", "ready")
+                change = self.watch("here")
+                may_appear.set()
+                self.assertEqual([change(), self.er["here"]], ["put", "ready"])
+            self.assertEqual(change(), "expire")
+
+        with mock.patch.object(Keeper, "stay", lambda keeper: may_appear.wait() and stay(keeper)):
+            asyncio.run(main())
 
     def test_a_key_that_was_made_anew_goes_with_the_block(self):
         with self.er.present("here", "first", ttl=FOREVER):

@@ -1,0 +1,74 @@
+package app
+
+import (
+	"context"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/kv"
+)
+
+// putNewest serves a put with ?as_of=N, whose body is what the caller knew at index N. It ties the key to the caller's
+// lock, and a value that was put after N wins over the body. It reveals no value, so it needs no right to read.
+func (s *Server) putNewest(ctx context.Context, req *request, asOf uint64) (any, error) {
+	if err := req.checkAsOf(); err != nil {
+		return nil, err
+	}
+	for {
+		if err := s.Node.Barrier(ctx); err != nil {
+			return nil, readFailure(err)
+		}
+		value, index := s.newestValue(req.name, req.body, asOf)
+		answer, err := s.changeKey(ctx, req, func(*uint64) ([]byte, error) { return kv.PutTTL(req.name, value, 0, &index) })
+		if err == nil || failureOf(err).Code != api.CodeCompareFailed {
+			return answer, err
+		}
+	}
+}
+
+func (req *request) checkAsOf() error {
+	_, compares := req.query["if_index"]
+	_, expires := req.query["ttl"]
+	switch {
+	case !req.flag("ephemeral"):
+		return badRequest("as_of is for ephemeral keys: add lock, token and ephemeral=true, or use if_index")
+	case compares || expires:
+		return badRequest("as_of goes with neither if_index nor ttl; leave them out")
+	case req.key != "":
+		return badRequest("a put with as_of is safe to repeat; leave the %s out", api.HeaderKey)
+	}
+	return req.invalid
+}
+
+// newestValue returns the last value that a key was given after an index, or else the known one. index is that of
+// the key's last change, or 0 if it is missing.
+func (s *Server) newestValue(key string, known []byte, asOf uint64) (value []byte, index uint64) {
+	it, exists := s.Store.Lookup(key)
+	switch {
+	case !exists:
+		return s.History.lastPut(key, asOf, known), 0
+	case uint64(it.Index) > asOf:
+		return it.Value, uint64(it.Index)
+	}
+	return known, uint64(it.Index)
+}
+
+// lastPut returns the value of the newest put of a key after an index, or otherwise if the History has none.
+func (h *History) lastPut(key string, after uint64, otherwise []byte) []byte {
+	value := otherwise
+	for end := h.newest(); after < end; {
+		b, err := h.read(after + 1)
+		if err != nil {
+			after = failureOf(err).ResumeFrom - 1
+			continue
+		}
+		for _, c := range b.changes {
+			for _, e := range c.Events {
+				if e.Kind == kv.EventPut && e.Key == key {
+					value = e.Value
+				}
+			}
+		}
+		after = b.next - 1
+	}
+	return value
+}
