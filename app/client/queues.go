@@ -103,8 +103,7 @@ func (c *Client) ReturnJob(ctx context.Context, job api.Job) error {
 }
 
 func (c *Client) endAttempt(ctx context.Context, job api.Job, action, reason string) error {
-	r := queueCall(job.Queue, action, JobSelection{ID: job.ID}.query())
-	r.query.Set("receipt", strconv.FormatUint(job.Receipt, 10))
+	r := attemptCall(job, action)
 	r.body = strings.NewReader(reason)
 	_, _, err := c.read(ctx, r)
 	return err

@@ -15,11 +15,13 @@ var queueWorkCommand = command{
 	summary: "run a command for each job of a queue, until Ctrl-C",
 	details: "The command gets the value on standard input, and the variables EDGERAFT_QUEUE, EDGERAFT_JOB (the ID) and\n" +
 		"EDGERAFT_ATTEMPT. The job is done if the command exits with 0. Otherwise it is tried again after a pause.\n" +
-		"Start any number of workers, on any devices. Each has one job at a time.",
+		"Start any number of workers, on any devices. Each has one job at a time. If its job is dropped, the command\n" +
+		"gets SIGTERM.",
 	example: "edgeraft queue work water -- python3 water.py\nedgeraft queue work --max-time 5m print -- lp",
 	define: func(fs *flag.FlagSet) action {
 		ttl := durationFlag(fs, "ttl", 0, ttlHelp)
 		maxTime := durationFlag(fs, "max-time", 0, "stop the command after this `TIME`, and count a failure (default: never)")
+		finish := durationFlag(fs, "finish", 0, "after Ctrl-C or SIGTERM, give the present job this `TIME` to end (default: stop it at once)")
 		return func(ctx context.Context, inv *invocation) error {
 			if err := queue.CheckName(inv.args[0]); err != nil {
 				return usageError{err.Error()}
@@ -31,7 +33,8 @@ var queueWorkCommand = command{
 			if err != nil {
 				return err
 			}
-			return runner.Worker{Agent: agent, Queue: inv.args[0], Command: inv.args[1:], TTL: *ttl, MaxTime: *maxTime, Log: inv.note}.Run(ctx)
+			worker := runner.Worker{Agent: agent, Queue: inv.args[0], Command: inv.args[1:], TTL: *ttl, MaxTime: *maxTime, Finish: *finish, Log: inv.note}
+			return worker.Run(ctx)
 		}
 	},
 }

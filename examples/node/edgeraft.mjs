@@ -8,6 +8,7 @@ const socketPath = process.env.EDGERAFT_SOCKET ?? '/run/edgeraft/edgeraft.sock';
 const PAUSE_MS = 500; // between two tries
 const CALL_MS = 12_000; // the agent gives up after 10 s
 const WAIT_MS = 60_000; // for a job, in one request
+const WATCH_AFTER_MS = 20; // a shorter job is spared the call that watches it
 
 // Repeating a request does not help against these.
 const isFinal = (error) => ['bad_request', 'forbidden', 'not_found', 'removed', 'lock_lost', 'job_lost'].includes(error.code);
@@ -120,17 +121,51 @@ class Session {
   }
 }
 
+// Returns whether the job may run now. One that was dropped, or is too late, may not.
+async function begin(path, attempt, session, signal) {
+  try {
+    do {
+      while (session.isLost()) await retry(() => session.renew(), signal);
+      await retry(() => post(`${path}/begin`, attempt, { signal }), signal);
+    } while (session.isLost());
+    return true;
+  } catch (error) {
+    if (error.code === 'not_found') return true; // an agent of release 0.5
+    if (error.code === 'job_lost') return false;
+    await post(`${path}/return`, { ...attempt, started: false })
+      .catch((refusal) => refusal.code === 'bad_request' && post(`${path}/return`, attempt)) // release 0.5 again
+      .catch(() => {}); // or the end of the session brings it back
+    throw error;
+  }
+}
+
+// Resolves to true when the job is gone. Each call also shows the agent that this worker is alive.
+async function watchJob(path, attempt, signal) {
+  const query = { ...attempt, wait: `${WAIT_MS}ms` };
+  try {
+    await sleep(WATCH_AFTER_MS, undefined, { signal });
+    for (;;) await retry(() => post(`${path}/watch`, query, { signal, timeout: WAIT_MS + CALL_MS }), signal);
+  } catch (error) {
+    return error.code === 'job_lost';
+  }
+}
+
 async function workOnce(path, session, handle, signal) {
   // After a break, take returns the same job again.
   const query = { lock: session.lock, token: session.token, wait: `${WAIT_MS}ms` };
   const { job } = await retry(() => post(`${path}/take`, query, { signal, timeout: WAIT_MS + CALL_MS }), signal);
   if (!job) return;
-  while (session.isLost()) await retry(() => session.renew(), signal);
+  const attempt = { id: job.id, receipt: job.receipt };
+  if (!(await begin(path, attempt, session, signal))) return;
+
+  const ended = new AbortController();
+  let isGone = false;
+  watchJob(path, attempt, ended.signal).then((gone) => (isGone = gone));
 
   let outcome = 'done';
   let body;
   const isLost = () => {
-    if (session.isLost()) outcome = 'return'; // handle will stop early
+    if (isGone || session.isLost()) outcome = 'return'; // handle will stop early
     return outcome === 'return';
   };
   try {
@@ -139,13 +174,15 @@ async function workOnce(path, session, handle, signal) {
     outcome = 'fail';
     body = String(error).slice(0, 200);
   }
+  ended.abort();
+  if (isGone && outcome !== 'done') return;
   if (signal.aborted) outcome = 'return'; // handle may have stopped early
   if (outcome !== 'fail') body = undefined;
-  await retry(() => post(`${path}/${outcome}`, { id: job.id, receipt: job.receipt }, { body }), signal);
+  await retry(() => post(`${path}/${outcome}`, attempt, { body }), signal);
 }
 
 // Calls handle({id, attempts, data, isLost}) for one job at a time. The job fails if handle throws. A long job has to
-// stop once isLost() is true, which gives it back. It must not block the event loop.
+// stop once isLost() is true, which gives it back unless it was dropped. It must not block the event loop.
 // After the signal, the job in hand is given back when handle ends.
 export async function work(queue, handle, signal) {
   while (!signal.aborted) {

@@ -23,6 +23,11 @@ type Options struct {
 	TTL time.Duration
 	// Report, if not nil, gets the errors after which the call goes on, such as an agent that is away.
 	Report func(error)
+	// MaxTime ends the context of a job after this time, and counts a failure. The job stays with this worker until
+	// its function has returned. 0: no limit.
+	MaxTime time.Duration
+	// Finish is the time for which the present job may go on after the context of Work has ended.
+	Finish time.Duration
 }
 
 // persist repeats a call until it succeeds, waiting cannot help, or ctx ends.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
-	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -25,6 +24,16 @@ const (
 	startBy = 25
 	stopAt  = 50
 	endBy   = 80
+)
+
+var (
+	// ErrJobGone is the cause of a cancelled context: the job was dropped, or is no longer this worker's.
+	ErrJobGone = errors.New("the job was dropped, or has gone back to its queue")
+	// ErrMaxTime is the cause of a context that has ended after Options.MaxTime.
+	ErrMaxTime = errors.New("stopped at the time limit")
+	// ErrCannotStart, in the result of a function of Work, says that this worker can do no job, and has not touched
+	// this one. The job goes back without a failure, and Work returns the error.
+	ErrCannotStart = errors.New("the work cannot start")
 )
 
 // Job is one attempt at a job of a queue.
@@ -50,7 +59,8 @@ func (j Job) Deadline() raft.Time { return j.session.until(endBy) }
 //
 // A job is done if do returns nil, and has failed otherwise. The context of do ends with ctx, or after half of the TTL
 // without contact with the cluster. do must then return by the Deadline, and the job is given back whatever it returns,
-// because many functions answer the end of their context with nil. Job.Complete prevents that.
+// because many functions answer the end of their context with nil. Job.Complete prevents that. The context also ends
+// when the job is dropped, and after Options.MaxTime. context.Cause tells the reason.
 func Work(ctx context.Context, agent *client.Client, queue string, opts Options, do func(context.Context, Job) error) error {
 	return opts.inSessions(ctx, agent, func(alive context.Context, s *session) error {
 		for alive.Err() == nil {
@@ -62,83 +72,39 @@ func Work(ctx context.Context, agent *client.Client, queue string, opts Options,
 			if err != nil {
 				return fmt.Errorf("take a job: %w", err)
 			}
-			if job != nil {
-				opts.settle(ctx, agent, *job, s.attempt(alive, *job, do))
+			if job == nil {
+				continue
+			}
+			result, reason := opts.attempt(alive, s, *job, do)
+			opts.settle(ctx, agent, *job, result, reason)
+			if result == unstarted {
+				return fmt.Errorf("begin job %d: %w", job.ID, reason)
 			}
 		}
 		return nil
 	})
 }
 
-// errInterrupted is the result of an attempt that has ended by no fault of the job.
-var errInterrupted = errors.New("the attempt was interrupted")
-
-// attempt calls do while the session is sure to hold.
-func (s *session) attempt(ctx context.Context, job api.Job, do func(context.Context, Job) error) error {
-	value, err := job.Data()
-	if err != nil {
-		return err
-	}
-	if !s.awaitFresh(ctx) {
-		return errInterrupted
-	}
-	work, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	go func() {
-		s.awaitLapse(work)
-		stop(ErrLost)
-	}()
-	var complete atomic.Bool
-	fence := client.Fence{Lock: s.Name, Token: s.Token}
-	err = do(work, Job{ID: job.ID, Value: value, Attempts: job.Attempts, Fence: fence, session: s, complete: &complete})
-	if complete.Load() {
-		return nil
-	}
-	if work.Err() != nil || now() >= s.until(stopAt) {
-		return errInterrupted
-	}
-	return err
-}
-
-// awaitFresh waits for a recent renewal: the answer with the job may be older than a suspend of this process.
-func (s *session) awaitFresh(ctx context.Context) bool {
-	for ctx.Err() == nil {
-		renewed := s.nextRenewal()
-		if now() < s.until(startBy) {
-			return true
-		}
-		select {
-		case <-renewed:
-		case <-ctx.Done():
-		}
-	}
-	return false
-}
-
-func (s *session) awaitLapse(ctx context.Context) {
-	for {
-		left := time.Duration(int64(s.until(stopAt))-int64(now())) * time.Millisecond
-		if left <= 0 || !clock.Sleep(ctx, min(left, lookEvery)) {
-			return
-		}
-	}
-}
-
 // settle tells the cluster the result of an attempt. That counts after the end of the session, too.
-func (o Options) settle(ctx context.Context, agent *client.Client, job api.Job, result error) {
+func (o Options) settle(ctx context.Context, agent *client.Client, job api.Job, result outcome, reason error) {
 	telling, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(lastWord, cancel) })()
 	err := o.persist(telling, func() error {
-		switch {
-		case result == nil:
+		switch result {
+		case done:
 			return agent.FinishJob(telling, job)
-		case errors.Is(result, errInterrupted):
+		case failed:
+			return agent.FailJob(telling, job, reason.Error())
+		case interrupted:
 			return agent.ReturnJob(telling, job)
+		case unstarted:
+			return agent.ReturnUnstartedJob(telling, job)
+		default:
+			return nil
 		}
-		return agent.FailJob(telling, job, result.Error())
 	})
-	if err != nil {
+	if err != nil && result != unstarted {
 		o.report(fmt.Errorf("job %d may run again: %w", job.ID, err))
 	}
 }

@@ -27,6 +27,7 @@ type Worker struct {
 	Command []string
 	TTL     time.Duration // 0: the agent's default
 	MaxTime time.Duration // of one attempt; 0: no limit
+	Finish  time.Duration // for which the present job may go on after the end of the context
 	Log     func(format string, args ...any)
 }
 
@@ -36,16 +37,18 @@ func (w Worker) Run(ctx context.Context) error {
 		return err
 	}
 	proctree.AdoptOrphans()
-	working, stop := context.WithCancel(ctx)
-	defer stop()
 	var unstarted error
-	opts := held.Options{TTL: w.TTL, Report: func(err error) { w.Log("%v", err) }}
-	err := held.Work(working, w.Agent, w.Queue, opts, func(ctx context.Context, job held.Job) error {
-		err := w.attempt(ctx, job)
+	opts := held.Options{TTL: w.TTL, MaxTime: w.MaxTime, Finish: w.Finish, Report: func(err error) { w.Log("%v", err) }}
+	err := held.Work(ctx, w.Agent, w.Queue, opts, func(work context.Context, job held.Job) error {
+		if w.Finish > 0 {
+			defer context.AfterFunc(ctx, func() { w.Log("stopping after job %d, which has up to %v to finish", job.ID, w.Finish) })()
+		}
+		err := w.attempt(work, job)
 		if _, ok := errors.AsType[StartError](err); ok {
 			unstarted = err
-			stop()
-		} else if err != nil {
+			return held.ErrCannotStart
+		}
+		if err != nil {
 			w.Log("job %d, attempt %d: %v", job.ID, job.Attempts, err)
 		}
 		return err
@@ -66,11 +69,6 @@ func (w Worker) attempt(ctx context.Context, job held.Job) error {
 		return StartError(err.Error())
 	}
 	defer reapGroup(p.guard.Process.Pid)
-	if w.MaxTime > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, w.MaxTime)
-		defer cancel()
-	}
 	exit := awaitExit(ctx, p, job)
 	return w.result(exit, context.Cause(ctx))
 }
@@ -80,8 +78,10 @@ func (w Worker) result(exit Exit, stopped error) error {
 	switch {
 	case exit.Err != nil:
 		return exit.Err
-	case errors.Is(stopped, context.DeadlineExceeded):
-		return fmt.Errorf("stopped after --max-time %v", w.MaxTime)
+	case errors.Is(stopped, held.ErrMaxTime):
+		return fmt.Errorf("%w, after --max-time %v", held.ErrMaxTime, w.MaxTime)
+	case errors.Is(stopped, held.ErrJobGone):
+		return fmt.Errorf("stopped, because %w", stopped)
 	case errors.Is(stopped, held.ErrLost):
 		return errors.New("stopped, because the cluster does not answer this worker, or refuses it; the job is not done")
 	case stopped != nil:
