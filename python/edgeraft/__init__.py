@@ -22,14 +22,14 @@ from ._listener import Applied, Listener
 from ._lock import AsyncLock, Fence, Lock
 from ._presence import AsyncPresence, Presence
 from ._proxy import Proxy, stale, wait
-from ._queues import AsyncQueue, Queue, QueueInfo
+from ._queues import AsyncQueue, Queue, Queued, QueueInfo
 from ._replica import Replica
 from ._txn import Delete, Put, Step
 from ._watch import AsyncWatch, Watch, read_commands, read_keys
 from ._worker import AsyncWorker, Worker
 
 __all__ = ["Applied", "AsyncEdgeraft", "AsyncJob", "AsyncLock", "AsyncPresence", "AsyncQueue", "AsyncWatch", "AsyncWorker", "Delete",
-           "Edgeraft", "Error", "Index", "Item", "Job", "JobInfo", "Lock", "NotFound", "Presence", "Put", "Queue", "QueueInfo",
+           "Edgeraft", "Error", "Index", "Item", "Job", "JobInfo", "Lock", "NotFound", "Presence", "Put", "Queue", "QueueInfo", "Queued",
            "StateError", "Watch", "Worker", "command", "connect", "connect_async", "stale", "time_ms", "upgrade", "wait"]
 
 _Object = TypeVar("_Object")
@@ -149,13 +149,15 @@ class Edgeraft:
         With `wait=False` the block begins at once, also without a leader, and the key appears as soon as it can."""
         return Presence(self._calls.present(key, value, ttl=ttl, wait=wait))
 
-    def queue(self, name: str, *, ttl: Optional[float] = None) -> Queue:
-        """Returns a queue. The job of a worker that dies goes back to it after about `ttl` seconds."""
-        return Queue(self._calls.queue(name, ttl=ttl))
+    def queue(self, name: str, *, ttl: Optional[float] = None, max_time: Optional[float] = None,
+              kill_after: Optional[float] = None) -> Queue:
+        """Returns a queue. The job of a worker that dies goes back to it after about `ttl` seconds. After `max_time`
+        seconds a job's `lost` is set, and it fails. If its block still runs `kill_after` seconds later, the program ends."""
+        return Queue(self._calls.queue(name, ttl=ttl, max_time=max_time, kill_after=kill_after))
 
-    def queues(self, *, stale: bool = False) -> List[QueueInfo]:
-        """Returns the queues that have jobs."""
-        return run(self._calls.queues(stale=stale))
+    def queues(self, *, stale: bool = False, idle: bool = False) -> List[QueueInfo]:
+        """Returns the queues that have jobs, and with `idle` also those that only have workers."""
+        return run(self._calls.queues(stale=stale, idle=idle))
 
 
 def _default_socket() -> str:

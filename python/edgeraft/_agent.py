@@ -17,7 +17,7 @@ AGENT_TIMEOUT = 10  # seconds for which the agent waits for the cluster, unless 
 TRANSIENT = {"no_leader", "stopping", "too_many_requests", "too_many_keys", "outcome_unknown"}
 # These codes are the outcome of a change, also after an earlier try with an unknown outcome.
 SETTLED = {"compare_failed", "not_found", "state_full", "conflict", "key_reused", "key_forgotten", "wrong_version",
-           "checkpoint_needed", "queue_full", "lock_lost"}
+           "checkpoint_needed", "queue_full", "outbox_full", "job_lost", "lock_lost"}
 
 Query = dict[str, Any]
 
@@ -43,8 +43,6 @@ class Agent:
 
     async def change(self, method: str, path: str, query: Query, body: bytes, key: str = "") -> dict[str, Any]:
         """Makes a change once. The cluster may forget a key early if it comes with an index from before its first use."""
-        if not key.isprintable():
-            raise ValueError("an idempotency key has printable characters only")
         if self.starting:
             await self.io.finish(self.starting)
         if appearing := self.appearing.copy():
@@ -52,7 +50,7 @@ class Agent:
             for begin_at in appearing:
                 begin_at(index)
         if key:  # an earlier run of the program may have used it
-            return dict(json.loads((await self.call(method, path, query, body, {"Idempotency-Key": key}))[1]))
+            return await self.keyed(method, path, query, body, key)
         try:
             return await self._change_since(method, path, query, body, self._seen or await self.now())
         except Error as error:
@@ -60,6 +58,12 @@ class Agent:
                 raise
         # The index may have been too old, or ahead of a recovered log.
         return await self._change_since(method, path, query, body, await self.now())
+
+    async def keyed(self, method: str, path: str, query: Query, body: bytes, key: str) -> dict[str, Any]:
+        """Makes a change once, and asks the cluster nothing before."""
+        if not key.isprintable():
+            raise ValueError("an idempotency key has printable characters only")
+        return dict(json.loads((await self.call(method, path, query, body, {"Idempotency-Key": key}))[1]))
 
     async def _change_since(self, method: str, path: str, query: Query, body: bytes, since: int) -> dict[str, Any]:
         headers = {"Idempotency-Key": os.urandom(16).hex(), "Edgeraft-Key-Since": str(since)}

@@ -37,11 +37,32 @@ class Lost(asyncio.Event):
         return self.is_set()
 
 
+class Cutoff:
+    """Cancels a block of the present task, as asyncio.timeout does from Python 3.11 on."""
+
+    def __init__(self) -> None:
+        self._task = asyncio.current_task()
+        self._has_cancelled = False
+
+    def cancel(self) -> None:
+        if self._task and not self._has_cancelled:
+            self._has_cancelled = self._task.cancel()
+
+    def leave(self, error: BaseException | None) -> bool:
+        """Returns whether this cancellation, and no other, has ended the block."""
+        uncancel = getattr(self._task, "uncancel", lambda: 0)
+        self._task = None
+        if not self._has_cancelled:
+            return False
+        return uncancel() == 0 and isinstance(error, asyncio.CancelledError)
+
+
 class Asyncio:
     """Has the methods of `Blocking`."""
 
     Event = asyncio.Event
     Lost = Lost
+    Cutoff = Cutoff
     Slots = asyncio.Semaphore
     Lock = contextlib.nullcontext  # nothing awaits while it holds one
     me = staticmethod(asyncio.current_task)

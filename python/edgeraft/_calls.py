@@ -6,6 +6,7 @@ from typing import Any, AsyncIterator, Callable, Dict, Iterable, List, Mapping, 
 
 from . import _txn
 from ._agent import Agent, consistency, milliseconds, route
+from ._attempt import Limits
 from ._item import Error, Index, Item, NotFound, Value, aged, to_bytes, to_index, to_item, to_text
 from ._lease import clock
 from ._listener import GapHook, Hook, Listener
@@ -112,8 +113,9 @@ class AsyncEdgeraft:
     def present(self, key: str, value: Value, *, ttl: Optional[float] = None, wait: bool = True) -> AsyncPresence:
         return AsyncPresence(self._agent, key, value, ttl, wait)
 
-    def queue(self, name: str, *, ttl: Optional[float] = None) -> AsyncQueue:
-        return AsyncQueue(self._agent, name, ttl)
+    def queue(self, name: str, *, ttl: Optional[float] = None, max_time: Optional[float] = None,
+              kill_after: Optional[float] = None) -> AsyncQueue:
+        return AsyncQueue(self._agent, name, ttl, Limits(max_time, kill_after))
 
-    async def queues(self, *, stale: bool = False) -> List[QueueInfo]:
-        return await list_queues(self._agent, stale)
+    async def queues(self, *, stale: bool = False, idle: bool = False) -> List[QueueInfo]:
+        return await list_queues(self._agent, stale, idle)

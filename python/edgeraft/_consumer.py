@@ -4,57 +4,30 @@ from __future__ import annotations
 import contextlib
 import json
 import math
-import socket
 import threading
 from functools import partial
-from typing import Any, NamedTuple
+from typing import Any
 
 from ._agent import Agent, milliseconds, route
+from ._attempt import LONGEST_CALL, Attempt, Limits, Wait
 from ._background import Background
-from ._http import Blocking, run
+from ._http import run
 from ._item import Error
-from ._lease import Lease, clock
+from ._lease import clock
 from ._session import TRY_SECONDS, Backoff, Session, ask, blocking, is_passing, log
 
-LONGEST_TAKE = 60.0  # seconds; the agent's limit
 ASK_AGAIN_SECONDS = 5.0  # for which a job that came after a cancelled wait is kept for the next one
-
-
-class Wait(Blocking):
-    """The input and output of one wait for a job, which another thread can abort."""
-
-    def __init__(self, timeout: float | None) -> None:
-        self._deadline = math.inf if timeout is None else clock() + timeout
-        self._connection: socket.socket | None = None
-        self.aborted = threading.Event()
-
-    def left(self) -> float:
-        return 0 if self.aborted.is_set() else max(self._deadline - clock(), 0)
-
-    def abort(self) -> None:
-        self.aborted.set()
-        if self._connection:
-            self.interrupt(self._connection)
-
-    async def connect(self, path: str, deadline: float | None) -> socket.socket:
-        self._connection = await super().connect(path, deadline)
-        if self.aborted.is_set():
-            self.interrupt(self._connection)
-        return self._connection
-
-
-class Delivery(NamedTuple):
-    job: dict[str, Any]
-    lease: Lease
 
 
 class Consumer:
     """Any thread may call `close`. The other methods run in `background`."""
 
-    def __init__(self, agent: Agent, queue: str, ttl: float | None) -> None:
+    def __init__(self, agent: Agent, queue: str, ttl: float | None, limits: Limits) -> None:
         self._agent = blocking(agent)
         self._queue = queue
         self._ttl = ttl
+        self._limits = limits
+        self._attempt: Attempt | None = None  # the last one that may begin
         self._session: Session | None = None
         self._job: dict[str, Any] | None = None  # which the session has
         self._backoff = Backoff(f"a worker of the queue {queue!r}")
@@ -77,11 +50,15 @@ class Consumer:
             self.wait.abort()
             self.background.post(self._end_if_closed)
 
-    def take(self, wait: Wait) -> Delivery | None:
+    def stop_after(self, seconds: float) -> None:
+        if self._attempt:
+            self._attempt.stop_after(seconds)
+
+    def take(self, wait: Wait) -> Attempt | None:
         self._is_spare = False
         while not self.closed and not wait.aborted.is_set():
             try:
-                delivery = self._take_once(wait)
+                attempt = self._take_once(wait)
             except Error as error:
                 if wait.aborted.is_set():
                     self._recover_answer()
@@ -96,11 +73,33 @@ class Consumer:
                 continue
             self._backoff.reset()
             self._has_worked = True
-            if delivery or not wait.left():
-                return delivery
+            if attempt or not wait.left():
+                return attempt
         if self.closed or not wait.aborted.is_set():
             self.abandon()  # the session may have got a job, whose answer did not arrive
         return None
+
+    def begin(self, attempt: Attempt, wait: Wait) -> bool:
+        """Asks whether the job may run now. If not, the next take finds it again or brings another."""
+        try:
+            self._report(attempt.job, "begin", b"")
+        except Error as error:
+            if error.code != "not_found":  # which an agent of release 0.5 answers
+                self._postpone(error, wait)
+                return False
+        self._attempt = attempt
+        return True
+
+    def _postpone(self, error: Error, wait: Wait) -> None:
+        if error.code == "job_lost":
+            self._job = None
+            return
+        if not self._outlasts(error):
+            raise error
+        wait.aborted.wait(min(self._backoff.after(error), wait.left()))
+        if not wait.left():
+            wait.abort()
+            self.abandon()
 
     def rest(self, cancelled: Wait) -> None:
         """Keeps the session after a cancelled wait. A loop around `wait_for` would otherwise write twice in each pass."""
@@ -115,28 +114,30 @@ class Consumer:
         if self.wait is cancelled:
             self.abandon()
 
-    def finish(self, delivery: Delivery, outcome: str, reason: bytes, patience: float) -> None:
+    def finish(self, attempt: Attempt, outcome: str, reason: bytes, patience: float) -> None:
         """Reports done, fail or return. If that is impossible, the end of the session brings the job back."""
         self._job = None
         try:
-            self._report_with_retry(delivery.job, outcome, reason, clock() + patience)
+            self._report_with_retry(attempt.job, outcome, reason, clock() + patience)
         except Error as error:
             if error.code in ("job_lost", "not_found"):
-                delivery.lease.end()
-                log.warning("job %d of the queue %r is no longer this worker's: %s", delivery.job["id"], self._queue, error)
+                attempt.lease.end()
+                log.warning("job %d of the queue %r is no longer this worker's: %s", attempt.job["id"], self._queue, error)
                 return
             self.abandon()
             if outcome == "done":  # otherwise the block's own exception is on its way
                 raise
         finally:
-            delivery.lease.release()
+            attempt.lease.release()
             self._end_if_closed()
 
     def abandon(self) -> None:
         """Gives up the session and its job. The next take begins a new one."""
+        if self._attempt:
+            self._attempt.end()
         if self._job and not self.is_tried:
             with contextlib.suppress(Error):
-                self._report(self._job, "return", b"")
+                self._return_unstarted(self._job)
         self._job = None
         if self._session:
             self._session.release()
@@ -155,12 +156,12 @@ class Consumer:
         """A worker that has begun also waits for the permissions of a new socket."""
         return is_passing(error) or (self._has_worked and error.code in ("unreachable", "internal"))
 
-    def _take_once(self, wait: Wait) -> Delivery | None:
+    def _take_once(self, wait: Wait) -> Attempt | None:
         if self._session is None or self._session.ended.is_set():
             self._job = None
             self._session = Session(self._agent, self._ttl)
         self._ask_for_job(self._session, wait)
-        return Delivery(self._job, self._session.lease()) if self._job else None
+        return Attempt(self._agent, self._job, self._session.lease(), self._limits) if self._job else None
 
     def _recover_answer(self) -> None:
         """Finds the job that an aborted take may have got. The end of the session would count as its failure."""
@@ -169,7 +170,7 @@ class Consumer:
                 self._ask_for_job(self._session, Wait(0))
 
     def _ask_for_job(self, session: Session, wait: Wait) -> None:
-        seconds = min(wait.left(), LONGEST_TAKE)
+        seconds = min(wait.left(), LONGEST_CALL)
         query = {**session.fence, "wait": milliseconds(seconds), "timeout": milliseconds(0.9 * TRY_SECONDS)}
         agent = Agent(wait, self._agent.path, self._agent.timeout)
         self._is_answered = False
@@ -178,8 +179,16 @@ class Consumer:
         self.is_tried = False
         self._job = json.loads(answer).get("job")
 
-    def _report(self, job: dict[str, Any], outcome: str, reason: bytes) -> None:
-        ask(self._agent, "POST", route("queues", self._queue, outcome), {"id": job["id"], "receipt": job["receipt"]}, reason)
+    def _report(self, job: dict[str, Any], outcome: str, reason: bytes, **more: str) -> None:
+        ask(self._agent, "POST", route("queues", self._queue, outcome), {"id": job["id"], "receipt": job["receipt"], **more}, reason)
+
+    def _return_unstarted(self, job: dict[str, Any]) -> None:
+        try:
+            self._report(job, "return", b"", started="false")
+        except Error as error:
+            if error.code != "bad_request":  # which an agent of release 0.5 answers
+                raise
+            self._report(job, "return", b"")
 
     def _report_with_retry(self, job: dict[str, Any], outcome: str, reason: bytes, deadline: float) -> None:
         while True:

@@ -1,19 +1,20 @@
 """The calls on a queue."""
 from __future__ import annotations
 
+import os
 from collections.abc import AsyncIterator, Iterator
-from typing import NamedTuple
+from functools import partial
+from typing import Any, Literal, NamedTuple, overload
 
-from ._agent import Agent, consistency, route
+from ._agent import Agent, consistency, milliseconds, route
+from ._attempt import NO_LIMITS, Limits
 from ._http import iterate, run
 from ._item import Value
 from ._job import JobInfo, encode
 from ._worker import AsyncWorker, Worker
 
 
-class QueueInfo(NamedTuple):
-    """The number of a queue's jobs in each state, and their size."""
-
+class _Counts(NamedTuple):
     name: str
     waiting: int
     running: int
@@ -23,15 +24,47 @@ class QueueInfo(NamedTuple):
     full: bool = False  # it refuses jobs, or nearly does
 
 
-async def list_queues(agent: Agent, stale: bool) -> list[QueueInfo]:
+class QueueInfo(_Counts):
+    """The number of a queue's jobs in each state, and their size. The tuple keeps its length, because programs unpack it."""
+
+    scheduled = 0
+    # These are None until all members are upgraded.
+    workers: int | None = None
+    oldest: float | None = None  # the age in seconds of the oldest job that is waiting, running or paused
+    still_for: float | None = None  # the seconds for which there have been such jobs, and no worker has got or finished one
+
+    def __repr__(self) -> str:
+        return "QueueInfo(" + ", ".join(f"{name}={value!r}" for name, value in {**self._asdict(), **vars(self)}.items()) + ")"
+
+
+class Queued(NamedTuple):
+    """The result of a put with `outbox=True`."""
+
+    committed: bool  # False: only this device has the job so far
+    id: int | None  # None unless it is committed
+
+
+async def list_queues(agent: Agent, stale: bool, idle: bool) -> list[QueueInfo]:
     answer = await agent.fetch("GET", "/v1/queues", consistency(stale))
-    return [QueueInfo(**{field: queue[field] for field in QueueInfo._fields if field in queue}) for queue in answer["queues"]]
+    return [_to_info(queue) for queue in answer["queues"] + (answer.get("idle", []) if idle else [])]
+
+
+def _to_info(queue: dict[str, Any]) -> QueueInfo:
+    info = QueueInfo(**{field: queue[field] for field in QueueInfo._fields if field in queue})
+    info.scheduled = queue.get("scheduled", 0)
+    if "workers" in queue and not queue.get("untracked"):
+        info.workers = queue["workers"]
+        info.oldest = queue.get("oldest_ms", 0) / 1000
+        info.still_for = queue.get("still_ms", 0) / 1000
+    return info
 
 
 class AsyncQueue:
     """`Queue` for asyncio."""
 
-    def __init__(self, agent: Agent, name: str, ttl: float | None) -> None:
+    def __init__(self, agent: Agent, name: str, ttl: float | None, limits: Limits = NO_LIMITS) -> None:
+        limits.check()
+        self._limits = limits
         self._agent = agent
         self._ttl = ttl
         self.name = name
@@ -40,11 +73,24 @@ class AsyncQueue:
         return self.worker()
 
     def worker(self) -> AsyncWorker:
-        return AsyncWorker(self._agent, self.name, self._ttl)
+        return AsyncWorker(self._agent, self.name, self._ttl, self._limits)
 
-    async def put(self, value: Value, *, attempts: int | None = None, idempotency_key: str = "") -> int:
+    @overload
+    async def put(self, value: Value, *, attempts: int | None = None, after: float | None = None, within: float | None = None,
+                  ordered: bool = False, outbox: Literal[False] = False, idempotency_key: str = "") -> int: ...
+
+    @overload
+    async def put(self, value: Value, *, attempts: int | None = None, after: float | None = None, within: float | None = None,
+                  ordered: bool = False, outbox: Literal[True], idempotency_key: str = "") -> Queued: ...
+
+    async def put(self, value: Value, *, attempts: int | None = None, after: float | None = None, within: float | None = None,
+                  ordered: bool = False, outbox: bool = False, idempotency_key: str = "") -> int | Queued:
         path = route("queues", self.name, "put")
-        return int((await self._agent.change("POST", path, {"attempts": attempts}, encode(value), idempotency_key))["id"])
+        query = {"attempts": attempts, "after": milliseconds(after or None), "within": milliseconds(within), "ordered": "true" if ordered else None}
+        if not outbox:
+            return int((await self._agent.change("POST", path, query, encode(value), idempotency_key))["id"])
+        answer = await self._agent.keyed("POST", path, {**query, "outbox": "true"}, encode(value), idempotency_key or os.urandom(16).hex())
+        return Queued(committed=not answer.get("outbox"), id=answer.get("id"))
 
     async def jobs(self, state: str | None = None, *, stale: bool = False) -> AsyncIterator[JobInfo]:
         after = None
@@ -80,14 +126,26 @@ class Queue:
 
     def worker(self) -> Worker:
         """Returns the iterator that `for` uses. It also has `get(seconds)` and `close()`."""
-        return Worker(self._calls._agent, self.name, self._calls._ttl)
+        return Worker(self._calls._agent, self.name, self._calls._ttl, self._calls._limits)
 
-    def put(self, value: Value, *, attempts: int | None = None, idempotency_key: str = "") -> int:
-        """Adds a job and returns its ID. The job is set aside after it has failed `attempts` times."""
-        return run(self._calls.put(value, attempts=attempts, idempotency_key=idempotency_key))
+    @overload
+    def put(self, value: Value, *, attempts: int | None = None, after: float | None = None, within: float | None = None,
+            ordered: bool = False, outbox: Literal[False] = False, idempotency_key: str = "") -> int: ...
+
+    @overload
+    def put(self, value: Value, *, attempts: int | None = None, after: float | None = None, within: float | None = None,
+            ordered: bool = False, outbox: Literal[True], idempotency_key: str = "") -> Queued: ...
+
+    def put(self, value: Value, *, attempts: int | None = None, after: float | None = None, within: float | None = None,
+            ordered: bool = False, outbox: bool = False, idempotency_key: str = "") -> int | Queued:
+        """Adds a job and returns its ID. The job is set aside after it has failed `attempts` times. It begins no earlier
+        than `after` seconds from now, and is set aside unless it begins `within` seconds from then. Later jobs wait
+        for an `ordered` one through its failures. With `outbox` the call needs no quorum, and returns a `Queued`."""
+        put = partial(self._calls.put, value, attempts=attempts, after=after, within=within, ordered=ordered, idempotency_key=idempotency_key)
+        return run(put(outbox=outbox))
 
     def jobs(self, state: str | None = None, *, stale: bool = False) -> Iterator[JobInfo]:
-        """Yields all jobs, or those that are waiting, running, paused or failed, without taking them."""
+        """Yields all jobs, or those that are scheduled, waiting, running, paused or failed, without taking them."""
         return iterate(self._calls.jobs(state, stale=stale))
 
     def retry(self, id: int | None = None) -> int:

@@ -6,7 +6,8 @@ from functools import partial
 from typing import Generic, TypeVar
 
 from ._agent import Agent
-from ._consumer import Consumer, Wait
+from ._attempt import NO_LIMITS, Limits, Wait
+from ._consumer import Consumer
 from ._http import run, when_dropped
 from ._item import Error
 from ._job import AsyncJob, Job, TakenJob
@@ -19,16 +20,19 @@ class _Working(Generic[J]):
 
     _job_type: type[J]
 
-    def __init__(self, agent: Agent, queue: str, ttl: float | None) -> None:
+    def __init__(self, agent: Agent, queue: str, ttl: float | None, limits: Limits = NO_LIMITS) -> None:
         self._agent = agent
-        self._consumer = Consumer(agent, queue, ttl)
+        self._consumer = Consumer(agent, queue, ttl, limits)
         self._asking = threading.Lock()
         self._last: J | None = None
         when_dropped(self, self._consumer.close)
 
-    def close(self) -> None:
-        """Ends the loop, also from another thread or a signal handler. A job in hand can still be finished."""
-        self._consumer.close(self._agent.timeout)
+    def close(self, *, finish: float | None = None) -> None:
+        """Ends the loop, also from another thread or a signal handler. A job in hand can still be finished.
+        After `finish` seconds, its `lost` is set."""
+        if finish is not None:
+            self._consumer.background.post(partial(self._consumer.stop_after, finish))
+        self._consumer.close(self._agent.timeout + (finish or 0))
         self._last = None
 
     async def _get(self, timeout: float) -> J | None:
@@ -59,13 +63,15 @@ class _Working(Generic[J]):
         consumer = self._consumer
         consumer.wait = wait = Wait(timeout)
         try:
-            while delivery := await consumer.background.call(self._agent.io, partial(consumer.take, wait)):
+            while attempt := await consumer.background.call(self._agent.io, partial(consumer.take, wait)):
+                # This is a call of its own, because a busy event loop may have let the job's time pass.
+                may_run = await consumer.background.call(self._agent.io, partial(consumer.begin, attempt, wait))
                 if consumer.closed:
                     consumer.background.post(consumer.abandon)
                     break
-                if not delivery.lease.is_lost():  # a busy event loop gets here late
+                if may_run and not attempt.lease.is_lost():  # a busy event loop gets here late
                     consumer.is_tried = True
-                    return self._job_type(self._agent, consumer, delivery)
+                    return self._job_type(self._agent, consumer, attempt)
         except (Exception, KeyboardInterrupt, SystemExit):
             wait.abort()
             consumer.background.post(consumer.abandon)

@@ -8,7 +8,7 @@ import warnings
 from unittest import mock
 
 import edgeraft
-from edgeraft._consumer import Wait
+from edgeraft._attempt import Wait
 from own_agent import FOREVER, PATIENCE, SHORT, OwnAgentTest, aside
 
 

@@ -1,0 +1,133 @@
+"""What ends the work on a job early: the job is gone, its time is over, or its worker stops."""
+from __future__ import annotations
+
+import faulthandler
+import logging
+import math
+import os
+import socket
+import threading
+from typing import Any, Callable, NamedTuple
+
+from ._agent import Agent, milliseconds, route
+from ._http import Blocking, run
+from ._item import Error
+from ._lease import Lease, clock
+from ._session import TRY_SECONDS
+
+log = logging.getLogger("edgeraft")
+
+LONGEST_CALL = 60.0  # seconds for which the agent lets a take or a watch wait
+WATCH_AFTER = 0.02  # seconds; a shorter job is spared the call that watches it
+WATCH_PAUSE = 0.5  # seconds after a watch that has failed
+EXIT_OVERDUE = 124  # as timeout(1)
+
+
+class Limits(NamedTuple):
+    """The times of one attempt, in seconds."""
+
+    max_time: float | None = None
+    kill_after: float | None = None  # counted from the end of max_time
+
+    def check(self) -> None:
+        if self.max_time is None and self.kill_after is not None:
+            raise ValueError("kill_after counts from the end of max_time; give that, too")
+        if not all(0 < seconds < math.inf for seconds in self if seconds is not None):
+            raise ValueError("max_time and kill_after are seconds above 0; leave them out for no limit")
+
+
+NO_LIMITS = Limits()
+
+
+class Wait(Blocking):
+    """The input and output of one wait at the agent, which another thread can abort."""
+
+    def __init__(self, timeout: float | None) -> None:
+        self._deadline = math.inf if timeout is None else clock() + timeout
+        self._connection: socket.socket | None = None
+        self.aborted = threading.Event()
+
+    def left(self) -> float:
+        return 0 if self.aborted.is_set() else max(self._deadline - clock(), 0)
+
+    def abort(self) -> None:
+        self.aborted.set()
+        if self._connection:
+            self.interrupt(self._connection)
+
+    async def connect(self, path: str, deadline: float | None) -> socket.socket:
+        self._connection = await super().connect(path, deadline)
+        if self.aborted.is_set():
+            self.interrupt(self._connection)
+        return self._connection
+
+
+class Attempt:
+    """One job in the hands of this worker. The session keeps it until `end`, so no other worker gets it before."""
+
+    def __init__(self, agent: Agent, job: dict[str, Any], lease: Lease, limits: Limits) -> None:
+        self.job = job
+        self.lease = lease
+        self.limits = limits
+        self.is_overdue = False
+        self.on_overdue: Callable[[], object] = lambda: None
+        self._wake: Callable[[], object] = lambda: None
+        self._watching = Wait(None)
+        self._ended = self._watching.aborted
+        self._agent = Agent(self._watching, agent.path, agent.timeout)
+
+    def start(self, wake: Callable[[], object]) -> None:
+        """`wake` sets the program's event `lost`."""
+        self._wake = wake
+        self._after(WATCH_AFTER, self._watch)
+        self._after(self.limits.max_time, self._overrun)
+
+    def stop_after(self, seconds: float) -> None:
+        self._after(seconds, self._stop)
+
+    def end(self) -> None:
+        self._watching.abort()
+
+    def _after(self, seconds: float | None, function: Callable[[], None]) -> None:
+        def call() -> None:
+            if not self._ended.wait(seconds):
+                function()
+
+        if seconds is not None:
+            threading.Thread(target=call, name="edgeraft job", daemon=True).start()
+
+    def _stop(self) -> None:
+        if not self._ended.is_set():
+            self.lease.end()
+            self._wake()
+
+    def _overrun(self) -> None:
+        self.is_overdue = True
+        self.on_overdue()
+        self._stop()
+        self._after(self.limits.kill_after, self._kill)
+        log.warning("job %d of the queue %r has reached max_time; it stays with this worker until its block ends",
+                    self.job["id"], self.job["queue"])
+
+    def _kill(self) -> None:
+        """Python cannot stop a thread. The log is left out, because that thread may hang in it."""
+        try:
+            os.write(2, f"edgeraft: job {self.job['id']} has outlasted max_time and kill_after, so this program ends\n".encode())
+            faulthandler.dump_traceback(2)
+        finally:
+            os._exit(EXIT_OVERDUE)
+
+    def _watch(self) -> None:
+        """Each call also shows the agent that this worker is alive."""
+        path = route("queues", self.job["queue"], "watch")
+        query = {"id": self.job["id"], "receipt": self.job["receipt"], "wait": milliseconds(LONGEST_CALL)}
+        while not self._ended.is_set():
+            try:
+                run(self._agent.attempt("POST", path, query, clock() + LONGEST_CALL + TRY_SECONDS))
+            except Error as error:
+                if error.code == "job_lost":
+                    self._stop()
+                    return
+                if error.code == "not_found":  # an agent of release 0.5
+                    return
+                self._ended.wait(WATCH_PAUSE)
