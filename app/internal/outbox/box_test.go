@@ -1,0 +1,197 @@
+package outbox
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+
+	"github.com/edgeraft/edgeraft/boltlog"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func open(t *testing.T, content []byte) *Box {
+	path := filepath.Join(t.TempDir(), "outbox.db")
+	if content != nil {
+		must(t, os.WriteFile(path, content, 0o600))
+	}
+	b := Open(path, boltlog.Walk)
+	t.Cleanup(func() { must(t, b.Close()) })
+	return b
+}
+
+func contentOf(t *testing.T, b *Box) []byte {
+	data, err := os.ReadFile(b.path)
+	must(t, err)
+	return data
+}
+
+func putOf(text string) Put {
+	return Put{Job: Job{Queue: "q", Command: []byte(text), Key: []byte(text)}, Repeatable: true}
+}
+
+func jobsOf(t *testing.T, b *Box) []Job {
+	jobs, _, err := b.Read("q", 0, -1, MaxBytes)
+	must(t, err)
+	return jobs
+}
+
+// addMany needs one commit.
+func addMany(t *testing.T, b *Box, n int) {
+	for i := range n - 1 {
+		b.arrivals = append(b.arrivals, &arrival{Put: putOf(fmt.Sprint("reading ", i))})
+	}
+	must(t, b.Add(putOf("the last")))
+}
+
+func TestRecordFormat(t *testing.T) {
+	t.Parallel()
+	job, err := encode(jobKey("q", 7), Job{Command: []byte("c"), Series: []byte("s"), Key: []byte("k"), Proposed: true})
+	must(t, err)
+	key, err := encode(numberKey(7), receipt{digestOf([]byte("k")), 9})
+	must(t, err)
+	plan := new(Attempts).Plan([]Job{{Series: []byte("s"), Number: 26}}, func(string) bool { return false }, true)
+	const want = "01a401416302417303416b04f55de30b68 01a201508254c329a92850f6d539dd376f4816ee0209bfd90b6c outbox/73/1a/0+"
+	if got := fmt.Sprintf("%x %x %s", job, key, plan.Key); got != want {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestPutsBesideForwardingKeepTheirOrder(t *testing.T) {
+	t.Parallel()
+	const producers, each = 8, 40
+	b := open(t, nil)
+	var puts sync.WaitGroup
+	for p := range byte(producers) {
+		puts.Go(func() {
+			for n := range byte(each) {
+				if err := b.Add(putOf(string([]byte{p, n}))); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	next := make([]byte, producers)
+	names := map[string]bool{}
+	for slices.Min(next) < each {
+		lines := b.State().Lines
+		if len(lines) == 0 {
+			<-b.Begun
+			continue
+		}
+		jobs := jobsOf(t, b)
+		for _, j := range jobs {
+			if j.Command[1] != next[j.Command[0]] || names[j.name()] {
+				t.Fatalf("%+v follows %v", j, next)
+			}
+			next[j.Command[0]]++
+			names[j.name()] = true
+		}
+		b.Forwarded(lines[0], jobs)
+		b.Sweep()
+	}
+	puts.Wait()
+	if left := open(t, contentOf(t, b)).State().Lines; len(left) > 0 {
+		t.Errorf("the file still has %+v", left)
+	}
+}
+
+func TestSteadyProducerLeavesTheOutbox(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := open(t, nil)
+		addMany(t, b, 2)
+		line := b.State().Lines[0]
+		b.Forwarded(line, jobsOf(t, b)[:1])
+		direct := make(chan bool)
+		go func() { direct <- b.AwaitEmpty(t.Context(), "q") }()
+		synctest.Wait()
+		b.Forwarded(line, jobsOf(t, b))
+		if !<-direct {
+			t.Error("the put did not wait for the last job")
+		}
+	})
+}
+
+func TestGreedyQueuesLeaveRoom(t *testing.T) {
+	t.Parallel()
+	lines := map[string]Line{}
+	greedy := []string{"greedy"}
+	for i := range 300 {
+		for _, size := range []int{60_000, 1000, 1} {
+			j := Job{Queue: fmt.Sprint("q", i), Command: make([]byte, size), Number: 1}
+			for admits(lines, j, greedy) {
+				lines[j.Queue] = lineOf(lines, j.Queue, greedy).with(j)
+			}
+		}
+	}
+	if lines["q0"].Bytes > MaxBytes/2 || lines["q1"].Bytes < MaxBytes/5 {
+		t.Errorf("the first two queues have %d and %d bytes", lines["q0"].Bytes, lines["q1"].Bytes)
+	}
+	if !admits(lines, Job{Queue: "alarm", Command: make([]byte, 50)}, []string{"small"}) {
+		t.Error("a small user finds no room")
+	}
+}
+
+func TestRefusalShowsUntilTheQueueMoves(t *testing.T) {
+	t.Parallel()
+	b := open(t, nil)
+	err := b.Add(Put{Job: Job{Queue: "q", Command: make([]byte, MaxBytes/2)}})
+	if !errors.Is(err, ErrFull) || b.State().Refusal.Queue != "q" {
+		t.Errorf("%v, %+v", err, b.State())
+	}
+	must(t, b.Add(putOf("short")))
+	must(t, b.State().Refusal.Why)
+}
+
+func TestOldestReceiptMakesWay(t *testing.T) {
+	t.Parallel()
+	b := open(t, nil)
+	addMany(t, b, maxReceipts+1)
+	for _, b := range []*Box{b, open(t, contentOf(t, b))} {
+		if known, _ := b.Accepted("reading 0", 0); known || len(b.receipts) != maxReceipts {
+			t.Errorf("%d receipts; the first is known: %v", len(b.receipts), known)
+		}
+	}
+}
+
+func TestDamageIsReportedAndTheRestIsKept(t *testing.T) {
+	t.Parallel()
+	const jobs = 200
+	whole := open(t, nil)
+	addMany(t, whole, jobs)
+	content := contentOf(t, whole)
+	one := open(t, bytes.ReplaceAll(content, []byte("reading 77"), []byte("reading 78")))
+	if got := len(jobsOf(t, one)); got != jobs-1 || one.Damaged() == "" {
+		t.Errorf("%d jobs are left beside %q", got, one.Damaged())
+	}
+	damaged := [][]byte{{}, []byte("text"), content[:len(content)/2]}
+	for at := 0; at < len(content); at += pageSize {
+		noisy := bytes.Clone(content)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(noisy[at+8 : at+200])
+		damaged = append(damaged, noisy)
+	}
+	for i, data := range damaged {
+		b := open(t, data)
+		left := len(jobsOf(t, b))
+		if left != jobs && b.Damaged() == "" {
+			t.Errorf("damage %d: %d jobs are left, without a report", i, left)
+		}
+		must(t, b.Add(putOf("new")))
+		if got := len(jobsOf(t, open(t, contentOf(t, b)))); got != left+1 {
+			t.Errorf("damage %d: %d jobs after a restart, want %d", i, got, left+1)
+		}
+	}
+}

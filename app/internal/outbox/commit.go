@@ -1,0 +1,253 @@
+package outbox
+
+import (
+	"maps"
+	"time"
+
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+const (
+	// sweepJobs bounds the memory of the transaction that removes forwarded jobs.
+	sweepJobs = 4096
+	// sweepDelay is far less than the time in which a cluster forgets the idempotency key of a forwarded job.
+	sweepDelay = 10 * time.Second
+)
+
+// Put is a job with what is known of its caller.
+type Put struct {
+	Job
+	User []string
+	// Repeatable means that the caller knows Job.Key, and has claimed it. Sum then tells this put from others.
+	Repeatable bool
+	Sum        uint32
+}
+
+// arrival is a Put on its way to the card. The holder of Box.writing sets err.
+type arrival struct {
+	Put
+	done bool
+	err  error
+}
+
+// Add returns when the job is durable. Puts that arrive during a commit share the next one.
+func (b *Box) Add(p Put) error {
+	own := &arrival{Put: p}
+	b.mu.Lock()
+	b.arrivals = append(b.arrivals, own)
+	b.mu.Unlock()
+
+	b.writing.Lock()
+	defer b.writing.Unlock()
+	if !own.done {
+		b.store(b.admitArrivals())
+	}
+	if own.err == nil {
+		b.FoundRoom(p.Queue)
+	}
+	return own.err
+}
+
+// admitArrivals numbers the jobs that find room. The caller holds writing.
+func (b *Box) admitArrivals() (admitted []*arrival) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	lines := maps.Clone(b.lines)
+	for _, a := range b.arrivals {
+		a.done = true
+		if !admits(lines, a.Job, a.User) {
+			a.err = ErrFull
+			b.refusal = Refusal{a.Queue, a.err}
+			continue
+		}
+		l := lineOf(lines, a.Queue, a.User)
+		a.Series = l.series
+		a.Number = l.last + 1
+		lines[a.Queue] = l.with(a.Job)
+		admitted = append(admitted, a)
+	}
+	b.arrivals = nil
+	return admitted
+}
+
+// store is for a caller that holds writing.
+func (b *Box) store(admitted []*arrival) {
+	if len(admitted) == 0 {
+		return
+	}
+	var forgotten []digest
+	err := b.commit(func(in buckets) (err error) {
+		forgotten, err = writeJobs(in, admitted, b.lastReceipt)
+		return err
+	})
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if err != nil {
+		for _, a := range admitted {
+			a.err = err
+		}
+		if b.failure == nil {
+			b.refusal = Refusal{admitted[0].Queue, err}
+		}
+		return
+	}
+	for _, a := range admitted {
+		l := lineOf(b.lines, a.Queue, a.User)
+		if l.Jobs == 0 {
+			l.series = a.Series
+			b.Begun.Wake()
+		}
+		b.lines[a.Queue] = l.with(a.Job)
+		if a.Repeatable {
+			b.receipts[digestOf(a.Key)] = a.Sum
+			b.lastReceipt++
+		}
+	}
+	for _, key := range forgotten {
+		delete(b.receipts, key)
+	}
+}
+
+// writeJobs returns the keys whose receipts have made way.
+func writeJobs(in buckets, jobs []*arrival, lastReceipt uint64) (forgotten []digest, err error) {
+	keys := in[keysBucket]
+	for _, a := range jobs {
+		if err := put(in[jobsBucket], jobKey(a.Queue, a.Number), a.Job); err != nil {
+			return nil, err
+		}
+		if !a.Repeatable {
+			continue
+		}
+		lastReceipt++
+		if err := put(keys, numberKey(lastReceipt), receipt{digestOf(a.Key), a.Sum}); err != nil {
+			return nil, err
+		}
+		if lastReceipt <= maxReceipts {
+			continue
+		}
+		oldest := numberKey(lastReceipt - maxReceipts)
+		var r receipt
+		if decode(oldest, keys.Get(oldest), &r) == nil { // a salvaged file has gaps
+			forgotten = append(forgotten, r.Key)
+		}
+		if err := keys.Delete(oldest); err != nil {
+			return nil, err
+		}
+	}
+	return forgotten, nil
+}
+
+// commit makes a change durable, which may be nil, and also removes the forwarded jobs. The caller holds writing.
+func (b *Box) commit(change func(buckets) error) error {
+	b.mu.Lock()
+	lines := maps.Clone(b.lines)
+	err := b.failure
+	b.mu.Unlock()
+	switch {
+	case err != nil:
+		return err
+	case b.closed:
+		return raft.ErrStopped
+	}
+	write := func(in buckets) error {
+		for _, l := range lines {
+			if err := removeJobs(in, l.Queue, l.swept, l.gone); err != nil {
+				return err
+			}
+		}
+		if change == nil {
+			return nil
+		}
+		return change(in)
+	}
+	if db := b.db.Load(); db != nil {
+		err = update(db, write)
+	} else {
+		err = b.create(write)
+	}
+	switch {
+	case isCardFull(err):
+		return ErrCardFull
+	case err != nil:
+		return b.fail(err)
+	}
+	b.noteSwept(lines)
+	return nil
+}
+
+func removeJobs(in buckets, queue string, after, last uint64) error {
+	for n := after + 1; n <= last; n++ {
+		if err := in[jobsBucket].Delete(jobKey(queue, n)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// noteSwept gets the lines as they were before the commit.
+func (b *Box) noteSwept(before map[string]Line) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.unsweptFrom = time.Time{}
+	for name, l := range b.lines {
+		l.swept = before[name].gone
+		b.lines[name] = l
+		switch {
+		case l.swept == l.last:
+			delete(b.lines, name)
+		case l.swept < l.gone:
+			b.unsweptFrom = time.Now()
+		}
+	}
+}
+
+// unswept counts the forwarded jobs in the file, and tells whether they are worth a commit of their own.
+func (b *Box) unswept() (jobs uint64, due bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	waiting := 0
+	for _, l := range b.lines {
+		jobs += l.gone - l.swept
+		waiting += l.Jobs
+	}
+	if jobs == 0 || b.failure != nil {
+		return 0, false
+	}
+	overdue := jobs >= sweepJobs || time.Since(b.unsweptFrom) >= sweepDelay
+	return jobs, overdue || waiting == 0
+}
+
+// Sweep removes the forwarded jobs from the file, unless that can wait for a later commit. It reports whether none is left.
+func (b *Box) Sweep() (clean bool) {
+	if jobs, due := b.unswept(); !due {
+		return jobs == 0
+	}
+	b.writing.Lock()
+	defer b.writing.Unlock()
+	if jobs, _ := b.unswept(); jobs == 0 {
+		return true
+	}
+	return b.commit(nil) == nil // State shows a failure, and a full card may have room later
+}
+
+// Drop removes all jobs of a queue, and returns their number.
+func (b *Box) Drop(queue string) (int, error) {
+	b.writing.Lock()
+	defer b.writing.Unlock()
+	b.mu.Lock()
+	l := b.lines[queue]
+	b.mu.Unlock()
+	if l.Jobs == 0 {
+		b.FoundRoom(queue)
+		return 0, b.unread
+	}
+	if err := b.commit(func(in buckets) error { return removeJobs(in, queue, l.gone, l.last) }); err != nil {
+		return 0, err
+	}
+	b.FoundRoom(queue)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	dropped := b.lines[queue].Jobs
+	delete(b.lines, queue)
+	return dropped, nil
+}

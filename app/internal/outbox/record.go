@@ -1,0 +1,100 @@
+package outbox
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+
+	"github.com/edgeraft/edgeraft/raft/wire"
+)
+
+const (
+	version     = 1
+	jobsBucket  = "jobs"
+	keysBucket  = "keys"
+	numberBytes = 8
+	// jobOverhead is about what the file needs for a job, beside its queue's name, its command and its key.
+	jobOverhead = 64
+)
+
+var (
+	errChecksum = errors.New("a record is damaged")
+	errVersion  = errors.New("a later release of edgeraft has written it")
+)
+
+// Job is a put that waits in the outbox.
+type Job struct {
+	Queue  string `cbor:"-"`
+	Number uint64 `cbor:"-"` // its place in the line; Add sets it
+
+	Command []byte `cbor:"1,keyasint"`
+	// Series is random, and changes with each start of the agent. So a file that was copied or set back never gives a
+	// new job the idempotency key of another. Add sets it.
+	Series []byte `cbor:"2,keyasint"`
+	// Key is the idempotency key under which the cluster may have got this job directly.
+	Key []byte `cbor:"3,keyasint,omitempty"`
+	// Proposed means that a proposal with Key may still be under way.
+	Proposed bool `cbor:"4,keyasint,omitempty"`
+}
+
+func (j Job) cost() int { return jobOverhead + len(j.Queue) + len(j.Command) + len(j.Key) }
+
+func (j Job) follows(before Job) bool {
+	return j.Number == before.Number+1 && bytes.Equal(j.Series, before.Series)
+}
+
+type digest [sha256.Size / 2]byte
+
+func digestOf(key []byte) digest {
+	sum := sha256.Sum256(key)
+	return digest(sum[:len(digest{})])
+}
+
+// receipt outlasts its job, because the cluster does not learn the keys of the jobs in a batch.
+type receipt struct {
+	Key digest `cbor:"1,keyasint"`
+	Sum uint32 `cbor:"2,keyasint"`
+}
+
+func numberKey(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
+
+func jobKey(queue string, n uint64) []byte { return append([]byte(queue+"\x00"), numberKey(n)...) }
+
+func checksum(key, body []byte) uint32 {
+	return crc32.Update(crc32.ChecksumIEEE(key), crc32.IEEETable, body)
+}
+
+func encode(key []byte, v any) ([]byte, error) {
+	body, err := wire.Marshal(v)
+	if err != nil {
+		return nil, err
+	}
+	body = append([]byte{version}, body...)
+	return binary.BigEndian.AppendUint32(body, checksum(key, body)), nil
+}
+
+func decode(key, value []byte, v any) error {
+	end := len(value) - crc32.Size
+	if end < 1 || binary.BigEndian.Uint32(value[end:]) != checksum(key, value[:end]) {
+		return errChecksum
+	}
+	if value[0] != version {
+		return errVersion
+	}
+	return wire.Unmarshal(bytes.Clone(value[1:end]), v) // value may lie in bbolt's memory map
+}
+
+func decodeJob(key, value []byte) (j Job, err error) {
+	if err := decode(key, value, &j); err != nil {
+		return Job{}, err
+	}
+	queue, number, _ := bytes.Cut(key, []byte{0})
+	if len(number) != numberBytes {
+		return Job{}, errChecksum
+	}
+	j.Queue = string(queue)
+	j.Number = binary.BigEndian.Uint64(number)
+	return j, nil
+}
