@@ -53,10 +53,18 @@ func (s *Server) timed(ctx context.Context, c queue.Command) queue.Command {
 }
 
 func (s *Server) putJob(ctx context.Context, req *request) (any, error) {
+	viaOutbox := req.flag("outbox")
 	put, err := s.readPut(req)
 	if err != nil {
 		return nil, err
 	}
+	if viaOutbox {
+		return s.putViaOutbox(ctx, req, put)
+	}
+	return s.putDirectly(ctx, req, put)
+}
+
+func (s *Server) putDirectly(ctx context.Context, req *request, put queue.Command) (api.Queued, error) {
 	result, err := s.storeJob(ctx, req, put)
 	if err == nil || s.isUnreported(req.name, result.Outcome) {
 		s.refused.note("queue "+req.name, err, "edgeraft queue list")

@@ -56,6 +56,9 @@ func describeQueue(q queue.Summary, now raft.Time) api.Queue {
 		shown.OldestMS = int64(now - min(now, q.Oldest))
 		shown.StillMS = int64(now - min(now, max(q.Oldest, q.Active)))
 	}
+	if q.Taken != 0 {
+		shown.RunningMS = int64(now - min(now, q.Taken))
+	}
 	return shown
 }
 
@@ -185,7 +188,7 @@ func (s *Server) changeQueue(ctx context.Context, req *request, c queue.Command)
 	if err != nil {
 		return queue.Result{}, err
 	}
-	req.w.Header().Set(api.HeaderIndex, strconv.FormatUint(uint64(applied.Index), 10))
+	req.setHeader(api.HeaderIndex, strconv.FormatUint(uint64(applied.Index), 10))
 	result := queue.ParseResult(applied.Data)
 	if repeatsPut := applied.Repeated && c.Kind == queue.Put; repeatsPut && s.Queues.MayBeRemoved(c, result.ID) {
 		return result, fail(http.StatusConflict, api.CodeJobLost,

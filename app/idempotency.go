@@ -60,7 +60,7 @@ func (s *Server) submitVariant(ctx context.Context, req *request, data, essence 
 		return envelope.Result{}, err
 	}
 	if r.Repeated {
-		req.w.Header().Set(api.HeaderRepeated, "true")
+		req.setHeader(api.HeaderRepeated, "true")
 	}
 	return r, refusal(r)
 }

@@ -81,6 +81,7 @@ func exposition(s api.Status) []byte {
 	x.services(s)
 	x.data(s.Services)
 	x.queues(s.Queues)
+	x.outbox(s.Outbox.Queues)
 	x.traffic(s.Traffic)
 	x.bridge(s.Bridge)
 	x.storage(s.Storage)
@@ -120,6 +121,31 @@ func (x *exposed) queues(queues []api.Queue) {
 		x.sample(name, float64(q.Running), "queue", q.Name, "state", api.JobRunning)
 		x.sample(name, float64(q.Paused), "queue", q.Name, "state", api.JobPaused)
 		x.sample(name, float64(q.Failed), "queue", q.Name, "state", api.JobFailed)
+		x.sample(name, float64(q.Scheduled), "queue", q.Name, "state", api.JobScheduled)
+	}
+	tracked := only(queues, func(q api.Queue) bool { return !q.Untracked })
+	x.family("edgeraft_queue_workers", gauge, "Workers of each queue that has jobs.")
+	for _, q := range tracked {
+		x.sample("edgeraft_queue_workers", float64(q.Workers), "queue", q.Name)
+	}
+	x.family("edgeraft_queue_oldest_job_seconds", gauge, "Age of the oldest job that is waiting, running or paused.")
+	for _, q := range tracked {
+		x.sample("edgeraft_queue_oldest_job_seconds", float64(q.OldestMS)/1000, "queue", q.Name)
+	}
+	x.family("edgeraft_queue_still_seconds", gauge, "Time for which a queue has had such jobs, and no worker has begun or finished one.")
+	for _, q := range tracked {
+		x.sample("edgeraft_queue_still_seconds", float64(q.StillMS)/1000, "queue", q.Name)
+	}
+}
+
+func (x *exposed) outbox(queues []api.OutboxQueue) {
+	x.family("edgeraft_outbox_jobs", gauge, "Jobs in this device's outbox, for each queue that has any.")
+	for _, q := range queues {
+		x.sample("edgeraft_outbox_jobs", float64(q.Jobs), "queue", q.Name)
+	}
+	x.family("edgeraft_outbox_bytes", gauge, "Room that those jobs take of the outbox.")
+	for _, q := range queues {
+		x.sample("edgeraft_outbox_bytes", float64(q.Bytes), "queue", q.Name)
 	}
 }
 

@@ -178,6 +178,13 @@ func (req *request) context() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(req.r.Context(), req.timeout)
 }
 
+// setHeader does nothing for a change that the agent makes after its caller has had the answer.
+func (req *request) setHeader(name, value string) {
+	if req.w != nil {
+		req.w.Header().Set(name, value)
+	}
+}
+
 func (req *request) refuseValue(err error) {
 	if req.invalid == nil {
 		req.invalid = err

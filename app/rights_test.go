@@ -108,6 +108,7 @@ func TestGrantsOnTheRouteTable(t *testing.T) {
 		{access.Grant{Name: "queue", Queues: x}, []string{
 			"GET /v1/queues/x", "POST /v1/queues/x/put", "POST /v1/queues/x/take", "POST /v1/queues/x/done", "POST /v1/queues/x/fail",
 			"POST /v1/queues/x/return", "POST /v1/queues/x/retry", "POST /v1/queues/x/drop", "POST /v1/queues/x/begin", "POST /v1/queues/x/watch",
+			"GET /v1/queues/x/outbox", "DELETE /v1/queues/x/outbox",
 		}},
 		{access.Grant{Name: "lock", Locks: x}, []string{
 			"POST /v1/locks/x/acquire", "POST /v1/locks/x/renew", "POST /v1/locks/x/release", "POST /v1/locks/x/report", "POST /v1/locks/x/once",

@@ -176,7 +176,7 @@ var objectCalls = map[string][]endpoint{
 // queueCalls has the calls on one queue, by the part of the path after the name.
 var queueCalls = map[string][]endpoint{
 	"":       {{method: http.MethodGet, params: []string{"state", "after", "limit", "consistency", "timeout"}, right: named(access.Queue), serve: onQueue((*Server).listJobs)}},
-	"put":    {{method: http.MethodPost, params: []string{"attempts", "after", "within", "ordered", "timeout"}, body: valueBody, keyed: true, right: named(access.Enqueue), serve: onQueue((*Server).putJob)}},
+	"put":    {{method: http.MethodPost, params: []string{"attempts", "after", "within", "ordered", "outbox", "timeout"}, body: valueBody, keyed: true, right: named(access.Enqueue), serve: onQueue((*Server).putJob)}},
 	"take":   {{method: http.MethodPost, params: []string{"lock", "token", "wait", "timeout"}, lane: streamLane, right: named(access.Queue), serve: onQueue((*Server).takeJob)}},
 	"begin":  {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, right: named(access.Queue), serve: onQueue((*Server).beginJob)}},
 	"watch":  {{method: http.MethodPost, params: []string{"id", "receipt", "wait", "timeout"}, lane: streamLane, right: named(access.Queue), serve: onQueue((*Server).watchJob)}},
@@ -185,6 +185,10 @@ var queueCalls = map[string][]endpoint{
 	"return": {{method: http.MethodPost, params: []string{"id", "receipt", "started", "timeout"}, right: named(access.Queue), serve: onQueue(endAttempt(queue.Return))}},
 	"retry":  {{method: http.MethodPost, params: []string{"id", "state", "timeout"}, keyed: true, right: named(access.Queue), serve: onQueue(changeJobs(queue.Retry))}},
 	"drop":   {{method: http.MethodPost, params: []string{"id", "state", "timeout"}, keyed: true, right: named(access.Queue), serve: onQueue(changeJobs(queue.Drop))}},
+	"outbox": {
+		{method: http.MethodGet, params: []string{"after"}, right: named(access.Queue), serve: onQueue((*Server).listOutbox)},
+		{method: http.MethodDelete, right: named(access.Queue), serve: onQueue((*Server).dropOutbox)},
+	},
 }
 
 // route finds the endpoint, and sets req.name from the path. It uses the path as sent, because a

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/internal/outbox"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/queue"
@@ -19,7 +20,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/httpwrite"
 )
 
-// Config has the parts of a Server. Log, Services, Objects, Queues, Clocks and LeaderSilence are optional.
+// Config has the parts of a Server. Log, Services, Objects, Queues, Outbox, Clocks and LeaderSilence are optional.
 type Config struct {
 	Node     Node
 	Store    *kv.Store
@@ -29,6 +30,7 @@ type Config struct {
 	Services *Services
 	Objects  *Objects
 	Queues   *queue.App
+	Outbox   *OutboxFile   // New opens it, and Serve closes it at its end
 	Clocks   *stamp.Keeper // for the times of jobs
 	// LeaderSilence is the time without a leader after which streams report that.
 	LeaderSilence time.Duration
@@ -54,6 +56,7 @@ type Server struct {
 	shares    *shares
 	jobs      jobClock
 	workers   *workers
+	outbox    *outbox.Box // nil without Config.Outbox
 	keyedInit keyedInit
 	cluster   atomic.Pointer[string] // its ID, once it is known
 
@@ -80,6 +83,7 @@ func New(c Config) *Server {
 		held:        newHeldStates(),
 		shares:      newShares(),
 		workers:     newWorkers(c.Queues),
+		outbox:      c.Outbox.open(),
 		stopping:    stopping,
 		endWatchers: endWatchers,
 
@@ -96,6 +100,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 	base, abandon := context.WithCancel(context.WithoutCancel(ctx))
 	defer abandon()
 	server := s.httpServer(base, handler)
+	defer s.closeOutbox()
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	defer s.endWatchers()
@@ -104,6 +109,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener, handler http.Handler
 	tasks.Go(func() { s.keepCommandsOnDemand(s.stopping) })
 	tasks.Go(func() { s.trackWorkersOnDemand(s.stopping) })
 	tasks.Go(func() { s.tendQueues(s.stopping) })
+	tasks.Go(func() { s.forwardOutbox(s.stopping) })
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(s.newFairListener(peerListener{l}, s.main)) }()
 	select {

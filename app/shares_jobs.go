@@ -15,7 +15,7 @@ import (
 // refusal is committed under that key, too. The log decides which of the two counts, and the other gets key_reused.
 func (s *Server) storeJob(ctx context.Context, req *request, put queue.Command) (result queue.Result, err error) {
 	var proposed bool
-	lacking := s.admitJob(ctx, req, put, func() error {
+	lacking := s.admitJob(ctx, req.user(), put, func() error {
 		proposed = true
 		result, err = s.changeQueue(ctx, req, put)
 		return err
@@ -42,9 +42,9 @@ var errNoBytes = errors.New("the queue has had its share of the space")
 
 // admitJob admits a new queue as its caller's, and the bytes of a job as its queue's. It returns fair.ErrNoRoom
 // for the former, and errNoBytes for the latter.
-func (s *Server) admitJob(ctx context.Context, req *request, put queue.Command, propose func() error) error {
+func (s *Server) admitJob(ctx context.Context, user []string, put queue.Command, propose func() error) error {
 	name := put.Queue
-	place := need{gate: &s.shares.queues, user: req.user(), cost: 1, name: name}
+	place := need{gate: &s.shares.queues, user: user, cost: 1, name: name}
 	place.room = func() (free, held int) { return s.Queues.Room(name).Queues, 0 }
 	place.exists = func() bool { return s.Queues.Room(name).Held > 0 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/access"
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/envelope"
+	"github.com/edgeraft/edgeraft/app/internal/outbox"
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/object"
@@ -70,10 +71,15 @@ func serveFull(t *testing.T) (s *socket, token string) {
 		c.Node = node
 		c.Locks = lock.NewAgent(&locks.State, n, c.Locks.Self(), 1, time.Second)
 		c.Queues = queues
+		c.Outbox = &OutboxFile{Path: t.TempDir() + "/outbox.db"}
 		c.Objects = &Objects{State: objects, Self: c.Locks.Self(), Prepare: func(context.Context) error { return nil }}
 		c.Services = &Services{Catalog: node, Relay: node}
 	})
 	if err := s.server.Locks.Raise(t.Context(), lock.KnownLevel()); err != nil {
+		t.Fatal(err)
+	}
+	// No release can forward this job, so those behind it stay in the outbox.
+	if err := s.server.outbox.Add(outbox.Put{Job: outbox.Job{Queue: "x"}}); err != nil {
 		t.Fatal(err)
 	}
 	value := strings.Repeat("x", 60_000)
@@ -82,6 +88,7 @@ func serveFull(t *testing.T) (s *socket, token string) {
 	for i := range 9 {
 		s.expect("PUT /v1/kv/x"+strings.Repeat("x", i)+" "+value, 200, "")
 		s.expect("POST /v1/queues/x/put "+value, 200, "")
+		s.expect("POST /v1/queues/x/put?outbox=true "+value, 200, inOutbox)
 		s.expect("POST /v1/objects/x/append "+value, 200, "")
 		s.server.Events.Publish(api.ClusterEvent{}, api.ClusterEvent{Text: value})
 	}
@@ -200,6 +207,7 @@ func TestSlowCallersOnTheRouteTable(t *testing.T) {
 		"/v1/watch":           {"current=true", fmt.Sprint("from=", s.history.floor+5000)},
 		"/v1/events":          {"from=1"},
 		"/v1/queues/x/take":   {"lock=held&token=" + token},
+		"/v1/queues/x/outbox": {"after=1"},
 		"/v1/locks/x/acquire": {"wait=0s"},
 	}
 	routes := routesOnX()

@@ -16,6 +16,9 @@ type startingNode interface {
 // awaitStart holds back a call that would wait for a leader a moment later. It does so before the
 // handler runs, because a handler decides by the members and the state, and a starting device has neither.
 func (s *Server) awaitStart(ctx context.Context, e endpoint, req *request) error {
+	if req.query["outbox"] == "true" { // it needs only the card
+		return nil
+	}
 	node, starts := s.Node.(startingNode)
 	waitsForCluster := slices.Contains(e.params, "timeout") && req.query["consistency"] != "stale"
 	// The exempt calls with a timeout are streams. They wait without end, and tell their caller so.

@@ -359,6 +359,10 @@ paths:
           in: query
           description: The number of failures after which the job is set aside. 5 by default.
           schema: {type: integer, minimum: 1, maximum: 1000}
+        - name: outbox
+          in: query
+          description: Without a quorum, keep the job on this device and forward it later. See outbox.md.
+          schema: {type: boolean}
         - name: after
           in: query
           description: The job does not begin earlier. Time without a quorum does not count.
@@ -382,6 +386,30 @@ paths:
             Edgeraft-Index: {$ref: "#/components/headers/Index"}
             Edgeraft-Repeated: {$ref: "#/components/headers/Repeated"}
           content: {application/json: {schema: {$ref: "#/components/schemas/Queued"}}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /v1/queues/{name}/outbox:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    get:
+      operationId: listOutboxJobs
+      summary: List the jobs that only this device has
+      parameters:
+        - name: after
+          in: query
+          description: The `next` of the page before.
+          schema: {type: integer, format: int64}
+      responses:
+        "200":
+          description: One page, oldest first. Each job has the state `outbox` and the ID 0.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Jobs"}}}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: dropOutboxJobs
+      summary: Remove the jobs that only this device has
+      responses:
+        "200":
+          description: The jobs are removed.
+          content: {application/json: {schema: {$ref: "#/components/schemas/JobCount"}}}
         default: {$ref: "#/components/responses/Error"}
 
   /v1/queues/{name}/take:
@@ -1008,7 +1036,7 @@ components:
         - 500: `internal`
         - 503: `no_leader`, `not_founded`, `removed`, `stopping`
         - 504: `outcome_unknown`
-        - 507: `checkpoint_needed`, `disk_full`, `log_full`, `queue_full`, `state_full`
+        - 507: `checkpoint_needed`, `disk_full`, `log_full`, `outbox_full`, `queue_full`, `state_full`
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
 
   schemas:
@@ -1133,6 +1161,7 @@ components:
         workers: {type: integer, format: int64}
         oldest_ms: {type: integer, format: int64, description: "The age of the oldest job that is waiting, running or paused."}
         still_ms: {type: integer, format: int64, description: "For so long there have been such jobs, and no present worker has got or ended one."}
+        running_ms: {type: integer, format: int64, description: The longest time for which a worker has had its present job.}
     Queues:
       type: object
       required: [queues]
@@ -1145,7 +1174,7 @@ components:
       properties:
         queue: {type: string}
         id: {type: integer, format: int64, description: The same in each attempt.}
-        state: {$ref: "#/components/schemas/JobState"}
+        state: {type: string, enum: [waiting, running, paused, failed, scheduled, outbox]}
         value: {type: string}
         value_base64: {type: string, format: byte}
         attempts: {type: integer, format: int64, description: How often it was handed out.}
@@ -1165,9 +1194,9 @@ components:
         next: {type: integer, format: int64, description: Absent on the last page.}
     Queued:
       type: object
-      required: [id]
       properties:
-        id: {type: integer, format: int64}
+        id: {type: integer, format: int64, description: Absent only with `outbox`.}
+        outbox: {type: boolean, description: The job is not committed yet. Only this device has it.}
     Taken:
       type: object
       properties:

@@ -169,6 +169,7 @@ type Status struct {
 	Services []Service `json:"services"`          // sorted by name; includes the programs under plain locks
 	Objects  []Object  `json:"objects,omitempty"` // sorted by name
 	Queues   []Queue   `json:"queues,omitempty"`
+	Outbox   Outbox    `json:"outbox,omitzero"`
 	Traffic  Traffic   `json:"traffic"`
 	MQTT     *MQTT     `json:"mqtt,omitempty"`   // nil if the agent does not use MQTT
 	Bridge   *Bridge   `json:"bridge,omitempty"` // nil if the agent has no bridge

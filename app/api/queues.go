@@ -36,6 +36,8 @@ type Queue struct {
 	OldestMS int64 `json:"oldest_ms,omitempty"`
 	// StillMS is the time for which there have been such jobs, and no present worker has got a job or finished one.
 	StillMS int64 `json:"still_ms,omitempty"`
+	// RunningMS is the longest time for which a worker has had its present job.
+	RunningMS int64 `json:"running_ms,omitempty"`
 }
 
 // Queues is the answer of GET /v1/queues. A queue exists while it has jobs.

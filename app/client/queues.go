@@ -26,10 +26,13 @@ func (c *Client) Queues(ctx context.Context) (api.Queues, error) {
 
 // Jobs lists the jobs of a queue, oldest first. The state "" stands for all.
 func (c *Client) Jobs(ctx context.Context, queue, state string) ([]api.Job, error) {
-	query := JobSelection{State: state}.query()
+	return c.jobPages(ctx, "/v1/queues/"+url.PathEscape(queue), JobSelection{State: state}.query())
+}
+
+func (c *Client) jobPages(ctx context.Context, path string, query url.Values) ([]api.Job, error) {
 	all := []api.Job{}
 	for {
-		page, err := ask[api.Jobs](ctx, c, call{method: http.MethodGet, path: "/v1/queues/" + url.PathEscape(queue), query: query})
+		page, err := ask[api.Jobs](ctx, c, call{method: http.MethodGet, path: path, query: query})
 		if err != nil {
 			return nil, err
 		}

@@ -26,6 +26,8 @@ type Summary struct {
 	Oldest raft.Time
 	// Active is when one of the present workers last got a job or ended an attempt, or 0.
 	Active raft.Time
+	// Taken is when the job that has been running longest was handed out, or 0.
+	Taken raft.Time
 }
 
 // fullShare is the twentieth of Summary.Full.
@@ -41,7 +43,7 @@ func (a *App) Summaries() (all []Summary) {
 			Name: name, Bytes: x.bytes, Full: a.isFull(name),
 			Waiting: len(x.byState[Waiting]), Running: len(x.byState[Running]), Paused: len(x.byState[Paused]), Failed: len(x.byState[Failed]),
 			Scheduled: len(x.byState[Scheduled]), Tracked: a.isTracked(), Workers: len(a.crews.of[name]),
-			Oldest: a.oldest(name), Active: a.crews.of[name].lastActive(),
+			Oldest: a.oldest(name), Active: a.crews.of[name].lastActive(), Taken: a.firstTaken(name),
 		})
 	}
 	return all
@@ -60,6 +62,16 @@ func (a *App) oldest(queue string) (since raft.Time) {
 		}
 	}
 	return since
+}
+
+// firstTaken is Summary.Taken. The caller holds mu.
+func (a *App) firstTaken(queue string) (first raft.Time) {
+	for token, r := range a.crews.of[queue] {
+		if _, busy := a.jobs.queues[queue].runningUnder(token); busy {
+			first = earliest(first, r.Active)
+		}
+	}
+	return first
 }
 
 func (c crew) lastActive() (last raft.Time) {

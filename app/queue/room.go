@@ -38,6 +38,21 @@ func (a *App) isFull(queue string) bool {
 	return !fits(r.Held, more, a.jobs.keys.Room()) || !fair.JobBytes.Admits(r.Bytes, more, r.Held)
 }
 
+// Fitting returns how many of these puts into one queue would find room now, in their order.
+func (a *App) Fitting(puts []Command) int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	cost := 0
+	for i, put := range puts {
+		cost += put.Cost()
+		r := a.room(put.Queue)
+		if !fits(r.Held, cost, a.jobs.keys.Room()) || !fair.JobBytes.Admits(r.Bytes, cost, r.Held) {
+			return i
+		}
+	}
+	return len(puts)
+}
+
 // Cost returns the bytes that the jobs of a Put or PutMany take.
 func (c Command) Cost() (bytes int) {
 	for _, put := range c.Puts() {

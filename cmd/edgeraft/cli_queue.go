@@ -1,40 +1,45 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
-	"io"
+	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/app/queue"
-	"github.com/edgeraft/edgeraft/internal/monitor/health"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 var queuePutCommand = command{
 	name: "queue put", args: "NAME VALUE|-", min: 2, max: 2, scope: scopeAgent, json: true,
 	summary: "add a job to a queue and print its ID",
-	details: "The job stays until a worker has done it. With - the value comes from standard input, byte for byte.",
-	example: "edgeraft queue put water '{\"bed\": 3}'\nedgeraft queue put --attempts 100 upload - < reading.json",
+	details: "The job stays until a worker has done it. With - the value comes from standard input, byte for byte.\n" +
+		"With --outbox it prints the word outbox instead of an ID if the job is not committed yet.",
+	example: "edgeraft queue put water '{\"bed\": 3}'\nedgeraft queue put --attempts 100 upload - < reading.json\n" +
+		"edgeraft queue put --after 2h --within 10m water 'bed 3'\nedgeraft queue put --outbox readings 21.5",
 	define: func(fs *flag.FlagSet) action {
-		attempts := fs.Int("attempts", api.DefaultAttempts, "set the job aside after this `NUMBER` of failures")
+		options := jobFlags(fs)
+		outbox := fs.Bool("outbox", false, "without a quorum, keep the job on this device and forward it later")
 		key := keyFlags(fs)
 		return func(ctx context.Context, inv *invocation) error {
-			if *attempts < 1 || *attempts > queue.MaxAttempts {
-				return usageError{fmt.Sprintf("--attempts must be 1 to %d", queue.MaxAttempts)}
+			opts, err := options()
+			if err != nil {
+				return err
 			}
 			value, err := inv.argOrInput(1)
 			if err != nil {
 				return err
 			}
+			if *outbox {
+				return inv.putViaOutbox(ctx, key, value, opts)
+			}
 			id, err := changeOnce(ctx, inv, key.key, func(ctx context.Context, agent *client.Client) (uint64, error) {
-				return agent.PutJob(ctx, inv.args[0], value, client.JobOptions{Attempts: *attempts})
+				return agent.PutJob(ctx, inv.args[0], value, opts)
 			})
 			if err != nil {
 				return err
@@ -42,6 +47,42 @@ var queuePutCommand = command{
 			return inv.show(api.Queued{ID: id}, func() { inv.say("%d", id) })
 		}
 	},
+}
+
+// jobFlags defines the options of a job. The returned function checks them.
+func jobFlags(fs *flag.FlagSet) func() (client.JobOptions, error) {
+	attempts := fs.Int("attempts", api.DefaultAttempts, "set the job aside after this `NUMBER` of failures")
+	after := durationFlag(fs, "after", 0, "begin the job no earlier than after this `TIME` (default: at once)")
+	within := durationFlag(fs, "within", 0, "set the job aside unless it begins within this `TIME` of being due (default: no limit)")
+	ordered := fs.Bool("ordered", false, "make later jobs wait until this one is done or set aside")
+	return func() (client.JobOptions, error) {
+		limited := false
+		fs.Visit(func(f *flag.Flag) { limited = limited || f.Name == "within" })
+		switch {
+		case *attempts < 1 || *attempts > queue.MaxAttempts:
+			return client.JobOptions{}, usageError{fmt.Sprintf("--attempts must be 1 to %d", queue.MaxAttempts)}
+		case limited && *within < time.Millisecond:
+			return client.JobOptions{}, usageError{"--within leaves the job no time to begin; give a time such as 10m, or leave it out for no limit"}
+		}
+		return client.JobOptions{Attempts: *attempts, After: *after, Within: *within, Ordered: *ordered}, nil
+	}
+}
+
+func (inv *invocation) putViaOutbox(ctx context.Context, key *keyed, value []byte, opts client.JobOptions) error {
+	queued, err := change(ctx, inv, key, func(ctx context.Context, agent *client.Client) (api.Queued, error) {
+		return agent.PutJobViaOutbox(ctx, inv.args[0], value, opts)
+	})
+	if err != nil {
+		return err
+	}
+	return inv.show(queued, func() {
+		if !queued.Outbox {
+			inv.say("%d", queued.ID)
+			return
+		}
+		inv.say(api.JobOutbox)
+		inv.note("the job is not committed yet; this device keeps it, and forwards it when it can")
+	})
 }
 
 // changeOnce is change with a new idempotency key, unless the user has given one.
@@ -54,14 +95,16 @@ func changeOnce[T any](ctx context.Context, inv *invocation, key client.Key, do 
 	return change(ctx, inv, &keyed{key}, do)
 }
 
+const jobStatesHelp = "STATE is scheduled, waiting, running, paused or failed, or outbox for the jobs that only this device has."
+
 var queueListCommand = command{
 	name: "queue list", args: "[NAME [STATE]]", max: 2, scope: scopeAgent, json: true,
 	summary: "list the queues, or the jobs of one",
-	details: "STATE is waiting, running, paused or failed. Long values are cut; --json has them whole.",
+	details: jobStatesHelp + "\nLong values are cut; --json has them whole.",
 	example: "edgeraft queue list\nedgeraft queue list water failed",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
 		if len(inv.args) == 0 {
-			return ask((*client.Client).Queues, func(inv *invocation, q api.Queues) { printQueues(inv.stdout, q.Queues) })(ctx, inv)
+			return ask((*client.Client).Queues, func(inv *invocation, q api.Queues) { printQueues(inv.stdout, slices.Concat(q.Queues, q.Idle)) })(ctx, inv)
 		}
 		jobs, err := inv.jobs(ctx, strings.Join(inv.args[1:], ""))
 		if err != nil {
@@ -76,31 +119,57 @@ var queueRetryCommand = command{
 	summary: "give the failed jobs of a queue their attempts anew, and print how many",
 	details: "With an ID, this is for that job alone. With the state paused, it ends the pauses after failures.",
 	example: "edgeraft queue retry water\nedgeraft queue retry water 17",
-	define:  withoutFlags(changeJobs((*client.Client).RetryJobs)),
+	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
+		state := strings.Join(inv.args[1:], "")
+		why := whyNoRetry(inv.args[0], state)
+		if state == api.JobOutbox {
+			return usageError{why}
+		}
+		err := changeJobs((*client.Client).RetryJobs)(ctx, inv)
+		if err == nil && why != "" {
+			inv.note("%s", why)
+		}
+		return err
+	}),
+}
+
+// whyNoRetry returns "" for the jobs that a retry changes.
+func whyNoRetry(name, state string) string {
+	switch state {
+	case api.JobRunning:
+		return "a running job stays with its worker; restart that worker to run it again, or end it for good with: " + format.Command("edgeraft queue drop %s running", name)
+	case api.JobWaiting:
+		return "a waiting job needs no retry, because a worker gets it in its turn; to see whether the queue has one, type: edgeraft queue list"
+	case api.JobScheduled:
+		return "a scheduled job keeps its time; to run it now, put it again, and remove the old one with: " + format.Command("edgeraft queue drop %s ID", name)
+	case api.JobOutbox:
+		return "the agent retries the jobs in its outbox by itself; to see what holds them up, type: edgeraft status"
+	}
+	return ""
 }
 
 var queueDropCommand = command{
 	name: "queue drop", args: "NAME ID|STATE", min: 2, max: 2, scope: scopeAgent, json: true,
 	summary: "remove a job, or all jobs of a state, and print how many",
-	details: "STATE is waiting, running, paused or failed. A command that runs is not stopped.",
+	details: jobStatesHelp + "\nThe worker of a running job is told, and stops its command.",
 	example: "edgeraft queue drop water 17\nedgeraft queue drop water failed",
 	define: withoutFlags(func(ctx context.Context, inv *invocation) error {
-		running, _ := inv.jobs(ctx, api.JobRunning) // the drop reports an agent that does not answer
-		if err := changeJobs((*client.Client).DropJobs)(ctx, inv); err != nil {
-			return err
+		if inv.args[1] != api.JobOutbox {
+			return changeJobs((*client.Client).DropJobs)(ctx, inv)
 		}
-		for _, j := range running {
-			if inv.args[1] == api.JobRunning || inv.args[1] == strconv.FormatUint(j.ID, 10) {
-				inv.note("job %d may still run on %s; to end it, restart its worker there", j.ID, health.Label(inv.knownMembers(ctx), j.Device))
-			}
+		drop := func(agent *client.Client, ctx context.Context) (api.JobCount, error) {
+			return agent.DropOutboxJobs(ctx, inv.args[0])
 		}
-		return nil
+		return ask(drop, func(inv *invocation, dropped api.JobCount) { inv.say("%d", dropped.Count) })(ctx, inv)
 	}),
 }
 
 // jobs lists the queue that the first argument names.
 func (inv *invocation) jobs(ctx context.Context, state string) ([]api.Job, error) {
 	return call(ctx, inv, func(agent *client.Client, ctx context.Context) ([]api.Job, error) {
+		if state == api.JobOutbox {
+			return agent.OutboxJobs(ctx, inv.args[0])
+		}
 		return agent.Jobs(ctx, inv.args[0], state)
 	})
 }
@@ -136,33 +205,7 @@ func selectJobs(words []string) (client.JobSelection, error) {
 	}
 	id, err := strconv.ParseUint(words[0], 10, 64)
 	if err != nil {
-		return client.JobSelection{}, usageError{fmt.Sprintf("invalid job %q; give an ID, or waiting, running, paused or failed", words[0])}
+		return client.JobSelection{}, usageError{fmt.Sprintf("invalid job %q; give an ID, or scheduled, waiting, running, paused or failed", words[0])}
 	}
 	return client.JobSelection{ID: id}, nil
-}
-
-func printQueues(out io.Writer, queues []api.Queue) {
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "QUEUE\tWAITING\tRUNNING\tPAUSED\tFAILED\tSIZE")
-	for _, q := range queues {
-		fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%d\t%s\n", format.Printable(q.Name), q.Waiting, q.Running, q.Paused, q.Failed, format.Size(uint64(q.Bytes)))
-	}
-	_ = table.Flush() // out remembers its error
-}
-
-// shownValueRunes is the width after which a table cuts a value.
-const shownValueRunes = 60
-
-func printJobs(out io.Writer, jobs []api.Job, members []api.Member) {
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "JOB\tSTATE\tATTEMPTS\tDEVICE\tVALUE\tERROR")
-	for _, j := range jobs {
-		value := []rune(shown(j.Bytes))
-		if len(value) > shownValueRunes {
-			value = append(value[:shownValueRunes], '…')
-		}
-		device := format.Printable(cmp.Or(health.Label(members, j.Device), "-"))
-		fmt.Fprintf(table, "%d\t%s\t%d\t%s\t%s\t%s\n", j.ID, format.Printable(j.State), j.Attempts, device, string(value), format.Printable(cmp.Or(j.Error, "-")))
-	}
-	_ = table.Flush() // out remembers its error
 }

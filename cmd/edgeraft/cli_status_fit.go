@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/monitor/health"
 )
 
 // leastRows is what each table keeps on a terminal that is too low for all.
@@ -40,11 +41,14 @@ func wholeTables(s api.Status, now time.Time) (text string) {
 
 // withRows limits each table, and counts the rows that are left out.
 func withRows(s api.Status, limit int) (_ api.Status, hidden int) {
-	count := func() int { return len(s.Members) + len(s.Services) + len(s.Queues) + len(s.Objects) }
+	count := func() int {
+		return len(s.Members) + len(s.Services) + len(s.Queues) + len(s.Outbox.Queues) + len(s.Objects)
+	}
 	all := count()
 	s.Members = keepRows(s.Members, limit, func(m api.Member) bool { return m.State == api.MemberAlive })
 	s.Services = keepRows(s.Services, limit, func(x api.Service) bool { return x.State == api.ServiceRunning })
-	s.Queues = keepRows(s.Queues, limit, func(q api.Queue) bool { return q.Failed == 0 && !q.Full })
+	s.Queues = keepRows(s.Queues, limit, health.QueueIsFine)
+	s.Outbox.Queues = keepRows(s.Outbox.Queues, limit, func(q api.OutboxQueue) bool { return q.Obstacle == nil })
 	s.Objects = s.Objects[:min(len(s.Objects), limit)]
 	return s, all - count()
 }

@@ -75,6 +75,7 @@ func tablesOf(s api.Status, now time.Time) (tables []string) {
 		add(len(s.Locks), func(out io.Writer) { printLocks(out, s.Locks, now) })
 	}
 	add(len(s.Queues), func(out io.Writer) { printQueues(out, s.Queues) })
+	add(len(s.Outbox.Queues), func(out io.Writer) { printOutbox(out, s.Outbox.Queues) })
 	add(len(s.Objects), func(out io.Writer) { printObjects(out, s.Objects) })
 	return tables
 }

@@ -101,7 +101,7 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.socket = app.New(app.Config{
 		Node: a, Store: a.store, Locks: a.locks, History: a.watchers, Events: a.events, Log: logger,
 		MaxValueBytes: cfg.Limits.CommandBytes, Services: a.services.forSocket(), LeaderSilence: 2 * cfg.Timing.Election,
-		Queues: a.app.queues, Clocks: newClocks(a),
+		Queues: a.app.queues, Outbox: a.outboxFile(), Clocks: newClocks(a),
 		Objects: &app.Objects{
 			State: a.app.objects, Self: opened.Identity.ID,
 			Prepare: func(ctx context.Context) error { return a.UseLevel(ctx, lock.LevelObjects) },
@@ -123,6 +123,14 @@ func newAgent(o options, logger *slog.Logger, db *boltlog.Log, opened boltlog.Op
 	a.manager = newManagerTask(a.progress, logger)
 	a.reopen = wakeup.New()
 	return a
+}
+
+// outboxFile returns nil if the device could not keep the promise of an outbox.
+func (a *agent) outboxFile() *app.OutboxFile {
+	if a.volatile {
+		return nil
+	}
+	return &app.OutboxFile{Path: filepath.Join(a.cfg.DataDir, "outbox.db"), Walk: boltlog.Walk}
 }
 
 // keysChanged is called after each change of the keys and values.

@@ -145,6 +145,21 @@ var cases = []struct {
 	{"idempotency_full", facts(func(f *Facts) { f.KeysRefusedFor = 90 * time.Second }), "room again in 1m30s"},
 	{"queue_failed", facts(func(f *Facts) { f.Status.Queues = []api.Queue{{Name: "water", Failed: 1}} }), "water has set jobs aside"},
 	{"queue_full", facts(func(f *Facts) { f.Status.Queues = []api.Queue{{Name: "water", Full: true}} }), "water is full"},
+	{"queue_unattended", facts(func(f *Facts) {
+		f.Status.Queues = []api.Queue{{Name: "watr", Waiting: 1, OldestMS: 600_000, StillMS: 600_000}}
+	}), "watr has jobs, but no worker"},
+	{"queue_stalled", facts(func(f *Facts) {
+		f.Status.Queues = []api.Queue{{Name: "water", Running: 1, Workers: 2, RunningMS: 3_600_000}}
+	}), "water may hang"},
+	{"outbox_failed", facts(func(f *Facts) { f.Status.Outbox.Failure = "input/output error" }), "cannot use its file"},
+	{"outbox_damaged", facts(func(f *Facts) { f.Status.Outbox.Damaged = "/data/outbox.db.damaged" }), "may have lost jobs"},
+	{"outbox_full", facts(func(f *Facts) { f.Status.Outbox.Full = &api.OutboxFull{Queue: "readings"} }), "refuses jobs"},
+	{"outbox_stuck", facts(func(f *Facts) {
+		f.Status.Outbox.Queues = []api.OutboxQueue{{Name: "readings", Jobs: 1, Obstacle: &api.Obstacle{Code: api.CodeQueueFull, Message: "full"}}}
+	}), "readings are stuck"},
+	{"outbox_waiting", facts(func(f *Facts) {
+		f.Status.Outbox.Queues = []api.OutboxQueue{{Name: "readings", Jobs: 1, Obstacle: &api.Obstacle{Code: api.CodeNoLeader}}}
+	}), "Jobs wait in the outbox"},
 	{"job_failed", facts(func(f *Facts) { f.FailedJobs = []FailedJob{{api.KeyJobFailed + "backup/cccccccccccccccc", "x"}} }), "backup could not start on shed"},
 	{"alarm_failed", facts(device(func(d *Device) { d.AlarmError = "no such file" })), "on_alarm: no such file"},
 	{"password_exposed", facts(device(func(d *Device) { d.PasswordExposedBy = []string{"bridge.broker"} })), "bridge.broker has no TLS"},

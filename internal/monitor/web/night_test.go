@@ -23,9 +23,10 @@ func badNight() *testCluster {
 	h.Past.Down["home-assistant"] = []history.Span{down("stopped", hour, 50*minute)}
 	for i := range 8 {
 		h.Past.Down["zigbee2mqtt"] = append(h.Past.Down["zigbee2mqtt"], down(api.OutageStarting, time.Duration(13-i)*minute, time.Second))
-		h.Status.Queues = append(h.Status.Queues, api.Queue{Name: fmt.Sprint("camera-", i), Waiting: 12, Running: 1, Failed: 2})
+		h.Status.Queues = append(h.Status.Queues, api.Queue{Name: fmt.Sprint("camera-", i), Waiting: 12, Running: 1, Failed: 2, Workers: 1, OldestMS: 300_000})
 	}
 	h.Status.Queues[7].Name = "photos<b>"
+	h.Status.Outbox.Queues = []api.OutboxQueue{{Name: "readings", Jobs: 40}}
 	h.health.Reports = []health.Report{{Device: "attic", Code: "storage_kept", Text: "The storage of attic was damaged, and has healed."}}
 	return h
 }
@@ -48,7 +49,7 @@ func checkBadNight(t *testing.T, p *browser.Page) {
 		`[...document.querySelectorAll('#services li')].map(row => row.querySelectorAll('.out').length).join() === '0,2,9'`,
 		`[...document.querySelectorAll('#services .out')].every(mark => mark.offsetWidth >= 4)`,
 		`document.querySelector('#services li .idle').textContent === 'stopped'`,
-		`/photos<b>\s+12 waiting, 1 running, 2 failed/.test($('queues').innerText)`,
+		`/photos<b>\s+12 waiting, 1 running, 2 failed, 1 worker, oldest 5 min[^]*readings\s+40 in the outbox/.test($('queues').innerText)`,
 		`getSelection().selectAllChildren($('find').querySelector('code')), getSelection() + '' === data.findings[0].next`,
 		`/camera-1/.test($('rest').innerText) && /problems below/.test($('find').innerText)`,
 		`/has healed/.test($('past').innerText) && !/has healed/.test($('rest').innerText)`,

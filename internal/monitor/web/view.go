@@ -33,8 +33,9 @@ type View struct {
 	Reason  string   `json:"reason,omitempty"` // the detail of the answer, shortened
 	Outages []Outage `json:"outages"`          // the newest first
 	// Leaderless means that no standby can take over, whatever its state.
-	Leaderless bool        `json:"leaderless,omitempty"`
-	Queues     []api.Queue `json:"queues,omitempty"`
+	Leaderless bool              `json:"leaderless,omitempty"`
+	Queues     []api.Queue       `json:"queues,omitempty"`
+	Outbox     []api.OutboxQueue `json:"outbox,omitempty"`
 }
 
 // Outage is an api.Outage with the times of a View.
@@ -168,7 +169,7 @@ func (v *viewer) view(f Facts) View {
 		Version: s.Version, Cluster: s.Cluster.Name, Node: s.Node.Name, Answer: s.Answer, Findings: findings(layout),
 		Members: []Member{}, Locks: []Lock{}, Events: []Event{}, Created: v.created, Known: wallTime(f.Past.Since),
 		Leaderless: s.Cluster.Leader == "",
-		Reason:     layout.Reason, Queues: s.Queues, Outages: outages(f.Past.Report(time.UnixMilli(wallTime(f.Past.Now)))),
+		Reason:     layout.Reason, Queues: s.Queues, Outbox: s.Outbox.Queues, Outages: outages(f.Past.Report(time.UnixMilli(wallTime(f.Past.Now)))),
 	}
 	if _, out.Zone = f.Now.Zone(); f.Now.Sub(v.measuredAt) >= time.Minute || len(f.Measured.Traffic) != len(v.measured.Traffic) {
 		v.measured, v.measuredAt = f.Measured, f.Now

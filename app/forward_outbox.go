@@ -1,0 +1,168 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/internal/fair"
+	"github.com/edgeraft/edgeraft/app/internal/outbox"
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/app/queue"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// maxBatchBytes lets a batch pass a slow link within callTimeout.
+const maxBatchBytes = 32 << 10
+
+var errNoQuorumHeard = fmt.Errorf("this device reaches no quorum: %w", raft.ErrNoLeader)
+
+// forwarder carries the jobs of the outbox to the cluster. It belongs to one goroutine.
+type forwarder struct {
+	*Server
+	attempts map[string]outbox.Attempts // for each line
+}
+
+// forwardOutbox runs until ctx ends.
+func (s *Server) forwardOutbox(ctx context.Context) {
+	f := forwarder{Server: s}
+	for s.outbox != nil && ctx.Err() == nil {
+		retry := time.After(s.LeaderSilence) // a round that has waited for a leader needs no further pause
+		lines := s.outbox.State().Lines
+		moved := len(lines) > 0 && f.round(ctx, lines)
+		clean := s.outbox.Sweep()
+		if moved {
+			continue
+		}
+		if len(lines) == 0 && clean {
+			retry = nil
+		}
+		select {
+		case <-retry:
+		case <-s.outbox.Begun:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (s *Server) closeOutbox() {
+	if s.outbox == nil {
+		return
+	}
+	if err := s.outbox.Close(); err != nil {
+		s.Log.Warn("could not close the outbox", "error", err)
+	}
+}
+
+// round gives each line one proposal, so that none holds up another. It reports whether any has moved.
+func (f *forwarder) round(ctx context.Context, lines []outbox.Line) (moved bool) {
+	unconfirmed := f.confirm(ctx) // a plan needs the keys that the cluster has now
+	before := f.attempts
+	f.attempts = make(map[string]outbox.Attempts, len(lines))
+	for _, line := range lines {
+		attempts := before[line.Queue]
+		err := unconfirmed
+		if err == nil {
+			err = f.forward(ctx, line, &attempts)
+		}
+		f.attempts[line.Queue] = attempts
+		if err != nil {
+			f.outbox.Stalled(line.Queue, obstacleOf(err))
+		}
+		moved = moved || err == nil
+	}
+	return moved
+}
+
+// obstacleOf gives one name to all errors that end when a quorum answers.
+func obstacleOf(err error) error {
+	switch failureOf(err).Code {
+	case api.CodeNoLeader, api.CodeOutcomeUnknown, api.CodeStopping, api.CodeTooMany, api.CodeKeyForgotten:
+		return errNoQuorumHeard
+	}
+	return err
+}
+
+// forward proposes the first jobs of a line. After nil, the next step may follow at once.
+func (f *forwarder) forward(ctx context.Context, line outbox.Line, attempts *outbox.Attempts) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	front, _, err := f.outbox.Read(line.Queue, 0, queue.MaxJobsInPut, min(maxBatchBytes, f.MaxValueBytes))
+	if len(front) == 0 {
+		return err
+	}
+	f.wantWorkerLevel(ctx)
+	plan := attempts.Plan(front, f.knowsKey, f.Locks.State().Level() >= lock.LevelWorkers)
+	result, err := f.proposePlan(ctx, line, plan)
+	switch {
+	case err == nil && plan.Batch:
+		f.outbox.Forwarded(line, plan.Jobs[:min(result.Count, uint64(len(plan.Jobs)))])
+	case err == nil, failureOf(err).Code == api.CodeJobLost: // it was committed, and a restore has removed it
+		f.outbox.Forwarded(line, plan.Jobs[:1])
+	case isKeyReused(err), result.Outcome != queue.OK:
+		attempts.Refused()
+		if !plan.Known {
+			return err
+		}
+	default:
+		return err
+	}
+	return nil
+}
+
+func (s *Server) knowsKey(key string) bool {
+	node, showsKeys := s.Node.(keyedNode)
+	return showsKeys && node.KeyTable().Knows(key)
+}
+
+// proposePlan has an Outcome in its result only if the cluster has decided. It proposes nothing that is sure to be
+// refused, so jobs that wait for room cost no writes.
+func (f *forwarder) proposePlan(ctx context.Context, line outbox.Line, plan outbox.Proposal) (result queue.Result, err error) {
+	puts, err := putsOf(plan.Jobs)
+	if err != nil {
+		return result, err
+	}
+	c := puts[0]
+	if c.Level() > max(f.Locks.State().Level(), lock.LevelQueues) { // asking the members would hold up the other lines
+		return result, fmt.Errorf("%w: a job with a time or an order waits until all members run and are upgraded; see edgeraft members list", ErrUpgradeNeeded)
+	}
+	if plan.Known {
+		puts = puts[:1] // enough to get the first result
+	}
+	fitting := f.Queues.Fitting(puts)
+	if plan.Batch {
+		c = queue.Command{Kind: queue.PutMany, Queue: line.Queue, Jobs: puts[:max(fitting, 1)]}
+	}
+	propose := func() (err error) {
+		result, err = f.changeQueue(ctx, &request{name: line.Queue, key: plan.Key, since: f.keySince()}, c)
+		return err
+	}
+	switch {
+	case plan.Known:
+		err = propose()
+	case fitting == 0:
+		err = errNoBytes
+	default:
+		err = f.admitJob(ctx, line.User, c, propose)
+	}
+	switch {
+	case errors.Is(err, errNoBytes):
+		err = queueRefusal(c, queue.Full)
+	case errors.Is(err, fair.ErrNoRoom):
+		err = queueRefusal(c, queue.TooMany)
+	}
+	return result, err
+}
+
+func putsOf(jobs []outbox.Job) ([]queue.Command, error) {
+	puts := make([]queue.Command, len(jobs))
+	for i, j := range jobs {
+		var ok bool
+		if puts[i], ok = queue.Decode(j.Command); !ok {
+			return nil, fmt.Errorf("%w: a later release has put a job into this outbox; upgrade edgeraft on this device", ErrUpgradeNeeded)
+		}
+	}
+	return puts, nil
+}

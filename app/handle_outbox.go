@@ -1,0 +1,189 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/internal/outbox"
+	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/app/queue"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+// directPatience is how long a put waits for the cluster before its job goes into the outbox.
+const directPatience = 2 * time.Second
+
+// OutboxFile is where a device keeps the jobs that are not committed yet.
+type OutboxFile struct {
+	Path string
+	// Walk is boltlog.Walk.
+	Walk func(f io.ReaderAt, size int64, visit func(bucket, key, value []byte)) error
+}
+
+func (f *OutboxFile) open() *outbox.Box {
+	if f == nil {
+		return nil
+	}
+	return outbox.Open(f.Path, f.Walk)
+}
+
+var errNoOutbox = fail(http.StatusConflict, api.CodeConflict,
+	"this agent has no outbox, because it has no storage that outlasts a power cut; see edgeraft status")
+
+// putViaOutbox commits a job if that works at once and overtakes no other, and otherwise stores it in the outbox.
+func (s *Server) putViaOutbox(ctx context.Context, req *request, put queue.Command) (any, error) {
+	if s.outbox == nil {
+		return nil, errNoOutbox
+	}
+	command, err := put.Encode()
+	if err != nil {
+		return nil, err
+	}
+	kept := outbox.Put{Job: outbox.Job{Queue: put.Queue, Command: command, Key: []byte(req.key)}, User: req.user(), Repeatable: req.key != ""}
+	kept.Sum = crc32.ChecksumIEEE(command)
+	if essence := put.Essence(); essence != nil {
+		kept.Sum = crc32.ChecksumIEEE(essence)
+	}
+	key := cmp.Or(req.key, rand.Text())
+	release, err := s.outbox.Claim(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	repeated, err := s.outbox.Accepted(key, kept.Sum)
+	if err != nil {
+		return nil, outboxFailure(put.Queue, err)
+	}
+	if repeated {
+		req.setHeader(api.HeaderRepeated, "true")
+		return api.Queued{Outbox: true}, nil
+	}
+
+	patience, cancel := context.WithTimeout(ctx, min(directPatience, req.timeout/2))
+	defer cancel()
+	if s.hearsLeader() && s.outbox.AwaitEmpty(patience, put.Queue) {
+		direct := *req
+		direct.key = key
+		direct.since = cmp.Or(req.since, s.keySince())
+		queued, err := s.putDirectly(patience, &direct, put)
+		if err == nil {
+			s.outbox.FoundRoom(put.Queue)
+			return queued, nil
+		}
+		if !isOutage(err) {
+			return nil, err
+		}
+		kept.Key = []byte(key)
+		kept.Proposed = failureOf(err).Code == api.CodeOutcomeUnknown
+	}
+	return api.Queued{Outbox: true}, s.keepInOutbox(kept)
+}
+
+func (s *Server) keepInOutbox(put outbox.Put) error {
+	err := s.outbox.Add(put)
+	if err != nil && put.Proposed {
+		return fmt.Errorf("%w, and the outbox cannot keep the job: %v", raft.ErrOutcomeUnknown, err)
+	}
+	return outboxFailure(put.Queue, err)
+}
+
+func (s *Server) hearsLeader() bool {
+	ago, heard := s.Node.LeaderContact()
+	return heard && ago < s.LeaderSilence
+}
+
+// keySince makes a key one that the cluster may forget, and then takes as new. So the outbox needs no share of the
+// keys, and where it cannot know, it stores a job twice rather than never.
+func (s *Server) keySince() raft.Index { return max(s.Store.Applied(), 1) }
+
+// isOutage reports whether a put has failed for a reason that says nothing about the job or its queue.
+func isOutage(err error) bool {
+	switch failureOf(err).Code {
+	case api.CodeOutcomeUnknown, api.CodeNoLeader, api.CodeNotFounded, api.CodeRemoved, api.CodeStopping,
+		api.CodeTooMany, api.CodeTooManyKeys, api.CodeKeyForgotten, api.CodeLogFull, api.CodeDiskFull:
+		return true
+	}
+	return false
+}
+
+func outboxFailure(name string, err error) error {
+	switch {
+	case errors.Is(err, outbox.ErrFull):
+		return fail(http.StatusInsufficientStorage, api.CodeOutboxFull,
+			"the job was not stored, because %v; see edgeraft status, or give up its older jobs with: edgeraft queue drop %s outbox", err, name)
+	case errors.Is(err, outbox.ErrCardFull):
+		return fail(http.StatusInsufficientStorage, api.CodeOutboxFull, "the outbox was not changed, because %v; make room there; see edgeraft status", err)
+	case errors.Is(err, outbox.ErrKeyReused):
+		return fail(http.StatusConflict, api.CodeKeyReused, "%v; this one was not stored; give each job a key of its own", err)
+	case errors.Is(err, outbox.ErrFailed):
+		return fail(http.StatusInternalServerError, api.CodeInternal, "%v; check the card, type sudo systemctl restart edgeraft, and try again", err)
+	}
+	return err
+}
+
+func (s *Server) listOutbox(_ context.Context, req *request) (any, error) {
+	after, _ := req.uint("after")
+	if req.invalid != nil {
+		return nil, req.invalid
+	}
+	answer := api.Jobs{Jobs: []api.Job{}}
+	if s.outbox == nil {
+		return answer, nil
+	}
+	return lazy(func() (any, error) {
+		jobs, more, err := s.outbox.Read(req.name, after, kv.MaxListItems, kv.MaxListBytes)
+		if err != nil {
+			return nil, outboxFailure(req.name, err)
+		}
+		page := answer
+		puts, err := putsOf(jobs)
+		for _, put := range puts {
+			page.Jobs = append(page.Jobs, api.Job{
+				Queue: put.Queue, State: api.JobOutbox, Bytes: api.BytesOf(put.Value), Ordered: put.Ordered, WithinMS: int64(put.Within),
+			})
+		}
+		if more {
+			page.Next = jobs[len(jobs)-1].Number
+		}
+		return page, err
+	}), nil
+}
+
+func (s *Server) dropOutbox(_ context.Context, req *request) (any, error) {
+	if s.outbox == nil {
+		return api.JobCount{}, nil
+	}
+	count, err := s.outbox.Drop(req.name)
+	return api.JobCount{Count: uint64(count)}, outboxFailure(req.name, err)
+}
+
+// DescribeOutbox returns the outbox as the status shows it.
+func (s *Server) DescribeOutbox() (shown api.Outbox) {
+	if s.outbox == nil {
+		return shown
+	}
+	state := s.outbox.State()
+	for _, l := range state.Lines {
+		q := api.OutboxQueue{Name: l.Queue, Jobs: l.Jobs, Bytes: l.Bytes}
+		if l.Obstacle != nil {
+			q.Obstacle = &api.Obstacle{Code: failureOf(l.Obstacle).Code, Message: l.Obstacle.Error()}
+		}
+		shown.Queues = append(shown.Queues, q)
+	}
+	if r := state.Refusal; r.Why != nil {
+		shown.Full = &api.OutboxFull{Queue: r.Queue, Card: errors.Is(r.Why, outbox.ErrCardFull)}
+	}
+	if state.Failure != nil {
+		shown.Failure = state.Failure.Error()
+	}
+	shown.Damaged = s.outbox.Damaged()
+	return shown
+}
