@@ -95,10 +95,12 @@ func TestProgramsWithoutALeader(t *testing.T) {
 	control := attic.startPython(`
 with er.present('alive/attic', 'starting', wait=False):
     print('outdated:', er.read('valve', stale=True).no_leader)
+    for key in '', 'once', 'once': print(er.queue('readings').put(21.5, outbox=True, idempotency_key=key))
     er.put('alive/attic', 'ready')
     signal.pause()`)
 	awaitOutput(t, control, "outdated: True")
 	awaitOutput(t, control, "stale reads may miss newer values")
+	awaitOutput(t, control, strings.Repeat("Queued(committed=False, id=None)\n", 3))
 	attic.expect(0, warning, "get", "--stale", "valve")
 	attic.expect(1, warning, "get", "--stale", "missing")
 	attic.expect(0, warning, "list", "--stale")
@@ -114,6 +116,7 @@ with er.present('alive/attic', 'starting', wait=False):
 
 	c.net.Heal()
 	attic.awaitPresence("alive/attic", "ready")
+	attic.awaitQueue(api.Queue{Waiting: 2})
 	awaitOutput(t, locker, "heating")
 	awaitOutput(t, dashboards[1], "current again")
 }

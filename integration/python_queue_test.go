@@ -22,7 +22,7 @@ func TestPythonQueues(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			tests := lab.New(t, 1).Start(1, lab.Command{Name: "the Python " + name, Env: env,
-				Args: append(python, "-B", "-X", "dev", "-W", "error", "-m", "unittest", "-f", "test_queues", "test_presence", "test_outages")})
+				Args: append(python, "-B", "-X", "dev", "-W", "error", "-m", "unittest", "-f", "test_queues", "test_job_times", "test_presence", "test_outages")})
 			if err := tests.Wait(10 * time.Minute); err != nil {
 				t.Errorf("%v\n%s", err, tests.Log())
 			}

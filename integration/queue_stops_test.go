@@ -3,10 +3,13 @@ package integration
 import (
 	"context"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client/held"
+	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 func TestQueueKeepsJobOfCancelledFunction(t *testing.T) {
@@ -63,4 +66,82 @@ func TestQueueJobUsesTheCommandLine(t *testing.T) {
 	a.work(strings.Join(program, " ") + ` put --lock "$EDGERAFT_LOCK" --token "$EDGERAFT_TOKEN" watered -`)
 	a.awaitQueue(api.Queue{})
 	a.answersWith("get watered", "bed 1")
+}
+
+func TestQueueTellsWorkerOfDroppedJob(t *testing.T) {
+	t.Parallel()
+	lab.NeedCommand(t, "node", "nodejs")
+	const script = `import { work } from '../examples/node/edgeraft.mjs';
+		await work('water', async (job) => {
+			console.log('working');
+			while (!job.isLost()) await new Promise((resolve) => setTimeout(resolve, 10));
+			console.log('told');
+		}, new AbortController().signal);`
+	a := loneAgent(t)
+	workers := []*lab.Process{
+		a.work(`trap "echo told; exit" TERM; echo working; sleep 600 & wait`),
+		a.startPython("for job in er.queue('water'):\n    with job: print('working'); job.lost.wait(); print('told')"),
+		lab.Start(t, lab.Command{Name: "node", Args: []string{"node", "--input-type=module", "-e", script}, Env: a.env}),
+	}
+	for range workers {
+		a.putFragile("dropped")
+	}
+	for _, worker := range workers {
+		awaitOutput(t, worker, "working")
+	}
+	a.must("queue", "drop", testQueue, "running")
+	for _, worker := range workers {
+		awaitOutput(t, worker, "told")
+		a.putFragile("next")
+	}
+	a.awaitQueue(api.Queue{Running: len(workers)})
+}
+
+func TestQueueWorkerFinishesItsJob(t *testing.T) {
+	t.Parallel()
+	a := loneAgent(t)
+	a.putOpenAndClose("--attempts", "1")
+	worker := a.work("echo working; until test -e "+a.path("opened")+"; do sleep 0.05; done", "--finish", "10m")
+	awaitOutput(t, worker, "working")
+	if err := syscall.Kill(worker.PID(), syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	awaitOutput(t, worker, "to finish")
+	writeProgram(t, a.path("opened"), "")
+	if err := worker.Wait(time.Minute); err != nil {
+		t.Fatal(err)
+	}
+	a.awaitQueue(api.Queue{Waiting: 1})
+
+	tooSlow := a.work(keepJob, "--finish", "100ms")
+	awaitOutput(t, tooSlow, "working")
+	tooSlow.Terminate(time.Minute)
+	a.answersWith("queue list water waiting", "close")
+}
+
+func TestQueueKeepsOverdueJobWithItsFunction(t *testing.T) {
+	t.Parallel()
+	a := loneAgent(t)
+	a.putFragile("bed 1")
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	err := held.Work(ctx, a.client, testQueue, held.Options{MaxTime: time.Millisecond}, func(work context.Context, _ held.Job) error {
+		<-work.Done()
+		a.answersWith("queue list water running", "bed 1")
+		stop()
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.answersWith("queue list water failed", "time limit of 1ms")
+}
+
+func TestQueueEndsPythonWorkerThatHangs(t *testing.T) {
+	t.Parallel()
+	a := loneAgent(t)
+	a.putFragile("bed 1")
+	worker := a.startPython("for job in er.queue('water', ttl=5, max_time=0.1, kill_after=0.1):\n    with job: signal.pause()")
+	awaitOutput(t, worker, "so this program ends")
+	a.awaitQueue(api.Queue{Failed: 1})
 }

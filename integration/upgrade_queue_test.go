@@ -72,3 +72,22 @@ func (a *agent) storedData() string {
 	}
 	return string(sums) + regexp.MustCompile(`"boot":\d+`).ReplaceAllString(a.must("log", "dump"), "")
 }
+
+func TestWorkersAndPresenceAtAnAgentOfRelease5(t *testing.T) {
+	t.Parallel()
+	old := newAgent(t, lab.New(t, 1), 1, "EDGERAFT_DISCOVERY=off")
+	old.release = lab.ReleaseBinary(t, lab.FifthRelease)
+	old.start()
+	old.must("init")
+	old.putOpenAndClose()
+	old.run("present", "go", "idle")
+	awaitOutput(t, old.work(keepJob), "working")
+	awaitOutput(t, old.startPython("with er.present('python', 'idle'), next(iter(er.queue('water'))) as job: print(job.value); signal.pause()"), "close")
+	for _, key := range []string{"go", "python"} {
+		old.awaitPresence(key, "idle")
+		old.must("delete", key)
+		old.must("put", key, "busy")
+		old.awaitPresence(key, "busy")
+	}
+	old.awaitQueue(api.Queue{Running: 2})
+}

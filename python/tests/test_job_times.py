@@ -1,0 +1,74 @@
+"""The times of jobs and the limits of their attempts, against a real agent."""
+import asyncio
+from unittest import mock
+
+import edgeraft
+from edgeraft._consumer import Consumer
+from own_agent import FOREVER, PATIENCE, OwnAgentTest
+
+
+class TestJobTimes(OwnAgentTest):
+    def test_a_job_for_later(self):
+        self.queue.put("x", after=3600, within=600, ordered=True)
+        [job] = self.queue.jobs("scheduled")
+        self.assertEqual((job.ordered, job.within, job.running_for), (True, 600, None))
+        self.assertAlmostEqual(job.due_in, 3600, delta=PATIENCE)
+        [info] = self.er.queues()
+        self.assertEqual((info.scheduled, info.waiting, info.workers, len(info)), (1, 0, 0, 7))
+        self.assertIsNone(self.queue.worker().get(0))
+        for mistake in {"within": 0}, {"after": -1}:
+            self.assertRaisesRegex(edgeraft.Error, "bad_request", self.queue.put, "x", **mistake)
+
+    def test_an_outbox_put_with_a_quorum_is_committed(self):
+        self.queue.put("first")
+        queued = asyncio.run(self.aer.queue(self.name).put("second", outbox=True))
+        self.assertEqual(queued, edgeraft.Queued(committed=True, id=list(self.queue.jobs())[1].id))
+
+    def test_a_job_that_is_dropped_on_its_way_does_not_run(self):
+        dropped = self.queue.put("dropped")
+        self.queue.put("next")
+        begin = Consumer.begin
+
+        def drop_first(consumer, attempt, wait):
+            if attempt.job["id"] == dropped:
+                self.queue.drop(dropped)
+            return begin(consumer, attempt, wait)
+
+        with mock.patch.object(Consumer, "begin", drop_first), self.queue.worker().get(PATIENCE) as job:
+            self.assertEqual(job.value, "next")
+
+    def test_max_time(self):
+        self.assertRaises(ValueError, self.er.queue, "x", max_time=0)
+        self.assertRaises(ValueError, self.er.queue, "x", kill_after=1)
+        self.queue.put("x", attempts=1)
+        with self.er.queue(self.name, ttl=FOREVER, max_time=0.01).worker().get(PATIENCE) as job:
+            self.assertTrue(job.lost.wait(PATIENCE))
+            self.assertEqual(self.states(), ["running"])
+        self.assertIn("max_time=0.01", next(self.queue.jobs("failed")).error)
+
+    def test_asyncio_stops_a_job(self):
+        async def main():
+            with self.assertRaises(TimeoutError):
+                async with await self.aer.queue(self.name, max_time=0.01).worker().get(PATIENCE):
+                    await asyncio.sleep(PATIENCE)
+            async with await self.aer.queue(self.name, ttl=FOREVER).worker().get(PATIENCE) as job:
+                self.queue.drop(job.id)
+                self.assertTrue(await job.lost.wait(PATIENCE))
+
+        self.queue.put("hangs", attempts=1)
+        self.queue.put("dropped")
+        asyncio.run(main())
+        self.assertEqual(self.states(), ["failed"])
+
+    def test_close_with_a_time_to_finish(self):
+        for value in "in time", "too slow":
+            self.queue.put(value, attempts=1)
+        for job in (worker := self.queue.worker()):
+            with job:
+                worker.close(finish=FOREVER)
+                self.assertFalse(job.lost.is_set())
+        for job in (worker := self.queue.worker()):
+            with job:
+                worker.close(finish=0.01)
+                self.assertTrue(job.lost.wait(PATIENCE))
+        self.assertEqual([(job.value, job.state) for job in self.queue.jobs()], [("too slow", "waiting")])
