@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 func TestOldestFirstAndOneForEachLock(t *testing.T) {
@@ -167,7 +168,10 @@ func TestIndexFollowsFromTheKeys(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 0))
 			d := newDevice(t)
 			workers := []lock.Held{d.session(), d.session(), d.session()}
-			for range 200 {
+			for step := range 200 {
+				if step == 10*int(seed) {
+					d.apply(lock.Raise(lock.LevelWorkers))
+				}
 				d.randomStep(rng, &workers[rng.IntN(len(workers))])
 				if restarts == 1 {
 					before := d.queues.Summaries()
@@ -186,8 +190,11 @@ func TestIndexFollowsFromTheKeys(t *testing.T) {
 func (d *device) randomStep(rng *rand.Rand, worker *lock.Held) {
 	d.now += 100
 	switch rng.IntN(8) {
-	case 0, 1:
+	case 0:
 		d.put(fmt.Sprint(d.index))
+	case 1:
+		d.putWith("timed", Command{After: raft.Time(rng.IntN(2) * 900), Within: raft.Time(rng.IntN(2) * 3000), Ordered: rng.IntN(4) == 0})
+		d.alive(*worker)
 	case 2:
 		d.release(*worker)
 		*worker = d.session()

@@ -26,7 +26,7 @@ func (a *App) apply(e raft.Entry) Result {
 	case c.Kind == Take:
 		return a.take(c, e)
 	case c.endsAttempt():
-		return a.endAttempt(c, e.Time)
+		return a.endAttempt(c, e)
 	}
 	return a.retryOrDrop(c)
 }
@@ -89,12 +89,8 @@ func (a *App) take(c Command, e raft.Entry) Result {
 		return Result{ID: j.ID}
 	}
 	w := worker{c.Queue, c.Token}
-	device := a.locks.Lock(c.Lock).Owner
 	a.makeRoomFor(w)
-	a.track(w, func(r *record) {
-		r.Heard = max(r.Heard, c.Heard)
-		copy(r.Device[:], device)
-	})
+	a.track(w, func(r *record) { r.Heard = max(r.Heard, c.Heard) })
 	a.advance(c.Queue, e.Time)
 	if a.isTracked() && a.jobs.queues[c.Queue].due(e.Time) > 0 {
 		return Result{} // the next batch may have an older job
@@ -105,7 +101,7 @@ func (a *App) take(c Command, e raft.Entry) Result {
 		return Result{}
 	}
 	j, _ := a.jobs.job(c.Queue, o.job)
-	a.jobs.store(j.taken(device, c.Token, e.Index))
+	a.jobs.store(j.taken(a.locks.Lock(c.Lock).Owner, c.Token, e.Index))
 	a.track(w, func(r *record) { r.Active = e.Time })
 	a.idle.served(w)
 	return Result{ID: j.ID}

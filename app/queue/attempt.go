@@ -12,7 +12,8 @@ const (
 )
 
 // endAttempt applies a report on an attempt. The caller of each method in this file holds mu.
-func (a *App) endAttempt(c Command, now raft.Time) Result {
+func (a *App) endAttempt(c Command, e raft.Entry) Result {
+	now := e.Time
 	j, there := a.jobs.job(c.Queue, c.ID)
 	if !there {
 		return Result{} // a repetition, or another worker has done it
@@ -30,10 +31,14 @@ func (a *App) endAttempt(c Command, now raft.Time) Result {
 	switch {
 	case c.Kind == Done:
 		a.jobs.remove(j)
-		a.track(w, (*record).noteDone)
+		a.track(w, func(r *record) { r.noteDone(e.Index) })
 	case c.Kind == Fail:
 		a.pause(j, c.Reason, now)
-		a.track(w, func(r *record) { r.noteFailure(j.ID) })
+		isOpen := func(id uint64) bool {
+			other, there := a.jobs.job(j.Queue, id)
+			return there && other.State != Failed
+		}
+		a.track(w, func(r *record) { r.Streak.add(j.ID, e.Index, isOpen) })
 	case c.Kind == Expire:
 		a.jobs.store(j.setAside(a.ifRoom(maybeLate)))
 	case c.Unstarted:
@@ -74,7 +79,7 @@ func (a *App) pause(j Job, reason string, now raft.Time) {
 
 // blamed is Job.failed, but counts the failure only if it tells something about the job.
 func (a *App) blamed(j Job, next State, reason string) Job {
-	if !a.crews.of[j.Queue].excuses(&j) {
+	if !a.crews.of[j.Queue].excuses(j) {
 		return j.failed(next, a.ifRoom(reason))
 	}
 	j.State = next

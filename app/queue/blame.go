@@ -1,7 +1,9 @@
 package queue
 
 import (
+	"cmp"
 	"math"
+	"slices"
 
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -15,89 +17,88 @@ const (
 	reserveFor = raft.Time(60 * 1000)
 )
 
-// standing says how much a worker's failure would tell about a job. The first tells most.
-type standing uint8
+func (r record) isProven() bool { return r.Done != 0 && r.Streak.Jobs == 0 }
+func (r record) isBroken() bool { return r.Streak.Jobs >= brokenStreak }
 
-const (
-	proven   standing = iota // its last job is done
-	untested                 // it has ended no job yet
-	stumbled                 // it has failed one other job
-	tried                    // it had the last attempt at this job, or may be that worker after a restart
-	broken                   // it has failed different jobs in a row
-)
-
-func (r record) isBroken() bool { return r.Streak >= brokenStreak }
-
-func (r *record) noteDone() {
-	r.Proven = true
-	r.Streak = 0
-	r.LastFailed = 0
+func (r *record) noteDone(entry raft.Index) {
+	r.Done = entry
+	r.Streak = streak{}
 }
 
-func (r *record) noteFailure(job uint64) {
-	if r.LastFailed != job && r.Streak < math.MaxUint8 {
-		r.Streak++
+// add notes a failure. isOpen tells whether a job is still to be done.
+func (s *streak) add(job uint64, entry raft.Index, isOpen func(job uint64) bool) {
+	if s.LastJob != job && s.Jobs < math.MaxUint8 {
+		s.Jobs++
 	}
-	r.Proven = false
-	r.LastFailed = job
-}
-
-// standing judges a worker for a job that waits.
-func (c crew) standing(token raft.Index, j *Job) standing {
-	r := c[token]
-	switch {
-	case r.isBroken():
-		return broken
-	case r.LastFailed == j.ID:
-		return tried
-	case r.Proven:
-		return proven
-	case r.Streak > 0:
-		return stumbled
-	case token > j.Receipt && r.Device == j.Worker:
-		return tried
+	if job < s.OldestJob || !isOpen(s.OldestJob) {
+		s.OldestJob = job
 	}
-	return untested
+	s.Since = cmp.Or(s.Since, entry)
+	s.LastJob = job
 }
 
-// hasBetter reports whether another worker is more likely to do a job. Of two untested workers that is the older one,
-// because a program that exits at each failure is always new.
-func (c crew) hasBetter(token raft.Index, j *Job) bool {
-	own := c.standing(token, j)
-	for other := range c {
-		switch s := c.standing(other, j); {
-		case s < own:
-			return true
-		case s > own:
-		case s == untested && other < token:
-			return true
-		case s == broken && c.isFarAhead(other, token):
+// has reports whether a job is known to be in the streak. Workers take the oldest job, so two are enough to go on.
+func (s streak) has(job uint64) bool { return job == s.OldestJob || job == s.LastJob }
+
+// referee returns the worker that has last done a job, or else the oldest, or else 0. A program that exits at each
+// failure is always new, so it comes last.
+func (c crew) referee() (best raft.Index) {
+	for token, r := range c {
+		if best == 0 || cmp.Or(cmp.Compare(r.Done, c[best].Done), cmp.Compare(best, token)) > 0 {
+			best = token
+		}
+	}
+	return best
+}
+
+// hopes returns the workers that may yet do a job which has failed. While the referee fails, these are the others that
+// were there when that began, and have not failed this job.
+func (c crew) hopes(job uint64) (tokens []raft.Index) {
+	referee := c.referee()
+	failsSince := c[referee].Streak.Since
+	for token, r := range c {
+		isHope := token < failsSince && !r.Streak.has(job)
+		if token == referee {
+			isHope = failsSince == 0
+		}
+		if isHope || r.isProven() {
+			tokens = append(tokens, token)
+		}
+	}
+	return tokens
+}
+
+// hasBetter reports whether a worker should leave a job that has failed to another.
+func (c crew) hasBetter(token raft.Index, job uint64, now raft.Time) bool {
+	awake := slices.DeleteFunc(c.hopes(job), func(other raft.Index) bool { return now < c[other].restsUntil() })
+	return len(awake) > 0 && !slices.Contains(awake, token)
+}
+
+// excuses reports whether the failure of a running job tells nothing about it.
+func (c crew) excuses(j Job) bool {
+	switch r, listed := c[j.Token]; {
+	case !listed, r.isProven():
+		return false
+	case j.Failures == 0 && r.Streak.Jobs == 0: // nothing speaks against either
+		return false
+	}
+	isOther := func(token raft.Index) bool { return token != j.Token }
+	return isOther(c.referee()) || slices.ContainsFunc(c.hopes(j.ID), isOther)
+}
+
+// restsUntil returns the end of a broken worker's pause, or 0.
+func (r record) restsUntil() raft.Time {
+	if !r.isBroken() {
+		return 0
+	}
+	return r.Active + firstPause<<min(r.Streak.Jobs-brokenStreak, maxRestDoublings)
+}
+
+func (c crew) hasSound() bool {
+	for _, r := range c {
+		if !r.isBroken() {
 			return true
 		}
 	}
 	return false
-}
-
-// isFarAhead tells a worker that has met a few bad jobs from one that fails them all. Two that fail alike stay equal.
-func (c crew) isFarAhead(token, of raft.Index) bool { return c[token].Streak < c[of].Streak/2 }
-
-// excuses reports whether the failure of a running job tells nothing about it. The first failure of a job is in doubt
-// only if its worker has also failed the job before.
-func (c crew) excuses(j *Job) bool {
-	inDoubt := j.Failures > 0 || c[j.Token].Streak > 0
-	return inDoubt && c.hasBetter(j.Token, j)
-}
-
-// restsUntil returns the time until which a broken worker leaves all jobs to sound ones, or 0.
-func (c crew) restsUntil(token raft.Index) raft.Time {
-	r := c[token]
-	if !r.isBroken() {
-		return 0
-	}
-	for _, other := range c {
-		if !other.isBroken() {
-			return r.Active + firstPause<<min(r.Streak-brokenStreak, maxRestDoublings)
-		}
-	}
-	return 0
 }

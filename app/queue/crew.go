@@ -15,13 +15,18 @@ const maxWorkers = 2 * lock.MaxSessions
 
 // record is what the cluster knows of one worker. It is stored in this order, and ends with the worker's lock.
 type record struct {
-	Heard      raft.Index // as in a Sign
-	Begun      raft.Index // as in a Sign
-	Active     raft.Time  // when it last got a job, or ended an attempt
-	Proven     bool       // its last job is done
-	Streak     uint8      // of the different jobs that it has failed since
-	LastFailed uint64
-	Device     [raft.NodeIDLen]byte
+	Heard  raft.Index // as in a Sign
+	Begun  raft.Index // as in a Sign
+	Active raft.Time  // when it last got a job, or ended an attempt
+	Done   raft.Index // the entry of its last job that is done
+	Streak streak     // its failures since
+}
+
+type streak struct {
+	Since     raft.Index // the entry of the first
+	OldestJob uint64     // of those that are still to be done
+	LastJob   uint64
+	Jobs      uint8 // how often the job was another than before
 }
 
 // crew has the workers of one queue, by the token of their lock.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/app/stamp"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -126,4 +127,30 @@ func (d *device) hasKeys(want ...string) {
 	}
 	d.equal(got, want)
 	d.equal(d.keys.Stats().Keys, len(want))
+}
+
+func trackedDevice(t *testing.T) *device {
+	d := newDevice(t)
+	d.now = 1000
+	d.apply(lock.Raise(lock.LevelWorkers))
+	return d
+}
+
+func (d *device) putWith(value string, c Command) Result {
+	c.Kind = Put
+	c.Value = []byte(value)
+	c.Attempts = cmp.Or(c.Attempts, 2)
+	if c.Within != 0 {
+		c.Stamp = &stamp.Stamp{Clock: 7, Time: d.now}
+	}
+	return d.do(c)
+}
+
+// alive reports that a worker has just called, with its job in hand.
+func (d *device) alive(h lock.Held) {
+	sign := Sign{Token: h.Token, Heard: d.index}
+	if j := d.queues.Prospect("q", h.Token, d.now).Job; j != nil {
+		sign.Begun = j.Receipt
+	}
+	d.do(Command{Kind: Alive, Signs: []Sign{sign}})
 }

@@ -8,8 +8,27 @@
 //	Running ── return, or the lock ends ─> Waiting
 //	Running ── fail ─> Paused ── a take after the pause ─> Waiting
 //	Running ── fail, or the lock ends, at the last attempt ─> Failed ── retry ─> Waiting
+//	put for later ─> Scheduled ── a take or an advance at that time ─> Waiting
+//	any ── its deadline passes before an attempt begins ─> Failed
 //
-// Only done and drop remove a job. Each step is one entry of the log, and nothing is written in between.
+// Only done and drop remove a job. Each step is one entry of the log.
+//
+// # Order
+//
+// A worker gets the oldest waiting job, but only if the workers of all older running jobs have been heard since that
+// job became ready, and since the worker took its lock (offer.go). So the successor of a dead worker waits for the end
+// of its lock. Calls of workers are not in the log. Each agent has a Witness, which reports them when somebody waits.
+//
+// # Blame
+//
+// The end of a lock counts against a job only if its worker was heard with the job in hand. A worker that has not done
+// its last job may be broken. Its repeated failures count only if it is the one that has last done any job, and the
+// other workers have failed the same job (blame.go).
+//
+// # Times
+//
+// Cluster time may lag, but never runs ahead. So it proves that a job is not early. That a job is not late is proven
+// by its worker's agent, with package stamp, when the job is sent and again when it begins.
 //
 // # Repeated and late commands
 //
@@ -23,5 +42,6 @@
 // A queue grows only while it is smaller than the room that is left in the state, and while that room is more than
 // ReservedBytes. So one queue gets half of the state at most, and leaves room for others. No later step needs room.
 //
-// All limits and pauses are constants of the format. Commands need lock.LevelQueues.
+// All limits and pauses are constants of the format. Commands need lock.LevelQueues. The rules on order, blame and
+// times come with lock.LevelWorkers. Below it, a worker gets the oldest waiting job, and every failure counts.
 package queue

@@ -27,11 +27,15 @@ func (a *App) offer(w worker, now raft.Time) offer {
 		return offer{job: waiting[0].id}
 	}
 	crew := a.crews.of[w.queue]
-	if end := crew.restsUntil(w.token); now < end {
-		return offer{lapses: end}
-	}
+	first, _ := a.jobs.job(w.queue, waiting[0].id)
 	var o offer
-	if first, _ := a.jobs.job(w.queue, waiting[0].id); first.isReserved(now) && crew.hasBetter(w.token, &first) {
+	switch rest := crew[w.token].restsUntil(); {
+	case now < rest && crew.hasSound():
+		return offer{lapses: rest}
+	case now < rest: // it may only have met bad jobs, which must not hold up good ones
+		o.lapses = rest
+		waiting = x.fresh
+	case first.isReserved(now) && crew.hasBetter(w.token, first.ID, now):
 		o.lapses = first.Due + reserveFor
 		waiting = x.fresh
 	}

@@ -1,0 +1,122 @@
+package queue
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+func TestJobThatHasNotRunIsNeverSetAside(t *testing.T) {
+	d := trackedDevice(t)
+	d.putWith("a", Command{Attempts: 1})
+	for range 2 * freeReturns {
+		h := d.session()
+		j := d.take(h)
+		d.alive(h)
+		d.do(Command{Kind: Return, ID: j.ID, Receipt: j.Receipt, Unstarted: true})
+		d.take(h)
+		d.release(h)
+		d.now += firstPause << maxDoublings
+	}
+	d.has("a paused 40")
+	h := d.session()
+	j := d.take(h)
+	d.alive(h)
+	d.release(h)
+	d.has("a failed 41")
+	d.do(Command{Kind: Return, ID: j.ID, Receipt: j.Receipt, Unstarted: true})
+	d.has("a waiting 41")
+}
+
+// habit is what a worker does with its jobs.
+type habit int
+
+const (
+	doesGoodJobs habit = iota
+	fails
+	failsAndRestarts
+	crashes
+)
+
+type printer struct {
+	habit habit
+	needs raft.Time // for one job
+	paper int       // it works for so many jobs, whatever its habit
+	held  lock.Held
+	job   *Job
+	until raft.Time
+}
+
+func (d *device) step(p *printer) {
+	if p.held.Token == 0 {
+		p.held = d.session()
+	}
+	if p.job == nil {
+		p.job = d.take(p.held)
+		p.until = d.now + p.needs
+		return
+	}
+	d.alive(p.held)
+	switch works := p.habit == doesGoodJobs || p.paper > 0; {
+	case d.now < p.until:
+		return
+	case works && string(p.job.Value) == "good":
+		d.end(Done, p.job)
+		p.paper--
+		p.job = nil
+		return
+	case p.habit != crashes:
+		d.end(Fail, p.job)
+	}
+	p.job = nil
+	if p.habit >= failsAndRestarts {
+		d.release(p.held)
+		p.held = lock.Held{}
+	}
+}
+
+// Whatever the broken workers do, a healthy one gets the good jobs done, and the bad ones set aside.
+func TestOnlyBadJobsAreSetAside(t *testing.T) {
+	for seed := range uint64(60) {
+		rng := rand.New(rand.NewPCG(seed, 0))
+		d := trackedDevice(t)
+		printers := []*printer{{needs: raft.Time(rng.IntN(20_000))}}
+		for range 1 + rng.IntN(3) {
+			printers = append(printers, &printer{habit: habit(rng.IntN(4)), paper: rng.IntN(2) * rng.IntN(20)})
+		}
+		var bad []uint64
+		for range 20 {
+			if rng.IntN(10) == 0 {
+				bad = append(bad, d.putWith("bad", Command{Attempts: 5}).ID)
+			}
+			d.putWith("good", Command{Attempts: 5})
+		}
+		isOpen := func(q Summary) bool { return q.Oldest != 0 }
+		for ; d.now < 7_200_000 && slices.ContainsFunc(d.queues.Summaries(), isOpen); d.now += 500 {
+			for _, i := range rng.Perm(len(printers)) {
+				d.step(printers[i])
+			}
+		}
+		left, _ := d.queues.List("q", 0, 0, -1)
+		if !slices.EqualFunc(left, bad, func(j Job, id uint64) bool { return j.ID == id && j.State == Failed }) {
+			t.Errorf("seed %d: %d jobs are bad, and this is left: %+v", seed, len(bad), d.queues.Summaries())
+		}
+	}
+}
+
+func TestLoneBrokenWorkerSparesTheAttemptsAndTakesNewJobs(t *testing.T) {
+	d := trackedDevice(t)
+	for range 20 {
+		d.putWith("good", Command{Attempts: 5})
+	}
+	p := &printer{habit: fails}
+	for ; d.now < 90_000; d.now += 50 {
+		d.step(p)
+	}
+	d.equal(d.queues.Summaries()[0].Failed, 0)
+	d.put("new")
+	d.equal(string(d.take(p.held).Value), "new")
+}

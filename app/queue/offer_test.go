@@ -1,0 +1,142 @@
+package queue
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/app/lock"
+	"github.com/edgeraft/edgeraft/app/stamp"
+	"github.com/edgeraft/edgeraft/raft"
+)
+
+func TestRestartedWorkerGetsItsPredecessorsJobFirst(t *testing.T) {
+	d := trackedDevice(t)
+	d.put("open")
+	d.put("close")
+	dead := d.session()
+	d.take(dead)
+	d.alive(dead)
+	next := d.session()
+	d.take(next)
+	d.has("open running 1", "close waiting 0")
+	d.release(dead)
+	d.take(next)
+	d.has("open running 2", "close waiting 0")
+}
+
+func TestWitnessReportsOnlyWhatADecisionNeeds(t *testing.T) {
+	d := trackedDevice(t)
+	w := NewWitness(d.queues)
+	reports := func(want int) {
+		t.Helper()
+		commands, _, _ := w.Reports(d.now)
+		d.equal(len(commands), want)
+		for _, c := range commands {
+			d.do(c)
+		}
+	}
+	busy := d.session()
+	idle := d.session()
+	d.take(idle)
+	d.put("a")
+	a := *d.take(busy)
+	w.Sends(a)
+	w.Hear(busy.Token, d.index)
+	reports(0)
+	d.now += reportAfter
+	reports(1)
+
+	d.put("b")
+	d.take(idle)
+	d.has("a running 1", "b waiting 0")
+	d.equal(w.Awaits(a, d.now), true)
+	reports(0)
+	w.Hear(busy.Token, d.index)
+	d.equal(w.Awaits(a, d.now), false)
+	reports(1)
+	d.take(idle)
+	d.has("a running 1", "b running 1")
+
+	d.put("nobody is idle")
+	w.Hear(busy.Token, d.index)
+	reports(0)
+}
+
+func TestOrderedJobHoldsLaterOnesUntilItIsSetAside(t *testing.T) {
+	d := trackedDevice(t)
+	h := d.session()
+	d.putWith("tomorrow", Command{Ordered: true, After: 86_400_000})
+	d.putWith("open", Command{Ordered: true})
+	d.put("close")
+	d.end(Fail, d.take(h))
+	d.take(h)
+	d.has("tomorrow scheduled 0", "open paused 1", "close waiting 0")
+	d.now += firstPause
+	d.end(Fail, d.take(h))
+	d.take(h)
+	d.has("tomorrow scheduled 0", "open failed 2", "close running 1")
+}
+
+func TestOldestOfManyDueJobsComesFirst(t *testing.T) {
+	d := trackedDevice(t)
+	d.putWith("oldest", Command{After: 20})
+	for range maxBatch {
+		d.putWith("newer", Command{After: 10})
+	}
+	d.now += 100
+	h := d.session()
+	d.take(h)
+	d.equal(string(d.take(h).Value), "oldest")
+}
+
+func TestTimesOfAJob(t *testing.T) {
+	d := trackedDevice(t)
+	h := d.session()
+	d.putWith("a", Command{After: 5000, Within: 2000, Waited: 1000})
+	d.equal(d.locks.Due(), raft.Time(0))
+	d.now += 4000
+	d.do(Command{Kind: Retry})
+	d.take(h)
+	d.has("a scheduled 0")
+	d.now++
+	j := d.take(h)
+	d.equal(j.Deadline, stamp.Stamp{Clock: 7, Time: 8000})
+
+	d.now += 2000
+	d.do(Command{Kind: Advance})
+	d.has("a running 1")
+	d.end(Return, j)
+	overdue, _ := d.queues.Overdue(d.now)
+	d.do(overdue[0])
+	d.has("a failed 1")
+	d.equal(len(d.queues.Clocks()), 0)
+	d.do(Command{Kind: Retry})
+	d.equal(d.take(h).Within, raft.Time(0))
+}
+
+func TestNewFieldsWaitForTheLevel(t *testing.T) {
+	d := newDevice(t)
+	for _, c := range []Command{{After: 1}, {Within: 1}, {Ordered: true}} {
+		d.equal(d.putWith("a", c).Outcome, Malformed)
+	}
+	d.put("old")
+	d.now = 500
+	d.apply(lock.Raise(lock.LevelWorkers))
+	d.equal(d.queues.Summaries()[0].Oldest, raft.Time(500))
+}
+
+func TestWorkersAreBoundedAndNeedNoRoom(t *testing.T) {
+	d := trackedDevice(t)
+	room := d.keys.Private().Room()
+	greedy := d.session()
+	for i := range maxWorkers + 10 {
+		d.do(Command{Kind: Take, Queue: fmt.Sprint("reply-", i), Lock: greedy.Name, Token: greedy.Token})
+	}
+	d.take(d.session())
+	d = d.restarted()
+	d.equal(len(d.queues.Idle()), maxWorkers+1)
+	d.equal(d.keys.Private().Room(), room)
+	d.release(greedy)
+	d.equal(len(d.events), 0)
+	d.equal(d.restarted().queues.Idle(), []Summary{{Name: "q", Tracked: true, Workers: 1}})
+}
