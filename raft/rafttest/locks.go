@@ -34,7 +34,8 @@ type lockWorld struct {
 	misjudges   bool                  // each device seems to be off
 	newest      map[string]raft.Index // the highest token with which a program has run
 	lostAt      map[string]Time
-	boots       map[*Node]uint64 // boot counters of the operating systems
+	boots       map[*Node]uint64              // boot counters of the operating systems
+	judgeEntry  func(*lockDevice, raft.Entry) // may be nil
 }
 
 // LockStats has the statistics of a run with locks.
@@ -77,15 +78,17 @@ func (s *LockStats) add(o LockStats) {
 // It is created at each start.
 type lockDevice struct {
 	*envelope.App
-	locks     *lock.App
-	keys      *kv.Store
-	queues    *queue.App // only in runs with a queue
-	lessor    *lock.Lessor
-	holder    *lock.Holder
-	start     lock.Start
-	acquiring map[string]bool
-	releasing *Op // release of unclaimed locks
-	stats     *LockStats
+	locks      *lock.App
+	keys       *kv.Store
+	queues     *queue.App // only in runs with a queue
+	world      *lockWorld
+	queueAgent *queueAgent // nil until its first use
+	lessor     *lock.Lessor
+	holder     *lock.Holder
+	start      lock.Start
+	acquiring  map[string]bool
+	releasing  *Op // release of unclaimed locks
+	stats      *LockStats
 }
 
 func (w *lockWorld) open(n *Node) App {
@@ -96,11 +99,20 @@ func (w *lockWorld) open(n *Node) App {
 		locks, queues = w.stackQueues(keys)
 	}
 	d := &lockDevice{
-		App: envelope.New(locks), locks: locks, keys: keys, queues: queues, start: start, acquiring: map[string]bool{}, stats: &w.stats,
+		App: envelope.New(locks), locks: locks, keys: keys, queues: queues, world: w, start: start, acquiring: map[string]bool{}, stats: &w.stats,
 		lessor: lock.NewLessor(&locks.State, n.ID), holder: lock.NewHolder(&locks.State, n.ID, start),
 	}
 	d.lessor.Gone = w.seemsGone
 	return d
+}
+
+// Apply shows each applied entry to the judge.
+func (d *lockDevice) Apply(e raft.Entry) []byte {
+	result := d.App.Apply(e)
+	if d.world.judgeEntry != nil {
+		d.world.judgeEntry(d, e)
+	}
+	return result
 }
 
 // seemsGone is arbitrary while there are faults, because safety must not depend on it.

@@ -7,6 +7,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/kv"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/app/queue"
+	"github.com/edgeraft/edgeraft/app/stamp"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -25,6 +26,11 @@ type queueWorld struct {
 	jobs     []*jobRecord // the value of a job is its place here
 	sessions int
 	counts   QueueStats
+
+	tracked bool                 // the cluster has lock.LevelWorkers
+	timed   bool                 // jobs have times, and all clocks run alike
+	judged  raft.Index           // the last entry that the judge has seen
+	lives   map[raft.Index]*life // by the token of a session
 }
 
 // QueueStats has the statistics of a run with a queue.
@@ -34,6 +40,9 @@ type QueueStats struct {
 	Overtaken       int // reports on a job that had been handed out again
 	Retried         int // jobs that were set aside
 	Present         int // ephemeral keys
+	Beside          int // jobs that were taken while an older one ran
+	Scheduled       int // attempts at jobs for later
+	InTime, Late    int // attempts at jobs with a deadline that began, and that an agent refused
 }
 
 func (s *QueueStats) add(o QueueStats) {
@@ -43,6 +52,10 @@ func (s *QueueStats) add(o QueueStats) {
 	s.Overtaken += o.Overtaken
 	s.Retried += o.Retried
 	s.Present += o.Present
+	s.Beside += o.Beside
+	s.Scheduled += o.Scheduled
+	s.InTime += o.InTime
+	s.Late += o.Late
 }
 
 // RunQueues runs one seed of a cluster with a queue (package app/queue). In the first phase there are random faults,
@@ -52,9 +65,17 @@ func RunQueues(seed uint64, trace int) (QueueStats, *Violation) {
 	p.tight = false // commands are too large for the low limits
 	p.every *= 10
 	p.queues = true
-	w := &queueWorld{lockWorld: newLockWorld(seed, trace, p)}
+	w := &queueWorld{lockWorld: newLockWorld(seed, trace, p), lives: map[raft.Index]*life{}}
+	if w.rng.Chance(800) {
+		w.timed = w.rng.Chance(600)
+		w.raise()
+	}
 	for _, n := range w.Nodes {
-		n.SetClock(900 + w.rng.Intn(201))
+		n.SetClock(1000)
+		if !w.timed {
+			n.SetClock(900 + w.rng.Intn(201))
+		}
+		w.tend(n)
 		for range 1 + w.rng.Intn(2) {
 			w.addWorker(n)
 		}
@@ -87,29 +108,67 @@ func (w *lockWorld) stackQueues(keys *kv.Store) (*lock.App, *queue.App) {
 	return locks, queues
 }
 
+// raise brings the cluster to lock.LevelWorkers at some early time, when it may have jobs already.
+func (w *queueWorld) raise() {
+	w.After(1+w.rng.Intn(50), func() {
+		w.submit(w.Nodes[w.rng.Intn(len(w.Nodes))], w.encoded(lock.Raise(lock.LevelWorkers)), func(r *envelope.Result) {
+			if r == nil {
+				w.raise()
+				return
+			}
+			w.tracked = true
+			w.judged = r.Index
+			w.judgeEntry = w.judgeState
+		})
+	})
+}
+
 func (w *queueWorld) planPut() {
 	w.After(1+w.rng.Intn(20), func() {
 		if w.ending {
 			return
 		}
-		w.jobs = append(w.jobs, &jobRecord{})
-		w.put(len(w.jobs) - 1)
+		w.put(w.newJob())
 		w.planPut()
 	})
 }
 
-// put repeats the call on any device, until it is acknowledged.
-func (w *queueWorld) put(number int) {
-	value := fmt.Sprint(number)
-	c := queue.Command{Kind: queue.Put, Value: []byte(value), Attempts: uint64(1 + number%3)}
-	w.change(w.Nodes[w.rng.Intn(len(w.Nodes))], "put "+value, c, func(r *queue.Result) {
+func (w *queueWorld) newJob() *jobRecord {
+	number := len(w.jobs)
+	r := &jobRecord{putAt: w.clock.now, tracked: w.tracked}
+	r.put = queue.Command{Kind: queue.Put, Value: fmt.Append(nil, number), Attempts: uint64(1 + number%3)}
+	w.jobs = append(w.jobs, r)
+	if !w.tracked {
+		return r
+	}
+	r.put.Ordered = w.rng.Chance(100)
+	if w.timed && w.rng.Chance(300) {
+		r.put.After = raft.Time(w.rng.Between(1, 200*Tick))
+	}
+	if w.timed && w.rng.Chance(400) {
+		r.put.Within = raft.Time(w.rng.Between(1, 400*Tick))
+	}
+	return r
+}
+
+// put repeats the call on any device, until it is acknowledged. Its times count from the first try, as in an outbox.
+func (w *queueWorld) put(job *jobRecord) {
+	n := w.Nodes[w.rng.Intn(len(w.Nodes))]
+	if hasTimes := job.put.After+job.put.Within != 0; hasTimes && job.put.Stamp == nil {
+		job.put.Stamp = &stamp.Stamp{Clock: clockOf(n), Time: n.now()}
+	}
+	c := job.put
+	if c.Stamp != nil && c.Stamp.Clock == clockOf(n) {
+		c.Waited = n.now() - c.Stamp.Time
+	}
+	w.change(n, "put "+string(c.Value), c, func(r *queue.Result) {
 		if r == nil {
-			w.put(number)
+			w.put(job)
 			return
 		}
 		w.counts.Acked++
-		w.jobs[number].acked = true
-		w.sawID(w.jobs[number], r.ID)
+		job.acked = true
+		w.sawID(job, r.ID)
 	})
 }
 
@@ -128,7 +187,8 @@ func (w *queueWorld) planRetry() {
 // change proposes a command for the queue. then gets nil if it is not known to be committed.
 func (w *queueWorld) change(n *Node, key string, c queue.Command, then func(*queue.Result)) {
 	c.Queue = queueName
-	w.submit(n, key, w.encoded(c.Encode()), func(r *envelope.Result) {
+	command := w.encoded(envelope.Variant(key, 0, w.encoded(c.Encode()), c.Essence()))
+	w.callWith(w.rng, n, command, func(r *envelope.Result) {
 		if r == nil {
 			then(nil)
 			return
@@ -144,8 +204,8 @@ func (w *queueWorld) change(n *Node, key string, c queue.Command, then func(*que
 	})
 }
 
-func (w *queueWorld) submit(n *Node, key string, command []byte, then func(*envelope.Result)) {
-	w.callWith(w.rng, n, w.encoded(envelope.Command(key, 0, command)), then)
+func (w *queueWorld) submit(n *Node, command []byte, then func(*envelope.Result)) {
+	w.callWith(w.rng, n, w.encoded(envelope.Command("", 0, command)), then)
 }
 
 func (w *queueWorld) encoded(command []byte, err error) []byte {

@@ -30,7 +30,9 @@ func TestQueues(t *testing.T) {
 		}
 	}
 	t.Logf("%d seeds: %+v", seeds, total)
-	if least := min(total.Acked, total.Repeated, total.Again, total.Overtaken, total.Retried, total.Present); seeds >= 40 && least < int(seeds)/10 {
+	least := min(total.Acked, total.Repeated, total.Again, total.Overtaken, total.Retried, total.Present,
+		total.Beside, total.Scheduled, total.InTime, total.Late)
+	if seeds >= 40 && least < int(seeds)/10 {
 		t.Error("the runs did too little to prove anything")
 	}
 }

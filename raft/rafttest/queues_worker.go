@@ -17,6 +17,7 @@ type queueWorker struct {
 	session  lock.Held // without a token while the worker has none
 	leaseEnd Time
 	job      *queue.Job
+	begun    bool
 	verdict  queue.Kind // on the job, once the work has ended
 	calling  bool       // a change is under way
 	reported Time       // when the last attempt was settled
@@ -29,7 +30,7 @@ func (w *queueWorld) addWorker(n *Node) {
 }
 
 func (p *queueWorker) works() bool {
-	return p.job != nil && p.verdict == 0 && p.w.clock.now < p.leaseEnd
+	return p.begun && p.verdict == 0 && p.w.clock.now < p.leaseEnd
 }
 
 // mishap is true by chance, in thousandths, while there are faults.
@@ -42,10 +43,13 @@ func (p *queueWorker) step() {
 		pause *= 30 // the process stalls
 	}
 	w.clock.after(w.rng.Between(pause/2, pause), p.step)
-	if p.n.core == nil || p.n.paused > w.clock.now {
+	if !w.runs(p.n) {
 		return
 	}
 	w.keysHaveSessions(locksOf(p.n))
+	if p.job != nil && !p.begun {
+		p.begin()
+	}
 	if p.session.Token != 0 {
 		p.renew()
 	}
@@ -57,8 +61,31 @@ func (p *queueWorker) step() {
 		p.work()
 	case p.session.Token == 0:
 		p.open()
-	case locksOf(p.n).queues.Prospect(queueName, p.session.Token, p.n.core.ClusterTime()).Ready > 0:
-		p.change(queue.Command{Kind: queue.Take, Lock: p.session.Name, Token: p.session.Token}, func(queue.Result) {})
+	default:
+		p.take()
+	}
+}
+
+func (p *queueWorker) take() {
+	prospect, take := queueAgentOf(p.n).witness.Prospect(queueName, p.session, p.n.core.ClusterTime())
+	if prospect.Ready > 0 || prospect.Unlisted {
+		p.change(take, func(queue.Result) {})
+	}
+}
+
+// begin starts the work on a job that has arrived some time ago, if the agent allows that.
+func (p *queueWorker) begin() {
+	agent := queueAgentOf(p.n)
+	switch {
+	case p.verdict != 0:
+	case p.job.Within != 0 && !agent.clocks.IsAhead(p.job.Deadline, p.n.now()):
+		p.verdict = queue.Expire
+		p.w.counts.Late++
+	case p.mishap(50): // the process has died meanwhile
+		*p = queueWorker{w: p.w, n: p.n, calling: p.calling}
+	default:
+		p.begun = true
+		p.w.begins(p.job)
 	}
 }
 
@@ -67,16 +94,18 @@ func (p *queueWorker) open() {
 	w := p.w
 	w.sessions++
 	name := fmt.Sprint(lock.SessionPrefix, w.sessions)
+	opened := w.clock.now
 	p.calling = true
-	w.submit(p.n, "", w.encoded(lock.Acquire(name, p.n.ID, w.ttl, "", locksOf(p.n).start)), func(r *envelope.Result) {
+	w.submit(p.n, w.encoded(lock.Acquire(name, p.n.ID, w.ttl, "", locksOf(p.n).start)), func(r *envelope.Result) {
 		p.calling = false
 		if r == nil {
 			return
 		}
 		p.session = lock.Held{Name: name, Token: r.Index}
+		w.lives[r.Index] = &life{opened: opened}
 		put := w.encoded(kv.Fenced(w.encoded(kv.Put(name, nil, nil)), kv.Fence{Lock: name, Token: r.Index, Ephemeral: true}))
 		w.After(1+w.rng.Intn(3*w.ttlTicks()), func() {
-			w.submit(p.n, "", put, func(*envelope.Result) { w.counts.Present++ })
+			w.submit(p.n, put, func(*envelope.Result) { w.counts.Present++ })
 		})
 	})
 }
@@ -86,6 +115,8 @@ func (p *queueWorker) renew() {
 	w := p.w
 	asked := w.clock.now
 	session := p.session
+	w.lives[session.Token].heard = asked
+	queueAgentOf(p.n).witness.Hear(session.Token, locksOf(p.n).keys.Applied())
 	w.renewLate(&wrapper{w: w.lockWorld, n: p.n}, session, func(holds bool) {
 		if p.session != session {
 			return
@@ -97,6 +128,7 @@ func (p *queueWorker) renew() {
 		p.leaseEnd = max(p.leaseEnd, asked+p.n.real(w.ttl*8/10))
 		if job := locksOf(p.n).queues.Prospect(queueName, session.Token, 0).Job; job != nil && p.job == nil && asked > p.reported {
 			p.job = job
+			queueAgentOf(p.n).witness.Sends(*job)
 			w.handedOut(job, asked)
 		}
 		w.worksAlone(p)
@@ -108,10 +140,11 @@ func (p *queueWorker) work() {
 	record := p.w.recordOf(p.job)
 	switch {
 	case p.verdict != 0:
-	case p.mishap(700):
+	case !p.begun || p.mishap(700):
 		return
 	case p.mishap(250):
 		p.verdict = queue.Fail
+		record.failed = true
 	case p.mishap(250):
 		p.verdict = queue.Return
 	default:
@@ -125,6 +158,7 @@ func (p *queueWorker) work() {
 			record.doneAt = p.w.clock.now
 		}
 		p.job = nil
+		p.begun = false
 		p.verdict = 0
 		p.reported = p.w.clock.now
 	})
