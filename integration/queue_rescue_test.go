@@ -40,3 +40,20 @@ func TestQueueOutlastsRestoreAndRecover(t *testing.T) {
 		a.awaitQueue(api.Queue{})
 	}
 }
+
+func TestQueueRefusesARepeatedPutThatARestoreHasUndone(t *testing.T) {
+	t.Parallel()
+	a := loneAgent(t)
+	put := func(key string) []string {
+		return []string{"queue", "put", "--ordered", "--idempotency-key", key, testQueue, key}
+	}
+	kept := a.must(put("kept")...)
+	a.mustDecide(t, "backup", a.path("backup"))
+	a.must(put("removed")...)
+	a.mustDecide(t, "restore", "--yes", a.path("backup"))
+	a.fails(put("removed"), 1, api.CodeJobLost, "restore")
+	if again := a.must(put("kept")...); again != kept {
+		t.Errorf("the repetition of job %s is job %s", kept, again)
+	}
+	a.awaitQueue(api.Queue{Waiting: 1})
+}

@@ -39,18 +39,43 @@ func TestQueueWaitsForUpgrade(t *testing.T) {
 	old.awaitCLI("get", "alive/attic")
 	one.putFragile("bed 2")
 	old.awaitQueue(api.Queue{Waiting: 1})
-	old.refusesDowngrade()
+	old.refusesDowngrade(lab.FourthRelease)
 	old.awaitQueue(api.Queue{Waiting: 1})
 	one.mustDecide(t, "restore", "--yes", backup)
 	old.answersWith("queue list water", "bed 1")
 }
 
-// refusesDowngrade checks that the last release without queues stops on the device's data, and leaves it as it is.
-func (a *agent) refusesDowngrade() {
+func TestQueueOfRelease5GoesOnThroughTheUpgrade(t *testing.T) {
+	t.Parallel()
+	c := releasedCluster(t, lab.FifthRelease)
+	one, old := c.agents[0], c.agents[2]
+	old.awaitCLI("queue", "put", "--idempotency-key", "first", testQueue, "bed 1")
+	for _, a := range c.others(old) {
+		a.upgrade()
+		a.awaitCLI("put", "key", "kept")
+	}
+	busy := one.work(keepJob)
+	awaitOutput(t, busy, "working")
+	one.putFragile("bed 2")
+	one.fails([]string{"queue", "put", "--within", "1h", testQueue, "refused"}, 1, api.CodeUpgradeNeeded, old.name())
+	old.awaitQueue(api.Queue{Waiting: 1, Running: 1})
+
+	old.upgrade()
+	one.awaitCLI("queue", "put", "--idempotency-key", "last", "--within", "1h", testQueue, "bed 3")
+	worker := old.work(printJob)
+	awaitOutput(t, worker, "bed 3")
+	busy.Terminate(time.Minute)
+	awaitOutput(t, worker, "bed 1")
+	old.awaitQueue(api.Queue{})
+	old.refusesDowngrade(lab.FifthRelease)
+}
+
+// refusesDowngrade checks that an earlier release stops on the device's data, and leaves it as it is.
+func (a *agent) refusesDowngrade(release string) {
 	a.t.Helper()
 	a.proc.Terminate(time.Minute)
 	before := a.storedData()
-	a.release = lab.ReleaseBinary(a.t, lab.FourthRelease)
+	a.release = lab.ReleaseBinary(a.t, release)
 	a.proc = a.net.Start(a.i, lab.Command{Name: "the earlier release", Args: a.commandLine("run"), Env: a.env})
 	err := a.proc.Wait(time.Minute)
 	if err == nil || a.proc.Running() || lacking(a.proc.Log(), "another version of edgeraft") != nil {

@@ -83,12 +83,14 @@ func (k *Keeper) IsAhead(ctx context.Context, s Stamp) (bool, error) {
 	if ahead := k.isAhead(s); ahead || s.Clock == k.own {
 		return ahead, nil
 	}
-	select {
-	case <-k.askFor(ctx, s.Clock):
-		return k.isAhead(s), nil
-	case <-ctx.Done():
-		return false, fmt.Errorf("ask the other devices for the time: %w", ctx.Err())
+	for range 2 { // the first round may have begun while this device was cut off
+		select {
+		case <-k.askFor(ctx, s.Clock):
+		case <-ctx.Done():
+			return false, fmt.Errorf("ask the other devices for the time: %w", ctx.Err())
+		}
 	}
+	return k.isAhead(s), nil
 }
 
 func (k *Keeper) isAhead(s Stamp) bool {
@@ -141,7 +143,7 @@ func (k *Keeper) askAll(ctx context.Context, c Clock, enough func(answers, peers
 				settle()
 			}
 		}
-		if answers == 0 || 2*answers < len(peers) {
+		if 2*answers < len(peers) {
 			k.mu.Lock()
 			defer k.mu.Unlock()
 			delete(k.rounds, c)
