@@ -68,10 +68,13 @@ func (c crew) hopes(job uint64) (tokens []raft.Index) {
 	return tokens
 }
 
-// hasBetter reports whether a worker should leave a job that has failed to another.
-func (c crew) hasBetter(token raft.Index, job uint64, now raft.Time) bool {
-	awake := slices.DeleteFunc(c.hopes(job), func(other raft.Index) bool { return now < c[other].restsUntil() })
-	return len(awake) > 0 && !slices.Contains(awake, token)
+// hasBetter reports whether a worker should leave a job that has failed to another. Without hopes, the job is for the
+// referee, whose failures count then, and for any worker that is new.
+func (c crew) hasBetter(token raft.Index, job uint64) bool {
+	if hopes := c.hopes(job); len(hopes) > 0 {
+		return !slices.Contains(hopes, token)
+	}
+	return token != c.referee() && c[token].Streak.Jobs > 0
 }
 
 // excuses reports whether the failure of a running job tells nothing about it.

@@ -80,7 +80,7 @@ func (d *device) step(p *printer) {
 
 // Whatever the broken workers do, a healthy one gets the good jobs done, and the bad ones set aside.
 func TestOnlyBadJobsAreSetAside(t *testing.T) {
-	for seed := range uint64(60) {
+	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		d := trackedDevice(t)
 		printers := []*printer{{needs: raft.Time(rng.IntN(20_000))}}

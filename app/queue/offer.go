@@ -32,10 +32,11 @@ func (a *App) offer(w worker, now raft.Time) offer {
 	switch rest := crew[w.token].restsUntil(); {
 	case now < rest && crew.hasSound():
 		return offer{lapses: rest}
-	case now < rest: // it may only have met bad jobs, which must not hold up good ones
-		o.lapses = rest
+	case crew[w.token].isBroken() && x.hasFresh(): // it may only have met bad jobs, which must not hold up good ones
 		waiting = x.fresh
-	case first.isReserved(now) && crew.hasBetter(w.token, first.ID, now):
+	case now < rest:
+		return offer{lapses: rest}
+	case first.isReserved(now) && crew.hasBetter(w.token, first.ID):
 		o.lapses = first.Due + reserveFor
 		waiting = x.fresh
 	}
@@ -57,6 +58,8 @@ func (j Job) isReserved(now raft.Time) bool {
 
 // holdsBack reports whether an older job has asked that this one waits for it.
 func (x index) holdsBack(id uint64) bool { return len(x.ordered) > 0 && x.ordered[0].id < id }
+
+func (x index) hasFresh() bool { return len(x.fresh) > 0 && !x.holdsBack(x.fresh[0].id) }
 
 // takeable counts the waiting jobs that no older one holds back.
 func (x index) takeable() int {
