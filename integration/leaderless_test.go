@@ -29,6 +29,15 @@ func (a *agent) awaitPresence(key, value string) {
 	})
 }
 
+func (a *agent) socketRefuses(call, code string) {
+	a.t.Helper()
+	answer := a.openSocket(call, "", nil)
+	body, err := io.ReadAll(answer.Body)
+	if err := errors.Join(err, answer.Body.Close(), lacking(string(body), code)); err != nil {
+		a.t.Errorf("%s: %v", call, err)
+	}
+}
+
 // Another device writes the keys while their programs are cut off: some before they expire, and some afterwards.
 func TestPresenceReturnsWithItsNewestValue(t *testing.T) {
 	t.Parallel()
@@ -105,11 +114,10 @@ with er.present('alive/attic', 'starting', wait=False):
 	attic.expect(1, warning, "get", "--stale", "missing")
 	attic.expect(0, warning, "list", "--stale")
 	for _, name := range []string{"unused", "~session"} {
-		answer := attic.openSocket("POST /v1/locks/"+name+"/acquire?priority=last&timeout=50ms", "", nil)
-		body, err := io.ReadAll(answer.Body)
-		if err := errors.Join(err, answer.Body.Close(), lacking(string(body), api.CodeNoLeader)); err != nil {
-			t.Errorf("acquire %s: %v", name, err)
-		}
+		attic.socketRefuses("POST /v1/locks/"+name+"/acquire?priority=last&timeout=50ms", api.CodeNoLeader)
+	}
+	for _, mistake := range []string{"as_of=1", "as_of=x&ephemeral=true", "as_of=1&ephemeral=true&if_index=0", "as_of=1&ephemeral=true&ttl=1m"} {
+		attic.socketRefuses("PUT /v1/kv/valve?lock=boiler&token=1&"+mistake, api.CodeBadRequest)
 	}
 	awaitOutput(t, watch, "stale=True")
 	awaitOutput(t, locker, warning)

@@ -225,7 +225,8 @@ class TestQueues(OwnAgentTest):
     def test_cancelled_waits_write_nothing_and_cost_no_attempt(self):
         async def main():
             async with self.aer.queue(self.name, ttl=FOREVER).worker() as worker:
-                await worker.get(0)
+                while not self.er.queues(idle=True):  # the first wait enlists the worker
+                    await worker.get(0.01)
                 before = self.er.put("mark", 1)
                 for _ in range(5):
                     with self.assertRaises(asyncio.TimeoutError):
