@@ -73,15 +73,15 @@ class JobInfo:
 
 
 class TakenJob(JobInfo):
-    def __init__(self, agent: Agent, consumer: Consumer, attempt: Attempt) -> None:
-        super().__init__(attempt.job)
+    def __init__(self, agent: Agent, consumer: Consumer, delivery: Attempt) -> None:
+        super().__init__(delivery.job)
         self._agent = agent
         self._consumer = consumer
-        self._attempt = attempt
+        self._attempt = delivery
         self._entered = False
         self._unfinished = when_dropped(self, partial(consumer.background.post, consumer.abandon))
-        self.lost = agent.io.Lost(attempt.lease)
-        attempt.start(agent.io.waker(self.lost))
+        self.lost = agent.io.Lost(delivery.lease)
+        delivery.start(agent.io.waker(self.lost))
 
     def _enter(self) -> None:
         if self._entered:
