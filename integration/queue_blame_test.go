@@ -43,13 +43,13 @@ func TestQueueOutlastsBrokenWorker(t *testing.T) {
 			t.Parallel()
 			c := releasedCluster(t, "")
 			healthy := c.agents[0]
-			healthy.work("sleep 0.3")
-			broken := startBroken(c.agents[1])
-			healthy.awaitWorkerCount(2)
 			for range 20 {
 				healthy.must("queue", "put", "--attempts", "2", testQueue, "page")
 			}
-			awaitOutput(t, broken, "no printer")
+			paper := healthy.path("paper") // keeps the jobs until the broken worker has started
+			awaitOutput(t, healthy.work("echo printing; until sleep 0.3; test -e "+paper+"; do :; done"), "printing")
+			awaitOutput(t, startBroken(c.agents[1]), "no printer")
+			writeProgram(t, paper, "")
 			q := healthy.awaitQueueWhere("no job is left to do", func(q api.Queue) bool { return q.Waiting+q.Running+q.Paused == 0 })
 			if q.Failed > 0 {
 				t.Errorf("jobs were set aside:\n%s", healthy.must("queue", "list", testQueue))
@@ -66,6 +66,7 @@ func TestQueueRunsJobThatASuspendedWorkerGot(t *testing.T) {
 	worker.Pause()
 	a.putFragile("bed 1")
 	a.awaitWorkerCount(0)
+	a.answersWith("queue list water waiting", "bed 1")
 	worker.Resume()
 	awaitOutput(t, worker, "bed 1")
 	a.awaitQueue(api.Queue{})
