@@ -203,12 +203,12 @@ func TestSlowCallersOnTheRouteTable(t *testing.T) {
 	s.putSmallKeys(115_000)
 	// These queries get the largest answers. A new GET fails the test until it has a query that works.
 	queries := map[string][]string{
-		"/v1/kv":              {"prefix=m/", "prefix=x"},
-		"/v1/watch":           {"current=true", fmt.Sprint("from=", s.history.floor+5000)},
-		"/v1/events":          {"from=1"},
-		"/v1/queues/x/take":   {"lock=held&token=" + token},
-		"/v1/queues/x/outbox": {"after=1"},
-		"/v1/locks/x/acquire": {"wait=0s"},
+		"/v1/kv":                  {"prefix=m/", "prefix=x"},
+		"/v1/watch":               {"current=true", fmt.Sprint("from=", s.history.floor+5000)},
+		"/v1/events":              {"from=1"},
+		"/v1/queues/x/take":       {"lock=held&token=" + token},
+		"GET /v1/queues/x/outbox": {"after=1"},
+		"/v1/locks/x/acquire":     {"wait=0s"},
 	}
 	routes := routesOnX()
 	for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete} {
@@ -217,10 +217,11 @@ func TestSlowCallersOnTheRouteTable(t *testing.T) {
 			if i < 0 {
 				continue
 			}
-			if queries[path] == nil {
-				queries[path] = []string{""}
+			own := slices.Concat(queries[path], queries[method+" "+path])
+			if len(own) == 0 {
+				own = []string{""}
 			}
-			for _, query := range queries[path] {
+			for _, query := range own {
 				s.checkSlowCallers(routes[path][i], path+"?"+query, token)
 			}
 		}
