@@ -37,9 +37,9 @@ func TestQueueWaitsForUpgrade(t *testing.T) {
 
 	old.upgrade()
 	old.awaitCLI("get", "alive/attic")
-	one.putFragile("bed 2")
+	one.must("queue", "put", "--ordered", testQueue, "bed 2")
 	old.awaitQueue(api.Queue{Waiting: 1})
-	old.refusesDowngrade(lab.FourthRelease, "another version of edgeraft")
+	old.refusesDowngrade(lab.FourthRelease)
 	old.awaitQueue(api.Queue{Waiting: 1})
 	one.mustDecide(t, "restore", "--yes", backup)
 	old.answersWith("queue list water", "bed 1")
@@ -67,18 +67,18 @@ func TestQueueOfRelease5GoesOnThroughTheUpgrade(t *testing.T) {
 	busy.Terminate(time.Minute)
 	awaitOutput(t, worker, "bed 1")
 	old.awaitQueue(api.Queue{})
-	old.refusesDowngrade(lab.FifthRelease, "install the newer edgeraft again")
+	old.refusesDowngrade(lab.FifthRelease)
 }
 
 // refusesDowngrade checks that an earlier release stops on the device's data, and leaves it as it is.
-func (a *agent) refusesDowngrade(release, words string) {
+func (a *agent) refusesDowngrade(release string) {
 	a.t.Helper()
 	a.proc.Terminate(time.Minute)
 	before := a.storedData()
 	a.release = lab.ReleaseBinary(a.t, release)
 	a.proc = a.net.Start(a.i, lab.Command{Name: "the earlier release", Args: a.commandLine("run"), Env: a.env})
 	err := a.proc.Wait(time.Minute)
-	if err == nil || a.proc.Running() || lacking(a.proc.Log(), words) != nil {
+	if err == nil || a.proc.Running() || lacking(a.proc.Log(), "install the newer edgeraft again") != nil {
 		a.t.Fatalf("the earlier release ended with: %v", err)
 	}
 	a.release = ""
