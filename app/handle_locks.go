@@ -167,6 +167,9 @@ func (s *Server) releaseLock(ctx context.Context, req *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.Queues != nil {
+		_ = s.proposeForQueues(ctx, s.workers.Parting(held.Token)) // without it, the job gets one more attempt
+	}
 	if err := s.Locks.Release(ctx, held); err != nil {
 		return nil, err
 	}

@@ -41,7 +41,9 @@ func TestWitnessReportsOnlyWhatADecisionNeeds(t *testing.T) {
 	d.put("a")
 	a := *d.take(busy)
 	w.Sends(a)
+	d.equal(len(w.Parting(busy.Token)), 0)
 	w.Hear(busy.Token, d.index)
+	d.equal(len(w.Parting(busy.Token)), 1)
 	reports(0)
 	d.now += reportAfter
 	reports(1)

@@ -113,6 +113,23 @@ func (w *Witness) Reports(now raft.Time) (commands []Command, next raft.Time, ch
 	return commands, next, a.nextChange()
 }
 
+// Parting returns what the cluster must know before a program releases its lock: which of its jobs have begun.
+func (w *Witness) Parting(token raft.Index) (commands []Command) {
+	a := w.app
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, who := range a.crews.under(token) {
+		if j, busy := a.jobs.runningUnder(who.queue, token); busy && w.hasBegun(j) {
+			commands = append(commands, Command{Kind: Alive, Queue: j.Queue, Signs: []Sign{{Token: token, Begun: j.Receipt}}})
+		}
+	}
+	return commands
+}
+
+func (w *Witness) hasBegun(j Job) bool {
+	return w.hands[j.worker()] == hand{receipt: j.Receipt, begun: true}
+}
+
 // signs returns what the cluster needs to know of the workers of one queue, and when that may change by time alone.
 func (w *Witness) signs(queue string, now raft.Time) (signs []Sign, next raft.Time) {
 	a := w.app
@@ -125,7 +142,7 @@ func (w *Witness) signs(queue string, now raft.Time) (signs []Sign, next raft.Ti
 	for _, j := range a.jobs.at(queue, running...) {
 		r := a.crews.record(j.worker())
 		s := Sign{Token: j.Token, Heard: w.heard[j.Token], Begun: r.Begun}
-		if w.hands[j.worker()] == (hand{receipt: j.Receipt, begun: true}) {
+		if w.hasBegun(j) {
 			s.Begun = j.Receipt
 		}
 		switch due := j.reportDue(r); {
