@@ -212,7 +212,11 @@ func (b *Box) salvage(walk Walk) error {
 	if err != nil {
 		return fmt.Errorf("%w, and cannot be replaced: %w", errDamaged, err)
 	}
-	if err := os.Rename(b.path, b.path+damagedSuffix); err != nil {
+	if err := os.RemoveAll(b.path + damagedSuffix); err != nil {
+		return err
+	}
+	// After a rename, a power cut could leave no file at path.
+	if err := os.Link(b.path, b.path+damagedSuffix); err != nil {
 		return err
 	}
 	return os.Rename(b.path+newSuffix, b.path)
