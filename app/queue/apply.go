@@ -38,7 +38,7 @@ func fits(queueBytes, cost, room int) bool { return room-cost >= max(queueBytes+
 func (c Command) newJob(now raft.Time) Job {
 	j := Job{Queue: c.Queue, Value: c.Value}.waiting()
 	j.MaxFailures = uint16(c.Attempts)
-	j.Terms = Terms{Since: minus(now+c.After, c.Waited), Within: c.Within, Ordered: c.Ordered, stored: true}
+	j.Terms = Terms{Since: now + minus(c.After, c.Waited), Within: c.Within, Ordered: c.Ordered, stored: true}
 	if c.Within != 0 && c.Stamp != nil {
 		j.Deadline = c.Stamp.Add(c.After + c.Within)
 	}
@@ -100,7 +100,7 @@ func (a *App) take(c Command, e raft.Entry) Result {
 		a.idle.join(w)
 		return Result{}
 	}
-	j, _ := a.jobs.job(c.Queue, o.job)
+	j, _ := a.jobs.job(c.Queue, o.job.id)
 	a.jobs.store(j.taken(a.locks.Lock(c.Lock).Owner, c.Token, e.Index))
 	a.track(w, func(r *record) { r.Active = e.Time })
 	a.idle.served(w)
@@ -142,7 +142,7 @@ func (a *App) noteSigns(c Command) {
 // is late. Whether a job is in time is for the agent of its worker to say (Expire).
 func (a *App) advance(queue string, now raft.Time) {
 	for _, j := range a.jobs.at(queue, a.jobs.queues[queue].expiring.due(now)...) {
-		a.jobs.store(j.setAside(a.ifRoom(tooLate)))
+		a.expire(j, tooLate)
 	}
 	for _, j := range a.jobs.at(queue, a.jobs.queues[queue].byState[Paused].due(now)...) {
 		a.jobs.store(j.waiting())

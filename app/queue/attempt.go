@@ -1,6 +1,10 @@
 package queue
 
-import "github.com/edgeraft/edgeraft/raft"
+import (
+	"strings"
+
+	"github.com/edgeraft/edgeraft/raft"
+)
 
 // The reasons that no worker has reported.
 const (
@@ -8,6 +12,7 @@ const (
 	oftenReturned = "its workers were interrupted again and again"
 	oftenUnheard  = "its workers vanish as soon as they get it"
 	tooLate       = "it did not begin in time"
+	noTimeToRetry = "no time was left for another attempt after: "
 	maybeLate     = "it is too late, or no device knows how much time has passed since its put"
 )
 
@@ -34,13 +39,12 @@ func (a *App) endAttempt(c Command, e raft.Entry) Result {
 		a.track(w, func(r *record) { r.noteDone(e.Index) })
 	case c.Kind == Fail:
 		a.pause(j, c.Reason, now)
-		isOpen := func(id uint64) bool {
-			other, there := a.jobs.job(j.Queue, id)
-			return there && other.State != Failed
-		}
-		a.track(w, func(r *record) { r.Streak.add(j.ID, e.Index, isOpen) })
+		a.track(w, func(r *record) {
+			oldest, _ := a.jobs.job(j.Queue, r.Streak.OldestJob)
+			r.Streak.add(j, oldest, e.Index)
+		})
 	case c.Kind == Expire:
-		a.jobs.store(j.setAside(a.ifRoom(maybeLate)))
+		a.expire(j, maybeLate)
 	case c.Unstarted:
 		a.requeue(j)
 	case j.Returns < freeReturns:
@@ -62,6 +66,16 @@ func (a *App) endLate(c Command, j Job) {
 		j.Failures = min(j.Failures, j.MaxFailures-1)
 		a.requeue(j)
 	}
+}
+
+// expire sets a job aside. One that has failed keeps the reason, because that has made it late.
+func (a *App) expire(j Job, reason string) {
+	if j.Failures > 0 {
+		reason = noTimeToRetry + j.Reason
+	}
+	j.State = Failed
+	j.Reason = a.ifRoom(strings.ToValidUTF8(reason[:min(len(reason), MaxReasonBytes)], ""))
+	a.jobs.store(j)
 }
 
 // requeue puts a job back into its place.

@@ -11,8 +11,8 @@ import (
 const (
 	// brokenStreak is the number of different jobs that a worker fails in a row before it counts as broken.
 	brokenStreak = 2
-	// The rest of a broken worker doubles from firstPause up to 32 s.
-	maxRestDoublings = 5
+	// The rest of a broken worker doubles from firstPause up to 4 s. It is short, because the worker may be mended.
+	maxRestDoublings = 2
 	// reserveFor is how long a job that has failed waits for a better worker, who may be busy or hang.
 	reserveFor = raft.Time(60 * 1000)
 )
@@ -25,16 +25,16 @@ func (r *record) noteDone(entry raft.Index) {
 	r.Streak = streak{}
 }
 
-// add notes a failure. isOpen tells whether a job is still to be done.
-func (s *streak) add(job uint64, entry raft.Index, isOpen func(job uint64) bool) {
-	if s.LastJob != job && s.Jobs < math.MaxUint8 {
+// add notes a failure. oldest is OldestJob as it is now, without a State if it is gone.
+func (s *streak) add(j, oldest Job, entry raft.Index) {
+	if s.LastJob != j.ID && s.Jobs < math.MaxUint8 {
 		s.Jobs++
 	}
-	if job < s.OldestJob || !isOpen(s.OldestJob) {
-		s.OldestJob = job
+	if isSettled := oldest.State == 0 || oldest.State == Failed; isSettled || j.turn().isBefore(oldest.turn()) {
+		s.OldestJob = j.ID
 	}
 	s.Since = cmp.Or(s.Since, entry)
-	s.LastJob = job
+	s.LastJob = j.ID
 }
 
 // has reports whether a job is known to be in the streak. Workers take the oldest job, so two are enough to go on.
@@ -97,9 +97,10 @@ func (r record) restsUntil() raft.Time {
 	return r.Active + firstPause<<min(r.Streak.Jobs-brokenStreak, maxRestDoublings)
 }
 
-func (c crew) hasSound() bool {
-	for _, r := range c {
-		if !r.isBroken() {
+// hasSoundIdler reports whether a worker that is not broken could take a job at once.
+func (c crew) hasSoundIdler(x index) bool {
+	for token, r := range c {
+		if _, busy := x.runningUnder(token); !busy && !r.isBroken() {
 			return true
 		}
 	}

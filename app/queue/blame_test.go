@@ -3,6 +3,7 @@ package queue
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/edgeraft/edgeraft/app/lock"
@@ -117,6 +118,28 @@ func TestLoneBrokenWorkerSparesTheAttemptsAndTakesNewJobs(t *testing.T) {
 		d.step(p)
 	}
 	d.equal(d.queues.Summaries()[0].Failed, 0)
+	jobs, _ := d.queues.List("q", 0, 0, -1)
+	d.equal(jobs[len(jobs)-1].Attempts, uint32(2))
 	d.put("new")
 	d.equal(string(d.take(p.held).Value), "new")
+}
+
+func TestBadJobsKeepNoJobUntried(t *testing.T) {
+	d := trackedDevice(t)
+	d.put("long")
+	for range 8 {
+		d.putWith("bad", Command{Within: 500})
+	}
+	d.put("good")
+	h := d.session()
+	busy := d.session()
+	d.take(busy)
+	d.alive(busy)
+	for range 8 {
+		d.end(Fail, d.take(h))
+	}
+	d.now += 500
+	d.equal(string(d.take(h).Value), "good")
+	late, _ := d.queues.List("q", Failed, 0, 1)
+	d.equal(strings.HasPrefix(late[0].Reason, noTimeToRetry+"rrr"), true)
 }

@@ -10,8 +10,10 @@ import (
 // index finds the next job of a queue without looking at the others.
 type index struct {
 	byState  [Scheduled + 1]places
-	fresh    places // the waiting jobs that come from no pause
-	ordered  places // the jobs for which later ones wait
+	ready    places // the waiting jobs, by their turn
+	fresh    places // those of them that come from no pause
+	retries  places // the others, by the end of their pause
+	ordered  places // the jobs for which later ones wait, by their turn
 	expiring places // the jobs with a deadline that wait for an attempt, by its cluster time
 	bytes    int
 }
@@ -22,11 +24,16 @@ func (x *index) change(j Job, edit func(places, place) places) {
 	if j.State == Failed {
 		return
 	}
-	if j.State == Waiting && j.Due == 0 {
-		x.fresh = edit(x.fresh, place{id: j.ID})
+	if j.State == Waiting {
+		x.ready = edit(x.ready, j.turn())
+		if j.Due == 0 {
+			x.fresh = edit(x.fresh, j.turn())
+		} else {
+			x.retries = edit(x.retries, place{uint64(j.Due), j.ID})
+		}
 	}
 	if j.State != Scheduled && j.Ordered {
-		x.ordered = edit(x.ordered, place{id: j.ID})
+		x.ordered = edit(x.ordered, j.turn())
 	}
 	if j.Within != 0 && j.State != Running {
 		x.expiring = edit(x.expiring, place{uint64(j.Since + j.Within), j.ID})
@@ -46,12 +53,26 @@ func placeOf(j Job) place {
 	return place{0, j.ID}
 }
 
+// turn orders jobs by age. A job for later counts as put at its time.
+func (j Job) turn() place {
+	if !j.stored {
+		return place{id: j.ID}
+	}
+	return place{uint64(j.Since), j.ID}
+}
+
+func (p place) compare(q place) int {
+	return cmp.Or(cmp.Compare(p.rank, q.rank), cmp.Compare(p.id, q.id))
+}
+
+func (p place) isBefore(q place) bool { return p.compare(q) < 0 }
+
 // places is a sorted set.
 type places []place
 
 // before returns the number of places before p.
 func (ps places) before(p place) int {
-	i, _ := slices.BinarySearchFunc(ps, p, func(a, b place) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.id, b.id)) })
+	i, _ := slices.BinarySearchFunc(ps, p, place.compare)
 	return i
 }
 

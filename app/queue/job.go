@@ -101,12 +101,6 @@ func (j Job) requeued() Job {
 	return j.waiting()
 }
 
-func (j Job) setAside(reason string) Job {
-	j.State = Failed
-	j.Reason = reason
-	return j
-}
-
 // failed returns the job after a failed attempt. next is its state if attempts are left.
 func (j Job) failed(next State, reason string) Job {
 	j.State = next

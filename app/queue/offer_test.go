@@ -62,6 +62,12 @@ func TestWitnessReportsOnlyWhatADecisionNeeds(t *testing.T) {
 	d.put("nobody is idle")
 	w.Hear(busy.Token, d.index)
 	reports(0)
+
+	w.Leaves(a)
+	d.take(d.session())
+	d.equal(w.Awaits(a, d.now), false)
+	w.Hear(busy.Token, d.index)
+	reports(0)
 }
 
 func TestOrderedJobHoldsLaterOnesUntilItIsSetAside(t *testing.T) {
@@ -79,16 +85,19 @@ func TestOrderedJobHoldsLaterOnesUntilItIsSetAside(t *testing.T) {
 	d.has("tomorrow scheduled 0", "open failed 2", "close running 1")
 }
 
-func TestOldestOfManyDueJobsComesFirst(t *testing.T) {
+func TestJobForLaterCountsAsPutAtItsTime(t *testing.T) {
 	d := trackedDevice(t)
-	d.putWith("oldest", Command{After: 20})
-	for range maxBatch {
-		d.putWith("newer", Command{After: 10})
-	}
+	d.putWith("close", Command{After: 20, Ordered: true})
+	d.putWith("wait", Command{After: 10})
+	d.put("open")
 	d.now += 100
+	d.putWith("report", Command{Within: 5000, Waited: 500})
 	h := d.session()
-	d.take(h)
-	d.equal(string(d.take(h).Value), "oldest")
+	for _, want := range []string{"open", "wait", "close", "report"} {
+		j := d.take(h)
+		d.equal(string(j.Value), want)
+		d.end(Done, j)
+	}
 }
 
 func TestTimesOfAJob(t *testing.T) {

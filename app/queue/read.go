@@ -54,12 +54,13 @@ func (a *App) oldest(queue string) (since raft.Time) {
 	if !a.isTracked() {
 		return 0
 	}
-	for _, s := range []State{Waiting, Running, Paused} {
-		if ps := a.jobs.queues[queue].byState[s]; len(ps) > 0 {
-			first := slices.MinFunc(ps, func(p, q place) int { return cmp.Compare(p.id, q.id) })
-			j, _ := a.jobs.job(queue, first.id)
-			since = earliest(since, max(j.Since, 1))
-		}
+	x := a.jobs.queues[queue]
+	candidates := slices.Concat(x.ready[:min(len(x.ready), 1)], x.byState[Running])
+	if paused := x.byState[Paused]; len(paused) > 0 {
+		candidates = append(candidates, slices.MinFunc(paused, func(p, q place) int { return cmp.Compare(p.id, q.id) }))
+	}
+	for _, j := range a.jobs.at(queue, candidates...) {
+		since = earliest(since, max(j.Since, 1))
 	}
 	return since
 }

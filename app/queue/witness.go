@@ -27,6 +27,7 @@ type Witness struct {
 type hand struct {
 	receipt raft.Index
 	begun   bool // the worker has called since
+	leaving bool // it is stopping, and may give the job back
 }
 
 // NewWitness returns the Witness of an agent that has just started.
@@ -47,7 +48,8 @@ func (w *Witness) Hear(token, applied raft.Index) (busy bool) {
 		busy = true
 		who := worker{name, token}
 		if h, sent := w.hands[who]; sent {
-			w.hands[who] = hand{receipt: h.receipt, begun: true}
+			h.begun = true
+			w.hands[who] = h
 		}
 	}
 	return busy
@@ -67,6 +69,13 @@ func (w *Witness) Sends(j Job) {
 	if w.hands[j.worker()].receipt != j.Receipt {
 		w.hands[j.worker()] = hand{receipt: j.Receipt}
 	}
+}
+
+// Leaves notes that the worker of a running job is stopping. Its calls no longer let other jobs pass that one.
+func (w *Witness) Leaves(j Job) {
+	w.app.mu.Lock()
+	defer w.app.mu.Unlock()
+	w.hands[j.worker()] = hand{receipt: j.Receipt, begun: true, leaving: true}
 }
 
 // Prospect is App.Prospect, and the command that takes a job.
@@ -90,7 +99,7 @@ func (w *Witness) Awaits(j Job, now raft.Time) bool {
 	defer w.app.mu.Unlock()
 	r := w.app.crews.record(j.worker())
 	r.Heard = max(r.Heard, w.heard[j.Token])
-	return w.app.demand(j.Queue, now).doubts(j.ID, r)
+	return !w.hands[j.worker()].leaving && w.app.demand(j.Queue, now).doubts(j, r)
 }
 
 // Reports returns the commands that the agent should propose now. It should ask again after a change, after Hear has
@@ -127,7 +136,8 @@ func (w *Witness) Parting(token raft.Index) (commands []Command) {
 }
 
 func (w *Witness) hasBegun(j Job) bool {
-	return w.hands[j.worker()] == hand{receipt: j.Receipt, begun: true}
+	h := w.hands[j.worker()]
+	return h.receipt == j.Receipt && h.begun
 }
 
 // signs returns what the cluster needs to know of the workers of one queue, and when that may change by time alone.
@@ -142,11 +152,14 @@ func (w *Witness) signs(queue string, now raft.Time) (signs []Sign, next raft.Ti
 	for _, j := range a.jobs.at(queue, running...) {
 		r := a.crews.record(j.worker())
 		s := Sign{Token: j.Token, Heard: w.heard[j.Token], Begun: r.Begun}
+		if w.hands[j.worker()].leaving {
+			s.Heard = r.Heard
+		}
 		if w.hasBegun(j) {
 			s.Begun = j.Receipt
 		}
 		switch due := j.reportDue(r); {
-		case demand.doubts(j.ID, r) && s.Heard >= demand.proof:
+		case demand.doubts(j, r) && s.Heard >= demand.proof:
 			signs = append(signs, s)
 		case s.Begun == r.Begun:
 		case due <= now:

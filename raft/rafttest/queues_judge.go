@@ -101,10 +101,18 @@ func (w *queueWorld) judgeState(d *lockDevice, e raft.Entry) {
 	}
 	all, _ := d.queues.List(queueName, 0, 0, -1)
 	for _, older := range all {
-		if older.ID < running[i].ID && !w.mayOvertake(&running[i], &older, e.Time) {
+		if w.isOlder(&older, &running[i]) && !w.mayOvertake(&running[i], &older, e.Time) {
 			w.violate("no job overtakes an older one, unless its worker is alive", "%+v overtakes %+v", running[i], older)
 		}
 	}
+}
+
+// isOlder goes by the order of the puts, in which a job for later stands at its time.
+func (w *queueWorld) isOlder(j, than *queue.Job) bool {
+	if w.recordOf(j).put.After+w.recordOf(than).put.After == 0 || j.Since == than.Since {
+		return j.ID < than.ID
+	}
+	return j.Since < than.Since
 }
 
 func (w *queueWorld) isSetAside(r *jobRecord) {
