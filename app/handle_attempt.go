@@ -91,6 +91,7 @@ func (s *Server) expireIfLate(ctx context.Context, req *request, j queue.Job) (i
 func (s *Server) watchJob(_ context.Context, req *request) (any, error) {
 	arrived := s.Store.Applied()
 	wait := req.wait()
+	leaving := req.flag("leaving")
 	until := time.Now().Add(wait)
 	ctx, cancel := context.WithTimeout(req.r.Context(), wait+req.timeout)
 	defer cancel()
@@ -100,6 +101,9 @@ func (s *Server) watchJob(_ context.Context, req *request) (any, error) {
 			return nil, err
 		}
 		running := j.State == queue.Running
+		if leaving && running {
+			s.workers.Leaves(j)
+		}
 		if first && running {
 			s.workers.Sends(j)
 			s.hearWorker(j.Token, arrived)

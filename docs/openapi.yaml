@@ -371,6 +371,10 @@ paths:
           in: query
           description: The job is set aside unless it is known to begin within this time, counted from the end of `after`.
           schema: {$ref: "#/components/schemas/Duration"}
+        - name: waited
+          in: query
+          description: In a repetition, the time since the first try. `after` and `within` count from then.
+          schema: {$ref: "#/components/schemas/Duration"}
         - name: ordered
           in: query
           description: Later jobs wait until this one is done or set aside.
@@ -463,6 +467,10 @@ paths:
       parameters:
         - $ref: "#/components/parameters/jobID"
         - $ref: "#/components/parameters/receipt"
+        - name: leaving
+          in: query
+          description: The worker is stopping, and may give the job back. From then on its calls let no other job pass.
+          schema: {type: boolean}
         - name: wait
           in: query
           description: How long to wait. 0s by default, and at most 60s.

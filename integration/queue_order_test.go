@@ -3,8 +3,10 @@ package integration
 import (
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
 func (a *agent) putOpenAndClose(flags ...string) {
@@ -45,6 +47,33 @@ func TestQueueKeepsOrderThroughCrashOfDevice(t *testing.T) {
 	first.Kill()
 	a.start()
 	awaitOutput(t, a.work(sayJob), "open\nclose\n")
+}
+
+func TestQueueKeepsOrderWhileAWorkerStops(t *testing.T) {
+	t.Parallel()
+	const script = `
+worker = er.queue('water').worker()
+signal.signal(signal.SIGTERM, lambda *_: worker.close(finish=3))
+for job in worker:
+    with job:
+        print('working')
+        job.lost.wait()`
+	a := loneAgent(t)
+	for _, start := range []func() *lab.Process{
+		func() *lab.Process { return a.work(keepJob, "--finish", "3s") },
+		func() *lab.Process { return a.startPython(script) },
+	} {
+		a.putOpenAndClose()
+		first := start()
+		awaitOutput(t, first, "working")
+		if err := syscall.Kill(first.PID(), syscall.SIGTERM); err != nil {
+			t.Fatal(err)
+		}
+		next := a.work(sayJob)
+		awaitOutput(t, next, "open\nclose\n")
+		a.awaitQueue(api.Queue{})
+		next.Terminate(time.Minute)
+	}
 }
 
 func TestQueueKeepsOrderThroughFailure(t *testing.T) {

@@ -65,3 +65,22 @@ func TestQueueDeadlineCountsAnOutage(t *testing.T) {
 	one.awaitQueue(api.Queue{Failed: 1})
 	one.answersWith("queue list water failed", "urgent")
 }
+
+// Each try ends at the agent after 10 s, so the try that succeeds has begun less than 9 s before.
+func TestQueueDeadlineCountsFromTheFirstTry(t *testing.T) {
+	t.Parallel()
+	c := releasedCluster(t, "")
+	one := c.agents[0]
+	one.awaitCLI("queue", "put", "--idempotency-key", "first", "--ordered", testQueue, "first")
+	one.work(printJob)
+	one.awaitQueue(api.Queue{})
+	for _, a := range c.others(one) {
+		a.proc.Kill()
+	}
+	awaitNoLeader(t, one)
+	one.run("queue", "put", "--timeout", "2m", "--within", "9s", testQueue, "typed")
+	awaitOutput(t, one.startPython("print('putting'); edgeraft.connect(timeout=120).queue('water').put('coded', within=9)"), "putting")
+	<-time.After(12 * time.Second) // the outage
+	c.agents[1].start()
+	one.awaitQueue(api.Queue{Failed: 2})
+}

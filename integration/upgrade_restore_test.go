@@ -25,7 +25,8 @@ func TestNoMemberMissesTheLevelOfARestore(t *testing.T) {
 	one := c.agents[0]
 	back := c.agents[2]
 	one.awaitCLI("members", "transfer", one.name())
-	one.awaitCLI("queue", "put", "jobs", "all have told their level")
+	one.run("present", "here", "all have told their level")
+	one.awaitCLI("get", "here")
 	back.proc.Kill()
 	one.fails(restore, exitNo, "no word from "+back.name())
 	back.start()

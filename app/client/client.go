@@ -33,10 +33,11 @@ const (
 // Without a deadline in the context, only the agent's deadline applies (about 10 s for calls that
 // need the cluster).
 type Client struct {
-	socket string
-	http   *http.Client
-	key    Key    // sent with changes of the state; an empty Text means no key
-	fence  *Fence // sent with changes of keys; may be nil
+	socket   string
+	http     *http.Client
+	key      Key       // sent with changes of the state; an empty Text means no key
+	firstTry time.Time // of the Retry that has made this copy
+	fence    *Fence    // sent with changes of keys; may be nil
 
 	arrivals *arrivals
 }

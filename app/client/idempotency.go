@@ -66,6 +66,7 @@ func (c *Client) WithKey(key Key) *Client {
 // same key. An empty key is replaced by a new one. If the agent is unreachable at the first try,
 // Retry returns at once. Only then is the error ErrUnreachable.
 func (c *Client) Retry(ctx context.Context, key Key, change func(ctx context.Context, keyed *Client) error) error {
+	began := cmp.Or(c.firstTry, time.Now())
 	if key == (Key{}) {
 		var err error
 		if key, err = c.NewKey(ctx); err != nil {
@@ -73,6 +74,7 @@ func (c *Client) Retry(ctx context.Context, key Key, change func(ctx context.Con
 		}
 	}
 	keyed := c.WithKey(key)
+	keyed.firstTry = began
 	var unknown error // the error of the last try that may have taken effect
 	var sent error    // the error of the last try that was sent
 	pause := retryFirst

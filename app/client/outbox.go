@@ -18,7 +18,7 @@ func (c *Client) PutJobViaOutbox(ctx context.Context, queue string, value []byte
 		key.Text = rand.Text() // NewKey may need a quorum, and the agent supplies Since
 	}
 	err = c.Retry(ctx, key, func(ctx context.Context, keyed *Client) error {
-		r := queueCall(queue, "put", opts.query())
+		r := queueCall(queue, "put", opts.query(keyed.firstTry))
 		r.query.Set("outbox", "true")
 		r.body = bytes.NewReader(value)
 		r.keyed = true

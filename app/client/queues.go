@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
@@ -53,9 +54,11 @@ type JobOptions struct {
 	Within time.Duration
 	// Ordered makes later jobs wait until this one is done or set aside.
 	Ordered bool
+	// Since is the result of time.Now from which After and Within count. Zero: the call, or that of the Retry around it.
+	Since time.Time
 }
 
-func (o JobOptions) query() url.Values {
+func (o JobOptions) query(firstTry time.Time) url.Values {
 	query := url.Values{}
 	if o.Attempts != 0 {
 		query.Set("attempts", strconv.Itoa(o.Attempts))
@@ -66,6 +69,10 @@ func (o JobOptions) query() url.Values {
 	if o.Within != 0 {
 		query.Set("within", o.Within.String())
 	}
+	since := cmp.Or(o.Since, firstTry, time.Now())
+	if o.After != 0 || o.Within != 0 {
+		query.Set("waited", time.Since(since).Truncate(time.Millisecond).String())
+	}
 	if o.Ordered {
 		query.Set("ordered", "true")
 	}
@@ -74,7 +81,7 @@ func (o JobOptions) query() url.Values {
 
 // PutJob adds a job to a queue, and returns its ID. Call it within Retry to get through a change of the leader.
 func (c *Client) PutJob(ctx context.Context, queue string, value []byte, opts JobOptions) (uint64, error) {
-	r := queueCall(queue, "put", opts.query())
+	r := queueCall(queue, "put", opts.query(c.firstTry))
 	r.body = bytes.NewReader(value)
 	r.keyed = true
 	queued, err := ask[api.Queued](ctx, c, r)

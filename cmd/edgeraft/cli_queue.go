@@ -35,6 +35,7 @@ var queuePutCommand = command{
 			if err != nil {
 				return err
 			}
+			opts.Since = time.Now()
 			if *outbox {
 				return inv.putViaOutbox(ctx, key, value, opts)
 			}

@@ -1,6 +1,7 @@
 """What ends the work on a job early: the job is gone, its time is over, or its worker stops."""
 from __future__ import annotations
 
+import contextlib
 import faulthandler
 import logging
 import math
@@ -13,7 +14,7 @@ from ._agent import Agent, milliseconds, route
 from ._http import Blocking, run
 from ._item import Error
 from ._lease import Lease, clock
-from ._session import TRY_SECONDS
+from ._session import TRY_SECONDS, ask, blocking
 
 log = logging.getLogger("edgeraft")
 
@@ -83,6 +84,7 @@ class Attempt:
         self._after(self.limits.max_time, self._overrun)
 
     def stop_after(self, seconds: float) -> None:
+        self._after(0, self._announce_leaving)
         self._after(seconds, self._stop)
 
     def end(self) -> None:
@@ -116,6 +118,12 @@ class Attempt:
             faulthandler.dump_traceback(2)
         finally:
             os._exit(EXIT_OVERDUE)
+
+    def _announce_leaving(self) -> None:
+        """Keeps a successor that starts meanwhile from passing the job."""
+        query = {"id": self.job["id"], "receipt": self.job["receipt"], "leaving": "true"}
+        with contextlib.suppress(Error):  # an agent that is away hears no sign of life either
+            ask(blocking(self._agent), "POST", route("queues", self.job["queue"], "watch"), query)
 
     def _watch(self) -> None:
         """Each call also shows the agent that this worker is alive."""

@@ -11,6 +11,7 @@ from ._attempt import NO_LIMITS, Limits
 from ._http import iterate, run
 from ._item import Value
 from ._job import JobInfo, encode
+from ._lease import clock
 from ._worker import AsyncWorker, Worker
 
 
@@ -59,6 +60,16 @@ def _to_info(queue: dict[str, Any]) -> QueueInfo:
     return info
 
 
+class _Stopwatch:
+    """A parameter that gives each try of a request the time since the first."""
+
+    def __init__(self) -> None:
+        self._began = clock()
+
+    def __str__(self) -> str:
+        return f"{int(1000 * (clock() - self._began))}ms"
+
+
 class AsyncQueue:
     """`Queue` for asyncio."""
 
@@ -86,7 +97,8 @@ class AsyncQueue:
     async def put(self, value: Value, *, attempts: int | None = None, after: float | None = None, within: float | None = None,
                   ordered: bool = False, outbox: bool = False, idempotency_key: str = "") -> int | Queued:
         path = route("queues", self.name, "put")
-        query = {"attempts": attempts, "after": milliseconds(after or None), "within": milliseconds(within), "ordered": "true" if ordered else None}
+        query = {"attempts": attempts, "after": milliseconds(after or None), "within": milliseconds(within), "ordered": "true" if ordered else None,
+                 "waited": _Stopwatch() if after or within else None}
         if not outbox:
             return int((await self._agent.change("POST", path, query, encode(value), idempotency_key))["id"])
         answer = await self._agent.keyed("POST", path, {**query, "outbox": "true"}, encode(value), idempotency_key or os.urandom(16).hex())

@@ -68,6 +68,7 @@ func (o Options) attempt(alive context.Context, s *session, job api.Job, do func
 		stop(ErrLost)
 	}()
 	go s.watch(work, job, stop)
+	defer context.AfterFunc(alive, func() { s.announceLeaving(alive, job) })()
 
 	var complete atomic.Bool
 	fence := client.Fence{Lock: s.Name, Token: s.Token}
@@ -125,6 +126,13 @@ func (s *session) watch(work context.Context, job api.Job, stop context.CancelCa
 			pause = retryAfter
 		}
 	}
+}
+
+// announceLeaving keeps a successor that starts meanwhile from passing the job. ctx has ended.
+func (s *session) announceLeaving(ctx context.Context, job api.Job) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastWord)
+	defer cancel()
+	_ = s.agent.LeaveJob(ctx, job) // an agent that is away hears no sign of life either
 }
 
 // awaitFresh waits for a recent renewal: the answer with the job may be older than a suspend of this process.
