@@ -102,6 +102,9 @@ func (s *Server) put(ctx context.Context, req *request) (any, error) {
 	if asOf, given := req.uint("as_of"); given {
 		return s.putNewest(ctx, req, asOf)
 	}
+	if _, given := req.query["began"]; given {
+		return nil, badRequest("began goes with as_of; give both as indexes, or leave both out")
+	}
 	var ttl kv.TTL
 	if text, given := req.query["ttl"]; given {
 		var err error
@@ -109,6 +112,7 @@ func (s *Server) put(ctx context.Context, req *request) (any, error) {
 			return nil, err
 		}
 	}
+	s.askedPuts.note(req.name, s.Store.Applied())
 	return s.changeKey(ctx, req, func(ifIndex *uint64) ([]byte, error) {
 		return kv.PutTTL(req.name, req.body, ttl, ifIndex)
 	})

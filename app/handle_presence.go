@@ -5,11 +5,17 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/kv"
+	"github.com/edgeraft/edgeraft/raft"
 )
 
 // putNewest serves a put with ?as_of=N, whose body is what the caller knew at index N. It ties the key to the caller's
 // lock, and a value that was put after N wins over the body. It reveals no value, so it needs no right to read.
+// A caller that began without a leader learns N late, so ?began= names this device's applied index at its beginning.
 func (s *Server) putNewest(ctx context.Context, req *request, asOf uint64) (any, error) {
+	began, given := req.uint("began")
+	if !given {
+		began = asOf
+	}
 	if err := req.checkAsOf(); err != nil {
 		return nil, err
 	}
@@ -17,7 +23,7 @@ func (s *Server) putNewest(ctx context.Context, req *request, asOf uint64) (any,
 		if err := s.Node.Barrier(ctx); err != nil {
 			return nil, readFailure(err)
 		}
-		value, index := s.newestValue(req.name, req.body, asOf)
+		value, index := s.newestValue(req.name, req.body, asOf, raft.Index(began))
 		answer, err := s.changeKey(ctx, req, func(*uint64) ([]byte, error) { return kv.PutTTL(req.name, value, 0, &index) })
 		if err == nil || failureOf(err).Code != api.CodeCompareFailed {
 			return answer, err
@@ -41,12 +47,12 @@ func (req *request) checkAsOf() error {
 
 // newestValue returns the last value that a key was given after an index, or else the known one. index is that of
 // the key's last change, or 0 if it is missing.
-func (s *Server) newestValue(key string, known []byte, asOf uint64) (value []byte, index uint64) {
+func (s *Server) newestValue(key string, known []byte, asOf uint64, began raft.Index) (value []byte, index uint64) {
 	it, exists := s.Store.Lookup(key)
 	switch {
 	case !exists:
 		return s.History.lastPut(key, asOf, known), 0
-	case uint64(it.Index) > asOf:
+	case uint64(it.Index) > asOf, it.Index > began && s.askedPuts.since(key, began):
 		return it.Value, uint64(it.Index)
 	}
 	return known, uint64(it.Index)

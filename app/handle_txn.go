@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -24,6 +25,11 @@ func (s *Server) txn(ctx context.Context, req *request, body txnBody) (any, erro
 	if limit := s.MaxValueBytes + kv.MaxOverhead; len(command) > limit {
 		return nil, fail(http.StatusRequestEntityTooLarge, api.CodeTooLarge,
 			"the transaction has %d bytes and may have %d", len(command), limit)
+	}
+	for _, op := range slices.Concat(txn.Then, txn.Else) {
+		if op.Kind == kv.OpPut {
+			s.askedPuts.note(op.Key, s.Store.Applied())
+		}
 	}
 	applied, result, err := s.commit(ctx, req, command)
 	if err != nil {

@@ -103,7 +103,7 @@ const (
 // keyCalls has the calls on one key. The key is the rest of the path.
 var keyCalls = []endpoint{
 	{method: http.MethodGet, params: []string{"consistency", "timeout"}, right: named(access.Read), serve: (*Server).get},
-	{method: http.MethodPut, params: []string{"if_index", "as_of", "ttl", "lock", "token", "ephemeral", "timeout"}, body: valueBody, keyed: true, right: toChangeKey, serve: (*Server).put},
+	{method: http.MethodPut, params: []string{"if_index", "as_of", "began", "ttl", "lock", "token", "ephemeral", "timeout"}, body: valueBody, keyed: true, right: toChangeKey, serve: (*Server).put},
 	{method: http.MethodDelete, params: []string{"if_index", "lock", "token", "timeout"}, keyed: true, right: toChangeKey, serve: (*Server).delete},
 }
 

@@ -58,6 +58,7 @@ type Server struct {
 	workers   *workers
 	outbox    *outbox.Box // nil without Config.Outbox
 	keyedInit keyedInit
+	askedPuts askedPuts
 	cluster   atomic.Pointer[string] // its ID, once it is known
 
 	refused      lastRefusal

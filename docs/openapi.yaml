@@ -74,6 +74,10 @@ paths:
           in: query
           description: The index at which the caller knew the body. A value that was put later wins. Only with `ephemeral`.
           schema: {type: integer, format: int64}
+        - name: began
+          in: query
+          description: This device's applied index when the caller began. A value that was put through this agent since then wins, too. Only with `as_of`.
+          schema: {type: integer, format: int64}
         - $ref: "#/components/parameters/idempotencyKey"
         - $ref: "#/components/parameters/keySince"
         - $ref: "#/components/parameters/timeout"

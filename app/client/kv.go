@@ -74,6 +74,9 @@ type PutOptions struct {
 	// AsOf is the index at which the caller knew the value. A value that was put later wins, even if the key has been
 	// removed since. It needs a Fence with Ephemeral.
 	AsOf *uint64
+	// Began goes with AsOf. It is the applied index of a stale read at the caller's start. A value that this agent was
+	// asked to put since then wins, too.
+	Began *uint64
 }
 
 // Put sets one key and returns the index of the change.
@@ -82,6 +85,9 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, opts PutOpti
 	setIfIndex(q, opts.IfIndex)
 	if opts.AsOf != nil {
 		q.Set("as_of", strconv.FormatUint(*opts.AsOf, 10))
+	}
+	if opts.Began != nil {
+		q.Set("began", strconv.FormatUint(*opts.Began, 10))
 	}
 	if opts.TTL != "" {
 		q.Set("ttl", opts.TTL)

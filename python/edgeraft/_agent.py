@@ -4,8 +4,9 @@ from __future__ import annotations
 import json
 import os
 import random
+import re
 import urllib.parse
-from typing import Any, Callable
+from typing import Any
 
 from ._http import FIRST_PAUSE, LAST_PAUSE, Answer, advice
 from ._item import Error, to_error
@@ -30,7 +31,6 @@ class Agent:
         self.path = path
         self.timeout = timeout
         self.starting: set[Any] = set()  # the tasks that find where `commands` begins
-        self.appearing: set[Callable[[int], None]] = set()  # presences that need an index from before the next change
         self.outage = Outage("stale reads may miss newer values")
         self._reached = False
         self._give_up: float | None = None  # when the wait for an agent that has never answered ends
@@ -45,10 +45,6 @@ class Agent:
         """Makes a change once. The cluster may forget a key early if it comes with an index from before its first use."""
         if self.starting:
             await self.io.finish(self.starting)
-        if appearing := self.appearing.copy():
-            index = await self.now()
-            for begin_at in appearing:
-                begin_at(index)
         if key:  # an earlier run of the program may have used it
             return await self.keyed(method, path, query, body, key)
         try:
@@ -81,10 +77,11 @@ class Agent:
         deadline = clock() + self.timeout
         pause = FIRST_PAUSE
         unknown = None
+        is_local = path == "/v1/status" or re.fullmatch("/v1/queues/[^/]+/outbox", path)  # these take no timeout
         while True:
             # The agent gives up first, because it knows the reason.
             left = 0.9 * (deadline - clock())
-            if left < AGENT_TIMEOUT and path != "/v1/status":
+            if left < AGENT_TIMEOUT and not is_local:
                 query = {**(query or {}), "timeout": milliseconds(max(left, 0.001))}
             try:
                 return await self.attempt(method, path, query, deadline, body, headers)

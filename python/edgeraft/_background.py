@@ -36,6 +36,10 @@ class Background:
         """Does not wait, and is safe in a signal handler and in the garbage collector."""
         self._functions.put(function)
 
+    def detach(self) -> None:
+        """Lets the program end without waiting for this thread."""
+        _running.discard(self)
+
     def stop(self) -> None:
         """Ends the thread after the functions that it has. Only that thread calls this."""
         with self._guard:

@@ -27,19 +27,46 @@ class Keeper:
     def __init__(self, agent: Agent, key: str, data: bytes, ttl: float | None) -> None:
         self._agent = blocking(agent)
         self._path = route("kv", key)
-        self._agent.outage = Outage(f"the presence {key!r} may expire until it does")
+        self._agent.outage = Outage(f"the presence {key!r} may be missing until it does")
         self._data = data
         self._as_of: int | None = None  # the index at which `_data` was the newest value
         self._put_at = 0  # the index of the last put that was made or seen; a state before it is outdated
-        self._guard = threading.Lock()
-        self._appearing = agent.appearing
-        self._appearing.add(self._begin_at)
+        self._began: int | None = None  # the index that this device had applied when the block began
+        self._local = Agent(agent.io, agent.path, agent.timeout)  # for the program's own thread or event loop
+        self._local.outage = self._agent.outage
         self._ttl = ttl
         self._session: Session | None = None
         self._is_put = False  # under this session
+        self._is_abandoned = False  # the block was left without a leader, before the key had appeared
         self._backoff = Backoff(f"the presence {key!r}")
         self._leaving = threading.Event()
         self.background = Background(self.leave)
+
+    async def begin(self) -> None:
+        """Dates the first value, so that the agent takes later puts through this device as newer. It needs no leader."""
+        try:
+            self._began = int((await self._glance())["edgeraft-applied"])
+            self._put_at = self._began + 1
+        except Error as error:
+            if error.code == "no_leader" or isinstance(error.__cause__, (FileNotFoundError, ConnectionError)):
+                self._began = 0  # the agent is starting or away, so all its puts are still to come
+
+    async def end(self) -> None:
+        """Leaves, and waits for the removal of the key unless there is neither a session nor a leader."""
+        try:
+            with contextlib.suppress(Error):
+                self._is_abandoned = self._session is None and "edgeraft-no-leader" in await self._glance()
+        finally:
+            self.leave()
+        if self._is_abandoned:
+            self.background.detach()
+        else:
+            await self.background.call(self._local.io, lambda: None, PARTING_SECONDS)
+
+    async def _glance(self) -> dict[str, str]:
+        """Returns the headers of a stale read. It does not wait for an agent that is starting."""
+        query = {"prefix": "\0", "consistency": "stale", "timeout": "100ms"}
+        return (await self._local.attempt("GET", "/v1/kv", query, clock() + TRY_SECONDS))[0]
 
     def appear(self) -> None:
         while not self._leaving.is_set():
@@ -55,18 +82,17 @@ class Keeper:
         """Retries after any error, because no caller could get it."""
         while not self._leaving.is_set():
             try:
-                pause = self._ensure().interval
+                pause = self._ensure()
             except Error as error:
-                pause = self._backoff.after(error)
+                pause = 0 if self._leaving.is_set() else self._backoff.after(error)
             self._leaving.wait(pause)
 
     def leave(self) -> None:
         self._leaving.set()
-        self._appearing.discard(self._begin_at)
         self.background.post(self._release)
 
     def _release(self) -> None:
-        if self._as_of is not None:
+        if self._put_at and not self._is_abandoned:
             self._remove_unbound()
         if self._session:
             self._session.release()
@@ -79,17 +105,13 @@ class Keeper:
             if found.changed_at >= self._put_at and not found.is_ephemeral:
                 ask(self._agent, "DELETE", self._path, {"if_index": found.changed_at})
 
-    def _begin_at(self, index: int) -> None:
-        """Dates the first value. Any thread calls this before a change, which thereby counts as newer."""
-        with self._guard:
-            if self._as_of is None:
-                self._put_at = index + 1
-                self._as_of = index
-        self._appearing.discard(self._begin_at)
-
-    def _ensure(self) -> Session:
+    def _ensure(self) -> float:
+        """Returns the seconds until the next check."""
         if self._as_of is None:
-            self._begin_at(json.loads(ask(self._agent, "GET", "/v1/kv", {"prefix": "\0"}))["applied"])
+            self._as_of = int(json.loads(ask(self._agent, "GET", "/v1/kv", {"prefix": "\0"}))["applied"])
+            self._put_at = (self._began or self._as_of) + 1
+        if self._leaving.is_set():
+            return 0
         if self._is_put:
             self._look()
         if self._session is None or self._session.ended.is_set():
@@ -99,7 +121,7 @@ class Keeper:
             self._put_at = json.loads(self._put({**self._session.fence, "ephemeral": "true"}))["index"]
             self._is_put = True
         self._backoff.reset()
-        return self._session
+        return self._session.interval
 
     def _look(self) -> None:
         """Remembers the value, which the agent's history has only for a while, and notices a missing or permanent key."""
@@ -114,7 +136,7 @@ class Keeper:
     def _put(self, bound: Query) -> bytes:
         """Serves the first put, a new session and a missing key. The agent prefers any newer value."""
         try:
-            return ask(self._agent, "PUT", self._path, {**bound, "as_of": self._as_of}, self._data)
+            return ask(self._agent, "PUT", self._path, {**bound, "as_of": self._as_of, "began": self._began}, self._data)
         except Error as error:
             if error.code != "bad_request":
                 raise
@@ -157,6 +179,7 @@ class AsyncPresence:
             raise RuntimeError(f"the presence {self._key!r} is in use; call present() for each with block")
         self._keeper = keeper = Keeper(self._agent, self._key, self._data, self._ttl)
         try:
+            await keeper.begin()
             if self._wait:
                 await keeper.background.call(self._agent.io, keeper.appear)
         except BaseException:
@@ -169,8 +192,7 @@ class AsyncPresence:
         keeper = self._keeper
         self._keeper = None
         if keeper and not keeper.background.is_inherited():
-            keeper.leave()
-            await keeper.background.call(self._agent.io, lambda: None, PARTING_SECONDS)
+            await keeper.end()
 
 
 class Presence:

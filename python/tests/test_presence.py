@@ -48,16 +48,33 @@ class TestPresence(OwnAgentTest):
         may_appear = threading.Event()
         stay = Keeper.stay
 
-        async def main():
+        async def main(put):
+            may_appear.clear()
             async with self.aer.present("here", "starting", ttl=FOREVER, wait=False):
-                await self.aer.put("here", "ready")
+                put("here", "ready")
                 change = self.watch("here")
                 may_appear.set()
                 self.assertEqual([change(), self.er["here"]], ["put", "ready"])
             self.assertEqual(change(), "expire")
 
         with mock.patch.object(Keeper, "stay", lambda keeper: may_appear.wait() and stay(keeper)):
-            asyncio.run(main())
+            asyncio.run(main(self.er.put))
+            asyncio.run(main(lambda *item: self.er.transaction(edgeraft.Put(*item))))
+
+    def test_a_put_goes_with_a_block_whose_key_has_not_appeared(self):
+        with mock.patch.object(Keeper, "stay"), self.er.present("here", "starting", wait=False):
+            self.er["here"] = "ready"
+            change = self.watch("here")
+        self.assertEqual(change(), "delete")
+
+    def test_the_first_value_wins_after_the_agent_was_away(self):
+        self.er["here"] = "of an earlier run"
+        change = self.watch("here")
+        self.agent.kill()
+        with self.er.present("here", "starting", ttl=FOREVER, wait=False):
+            self.agent.start()
+            change()
+            self.assertEqual(self.er["here"], "starting")
 
     def test_a_key_that_was_made_anew_goes_with_the_block(self):
         with self.er.present("here", "first", ttl=FOREVER):

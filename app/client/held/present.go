@@ -15,7 +15,7 @@ import (
 // is cut off from the quorum for a TTL. Present puts it again whenever it is missing, with its newest value, and
 // otherwise writes nothing.
 func Present(ctx context.Context, agent *client.Client, key string, value []byte, opts Options) error {
-	p := presence{agent: agent, key: key, value: value}
+	p := presence{agent: agent, key: key, value: value, began: beginning(ctx, agent)}
 	err := opts.persist(ctx, func() error {
 		list, err := agent.List(ctx, "\x00", client.ListOptions{}) // no key has a NUL
 		p.asOf = list.Applied
@@ -34,11 +34,23 @@ func Present(ctx context.Context, agent *client.Client, key string, value []byte
 	})
 }
 
+// beginning returns the index that this device has applied, or nil if that is unknown. An agent that is away or
+// starting gives 0, because all its puts are still to come.
+func beginning(ctx context.Context, agent *client.Client) *uint64 {
+	list, err := agent.List(ctx, "\x00", client.ListOptions{Stale: true})
+	isAway := client.IsUnreachable(err) || client.Code(err) == api.CodeNoLeader
+	if err != nil && !isAway {
+		return nil
+	}
+	return &list.Applied
+}
+
 // presence is what a program knows of its key.
 type presence struct {
 	agent    *client.Client
 	key      string
 	value    []byte
+	began    *uint64
 	asOf     uint64 // the index at which value was the newest
 	putAt    uint64 // the index of the last put that was made or seen; a state before it is outdated
 	noLeader bool   // at the last look
@@ -82,7 +94,7 @@ func (p *presence) look(ctx context.Context, opts Options) (needsPut bool) {
 
 // put serves the first put, a new session and a missing key. The agent prefers any newer value.
 func (p *presence) put(ctx context.Context, bound *client.Client) error {
-	index, err := bound.Put(ctx, p.key, p.value, client.PutOptions{AsOf: &p.asOf})
+	index, err := bound.Put(ctx, p.key, p.value, client.PutOptions{AsOf: &p.asOf, Began: p.began})
 	if client.Code(err) == api.CodeBadRequest {
 		index, err = p.compareAndPut(ctx, bound)
 	}

@@ -31,6 +31,15 @@ func TestPresentLeavesAtALaggingAgent(t *testing.T) {
 		}
 	})
 	mux.HandleFunc("DELETE /v1/kv/here", func(_ http.ResponseWriter, r *http.Request) { deleted.Store(r.FormValue("if_index") == "9") })
+	mux.HandleFunc("GET /v1/kv", func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, `{"applied":%d}`, map[string]int{"stale": 3, "": 5}[r.FormValue("consistency")])
+	})
+	mux.HandleFunc("PUT /v1/kv/here", func(w http.ResponseWriter, r *http.Request) {
+		if r.FormValue("began") != "3" || r.FormValue("as_of") != "5" {
+			t.Errorf("the put has %s", r.URL.RawQuery)
+		}
+		fmt.Fprint(w, `{"index":8}`)
+	})
 	listener, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
 	if err != nil {
 		t.Fatal(err)
