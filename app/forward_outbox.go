@@ -128,6 +128,9 @@ func (f *forwarder) proposePlan(ctx context.Context, line outbox.Line, plan outb
 	if c.Level() > max(f.Locks.State().Level(), lock.LevelQueues) { // asking the members would hold up the other lines
 		return result, fmt.Errorf("%w: a job with a time or an order waits until all members run and are upgraded; see edgeraft members list", ErrUpgradeNeeded)
 	}
+	if err := f.useLevel(ctx, c.Level()); err != nil { // changeQueue would report that a program was refused
+		return result, err
+	}
 	if plan.Known {
 		puts = puts[:1] // enough to get the first result
 	}

@@ -60,7 +60,7 @@ func (s *Server) putViaOutbox(ctx context.Context, req *request, put queue.Comma
 	defer release()
 	repeated, err := s.outbox.Accepted(key, kept.Sum)
 	if err != nil {
-		return nil, outboxFailure(put.Queue, err)
+		return nil, outboxFailure(err)
 	}
 	if repeated {
 		req.setHeader(api.HeaderRepeated, "true")
@@ -69,7 +69,7 @@ func (s *Server) putViaOutbox(ctx context.Context, req *request, put queue.Comma
 
 	patience, cancel := context.WithTimeout(ctx, min(directPatience, req.timeout/2))
 	defer cancel()
-	if s.hearsLeader() && s.outbox.AwaitEmpty(patience, put.Queue) {
+	if s.mayGoDirectly(patience, put) {
 		direct := *req
 		direct.key = key
 		direct.since = cmp.Or(req.since, s.keySince())
@@ -87,12 +87,29 @@ func (s *Server) putViaOutbox(ctx context.Context, req *request, put queue.Comma
 	return api.Queued{Outbox: true}, s.keepInOutbox(kept)
 }
 
+// mayGoDirectly reports whether the cluster can take a job now, and the job would overtake no other.
+func (s *Server) mayGoDirectly(ctx context.Context, put queue.Command) bool {
+	if !s.hearsLeader() || !s.outbox.AwaitEmpty(ctx, put.Queue) {
+		return false
+	}
+	return s.useLevel(ctx, put.Level()) == nil
+}
+
+// checkKeyIsNotKept refuses a plain put whose key the outbox has accepted, because the cluster may never learn that key.
+func (s *Server) checkKeyIsNotKept(key string) error {
+	if s.outbox == nil || !s.outbox.Knows(key) {
+		return nil
+	}
+	return fail(http.StatusConflict, api.CodeKeyReused,
+		"this device's outbox has accepted a job with this idempotency key; this one was not stored; repeat the put with --outbox (outbox=true), or give a new job a key of its own")
+}
+
 func (s *Server) keepInOutbox(put outbox.Put) error {
 	err := s.outbox.Add(put)
 	if err != nil && put.Proposed {
 		return fmt.Errorf("%w, and the outbox cannot keep the job: %v", raft.ErrOutcomeUnknown, err)
 	}
-	return outboxFailure(put.Queue, err)
+	return outboxFailure(err)
 }
 
 func (s *Server) hearsLeader() bool {
@@ -114,11 +131,11 @@ func isOutage(err error) bool {
 	return false
 }
 
-func outboxFailure(name string, err error) error {
+func outboxFailure(err error) error {
 	switch {
 	case errors.Is(err, outbox.ErrFull):
 		return fail(http.StatusInsufficientStorage, api.CodeOutboxFull,
-			"the job was not stored, because %v; see edgeraft status, or give up its older jobs with: edgeraft queue drop %s outbox", err, name)
+			"the job was not stored, because %v; edgeraft status lists the queues that fill it; to give up the jobs of one, type: edgeraft queue drop NAME outbox", err)
 	case errors.Is(err, outbox.ErrCardFull):
 		return fail(http.StatusInsufficientStorage, api.CodeOutboxFull, "the outbox was not changed, because %v; make room there; see edgeraft status", err)
 	case errors.Is(err, outbox.ErrKeyReused):
@@ -141,7 +158,7 @@ func (s *Server) listOutbox(_ context.Context, req *request) (any, error) {
 	return lazy(func() (any, error) {
 		jobs, more, err := s.outbox.Read(req.name, after, kv.MaxListItems, kv.MaxListBytes)
 		if err != nil {
-			return nil, outboxFailure(req.name, err)
+			return nil, outboxFailure(err)
 		}
 		page := answer
 		puts, err := putsOf(jobs)
@@ -162,7 +179,7 @@ func (s *Server) dropOutbox(_ context.Context, req *request) (any, error) {
 		return api.JobCount{}, nil
 	}
 	count, err := s.outbox.Drop(req.name)
-	return api.JobCount{Count: uint64(count)}, outboxFailure(req.name, err)
+	return api.JobCount{Count: uint64(count)}, outboxFailure(err)
 }
 
 // DescribeOutbox returns the outbox as the status shows it.

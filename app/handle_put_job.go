@@ -68,6 +68,9 @@ func (s *Server) putJob(ctx context.Context, req *request) (any, error) {
 	if viaOutbox {
 		return s.putViaOutbox(ctx, req, put)
 	}
+	if err := s.checkKeyIsNotKept(req.key); err != nil {
+		return nil, err
+	}
 	return s.putDirectly(ctx, req, put)
 }
 

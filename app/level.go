@@ -4,13 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
-// levelRetry is the pause after a member was too old for a level, or was off.
+// levelRetry is the longest pause after a member was too old for a level, or was off.
 const levelRetry = time.Minute
 
 // levelWait is how long a call waits for a level that it can do without.
@@ -75,19 +77,42 @@ func (s *Server) raiseOnDemand(ctx context.Context, level int, demand <-chan str
 		return
 	}
 	for {
+		wasShort := s.lacksMember(ctx)
 		try, cancel := context.WithTimeout(ctx, callTimeout)
 		err := s.useLevel(try, level)
 		cancel()
 		tried()
 		if err == nil {
+			s.refused.note(fmt.Sprint("level ", level), nil, "")
 			return
 		}
 		wait := callTimeout
 		if errors.Is(err, ErrUpgradeNeeded) {
 			wait = levelRetry
 		}
-		if !clock.Sleep(ctx, wait) {
+		if !s.pauseUntilReturn(ctx, wait, wasShort) {
 			return
 		}
 	}
+}
+
+// pauseUntilReturn ends early when the last absent member is back. It returns false if ctx has ended.
+func (s *Server) pauseUntilReturn(ctx context.Context, wait time.Duration, wasShort bool) bool {
+	for ; wait > 0; wait -= s.LeaderSilence {
+		isShort := s.lacksMember(ctx)
+		if wasShort && !isShort {
+			break
+		}
+		wasShort = isShort
+		if !clock.Sleep(ctx, min(wait, s.LeaderSilence)) {
+			return false
+		}
+	}
+	return true
+}
+
+// lacksMember goes by what this device has heard, and sends nothing.
+func (s *Server) lacksMember(ctx context.Context) bool {
+	status, err := s.Node.Status(ctx)
+	return err != nil || slices.ContainsFunc(status.Members, func(m api.Member) bool { return m.State != api.MemberAlive })
 }

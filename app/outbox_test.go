@@ -243,6 +243,22 @@ var outboxStories = map[string]func(*sensor){
 		s.boot(s.card())
 		s.delivers("c")
 	},
+	"a dropped job may be put again": func(s *sensor) {
+		s.put(inOutbox, "a")
+		s.drain()
+		s.put(inOutbox, "b", "c")
+		s.program.expect("DELETE /v1/queues/q/outbox", 200, `{"count":2}`)
+		s.put(inOutbox, "a", "b")
+		s.boot(s.card())
+		s.put(inOutbox, "a", "b", "c")
+		s.delivers("a", "b", "c")
+	},
+	"a repetition lacks the option": func(s *sensor) {
+		s.put(inOutbox, "a")
+		s.drain()
+		s.program.expect("POST /v1/queues/q/put a", 409, api.CodeKeyReused, "Idempotency-Key: a")
+		s.delivers("a")
+	},
 	"bad puts are refused at once": func(s *sensor) {
 		s.program.expect("POST /v1/queues/secret/put?outbox=true x", 403, api.CodeForbidden)
 		s.program.expect("POST /v1/queues/q/put?outbox=true&attempts=0 x", 400, "attempts")

@@ -102,21 +102,28 @@ func TestProgramsWithoutALeader(t *testing.T) {
 	watch := attic.startPython("next(er.watch('config/'))")
 	locker := attic.startPython("with er.lock('boiler', ttl=4): print('heating')")
 	control := attic.startPython(`
+from unittest import mock
+with mock.patch('edgeraft._background.Background.call', side_effect=AssertionError('it waits for the cluster')):
+    with er.present('alive/briefly', 'yes', wait=False): pass
 with er.present('alive/attic', 'starting', wait=False):
     print('outdated:', er.read('valve', stale=True).no_leader)
     for key in '', 'once', 'once': print(er.queue('readings').put(21.5, outbox=True, idempotency_key=key))
-    er.put('alive/attic', 'ready')
+    dropped = edgeraft.connect(timeout=10).queue('dropped')
+    dropped.put(7, outbox=True)
+    print('kept:', [job.value for job in dropped.jobs('outbox')], dropped.drop(state='outbox'))
+    edgeraft.connect(timeout=120).put('alive/attic', 'ready')
     signal.pause()`)
 	awaitOutput(t, control, "outdated: True")
 	awaitOutput(t, control, "stale reads may miss newer values")
 	awaitOutput(t, control, strings.Repeat("Queued(committed=False, id=None)\n", 3))
+	awaitOutput(t, control, "kept: [7] 1")
 	attic.expect(0, warning, "get", "--stale", "valve")
 	attic.expect(1, warning, "get", "--stale", "missing")
 	attic.expect(0, warning, "list", "--stale")
 	for _, name := range []string{"unused", "~session"} {
 		attic.socketRefuses("POST /v1/locks/"+name+"/acquire?priority=last&timeout=50ms", api.CodeNoLeader)
 	}
-	for _, mistake := range []string{"as_of=1", "as_of=x&ephemeral=true", "as_of=1&ephemeral=true&if_index=0", "as_of=1&ephemeral=true&ttl=1m"} {
+	for _, mistake := range []string{"began=1", "as_of=1", "as_of=x&ephemeral=true", "as_of=1&ephemeral=true&if_index=0", "as_of=1&ephemeral=true&ttl=1m"} {
 		attic.socketRefuses("PUT /v1/kv/valve?lock=boiler&token=1&"+mistake, api.CodeBadRequest)
 	}
 	awaitOutput(t, watch, "stale=True")

@@ -6,9 +6,13 @@ import (
 	"crypto/rand"
 	"net/http"
 	"net/url"
+	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 )
+
+// agentTimeout is the time that the agent gives a call without a timeout.
+const agentTimeout = 10 * time.Second
 
 // PutJobViaOutbox is PutJob, but also succeeds without a quorum. The answer then has Outbox instead of an ID: the job
 // is on this device's card, and the agent forwards it later. It repeats the call after a lost answer, so it needs no Retry.
@@ -20,6 +24,10 @@ func (c *Client) PutJobViaOutbox(ctx context.Context, queue string, value []byte
 	err = c.Retry(ctx, key, func(ctx context.Context, keyed *Client) error {
 		r := queueCall(queue, "put", opts.query(keyed.firstTry))
 		r.query.Set("outbox", "true")
+		if deadline, ok := ctx.Deadline(); ok { // the agent turns to its outbox after half of the time
+			left := time.Until(deadline).Truncate(time.Millisecond)
+			r.query.Set("timeout", min(max(left, time.Millisecond), agentTimeout).String())
+		}
 		r.body = bytes.NewReader(value)
 		r.keyed = true
 		queued, err = ask[api.Queued](ctx, keyed, r)

@@ -1,6 +1,7 @@
 """The calls on a queue."""
 from __future__ import annotations
 
+import json
 import os
 from collections.abc import AsyncIterator, Iterator
 from functools import partial
@@ -107,7 +108,10 @@ class AsyncQueue:
     async def jobs(self, state: str | None = None, *, stale: bool = False) -> AsyncIterator[JobInfo]:
         after = None
         while True:
-            page = await self._agent.fetch("GET", route("queues", self.name), {"state": state, "after": after, **consistency(stale)})
+            if state == "outbox":
+                page = await self._agent.fetch("GET", route("queues", self.name, "outbox"), {"after": after})
+            else:
+                page = await self._agent.fetch("GET", route("queues", self.name), {"state": state, "after": after, **consistency(stale)})
             for job in page["jobs"]:
                 yield JobInfo(job)
             after = page.get("next")
@@ -120,6 +124,9 @@ class AsyncQueue:
     async def drop(self, id: int | None = None, *, state: str | None = None) -> int:
         if (id is None) == (state is None):
             raise TypeError('drop takes either the id of a job or a state, such as state="failed"')
+        if state == "outbox":  # a repetition could remove newer jobs
+            _, answer = await self._agent.attempt("DELETE", route("queues", self.name, "outbox"), None, clock() + self._agent.timeout)
+            return int(json.loads(answer)["count"])
         return await self._change("drop", id, state)
 
     async def _change(self, action: str, id: int | None, state: str | None) -> int:
@@ -157,7 +164,7 @@ class Queue:
         return run(put(outbox=outbox))
 
     def jobs(self, state: str | None = None, *, stale: bool = False) -> Iterator[JobInfo]:
-        """Yields all jobs, or those that are scheduled, waiting, running, paused or failed, without taking them."""
+        """Yields all jobs, or those that are scheduled, waiting, running, paused, failed or in the outbox, without taking them."""
         return iterate(self._calls.jobs(state, stale=stale))
 
     def retry(self, id: int | None = None) -> int:

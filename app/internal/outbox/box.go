@@ -23,7 +23,7 @@ const shortLine = 32
 
 // Errors of a Box.
 var (
-	ErrFull     = errors.New("the queue has had its share of this device's outbox")
+	ErrFull     = errors.New("this device's outbox has no more room for this queue or this program")
 	ErrCardFull = errors.New("this device's card is full")
 	// ErrFailed is final: nothing more is written until the next Open.
 	ErrFailed    = errors.New("the outbox has failed")
@@ -54,7 +54,7 @@ type Box struct {
 	refusal     Refusal
 }
 
-// Refusal is the last job that found no room. It ends when its queue gets a job in or out.
+// Refusal is the last job that found no room. It ends when its queue gets a job in or out, or the outbox is emptied.
 type Refusal struct {
 	Queue string
 	Why   error
@@ -165,6 +165,14 @@ func (b *Box) Accepted(key string, sum uint32) (bool, error) {
 	return known, b.unread
 }
 
+// Knows reports whether Add has stored any put with this key.
+func (b *Box) Knows(key string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	_, known := b.receipts[digestOf([]byte(key))]
+	return known
+}
+
 // AwaitEmpty reports whether a direct put would overtake no job. It waits for a line that is about to end, because a
 // steady producer would otherwise stay in the outbox for ever.
 func (b *Box) AwaitEmpty(ctx context.Context, queue string) bool {
@@ -248,13 +256,16 @@ func (b *Box) Stalled(queue string, obstacle error) {
 	})
 }
 
-// FoundRoom ends the Refusal of a queue.
+// FoundRoom ends the Refusal of a queue, or that of any queue if the outbox is empty.
 func (b *Box) FoundRoom(queue string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.refusal.Queue == queue {
-		b.refusal = Refusal{}
+	for _, l := range b.lines {
+		if l.Jobs > 0 && b.refusal.Queue != queue {
+			return
+		}
 	}
+	b.refusal = Refusal{}
 }
 
 // change calls do under mu, if the queue has a line.

@@ -156,6 +156,22 @@ func TestRefusalShowsUntilTheQueueMoves(t *testing.T) {
 	must(t, b.State().Refusal.Why)
 }
 
+func TestRefusalEndsWithTheLastJob(t *testing.T) {
+	t.Parallel()
+	b := open(t, nil)
+	for _, empty := range []func(){
+		func() { b.Forwarded(b.State().Lines[0], jobsOf(t, b)) },
+		func() { _, err := b.Drop("q"); must(t, err) },
+	} {
+		must(t, b.Add(putOf("short")))
+		if err := b.Add(Put{Job: Job{Queue: "other", Command: make([]byte, MaxBytes/2)}}); !errors.Is(err, ErrFull) {
+			t.Fatal(err)
+		}
+		empty()
+		must(t, b.State().Refusal.Why)
+	}
+}
+
 func TestOldestReceiptMakesWay(t *testing.T) {
 	t.Parallel()
 	b := open(t, nil)

@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"bytes"
 	"maps"
 	"time"
 
@@ -230,7 +231,7 @@ func (b *Box) Sweep() (clean bool) {
 	return b.commit(nil) == nil // State shows a failure, and a full card may have room later
 }
 
-// Drop removes all jobs of a queue, and returns their number.
+// Drop removes all jobs of a queue with their receipts, and returns their number.
 func (b *Box) Drop(queue string) (int, error) {
 	b.writing.Lock()
 	defer b.writing.Unlock()
@@ -241,13 +242,51 @@ func (b *Box) Drop(queue string) (int, error) {
 		b.FoundRoom(queue)
 		return 0, b.unread
 	}
-	if err := b.commit(func(in buckets) error { return removeJobs(in, queue, l.gone, l.last) }); err != nil {
+	var keys map[digest]bool
+	err := b.commit(func(in buckets) error {
+		keys = keysOf(in, l)
+		if err := removeReceipts(in, keys); err != nil {
+			return err
+		}
+		return removeJobs(in, queue, l.gone, l.last)
+	})
+	if err != nil {
 		return 0, err
 	}
-	b.FoundRoom(queue)
+	defer b.FoundRoom(queue) // once the line is gone
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	maps.DeleteFunc(b.receipts, func(key digest, _ uint32) bool { return keys[key] })
 	dropped := b.lines[queue].Jobs
 	delete(b.lines, queue)
 	return dropped, nil
+}
+
+// keysOf returns the idempotency keys of the jobs that wait in a line.
+func keysOf(in buckets, l Line) map[digest]bool {
+	keys := map[digest]bool{}
+	for n := l.gone + 1; n <= l.last; n++ {
+		at := jobKey(l.Queue, n)
+		if j, err := decodeJob(at, in[jobsBucket].Get(at)); err == nil { // a salvaged file has gaps
+			keys[digestOf(j.Key)] = true
+		}
+	}
+	return keys
+}
+
+func removeReceipts(in buckets, keys map[digest]bool) error {
+	var places [][]byte // a cursor may skip a record after a deletion
+	c := in[keysBucket].Cursor()
+	for at, value := c.First(); at != nil; at, value = c.Next() {
+		var r receipt
+		if decode(at, value, &r) == nil && keys[r.Key] {
+			places = append(places, bytes.Clone(at))
+		}
+	}
+	for _, at := range places {
+		if err := in[keysBucket].Delete(at); err != nil {
+			return err
+		}
+	}
+	return nil
 }

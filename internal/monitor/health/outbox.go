@@ -44,8 +44,7 @@ func outboxFull(f *Facts) []found {
 	if full.Card {
 		return f.one(text, "The card had no room for a job of the queue "+full.Queue+".", format.Command("df -h %s", f.Device.DataDir))
 	}
-	return f.one(text, "The queue "+full.Queue+" has had its share of the outbox. Room returns when jobs are forwarded or dropped.",
-		format.Command("edgeraft queue list %s outbox", full.Queue))
+	return f.one(text, "It had no room for a job of the queue "+full.Queue+". Room returns when jobs are forwarded or dropped.", "edgeraft status --watch")
 }
 
 func outboxFailed(f *Facts) []found {
