@@ -31,7 +31,7 @@ class Agent:
         self.path = path
         self.timeout = timeout
         self.starting: set[Any] = set()  # the tasks that find where `commands` begins
-        self.outage = Outage("stale reads may miss newer values")
+        self.outage: Outage | None = Outage("stale reads may miss newer values")
         self._reached = False
         self._give_up: float | None = None  # when the wait for an agent that has never answered ends
         self._seen = 0  # an index of the log, for Edgeraft-Key-Since
@@ -118,7 +118,8 @@ class Agent:
         try:
             await answer.begin(_request(method, path, query, body, headers))
             self._reached = True
-            if "edgeraft-applied" in answer.headers and path != "/v1/watch":  # a watch has a warning of its own
+            is_read = "edgeraft-applied" in answer.headers and path != "/v1/watch"  # a watch has a warning of its own
+            if is_read and self.outage:
                 self.outage.note("edgeraft-no-leader" in answer.headers)
             if answer.status >= 300:
                 raise to_error(json.loads(await answer.body())["error"])

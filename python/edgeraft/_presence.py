@@ -27,13 +27,13 @@ class Keeper:
     def __init__(self, agent: Agent, key: str, data: bytes, ttl: float | None) -> None:
         self._agent = blocking(agent)
         self._path = route("kv", key)
-        self._agent.outage = Outage(f"the presence {key!r} may be missing until it does")
+        self._agent.outage = Outage(f"the presence {key!r} may expire until it does")
         self._data = data
         self._as_of: int | None = None  # the index at which `_data` was the newest value
         self._put_at = 0  # the index of the last put that was made or seen; a state before it is outdated
         self._began: int | None = None  # the index that this device had applied when the block began
         self._local = Agent(agent.io, agent.path, agent.timeout)  # for the program's own thread or event loop
-        self._local.outage = self._agent.outage
+        self._local.outage = None  # the backoff logs the exact reason
         self._ttl = ttl
         self._session: Session | None = None
         self._is_put = False  # under this session
