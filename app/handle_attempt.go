@@ -22,6 +22,8 @@ func (req *request) attempt() (id uint64, receipt raft.Index) {
 	return id, raft.Index(number)
 }
 
+func (req *request) isLeaving() bool { return req.r.Header.Get(api.HeaderLeaving) == "true" }
+
 // ownJob returns the job of the attempt that a request names.
 func (s *Server) ownJob(ctx context.Context, req *request) (queue.Job, <-chan struct{}, error) {
 	id, receipt := req.attempt()
@@ -91,7 +93,6 @@ func (s *Server) expireIfLate(ctx context.Context, req *request, j queue.Job) (i
 func (s *Server) watchJob(_ context.Context, req *request) (any, error) {
 	arrived := s.Store.Applied()
 	wait := req.wait()
-	leaving := req.flag("leaving")
 	until := time.Now().Add(wait)
 	ctx, cancel := context.WithTimeout(req.r.Context(), wait+req.timeout)
 	defer cancel()
@@ -100,15 +101,12 @@ func (s *Server) watchJob(_ context.Context, req *request) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		running := j.State == queue.Running
-		if leaving && running {
-			s.workers.Leaves(j)
-		}
-		if first && running {
+		vouches := j.State == queue.Running && !req.isLeaving()
+		if first && vouches {
 			s.workers.Sends(j)
 			s.hearWorker(j.Token, arrived)
 		}
-		awaited := running && s.workers.Awaits(j, s.Node.ClusterTime())
+		awaited := vouches && s.workers.Awaits(j, s.Node.ClusterTime())
 		if awaited || time.Until(until) <= 0 {
 			return done{}, nil
 		}

@@ -153,7 +153,9 @@ func (s *Server) renewLock(ctx context.Context, req *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.hearHolder(held)
+	if !req.isLeaving() {
+		s.hearHolder(held)
+	}
 	l, err := renew(ctx, held)
 	if err != nil {
 		return nil, readFailure(err)

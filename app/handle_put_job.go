@@ -1,22 +1,22 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/queue"
-	"github.com/edgeraft/edgeraft/raft"
 )
 
-// readPut returns the checked command of a put. Its times count from the caller's first try.
+// readPut returns the checked command of a put. The request may be a repetition, or may have waited in the socket,
+// so only its caller knows when the time up to the deadline began.
 func (s *Server) readPut(req *request) (queue.Command, error) {
 	put := queue.Command{
 		Kind: queue.Put, Queue: req.name, Value: req.body, Attempts: api.DefaultAttempts, Ordered: req.flag("ordered"),
 		After: req.milliseconds("after", "0s"), Within: req.milliseconds("within", "0s"),
 	}
-	waited := req.milliseconds("waited", "0s") + raft.Time(time.Since(req.arrived).Milliseconds())
+	firstTry := req.milliseconds("uptime", "0s")
 	if attempts, given := req.uint("attempts"); given {
 		put.Attempts = attempts
 	}
@@ -28,10 +28,7 @@ func (s *Server) readPut(req *request) (queue.Command, error) {
 	}
 	if hasTimes := put.After != 0 || put.Within != 0; hasTimes && s.Clocks != nil {
 		put.Stamp = new(s.Clocks.Now())
-		if waited > put.Stamp.Time {
-			return put, badRequest("waited=%s is longer than this device has been running; shorten after and within instead", req.query["waited"])
-		}
-		put.Stamp.Time -= waited
+		put.Lag = put.Stamp.Time - min(put.Stamp.Time, cmp.Or(firstTry, put.Stamp.Time))
 	}
 	_, err := put.Encode()
 	return put, err

@@ -32,7 +32,6 @@ type request struct {
 	query   map[string]string // the given query parameters of the endpoint
 	body    []byte
 	refused bool // with a body that may be unread
-	arrived time.Time
 	timeout time.Duration
 	key     string     // the Idempotency-Key; "" for none
 	since   raft.Index // Edgeraft-Key-Since; 0 for none

@@ -176,10 +176,10 @@ var objectCalls = map[string][]endpoint{
 // queueCalls has the calls on one queue, by the part of the path after the name.
 var queueCalls = map[string][]endpoint{
 	"":       {{method: http.MethodGet, params: []string{"state", "after", "limit", "consistency", "timeout"}, right: named(access.Queue), serve: onQueue((*Server).listJobs)}},
-	"put":    {{method: http.MethodPost, params: []string{"attempts", "after", "within", "waited", "ordered", "outbox", "timeout"}, body: valueBody, keyed: true, right: named(access.Enqueue), serve: onQueue((*Server).putJob)}},
+	"put":    {{method: http.MethodPost, params: []string{"attempts", "after", "within", "uptime", "ordered", "outbox", "timeout"}, body: valueBody, keyed: true, right: named(access.Enqueue), serve: onQueue((*Server).putJob)}},
 	"take":   {{method: http.MethodPost, params: []string{"lock", "token", "wait", "timeout"}, lane: streamLane, right: named(access.Queue), serve: onQueue((*Server).takeJob)}},
 	"begin":  {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, right: named(access.Queue), serve: onQueue((*Server).beginJob)}},
-	"watch":  {{method: http.MethodPost, params: []string{"id", "receipt", "wait", "leaving", "timeout"}, lane: streamLane, right: named(access.Queue), serve: onQueue((*Server).watchJob)}},
+	"watch":  {{method: http.MethodPost, params: []string{"id", "receipt", "wait", "timeout"}, lane: streamLane, right: named(access.Queue), serve: onQueue((*Server).watchJob)}},
 	"done":   {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, right: named(access.Queue), serve: onQueue(endAttempt(queue.Done))}},
 	"fail":   {{method: http.MethodPost, params: []string{"id", "receipt", "timeout"}, body: smallBody, right: named(access.Queue), serve: onQueue(endAttempt(queue.Fail))}},
 	"return": {{method: http.MethodPost, params: []string{"id", "receipt", "started", "timeout"}, right: named(access.Queue), serve: onQueue(endAttempt(queue.Return))}},

@@ -170,7 +170,7 @@ func (s *Server) serveRequest(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) newRequest(w http.ResponseWriter, r *http.Request) *request {
-	return &request{w: w, r: r, arrived: time.Now(), control: http.NewResponseController(w), socket: s.socketOf(r), budget: s.budget}
+	return &request{w: w, r: r, control: http.NewResponseController(w), socket: s.socketOf(r), budget: s.budget}
 }
 
 func (s *Server) answer(req *request) error {

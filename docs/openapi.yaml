@@ -262,6 +262,7 @@ paths:
       description: "`lock_lost` is final. Stop renewing a lock whose time has run out. A session may be renewed however late."
       parameters:
         - $ref: "#/components/parameters/heldToken"
+        - $ref: "#/components/parameters/leaving"
         - name: late
           in: query
           description: The caller has frozen its program, so the answer may come late.
@@ -375,9 +376,9 @@ paths:
           in: query
           description: The job is set aside unless it is known to begin within this time, counted from the end of `after`.
           schema: {$ref: "#/components/schemas/Duration"}
-        - name: waited
+        - name: uptime
           in: query
-          description: In a repetition, the time since the first try. `after` and `within` count from then.
+          description: The device's CLOCK_BOOTTIME at the first try. The deadline then includes the time that the put itself has taken.
           schema: {$ref: "#/components/schemas/Duration"}
         - name: ordered
           in: query
@@ -471,10 +472,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/jobID"
         - $ref: "#/components/parameters/receipt"
-        - name: leaving
-          in: query
-          description: The worker is stopping, and may give the job back. From then on its calls let no other job pass.
-          schema: {type: boolean}
+        - $ref: "#/components/parameters/leaving"
         - name: wait
           in: query
           description: How long to wait. 0s by default, and at most 60s.
@@ -992,6 +990,11 @@ components:
       in: header
       description: An index seen before the first use of the idempotency key. A forgotten key then gets `key_forgotten`.
       schema: {type: integer, format: int64}
+    leaving:
+      name: Edgeraft-Leaving
+      in: header
+      description: The caller is a worker that is stopping, and may give its job back. So this call lets no other job pass.
+      schema: {type: boolean}
     lastEventID:
       name: Last-Event-ID
       in: header

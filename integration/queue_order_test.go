@@ -58,10 +58,21 @@ for job in worker:
     with job:
         print('working')
         job.lost.wait()`
+	const cancelled = `
+import asyncio
+async def main():
+    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, asyncio.current_task().cancel)
+    async for job in edgeraft.connect_async().queue('water'):
+        async with job:
+            print('working')
+            try: await asyncio.Event().wait()
+            finally: await asyncio.sleep(3)
+asyncio.run(main())`
 	a := loneAgent(t)
 	for _, start := range []func() *lab.Process{
 		func() *lab.Process { return a.work(keepJob, "--finish", "3s") },
 		func() *lab.Process { return a.startPython(script) },
+		func() *lab.Process { return a.startPython(cancelled) },
 	} {
 		a.putOpenAndClose()
 		first := start()
@@ -69,6 +80,8 @@ for job in worker:
 		if err := syscall.Kill(first.PID(), syscall.SIGTERM); err != nil {
 			t.Fatal(err)
 		}
+		a.proc.Kill() // it forgets what it knew of the worker
+		a.start()
 		next := a.work(sayJob)
 		awaitOutput(t, next, "open\nclose\n")
 		a.awaitQueue(api.Queue{})

@@ -37,3 +37,7 @@ const HeaderEphemeral = "Edgeraft-Ephemeral"
 // HeaderNoLeader is "true" in the answer to a stale read if the device hears no leader. Newer values may then exist,
 // and after a power cut the device may even have shown them before.
 const HeaderNoLeader = "Edgeraft-No-Leader"
+
+// HeaderLeaving is "true" in each renewal and watch of a worker that is stopping. It may give its job back, so these
+// calls let no other job pass. Unlike a parameter, a header is not refused by an agent of release 0.5.
+const HeaderLeaving = "Edgeraft-Leaving"

@@ -34,12 +34,12 @@ func (c *Client) WatchJob(ctx context.Context, job api.Job, wait time.Duration) 
 	return err
 }
 
-// LeaveJob says that the worker is stopping, and may give the job back. New workers and new jobs then wait for that.
-func (c *Client) LeaveJob(ctx context.Context, job api.Job) error {
-	r := attemptCall(job, "watch")
-	r.query.Set("leaving", "true")
-	_, _, err := c.read(ctx, r)
-	return err
+// Leaving returns a client for the renewals and watches of a worker that is stopping (api.HeaderLeaving).
+// It shares the connections of c.
+func (c *Client) Leaving() *Client {
+	leaving := *c
+	leaving.leaving = true
+	return &leaving
 }
 
 // ReturnUnstartedJob gives back a job that has not run. Unlike ReturnJob, it may happen to a job any number of times.

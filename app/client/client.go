@@ -37,7 +37,8 @@ type Client struct {
 	http     *http.Client
 	key      Key       // sent with changes of the state; an empty Text means no key
 	firstTry time.Time // of the Retry that has made this copy
-	fence    *Fence    // sent with changes of keys; may be nil
+	leaving  bool
+	fence    *Fence // sent with changes of keys; may be nil
 
 	arrivals *arrivals
 }
@@ -124,6 +125,9 @@ func (c *Client) send(ctx context.Context, r call) (*http.Response, error) {
 		if c.key.Since > 0 {
 			req.Header.Set(api.HeaderKeySince, strconv.FormatUint(c.key.Since, 10))
 		}
+	}
+	if c.leaving {
+		req.Header.Set(api.HeaderLeaving, "true")
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 // maxReasonBytes is more of a reason than the agent keeps, and less than it refuses.
@@ -54,7 +55,7 @@ type JobOptions struct {
 	Within time.Duration
 	// Ordered makes later jobs wait until this one is done or set aside.
 	Ordered bool
-	// Since is the result of time.Now from which After and Within count. Zero: the call, or that of the Retry around it.
+	// Since is the result of time.Now from which the deadline counts. Zero: the call, or that of the Retry around it.
 	Since time.Time
 }
 
@@ -68,10 +69,8 @@ func (o JobOptions) query(firstTry time.Time) url.Values {
 	}
 	if o.Within != 0 {
 		query.Set("within", o.Within.String())
-	}
-	since := cmp.Or(o.Since, firstTry, time.Now())
-	if o.After != 0 || o.Within != 0 {
-		query.Set("waited", time.Since(since).Truncate(time.Millisecond).String())
+		waited := time.Since(cmp.Or(o.Since, firstTry, time.Now()))
+		query.Set("uptime", max(clock.Uptime()-waited, time.Millisecond).String())
 	}
 	if o.Ordered {
 		query.Set("ordered", "true")

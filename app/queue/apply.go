@@ -40,7 +40,7 @@ func (c Command) newJob(now raft.Time) Job {
 	j.MaxFailures = uint16(c.Attempts)
 	j.Terms = Terms{Since: now + minus(c.After, c.Waited), Within: c.Within, Ordered: c.Ordered, stored: true}
 	if c.Within != 0 && c.Stamp != nil {
-		j.Deadline = c.Stamp.Add(c.After + c.Within)
+		j.Deadline = c.Stamp.Add(minus(c.After+c.Within, c.Lag))
 	}
 	if j.Since > now {
 		j.State = Scheduled

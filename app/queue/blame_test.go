@@ -124,6 +124,23 @@ func TestLoneBrokenWorkerSparesTheAttemptsAndTakesNewJobs(t *testing.T) {
 	d.equal(string(d.take(p.held).Value), "new")
 }
 
+func TestNoRetryWaitsLongForABusyWorker(t *testing.T) {
+	d := trackedDevice(t)
+	busy := d.session()
+	d.put("long")
+	d.take(busy)
+	for range 6 {
+		d.put("bad")
+	}
+	p := &printer{}
+	for ; d.now < 2*reserveFor; d.now += 500 {
+		d.alive(busy)
+		d.step(p)
+	}
+	jobs, _ := d.queues.List("q", 0, 0, -1)
+	d.equal(jobs[6].Attempts, uint32(2))
+}
+
 func TestBadJobsKeepNoJobUntried(t *testing.T) {
 	d := trackedDevice(t)
 	d.put("long")

@@ -82,6 +82,7 @@ type Command struct {
 	Heard     raft.Index   `cbor:"18,keyasint,omitempty"` // Take: as in a Sign
 	Signs     []Sign       `cbor:"19,keyasint,omitempty"`
 	Unstarted bool         `cbor:"20,keyasint,omitempty"` // Return: the job has not run
+	Lag       raft.Time    `cbor:"21,keyasint,omitempty"` // Put: from the caller's first try to the Stamp; it shortens Within
 }
 
 // Sign is an agent's report on a worker that has a job.
@@ -95,7 +96,7 @@ type Sign struct {
 func (c Command) Level() int {
 	uses := []bool{
 		c.Kind > Drop, c.Ordered, c.After != 0, c.Within != 0, c.Stamp != nil, c.Waited != 0,
-		c.Jobs != nil, c.Heard != 0, c.Signs != nil, c.Unstarted,
+		c.Jobs != nil, c.Heard != 0, c.Signs != nil, c.Unstarted, c.Lag != 0,
 	}
 	if slices.Contains(uses, true) {
 		return lock.LevelWorkers

@@ -51,7 +51,14 @@ func (a *App) choose(w worker, now raft.Time) (turns places, lapses raft.Time) {
 		longest, _ := a.jobs.job(w.queue, x.retries[0].id)
 		return places{longest.turn()}, 0
 	case first.isReserved(now) && crew.hasBetter(w.token, first.ID):
-		return x.fresh, first.Due + reserveFor
+		if x.hasFresh() {
+			return x.fresh, first.Due + reserveFor
+		}
+		longest, _ := a.jobs.job(w.queue, x.retries[0].id)
+		if longest.isReserved(now) {
+			return nil, longest.Due + reserveFor
+		}
+		return places{longest.turn()}, first.Due + reserveFor
 	}
 	return x.ready, 0
 }

@@ -62,12 +62,6 @@ func TestWitnessReportsOnlyWhatADecisionNeeds(t *testing.T) {
 	d.put("nobody is idle")
 	w.Hear(busy.Token, d.index)
 	reports(0)
-
-	w.Leaves(a)
-	d.take(d.session())
-	d.equal(w.Awaits(a, d.now), false)
-	w.Hear(busy.Token, d.index)
-	reports(0)
 }
 
 func TestOrderedJobHoldsLaterOnesUntilItIsSetAside(t *testing.T) {

@@ -27,7 +27,6 @@ type Witness struct {
 type hand struct {
 	receipt raft.Index
 	begun   bool // the worker has called since
-	leaving bool // it is stopping, and may give the job back
 }
 
 // NewWitness returns the Witness of an agent that has just started.
@@ -71,13 +70,6 @@ func (w *Witness) Sends(j Job) {
 	}
 }
 
-// Leaves notes that the worker of a running job is stopping. Its calls no longer let other jobs pass that one.
-func (w *Witness) Leaves(j Job) {
-	w.app.mu.Lock()
-	defer w.app.mu.Unlock()
-	w.hands[j.worker()] = hand{receipt: j.Receipt, begun: true, leaving: true}
-}
-
 // Prospect is App.Prospect, and the command that takes a job.
 func (w *Witness) Prospect(queue string, held lock.Held, now raft.Time) (Prospect, Command) {
 	p := w.app.Prospect(queue, held.Token, now)
@@ -99,7 +91,7 @@ func (w *Witness) Awaits(j Job, now raft.Time) bool {
 	defer w.app.mu.Unlock()
 	r := w.app.crews.record(j.worker())
 	r.Heard = max(r.Heard, w.heard[j.Token])
-	return !w.hands[j.worker()].leaving && w.app.demand(j.Queue, now).doubts(j, r)
+	return w.app.demand(j.Queue, now).doubts(j, r)
 }
 
 // Reports returns the commands that the agent should propose now. It should ask again after a change, after Hear has
@@ -152,9 +144,6 @@ func (w *Witness) signs(queue string, now raft.Time) (signs []Sign, next raft.Ti
 	for _, j := range a.jobs.at(queue, running...) {
 		r := a.crews.record(j.worker())
 		s := Sign{Token: j.Token, Heard: w.heard[j.Token], Begun: r.Begun}
-		if w.hands[j.worker()].leaving {
-			s.Heard = r.Heard
-		}
 		if w.hasBegun(j) {
 			s.Begun = j.Receipt
 		}

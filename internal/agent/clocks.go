@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/edgeraft/edgeraft/app/stamp"
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/raft"
 )
 
@@ -17,7 +18,7 @@ import (
 func newClocks(a *agent) *stamp.Keeper {
 	sum := sha256.Sum256(fmt.Append(nil, a.opened.Identity.ID, cmp.Or(osBoot(), rand.Uint64())))
 	own := stamp.Clock(binary.BigEndian.Uint64(sum[:]) | 1)
-	now := func() raft.Time { return raft.Time(uptime().Milliseconds()) }
+	now := func() raft.Time { return raft.Time(clock.Uptime().Milliseconds()) }
 	return stamp.NewKeeper(own, now, clockPeers{a})
 }
 

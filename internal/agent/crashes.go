@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
-	"golang.org/x/sys/unix"
+
+	"github.com/edgeraft/edgeraft/internal/sys/clock"
 )
 
 const (
@@ -40,13 +41,6 @@ func storePause(file string, pause, uptime time.Duration) {
 	_ = os.WriteFile(file, fmt.Appendf(nil, "%d %d\n", pause, uptime), 0o600)
 }
 
-// uptime returns the time since the boot.
-func uptime() time.Duration {
-	var t unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &t) // Linux has it since 2.6.39
-	return time.Duration(t.Nano())
-}
-
 // pauseAfterCrash waits if the agent crashed shortly after its last start. ended must be
 // called at an orderly end.
 func pauseAfterCrash(ctx context.Context, env map[string]string) (ended func()) {
@@ -55,7 +49,7 @@ func pauseAfterCrash(ctx context.Context, env map[string]string) (ended func()) 
 		return func() {}
 	}
 	file := filepath.Join(dir, "restarts")
-	pause := nextPause(file, uptime())
+	pause := nextPause(file, clock.Uptime())
 	if pause > 0 {
 		_, _ = daemon.SdNotify(false, fmt.Sprintf("STATUS=Crashed again, and starts in %v", pause))
 		select {
@@ -63,6 +57,6 @@ func pauseAfterCrash(ctx context.Context, env map[string]string) (ended func()) 
 		case <-ctx.Done():
 		}
 	}
-	storePause(file, pause, uptime())
+	storePause(file, pause, clock.Uptime())
 	return func() { _ = os.Remove(file) }
 }

@@ -48,6 +48,10 @@ class Cutoff:
         if self._task and not self._has_cancelled:
             self._has_cancelled = self._task.cancel()
 
+    def is_cancelled(self) -> bool:
+        """Any thread may ask. Python tells it from 3.11 on."""
+        return getattr(self._task, "cancelling", lambda: 0)() > 0
+
     def leave(self, error: BaseException | None) -> bool:
         """Returns whether this cancellation, and no other, has ended the block."""
         uncancel = getattr(self._task, "uncancel", lambda: 0)

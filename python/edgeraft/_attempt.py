@@ -1,7 +1,6 @@
 """What ends the work on a job early: the job is gone, its time is over, or its worker stops."""
 from __future__ import annotations
 
-import contextlib
 import faulthandler
 import logging
 import math
@@ -14,7 +13,7 @@ from ._agent import Agent, milliseconds, route
 from ._http import Blocking, run
 from ._item import Error
 from ._lease import Lease, clock
-from ._session import TRY_SECONDS, ask, blocking
+from ._session import TRY_SECONDS
 
 log = logging.getLogger("edgeraft")
 
@@ -71,6 +70,8 @@ class Attempt:
         self.lease = lease
         self.limits = limits
         self.is_overdue = False
+        self._is_stopping = False
+        self.is_cancelled: Callable[[], bool] = lambda: False
         self.on_overdue: Callable[[], object] = lambda: None
         self._wake: Callable[[], object] = lambda: None
         self._watching = Wait(None)
@@ -84,8 +85,15 @@ class Attempt:
         self._after(self.limits.max_time, self._overrun)
 
     def stop_after(self, seconds: float) -> None:
-        self._after(0, self._announce_leaving)
+        self._is_stopping = True
         self._after(seconds, self._stop)
+
+    def headers(self) -> dict[str, str]:
+        """Marks the calls of a worker that may give its job back, so that no other job passes it."""
+        if self._ended.is_set():
+            return {}
+        signs = [self._is_stopping, self.is_cancelled(), self.lease.is_lost()]
+        return {"Edgeraft-Leaving": "true"} if any(signs) and not self.is_overdue else {}
 
     def end(self) -> None:
         self._watching.abort()
@@ -119,19 +127,13 @@ class Attempt:
         finally:
             os._exit(EXIT_OVERDUE)
 
-    def _announce_leaving(self) -> None:
-        """Keeps a successor that starts meanwhile from passing the job."""
-        query = {"id": self.job["id"], "receipt": self.job["receipt"], "leaving": "true"}
-        with contextlib.suppress(Error):  # an agent that is away hears no sign of life either
-            ask(blocking(self._agent), "POST", route("queues", self.job["queue"], "watch"), query)
-
     def _watch(self) -> None:
         """Each call also shows the agent that this worker is alive."""
         path = route("queues", self.job["queue"], "watch")
         query = {"id": self.job["id"], "receipt": self.job["receipt"], "wait": milliseconds(LONGEST_CALL)}
         while not self._ended.is_set():
             try:
-                run(self._agent.attempt("POST", path, query, clock() + LONGEST_CALL + TRY_SECONDS))
+                run(self._agent.attempt("POST", path, query, clock() + LONGEST_CALL + TRY_SECONDS, headers=self.headers()))
             except Error as error:
                 if error.code == "job_lost":
                     self._stop()

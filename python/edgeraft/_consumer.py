@@ -88,6 +88,8 @@ class Consumer:
                 self._postpone(error, wait)
                 return False
         self._attempt = attempt
+        if self._session:
+            self._session.headers = attempt.headers
         return True
 
     def _postpone(self, error: Error, wait: Wait) -> None:

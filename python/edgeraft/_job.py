@@ -138,6 +138,7 @@ class AsyncJob(TakenJob):
     async def __aenter__(self) -> AsyncJob:  # noqa: PYI034 - Python 3.9 has no Self
         self._enter()
         self._cutoff = self._agent.io.Cutoff()
+        self._attempt.is_cancelled = self._cutoff.is_cancelled
         self._attempt.on_overdue = self._agent.io.deferred(self._cutoff.cancel)
         if self._attempt.is_overdue:
             self._attempt.on_overdue()

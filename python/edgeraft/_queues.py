@@ -61,16 +61,6 @@ def _to_info(queue: dict[str, Any]) -> QueueInfo:
     return info
 
 
-class _Stopwatch:
-    """A parameter that gives each try of a request the time since the first."""
-
-    def __init__(self) -> None:
-        self._began = clock()
-
-    def __str__(self) -> str:
-        return f"{int(1000 * (clock() - self._began))}ms"
-
-
 class AsyncQueue:
     """`Queue` for asyncio."""
 
@@ -99,7 +89,7 @@ class AsyncQueue:
                   ordered: bool = False, outbox: bool = False, idempotency_key: str = "") -> int | Queued:
         path = route("queues", self.name, "put")
         query = {"attempts": attempts, "after": milliseconds(after or None), "within": milliseconds(within), "ordered": "true" if ordered else None,
-                 "waited": _Stopwatch() if after or within else None}
+                 "uptime": milliseconds(clock()) if within else None}
         if not outbox:
             return int((await self._agent.change("POST", path, query, encode(value), idempotency_key))["id"])
         answer = await self._agent.keyed("POST", path, {**query, "outbox": "true"}, encode(value), idempotency_key or os.urandom(16).hex())

@@ -7,7 +7,7 @@ import logging
 import os
 import random
 import threading
-from typing import Any
+from typing import Any, Callable
 
 from ._agent import TRANSIENT, Agent, Query, milliseconds, route
 from ._http import FIRST_PAUSE, Blocking, run
@@ -28,9 +28,10 @@ def blocking(agent: Agent) -> Agent:
     return Agent(Blocking(), agent.path, agent.timeout)
 
 
-def ask(agent: Agent, method: str, path: str, query: Query, body: bytes = b"", seconds: float = TRY_SECONDS) -> bytes:
+def ask(agent: Agent, method: str, path: str, query: Query, body: bytes = b"", seconds: float = TRY_SECONDS,
+        headers: dict[str, str] | None = None) -> bytes:
     """Makes one request. The agent gives up first, because it knows the reason."""
-    return run(agent.attempt(method, path, {**query, "timeout": milliseconds(0.9 * seconds)}, clock() + seconds, body))[1]
+    return run(agent.attempt(method, path, {**query, "timeout": milliseconds(0.9 * seconds)}, clock() + seconds, body, headers))[1]
 
 
 def is_passing(error: Error) -> bool:
@@ -68,6 +69,7 @@ class Session:
         self._lease: Lease | None = None
         self.interval = self._ttl / RENEWALS_PER_TTL
         self.fence: Query = {"lock": self._name, "token": self._token}
+        self.headers: Callable[[], dict[str, str]] = dict  # of each renewal
         self.ended = threading.Event()
         threading.Thread(target=self._keep, name="edgeraft session", daemon=True).start()
 
@@ -109,7 +111,8 @@ class Session:
 
     def _renew(self) -> None:
         asked = clock()
-        ask(self._agent, "POST", route("locks", self._name, "renew"), {"token": self._token}, seconds=min(self.interval, TRY_SECONDS))
+        ask(self._agent, "POST", route("locks", self._name, "renew"), {"token": self._token}, seconds=min(self.interval, TRY_SECONDS),
+            headers=self.headers())
         with self._guard:
             self._safe_until = max(self._safe_until, asked + SAFE_SHARE * self._ttl)
             if self._lease:

@@ -63,12 +63,13 @@ func (o Options) attempt(alive context.Context, s *session, job api.Job, do func
 		work, cancel = context.WithTimeoutCause(work, o.MaxTime, fmt.Errorf("%w of %v", ErrMaxTime, o.MaxTime))
 		defer cancel()
 	}
+	s.work.Store(&work)
+	defer s.work.Store(nil)
 	go func() {
 		s.awaitLapse(work)
 		stop(ErrLost)
 	}()
 	go s.watch(work, job, stop)
-	defer context.AfterFunc(alive, func() { s.announceLeaving(alive, job) })()
 
 	var complete atomic.Bool
 	fence := client.Fence{Lock: s.Name, Token: s.Token}
@@ -113,7 +114,7 @@ func (o Options) withFinish(ctx context.Context) (context.Context, context.Cance
 // watch stops the work when its job is gone.
 func (s *session) watch(work context.Context, job api.Job, stop context.CancelCauseFunc) {
 	for pause := watchAfter; clock.Sleep(work, pause); {
-		err := s.agent.WatchJob(work, job, takeWait)
+		err := s.caller().WatchJob(work, job, takeWait)
 		switch code := client.Code(err); {
 		case err == nil:
 			pause = 0
@@ -126,13 +127,6 @@ func (s *session) watch(work context.Context, job api.Job, stop context.CancelCa
 			pause = retryAfter
 		}
 	}
-}
-
-// announceLeaving keeps a successor that starts meanwhile from passing the job. ctx has ended.
-func (s *session) announceLeaving(ctx context.Context, job api.Job) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastWord)
-	defer cancel()
-	_ = s.agent.LeaveJob(ctx, job) // an agent that is away hears no sign of life either
 }
 
 // awaitFresh waits for a recent renewal: the answer with the job may be older than a suspend of this process.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -66,6 +67,8 @@ func mayPass(err error) bool {
 type session struct {
 	agent *client.Client
 	api.Lock
+	program context.Context                 // ends when the program is to stop
+	work    atomic.Pointer[context.Context] // of the job in hand, or nil
 
 	mu      sync.Mutex
 	asked   raft.Time     // just before the last successful renewal; 0 before the first, and once the session is lost
@@ -87,7 +90,7 @@ func (o Options) inSessions(ctx context.Context, agent *client.Client, use func(
 }
 
 func (o Options) inSession(ctx context.Context, agent *client.Client, use func(context.Context, *session) error) error {
-	s := &session{agent: agent, renewed: make(chan struct{})}
+	s := &session{agent: agent, program: ctx, renewed: make(chan struct{})}
 	err := o.persist(ctx, func() (err error) {
 		s.Lock, err = agent.AcquireLock(ctx, lock.SessionPrefix+rand.Text(), client.AcquireOptions{TTL: o.TTL})
 		return err
@@ -110,13 +113,23 @@ func (o Options) inSession(ctx context.Context, agent *client.Client, use func(c
 	return cmp.Or(context.Cause(alive), err)
 }
 
+// caller returns the client for a call that shows that this program is alive.
+func (s *session) caller() *client.Client {
+	work := s.work.Load()
+	isInterrupted := work != nil && errors.Is(context.Cause(*work), ErrLost)
+	if isInterrupted || s.program.Err() != nil {
+		return s.agent.Leaving()
+	}
+	return s.agent
+}
+
 // renew asks through any outage, until the session is lost or ctx ends.
 func (s *session) renew(ctx context.Context) {
 	ttl := time.Duration(s.TTLMS) * time.Millisecond
 	for wait := time.Duration(0); clock.Sleep(ctx, wait); {
 		asked := now()
 		try, cancel := context.WithTimeout(ctx, ttl/lock.RenewalsPerTTL)
-		_, err := s.agent.RenewLock(try, s.Name, s.Token)
+		_, err := s.caller().RenewLock(try, s.Name, s.Token)
 		cancel()
 		wait = ttl / lock.SteadyRenewalsPerTTL
 		switch {

@@ -1,4 +1,4 @@
-// Package clock has the sleep that a context can end.
+// Package clock has the sleep that a context can end, and the time since the boot.
 package clock
 
 import (
