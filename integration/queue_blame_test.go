@@ -9,8 +9,9 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 )
 
-// restarted makes the rest of a Python script start again whenever it ends, as Restart=always does.
-const restarted = "while os.fork(): os.wait()\n"
+// restarted makes the rest of a Python script start again whenever it ends, as Restart=always does. The child dies with its
+// parent (PR_SET_PDEATHSIG), so it does not outlast the test.
+const restarted = "while os.fork(): os.wait()\nimport ctypes; ctypes.CDLL(None).prctl(1, 9)\n"
 
 // awaitQueueWhere waits until the only queue, with or without jobs, meets a condition.
 func (a *agent) awaitQueueWhere(what string, holds func(api.Queue) bool) (q api.Queue) {
