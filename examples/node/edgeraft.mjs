@@ -15,9 +15,9 @@ const isFinal = (error) => ['bad_request', 'forbidden', 'not_found', 'removed', 
 const toError = ({ code, message }) => Object.assign(new Error(message), { code });
 const bytesOf = (item) => (item.value_base64 ? Buffer.from(item.value_base64, 'base64') : Buffer.from(item.value ?? ''));
 
-async function open(method, path, query, { body, signal, timeout } = {}) {
+async function open(method, path, query, { body, signal, timeout, headers } = {}) {
   const answer = await new Promise((resolve, reject) => {
-    const call = request({ socketPath, method, path: `${path}?${new URLSearchParams(query)}`, signal, timeout, agent: false }, resolve);
+    const call = request({ socketPath, method, path: `${path}?${new URLSearchParams(query)}`, signal, timeout, headers, agent: false }, resolve);
     call.on('timeout', () => call.destroy(new Error('the agent did not answer in time')));
     call.on('error', reject).end(body);
   });
@@ -92,12 +92,13 @@ export async function* watch(prefix, signal, { stale = false } = {}) {
 class Session {
   #safeUntil = 0;
 
-  static async open() {
+  static async open(signal) {
     const lock = `~${randomBytes(12).toString('hex')}`;
-    return new Session(lock, await post(`/v1/locks/${lock}/acquire`, {}));
+    return new Session(lock, await post(`/v1/locks/${lock}/acquire`, {}), signal);
   }
 
-  constructor(lock, { token, ttl_ms }) {
+  constructor(lock, { token, ttl_ms }, signal) {
+    this.signal = signal;
     this.lock = lock;
     this.token = token;
     this.ttl = ttl_ms;
@@ -107,8 +108,13 @@ class Session {
 
   async renew() {
     const asked = performance.now();
-    await post(`/v1/locks/${this.lock}/renew`, { token: this.token }, { timeout: this.ttl / 5 });
+    await post(`/v1/locks/${this.lock}/renew`, { token: this.token }, { timeout: this.ttl / 5, headers: this.headers() });
     this.#safeUntil = Math.max(this.#safeUntil, asked + 0.8 * this.ttl);
+  }
+
+  // A worker that is stopping gives its job back, so no other job may pass it.
+  headers() {
+    return { 'Edgeraft-Leaving': String(this.signal.aborted) };
   }
 
   isLost() {
@@ -140,11 +146,11 @@ async function begin(path, attempt, session, signal) {
 }
 
 // Resolves to true when the job is gone. Each call also shows the agent that this worker is alive.
-async function watchJob(path, attempt, signal) {
+async function watchJob(path, attempt, session, signal) {
   const query = { ...attempt, wait: `${WAIT_MS}ms` };
   try {
     await sleep(WATCH_AFTER_MS, undefined, { signal });
-    for (;;) await retry(() => post(`${path}/watch`, query, { signal, timeout: WAIT_MS + CALL_MS }), signal);
+    for (;;) await retry(() => post(`${path}/watch`, query, { signal, timeout: WAIT_MS + CALL_MS, headers: session.headers() }), signal);
   } catch (error) {
     return error.code === 'job_lost';
   }
@@ -160,7 +166,7 @@ async function workOnce(path, session, handle, signal) {
 
   const ended = new AbortController();
   let isGone = false;
-  watchJob(path, attempt, ended.signal).then((gone) => (isGone = gone));
+  watchJob(path, attempt, session, ended.signal).then((gone) => (isGone = gone));
 
   let outcome = 'done';
   let body;
@@ -188,7 +194,7 @@ export async function work(queue, handle, signal) {
   while (!signal.aborted) {
     let session;
     try {
-      session = await retry(Session.open, signal);
+      session = await retry(() => Session.open(signal), signal);
       while (!signal.aborted) await workOnce(`/v1/queues/${encodeURIComponent(queue)}`, session, handle, signal);
     } catch (error) {
       if (signal.aborted) return;
