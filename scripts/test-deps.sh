@@ -70,19 +70,22 @@ quietly() {
 	return 1
 }
 
-# from_conda COMMAND PACKAGE installs a program that Debian lacks from conda-forge.
+# from_conda COMMAND PACKAGE installs a program that Debian lacks from conda-forge, below /opt/edgeraft-tests.
 from_conda() {
-	command -v "$1" >/dev/null 2>&1 && return
+	[ ! -x "/opt/edgeraft-tests/$1/bin/$1" ] || return 0
 	if [ "$(id -u)" -eq 0 ] && command -v micromamba >/dev/null 2>&1; then
 		echo "installing $2"
 		quietly micromamba create -q -y -p "/opt/edgeraft-tests/$1" -c conda-forge "$2"
-		ln -sf "/opt/edgeraft-tests/$1/bin/$1" /usr/local/bin/
 	else
 		echo "test-deps.sh: $1 is missing: install it, or run this as root with micromamba on the PATH" >&2
 		[ "${EDGERAFT_TEST_NO_SKIP:-}" != 1 ] || exit 1
 	fi
 }
-from_conda ruff ruff=0.16
+if ! command -v ruff >/dev/null 2>&1; then
+	from_conda ruff ruff=0.16
+	[ ! -x /opt/edgeraft-tests/ruff/bin/ruff ] || ln -sf /opt/edgeraft-tests/ruff/bin/ruff /usr/local/bin/
+fi
+from_conda docker-compose docker-compose # the newest one, for the devices of integration/systemd
 
 # Node-RED and one palette node, from their makers' packages, for integration/systemd.
 node_red() {

@@ -42,15 +42,7 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	s := NewSite(t, Newest)
 	one := s.Machines[0]
 	s.OnAll(`mkdir -p /etc/docker && echo '{"insecure-registries": ["10.77.0.1:5000"]}' >/etc/docker/daemon.json && systemctl reload docker`)
-	one.Write("/etc/docker/registry/config.yml", registryConfig)
-	one.Write("/root/entry", wikiEntry)
-	one.Write("/srv/wiki/compose.yaml", wikiProject)
-	one.Write("/srv/wiki/.env", "TAG=1\n")
-	one.Soon("systemctl start docker-registry && curl -fsS localhost:5000/v2/ && docker info", "10.77.0.1:5000")
-	one.Says(wikiImages)
-	one.Says("cd /srv/wiki && docker compose up -d && edgeraft service add wiki --compose . --data data --freeze")
-	s.Machines[1].refuses("edgeraft service add wiki --fetch", "--allow-fetch")
-	one.Says("edgeraft service add wiki --allow-fetch")
+	s.addWikiProject()
 	one.Says("edgeraft service add redis-server --data /var/lib/redis --ip 10.77.0.61", "--on-stop wait")
 	one.Says("edgeraft service add redis-server --on-stop wait")
 	s.On(s.Machines[1:], "edgeraft service add --all --fetch")
@@ -74,6 +66,20 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	s.step("up -d for the job alone", s.upgradeOfTheJobAlone)
 	s.step("the router restarts", s.lateLease)
 	s.step("a new router", s.newRouter)
+}
+
+// addWikiProject starts a registry on the first device, and protects the wiki there.
+func (s *Site) addWikiProject() {
+	one := s.Machines[0]
+	one.Write("/etc/docker/registry/config.yml", registryConfig)
+	one.Write("/root/entry", wikiEntry)
+	one.Write("/srv/wiki/compose.yaml", wikiProject)
+	one.Write("/srv/wiki/.env", "TAG=1\n")
+	one.Soon("systemctl start docker-registry && curl -fsS localhost:5000/v2/ && docker info", "10.77.0.1:5000")
+	one.Says(wikiImages)
+	one.Says("cd /srv/wiki && docker compose up -d && edgeraft service add wiki --compose . --data data --freeze")
+	s.Machines[1].refuses("edgeraft service add wiki --fetch", "--allow-fetch")
+	one.Says("edgeraft service add wiki --allow-fetch")
 }
 
 func (s *Site) stopEditStart() {
