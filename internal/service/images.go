@@ -62,11 +62,11 @@ func Trails(s Spec, part, other string) bool {
 	return CheckImages(s, []api.UsedImage{image}) != nil
 }
 
-// Upgrades reports whether one of the images is newer than the one that has used the data.
+// Upgrades reports whether one of the images may be newer than the one that has used the data.
 func Upgrades(s Spec, images []api.UsedImage) bool {
 	return slices.ContainsFunc(images, func(image api.UsedImage) bool {
 		used, _ := imageIn(s.Images, image.Part)
-		return programOf(used).OlderThan(programOf(image))
+		return programOf(used).Lags(programOf(image))
 	})
 }
 

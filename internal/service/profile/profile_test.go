@@ -139,13 +139,13 @@ func TestOrderOfVersions(t *testing.T) {
 	ordered := []string{"0.9", "1.0~rc1", "1.0", "1.0a", "1.0+dfsg", "1.0.1", "v1.2", "1.09", "1.10", "99999999999999999999"}
 	for i, a := range ordered {
 		for j, b := range ordered {
-			if got := (Program{Version: a}).OlderThan(Program{Version: b}); got != (i < j) {
+			if got := olderPackage(Program{Version: a}, Program{Version: b}); got != (i < j) {
 				t.Errorf("%s is older than %s: %t", a, b, got)
 			}
 		}
 	}
 	for _, unordered := range []string{"latest", "0a1b2c3", ""} {
-		if (Program{Version: unordered}).OlderThan(Program{Version: "9"}) {
+		if olderPackage(Program{Version: unordered}, Program{Version: "9"}) {
 			t.Errorf("%q is older than 9", unordered)
 		}
 	}

@@ -30,7 +30,7 @@ func (h Holder) Compare(standby Profile, follows []string) Differences {
 			c.found.add(CannotStart, theirs.Name, "its files lack %s, which %s runs", theirs.Label(), h.Name)
 			continue
 		}
-		c.programs(ours.Program, theirs.Program)
+		c.programs(ours.Kind, ours.Program, theirs.Program)
 		if ours.User != theirs.User {
 			c.found.add(Unequal, "user", "%s runs as %s, and on %s as %s", ours.Label(), ours.shownUser(), h.Name, theirs.shownUser())
 		}
@@ -59,9 +59,15 @@ type comparison struct {
 }
 
 // programs allows a newer one, because standbys are upgraded first.
-func (c *comparison) programs(ours, theirs Program) {
-	if ours.OlderThan(theirs) {
-		c.found.add(Unequal, ours.Name, "it has an older %s (%s) than %s (%s)", ours.Name, ours.Against(theirs), c.holder, theirs.Against(ours))
+func (c *comparison) programs(kind Kind, ours, theirs Program) {
+	const text = "it has %s %s (%s) than %s (%s)"
+	switch {
+	case kind != Container && olderPackage(ours, theirs):
+		c.found.add(Unequal, ours.Name, text, "an older", ours.Name, ours.Version, c.holder, theirs.Version)
+	case kind == Container && ours.Precedes(theirs):
+		c.found.add(Unequal, ours.Name, text, "an older", ours.Name, ours.Against(theirs), c.holder, theirs.Against(ours))
+	case kind == Container && ours.Lags(theirs):
+		c.found.add(Unequal, ours.Name, text, "another", ours.Name, ours.Against(theirs), c.holder, theirs.Against(ours))
 	}
 }
 
