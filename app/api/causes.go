@@ -62,6 +62,7 @@ const (
 	CauseStartedByHand  = "started_by_hand"
 	CauseChangeUnused   = "change_unused"
 	CauseImagesUnsent   = "images_unsent"
+	CausePullFailed     = "pull_failed"
 	CauseStopUnsaved    = "stop_unsaved"
 	CauseStopUnheard    = "stop_unheard"
 )

@@ -48,8 +48,8 @@ var serviceAddCommand = command{
 			switch {
 			case !*all && len(inv.args) == 0:
 				return usageError{"an argument is missing: edgeraft service add SERVICE"}
-			case *all && (len(inv.args) > 0 || o != install.Options{Follow: o.Follow, DryRun: o.DryRun, Fetch: o.Fetch, AllowFetch: o.AllowFetch}):
-				return usageError{"--all takes no name, and no other option than --fetch, --allow-fetch, --follow, --dry-run and --if-more-data"}
+			case *all && (len(inv.args) > 0 || o != install.Options{Follow: o.Follow, DryRun: o.DryRun, Fetch: o.Fetch, AllowFetch: o.AllowFetch, AllowPull: o.AllowPull}):
+				return usageError{"--all takes no name, and no other option than --fetch, --allow-fetch, --allow-pull, --follow, --dry-run and --if-more-data"}
 			}
 			if o.Fetch && ifGiven(fs, "timeout", &inv.timeout) == nil {
 				inv.timeout = dataTimeout // images are as large
@@ -101,6 +101,7 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 	meant := listFlag(fs, "accept", "a `PATH`, variable or program in which the devices differ on purpose; each use adds one")
 	fetch := fs.Bool("fetch", false, "on a standby, first show and take the holder's Compose files and env files, and pull its images; replaced files are kept")
 	allowFetch := fs.Bool("allow-fetch", false, "let root on the other devices get this device's Compose files and env files with --fetch, and so their passwords")
+	allowPull := fs.Bool("allow-pull", false, "let this device pull the images that the holder runs, now and after each prune or update")
 	follow := fs.Bool("follow", false, "accept later definitions on this device automatically; any member then decides what root runs here")
 	return func() install.Options {
 		return install.Options{
@@ -122,6 +123,7 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 
 			Fetch:      *fetch,
 			AllowFetch: ifGiven(fs, "allow-fetch", allowFetch),
+			AllowPull:  ifGiven(fs, "allow-pull", allowPull),
 
 			Data:         ifGiven(fs, "data", data.folders),
 			Exclude:      ifGiven(fs, "exclude", data.exclude),

@@ -30,6 +30,8 @@ type Accepted struct {
 	Follow bool `json:"follow,omitempty"`
 	// AllowFetch lets root on any member get the Compose files and env files of this device.
 	AllowFetch bool `json:"allow_fetch,omitempty"`
+	// AllowPull lets this device pull the images that the holder runs.
+	AllowPull bool `json:"allow_pull,omitempty"`
 	// Yields is true if the service did not run here when it was added. It then does not start beside an
 	// unprotected copy on another member.
 	Yields bool `json:"yields,omitempty"`
@@ -55,6 +57,9 @@ func ProvenFile(name string) string { return filepath.Join(AcceptedDir, name, "a
 
 // ImagesFile returns the path of the images that have last run here.
 func ImagesFile(name string) string { return filepath.Join(AcceptedDir, name, "images.json") }
+
+// LastStartFile returns the path of the record without which the next start follows the tags of the images.
+func LastStartFile(name string) string { return filepath.Join(AcceptedDir, name, "started.json") }
 
 // AcceptedNames returns the names of this device's services. Every user may call it.
 func AcceptedNames() []string { return Root("").AcceptedNames() }

@@ -56,6 +56,8 @@ func escape(text string) string { return strings.ReplaceAll(text, "$", "$$") }
 // part is a service in the sense of Compose.
 type part struct {
 	Image               string
+	Build               any // nil unless Compose can build the image
+	Platform            string
 	User                string
 	Command, Entrypoint []string
 	Environment         map[string]*string // nil for a variable without a value

@@ -164,6 +164,7 @@ func (p *Project) reread(ctx context.Context) (next *Project, resolved []byte, e
 		return nil, nil, err
 	}
 	next.events = p.events
+	next.past = p.past
 	if next.Name() != p.Name() {
 		return nil, nil, fmt.Errorf("%s names the project %s, and not %s", spec.Compose, next.Name(), p.Name())
 	}
@@ -178,7 +179,7 @@ func (p *Project) RunsByHand(ctx context.Context) bool {
 
 // WithSum returns the project under the checksum of other files.
 func (p *Project) WithSum(sum string) *Project {
-	other := &Project{spec: p.spec, config: p.config, events: p.events}
+	other := &Project{spec: p.spec, config: p.config, events: p.events, past: p.past}
 	other.spec.ComposeSum = sum
 	return other
 }

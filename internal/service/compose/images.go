@@ -12,28 +12,15 @@ import (
 )
 
 // Images returns the images with which the project would start.
-func (p *Project) Images(ctx context.Context) (images []api.UsedImage, err error) {
-	for _, name := range p.Parts() {
-		installed, err := p.image(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		images = append(images, service.ImageOf(name, p.programOf(name, installed, p.Reference(name))))
-	}
-	return images, nil
+func (p *Project) Images(ctx context.Context) ([]api.UsedImage, error) {
+	images, _, err := p.startImages(ctx)
+	return p.usedImages(images), err
 }
 
 // ImageIDs returns the IDs that these images have on this device, by the name of their part.
 func (p *Project) ImageIDs(ctx context.Context) (map[string]string, error) {
-	ids := map[string]string{}
-	for _, name := range p.Parts() {
-		installed, err := p.image(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		ids[name] = installed.ID
-	}
-	return ids, nil
+	images, _, err := p.startImages(ctx)
+	return images.ids(), err
 }
 
 // NewImage is the image of a container.
@@ -42,7 +29,9 @@ type NewImage struct {
 	ID string // on this device
 	// Chosen is true if a person has just started the container, so that an older image is meant. One that is found
 	// after a boot may be from before the newer image, and `docker compose create` says nothing about the data.
-	Chosen   bool
+	Chosen bool
+	// Leftover is true for a container that had ended before this process. Another image may have run since.
+	Leftover bool
 	launched time.Time
 }
 
@@ -75,6 +64,7 @@ func (p *Project) NewImages(ctx context.Context) ([]NewImage, error) {
 		}
 		if !c.oneOff() {
 			image.Chosen = launches[c.ID] > 0 && p.stray(c) && c.State != "created"
+			image.Leftover = launches[c.ID] == 0 && c.State == "exited"
 			images = append(images, image)
 			continue
 		}
@@ -119,7 +109,8 @@ func (p *Project) imageOf(ctx context.Context, c container) (NewImage, error) {
 		reference = c.reference(d)
 		launched = slices.MaxFunc([]time.Time{d.Created, d.State.StartedAt}, time.Time.Compare)
 	}
-	found, err := get[image](ctx, "/images/"+cmp.Or(c.ImageID, reference)+"/json")
+	c.ImageID = cmp.Or(c.ImageID, reference)
+	found, err := c.image(ctx)
 	if err != nil {
 		return NewImage{}, err
 	}

@@ -3,77 +3,27 @@ package compose
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/conffile"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
 )
 
-type image struct {
-	ID           string
-	RepoDigests  []string
-	Created      string
-	Architecture string
-	Config       runConfig
-}
-
-// program describes an image by what is the same on all architectures. An image that each device has
-// built for itself has only the version of its label.
-func (i image) program(reference string) profile.Program {
-	name, _, _ := strings.Cut(reference, "@")
-	p := profile.Program{Name: name, Version: i.Config.Labels["org.opencontainers.image.version"]}
-	if colon := strings.LastIndexByte(name, ':'); colon > strings.LastIndexByte(name, '/') {
-		p.Name = name[:colon]
-		p.Tag = name[colon+1:]
-	}
-	if len(i.RepoDigests) > 0 {
-		_, p.Digest, _ = strings.Cut(i.RepoDigests[0], "sha256:")
-		if built, err := time.Parse(time.RFC3339, i.Created); err == nil {
-			p.Built = built.Unix()
-		}
-	}
-	return p
-}
-
-// programOf describes the image of a part. One that Compose builds has the name of its part.
-func (p *Project) programOf(part string, i image, reference string) profile.Program {
-	program := i.program(reference)
-	if p.config.Services[part].Image == "" {
-		return profile.Program{Name: part, Version: program.Version}
-	}
-	return program
-}
-
-// Reference returns the image of a part as the files name it.
-func (p *Project) Reference(part string) string {
-	return cmp.Or(p.config.Services[part].Image, p.config.Name+"-"+part) // Compose's name of a built image
-}
-
-// image returns the image with which a part would start.
-func (p *Project) image(ctx context.Context, part string) (image, error) {
-	found, err := get[image](ctx, "/images/"+p.Reference(part)+"/json")
-	if errors.Is(err, errNotFound) {
-		err = fmt.Errorf("the image %s is missing; type in %s: docker compose pull (or build)", p.Reference(part), Directory(p.spec))
-	}
-	return found, err
-}
-
 // Inspect implements service.Resource.
 func (p *Project) Inspect(ctx context.Context, files *conffile.Reader) (found service.Inspection, err error) {
 	if err := p.findDockerRoot(ctx); err != nil {
 		return found, err
 	}
+	images, _, err := p.startImages(ctx)
+	if err != nil {
+		return found, err
+	}
 	for _, name := range p.Parts() {
-		installed, err := p.image(ctx, name)
-		if err != nil {
-			return service.Inspection{}, err
-		}
+		installed := images[name]
 		part := p.describe(name)
 		part.Program = p.programOf(name, installed, p.Reference(name))
 		part.Arch = installed.Architecture
@@ -132,10 +82,8 @@ func (p *Project) Survey(ctx context.Context) (service.Survey, error) {
 		return service.Survey{}, fmt.Errorf(`dockerd uses the cgroup driver %s, so edgeraft could not end its containers; `+
 			`add "exec-opts": ["native.cgroupdriver=systemd"] to /etc/docker/daemon.json`, info.CgroupDriver)
 	}
-	for _, name := range p.Parts() {
-		if _, err := p.image(ctx, name); err != nil {
-			return service.Survey{}, err
-		}
+	if _, err := p.taggedImages(ctx); err != nil {
+		return service.Survey{}, err
 	}
 	if err := p.missingExternal(ctx); err != nil {
 		return service.Survey{}, err

@@ -95,6 +95,11 @@ func (p *Project) removeFormerParts(ctx context.Context, all []container) error 
 
 // Release makes the containers of a stopped project those of the user's file again.
 func Release(ctx context.Context, spec service.Spec) error {
+	if accepted, err := Load(spec); err == nil { // without it, Compose names an image that it misses
+		if err := accepted.restoreNames(ctx); err != nil {
+			return err
+		}
+	}
 	_, err := whileAnswered(ctx, startTimeout, func(ctx context.Context) ([]byte, error) {
 		with, args := original(spec, nil, "up", "--no-start", "--no-build", "--pull", "never")
 		return with.Tail(ctx, "docker", args...)

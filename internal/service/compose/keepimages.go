@@ -9,7 +9,7 @@ import (
 )
 
 // A container that edgeraft makes anew keeps its image, even if the tag has moved on. `docker start` would otherwise run
-// a newer program before its migration. The next `up` applies the tag.
+// a newer program before its migration. startimages.go tells which start applies the tag.
 
 // labelImage has the name from which such a container has got its image.
 const labelImage = "edgeraft.image"
@@ -23,6 +23,9 @@ type keptImage struct {
 // remake replaces the containers by stopped ones in the slice. That matters more than their images, for which
 // HoldOtherImages is the second guard.
 func (p *Project) remake(ctx context.Context, all []container) error {
+	if err := p.restoreNames(ctx); err != nil {
+		return err
+	}
 	if kept := p.imagesToKeep(ctx, all); len(kept) > 0 && p.remakeWith(ctx, kept) == nil {
 		return nil
 	}
@@ -33,7 +36,7 @@ func (p *Project) imagesToKeep(ctx context.Context, all []container) map[string]
 	kept := map[string]keptImage{}
 	for _, c := range all {
 		part := c.Labels[labelPart]
-		if tagged, err := p.image(ctx, part); err != nil || tagged.ID == c.ImageID {
+		if tagged, err := findImage(ctx, p.Reference(part)); err == nil && tagged.ID == c.ImageID {
 			continue
 		}
 		if d, err := c.details(ctx); err == nil {

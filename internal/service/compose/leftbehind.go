@@ -27,15 +27,23 @@ func (p *Project) HoldOtherImages(ctx context.Context, last LastRun) error {
 		return fmt.Errorf("compare the images of the containers: %w", err)
 	}
 	for _, c := range all {
-		behind, err := p.leftBehind(ctx, c, last)
+		superseded, err := p.superseded(ctx, c, last)
 		if err != nil {
 			return err
 		}
-		if part := c.Labels[labelPart]; behind || (last.IDs[part] != "" && last.IDs[part] != c.ImageID) {
-			p.NoteStop(time.Now(), part)
+		if superseded {
+			p.NoteStop(time.Now(), c.Labels[labelPart])
 		}
 	}
 	return nil
+}
+
+// superseded reports whether another image than that of a container has last run for its part, or has migrated for it.
+func (p *Project) superseded(ctx context.Context, c container, last LastRun) (bool, error) {
+	if ran := last.IDs[c.Labels[labelPart]]; ran != "" && ran != c.ImageID {
+		return true, nil
+	}
+	return p.leftBehind(ctx, c, last)
 }
 
 // HoldLeftBehind has a container that is down wait for `up -d` if it is left behind.
@@ -62,7 +70,7 @@ func (p *Project) HoldLeftBehind(ctx context.Context, c service.Condition, last 
 // leftBehind reports whether a job that a container awaits has run with a newer image of the container's.
 func (p *Project) leftBehind(ctx context.Context, c container, last LastRun) (bool, error) {
 	part := c.Labels[labelPart]
-	tagged, err := get[image](ctx, "/images/"+p.Reference(part)+"/json")
+	tagged, err := findImage(ctx, p.Reference(part))
 	if err != nil && !errors.Is(err, errNotFound) {
 		return false, fmt.Errorf("compare the image of %s with that of its migration: %w", part, err)
 	}

@@ -34,6 +34,7 @@ type Project struct {
 	// dockerRoot is the folder of dockerd, or "" before the first inspection.
 	dockerRoot string
 	events     *events
+	past       func() Past // or nil
 }
 
 // New returns the project with a configuration from Resolve. Its methods that change containers need
@@ -65,7 +66,26 @@ func (p *Project) Name() string { return p.config.Name }
 func (p *Project) Parts() []string { return slices.Sorted(maps.Keys(p.config.Services)) }
 
 // Start implements service.Resource.
-func (p *Project) Start(ctx context.Context) error { return p.start(ctx, startTimeout, "--detach") }
+func (p *Project) Start(ctx context.Context) error {
+	if err := p.restoreNames(ctx); err != nil {
+		return err
+	}
+	_, kept, err := p.startImages(ctx)
+	if err != nil {
+		return err
+	}
+	if !kept {
+		return p.start(ctx, startTimeout, "--detach")
+	}
+	replaced, err := p.Confine(ctx) // a person's container would start outside of the slice
+	if err != nil {
+		return err
+	}
+	if replaced {
+		return errors.New("the containers were replaced after their images had been checked")
+	}
+	return p.start(ctx, startTimeout, "--detach", "--no-recreate")
+}
 
 // start returns ErrStopped if a person has stopped a part, or does so meanwhile. The other parts are then postponed.
 func (p *Project) start(ctx context.Context, limit time.Duration, flags ...string) error {

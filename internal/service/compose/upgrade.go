@@ -24,6 +24,13 @@ func (p *Project) MakeFromFiles(ctx context.Context) error {
 	if err := p.checkAccepted(ctx); err != nil {
 		return err
 	}
+	_, kept, err := p.startImages(ctx)
+	if err != nil {
+		return err
+	}
+	if kept {
+		return errors.New("the tags no longer name the images that are to start")
+	}
 	for _, name := range p.awaitedJobs() { // their work was for the images from before
 		p.events.noteDone(name, false)
 	}

@@ -120,6 +120,7 @@ func (d *draft) restarts(files []file) bool {
 	}
 	followed := *d.previous
 	followed.AllowFetch = d.AllowFetch
+	followed.AllowPull = d.AllowPull
 	followed.Spec.Meant = d.Spec.Meant
 	followed.Spec.DataLinks = d.Spec.DataLinks
 	followed.Spec.OnStop = d.Spec.OnStop
@@ -157,6 +158,9 @@ func (d *Device) apply(ctx context.Context, draft *draft) (restarted bool, err e
 	}
 	if err := d.reclaimData(ctx, draft); err != nil {
 		return false, err
+	}
+	if err := smallfile.Remove(d.Root.Path(service.LastStartFile(name))); err != nil {
+		return false, fmt.Errorf("forget the last start: %w", err)
 	}
 	if err := d.write(ctx, draft, files); err != nil {
 		return false, err

@@ -34,6 +34,7 @@ type Options struct {
 	Fast       *bool
 	Follow     *bool
 	AllowFetch *bool
+	AllowPull  *bool
 	// Fetch first takes the Compose files, env files and images of the holder.
 	Fetch bool
 	// Meant adds to its list, like Files.
@@ -69,6 +70,7 @@ func (o Options) applyTo(a *service.Accepted) (err error) {
 	}
 	set(&a.Follow, o.Follow)
 	set(&a.AllowFetch, o.AllowFetch)
+	set(&a.AllowPull, o.AllowPull)
 	if o.TTL != nil {
 		spec.TTLMS = o.TTL.Milliseconds()
 	}

@@ -108,9 +108,6 @@ func (p *project) lastRun() compose.LastRun {
 // noteRunning records the images of the containers, which a person or an updater may have replaced.
 // After an error, the next call finds them.
 func (p *project) noteRunning(ctx context.Context) error {
-	if len(service.Folders(p.Load().Spec())) == 0 {
-		return nil
-	}
 	p.noting.Lock()
 	defer p.noting.Unlock()
 	found, err := p.Load().NewImages(ctx)
@@ -119,9 +116,14 @@ func (p *project) noteRunning(ctx context.Context) error {
 	}
 	ids := map[string]string{}
 	for _, image := range found {
-		ids[image.Part] = image.ID
+		if !image.Leftover || p.ran.Load().IDs[image.Part] == "" {
+			ids[image.Part] = image.ID
+		}
 	}
 	p.recordIDs(ids)
+	if len(service.Folders(p.Load().Spec())) == 0 {
+		return nil
+	}
 	used := p.known().Images
 	var older, images []api.UsedImage
 	for _, image := range latestImages(used, found) {

@@ -55,6 +55,7 @@ type inspector struct {
 	wasStopped  bool  // the service, at the last inspection
 	variables   variablesWatch
 	written     dataWatch
+	puller      puller
 	followed    struct {
 		version uint64
 		at      time.Time
@@ -119,6 +120,9 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 	if i.askHolder(ctx) {
 		v = i.publish(ctx, o)
 	}
+	if i.project != nil {
+		i.tendImages(ctx)
+	}
 	sound := v.problem == nil && o.address == nil && !rollsBack
 	return sound && (i.reference.settled(i.held) || i.stopped() || time.Since(i.changedRole) > soonFor)
 }
@@ -168,7 +172,7 @@ func (i *inspector) publish(ctx context.Context, o observation) readiness {
 	}
 	v.revision = fmt.Sprint(i.repairs, o.profile.Revision())
 	i.inspected.Store(&v)
-	warnings := slices.Concat(i.addressWarnings(o.address), i.warnings(ctx), leftBehind, i.folderWarnings(ctx))
+	warnings := slices.Concat(i.addressWarnings(o.address), i.warnings(ctx), i.pullWarnings(), leftBehind, i.folderWarnings(ctx))
 	for _, fault := range o.faults.Without(i.meant()) {
 		warnings = append(warnings, api.ServiceWarning{Cause: api.CauseSetupFault, Subject: fault.Subject, Text: fault.Text})
 	}

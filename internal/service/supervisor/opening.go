@@ -60,6 +60,7 @@ func (r *run) prepareProject(ctx context.Context, returns bool, how opening) (op
 	if returns {
 		err = r.project.noteRunning(ctx)
 	} else {
+		r.project.started.forget()
 		err = r.confine(ctx, errStandby)
 	}
 	if err != nil {

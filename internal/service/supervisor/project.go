@@ -45,6 +45,7 @@ type project struct {
 	ranFile   string
 	unkept    error // why that file is outdated; guarded by recording
 
+	started  lastStartFile
 	listener compose.Listener
 }
 

@@ -86,6 +86,8 @@ func newSupervisor(w *workload) *supervisor {
 		w.project.pinned = func() bool { return s.facts().pinned != nil }
 		w.project.heldLast = s.heldLast
 		w.project.changed = w.changed.Wake
+		w.project.started.load(service.LastStartFile(s.name))
+		w.project.Load().Consult(s.past)
 	}
 	return s
 }

@@ -99,6 +99,7 @@ func (w *watcher) look(ctx context.Context) (progress runner.Progress, pause tim
 	if w.project != nil {
 		w.fenceHandMade(ctx)
 		_ = w.project.noteRunning(ctx) // no container is restarted before it has succeeded
+		w.project.started.note(lastStart{w.restarts()})
 	}
 	all, err := w.conditions(ctx)
 	if err != nil {
