@@ -60,6 +60,7 @@ const (
 	CauseUnfreezable    = "unfreezable"
 	CauseEscapes        = "escapes" // a unit starts containers, which the fence does not reach
 	CauseStartedByHand  = "started_by_hand"
+	CauseUnfencedKey    = "unfenced_key" // of a Compose file
 	CauseChangeUnused   = "change_unused"
 	CauseImagesUnsent   = "images_unsent"
 	CausePullFailed     = "pull_failed"

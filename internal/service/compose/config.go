@@ -35,6 +35,8 @@ type config struct {
 	Volumes          map[string]volume
 	Networks         map[string]object
 	Secrets, Configs map[string]provided
+
+	unfenced Keys
 }
 
 // provided is a secret or a config of a project.
@@ -73,6 +75,7 @@ type part struct {
 	}
 	Labels    map[string]string
 	DependsOn map[string]struct{ Condition string } `json:"depends_on"`
+	PreStart  []struct{ Image string }              `json:"pre_start"`
 	StopGrace string                                `json:"stop_grace_period"`
 	Devices   []device
 	Scale     *int

@@ -1,10 +1,8 @@
 package compose
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 )
@@ -14,11 +12,9 @@ const labelRestartDelay = "edgeraft.restart-delay"
 
 // confine puts the containers of a resolved configuration under a service.
 func confine(resolved []byte, name string) ([]byte, error) {
-	var project map[string]any
-	decoder := json.NewDecoder(bytes.NewReader(resolved))
-	decoder.UseNumber()
-	if err := decoder.Decode(&project); err != nil {
-		return nil, fmt.Errorf("read the output of docker compose config: %w", err)
+	project, err := decodeTree(resolved)
+	if err != nil {
+		return nil, err
 	}
 	parts := section(project, "services")
 	if len(parts) == 0 {

@@ -146,6 +146,13 @@ func (p *Project) Reread(ctx context.Context, made []HandMade) (next *Project, r
 	if next, resolved, err = p.reread(ctx); err != nil {
 		return nil, nil, err
 	}
+	accepted, err := service.LoadAccepted(p.spec.Name) // --accept does not restart the supervisor
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := next.Unfenced(accepted.Spec.Meant).NotIn(p).Refusal(); err != nil {
+		return nil, nil, err
+	}
 	if err := next.checkMade(ctx, made); err != nil {
 		return nil, nil, err
 	}

@@ -32,7 +32,7 @@ func (p *Project) Inspect(ctx context.Context, files *conffile.Reader) (found se
 	}
 	all, err := composeContainers(ctx)
 	found.Faults = p.outsiders(all)
-	return found, cmp.Or(err, p.missingExternal(ctx), service.Missing(p.devices()))
+	return found, cmp.Or(err, p.missingNeeds(ctx), service.Missing(p.devices()))
 }
 
 func (p *Project) findDockerRoot(ctx context.Context) error {
@@ -85,7 +85,7 @@ func (p *Project) Survey(ctx context.Context) (service.Survey, error) {
 	if _, err := p.taggedImages(ctx); err != nil {
 		return service.Survey{}, err
 	}
-	if err := p.missingExternal(ctx); err != nil {
+	if err := p.missingNeeds(ctx); err != nil {
 		return service.Survey{}, err
 	}
 	all, err := p.containers(ctx)

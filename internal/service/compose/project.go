@@ -44,6 +44,11 @@ func New(spec service.Spec, resolved []byte) (*Project, error) {
 	if err := json.Unmarshal([]byte(unescape(string(resolved))), &p.config); err != nil {
 		return nil, fmt.Errorf("read the Compose configuration of %s: %w", spec.Name, err)
 	}
+	tree, err := decodeTree(resolved)
+	if err != nil {
+		return nil, err
+	}
+	p.config.unfenced.collect(tree, "", "")
 	return p, nil
 }
 

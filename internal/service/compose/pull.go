@@ -30,7 +30,8 @@ func (p *Project) NamedImages(ctx context.Context) (images []Image, err error) {
 		}
 		images = append(images, Image{reference, p.programOf(name, installed[name], reference)})
 	}
-	return images, nil
+	side, err := p.sideImages(ctx)
+	return append(images, side...), err
 }
 
 // Lacking reports whether this device lacks the image, or has an older one under its name.

@@ -37,7 +37,11 @@ func (p *Project) Without(ctx context.Context, missing []string) (next *Project,
 	if next, resolved, err = p.reread(ctx); err != nil {
 		return nil, nil, err
 	}
-	if err := checkOnlyLacks(stored, resolved, missing); err != nil {
+	before, after, err := meanings(ctx, stored, resolved)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := checkOnlyLacks(before, after, missing); err != nil {
 		return nil, nil, err
 	}
 	return next, resolved, nil

@@ -48,7 +48,7 @@ func original(spec service.Spec, extra []byte, args ...string) (command.With, []
 		"COMPOSE_REMOVE_ORPHANS=false",
 	}}
 	with.Limits.MemoryMiB = maxComposeMiB
-	return with, slices.Concat([]string{"compose"}, options(l), args)
+	return with, slices.Concat([]string{"--host", "unix://" + engineSocket, "compose"}, options(l), args)
 }
 
 // resolution is the result of `docker compose config`.
@@ -118,7 +118,11 @@ func ResolveWithParents(ctx context.Context, spec service.Spec) ([]byte, map[str
 		return nil, nil, fmt.Errorf("%s uses variables that are not set: %s. The variables of your shell do not count; write each into %s, "+
 			"as %s= if it is to be empty", spec.Compose, strings.Join(r.unset, ", "), envFile(spec), r.unset[0])
 	}
-	resolved, err := confine(r.text, spec.Name)
+	explicit, err := spellOut(ctx, r.text)
+	if err != nil {
+		return nil, nil, err
+	}
+	resolved, err := confine(explicit, spec.Name)
 	if len(resolved) > maxAcceptedBytes {
 		return nil, nil, fmt.Errorf("with edgeraft's labels, %s resolves to more than %d MiB, which is the limit; split the project", spec.Compose, maxAcceptedBytes>>20)
 	}

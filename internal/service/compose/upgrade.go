@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -64,7 +63,7 @@ func (p *Project) checkAccepted(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !bytes.Equal(accepted, resolved) {
+	if !Same(ctx, accepted, resolved) {
 		return errUnaccepted
 	}
 	return nil

@@ -109,7 +109,7 @@ func (d *Device) changedFiles(draft *draft) ([]file, error) {
 // options that the supervisor follows while it runs, or the files of a person's containers, which may be migrating.
 func (d *draft) restarts(files []file) bool {
 	runs := d.before.State == api.ServiceRunning || d.byHand
-	if d.byHand {
+	if d.byHand || d.sameProject {
 		files = slices.DeleteFunc(slices.Clone(files), func(f file) bool { return bytes.Equal(f.text, d.resolved) })
 	}
 	if !d.holds() || !runs || d.wrapped || d.previous == nil || len(files) > 1 {

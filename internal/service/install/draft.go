@@ -39,6 +39,8 @@ type draft struct {
 	// resolvedBefore is the Compose configuration of previous.
 	resolvedBefore []byte
 	project        compose.Changes
+	// sameProject is true if resolved means the same as resolvedBefore.
+	sameProject bool
 	// byHand is true if the service runs here in containers that `docker compose up -d` has made from the present files.
 	byHand bool
 	// upgrades is true if a newer image than before is to run on the data.

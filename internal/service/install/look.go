@@ -197,6 +197,9 @@ func (d *draft) survey(ctx context.Context) (surveys []service.Survey, err error
 	if err != nil {
 		return nil, err
 	}
+	if err := d.refuseKeys(project); err != nil {
+		return nil, err
+	}
 	survey, err := project.Survey(ctx)
 	return append(surveys, survey), err
 }

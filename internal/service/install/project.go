@@ -17,7 +17,15 @@ import (
 
 // adoptProject takes over the way in which the Compose project was started, if this command defines it.
 func (d *draft) adoptProject(ctx context.Context) (err error) {
-	if d.Spec.Compose == "" || !d.namesCompose {
+	if d.Spec.Compose == "" {
+		return nil
+	}
+	if d.resolvedBefore == nil {
+		if err := compose.CheckDaemon(ctx, d.Spec); err != nil {
+			return err
+		}
+	}
+	if !d.namesCompose {
 		return nil
 	}
 	d.Spec.Project, err = compose.Adopt(ctx, d.Spec)
@@ -62,6 +70,8 @@ func (d *draft) lookAtProject(ctx context.Context, root service.Root) error {
 	if err != nil {
 		return err
 	}
+	d.noteKeys(project)
+	d.sameProject = d.resolvedBefore != nil && compose.Same(ctx, d.resolvedBefore, d.resolved)
 	compare := project.Changes
 	if before, ok := d.projectBefore(); ok && d.holds() && before.Name() == project.Name() {
 		compare = project.ChangesOnHolder

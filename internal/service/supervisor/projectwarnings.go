@@ -1,8 +1,8 @@
 package supervisor
 
 import (
-	"bytes"
 	"context"
+	"errors"
 	"os"
 	"time"
 
@@ -32,7 +32,7 @@ func (w *variablesWatch) changed(ctx context.Context, spec service.Spec) bool {
 		defer cancel()
 		resolved, _ := compose.Resolve(ctx, spec) // files that cannot be resolved differ, and `service add` says why
 		stored, _ := os.ReadFile(path)
-		*w = variablesWatch{touched: touched, accepted: info.ModTime(), differ: !bytes.Equal(resolved, stored)}
+		*w = variablesWatch{touched: touched, accepted: info.ModTime(), differ: !compose.Same(ctx, resolved, stored)}
 	}
 	return w.differ
 }
@@ -58,13 +58,19 @@ func (i *inspector) projectWarnings(ctx context.Context, f facts) (all []api.Ser
 		all = append(all, api.ServiceWarning{
 			Cause: api.CauseStartedByHand, Subject: "running",
 			Text: "containers were started by hand, and their next start would differ: " + (*why).Error(),
-			Next: "docker compose up -d   with the variables of your shell in .env",
+			Next: cureOfUnadopted(*why, accept),
 		})
 	case err != nil:
 	case sum != spec.ComposeSum:
 		all = append(all, api.ServiceWarning{Cause: api.CauseChangeUnused, Text: spec.Compose + " was changed, and the change is not in use", Next: apply})
 	case i.variables.changed(ctx, spec):
 		all = append(all, api.ServiceWarning{Cause: api.CauseChangeUnused, Text: "an env file of " + spec.Compose + " was changed, and the change is not in use", Next: apply})
+	}
+	if keys := i.project.Load().Unfenced(i.meant()); len(keys) > 0 {
+		first := keys[:1] // a warning has no room for more
+		all = append(all, api.ServiceWarning{
+			Cause: api.CauseUnfencedKey, Subject: first[0].Path, Text: first.Reasons(), Next: acceptKeys(first, accept),
+		})
 	}
 	if i.unsent != nil {
 		all = append(all, api.ServiceWarning{Cause: api.CauseImagesUnsent, Text: i.unsent.Error()})
@@ -84,4 +90,20 @@ func (i *inspector) projectWarnings(ctx context.Context, f facts) (all []api.Ser
 		})
 	}
 	return all
+}
+
+func cureOfUnadopted(why error, add string) string {
+	var refusal compose.KeysError
+	if errors.As(why, &refusal) {
+		return acceptKeys(refusal.Keys, add)
+	}
+	return "docker compose up -d   with the variables of your shell in .env"
+}
+
+// acceptKeys leaves several keys to `service add`, which has room for all reasons.
+func acceptKeys(keys compose.Keys, add string) string {
+	if len(keys) > 1 || keys.Flags() == "" {
+		return add
+	}
+	return add + " " + keys.Flags() + "   (if it may run on two devices at once)"
 }
