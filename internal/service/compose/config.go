@@ -20,6 +20,7 @@ const (
 	labelProject   = "com.docker.compose.project"
 	labelPart      = "com.docker.compose.service"
 	labelOneOff    = "com.docker.compose.oneoff"
+	labelHook      = "com.docker.compose.hook"
 	labelFiles     = "com.docker.compose.project.config_files"
 	labelDirectory = "com.docker.compose.project.working_dir"
 	labelEnvFiles  = "com.docker.compose.project.environment_file"

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -78,7 +79,15 @@ func getWithin[T any](ctx context.Context, limit time.Duration, path string) (va
 	return value, err
 }
 
-type engineInfo struct{ CgroupDriver, DockerRootDir string }
+type engineInfo struct {
+	CgroupDriver, DockerRootDir string
+	DriverStatus                [][2]string
+}
+
+// containerdStore reports whether containerd keeps the images, as in a new installation of Docker 29.
+func (i engineInfo) containerdStore() bool {
+	return slices.Contains(i.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"})
+}
 
 func ping(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)

@@ -15,7 +15,8 @@ import (
 
 // image is the engine's answer about one image.
 type image struct {
-	ID string
+	ID       string
+	RepoTags []string
 	// RepoDigests does not prove that a registry has the image: the containerd store lists one for each name.
 	RepoDigests  []string
 	Created      string

@@ -55,6 +55,9 @@ func (p *Project) NewImages(ctx context.Context) ([]NewImage, error) {
 	launches := map[string]int{}
 	for _, c := range slices.Concat(listed, oneOffs) {
 		launches[c.ID] = p.events.of(c.ID).launches
+		if c.Labels[labelHook] != "" {
+			continue // its image need not be that of its part
+		}
 		image, err := p.imageOf(ctx, c)
 		if errors.Is(err, errNotFound) {
 			continue // its image was removed

@@ -41,6 +41,7 @@ func (p *Project) findDockerRoot(ctx context.Context) error {
 	}
 	info, err := get[engineInfo](ctx, "/info")
 	p.dockerRoot = info.DockerRootDir
+	p.containerdStore = info.containerdStore()
 	return err
 }
 

@@ -32,9 +32,10 @@ type Project struct {
 	spec   service.Spec
 	config config
 	// dockerRoot is the folder of dockerd, or "" before the first inspection.
-	dockerRoot string
-	events     *events
-	past       func() Past // or nil
+	dockerRoot      string
+	containerdStore bool // is known with dockerRoot
+	events          *events
+	past            func() Past // or nil
 }
 
 // New returns the project with a configuration from Resolve. Its methods that change containers need

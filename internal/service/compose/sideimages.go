@@ -30,7 +30,7 @@ func (p *Project) sideReferences() (all []string) {
 // sideImages fails if this device lacks one of sideReferences.
 func (p *Project) sideImages(ctx context.Context) (all []Image, err error) {
 	for _, reference := range p.sideReferences() {
-		installed, err := get[image](ctx, "/images/"+reference+"/json")
+		installed, err := findImage(ctx, reference)
 		if errors.Is(err, errNotFound) {
 			return nil, fmt.Errorf("the image %s of a hook or mount is missing; build it, or type: sudo docker pull %s", reference, format.Word(reference))
 		}

@@ -109,7 +109,8 @@ func (p *Project) ownImages(ctx context.Context, last LastRun) (imageSet, error)
 		}
 	}
 	for _, part := range p.Parts() {
-		if _, ok := images[part]; ok {
+		_, made := images[part]
+		if made && len(p.config.Services[part].PreStart) == 0 { // a hook gets a new container at each start
 			continue
 		}
 		if images[part], err = p.image(ctx, part); err != nil {
@@ -150,8 +151,8 @@ func (c container) image(ctx context.Context) (image, error) {
 	if err != nil || len(found.RepoDigests) > 0 {
 		return found, err
 	}
-	info, err := get[struct{ DriverStatus [][2]string }](ctx, "/info")
-	if slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"}) {
+	info, err := get[engineInfo](ctx, "/info")
+	if info.containerdStore() {
 		found.RepoDigests = []string{"@" + found.ID}
 	}
 	return found, err

@@ -113,6 +113,7 @@ func (d *Device) release(ctx context.Context, spec service.Spec) error {
 	if err := compose.Release(ctx, spec); err != nil {
 		d.Say("The containers keep edgeraft's settings until the next `docker compose up`: %v", err)
 	}
+	compose.DropSpareNames(ctx, spec)
 	return nil
 }
 

@@ -9,6 +9,9 @@ import (
 const shownDigits = 12
 
 func (p Program) shownVersion() string {
+	if p.Built == 0 { // the digest of a local build differs on each device
+		return p.Version
+	}
 	return cmp.Or(p.Version, p.ShortDigest())
 }
 

@@ -101,6 +101,7 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 	i.tendGap(ctx)
 	i.noteImagesAtRest(ctx)
 	if i.project != nil && (i.held || i.stopped()) {
+		_ = i.project.Load().GiveSpareNames(ctx) // the next inspection repeats it, and reports a silent dockerd
 		i.project.adopt(ctx)
 	}
 	rollsBack := i.confirmRollback(ctx)
