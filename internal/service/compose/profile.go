@@ -78,12 +78,24 @@ func (p *Project) addFiles(part *profile.Part, files *conffile.Reader) {
 			part.Settings = append(part.Settings, files.Folder(m.Source)...)
 		}
 	}
+	files.AddNamed(part, conffile.Program{Words: p.config.Services[part.Name].words()})
 	for _, g := range p.config.Services[part.Name].Secrets {
 		if secret := p.config.Secrets[g.Source]; secret.Environment != "" {
 			// Devices of all releases compare the sum of the escaped text.
 			part.Settings = append(part.Settings, variable(secret.Environment, escape(secret.Labels[labelValue])))
 		}
 	}
+}
+
+// words returns the arguments of a part, and the values of its variables.
+func (p part) words() []string {
+	words := slices.Concat(p.Entrypoint, p.Command)
+	for _, key := range slices.Sorted(maps.Keys(p.Environment)) {
+		if value := p.Environment[key]; value != nil {
+			words = append(words, *value)
+		}
+	}
+	return words
 }
 
 func bindMount(source, target string, readOnly bool) profile.Mount {

@@ -48,11 +48,21 @@ type Reader struct {
 }
 
 type remembered struct {
-	stamp   stamp
+	stamp stamp
+	owner uint32
+	mode  fs.FileMode
+	digest
+}
+
+// digest is what a Reader keeps of the content of a file.
+type digest struct {
 	setting profile.Setting // without a Sum if the file is no configuration
+	names   []string
+	pem     pemFacts
 }
 
 type stamp struct {
+	inode   uint64 // a link may have got another target
 	size    int64
 	changed syscall.Timespec
 }
@@ -85,17 +95,25 @@ func Look(path string) (string, profile.Content) {
 }
 
 func look(path string, table mounts.Table, fstab string) (string, profile.Content) {
-	shared := func() bool {
-		m := table.Of(path)
-		return m.Network() || (m.Type == "autofs" && table.WithPlanned(fstab).Of(path).Network())
-	}
-	if !shared() {
+	if !isShared(path, table, fstab) {
 		path = Resolve(path)
 	}
-	if shared() {
+	if isShared(path, table, fstab) {
 		return path, profile.Share
 	}
 	return path, content(path)
+}
+
+func isShared(path string, table mounts.Table, fstab string) bool {
+	m := table.Of(path)
+	if m.Type == "autofs" {
+		m = table.WithPlanned(fstab).Of(path)
+	}
+	return m.Network()
+}
+
+func isLeftover(path string) bool {
+	return slices.ContainsFunc(leftovers, func(end string) bool { return strings.HasSuffix(path, end) })
 }
 
 func content(path string) profile.Content {
@@ -158,7 +176,7 @@ func (r *Reader) Folder(dir string) (all []profile.Setting) {
 		case err != nil || entries == 1:
 		case entry.IsDir() && (strings.HasPrefix(entry.Name(), ".") || fspath.WithinAny(path, r.Follows...)):
 			return fs.SkipDir
-		case !entry.IsDir() && !slices.ContainsFunc(leftovers, func(end string) bool { return strings.HasSuffix(path, end) }):
+		case !entry.IsDir() && !isLeftover(path):
 			all = append(all, r.read(path, false, textSum)...)
 		}
 		return nil
@@ -171,49 +189,55 @@ func (r *Reader) read(path string, needed bool, sum summer) []profile.Setting {
 	if err != nil || !info.Mode().IsRegular() {
 		return nil
 	}
-	now := stamp{info.Size(), info.Sys().(*syscall.Stat_t).Ctim}
+	setting := r.remember(path, info, sum).setting
+	if setting.Sum == "" {
+		return nil
+	}
+	setting.Name = path
+	setting.Needed = needed
+	return []profile.Setting{setting}
+}
+
+func (r *Reader) remember(path string, info fs.FileInfo, sum summer) remembered {
+	stat := info.Sys().(*syscall.Stat_t)
+	now := stamp{stat.Ino, info.Size(), stat.Ctim}
 	known, ok := r.sums[path]
 	if !ok || known.stamp != now {
 		if r.sums == nil || len(r.sums) >= maxRemembered {
 			r.sums = map[string]remembered{}
 		}
-		known = remembered{now, sum.ofFile(path, info.Size())}
+		known = remembered{now, stat.Uid, info.Mode(), sum.ofFile(path, info.Size())}
 		r.sums[path] = known
 	}
-	if known.setting.Sum == "" {
-		return nil
-	}
-	known.setting.Name = path
-	known.setting.Needed = needed
 	known.setting.Modified = info.ModTime().Unix()
-	return []profile.Setting{known.setting}
+	return known
 }
 
-// summer returns a Setting without a Sum for a file that is no configuration.
-type summer func(f *os.File, size int64) profile.Setting
+// summer returns a setting without a Sum for a file that is no configuration.
+type summer func(f *os.File, size int64) digest
 
 // ofFile does not read behind another user's link, or the sum would let members test guesses of any file. Such a file
 // counts as present, and as equal to any other, like a program for another processor.
-func (sum summer) ofFile(path string, size int64) profile.Setting {
+func (sum summer) ofFile(path string, size int64) digest {
 	f, err := safepath.Open(path, os.O_RDONLY|syscall.O_NONBLOCK)
 	if safepath.IsRefused(err) {
-		return profile.Setting{Sum: profile.Sum(""), Arch: "unread"}
+		return digest{setting: profile.Setting{Sum: profile.Sum(""), Arch: "unread"}}
 	}
 	if err != nil {
-		return profile.Setting{}
+		return digest{}
 	}
 	defer f.Close()
 	return sum(f, size)
 }
 
 // textSum leaves out empty lines, lines of comment, and the kind of line ends.
-func textSum(f *os.File, size int64) profile.Setting {
+func textSum(f *os.File, size int64) digest {
 	if size > maxTextBytes {
-		return profile.Setting{}
+		return digest{}
 	}
 	text := make([]byte, size)
 	if _, err := f.ReadAt(text, 0); err != nil || bytes.IndexByte(text, 0) >= 0 {
-		return profile.Setting{}
+		return digest{}
 	}
 	var kept strings.Builder
 	for line := range strings.Lines(string(text)) {
@@ -221,20 +245,24 @@ func textSum(f *os.File, size int64) profile.Setting {
 			kept.WriteString(strings.TrimRight(line, " \t\r\n") + "\n")
 		}
 	}
-	return profile.Setting{Sum: profile.Sum(kept.String())}
+	found := digest{setting: profile.Setting{Sum: profile.Sum(kept.String())}, pem: readPEM(text)}
+	if !strings.HasPrefix(kept.String(), "-----BEGIN ") { // a line of a key may begin with a slash
+		found.names = namesIn(kept.String())
+	}
+	return found
 }
 
 func isComment(line string) bool {
 	return (line[0] == '#' || line[0] == ';') && !strings.HasPrefix(line, "#!") && !strings.HasPrefix(line, "#include")
 }
 
-func programSum(f *os.File, size int64) profile.Setting {
-	if script := textSum(f, size); script.Sum != "" || size > maxProgramBytes {
+func programSum(f *os.File, size int64) digest {
+	if script := textSum(f, size); script.setting.Sum != "" || size > maxProgramBytes {
 		return script
 	}
 	sum := sha256.New()
 	if _, err := io.CopyN(sum, f, size); err != nil {
-		return profile.Setting{}
+		return digest{}
 	}
-	return profile.Setting{Sum: hex.EncodeToString(sum.Sum(nil)), Arch: runtime.GOARCH}
+	return digest{setting: profile.Setting{Sum: hex.EncodeToString(sum.Sum(nil)), Arch: runtime.GOARCH}}
 }

@@ -13,6 +13,8 @@ import (
 // names never change.
 type Profile struct {
 	Parts []Part `json:"parts"`
+	// Jobs has the enabled jobs that depend on the service. It is nil if they are unknown, as in release 0.5.
+	Jobs []string `json:"jobs,omitzero"`
 }
 
 // Kind tells who runs a Part.
@@ -26,14 +28,17 @@ const (
 
 // Part is a unit, or a service in the sense of Compose. The fields without a JSON name stay on their device.
 type Part struct {
-	Kind     Kind      `json:"kind"`
-	Name     string    `json:"name"`
-	Program  Program   `json:"program,omitzero"`
-	Arch     string    `json:"arch,omitempty"` // of the code that runs, in Docker's words; "" if it is unknown
-	User     string    `json:"user,omitempty"`
-	Mounts   []Mount   `json:"mounts,omitempty"`
-	Settings []Setting `json:"settings,omitempty"`
+	Kind     Kind        `json:"kind"`
+	Name     string      `json:"name"`
+	Program  Program     `json:"program,omitzero"`
+	Arch     string      `json:"arch,omitempty"` // of the code that runs, in Docker's words; "" if it is unknown
+	User     string      `json:"user,omitempty"`
+	Mounts   []Mount     `json:"mounts,omitempty"`
+	Settings []Setting   `json:"settings,omitempty"`
+	Named    []NamedFile `json:"named,omitempty"`
 
+	// Absent has the paths in its configuration at which this device has nothing. Many are no files anywhere.
+	Absent []NamedFile `json:"-"`
 	// Lacks has what the part names, and this device does not have.
 	Lacks     []Lack    `json:"-"`
 	Processes []Process `json:"-"`

@@ -24,7 +24,7 @@ func home(changes ...func(unit, web *Part)) Profile {
 	for _, change := range changes {
 		change(&unit, &web)
 	}
-	return Profile{[]Part{unit, web}}
+	return Profile{Parts: []Part{unit, web}}
 }
 
 var follows = []string{"/srv/photos"}
@@ -83,7 +83,7 @@ func TestStandbyAgainstHolder(t *testing.T) {
 }
 
 func TestStandbyWithOtherParts(t *testing.T) {
-	small := Profile{home().Parts[:1]}
+	small := Profile{Parts: home().Parts[:1]}
 	if got := (Holder{"kitchen", home()}).Compare(small, nil); len(got) != 1 || got[0].Weight != CannotStart || !strings.Contains(got[0].Text, "the container web") {
 		t.Errorf("a container less: %v", got)
 	}
@@ -174,7 +174,7 @@ func TestNoPlainHashLeavesTheDevice(t *testing.T) {
 
 // Supervisors of different releases compare these bytes.
 func TestSentForm(t *testing.T) {
-	p := Profile{[]Part{{
+	p := Profile{Parts: []Part{{
 		Kind: Container, Name: "web", Program: Program{"nginx", "1", "t", "aa", 2}, User: "3",
 		Mounts:   []Mount{{"/t", "/s", "v", true, Folder}},
 		Settings: []Setting{{"A", Variable, Sum("x"), true, "arm", 4}},

@@ -36,6 +36,7 @@ func (h Holder) Compare(standby Profile, follows []string) Differences {
 		}
 		lacking := c.mounts(ours, theirs)
 		c.settings(ours, theirs, lacking)
+		c.named(ours, theirs, lacking)
 	}
 	for _, ours := range standby.Parts {
 		if _, ok := h.Profile.part(ours); !ok {

@@ -24,13 +24,22 @@ func (p Profile) Keyed(key []byte) Profile {
 	for i := range parts {
 		settings := slices.Clone(parts[i].Settings)
 		for j, s := range settings {
-			mac := hmac.New(sha256.New, key)
-			mac.Write([]byte(parts[i].Name + "\x00" + s.Name + "\x00" + s.Sum))
-			settings[j].Sum = hex.EncodeToString(mac.Sum(nil)[:keyedBytes])
+			settings[j].Sum = keyed(key, parts[i].Name, s.Name, s.Sum)
 		}
 		parts[i].Settings = settings
+		parts[i].Named = slices.Clone(parts[i].Named)
+		for j, f := range parts[i].Named {
+			parts[i].Named[j].Sum = keyed(key, parts[i].Name, f.Name, f.Sum)
+		}
 	}
-	return Profile{parts}
+	p.Parts = parts
+	return p
+}
+
+func keyed(key []byte, part, name, sum string) string {
+	mac := hmac.New(sha256.New, key)
+	mac.Write([]byte(part + "\x00" + name + "\x00" + sum))
+	return hex.EncodeToString(mac.Sum(nil)[:keyedBytes])
 }
 
 // Revision changes with each program, mount and setting.

@@ -85,6 +85,7 @@ func (u *Unit) Inspect(ctx context.Context, files *conffile.Reader) (service.Ins
 			part.Settings = appendNew(part.Settings, files.Program(d.program))
 		}
 	}
+	files.AddNamed(&part, conffile.Program{Words: d.words(), User: d.userID()})
 	part.Program = profile.Program{Name: pkg.Name, Version: pkg.Version}
 	found := service.Inspection{Parts: []profile.Part{part}, Faults: u.installed.faults, Unfreezable: u.installed.freezable.Unfreezable()}
 	if slice != u.Slice {

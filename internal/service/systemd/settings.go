@@ -2,8 +2,10 @@ package systemd
 
 import (
 	"os"
+	"os/user"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -56,13 +58,28 @@ func readConfig(files *conffile.Reader, path string, needed bool) []profile.Sett
 	return append([]profile.Setting{{Name: path, Sum: profile.Sum(""), Needed: true}}, found...)
 }
 
-// named returns the paths of configuration in the commands and variables of a unit.
-func (d definition) named() (paths []string) {
+// words returns the variables and arguments of a unit.
+func (d definition) words() []string {
 	words := slices.Clone(d.environment)
 	for _, c := range d.commands {
 		words = append(words, c.Args[min(1, len(c.Args)):]...)
 	}
-	for _, word := range strings.Fields(strings.Join(words, " ")) {
+	return words
+}
+
+// userID returns 0 for a user that is unknown.
+func (d definition) userID() uint32 {
+	name := d.user
+	if account, err := user.Lookup(name); err == nil {
+		name = account.Uid
+	}
+	id, _ := strconv.ParseUint(name, 10, 32)
+	return uint32(id)
+}
+
+// named returns the paths of configuration in the commands and variables of a unit.
+func (d definition) named() (paths []string) {
+	for _, word := range strings.Fields(strings.Join(d.words(), " ")) {
 		path := strings.Trim(word[strings.LastIndexByte(word, '=')+1:], `"';`)
 		isConfig := slices.Contains(configEnds, filepath.Ext(path))
 		if isConfig && !filepath.IsAbs(path) {
