@@ -74,7 +74,7 @@ var refusals = map[string][]string{
 var withoutRefusal = []string{
 	"watch", "get", "list", "queue list", "objects list", "demo", "status", "why", "doctor", "events", "history", "service status", "service logs",
 	"data list", "locks", "access list", "members list", "log verify", "log dump", "completion", "version", "files",
-	"announce-shutdown", "service",
+	"announce-shutdown", "service", "service holds",
 }
 
 func TestARefusedCommandChangesNothing(t *testing.T) {

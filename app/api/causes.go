@@ -65,6 +65,8 @@ const (
 	CauseImagesUnsent   = "images_unsent"
 	CausePullFailed     = "pull_failed"
 	CauseStopUnsaved    = "stop_unsaved"
+	CauseDependent      = "dependent" // the subject is a unit that has stayed behind
+	CauseJobUngated     = "job_ungated"
 	CauseStopUnheard    = "stop_unheard"
 )
 

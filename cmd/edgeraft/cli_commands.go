@@ -22,7 +22,7 @@ var tasks = []task{
 	{"Fail services over", []command{
 		serviceAddCommand, serviceStatusCommand, serviceTestCommand, serviceMoveCommand, serviceLogsCommand,
 		serviceStartCommand, serviceStopCommand, serviceRestartCommand, servicePinCommand, serviceUnpinCommand,
-		serviceRemoveCommand,
+		serviceHoldsCommand, serviceRemoveCommand,
 		dataListCommand, dataUseCommand, dataRestoreCommand, dataExportCommand, dataImportCommand, dataVerifyCommand, dataDropCommand,
 		dataForgetCommand,
 	}},

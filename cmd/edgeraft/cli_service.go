@@ -36,8 +36,8 @@ var serviceAddCommand = command{
 	details: "On the first device, give the options: they define the service for the cluster. On each standby, give only the name.\n" +
 		"Units and Compose files stay as they are. To change an option later, type the command with this option. Other\n" +
 		"options keep their values. An empty value removes one, as in --ip= or --ttl=0s.",
-	example: "sudo edgeraft service add redis-server --data /var/lib/redis --ip 192.168.1.5\n" +
-		"sudo edgeraft service add wiki --unit redis-server --unit wiki --data auto\n" +
+	example: "sudo edgeraft service add redis-server --data /var/lib/redis --ip 192.168.1.5 --on-stop wait\n" +
+		"sudo edgeraft service add wiki --unit redis-server --unit wiki --data auto --on-stop wait\n" +
 		"sudo edgeraft service add ha --compose /srv/ha/compose.yaml --data auto\nsudo edgeraft service add --all",
 	define: func(fs *flag.FlagSet) action {
 		options := defineServiceFlags(fs)
@@ -98,7 +98,7 @@ func defineServiceFlags(fs *flag.FlagSet) func() install.Options {
 		"it gets no SIGTERM, so hardware stays as it is, and a write that is under way may end after a standby has started")
 	fast := fs.Bool("fast", false, "--freeze, and a failover about 2 s after a power cut, for wired devices; a cable that is out for 2 s then moves the service. "+
 		"If supervisor and guard both hang on a device that is cut off, a second copy may run for a moment, with its IP sockets blocked")
-	meant := listFlag(fs, "accept", "a `PATH`, variable or program in which the devices differ on purpose; each use adds one")
+	meant := listFlag(fs, "accept", "a `PATH`, variable or program in which the devices differ on purpose, or a dependent unit that is to stay; each use adds one")
 	fetch := fs.Bool("fetch", false, "on a standby, first show and take the holder's Compose files and env files, and pull its images; replaced files are kept")
 	allowFetch := fs.Bool("allow-fetch", false, "let root on the other devices get this device's Compose files and env files with --fetch, and so their passwords")
 	allowPull := fs.Bool("allow-pull", false, "let this device pull the images that the holder runs, now and after each prune or update")

@@ -134,6 +134,8 @@ func (s *Site) standbysOfNotes() {
 		s.T.Errorf("--accept has restarted the service: %s, %s", token, now)
 	}
 	two.Says("! grep -r 'se$cret' /etc/edgeraft/services/notes/holder.json && edgeraft service move notes device-2")
+	two.Says("edgeraft service holds notes")
+	one.Says("edgeraft service holds notes; echo code $?", "code 1")
 	two.Says("docker exec shop-app-1 cat /notes/file /site/file /photos/file /store/file", "notes\nsite\nphotos\nstore")
 }
 
@@ -153,6 +155,8 @@ func TestUnitsAreCompared(t *testing.T) {
 	s.step("a first add that fails", s.undoUnit)
 	s.step("a standby that cannot start", s.incompleteStandby)
 	s.step("other configuration", s.otherConfiguration)
+	s.step("units that depend on a service", s.unitsLeftBehind)
+	s.step("a renewed certificate", s.renewedCertificate)
 	s.step("an older program", s.olderProgram)
 }
 

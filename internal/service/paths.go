@@ -42,6 +42,11 @@ func GateDropIn(unit string) string {
 	return filepath.Join(UnitDir, unit+".d", "zz-edgeraft-service.conf")
 }
 
+// JobDropIn returns the path of the drop-in that keeps a job on the holder of a service. A job may require several.
+func JobDropIn(unit, name string) string {
+	return filepath.Join(UnitDir, unit+".d", "zz-edgeraft-requires-"+name+".conf")
+}
+
 // WrapperDropIn returns the path of the drop-in with which an earlier release runs a unit under
 // `edgeraft lock`.
 func WrapperDropIn(unit string) string {

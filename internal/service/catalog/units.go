@@ -66,7 +66,7 @@ func oldSupervisor(spec service.Spec, report api.ProgramReport) []api.ServiceWar
 	next := "sudo systemctl restart " + service.SupervisorUnit(spec.Name)
 	switch {
 	case report.Token == 0:
-	case len(spec.Data) > 0: // a plain restart may move the service to a copy that this supervisor has left corrupt
+	case len(spec.Data) > 0 && report.Generation == 0: // a plain restart may move the service to a copy that this supervisor has left corrupt
 		next = fmt.Sprintf("sudo edgeraft service stop %[1]s && %[2]s && sudo edgeraft service start %[1]s", spec.Name, next)
 		next += "   after a backup, once all devices are upgraded"
 	default:

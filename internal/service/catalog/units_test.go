@@ -52,3 +52,11 @@ func TestOldHolderWithDataIsStoppedFirst(t *testing.T) {
 		t.Errorf("%+v", w)
 	}
 }
+
+func TestSupervisorThatGatesNoJobsNeedsOnlyARestart(t *testing.T) {
+	spec := service.Spec{Name: "wiki", Data: []string{"/srv/wiki"}}
+	got := oldSupervisor(spec, api.ProgramReport{State: api.ServiceRunning, Token: 7, Generation: 1})
+	if len(got) != 1 || !strings.HasPrefix(got[0].Next, "sudo systemctl restart") {
+		t.Errorf("%+v", got)
+	}
+}

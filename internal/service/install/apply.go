@@ -77,24 +77,7 @@ func (f file) current() bool {
 	return err == nil && bytes.Equal(text, f.text)
 }
 
-// write makes the file durable. With an empty gate after a power cut, a unit would run without its lock.
-func (f file) write() error {
-	dir := filepath.Dir(f.path)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	if err := smallfile.Replace(f.path, f.text); err != nil {
-		return err
-	}
-	// The agent looks for these files, whatever root's umask is.
-	if err := os.Chmod(f.path, f.mode); err != nil {
-		return err
-	}
-	if err := os.Chmod(dir, 0o755); err != nil {
-		return err
-	}
-	return smallfile.SyncDir(filepath.Dir(dir))
-}
+func (f file) write() error { return systemd.WriteFile(f.path, f.text, f.mode) }
 
 // changedFiles returns the files that are not as they should be, with their paths below the root.
 func (d *Device) changedFiles(draft *draft) ([]file, error) {
@@ -147,7 +130,7 @@ func (d *Device) apply(ctx context.Context, draft *draft) (restarted bool, err e
 				return false, err
 			}
 		}
-		return false, nil
+		return false, d.gateJobs(ctx, draft)
 	}
 	draft.changesDevice = true
 	if err := d.prepareData(ctx, draft); err != nil {
@@ -237,6 +220,9 @@ func (d *Device) write(ctx context.Context, draft *draft, files []file) error {
 			return err
 		}
 		d.warnEnabled(ctx, left.Units)
+	}
+	if _, err := draft.jobGates.Install(d.Root, name); err != nil {
+		return err
 	}
 	return d.Systemd.Reload(ctx)
 }

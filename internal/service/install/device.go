@@ -57,6 +57,7 @@ type Agent interface {
 // Systemd is the service manager of a Device.
 type Systemd interface {
 	Describe(ctx context.Context, unit string) (systemd.Description, error)
+	Dependents(ctx context.Context, spec service.Spec) ([]systemd.Dependent, error)
 	// Start starts a unit anew.
 	Start(ctx context.Context, unit string) error
 	Stop(ctx context.Context, unit string) error

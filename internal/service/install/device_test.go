@@ -30,6 +30,8 @@ type world struct {
 	token   uint64
 	active  map[string]bool
 	refuses func(call string) bool
+
+	dependents []systemd.Dependent
 }
 
 func newWorld(t *testing.T, active ...string) *world {
@@ -122,6 +124,10 @@ func (w *world) Describe(_ context.Context, unit string) (systemd.Description, e
 		return systemd.Description{}, errors.New("there is no such unit")
 	}
 	return systemd.Description{Name: unit, Survey: service.Survey{Active: w.active[unit]}}, nil
+}
+
+func (w *world) Dependents(context.Context, service.Spec) ([]systemd.Dependent, error) {
+	return w.dependents, nil
 }
 
 func (w *world) do(call string) error {

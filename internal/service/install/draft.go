@@ -27,12 +27,15 @@ type draft struct {
 	previous *service.Accepted // this device's before, or nil
 	before   api.Service
 	wrapped  bool // the unit has the drop-in of an earlier release
+	// deviceName is the name of this device.
+	deviceName string
 	// namesCompose is true if the person has given --compose.
 	namesCompose bool
 	// changesDevice is true once Add has begun to change files of this device.
 	changesDevice bool
 
 	units    []systemd.Description
+	jobGates systemd.JobGates
 	resolved []byte // the Compose configuration
 	// cgroupParents has what the Compose files give as cgroup_parent, by the name of the part.
 	cgroupParents map[string]string
@@ -74,6 +77,7 @@ func (d *Device) draft(ctx context.Context, name string, options Options) (*draf
 		return nil, err
 	}
 	draft := &draft{device: order.Device, defined: order.Spec, wrapped: unit.Wrapped(name), namesCompose: options.Compose != nil}
+	draft.deviceName = status.Node.Name
 	draft.agentFolders = d.AgentFolders
 	draft.before, _ = service.Find(status.Services, name)
 	if err := draft.begin(d.Root, name); err != nil {

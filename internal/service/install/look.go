@@ -31,6 +31,9 @@ func (d *Device) look(ctx context.Context, draft *draft) error {
 	if err := draft.lookAtUnits(); err != nil {
 		return err
 	}
+	if err := d.lookAtDependents(ctx, draft); err != nil {
+		return err
+	}
 	if err := draft.lookAtFolders(); err != nil {
 		return err
 	}
@@ -135,11 +138,6 @@ func (d *draft) lookAtUnits() error {
 		for _, helper := range u.Helpers {
 			if !slices.Contains(d.Spec.Units, helper) && !service.Meant(d.Spec, helper) {
 				return errors.New(systemd.StrayHelper(u.Name, helper))
-			}
-		}
-		for _, other := range u.Bystanders {
-			if !slices.Contains(d.Spec.Units, other) {
-				d.note("%s depends on %s, so it restarts with it, and stops when the service leaves this device. To move it along, name both with --unit.", other, u.Name)
 			}
 		}
 		if name := strings.TrimSuffix(u.Name, ".service"); name != d.Spec.Name && unit.Wrapped(name) {

@@ -3,6 +3,7 @@ package install
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -41,6 +42,11 @@ func (d *draft) steps(files []file) (steps []string) {
 	}
 	for _, f := range files {
 		steps = append(steps, "write "+format.Word(f.path))
+	}
+	for _, path := range slices.Sorted(maps.Keys(d.jobGates)) {
+		if !(file{path: path, text: []byte(d.jobGates[path])}).current() {
+			steps = append(steps, "write "+format.Word(path))
+		}
 	}
 	if len(d.project.Remade) > 0 {
 		steps = append(steps, fmt.Sprintf("make the containers %s anew; their volumes stay, and their other files do not", strings.Join(d.project.Remade, ", ")))

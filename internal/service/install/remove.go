@@ -16,6 +16,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/service/fence"
+	"github.com/edgeraft/edgeraft/internal/service/systemd"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -80,6 +81,9 @@ func (d *Device) uninstall(ctx context.Context, spec service.Spec) error {
 		return err
 	}
 	if err := d.release(ctx, spec); err != nil {
+		return err
+	}
+	if _, err := (systemd.JobGates{}).Install(d.Root, name); err != nil {
 		return err
 	}
 	removed := errors.Join(os.RemoveAll(d.Root.Path(filepath.Dir(service.AcceptedFile(name)))), os.RemoveAll(d.Root.Path(string(fence.GateOf(name)))))

@@ -89,6 +89,9 @@ func (d *Device) backToPrevious(ctx context.Context, failed *draft) error {
 		}
 		back.units = append(back.units, found)
 	}
+	if err := d.lookAtDependents(ctx, back); err != nil {
+		return err
+	}
 	err := d.Update(ctx, back.Spec.Name, func(spec *service.Spec) {
 		now := *spec
 		*spec = back.Spec

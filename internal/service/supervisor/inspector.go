@@ -56,6 +56,7 @@ type inspector struct {
 	variables   variablesWatch
 	written     dataWatch
 	puller      puller
+	dependents  dependents
 	followed    struct {
 		version uint64
 		at      time.Time
@@ -110,6 +111,7 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 		i.shareUnfinished(ctx)
 	}
 	o := i.observe(ctx, i.files)
+	o.profile.Jobs = i.tendDependents(ctx)
 	i.reference.redefine(i.acceptedSpec())
 	o.problem = cmp.Or(untended, o.problem, i.yield(ctx))
 	o.address = i.tendAddress(ctx)
@@ -180,6 +182,7 @@ func (i *inspector) publish(ctx context.Context, o observation) readiness {
 	if kept != nil {
 		warnings = append(warnings, api.ServiceWarning{Cause: api.CauseProfileUnsaved, Text: kept.Error()})
 	}
+	warnings = append(warnings, i.dependentWarnings(ctx)...)
 	warnings = append(warnings, i.gateWarnings()...) // last, because a report has room for only a few
 	i.reporter.Update(func(r *api.ProgramReport) {
 		r.Version = o.profile.Versions()

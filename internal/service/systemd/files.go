@@ -2,10 +2,14 @@ package systemd
 
 import (
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/fence"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
 // The commands of edgeraft that the unit files run. Installed files have them, so they never change.
@@ -104,4 +108,23 @@ SuccessExitStatus=%[6]d
 [Install]
 WantedBy=multi-user.target
 `, f.Spec.Name, service.Slice(f.Spec.Name), needs, f.command(CommandSupervise), f.command(CommandFence), ExitHalted)
+}
+
+// WriteFile makes a file of a service durable. With an empty gate after a power cut, a unit would run without its lock.
+func WriteFile(path string, text []byte, mode fs.FileMode) error {
+	dir := filepath.Dir(path)
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	if err := smallfile.Replace(path, text); err != nil {
+		return err
+	}
+	// The agent looks for these files, whatever root's umask is.
+	if err := os.Chmod(path, mode); err != nil {
+		return err
+	}
+	if err := os.Chmod(dir, 0o755); err != nil {
+		return err
+	}
+	return smallfile.SyncDir(filepath.Dir(dir))
 }

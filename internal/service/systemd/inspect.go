@@ -39,8 +39,6 @@ type Description struct {
 	Parts []string
 	// Helpers has the services that the unit starts and takes down with it. A gate does not hold them back.
 	Helpers []string
-	// Bystanders has the other running services that stop with the unit.
-	Bystanders []string
 
 	remains  bool
 	triggers []string // that would start it on a standby
@@ -72,7 +70,6 @@ func (m *Manager) Describe(ctx context.Context, name string) (Description, error
 	}
 	d.EnabledBy = m.enabled(ctx, append([]string{s.Name}, d.Leaders...))
 	d.Helpers = m.helpers(ctx, p)
-	d.Bystanders = m.bystanders(ctx, m.related(ctx, s.Name, stopsWith...))
 	if d.Oneshot {
 		d.Parts = slices.DeleteFunc(m.related(ctx, s.Name, "ConsistsOf"), func(part string) bool { return !strings.HasSuffix(part, ".service") })
 		slices.Sort(d.Parts)

@@ -1,0 +1,36 @@
+package install
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/edgeraft/edgeraft/internal/service/systemd"
+)
+
+// lookAtDependents names the units that do not move with the service, and prepares the gates of the jobs among them.
+func (d *Device) lookAtDependents(ctx context.Context, draft *draft) error {
+	all, err := d.Systemd.Dependents(ctx, draft.Spec)
+	if err != nil {
+		return err
+	}
+	for _, dependent := range all {
+		if note := dependent.Note(draft.Spec.Name, draft.deviceName); note != "" {
+			draft.note("%s", note)
+		}
+	}
+	program, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("find this program: %w", err)
+	}
+	draft.jobGates = systemd.Files{Spec: draft.Spec, Program: program}.JobGates(all)
+	return nil
+}
+
+func (d *Device) gateJobs(ctx context.Context, draft *draft) error {
+	changed, err := draft.jobGates.Install(d.Root, draft.Spec.Name)
+	if err != nil || !changed {
+		return err
+	}
+	return d.Systemd.Reload(ctx)
+}
