@@ -52,7 +52,7 @@ func filesBehind(p fileProblem) found {
 	}
 	if p.lock != "" {
 		x.text = fmt.Sprintf("%s cannot move: only %s has the newest version of %s.", p.lock, p.device, p.files)
-		x.detail += " To copy a larger folder, type there: " + format.Command("sudo edgeraft service add %s --data %s", p.lock, p.dir) +
+		x.detail += " To copy a larger folder, type there: " + format.Command("sudo edgeraft service add %s --data %s --on-stop wait", p.lock, p.dir) +
 			" (with `edgeraft lock`: --data in place of --files)."
 		x.detail += " If that version is lost for good, type: " + format.Command("sudo edgeraft files accept %s", p.copy)
 	}

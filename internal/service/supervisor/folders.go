@@ -101,7 +101,7 @@ func lostData(spec service.Spec, lost []places.Decision) []api.ServiceWarning {
 			continue
 		}
 		text := fmt.Sprintf("data in %s stays behind at a failover, and has changed", d.Label())
-		next := format.Command("sudo edgeraft service add %s --data %s   or, if that is meant: --accept %s", spec.Name, d.Label(), d.Label())
+		next := format.Command("sudo edgeraft service add %s --data %s"+onStopAdvice(spec)+"   or, if that is meant: --accept %s", spec.Name, d.Label(), d.Label())
 		if d.Verdict == places.Strands {
 			text += "; " + d.Why
 			next = format.Command("sudo edgeraft service add %s --accept %s   if that is meant", spec.Name, d.Label())
@@ -111,6 +111,14 @@ func lostData(spec service.Spec, lost []places.Decision) []api.ServiceWarning {
 		return []api.ServiceWarning{{Cause: api.CauseStaysBehind, Subject: d.Label(), Text: text, Next: next}}
 	}
 	return nil
+}
+
+// onStopAdvice completes a command with --data. Without that option, a failover undoes "stop, edit, start" of a unit.
+func onStopAdvice(spec service.Spec) string {
+	if len(spec.Units) == 0 || spec.OnStop == api.OnStopWait {
+		return ""
+	}
+	return " --on-stop wait"
 }
 
 // refusedFolders tells of a folder that `service add` refuses where it is new. Package replica tells of
@@ -124,7 +132,7 @@ func refusedFolders(spec service.Spec) []api.ServiceWarning {
 			}
 			return []api.ServiceWarning{{
 				Cause: api.CauseRefusedFolder, Subject: folder,
-				Text: "each standby overwrites its own files: " + err.Error(), Next: "sudo edgeraft service add " + spec.Name + " " + flag,
+				Text: "each standby overwrites its own files: " + err.Error(), Next: "sudo edgeraft service add " + spec.Name + " " + flag + onStopAdvice(spec),
 			}}
 		}
 	}

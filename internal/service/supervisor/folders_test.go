@@ -57,3 +57,12 @@ func TestWarningOfMisreadFolders(t *testing.T) {
 		}
 	}
 }
+
+func TestAdviceForTheDataOfAUnitWaitsAfterAStop(t *testing.T) {
+	spec := service.Spec{Name: "wiki", Units: []string{"wiki.service"}, Files: []string{"/var/log"}}
+	for _, w := range append(refusedFolders(spec), lostData(spec, make([]places.Decision, 1))...) {
+		if !strings.Contains(w.Next, "--on-stop wait") {
+			t.Error(w.Next)
+		}
+	}
+}
