@@ -34,7 +34,7 @@ type config struct {
 	Name             string
 	Services         map[string]part
 	Volumes          map[string]volume
-	Networks         map[string]object
+	Networks         map[string]network
 	Secrets, Configs map[string]provided
 
 	unfenced Keys
@@ -74,6 +74,7 @@ type part struct {
 		Target    int
 		Protocol  string
 	}
+	Networks  map[string]attachment
 	Labels    map[string]string
 	DependsOn map[string]struct{ Condition string } `json:"depends_on"`
 	PreStart  []struct{ Image string }              `json:"pre_start"`

@@ -32,7 +32,9 @@ func (p *Project) Inspect(ctx context.Context, files *conffile.Reader) (found se
 	}
 	all, err := composeContainers(ctx)
 	found.Faults = p.outsiders(all)
-	return found, cmp.Or(err, p.missingNeeds(ctx), service.Missing(p.devices()))
+	_, noImage := p.sideImages(ctx)
+	noObject := p.addObjects(ctx, found.Parts)
+	return found, cmp.Or(err, noImage, noObject, service.Missing(p.devices()))
 }
 
 func (p *Project) findDockerRoot(ctx context.Context) error {
@@ -86,7 +88,7 @@ func (p *Project) Survey(ctx context.Context) (service.Survey, error) {
 	if _, err := p.taggedImages(ctx); err != nil {
 		return service.Survey{}, err
 	}
-	if err := p.missingNeeds(ctx); err != nil {
+	if _, err := p.sideImages(ctx); err != nil {
 		return service.Survey{}, err
 	}
 	all, err := p.containers(ctx)

@@ -41,11 +41,3 @@ func (p *Project) sideImages(ctx context.Context) (all []Image, err error) {
 	}
 	return all, nil
 }
-
-// missingNeeds names what a start needs besides the images of the parts, and this device lacks.
-func (p *Project) missingNeeds(ctx context.Context) error {
-	if _, err := p.sideImages(ctx); err != nil {
-		return err
-	}
-	return p.missingExternal(ctx)
-}

@@ -1,12 +1,8 @@
 package compose
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"maps"
-	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -143,27 +139,4 @@ func (p *Project) CreateVolumes(ctx context.Context, folders []string) error {
 		}
 	}
 	return nil
-}
-
-// missingExternal names an external volume or network that this device lacks.
-func (p *Project) missingExternal(ctx context.Context) error {
-	var errs []error
-	for _, key := range slices.Sorted(maps.Keys(p.config.Volumes)) {
-		errs = append(errs, p.config.Volumes[key].missing(ctx, "volume"))
-	}
-	for _, key := range slices.Sorted(maps.Keys(p.config.Networks)) {
-		errs = append(errs, p.config.Networks[key].missing(ctx, "network"))
-	}
-	return cmp.Or(errs...)
-}
-
-func (o object) missing(ctx context.Context, kind string) error {
-	if !o.External {
-		return nil
-	}
-	_, err := get[struct{}](ctx, "/"+kind+"s/"+url.PathEscape(o.Name))
-	if errors.Is(err, errNotFound) {
-		return fmt.Errorf("the external %s %s is missing; create it as on the other devices: docker %[1]s create %[2]s", kind, o.Name)
-	}
-	return err
 }

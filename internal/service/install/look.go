@@ -58,6 +58,9 @@ func (d *Device) look(ctx context.Context, draft *draft) error {
 	if err := cmp.Or(draft.lookAtParents(surveys), draft.lookAtCgroupParents(draft.cgroupParents)); err != nil {
 		return err
 	}
+	if err := d.lookAtExternals(ctx, draft); err != nil {
+		return err
+	}
 	if err := draft.lookAtProject(ctx, d.Root); err != nil {
 		return err
 	}

@@ -17,6 +17,15 @@ type Profile struct {
 	Jobs []string `json:"jobs,omitzero"`
 }
 
+// Topic is the relayed call with which a standby asks for the holder's profile.
+const Topic = "profile"
+
+// Request is the question of Topic.
+type Request struct {
+	Key   []byte `json:"key"`
+	Known string `json:"known,omitempty"` // the revision that the standby has
+}
+
 // Kind tells who runs a Part.
 type Kind string
 
@@ -36,6 +45,8 @@ type Part struct {
 	Mounts   []Mount     `json:"mounts,omitempty"`
 	Settings []Setting   `json:"settings,omitempty"`
 	Named    []NamedFile `json:"named,omitempty"`
+	// Objects leaves out those that an earlier part has.
+	Objects []Object `json:"objects,omitempty"`
 
 	// Absent has the paths in its configuration at which this device has nothing. Many are no files anywhere.
 	Absent []NamedFile `json:"-"`

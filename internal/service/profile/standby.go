@@ -39,6 +39,9 @@ func (h Holder) Compare(standby Profile, follows []string) Differences {
 		c.named(ours, theirs, lacking)
 	}
 	for _, ours := range standby.Parts {
+		for _, o := range ours.Objects {
+			c.found = append(c.found, h.CompareObject(o)...)
+		}
 		if _, ok := h.Profile.part(ours); !ok {
 			c.found.add(Unequal, ours.Name, "its files have %s, which %s does not run", ours.Label(), h.Name)
 		}

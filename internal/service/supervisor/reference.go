@@ -22,8 +22,7 @@ import (
 )
 
 const (
-	// topicProfile is the relayed call with which a standby asks for the holder's profile.
-	topicProfile    = "profile"
+	topicProfile    = profile.Topic
 	referenceFormat = 1
 	// askTimeout limits each question of a standby. Its inspections wait for the answer.
 	askTimeout = 2 * time.Second
@@ -42,11 +41,6 @@ type profileAgent interface {
 	Data(ctx context.Context, name, after string) (api.DataSet, error)
 	Members(ctx context.Context) (api.Members, error)
 	CallProgram(ctx context.Context, name, topic, to string, request []byte) ([]byte, error)
-}
-
-type profileRequest struct {
-	Key   []byte `json:"key"`
-	Known string `json:"known,omitempty"` // the revision that the standby has
 }
 
 type profileAnswer struct {
@@ -152,7 +146,7 @@ func (r *reference) fetch(ctx context.Context) (changed bool) {
 		r.self = set.Device
 	}
 	device := r.holder
-	request := profileRequest{Key: r.key}
+	request := profile.Request{Key: r.key}
 	if r.theirs != nil {
 		if device = cmp.Or(device, r.theirs.Device); device == r.theirs.Device {
 			request.Known = r.theirs.Holder.Profile.Revision()
@@ -199,7 +193,7 @@ func (r *reference) leftBehind(differences profile.Differences) []api.ServiceWar
 	}}
 }
 
-func (r *reference) ask(ctx context.Context, device string, request profileRequest) (answer profileAnswer, err error) {
+func (r *reference) ask(ctx context.Context, device string, request profile.Request) (answer profileAnswer, err error) {
 	if device == "" {
 		return answer, errors.New("no device has run the service")
 	}
@@ -310,7 +304,7 @@ func (r *reference) settled(holds bool) bool {
 
 // serve answers topicProfile.
 func (r *reference) serve(_ context.Context, _ string, text []byte) ([]byte, error) {
-	var request profileRequest
+	var request profile.Request
 	if err := json.Unmarshal(text, &request); err != nil || len(request.Key) == 0 {
 		return nil, errors.New("the request has no key")
 	}
