@@ -1,0 +1,105 @@
+package systemd
+
+import (
+	"regexp"
+	"strings"
+)
+
+const hookProject = `services:
+  app:
+    image: lab/busybox
+    command: sleep 9999
+    stop_signal: SIGKILL
+    ulimits: {core: 0}
+    volumes: [./data:/data]
+    post_start: [{command: "sh -c 'cat /proc/self/cgroup >/data/group'"}]
+    cgroup: host
+`
+
+const (
+	inHook     = "cd /srv/hook && "
+	hookLine   = "    pre_start: [{image: tool, command: touch /data/hooked}]\n"
+	acceptHook = "--accept services.app.pre_start"
+)
+
+func (s *Site) upgradeOfCompose() {
+	m := s.Machines[0]
+	m.Write("/srv/hook/compose.yaml", strings.Replace(hookProject, "post_start", "x-later", 1)+"    configs: [{source: a, mode: 0440}]\nconfigs: {a: {content: a}}\n")
+	m.refuses(inHook+"DOCKER_HOST=unix:///srv/hook/docker.sock edgeraft service add hook --compose .", "--accept docker-context")
+	m.Says(`useradd -m ann && chown ann /srv/hook/compose.yaml &&
+		su - ann -c 'docker context create own --docker host=unix:///home/ann/docker.sock && docker context use own'`)
+	m.refuses(inHook+"edgeraft service add hook --compose .", "the Docker context of ann")
+
+	m.Says(inHook + "mkdir data && chown root compose.yaml && rm " + localCompose + " && edgeraft service add hook --compose . --data data && " + installNewestCompose)
+	const build = "docker export hook-app-1 | docker import - lab/busybox"
+	m.Says(inHook + "docker tag lab/busybox tool && " + build + " && edgeraft service restart hook")
+	m.keeps("docker inspect -f '{{.Id}} {{.State.StartedAt}}' hook-app-1", func() {
+		m.Says(inHook + "docker compose up -d && edgeraft service add hook")
+	})
+	m.Says("docker tag tool lab/busybox && edgeraft service remove hook --yes")
+}
+
+func (s *Site) hookOutsideTheFence() {
+	one, two := s.Machines[0], s.Machines[1]
+	one.Write("/srv/hook/compose.yaml", hookProject+hookLine)
+	one.refuses(inHook+"docker compose down && edgeraft service add hook --compose .", acceptHook)
+	one.Write("/srv/hook/compose.yaml", hookProject)
+	one.Says(inHook+"edgeraft service add hook --compose . && cat data/group", "edgeraft-hook.slice")
+
+	one.Write("/srv/hook/compose.yaml", hookProject+hookLine)
+	one.Says(inHook + "docker compose up -d")
+	one.Soon("edgeraft status --json; true", acceptHook)
+	one.Says("! grep pre_start /etc/edgeraft/services/hook/compose.json && edgeraft service add hook " + acceptHook)
+
+	// Without the acceptance, it is as release 0.5 has left it.
+	one.Says("edgeraft service add hook --accept=", "runs here", acceptHook)
+	one.Soon("edgeraft status --json; true", "A part of hook may go on running")
+	two.Write("/srv/hook/compose.yaml", hookProject+hookLine)
+	two.refuses("edgeraft service add hook", "the image tool")
+	two.Says("docker tag lab/busybox tool && edgeraft service add hook", "ready standby")
+	two.Says("docker rmi tool && systemctl restart edgeraft-service@hook")
+	one.Soon("edgeraft service status hook; true", "not ready: the image tool")
+	two.Says("edgeraft service remove hook")
+	one.Says("edgeraft service remove hook")
+}
+
+const lanProject = `services:
+  dns: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL, volumes: [cache:/cache], networks: {proxy: {}, lan: {ipv4_address: 10.78.0.53}}}
+networks: {lan: {external: true}, proxy: {external: true}}
+volumes: {cache: {external: true}}
+`
+
+var typedAdvice = regexp.MustCompile("type `(.*?)`")
+
+// followAdvice types the commands that a command prints, whether it fails or not.
+func (m *Machine) followAdvice(line string) {
+	m.T.Helper()
+	said, _ := m.Shell(line)
+	m.T.Log(said)
+	for _, advice := range typedAdvice.FindAllStringSubmatch(said, -1) {
+		m.Says(advice[1])
+	}
+}
+
+func (s *Site) externalNetworks() {
+	one, two, three := s.Machines[0], s.Machines[1], s.Machines[2]
+	for _, m := range s.Machines {
+		m.Write("/srv/dns/compose.yaml", lanProject)
+	}
+	s.OnAll("ip link add lan0 up type bridge")
+	one.refuses("edgeraft service add dns --compose /srv/dns", "`sudo docker network inspect lan` shows")
+	one.Says(`docker network create -d macvlan -o parent=lan0 --subnet 10.78.0.0/24 --gateway 10.78.0.254 --ip-range 10.78.0.32/27 --aux-address host=10.78.0.33 lan &&
+		docker network create proxy && docker volume create -o type=tmpfs -o device=tmpfs -o o=size=1m,uid=1 cache && edgeraft service add dns --compose /srv/dns`)
+
+	three.Says("docker network create lan && docker network create proxy && docker volume create cache && edgeraft service add dns")
+	one.Soon("edgeraft service status dns; true", "the driver of its network lan is bridge")
+	three.followAdvice("edgeraft service add dns --dry-run")
+	two.followAdvice("edgeraft service add dns")
+	two.Says("edgeraft service add dns")
+	s.Holder("dns")
+	const objects = "docker network inspect -f '{{.Driver}} {{.Options}} {{json .IPAM}}' lan && docker volume inspect -f '{{.Options}}' cache"
+	for _, m := range s.besides(one) {
+		m.Says(objects, one.Says(objects))
+	}
+	one.Says("edgeraft service move dns device-3", "device-3")
+}
