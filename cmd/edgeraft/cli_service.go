@@ -51,7 +51,8 @@ var serviceAddCommand = command{
 			case *all && (len(inv.args) > 0 || o != install.Options{Follow: o.Follow, DryRun: o.DryRun, Fetch: o.Fetch, AllowFetch: o.AllowFetch, AllowPull: o.AllowPull}):
 				return usageError{"--all takes no name, and no other option than --fetch, --allow-fetch, --allow-pull, --follow, --dry-run and --if-more-data"}
 			}
-			if o.Fetch && ifGiven(fs, "timeout", &inv.timeout) == nil {
+			pulls := o.Fetch || o.AllowPull != nil
+			if pulls && ifGiven(fs, "timeout", &inv.timeout) == nil {
 				inv.timeout = dataTimeout // images are as large
 			}
 			if o.Check != nil {

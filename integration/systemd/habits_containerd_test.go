@@ -23,4 +23,6 @@ func TestHabitsWithTheNewestDocker(t *testing.T) {
 	s.step("Compose is upgraded", s.upgradeOfCompose)
 	s.step("a hook outside the fence", s.hookOutsideTheFence)
 	s.step("external networks", s.externalNetworks)
+	s.step("each device builds", s.imagesOfEachDevice)
+	s.step("updates, pulls and prunes", s.imagesComeAndGo)
 }

@@ -73,6 +73,9 @@ func (i image) version() string {
 
 // programOf describes the image of a part. One without a name in the files has the name of its part.
 func (p *Project) programOf(part string, i image, reference string) profile.Program {
+	if digest := p.recall().LastRun.Digests[i.ID]; len(i.RepoDigests) == 0 && digest != "" {
+		i.RepoDigests = []string{"@sha256:" + digest}
+	}
 	program := i.program(reference)
 	if p.config.Services[part].Image == "" {
 		return profile.Program{Name: part, Version: program.Version}
@@ -97,7 +100,7 @@ func (p *Project) Reference(part string) string {
 type missingImageError struct{ reference, directory string }
 
 func (e missingImageError) Error() string {
-	return fmt.Sprintf("the image %s is missing; type in %s: docker compose pull (or build)", e.reference, e.directory)
+	return fmt.Sprintf("the image %s is missing; type in %s: docker compose pull (or build). With --allow-pull, a standby gets the holder's by itself", e.reference, e.directory)
 }
 
 // image returns the image that a new container of a part would get.

@@ -26,7 +26,8 @@ func (p *Project) ImageIDs(ctx context.Context) (map[string]string, error) {
 // NewImage is the image of a container.
 type NewImage struct {
 	api.UsedImage
-	ID string // on this device
+	ID          string // on this device
+	WholeDigest string
 	// Chosen is true if a person has just started the container, so that an older image is meant. One that is found
 	// after a boot may be from before the newer image, and `docker compose create` says nothing about the data.
 	Chosen bool
@@ -112,11 +113,11 @@ func (p *Project) imageOf(ctx context.Context, c container) (NewImage, error) {
 		reference = c.reference(d)
 		launched = slices.MaxFunc([]time.Time{d.Created, d.State.StartedAt}, time.Time.Compare)
 	}
-	c.ImageID = cmp.Or(c.ImageID, reference)
-	found, err := c.image(ctx)
+	found, err := findImage(ctx, cmp.Or(c.ImageID, reference))
 	if err != nil {
 		return NewImage{}, err
 	}
 	part := c.Labels[labelPart]
-	return NewImage{UsedImage: service.ImageOf(part, p.programOf(part, found, reference)), ID: found.ID, launched: launched}, nil
+	program := p.programOf(part, found, reference)
+	return NewImage{UsedImage: service.ImageOf(part, program), ID: found.ID, WholeDigest: program.Digest, launched: launched}, nil
 }

@@ -16,8 +16,9 @@ import (
 
 // LastRun has the images that have last run for the parts on this device, as far as they are known.
 type LastRun struct {
-	Images []api.UsedImage
-	IDs    map[string]string // by the name of the part
+	Images  []api.UsedImage
+	IDs     map[string]string // by the name of the part
+	Digests map[string]string // by the ID
 }
 
 // HoldOtherImages counts a part as stopped if its container has an image that has never run, or is left behind.

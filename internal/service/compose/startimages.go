@@ -34,6 +34,13 @@ type Past struct {
 // Consult must precede all other calls. Without it, each start is an Arrival.
 func (p *Project) Consult(past func() Past) { p.past = past }
 
+func (p *Project) recall() Past {
+	if p.past == nil {
+		return Past{}
+	}
+	return p.past()
+}
+
 // keepsImages chooses between the images of the containers and those of the tags. tagged is nil if one is missing.
 func (past Past) keepsImages(own, tagged []api.UsedImage) bool {
 	switch {
@@ -62,10 +69,7 @@ func (p *Project) startImages(ctx context.Context) (images imageSet, kept bool, 
 	if missing != nil && !errors.As(missing, new(missingImageError)) {
 		return nil, false, missing
 	}
-	var past Past
-	if p.past != nil {
-		past = p.past()
-	}
+	past := p.recall()
 	if past.Occasion == Arrival || maps.Equal(tagged.ids(), past.LastRun.IDs) {
 		return tagged, false, missing
 	}
@@ -138,22 +142,9 @@ func (p *Project) ownImage(ctx context.Context, c container, last LastRun) (imag
 	if !sameReference(c.reference(d), p.Reference(c.Labels[labelPart])) {
 		return image{}, errSuperseded
 	}
-	found, err := c.image(ctx)
+	found, err := findImage(ctx, c.ImageID)
 	if errors.Is(err, errNotFound) { // the container still starts, and has inherited the labels
 		return image{ID: c.ImageID, Config: d.Config}, nil
-	}
-	return found, err
-}
-
-// image also finds the digest of an image that has lost its last name. In the containerd store, that is its ID.
-func (c container) image(ctx context.Context) (image, error) {
-	found, err := findImage(ctx, c.ImageID)
-	if err != nil || len(found.RepoDigests) > 0 {
-		return found, err
-	}
-	info, err := get[engineInfo](ctx, "/info")
-	if info.containerdStore() {
-		found.RepoDigests = []string{"@" + found.ID}
 	}
 	return found, err
 }

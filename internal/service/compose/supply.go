@@ -67,7 +67,8 @@ func (p *Project) givesWay(own image, w Wanted) bool {
 // Supply pulls an image by its digest, and names it. It never pulls the tag, which may stand for an untried version.
 func (p *Project) Supply(ctx context.Context, w Wanted) error {
 	if err := pull(ctx, w.exact(), p.config.Services[w.Part].Platform); err != nil {
-		return err
+		// Docker repeats the digest, which would leave no room for the reason in a report.
+		return errors.New(strings.ReplaceAll(err.Error(), w.exact(), w.Reference))
 	}
 	pulled, err := findImage(ctx, w.exact())
 	if err != nil {

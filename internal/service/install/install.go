@@ -27,6 +27,9 @@ func (d *Device) Add(ctx context.Context, name string, options Options) error {
 			return nil // a dry run cannot plan with files that it has not fetched
 		}
 	}
+	if pending, err := d.pullMissing(ctx, name, options); pending || err != nil {
+		return err
+	}
 	if options.DryRun {
 		return d.plan(ctx, name, options)
 	}

@@ -61,7 +61,7 @@ func (p *project) admit(ctx context.Context, returns bool) (upgrades bool, err e
 	}
 	upgrades = service.Upgrades(p.known(), images) || (returns && replacesAny(p.ran.Load().IDs, ids))
 	p.record(ctx, images)
-	p.recordIDs(ids)
+	p.recordIDs(ids, nil) // the digests follow with the containers
 	return upgrades, nil
 }
 
@@ -102,7 +102,7 @@ func (p *project) holdLeftBehind(ctx context.Context, c service.Condition) (serv
 
 func (p *project) lastRun() compose.LastRun {
 	ran := p.ran.Load()
-	return compose.LastRun{Images: ran.Images, IDs: ran.IDs}
+	return compose.LastRun{Images: ran.Images, IDs: ran.IDs, Digests: ran.Digests}
 }
 
 // noteRunning records the images of the containers, which a person or an updater may have replaced.
@@ -115,12 +115,14 @@ func (p *project) noteRunning(ctx context.Context) error {
 		return fmt.Errorf("find the images that have used the data: %w", err)
 	}
 	ids := map[string]string{}
+	digests := map[string]string{}
 	for _, image := range found {
+		digests[image.ID] = image.WholeDigest
 		if !image.Leftover || p.ran.Load().IDs[image.Part] == "" {
 			ids[image.Part] = image.ID
 		}
 	}
-	p.recordIDs(ids)
+	p.recordIDs(ids, digests)
 	if len(service.Folders(p.Load().Spec())) == 0 {
 		return nil
 	}
@@ -171,17 +173,22 @@ func (p *project) record(ctx context.Context, running []api.UsedImage) {
 }
 
 // recordIDs keeps those of the other parts.
-func (p *project) recordIDs(running map[string]string) {
+func (p *project) recordIDs(running, digests map[string]string) {
 	p.recording.Lock()
 	defer p.recording.Unlock()
-	ran := *p.ran.Load()
-	ids := map[string]string{}
+	before := p.ran.Load()
+	ran := *before
+	ran.IDs = map[string]string{}
+	ran.Digests = map[string]string{}
 	for _, part := range p.Load().Parts() {
-		if id := cmp.Or(running[part], ran.IDs[part]); id != "" {
-			ids[part] = id
+		id := cmp.Or(running[part], before.IDs[part])
+		if id != "" {
+			ran.IDs[part] = id
+		}
+		if digest := cmp.Or(digests[id], before.Digests[id]); digest != "" {
+			ran.Digests[id] = digest
 		}
 	}
-	ran.IDs = ids
 	p.keep(ran)
 }
 

@@ -28,7 +28,7 @@ func occasionAfter(last *lastStart, ranLast bool, spec *service.Spec) compose.Oc
 
 func (s *supervisor) past() compose.Past {
 	return compose.Past{
-		Occasion: occasionAfter(s.project.started.get(), s.ranUnder.Load() != 0, s.facts().spec()),
+		Occasion: occasionAfter(s.project.started.get(), s.ranUnder.Load() != 0, s.project.defined()),
 		LastRun:  s.project.lastRun(),
 		Known:    s.project.known(),
 	}

@@ -101,7 +101,7 @@ func (i *inspector) pullWarnings() []api.ServiceWarning {
 	}
 	return []api.ServiceWarning{{
 		Cause: api.CausePullFailed,
-		Text:  "it cannot get the holder's images, and keeps trying: " + i.puller.failure.Error(),
-		Next:  "sudo edgeraft service add " + i.name,
+		Text:  "it cannot get the holder's images: " + i.puller.failure.Error(),
+		Next:  "sudo edgeraft service add " + i.name + "   to try again at once",
 	}}
 }

@@ -19,11 +19,16 @@ type ranHere struct {
 	Unsent bool            `json:"unsent,omitempty"` // the cluster does not have them yet
 	// IDs has the ID of each on this device, by its part. It alone tells two local builds apart.
 	IDs map[string]string `json:"ids,omitempty"`
+	// Digests has their digests, by the ID. Docker forgets one with the last tag of its image.
+	Digests map[string]string `json:"digests,omitempty"`
 	// Jobs has the parts that have done their work. They do not run again beside a stopped part.
 	Jobs []string `json:"jobs,omitempty"`
 }
 
 func (r ranHere) equal(other ranHere) bool {
+	if !maps.Equal(r.Digests, other.Digests) {
+		return false
+	}
 	return r.Unsent == other.Unsent && slices.Equal(r.Images, other.Images) && maps.Equal(r.IDs, other.IDs) && slices.Equal(r.Jobs, other.Jobs)
 }
 
