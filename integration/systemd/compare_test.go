@@ -244,7 +244,7 @@ func (s *Site) otherConfiguration() {
 	one.Soon("edgeraft status", "Everything is fine.")
 	one.Says("edgeraft service move mosquitto", "to device-3")
 	one.Says("edgeraft service stop mosquitto")
-	s.OnAll("edgeraft service remove mosquitto")
+	s.removeWholly("mosquitto", s.Machines)
 }
 
 func (s *Site) olderProgram() {

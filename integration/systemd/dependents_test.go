@@ -20,6 +20,12 @@ func (m *Machine) writeUnits(units map[string]string) {
 	}
 }
 
+// removeWholly also ends the definition, which only a device that knows itself to be the last one deletes.
+func (s *Site) removeWholly(name string, machines []*Machine) {
+	s.On(machines, "edgeraft service remove "+name)
+	machines[0].Soon("edgeraft service remove "+name+"; edgeraft service status", "no services")
+}
+
 func (s *Site) unitsLeftBehind() {
 	pair := s.Machines[:2]
 	one, two := pair[0], pair[1]
@@ -59,6 +65,7 @@ func (s *Site) unitsLeftBehind() {
 	one.Says("systemctl start postgresql postgresql@" + cluster + " nightly && " + dumpIsWhole)
 	one.Soon(status, "nightly.service (started by nightly.timer) runs nowhere")
 	one.Soon("edgeraft why; true", "app.service depends on postgresql.service, but the service is on device-2")
+	one.Says("edgeraft status; true", "A unit on device-1 depends on postgresql, which is elsewhere.")
 
 	two.writeUnits(nightly)
 	two.Says("systemctl enable --now nightly.timer && edgeraft service holds postgresql")
@@ -66,7 +73,8 @@ func (s *Site) unitsLeftBehind() {
 	two.Says("systemctl start nightly && " + dumpIsWhole + " && edgeraft service add postgresql --accept app.service")
 	one.Soon("edgeraft status", "Everything is fine.")
 	one.Says("systemctl disable --now postgresql app && edgeraft service stop postgresql")
-	s.On(pair, "edgeraft service remove postgresql && ! grep -r edgeraft-services/postgresql /etc/systemd/system")
+	s.removeWholly("postgresql", pair)
+	s.On(pair, "! grep -r edgeraft-services/postgresql /etc/systemd/system")
 }
 
 func (s *Site) renewedCertificate() {
@@ -85,5 +93,5 @@ func (s *Site) renewedCertificate() {
 	one.Says("systemctl stop nginx && sh /root/renew 2 && systemctl start nginx")
 	one.Soon("edgeraft why; true", "device-2 goes last: "+certificate+" differs from that on device-1.")
 	one.Says("edgeraft service stop site")
-	s.On(pair, "edgeraft service remove site")
+	s.removeWholly("site", pair)
 }
