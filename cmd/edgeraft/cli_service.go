@@ -45,10 +45,12 @@ var serviceAddCommand = command{
 		side := defineSideFlag(fs)
 		return func(ctx context.Context, inv *invocation) error {
 			o := options()
+			ofDevice := install.Options{Follow: o.Follow, DryRun: o.DryRun, Fetch: o.Fetch, AllowFetch: o.AllowFetch, AllowPull: o.AllowPull}
+			aboutOne := len(inv.args) > 0 || o != ofDevice
 			switch {
 			case !*all && len(inv.args) == 0:
 				return usageError{"an argument is missing: edgeraft service add SERVICE"}
-			case *all && (len(inv.args) > 0 || o != install.Options{Follow: o.Follow, DryRun: o.DryRun, Fetch: o.Fetch, AllowFetch: o.AllowFetch, AllowPull: o.AllowPull}):
+			case *all && aboutOne:
 				return usageError{"--all takes no name, and no other option than --fetch, --allow-fetch, --allow-pull, --follow, --dry-run and --if-more-data"}
 			}
 			pulls := o.Fetch || o.AllowPull != nil

@@ -139,5 +139,8 @@ func LacksParent(o profile.Object) bool {
 	}
 	trunk, _, _ := strings.Cut(o.Backing, ".")
 	links, err := net.Interfaces()
-	return err == nil && !slices.ContainsFunc(links, func(l net.Interface) bool { return l.Name == o.Backing || l.Name == trunk })
+	if err != nil {
+		return false
+	}
+	return !slices.ContainsFunc(links, func(l net.Interface) bool { return l.Name == o.Backing || l.Name == trunk })
 }

@@ -41,18 +41,7 @@ func (i *inspector) dependentWarnings(ctx context.Context) (all []api.ServiceWar
 	if len(systemd.Stranded(i.dependents.Found, i.name, order.Device, holder)) == 0 {
 		return all // without asking for the name
 	}
-	return append(all, systemd.Stranded(i.dependents.Found, i.name, i.memberName(ctx, order.Device), holder)...)
-}
-
-// memberName returns the ID if the agent does not answer. Commands take both.
-func (i *inspector) memberName(ctx context.Context, id string) string {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	members, _ := i.agent.Members(ctx)
-	for _, m := range members.Members {
-		if m.ID == id {
-			return m.Name
-		}
-	}
-	return id
+	return append(all, systemd.Stranded(i.dependents.Found, i.name, i.reference.nameOf(ctx, order.Device), holder)...)
 }

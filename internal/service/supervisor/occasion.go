@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"sync"
 
@@ -58,7 +59,7 @@ func (f *lastStartFile) get() *lastStart {
 	return f.last
 }
 
-// note also counts if the card refuses it, and the next call tries again. The agent reports such a card.
+// note also counts if the card refuses it, and the next call tries again.
 func (f *lastStartFile) note(start lastStart) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -77,4 +78,14 @@ func (f *lastStartFile) forget() {
 		f.last = nil
 		f.unkept = smallfile.Remove(f.path)
 	}
+}
+
+// failure returns the reason why the next supervisor would not know the last start.
+func (f *lastStartFile) failure() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.unkept == nil {
+		return nil
+	}
+	return fmt.Errorf("store the last start: %w", f.unkept)
 }

@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -64,5 +65,5 @@ func (p *project) recordJobs() error {
 	ran := *p.ran.Load()
 	ran.Jobs = p.Load().DoneJobs()
 	p.keep(ran)
-	return p.unkept
+	return cmp.Or(p.unkept, p.started.failure())
 }

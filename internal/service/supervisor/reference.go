@@ -22,7 +22,6 @@ import (
 )
 
 const (
-	topicProfile    = profile.Topic
 	referenceFormat = 1
 	// askTimeout limits each question of a standby. Its inspections wait for the answer.
 	askTimeout = 2 * time.Second
@@ -198,7 +197,7 @@ func (r *reference) ask(ctx context.Context, device string, request profile.Requ
 		return answer, errors.New("no device has run the service")
 	}
 	text, _ := json.Marshal(request) // texts always encode
-	if text, err = r.agent.CallProgram(ctx, r.name, topicProfile, device, text); err == nil {
+	if text, err = r.agent.CallProgram(ctx, r.name, profile.Topic, device, text); err == nil {
 		err = json.Unmarshal(text, &answer)
 	}
 	return answer, err
@@ -211,7 +210,7 @@ func (r *reference) nameOf(ctx context.Context, device string) string {
 			return m.Name
 		}
 	}
-	return "the holder"
+	return device // commands take the ID, too
 }
 
 // store writes a changed reference at once if it changes the result of the comparison.
@@ -302,7 +301,7 @@ func (r *reference) settled(holds bool) bool {
 	return r.theirs != nil
 }
 
-// serve answers topicProfile.
+// serve answers profile.Topic.
 func (r *reference) serve(_ context.Context, _ string, text []byte) ([]byte, error) {
 	var request profile.Request
 	if err := json.Unmarshal(text, &request); err != nil || len(request.Key) == 0 {

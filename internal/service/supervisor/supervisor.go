@@ -23,6 +23,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/fetch"
+	"github.com/edgeraft/edgeraft/internal/service/profile"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/service/vip"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
@@ -139,7 +140,7 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	tasks.Go(func() { idle.Adapt(ctx, s.reporter.Holds) })
 	inspector := newInspector(s)
 	tasks.Go(func() { inspector.run(ctx) })
-	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, topicProfile, inspector.reference.serve) })
+	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, profile.Topic, inspector.reference.serve) })
 	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, service.TopicLogs, s.logs) })
 	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, service.TopicQuotes, s.quotes.serve) })
 	tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, service.TopicTestPassed, inspector.serveTestPassed) })
