@@ -64,6 +64,7 @@ const (
 	CauseChangeUnused   = "change_unused"
 	CauseImagesUnsent   = "images_unsent"
 	CausePullFailed     = "pull_failed"
+	CauseStartUnsaved   = "start_unsaved"
 	CauseStopUnsaved    = "stop_unsaved"
 	CauseDependent      = "dependent" // the subject is a unit that has stayed behind
 	CauseJobUngated     = "job_ungated"

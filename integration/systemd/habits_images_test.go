@@ -9,7 +9,13 @@ const (
 )
 
 const blogProject = `services:
-  app: {image: "` + blogImage + `:latest", command: sleep 9999, stop_signal: SIGKILL, volumes: [./data:/data]}
+  job: {image: "` + blogImage + `:latest", command: "true"}
+  app:
+    image: "` + blogImage + `:latest"
+    command: sleep 9999
+    stop_signal: SIGKILL
+    volumes: [./data:/data]
+    depends_on: {job: {condition: service_completed_successfully}}
 `
 
 // releaseBlog leaves this machine as after `docker compose pull`.
@@ -45,10 +51,11 @@ func (s *Site) imagesComeAndGo() {
 
 	// A pull alone changes nothing on any device.
 	one.releaseBlog("2026.2.0")
-	container := one.Says("docker ps --quiet --filter name=blog")
-	one.Says("docker rmi --force " + blogImage + ":old && systemctl restart edgeraft-service@blog")
+	container := one.Says("docker ps --quiet --filter name=blog-app")
+	one.Says("docker rmi --force " + blogImage + ":old && docker rm blog-job-1 && systemctl restart edgeraft-service@blog")
 	one.Soon(blogRuns, "<2026.1.0>")
-	one.Says("docker ps --quiet --filter name=blog", container)
+	one.Says("docker ps --quiet --filter name=blog-app", container)
+	one.Says("docker inspect blog-job-1", "<2026.1.0>")
 	s.On(s.Machines[1:], prune+" | grep -i untagged")
 	two.Soon("docker inspect "+blogImage, "<2026.1.0>")
 	three.Says("edgeraft service add blog --allow-pull && docker inspect "+blogImage, "<2026.1.0>")
@@ -58,7 +65,15 @@ func (s *Site) imagesComeAndGo() {
 	one.Says("systemctl start docker-registry")
 	s.Holder("blog")
 	two.Says("edgeraft service move blog device-2 && "+blogRuns, "<2026.2.0>")
-	two.Says("edgeraft service stop blog")
+
+	// The containers of a person are made anew, also after a pull and a prune.
+	two.Says(inBlog + "docker compose up -d")
+	two.Soon("docker info | grep -q overlay2 || docker inspect localhost/edgeraft:blog.app", "")
+	two.releaseBlog("2026.3.0")
+	two.Soon("! docker inspect localhost/edgeraft:blog.app localhost/edgeraft:blog.job | grep '<2026.2.0>'", "")
+	two.Says("edgeraft service pin blog && " + prune + " && systemctl restart edgeraft-service@blog")
+	two.Soon(blogRuns, "<2026.2.0>")
+	two.Says("edgeraft service unpin blog && edgeraft service stop blog")
 }
 
 const builtProject = `services:

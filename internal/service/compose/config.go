@@ -65,8 +65,10 @@ type part struct {
 	Command, Entrypoint []string
 	Environment         map[string]*string // nil for a variable without a value
 	Profiles            []string
-	CgroupParent        string   `json:"cgroup_parent"`
-	NetworkMode         string   `json:"network_mode"`
+	CgroupParent        string `json:"cgroup_parent"`
+	NetworkMode         string `json:"network_mode"`
+	PID, IPC            string
+	ContainerName       string   `json:"container_name"`
 	VolumesFrom         []string `json:"volumes_from"`
 	Secrets, Configs    []grant
 	Ports               []struct {

@@ -73,7 +73,7 @@ func (i image) version() string {
 
 // programOf describes the image of a part. One without a name in the files has the name of its part.
 func (p *Project) programOf(part string, i image, reference string) profile.Program {
-	if digest := p.recall().LastRun.Digests[i.ID]; len(i.RepoDigests) == 0 && digest != "" {
+	if digest := p.recall().LastRun.originOf(part, i.ID).Digest; len(i.RepoDigests) == 0 && digest != "" {
 		i.RepoDigests = []string{"@sha256:" + digest}
 	}
 	program := i.program(reference)
@@ -111,6 +111,9 @@ func (p *Project) image(ctx context.Context, part string) (image, error) {
 	}
 	if errors.Is(err, errNotFound) {
 		return image{}, missingImageError{p.Reference(part), Directory(p.spec)}
+	}
+	if errors.Is(err, errRefused) {
+		return image{}, fmt.Errorf("look at the image %s of %s: %w", p.Reference(part), part, err)
 	}
 	return found, err
 }

@@ -26,8 +26,7 @@ func (p *Project) ImageIDs(ctx context.Context) (map[string]string, error) {
 // NewImage is the image of a container.
 type NewImage struct {
 	api.UsedImage
-	ID          string // on this device
-	WholeDigest string
+	Origin Origin
 	// Chosen is true if a person has just started the container, so that an older image is meant. One that is found
 	// after a boot may be from before the newer image, and `docker compose create` says nothing about the data.
 	Chosen bool
@@ -119,5 +118,5 @@ func (p *Project) imageOf(ctx context.Context, c container) (NewImage, error) {
 	}
 	part := c.Labels[labelPart]
 	program := p.programOf(part, found, reference)
-	return NewImage{UsedImage: service.ImageOf(part, program), ID: found.ID, WholeDigest: program.Digest, launched: launched}, nil
+	return NewImage{UsedImage: service.ImageOf(part, program), Origin: Origin{found.ID, reference, program.Digest}, launched: launched}, nil
 }

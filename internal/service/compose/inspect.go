@@ -28,10 +28,15 @@ func (p *Project) Inspect(ctx context.Context, files *conffile.Reader) (found se
 		part.Program = p.programOf(name, installed, p.Reference(name))
 		part.Arch = installed.Architecture
 		p.addFiles(&part, files)
+		lacks, err := p.lackingContainers(ctx, name)
+		if err != nil {
+			return service.Inspection{}, err
+		}
+		part.Lacks = append(part.Lacks, lacks...)
 		found.Parts = append(found.Parts, part)
 	}
 	all, err := composeContainers(ctx)
-	found.Faults = p.outsiders(all)
+	found.Faults = slices.Concat(p.outsiders(all), p.withoutImages(ctx, all))
 	_, noImage := p.sideImages(ctx)
 	noObject := p.addObjects(ctx, found.Parts)
 	return found, cmp.Or(err, noImage, noObject, service.Missing(p.devices()))

@@ -18,7 +18,22 @@ import (
 type LastRun struct {
 	Images  []api.UsedImage
 	IDs     map[string]string // by the name of the part
-	Digests map[string]string // by the ID
+	Origins map[string]Origin // likewise
+}
+
+// Origin is what Docker forgets about an image when it loses its tags or its container.
+type Origin struct {
+	ID        string `json:"id"`
+	Reference string `json:"reference"`
+	Digest    string `json:"digest,omitempty"`
+}
+
+// originOf is empty unless this image has last had a container of the part.
+func (l LastRun) originOf(part, id string) Origin {
+	if origin := l.Origins[part]; origin.ID == id {
+		return origin
+	}
+	return Origin{}
 }
 
 // HoldOtherImages counts a part as stopped if its container has an image that has never run, or is left behind.

@@ -49,6 +49,7 @@ func New(spec service.Spec, resolved []byte) (*Project, error) {
 	if err != nil {
 		return nil, err
 	}
+	p.config.declareModeNetworks()
 	p.config.unfenced.collect(tree, "", "")
 	return p, nil
 }
@@ -76,7 +77,7 @@ func (p *Project) Start(ctx context.Context) error {
 	if err := p.restoreNames(ctx); err != nil {
 		return err
 	}
-	_, kept, err := p.startImages(ctx)
+	images, kept, err := p.startImages(ctx)
 	if err != nil {
 		return err
 	}
@@ -89,6 +90,9 @@ func (p *Project) Start(ctx context.Context) error {
 	}
 	if replaced {
 		return errors.New("the containers were replaced after their images had been checked")
+	}
+	if err := p.makeMissing(ctx, images); err != nil {
+		return err
 	}
 	return p.start(ctx, startTimeout, "--detach", "--no-recreate")
 }

@@ -47,7 +47,7 @@ func (i Image) Lacking(ctx context.Context) (bool, error) {
 // one by now, which a failover would start untried.
 func (i Image) Pull(ctx context.Context) error {
 	if i.Program.Digest != "" && pull(ctx, i.exact(), "") == nil {
-		return nameImage(ctx, i.exact(), i.Reference)
+		return i.name(ctx)
 	}
 	return pull(ctx, i.Reference, "")
 }
@@ -58,6 +58,32 @@ func (i Image) exact() string {
 		return i.Reference
 	}
 	return i.Program.Name + "@sha256:" + i.Program.Digest
+}
+
+// name follows a pull by the digest, and leaves the image as a pull of its tag would. To the containerd store, the digest
+// is a second name. An image with one does not become a dangling image, which is what protects it (sparenames.go).
+func (i Image) name(ctx context.Context) error {
+	if i.exact() == i.Reference {
+		return nil
+	}
+	pulled, err := findImage(ctx, i.exact())
+	if err != nil {
+		return fmt.Errorf("find %s after its pull: %w", i.Reference, err)
+	}
+	info, err := get[engineInfo](ctx, "/info")
+	if err != nil {
+		return fmt.Errorf("ask dockerd for its image store: %w", err)
+	}
+	tagged := slices.ContainsFunc(pulled.RepoTags, func(name string) bool { return !strings.Contains(name, "@") })
+	if info.containerdStore() && !tagged { // the digest takes all tags of its repository along
+		interim := spareRepository + ":" + i.Program.ShortDigest()
+		if err := nameImage(ctx, pulled.ID, interim); err != nil {
+			return err
+		}
+		defer dropName(ctx, interim)
+		dropName(ctx, i.exact())
+	}
+	return nameImage(ctx, pulled.ID, i.Reference)
 }
 
 // pull takes "" for the platform of this device.

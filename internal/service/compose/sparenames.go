@@ -11,9 +11,13 @@ import (
 
 // The containerd store drops an image as soon as a build takes its last name, even if a container has it. That
 // container still starts. But one that a person has made must be made anew in the slice, so its image gets a spare name.
+//
+// That name follows the tag. `docker tag` leaves the image before it as a dangling one, which no prune takes from a container.
+
+const spareRepository = "localhost/edgeraft"
 
 func (p *Project) spareName(part string) string {
-	return "localhost/edgeraft:" + p.config.Name + "." + part
+	return spareRepository + ":" + p.config.Name + "." + part
 }
 
 // GiveSpareNames does nothing in the older store, where a prune would take the user's name and leave the spare one.
@@ -27,22 +31,21 @@ func (p *Project) GiveSpareNames(ctx context.Context) error {
 		return fmt.Errorf("find the images in use: %w", err)
 	}
 	for _, part := range p.Parts() {
-		newest := slices.IndexFunc(all, func(c container) bool { return c.Labels[labelPart] == part && p.stray(c) })
-		if newest < 0 {
+		if !slices.ContainsFunc(all, func(c container) bool { return c.Labels[labelPart] == part && p.stray(c) }) {
 			continue
 		}
-		used, err := findImage(ctx, all[newest].ImageID)
-		if err != nil || slices.Contains(used.RepoTags, p.spareName(part)) {
-			continue // an image that is gone gets no name
+		tagged, err := findImage(ctx, p.Reference(part))
+		if err != nil || slices.Contains(tagged.RepoTags, p.spareName(part)) {
+			continue // Inspect reports the error
 		}
-		if err := nameImage(ctx, used.ID, p.spareName(part)); err != nil {
+		if err := nameImage(ctx, tagged.ID, p.spareName(part)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// DropSpareNames follows the last Release. A name that it leaves behind only keeps an image until a prune.
+// DropSpareNames follows the last Release.
 func DropSpareNames(ctx context.Context, spec service.Spec) {
 	p, err := Load(spec)
 	if err != nil {
@@ -50,7 +53,14 @@ func DropSpareNames(ctx context.Context, spec service.Spec) {
 	}
 	for _, part := range p.Parts() {
 		if _, err := findImage(ctx, p.spareName(part)); err == nil {
-			_, _ = command.Output(ctx, "docker", "--host", "unix://"+engineSocket, "rmi", p.spareName(part))
+			dropName(ctx, p.spareName(part))
 		}
 	}
+}
+
+// dropName may fail, because a name that stays only keeps its image until a prune.
+func dropName(ctx context.Context, name string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*engineTimeout)
+	defer cancel()
+	_, _ = command.Output(ctx, "docker", "--host", "unix://"+engineSocket, "rmi", "--", name)
 }

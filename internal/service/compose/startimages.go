@@ -98,9 +98,9 @@ func (p *Project) taggedImages(ctx context.Context) (imageSet, error) {
 	return images, nil
 }
 
-var errSuperseded = errors.New("the containers do not have the images that have last run")
+var errSuperseded = errors.New("the project cannot go on with the images that have last run")
 
-// ownImages returns the images with which the present containers would start, and those of the parts without one.
+// ownImages returns the images that have last run, or errSuperseded.
 func (p *Project) ownImages(ctx context.Context, last LastRun) (imageSet, error) {
 	all, err := p.containers(ctx)
 	if err != nil {
@@ -113,18 +113,45 @@ func (p *Project) ownImages(ctx context.Context, last LastRun) (imageSet, error)
 		}
 	}
 	for _, part := range p.Parts() {
-		_, made := images[part]
-		if made && len(p.config.Services[part].PreStart) == 0 { // a hook gets a new container at each start
-			continue
+		if _, made := images[part]; !made {
+			if images[part], err = p.imageWithoutContainer(ctx, part, last); err != nil {
+				return nil, err
+			}
 		}
-		if images[part], err = p.image(ctx, part); err != nil {
+		if err := p.checkHooks(ctx, part, images[part]); err != nil {
 			return nil, err
-		}
-		if images[part].ID != last.IDs[part] && !p.config.Services[part].idle() { // it might migrate for an older app
-			return nil, errSuperseded
 		}
 	}
 	return images, nil
+}
+
+// imageWithoutContainer is for a finished job, whose container each prune removes. With another image than before,
+// it might migrate the data of an older app.
+func (p *Project) imageWithoutContainer(ctx context.Context, part string, last LastRun) (image, error) {
+	if p.config.Services[part].idle() {
+		return p.image(ctx, part)
+	}
+	origin := last.originOf(part, last.IDs[part])
+	if !sameReference(origin.Reference, p.Reference(part)) {
+		return image{}, errSuperseded
+	}
+	found, err := findImage(ctx, origin.ID)
+	if errors.Is(err, errNotFound) {
+		return image{}, errSuperseded
+	}
+	return found, err
+}
+
+// checkHooks keeps a newer pre_start hook from an older app. Compose makes its container from the tag at each start.
+func (p *Project) checkHooks(ctx context.Context, part string, own image) error {
+	if len(p.config.Services[part].PreStart) == 0 {
+		return nil
+	}
+	tagged, err := p.image(ctx, part)
+	if err == nil && tagged.ID != own.ID {
+		return errSuperseded
+	}
+	return err
 }
 
 func (p *Project) ownImage(ctx context.Context, c container, last LastRun) (image, error) {

@@ -78,14 +78,16 @@ func TestWhichImagesStart(t *testing.T) {
 		"a failover after a prune":     {Arrival, "", "2", "2", "2", "2", "", "2"},
 		"compose run has migrated":     {Return, "4", "2", "3", "3", "", "", "4"},
 		"the job has migrated":         {Return, "3", "3", "2", "3", "", "", "3"},
-		"the job would migrate":        {Return, "3", "", "2", "2", "", "", "3"},
+		"a prune has taken the job":    {Return, "3", "", "2", "2", "", "", "2"},
+		"and also its image":           {Return, "3", "", "2", "2", "", "2", "3"},
 		"another device ran a new one": {Return, "3", "2", "2", "2", "3", "", "3"},
 	} {
 		p, store := blog(t, c.tag, "2", c.job)
 		delete(store, "/images/"+c.gone)
 		p.Consult(func() Past {
 			known := service.Spec{Images: []api.UsedImage{{Part: "app", Name: "blog", Version: c.floor}}}
-			return Past{c.occasion, LastRun{IDs: map[string]string{"app": c.ranApp, "job": c.ranJob}}, known}
+			origins := map[string]Origin{"job": {ID: c.ranJob, Reference: "blog"}}
+			return Past{c.occasion, LastRun{IDs: map[string]string{"app": c.ranApp, "job": c.ranJob}, Origins: origins}, known}
 		})
 		ids, err := p.ImageIDs(t.Context())
 		if err != nil {

@@ -83,5 +83,5 @@ func (p *Project) Supply(ctx context.Context, w Wanted) error {
 	case own.Architecture != pulled.Architecture:
 		return fmt.Errorf("the holder's %s is for %s, and that of this device for %s", w.Reference, pulled.Architecture, own.Architecture)
 	}
-	return nameImage(ctx, pulled.ID, w.Reference)
+	return w.name(ctx)
 }

@@ -32,6 +32,9 @@ func (p *project) checkImages(images []api.UsedImage) error {
 	if err := service.CheckImages(p.known(), images); !errors.As(err, &older) {
 		return err
 	}
+	if older.Image.Tag == older.Used.Tag && p.followsHolder() {
+		return fmt.Errorf("%w; it pulls the holder's by itself once that runs well", older)
+	}
 	otherwise := "If older ones may run, add: --accept " + format.Word(older.Image.Name)
 	if order := p.order(); order != nil && order.Holder == "" {
 		otherwise = "If it has got restored data from before that, type there instead: sudo edgeraft service start " + p.name + " --older-images"
@@ -61,7 +64,7 @@ func (p *project) admit(ctx context.Context, returns bool) (upgrades bool, err e
 	}
 	upgrades = service.Upgrades(p.known(), images) || (returns && replacesAny(p.ran.Load().IDs, ids))
 	p.record(ctx, images)
-	p.recordIDs(ids, nil) // the digests follow with the containers
+	p.recordIDs(ids, nil) // their origins follow with the containers
 	return upgrades, nil
 }
 
@@ -102,7 +105,7 @@ func (p *project) holdLeftBehind(ctx context.Context, c service.Condition) (serv
 
 func (p *project) lastRun() compose.LastRun {
 	ran := p.ran.Load()
-	return compose.LastRun{Images: ran.Images, IDs: ran.IDs, Digests: ran.Digests}
+	return compose.LastRun{Images: ran.Images, IDs: ran.IDs, Origins: ran.Origins}
 }
 
 // noteRunning records the images of the containers, which a person or an updater may have replaced.
@@ -115,14 +118,15 @@ func (p *project) noteRunning(ctx context.Context) error {
 		return fmt.Errorf("find the images that have used the data: %w", err)
 	}
 	ids := map[string]string{}
-	digests := map[string]string{}
+	origins := map[string]compose.Origin{}
 	for _, image := range found {
-		digests[image.ID] = image.WholeDigest
-		if !image.Leftover || p.ran.Load().IDs[image.Part] == "" {
-			ids[image.Part] = image.ID
+		ran := cmp.Or(p.ran.Load().IDs[image.Part], image.Origin.ID)
+		if !image.Leftover || ran == image.Origin.ID {
+			ids[image.Part] = image.Origin.ID
+			origins[image.Part] = image.Origin
 		}
 	}
-	p.recordIDs(ids, digests)
+	p.recordIDs(ids, origins)
 	if len(service.Folders(p.Load().Spec())) == 0 {
 		return nil
 	}
@@ -173,20 +177,17 @@ func (p *project) record(ctx context.Context, running []api.UsedImage) {
 }
 
 // recordIDs keeps those of the other parts.
-func (p *project) recordIDs(running, digests map[string]string) {
+func (p *project) recordIDs(running map[string]string, origins map[string]compose.Origin) {
 	p.recording.Lock()
 	defer p.recording.Unlock()
 	before := p.ran.Load()
 	ran := *before
 	ran.IDs = map[string]string{}
-	ran.Digests = map[string]string{}
+	ran.Origins = map[string]compose.Origin{}
 	for _, part := range p.Load().Parts() {
-		id := cmp.Or(running[part], before.IDs[part])
-		if id != "" {
+		if id := cmp.Or(running[part], before.IDs[part]); id != "" {
 			ran.IDs[part] = id
-		}
-		if digest := cmp.Or(digests[id], before.Digests[id]); digest != "" {
-			ran.Digests[id] = digest
+			ran.Origins[part] = cmp.Or(origins[part], before.Origins[part])
 		}
 	}
 	p.keep(ran)

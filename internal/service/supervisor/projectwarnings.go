@@ -72,6 +72,9 @@ func (i *inspector) projectWarnings(ctx context.Context, f facts) (all []api.Ser
 			Cause: api.CauseUnfencedKey, Subject: first[0].Path, Text: first.Reasons(), Next: acceptKeys(first, accept),
 		})
 	}
+	if err := i.project.started.failure(); err != nil {
+		all = append(all, api.ServiceWarning{Cause: api.CauseStartUnsaved, Text: "a reboot may start other images than those that run: " + err.Error()})
+	}
 	if i.unsent != nil {
 		all = append(all, api.ServiceWarning{Cause: api.CauseImagesUnsent, Text: i.unsent.Error()})
 	}

@@ -82,11 +82,24 @@ func (i *inspector) tendImages(ctx context.Context) {
 	i.puller.tend(ctx, wanted, i.project.Load().Supply)
 }
 
-// wantedImages reads root's consent anew, which changes without a restart.
+// mayPull reads root's consent anew, which changes without a restart.
+func (p *project) mayPull() bool {
+	accepted, err := service.LoadAccepted(p.name)
+	return err == nil && accepted.AllowPull
+}
+
+// followsHolder reports whether this device may pull, and another one holds the service.
+func (p *project) followsHolder() bool {
+	order := p.order()
+	if order == nil || order.Holder == "" {
+		return false
+	}
+	return order.Holder != order.Device && p.mayPull()
+}
+
 func (i *inspector) wantedImages(ctx context.Context) ([]compose.Wanted, error) {
-	accepted, err := service.LoadAccepted(i.name)
-	if err != nil || !accepted.AllowPull {
-		return nil, err
+	if !i.project.mayPull() {
+		return nil, nil
 	}
 	wanted, err := i.project.Load().Wanted(ctx, i.reference.lastSound(), i.newestSpec())
 	if i.heldLast() || i.stopped() { // a person may be going back to an earlier image

@@ -1,7 +1,6 @@
 package supervisor
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -19,15 +19,14 @@ type ranHere struct {
 	Images []api.UsedImage `json:"images"`
 	Unsent bool            `json:"unsent,omitempty"` // the cluster does not have them yet
 	// IDs has the ID of each on this device, by its part. It alone tells two local builds apart.
-	IDs map[string]string `json:"ids,omitempty"`
-	// Digests has their digests, by the ID. Docker forgets one with the last tag of its image.
-	Digests map[string]string `json:"digests,omitempty"`
+	IDs     map[string]string         `json:"ids,omitempty"`
+	Origins map[string]compose.Origin `json:"origins,omitempty"`
 	// Jobs has the parts that have done their work. They do not run again beside a stopped part.
 	Jobs []string `json:"jobs,omitempty"`
 }
 
 func (r ranHere) equal(other ranHere) bool {
-	if !maps.Equal(r.Digests, other.Digests) {
+	if !maps.Equal(r.Origins, other.Origins) {
 		return false
 	}
 	return r.Unsent == other.Unsent && slices.Equal(r.Images, other.Images) && maps.Equal(r.IDs, other.IDs) && slices.Equal(r.Jobs, other.Jobs)
@@ -65,5 +64,5 @@ func (p *project) recordJobs() error {
 	ran := *p.ran.Load()
 	ran.Jobs = p.Load().DoneJobs()
 	p.keep(ran)
-	return cmp.Or(p.unkept, p.started.failure())
+	return p.unkept
 }
