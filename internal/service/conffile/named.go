@@ -26,6 +26,9 @@ type Program struct {
 	User uint32
 }
 
+// anybody is the author of a file that may be a log, and so may have the words of strangers.
+const anybody = ^uint32(0)
+
 // mention is a path in a configuration, with the user who owns that configuration.
 type mention struct {
 	name   string
@@ -53,10 +56,19 @@ func (r *Reader) AddNamed(part *profile.Part, program Program) {
 		}
 	}
 	var inputs []candidate
+	var doubtful []string
 	for i := 0; i < len(s.queue) && s.filesRead < maxNamedFiles; i++ {
-		if c, ok := s.find(s.queue[i]); ok && c.isInput(program) {
+		switch c, ok := s.find(s.queue[i]); {
+		case !ok:
+		case c.isInput(program):
 			inputs = append(inputs, c)
 			s.enqueue(c.names, c.owner)
+		case c.mayBeIncluded():
+			doubtful = append(doubtful, c.names...)
+		}
+		if i == len(s.queue)-1 { // last, so that the paths in a log cannot use up the limits
+			s.enqueue(doubtful, anybody)
+			doubtful = nil
 		}
 	}
 	host, _ := os.Hostname() // no certificate has the empty name
@@ -154,6 +166,11 @@ func (c candidate) isInput(program Program) bool {
 		return c.owner != program.User
 	}
 	return c.owner == 0 && fspath.WithinAny(c.resolved, "/etc", "/usr/local/etc", "/usr/local/bin", "/usr/local/sbin")
+}
+
+// mayBeIncluded reports whether the names in a file count, although the file is not known to be input.
+func (c candidate) mayBeIncluded() bool {
+	return c.authorMayRead() && !fspath.WithinAny(c.resolved, "/var", "/usr/local/var")
 }
 
 func (c candidate) authorMayRead() bool {

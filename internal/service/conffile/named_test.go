@@ -67,6 +67,17 @@ func TestCertificateOfAContainerIsCompared(t *testing.T) {
 	}
 }
 
+func TestCertificateBehindAnIncludeIsCompared(t *testing.T) {
+	cert, _ := selfSigned(t, "home.example", true)
+	dir := folder(t, map[string]string{"n.pem": cert})
+	put(t, dir+"/tls.conf", "ssl_certificate "+dir+"/n.pem;")
+	var part profile.Part
+	new(Reader).AddNamed(&part, Program{Words: []string{dir + "/tls.conf"}})
+	if len(part.Named) != 1 || part.Named[0].Path != dir+"/n.pem" {
+		t.Errorf("%+v", part.Named)
+	}
+}
+
 func TestOnlyInputsAreCompared(t *testing.T) {
 	for _, c := range []struct {
 		path                string
