@@ -59,10 +59,12 @@ func (s *Site) unitsLeftBehind() {
 	one.Says("edgeraft service move postgresql device-2")
 	one.Says("systemctl start postgresql nightly report each@a cluster@" + cluster + " asks@postgresql; " + dumpIsWhole)
 	one.Says("touch --date=2000-01-01 /var/lib/systemd/timers/stamp-nightly.timer")
+	one.installBootClients()
 	s.CutPower(one)
 	s.PowerOn(one)
 	one.Soon("journalctl --boot --unit nightly.service", "ConditionPathExists=")
 	one.Says("systemctl start postgresql postgresql@" + cluster + " nightly && " + dumpIsWhole)
+	one.startsAreMadeUp()
 	one.Soon(status, "nightly.service (started by nightly.timer) runs nowhere")
 	one.Soon("edgeraft why; true", "app.service depends on postgresql.service, but the service is on device-2")
 	one.Says("edgeraft status; true", "A unit on device-1 depends on postgresql, which is elsewhere.")
@@ -70,11 +72,52 @@ func (s *Site) unitsLeftBehind() {
 	two.writeUnits(nightly)
 	two.Says("systemctl enable --now nightly.timer && edgeraft service holds postgresql")
 	two.Soon("systemctl show --property=DropInPaths nightly", "edgeraft")
-	two.Says("systemctl start nightly && " + dumpIsWhole + " && edgeraft service add postgresql --accept app.service")
+	two.Says("systemctl start nightly && "+dumpIsWhole+" && edgeraft service add postgresql --accept app --accept nightly.timer", "For that, give --accept nightly.service")
 	one.Soon("edgeraft status", "Everything is fine.")
 	one.Says("systemctl disable --now postgresql app && edgeraft service stop postgresql")
-	s.removeWholly("postgresql", pair)
+	one.Says("edgeraft service remove postgresql", "sudo systemctl disable --now nightly.timer")
+	s.removeWholly("postgresql", pair[1:])
 	s.On(pair, "! grep -r edgeraft-services/postgresql /etc/systemd/system")
+}
+
+const bootClients = "bound early delayed.timer once front spool.path"
+
+func (m *Machine) installBootClients() {
+	const (
+		boot = "[Install]\nWantedBy=multi-user.target\n"
+		stay = "ExecStart=/bin/sleep 100000\n"
+		note = "Type=oneshot\nExecStart=/bin/sh -c 'echo %N >>/run/ran'\n"
+	)
+	db := "postgresql@" + m.Says("ls /etc/postgresql") + "-main.service"
+	tied := func(tie, unit string) string {
+		return "[Unit]\n" + tie + "=" + unit + "\nAfter=" + unit + "\n[Service]\n"
+	}
+	needs := tied("Requires", db)
+	m.writeUnits(map[string]string{
+		"bound.service":   tied("BindsTo", db) + "Restart=always\n" + stay + boot,
+		"early.service":   needs + "ExecStart=/bin/sh -c 'pg_isready && exec sleep 100000'\n" + boot,
+		"halted.service":  needs + "ExecStart=/bin/sh -c 'trap \"exit 1\" TERM; touch /run/trapped; sleep 100000 & wait'\n" + boot,
+		"delayed.service": needs + stay,
+		"delayed.timer":   "[Timer]\nOnBootSec=1\nAccuracySec=1ms\n" + boot,
+		"once.service":    needs + note + boot,
+		"migrate.service": needs + note,
+		"front.service":   tied("Requires", "migrate.service") + stay + boot,
+		"spool.service":   needs + note + "ExecStart=/bin/rm /srv/spool/a\n",
+		"spool.path":      "[Path]\nDirectoryNotEmpty=/srv/spool\nTriggerLimitBurst=10\n" + boot,
+	})
+	m.Says("mkdir /srv/spool && touch /srv/spool/a && systemctl enable " + bootClients + " && edgeraft service add postgresql && sync")
+}
+
+// startsAreMadeUp begins and ends on a standby, which has booted with the bootClients.
+func (m *Machine) startsAreMadeUp() {
+	m.Says("systemctl start edgeraft-service@postgresql && systemctl enable --now early halted")
+	m.Soon("test -e /run/trapped && systemctl is-failed spool.path early | xargs", "failed failed")
+	m.Says("systemctl stop halted && ! systemctl is-active bound delayed front && rm /var/tmp/nightly.sql")
+	m.Soon("edgeraft service move postgresql device-1 && echo arrived", "arrived")
+	m.Soon("systemctl is-active bound early delayed front spool.path | grep -cx active", "5")
+	m.Soon("sort /run/ran | xargs", "migrate once spool")
+	m.Says("systemctl is-failed halted && test ! -e /var/tmp/nightly.sql && systemctl disable --now delayed halted " + bootClients)
+	m.Soon("edgeraft service move postgresql device-2 && echo arrived", "arrived")
 }
 
 func (s *Site) renewedCertificate() {

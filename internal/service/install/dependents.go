@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
 )
 
@@ -15,8 +16,13 @@ func (d *Device) lookAtDependents(ctx context.Context, draft *draft) error {
 		return err
 	}
 	for _, dependent := range all {
-		if note := dependent.Note(draft.Spec.Name, draft.deviceName); note != "" {
+		if note := dependent.Note(systemd.PlaceOf(draft.Spec, draft.device, draft.deviceName)); note != "" {
 			draft.note("%s", note)
+		}
+		for _, trigger := range dependent.Triggers {
+			if service.Meant(draft.Spec, trigger) {
+				draft.note("--accept %s has no effect on the unit that it starts. For that, give --accept %s", trigger, dependent.Name)
+			}
 		}
 	}
 	program, err := os.Executable()
@@ -25,6 +31,19 @@ func (d *Device) lookAtDependents(ctx context.Context, draft *draft) error {
 	}
 	draft.jobGates = systemd.Files{Spec: draft.Spec, Program: program}.JobGates(all)
 	return nil
+}
+
+// warnUngated names the jobs from which a removal has taken their gates.
+func (d *Device) warnUngated(ctx context.Context, spec service.Spec) {
+	all, err := d.Systemd.Dependents(ctx, spec)
+	if err != nil {
+		d.Say("Jobs that require %s may now run without it: %v; see: systemctl list-timers", spec.Name, err)
+	}
+	for _, dependent := range all {
+		if note := dependent.RemovalNote(spec.Name); note != "" {
+			d.Say("%s", note)
+		}
+	}
 }
 
 func (d *Device) gateJobs(ctx context.Context, draft *draft) error {

@@ -58,6 +58,7 @@ func (d *Device) Remove(ctx context.Context, name string) error {
 	}
 	d.sayHistoryStays(spec)
 	d.warnEnabled(ctx, spec.Units)
+	d.warnUngated(ctx, spec)
 	d.leave(ctx, name)
 	return nil
 }

@@ -38,10 +38,11 @@ func (i *inspector) dependentWarnings(ctx context.Context) (all []api.ServiceWar
 		return all
 	}
 	holder := i.reference.theirs.Holder
-	if len(systemd.Stranded(i.dependents.Found, i.name, order.Device, holder)) == 0 {
+	if len(systemd.Stranded(i.dependents.Found, systemd.Place{}, holder)) == 0 {
 		return all // without asking for the name
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	return append(all, systemd.Stranded(i.dependents.Found, i.name, i.reference.nameOf(ctx, order.Device), holder)...)
+	here := systemd.PlaceOf(i.newestSpec(), order.Device, i.reference.nameOf(ctx, order.Device))
+	return append(all, systemd.Stranded(i.dependents.Found, here, holder)...)
 }

@@ -1,10 +1,34 @@
 package systemd
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/fence"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
 )
+
+func TestJobOfTwoServicesOnTwoDevicesIsAFinding(t *testing.T) {
+	root := service.Root(t.TempDir())
+	holder := profile.Holder{Profile: profile.Profile{Jobs: []string{"a.service"}}}
+	for want, path := range []string{service.JobDropIn("a.service", "broker"), fence.GateOf("broker").OpenFile()} {
+		if err := WriteFile(root.Path(path), nil, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		d := Dependent{Name: "a.service", Needs: true, Job: true, Enabled: true, heldHere: otherHeld(root, "a.service", "db")}
+		if got := Stranded([]Dependent{d}, Place{Service: "db"}, holder); len(got) != want {
+			t.Errorf("with %s: %v", path, got)
+		}
+	}
+}
+
+func TestPreferredDeviceIsAdvisedToMove(t *testing.T) {
+	got := Dependent{}.cures(PlaceOf(service.Spec{Name: "db", Prefer: "kitchen"}, "1", "kitchen"))
+	if !strings.Contains(got, "service move db kitchen") {
+		t.Error(got)
+	}
+}
 
 func TestWhichDependentsAreStranded(t *testing.T) {
 	nightly := dependentFacts{triggers: []string{"a.timer"}, triggered: true}
@@ -26,7 +50,7 @@ func TestWhichDependentsAreStranded(t *testing.T) {
 		"a job that asks by itself":    {facts: dependentFacts{oneshot: true, triggered: true, asks: true}, holderHas: []string{"a.service"}, wants: true},
 	} {
 		d := Dependent{Name: "a.service", Needs: !c.wants, Job: c.facts.isJob(), Enabled: c.facts.enabled(), asks: c.facts.asks}
-		warnings := Stranded([]Dependent{d}, "db", "kitchen", profile.Holder{Profile: profile.Profile{Jobs: c.holderHas}})
+		warnings := Stranded([]Dependent{d}, Place{Service: "db", Device: "kitchen"}, profile.Holder{Profile: profile.Profile{Jobs: c.holderHas}})
 		if d.Guarded() != c.guarded || (len(warnings) > 0) != c.warning {
 			t.Errorf("%s: %+v, %v", name, d, warnings)
 		}

@@ -82,12 +82,40 @@ type DependentWatch struct {
 	dirs     []string
 	stamp    string
 	asked    time.Time
-	unloaded bool  // systemd has not read the last change
-	ungated  error // of the last change
+	unloaded bool   // systemd has not read the last change
+	ungated  error  // of the last change
+	madeUp   uint64 // see makeUpStarts
 }
 
-// Update asks systemd again if something may have changed. It returns the reason why a job may lack its gate.
+// Update also makes up for lost starts on the holder. It returns the reason why a job may lack its gate.
 func (w *DependentWatch) Update(ctx context.Context, m *Manager, spec service.Spec, holds bool) error {
+	err := w.search(ctx, m, spec, holds)
+	for i, d := range w.Found {
+		w.Found[i].heldHere = otherHeld("", d.Name, spec.Name)
+	}
+	if w.Jobs == nil || changes.Held() {
+		return err
+	}
+	if holds && fence.GateOf(spec.Name).Passable() {
+		w.madeUp = (&dependentSearch{manager: m, spec: spec}).makeUpStarts(ctx, w.Found, w.madeUp)
+	}
+	return err
+}
+
+// otherHeld returns another service that gates a job and whose gate is open, or "".
+func otherHeld(root service.Root, job, name string) string {
+	open, _ := filepath.Glob(root.Path(fence.GateOf("*").OpenFile())) // the pattern is valid
+	for _, path := range open {
+		other := filepath.Base(filepath.Dir(path))
+		if _, err := os.Stat(root.Path(service.JobDropIn(job, other))); err == nil && other != name {
+			return other
+		}
+	}
+	return ""
+}
+
+// search asks systemd again if something may have changed.
+func (w *DependentWatch) search(ctx context.Context, m *Manager, spec service.Spec, holds bool) error {
 	if w.dirs == nil {
 		w.dirs, _ = m.unitDirs(ctx) // the search fails, too
 	}

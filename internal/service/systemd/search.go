@@ -53,9 +53,10 @@ func (h hop) follows(unit string, t tie) bool {
 }
 
 type reached struct {
-	name string
-	hop  hop
-	own  string // the unit of the service to which it leads
+	name    string
+	hop     hop
+	own     string // the unit of the service to which it leads
+	guarded bool   // it may be skipped, which systemd counts as started
 }
 
 // dependentSearch keeps its first error, because a part of the answer would take the guards from the other jobs.
@@ -120,7 +121,7 @@ func (s *dependentSearch) load(ctx context.Context, name string) (state, *proper
 
 func (s *dependentSearch) begin(ctx context.Context, own string) {
 	s.inside = append(s.inside, own)
-	s.queue = append(s.queue, reached{own, ownUnit, own})
+	s.queue = append(s.queue, reached{own, ownUnit, own, false})
 	_, p := s.load(ctx, own)
 	for _, name := range property[[]string](p, "Unit", "PartOf") {
 		if filepath.Ext(name) != ".service" {
@@ -130,7 +131,7 @@ func (s *dependentSearch) begin(ctx context.Context, own string) {
 		itsOwn := slices.Contains(leaders(p), name) || name == stem(own)+".service"
 		if _, whole := s.load(ctx, name); itsOwn && property[string](whole, "Service", "Type") == "oneshot" {
 			s.inside = append(s.inside, name)
-			s.queue = append(s.queue, reached{name, umbrella, own})
+			s.queue = append(s.queue, reached{name, umbrella, own, false})
 		}
 	}
 }
@@ -147,22 +148,26 @@ func (s *dependentSearch) visit(ctx context.Context, at reached) {
 		if i < 0 || isListener(unit.Name) {
 			continue
 		}
+		guarded := at.guarded
 		if filepath.Ext(unit.Name) != ".target" {
-			s.add(ctx, unit, p, at, ties[i])
+			guarded = s.add(ctx, unit, p, at, ties[i]).Guarded()
 		}
 		// What needs a target of the boot, or a unit of another service, does not mean this service.
 		endsHere := gated(unit.Name) || property[bool](p, "Unit", "AllowIsolate")
 		if endsHere || !ties[i].needs {
 			continue
 		}
-		if next := (reached{unit.Name, indirect, at.own}); !slices.Contains(s.queue, next) {
+		if next := (reached{unit.Name, indirect, at.own, guarded}); !slices.Contains(s.queue, next) {
 			s.queue = append(s.queue, next)
 		}
 	}
 }
 
 func (s *dependentSearch) accepted(unit string) bool {
-	return slices.Contains(s.spec.Meant, unit) || slices.Contains(s.spec.Meant, templateOf(unit))
+	names := []string{unit, templateOf(unit)}
+	return slices.ContainsFunc(s.spec.Meant, func(meant string) bool {
+		return slices.Contains(names, meant) || slices.Contains(names, meant+".service")
+	})
 }
 
 // templateOf returns "" for a unit that is no instance.
@@ -193,7 +198,7 @@ func (s *dependentSearch) candidates(ctx context.Context, unit string) (all []st
 	return all[:min(len(all), maxDependents)]
 }
 
-func (s *dependentSearch) add(ctx context.Context, unit state, p *properties, at reached, t tie) {
+func (s *dependentSearch) add(ctx context.Context, unit state, p *properties, at reached, t tie) *Dependent {
 	name := strings.Replace(unit.Name, anyInstance, "@.", 1)
 	i := slices.IndexFunc(s.found, func(d Dependent) bool { return d.Name == name })
 	if i < 0 {
@@ -203,13 +208,17 @@ func (s *dependentSearch) add(ctx context.Context, unit state, p *properties, at
 	}
 	d := &s.found[i]
 	d.Needs = d.Needs || t.needs
+	if at.guarded && !gated(unit.Name) {
+		d.behindJob = !property[bool](p, "Unit", "Transient")
+	}
 	if !d.Guarded() || slices.Contains(d.awaits, at.own) {
-		return
+		return d
 	}
 	// A job that prepares the start of the unit cannot also wait for it.
 	if t.needs && !slices.Contains(s.manager.reach(ctx, unit.Name, "Before"), at.own) {
 		d.awaits = append(d.awaits, at.own)
 	}
+	return d
 }
 
 func (s *dependentSearch) factsOf(ctx context.Context, unit state, p *properties) dependentFacts {
