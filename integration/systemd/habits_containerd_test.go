@@ -24,5 +24,6 @@ func TestHabitsWithTheNewestDocker(t *testing.T) {
 	s.step("a hook outside the fence", s.hookOutsideTheFence)
 	s.step("external networks", s.externalNetworks)
 	s.step("each device builds", s.imagesOfEachDevice)
+	s.step("a job is pruned", s.jobIsPruned)
 	s.step("updates, pulls and prunes", s.imagesComeAndGo)
 }

@@ -76,6 +76,29 @@ func (s *Site) imagesComeAndGo() {
 	two.Says("edgeraft service unpin blog && edgeraft service stop blog")
 }
 
+const preparedProject = `services:
+  db: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL}
+  job: {image: tool, command: "true", depends_on: [db]}
+  app: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL, depends_on: {job: {condition: service_completed_successfully}}}
+`
+
+// A plain device does not need a finished job after a boot.
+func (s *Site) jobIsPruned() {
+	const makeTool = `printf 'FROM lab/busybox\nLABEL tool=%d\n' | DOCKER_BUILDKIT=0 docker build --tag tool -`
+	const restart = "systemctl restart edgeraft-service@prepared"
+	const runs = "docker exec prepared-app-1 true && docker exec prepared-db-1 true && edgeraft service status prepared"
+	m := s.Machines[2]
+	m.Write("/srv/prepared/compose.yaml", preparedProject)
+	m.Says(fmt.Sprintf(makeTool, 1) + " && cd /srv/prepared && edgeraft service add prepared --compose . && docker compose up -d")
+	m.Soon(`grep '"jobs"' /etc/edgeraft/services/prepared/images.json && `+runs, "prepared: running")
+	m.Says("docker system prune --all --force --filter label=tool && ! docker image inspect tool && " + restart)
+	m.Soon(runs, "prepared: running")
+	m.Says(fmt.Sprintf(makeTool, 2) + " && " + restart)
+	m.Soon(runs, "prepared: running")
+	m.Says("! docker inspect prepared-job-1 && edgeraft service restart prepared && docker inspect prepared-job-1", `"tool": "2"`)
+	m.Says("edgeraft service remove prepared")
+}
+
 const builtProject = `services:
   app: {image: myapp, build: ., command: sleep 9999, stop_signal: SIGKILL, volumes: [./data:/data]}
 `

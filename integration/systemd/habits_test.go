@@ -64,6 +64,7 @@ func TestHabitsOfTheOwner(t *testing.T) {
 	s.step("a job migrates", s.migrationJob)
 	s.step("service add starts a migration", s.upgradeByAdd)
 	s.step("up -d for the job alone", s.upgradeOfTheJobAlone)
+	s.step("a job is pruned", s.jobIsPruned)
 	s.step("updates, pulls and prunes", s.imagesComeAndGo)
 	s.step("the router restarts", s.lateLease)
 	s.step("a new router", s.newRouter)

@@ -22,7 +22,12 @@ type image struct {
 	Created      string
 	Architecture string
 	Config       runConfig
+
+	gone bool // only the supervisor remembers it
 }
+
+// imageLabels begins the names of the standard labels of an image.
+const imageLabels = "org.opencontainers.image."
 
 // findImage takes a name or an ID.
 func findImage(ctx context.Context, name string) (image, error) {
@@ -63,7 +68,7 @@ var ubuntuRelease = lazy.Regexp(`^\d\d\.(04|10)$`)
 
 // version returns the maker's label. Ubuntu's images hand their own down to each image that sets none.
 func (i image) version() string {
-	label := func(name string) string { return i.Config.Labels["org.opencontainers.image."+name] }
+	label := func(name string) string { return i.Config.Labels[imageLabels+name] }
 	onUbuntu := label("ref.name") == "ubuntu" || label("title") == "ubuntu"
 	if onUbuntu && ubuntuRelease().MatchString(label("version")) {
 		return ""
@@ -100,7 +105,7 @@ func (p *Project) Reference(part string) string {
 type missingImageError struct{ reference, directory string }
 
 func (e missingImageError) Error() string {
-	return fmt.Sprintf("the image %s is missing; type in %s: docker compose pull (or build). With --allow-pull, a standby gets the holder's by itself", e.reference, e.directory)
+	return fmt.Sprintf("the image %s is missing; type in %s: docker compose pull (or build). To get the one that the service runs, give `service add` the option --allow-pull", e.reference, e.directory)
 }
 
 // image returns the image that a new container of a part would get.

@@ -118,5 +118,5 @@ func (p *Project) imageOf(ctx context.Context, c container) (NewImage, error) {
 	}
 	part := c.Labels[labelPart]
 	program := p.programOf(part, found, reference)
-	return NewImage{UsedImage: service.ImageOf(part, program), Origin: Origin{found.ID, reference, program.Digest}, launched: launched}, nil
+	return NewImage{UsedImage: service.ImageOf(part, program), Origin: Origin{found.ID, reference, program.Digest, program.Version}, launched: launched}, nil
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 
 	"github.com/edgeraft/edgeraft/internal/service/profile"
@@ -29,49 +30,59 @@ func (p *Project) remake(ctx context.Context, all []container) error {
 	if err := p.restoreNames(ctx); err != nil {
 		return err
 	}
-	if kept := p.imagesToKeep(ctx, all); len(kept) > 0 && p.remakeWith(ctx, kept) == nil {
+	pruned, err := p.findPruned(ctx)
+	if err != nil {
+		return err
+	}
+	kept := p.imagesToKeep(ctx, all)
+	maps.Copy(kept, pruned.kept)
+	if len(kept) > 0 && p.remakeWith(ctx, kept, pruned.selection...) == nil {
 		return nil
 	}
-	return p.up(ctx, startTimeout, "--no-start")
+	return p.up(ctx, startTimeout, append([]string{"--no-start"}, pruned.selection...)...)
 }
 
 // imagesToKeep leaves out an image that is gone, so that the others are still kept.
 func (p *Project) imagesToKeep(ctx context.Context, all []container) map[string]keptImage {
-	origins := map[string]Origin{}
-	for part, origin := range p.recall().LastRun.Origins { // a prune may have taken the container
-		if sameReference(origin.Reference, p.Reference(part)) {
-			origins[part] = origin
-		}
-	}
-	for _, c := range all {
-		if d, err := c.details(ctx); err == nil {
-			origins[c.Labels[labelPart]] = Origin{ID: c.ImageID, Reference: c.reference(d)}
-		}
-	}
 	kept := map[string]keptImage{}
-	for _, part := range p.Parts() {
-		origin, known := origins[part]
-		if tagged, _ := findImage(ctx, p.Reference(part)); !known || tagged.ID == origin.ID {
+	for _, c := range all {
+		part := c.Labels[labelPart]
+		if _, err := findImage(ctx, c.ImageID); err != nil || p.isTagged(ctx, part, c.ImageID) {
 			continue
 		}
-		if _, err := findImage(ctx, origin.ID); err == nil {
-			kept[part] = keptImage{origin.ID, map[string]string{labelImage: origin.Reference}}
+		if d, err := c.details(ctx); err == nil {
+			kept[part] = keptImage{c.ImageID, map[string]string{labelImage: c.reference(d)}}
 		}
 	}
 	return kept
 }
 
-// makeMissing gives these images to the parts that have no container.
-func (p *Project) makeMissing(ctx context.Context, images imageSet) error {
-	missing, err := p.MissingParts(ctx)
-	if err != nil || len(missing) == 0 {
+// isTagged reports whether the files are known to name this image for a part.
+func (p *Project) isTagged(ctx context.Context, part, id string) bool {
+	tagged, err := findImage(ctx, p.Reference(part))
+	return err == nil && tagged.ID == id
+}
+
+// startKept starts the containers as they are, whatever their tags name.
+func (p *Project) startKept(ctx context.Context) error {
+	replaced, err := p.Confine(ctx) // a person's container would start outside of the slice
+	if err != nil {
 		return err
 	}
-	kept := map[string]keptImage{}
-	for _, part := range missing {
-		kept[part] = keptImage{images[part].ID, map[string]string{labelImage: p.Reference(part)}}
+	if replaced {
+		return errors.New("the containers were replaced after their images had been checked")
 	}
-	return p.remakeWith(ctx, kept, "--no-recreate")
+	pruned, err := p.findPruned(ctx)
+	if err != nil {
+		return err
+	}
+	flags := append([]string{"--no-recreate"}, pruned.selection...)
+	if len(pruned.kept) > 0 {
+		if err := p.remakeWith(ctx, pruned.kept, flags...); err != nil {
+			return err
+		}
+	}
+	return p.start(ctx, startTimeout, append([]string{"--detach"}, flags...)...)
 }
 
 // withoutImages returns the containers of a person that remake could not give their images.

@@ -26,6 +26,7 @@ type Origin struct {
 	ID        string `json:"id"`
 	Reference string `json:"reference"`
 	Digest    string `json:"digest,omitempty"`
+	Version   string `json:"version,omitempty"`
 }
 
 // originOf is empty unless this image has last had a container of the part.

@@ -77,24 +77,14 @@ func (p *Project) Start(ctx context.Context) error {
 	if err := p.restoreNames(ctx); err != nil {
 		return err
 	}
-	images, kept, err := p.startImages(ctx)
+	_, kept, err := p.startImages(ctx)
 	if err != nil {
 		return err
 	}
-	if !kept {
-		return p.start(ctx, startTimeout, "--detach")
+	if kept {
+		return p.startKept(ctx)
 	}
-	replaced, err := p.Confine(ctx) // a person's container would start outside of the slice
-	if err != nil {
-		return err
-	}
-	if replaced {
-		return errors.New("the containers were replaced after their images had been checked")
-	}
-	if err := p.makeMissing(ctx, images); err != nil {
-		return err
-	}
-	return p.start(ctx, startTimeout, "--detach", "--no-recreate")
+	return p.start(ctx, startTimeout, "--detach")
 }
 
 // start returns ErrStopped if a person has stopped a part, or does so meanwhile. The other parts are then postponed.

@@ -2,15 +2,14 @@ package compose
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 )
 
-// The containerd store drops an image as soon as a build takes its last name, even if a container has it. That
-// container still starts. But one that a person has made must be made anew in the slice, so its image gets a spare name.
+// The containerd store drops an image as soon as a pull or a build takes its last name, even if a container has it. That
+// container still starts, but cannot be made anew, as a person's must be. So the holder's images get spare names.
 //
 // That name follows the tag. `docker tag` leaves the image before it as a dangling one, which no prune takes from a container.
 
@@ -26,14 +25,7 @@ func (p *Project) GiveSpareNames(ctx context.Context) error {
 	if err := p.findDockerRoot(ctx); err != nil || !p.containerdStore {
 		return err
 	}
-	all, err := p.containers(ctx)
-	if err != nil {
-		return fmt.Errorf("find the images in use: %w", err)
-	}
 	for _, part := range p.Parts() {
-		if !slices.ContainsFunc(all, func(c container) bool { return c.Labels[labelPart] == part && p.stray(c) }) {
-			continue
-		}
 		tagged, err := findImage(ctx, p.Reference(part))
 		if err != nil || slices.Contains(tagged.RepoTags, p.spareName(part)) {
 			continue // Inspect reports the error

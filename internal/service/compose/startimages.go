@@ -125,23 +125,6 @@ func (p *Project) ownImages(ctx context.Context, last LastRun) (imageSet, error)
 	return images, nil
 }
 
-// imageWithoutContainer is for a finished job, whose container each prune removes. With another image than before,
-// it might migrate the data of an older app.
-func (p *Project) imageWithoutContainer(ctx context.Context, part string, last LastRun) (image, error) {
-	if p.config.Services[part].idle() {
-		return p.image(ctx, part)
-	}
-	origin := last.originOf(part, last.IDs[part])
-	if !sameReference(origin.Reference, p.Reference(part)) {
-		return image{}, errSuperseded
-	}
-	found, err := findImage(ctx, origin.ID)
-	if errors.Is(err, errNotFound) {
-		return image{}, errSuperseded
-	}
-	return found, err
-}
-
 // checkHooks keeps a newer pre_start hook from an older app. Compose makes its container from the tag at each start.
 func (p *Project) checkHooks(ctx context.Context, part string, own image) error {
 	if len(p.config.Services[part].PreStart) == 0 {

@@ -79,11 +79,13 @@ func TestWhichImagesStart(t *testing.T) {
 		"compose run has migrated":     {Return, "4", "2", "3", "3", "", "", "4"},
 		"the job has migrated":         {Return, "3", "3", "2", "3", "", "", "3"},
 		"a prune has taken the job":    {Return, "3", "", "2", "2", "", "", "2"},
-		"and also its image":           {Return, "3", "", "2", "2", "", "2", "3"},
+		"and also its image":           {Return, "3", "", "2", "2", "", "2", "2"},
+		"and also its tag":             {Return, "", "", "2", "2", "", "2", "2"},
 		"another device ran a new one": {Return, "3", "2", "2", "2", "3", "", "3"},
 	} {
 		p, store := blog(t, c.tag, "2", c.job)
 		delete(store, "/images/"+c.gone)
+		p.RecallJobs([]string{"job"})
 		p.Consult(func() Past {
 			known := service.Spec{Images: []api.UsedImage{{Part: "app", Name: "blog", Version: c.floor}}}
 			origins := map[string]Origin{"job": {ID: c.ranJob, Reference: "blog"}}
