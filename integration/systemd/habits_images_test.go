@@ -32,6 +32,7 @@ func (s *Site) imagesComeAndGo() {
 	for _, m := range s.Machines {
 		m.Write("/srv/blog/compose.yaml", blogProject)
 	}
+	one.Soon("systemctl start docker-registry && curl -fsS localhost:5000/v2/", "")
 	one.releaseBlog("2026.1.0b3")
 	one.Says(inBlog + "docker compose up -d && edgeraft service add blog --compose . --data data")
 	two.Says(inBlog + "docker compose pull && edgeraft service add blog --allow-pull")

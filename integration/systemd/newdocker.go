@@ -26,6 +26,7 @@ func NewContainerdSite(t testing.TB) *Site {
 	}
 	s := NewCustomSite(t, Newest, "", useContainerdStore)
 	s.OnAll(installNewestCompose)
+	s.shareBusybox()
 	t.Log(s.Machines[0].Says("docker compose version && docker info -f '{{.ServerVersion}} {{.DriverStatus}}'", "io.containerd.snapshotter"))
 	return s
 }
@@ -43,4 +44,14 @@ func useContainerdStore(m *Machine) {
 		m.T.Fatal(err)
 	}
 	m.Command.Args = append(m.Command.Args, "--bind="+filepath.Join(m.Dir, "containerd")+":/var/lib/containerd", "--bind-ro="+newestCompose)
+}
+
+// shareBusybox gives all devices one build of lab/busybox. This store would rank them by the seconds of their imports.
+func (s *Site) shareBusybox() {
+	one := s.Machines[0]
+	one.Says("docker save --output /var/lib/containerd/busybox.tar lab/busybox")
+	for _, m := range s.Machines[1:] {
+		m.Put(filepath.Join(one.Dir, "containerd/busybox.tar"), "/root/busybox.tar")
+		m.Says("docker rmi lab/busybox && docker load --input /root/busybox.tar")
+	}
 }
