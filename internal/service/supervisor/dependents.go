@@ -21,6 +21,9 @@ func (i *inspector) tendDependents(ctx context.Context) []string {
 	spec := i.acceptedSpec()
 	spec.Meant = i.meant()
 	i.dependents.ungated = i.dependents.Update(ctx, i.units[0].Manager, spec, i.held)
+	for _, unit := range i.dependents.Started {
+		logf("%s is started, because it has lost its start without the service", unit)
+	}
 	return i.dependents.Jobs
 }
 

@@ -78,6 +78,8 @@ type DependentWatch struct {
 	// Found is the result of the last search that has succeeded, and Jobs is nil before the first one.
 	Found []Dependent
 	Jobs  []string
+	// Started has the units whose lost starts the last Update has made up.
+	Started []string
 
 	dirs     []string
 	stamp    string
@@ -89,6 +91,7 @@ type DependentWatch struct {
 
 // Update also makes up for lost starts on the holder. It returns the reason why a job may lack its gate.
 func (w *DependentWatch) Update(ctx context.Context, m *Manager, spec service.Spec, holds bool) error {
+	w.Started = nil
 	err := w.search(ctx, m, spec, holds)
 	for i, d := range w.Found {
 		w.Found[i].heldHere = otherHeld("", d.Name, spec.Name)
@@ -97,7 +100,9 @@ func (w *DependentWatch) Update(ctx context.Context, m *Manager, spec service.Sp
 		return err
 	}
 	if holds && fence.GateOf(spec.Name).Passable() {
-		w.madeUp = (&dependentSearch{manager: m, spec: spec}).makeUpStarts(ctx, w.Found, w.madeUp)
+		s := dependentSearch{manager: m, spec: spec}
+		w.madeUp = s.makeUpStarts(ctx, w.Found, w.madeUp)
+		w.Started = s.started
 	}
 	return err
 }

@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// At boot, systemd starts the dependents before this device has the lock. Their starts are made up once, in the first run of
+// the service since the boot. Only then is it known that each earlier start was without the service.
+
 // outcome is what has become of the last start of a unit that is down.
 type outcome int
 
@@ -50,39 +53,64 @@ func lastStartOf(unit state, p *properties) lastStart {
 	return l
 }
 
+// serviceRun is the present run of the service on this device.
+type serviceRun struct {
+	since uint64 // 0 unless all its units are active
+	first bool   // since the boot
+	fresh bool   // no earlier look has seen it
+}
+
+// owes reports whether the run makes up for a start. A client may take its time to give up.
+func (r serviceRun) owes(last outcome) bool {
+	if !r.first || last == settled {
+		return false
+	}
+	return r.fresh || last == failedEarly
+}
+
+// rearms reports whether the run starts the failed triggers of a unit. A path unit fails if its job is skipped too often.
+func (r serviceRun) rearms(last outcome) bool {
+	if last == skipped {
+		return r.fresh
+	}
+	return r.owes(last)
+}
+
 // makeUpStarts starts the dependents that have lost their start for want of the service. It takes and returns the
 // start of the service for which that is done. Their failure is not that of the service.
 func (s *dependentSearch) makeUpStarts(ctx context.Context, all []Dependent, done uint64) uint64 {
-	up := s.upSince(ctx)
-	if up == 0 {
+	run := s.presentRun(ctx)
+	if run.since == 0 {
 		return done
 	}
+	run.fresh = run.since != done
 	for _, jobs := range []bool{false, true} { // a job that a program pulls in must not run twice
 		for _, d := range all {
 			if d.Enabled && d.Job == jobs {
-				s.makeUp(ctx, d, up, up != done)
+				s.makeUp(ctx, d, run)
 			}
 		}
 	}
 	if s.err != nil {
 		return done
 	}
-	return up
+	return run.since
 }
 
-// upSince returns 0 unless all units of the service are active.
-func (s *dependentSearch) upSince(ctx context.Context) (since uint64) {
+func (s *dependentSearch) presentRun(ctx context.Context) serviceRun {
+	run := serviceRun{first: true}
 	for _, name := range s.spec.Units {
 		unit, p := s.load(ctx, name)
 		if unit.Active != "active" || unit.Job != 0 {
-			return 0
+			return serviceRun{}
 		}
-		since = max(since, property[uint64](p, "Unit", "ActiveEnterTimestampMonotonic"))
+		run.since = max(run.since, property[uint64](p, "Unit", "ActiveEnterTimestampMonotonic"))
+		run.first = run.first && property[uint64](p, "Unit", "ActiveExitTimestampMonotonic") == 0
 	}
-	return since
+	return run
 }
 
-func (s *dependentSearch) makeUp(ctx context.Context, d Dependent, up uint64, arrived bool) {
+func (s *dependentSearch) makeUp(ctx context.Context, d Dependent, run serviceRun) {
 	if gated(d.Name) || strings.Contains(d.Name, "@.") {
 		return
 	}
@@ -90,12 +118,12 @@ func (s *dependentSearch) makeUp(ctx context.Context, d Dependent, up uint64, ar
 	if !unit.down() || unit.Job != 0 {
 		return
 	}
-	last := lastStartOf(unit, p).outcome(up)
-	if !arrived && last != failedEarly { // a client may take its time to give up
-		return
-	}
-	if last != settled && s.isDue(ctx, d, p, last) {
+	last := lastStartOf(unit, p).outcome(run.since)
+	if run.owes(last) && s.isDue(ctx, d, p, last) {
 		s.start(ctx, d.Name)
+	}
+	if !run.rearms(last) {
+		return
 	}
 	for _, name := range d.Triggers {
 		if trigger, _ := s.load(ctx, name); trigger.Active == "failed" {
@@ -108,6 +136,7 @@ func (s *dependentSearch) makeUp(ctx context.Context, d Dependent, up uint64, ar
 func (s *dependentSearch) start(ctx context.Context, name string) {
 	if s.err == nil {
 		_ = (&Unit{Manager: s.manager, Name: name}).enqueue(ctx, "StartUnit") // a refusal protects a person's stop
+		s.started = append(s.started, name)
 	}
 }
 

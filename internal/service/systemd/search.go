@@ -67,6 +67,7 @@ type dependentSearch struct {
 	inside   []string // the units of the service and their umbrellas
 	queue    []reached
 	found    []Dependent
+	started  []string // by makeUpStarts
 	err      error
 }
 
