@@ -105,7 +105,7 @@ func (p *Project) Reference(part string) string {
 type missingImageError struct{ reference, directory string }
 
 func (e missingImageError) Error() string {
-	return fmt.Sprintf("the image %s is missing; type in %s: docker compose pull (or build). To get the one that the service runs, give `service add` the option --allow-pull", e.reference, e.directory)
+	return fmt.Sprintf("the image %s is missing; type in %s: docker compose pull (or build). On a standby, --allow-pull gets the holder's", e.reference, e.directory)
 }
 
 // image returns the image that a new container of a part would get.

@@ -31,10 +31,7 @@ func (d *Device) lookAtExternals(ctx context.Context, draft *draft) error {
 	if err != nil || len(externals) == 0 {
 		return err
 	}
-	var holder profile.Holder
-	if !draft.holds() {
-		holder = d.askForProfile(ctx, draft)
-	}
+	holder := d.askForProfile(ctx, draft)
 	var missing []string
 	for _, e := range externals {
 		if e.Missing {
@@ -51,6 +48,9 @@ func (d *Device) lookAtExternals(ctx context.Context, draft *draft) error {
 
 // askForProfile returns the profile of the device on which the service runs or has last run, or an empty one.
 func (d *Device) askForProfile(ctx context.Context, draft *draft) profile.Holder {
+	if draft.holds() {
+		return profile.Holder{}
+	}
 	request, _ := json.Marshal(profile.Request{Key: []byte(rand.Text())}) // texts always encode
 	for _, source := range sourcesOf(draft.before, draft.device) {
 		ctx, cancel := context.WithTimeout(ctx, profileTimeout)

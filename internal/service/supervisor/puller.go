@@ -97,12 +97,14 @@ func (p *project) followsHolder() bool {
 	return order.Holder != order.Device && p.mayPull()
 }
 
+// wantedImages has none on the holder, where an old image would take a tag from the middle of a person's upgrade.
 func (i *inspector) wantedImages(ctx context.Context) ([]compose.Wanted, error) {
-	if !i.project.mayPull() {
+	standby := !i.heldLast() && i.reference.theirs != nil
+	if !standby || !i.project.mayPull() {
 		return nil, nil
 	}
-	wanted, err := i.project.Load().Wanted(ctx, i.reference.lastSound(), i.newestSpec())
-	if i.heldLast() || i.stopped() { // a person may be going back to an earlier image
+	wanted, err := i.project.Load().Wanted(ctx, i.reference.theirs.Holder.Profile, i.newestSpec())
+	if i.stopped() { // a person may be going back to an earlier image
 		wanted = slices.DeleteFunc(wanted, func(w compose.Wanted) bool { return w.Replaces })
 	}
 	return wanted, err

@@ -282,17 +282,6 @@ func (r *reference) offer(own profile.Profile, state string, sound bool) {
 	r.model.Store(&next)
 }
 
-// lastSound returns the last profile with which the service has run well, on whichever device. It may be empty.
-func (r *reference) lastSound() profile.Profile {
-	if r.theirs != nil {
-		return r.theirs.Holder.Profile
-	}
-	if model := r.model.Load(); model != nil {
-		return *model.Profile
-	}
-	return profile.Profile{}
-}
-
 // settled reports whether a holder is the model, or a standby has one.
 func (r *reference) settled(holds bool) bool {
 	if model := r.model.Load(); holds {
