@@ -1,0 +1,201 @@
+package reconcile
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// retryPause follows an action for the whole service that has failed.
+const retryPause = 2 * time.Second
+
+// decision is one call of Decide.
+type decision struct {
+	Facts
+	plan  Plan
+	m     *Memory // of the plan
+	parts []*part
+	// touched says that this call has found a person's command for a container.
+	touched      bool
+	statusWeight int // of the part that has given the status
+}
+
+// part joins what is seen and what is remembered.
+type part struct {
+	Part
+	note Note
+}
+
+// Decide changes neither of its arguments.
+func Decide(f Facts, m Memory) Plan {
+	d := &decision{Facts: f, plan: Plan{Memory: m, Why: map[string]Reason{}}}
+	d.m = &d.plan.Memory
+	for _, p := range f.Parts {
+		d.parts = append(d.parts, &part{p, m.Notes[p.Key]})
+	}
+	d.learn()
+	switch d.Role {
+	case Down, Preparing:
+		d.standBy()
+	case Holding:
+		d.serve()
+	case Paused:
+		d.m.run.paused = d.Now
+	case Leaving:
+		d.leave()
+	}
+	d.publish()
+	d.conclude()
+	return d.plan
+}
+
+// learn brings the memory up to date. Of two contrary pieces of news, the later step wins.
+func (d *decision) learn() {
+	d.noteBoot()
+	d.noteResults()
+	d.noteFloors()
+	d.noteOneOffs()
+	for _, p := range d.parts {
+		d.notePart(p)
+	}
+	d.noteCommands(true)
+	d.noteOrders()
+	d.noteCommands(false)
+	d.noteData()
+	d.noteTurn()
+}
+
+func (d *decision) noteResults() {
+	for _, r := range d.Results {
+		d.m.notBefore[r.Verb] = 0
+		if r.Err != nil {
+			d.m.notBefore[r.Verb] = d.Now + retryPause
+		}
+	}
+}
+
+// noteTurn lets nothing count that a person does on a standby.
+func (d *decision) noteTurn() {
+	if d.Successor > d.m.Turn {
+		d.m.Turn = 0
+	}
+	if d.Role == Holding || d.Role == Paused {
+		d.m.Turn = d.Token
+	}
+	if d.m.Turn != 0 {
+		return
+	}
+	d.m.Occasion = Arrival
+	d.m.Waking = false
+	d.m.Floors = d.m.Agreed
+	if d.Cluster != nil {
+		d.m.Unfinished = d.Cluster.Unfinished
+	}
+	for _, p := range d.parts {
+		p.note = Note{Container: p.note.Container, LastStart: LastStart{Start: p.note.Start, Explained: true, Early: p.note.Early}}
+	}
+}
+
+// leave precedes the driver's own stops, which must not pass for a person's.
+func (d *decision) leave() {
+	d.m.Stage = Closing
+	for _, p := range d.parts {
+		p.note.Explained = true
+	}
+	d.cancel(func(v Verb) bool { return v != Publish })
+}
+
+func (d *decision) conclude() {
+	d.plan.Kept, d.plan.Unfit = d.chooseImages()
+	d.plan.Attended = d.some(d.awaitsPerson)
+	d.plan.Resting = d.resting()
+	notes := map[string]Note{}
+	if d.some(isUnknown) { // its replicas are not among the parts
+		maps.Copy(notes, d.m.Notes)
+	} else {
+		d.m.looked = true
+	}
+	for _, p := range d.parts {
+		notes[p.Key] = p.note
+		if p.Unit && d.listensTo(p) {
+			d.plan.Listen = append(d.plan.Listen, p.Key)
+		}
+	}
+	d.m.Notes = notes
+}
+
+func (d *decision) listensTo(p *part) bool {
+	if d.m.Turn == 0 || p.State.Active() {
+		return false
+	}
+	why := d.plan.Why[p.Key]
+	if d.Role == Holding {
+		return why == Queued || why == HeldBack
+	}
+	return d.Role != Leaving
+}
+
+func (d *decision) some(is func(*part) bool) bool { return slices.ContainsFunc(d.parts, is) }
+
+// named returns the parts with these names, with all their replicas.
+func (d *decision) named(names ...string) []*part {
+	return slices.DeleteFunc(slices.Clone(d.parts), func(p *part) bool { return !slices.Contains(names, p.Name) })
+}
+
+func (d *decision) containers() []*part { return slices.DeleteFunc(slices.Clone(d.parts), isUnit) }
+
+func isUnit(p *part) bool    { return p.Unit }
+func isUnknown(p *part) bool { return p.State == Unknown }
+func isLoose(p *part) bool   { return p.Loose }
+func isHeld(p *part) bool    { return p.note.held() }
+
+func (d *decision) do(a Action) { d.plan.Actions = append(d.plan.Actions, a) }
+
+// try begins an action for the whole service, unless one of its kind is under way or has just failed.
+func (d *decision) try(a Action) {
+	if !d.doing(is(a.Verb)) && d.reached(d.m.notBefore[a.Verb]) {
+		d.do(a)
+	}
+}
+
+func is(verb Verb) func(Verb) bool { return func(v Verb) bool { return v == verb } }
+
+func (d *decision) doing(kind func(Verb) bool) bool {
+	return slices.ContainsFunc(d.Busy, func(a Action) bool { return kind(a.Verb) })
+}
+
+func (d *decision) cancel(kind func(Verb) bool) {
+	d.plan.Cancel = slices.DeleteFunc(slices.Clone(d.Busy), func(a Action) bool { return !kind(a.Verb) })
+}
+
+func (d *decision) result(kind func(Verb) bool) (r Result, found bool) {
+	if i := slices.IndexFunc(d.Results, func(r Result) bool { return kind(r.Verb) }); i >= 0 {
+		return d.Results[i], true
+	}
+	return r, false
+}
+
+// busyWith also counts the actions of this plan.
+func (d *decision) busyWith(p *part) bool {
+	return slices.ContainsFunc(slices.Concat(d.Busy, d.plan.Actions), func(a Action) bool { return a.concerns(p) })
+}
+
+func (a Action) concerns(p *part) bool {
+	return slices.ContainsFunc(a.Parts, func(other Part) bool { return other.Key == p.Key })
+}
+
+// reached reports whether a time has come, and otherwise asks for a call at that time.
+func (d *decision) reached(t time.Duration) bool {
+	if d.Now >= t {
+		return true
+	}
+	if d.plan.Next == 0 || t < d.plan.Next {
+		d.plan.Next = t
+	}
+	return false
+}
+
+func (d *decision) log(format string, args ...any) {
+	d.plan.Log = append(d.plan.Log, fmt.Sprintf(format, args...))
+}

@@ -1,0 +1,35 @@
+// Package reconcile decides which parts of a service run on this device, and with which images, by these rules:
+//
+//  1. A person's last command for a part stands, whichever client has sent it, through outages, boots and new
+//     supervisors. A command that has failed is none.
+//  2. A person's command moves no Compose project, and no service with --on-stop wait. A part that fails at a person's
+//     start stays here for that person. A part that keeps failing by itself is handed over.
+//  3. A part starts when the parts that it needs are ready. A stopped part holds its dependents back, unless a person
+//     starts those. A failed migration waits for a person, and the parts that do not need it run.
+//  4. Each part has a floor: the image that has last run for it. A job also raises the floor of the parts that share
+//     its image. Below the floor, only a person starts a part. Creating and pulling raise nothing.
+//  5. A service that fails at once on a new holder returns to the device where it has last worked. Package lease
+//     has this rule, because it is about the lock.
+//  6. A container that a person starts without the lease waits, frozen, on the last holder. Any other device stops it.
+//
+// A part is a unit or a container. Decide has no clock, no goroutine and no I/O. It tells one start from another by
+// its identity. Time only paces restarts and limits waits, and is that of CLOCK_BOOTTIME.
+//
+// # Roles
+//
+//	Down ─▶ Preparing ─▶ Holding ─▶ Leaving ─▶ Down
+//	                      ▲   ▼
+//	                      Paused
+//
+// # What the driver must do
+//
+//   - Call Decide after each change, and at Plan.Next. Gather the Facts in this order: Results and Busy, Commands,
+//     Parts, and the Role last.
+//   - Store Plan.Memory where it outlasts the process, and on the card if it is not SameAfterBoot as the one there.
+//     Only then begin the actions. Each action is Busy until it has one Result.
+//   - Open the gate only after Plan.Ready.
+//   - Before it stops or clears the parts at the end of a run, call Decide in the role Leaving, and wait for the Results
+//     of the actions that this cancels. That role also applies as soon as the lease has ended or a restart is ordered.
+//
+// Package internal/test/partsim drives Decide through random histories, and compares it with one plain device.
+package reconcile

@@ -1,0 +1,144 @@
+package reconcile
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// A plain device starts its containers again with the images that they have, whatever a pull, a build or a prune has
+// done to the tags. So does the last holder. The choice is one for the whole project, whose images may belong together.
+
+// chooseImages returns Plan.Kept and Plan.Unfit.
+func (d *decision) chooseImages() (kept map[string]Image, unfit error) {
+	all := d.containers()
+	for _, p := range all {
+		unfit = cmp.Or(unfit, d.belowFloor(p.Tagged))
+	}
+	tagsFit := unfit == nil && !slices.ContainsFunc(all, func(p *part) bool { return p.Tagged.ID == "" })
+	if !d.keepsImages(tagsFit) {
+		return nil, unfit
+	}
+	kept = map[string]Image{}
+	for _, p := range all {
+		kept[p.Name] = cmp.Or(p.note.Image, p.Image, p.Tagged)
+	}
+	return kept, nil
+}
+
+func (d *decision) keepsImages(tagsFit bool) bool {
+	all := d.containers()
+	switch {
+	case d.m.Occasion == Arrival:
+		return false
+	case d.some(isHeld): // a newer image might migrate half a restore
+		return true
+	case tagsFit && d.m.Occasion == Request:
+		return false
+	case !slices.ContainsFunc(all, d.cannotGoOn):
+		return !tagsFit || slices.ContainsFunc(all, tagMoved)
+	}
+	return !tagsFit && slices.ContainsFunc(all, behind) // that part waits, and the others run
+}
+
+func tagMoved(p *part) bool { return p.Tagged.ID != p.note.Image.ID }
+
+// cannotGoOn reports whether a part has no image of its own to start with.
+func (d *decision) cannotGoOn(p *part) bool {
+	switch {
+	case p.note.Done: // a plain device does not need it after a boot
+		return false
+	case p.Hooked && tagMoved(p): // the hook would be newer than its part
+		return true
+	}
+	return !d.repeatable(p)
+}
+
+// repeatable reports whether a part can start as it has last run, and as root has accepted it.
+func (d *decision) repeatable(p *part) bool {
+	accepted := p.Image.ID != "" && p.Image.Reference == p.Tagged.Reference
+	return accepted && !d.outdated(p)
+}
+
+// upgrades reports whether the tag of a part may migrate the data.
+func (d *decision) upgrades(p *part) bool {
+	if !d.HasData || p.Unit {
+		return false
+	}
+	rebuilt := p.note.Image.ID != "" && tagMoved(p)
+	return rebuilt || service.Upgrades(service.Spec{Images: d.m.Floors}, []api.UsedImage{p.Tagged.Used})
+}
+
+// open gives the parts their containers, once in each run.
+func (d *decision) open() {
+	all := d.containers()
+	made, ended := d.result(Verb.Makes)
+	inUse := slices.ContainsFunc(all, func(p *part) bool { return p.Loose || p.State.Active() })
+	switch {
+	case d.doing(Verb.Makes):
+		if d.touched { // two runs of Compose would replace each other's containers
+			d.cancel(Verb.Makes)
+		}
+	case made.Err != nil && !d.touched:
+		d.end(Ending{Err: made.Err})
+	case ended && !made.Dropped:
+		d.noteMade(made.Verb)
+	case len(all) == 0 || inUse:
+		d.opened()
+	case d.resting() && d.m.Occasion != Arrival:
+		d.opened()
+	case d.some(d.commanded) || d.some(d.unitComes):
+	default:
+		d.makeContainers()
+	}
+}
+
+// unitComes is for a unit that may set up a disk or an interface for the project.
+func (d *decision) unitComes(p *part) bool { return p.Unit && d.delays(p, Started) }
+
+func (d *decision) makeContainers() {
+	kept, unfit := d.chooseImages()
+	switch {
+	case unfit != nil:
+		d.end(Ending{Err: unfit})
+	case kept != nil:
+		images := map[string]Image{}
+		for _, p := range d.containers() {
+			if d.repeatable(p) && p.note.Hold == "" {
+				images[p.Name] = p.Image
+			}
+		}
+		d.do(Action{Verb: Complete, Images: images})
+	case d.m.Unfinished || d.some(d.upgrades):
+		d.do(Action{Verb: Upgrade})
+	default:
+		d.do(Action{Verb: Renew})
+	}
+}
+
+// noteMade lets the jobs run again, unless a person may be restoring the data.
+func (d *decision) noteMade(verb Verb) {
+	anew := verb != Complete || !d.some(isHeld)
+	for _, p := range d.containers() {
+		if verb != Complete {
+			p.note.Image = p.Image
+		}
+		if anew && d.repeatable(p) {
+			p.note.Done = false
+		}
+	}
+	if verb == Upgrade {
+		d.m.Unfinished = true
+	}
+	d.opened()
+}
+
+func (d *decision) opened() {
+	d.m.Stage = Open
+	d.m.Occasion = Return
+	if d.some(isHeld) {
+		d.log("the service still waits to be started by hand")
+	}
+}

@@ -1,0 +1,306 @@
+package reconcile
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+)
+
+// This file has rule 1: it finds out what a person wants of each part.
+
+// noteBoot ends the stops that the boot of a plain device ends.
+func (d *decision) noteBoot() {
+	if d.m.Boot == d.Boot {
+		return
+	}
+	d.m.Boot = d.Boot
+	d.m.ThisBoot = ThisBoot{}
+	for _, p := range d.parts {
+		n := &p.note
+		// The card does not have each start of a part that is to run.
+		n.LastStart = LastStart{Start: n.Start, Explained: true, Launched: n.Hold == ""}
+		undone := p.Policy.AtBoot && n.Hold == WasStopped
+		if undone || p.Unit {
+			n.Hold = ""
+		}
+	}
+}
+
+// notePart compares a part with its note.
+func (d *decision) notePart(p *part) {
+	if p.State == Unknown {
+		return
+	}
+	n := &p.note
+	d.noteOutcome(p)
+	if p.Container != n.Container {
+		d.noteContainer(p)
+	}
+	if p.Start != "" && p.Start != n.Start {
+		d.noteStart(p)
+	}
+	if d.busyWith(p) { // its Result tells what a stop means
+		return
+	}
+	n.Launched = false
+	if p.Unit && d.Role <= Preparing { // the fence and `service add` stop units, too
+		n.Explained = true
+	}
+	switch stopped := p.State == Stopped || p.State == Stopping; {
+	case stopped && !n.Explained:
+		n.Explained = true
+		n.Own = false
+		d.stop(p, WasStopped)
+	case p.State == Ended && n.Live:
+		d.noteEnd(p)
+	}
+	n.Live = p.State.Active()
+}
+
+// noteOutcome takes the Result of an action for a part.
+func (d *decision) noteOutcome(p *part) {
+	for _, r := range d.Results {
+		failed := r.Err != nil && r.Verb != Stop
+		if !failed || r.Parts == nil {
+			continue
+		}
+		if r.Parts[0].Key == p.Key && d.Role == Holding {
+			p.note.Start = cmp.Or(p.Start, p.note.Start)
+			p.note.Explained = !p.State.Active()
+			p.note.Live = p.State.Active()
+			p.note.history.refusal = refusal{r.Err, r.Verb}
+		}
+	}
+}
+
+// noteContainer follows a part to another container, or to none.
+func (d *decision) noteContainer(p *part) {
+	n := &p.note
+	if p.State == Absent && d.doing(Verb.Makes) {
+		return
+	}
+	n.Container = p.Container
+	n.LastStart = LastStart{}
+	_, upgraded := d.result(is(Upgrade))
+	upgrades := upgraded || d.doing(is(Upgrade))
+	switch {
+	case p.State == Absent:
+		d.stop(p, NotMade)
+	case p.Loose && !upgrades:
+		d.stop(p, NotMade)
+		n.Early = d.m.looked && d.outsideRun()
+	}
+}
+
+func (d *decision) outsideRun() bool { return d.Role != Holding && d.Role != Paused }
+
+// noteStart takes a start that is new.
+func (d *decision) noteStart(p *part) {
+	n := &p.note
+	n.Start = p.Start
+	n.Own = n.Launched
+	if p.State == Refused {
+		if !n.Own && !n.Asked {
+			d.ask(p)
+		}
+		return
+	}
+	// A unit that was due may have been pulled in by another one.
+	due := n.Hold == "" && !n.history.begun
+	pulled := p.Unit && due
+	n.Launched = false
+	n.Live = true
+	n.Explained = d.m.Stage == Closing && !p.State.Active()
+	n.Asked = false
+	n.Done = false
+	if !n.Own && !pulled {
+		d.noteStartByHand(p)
+	}
+	n.history.begin(d.Now)
+}
+
+func (d *decision) noteStartByHand(p *part) {
+	n := &p.note
+	n.Hold = ""
+	n.Trial = true
+	n.history = history{byHand: true}
+	if p.Unit {
+		return
+	}
+	d.touched = true
+	d.m.Unfinished = d.m.Unfinished || p.Work == Awaited
+	d.use(p)
+	// What has ended before the first look of a supervisor may be old.
+	if recent := d.m.looked || p.State.Active(); !recent {
+		return
+	}
+	if d.belowFloor(p.Image) != nil {
+		n.Rollback = true
+		d.m.RolledBack = d.Now
+	}
+	if p.Loose && d.outsideRun() {
+		n.Early = true
+		d.m.Waking = true
+	}
+}
+
+// noteEnd tells a job that has finished or failed from a part that is to run again.
+func (d *decision) noteEnd(p *part) {
+	n := &p.note
+	fenced := p.Exit == Killed && d.Role != Holding
+	switch {
+	case n.Explained || fenced:
+	case p.Exit == Success && d.isJob(p):
+		n.Done = true
+		n.Trial = false
+		n.Hold = ""
+		d.raiseSharers(p, p.Image)
+	case d.migrates(p):
+		n.Hold = JobFailed
+		d.plan.Fallen = append(d.plan.Fallen, p.Part)
+	}
+}
+
+// isJob is for a part that has ended with success.
+func (d *decision) isJob(p *part) bool {
+	h := p.note.history
+	switch {
+	case p.Work == Awaited:
+		return true
+	case p.Work == Serves || p.Signalled:
+		return false
+	}
+	brief := !h.restarted && d.Now-h.since < service.JobTime
+	return p.Work == Finishes || brief
+}
+
+// migrates reports whether a part must not be repeated, because half a migration may not bear another.
+func (d *decision) migrates(p *part) bool {
+	once := p.Work == Awaited && !p.Policy.Restarts
+	return once && d.m.Unfinished
+}
+
+// stop keeps a part down. It leaves a hold that lasts longer.
+func (d *decision) stop(p *part, hold Reason) {
+	n := &p.note
+	n.Asked = false
+	d.touched = d.touched || !p.Unit
+	switch {
+	case n.Done: // it does not run again beside a stopped part
+	case n.Hold == JobFailed || n.Hold == NotMade:
+	case p.Unit && n.Hold != "":
+	case p.Unit && d.PackagesChanging:
+		n.Hold = Packages
+	default:
+		n.Hold = hold
+	}
+	n.history = history{begun: n.history.begun, since: d.Now}
+}
+
+// ask takes a start that has not happened yet, or that the fence has refused.
+func (d *decision) ask(p *part) {
+	p.note.Hold = ""
+	p.note.Asked = true
+	p.note.Trial = true
+	p.note.history = history{byHand: true}
+	d.plan.Recount = true
+}
+
+func (d *decision) noteCommands(repeated bool) {
+	for _, c := range d.Commands {
+		for _, p := range d.parts {
+			if c.Repeated == repeated && c.concerns(p) {
+				d.noteCommand(c, p)
+			}
+		}
+	}
+}
+
+func (c Command) concerns(p *part) bool {
+	return slices.Contains(c.Parts, p.Key) || slices.Contains(c.Parts, p.Name)
+}
+
+// noteCommand leaves alone a part that the command has found running. Its State tells whether the command has worked.
+func (d *decision) noteCommand(c Command, p *part) {
+	before := d.m.Notes[p.Key]
+	runs := p.State.Active() || p.note.Live
+	// edgeraft may have started it behind the command's back.
+	crossed := before.Launched && p.note.Own
+	switch {
+	case c.Wish == WishStart && runs:
+		if p.note.Own {
+			p.note.Hold = ""
+		}
+	case c.Wish == WishStart:
+		tried := p.note.Start != before.Start && p.State != Refused
+		if pending := !c.Repeated && !tried; pending && p.State != Absent {
+			d.ask(p)
+		}
+	case runs && !crossed:
+	case c.Wish == WishRemove:
+		d.stop(p, NotMade)
+	default:
+		d.stop(p, WasStopped)
+	}
+}
+
+// commanded reports whether a person's command is at work on a part.
+func (d *decision) commanded(p *part) bool {
+	return slices.ContainsFunc(d.Commands, func(c Command) bool { return c.AtWork && c.concerns(p) })
+}
+
+// noteOrders takes the commands of edgeraft, which are for all parts.
+func (d *decision) noteOrders() {
+	if d.Added != d.m.Added {
+		d.m.Added = d.Added
+		d.m.Occasion = Arrival
+		d.release(false)
+	}
+	if d.Cluster == nil {
+		return
+	}
+	resumed := d.m.Halted && !d.Cluster.Halted
+	resumedByOther := resumed && !d.m.Waking
+	if d.Cluster.Order != d.m.Order || resumedByOther {
+		d.release(d.m.Occasion != Arrival)
+		if d.m.Occasion == Return {
+			d.m.Occasion = Request
+		}
+	}
+	d.m.Order = d.Cluster.Order
+	d.m.Halted = d.Cluster.Halted
+	d.m.Waking = d.m.Waking && d.m.Halted
+}
+
+// release ends all holds.
+func (d *decision) release(onTrial bool) {
+	d.plan.Recount = true
+	for _, p := range d.parts {
+		p.note.Hold = ""
+		p.note.Trial = onTrial
+	}
+}
+
+// noteData takes what a person has done to the files between two runs.
+func (d *decision) noteData() {
+	// Not each stop of a container that is down can be heard, so an edit stands for one unless a part has got one.
+	unheard := d.Edited && !d.some(isHeld)
+	for _, p := range d.parts {
+		n := &p.note
+		switch {
+		case d.Chosen: // scripts rely on `data import` to start a project after `docker compose stop`
+			stoppedContainer := n.Hold == WasStopped && !p.Unit
+			if stoppedContainer || n.Hold == WasEdited {
+				n.Hold = ""
+			}
+		case p.Unit: // a move would take half a backup along
+			moves := n.Hold == WasStopped && !d.Waits
+			if moves && d.Edited {
+				n.Hold = WasEdited
+			}
+		case unheard && !n.Early:
+			d.stop(p, WasEdited)
+		}
+	}
+}
