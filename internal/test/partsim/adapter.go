@@ -1,0 +1,188 @@
+package partsim
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+)
+
+// This file turns a host into Facts, and an Action into steps.
+
+// copyTime is the time in which the standbys get the data.
+const copyTime = 2 * time.Second
+
+func (s *supervisor) gather() reconcile.Facts {
+	w := s.w
+	if !w.cluster.cut {
+		definition := w.cluster.Cluster
+		s.cluster = &definition
+		if w.home != s.device {
+			s.successor = w.home.turn
+		}
+	}
+	f := reconcile.Facts{
+		Now: s.now - s.bootedAt, Boot: strconv.Itoa(s.boots), Role: s.role, Token: s.token, Successor: s.successor,
+		Cluster: s.cluster, Added: strconv.Itoa(s.addition), Waits: w.Waits, HasData: true, Results: s.results, Edited: s.edits,
+		HasProcess: slices.ContainsFunc(s.slots, (*slot).runs), CanMove: w.standby() != nil,
+	}
+	f.Settled = !w.cluster.cut && f.Now >= s.plan.Memory.RolledBack+copyTime
+	if s.edits {
+		s.edited = false
+		w.judge.foundEdit(s.device)
+	}
+	s.edits = false
+	s.results = nil
+	for _, a := range s.busy {
+		f.Busy = append(f.Busy, a.Action)
+	}
+	for _, c := range s.commands {
+		f.Commands = append(f.Commands, *c)
+		c.Repeated = true
+	}
+	s.commands = slices.DeleteFunc(s.commands, func(c *reconcile.Command) bool { return !c.AtWork })
+	for _, o := range s.oneOffs {
+		f.OneOffs = append(f.OneOffs, *o)
+	}
+	f.Parts = make([]reconcile.Part, len(s.slots))
+	for i, p := range s.slots {
+		f.Parts[i] = s.describe(p)
+	}
+	return f
+}
+
+func (s *supervisor) describe(p *slot) reconcile.Part {
+	f := reconcile.Part{Key: p.Name, Name: p.Name, Unit: s.setup.Units, Needs: p.DependsOn, Words: "is unknown"}
+	f.Policy = reconcile.Policy{Restarts: p.Restart != "", Always: p.Restart != "", AtBoot: p.Restart == "always"}
+	if p.Job {
+		f.Work = reconcile.Awaited
+	}
+	if s.dockerDown {
+		return f
+	}
+	f.State = p.state
+	f.Words = stateNames[p.state]
+	f.Exit = p.exit
+	if p.start != 0 {
+		f.Start = strconv.Itoa(p.start)
+	}
+	if f.Unit {
+		f.Pulls = slices.DeleteFunc(s.setup.withNeeds(p.Name), func(name string) bool { return name == p.Name })
+		f.Takes = s.setup.withBound(p.Name)[1:]
+		for _, earlier := range s.slots[:slices.Index(s.slots, p)] {
+			f.Needs = append(f.Needs, reconcile.Need{Name: earlier.Name, Optional: true})
+		}
+		return f
+	}
+	f.Tagged = s.tagged(p, s.accepted).fact(p.Name)
+	if p.exists() {
+		f.Container = strconv.Itoa(p.id)
+		f.Loose = p.loose
+		f.Image = p.image.fact(p.Name)
+	} else if last := s.plan.Memory.Notes[p.Name].Image; s.images[last.ID] {
+		f.Image = last
+	}
+	return f
+}
+
+func (s *supervisor) opsOf(a reconcile.Action) []op {
+	switch a.Verb {
+	case reconcile.Publish:
+		return s.write(func(c *reconcile.Cluster) { c.Record = a.Record })
+	case reconcile.Wake:
+		return s.write(func(c *reconcile.Cluster) {
+			c.Halted = false
+			s.w.cluster.freeAt = s.now
+		})
+	case reconcile.Start, reconcile.Restart:
+		s.w.judge.checkStart(s.device, s.slot(a.Parts[0].Name))
+		return s.startOps(a)
+	case reconcile.Renew, reconcile.Upgrade:
+		s.w.judge.renews(s.device)
+	case reconcile.Stop:
+		if s.setup.Units {
+			return s.stopJobs([]string{a.Parts[0].Name}, edgeraft)
+		}
+		return []op{s.onContainer(a.Parts[0], func(p *slot) error { return always(func() { s.stop(p) })() })}
+	}
+	return s.makeOps(a)
+}
+
+func (s *supervisor) write(change func(*reconcile.Cluster)) []op {
+	return []op{func() error {
+		if s.w.cluster.cut || s.w.home != s.device {
+			return errNoQuorum
+		}
+		change(&s.w.cluster.Cluster)
+		s.w.announce()
+		return nil
+	}}
+}
+
+// onContainer addresses a container by its ID.
+func (s *supervisor) onContainer(part reconcile.Part, do func(*slot) error) op {
+	p := s.slot(part.Name)
+	id := p.id
+	return s.call(func() error {
+		if p.id != id {
+			return errDropped
+		}
+		return do(p)
+	})
+}
+
+func (s *supervisor) startOps(a reconcile.Action) []op {
+	names := []string{a.Parts[0].Name}
+	switch {
+	case s.setup.Units && a.Verb == reconcile.Start:
+		return s.startJobs(names, edgeraft)
+	case s.setup.Units:
+		return s.restartJobs(names, edgeraft)
+	}
+	return []op{s.onContainer(a.Parts[0], func(p *slot) error {
+		if !s.gate {
+			return errDropped
+		}
+		if a.Verb == reconcile.Restart {
+			s.stop(p)
+		}
+		return s.startContainer(p, edgeraft)
+	})}
+}
+
+func (s *supervisor) makeOps(a reconcile.Action) (ops []op) {
+	ops = append(ops, s.call(always(func() {
+		if a.Verb == reconcile.Confine {
+			s.adopt()
+		}
+	})))
+	for _, p := range s.slots {
+		ops = append(ops, s.call(func() error { return s.makeContainer(p, a) }))
+	}
+	return ops
+}
+
+func (s *supervisor) makeContainer(p *slot, a reconcile.Action) error {
+	given, listed := a.Images[p.Name]
+	i := imageOf(given)
+	var needed, loose bool
+	switch a.Verb {
+	case reconcile.Confine:
+		needed = listed && p.loose
+	case reconcile.Complete:
+		needed = listed && !p.exists()
+	default:
+		i = s.tagged(p, s.accepted)
+		loose = a.Verb == reconcile.Upgrade && s.released(p, s.accepted).reference == s.released(p, s.version).reference
+		needed = p.image != i || p.loose != loose
+	}
+	if !needed {
+		return nil
+	}
+	if !s.images[i.id()] {
+		return errNoImage
+	}
+	s.create(p, i, loose)
+	return nil
+}

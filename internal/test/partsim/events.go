@@ -1,0 +1,187 @@
+package partsim
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service/lease"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+)
+
+// faults has the events that do not wait for the owner.
+var faults = []string{"outage", "reconnect", "power cut", "failover", "kill supervisor", "restart supervisor", "restart dockerd", "crash"}
+
+// events has the steps that are no commands for Docker or systemd.
+var events = map[string]func(w *world, args []string){
+	"outage":             bare(func(w *world) { w.cluster.cut = true }),
+	"reconnect":          bare((*world).reconnect),
+	"power cut":          bare((*world).powerCut),
+	"failover":           bare((*world).failover),
+	"kill supervisor":    bare((*world).killSupervisor),
+	"restart supervisor": bare((*world).restartSupervisor),
+	"restart dockerd":    bare((*world).restartDocker),
+	"crash":              forParts(func(w *world, s *slot) { w.home.end(s, reconcile.Killed) }),
+
+	"break":   forParts(func(w *world, s *slot) { w.judge.setBroken(s, true) }),
+	"repair":  forParts(func(w *world, s *slot) { w.judge.setBroken(s, false) }),
+	"version": (*world).setVersion,
+	"edit":    bare((*world).edit),
+	"fetch":   online((*world).fetch),
+
+	"edgeraft service stop":    online((*world).serviceStop),
+	"edgeraft service start":   online((*world).serviceStart),
+	"edgeraft service restart": online((*world).serviceRestart),
+	"edgeraft service add":     online((*world).serviceAdd),
+	"edgeraft service move":    online((*world).serviceMove),
+}
+
+func bare(do func(*world)) func(*world, []string) { return func(w *world, _ []string) { do(w) } }
+
+func forParts(do func(*world, *slot)) func(*world, []string) {
+	return func(w *world, names []string) {
+		for _, name := range w.Setup.inOrder(names) {
+			do(w, w.home.slot(name))
+		}
+	}
+}
+
+// orderTime is the time for which a command of edgeraft waits for its result.
+const orderTime = 12 * time.Second
+
+// online is for a command of edgeraft, which fails without a quorum.
+func online(do func(*world)) func(*world, []string) {
+	return func(w *world, _ []string) {
+		w.pass(restartTime)
+		if !w.cluster.cut && w.home.super != nil {
+			do(w)
+			w.announce()
+			w.pass(orderTime)
+		}
+	}
+}
+
+func (w *world) powerCut() {
+	w.owner.blind(w.home, true)
+	for _, d := range w.devices {
+		d.cutPower(bootTime)
+	}
+	w.elect()
+}
+
+func (w *world) failover() {
+	w.owner.blind(w.home, true)
+	w.judge.mayMove = true
+	w.home.cutPower(time.Minute)
+}
+
+func (w *world) killSupervisor() {
+	w.owner.blind(w.home, false)
+	w.home.killSupervisor()
+}
+
+func (w *world) restartSupervisor() {
+	if s := w.home.super; s != nil {
+		s.quit()
+	}
+}
+
+func (w *world) restartDocker() {
+	d := w.home
+	if d.dockerDown || w.Setup.Units {
+		return
+	}
+	w.owner.blind(d, true)
+	d.stopDocker()
+	d.after(restartTime, func() {
+		if !d.off {
+			d.startDocker()
+		}
+	})
+}
+
+func (w *world) setVersion(args []string) {
+	version, err := strconv.Atoi(strings.Join(args, " "))
+	if err != nil {
+		w.fail("invalid version: %w", err)
+	}
+	w.home.version = version
+	w.judge.plain.version = version
+}
+
+func (w *world) edit() {
+	if d := w.home; d.killAt == 0 {
+		d.edited = true
+	}
+}
+
+func (w *world) fetch() {
+	for _, d := range w.devices {
+		if d == w.home {
+			continue
+		}
+		d.accepted = w.home.accepted
+		d.version = d.accepted
+		for _, s := range w.home.slots {
+			if i := w.home.tagged(s, d.accepted); i.version > d.tags[i.reference] {
+				d.store(i)
+			}
+		}
+	}
+}
+
+func (w *world) serviceStop() {
+	w.cluster.Halted = true
+	w.judge.halted()
+}
+
+func (w *world) serviceStart() {
+	if w.cluster.Halted {
+		w.cluster.Halted = false
+		w.cluster.freeAt = w.now
+	}
+	w.serviceRestart()
+}
+
+func (w *world) serviceRestart() {
+	if w.cluster.Halted {
+		return
+	}
+	w.cluster.Order++
+	w.judge.ordered()
+	w.home.super.step(lease.Stop{Cause: errEnded})
+}
+
+func (w *world) serviceAdd() {
+	d := w.home
+	if w.cluster.Halted {
+		return
+	}
+	d.accepted = d.version
+	for _, s := range d.slots {
+		d.resolve(s)
+	}
+	d.added++
+	w.judge.ordered()
+	d.super.quit()
+}
+
+// standby returns a device that is ready, or nil.
+func (w *world) standby() *device {
+	ready := func(d *device) bool {
+		candidate := d != w.home && d.super != nil
+		return candidate && d.super.unfit() == nil
+	}
+	if i := slices.IndexFunc(w.devices, ready); i >= 0 {
+		return w.devices[i]
+	}
+	return nil
+}
+
+func (w *world) serviceMove() {
+	if w.holds(w.home) {
+		w.cluster.successor = w.standby()
+		w.judge.mayMove = true
+	}
+}

@@ -1,0 +1,221 @@
+package partsim
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+)
+
+const (
+	jobTime     = 2 * time.Second
+	warmUp      = 700 * time.Millisecond // until a program is healthy, or fails
+	policyDelay = time.Second
+)
+
+// host is a computer with systemd and Docker.
+type host struct {
+	*clock
+	setup  Setup
+	slots  []*slot
+	serial int
+
+	gate     bool // it is open
+	frozen   bool // what is fenced
+	deferred []func()
+
+	dockerDown bool
+	version    int            // that a pull gets
+	tags       map[string]int // the version of each reference
+	images     map[string]bool
+	oneOffs    []*reconcile.OneOff
+
+	changed func()
+	started func(s *slot, i image, by actor)
+}
+
+type actor uint8
+
+const (
+	person actor = iota
+	edgeraft
+	policy
+)
+
+// slot is the place of one part on a host.
+type slot struct {
+	Part
+	broken  bool
+	aborted bool // its last run has not succeeded
+	instance
+}
+
+// instance is a unit or a container.
+type instance struct {
+	id      int
+	image   image
+	loose   bool
+	annexed bool // it is loose, but fenced and without its policy
+	state   reconcile.State
+	exit    reconcile.Exit
+	start   int
+	halted  bool // a stop has switched its policy off
+}
+
+func (i instance) runs() bool   { return i.state.Active() }
+func (i instance) fenced() bool { return !i.loose || i.annexed }
+func (i instance) exists() bool { return i.state != reconcile.Absent }
+
+func newHost(c *clock, setup Setup) *host {
+	h := &host{clock: c, setup: setup, version: 1, tags: map[string]int{}, images: map[string]bool{}}
+	h.changed = func() {}
+	h.started = func(*slot, image, actor) {}
+	for _, p := range setup.Parts {
+		s := &slot{Part: p, instance: instance{state: reconcile.Absent}}
+		h.slots = append(h.slots, s)
+		if setup.Units {
+			s.instance = instance{state: reconcile.Stopped, image: image{version: 1}}
+		} else {
+			h.pull(s)
+		}
+	}
+	return h
+}
+
+func (h *host) slot(name string) *slot {
+	return h.slots[slices.IndexFunc(h.slots, func(s *slot) bool { return s.Name == name })]
+}
+
+func (h *host) next() int {
+	h.serial++
+	return h.serial
+}
+
+func (h *host) isFrozen(s *slot) bool { return h.frozen && s.fenced() }
+func (h *host) works(s *slot) bool    { return s.runs() && !h.isFrozen(s) }
+
+// doomed reports whether the program of a part cannot keep running.
+func (h *host) doomed(s *slot) bool {
+	lacks := s.Uses != "" && h.stateOf(h.slot(s.Uses)) != "1"
+	return s.broken || lacks
+}
+
+// run starts the program of a part.
+func (h *host) run(s *slot, by actor) {
+	s.start = h.next()
+	s.halted = false
+	s.state = reconcile.Up
+	if s.Checked {
+		s.state = reconcile.Changing
+	}
+	h.started(s, s.image, by)
+	h.changed()
+	h.later(s, warmUp, func() {
+		if h.doomed(s) {
+			h.end(s, reconcile.Failure)
+		} else if s.state == reconcile.Changing {
+			s.state = reconcile.Up
+			h.changed()
+		}
+	})
+	if s.Job {
+		h.later(s, jobTime, func() { h.end(s, reconcile.Success) })
+	}
+}
+
+// later lets the present run of a program do something.
+func (h *host) later(s *slot, d time.Duration, do func()) {
+	start := s.start
+	h.after(d, func() {
+		switch {
+		case s.start != start || !s.runs():
+		case h.isFrozen(s):
+			h.deferred = append(h.deferred, func() {
+				if s.start == start {
+					h.later(s, d, do)
+				}
+			})
+		default:
+			do()
+		}
+	})
+}
+
+func (h *host) thaw() {
+	h.frozen = false
+	for _, do := range h.deferred {
+		do()
+	}
+	h.deferred = nil
+}
+
+func (h *host) end(s *slot, exit reconcile.Exit) {
+	if !s.runs() {
+		return
+	}
+	s.state = reconcile.Ended
+	s.exit = exit
+	s.aborted = exit != reconcile.Success
+	h.changed()
+	start := s.start
+	h.after(policyDelay, func() {
+		if s.start == start && !s.halted {
+			h.applyPolicy(s)
+		}
+	})
+	for _, user := range h.slots {
+		if user.Uses == s.Name {
+			h.later(user, warmUp, func() {
+				if !s.runs() {
+					h.end(user, reconcile.Failure)
+				}
+			})
+		}
+	}
+}
+
+func (h *host) applyPolicy(s *slot) {
+	applies := s.Restart != "" && !s.fenced()
+	due := s.state == reconcile.Ended && !h.dockerDown
+	if applies && due {
+		h.run(s, policy)
+	}
+}
+
+func (h *host) terminate(s *slot) {
+	if s.Job {
+		h.end(s, reconcile.Failure)
+	}
+	h.end(s, reconcile.Success)
+}
+
+// stop leaves no trace on a part that has ended.
+func (h *host) stop(s *slot) {
+	s.halted = true
+	if s.runs() {
+		h.terminate(s)
+		s.state = reconcile.Stopped
+	}
+}
+
+// fence closes the gate, and kills what is behind it.
+func (h *host) fence() {
+	h.gate = false
+	for _, s := range h.slots {
+		if s.fenced() {
+			h.end(s, reconcile.Killed)
+		}
+	}
+	h.thaw()
+}
+
+func (h *host) stateOf(s *slot) string {
+	switch {
+	case !s.runs():
+		return Down
+	case h.isFrozen(s):
+		return Frozen
+	}
+	return strconv.Itoa(s.image.version)
+}

@@ -1,0 +1,293 @@
+package partsim
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+)
+
+// judge keeps the plain device. Most exceptions change that device in the way that their text says.
+type judge struct {
+	w     *world
+	plain *host
+	// floor has the version that has last used the data for each part, and copied that of the standbys' data.
+	floor, copied map[string]int
+	// peak is like floor, but falls only once a rollback has settled.
+	peak    map[string]int
+	tried   map[string]bool // a person has started the part since it broke
+	mayMove bool
+}
+
+func (j *judge) begin(w *world) {
+	*j = judge{w: w, floor: map[string]int{}, copied: map[string]int{}, peak: map[string]int{}, tried: map[string]bool{}}
+	j.startAll()
+}
+
+func (j *judge) use(e Exception) {
+	j.w.Used[e.Name]++
+	j.w.trace("EXCEPTION %s", e.Name)
+}
+
+// wanted reports whether a part of the plain device runs, or is between two starts.
+func wanted(s *slot) bool {
+	crashed := s.state == reconcile.Ended && !s.halted
+	return !s.Job && (s.runs() || crashed)
+}
+
+// startAll replaces the plain device by one that runs the accepted files of the last holder.
+func (j *judge) startAll() {
+	d := j.w.home
+	p := newHost(&clock{}, d.setup)
+	p.gate = true
+	p.version = d.version
+	p.tags = maps.Clone(d.tags)
+	p.images = maps.Clone(d.images)
+	for i, s := range p.slots {
+		s.broken = d.slots[i].broken
+		if s.loose = true; !d.setup.Units {
+			p.create(s, d.tagged(s, d.accepted), true)
+		}
+		p.run(s, person)
+	}
+	p.pass(2 * jobTime)
+	j.plain = p
+}
+
+func (j *judge) ordered() {
+	j.startAll()
+}
+
+func (j *judge) halted() {
+	for _, s := range j.plain.slots {
+		j.plain.stop(s)
+	}
+}
+
+// took follows the beginning of each run.
+func (j *judge) took(d *device) {
+	if d == j.w.home {
+		return
+	}
+	if !j.mayMove && !j.unfit() {
+		j.w.fail("the service has moved without a cause")
+	}
+	j.use(moved)
+	j.w.home.edited = false
+	j.w.home = d
+	j.w.owner.unseen = nil
+	j.floor = maps.Clone(j.copied)
+	clear(j.tried)
+	j.startAll()
+}
+
+func (j *judge) booted(d *device) {
+	if d != j.w.home || j.w.cluster.Halted {
+		return
+	}
+	for _, s := range j.plain.slots {
+		hasRun := s.Restart == "always" && s.start != 0
+		if hasRun || d.setup.Units {
+			j.plain.run(s, policy)
+		}
+	}
+}
+
+func (j *judge) setBroken(s *slot, broken bool) {
+	s.broken = broken
+	j.plain.slot(s.Name).broken = broken
+	delete(j.tried, s.Name)
+}
+
+// typed gives the plain device a command that has ended on the last holder.
+func (j *judge) typed(t *typing) (err error) {
+	d := t.device
+	for i, s := range j.plain.slots {
+		actual := d.slots[i]
+		switch {
+		case !slices.Contains(t.parts, s.Name):
+		case t.verb == "api stop" && t.missed:
+			if wanted(s) {
+				j.use(unheard)
+			}
+			return nil
+		case t.verb == prune && !actual.exists():
+			if wanted(s) {
+				j.use(pruned)
+			}
+			j.plain.remove(s)
+		case t.verb == prune && actual.exists() == wanted(s):
+			if wanted(s) {
+				j.plain.run(s, policy)
+			}
+		case t.verb == up || t.verb == create:
+			if replaced := actual.id != t.before[i].id; replaced && wanted(s) {
+				if s.loose = false; actual.state == reconcile.Created {
+					j.use(recreated)
+				}
+			}
+		}
+		if t.effect == starts && slices.Contains(t.parts, s.Name) {
+			j.tried[s.Name] = j.w.Waits || !d.setup.Units
+		}
+	}
+	if t.verb == "systemctl stop" && !j.w.Waits {
+		j.use(handedOver)
+		j.mayMove = true
+	}
+	for task := j.plain.begin(t.ops(j.plain, t.parts), func(e error) { err = e }); !task.ended; {
+		j.plain.pass(stepTime)
+	}
+	j.plain.pass(2 * jobTime)
+	return err
+}
+
+// foundEdit follows the moment in which a supervisor is told of changed files.
+func (j *judge) foundEdit(d *device) {
+	stopped := func(s *slot) bool { return !s.Job && !wanted(s) }
+	if d.setup.Units || slices.ContainsFunc(j.plain.slots, stopped) {
+		return
+	}
+	j.use(edited)
+	for i, s := range j.plain.slots {
+		if !d.slots[i].runs() {
+			j.plain.stop(s)
+		}
+	}
+}
+
+// started follows each start of a program.
+func (j *judge) started(d *device, s *slot, i image, by actor) {
+	if by == edgeraft {
+		j.checkLease(d)
+	}
+	if d != j.w.home {
+		return
+	}
+	for _, p := range d.slots {
+		migrates := s.Job && p.Image == s.Image
+		switch {
+		case p == s:
+			j.floor[p.Name] = i.version
+		case migrates:
+			j.floor[p.Name] = max(j.floor[p.Name], i.version)
+		default:
+			continue
+		}
+		j.peak[p.Name] = max(j.peak[p.Name], i.version)
+		j.copied[p.Name] = min(j.copied[p.Name], j.floor[p.Name])
+	}
+}
+
+func (j *judge) checkLease(d *device) {
+	if !j.w.holds(d) {
+		j.w.fail("a program starts without the lease")
+	}
+	for _, other := range j.w.devices {
+		if other != d && slices.ContainsFunc(other.slots, func(s *slot) bool { return other.works(s) && s.fenced() }) {
+			j.w.fail("two copies run")
+		}
+	}
+}
+
+// checkStart judges edgeraft's decision to start a part.
+func (j *judge) checkStart(d *device, s *slot) {
+	plain := j.plain.slot(s.Name)
+	if s.broken && !j.tried[s.Name] {
+		j.mayMove = true
+	}
+	switch {
+	case s.image.version < j.floor[s.Name]:
+		j.w.fail("edgeraft starts %s below its floor", s.Name)
+	case j.w.owner.touches(s.Name):
+	case !s.Job && !wanted(plain):
+		j.w.fail("edgeraft starts %s against the owner's last command", s.Name)
+	case s.image.version != plain.image.version && plain.exists():
+		j.w.fail("edgeraft starts %s with another image than the plain device has", s.Name)
+	}
+}
+
+// renews follows the decision to make all containers from their tags.
+func (j *judge) renews(d *device) {
+	if !slices.ContainsFunc(j.plain.slots, j.tooOld) {
+		return
+	}
+	j.use(outdated)
+	for _, s := range j.plain.slots {
+		if s.exists() {
+			s.image = d.tagged(s, d.accepted)
+		}
+	}
+}
+
+func (j *judge) tooOld(s *slot) bool { return s.exists() && s.image.version < j.peak[s.Name] }
+
+// unfit reports whether the last holder has neither containers nor accepted files for the present data.
+func (j *judge) unfit() bool {
+	d := j.w.home
+	named := slices.ContainsFunc(d.slots, func(s *slot) bool { return d.tagged(s, d.accepted).version < j.peak[s.Name] })
+	return named && slices.ContainsFunc(j.plain.slots, j.tooOld)
+}
+
+// compare judges a world that has settled.
+func (j *judge) compare(states States) {
+	w := j.w
+	for _, d := range w.devices {
+		if !w.holds(d) && slices.ContainsFunc(d.slots, d.works) {
+			w.fail("a program runs without the lease")
+		}
+	}
+	if w.cluster.cut || w.cluster.Halted {
+		return
+	}
+	for _, s := range j.plain.slots {
+		switch state := states[s.Name]; {
+		case s.Job:
+		case !wanted(s) && state != Down:
+			w.fail("%s runs, and is down on the plain device", s.Name)
+		case !wanted(s) || state == Failing:
+		case state == Down:
+			j.excuse(s)
+		case state != strconv.Itoa(s.image.version):
+			w.fail("%s runs with another image than on the plain device", s.Name)
+		}
+	}
+	if w.home.gate {
+		j.copied = maps.Clone(j.floor)
+		j.mayMove = j.mayMove && slices.ContainsFunc(w.home.slots, w.home.doomed)
+		for _, s := range w.home.slots {
+			if s.runs() {
+				j.peak[s.Name] = j.floor[s.Name]
+			}
+		}
+	}
+}
+
+// excuse demands an exception for a part that is down, and runs on the plain device.
+func (j *judge) excuse(s *slot) {
+	if j.unfit() {
+		j.use(outdated)
+		return
+	}
+	for _, name := range j.w.Setup.withNeeds(s.Name) {
+		plain := j.plain.slot(name)
+		actual := j.w.home.slot(name)
+		switch {
+		case actual.runs():
+			continue
+		case j.tooOld(plain):
+			j.use(outdated)
+		case actual.Job && (actual.aborted || actual.broken):
+			j.use(unfinished)
+		case actual.Job && !plain.halted && plain.start != 0:
+			continue
+		case !wanted(plain) || actual.broken && name != s.Name:
+			j.use(heldBack)
+		default:
+			continue
+		}
+		return
+	}
+	j.w.fail("%s is down, and runs on the plain device", s.Name)
+}
