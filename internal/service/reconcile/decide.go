@@ -72,6 +72,13 @@ func (d *decision) noteResults() {
 		if r.Err != nil {
 			d.m.notBefore[r.Verb] = d.Now + retryPause
 		}
+		if r.Verb != Publish {
+			continue
+		}
+		if d.m.run.unanswered = r.Err != nil; r.Err == nil {
+			d.m.sent = r.Record
+			d.m.resendAt = d.Now + retryPause
+		}
 	}
 }
 
@@ -115,6 +122,7 @@ func (d *decision) conclude() {
 		maps.Copy(notes, d.m.Notes)
 	} else {
 		d.m.looked = true
+		d.m.Upgrading = d.doing(is(Upgrade))
 	}
 	for _, p := range d.parts {
 		notes[p.Key] = p.note
@@ -129,11 +137,7 @@ func (d *decision) listensTo(p *part) bool {
 	if d.m.Turn == 0 || p.State.Active() {
 		return false
 	}
-	why := d.plan.Why[p.Key]
-	if d.Role == Holding {
-		return why == Queued || why == HeldBack
-	}
-	return d.Role != Leaving
+	return !d.busyWith(p)
 }
 
 func (d *decision) some(is func(*part) bool) bool { return slices.ContainsFunc(d.parts, is) }
@@ -161,8 +165,9 @@ func (d *decision) try(a Action) {
 
 func is(verb Verb) func(Verb) bool { return func(v Verb) bool { return v == verb } }
 
+// doing also counts the actions of this plan.
 func (d *decision) doing(kind func(Verb) bool) bool {
-	return slices.ContainsFunc(d.Busy, func(a Action) bool { return kind(a.Verb) })
+	return slices.ContainsFunc(slices.Concat(d.Busy, d.plan.Actions), func(a Action) bool { return kind(a.Verb) })
 }
 
 func (d *decision) cancel(kind func(Verb) bool) {

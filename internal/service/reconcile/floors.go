@@ -18,6 +18,9 @@ func floorOf(floors []api.UsedImage, name string) (floor api.UsedImage) {
 
 // older returns a service.OlderImageError if an image of a part is older than another one.
 func (d *decision) older(image, than api.UsedImage) error {
+	if image == than {
+		return nil
+	}
 	return service.CheckImages(service.Spec{Images: []api.UsedImage{than}, Meant: d.Meant}, []api.UsedImage{image})
 }
 
@@ -140,12 +143,21 @@ func (d *decision) unsent() bool {
 	if d.Cluster == nil || d.m.Turn == 0 {
 		return false
 	}
-	return d.m.Unfinished != d.Cluster.Unfinished || !slices.Equal(d.m.Floors, d.Cluster.Floors)
+	if d.m.equal(d.Cluster.Record) {
+		return false
+	}
+	// The definition arrives a moment after the answer to Publish.
+	return !d.m.equal(d.m.sent) || d.reached(d.m.resendAt)
 }
 
+func (r Record) equal(other Record) bool {
+	return r.Unfinished == other.Unfinished && slices.Equal(r.Floors, other.Floors)
+}
+
+func pendingJob(p *part) bool { return p.Work == Awaited && !p.note.Done }
+
 func (d *decision) publish() {
-	pending := d.some(func(p *part) bool { return p.Work == Awaited && !p.note.Done })
-	if d.m.Turn != 0 && !pending {
+	if d.m.Turn != 0 && !d.some(pendingJob) {
 		d.m.Unfinished = false
 	}
 	if d.unsent() {
@@ -154,4 +166,4 @@ func (d *decision) publish() {
 }
 
 // awaitsRecord keeps an image from the data until the cluster knows of it. A pinned service starts without an answer.
-func (d *decision) awaitsRecord() bool { return d.unsent() && d.m.notBefore[Publish] == 0 }
+func (d *decision) awaitsRecord() bool { return d.unsent() && !d.m.run.unanswered }

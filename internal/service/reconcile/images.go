@@ -129,7 +129,7 @@ func (d *decision) noteMade(verb Verb) {
 			p.note.Done = false
 		}
 	}
-	if verb == Upgrade {
+	if verb == Upgrade && d.some(pendingJob) {
 		d.m.Unfinished = true
 	}
 	d.opened()

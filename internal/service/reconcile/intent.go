@@ -82,12 +82,10 @@ func (d *decision) noteContainer(p *part) {
 	}
 	n.Container = p.Container
 	n.LastStart = LastStart{}
-	_, upgraded := d.result(is(Upgrade))
-	upgrades := upgraded || d.doing(is(Upgrade))
 	switch {
 	case p.State == Absent:
 		d.stop(p, NotMade)
-	case p.Loose && !upgrades:
+	case p.Loose && !d.m.Upgrading:
 		d.stop(p, NotMade)
 		n.Early = d.m.looked && d.outsideRun()
 	}
@@ -234,7 +232,8 @@ func (d *decision) noteCommand(c Command, p *part) {
 		}
 	case c.Wish == WishStart:
 		tried := p.note.Start != before.Start && p.State != Refused
-		if pending := !c.Repeated && !tried; pending && p.State != Absent {
+		fresh := !c.Repeated && !tried
+		if pending := fresh || p.note.Hold == WasStopped; pending && d.barsStart(c, p) {
 			d.ask(p)
 		}
 	case runs && !crossed:
@@ -243,6 +242,17 @@ func (d *decision) noteCommand(c Command, p *part) {
 	default:
 		d.stop(p, WasStopped)
 	}
+}
+
+// barsStart reports whether the gate may keep a command from starting a part. Any other start shows in its State, or has failed.
+func (d *decision) barsStart(c Command, p *part) bool {
+	switch {
+	case p.State == Absent:
+		return false
+	case p.Unit || d.Role != Holding:
+		return true
+	}
+	return d.some(func(other *part) bool { return other.State == Refused && c.concerns(other) })
 }
 
 // commanded reports whether a person's command is at work on a part.
@@ -284,8 +294,9 @@ func (d *decision) release(onTrial bool) {
 
 // noteData takes what a person has done to the files between two runs.
 func (d *decision) noteData() {
+	edited := d.Edited && !d.plan.Recount
 	// Not each stop of a container that is down can be heard, so an edit stands for one unless a part has got one.
-	unheard := d.Edited && !d.some(isHeld)
+	unheard := edited && !d.some(isHeld)
 	for _, p := range d.parts {
 		n := &p.note
 		switch {
@@ -296,7 +307,7 @@ func (d *decision) noteData() {
 			}
 		case p.Unit: // a move would take half a backup along
 			moves := n.Hold == WasStopped && !d.Waits
-			if moves && d.Edited {
+			if moves && edited {
 				n.Hold = WasEdited
 			}
 		case unheard && !n.Early:

@@ -23,6 +23,8 @@ type Memory struct {
 	Added  string          `json:"added,omitempty"`
 	Agreed []api.UsedImage `json:"agreed,omitempty"` // the floors of the cluster
 
+	// Upgrading says that new loose containers come from an Upgrade, and not from a person.
+	Upgrading bool `json:"upgrading,omitempty"`
 	// Waking says that a person has started a container, and that the cluster may still have the service halted.
 	Waking bool            `json:"waking,omitempty"`
 	Record                 // of the data on this device
@@ -39,8 +41,10 @@ type ThisBoot struct {
 	// Retried says that the present run, or else the next, is the restart of the whole service after a failure.
 	Retried bool `json:"-"`
 
-	looked bool
-	run    runHistory
+	looked   bool
+	sent     Record // by the last Publish that has succeeded
+	resendAt time.Duration
+	run      runHistory
 	// notBefore has the time of the next attempt for each kind of action that has failed.
 	notBefore [Upgrade + 1]time.Duration
 }

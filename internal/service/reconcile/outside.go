@@ -108,17 +108,13 @@ func (d *decision) confine(why error) {
 	if d.doing(Verb.Makes) || !d.reached(d.m.notBefore[Confine]) {
 		return
 	}
-	images := map[string]Image{}
 	for _, p := range d.containers() {
 		p.note.Explained = true
 		p.note.Early = false
-		if p.State != Absent {
-			images[p.Name] = p.Image
-		}
 	}
 	d.m.Waking = false
 	d.plan.Recount = d.plan.Recount || why != nil // those containers have changed the files
-	d.do(Action{Verb: Confine, Images: images, Why: why})
+	d.do(Action{Verb: Confine, Why: why})
 }
 
 // prepare makes this device the last holder once nothing is left of its time as a standby.

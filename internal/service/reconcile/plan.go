@@ -37,7 +37,7 @@ type Action struct {
 	Verb Verb
 	// Parts has the part to start, restart or stop. For a restart, those that it Takes follow.
 	Parts []Part
-	// Images has the parts that Confine and Complete give a container, by their name.
+	// Images has the parts that Complete gives a container, by their name.
 	Images map[string]Image
 	Record Record // to Publish
 	Why    error  // Confine stops what a person has started, or nil

@@ -34,10 +34,11 @@ const (
 
 // runHistory has the times of one run. Each is 0 before it has come.
 type runHistory struct {
-	began    time.Duration
-	paused   time.Duration // last; health checks fail in a pause
-	attended time.Duration // a part has last waited for a person, or a loose one has had its first start
-	failed   bool          // so that the next run is Retried
+	began      time.Duration
+	paused     time.Duration // last; health checks fail in a pause
+	attended   time.Duration // a part has last waited for a person, or a loose one has had its first start
+	unanswered bool          // its last Publish has failed
+	failed     bool          // so that the next run is Retried
 }
 
 // history is that of one part in one run, since a person's last command for it.
@@ -138,11 +139,14 @@ func (d *decision) tendUp(p *part) {
 }
 
 // onTrial is rule 2: it reports whether the failures of a part are for the person who has started it.
-func (d *decision) onTrial(p *part) bool { return p.note.Trial && d.stays(p) }
+func (d *decision) onTrial(p *part) bool {
+	tried := p.note.Trial && !p.note.Done
+	return tried && d.stays(p)
+}
 
 // endures reports whether a restart of the whole service would be against a person, or only interrupt what works.
 func (d *decision) endures(p *part) bool {
-	if d.onTrial(p) || d.some(d.awaitsPerson) {
+	if d.some(d.onTrial) || d.some(d.awaitsPerson) {
 		return true
 	}
 	othersWork := d.some(func(other *part) bool {

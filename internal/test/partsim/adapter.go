@@ -27,10 +27,12 @@ func (s *supervisor) gather() reconcile.Facts {
 		Cluster: s.cluster, Added: strconv.Itoa(s.addition), Waits: w.Waits, HasData: true, Results: s.results, Edited: s.edits,
 		HasProcess: slices.ContainsFunc(s.slots, (*slot).runs), CanMove: w.standby() != nil,
 	}
+	if s.role != reconcile.Down && s.outranked() {
+		f.Role = reconcile.Leaving
+	}
 	f.Settled = !w.cluster.cut && f.Now >= s.plan.Memory.RolledBack+copyTime
 	if s.edits {
 		s.edited = false
-		w.judge.foundEdit(s.device)
 	}
 	s.edits = false
 	s.results = nil
@@ -155,25 +157,33 @@ func (s *supervisor) makeOps(a reconcile.Action) (ops []op) {
 	ops = append(ops, s.call(always(func() {
 		if a.Verb == reconcile.Confine {
 			s.adopt()
+			for _, p := range s.slots {
+				s.stop(p)
+			}
 		}
 	})))
 	for _, p := range s.slots {
-		ops = append(ops, s.call(func() error { return s.makeContainer(p, a) }))
+		planned := s.tagged(p, s.accepted)
+		ops = append(ops, s.call(func() error { return s.makeContainer(p, a, planned) }))
 	}
 	return ops
 }
 
-func (s *supervisor) makeContainer(p *slot, a reconcile.Action) error {
+func (s *supervisor) makeContainer(p *slot, a reconcile.Action, planned image) error {
 	given, listed := a.Images[p.Name]
 	i := imageOf(given)
 	var needed, loose bool
 	switch a.Verb {
 	case reconcile.Confine:
-		needed = listed && p.loose
+		i = p.image
+		needed = p.loose
 	case reconcile.Complete:
 		needed = listed && !p.exists()
 	default:
 		i = s.tagged(p, s.accepted)
+		if i != planned {
+			s.w.judge.pulledInto(p, i)
+		}
 		loose = a.Verb == reconcile.Upgrade && s.released(p, s.accepted).reference == s.released(p, s.version).reference
 		needed = p.image != i || p.loose != loose
 	}

@@ -144,7 +144,15 @@ func (d *device) recovers() bool {
 	if d.super == nil || d.super.out {
 		return true
 	}
+	if between := d == d.w.home && !d.gate; between && d.couldRun() {
+		return true
+	}
 	return slices.ContainsFunc(d.slots, func(s *slot) bool { return d.retries(s) && !d.doomed(s) })
 }
 
 func (d *device) leaves() bool { return d.super != nil && d.super.role == reconcile.Leaving }
+
+func (d *device) couldRun() bool {
+	wanted := !d.w.cluster.cut && !d.w.cluster.Halted
+	return wanted && d.super.unfit() == nil
+}

@@ -166,14 +166,27 @@ func (h *host) composeCreate(names []string) (ops []op) {
 	return ops
 }
 
-func (h *host) composeStart(names []string) (ops []op) {
-	for i, name := range names {
-		for _, need := range h.slot(name).DependsOn {
-			ops = append(ops, h.call(func() error { return h.awaitNeed(need) }))
+// composeStart begins with the parts that wait for nothing, and passes by those without a container.
+func (h *host) composeStart(names []string) []op {
+	var first, later []op
+	for _, name := range names {
+		s := h.slot(name)
+		start := h.call(func() error {
+			if !s.exists() {
+				return nil
+			}
+			return h.startContainer(s, person)
+		})
+		for _, need := range s.DependsOn {
+			later = append(later, h.call(func() error { return h.awaitNeed(need) }))
 		}
-		ops = append(ops, h.dockerStart(names[i:i+1])...)
+		if len(s.DependsOn) == 0 {
+			first = append(first, start)
+		} else {
+			later = append(later, start)
+		}
 	}
-	return ops
+	return append(first, later...)
 }
 
 func (h *host) awaitNeed(need reconcile.Need) error {

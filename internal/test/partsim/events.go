@@ -149,7 +149,7 @@ func (w *world) serviceRestart() {
 		return
 	}
 	w.cluster.Order++
-	w.judge.ordered()
+	w.judge.startAll()
 	w.home.super.step(lease.Stop{Cause: errEnded})
 }
 
@@ -163,7 +163,7 @@ func (w *world) serviceAdd() {
 		d.resolve(s)
 	}
 	d.added++
-	w.judge.ordered()
+	w.judge.startAll()
 	d.super.quit()
 }
 

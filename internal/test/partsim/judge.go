@@ -18,6 +18,7 @@ type judge struct {
 	peak    map[string]int
 	tried   map[string]bool // a person has started the part since it broke
 	mayMove bool
+	crossed bool // a person has made or started a container before edgeraft had made them all
 }
 
 func (j *judge) begin(w *world) {
@@ -53,15 +54,33 @@ func (j *judge) startAll() {
 	}
 	p.pass(2 * jobTime)
 	j.plain = p
+	j.crossed = false
 }
 
-func (j *judge) ordered() {
+func (j *judge) handsOver() {
+	if j.w.Waits || !j.w.Setup.Units {
+		j.w.fail("a stop moves the service")
+	}
+	j.use(handedOver)
+	j.mayMove = true
 	j.startAll()
+}
+
+// pulledInto follows a container that edgeraft makes from a tag which has moved during that action.
+func (j *judge) pulledInto(s *slot, i image) {
+	j.use(disturbed)
+	j.plain.slot(s.Name).image = i
+}
+
+// hold stops a part so that no boot starts it.
+func (j *judge) hold(s *slot) {
+	j.plain.stop(s)
+	s.start = 0
 }
 
 func (j *judge) halted() {
 	for _, s := range j.plain.slots {
-		j.plain.stop(s)
+		j.hold(s)
 	}
 }
 
@@ -100,6 +119,13 @@ func (j *judge) setBroken(s *slot, broken bool) {
 	delete(j.tried, s.Name)
 }
 
+func (j *judge) begins(t *typing) {
+	for i, s := range t.device.slots {
+		unmade := !s.exists() && j.plain.slots[i].exists()
+		j.crossed = j.crossed || unmade
+	}
+}
+
 // typed gives the plain device a command that has ended on the last holder.
 func (j *judge) typed(t *typing) (err error) {
 	d := t.device
@@ -128,13 +154,9 @@ func (j *judge) typed(t *typing) (err error) {
 				}
 			}
 		}
-		if t.effect == starts && slices.Contains(t.parts, s.Name) {
+		if begun := actual.start != t.before[i].start || !t.before[i].runs(); begun && t.startsPart(s.Name) {
 			j.tried[s.Name] = j.w.Waits || !d.setup.Units
 		}
-	}
-	if t.verb == "systemctl stop" && !j.w.Waits {
-		j.use(handedOver)
-		j.mayMove = true
 	}
 	for task := j.plain.begin(t.ops(j.plain, t.parts), func(e error) { err = e }); !task.ended; {
 		j.plain.pass(stepTime)
@@ -150,9 +172,9 @@ func (j *judge) foundEdit(d *device) {
 		return
 	}
 	j.use(edited)
-	for i, s := range j.plain.slots {
-		if !d.slots[i].runs() {
-			j.plain.stop(s)
+	for _, s := range j.plain.slots {
+		if !d.super.plan.Memory.Notes[s.Name].Early {
+			j.hold(s)
 		}
 	}
 }
@@ -168,9 +190,9 @@ func (j *judge) started(d *device, s *slot, i image, by actor) {
 	for _, p := range d.slots {
 		migrates := s.Job && p.Image == s.Image
 		switch {
-		case p == s:
+		case p == s && by != edgeraft:
 			j.floor[p.Name] = i.version
-		case migrates:
+		case p == s || migrates:
 			j.floor[p.Name] = max(j.floor[p.Name], i.version)
 		default:
 			continue
@@ -200,7 +222,7 @@ func (j *judge) checkStart(d *device, s *slot) {
 	switch {
 	case s.image.version < j.floor[s.Name]:
 		j.w.fail("edgeraft starts %s below its floor", s.Name)
-	case j.w.owner.touches(s.Name):
+	case j.w.owner.touches(s.Name) || j.w.cluster.Halted:
 	case !s.Job && !wanted(plain):
 		j.w.fail("edgeraft starts %s against the owner's last command", s.Name)
 	case s.image.version != plain.image.version && plain.exists():
@@ -273,6 +295,7 @@ func (j *judge) excuse(s *slot) {
 	for _, name := range j.w.Setup.withNeeds(s.Name) {
 		plain := j.plain.slot(name)
 		actual := j.w.home.slot(name)
+		hasSucceeded := !plain.halted && plain.start != 0
 		switch {
 		case actual.runs():
 			continue
@@ -280,9 +303,11 @@ func (j *judge) excuse(s *slot) {
 			j.use(outdated)
 		case actual.Job && (actual.aborted || actual.broken):
 			j.use(unfinished)
-		case actual.Job && !plain.halted && plain.start != 0:
+		case !actual.exists() && j.crossed:
+			j.use(disturbed)
+		case actual.Job && hasSucceeded:
 			continue
-		case !wanted(plain) || actual.broken && name != s.Name:
+		case !wanted(plain), actual.broken && name != s.Name:
 			j.use(heldBack)
 		default:
 			continue

@@ -106,6 +106,7 @@ func (o *owner) proceed() {
 		return
 	}
 	t.device = d
+	o.w.judge.begins(t)
 	t.again = nil
 	t.before = nil
 	for _, s := range d.slots {
@@ -132,7 +133,7 @@ func (o *owner) proceed() {
 func (o *owner) tell(t *typing) *reconcile.Command {
 	c := &reconcile.Command{Wish: wishes[t.effect], Parts: t.parts, AtWork: true}
 	if t.verb == "systemctl restart" {
-		c.Parts = o.w.Setup.withNeeds(t.parts...)
+		c.Parts = o.w.Setup.withNeeds(t.device.restarted(t.parts)...)
 	}
 	switch s := t.device.super; {
 	case s == nil && t.effect != neither:
@@ -140,6 +141,7 @@ func (o *owner) tell(t *typing) *reconcile.Command {
 			t.again = &unheard
 		}
 	case t.heard:
+		c.Parts = slices.DeleteFunc(slices.Clone(c.Parts), s.deafTo)
 		s.commands = append(s.commands, c)
 		s.wake()
 	}
@@ -199,4 +201,8 @@ func (o *owner) blind(d *device, breaks bool) {
 // touches reports whether a command for a part has yet to end.
 func (o *owner) touches(part string) bool {
 	return slices.ContainsFunc(o.queue, func(t *typing) bool { return slices.Contains(o.w.Setup.withNeeds(t.parts...), part) })
+}
+
+func (t *typing) startsPart(name string) bool {
+	return t.effect == starts && slices.Contains(t.parts, name)
 }

@@ -40,8 +40,12 @@ func (s *supervisor) compete() {
 func (s *supervisor) newMachine(begin lease.Begin) {
 	s.machine = lease.New(lease.Config{Wait: lease.Forever, StopTimeout: 10_000, Restart: true, Data: true, SureKill: true})
 	s.tickAt = 0
+	s.order = s.w.cluster.Order
 	s.step(begin)
 }
+
+// outranked reports whether a restart has been ordered since the machine began.
+func (s *supervisor) outranked() bool { return s.cluster != nil && s.cluster.Order != s.order }
 
 // quit ends the supervisor in order.
 func (s *supervisor) quit() {
@@ -209,12 +213,16 @@ func (s *supervisor) leave(e reconcile.Ending) {
 	if s.role != reconcile.Holding && s.role != reconcile.Paused {
 		return
 	}
+	if e.Final {
+		s.w.judge.handsOver()
+	}
 	s.role = reconcile.Leaving
 	s.look()
 	ops := []op{until(func() bool { return len(s.busy) == 0 || !s.alive() })}
 	for _, p := range slices.Backward(s.slots) {
 		ops = append(ops, always(func() {
-			if s.alive() && p.fenced() {
+			if s.alive() {
+				s.gate = false
 				s.stop(p)
 			}
 		}))

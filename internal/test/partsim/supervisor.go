@@ -22,6 +22,7 @@ type supervisor struct {
 	*device
 
 	machine    *lease.Machine // or nil
+	order      uint64
 	tickAt     time.Duration
 	role       reconcile.Role
 	token      uint64
@@ -63,6 +64,16 @@ func startSupervisor(d *device) {
 
 func (s *supervisor) alive() bool { return s.super == s }
 
+// deafTo reports whether a unit is down, and stays without a listener.
+func (s *supervisor) deafTo(name string) bool {
+	down := s.setup.Units && !s.slot(name).runs()
+	atRest := !s.woken && len(s.busy) == 0
+	if down && atRest {
+		return !slices.Contains(s.plan.Listen, name)
+	}
+	return false
+}
+
 func (s *supervisor) wake() {
 	if s.woken {
 		return
@@ -77,6 +88,7 @@ func (s *supervisor) wake() {
 
 func (s *supervisor) look() {
 	facts := s.gather()
+	edits := facts.Edited
 	if s.w.Hide != nil {
 		s.w.Hide(&facts)
 	}
@@ -85,6 +97,9 @@ func (s *supervisor) look() {
 	s.trace(facts)
 	if s.stored = s.plan.Memory; !s.stored.SameAfterBoot(s.card) {
 		s.card = s.stored
+	}
+	if edits && !s.plan.Recount {
+		s.w.judge.foundEdit(s.device)
 	}
 	s.edited = s.edited && !s.plan.Recount
 	s.w.owner.seen(s.device)

@@ -29,10 +29,14 @@ func (h *host) stopJobs(names []string, by actor) []op {
 	})}
 }
 
-// restartJobs also restarts the bound units that are active.
-func (h *host) restartJobs(names []string, by actor) []op {
+// restarted adds the bound units that are active.
+func (h *host) restarted(names []string) []string {
 	active := slices.DeleteFunc(h.setup.withBound(names...), func(name string) bool { return !h.slot(name).runs() })
-	all := slices.Concat(names, active)
+	return slices.Concat(names, active)
+}
+
+func (h *host) restartJobs(names []string, by actor) []op {
+	all := h.restarted(names)
 	return []op{func() error {
 		for _, name := range all {
 			h.stop(h.slot(name))
