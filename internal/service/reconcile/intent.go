@@ -87,7 +87,9 @@ func (d *decision) noteContainer(p *part) {
 		d.stop(p, NotMade)
 	case p.Loose && !d.m.Upgrading:
 		d.stop(p, NotMade)
-		n.Early = d.m.looked && d.outsideRun()
+		mayStart := p.State == Created && !d.m.Halted // its `up -d` may be older than this supervisor
+		recent := d.m.looked || mayStart
+		n.Early = recent && d.outsideRun()
 	}
 }
 
@@ -247,12 +249,21 @@ func (d *decision) noteCommand(c Command, p *part) {
 // barsStart reports whether the gate may keep a command from starting a part. Any other start shows in its State, or has failed.
 func (d *decision) barsStart(c Command, p *part) bool {
 	switch {
-	case p.State == Absent:
+	case d.failsFor(c, p):
 		return false
 	case p.Unit || d.Role != Holding:
 		return true
 	}
 	return d.some(func(other *part) bool { return other.State == Refused && c.concerns(other) })
+}
+
+// failsFor reports whether a start lacks the container of a part, or one for which Compose would wait.
+func (d *decision) failsFor(c Command, p *part) bool {
+	fails := func(other *part) bool { return c.concerns(other) && d.failsFor(c, other) }
+	return p.State == Absent || slices.ContainsFunc(p.Needs, func(need Need) bool {
+		awaited := need.Until != Started && !need.Optional
+		return awaited && slices.ContainsFunc(d.named(need.Name), fails)
+	})
 }
 
 // commanded reports whether a person's command is at work on a part.
@@ -276,6 +287,11 @@ func (d *decision) noteOrders() {
 		d.release(d.m.Occasion != Arrival)
 		if d.m.Occasion == Return {
 			d.m.Occasion = Request
+		}
+	}
+	if d.Cluster.Halted && !d.m.Halted {
+		for _, p := range d.parts {
+			p.note.Asked = false
 		}
 	}
 	d.m.Order = d.Cluster.Order

@@ -97,7 +97,7 @@ func (d *decision) keepForRun() {
 		if p.note.Early && p.State.Active() {
 			p.note.Explained = false
 		}
-		if wakes && !p.note.Early { // the person has left it out, so `service stop` stands
+		if leftOut := !p.note.Early && !p.note.Asked; wakes && leftOut { // so `service stop` stands
 			d.stop(p, NotMade)
 		}
 	}

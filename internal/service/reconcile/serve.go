@@ -171,16 +171,16 @@ func (d *decision) tendDown(p *part) {
 		return
 	}
 	switch other := d.predecessor(p); {
-	case d.commanded(p):
+	case d.commanded(p) || slices.ContainsFunc(d.named(p.Pulls...), d.commanded):
 		d.tell(p, Queued, Starting, "is left to a command that was typed for it")
+	case d.awaitsRecord():
+		d.tell(p, Queued, Starting, "is being prepared")
 	case h.refusal.err != nil && h.refusal.verb == Start:
 		d.tendRefusal(p)
 	case h.begun:
 		d.tendCrash(p)
 	case other != nil:
 		d.tell(p, Queued, Starting, "starts after "+other.Name)
-	case d.awaitsRecord():
-		d.tell(p, Queued, Starting, "is being prepared")
 	default:
 		d.launch(Start, p)
 	}

@@ -30,6 +30,11 @@ func (s *supervisor) gather() reconcile.Facts {
 	if s.role != reconcile.Down && s.outranked() {
 		f.Role = reconcile.Leaving
 	}
+	f.PackagesChanging = s.upgrading
+	if f.Chosen = s.chosen && s.preparing; f.Chosen {
+		s.chosen = false
+		w.judge.imported()
+	}
 	f.Settled = !w.cluster.cut && f.Now >= s.plan.Memory.RolledBack+copyTime
 	if s.edits {
 		s.edited = false
@@ -194,5 +199,7 @@ func (s *supervisor) makeContainer(p *slot, a reconcile.Action, planned image) e
 		return errNoImage
 	}
 	s.create(p, i, loose)
+	p.adopted = true
+	s.w.judge.made(s.device, p)
 	return nil
 }

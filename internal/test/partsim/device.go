@@ -22,11 +22,13 @@ type device struct {
 	bootedAt time.Duration
 	super    *supervisor // or nil
 
-	accepted int // the version in the accepted files
-	added    int
-	edited   bool
-	turn     uint64 // the token of its last run
-	killAt   time.Duration
+	accepted  int  // the version in the accepted files
+	chosen    bool // by `data import`
+	upgrading bool // apt is at work
+	added     int
+	edited    bool
+	turn      uint64 // the token of its last run
+	killAt    time.Duration
 	// stored outlasts a supervisor, and card a boot.
 	stored, card reconcile.Memory
 }
@@ -115,7 +117,12 @@ func (d *device) cutPower(lasts time.Duration) {
 func (d *device) adopt() {
 	loose := slices.DeleteFunc(slices.Clone(d.slots), func(s *slot) bool { return !s.loose })
 	differs := func(s *slot) bool { return s.image.reference != d.released(s, d.version).reference }
-	if len(loose) > 0 && !slices.ContainsFunc(loose, differs) {
+	var fresh bool
+	for _, s := range loose {
+		fresh = fresh || !s.adopted
+		s.adopted = true
+	}
+	if fresh && !slices.ContainsFunc(loose, differs) {
 		d.accepted = d.version
 	}
 }
@@ -123,6 +130,9 @@ func (d *device) adopt() {
 func (d *device) retries(s *slot) bool {
 	if d.super == nil {
 		return false
+	}
+	if between := d == d.w.home && !d.gate; between && d.couldRun() {
+		return true
 	}
 	why := d.super.plan.Why[s.Name]
 	return why == reconcile.Crashed || why == reconcile.Underway
@@ -142,9 +152,6 @@ func (d *device) states() States {
 // recovers reports whether only time is needed for a change.
 func (d *device) recovers() bool {
 	if d.super == nil || d.super.out {
-		return true
-	}
-	if between := d == d.w.home && !d.gate; between && d.couldRun() {
 		return true
 	}
 	return slices.ContainsFunc(d.slots, func(s *slot) bool { return d.retries(s) && !d.doomed(s) })

@@ -26,6 +26,8 @@
 //	systemctl start|stop|restart PART
 //	edgeraft service stop|start|restart|add|move
 //	version N                      sets TAG in .env; with Setup.Latest, the registry's tag moves to N
+//	edgeraft data import
+//	apt upgrade PART
 //	fetch                          the standbys get the accepted files and their images
 //	edit                           changes a file of the data
 //	break|repair PART              on this device, the program fails soon after each start
@@ -36,5 +38,6 @@
 //	power cut                      of all devices, which boot again
 //	failover                       the last holder is off for a minute
 //	kill supervisor, restart supervisor, restart dockerd
+//	stall dockerd                  it does not answer for a while, and its containers run on
 //	crash PART                     SIGKILL for its process
 package partsim

@@ -161,7 +161,10 @@ func (h *host) composeCreate(names []string) (ops []op) {
 				}
 			}))
 		}
-		ops = append(ops, ifDiffers(func() { h.stop(s) }), ifDiffers(func() { h.create(s, h.resolve(s), true) }))
+		ops = append(ops, ifDiffers(func() { h.stop(s) }), ifDiffers(func() {
+			h.create(s, h.resolve(s), true)
+			s.recreations++
+		}))
 	}
 	return ops
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // faults has the events that do not wait for the owner.
-var faults = []string{"outage", "reconnect", "power cut", "failover", "kill supervisor", "restart supervisor", "restart dockerd", "crash"}
+var faults = []string{"outage", "reconnect", "power cut", "failover", "kill supervisor", "restart supervisor", "restart dockerd", "stall dockerd", "crash"}
 
 // events has the steps that are no commands for Docker or systemd.
 var events = map[string]func(w *world, args []string){
@@ -22,14 +22,17 @@ var events = map[string]func(w *world, args []string){
 	"kill supervisor":    bare((*world).killSupervisor),
 	"restart supervisor": bare((*world).restartSupervisor),
 	"restart dockerd":    bare((*world).restartDocker),
+	"stall dockerd":      bare((*world).stallDocker),
 	"crash":              forParts(func(w *world, s *slot) { w.home.end(s, reconcile.Killed) }),
 
-	"break":   forParts(func(w *world, s *slot) { w.judge.setBroken(s, true) }),
-	"repair":  forParts(func(w *world, s *slot) { w.judge.setBroken(s, false) }),
-	"version": (*world).setVersion,
-	"edit":    bare((*world).edit),
-	"fetch":   online((*world).fetch),
+	"break":       forParts(func(w *world, s *slot) { w.judge.setBroken(s, true) }),
+	"repair":      forParts(func(w *world, s *slot) { w.judge.setBroken(s, false) }),
+	"version":     (*world).setVersion,
+	"apt upgrade": forParts((*world).upgradePackage),
+	"edit":        bare((*world).edit),
+	"fetch":       online((*world).fetch),
 
+	"edgeraft data import":     online((*world).importData),
 	"edgeraft service stop":    online((*world).serviceStop),
 	"edgeraft service start":   online((*world).serviceStart),
 	"edgeraft service restart": online((*world).serviceRestart),
@@ -150,7 +153,6 @@ func (w *world) serviceRestart() {
 	}
 	w.cluster.Order++
 	w.judge.startAll()
-	w.home.super.step(lease.Stop{Cause: errEnded})
 }
 
 func (w *world) serviceAdd() {
@@ -163,6 +165,7 @@ func (w *world) serviceAdd() {
 		d.resolve(s)
 	}
 	d.added++
+	clear(w.judge.tried)
 	w.judge.startAll()
 	d.super.quit()
 }
@@ -183,5 +186,41 @@ func (w *world) serviceMove() {
 	if w.holds(w.home) {
 		w.cluster.successor = w.standby()
 		w.judge.mayMove = true
+	}
+}
+
+// stallTime is the time for which dockerd does not answer, or apt keeps a unit stopped.
+const stallTime = 3 * time.Second
+
+func (w *world) stallDocker() {
+	d := w.home
+	if d.dockerDown || w.Setup.Units {
+		return
+	}
+	d.dockerDown = true
+	d.changed()
+	w.pass(stallTime)
+	d.dockerDown = false
+	d.changed()
+}
+
+// upgradePackage does not start the unit again, because it is not enabled.
+func (w *world) upgradePackage(s *slot) {
+	d := w.home
+	w.pass(restartTime)
+	if !d.works(s) || w.cluster.cut {
+		return
+	}
+	d.upgrading = true
+	d.begin(d.stopJobs([]string{s.Name}, person), func(error) {})
+	w.pass(stallTime)
+	d.upgrading = false
+	d.changed()
+}
+
+func (w *world) importData() {
+	if d := w.home; d.gate && !w.Setup.Units {
+		d.chosen = true
+		d.super.step(lease.Stop{Cause: errEnded})
 	}
 }

@@ -11,7 +11,7 @@ import (
 // In a recipe, PART is any part, SERVER one that is no job, JOB the first one with the image "app", and NEW the next version.
 var (
 	projectCommands = []string{
-		up, up + " PART", create + " PART", prune,
+		up, up + " PART", create + " PART", prune, oneOff + " JOB", "version NEW", "version NEW; docker compose pull",
 		"docker compose stop", "docker compose stop PART", "docker compose stop PART typo", "docker compose down",
 		"docker compose start", "docker compose start PART", "docker compose restart SERVER",
 		"docker stop PART", "docker start PART", "docker restart SERVER", "docker rm -f PART", "api stop SERVER", "api start SERVER",
@@ -42,7 +42,10 @@ var (
 		"systemctl stop PART; edit; systemctl start PART",
 		"break PART; systemctl restart PART; repair PART; systemctl restart PART",
 	}
-	orders = []string{"edgeraft service stop; edit; edgeraft service start", "edgeraft service restart", "edgeraft service move"}
+	// Real devices need more than one command for these.
+	modelProject = []string{"stall dockerd", "docker compose stop; edgeraft data import"}
+	modelUnits   = []string{"apt upgrade PART"}
+	orders       = []string{"edgeraft service stop; edit; edgeraft service start", "edgeraft service restart", "edgeraft service move"}
 
 	randomFaults = []string{"outage", "outage", "outage", "power cut", "failover", "kill supervisor", "restart supervisor", "restart dockerd", "crash PART", "crash PART"}
 )
@@ -50,7 +53,7 @@ var (
 type generator struct {
 	*rand.Rand
 	History
-	calm    bool
+	haste   int // of ten steps, so many do not let the one before settle
 	cut     bool
 	version int
 }
@@ -58,11 +61,26 @@ type generator struct {
 func pick[T any](g *generator, from []T) T { return from[g.IntN(len(from))] }
 
 func generate(random *rand.Rand, calm bool, steps int) History {
-	g := &generator{Rand: random, calm: calm, version: 1}
+	g := &generator{Rand: random, version: 1}
+	if !calm {
+		g.haste = pick(g, []int{2, 5, 9})
+	}
 	g.History = History{Setup: pick(g, Setups), Waits: g.IntN(3) > 0, Freeze: g.IntN(3) == 0}
 	kinds := [][]string{projectCommands, projectCommands, projectCommands, projectRecipes, projectRecipes, projectRecipes, orders}
 	if g.Setup.Units {
 		kinds = [][]string{unitCommands, unitCommands, unitCommands, unitRecipes, orders}
+	}
+	switch {
+	case calm:
+	case g.IntN(50) == 0: // nobody is at home
+		steps = 0
+		part := g.fill("SERVER")
+		g.add("break " + part)
+		g.add("crash " + part)
+	case g.Setup.Units:
+		kinds = append(kinds, modelUnits)
+	default:
+		kinds = append(slices.Repeat(kinds, 2), modelProject)
 	}
 	for len(g.Steps) < steps {
 		lines := strings.Split(g.fill(pick(g, pick(g, kinds))), "; ")
@@ -110,7 +128,7 @@ func (g *generator) add(line string) {
 		}
 		g.cut = !g.cut
 	}
-	if !g.calm && g.IntN(2) == 0 {
+	if g.IntN(10) < g.haste {
 		step.After = time.Duration(1+g.IntN(pick(g, []int{10, 60, 200}))) * 50 * time.Millisecond
 	}
 	g.Steps = append(g.Steps, step)

@@ -34,6 +34,8 @@ const (
 	Failing = "failing" // it is started again and again
 )
 
+func (s States) failing() bool { return slices.Contains(slices.Collect(maps.Values(s)), Failing) }
+
 func (s States) String() string {
 	var words []string
 	for _, name := range slices.Sorted(maps.Keys(s)) {

@@ -46,8 +46,10 @@ const (
 // slot is the place of one part on a host.
 type slot struct {
 	Part
-	broken  bool
-	aborted bool // its last run has not succeeded
+	recreations int // by a person
+	succeeded   int // the highest version with which it has exited with 0
+	broken      bool
+	aborted     bool // its last run has failed, and not through the fence
 	instance
 }
 
@@ -56,6 +58,10 @@ type instance struct {
 	id      int
 	image   image
 	loose   bool
+	adopted bool // its files have been looked at
+	byHand  bool // its last start
+	edited  bool // on the plain device: it is down for changed files
+	warm    bool // it has run for warmUp
 	annexed bool // it is loose, but fenced and without its policy
 	state   reconcile.State
 	exit    reconcile.Exit
@@ -97,14 +103,22 @@ func (h *host) works(s *slot) bool    { return s.runs() && !h.isFrozen(s) }
 
 // doomed reports whether the program of a part cannot keep running.
 func (h *host) doomed(s *slot) bool {
-	lacks := s.Uses != "" && h.stateOf(h.slot(s.Uses)) != "1"
-	return s.broken || lacks
+	if s.Uses != "" {
+		if used := h.slot(s.Uses); !used.runs() || h.doomed(used) {
+			return true
+		}
+	}
+	survived := s.warm && s.runs()
+	return s.broken && !survived
 }
 
 // run starts the program of a part.
 func (h *host) run(s *slot, by actor) {
 	s.start = h.next()
 	s.halted = false
+	s.warm = false
+	s.edited = false
+	s.byHand = by == person
 	s.state = reconcile.Up
 	if s.Checked {
 		s.state = reconcile.Changing
@@ -114,7 +128,9 @@ func (h *host) run(s *slot, by actor) {
 	h.later(s, warmUp, func() {
 		if h.doomed(s) {
 			h.end(s, reconcile.Failure)
-		} else if s.state == reconcile.Changing {
+			return
+		}
+		if s.warm = true; s.state == reconcile.Changing {
 			s.state = reconcile.Up
 			h.changed()
 		}
@@ -155,8 +171,11 @@ func (h *host) end(s *slot, exit reconcile.Exit) {
 		return
 	}
 	s.state = reconcile.Ended
-	s.exit = exit
-	s.aborted = exit != reconcile.Success
+	if s.exit = exit; exit == reconcile.Success {
+		s.succeeded = max(s.succeeded, s.image.version)
+	}
+	killed := exit == reconcile.Killed && h.gate
+	s.aborted = exit == reconcile.Failure || killed
 	h.changed()
 	start := s.start
 	h.after(policyDelay, func() {

@@ -15,10 +15,13 @@ type judge struct {
 	// floor has the version that has last used the data for each part, and copied that of the standbys' data.
 	floor, copied map[string]int
 	// peak is like floor, but falls only once a rollback has settled.
-	peak    map[string]int
-	tried   map[string]bool // a person has started the part since it broke
-	mayMove bool
-	crossed bool // a person has made or started a container before edgeraft had made them all
+	peak      map[string]int
+	tried     map[string]bool // a person has started the part since it broke
+	owed      map[string]bool // the gate has refused a person's start
+	botched   bool            // a migration that a person has started has failed
+	commanded bool            // the owner has done more than break a part
+	mayMove   bool
+	crossed   bool // a person has made or started a container before edgeraft had made them all
 }
 
 func (j *judge) begin(w *world) {
@@ -55,11 +58,44 @@ func (j *judge) startAll() {
 	p.pass(2 * jobTime)
 	j.plain = p
 	j.crossed = false
+	j.botched = false
+	j.owed = map[string]bool{}
+}
+
+// checkEnd judges the decision to end a run.
+func (j *judge) checkEnd(d *device, e reconcile.Ending) {
+	switch {
+	case e.Final:
+		j.handsOver()
+	case e.Err == nil || !slices.ContainsFunc(d.slots, (*slot).runs):
+	case j.mayMove || slices.ContainsFunc(j.plain.slots, j.tooOld):
+	case len(j.w.owner.queue) == 0:
+		j.w.fail("edgeraft ends a service that works: %v", e.Err)
+	}
+}
+
+// checkLoop judges a part that has failed for loopTime. Each of the owner's commands may prolong that time.
+func (j *judge) checkLoop(states States) {
+	unattended := !j.commanded && j.w.standby() != nil
+	if unattended && states.failing() {
+		j.w.fail("a crash loop does not move the service")
+	}
+}
+
+// imported follows `data import`, which starts the stopped containers.
+func (j *judge) imported() {
+	for _, s := range j.plain.slots {
+		if stopped := s.halted && s.start != 0; stopped || s.edited {
+			j.plain.run(s, policy)
+		}
+	}
+	j.plain.pass(2 * jobTime)
 }
 
 func (j *judge) handsOver() {
-	if j.w.Waits || !j.w.Setup.Units {
-		j.w.fail("a stop moves the service")
+	stopped := slices.ContainsFunc(j.plain.slots, func(s *slot) bool { return s.halted })
+	if j.w.Waits || !stopped {
+		j.w.fail("the service is handed over without a cause")
 	}
 	j.use(handedOver)
 	j.mayMove = true
@@ -70,6 +106,14 @@ func (j *judge) handsOver() {
 func (j *judge) pulledInto(s *slot, i image) {
 	j.use(disturbed)
 	j.plain.slot(s.Name).image = i
+}
+
+// made follows each container that edgeraft makes.
+func (j *judge) made(d *device, s *slot) {
+	if plain := j.plain.slot(s.Name); d == j.w.home && !plain.exists() {
+		j.plain.create(plain, s.image, true)
+		j.plain.images[s.image.id()] = true
+	}
 }
 
 // hold stops a part so that no boot starts it.
@@ -121,6 +165,9 @@ func (j *judge) setBroken(s *slot, broken bool) {
 
 func (j *judge) begins(t *typing) {
 	for i, s := range t.device.slots {
+		if s.Job && t.startsPart(s.Name) {
+			j.botched = false
+		}
 		unmade := !s.exists() && j.plain.slots[i].exists()
 		j.crossed = j.crossed || unmade
 	}
@@ -148,13 +195,15 @@ func (j *judge) typed(t *typing) (err error) {
 				j.plain.run(s, policy)
 			}
 		case t.verb == up || t.verb == create:
-			if replaced := actual.id != t.before[i].id; replaced && wanted(s) {
-				if s.loose = false; actual.state == reconcile.Created {
-					j.use(recreated)
-				}
+			if actual.recreations == t.before[i].recreations {
+				break
+			}
+			if s.loose = false; wanted(s) && actual.state == reconcile.Created {
+				j.use(recreated)
 			}
 		}
 		if begun := actual.start != t.before[i].start || !t.before[i].runs(); begun && t.startsPart(s.Name) {
+			j.owed[s.Name] = actual.state == reconcile.Refused
 			j.tried[s.Name] = j.w.Waits || !d.setup.Units
 		}
 	}
@@ -175,6 +224,7 @@ func (j *judge) foundEdit(d *device) {
 	for _, s := range j.plain.slots {
 		if !d.super.plan.Memory.Notes[s.Name].Early {
 			j.hold(s)
+			s.edited = true
 		}
 	}
 }
@@ -187,6 +237,7 @@ func (j *judge) started(d *device, s *slot, i image, by actor) {
 	if d != j.w.home {
 		return
 	}
+	delete(j.owed, s.Name)
 	for _, p := range d.slots {
 		migrates := s.Job && p.Image == s.Image
 		switch {
@@ -222,12 +273,39 @@ func (j *judge) checkStart(d *device, s *slot) {
 	switch {
 	case s.image.version < j.floor[s.Name]:
 		j.w.fail("edgeraft starts %s below its floor", s.Name)
+	case !j.w.cluster.cut && s.image.version > j.recorded(s):
+		j.w.fail("edgeraft starts %s before the cluster knows of its image", s.Name)
 	case j.w.owner.touches(s.Name) || j.w.cluster.Halted:
+	case s.Job && j.botched:
+		j.w.fail("edgeraft repeats a failed migration")
+	case s.image.version > j.migrated(s) && !j.tried[s.Name]:
+		j.w.fail("edgeraft starts %s before its migration", s.Name)
 	case !s.Job && !wanted(plain):
 		j.w.fail("edgeraft starts %s against the owner's last command", s.Name)
 	case s.image.version != plain.image.version && plain.exists():
 		j.w.fail("edgeraft starts %s with another image than the plain device has", s.Name)
 	}
+}
+
+// recorded returns the floor that the cluster has for a part.
+func (j *judge) recorded(s *slot) int {
+	for _, floor := range j.w.cluster.Floors {
+		if floor.Part == s.Name {
+			return int(floor.Built)
+		}
+	}
+	return 1
+}
+
+// migrated returns the highest version for which the job that a part awaits has succeeded.
+func (j *judge) migrated(s *slot) (version int) {
+	if len(s.DependsOn) == 0 || s.DependsOn[0].Until != reconcile.Completed {
+		return Versions
+	}
+	for _, d := range j.w.devices {
+		version = max(version, d.slot(s.DependsOn[0].Name).succeeded)
+	}
+	return version
 }
 
 // renews follows the decision to make all containers from their tags.
@@ -279,6 +357,10 @@ func (j *judge) compare(states States) {
 		j.copied = maps.Clone(j.floor)
 		j.mayMove = j.mayMove && slices.ContainsFunc(w.home.slots, w.home.doomed)
 		for _, s := range w.home.slots {
+			if s.Job {
+				failed := s.state == reconcile.Ended && s.aborted
+				j.botched = failed && s.byHand
+			}
 			if s.runs() {
 				j.peak[s.Name] = j.floor[s.Name]
 			}
@@ -297,17 +379,19 @@ func (j *judge) excuse(s *slot) {
 		actual := j.w.home.slot(name)
 		hasSucceeded := !plain.halted && plain.start != 0
 		switch {
+		case actual.broken && name != s.Name:
+			j.use(heldBack)
 		case actual.runs():
 			continue
 		case j.tooOld(plain):
 			j.use(outdated)
-		case actual.Job && (actual.aborted || actual.broken):
+		case actual.Job && actual.aborted:
 			j.use(unfinished)
 		case !actual.exists() && j.crossed:
 			j.use(disturbed)
 		case actual.Job && hasSucceeded:
 			continue
-		case !wanted(plain), actual.broken && name != s.Name:
+		case !wanted(plain) && !j.owed[s.Name]:
 			j.use(heldBack)
 		default:
 			continue

@@ -64,7 +64,7 @@ type typing struct {
 	parts []string
 
 	device   *device
-	before   []instance
+	before   []slot
 	task     *task
 	again    *Exception // the reason for which it must be typed again
 	attempts int
@@ -110,7 +110,7 @@ func (o *owner) proceed() {
 	t.again = nil
 	t.before = nil
 	for _, s := range d.slots {
-		t.before = append(t.before, s.instance)
+		t.before = append(t.before, *s)
 	}
 	heard := o.tell(t)
 	ops := t.ops(d.host, t.parts)

@@ -30,7 +30,7 @@ func (s *supervisor) compete() {
 		return
 	}
 	switch {
-	case s.machine != nil && s.cluster.Halted:
+	case s.machine != nil && s.cluster.Halted, s.machine != nil && s.outranked():
 		s.answer(0, lease.Stop{Cause: errEnded})
 	case s.machine == nil && !s.cluster.Halted:
 		s.newMachine(lease.Begin{})
@@ -213,9 +213,7 @@ func (s *supervisor) leave(e reconcile.Ending) {
 	if s.role != reconcile.Holding && s.role != reconcile.Paused {
 		return
 	}
-	if e.Final {
-		s.w.judge.handsOver()
-	}
+	s.w.judge.checkEnd(s.device, e)
 	s.role = reconcile.Leaving
 	s.look()
 	ops := []op{until(func() bool { return len(s.busy) == 0 || !s.alive() })}

@@ -161,7 +161,11 @@ func (s *supervisor) tellMachine() {
 func (s *supervisor) act(planned reconcile.Action) {
 	a := &action{Action: planned}
 	s.busy = append(s.busy, a)
-	a.task = s.begin(s.opsOf(planned), func(err error) {
+	ops := s.opsOf(planned)
+	if !s.setup.Units { // Compose and dockerd take their time
+		ops = append(slices.Repeat([]op{always(func() {})}, s.w.random.IntN(4)), ops...)
+	}
+	a.task = s.begin(ops, func(err error) {
 		s.busy = slices.DeleteFunc(s.busy, func(other *action) bool { return other == a })
 		result := reconcile.Result{Action: planned, Err: err}
 		if errors.Is(err, errDropped) || errors.Is(err, errRefused) {

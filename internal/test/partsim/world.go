@@ -77,9 +77,9 @@ func Run(h History, o Options) Outcome {
 		}
 	}
 	w.reconnect()
-	if slices.Contains(slices.Collect(maps.Values(w.settle())), Failing) {
+	if w.settle().failing() {
 		w.pass(loopTime)
-		w.settle()
+		w.judge.checkLoop(w.settle())
 	}
 	return w.Outcome
 }
@@ -96,6 +96,7 @@ func (w *world) take(step Step) {
 	event := events[step.Verb]
 	if !slices.Contains(faults, step.Verb) {
 		w.awaitOwner()
+		w.judge.commanded = w.judge.commanded || step.Verb != "break"
 	}
 	w.pass(step.After)
 	step.Expect = nil
