@@ -1,6 +1,7 @@
 package rafttest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -23,6 +24,7 @@ type lockWorld struct {
 	rng         *Rand // for wrappers and agents
 	ttl         raft.Time
 	spread      Time // longest random wait before a device takes a free lock
+	refuseAfter Time // if not 0, how soon a device that waits looks at the lock again
 	wrappers    []*wrapper
 	stats       LockStats
 	calm        bool                  // no program may be stopped now
@@ -241,13 +243,13 @@ func (w *lockWorld) expire(n *Node, step lock.Expiry) *Op {
 // acquire takes a lock for a wrapper, as the agent does. It calls answer with the
 // lock, or with none after a while, unless the agent ends first. If the outcome of the
 // command comes too late, the next call gets the lock.
-func (w *lockWorld) acquire(n *Node, name string, lease raft.Time, answer func(lock.Lock)) {
+func (w *lockWorld) acquire(n *Node, name string, lease raft.Time, priority string, answer func(lock.Lock)) {
 	d := locksOf(n)
 	free := func() bool {
 		l := d.locks.Lock(name)
 		return l.FreeFor(n.ID, n.core.ClusterTime())
 	}
-	refuse := func() { w.clock.after(n.real(w.ttl/8), func() { answer(lock.Lock{}) }) }
+	refuse := func() { w.clock.after(cmp.Or(w.refuseAfter, n.real(w.ttl/8)), func() { answer(lock.Lock{}) }) }
 	deliver := func() bool {
 		l, ok := d.holder.Deliver(name, n.now())
 		if ok && l.Lease != 0 && lease == 0 { // as the socket does
@@ -268,7 +270,14 @@ func (w *lockWorld) acquire(n *Node, name string, lease raft.Time, answer func(l
 	}
 	d.acquiring[name] = true
 	boot := n.boot
-	w.clock.after(w.rng.Between(1, w.spread), func() {
+	delay := w.rng.Between(1, w.spread)
+	switch priority {
+	case "high":
+		delay = 1
+	case "failed":
+		delay = w.spread + w.spread/5
+	}
+	w.clock.after(delay, func() {
 		if n.boot != boot || n.core == nil {
 			return
 		}

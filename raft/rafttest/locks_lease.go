@@ -52,7 +52,7 @@ func (l *leaseLoop) begin() {
 	rng := l.w.rng
 	l.machine = shipped.New(shipped.Config{
 		Name: l.held.Name, Wait: shipped.Forever, StopTimeout: l.w.ttl, Pins: true,
-		Restart: rng.Chance(500), Data: rng.Chance(500), SureKill: !l.watchdog && rng.Chance(500),
+		Restart: rng.Chance(500) || l.broken, Data: rng.Chance(500), SureKill: !l.watchdog && rng.Chance(500),
 	})
 	l.pinned = l.pin.stored != 0
 	if l.pinned {
@@ -104,7 +104,9 @@ func (l *leaseLoop) carryOut(action shipped.Action) {
 	case shipped.Survey:
 		l.survey()
 	case shipped.Acquire:
-		l.acquire()
+		l.acquire(a.Priority)
+	case shipped.Report:
+		l.reported = a.State
 	case shipped.Hold:
 		l.held.Token = raft.Index(a.Lock.Token)
 		l.lease = raft.Time(a.Lock.LeaseMS)
@@ -156,7 +158,7 @@ func (l *leaseLoop) carryOut(action shipped.Action) {
 		w.stats.Killed++
 		l.endIn(w.rng.Between(1, Time(l.leaseTime())/50), "SIGKILL")
 	case shipped.Assess:
-		l.answerIn(1, shipped.Assessed{Fit: w.rng.Chance(800)})
+		l.answerIn(1, shipped.Assessed{Fit: w.rng.Chance(800) || l.broken})
 	}
 }
 
@@ -227,12 +229,13 @@ func (l *leaseLoop) survey() {
 		l.restart() // a person switches the original of a clone off
 		return
 	}
-	l.answerIn(1, shipped.Surveyed{})
+	fails := slices.ContainsFunc(l.w.wrappers, func(p *wrapper) bool { return p.reported == api.ServiceFailing })
+	l.answerIn(1, shipped.Surveyed{Fallback: l.workedLast && fails})
 }
 
-func (l *leaseLoop) acquire() {
+func (l *leaseLoop) acquire(priority string) {
 	l.ask(l.w.ttl, shipped.Acquired{Reply: noReply}, func(_ *lockDevice, answer func(shipped.Event)) {
-		l.w.acquire(l.n, l.held.Name, l.asksFor, func(taken lock.Lock) {
+		l.w.acquire(l.n, l.held.Name, l.asksFor, priority, func(taken lock.Lock) {
 			if taken.Token == 0 {
 				answer(shipped.Acquired{Reply: heldReply})
 				return
@@ -288,8 +291,8 @@ func (l *leaseLoop) mustHaveEnded(before string) {
 // start has the guard start the program, unless its time has passed.
 func (l *leaseLoop) start(term shipped.Term) {
 	l.mustHaveEnded("starts another")
-	if err := l.mishap(30); err != nil {
-		l.answerIn(1, shipped.Started{Err: err})
+	if l.mishap(30) != nil || l.broken {
+		l.answerIn(1, shipped.Started{Err: errSimulated})
 		return
 	}
 	l.own(term)

@@ -22,7 +22,7 @@ func (l *oldLoop) begin() {
 	}
 	asked := l.clock()
 	l.call(func(_ *lockDevice, reply func(func())) {
-		l.w.acquire(l.n, l.held.Name, 0, func(taken lock.Lock) {
+		l.w.acquire(l.n, l.held.Name, 0, "", func(taken lock.Lock) {
 			reply(func() {
 				if taken.Token != 0 && l.tenure == nil && l.loop == l {
 					l.held.Token = taken.Token

@@ -15,6 +15,12 @@ func steady(t *testing.T, seeds uint64, harm func(w *lockWorld, owner *wrapper))
 	if *seedCount != defaultSeeds {
 		seeds = *seedCount
 	}
+	steadyExactly(t, seeds, harm)
+}
+
+// steadyExactly ignores -seeds and -short, for a test that counts outcomes.
+func steadyExactly(t *testing.T, seeds uint64, harm func(w *lockWorld, owner *wrapper)) {
+	t.Helper()
 	for seed := range seeds {
 		w := newTimedLockWorld(seed, 0, profile{voters: 3, sleepy: true}, func(cfg *raft.Config) {
 			cfg.HeartbeatTicks = second / 2

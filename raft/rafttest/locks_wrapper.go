@@ -38,6 +38,10 @@ type wrapper struct {
 	// asksFor is the short lease that the wrapper asks for, and lease that of its last lock. 0 is none.
 	asksFor, lease raft.Time
 
+	// broken: each start of the program fails, and no inspection sees why. workedLast is on the card.
+	broken, workedLast bool
+	reported           string // the last state that the agent has got
+
 	frozen   bool
 	survivor raft.Index // the token of a program that has outlasted its wrapper, or 0
 	program  int        // number of the running program, 0 for none

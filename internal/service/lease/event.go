@@ -86,6 +86,7 @@ type (
 		Revision   string // changes when the program is repaired or upgraded
 		Recovered  bool   // the holder has sent Recovered; only known if Survey has Failed
 		Last       bool   // the other devices should go first
+		Fallback   bool   // the program has last worked on this device, and fails on another one
 		Preferred  Preference
 		PreferErr  error // the preferred device is not exactly one member
 	}

@@ -151,6 +151,8 @@ func (h *history) priority(s Surveyed, waited raft.Time) string {
 		return "failed"
 	case s.Last:
 		return "last"
+	case s.Fallback && s.Preferred != Here:
+		return "high"
 	case s.Preferred == Anywhere:
 		return ""
 	case s.Preferred == Elsewhere:

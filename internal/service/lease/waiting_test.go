@@ -66,6 +66,10 @@ func TestPriority(t *testing.T) {
 		{Surveyed{Preferred: Here}, true, maxClaim, "failed"},
 		{Surveyed{Preferred: Here, Last: true}, false, maxClaim, "last"},
 		{Surveyed{Preferred: Elsewhere}, false, maxClaim, "low"},
+		{Surveyed{Fallback: true, Preferred: Elsewhere}, false, maxClaim, "high"},
+		{Surveyed{Fallback: true, Preferred: Here}, false, maxClaim, "claim"},
+		{Surveyed{Fallback: true, Last: true}, false, maxClaim, "last"},
+		{Surveyed{Fallback: true}, true, maxClaim, "failed"},
 	} {
 		h := newHistory()
 		h.failed = c.failed

@@ -57,17 +57,22 @@ func (o Options) survey(ctx context.Context, a lease.Survey) (s lease.Surveyed) 
 		return s
 	}
 	s.Revision = o.revision()
-	s.Recovered = a.Failed && o.holderRecovered(ctx)
+	if a.Failed {
+		s.Recovered = o.inCluster(ctx).Recovered
+	} else if o.WorkedLast != nil && o.WorkedLast() {
+		// Without a failure this device has no precedence: the program may have worked elsewhere while it was off.
+		s.Fallback = o.inCluster(ctx).State == api.ServiceFailing
+	}
 	if s.Last = o.Last != nil && o.Last(); !s.Last {
 		s.Preferred, s.PreferErr = o.preference(ctx)
 	}
 	return s
 }
 
-func (o Options) holderRecovered(ctx context.Context) bool {
+func (o Options) inCluster(ctx context.Context) api.Service {
 	status, _ := o.Agent.Status(ctx) // the call for the lock reports an agent that is away
 	found, _ := service.Find(status.Services, o.Name)
-	return found.Recovered
+	return found
 }
 
 // preference returns an error if the preferred device is not exactly one member.

@@ -59,6 +59,8 @@ type Options struct {
 	// Last, if not nil, reports whether all other devices should take the lock before this one, unless their
 	// program has failed.
 	Last func() bool
+	// WorkedLast, if not nil, reports whether this is the last device on which the program is known to have run well.
+	WorkedLast func() bool
 	// Revision, if not nil, changes when the program is repaired or upgraded. Its failures then no longer count.
 	Revision func() string
 	// Freezes, if not nil, reports whether the runs of Workload are to be frozen when the lease ends. They must

@@ -347,6 +347,7 @@ func (s *supervisor) runUnderLock(ctx context.Context, p plan, survivor *runner.
 		Last:     func() bool { return s.readiness().differs != "" || s.readiness().noAddress },
 		Revision: func() string { return fmt.Sprint(s.readiness().revision, "/", cleaned.look(disks)) },
 	}
+	o.WorkedLast = func() bool { return ranWellLast(s.name) }
 	if s.data != nil {
 		o.Data = retryingData{s.data, s}
 	}
