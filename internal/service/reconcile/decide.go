@@ -41,7 +41,7 @@ func Decide(f Facts, m Memory) Plan {
 	case Holding:
 		d.serve()
 	case Paused:
-		d.m.run.paused = d.Now
+		d.pause()
 	case Leaving:
 		d.leave()
 	}
@@ -101,6 +101,17 @@ func (d *decision) noteTurn() {
 	}
 	for _, p := range d.parts {
 		p.note = Note{Container: p.note.Container, LastStart: LastStart{Start: p.note.Start, Explained: true, Early: p.note.Early}}
+	}
+}
+
+// pause lets frozen time prove no start, and an outage excuse no missing record.
+func (d *decision) pause() {
+	d.m.run.paused = d.Now
+	d.m.run.unanswered = false
+	for _, p := range d.parts {
+		if h := &p.note.history; d.Now-h.upSince < steadyRun {
+			h.upSince = 0
+		}
 	}
 }
 

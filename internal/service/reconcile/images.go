@@ -58,7 +58,7 @@ func (d *decision) cannotGoOn(p *part) bool {
 
 // repeatable reports whether a part can start as it has last run, and as root has accepted it.
 func (d *decision) repeatable(p *part) bool {
-	accepted := p.Image.ID != "" && p.Image.Reference == p.Tagged.Reference
+	accepted := p.Image.ID != "" && p.Image.ID == p.note.Accepted
 	return accepted && !d.outdated(p)
 }
 
@@ -104,28 +104,48 @@ func (d *decision) makeContainers() {
 	case unfit != nil:
 		d.end(Ending{Err: unfit})
 	case kept != nil:
-		images := map[string]Image{}
-		for _, p := range d.containers() {
-			if d.repeatable(p) && p.note.Hold == "" {
-				images[p.Name] = p.Image
-			}
-		}
-		d.do(Action{Verb: Complete, Images: images})
+		d.complete()
 	case d.m.Unfinished || d.some(d.upgrades):
 		d.do(Action{Verb: Upgrade})
+	case d.m.Occasion == Return && !d.some(d.lacksImage): // a pull may move the tags at any moment
+		d.complete()
 	default:
 		d.do(Action{Verb: Renew})
 	}
 }
 
-// noteMade lets the jobs run again, unless a person may be restoring the data.
+func (d *decision) lacksImage(p *part) bool {
+	current := d.repeatable(p) && !tagMoved(p)
+	return !p.Unit && !current
+}
+
+func (d *decision) complete() {
+	images := map[string]Image{}
+	for _, p := range d.containers() {
+		if d.repeatable(p) && p.note.Hold == "" {
+			images[p.Name] = p.Image
+		}
+	}
+	d.do(Action{Verb: Complete, Images: images})
+}
+
+// ahead reports whether a part has a newer image than one that shares its tag.
+func (d *decision) ahead(p *part) bool {
+	return slices.ContainsFunc(d.sharers(p), func(other *part) bool { return d.older(other.Image.Used, p.Image.of(other).Used) != nil })
+}
+
+// noteMade lets the jobs run again, unless a person may be restoring the data, or has gone back to an older app.
 func (d *decision) noteMade(verb Verb) {
+	if followsTags := verb != Complete && !d.touched; followsTags && d.some(d.ahead) { // a pull has come in between
+		d.do(Action{Verb: verb})
+		return
+	}
 	anew := verb != Complete || !d.some(isHeld)
 	for _, p := range d.containers() {
 		if verb != Complete {
 			p.note.Image = p.Image
 		}
-		if anew && d.repeatable(p) {
+		if again := anew && d.repeatable(p); again && !d.ahead(p) {
 			p.note.Done = false
 		}
 	}

@@ -33,6 +33,9 @@ func (d *decision) notePart(p *part) {
 		return
 	}
 	n := &p.note
+	if p.Image.Reference == p.Tagged.Reference {
+		n.Accepted = p.Image.ID
+	}
 	d.noteOutcome(p)
 	if p.Container != n.Container {
 		d.noteContainer(p)
@@ -45,6 +48,9 @@ func (d *decision) notePart(p *part) {
 	}
 	n.Launched = false
 	if p.Unit && d.Role <= Preparing { // the fence and `service add` stop units, too
+		n.Explained = true
+	}
+	if _, confined := d.result(is(Confine)); confined || d.doing(is(Confine)) {
 		n.Explained = true
 	}
 	switch stopped := p.State == Stopped || p.State == Stopping; {

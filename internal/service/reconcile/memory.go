@@ -77,7 +77,9 @@ type Note struct {
 	Trial bool `json:"trial,omitempty"`
 	Done  bool `json:"done,omitempty"` // it is a job, and has done its work
 	// Image is the only one with which it starts by itself.
-	Image     Image  `json:"image,omitzero"`
+	Image Image `json:"image,omitzero"`
+	// Accepted is the ID of its last image that the accepted files have named. An `up -d` for another part may change those.
+	Accepted  string `json:"accepted,omitempty"`
 	Container string `json:"container,omitempty"`
 	LastStart
 }

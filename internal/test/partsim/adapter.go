@@ -55,6 +55,7 @@ func (s *supervisor) gather() reconcile.Facts {
 	f.Parts = make([]reconcile.Part, len(s.slots))
 	for i, p := range s.slots {
 		f.Parts[i] = s.describe(p)
+		p.unseen = false
 	}
 	return f
 }
@@ -197,6 +198,9 @@ func (s *supervisor) makeContainer(p *slot, a reconcile.Action, planned image) e
 	}
 	if !s.images[i.id()] {
 		return errNoImage
+	}
+	if p.unseen {
+		s.w.owner.repeat(s.device, &disturbed, false)
 	}
 	s.create(p, i, loose)
 	p.adopted = true

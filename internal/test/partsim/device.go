@@ -163,3 +163,7 @@ func (d *device) couldRun() bool {
 	wanted := !d.w.cluster.cut && !d.w.cluster.Halted
 	return wanted && d.super.unfit() == nil
 }
+
+func (d *device) lacksTag() bool {
+	return slices.ContainsFunc(d.slots, func(s *slot) bool { return s.Image != "" && d.tagged(s, d.accepted).version == 0 })
+}

@@ -164,6 +164,7 @@ func (h *host) composeCreate(names []string) (ops []op) {
 		ops = append(ops, ifDiffers(func() { h.stop(s) }), ifDiffers(func() {
 			h.create(s, h.resolve(s), true)
 			s.recreations++
+			s.unseen = true
 		}))
 	}
 	return ops

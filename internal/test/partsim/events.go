@@ -110,6 +110,9 @@ func (w *world) setVersion(args []string) {
 		w.fail("invalid version: %w", err)
 	}
 	w.home.version = version
+	for _, s := range w.home.slots {
+		s.adopted = true // it is older than the files
+	}
 	w.judge.plain.version = version
 }
 
@@ -135,8 +138,10 @@ func (w *world) fetch() {
 }
 
 func (w *world) serviceStop() {
-	w.cluster.Halted = true
-	w.judge.halted()
+	if !w.cluster.Halted {
+		w.cluster.Halted = true
+		w.judge.halted()
+	}
 }
 
 func (w *world) serviceStart() {

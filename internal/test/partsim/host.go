@@ -62,6 +62,7 @@ type instance struct {
 	byHand  bool // its last start
 	edited  bool // on the plain device: it is down for changed files
 	warm    bool // it has run for warmUp
+	unseen  bool // a person has made or started it since the last look
 	annexed bool // it is loose, but fenced and without its policy
 	state   reconcile.State
 	exit    reconcile.Exit
@@ -119,6 +120,7 @@ func (h *host) run(s *slot, by actor) {
 	s.warm = false
 	s.edited = false
 	s.byHand = by == person
+	s.unseen = s.byHand
 	s.state = reconcile.Up
 	if s.Checked {
 		s.state = reconcile.Changing
@@ -212,6 +214,7 @@ func (h *host) terminate(s *slot) {
 // stop leaves no trace on a part that has ended.
 func (h *host) stop(s *slot) {
 	s.halted = true
+	s.edited = false
 	if s.runs() {
 		h.terminate(s)
 		s.state = reconcile.Stopped

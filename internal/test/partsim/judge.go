@@ -20,6 +20,7 @@ type judge struct {
 	owed      map[string]bool // the gate has refused a person's start
 	botched   bool            // a migration that a person has started has failed
 	commanded bool            // the owner has done more than break a part
+	fresh     bool            // no part has started since a new holder or an order
 	mayMove   bool
 	crossed   bool // a person has made or started a container before edgeraft had made them all
 }
@@ -52,12 +53,16 @@ func (j *judge) startAll() {
 		s.broken = d.slots[i].broken
 		if s.loose = true; !d.setup.Units {
 			p.create(s, d.tagged(s, d.accepted), true)
+			if d.lacksTag() { // the containers keep their images
+				s.image = j.plain.slots[i].image
+			}
 		}
 		p.run(s, person)
 	}
 	p.pass(2 * jobTime)
 	j.plain = p
 	j.crossed = false
+	j.fresh = true
 	j.botched = false
 	j.owed = map[string]bool{}
 }
@@ -85,7 +90,7 @@ func (j *judge) checkLoop(states States) {
 // imported follows `data import`, which starts the stopped containers.
 func (j *judge) imported() {
 	for _, s := range j.plain.slots {
-		if stopped := s.halted && s.start != 0; stopped || s.edited {
+		if s.halted && s.start != 0 {
 			j.plain.run(s, policy)
 		}
 	}
@@ -151,7 +156,7 @@ func (j *judge) booted(d *device) {
 	}
 	for _, s := range j.plain.slots {
 		hasRun := s.Restart == "always" && s.start != 0
-		if hasRun || d.setup.Units {
+		if returns := hasRun && !s.edited; returns || d.setup.Units {
 			j.plain.run(s, policy)
 		}
 	}
@@ -223,7 +228,7 @@ func (j *judge) foundEdit(d *device) {
 	j.use(edited)
 	for _, s := range j.plain.slots {
 		if !d.super.plan.Memory.Notes[s.Name].Early {
-			j.hold(s)
+			j.plain.stop(s)
 			s.edited = true
 		}
 	}
@@ -238,6 +243,7 @@ func (j *judge) started(d *device, s *slot, i image, by actor) {
 		return
 	}
 	delete(j.owed, s.Name)
+	j.fresh = j.fresh && s.Name == "" // a one-off container has no name
 	for _, p := range d.slots {
 		migrates := s.Job && p.Image == s.Image
 		switch {
@@ -273,7 +279,7 @@ func (j *judge) checkStart(d *device, s *slot) {
 	switch {
 	case s.image.version < j.floor[s.Name]:
 		j.w.fail("edgeraft starts %s below its floor", s.Name)
-	case !j.w.cluster.cut && s.image.version > j.recorded(s):
+	case !j.w.cluster.cut && s.image.version > max(j.recorded(s), j.floor[s.Name]):
 		j.w.fail("edgeraft starts %s before the cluster knows of its image", s.Name)
 	case j.w.owner.touches(s.Name) || j.w.cluster.Halted:
 	case s.Job && j.botched:
@@ -310,10 +316,13 @@ func (j *judge) migrated(s *slot) (version int) {
 
 // renews follows the decision to make all containers from their tags.
 func (j *judge) renews(d *device) {
-	if !slices.ContainsFunc(j.plain.slots, j.tooOld) {
+	switch {
+	case j.fresh:
+	case slices.ContainsFunc(j.plain.slots, j.tooOld):
+		j.use(outdated)
+	default:
 		return
 	}
-	j.use(outdated)
 	for _, s := range j.plain.slots {
 		if s.exists() {
 			s.image = d.tagged(s, d.accepted)

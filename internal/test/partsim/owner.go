@@ -105,6 +105,13 @@ func (o *owner) proceed() {
 		o.w.after(stepTime, o.proceed)
 		return
 	}
+	if t.verb == "api stop" && t.again != nil { // the part is down by now
+		t.verb = "docker stop"
+		t.command = commands[t.verb]
+	}
+	if t.verb == "systemctl restart" {
+		t.parts = d.restarted(t.parts)
+	}
 	t.device = d
 	o.w.judge.begins(t)
 	t.again = nil
@@ -133,7 +140,7 @@ func (o *owner) proceed() {
 func (o *owner) tell(t *typing) *reconcile.Command {
 	c := &reconcile.Command{Wish: wishes[t.effect], Parts: t.parts, AtWork: true}
 	if t.verb == "systemctl restart" {
-		c.Parts = o.w.Setup.withNeeds(t.device.restarted(t.parts)...)
+		c.Parts = o.w.Setup.withNeeds(t.parts...)
 	}
 	switch s := t.device.super; {
 	case s == nil && t.effect != neither:
@@ -176,13 +183,15 @@ func (o *owner) seen(d *device) {
 }
 
 // blind makes the owner repeat the commands of which a fault may destroy the traces. It may also break the one at work.
-func (o *owner) blind(d *device, breaks bool) {
+func (o *owner) blind(d *device, breaks bool) { o.repeat(d, &unheard, breaks) }
+
+func (o *owner) repeat(d *device, why *Exception, breaks bool) {
 	if d != o.w.home {
 		return
 	}
 	if len(o.queue) > 0 && o.queue[0].task != nil {
 		t := o.queue[0]
-		if t.again = &unheard; breaks || len(o.unseen) > 0 {
+		if t.again = why; breaks || len(o.unseen) > 0 {
 			t.task.end(errDropped)
 		}
 	}
@@ -190,8 +199,8 @@ func (o *owner) blind(d *device, breaks bool) {
 		o.unseen = nil
 	}
 	for _, t := range o.unseen {
-		t.again = &unheard
-		o.w.judge.use(unheard)
+		t.again = why
+		o.w.judge.use(*why)
 	}
 	o.queue = slices.Concat(o.unseen, o.queue)
 	o.unseen = nil

@@ -164,13 +164,12 @@ func (s *supervisor) request(a lease.Action) {
 
 // unfit stands for the inspector.
 func (s *supervisor) unfit() error {
-	missing := func(p *slot) bool { return p.Image != "" && s.tagged(p, s.accepted).version == 0 }
 	switch {
 	case s.dockerDown:
 		return errNoDocker
 	case s.plan.Early:
 		return nil
-	case s.plan.Kept == nil && slices.ContainsFunc(s.slots, missing):
+	case s.plan.Kept == nil && s.lacksTag():
 		return errNoImage
 	}
 	return s.plan.Unfit
