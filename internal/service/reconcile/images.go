@@ -43,6 +43,18 @@ func (d *decision) keepsImages(tagsFit bool) bool {
 	return !tagsFit && slices.ContainsFunc(all, behind) // that part waits, and the others run
 }
 
+// noteImage lets a part that has never had an image take that of its tag, so that it forces no other one to.
+func (d *decision) noteImage(p *part) {
+	never := p.State == Absent && p.note.Image.ID == ""
+	differs := func(other *part) bool { return other.note.Image.ID != "" && tagMoved(other) }
+	if never && !slices.ContainsFunc(d.sharers(p), differs) {
+		p.Image = p.Tagged
+	}
+	if p.Image.Reference == p.Tagged.Reference {
+		p.note.Accepted = p.Image.ID
+	}
+}
+
 func tagMoved(p *part) bool { return p.Tagged.ID != p.note.Image.ID }
 
 // cannotGoOn reports whether a part has no image of its own to start with.

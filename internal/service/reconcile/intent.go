@@ -33,9 +33,7 @@ func (d *decision) notePart(p *part) {
 		return
 	}
 	n := &p.note
-	if p.Image.Reference == p.Tagged.Reference {
-		n.Accepted = p.Image.ID
-	}
+	d.noteImage(p)
 	d.noteOutcome(p)
 	if p.Container != n.Container {
 		d.noteContainer(p)
@@ -112,18 +110,25 @@ func (d *decision) noteStart(p *part) {
 		}
 		return
 	}
-	// A unit that was due may have been pulled in by another one.
-	due := n.Hold == "" && !n.history.begun
-	pulled := p.Unit && due
 	n.Launched = false
 	n.Live = true
 	n.Explained = d.m.Stage == Closing && !p.State.Active()
 	n.Asked = false
 	n.Done = false
-	if !n.Own && !pulled {
+	if !n.Own && !d.pulledIn(p) {
 		d.noteStartByHand(p)
 	}
 	n.history.begin(d.Now)
+}
+
+// pulledIn reports whether systemd may have started a unit that was due for the sake of another one.
+func (d *decision) pulledIn(p *part) bool {
+	if !p.Unit || p.note.Hold != "" {
+		return false
+	}
+	pulls := func(a Action) bool { return len(a.Parts) > 0 && slices.Contains(a.Parts[0].Pulls, p.Name) }
+	byAction := slices.ContainsFunc(d.Busy, pulls) || slices.ContainsFunc(d.Results, func(r Result) bool { return pulls(r.Action) })
+	return byAction || !p.note.history.begun
 }
 
 func (d *decision) noteStartByHand(p *part) {
@@ -157,6 +162,8 @@ func (d *decision) noteEnd(p *part) {
 	fenced := p.Exit == Killed && d.Role != Holding
 	switch {
 	case n.Explained || fenced:
+	case p.Work != Awaited && d.Role != Holding: // a shutdown also makes a program exit with 0
+		n.history = history{byHand: n.history.byHand}
 	case p.Exit == Success && d.isJob(p):
 		n.Done = true
 		n.Trial = false

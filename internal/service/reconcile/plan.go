@@ -35,7 +35,7 @@ type Plan struct {
 // Action is one step of a Plan.
 type Action struct {
 	Verb Verb
-	// Parts has the part to start, restart or stop. Those that it Pulls follow, and for a restart those that it Takes.
+	// Parts has the part to start, restart or stop. For a restart, those that it Takes follow.
 	Parts []Part
 	// Images has the parts that Complete gives a container, by their name.
 	Images map[string]Image

@@ -166,6 +166,7 @@ func (d *decision) tendRefusal(p *part) {
 	if h.due == 0 {
 		if !d.endures(p) {
 			d.m.run.failed = true
+			d.report(p, Crashed, Failing, h.refusal.err.Error())
 			d.end(Ending{Err: h.refusal.err})
 			return
 		}

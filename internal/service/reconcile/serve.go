@@ -186,22 +186,19 @@ func (d *decision) tendDown(p *part) {
 	}
 }
 
-// companions returns the parts that an action for p also starts.
-func (d *decision) companions(verb Verb, p *part) []*part {
-	return slices.DeleteFunc(slices.Clone(d.parts), func(other *part) bool {
-		switch {
-		case other == p, d.busyWith(other), other.note.Hold != "", d.outdated(other):
-			return true
-		case other.State.Active():
-			return verb == Start || !slices.Contains(p.Takes, other.Name)
-		}
-		return !slices.Contains(p.Pulls, other.Name)
-	})
-}
-
 func (d *decision) launch(verb Verb, p *part) {
+	all := []*part{p}
+	for _, other := range d.named(p.Takes...) {
+		runs := other.State.Active() && !d.busyWith(other)
+		if wanted := other.note.Hold == "" && !d.outdated(other); runs && wanted {
+			all = append(all, other)
+		}
+	}
+	if verb == Start {
+		all = all[:1]
+	}
 	a := Action{Verb: verb}
-	for _, each := range append([]*part{p}, d.companions(verb, p)...) {
+	for _, each := range all {
 		each.note.Launched = true
 		each.note.Explained = true
 		a.Parts = append(a.Parts, each.Part)

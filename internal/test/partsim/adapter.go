@@ -35,6 +35,8 @@ func (s *supervisor) gather() reconcile.Facts {
 		s.chosen = false
 		w.judge.imported()
 	}
+	f.Meant = w.cluster.meant
+	f.Barred = s.barred
 	f.Settled = !w.cluster.cut && f.Now >= s.plan.Memory.RolledBack+copyTime
 	if s.edits {
 		s.edited = false
@@ -66,6 +68,10 @@ func (s *supervisor) describe(p *slot) reconcile.Part {
 	if p.Job {
 		f.Work = reconcile.Awaited
 	}
+	if p.Restart == "on-failure" {
+		f.Work = reconcile.Finishes
+		f.Policy.Always = false
+	}
 	if s.dockerDown {
 		return f
 	}
@@ -82,6 +88,13 @@ func (s *supervisor) describe(p *slot) reconcile.Part {
 			f.Needs = append(f.Needs, reconcile.Need{Name: earlier.Name, Optional: true})
 		}
 		return f
+	}
+	f.Hooked = p.Hooked
+	f.Signalled = p.signalled
+	for _, other := range s.slots {
+		if other.Network == p.Name {
+			f.Takes = append(f.Takes, other.Name)
+		}
 	}
 	f.Tagged = s.tagged(p, s.accepted).fact(p.Name)
 	if p.exists() {
@@ -105,14 +118,20 @@ func (s *supervisor) opsOf(a reconcile.Action) []op {
 		})
 	case reconcile.Start, reconcile.Restart:
 		s.w.judge.checkStart(s.device, s.slot(a.Parts[0].Name))
+		s.w.judge.checkNetwork(s.device, a)
 		return s.startOps(a)
 	case reconcile.Renew, reconcile.Upgrade:
 		s.w.judge.renews(s.device)
+	case reconcile.Complete:
+		s.w.judge.checkHooks(s.device)
 	case reconcile.Stop:
 		if s.setup.Units {
 			return s.stopJobs([]string{a.Parts[0].Name}, edgeraft)
 		}
-		return []op{s.onContainer(a.Parts[0], func(p *slot) error { return always(func() { s.stop(p) })() })}
+		return []op{s.onContainer(a.Parts[0], func(p *slot) error {
+			s.stop(p)
+			return nil
+		})}
 	}
 	return s.makeOps(a)
 }
@@ -148,15 +167,19 @@ func (s *supervisor) startOps(a reconcile.Action) []op {
 	case s.setup.Units:
 		return s.restartJobs(names, edgeraft)
 	}
-	return []op{s.onContainer(a.Parts[0], func(p *slot) error {
-		if !s.gate {
-			return errDropped
-		}
-		if a.Verb == reconcile.Restart {
-			s.stop(p)
-		}
-		return s.startContainer(p, edgeraft)
-	})}
+	var ops []op
+	for _, part := range a.Parts {
+		ops = append(ops, s.onContainer(part, func(p *slot) error {
+			if !s.gate {
+				return errDropped
+			}
+			if a.Verb == reconcile.Restart {
+				s.stop(p)
+			}
+			return s.startContainer(p, edgeraft)
+		}))
+	}
+	return ops
 }
 
 func (s *supervisor) makeOps(a reconcile.Action) (ops []op) {

@@ -20,6 +20,7 @@ var errNoQuorum = errors.New("no quorum")
 // cluster has the definition and the lock.
 type cluster struct {
 	reconcile.Cluster
+	meant     []string
 	cut       bool
 	holder    *device
 	token     uint64

@@ -25,6 +25,8 @@ type device struct {
 	accepted  int  // the version in the accepted files
 	chosen    bool // by `data import`
 	upgrading bool // apt is at work
+	barred    error
+	spoiled   bool // its dockerd does not answer when it next gets the lock
 	added     int
 	edited    bool
 	turn      uint64 // the token of its last run

@@ -28,6 +28,8 @@
 //	version N                      sets TAG in .env; with Setup.Latest, the registry's tag moves to N
 //	edgeraft data import
 //	apt upgrade PART
+//	up on standby                  docker compose up -d, typed there
+//	accept older images            --accept app
 //	fetch                          the standbys get the accepted files and their images
 //	edit                           changes a file of the data
 //	break|repair PART              on this device, the program fails soon after each start
@@ -40,4 +42,7 @@
 //	kill supervisor, restart supervisor, restart dockerd
 //	stall dockerd                  it does not answer for a while, and its containers run on
 //	crash PART                     SIGKILL for its process
+//	terminate PART                 docker kill -s TERM
+//	spoil standby                  its next attempt to take the service fails
+//	forbid freezing                containers cannot wait for the lock
 package partsim

@@ -263,3 +263,12 @@ func (h *host) startDocker() {
 	}
 	h.changed()
 }
+
+func (h *host) stall() {
+	h.dockerDown = true
+	h.changed()
+	h.after(stallTime, func() {
+		h.dockerDown = false
+		h.changed()
+	})
+}

@@ -1,6 +1,7 @@
 package partsim
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,12 +26,20 @@ var events = map[string]func(w *world, args []string){
 	"stall dockerd":      bare((*world).stallDocker),
 	"crash":              forParts(func(w *world, s *slot) { w.home.end(s, reconcile.Killed) }),
 
-	"break":       forParts(func(w *world, s *slot) { w.judge.setBroken(s, true) }),
-	"repair":      forParts(func(w *world, s *slot) { w.judge.setBroken(s, false) }),
-	"version":     (*world).setVersion,
-	"apt upgrade": forParts((*world).upgradePackage),
-	"edit":        bare((*world).edit),
-	"fetch":       online((*world).fetch),
+	"break":         forParts(func(w *world, s *slot) { w.judge.setBroken(s, true) }),
+	"repair":        forParts(func(w *world, s *slot) { w.judge.setBroken(s, false) }),
+	"version":       (*world).setVersion,
+	"apt upgrade":   forParts((*world).upgradePackage),
+	"terminate":     forParts((*world).terminate),
+	"up on standby": online((*world).upOnStandby),
+	"spoil standby": bare((*world).spoilStandby),
+	"accept older images": bare(func(w *world) {
+		w.cluster.meant = []string{"app"}
+		w.announce()
+	}),
+	"forbid freezing": bare(func(w *world) { w.home.barred = errors.New("the kernel cannot freeze") }),
+	"edit":            bare((*world).edit),
+	"fetch":           online((*world).fetch),
 
 	"edgeraft data import":     online((*world).importData),
 	"edgeraft service stop":    online((*world).serviceStop),
@@ -202,11 +211,8 @@ func (w *world) stallDocker() {
 	if d.dockerDown || w.Setup.Units {
 		return
 	}
-	d.dockerDown = true
-	d.changed()
+	d.stall()
 	w.pass(stallTime)
-	d.dockerDown = false
-	d.changed()
 }
 
 // upgradePackage does not start the unit again, because it is not enabled.
@@ -227,5 +233,24 @@ func (w *world) importData() {
 	if d := w.home; d.gate && !w.Setup.Units {
 		d.chosen = true
 		d.super.step(lease.Stop{Cause: errEnded})
+	}
+}
+
+func (w *world) terminate(s *slot) {
+	if d := w.home; d.works(s) {
+		s.signalled = true
+		d.terminate(s)
+	}
+}
+
+func (w *world) upOnStandby() {
+	if d := w.standby(); d != nil && w.home.gate {
+		d.begin(d.composeUp(w.Setup.names()), func(error) {})
+	}
+}
+
+func (w *world) spoilStandby() {
+	if d := w.standby(); d != nil {
+		d.spoiled = true
 	}
 }

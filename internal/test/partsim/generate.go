@@ -43,9 +43,13 @@ var (
 		"break PART; systemctl restart PART; repair PART; systemctl restart PART",
 	}
 	// Real devices need more than one command for these.
-	modelProject = []string{"stall dockerd", "docker compose stop; edgeraft data import"}
-	modelUnits   = []string{"apt upgrade PART"}
-	orders       = []string{"edgeraft service stop; edit; edgeraft service start", "edgeraft service restart", "edgeraft service move"}
+	modelProject = []string{
+		"stall dockerd", "terminate SERVER", "docker compose stop; edgeraft data import",
+		"up on standby", "spoil standby; edgeraft service move; up on standby",
+		"accept older images; version NEW; " + oneOff + " JOB; restart supervisor",
+	}
+	modelUnits = []string{"apt upgrade PART"}
+	orders     = []string{"edgeraft service stop; edit; edgeraft service start", "edgeraft service restart", "edgeraft service move"}
 
 	randomFaults = []string{"outage", "outage", "outage", "power cut", "failover", "kill supervisor", "restart supervisor", "restart dockerd", "crash PART", "crash PART"}
 )
@@ -66,6 +70,9 @@ func generate(random *rand.Rand, calm bool, steps int) History {
 		g.haste = pick(g, []int{2, 5, 9})
 	}
 	g.History = History{Setup: pick(g, Setups), Waits: g.IntN(3) > 0, Freeze: g.IntN(3) == 0}
+	if !calm {
+		g.Setup = pick(g, allSetups)
+	}
 	kinds := [][]string{projectCommands, projectCommands, projectCommands, projectRecipes, projectRecipes, projectRecipes, orders}
 	if g.Setup.Units {
 		kinds = [][]string{unitCommands, unitCommands, unitCommands, unitRecipes, orders}
@@ -80,7 +87,10 @@ func generate(random *rand.Rand, calm bool, steps int) History {
 	case g.Setup.Units:
 		kinds = append(kinds, modelUnits)
 	default:
-		kinds = append(slices.Repeat(kinds, 2), modelProject)
+		kinds = append(slices.Repeat(kinds, 2), modelProject, modelProject)
+		if len(g.Setup.Parts) == 1 {
+			kinds = append(kinds, []string{"forbid freezing; outage; " + up})
+		}
 	}
 	for len(g.Steps) < steps {
 		lines := strings.Split(g.fill(pick(g, pick(g, kinds))), "; ")

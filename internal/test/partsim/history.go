@@ -95,11 +95,11 @@ func Parse(text string) (h History, err error) {
 func (h *History) parseSetup(line string) error {
 	line, h.Freeze = strings.CutSuffix(line, " freeze")
 	line, h.Waits = strings.CutSuffix(line, " wait")
-	i := slices.IndexFunc(Setups, func(s Setup) bool { return line == "setup "+s.Name })
+	i := slices.IndexFunc(allSetups, func(s Setup) bool { return line == "setup "+s.Name })
 	if i < 0 {
 		return fmt.Errorf("%q names no setup; write setup NAME [wait] [freeze]", line)
 	}
-	h.Setup = Setups[i]
+	h.Setup = allSetups[i]
 	return nil
 }
 

@@ -55,19 +55,20 @@ type slot struct {
 
 // instance is a unit or a container.
 type instance struct {
-	id      int
-	image   image
-	loose   bool
-	adopted bool // its files have been looked at
-	byHand  bool // its last start
-	edited  bool // on the plain device: it is down for changed files
-	warm    bool // it has run for warmUp
-	unseen  bool // a person has made or started it since the last look
-	annexed bool // it is loose, but fenced and without its policy
-	state   reconcile.State
-	exit    reconcile.Exit
-	start   int
-	halted  bool // a stop has switched its policy off
+	id        int
+	image     image
+	loose     bool
+	adopted   bool // its files have been looked at
+	byHand    bool // its last start
+	edited    bool // on the plain device: it is down for changed files
+	warm      bool // it has run for warmUp
+	unseen    bool // a person has made or started it since the last look
+	signalled bool
+	annexed   bool // it is loose, but fenced and without its policy
+	state     reconcile.State
+	exit      reconcile.Exit
+	start     int
+	halted    bool // a stop has switched its policy off
 }
 
 func (i instance) runs() bool   { return i.state.Active() }
@@ -117,6 +118,7 @@ func (h *host) doomed(s *slot) bool {
 func (h *host) run(s *slot, by actor) {
 	s.start = h.next()
 	s.halted = false
+	s.signalled = false
 	s.warm = false
 	s.edited = false
 	s.byHand = by == person

@@ -3,7 +3,6 @@ package partsim
 import (
 	"maps"
 	"slices"
-	"strconv"
 
 	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
@@ -65,26 +64,6 @@ func (j *judge) startAll() {
 	j.fresh = true
 	j.botched = false
 	j.owed = map[string]bool{}
-}
-
-// checkEnd judges the decision to end a run.
-func (j *judge) checkEnd(d *device, e reconcile.Ending) {
-	switch {
-	case e.Final:
-		j.handsOver()
-	case e.Err == nil || !slices.ContainsFunc(d.slots, (*slot).runs):
-	case j.mayMove || slices.ContainsFunc(j.plain.slots, j.tooOld):
-	case len(j.w.owner.queue) == 0:
-		j.w.fail("edgeraft ends a service that works: %v", e.Err)
-	}
-}
-
-// checkLoop judges a part that has failed for loopTime. Each of the owner's commands may prolong that time.
-func (j *judge) checkLoop(states States) {
-	unattended := !j.commanded && j.w.standby() != nil
-	if unattended && states.failing() {
-		j.w.fail("a crash loop does not move the service")
-	}
 }
 
 // imported follows `data import`, which starts the stopped containers.
@@ -259,65 +238,12 @@ func (j *judge) started(d *device, s *slot, i image, by actor) {
 	}
 }
 
-func (j *judge) checkLease(d *device) {
-	if !j.w.holds(d) {
-		j.w.fail("a program starts without the lease")
-	}
-	for _, other := range j.w.devices {
-		if other != d && slices.ContainsFunc(other.slots, func(s *slot) bool { return other.works(s) && s.fenced() }) {
-			j.w.fail("two copies run")
-		}
-	}
-}
-
-// checkStart judges edgeraft's decision to start a part.
-func (j *judge) checkStart(d *device, s *slot) {
-	plain := j.plain.slot(s.Name)
-	if s.broken && !j.tried[s.Name] {
-		j.mayMove = true
-	}
-	switch {
-	case s.image.version < j.floor[s.Name]:
-		j.w.fail("edgeraft starts %s below its floor", s.Name)
-	case !j.w.cluster.cut && s.image.version > max(j.recorded(s), j.floor[s.Name]):
-		j.w.fail("edgeraft starts %s before the cluster knows of its image", s.Name)
-	case j.w.owner.touches(s.Name) || j.w.cluster.Halted:
-	case s.Job && j.botched:
-		j.w.fail("edgeraft repeats a failed migration")
-	case s.image.version > j.migrated(s) && !j.tried[s.Name]:
-		j.w.fail("edgeraft starts %s before its migration", s.Name)
-	case !s.Job && !wanted(plain):
-		j.w.fail("edgeraft starts %s against the owner's last command", s.Name)
-	case s.image.version != plain.image.version && plain.exists():
-		j.w.fail("edgeraft starts %s with another image than the plain device has", s.Name)
-	}
-}
-
-// recorded returns the floor that the cluster has for a part.
-func (j *judge) recorded(s *slot) int {
-	for _, floor := range j.w.cluster.Floors {
-		if floor.Part == s.Name {
-			return int(floor.Built)
-		}
-	}
-	return 1
-}
-
-// migrated returns the highest version for which the job that a part awaits has succeeded.
-func (j *judge) migrated(s *slot) (version int) {
-	if len(s.DependsOn) == 0 || s.DependsOn[0].Until != reconcile.Completed {
-		return Versions
-	}
-	for _, d := range j.w.devices {
-		version = max(version, d.slot(s.DependsOn[0].Name).succeeded)
-	}
-	return version
-}
-
 // renews follows the decision to make all containers from their tags.
 func (j *judge) renews(d *device) {
 	switch {
 	case j.fresh:
+	case slices.ContainsFunc(j.plain.slots, j.hookIsOff):
+		j.use(hooked)
 	case slices.ContainsFunc(j.plain.slots, j.tooOld):
 		j.use(outdated)
 	default:
@@ -330,82 +256,18 @@ func (j *judge) renews(d *device) {
 	}
 }
 
+func (j *judge) hookIsOff(s *slot) bool {
+	return s.Hooked && j.plain.tags[s.image.reference] != s.image.version
+}
+
 func (j *judge) tooOld(s *slot) bool { return s.exists() && s.image.version < j.peak[s.Name] }
 
 // unfit reports whether the last holder has neither containers nor accepted files for the present data.
 func (j *judge) unfit() bool {
 	d := j.w.home
+	if j.w.cluster.meant != nil {
+		return false
+	}
 	named := slices.ContainsFunc(d.slots, func(s *slot) bool { return d.tagged(s, d.accepted).version < j.peak[s.Name] })
 	return named && slices.ContainsFunc(j.plain.slots, j.tooOld)
-}
-
-// compare judges a world that has settled.
-func (j *judge) compare(states States) {
-	w := j.w
-	for _, d := range w.devices {
-		if !w.holds(d) && slices.ContainsFunc(d.slots, d.works) {
-			w.fail("a program runs without the lease")
-		}
-	}
-	if w.cluster.cut || w.cluster.Halted {
-		return
-	}
-	for _, s := range j.plain.slots {
-		switch state := states[s.Name]; {
-		case s.Job:
-		case !wanted(s) && state != Down:
-			w.fail("%s runs, and is down on the plain device", s.Name)
-		case !wanted(s) || state == Failing:
-		case state == Down:
-			j.excuse(s)
-		case state != strconv.Itoa(s.image.version):
-			w.fail("%s runs with another image than on the plain device", s.Name)
-		}
-	}
-	if w.home.gate {
-		j.copied = maps.Clone(j.floor)
-		j.mayMove = j.mayMove && slices.ContainsFunc(w.home.slots, w.home.doomed)
-		for _, s := range w.home.slots {
-			if s.Job {
-				failed := s.state == reconcile.Ended && s.aborted
-				j.botched = failed && s.byHand
-			}
-			if s.runs() {
-				j.peak[s.Name] = j.floor[s.Name]
-			}
-		}
-	}
-}
-
-// excuse demands an exception for a part that is down, and runs on the plain device.
-func (j *judge) excuse(s *slot) {
-	if j.unfit() {
-		j.use(outdated)
-		return
-	}
-	for _, name := range j.w.Setup.withNeeds(s.Name) {
-		plain := j.plain.slot(name)
-		actual := j.w.home.slot(name)
-		hasSucceeded := !plain.halted && plain.start != 0
-		switch {
-		case actual.broken && name != s.Name:
-			j.use(heldBack)
-		case actual.runs():
-			continue
-		case j.tooOld(plain):
-			j.use(outdated)
-		case actual.Job && actual.aborted:
-			j.use(unfinished)
-		case !actual.exists() && j.crossed:
-			j.use(disturbed)
-		case actual.Job && hasSucceeded:
-			continue
-		case !wanted(plain) && !j.owed[s.Name]:
-			j.use(heldBack)
-		default:
-			continue
-		}
-		return
-	}
-	j.w.fail("%s is down, and runs on the plain device", s.Name)
 }

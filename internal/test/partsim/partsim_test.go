@@ -36,6 +36,24 @@ func TestFixedHistories(t *testing.T) {
 	}
 }
 
+func TestRandomHistories(t *testing.T) {
+	t.Parallel()
+	used := map[string]int{}
+	for seed := *first; seed < *first+*seeds; seed++ {
+		outcome := Run(Random(seed), Options{})
+		if outcome.Err != nil {
+			small := Shrink(Random(seed), Options{})
+			t.Fatalf("seed %d fails; save this, and give -history FILE for a trace:\n# %v\n%v", seed, Run(small, Options{}).Err, small)
+		}
+		for name := range outcome.Used {
+			used[name]++
+		}
+	}
+	for _, e := range Exceptions {
+		t.Logf("%6d of %d histories use the exception %q", used[e.Name], *seeds, e.Name)
+	}
+}
+
 func TestHistoriesSurviveTheirText(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(10) {

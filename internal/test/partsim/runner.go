@@ -142,6 +142,10 @@ func (s *supervisor) request(a lease.Action) {
 			s.answer(callTime, lease.Prepared{})
 			return
 		}
+		if s.spoiled {
+			s.spoiled = false
+			s.stall()
+		}
 		s.preparing = true
 		s.edits = s.edited
 		s.shift(reconcile.Down, reconcile.Preparing)
@@ -200,7 +204,6 @@ func (s *supervisor) prepared(err error) {
 func (s *supervisor) open(from reconcile.Role, term lease.Term) {
 	s.killAt = duration(term.KillAt)
 	s.gate = true
-	s.openedAt = s.now
 	s.progress = lease.Progressed{}
 	s.w.judge.checkLease(s.device)
 	s.thaw()

@@ -22,6 +22,8 @@ type Part struct {
 	Job       bool   // it works for two seconds, and exits with 0
 	Checked   bool   // it has a health check
 	Uses      string // the program exits with 1 while this part does not run
+	Hooked    bool   // it has a pre_start hook
+	Network   string // the part whose network it shares
 	DependsOn []reconcile.Need
 
 	Requires, PartOf, Wants string // each with After=
@@ -30,7 +32,7 @@ type Part struct {
 // Versions is the last version of the image "app".
 const Versions = 3
 
-// Setups has the services that a History can name.
+// Setups has the services for which Calm makes histories.
 var Setups = []Setup{
 	{Name: "single", Parts: []Part{{Name: "app", Image: "app", Restart: "always"}}},
 	{Name: "web", Parts: webParts},
@@ -45,6 +47,13 @@ var Setups = []Setup{
 		{Name: "proxy", Restart: "always", Wants: "app"},
 	}},
 }
+
+// allSetups adds those that are only simulated.
+var allSetups = append(slices.Clip(Setups), Setup{Name: "tools", Latest: true, Parts: []Part{
+	{Name: "db", Image: "db", Restart: "unless-stopped"},
+	{Name: "app", Image: "app", Restart: "unless-stopped", Hooked: true},
+	{Name: "side", Image: "db", Restart: "on-failure", Network: "db", DependsOn: []reconcile.Need{{Name: "db"}}},
+}})
 
 var webParts = []Part{
 	{Name: "db", Image: "db", Restart: "unless-stopped"},

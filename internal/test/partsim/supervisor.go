@@ -27,7 +27,6 @@ type supervisor struct {
 	role       reconcile.Role
 	token      uint64
 	preparing  bool // a Prepare has no answer yet
-	openedAt   time.Duration
 	progress   lease.Progressed
 	quits, out bool
 
@@ -131,7 +130,8 @@ func (s *supervisor) annex() {
 	if !inRun && !s.plan.Early {
 		return
 	}
-	s.frozen = s.frozen || s.plan.Early
+	freezes := s.plan.Early && s.barred == nil
+	s.frozen = s.frozen || freezes
 	if !s.dockerDown {
 		s.adopt()
 		for _, p := range s.slots {

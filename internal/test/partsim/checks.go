@@ -1,0 +1,184 @@
+package partsim
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+)
+
+// This file has the objections of the judge.
+
+// checkEnd judges the decision to end a run.
+func (j *judge) checkEnd(d *device, e reconcile.Ending) {
+	switch {
+	case e.Final:
+		j.handsOver()
+	case e.Err == nil || !slices.ContainsFunc(d.slots, (*slot).runs):
+	case j.mayMove || slices.ContainsFunc(j.plain.slots, j.tooOld):
+	case len(j.w.owner.queue) == 0:
+		j.w.fail("edgeraft ends a service that works: %v", e.Err)
+	}
+}
+
+// checkLoop judges a part that has failed for loopTime. Each of the owner's commands may prolong that time.
+func (j *judge) checkLoop(states States) {
+	unattended := !j.commanded && j.w.standby() != nil
+	if unattended && states.failing() {
+		j.w.fail("a crash loop does not move the service")
+	}
+}
+
+func (j *judge) checkLease(d *device) {
+	if !j.w.holds(d) {
+		j.w.fail("a program starts without the lease")
+	}
+	for _, other := range j.w.devices {
+		if other != d && slices.ContainsFunc(other.slots, func(s *slot) bool { return other.works(s) && s.fenced() }) {
+			j.w.fail("two copies run")
+		}
+	}
+}
+
+// checkStart judges edgeraft's decision to start a part.
+func (j *judge) checkStart(d *device, s *slot) {
+	plain := j.plain.slot(s.Name)
+	if s.broken && !j.tried[s.Name] {
+		j.mayMove = true
+	}
+	switch {
+	case s.image.version < j.floor[s.Name] && j.w.cluster.meant == nil:
+		j.w.fail("edgeraft starts %s below its floor", s.Name)
+	case !j.w.cluster.cut && s.image.version > max(j.recorded(s), j.floor[s.Name]):
+		j.w.fail("edgeraft starts %s before the cluster knows of its image", s.Name)
+	case j.w.owner.touches(s.Name) || j.w.cluster.Halted:
+	case s.Job && j.botched:
+		j.w.fail("edgeraft repeats a failed migration")
+	case s.image.version > j.migrated(s) && !j.tried[s.Name]:
+		j.w.fail("edgeraft starts %s before its migration", s.Name)
+	case !s.Job && !wanted(plain):
+		j.w.fail("edgeraft starts %s against the owner's last command", s.Name)
+	case s.image.version != plain.image.version && plain.exists():
+		j.w.fail("edgeraft starts %s with another image than the plain device has", s.Name)
+	}
+}
+
+// checkNetwork demands that no container keeps the network of one that restarts.
+func (j *judge) checkNetwork(d *device, a reconcile.Action) {
+	if alone := a.Verb == reconcile.Restart && len(a.Parts) == 1; !alone {
+		return
+	}
+	for _, s := range d.slots {
+		_, changes := d.super.plan.Why[s.Name]
+		if serves := s.runs() && !changes; serves && s.Network == a.Parts[0].Name {
+			j.w.fail("%s has lost its network", s.Name)
+		}
+	}
+}
+
+// recorded returns the floor that the cluster has for a part.
+func (j *judge) recorded(s *slot) int {
+	for _, floor := range j.w.cluster.Floors {
+		if floor.Part == s.Name {
+			return int(floor.Built)
+		}
+	}
+	return 1
+}
+
+// migrated returns the highest version for which the job that a part awaits has succeeded.
+func (j *judge) migrated(s *slot) (version int) {
+	if len(s.DependsOn) == 0 || s.DependsOn[0].Until != reconcile.Completed {
+		return Versions
+	}
+	for _, d := range j.w.devices {
+		version = max(version, d.slot(s.DependsOn[0].Name).succeeded)
+	}
+	return version
+}
+
+// checkHooks judges the decision to keep the images.
+func (j *judge) checkHooks(d *device) {
+	stopped := slices.ContainsFunc(j.plain.slots, func(s *slot) bool { return !wanted(s) })
+	if attended := stopped || len(j.w.owner.queue) > 0; attended || d.lacksTag() {
+		return
+	}
+	if slices.ContainsFunc(j.plain.slots, func(s *slot) bool { return s.Hooked && j.plain.tags[s.image.reference] > s.image.version }) {
+		j.w.fail("a hook is newer than its part")
+	}
+}
+
+// compare judges a world that has settled.
+func (j *judge) compare(states States) {
+	w := j.w
+	for _, d := range w.devices {
+		if !w.holds(d) && slices.ContainsFunc(d.slots, d.works) {
+			w.fail("a program runs without the lease")
+		}
+		if standby := d != w.home && !w.cluster.cut; standby && slices.ContainsFunc(d.slots, (*slot).runs) {
+			w.fail("a standby keeps a person's containers")
+		}
+	}
+	if w.cluster.cut || w.cluster.Halted {
+		return
+	}
+	for _, s := range j.plain.slots {
+		switch state := states[s.Name]; {
+		case s.Job:
+		case !wanted(s) && state != Down:
+			w.fail("%s runs, and is down on the plain device", s.Name)
+		case !wanted(s) || state == Failing:
+		case state == Down:
+			j.excuse(s)
+		case state != strconv.Itoa(s.image.version):
+			w.fail("%s runs with another image than on the plain device", s.Name)
+		}
+	}
+	if w.home.gate {
+		j.copied = maps.Clone(j.floor)
+		j.mayMove = j.mayMove && slices.ContainsFunc(w.home.slots, w.home.doomed)
+		for _, s := range w.home.slots {
+			if s.Job {
+				failed := s.state == reconcile.Ended && s.aborted
+				j.botched = failed && s.byHand
+			}
+			if s.runs() {
+				j.peak[s.Name] = j.floor[s.Name]
+			}
+		}
+	}
+}
+
+// excuse demands an exception for a part that is down, and runs on the plain device.
+func (j *judge) excuse(s *slot) {
+	if j.unfit() {
+		j.use(outdated)
+		return
+	}
+	for _, name := range j.w.Setup.withNeeds(s.Name) {
+		plain := j.plain.slot(name)
+		actual := j.w.home.slot(name)
+		hasSucceeded := !plain.halted && plain.start != 0
+		switch {
+		case actual.broken && name != s.Name:
+			j.use(heldBack)
+		case actual.runs():
+			continue
+		case j.tooOld(plain):
+			j.use(outdated)
+		case actual.Job && actual.aborted:
+			j.use(unfinished)
+		case !actual.exists() && j.crossed:
+			j.use(disturbed)
+		case actual.Job && hasSucceeded:
+			continue
+		case !wanted(plain) && !j.owed[s.Name]:
+			j.use(heldBack)
+		default:
+			continue
+		}
+		return
+	}
+	j.w.fail("%s is down, and runs on the plain device", s.Name)
+}

@@ -1,0 +1,61 @@
+package partsim
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+)
+
+// searchLimit is the number of seeds of which one must fail without a fact.
+const searchLimit = 3000
+
+// luckySeeds only saves time: the search for a fact that few histories need begins there.
+var luckySeeds = map[string]uint64{"Facts.Barred": 250, "Facts.Settled": 945, "Facts.Successor": 159, "Part.Policy": 303, "Part.Pulls": 120, "Part.Signalled": 130}
+
+func hiders() map[string]func(*reconcile.Facts) {
+	all := map[string]func(*reconcile.Facts){}
+	addHiders(all, func(f *reconcile.Facts, hide func(*reconcile.Facts)) { hide(f) })
+	addHiders(all, func(f *reconcile.Facts, hide func(*reconcile.Part)) {
+		for i := range f.Parts {
+			hide(&f.Parts[i])
+		}
+	})
+	addHiders(all, func(f *reconcile.Facts, hide func(*reconcile.Cluster)) {
+		if f.Cluster != nil {
+			f.Cluster = new(*f.Cluster)
+			hide(f.Cluster)
+		}
+	})
+	delete(all, "Part.Words") // it is only printed
+	delete(all, "Part.Name")  // the driver could not tell which part an action means
+	return all
+}
+
+// addHiders adds a function for each field of T, which clears it wherever visit finds a T.
+func addHiders[T any](all map[string]func(*reconcile.Facts), visit func(*reconcile.Facts, func(*T))) {
+	kind := reflect.TypeFor[T]()
+	for i := range kind.NumField() {
+		all[kind.Name()+"."+kind.Field(i).Name] = func(f *reconcile.Facts) {
+			visit(f, func(value *T) { reflect.ValueOf(value).Elem().Field(i).SetZero() })
+		}
+	}
+}
+
+// A judge that misses a hidden fact would also miss a fault in the rule that needs it.
+func TestEachHiddenFactFailsASeed(t *testing.T) {
+	t.Parallel()
+	for name, hide := range hiders() {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			for seed := luckySeeds[name]; seed < luckySeeds[name]+searchLimit; seed++ {
+				h := Random(seed)
+				if err := Run(h, Options{Hide: hide}).Err; err != nil && Run(h, Options{}).Err == nil {
+					t.Logf("%s, seed %d: %v", name, seed, err)
+					return
+				}
+			}
+			t.Error("no seed fails")
+		})
+	}
+}
