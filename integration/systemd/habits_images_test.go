@@ -91,7 +91,7 @@ func (s *Site) jobIsPruned() {
 	m := s.Machines[2]
 	m.Write("/srv/prepared/compose.yaml", preparedProject)
 	m.Says(fmt.Sprintf(makeTool, 1) + " && cd /srv/prepared && edgeraft service add prepared --compose . && docker compose up -d")
-	m.Soon(`grep '"jobs"' /etc/edgeraft/services/prepared/images.json && `+runs, "prepared: running")
+	m.Soon(`grep '"done"' /etc/edgeraft/services/prepared/parts.json && `+runs, "prepared: running")
 	m.Says("docker system prune --all --force --filter label=tool && ! docker image inspect tool && " + restart)
 	m.Soon(runs, "prepared: running")
 	m.Says(fmt.Sprintf(makeTool, 2) + " && " + restart)

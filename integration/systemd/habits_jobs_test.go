@@ -69,7 +69,7 @@ func (s *Site) upgradeByAdd() {
 
 	// Beside a stopped part, the others return with the images that they had.
 	m.Says(inShop + "docker compose stop new && " + strings.Replace(build, "VERSION=4", "VERSION=5", 1))
-	m.Soon("cat /run/edgeraft-services/shop/wait.json", "new")
+	m.Soon("cat /run/edgeraft-services/shop/parts.json", `"new":{"hold"`)
 	m.Says("systemctl restart edgeraft-service@shop")
 	m.Soon("edgeraft service status shop | grep 'the container new' && docker exec shop-web-1 env", "VERSION=4")
 	m.Says(inShop + "! grep 5 data/starts")

@@ -98,7 +98,7 @@ func (s *Site) stopEditStart() {
 
 	// The switch fails in the middle of an edit.
 	one.Says("systemctl stop redis-server")
-	one.Soon("test -e /run/edgeraft-services/redis-server/wait.json", "")
+	one.Soon("cat /run/edgeraft-services/redis-server/parts.json", `"hold"`)
 	one.Says("echo half >/var/lib/redis/note")
 	s.UnplugAll(true)
 	one.Soon("journalctl --unit edgeraft-service@redis-server", "the lock was lost")
@@ -172,7 +172,7 @@ func (s *Site) stopAfterCrash() {
 	m.Soon(inMemo+"edgeraft service status memo | grep 'the container app' && docker compose ps --services", "db")
 	m.Says(lastSeed, seeded)
 	m.Says(inMemo + "docker compose start")
-	m.Soon("! test -e /run/edgeraft-services/memo/wait.json", "")
+	m.Soon(`! grep '"hold"' /run/edgeraft-services/memo/parts.json`, "")
 }
 
 func (s *Site) restoreInOutage() {
@@ -193,7 +193,8 @@ func (s *Site) restoreInOutage() {
 	memo.Says(inMemo + `test "$(docker compose ps --services)" = db && edgeraft service remove memo`)
 	redis.Says("cp -a /root/dump /var/lib/redis && echo restored >/var/lib/redis/note")
 	redis.Soon("edgeraft service status redis-server", "redis-server.service was stopped, and waits")
-	redis.Says("! systemctl is-active edgeraft-listener-redis-server && systemctl start redis-server")
+	redis.Says("systemctl start redis-server")
+	redis.Soon("! systemctl is-active edgeraft-listener-redis-server", "")
 	s.Holder("redis-server").Says("cat /var/lib/redis/note", "restored")
 	s.Holder("wiki")
 }
@@ -239,7 +240,7 @@ func (s *Site) repairByHand() {
 	m.Soon(`! grep '"side"' /etc/edgeraft/services/wiki/compose.json && edgeraft service status wiki`, "wiki: running")
 
 	m.Says(inWiki + "echo BROKEN=1 >>.env && docker compose up -d")
-	m.Soon("journalctl --unit edgeraft-service@wiki --lines 1", "; the next start is in")
+	m.Soon("edgeraft service status wiki; true", "it stays on this device for your repair")
 	made := m.Says(inWiki + "sed -i /BROKEN/d .env && docker compose up -d 2>/dev/null && docker compose ps --quiet")
 	m.Soon("edgeraft service status wiki", "wiki: running")
 	m.Says(inWiki+"docker compose ps --quiet", made)

@@ -55,12 +55,6 @@ func ReferenceFile(name string) string { return filepath.Join(AcceptedDir, name,
 // ProvenFile returns the path of the changes of architecture after which the service has run well here.
 func ProvenFile(name string) string { return filepath.Join(AcceptedDir, name, "architectures.json") }
 
-// ImagesFile returns the path of the images that have last run here.
-func ImagesFile(name string) string { return filepath.Join(AcceptedDir, name, "images.json") }
-
-// LastStartFile returns the path of the record without which the next start follows the tags of the images.
-func LastStartFile(name string) string { return filepath.Join(AcceptedDir, name, "started.json") }
-
 // AcceptedNames returns the names of this device's services. Every user may call it.
 func AcceptedNames() []string { return Root("").AcceptedNames() }
 

@@ -16,16 +16,6 @@ func ImageOf(part string, p profile.Program) api.UsedImage {
 	return api.UsedImage{Part: part, Name: p.Name, Tag: p.Tag, Version: p.Version, Digest: p.ShortDigest(), Built: p.Built}
 }
 
-// ImagesOf returns the images of the containers in a profile.
-func ImagesOf(p profile.Profile) (images []api.UsedImage) {
-	for _, part := range p.Parts {
-		if part.Kind == profile.Container {
-			images = append(images, ImageOf(part.Name, part.Program))
-		}
-	}
-	return images
-}
-
 func programOf(i api.UsedImage) profile.Program {
 	return profile.Program{Name: i.Name, Tag: i.Tag, Version: i.Version, Digest: i.Digest, Built: i.Built}
 }
@@ -53,13 +43,6 @@ func CheckImages(s Spec, images []api.UsedImage) error {
 		}
 	}
 	return nil
-}
-
-// Trails reports whether the image that one part has used is too old for data that another part has used.
-func Trails(s Spec, part, other string) bool {
-	image, _ := imageIn(s.Images, part)
-	image.Part = other
-	return CheckImages(s, []api.UsedImage{image}) != nil
 }
 
 // Upgrades reports whether one of the images may be newer than the one that has used the data.

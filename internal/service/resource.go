@@ -10,19 +10,16 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/profile"
 )
 
+// JobTime is the time within which a part that ends with success counts as a job, unless its settings tell.
+const JobTime = 30 * time.Second
+
 // Resource is a part of a service that systemd or Docker runs.
 type Resource interface {
-	// Start returns when the resource has started, or cannot.
-	Start(ctx context.Context) error
-	// RefusedStart returns when somebody has last tried in vain to start a part that is down, or the zero time.
-	RefusedStart(ctx context.Context) time.Time
 	// Stop gives the resource its own time to end. After a success no start of it is under way.
 	Stop(ctx context.Context) error
-	// Conditions returns the state of each of its parts. It is called after Start.
-	Conditions(ctx context.Context) ([]Condition, error)
-	// Watch calls changed whenever a Condition may have changed, until ctx ends.
+	// Watch calls changed whenever its state may have changed, until ctx ends.
 	Watch(ctx context.Context, changed func())
-	// Inspect describes the resource as it is installed. The error is a reason why a Start would fail or
+	// Inspect describes the resource as it is installed. The error is a reason why a start would fail or
 	// be unsafe; the Inspection then has what is known.
 	Inspect(ctx context.Context, files *conffile.Reader) (Inspection, error)
 	// Logs returns the last lines of the resource's output.

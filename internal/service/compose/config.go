@@ -19,6 +19,7 @@ const (
 const (
 	labelProject   = "com.docker.compose.project"
 	labelPart      = "com.docker.compose.service"
+	labelNumber    = "com.docker.compose.container-number"
 	labelOneOff    = "com.docker.compose.oneoff"
 	labelHook      = "com.docker.compose.hook"
 	labelFiles     = "com.docker.compose.project.config_files"
@@ -78,9 +79,10 @@ type part struct {
 	}
 	Networks  map[string]attachment
 	Labels    map[string]string
-	DependsOn map[string]struct{ Condition string } `json:"depends_on"`
-	PreStart  []struct{ Image string }              `json:"pre_start"`
-	StopGrace string                                `json:"stop_grace_period"`
+	DependsOn map[string]dependency    `json:"depends_on"`
+	PreStart  []struct{ Image string } `json:"pre_start"`
+	PostStart []struct{}               `json:"post_start"`
+	StopGrace string                   `json:"stop_grace_period"`
 	Devices   []device
 	Scale     *int
 	Deploy    struct{ Replicas *int }
@@ -88,6 +90,12 @@ type part struct {
 		Type, Source, Target string
 		ReadOnly             bool `json:"read_only"`
 	}
+}
+
+// dependency is an entry of depends_on.
+type dependency struct {
+	Condition string
+	Required  *bool // nil is true
 }
 
 // idle reports whether a part is to have no container.

@@ -1,9 +1,13 @@
 package compose
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"os/user"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +17,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/conffile"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
 // otherDaemon is the name by which a person accepts that `docker` talks to another dockerd than edgeraft does.
@@ -60,6 +65,45 @@ func checkEndpoint(ctx context.Context, with command.With, source string) error 
 	}
 	return fmt.Errorf("%s points to %s, and edgeraft can fence only the containers of the dockerd at %s. Move the project to that one; "+
 		"if it runs on no other, add: --accept %s", source, format.Printable(endpoint), engineSocket, otherDaemon)
+}
+
+// endpoint returns where a command connects, or "" for a context that does not exist. It follows docker's order of
+// precedence, because a question to docker would take as long as the command itself.
+func (c Command) endpoint() string {
+	host := cmp.Or(c.option("--host"), c.process.Getenv("DOCKER_HOST"))
+	name := c.option("--context")
+	if name == "" && host == "" {
+		var settings struct{ CurrentContext string }
+		c.readSettings("config.json", &settings)
+		name = cmp.Or(c.process.Getenv("DOCKER_CONTEXT"), settings.CurrentContext)
+	}
+	if name == "" || name == "default" {
+		if host == "" || host == "unix://" {
+			return "unix://" + engineSocket
+		}
+		return host
+	}
+	var meta struct {
+		Endpoints struct{ Docker struct{ Host string } }
+	}
+	c.readSettings(fmt.Sprintf("contexts/meta/%x/meta.json", sha256.Sum256([]byte(name))), &meta)
+	return meta.Endpoints.Docker.Host
+}
+
+// readSettings reads a file of the user's configuration of docker. Like docker, it goes on without one that is broken.
+func (c Command) readSettings(file string, value any) {
+	home := c.process.Getenv("HOME")
+	if home == "" {
+		if owner, err := user.LookupId(strconv.Itoa(c.process.User)); err == nil {
+			home = owner.HomeDir
+		}
+	}
+	dir := cmp.Or(c.option("--config"), c.process.Getenv("DOCKER_CONFIG"), home+"/.docker")
+	if !filepath.IsAbs(dir) {
+		dir = filepath.Join(c.process.Dir, dir)
+	}
+	text, _ := smallfile.Read(filepath.Join(dir, file), maxConfigBytes)
+	_ = json.Unmarshal(text, value)
 }
 
 func isEngine(endpoint string) bool {

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -53,14 +54,28 @@ func ask(ctx context.Context, method, path string) (*http.Response, error) {
 		// socket for a missing file of theirs, and engineTimeout for their own deadline.
 		return nil, reason.With(api.CauseDockerOff, "", fmt.Errorf("dockerd does not answer (%v); see: systemctl status docker", errors.Unwrap(err)))
 	}
-	if answer.StatusCode == http.StatusOK {
+	if answer.StatusCode < http.StatusBadRequest {
 		return answer, nil
 	}
 	defer answer.Body.Close()
+	var said struct{ Message string }
+	_ = json.NewDecoder(io.LimitReader(answer.Body, maxAnswerBytes)).Decode(&said) // the status then stands for it
+	kind := errRefused
 	if answer.StatusCode == http.StatusNotFound {
-		return nil, errNotFound
+		kind = errNotFound
 	}
-	return nil, fmt.Errorf("%w %s", errRefused, answer.Status)
+	return nil, fmt.Errorf("%w: %s", kind, cmp.Or(said.Message, answer.Status))
+}
+
+// send is for a request whose answer has no content.
+func send(ctx context.Context, limit time.Duration, method, path string) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	answer, err := ask(ctx, method, path)
+	if err != nil {
+		return err
+	}
+	return answer.Body.Close()
 }
 
 func get[T any](ctx context.Context, path string) (T, error) {
@@ -89,12 +104,4 @@ func (i engineInfo) containerdStore() bool {
 	return slices.Contains(i.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"})
 }
 
-func ping(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
-	defer cancel()
-	body, err := open(ctx, "/_ping")
-	if err != nil {
-		return err
-	}
-	return body.Close()
-}
+func ping(ctx context.Context) error { return send(ctx, engineTimeout, http.MethodGet, "/_ping") }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
-	"github.com/edgeraft/edgeraft/internal/sys/lazy"
 )
 
 // HandMade is a container of the project that a person has made, as with `docker compose up -d`.
@@ -24,14 +23,11 @@ type HandMade struct {
 	Restarts bool
 }
 
+// Is reports whether both are the same container.
+func (h HandMade) Is(other HandMade) bool { return h.ID == other.ID }
+
 // Runs reports whether the container has a process.
 func (h HandMade) Runs() bool { return h.PID != 0 }
-
-// Starts reports whether the container runs, or is about to.
-func (h HandMade) Starts() bool { return h.Runs() || h.State == "created" }
-
-// WasStarted is false after `docker compose create`.
-func (h HandMade) WasStarted() bool { return h.State != "created" }
 
 // Scope returns the name of the container's control group, with Docker's cgroup driver systemd.
 func (h HandMade) Scope() string { return "docker-" + h.ID + ".scope" }
@@ -61,67 +57,6 @@ func (p *Project) HandMade(ctx context.Context) (found []HandMade, err error) {
 	}
 	slices.SortFunc(found, func(a, b HandMade) int { return strings.Compare(a.ID, b.ID) })
 	return found, nil
-}
-
-// Continue takes the place of Start for containers that a person has started. The parts that the person has left out,
-// as with `docker compose up -d db`, then wait as after `docker compose stop`. started has the containers that have run
-// since the end of the last run, so that only a person can have stopped them.
-func (p *Project) Continue(ctx context.Context, started ...string) {
-	all, _ := p.containers(ctx) // without an answer, the events since the last start still count
-	for _, c := range all {
-		switch {
-		case c.State != "exited" || p.events.wasDone(c.Labels[labelPart]) || slices.Contains(started, c.ID):
-		case p.stray(c): // the person's command found it running, and the end of the last run has stopped it
-			p.events.change(c.ID, func(p *eventHistory) { p.stopped = false })
-		default:
-			p.events.change(c.ID, func(p *eventHistory) { p.leftOut = true })
-		}
-	}
-}
-
-// ErrByHand is the cause with which the context of Yielding ends.
-var ErrByHand = errors.New("the containers are being started by hand")
-
-// Yielding returns a context that ends as soon as a person creates or starts a container. A run of Compose that went
-// on beside the person's would replace that container, perhaps in the middle of a migration.
-func (p *Project) Yielding(ctx context.Context) (yielding context.Context, release func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	since := eventTime(time.Now())
-	go func() {
-		stream, err := open(ctx, "/events?since="+since+"&"+p.wideFilter("create", "start"))
-		if err != nil {
-			return // Compose gets no answer either
-		}
-		defer stream.Close()
-		for e := range readEvents(stream) {
-			if c := e.container(); p.describes(c) && p.stray(c) && !c.oneOff() {
-				cancel(ErrByHand)
-			}
-		}
-	}()
-	return ctx, func() { cancel(nil) }
-}
-
-// interimName matches the name that Compose gives to a container until it has removed the one that this replaces.
-var interimName = lazy.Regexp(`^[0-9a-f]{12}_`)
-
-// RemoveInterim removes what an interrupted run of edgeraft's Compose has left. That of a person would try to start it.
-func (p *Project) RemoveInterim(ctx context.Context) error {
-	all, err := p.containers(ctx)
-	if err != nil {
-		return err
-	}
-	for _, c := range all {
-		// The only container of a part may have inherited anonymous volumes.
-		doubled := slices.ContainsFunc(all, func(other container) bool { return other.ID != c.ID && other.Labels[labelPart] == c.Labels[labelPart] })
-		if p.stray(c) || c.State != "created" || !doubled || !interimName().MatchString(c.name()) {
-			continue
-		}
-		if _, err := command.Output(ctx, "docker", "--host", "unix://"+engineSocket, "rm", c.ID); err != nil {
-			return fmt.Errorf("remove the container %s: %w", c.name(), err)
-		}
-	}
-	return nil
 }
 
 // EndRestarts leaves the restarts of a container to the supervisor. It does not interrupt the container.
@@ -170,8 +105,7 @@ func (p *Project) reread(ctx context.Context) (next *Project, resolved []byte, e
 	if next, err = New(spec, resolved); err != nil {
 		return nil, nil, err
 	}
-	next.events = p.events
-	next.past = p.past
+	next.signals = p.signals
 	if next.Name() != p.Name() {
 		return nil, nil, fmt.Errorf("%s names the project %s, and not %s", spec.Compose, next.Name(), p.Name())
 	}
@@ -186,7 +120,7 @@ func (p *Project) RunsByHand(ctx context.Context) bool {
 
 // WithSum returns the project under the checksum of other files.
 func (p *Project) WithSum(sum string) *Project {
-	other := &Project{spec: p.spec, config: p.config, events: p.events, past: p.past}
+	other := &Project{spec: p.spec, config: p.config, resolved: p.resolved, signals: p.signals}
 	other.spec.ComposeSum = sum
 	return other
 }

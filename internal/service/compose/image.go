@@ -22,8 +22,6 @@ type image struct {
 	Created      string
 	Architecture string
 	Config       runConfig
-
-	gone bool // only the supervisor remembers it
 }
 
 // imageLabels begins the names of the standard labels of an image.
@@ -78,9 +76,6 @@ func (i image) version() string {
 
 // programOf describes the image of a part. One without a name in the files has the name of its part.
 func (p *Project) programOf(part string, i image, reference string) profile.Program {
-	if digest := p.recall().LastRun.originOf(part, i.ID).Digest; len(i.RepoDigests) == 0 && digest != "" {
-		i.RepoDigests = []string{"@sha256:" + digest}
-	}
 	program := i.program(reference)
 	if p.config.Services[part].Image == "" {
 		return profile.Program{Name: part, Version: program.Version}
@@ -93,7 +88,9 @@ func (p *Project) programOf(part string, i image, reference string) profile.Prog
 
 // builds reports whether the files tell how to build the image of a part.
 func (p *Project) builds(part string) bool {
-	return slices.ContainsFunc(p.sharers(part), func(name string) bool { return p.config.Services[name].Build != nil })
+	return slices.ContainsFunc(p.Parts(), func(name string) bool {
+		return p.Reference(name) == p.Reference(part) && p.config.Services[name].Build != nil
+	})
 }
 
 // Reference returns the image of a part as the files name it.

@@ -3,6 +3,7 @@ package compose
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -11,19 +12,19 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/conffile"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
 
-// Inspect implements service.Resource.
-func (p *Project) Inspect(ctx context.Context, files *conffile.Reader) (found service.Inspection, err error) {
+// Inspect is that of a service.Resource. kept is as in a reconcile.Plan.
+func (p *Project) Inspect(ctx context.Context, files *conffile.Reader, kept map[string]reconcile.Image) (found service.Inspection, err error) {
 	if err := p.findDockerRoot(ctx); err != nil {
 		return found, err
 	}
-	images, _, err := p.startImages(ctx)
-	if err != nil {
-		return found, err
-	}
 	for _, name := range p.Parts() {
-		installed := images[name]
+		installed, err := p.nextImage(ctx, name, kept[name])
+		if err != nil {
+			return service.Inspection{}, err
+		}
 		part := p.describe(name)
 		part.Program = p.programOf(name, installed, p.Reference(name))
 		part.Arch = installed.Architecture
@@ -90,7 +91,7 @@ func (p *Project) Survey(ctx context.Context) (service.Survey, error) {
 		return service.Survey{}, fmt.Errorf(`dockerd uses the cgroup driver %s, so edgeraft could not end its containers; `+
 			`add "exec-opts": ["native.cgroupdriver=systemd"] to /etc/docker/daemon.json`, info.CgroupDriver)
 	}
-	if _, err := p.taggedImages(ctx); err != nil {
+	if _, err := p.Images(ctx); err != nil {
 		return service.Survey{}, err
 	}
 	if _, err := p.sideImages(ctx); err != nil {
@@ -112,4 +113,18 @@ func (p *Project) Survey(ctx context.Context) (service.Survey, error) {
 		}
 	}
 	return survey, nil
+}
+
+// withoutImages returns the containers of a person that Confine could not give their images.
+func (p *Project) withoutImages(ctx context.Context, all []container) (found profile.Differences) {
+	for _, c := range p.described(all) {
+		if !p.stray(c) {
+			continue
+		}
+		if _, err := findImage(ctx, c.ImageID); errors.Is(err, errNotFound) {
+			found = append(found, profile.Difference{Subject: c.name(), Text: fmt.Sprintf(
+				"Docker has removed the image of the container %s, so it could not start again as it is. Type: %s", c.name(), CommandLine(p.spec, "up -d"))})
+		}
+	}
+	return found
 }

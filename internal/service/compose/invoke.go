@@ -3,8 +3,6 @@ package compose
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -51,47 +49,7 @@ func awaitSilence(ctx context.Context) (err error) {
 	return err
 }
 
-// up never builds or pulls: a failover must not depend on a registry. It leaves alone the containers that
-// other files have added to the project.
-func (p *Project) up(ctx context.Context, limit time.Duration, flags ...string) error {
-	_, err := p.compose(ctx, limit, append([]string{"up", "--no-build", "--pull", "never"}, flags...)...)
-	return err
-}
-
 func (p *Project) stray(c container) bool { return c.Labels[labelService] != p.spec.Name }
-
-// Confine replaces the containers that were made without edgeraft by stopped ones in the slice, and
-// reports whether there were any. Docker would start such a container at boot, and no kill would reach it.
-func (p *Project) Confine(ctx context.Context) (found bool, err error) {
-	all, err := p.projectContainers(ctx)
-	if err != nil {
-		return false, err
-	}
-	if err := p.removeFormerParts(ctx, all); err != nil {
-		return false, err
-	}
-	if !slices.ContainsFunc(p.described(all), p.stray) {
-		return false, nil
-	}
-	if err := p.Stop(ctx); err != nil {
-		return true, err
-	}
-	return true, p.remake(ctx, p.described(all))
-}
-
-// removeFormerParts removes the stopped containers that this service has made from an earlier version of
-// its files. Their names may be needed.
-func (p *Project) removeFormerParts(ctx context.Context, all []container) error {
-	for _, c := range all {
-		if p.describes(c) || p.stray(c) || c.alive() {
-			continue
-		}
-		if _, err := command.Output(ctx, "docker", "--host", "unix://"+engineSocket, "rm", c.ID); err != nil {
-			return fmt.Errorf("remove the former container %s: %w", c.name(), err)
-		}
-	}
-	return nil
-}
 
 // Release makes the containers of a stopped project those of the user's file again.
 func Release(ctx context.Context, spec service.Spec) error {

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"reflect"
 	"syscall"
 	"testing"
 
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 	"github.com/edgeraft/edgeraft/internal/sys/execwatch"
 )
 
@@ -109,4 +111,21 @@ func TestOnlyPeopleWhoMayUseDockerCount(t *testing.T) {
 			t.Errorf("%s: %v", what, got)
 		}
 	}
+}
+
+func TestCommandLastsUntilTheFirstCallAfterItsEnd(t *testing.T) {
+	var l Listener
+	lives := true
+	l.add(heardCommand{reconcile.Command{Wish: reconcile.WishStop}, func() bool { return lives }})
+	expect := func(want ...reconcile.Command) {
+		t.Helper()
+		if got := l.Commands(); !reflect.DeepEqual(got, want) {
+			t.Errorf("%+v, want %+v", got, want)
+		}
+	}
+	expect(reconcile.Command{Wish: reconcile.WishStop, AtWork: true})
+	lives = false
+	l.add(heardCommand{reconcile.Command{Wish: reconcile.WishStart}, func() bool { return false }})
+	expect(reconcile.Command{Wish: reconcile.WishStop, Repeated: true}, reconcile.Command{Wish: reconcile.WishStart})
+	expect()
 }

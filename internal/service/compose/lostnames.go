@@ -26,17 +26,15 @@ func (p *Project) formerlyNamed(ctx context.Context, reference string) (image, e
 		if err != nil {
 			return image{}, err
 		}
-		if sameReference(c.reference(d), reference) {
+		if plainReference(c.reference(d)) == plainReference(reference) {
 			return findImage(ctx, c.ImageID)
 		}
 	}
 	return image{}, errNotFound
 }
 
-// sameReference allows for updaters, which spell the default tag out.
-func sameReference(a, b string) bool {
-	return strings.TrimSuffix(a, ":latest") == strings.TrimSuffix(b, ":latest")
-}
+// plainReference allows for updaters, which spell the default tag out.
+func plainReference(reference string) string { return strings.TrimSuffix(reference, ":latest") }
 
 // restoreNames gives the lost names back, because Compose finds an image only by its name. It moves no name.
 func (p *Project) restoreNames(ctx context.Context) error {

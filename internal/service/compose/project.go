@@ -1,47 +1,48 @@
 package compose
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
-	"github.com/edgeraft/edgeraft/internal/sys/clock"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+	"github.com/edgeraft/edgeraft/internal/sys/command"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
 const (
 	// startTimeout includes the health checks that one container of the project awaits of another.
 	startTimeout = 10 * time.Minute
-	// A start that fails for a container that may still come up is repeated after retryPause, for retryTime.
-	retryPause = time.Second
-	retryTime  = 2 * time.Minute
+	// hookTimeout stands for no limit, because a hook may migrate the data.
+	hookTimeout = 365 * 24 * time.Hour
 	// defaultGrace is Compose's default of stop_grace_period.
 	defaultGrace = 10 * time.Second
 	// A command is given up when dockerd has not answered maxSilent questions in a row.
 	maxSilent = 2
 )
 
-// Project is a Compose project. It implements service.Resource.
+// Project is a Compose project.
 type Project struct {
-	spec   service.Spec
-	config config
+	spec     service.Spec
+	config   config
+	resolved []byte // its text
 	// dockerRoot is the folder of dockerd, or "" before the first inspection.
 	dockerRoot      string
 	containerdStore bool // is known with dockerRoot
-	events          *events
-	past            func() Past // or nil
+	signals         *signals
 }
 
 // New returns the project with a configuration from Resolve. Its methods that change containers need
 // that configuration in service.ComposeFile.
 func New(spec service.Spec, resolved []byte) (*Project, error) {
-	p := &Project{spec: spec, events: &events{since: time.Now()}}
+	p := &Project{spec: spec, resolved: resolved, signals: new(signals)}
 	if err := json.Unmarshal([]byte(unescape(string(resolved))), &p.config); err != nil {
 		return nil, fmt.Errorf("read the Compose configuration of %s: %w", spec.Name, err)
 	}
@@ -63,6 +64,21 @@ func Load(spec service.Spec) (*Project, error) {
 	return New(spec, resolved)
 }
 
+// Reload returns the project as it is accepted now.
+func (p *Project) Reload() (next *Project, changed bool, err error) {
+	accepted, err := service.LoadAccepted(p.spec.Name)
+	if err != nil {
+		return nil, false, err
+	}
+	spec := p.spec
+	spec.ComposeSum = accepted.Spec.ComposeSum
+	if next, err = Load(spec); err != nil {
+		return nil, false, err
+	}
+	next.signals = p.signals
+	return next, spec.ComposeSum != p.spec.ComposeSum || !bytes.Equal(next.resolved, p.resolved), nil
+}
+
 // Spec returns the definition of the project's service.
 func (p *Project) Spec() service.Spec { return p.spec }
 
@@ -72,100 +88,48 @@ func (p *Project) Name() string { return p.config.Name }
 // Parts returns the names of the services of the project, in the sense of Compose.
 func (p *Project) Parts() []string { return slices.Sorted(maps.Keys(p.config.Services)) }
 
-// Start implements service.Resource.
-func (p *Project) Start(ctx context.Context) error {
+// Act starts, restarts or stops the container of a part.
+func (p *Project) Act(ctx context.Context, verb reconcile.Verb, c reconcile.Part) error {
+	own := p.config.Services[c.Name]
+	call := "start"
+	switch {
+	case verb == reconcile.Start && p.needsCompose(own):
+		return p.startWithHooks(ctx, c.Name)
+	case verb == reconcile.Stop:
+		call = "stop"
+	case c.State.Active():
+		call = "restart"
+	}
+	if err := send(ctx, startTimeout+own.grace(), http.MethodPost, "/containers/"+c.Container+"/"+call); err != nil {
+		return fmt.Errorf("%s the container %s: %w", call, c.Name, err)
+	}
+	return nil
+}
+
+// needsCompose reports whether Compose runs a hook at the start of a part, or may copy a secret or a config into it.
+func (p *Project) needsCompose(own part) bool {
+	copied := slices.ContainsFunc(own.Secrets, func(g grant) bool { return p.config.Secrets[g.Source].File == "" }) ||
+		slices.ContainsFunc(own.Configs, func(g grant) bool { return p.config.Configs[g.Source].File == "" })
+	return copied || len(own.PreStart)+len(own.PostStart) > 0
+}
+
+func (p *Project) startWithHooks(ctx context.Context, part string) error {
 	if err := p.restoreNames(ctx); err != nil {
 		return err
 	}
-	_, kept, err := p.startImages(ctx)
+	_, err := p.compose(ctx, hookTimeout, "up", "--no-build", "--pull", "never", "--detach", "--no-recreate", "--no-deps", "--", part)
+	return err
+}
+
+// LastWords returns the last line that a container has logged, or "" for a logging driver that cannot be read.
+func LastWords(ctx context.Context, container string) string {
+	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
+	defer cancel()
+	log, err := command.Tail(ctx, "docker", "--host", "unix://"+engineSocket, "logs", "--tail", "1", container)
 	if err != nil {
-		return err
+		return ""
 	}
-	if kept {
-		return p.startKept(ctx)
-	}
-	return p.start(ctx, startTimeout, "--detach")
-}
-
-// start returns ErrStopped if a person has stopped a part, or does so meanwhile. The other parts are then postponed.
-func (p *Project) start(ctx context.Context, limit time.Duration, flags ...string) error {
-	p.events.forget()
-	starting, done := p.events.stops.ownStart(ctx)
-	defer done()
-	if len(p.Stopped().Parts) == 0 {
-		err := p.upWithRetries(starting, limit, flags...)
-		if !errors.Is(context.Cause(starting), ErrStopped) {
-			return err
-		}
-	}
-	if err := p.stopLate(ctx); err != nil {
-		return err
-	}
-	p.Postpone(ctx)
-	return ErrStopped
-}
-
-func (p *Project) upWithRetries(ctx context.Context, limit time.Duration, flags ...string) error {
-	var wasHealthy bool
-	for began := time.Now(); ; {
-		err := p.up(ctx, limit, flags...)
-		if err == nil {
-			return nil
-		}
-		if time.Since(began) >= retryTime {
-			return err
-		}
-		all, _ := p.observe(ctx) // without an answer, no container gives hope
-		if slices.ContainsFunc(all, p.aborted) {
-			return err
-		}
-		if !slices.ContainsFunc(all, func(s observation) bool { return s.mayComeUp(began) }) {
-			// A container may have become healthy just after Compose gave up on it.
-			if wasHealthy || !slices.ContainsFunc(all, observation.healthy) {
-				return err
-			}
-			wasHealthy = true
-		}
-		if !clock.Sleep(ctx, retryPause) {
-			return err
-		}
-	}
-}
-
-// aborted reports whether a migration has failed that must not be repeated.
-func (p *Project) aborted(s observation) bool {
-	phase, _ := p.phase(s)
-	return phase == service.Aborted
-}
-
-// mayComeUp reports whether a container is slow, or waits for another one by ending. Compose gives up on both
-// if a third one depends on their health.
-func (s observation) mayComeUp(began time.Time) bool {
-	state := s.details.State
-	if s.exited() {
-		return s.policy().Restarts && state.Health.Status != "" && state.StartedAt.After(began)
-	}
-	return state.Status == "running" && state.Health.Status == "unhealthy"
-}
-
-func (s observation) healthy() bool { return s.details.State.Health.Status == "healthy" }
-
-// restartWithGuests also restarts the containers that use the network of this one, which ends with it.
-// It may have ended even if the restart reports an error.
-func (p *Project) restartWithGuests(ctx context.Context, c container, all []observation) error {
-	errs := []error{p.restart(ctx, c)}
-	for _, s := range all {
-		if s.alive() && p.config.Services[s.Labels[labelPart]].NetworkMode == "service:"+c.Labels[labelPart] {
-			errs = append(errs, p.restart(ctx, s.container))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-// restart starts one container again, whether it runs or not.
-func (p *Project) restart(ctx context.Context, c container) error {
-	defer p.events.note(c.ID, actionRestarted, "")
-	return p.launch(ctx, "restart", c)
+	return command.LastLine(log)
 }
 
 // grace returns the time that a part gets for its stop.
@@ -174,7 +138,7 @@ func (p part) grace() time.Duration {
 	return max(grace, defaultGrace)
 }
 
-// Stop implements service.Resource. Compose stops the containers in the order of their dependencies.
+// Stop has Compose stop the containers in the order of their dependencies.
 func (p *Project) Stop(ctx context.Context) error {
 	all, err := p.containers(ctx)
 	if err != nil {
@@ -191,7 +155,7 @@ func (p *Project) Stop(ctx context.Context) error {
 	return err
 }
 
-// Logs implements service.Resource.
+// Logs returns the last lines of each container.
 func (p *Project) Logs(ctx context.Context, lines int) ([]byte, error) {
 	return p.compose(ctx, time.Minute, "logs", "--timestamps", "--tail", strconv.Itoa(lines))
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 )
 
@@ -18,17 +19,18 @@ type Image struct {
 }
 
 // NamedImages returns the images that the files name, without those that Compose builds under a name of its own.
-func (p *Project) NamedImages(ctx context.Context) (images []Image, err error) {
-	installed, _, err := p.startImages(ctx)
-	if err != nil {
-		return nil, err
-	}
+// kept is as in a reconcile.Plan.
+func (p *Project) NamedImages(ctx context.Context, kept map[string]reconcile.Image) (images []Image, err error) {
 	for _, name := range p.Parts() {
 		reference := p.config.Services[name].Image
 		if reference == "" || slices.ContainsFunc(images, func(i Image) bool { return i.Reference == reference }) {
 			continue
 		}
-		images = append(images, Image{reference, p.programOf(name, installed[name], reference)})
+		installed, err := p.nextImage(ctx, name, kept[name])
+		if err != nil {
+			return nil, err
+		}
+		images = append(images, Image{reference, p.programOf(name, installed, reference)})
 	}
 	side, err := p.sideImages(ctx)
 	return append(images, side...), err

@@ -21,12 +21,6 @@ func (p *Project) MissingParts(ctx context.Context) ([]string, error) {
 	}), err
 }
 
-// HasContainers is false after `docker compose down`.
-func (p *Project) HasContainers(ctx context.Context) (bool, error) {
-	all, err := p.containers(ctx)
-	return len(all) > 0, err
-}
-
 // Without is Reread for files that only leave out some of these parts. That needs no consent, because root then runs
 // less than it has accepted.
 func (p *Project) Without(ctx context.Context, missing []string) (next *Project, resolved []byte, err error) {

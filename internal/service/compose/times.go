@@ -2,7 +2,6 @@ package compose
 
 import (
 	"context"
-	"io"
 	"slices"
 	"time"
 
@@ -14,7 +13,7 @@ const startLead = 50 * time.Millisecond
 
 // Started returns when the present run of the project began. It is zero for a stopped project, and after an error.
 func (p *Project) Started(ctx context.Context) time.Time {
-	all, _ := p.observe(ctx) // it returns none after an error
+	all, _, _ := p.observe(ctx) // it returns none after an error
 	recorded := startOf(all)
 	if recorded.IsZero() {
 		return recorded
@@ -38,7 +37,7 @@ func startOf(all []observation) time.Time {
 	first := slices.IndexFunc(all, func(s observation) bool { return s.details.State.Pid != 0 })
 	if first < 0 {
 		last := all[len(all)-1]
-		if crashed := last.details.State.ExitCode != 0 && !last.history.signalled && !last.history.stopped; !crashed {
+		if crashed := last.details.State.ExitCode != 0 && last.signal == ""; !crashed {
 			return time.Time{}
 		}
 		return last.details.State.StartedAt
@@ -51,38 +50,4 @@ func startOf(all []observation) time.Time {
 		first--
 	}
 	return all[first].details.State.StartedAt
-}
-
-// JustStopped reports whether a container was stopped, and Watch has yet to hear of it. dockerd has that event before
-// `docker stop` returns.
-func (p *Project) JustStopped(ctx context.Context) bool {
-	all, _ := p.containers(ctx) // it returns none after an error
-	last := p.lastEvents(ctx, "start", "stop")
-	return slices.ContainsFunc(all, func(c container) bool {
-		e := last[c.ID]
-		return e.Action == "stop" && time.Unix(0, e.TimeNano).After(p.events.began())
-	})
-}
-
-// lastEvents returns the last event of these kinds for each container, or none after an error.
-func (p *Project) lastEvents(ctx context.Context, kinds ...string) map[string]event {
-	log, _ := p.pastEvents(ctx, kinds...)
-	last := map[string]event{}
-	for _, e := range log {
-		last[e.Actor.ID] = e
-	}
-	return last
-}
-
-// pastEvents returns the events of these kinds in their order. dockerd keeps 256 events.
-func (p *Project) pastEvents(ctx context.Context, kinds ...string) ([]event, error) {
-	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
-	defer cancel()
-	body, err := open(ctx, "/events?since=1&until="+eventTime(time.Now())+"&"+p.wideFilter(kinds...))
-	if err != nil {
-		return nil, err
-	}
-	defer body.Close()
-	log := slices.Collect(readEvents(io.LimitReader(body, maxAnswerBytes)))
-	return log, ctx.Err()
 }

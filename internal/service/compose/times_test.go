@@ -1,10 +1,6 @@
 package compose
 
 import (
-	"fmt"
-	"io"
-	"net/http"
-	"strings"
 	"testing"
 	"time"
 )
@@ -27,7 +23,7 @@ func TestStartOfAProject(t *testing.T) {
 	crashed := one(1, 15, 16, 0)
 	crashed.details.State.ExitCode = 137
 	stopped := crashed
-	stopped.history.stopped = true
+	stopped.signal = "15"
 	for name, c := range map[string]struct {
 		all  []observation
 		want int64
@@ -44,37 +40,5 @@ func TestStartOfAProject(t *testing.T) {
 		if got := startOf(c.all); !got.Equal(at(c.want)) {
 			t.Errorf("%s: %d, want %d", name, got.Unix(), c.want)
 		}
-	}
-}
-
-// eventLog is an engine with the container "a", and these actions of it.
-type eventLog []string
-
-func (l eventLog) RoundTrip(r *http.Request) (*http.Response, error) {
-	body := `[{"Id": "a", "Labels": {"` + labelProject + `": "shop", "` + labelPart + `": "web"}}]`
-	if r.URL.Path == "/events" {
-		body = ""
-		for _, action := range l {
-			body += fmt.Sprintf(`{"Action": %q, "Actor": {"ID": "a"}, "timeNano": 1}`+"\n", action)
-		}
-	}
-	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(body))}, nil
-}
-
-func TestStopIsKnownBeforeItsEventArrives(t *testing.T) {
-	usual := engine.Transport
-	t.Cleanup(func() { engine.Transport = usual })
-	p, _, _ := sightings(t, "", "")
-	p.events = new(events)
-	for actions, want := range map[string]bool{"": false, "start": false, "start stop": true, "stop start": false} {
-		engine.Transport = eventLog(strings.Fields(actions))
-		if got := p.JustStopped(t.Context()); got != want {
-			t.Errorf("after %q: %v", actions, got)
-		}
-	}
-	engine.Transport = eventLog{"stop"}
-	p.events.forget()
-	if p.JustStopped(t.Context()) {
-		t.Error("a stop before this run counts")
 	}
 }

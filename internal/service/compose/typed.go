@@ -2,12 +2,14 @@ package compose
 
 import (
 	"cmp"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/conffile"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 	"github.com/edgeraft/edgeraft/internal/sys/execwatch"
 )
 
@@ -19,24 +21,20 @@ var valuedOptions = map[string]string{
 	"--rmi": "", "--signal": "-s", "--time": "", "--timeout": "-t",
 }
 
+// familiarOptions has the usual ones without a value, so that no question to docker delays their commands.
+var familiarOptions = []string{"--force", "-f", "--stop", "-s", "--volumes", "-v", "--remove-orphans", "--no-deps"}
+
 // Command is a command line that stops or starts containers.
 type Command struct {
 	process execwatch.Process
 	compose bool
 	verb    string
 	// names are those of containers, or for Compose those of parts.
-	names   []string
-	options map[string][]string // by their long name
-}
-
-func (c Command) stops() bool {
-	switch {
-	case c.verb == "rm" && c.compose:
-		return c.has("--stop", "-s")
-	case c.verb == "rm":
-		return c.has("--force", "-f")
-	}
-	return c.verb == "stop" || c.verb == "down"
+	names      []string
+	options    map[string][]string // by their long name
+	wish       reconcile.Wish
+	unfamiliar []string // options of the verb
+	elsewhere  bool     // it is for another dockerd
 }
 
 func (c Command) has(options ...string) bool {
@@ -57,13 +55,35 @@ func parseCommand(process execwatch.Process) (c Command, matters bool) {
 	}
 	c.verb = words[0]
 	c.names = words[1:]
-	return c, c.stops() || c.verb == "start" || c.verb == "restart"
+	_, ofVerb := splitOptions(process.Args[slices.Index(process.Args, c.verb):])
+	for name := range ofVerb {
+		if !strings.HasPrefix(name, "--") {
+			name = name[:min(len(name), len("-x"))] // more letters or a value may follow
+		}
+		if _, valued := valuedOptions[name]; !valued && !slices.Contains(familiarOptions, name) {
+			c.unfamiliar = append(c.unfamiliar, name)
+		}
+	}
+	c.wish, matters = wishOfVerb[c.verb]
+	if c.verb == "rm" {
+		matters = c.has("--force", "-f", "--stop", "-s")
+	}
+	c.elsewhere = matters && !isEngine(c.endpoint()) // now, because the next command may change the context
+	return c, matters
+}
+
+var wishOfVerb = map[string]reconcile.Wish{
+	"start": reconcile.WishStart, "restart": reconcile.WishStart, "stop": reconcile.WishStop,
+	"down": reconcile.WishRemove, "rm": reconcile.WishRemove,
 }
 
 // splitOptions knows the forms --file X, --file=X, -f X, -f=X and -fX.
 func splitOptions(args []string) (words []string, options map[string][]string) {
 	options = map[string][]string{}
 	for i := 0; i < len(args); i++ {
+		if args[i] == "--" {
+			return append(words, args[i+1:]...), options
+		}
 		if !strings.HasPrefix(args[i], "-") {
 			words = append(words, args[i])
 			continue
@@ -108,11 +128,7 @@ func (c Command) option(name string) string {
 func (p *Project) partsOf(typed Command, all []container) (parts []string) {
 	switch {
 	case !typed.compose:
-		for _, c := range all {
-			if slices.ContainsFunc(typed.names, c.isCalled) {
-				parts = append(parts, c.Labels[labelPart])
-			}
-		}
+		return p.keysOf(typed.names, all)
 	case typed.option("--file") == service.ComposeFile(p.spec.Name) || !p.isMeantBy(typed):
 		return nil
 	case len(typed.names) == 0:
@@ -123,6 +139,56 @@ func (p *Project) partsOf(typed Command, all []container) (parts []string) {
 		parts = typed.names
 	}
 	return slices.DeleteFunc(p.Parts(), func(name string) bool { return !slices.Contains(parts, name) })
+}
+
+// keysOf returns the keys that Look gives to the containers with these names.
+func (p *Project) keysOf(names []string, all []container) (keys []string) {
+	var seen []observation
+	for _, c := range all {
+		seen = append(seen, observation{container: c})
+	}
+	for _, part := range p.Parts() {
+		for i, s := range replicasOf(part, seen) {
+			if slices.ContainsFunc(names, s.isCalled) {
+				keys = append(keys, replicaKey(part, i))
+			}
+		}
+	}
+	return keys
+}
+
+func replicaKey(part string, index int) string {
+	if index == 0 {
+		return part
+	}
+	return fmt.Sprintf("%s#%d", part, index+1)
+}
+
+func (p *Project) withDependencies(parts ...string) []string {
+	parts = slices.Clone(parts)
+	for i := 0; i < len(parts); i++ {
+		for name := range p.config.Services[parts[i]].DependsOn {
+			if !slices.Contains(parts, name) {
+				parts = append(parts, name)
+			}
+		}
+	}
+	return parts
+}
+
+// files returns the Compose files that a command names.
+func (c Command) files() []string {
+	if c.has("--file") {
+		return absolute(c.process.Dir, strings.Join(c.options["--file"], "\n"), "\n")
+	}
+	return absolute(c.process.Dir, c.process.Getenv("COMPOSE_FILE"), ":")
+}
+
+func realPaths(files []string) (paths []string) {
+	for _, file := range files {
+		paths = append(paths, conffile.Resolve(file))
+	}
+	return paths
 }
 
 // minIDLength keeps the name of another container, such as "db", from passing for the beginning of an ID.
@@ -138,12 +204,9 @@ func (p *Project) isMeantBy(typed Command) bool {
 		return name == p.Name()
 	}
 	dir := typed.process.Dir
-	files := absolute(dir, strings.Join(typed.options["--file"], "\n"), "\n")
-	if len(files) == 0 {
-		files = absolute(dir, typed.process.Getenv("COMPOSE_FILE"), ":")
-	}
+	files := typed.files()
 	if fromInput := typed.option("--file") == "-"; len(files) > 0 && !fromInput {
-		return slices.ContainsFunc(files, func(file string) bool { return conffile.Resolve(file) == conffile.Resolve(Sources(p.spec)[0]) })
+		return slices.Contains(realPaths(files), conffile.Resolve(Sources(p.spec)[0]))
 	}
 	if named := absolute(dir, typed.option("--project-directory"), "\n"); len(named) > 0 {
 		dir = named[0]

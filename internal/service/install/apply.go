@@ -16,6 +16,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/compat/unit"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/service/memory"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
@@ -142,19 +143,17 @@ func (d *Device) apply(ctx context.Context, draft *draft) (restarted bool, err e
 	if err := d.reclaimData(ctx, draft); err != nil {
 		return false, err
 	}
-	if err := smallfile.Remove(d.Root.Path(service.LastStartFile(name))); err != nil {
-		return false, fmt.Errorf("forget the last start: %w", err)
-	}
 	if err := d.write(ctx, draft, files); err != nil {
 		return false, err
 	}
-	if err := d.Root.WaitFiles(name).End(); err != nil {
-		return false, fmt.Errorf("end the wait for your start: %w", err)
+	remembered := memory.File{Root: d.Root, Name: name}
+	if err := remembered.RequestStart(); err != nil {
+		return false, fmt.Errorf("ask the supervisor for a start: %w", err)
 	}
 	if draft.Spec.Compose != "" {
 		project, err := compose.Load(draft.Spec)
 		if err == nil {
-			_, err = project.Confine(ctx)
+			err = project.Confine(ctx)
 		}
 		if err != nil {
 			return false, err

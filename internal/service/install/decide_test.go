@@ -69,8 +69,8 @@ func TestRefuseKeeping(t *testing.T) {
 	}
 	for want, err := range map[string]error{
 		"no service ha":            refuseKeeping(api.Service{Name: "ha"}, true, nil, control.Keepers{}),
-		"half restored":            refuseKeeping(s, true, &service.Wait{}, control.Keepers{Own: true}),
-		"your start of app":        refuseKeeping(s, true, &service.Wait{Over: true, Stopped: "app"}, control.Keepers{Own: true}),
+		"half restored":            refuseKeeping(s, true, []string{"db.service"}, control.Keepers{Own: true}),
+		"your start of app":        refuseKeeping(s, true, []string{"app"}, control.Keepers{Own: true}),
 		"runs on attic":            refuseKeeping(s, false, nil, control.Keepers{Own: true, Holder: "attic"}),
 		"newest data is on cellar": refuseKeeping(s, false, nil, control.Keepers{Current: []string{"cellar"}}),
 		"service start ha":         refuseKeeping(s, false, nil, control.Keepers{Own: true}),

@@ -61,6 +61,8 @@ type Systemd interface {
 	// Start starts a unit anew.
 	Start(ctx context.Context, unit string) error
 	Stop(ctx context.Context, unit string) error
+	// StopListening ends the listeners that a supervisor has left for a unit.
+	StopListening(ctx context.Context, unit string) error
 	Enable(ctx context.Context, unit string) error
 	Disable(ctx context.Context, unit string) error
 	Reload(ctx context.Context) error
@@ -74,4 +76,8 @@ func (m manager) Start(ctx context.Context, unit string) error {
 
 func (m manager) Stop(ctx context.Context, unit string) error {
 	return (&systemd.Unit{Manager: m.Manager, Name: unit}).Stop(ctx)
+}
+
+func (m manager) StopListening(ctx context.Context, unit string) error {
+	return (&systemd.Unit{Manager: m.Manager, Name: unit}).Listen(ctx, false)
 }

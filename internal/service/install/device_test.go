@@ -155,6 +155,8 @@ func (w *world) Stop(_ context.Context, unit string) error {
 	return w.do("stop " + unit)
 }
 
+func (w *world) StopListening(context.Context, string) error { return nil }
+
 func (w *world) Enable(_ context.Context, unit string) error  { return w.do("enable " + unit) }
 func (w *world) Disable(_ context.Context, unit string) error { return w.do("disable " + unit) }
 func (w *world) Reload(context.Context) error                 { return w.do("reload") }

@@ -12,6 +12,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/service/control"
+	"github.com/edgeraft/edgeraft/internal/service/memory"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
 )
 
@@ -37,7 +38,7 @@ func (d *Device) KeepRunning(ctx context.Context, name string) error {
 		s, _ := service.Find(status.Services, name)
 		s.Name = name
 		keepers := control.KeepersOf(s, set, status.Members, set.Device)
-		if err := refuseKeeping(s, set.Holder == set.Device, d.Root.WaitFiles(name).Load(), keepers); err != nil {
+		if err := refuseKeeping(s, set.Holder == set.Device, memory.Held(d.Root, name), keepers); err != nil {
 			return fmt.Errorf("%w. Nothing was changed", err)
 		}
 		accepted, err := d.Root.LoadAccepted(name)
@@ -56,14 +57,12 @@ func (d *Device) KeepRunning(ctx context.Context, name string) error {
 
 // refuseKeeping returns the reason why a service must not stay on this device. Only the holder is sure to
 // have the newest data.
-func refuseKeeping(s api.Service, holds bool, wait *service.Wait, k control.Keepers) error {
+func refuseKeeping(s api.Service, holds bool, held []string, k control.Keepers) error {
 	switch {
 	case s.Spec == nil:
 		return fmt.Errorf("the cluster has no service %s; see: edgeraft service status", s.Name)
-	case holds && wait.Stands(s.Spec.Restarts):
-		return fmt.Errorf("%s waits for your start, so its folders may be half restored; see: edgeraft service status %[1]s", s.Name)
-	case holds && wait != nil && wait.Stopped != "":
-		return fmt.Errorf("%s waits for your start of %s, so its data may be half restored; see: edgeraft service status %[1]s", s.Name, wait.Stopped)
+	case holds && len(held) > 0:
+		return fmt.Errorf("%s waits for your start of %s, so its data may be half restored; see: edgeraft service status %[1]s", s.Name, strings.Join(held, ", "))
 	case holds:
 		return nil
 	case k.Holder != "":

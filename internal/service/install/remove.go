@@ -108,6 +108,7 @@ func (d *Device) uninstallForStart(ctx context.Context, spec service.Spec) error
 // release gives stopped units and a stopped Compose project back to their owner.
 func (d *Device) release(ctx context.Context, spec service.Spec) error {
 	for _, name := range spec.Units {
+		_ = d.Systemd.StopListening(ctx, name) // they have no process, and end with the next boot
 		if err := removeDropIn(d.Root.Path(service.GateDropIn(name))); err != nil {
 			return err
 		}

@@ -52,7 +52,7 @@ type Config struct {
 // New returns the replica of the folders. The caller starts it, and ends it with Close.
 func New(c Config) *replica.Replica {
 	c.Store.Judge = new(storage.Memo).Judge
-	c.Store.Boot = bootID()
+	c.Store.Boot = BootID()
 	return replica.New(replica.Config{
 		Config: c.Store, Agent: c.Agent, Name: c.Name, Program: reported{c.Program, c.Reporter}, Report: c.Reporter.ReportData, Log: c.Log,
 		MaxLoss:    func() time.Duration { return service.MaxLoss(c.Newest()) },
@@ -74,7 +74,8 @@ func (c Config) move(ctx context.Context, device string) error {
 	return err
 }
 
-func bootID() string {
+// BootID tells this boot from all others.
+func BootID() string {
 	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // without it, all boots are alike
 	return strings.TrimSpace(string(id))
 }

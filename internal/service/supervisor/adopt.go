@@ -49,17 +49,19 @@ func (p *project) adopt(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, adoptTimeout)
 	defer cancel()
 	made, err := p.Load().HandMade(ctx)
+	if len(made) > 0 {
+		p.followAdd()
+	}
 	if err != nil || slices.Equal(made, p.examined) {
 		return
 	}
-	if !slices.ContainsFunc(made, func(h compose.HandMade) bool { return h.Created.After(p.adopted) }) {
+	if !slices.ContainsFunc(made, func(h compose.HandMade) bool { return !slices.ContainsFunc(p.adopted, h.Is) }) {
 		p.unadopted.Store(nil)
 		return
 	}
 	if !p.decides(ctx) {
 		return
 	}
-	_ = p.noteRunning(ctx) // the next call finds them
 	if service.Changes.Held() {
 		return // the command may write the same files
 	}
@@ -77,9 +79,17 @@ func (p *project) adopt(ctx context.Context) {
 	}
 	p.unadopted.Store(nil)
 	if err == nil {
-		p.adopted = slices.MaxFunc(made, func(a, b compose.HandMade) int { return a.Created.Compare(b.Created) }).Created
+		p.adopted = made
 	} else if !errors.Is(err, compose.ErrUnused) {
 		p.unadopted.Store(&err)
+	}
+}
+
+// followAdd takes the files that `service add` has accepted without a restart, as it does beside a person's containers.
+func (p *project) followAdd() {
+	if next, changed, _ := p.Load().Reload(); changed { // after an error, the next inspection tries again
+		p.Store(next)
+		p.keeper.changed.Wake()
 	}
 }
 
@@ -124,7 +134,7 @@ func (p *project) accept(ctx context.Context, next *compose.Project, resolved []
 	}
 	before := p.Load().Spec().ComposeSum
 	sum := next.Spec().ComposeSum
-	defer p.changed()
+	defer p.keeper.changed.Wake() // there may be new parts
 	if sum != before {
 		p.Store(next.WithSum(before))
 		err := p.redefine(ctx, func(spec *service.Spec) bool {

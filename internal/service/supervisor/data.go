@@ -14,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/data/replica/store"
 	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 	"github.com/edgeraft/edgeraft/internal/service/replication"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
 )
@@ -36,7 +37,7 @@ func (s *supervisor) startData() (stop func()) {
 	data := replication.New(replication.Config{
 		Agent: s.agent, Name: s.name, Device: host, Spec: accepted, Newest: newest,
 		Store:   store.Config{Layout: layout, Dir: service.DataStateDir(s.name)},
-		Program: s.workload, Reporter: s.reporter, Log: logf, Outdated: s.checkFolders,
+		Program: s, Reporter: s.reporter, Log: logf, Outdated: s.checkFolders,
 		Supervised: true, MayMove: s.mayLeaveFullDisk,
 	})
 	data.Start()
@@ -91,15 +92,18 @@ func (w *workload) Pause() (resume func()) {
 	}
 }
 
-// thawed calls start when the slice is not frozen. The data causes no freeze until a look finds that no part starts.
-func (r *run) thawed(ctx context.Context, start func(context.Context) error) error {
-	r.pausable.Store(nil)
-	r.frozen.Lock()
-	defer r.frozen.Unlock()
-	if r.awaitResume(ctx); ctx.Err() != nil {
-		return ctx.Err()
+// thawed calls start when the slice is not frozen for the data.
+func (w *workload) thawed(start func() error) error {
+	r := w.current.Load()
+	if r == nil {
+		return errDropped
 	}
-	return start(ctx)
+	r.frozen.RLock()
+	defer r.frozen.RUnlock()
+	if r.role() != reconcile.Holding {
+		return errDropped
+	}
+	return start()
 }
 
 func (r *run) setCapturing(capturing bool) {

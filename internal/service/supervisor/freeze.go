@@ -26,7 +26,6 @@ type freezing struct {
 	// pause lasts from Pause until Resume or the kill, and is nil otherwise.
 	pause    context.Context
 	endPause context.CancelFunc
-	resumed  time.Time // of the last Resume
 }
 
 // applyFreeze is the only place where a run thaws its slice. The caller holds mu.
@@ -96,6 +95,7 @@ func (r *run) Pause() error {
 	if err := r.applyFreeze(); err != nil {
 		return fmt.Errorf("freeze the service: %w", err)
 	}
+	r.keeper.changed.Wake()
 	go r.tendPause(r.freezing.pause)
 	return nil
 }
@@ -116,12 +116,12 @@ func (r *run) endPause() {
 	if f := &r.freezing; f.pause != nil {
 		f.endPause()
 		f.pause = nil
-		f.resumed = time.Now()
+		r.keeper.changed.Wake()
 	}
 }
 
 // tendPause keeps systemd from ending the units and from hanging in their slice, and the kernel from ending
-// their connections. It also freezes containers that a person starts, because no watcher looks meanwhile.
+// their connections.
 func (r *run) tendPause(ctx context.Context) {
 	go func() {
 		// The first round does not wait, because the outage has used up probes since the last renewal.
@@ -129,7 +129,6 @@ func (r *run) tendPause(ctx context.Context) {
 			_ = silence.PostponeKeepAlives(r.slice.Processes()) // Disconnect reports such errors
 		}
 	}()
-	go repeat(ctx, tendEvery, func() { r.fenceHandMade(ctx) })
 	for _, unit := range r.units {
 		go func() {
 			if err := unit.FeedWatchdog(ctx); err != nil && ctx.Err() == nil {
@@ -137,35 +136,24 @@ func (r *run) tendPause(ctx context.Context) {
 			}
 		}()
 	}
-	repeat(ctx, unblockEvery, r.slice.Unblock)
-}
-
-// repeat calls do after each pause, until ctx ends.
-func repeat(ctx context.Context, every time.Duration, do func()) {
-	for clock.Sleep(ctx, every) {
-		do()
+	for clock.Sleep(ctx, unblockEvery) {
+		r.slice.Unblock()
 	}
 }
 
-func (r *run) paused() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.freezing.pause != nil
-}
-
-// awaitResume waits until the run is not paused, or ctx ends. It returns the end of the last pause.
-func (r *run) awaitResume(ctx context.Context) (resumed time.Time) {
+// awaitResume waits until the run is not paused, or ctx ends.
+func (r *run) awaitResume(ctx context.Context) {
 	for {
 		r.mu.Lock()
 		f := r.freezing
 		r.mu.Unlock()
 		if f.pause == nil {
-			return f.resumed
+			return
 		}
 		select {
 		case <-f.pause.Done():
 		case <-ctx.Done():
-			return f.resumed
+			return
 		}
 	}
 }

@@ -2,8 +2,10 @@ package supervisor
 
 import (
 	"context"
+	"errors"
+	"os"
+	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -14,9 +16,9 @@ import (
 const anHour = 3600_000
 
 func freezingRun(t *testing.T) *run {
-	r, _, _ := newRig(t).newRun(held.Now() + anHour)
+	r, _, _ := newRig(t).newRun(7, held.Now()+anHour)
 	r.SetFreezing(true, api.Lock{Token: 7})
-	if err := r.open(7); err != nil {
+	if err := r.open(); err != nil {
 		t.Fatal(err)
 	}
 	r.pausable.Store(r)
@@ -49,18 +51,14 @@ func TestNoPartStartsDuringAPause(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
 		r := freezingRun(t)
 		_ = r.Pause()
-		started := make(chan bool, 1)
-		go func() {
-			_ = r.thawed(t.Context(), func(context.Context) error {
-				started <- true
-				return nil
-			})
-		}()
-		if synctest.Wait(); len(started) > 0 {
+		start := func() error { return nil }
+		if r.thawed(start) == nil {
 			t.Error("a part starts in the frozen slice")
 		}
 		_ = r.Resume()
-		<-started
+		if err := r.thawed(start); err != nil {
+			t.Error(err)
+		}
 	})
 }
 
@@ -82,5 +80,19 @@ func TestPeerIsOnlyFreedIfTheResetReachesIt(t *testing.T) {
 				t.Errorf("%s: freed is %t", name, freed)
 			}
 		})
+	}
+}
+
+// The thaw is the only event that a guard gets from a run whose containers are all annexed.
+func TestLeaseIsWrittenBeforeTheThaw(t *testing.T) {
+	w := newRig(t).workload
+	unwritable := filepath.Join(string(w.slice), "cgroup.freeze")
+	if err := errors.Join(os.Remove(unwritable), os.Mkdir(unwritable, 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	until := held.Now() + 60_000
+	r, _, _ := w.newRun(7, until)
+	if err := r.open(); err == nil || w.gate.Deadline() != until || w.gate.Passable() {
+		t.Errorf("at the thaw, the lease ends at %d, and the gate is passable: %t (%v)", w.gate.Deadline(), w.gate.Passable(), err)
 	}
 }

@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -10,32 +11,83 @@ import (
 
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/service/fence"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
 
-// `docker compose up -d` makes containers outside of the slice. During a run they go on inside the fence
-// (fenceHandMade), and their files become the accepted ones (adopt). Outside of a run they are replaced (confine),
-// unless they start the next one (early.go).
+// `docker compose up -d` makes containers outside of the slice. During a run the fence grows around them. Outside of a
+// run they are frozen until the next one, or replaced.
 
-// fenceHandMade extends the fence to the containers that a person has made. After an error the next look tries again.
-func (r *run) fenceHandMade(ctx context.Context) {
-	if r.project == nil {
-		return
+// fenceLoose reports whether the data has refused them. After an error the next round tries again.
+func (d *device) fenceLoose(ctx context.Context, r round) (refused bool) {
+	if !r.Early {
+		d.admitted = false
+		d.refusal = nil
 	}
-	made, err := r.project.Load().HandMade(ctx)
-	if err != nil {
-		return // the inspection reports a silent dockerd
+	var made []compose.HandMade
+	if r.hasLoose() {
+		made, _ = d.project.Load().HandMade(ctx) // the inspection reports a silent dockerd
+		made = slices.DeleteFunc(made, func(h compose.HandMade) bool { return !h.Described })
 	}
-	if err := r.annex(made); err != nil {
-		logf("a container that was started by hand is not fenced yet: %v", err)
+	switch r.facts.Role {
+	case reconcile.Holding, reconcile.Paused:
+		if err := d.run.fence(ctx, made); err != nil && ctx.Err() == nil {
+			logf("a container that was started by hand is not fenced yet: %v", err)
+		}
+	case reconcile.Down, reconcile.Preparing:
+		_ = d.slice.Annex(nil) // the guard would kill what a person starts in those groups
+		if r.Memory.Turn == 0 {
+			made = nil // they are being stopped
+		}
+		d.freezeContainers(made)
+		return r.Early && d.refusesData(ctx)
 	}
+	return false
+}
+
+// refusesData asks once before the containers have a process, and once afterwards.
+func (d *device) refusesData(ctx context.Context) bool {
+	if d.data == nil || d.admitted {
+		return false
+	}
+	d.refusal = d.data.AdmitStarted(ctx)
+	d.admitted = d.refusal != nil || len(d.frozenEarly()) > 0
+	return d.refusal != nil
+}
+
+// freezeContainers is for containers that are no part of the slice. The guard would kill those that are.
+func (w *workload) freezeContainers(made []compose.HandMade) {
+	var groups []fence.Slice
 	for _, h := range made {
-		if !h.Restarts || !h.Described {
-			continue
-		}
-		if err := h.EndRestarts(ctx); err != nil && ctx.Err() == nil {
-			logf("%v", err)
+		// An error means that the container does not run.
+		if group, err := w.slice.ScopeOf(h.PID, h.Scope()); err == nil && group.Freeze(true) == nil {
+			groups = append(groups, group)
 		}
 	}
+	w.early.Store(&groups)
+}
+
+// frozenEarly returns the groups of the containers that wait for a run.
+func (w *workload) frozenEarly() []fence.Slice { return *cmp.Or(w.early.Load(), new([]fence.Slice)) }
+
+// thawEarly leaves nothing frozen behind a supervisor that ends.
+func (w *workload) thawEarly() {
+	for _, group := range w.frozenEarly() {
+		_ = group.Freeze(false) // it may have ended
+	}
+}
+
+// fence puts containers under the lease of an open run, and takes their restarts from Docker.
+func (r *run) fence(ctx context.Context, made []compose.HandMade) error {
+	if len(made) == 0 {
+		return nil
+	}
+	err := r.annex(made)
+	for _, h := range made {
+		if h.Restarts {
+			err = errors.Join(err, h.EndRestarts(ctx))
+		}
+	}
+	return err
 }
 
 // annex keeps the group of a stopped container, which gets the same one at its next start. After an error it
@@ -49,7 +101,7 @@ func (r *run) annex(made []compose.HandMade) error {
 	for _, h := range made {
 		if i := indexOfGroup(known, h); i >= 0 {
 			groups = append(groups, known[i])
-		} else if h.PID != 0 && h.Described {
+		} else if h.Runs() {
 			group, err := r.slice.ScopeOf(h.PID, h.Scope())
 			if err != nil {
 				errs = append(errs, err)
@@ -58,10 +110,11 @@ func (r *run) annex(made []compose.HandMade) error {
 			groups = append(groups, group)
 		}
 	}
-	errs = append(errs, r.slice.Annex(groups))
-	if len(groups) > 0 && r.slice.Frozen() {
-		errs = append(errs, r.slice.Freeze(true))
+	if err := r.slice.Annex(groups); err != nil {
+		return err
 	}
+	r.early.Store(nil)
+	errs = append(errs, r.applyFreeze())
 	for _, group := range groups {
 		errs = append(errs, r.packets.gate.Cover(string(group)))
 	}
@@ -75,14 +128,21 @@ type strayed struct {
 	why error
 }
 
-// confine ends the containers that a person has started where no run can continue them. The caller holds busy.
-func (w *workload) confine(ctx context.Context, why error) error {
-	w.project.early.Store(nil)
-	made, err := w.project.describedByHand(ctx)
-	if err != nil {
-		return err
+// unconfined returns the reason why a person's containers are still there between two runs.
+func (r *round) unconfined() error {
+	if r.facts.Role == reconcile.Down && r.hasLoose() {
+		return r.failures[reconcile.Confine]
 	}
-	if slices.ContainsFunc(outsideOf(w.slice.Annexed(), made), compose.HandMade.Starts) {
+	return nil
+}
+
+func (r *round) hasLoose() bool {
+	return slices.ContainsFunc(r.facts.Parts, func(p reconcile.Part) bool { return p.Loose })
+}
+
+// confine carries out reconcile.Confine.
+func (w *workload) confine(ctx context.Context, why error) error {
+	if why != nil {
 		logf("containers of %s were started without edgeraft, and are stopped: %v", w.project.Load().Name(), why)
 		w.strayed.Store(&strayed{at: time.Now(), why: why})
 		// Frozen ones stay so until Docker kills them, because another device may run the service by now.
@@ -90,89 +150,10 @@ func (w *workload) confine(ctx context.Context, why error) error {
 			return err
 		}
 	}
-	w.confined.Store(false)
-	if len(made) > 0 {
-		w.project.adopt(ctx)
-	}
-	w.project.rollback.drop()
-	if _, err := w.project.Load().Confine(ctx); err != nil {
-		return err
-	}
-	return w.noteConfined()
-}
-
-// leaveContainers follows the end of a run. A dockerd that does not answer must not keep the lock here, so the next
-// inspection repeats what fails.
-func (r *run) leaveContainers(ctx context.Context) {
-	r.confined.Store(false)
-	r.project.early.Store(nil)
-	r.project.rollback.drop()
-	_ = r.settle(ctx)
-	if r.project.early.Load() != nil { // the standbys are about to get the first writes of these containers
-		_ = r.project.noteRunning(ctx)
-	}
-}
-
-// replaceLeftovers replaces the containers that a person has made for an earlier run, unless a person starts the
-// service meanwhile. The caller holds busy.
-func (w *workload) replaceLeftovers(ctx context.Context) error {
-	err := w.project.unlessStarted(ctx, w.slice.Annexed(), func(ctx context.Context) error {
-		w.project.adopt(ctx)
-		w.project.rollback.drop()
-		_, err := w.project.Load().Confine(ctx)
-		return err
-	})
-	if err != nil && !errors.Is(err, compose.ErrByHand) {
-		return err
-	}
-	return w.noteConfined()
-}
-
-func (w *workload) noteConfined() error {
-	if err := w.slice.Annex(nil); err != nil {
-		return err
-	}
-	w.confined.Store(true)
-	return nil
-}
-
-// unlessStarted calls change, which runs Compose. It returns compose.ErrByHand if a person's containers run, and as soon
-// as a person makes one or stops a start. ended has the groups of the last run, whose end dockerd may not have noticed yet.
-func (p *project) unlessStarted(ctx context.Context, ended []fence.Slice, change func(context.Context) error) error {
-	yielding, release := p.Load().Yielding(ctx)
-	defer release()
-	err := p.checkUnstarted(yielding, ended)
-	if err == nil {
-		err = change(yielding)
-	}
-	if !errors.Is(context.Cause(yielding), compose.ErrByHand) && !errors.Is(err, compose.ErrStopped) {
-		return err
-	}
-	if err := p.Load().RemoveInterim(ctx); err != nil {
-		logf("%v", err) // the person's command may have removed it
-	}
-	return compose.ErrByHand
-}
-
-func (p *project) checkUnstarted(ctx context.Context, ended []fence.Slice) error {
-	made, err := p.describedByHand(ctx)
-	if slices.ContainsFunc(outsideOf(ended, made), compose.HandMade.Runs) {
-		return compose.ErrByHand
-	}
-	return err
-}
-
-// outsideOf returns the containers that have none of these groups.
-func outsideOf(groups []fence.Slice, made []compose.HandMade) []compose.HandMade {
-	return slices.DeleteFunc(slices.Clone(made), func(h compose.HandMade) bool { return indexOfGroup(groups, h) >= 0 })
+	w.project.adopt(ctx)
+	return w.project.Load().Confine(ctx)
 }
 
 func indexOfGroup(groups []fence.Slice, h compose.HandMade) int {
 	return slices.IndexFunc(groups, func(g fence.Slice) bool { return filepath.Base(string(g)) == h.Scope() })
-}
-
-// describedByHand returns the containers that a person has made for the parts of the accepted configuration.
-func (p *project) describedByHand(ctx context.Context) ([]compose.HandMade, error) {
-	made, err := p.Load().HandMade(ctx)
-	return slices.DeleteFunc(made, func(h compose.HandMade) bool { return !h.Described }), err
 }

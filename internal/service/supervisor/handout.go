@@ -27,14 +27,11 @@ func (p *project) handOut(ctx context.Context, _ string, _ []byte) ([]byte, erro
 	if sum, err := compose.Sum(spec); err != nil || sum != spec.ComposeSum || new(variablesWatch).changed(ctx, spec) {
 		return nil, fmt.Errorf("its files were changed, and the change is not in use; first type there: sudo edgeraft service add %s", p.name)
 	}
-	own, err := current.Images(ctx)
-	if err == nil {
-		err = service.CheckImages(p.known(), own)
+	decided := p.keeper.refresh(ctx)
+	if decided.Unfit != nil {
+		return nil, decided.Unfit
 	}
-	if err != nil {
-		return nil, err
-	}
-	images, err := current.NamedImages(ctx)
+	images, err := current.NamedImages(ctx, decided.Kept)
 	if err != nil {
 		return nil, err
 	}

@@ -51,8 +51,7 @@ type inspector struct {
 	lastFine time.Time
 	// unaddressed is the time since which the service runs here without its virtual IP, or zero.
 	unaddressed time.Time
-	unsent      error // why the cluster does not have the images that run here
-	wasStopped  bool  // the service, at the last inspection
+	wasStopped  bool // the service, at the last inspection
 	variables   variablesWatch
 	written     dataWatch
 	puller      puller
@@ -95,25 +94,18 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 		i.held = holds
 		i.changedRole = time.Now()
 	}
-	if i.project != nil {
-		i.unsent = i.project.sendImages(ctx)
-	}
-	untended := i.tendContainers(ctx)
-	i.tendGap(ctx)
-	i.noteImagesAtRest(ctx)
+	decided := i.keeper.refresh(ctx)
 	if i.project != nil && (i.held || i.stopped()) {
 		_ = i.project.Load().GiveSpareNames(ctx) // the next inspection repeats it, and reports a silent dockerd
 		i.project.adopt(ctx)
 	}
-	rollsBack := i.confirmRollback(ctx)
 	if i.project != nil && i.held {
 		i.project.adoptRemoval(ctx)
-		i.shareUnfinished(ctx)
 	}
 	o := i.observe(ctx, i.files)
 	o.profile.Jobs = i.tendDependents(ctx)
 	i.reference.redefine(i.acceptedSpec())
-	o.problem = cmp.Or(untended, o.problem, i.yield(ctx))
+	o.problem = cmp.Or(decided.unconfined(), o.problem, i.yield(ctx))
 	o.address = i.tendAddress(ctx)
 	// A new standby is not ready before it has asked. Any other does not wait for a holder that may be dead.
 	if i.reference.theirs == nil {
@@ -126,7 +118,7 @@ func (i *inspector) inspect(ctx context.Context) (settled bool) {
 	if i.project != nil {
 		i.tendImages(ctx)
 	}
-	sound := v.problem == nil && o.address == nil && !rollsBack
+	sound := v.problem == nil && o.address == nil
 	return sound && (i.reference.settled(i.held) || i.stopped() || time.Since(i.changedRole) > soonFor)
 }
 
@@ -163,7 +155,6 @@ func (i *inspector) publish(ctx context.Context, o observation) readiness {
 	v := weigh(i.name, differences.Without(i.meant()), holds)
 	v.problem = cmp.Or(o.problem, v.problem, i.awaitRouter(ctx, o.address != nil))
 	v.unfreezable = o.unfreezable
-	v.images = service.ImagesOf(o.profile)
 	v.noAddress = o.address != nil
 	if last := i.inspected.Load(); last != nil {
 		if last.problem != nil && v.problem == nil {
@@ -252,7 +243,7 @@ func (i *inspector) warnings(ctx context.Context) (all []api.ServiceWarning) {
 		all = append(all, api.ServiceWarning{Cause: api.CauseEscapes, Text: systemd.ErrEscapes.Error()})
 	}
 	state := i.reporter.State()
-	down := i.ranUnder.Load() != 0 && !i.stopped() && (!f.holds || state == api.ServiceFailing)
+	down := i.ranLast() && !i.stopped() && (!f.holds || state == api.ServiceFailing)
 	return append(all, i.stopWarnings(down)...)
 }
 

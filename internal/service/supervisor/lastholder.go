@@ -31,14 +31,7 @@ func superseded(set api.DataSet) bool {
 }
 
 // ranLast reports whether the last run was on this device. Unlike heldLast, it is false in the middle of a takeover.
-func (s *supervisor) ranLast() bool {
-	if s.ranUnder.Load() != 0 {
-		return true
-	}
-	// Earlier releases keep no record of the last holder. The replica refuses a device that has only just been added.
-	order := s.order.Load()
-	return s.data != nil && order != nil && order.Holder == "" && ranWellLast(s.name)
-}
+func (s *supervisor) ranLast() bool { return s.keeper.latest.Load().Memory.Turn != 0 }
 
 // followLock is called with each order. With replicated folders the lock alone tells nothing, because a standby gives it
 // back unused if this device has newer data.
@@ -69,19 +62,10 @@ func claimedByOther(set api.DataSet) bool {
 	return set.Holder != "" && set.Holder != set.Device && (set.ID == "" || set.Revision > set.Token)
 }
 
-// noteSuccessor ends the turn of this device, unless it has run the service after that token of another one.
+// noteSuccessor takes the token under which another device has taken the service.
 func (s *supervisor) noteSuccessor(token uint64) {
-	if own := s.ranUnder.Load(); token > own {
-		s.ranUnder.CompareAndSwap(own, 0)
-		s.noteStored(s.wait.Store(nil))
-		s.reinspect.Wake()
-	}
-}
-
-// noteImagesAtRest records a migration with `docker compose run` on the last holder while no device has the lock.
-func (s *supervisor) noteImagesAtRest(ctx context.Context) {
-	if order := s.order.Load(); s.project != nil && (order == nil || order.Holder == "") && s.heldLast() {
-		_ = s.project.noteRunning(ctx) // the next inspection repeats it
+	if s.successor.Swap(token) != token {
+		s.keeper.changed.Wake()
 	}
 }
 

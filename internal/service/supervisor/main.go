@@ -11,6 +11,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/lock"
 	"github.com/edgeraft/edgeraft/internal/service/fence"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
 	"github.com/edgeraft/edgeraft/internal/sys/idle"
 )
@@ -42,7 +43,7 @@ func Main(args []string) int {
 		return 0
 	}
 	logf("%v", err)
-	if errors.Is(err, errHalted) {
+	if errors.Is(err, reconcile.ErrHandedOver) {
 		return systemd.ExitHalted
 	}
 	return 1

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/conffile"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
@@ -48,8 +47,7 @@ type readiness struct {
 	revision string // changes with each repair or upgrade that an inspection can see
 	// unfreezable is the reason why --freeze has no effect on this device.
 	unfreezable error
-	images      []api.UsedImage // with which the service would start
-	noAddress   bool            // this device cannot hold the virtual IP
+	noAddress   bool // this device cannot hold the virtual IP
 }
 
 // weigh judges the differences of this device that are not meant. A holder has started in spite of them.

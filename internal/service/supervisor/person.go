@@ -5,52 +5,43 @@ import (
 	"slices"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
 
 // These functions tell the replica what a person has done to the program. They ask systemd and dockerd themselves,
-// because a script may stop the program, change the folders and start it again before the next look of the run.
+// because a script may stop the program, change the folders and start it again before the next look of the keeper.
 
-// AwaitsPerson reports whether a person has stopped the service, so that none of its processes is left.
-func (w *workload) AwaitsPerson() bool {
-	if !w.slice.Empty() {
-		return false
-	}
-	if wait := w.wait.Load(); wait != nil && !wait.Over {
-		return true
-	}
+// foresee returns the plan that the keeper is about to make. The keeper itself may be waiting for the replica.
+func (s *supervisor) foresee() round {
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
-	m := circumstances{waits: w.waits()}
-	for _, r := range w.resources {
-		conditions, err := r.Conditions(ctx)
-		// Without an answer and without a process, a missing folder must not move the service.
-		if err != nil || slices.ContainsFunc(conditions, func(c service.Condition) bool { return m.awaitsPerson(c.Phase) }) {
-			return true
-		}
-	}
-	return w.project != nil && w.project.Load().JustStopped(ctx)
+	last := s.keeper.latest.Load()
+	f := reconcile.Facts{Boot: last.facts.Boot, Added: last.facts.Added}
+	s.look(ctx, &f, last.Memory, s.current.Load())
+	return round{Plan: reconcile.Decide(f, last.Memory), facts: f}
 }
 
-// StoppedToMove reports whether a person has stopped a unit without --on-stop wait, and no process is left. The upgrade
-// of a package may keep a unit stopped for minutes, in which the standbys must follow.
-func (w *workload) StoppedToMove() bool {
-	switch {
-	case !w.slice.Empty():
+// AwaitsPerson reports whether a person has stopped the service, so that none of its processes is left.
+func (s *supervisor) AwaitsPerson() bool {
+	if !s.slice.Empty() {
 		return false
-	case w.halted.Load():
+	}
+	// Without an answer and without a process, a missing folder must not move the service.
+	next := s.foresee()
+	return next.Attended || unanswered(next.facts.Parts)
+}
+
+// StoppedToMove reports whether a person has stopped a unit without --on-stop wait, and no process is left.
+func (s *supervisor) StoppedToMove() bool {
+	if !s.slice.Empty() || len(s.units) == 0 {
+		return false
+	}
+	next := s.foresee()
+	stopped := len(next.Memory.Held()) > 0 && !next.Attended
+	if next.End != nil && next.End.Final {
 		return true
-	case w.waits() || !w.watched.Load():
-		return false
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
-	defer cancel()
-	for _, u := range w.units {
-		if conditions, err := u.Conditions(ctx); err == nil && conditions[0].Phase == service.Halted {
-			return !w.packagesChanging()
-		}
-	}
-	return false
+	return stopped || s.halted.Load()
 }
 
 // RecordedStart returns when the first unit or container of the present run has started, or zero if none runs.

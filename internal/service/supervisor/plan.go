@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
 
 var errUnheard = errors.New("it waits for the cluster")
@@ -109,4 +110,19 @@ func (f facts) notReady() error {
 		return nil
 	}
 	return cmp.Or(f.problem, f.older)
+}
+
+// outOfTurn returns the reason why the cluster would not give the next run to its last holder.
+func (f facts) outOfTurn() error {
+	if f.order == nil {
+		return nil // the other devices may still be booting
+	}
+	f.byHand = true
+	if err := f.notReady(); err != nil {
+		return err
+	}
+	if f.order.Holder != "" && f.order.Holder != f.order.Device {
+		return reconcile.ErrStandby
+	}
+	return nil
 }

@@ -3,15 +3,16 @@ package supervisor
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/service/conffile"
+	"github.com/edgeraft/edgeraft/internal/sys/format"
 )
 
 // project is the Compose project of a service, whose configuration changes with each adoption. It implements
@@ -25,82 +26,37 @@ type project struct {
 	order    func() *api.ServiceOrder
 	pinned   func() bool // to this device
 	heldLast func() bool
-	changed  func() // the configuration may have new parts
+	keeper   *keeper
 
 	// adopting is held during an adoption, and guards the next three fields.
 	adopting sync.Mutex
 	examined []compose.HandMade // the containers with which the files were last refused
 	unshrunk string             // the checksum of the files in which no removed part was last found
-	adopted  time.Time          // when the newest container of the last adoption was made
+	adopted  []compose.HandMade // those of the last adoption
 	// unadopted is the reason why the files do not count for the containers that a person has made, or nil.
 	unadopted atomic.Pointer[error]
 
-	early atomic.Pointer[earlyStart] // nil unless the next run is to continue what a person has started
-
-	noting   sync.Mutex // keeps the order in which images have run, up to their record
-	rollback rollback
-
-	recording sync.Mutex // is held while ran changes
-	ran       atomic.Pointer[ranHere]
-	ranFile   string
-	unkept    error // why that file is outdated; guarded by recording
-
-	started  lastStartFile
 	listener compose.Listener
 }
 
-func newProject(loaded *compose.Project, ranFile string) *project {
-	p := &project{name: loaded.Spec().Name, ranFile: ranFile}
+func newProject(loaded *compose.Project) *project {
+	p := &project{name: loaded.Spec().Name}
 	p.Store(loaded)
-	p.ran.Store(loadRanHere(ranFile))
-	loaded.RecallJobs(p.ran.Load().Jobs)
 	return p
-}
-
-// Start leaves it to a person who has started containers which other ones run.
-func (p *project) Start(ctx context.Context) error {
-	if early := p.early.Swap(nil); early != nil {
-		p.Load().Continue(ctx, early.started...)
-		return nil
-	}
-	err := p.unlessStarted(ctx, nil, p.Load().Start)
-	if errors.Is(err, compose.ErrByHand) {
-		p.Load().Continue(ctx)
-		return nil
-	}
-	return err
 }
 
 func (p *project) Stop(ctx context.Context) error { return p.Load().Stop(ctx) }
 
-func (p *project) Conditions(ctx context.Context) ([]service.Condition, error) {
-	all, err := p.Load().Conditions(ctx)
-	_ = p.recordJobs() // the inspection repeats it, and warns
-	for i, c := range all {
-		// A refused restart ends the service, whose database the migration may need.
-		if c.Phase == service.Ended && p.Load().RunsOneOff(ctx) && errors.As(p.admitRestart(ctx, c.Part), new(service.OlderImageError)) {
-			all[i].Phase = service.Removed
-			all[i].Detail += ", and is older than one of `docker compose run`"
-		}
-		held, err := p.holdLeftBehind(ctx, all[i])
-		if err != nil {
-			return nil, err
-		}
-		all[i] = held
-		all[i].Restart = func(ctx context.Context) error {
-			if err := p.admitRestart(ctx, c.Part); err != nil {
-				return err
-			}
-			return c.Restart(ctx)
-		}
-	}
-	return all, err
+// Watch also hears the commands for which dockerd has no event.
+func (p *project) Watch(ctx context.Context, changed func()) {
+	var listening sync.WaitGroup
+	defer listening.Wait()
+	listening.Go(func() { p.listener.Run(ctx, p.Load, changed) })
+	p.Load().Watch(ctx, changed)
 }
 
-func (p *project) RefusedStart(ctx context.Context) time.Time { return p.Load().RefusedStart(ctx) }
-
 func (p *project) Inspect(ctx context.Context, files *conffile.Reader) (service.Inspection, error) {
-	return p.Load().Inspect(ctx, files)
+	return p.Load().Inspect(ctx, files, p.keeper.latest.Load().Kept)
 }
 
 func (p *project) Logs(ctx context.Context, lines int) ([]byte, error) {
@@ -127,4 +83,20 @@ func (p *project) redefine(ctx context.Context, change func(*service.Spec) (chan
 		return nil
 	}
 	return p.agent.DefineService(ctx, *order.Spec)
+}
+
+// withCure adds what a person can do to a service.OlderImageError.
+func (p *project) withCure(err error) error {
+	var older service.OlderImageError
+	if !errors.As(err, &older) {
+		return err
+	}
+	if older.Image.Tag == older.Used.Tag && p.followsHolder() {
+		return fmt.Errorf("%w; it pulls the holder's by itself once that runs well", older)
+	}
+	otherwise := "If older ones may run, add: --accept " + format.Word(older.Image.Name)
+	if order := p.order(); order != nil && order.Holder == "" {
+		otherwise = "If it has got restored data from before that, type there instead: sudo edgeraft service start " + p.name + " --older-images"
+	}
+	return fmt.Errorf("%w; name and pull the newer one, or use --fetch, and type: sudo edgeraft service add %s. %s", older, p.name, otherwise)
 }

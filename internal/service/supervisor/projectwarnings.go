@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
 
 // strayedFor is the time for which a warning tells of containers that were started by hand, and stopped.
@@ -45,9 +47,12 @@ func (i *inspector) projectWarnings(ctx context.Context, f facts) (all []api.Ser
 	if f.holds {
 		apply = compose.CommandLine(spec, "up -d") + "   (if that changes nothing: " + accept + ")"
 	}
+	decided := i.keeper.latest.Load()
+	frozen := decided.Early && len(i.frozenEarly()) > 0
+	overdue := f.spec() == nil || uptime()-decided.Memory.EarlySince > warnAfter
 	sum, err := compose.Sum(spec)
 	switch why := i.project.unadopted.Load(); {
-	case i.frozenFor() > warnAfter || (f.spec() == nil && i.frozenFor() > 0):
+	case frozen && overdue:
 		all = append(all, api.ServiceWarning{
 			Cause: api.CauseStartedByHand, Subject: "frozen",
 			Text: "its containers were started by hand, and are frozen until this device has the lock",
@@ -72,11 +77,12 @@ func (i *inspector) projectWarnings(ctx context.Context, f facts) (all []api.Ser
 			Cause: api.CauseUnfencedKey, Subject: first[0].Path, Text: first.Reasons(), Next: acceptKeys(first, accept),
 		})
 	}
-	if err := i.project.started.failure(); err != nil {
-		all = append(all, api.ServiceWarning{Cause: api.CauseStartUnsaved, Text: "a reboot may start other images than those that run: " + err.Error()})
-	}
-	if i.unsent != nil {
-		all = append(all, api.ServiceWarning{Cause: api.CauseImagesUnsent, Text: i.unsent.Error()})
+	if err := decided.failures[reconcile.Publish]; err != nil && !errors.Is(err, reconcile.ErrStandby) {
+		if !slices.Equal(decided.Memory.Floors, decided.Memory.Agreed) {
+			all = append(all, api.ServiceWarning{
+				Cause: api.CauseImagesUnsent, Text: "the standbys do not know which images use the data, and might start older ones: " + err.Error(),
+			})
+		}
 	}
 	stopped := i.stopped()
 	if f.holds || (i.wasStopped && !stopped) {
@@ -109,4 +115,30 @@ func acceptKeys(keys compose.Keys, add string) string {
 		return add
 	}
 	return add + " " + keys.Flags() + "   (if it may run on two devices at once)"
+}
+
+// stopWarnings tells where a stop would not be honoured. down is true if this device is the last holder, and a program has
+// ended there. At other times dockerd tells of each stop, so a kernel without fanotify needs no person.
+func (w *workload) stopWarnings(down bool) (all []api.ServiceWarning) {
+	switch decided := w.keeper.latest.Load(); {
+	case w.project == nil: // a boot starts units in any case
+		return nil
+	case decided.unstored == nil || decided.Memory.Turn == 0:
+	case decided.Attended:
+		all = append(all, api.ServiceWarning{
+			Cause: api.CauseStopUnsaved,
+			Text:  "a reboot may start what you have stopped: " + decided.unstored.Error(),
+			Next:  "df -h " + service.AcceptedDir,
+		})
+	default:
+		all = append(all, api.ServiceWarning{Cause: api.CauseStartUnsaved, Text: "a reboot may start other images than those that run: " + decided.unstored.Error()})
+	}
+	if unheard := w.project.listener.Renew(); unheard != nil && down {
+		all = append(all, api.ServiceWarning{
+			Cause: api.CauseStopUnheard,
+			Text:  "`docker stop` does not keep a container down that has ended already: " + unheard.Error(),
+			Next:  compose.CommandLine(w.acceptedSpec(), "down") + "   (before a restore)",
+		})
+	}
+	return all
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/edgeraft/edgeraft/integration/lab"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/service/memory"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
 
 // releasedShop unpacks what the real supervisor of release 0.5 has stored on a device, after `docker compose stop app`
@@ -54,7 +56,7 @@ func expectWholeFile[T any](t *testing.T, loaded *T, path string) {
 func TestStoppedPartOfReleaseStaysDown(t *testing.T) {
 	root, spec := releasedShop(t, "holder")
 	t.Run("after a restart of the supervisor", func(t *testing.T) { expectStoppedApp(t, root, spec) })
-	if err := os.Remove(root.WaitFiles("shop").UntilBoot); err != nil {
+	if err := os.Remove(root.Path(service.RuntimeDir + "/shop/wait.json")); err != nil {
 		t.Fatal(err)
 	}
 	t.Run("after a boot", func(t *testing.T) { expectStoppedApp(t, root, spec) })
@@ -69,19 +71,31 @@ func expectStoppedApp(t *testing.T, root service.Root, spec service.Spec) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &workload{project: newProject(shop, root.Path(service.ImagesFile("shop"))), wait: root.WaitFiles("shop")}
-	w.recallStops(0)
-	expectWholeFile(t, w.wait.Load(), w.wait.Lasting)
-	expectWholeFile(t, w.project.ran.Load(), w.project.ranFile)
 	if got := shop.Parts(); !slices.Equal(got, []string{"app", "db", "seed"}) {
 		t.Errorf("the parts are %q", got)
 	}
-	if got := shop.Stopped(); !slices.Equal(got.Parts, []string{"app"}) || !got.Lasts || got.Whole || w.wait.Load().Stands(0) {
-		t.Errorf("app is to stay down, and db to run: %+v, %+v", got, w.wait.Load())
+	if got := memory.Held(root, "shop"); !slices.Equal(got, []string{"app"}) {
+		t.Errorf("before the supervisor restarts, %q are held", got)
 	}
-	if got := shop.DoneJobs(); !slices.Equal(got, []string{"seed"}) {
-		t.Errorf("the done jobs are %q", got)
+	f := reconcile.Facts{HasData: true}
+	for _, name := range shop.Parts() {
+		f.Parts = append(f.Parts, reconcile.Part{Key: name, Name: name, State: reconcile.Stopped, Container: name, Start: "1"})
 	}
+	file := memory.File{Root: root, Name: "shop"}
+	m := reconcile.Decide(f, file.Inherit(f, 7, 0)).Memory
+	if !slices.Equal(m.Held(), []string{"app"}) || !m.Notes["seed"].Done {
+		t.Errorf("app is to stay down, db to run, and seed is done: %+v", m)
+	}
+	type stored struct {
+		Images []api.UsedImage
+		IDs    map[string]string
+		Jobs   []string
+	}
+	inherited := stored{m.Floors, map[string]string{}, []string{"seed"}}
+	for name, n := range m.Notes {
+		inherited.IDs[name] = n.Image.ID
+	}
+	expectWholeFile(t, &inherited, root.Path(service.AcceptedDir+"/shop/images.json"))
 }
 
 func TestLastHoldOfReleaseOpensWhole(t *testing.T) {

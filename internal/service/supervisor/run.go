@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,13 +11,14 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/app/api"
+	"github.com/edgeraft/edgeraft/app/client/held"
 	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/fence"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/service/silence"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
-	"github.com/edgeraft/edgeraft/internal/sys/clock"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
 	"github.com/edgeraft/edgeraft/raft"
 )
@@ -36,60 +38,82 @@ type run struct {
 	ended    chan runner.Exit
 	stop     context.CancelFunc // asks for an orderly end
 	abandon  context.CancelFunc // ends the orderly end
-	opening  opening
+	token    uint64
 
-	// frozen is held while the slice is frozen for a version of the data, and while a part is restarted.
-	frozen sync.Mutex
+	// frozen is held while the slice is frozen for a version of the data. Each start of a part holds it for reading.
+	frozen sync.RWMutex
 
 	mu       sync.Mutex
 	until    raft.Time
 	opened   bool
 	steady   bool
 	killed   bool
+	ending   *reconcile.Ending // nil until the run ends
 	freezing freezing
 }
 
 // Start implements runner.Workload.
 func (w *workload) Start(token uint64, until raft.Time) (runner.Process, error) {
-	r, alive, wanted := w.newRun(until)
-	go func() {
-		w.busy.Lock()
-		defer w.busy.Unlock()
-		r.live(alive, wanted, func(ctx context.Context) error { return r.serve(ctx, token) })
-	}()
+	r, alive, wanted := w.newRun(token, until)
+	go r.live(alive, wanted, r.serve)
 	return r, nil
 }
 
 // newRun also returns contexts that end with the kill, and with the request for an orderly end.
-func (w *workload) newRun(until raft.Time) (r *run, alive, wanted context.Context) {
-	r = &run{workload: w, progress: make(chan runner.Progress), ended: make(chan runner.Exit, 1), until: until}
+func (w *workload) newRun(token uint64, until raft.Time) (r *run, alive, wanted context.Context) {
+	r = &run{workload: w, token: token, progress: make(chan runner.Progress), ended: make(chan runner.Exit, 1), until: until}
 	alive, r.abandon = context.WithCancel(context.Background())
 	wanted, r.stop = context.WithCancel(alive)
+	w.current.Store(r)
 	return r, alive, wanted
 }
 
-// live ends the run when serve returns. The caller holds busy.
-func (r *run) live(alive, wanted context.Context, serve func(context.Context) error) {
-	err := serve(wanted)
-	r.pausable.Store(nil)
-	if wanted.Err() != nil {
-		err = nil
-	}
-	if err != nil { // the parts may not have been stopped by a person, but by the end of dockerd
-		r.noteStored(r.wait.End())
-	}
-	r.halted.Store(errors.Is(err, errHalted))
-	r.end(alive, err)
-	r.openGap(r.restarts())
-	exit := runner.Exit{Err: err, Final: r.halted.Load()}
-	if loop := (loopError{}); errors.As(err, &loop) {
-		exit.Restarts = restartsAlone
-		exit.Looped = loop.lasted
-	}
-	r.ended <- exit
+// live ends the run when serve returns.
+func (r *run) live(alive, wanted context.Context, serve func(context.Context)) {
+	serve(wanted)
+	ending := r.finish(reconcile.Ending{})
+	r.end(alive, ending)
+	r.ended <- runner.Exit{Err: ending.Err, Final: ending.Final, Restarts: ending.Restarts, Looped: ending.Looped}
 }
 
-func (r *run) open(token uint64) error {
+// finish asks for the end of the run, and returns the first reason that was given for it.
+func (r *run) finish(why reconcile.Ending) reconcile.Ending {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ending = cmp.Or(r.ending, &why)
+	r.halted.Store(r.ending.Final)
+	r.stop()
+	return *r.ending
+}
+
+func (r *run) role() reconcile.Role {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	expired := held.Now() >= r.until // the guard may be ahead of the runner
+	switch {
+	case r.killed || r.ending != nil:
+		return reconcile.Leaving
+	case !r.opened:
+		return reconcile.Preparing
+	case r.freezing.pause != nil || expired:
+		return reconcile.Paused
+	}
+	return reconcile.Holding
+}
+
+// follow takes what a run must not miss of a round.
+func (r *run) follow(decided round) {
+	if decided.End != nil {
+		r.finish(*decided.End)
+	}
+	if decided.facts.Role == reconcile.Holding && !decided.Changing {
+		r.pausable.Store(r)
+	} else {
+		r.pausable.Store(nil)
+	}
+}
+
+func (r *run) open() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.killed {
@@ -106,68 +130,60 @@ func (r *run) open(token uint64) error {
 	if err := r.packets.lease(r.until); err != nil {
 		return fmt.Errorf("open the packet gate: %w", err)
 	}
-	if err := r.gate.Open(token, r.until); err != nil {
+	if err := r.gate.Open(r.token, r.until); err != nil {
 		return fmt.Errorf("open the start gate: %w", err)
 	}
 	return r.tellGuard()
 }
 
-// serve starts the resources, and watches them until the whole service has to end.
-func (r *run) serve(ctx context.Context, token uint64) (err error) {
-	returns := r.ranUnder.Swap(token) != 0
-	if r.opening, err = r.prepare(ctx, returns); err != nil {
-		return err
+// serve opens the gate, behind which the keeper starts the parts.
+func (r *run) serve(ctx context.Context) {
+	r.keeper.await(ctx, func(decided *round) bool { return decided.Ready })
+	if ctx.Err() != nil {
+		return
 	}
-	if err := r.open(token); err != nil {
-		return err
+	if err := r.open(); err != nil {
+		r.finish(reconcile.Ending{Err: err})
 	}
-	if err := r.begin(ctx); err != nil {
-		return err
-	}
-	return r.watch(ctx)
+	r.watch(ctx)
 }
 
-// start repeats a start that fails, beside the parts that run, if a restart of the whole service has not
-// helped and no standby would take over.
-func (r *run) start(ctx context.Context) error {
-	retried := r.misstarted || r.looped
-	for delay := plainDelay; ; delay = min(2*delay, maxDelay) {
-		err := r.thawed(ctx, r.startInOrder)
-		if err == nil {
-			return nil
+// watch passes the status on to the runner, until ctx ends.
+func (r *run) watch(ctx context.Context) {
+	var told runner.Progress
+	steady := sync.OnceFunc(func() { r.setSteady(true) })
+	r.keeper.await(ctx, func(decided *round) bool {
+		if decided.facts.Role != reconcile.Holding || decided.End != nil {
+			return false
 		}
-		if ctx.Err() != nil || !retried || r.slice.Empty() || r.canMove(ctx) {
-			return err
+		if decided.atRest() {
+			steady()
 		}
-		logf("%v; the other parts keep running, and the next start is in %v", err, delay)
-		r.progress <- runner.Progress{Failing: true, Detail: err.Error(), Why: reason.Of(err)}
-		r.pausable.Store(r)
-		if !clock.Sleep(ctx, delay) {
-			return ctx.Err()
+		if progress := progressOf(decided.Status); progress != told {
+			told = progress
+			r.progress <- progress
 		}
-	}
+		return false
+	})
 }
 
-func (r *run) startInOrder(ctx context.Context) error {
-	for _, resource := range r.resources {
-		start := resource.Start
-		if _, isProject := resource.(*project); isProject && r.opening == startUpgrade {
-			start = r.startNewImages
-		}
-		if err := start(ctx); err != nil {
-			r.quotes.noteError(err)
-			return err
-		}
+func progressOf(s reconcile.Status) runner.Progress {
+	p := runner.Progress{Up: s.Standing == reconcile.Serving, Failing: s.Standing == reconcile.Failing, Detail: s.Detail, Patient: s.Patient}
+	if s.AwaitsPerson {
+		p.Why.Cause = api.CauseAwaitsPerson
 	}
-	return nil
+	return p
 }
 
 // end stops the resources in reverse order, each with its own time, and kills what is left.
-func (r *run) end(alive context.Context, cause error) {
-	if cause != nil {
-		r.progress <- runner.Progress{Failing: errors.As(cause, new(loopError)), Detail: cause.Error(), Why: reason.Of(cause)}
+func (r *run) end(alive context.Context, why reconcile.Ending) {
+	if why.Err != nil {
+		r.progress <- runner.Progress{Failing: why.Restarts > 0, Detail: why.Err.Error(), Why: reason.Of(why.Err)}
 	}
 	r.setSteady(false)
+	r.settle(func(decided *round) bool {
+		return !slices.ContainsFunc(decided.facts.Busy, func(a reconcile.Action) bool { return a.Verb != reconcile.Publish })
+	})
 	err := r.gate.Close()
 	r.awaitResume(alive) // no stop command can run in a frozen slice
 	for _, resource := range slices.Backward(r.resources) {
@@ -184,6 +200,18 @@ func (r *run) end(alive context.Context, cause error) {
 	for !r.tryClear() {
 		time.Sleep(time.Second)
 	}
+	r.current.Store(nil)
+	r.keeper.changed.Wake()
+	if r.project != nil { // no container of a person is left behind
+		r.settle((*round).atRest)
+	}
+}
+
+// settle gives up on a systemd or dockerd that does not answer, which must not keep the lock here.
+func (r *run) settle(enough func(*round) bool) {
+	ctx, cancel := context.WithTimeout(context.Background(), clearTimeout)
+	defer cancel()
+	r.keeper.await(ctx, enough)
 }
 
 // stopResource reports a unit that is slow to stop. A unit without a stop timeout may never end, and only a
@@ -215,9 +243,6 @@ func (r *run) tryClear() bool {
 		logf("the lock is kept: %v", err)
 		r.progress <- runner.Progress{Detail: "the lock is kept: " + err.Error()}
 		return false
-	}
-	if r.project != nil {
-		r.leaveContainers(ctx)
 	}
 	return true
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -14,9 +13,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/app/client/held"
+	"github.com/edgeraft/edgeraft/internal/reason"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/fence"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
@@ -27,77 +29,100 @@ type rig struct {
 	t       *testing.T
 	db, app *fakeResource
 
-	mu    sync.Mutex // also guards the fields of the resources
-	calls []string
-	told  runner.Progress
-	alone bool // no standby is ready
-
-	onStopWait bool
+	mu     sync.Mutex // also guards the fields of the resources
+	calls  []string
+	told   runner.Progress
+	stored reconcile.Memory
+	began  time.Time
 }
 
 type fakeResource struct {
 	service.Resource // for the methods that a run does not call
-	rig              *rig
-	name             string
-	phase            service.Phase
-	startsAs         service.Phase
-	err              error     // of Start and Conditions
-	refusal          error     // of a restart
-	tried            time.Time // a person's start was refused
+	reconcile.Part
+	rig   *rig
+	hangs bool // in its start
 }
 
-func (f *fakeResource) RefusedStart(context.Context) time.Time {
+func (f *fakeResource) call(what string, then reconcile.State) {
 	f.rig.mu.Lock()
 	defer f.rig.mu.Unlock()
-	return f.tried
-}
-
-func (f *fakeResource) call(what string, then service.Phase) error {
-	f.rig.mu.Lock()
-	defer f.rig.mu.Unlock()
-	f.rig.calls = append(f.rig.calls, what+" "+f.name)
-	f.phase = then
+	f.rig.calls = append(f.rig.calls, what+" "+f.Name)
+	f.State = then
 	if passable := f.rig.gate.Passable(); passable == (what == "stop") {
-		f.rig.t.Errorf("at the %s of %s, the gate is passable: %t", what, f.name, passable)
+		f.rig.t.Errorf("at the %s of %s, the gate is passable: %t", what, f.Name, passable)
 	}
-	return f.err
+	if !f.rig.stored.Notes[f.Key].Explained {
+		f.rig.t.Errorf("the %s of %s comes before its record", what, f.Name)
+	}
+	if then.Active() {
+		f.Start += "+"
+	}
 }
 
-func (f *fakeResource) Start(context.Context) error { return f.call("start", f.startsAs) }
-func (f *fakeResource) Stop(context.Context) error  { return f.call("stop", service.Halted) }
-
-func (f *fakeResource) Conditions(context.Context) ([]service.Condition, error) {
-	f.rig.mu.Lock()
-	defer f.rig.mu.Unlock()
-	refusal := f.refusal
-	return []service.Condition{{
-		Part: f.name, Phase: f.phase, Detail: f.name + " ended", Policy: always,
-		Restart: func(context.Context) error {
-			if refusal != nil {
-				return refusal
-			}
-			return f.call("restart", f.startsAs)
-		},
-		LastWords: func(context.Context) string { return "no room" },
-	}}, f.err
+func (f *fakeResource) Stop(context.Context) error {
+	f.call("stop", reconcile.Stopped)
+	return nil
 }
 
 func newRig(t *testing.T) *rig {
-	r := &rig{t: t, workload: &workload{gate: fence.Gate(t.TempDir()), slice: fence.Slice(t.TempDir()), changed: make(chan struct{}, 1)}}
-	r.db = &fakeResource{rig: r, name: "db"}
-	r.app = &fakeResource{rig: r, name: "app"}
+	r := &rig{t: t, began: time.Now(), workload: &workload{gate: fence.Gate(t.TempDir()), slice: fence.Slice(t.TempDir()), keeper: newKeeper()}}
+	r.db = &fakeResource{rig: r, Part: reconcile.Part{Key: "db", Name: "db", Unit: true, State: reconcile.Stopped}}
+	r.app = &fakeResource{rig: r, Part: reconcile.Part{Key: "app", Name: "app", Unit: true, State: reconcile.Stopped}}
+	r.app.Needs = []reconcile.Need{{Name: "db", Optional: true}}
 	r.resources = []service.Resource{r.db, r.app}
-	r.wait = service.WaitFiles{UntilBoot: t.TempDir() + "/wait", Lasting: t.TempDir() + "/wait"}
-	r.waits = func() bool { return r.onStopWait }
-	r.packagesChanging = func() bool { return false }
-	r.canMove = func(context.Context) bool {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		return !r.alone
-	}
 	r.writeGroup("cgroup.freeze", "0")
 	return r
 }
+
+// keptRig also runs the keeper.
+func keptRig(t *testing.T, waits bool) *rig {
+	r := newRig(t)
+	go r.keeper.run(t.Context(), &fakeDevice{rig: r, waits: waits})
+	return r
+}
+
+type fakeDevice struct {
+	*rig
+	waits bool
+	run   *run
+}
+
+func (d *fakeDevice) gather(_ context.Context, f *reconcile.Facts, _ *reconcile.Memory) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	f.Now = time.Minute + time.Since(d.began)
+	f.Waits = d.waits
+	f.Parts = []reconcile.Part{d.db.Part, d.app.Part}
+	if d.run = d.current.Load(); d.run != nil {
+		f.Role = d.run.role()
+		f.Token = d.run.token
+	}
+}
+
+func (d *fakeDevice) store(m reconcile.Memory) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.stored = m
+	return nil
+}
+
+func (d *fakeDevice) follow(_ context.Context, r round) bool {
+	if d.run != nil {
+		d.run.follow(r)
+	}
+	return false
+}
+
+func (d *fakeDevice) act(ctx context.Context, a reconcile.Action) error {
+	part := map[string]*fakeResource{"db": d.db, "app": d.app}[a.Parts[0].Key]
+	part.call("start", reconcile.Up)
+	if part.hangs {
+		<-ctx.Done()
+	}
+	return ctx.Err()
+}
+
+func (*fakeDevice) announce(_ context.Context, _, _ *round) {}
 
 func (r *rig) writeGroup(file, text string) {
 	if err := os.WriteFile(filepath.Join(string(r.slice), file), []byte(text), 0o600); err != nil {
@@ -140,7 +165,7 @@ func (r *rig) after(d time.Duration, change func()) {
 	r.mu.Lock()
 	change()
 	r.mu.Unlock()
-	r.changed.Wake()
+	r.keeper.changed.Wake()
 	<-time.After(d)
 	synctest.Wait()
 }
@@ -160,11 +185,11 @@ var isUp = runner.Progress{Up: true}
 
 func TestRunRestartsOnlyThePartThatEnded(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		r := newRig(t)
+		r := keptRig(t, false)
 		p, wait := r.start()
 		r.expect("start db, start app", isUp)
-		r.after(time.Minute, func() { r.app.phase = service.Ended })
-		r.expect("restart app", isUp)
+		r.after(time.Minute, func() { r.app.State = reconcile.Ended })
+		r.expect("start app", isUp)
 		p.Signal(syscall.SIGTERM)
 		if exit := wait(); exit != (runner.Exit{}) || r.gate.Deadline() != 0 {
 			t.Errorf("%+v, with a lease until %d", exit, r.gate.Deadline())
@@ -173,159 +198,64 @@ func TestRunRestartsOnlyThePartThatEnded(t *testing.T) {
 	})
 }
 
-func TestCrashLoopGetsItsGraceOnce(t *testing.T) {
+func TestStopOutlastsARunButTheEndOfThatRunDoesNot(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		r := newRig(t)
-		r.app.startsAs = service.Ended
-		for i, patient := range []bool{true, false, true} {
-			_, wait := r.start()
-			if exit := wait(); exit.Restarts != restartsAlone || exit.Final || (exit.Looped >= startGrace) != patient {
-				t.Errorf("run %d: %+v", i, exit)
-			}
-			r.expect("start db, start app, restart app, stop app, stop db", runner.Progress{Failing: true, Detail: "app ended"})
+		r := keptRig(t, true)
+		p, wait := r.start()
+		r.app.State = reconcile.Stopped // the keeper has not looked yet
+		p.Signal(syscall.SIGTERM)
+		wait()
+		r.expect("start db, start app, stop app, stop db", isUp)
+		p, wait = r.start()
+		r.expect("start db", runner.Progress{Detail: "app was stopped, and waits for `systemctl start`", Why: reason.Reason{Cause: api.CauseAwaitsPerson}})
+		p.Allow(0)
+		wait()
+	})
+}
+
+func TestEndOfARunCancelsAStart(t *testing.T) {
+	testenv.Bubble(t, func(t *testing.T) {
+		r := keptRig(t, false)
+		r.db.hangs = true
+		p, wait := r.start()
+		p.Signal(syscall.SIGTERM)
+		wait()
+		r.expect("start db, stop app, stop db", runner.Progress{Detail: "db starts"})
+		if !r.keeper.refresh(t.Context()).atRest() {
+			t.Error("the start goes on")
 		}
 	})
 }
 
-func TestCrashLoopWithoutStandbySparesTheOtherParts(t *testing.T) {
-	for _, db := range []service.Phase{service.Up, service.Changing} {
-		testenv.Bubble(t, func(t *testing.T) {
-			r := newRig(t)
-			r.alone = true
-			r.db.startsAs = db
-			r.app.startsAs = service.Ended
-			fails := runner.Progress{Failing: true, Detail: "app ended"}
-			_, wait := r.start()
-			wait()
-			r.expect("start db, start app, restart app, stop app, stop db", fails)
-
-			_, wait = r.start()
-			r.after(10*time.Minute, func() {})
-			r.expect("start db, start app, restart app", fails)
-			r.after(2*maxDelay, func() { r.alone = false })
-			r.expect("restart app, stop app, stop db", fails)
-			if exit := wait(); exit.Restarts != restartsAlone {
-				t.Errorf("%+v", exit)
-			}
-		})
-	}
-}
-
-func TestCrashLoopWithNoPartToSpareRestartsTheService(t *testing.T) {
-	for _, db := range []service.Phase{service.Done, service.Ended} {
-		testenv.Bubble(t, func(t *testing.T) {
-			r := newRig(t)
-			r.alone = true
-			r.db.startsAs = db
-			r.app.startsAs = service.Ended
-			for i := range 2 {
-				p, wait := r.start()
-				late := time.AfterFunc(2*startGrace, func() { p.Signal(syscall.SIGTERM) })
-				if exit := wait(); !late.Stop() || exit.Restarts != restartsAlone {
-					t.Errorf("run %d beside a part in phase %d: %+v", i, db, exit)
-				}
-			}
-		})
-	}
-}
-
-func TestPartThatCannotStartSparesTheOthersWithoutStandby(t *testing.T) {
-	broken := errors.New("app did not start")
-	for what, c := range map[string]struct {
-		change func(*rig)
-		calls  string
-		told   runner.Progress
-	}{
-		"it is repaired":    {func(r *rig) { r.app.err = nil }, "start db, start app", isUp},
-		"a standby comes":   {func(r *rig) { r.alone = false }, "start db, start app, stop app, stop db", runner.Progress{Detail: broken.Error()}},
-		"nothing else runs": {func(r *rig) { r.writeGroup("cgroup.events", "populated 0") }, "start db, start app, stop app, stop db", runner.Progress{Detail: broken.Error()}},
-	} {
-		t.Run(what, func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
-				r := newRig(t)
-				r.alone = true
-				r.app.err = broken
-				_, wait := r.start()
-				wait()
-				r.expect("start db, start app, stop app, stop db", runner.Progress{Detail: broken.Error()})
-
-				r.writeGroup("cgroup.events", "populated 1")
-				p, wait := r.start()
-				r.after(10*time.Minute+maxDelay/2, func() {})
-				if slices.Contains(r.calls, "stop db") || len(r.calls) > 40 || !r.told.Failing || r.pausable.Load() == nil {
-					t.Errorf("%+v after %q", r.told, r.calls)
-				}
-				r.after(maxDelay, func() { r.calls = nil; c.change(r) })
-				r.expect(c.calls, c.told)
-				r.writeGroup("cgroup.events", "populated 0")
-				p.Allow(0)
-				wait()
-			})
-		})
-	}
-}
-
 func TestEndOfARun(t *testing.T) {
-	silence := errors.New("no answer")
 	for what, c := range map[string]struct {
 		change func(*rig, runner.Process)
 		want   runner.Exit
 	}{
-		"a person stops a unit":  {func(r *rig, _ runner.Process) { r.app.phase = service.Halted }, runner.Exit{Err: errHalted, Final: true}},
-		"no answer, and no life": {func(r *rig, _ runner.Process) { r.app.err = silence }, runner.Exit{Err: silence}},
-		"the lease ends":         {func(r *rig, p runner.Process) { r.app.phase = service.Ended; p.Allow(0) }, runner.Exit{}},
+		"a person stops a unit": {func(r *rig, _ runner.Process) { r.app.State = reconcile.Stopped }, runner.Exit{Err: reconcile.ErrHandedOver, Final: true}},
+		"the lease ends":        {func(r *rig, p runner.Process) { r.app.State = reconcile.Ended; p.Allow(0) }, runner.Exit{}},
 	} {
 		testenv.Bubble(t, func(t *testing.T) {
-			r := newRig(t)
+			r := keptRig(t, false)
 			p, wait := r.start()
+			r.expect("start db, start app", isUp)
 			r.after(0, func() { c.change(r, p) })
-			if exit := wait(); exit != c.want || slices.Contains(r.calls, "restart app") {
+			if exit := wait(); exit != c.want || slices.Contains(r.calls, "start app") {
 				t.Errorf("%s: %+v after %q", what, exit, r.calls)
 			}
 		})
 	}
 }
 
-func TestOnlyAnOlderImageMakesARefusedRestartFinal(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
-		r := newRig(t)
-		_, wait := r.start()
-		r.expect("start db, start app", isUp)
-		r.after(time.Second, func() { r.app.phase = service.Ended; r.app.refusal = errors.New("dockerd does not answer") })
-		r.after(time.Minute, func() { r.app.refusal = nil })
-		r.expect("restart app", isUp)
-		r.after(0, func() { r.app.phase = service.Ended; r.app.refusal = service.OlderImageError{} })
-		if exit := wait(); !errors.As(exit.Err, new(service.OlderImageError)) {
-			t.Errorf("%+v", exit)
-		}
-	})
-}
-
-func TestSilenceOfSystemdEndsNoLivingService(t *testing.T) {
-	for events, phase := range map[string]service.Phase{"populated 1": service.Up, "populated 0": service.Done} {
-		testenv.Bubble(t, func(t *testing.T) {
-			r := newRig(t)
-			r.writeGroup("cgroup.events", events)
-			r.app.startsAs = phase
-			p, wait := r.start()
-			r.after(time.Hour, func() { r.app.err = errors.New("no answer") })
-			r.expect("start db, start app", isUp)
-			r.writeGroup("cgroup.events", "populated 0")
-			p.Allow(0)
-			wait()
-		})
-	}
-}
-
 func TestNoPauseWhileAPartStarts(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		r := newRig(t)
+		r := keptRig(t, false)
 		p, wait := r.start()
-		for phase, want := range map[service.Phase]bool{service.Up: true, service.Changing: false, service.Suspended: true} {
-			r.after(0, func() { r.app.phase = phase })
+		for state, want := range map[reconcile.State]bool{reconcile.Up: true, reconcile.Changing: false, reconcile.Ended: true} {
+			r.after(0, func() { r.app.State = state })
 			resume := r.Pause()
 			if r.isFrozen() != want {
-				t.Errorf("in phase %d, the slice is frozen: %t", phase, !want)
+				t.Errorf("in state %d, the slice is frozen: %t", state, !want)
 			}
 			resume()
 		}
@@ -335,19 +265,11 @@ func TestNoPauseWhileAPartStarts(t *testing.T) {
 }
 
 func TestRestartWaitsForTheEndOfAPause(t *testing.T) {
-	r := newRig(t)
-	running := &run{workload: r.workload}
-	r.pausable.Store(running)
-	resume := r.Pause()
-	go func() {
-		for r.pausable.Load() != nil {
-			runtime.Gosched()
-		}
-		resume()
-	}()
-	err := running.thawed(t.Context(), func(context.Context) error {
-		defer r.Pause()()
-		if r.isFrozen() {
+	r := freezingRun(t)
+	go r.workload.Pause()()
+	err := r.thawed(func() error {
+		defer r.workload.Pause()()
+		if r.slice.Frozen() {
 			return errors.New("a part starts in a frozen slice")
 		}
 		return nil
@@ -355,28 +277,4 @@ func TestRestartWaitsForTheEndOfAPause(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
-}
-
-// A restart of the whole service would start the stopped part under the hands of a person.
-func TestStoppedPartOutlastsTheCrashLoopOfAnother(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
-		r := newRig(t)
-		r.onStopWait = true
-		p, wait := r.start()
-		r.after(10*time.Minute, func() {})
-		r.expect("start db, start app", isUp)
-		r.after(10*time.Minute, func() {
-			r.db.phase = service.Halted
-			r.app.phase = service.Ended
-			r.app.startsAs = service.Ended
-		})
-		r.expect("restart app", runner.Progress{Detail: "db ended, and waits for `systemctl start`", Why: forPerson})
-		r.after(time.Minute, func() {
-			r.db.phase = service.Up
-			r.app.startsAs = service.Up
-		})
-		r.expect("restart app", isUp)
-		p.Signal(syscall.SIGTERM)
-		wait()
-	})
 }

@@ -4,11 +4,12 @@
 // cluster's definition as far as root has accepted it. While the service should run and this device could
 // run it, package runner competes for the lock, and starts a run of the workload under it: files, virtual
 // IP, units and Compose project, in this order. Package fence ends the run if the supervisor cannot.
+//
+// Package reconcile decides which parts run, and the keeper carries that out.
 package supervisor
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"sync"
@@ -24,6 +25,7 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/fetch"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 	"github.com/edgeraft/edgeraft/internal/service/runner"
 	"github.com/edgeraft/edgeraft/internal/service/vip"
 	"github.com/edgeraft/edgeraft/internal/sys/clock"
@@ -39,11 +41,11 @@ const (
 	callTimeout = 5 * time.Second
 	// approachEvery is the pause between two looks at a standby that catches up for a drain.
 	approachEvery = 50 * time.Millisecond
+	// exitTime is for the last look at the parts. It fits into the time that systemd gives a supervisor for its stop.
+	exitTime = 3 * time.Second
 	// noStopTimeout leaves the time for a stop to systemd and Docker.
 	noStopTimeout = 365 * 24 * time.Hour
 )
-
-var errHalted = errors.New("the service was stopped with systemctl; this device stays out until it is started again")
 
 type supervisor struct {
 	*workload
@@ -59,6 +61,8 @@ type supervisor struct {
 	survivor atomic.Pointer[survivorRecord]
 	// addressLack has the reason why the last run here lacks its virtual IP, or nil.
 	addressLack atomic.Pointer[error]
+	successor   atomic.Uint64 // as in reconcile.Facts
+	ending      atomic.Bool   // no further run will begin
 
 	order     atomic.Pointer[api.ServiceOrder] // nil before the first answer of the cluster
 	inspected atomic.Pointer[readiness]        // nil before the first inspection
@@ -75,20 +79,12 @@ func newSupervisor(w *workload) *supervisor {
 		reinspect: wakeup.New(), replan: wakeup.New(), hurry: wakeup.New(),
 		renote: wakeup.New(), forced: wakeup.New(),
 	}
-	w.canMove = s.hasStandby
-	w.settle = s.settleContainers
-	w.waits = func() bool {
-		spec := s.facts().spec()
-		return (spec != nil && spec.OnStop == api.OnStopWait) || w.editedAfterStop()
-	}
 	if w.project != nil {
 		w.project.agent = s.agent
 		w.project.order = s.order.Load
 		w.project.pinned = func() bool { return s.facts().pinned != nil }
 		w.project.heldLast = s.heldLast
-		w.project.changed = w.changed.Wake
-		w.project.started.load(service.LastStartFile(s.name))
-		w.project.Load().Consult(s.past)
+		w.project.keeper = w.keeper
 	}
 	return s
 }
@@ -115,17 +111,14 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	defer s.reporter.Close()
 	defer s.startData()()
 	s.last.load(service.LastHoldFile(s.name))
-	if hold := s.last.hold.Load(); hold != nil {
-		s.ranUnder.CompareAndSwap(0, hold.Lock.Token)
-		s.recallStops(hold.Spec.Restarts)
-		if survivor == nil {
-			s.openGap(hold.Spec.Restarts)
-		}
-	}
-	defer s.leaveGap()
 	s.resumeAlone(survivor != nil)
 
 	defer s.thawEarly()
+	stopKeeper, err := s.startKeeper()
+	if err != nil {
+		return err
+	}
+	defer stopKeeper()
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -147,17 +140,6 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	if s.project != nil {
 		tasks.Go(func() { s.agent.ServeProgram(ctx, s.name, fetch.Topic, s.project.handOut) })
 	}
-	for _, r := range s.resources {
-		tasks.Go(func() {
-			r.Watch(ctx, func() {
-				s.changed.Wake()
-				s.reinspect.Wake()
-				s.catchContainers(ctx)
-				s.tendGap(ctx)
-			})
-		})
-	}
-
 	if survivor != nil {
 		s.replan.Wake()
 		s.compete(ctx, s.survivor.Load().Spec, survivor)
@@ -165,7 +147,7 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 	}
 	for rested := false; ctx.Err() == nil; {
 		if s.halted.Load() {
-			return errHalted
+			return reconcile.ErrHandedOver
 		}
 		if phase, _ := s.lone.get(); phase == rejoined {
 			s.moveLone(notAlone, rejoined)
@@ -183,6 +165,32 @@ func (s *supervisor) run(ctx context.Context) (err error) {
 		rested = !p.compete && f.rests()
 	}
 	return nil
+}
+
+// startKeeper starts what must outlast the last run, during whose end a person may still type a command.
+func (s *supervisor) startKeeper() (stop func(), err error) {
+	world, err := newDevice(s)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var tasks sync.WaitGroup
+	for _, r := range s.resources {
+		tasks.Go(func() {
+			r.Watch(ctx, func() {
+				s.keeper.changed.Wake()
+				s.reinspect.Wake()
+			})
+		})
+	}
+	tasks.Go(func() { s.keeper.run(ctx, world) })
+	return func() {
+		s.ending.Store(true)
+		time.AfterFunc(exitTime, cancel)
+		s.keeper.refresh(ctx)
+		cancel()
+		tasks.Wait()
+	}, nil
 }
 
 // adoptOrClear ends what an earlier supervisor has left, unless that is a run that can go on.
@@ -211,8 +219,8 @@ func (s *supervisor) followOrders(ctx context.Context) {
 		if order.Tag != tag {
 			tag = order.Tag
 			s.followLock(order)
-			s.noteStartOrder(order.Spec)
 			s.order.Store(&order)
+			s.keeper.changed.Wake()
 			s.reporter.RenewNow()
 			s.renote.Wake()
 			s.reinspect.Wake()
@@ -224,8 +232,9 @@ func (s *supervisor) followOrders(ctx context.Context) {
 func (s *supervisor) facts() facts {
 	f := facts{accepted: s.acceptedSpec(), order: s.order.Load(), holds: s.reporter.Holds(), problem: s.readiness().problem, pinned: s.pin.spec()}
 	if s.project != nil {
-		f.older = s.project.checkImages(s.readiness().images)
-		f.byHand = s.project.early.Load() != nil
+		decided := s.keeper.latest.Load()
+		f.older = s.project.withCure(decided.Unfit)
+		f.byHand = decided.Early
 	}
 	if record := s.survivor.Load(); record != nil {
 		f.survivor = &record.Spec

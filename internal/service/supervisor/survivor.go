@@ -51,19 +51,15 @@ func (w *workload) findSurvivor() *survivorRecord {
 
 // adopt continues a run. It is paused until the runner resumes it.
 func (w *workload) adopt(record *survivorRecord) (*runner.Survivor, error) {
-	r, alive, wanted := w.newRun(w.gate.Deadline())
+	r, alive, wanted := w.newRun(record.Lock.Token, w.gate.Deadline())
 	r.opened = true
-	r.ranUnder.Store(record.Lock.Token)
 	r.freezing = freezing{allowed: true, lock: record.Lock}
 	w.competesAs.Store(&record.Spec)
 	if err := r.Pause(); err != nil {
+		w.current.Store(nil)
 		return nil, err
 	}
-	w.busy.Lock()
-	go func() {
-		defer w.busy.Unlock()
-		r.live(alive, wanted, r.watch)
-	}()
+	go r.live(alive, wanted, r.watch)
 	return &runner.Survivor{Process: r, Lock: record.Lock, KillAt: r.until}, nil
 }
 

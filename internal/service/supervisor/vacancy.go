@@ -23,8 +23,8 @@ type retryingData struct {
 // the quorum, and may not know before that its copy is current.
 func (d retryingData) Admit(ctx context.Context, wait time.Duration) (string, error) {
 	deadline := time.Now().Add(wait)
-	for d.s.ranUnder.Load() != 0 {
-		if id, lacks := d.LacksFolders(); lacks && d.s.stoppedInGap(ctx) {
+	for d.s.ranLast() {
+		if id, lacks := d.LacksFolders(); lacks && d.s.rests(ctx) {
 			return id, nil
 		}
 		id, err := d.replicated.Admit(ctx, min(time.Until(deadline), retryPause))
@@ -41,7 +41,7 @@ func (d retryingData) Admit(ctx context.Context, wait time.Duration) (string, er
 // Take implements runner.Data. It goes on until the folders have files, or a person asks for a start.
 func (d retryingData) Take(ctx context.Context, token uint64, pinned bool) error {
 	for {
-		stopped := d.s.stoppedInGap(ctx) // before the look at the folders, which a script fills before its start
+		stopped := d.s.rests(ctx) // before the look at the folders, which a script fills before its start
 		err := d.replicated.Take(ctx, token, pinned)
 		if _, lacks := d.LacksFolders(); err == nil || !lacks || !stopped {
 			return err
@@ -51,30 +51,16 @@ func (d retryingData) Take(ctx context.Context, token uint64, pinned bool) error
 		if !clock.Sleep(ctx, lookLater) {
 			return ctx.Err()
 		}
-		d.s.judgeContainers(ctx)
 	}
 }
 
-// judgeContainers keeps the files of containers that a person has just started from counting as a restore.
-func (s *supervisor) judgeContainers(ctx context.Context) {
-	if s.project == nil {
-		return
-	}
-	s.busy.Lock()
-	defer s.busy.Unlock()
-	_ = s.settleContainers(ctx) // the inspection tries again, and reports the error
-}
-
-// stoppedInGap reports whether a person has stopped the service on this device, and has not asked for a start.
-func (w *workload) stoppedInGap(ctx context.Context) bool {
-	if w.ranUnder.Load() == 0 || (w.project != nil && w.project.early.Load() != nil) {
+// rests reports whether a person has stopped the service on this device, and has not asked for a start.
+func (s *supervisor) rests(ctx context.Context) bool {
+	if !s.ranLast() {
 		return false
 	}
-	w.tendGap(ctx)
-	if wait := w.wait.Load(); w.project != nil && wait != nil && wait.Edited { // the folder may have been lost
-		return false
-	}
-	return w.openingOnLastHolder(ctx, false) == startNothing
+	r := s.keeper.refresh(ctx)
+	return r.Resting && !r.Early
 }
 
 // waitsFor names the command with which a person starts the service.

@@ -1,7 +1,6 @@
 package supervisor
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
 
@@ -10,8 +9,6 @@ import (
 	"github.com/edgeraft/edgeraft/internal/service/fence"
 	"github.com/edgeraft/edgeraft/internal/service/silence"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
-	"github.com/edgeraft/edgeraft/internal/sys/dpkg"
-	"github.com/edgeraft/edgeraft/internal/sys/wakeup"
 )
 
 // workload has the resources of a service on this device. It implements runner.Workload.
@@ -20,7 +17,6 @@ type workload struct {
 	gate     fence.Gate
 	slice    fence.Slice
 	packets  packets
-	wait     service.WaitFiles
 	ungated  error // why the slice has no packet gate
 
 	guard guardKeeper
@@ -34,32 +30,15 @@ type workload struct {
 	quotes   quotes
 	toldStay sync.Once // that the service stays on a full disk
 
-	changed wakeup.Signal // a resource may have changed
-	// canMove reports whether a standby would take the service over.
-	canMove func(context.Context) bool
-	// waits reports whether the service has --on-stop wait.
-	waits func() bool
-	// packagesChanging reports whether apt or dpkg is at work.
-	packagesChanging func() bool
+	keeper *keeper
 	// onChosenData reports whether the run begins on a state that a person has chosen. It is nil without replicated folders.
 	onChosenData func() bool
-	// settle carries out the fate of the containers that a person has made. The caller holds busy.
-	settle func(context.Context) error
-	// busy is held by a run, and while containers are replaced.
-	busy       sync.Mutex
-	looped     bool                       // the last run was the first of a crash loop; guarded by busy
-	misstarted bool                       // the start of the last run has failed; guarded by busy
-	confined   atomic.Bool                // no container that a person has made is left from an earlier run
-	pausable   atomic.Pointer[run]        // the run in which no part starts, or nil
-	ranUnder   atomic.Uint64              // the token of the last run; 0 if another device has taken over since
-	halted     atomic.Bool                // a person has stopped a unit
-	watched    atomic.Bool                // a run has started its parts, and has not begun to stop them
-	strayed    atomic.Pointer[strayed]    // the last such event, or nil
-	asked      atomic.Pointer[startOrder] // nil before the first definition
-	unstored   atomic.Pointer[error]      // the result of the last change of the Wait
 
-	gapMu sync.Mutex
-	gap   *gap // nil during a run, and on a standby
+	current  atomic.Pointer[run]           // nil between two runs
+	pausable atomic.Pointer[run]           // the run in which no part starts, or nil
+	halted   atomic.Bool                   // a person has stopped a unit
+	early    atomic.Pointer[[]fence.Slice] // see frozenEarly
+	strayed  atomic.Pointer[strayed]       // the last such event, or nil
 }
 
 func openWorkload(name string) (*workload, error) {
@@ -71,8 +50,7 @@ func openWorkload(name string) (*workload, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &workload{accepted: accepted, gate: fence.GateOf(name), slice: slice, changed: wakeup.New(), packagesChanging: dpkg.Changing}
-	w.wait = service.Root("").WaitFiles(name)
+	w := &workload{accepted: accepted, gate: fence.GateOf(name), slice: slice, keeper: newKeeper()}
 	w.packets.gate, w.ungated = silence.OpenGate(string(slice))
 	manager := new(systemd.Manager)
 	w.guard.name = name
@@ -87,7 +65,7 @@ func openWorkload(name string) (*workload, error) {
 		if err != nil {
 			return nil, err
 		}
-		w.project = newProject(loaded, service.ImagesFile(name))
+		w.project = newProject(loaded)
 		w.resources = append(w.resources, w.project)
 	}
 	return w, nil

@@ -1,22 +1,17 @@
 package systemd
 
 import (
+	"fmt"
 	"maps"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/edgeraft/edgeraft/internal/service"
-)
+	"github.com/godbus/dbus/v5"
 
-func conditionOf(t *testing.T, u *Unit) service.Condition {
-	t.Helper()
-	all, err := u.Conditions(t.Context())
-	if err != nil || len(all) != 1 {
-		t.Fatal(all, err)
-	}
-	return all[0]
-}
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+)
 
 func TestConditionOfAUnit(t *testing.T) {
 	type settings = map[string]any
@@ -28,27 +23,29 @@ func TestConditionOfAUnit(t *testing.T) {
 		state, job string
 		settings
 		processes int
-		want      service.Phase
+		want      reconcile.State
 		detail    string
 	}{
-		"running":                    {state: "active/running", want: service.Up},
-		"reloading":                  {state: "reloading/reload", want: service.Up},
-		"starting":                   {state: "activating/start", want: service.Changing},
-		"queued":                     {state: "inactive/dead", job: "start", want: service.Changing},
-		"stopped":                    {state: "inactive/dead", want: service.Halted},
-		"killed by a slow stop":      {state: "failed/failed", settings: ended("timeout", codeKilled, 9), want: service.Halted},
-		"an exit code":               {state: crashed, settings: ended("exit-code", codeExited, 15), want: service.Ended, detail: "ended: exit code 15"},
-		"SIGTERM":                    {state: crashed, settings: ended("success", codeKilled, 15), want: service.Ended, detail: "ended: signal 15 (terminated)"},
-		"out of memory":              {state: crashed, settings: ended("oom-kill", codeKilled, 9), want: service.Ended, detail: "ended: oom-kill"},
-		"crashed, and needed":        {state: crashed, job: "start", want: service.Ended},
-		"crashed, and restarted":     {state: crashed, job: "restart", want: service.Changing},
-		"a tunnel":                   {state: exited, settings: settings{"Type": "oneshot"}, want: service.Done},
-		"a tunnel that failed":       {state: "failed/failed", settings: settings{"Type": "oneshot", "ExecMainStatus": int32(1)}, want: service.Ended},
-		"a script that remains":      {state: exited, settings: ended("success", codeExited, 0), want: service.Done},
-		"a script with a daemon":     {state: exited, settings: ended("success", codeExited, 0), processes: 1, want: service.Up},
-		"a dead daemon":              {state: exited, settings: settings{"Type": "forking", "ExecMainCode": int32(codeExited)}, want: service.Ended, detail: "no process"},
-		"a killed program remains":   {state: exited, settings: ended("success", codeKilled, 15), want: service.Ended},
-		"a program remains too late": {state: exited, settings: settings{"ExecMainCode": int32(codeExited), "ExecMainExitTimestampMonotonic": uint64(3600e6)}, want: service.Ended},
+		"running":                    {state: "active/running", want: reconcile.Up},
+		"reloading":                  {state: "reloading/reload", want: reconcile.Up},
+		"starting":                   {state: "activating/start", want: reconcile.Changing},
+		"queued":                     {state: "inactive/dead", job: "start", want: reconcile.Changing},
+		"stopping":                   {state: "deactivating/stop", job: "stop", want: reconcile.Stopping},
+		"without a lease":            {state: "inactive/dead", settings: settings{"Result": "exec-condition"}, want: reconcile.Ended},
+		"stopped":                    {state: "inactive/dead", want: reconcile.Stopped},
+		"killed by a slow stop":      {state: "failed/failed", settings: ended("timeout", codeKilled, 9), want: reconcile.Stopped},
+		"an exit code":               {state: crashed, settings: ended("exit-code", codeExited, 15), want: reconcile.Ended, detail: "ended: exit code 15"},
+		"SIGTERM":                    {state: crashed, settings: ended("success", codeKilled, 15), want: reconcile.Ended, detail: "ended: signal 15 (terminated)"},
+		"out of memory":              {state: crashed, settings: ended("oom-kill", codeKilled, 9), want: reconcile.Ended, detail: "ended: oom-kill"},
+		"crashed, and needed":        {state: crashed, job: "start", want: reconcile.Ended},
+		"crashed, and restarted":     {state: crashed, job: "restart", want: reconcile.Changing},
+		"a tunnel":                   {state: exited, settings: settings{"Type": "oneshot"}, want: reconcile.Idle},
+		"a tunnel that failed":       {state: "failed/failed", settings: settings{"Type": "oneshot", "ExecMainStatus": int32(1)}, want: reconcile.Ended},
+		"a script that remains":      {state: exited, settings: ended("success", codeExited, 0), want: reconcile.Idle},
+		"a script with a daemon":     {state: exited, settings: ended("success", codeExited, 0), processes: 1, want: reconcile.Up},
+		"a dead daemon":              {state: exited, settings: settings{"Type": "forking", "ExecMainCode": int32(codeExited)}, want: reconcile.Ended, detail: "no process"},
+		"a killed program remains":   {state: exited, settings: ended("success", codeKilled, 15), want: reconcile.Ended},
+		"a program remains too late": {state: exited, settings: settings{"ExecMainCode": int32(codeExited), "ExecMainExitTimestampMonotonic": uint64(3600e6)}, want: reconcile.Ended},
 	} {
 		f, m := newFakeSystemd(t)
 		fake := f.unit("a.service")
@@ -58,10 +55,10 @@ func TestConditionOfAUnit(t *testing.T) {
 		fake.processes = c.processes
 		maps.Copy(fake.properties, c.settings)
 		u := &Unit{Manager: m, Name: "a.service"}
-		if got := conditionOf(t, u); got.Phase != c.want || !strings.Contains(got.Detail, c.detail) {
-			t.Errorf("%s: phase %d, %q; want %d, %q", what, got.Phase, got.Detail, c.want, c.detail)
+		if got := u.Look(t.Context()); got.State != c.want || !strings.Contains(got.Words, c.detail) {
+			t.Errorf("%s: phase %d, %q; want %d, %q", what, got.State, got.Words, c.want, c.detail)
 		}
-		if idle := u.Idle(t.Context()); idle != (c.want == service.Done) {
+		if idle := u.Idle(t.Context()); idle != (c.want == reconcile.Idle) {
 			t.Errorf("%s: idle is %t", what, idle)
 		}
 	}
@@ -75,8 +72,8 @@ func TestWishForARestartIsNoCrash(t *testing.T) {
 			"Result": "exit-code", "ExecMainCode": int32(codeExited), "ExecMainStatus": status,
 			"RestartForceExitStatus": []any{[]int32{1, 100}, []int32{2}},
 		})
-		if got := conditionOf(t, &Unit{Manager: m, Name: "a.service"}); got.Clean != clean {
-			t.Errorf("exit code %d: clean is %t", status, got.Clean)
+		if got := (&Unit{Manager: m, Name: "a.service"}).Look(t.Context()); (got.Exit == reconcile.Success) != clean {
+			t.Errorf("exit code %d: clean is %t", status, !clean)
 		}
 	}
 }
@@ -87,47 +84,61 @@ func TestStopByEdgeraftIsNoWishOfAPerson(t *testing.T) {
 	f.unit("between.target").properties["RequiredBy"] = []string{"bridge.service"}
 	f.unit("bridge.service").properties["Requires"] = []string{"broker.service"}
 	bridge := &Unit{Manager: m, Name: "bridge.service"}
-	expect := func(when string, want service.Phase) {
+	expect := func(when string, want reconcile.State) {
 		t.Helper()
-		if got := conditionOf(t, bridge); got.Phase != want {
-			t.Errorf("%s: %s", when, got.Detail)
+		if got := bridge.Look(t.Context()); got.State != want {
+			t.Errorf("%s: %s", when, got.Words)
 		}
 	}
 	if err := (&Unit{Manager: m, Name: "broker.service"}).Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	f.unit("broker.service").Job = 7
-	expect("while the broker stops", service.Changing)
+	expect("while the broker stops", reconcile.Changing)
 	f.unit("broker.service").Job = 0
 	if err := changes.Hold(t.Context(), func() error {
-		expect("during service add", service.Changing)
+		expect("during service add", reconcile.Changing)
 		return nil
 	}); err != nil {
 		t.Fatal(err)
 	}
-	expect("after its stop", service.Interrupted)
-	if err := conditionOf(t, bridge).Restart(t.Context()); err != nil {
+	expect("after its stop", reconcile.Interrupted)
+	if err := bridge.RestartAlone(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	expect("after the restart", service.Up)
+	expect("after the restart", reconcile.Up)
 	f.stop("broker.service")
-	expect("after a stop by a person", service.Halted)
+	expect("after a stop by a person", reconcile.Stopped)
 	f.unit("bridge.service").properties["BindsTo"] = []string{"broker.service"}
 	f.unit("broker.service").become("activating/auto-restart")
-	expect("after a crash of a unit to which it is bound", service.Changing)
+	expect("after a crash of a unit to which it is bound", reconcile.Changing)
 	f.unit("broker.service").become("active/running")
-	expect("after the restart of that unit", service.Interrupted)
+	expect("after the restart of that unit", reconcile.Interrupted)
 }
 
-func TestRestartThatSystemdSkipsIsAFailure(t *testing.T) {
-	f, m := newFakeSystemd(t)
-	f.unit("a.service").startsAs = "inactive/dead"
-	u := &Unit{Manager: m, Name: "a.service"}
-	if err := conditionOf(t, u).Restart(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if got := conditionOf(t, u); got.Phase != service.Ended || !strings.Contains(got.Detail, "a condition or a dependency") {
-		t.Error(got.Detail)
+func TestOutcomeOfARestart(t *testing.T) {
+	const down, skipped = "inactive/dead", "a condition or a dependency"
+	overruled := ErrOverruled.Error()
+	for what, c := range map[string]struct {
+		fakeUnit
+		want string
+	}{
+		"another crash":    {fakeUnit{startsAs: "activating/auto-restart"}, "<nil>"},
+		"a closed gate":    {fakeUnit{startsAs: down, properties: map[string]any{"ConditionResult": false}}, skipped},
+		"no lease":         {fakeUnit{startsAs: down, properties: map[string]any{"Result": "exec-condition"}}, skipped},
+		"a dependency":     {fakeUnit{startsAs: down, jobResult: "dependency"}, skipped},
+		"a stop before it": {fakeUnit{refusal: dbus.Error{Name: busName + ".TransactionIsDestructive"}}, overruled},
+		"a stop during it": {fakeUnit{startsAs: down, jobResult: "canceled"}, overruled},
+		"a stop after it":  {fakeUnit{startsAs: down}, overruled},
+	} {
+		f, m := newFakeSystemd(t)
+		a := f.unit("a.service")
+		a.startsAs, a.jobResult, a.refusal = c.startsAs, c.jobResult, c.refusal
+		maps.Copy(a.properties, c.properties)
+		err := (&Unit{Manager: m, Name: a.Name, Slice: service.Slice("a")}).RestartAlone(t.Context())
+		if !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: %v", what, err)
+		}
 	}
 }
 
@@ -154,7 +165,7 @@ func TestPolicyOfAUnit(t *testing.T) {
 		{[]string{"[Service]\nRestartSec=500ms", "[Service]\nRestartSec=soon"}, false, 500 * time.Millisecond},
 		{[]string{"[Service]\n#Restart=always\n[X-Other]\nRestart=always"}, false, defaultDelay},
 	} {
-		if got := parsePolicy(c.files); got != (service.RestartPolicy{Restarts: c.restarts, Delay: c.delay}) {
+		if got := parsePolicy(c.files); got != (reconcile.Policy{Restarts: c.restarts, Delay: c.delay}) {
 			t.Errorf("%q: %+v", c.files, got)
 		}
 	}

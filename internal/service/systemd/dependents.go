@@ -7,58 +7,52 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/memory"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
-const (
-	// maxDependents limits the search for the units that stop together with one unit.
-	maxDependents = 256
-	// markLife is the time after which a unit that still runs was not stopped after all.
-	markLife = 5 * time.Second
-)
+// maxDependents limits the search for the units that stop together with one unit.
+const maxDependents = 256
 
 // These are variables for tests.
 var (
 	marksDir     = service.RuntimeDir + ".interrupted"
 	changes      = service.Changes
-	waitingUnits = service.Root("").WaitingUnits
+	waitingUnits = memory.AllHeld
 )
 
-// mark is a file that says that a unit stops because of what edgeraft does to another one. systemd does not
-// tell why it has stopped a unit, and the two may have different supervisors. Errors are ignored: without
+// mark is a file that names the invocation of a unit that stops because of what edgeraft does to another one. systemd
+// does not tell why it has stopped a unit, and the two may have different supervisors. Errors are ignored: without
 // its mark, a unit counts as stopped by a person, and moves to a standby.
 type mark string
 
 func markOf(unit string) mark { return mark(filepath.Join(marksDir, unit)) }
 
-func (m mark) set() {
-	_ = os.MkdirAll(marksDir, 0o755)
-	_ = os.WriteFile(string(m), []byte("\n"), 0o644)
+func (m mark) set(text string) {
+	_ = os.MkdirAll(filepath.Dir(string(m)), 0o755)
+	_ = smallfile.Replace(string(m), []byte(text))
 }
 
 func (m mark) clear() { _ = os.Remove(string(m)) }
 
-// setAt returns the zero time for a mark that is not set.
-func (m mark) setAt() time.Time {
-	info, err := os.Stat(string(m))
-	if err != nil {
-		return time.Time{}
-	}
-	return info.ModTime()
+func (m mark) read() (text string, isSet bool) {
+	content, err := os.ReadFile(string(m))
+	return strings.TrimSpace(string(content)), err == nil
 }
 
-func (m mark) isSet() bool { return !m.setAt().IsZero() }
-
-func (m mark) expire() {
-	if at := m.setAt(); !at.IsZero() && time.Since(at).Abs() > markLife {
-		m.clear()
-	}
+func (m mark) names(invocation string) bool {
+	marked, isSet := m.read()
+	return isSet && sameInvocation(marked, invocation)
 }
 
-// The dependencies along which systemd passes on a stop, and a crash (systemd.unit(5)).
+// sameInvocation allows for systemd, which forgets that of a unit that is down.
+func sameInvocation(marked, present string) bool { return present == "" || present == marked }
+
+// The dependencies along which systemd passes on a start, a stop, and a crash (systemd.unit(5)).
 var (
+	startsWith  = []string{"Requires", "Wants", "BindsTo"}
 	stopsWith   = []string{"RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf"}
 	crashesWith = []string{"BoundBy"}
 )
@@ -97,7 +91,7 @@ func (u *Unit) checkPulls(ctx context.Context) error {
 	if len(waiting) == 0 {
 		return nil
 	}
-	for _, name := range u.Manager.reach(ctx, u.Name, "Requires", "Wants", "BindsTo")[1:] {
+	for _, name := range u.Manager.reach(ctx, u.Name, startsWith...)[1:] {
 		if slices.Contains(waiting, name) {
 			return fmt.Errorf("%s would also start %s, which was stopped by hand on this device", u.Name, name)
 		}
@@ -105,15 +99,38 @@ func (u *Unit) checkPulls(ctx context.Context) error {
 	return nil
 }
 
-// markDependents marks the units in these dependencies of the unit, and all that stop with them. It
-// returns them.
-func (u *Unit) markDependents(ctx context.Context, dependencies []string) []string {
+// markUnits marks those that are in a certain state. The caller calls settle as soon as systemd has its job, which takes
+// the mark from each unit that goes on.
+func (m *Manager) markUnits(ctx context.Context, units []string, concerned func(state) bool) (settle func()) {
+	var marked []string
+	for _, name := range units {
+		if s, err := m.state(ctx, name); err == nil && concerned(s) {
+			markOf(name).set(m.properties(ctx, s.Path).invocation())
+			marked = append(marked, name)
+		}
+	}
+	return func() {
+		for _, name := range marked {
+			if s, err := m.state(context.WithoutCancel(ctx), name); err == nil && s.goesOn() {
+				markOf(name).clear()
+			}
+		}
+	}
+}
+
+// goesOn reports whether a unit runs or is about to, and nobody has asked for its stop.
+func (s state) goesOn() bool {
+	rests := s.down() && s.Job == 0
+	return !rests && s.JobType != "stop"
+}
+
+// followers returns the units in these dependencies of the unit, and all that stop with them.
+func (u *Unit) followers(ctx context.Context, dependencies []string) []string {
 	found := []string{u.Name}
 	for i := 0; i < min(len(found), maxDependents); i++ {
 		for _, unit := range u.Manager.related(ctx, found[i], dependencies...) {
 			if !slices.Contains(found, unit) {
 				found = append(found, unit)
-				markOf(unit).set()
 			}
 		}
 		dependencies = stopsWith
@@ -145,8 +162,7 @@ func (u *Unit) bystandersDir() string { return filepath.Join(marksDir, u.Name+".
 
 func (u *Unit) noteBystanders(ctx context.Context, dependents []string) {
 	for _, name := range u.Manager.bystanders(ctx, dependents) {
-		_ = os.MkdirAll(u.bystandersDir(), 0o755)
-		mark(filepath.Join(u.bystandersDir(), name)).set()
+		mark(filepath.Join(u.bystandersDir(), name)).set("")
 	}
 }
 
@@ -163,20 +179,24 @@ func (u *Unit) resumeBystanders(ctx context.Context) {
 	_ = os.RemoveAll(u.bystandersDir())
 }
 
-// interruption explains a unit that is down, for the fields of an observation with these names.
-func (u *Unit) interruption(ctx context.Context, s state) (interrupted, blocked bool) {
-	interrupted = markOf(u.Name).isSet()
-	bound := u.Manager.related(ctx, s.Name, "BindsTo")
-	for _, name := range append(u.Manager.related(ctx, s.Name, "Requires"), bound...) {
+// interruption explains a unit that stops or is down, for the fields of an observation with these names.
+func (u *Unit) interruption(ctx context.Context, invocation string) (interrupted, blocked bool) {
+	interrupted = markOf(u.Name).names(invocation)
+	bound := u.Manager.related(ctx, u.Name, "BindsTo")
+	for _, name := range append(u.Manager.related(ctx, u.Name, "Requires"), bound...) {
 		if !strings.HasSuffix(name, ".service") {
 			continue
 		}
-		needed, _ := u.Manager.state(ctx, name) // after an error, the mark alone decides
-		if !interrupted && needed.crashed() && slices.Contains(bound, name) {
+		needed, _ := u.Manager.state(ctx, name)                    // after an error, the mark alone decides
+		ends := needed.Active == "deactivating" && needed.Job == 0 // by itself, because a stop has a job
+		crashed := ends || needed.crashed()
+		if fellWith := crashed && slices.Contains(bound, name); fellWith && !interrupted {
 			interrupted = true
-			markOf(u.Name).set() // the reason outlasts the restart of that unit
+			markOf(u.Name).set(invocation) // the reason outlasts the restart of that unit
 		}
-		blocked = blocked || needed.crashed() || needed.Job != 0
+		if crashed || needed.Job != 0 {
+			blocked = true
+		}
 	}
 	// `service add` stops a unit before that has its gate, and a start of this one would bring it back.
 	return interrupted, interrupted && (blocked || changes.Held())

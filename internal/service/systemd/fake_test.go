@@ -1,9 +1,12 @@
 package systemd
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,6 +21,8 @@ type fakeUnit struct {
 	properties map[string]any
 	processes  int
 	startsAs   string // "ACTIVE/SUB" after a start
+	jobResult  string
+	refusal    error // of a start
 }
 
 func (u *fakeUnit) become(activeAndSub string) {
@@ -32,7 +37,16 @@ func newFakeSystemd(t *testing.T) (fakeSystemd, *Manager) {
 	changes = service.ChangeLock(filepath.Join(t.TempDir(), "lock"))
 	waitingUnits = func() []string { return nil }
 	f := fakeSystemd{}
-	return f, &Manager{answer: f.answer}
+	m := new(Manager)
+	m.answer = func(path dbus.ObjectPath, method string, args []any) *dbus.Call {
+		call := f.answer(path, method, args)
+		if strings.HasSuffix(method, "tartUnit") && m.receiver != nil {
+			name := args[0].(string)
+			m.receiver(&dbus.Signal{Name: busName + ".Manager.JobRemoved", Body: []any{uint32(1), dbus.ObjectPath("job"), name, cmp.Or(f.unit(name).jobResult, "done")}})
+		}
+		return call
+	}
+	return f, m
 }
 
 func (f fakeSystemd) unit(name string) *fakeUnit {
@@ -44,6 +58,7 @@ func (f fakeSystemd) unit(name string) *fakeUnit {
 			properties: map[string]any{
 				"Type": "simple", "Result": "success", "ExecMainCode": int32(0), "ExecMainStatus": int32(0), "InvocationID": []byte{0},
 				"ExecMainStartTimestampMonotonic": uint64(0), "ExecMainExitTimestampMonotonic": uint64(0), "FragmentPath": "", "DropInPaths": none,
+				"ConditionResult": true, "ConditionTimestampMonotonic": uint64(0), "ActiveExitTimestampMonotonic": uint64(0),
 				"PartOf": none, "Wants": none, "Requisite": none,
 				"Requires": none, "BindsTo": none, "RequiredBy": none, "RequisiteOf": none, "BoundBy": none, "ConsistsOf": none,
 			},
@@ -65,6 +80,14 @@ func (f fakeSystemd) answer(path dbus.ObjectPath, method string, args []any) *db
 		return reply(make([]process, f.unit(args[0].(string)).processes))
 	case "StartUnit", "RestartUnit":
 		u := f.unit(args[0].(string))
+		if isListener(u.Name) && u.properties["ExecStop"] == nil {
+			break
+		}
+		if u.refusal != nil {
+			return &dbus.Call{Err: u.refusal}
+		}
+		u.properties["InvocationID"] = fmt.Append(nil, stamp())
+		u.properties["ConditionTimestampMonotonic"] = stamp()
 		u.become(u.startsAs)
 		return reply("job")
 	case "StartTransientUnit":
@@ -82,9 +105,29 @@ func (f fakeSystemd) answer(path dbus.ObjectPath, method string, args []any) *db
 }
 
 func (f fakeSystemd) stop(name string) {
+	if !f.unit(name).down() {
+		f.unit(name).properties["ActiveExitTimestampMonotonic"] = stamp()
+	}
 	f.unit(name).become("inactive/dead")
+	for other, u := range f {
+		if slices.Contains(u.properties["PartOf"].([]string), name) {
+			f.stop(other)
+		}
+		if upheld, _ := u.properties["Upholds"].([]string); slices.Contains(upheld, name) && !u.down() {
+			f.unit(name).become("active/exited")
+		}
+	}
 	for _, dependent := range f.unit(name).properties["RequiredBy"].([]string) {
 		f.stop(dependent)
+	}
+}
+
+// stamp returns a time that is later than all before it.
+func stamp() uint64 {
+	for before := monotonic(); ; {
+		if now := monotonic(); now > before {
+			return now
+		}
 	}
 }
 

@@ -135,7 +135,7 @@ func (s *dependentSearch) makeUp(ctx context.Context, d Dependent, run serviceRu
 
 func (s *dependentSearch) start(ctx context.Context, name string) {
 	if s.err == nil {
-		_ = (&Unit{Manager: s.manager, Name: name}).enqueue(ctx, "StartUnit") // a refusal protects a person's stop
+		_, _ = (&Unit{Manager: s.manager, Name: name}).enqueue(ctx, "StartUnit") // a refusal protects a person's stop
 		s.started = append(s.started, name)
 	}
 }

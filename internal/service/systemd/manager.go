@@ -38,6 +38,8 @@ type Manager struct {
 	conn *dbus.Conn
 	// answer, if not nil, stands in for systemd in tests.
 	answer func(path dbus.ObjectPath, method string, args []any) *dbus.Call
+	// receiver gets the signals of that stand-in.
+	receiver func(*dbus.Signal)
 }
 
 func (m *Manager) connect() (*dbus.Conn, error) {

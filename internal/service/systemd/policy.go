@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
@@ -19,7 +20,7 @@ const (
 // policy returns the unit's own Restart= and RestartSec=. systemd tells only the values of the gate's
 // drop-in, so they come from the other files that it has loaded. A file that cannot be read is left out:
 // the unit is restarted in any case.
-func (u *Unit) policy(ctx context.Context, s state) service.RestartPolicy {
+func (u *Unit) policy(ctx context.Context, s state) reconcile.Policy {
 	p := u.Manager.properties(ctx, s.Path)
 	var texts []string
 	for _, path := range append([]string{property[string](p, "Unit", "FragmentPath")}, property[[]string](p, "Unit", "DropInPaths")...) {
@@ -38,8 +39,8 @@ func (u *Unit) restartCodes(ctx context.Context, s state) []int32 {
 }
 
 // parsePolicy reads unit files, of which a later one overrides an earlier one.
-func parsePolicy(texts []string) service.RestartPolicy {
-	policy := service.RestartPolicy{Delay: defaultDelay}
+func parsePolicy(texts []string) reconcile.Policy {
+	policy := reconcile.Policy{Delay: defaultDelay}
 	for _, text := range texts {
 		var section string
 		for line := range strings.Lines(text) {

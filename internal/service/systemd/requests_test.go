@@ -1,42 +1,66 @@
 package systemd
 
 import (
-	"fmt"
-	"os"
+	"strings"
 	"testing"
-	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
 
-func TestStopOfAUnitThatIsDown(t *testing.T) {
-	f, manager := newFakeSystemd(t)
-	u := &Unit{Manager: manager, Name: "db@main.service"}
-	f.unit(u.Name).properties["PartOf"] = []string{"db.service"}
-	f.unit("db.service").properties["Requires"] = []string{"tunnel.service", "srv.mount", "sysinit.target"}
-	listener := f.unit(u.listener())
-	heard := func(state string) bool {
-		markOf(u.listener()).set()
-		listener.become(state)
-		at, err := u.Listen(t.Context())
-		if again, _ := u.Listen(t.Context()); err != nil || !again.IsZero() || listener.down() {
-			t.Errorf("the next call returns %v after %v, and the listener is %s", again, err, listener.Active)
+func TestCommandsForAUnitThatIsDown(t *testing.T) {
+	for steps, want := range map[string]string{
+		"on stop":                     "stop",
+		"on start stop":               "start stop",
+		"on stop start":               "stop start",
+		"on stop start stop":          "start stop",
+		"on stop read stop":           "stop stop",
+		"start on":                    "",
+		"on start off":                "start",
+		"on off start stop":           "",
+		"on start ownStart":           "start",
+		"on ownStart":                 "",
+		"on ownStop":                  "",
+		"on ownStop read stop":        "stop",
+		"on start read supervisor on": "start",
+		"on stop supervisor start on": "stop start",
+		"on supervisor off stop":      "",
+	} {
+		f, manager := newFakeSystemd(t)
+		u := &Unit{Manager: manager, Name: "db@main.service"}
+		db := f.unit(u.Name)
+		db.startsAs = "inactive/dead"
+		db.become(db.startsAs)
+		db.properties["ConditionResult"] = false
+		db.properties["PartOf"] = []string{"db.service"}
+		f.unit("db.service").properties["ConsistsOf"] = []string{u.Name}
+		var got []string
+		for step := range strings.FieldsSeq(steps + " read read") {
+			var err error
+			switch step {
+			case "on", "off":
+				err = u.Listen(t.Context(), step == "on")
+			case "start":
+				manager.call(t.Context(), "StartUnit", u.Name)
+			case "stop":
+				f.stop("db.service")
+			case "ownStart":
+				_ = u.Start(t.Context()) // the gate is closed
+			case "ownStop":
+				err = (&Unit{Manager: manager, Name: "db.service"}).Stop(t.Context())
+			case "supervisor":
+				u = &Unit{Manager: manager, Name: u.Name}
+			case "read":
+				for _, c := range u.Commands(t.Context()) {
+					got = append(got, map[reconcile.Wish]string{reconcile.WishStart: "start", reconcile.WishStop: "stop"}[c.Wish])
+				}
+			}
+			if err != nil {
+				t.Fatalf("%s: %v", steps, err)
+			}
 		}
-		return !at.IsZero()
-	}
-	if !heard("inactive/dead") || heard("active/exited") {
-		t.Error("a stop must count, and a restart must not")
-	}
-	if got := fmt.Sprint(listener.properties["PartOf"]); got != "[db@main.service db.service tunnel.service]" {
-		t.Errorf("it is a part of %s", got)
-	}
-	if markOf(u.Name).set(); heard("inactive/dead") {
-		t.Error("edgeraft's stop of a unit that it needs counts as that of a person")
-	}
-	long := time.Now().Add(-time.Minute)
-	if err := os.Chtimes(string(markOf(u.Name)), long, long); err != nil {
-		t.Fatal(err)
-	}
-	if !heard("inactive/dead") || markOf(u.Name).isSet() {
-		t.Error("a later stop does not count")
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s: %q, want %q", steps, got, want)
+		}
 	}
 }
 
@@ -57,8 +81,8 @@ func TestStartPullsInNoUnitThatWaits(t *testing.T) {
 func TestListenerIsNoBystander(t *testing.T) {
 	f, manager := newFakeSystemd(t)
 	u := &Unit{Manager: manager, Name: "db.service"}
-	f.unit(u.Name).properties["ConsistsOf"] = []string{u.listener(), "exporter.service"}
-	if got := u.markDependents(t.Context(), stopsWith); len(got) != 1 || got[0] != "exporter.service" {
+	f.unit(u.Name).properties["ConsistsOf"] = []string{listenerOf(u.Name), "exporter.service"}
+	if got := u.followers(t.Context(), stopsWith); len(got) != 1 || got[0] != "exporter.service" {
 		t.Errorf("%q", got)
 	}
 }

@@ -2,7 +2,9 @@ package systemd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -24,22 +26,40 @@ type Unit struct {
 	// Slice is the slice in which the unit must run.
 	Slice string
 
-	installed  installed
-	restarting atomic.Bool // see observation
+	installed installed
+	stops     atomic.Int32 // the calls of Stop that are under way
+	hearing   hearing
 }
 
-// Start implements service.Resource. The unit's own TimeoutStartSec= applies.
-func (u *Unit) Start(ctx context.Context) error { return u.start(ctx, "StartUnit") }
+// ErrOverruled says that a stop has replaced a start, or was in its way.
+var ErrOverruled = errors.New("a stop has overruled the start")
+
+// Start returns when the unit has started, or cannot. The unit's own TimeoutStartSec= applies.
+func (u *Unit) Start(ctx context.Context) error {
+	if s, err := u.Manager.state(ctx, u.Name); err == nil && s.crashed() {
+		return u.Restart(ctx) // before systemd 254, a start would wait for RestartSec=
+	}
+	return u.start(ctx, "StartUnit", false)
+}
 
 // Restart is Start for a unit that may run.
-func (u *Unit) Restart(ctx context.Context) error { return u.start(ctx, "RestartUnit") }
+func (u *Unit) Restart(ctx context.Context) error { return u.start(ctx, "RestartUnit", false) }
 
-func (u *Unit) start(ctx context.Context, method string) error {
-	u.restarting.Store(false)
-	if err := u.enqueue(ctx, method); err != nil {
+// RestartAlone is Restart after a crash, so another crash is no error. As without edgeraft, systemd also restarts the units
+// that require this one.
+func (u *Unit) RestartAlone(ctx context.Context) error {
+	// Their supervisors may not have seen the crash.
+	u.Manager.markUnits(ctx, u.followers(ctx, crashesWith), func(s state) bool { return !s.goesOn() })
+	return u.start(ctx, "RestartUnit", true)
+}
+
+func (u *Unit) start(ctx context.Context, method string, mayCrash bool) error {
+	defer u.ownStart(ctx)()
+	result, s, err := u.runJob(ctx, method)
+	if err != nil {
 		return err
 	}
-	s, err := u.Manager.await(ctx, u.Name, func(s state) bool { return s.Job == 0 })
+	seen, err := u.observe(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -47,42 +67,34 @@ func (u *Unit) start(ctx context.Context, method string) error {
 		u.resumeBystanders(ctx)
 		return nil
 	}
-	if supervised := u.Slice != ""; supervised && s.crashed() && u.policy(ctx, s).Restarts {
-		return nil // systemd would try again, and so does the supervisor
+	supervised := u.Slice != ""
+	if supervised && u.policy(ctx, s).Restarts {
+		mayCrash = true // systemd would try again, and so does the supervisor
 	}
-	seen, err := u.observe(ctx, s)
-	if err != nil {
-		return err
+	if s.crashed() && mayCrash {
+		return nil
 	}
-	return service.QuotedError{Failure: u.Name + " did not start: " + seen.failure(), Quote: u.lastWords(ctx)}
+	began := supervised && result == "done"
+	if stopped := began && seen.stoppedAfterStart(); stopped || result == "canceled" {
+		return fmt.Errorf("start %s: %w", u.Name, ErrOverruled)
+	}
+	return service.QuotedError{Failure: u.Name + " did not start: " + seen.failure(), Quote: u.LastWords(ctx)}
 }
 
-func (u *Unit) enqueue(ctx context.Context, method string) error {
+func (u *Unit) enqueue(ctx context.Context, method string) (job dbus.ObjectPath, err error) {
 	if err := u.checkPulls(ctx); err != nil {
-		return err
+		return "", err
 	}
 	u.resetFailed(ctx)
-	// A mark that is set after this moment is for the next stop.
-	mark := markOf(u.Name)
-	marked := mark.isSet()
-	mark.clear()
 	// The mode "fail" cancels no stop that a person or a shutdown has queued.
-	if err := u.Manager.call(ctx, method, u.Name, "fail").Err; err != nil {
-		if marked {
-			mark.set()
-		}
-		return fmt.Errorf("start %s: %w", u.Name, err)
+	if err = u.Manager.call(ctx, method, u.Name, "fail").Store(&job); err == nil {
+		return job, nil
 	}
-	return nil
-}
-
-// restartAlone does not wait for the unit, whose start may need the restart of another one. As after a
-// crash without edgeraft, systemd also restarts the units that require it.
-func (u *Unit) restartAlone(ctx context.Context) error {
-	u.markDependents(ctx, crashesWith)
-	err := u.enqueue(ctx, "RestartUnit")
-	u.restarting.Store(err == nil)
-	return err
+	var refusal dbus.Error
+	if errors.As(err, &refusal) && refusal.Name == busName+".TransactionIsDestructive" {
+		err = fmt.Errorf("%w: %w", ErrOverruled, err)
+	}
+	return "", fmt.Errorf("start %s: %w", u.Name, err)
 }
 
 // resetFailed also resets the limit on starts. It fails for a unit that is not loaded, which has neither.
@@ -90,11 +102,21 @@ func (u *Unit) resetFailed(ctx context.Context) { u.Manager.call(ctx, "ResetFail
 
 // Stop implements service.Resource. The unit's own TimeoutStopSec= applies.
 func (u *Unit) Stop(ctx context.Context) error {
+	u.stops.Add(1)
+	defer u.stops.Add(-1)
 	defer u.resetFailed(ctx) // a killed unit would leave a standby "degraded"
 	s, err := u.Manager.state(ctx, u.Name)
 	for err == nil && (!s.down() || s.Job != 0) { // a start by a person may replace the job
-		u.noteBystanders(ctx, u.markDependents(ctx, stopsWith))
-		if err := u.Manager.call(ctx, "StopUnit", u.Name, "replace").Err; err != nil {
+		followers := u.followers(ctx, stopsWith)
+		u.noteBystanders(ctx, followers)
+		stopped := []string{listenerOf(u.Name)}
+		for _, name := range followers {
+			stopped = append(stopped, name, listenerOf(name))
+		}
+		settle := u.Manager.markUnits(ctx, stopped, state.goesOn)
+		err = u.Manager.call(ctx, "StopUnit", u.Name, "replace").Err
+		settle()
+		if err != nil {
 			return fmt.Errorf("stop %s: %w", u.Name, err)
 		}
 		s, err = u.Manager.await(ctx, u.Name, func(s state) bool { return s.JobType != "stop" })
@@ -112,33 +134,23 @@ func (u *Unit) Watch(ctx context.Context, changed func()) {
 
 // watch returns when the connection fails. Callers of Watch also poll, so it reports no errors.
 func (u *Unit) watch(ctx context.Context, changed func()) {
-	conn, err := u.Manager.connect()
-	if err != nil {
-		return
-	}
-	s, err := u.Manager.state(ctx, u.Name)
-	if err != nil {
-		return
-	}
-	signals := make(chan *dbus.Signal, 16)
-	conn.Signal(signals)
-	defer conn.RemoveSignal(signals)
-	// The private bus refuses the rule, and sends all signals. A second Subscribe is refused, too.
-	_ = conn.AddMatchSignalContext(ctx, dbus.WithMatchObjectPath(s.Path), dbus.WithMatchArg(0, busName+".Unit"))
-	u.Manager.call(ctx, "Subscribe")
-	for {
-		select {
-		case signal, open := <-signals:
-			if !open {
-				return
-			}
-			if signal.Path == s.Path {
-				changed()
-			}
-		case <-ctx.Done():
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var paths []dbus.ObjectPath
+	rules := [][]dbus.MatchOption{jobEnds} // a refused start changes no state
+	for _, name := range []string{u.Name, listenerOf(u.Name)} {
+		s, err := u.Manager.state(ctx, name)
+		if err != nil {
 			return
 		}
+		paths = append(paths, s.Path)
+		rules = append(rules, []dbus.MatchOption{dbus.WithMatchObjectPath(s.Path), dbus.WithMatchArg(0, busName+".Unit")})
 	}
+	<-u.Manager.subscribe(ctx, rules, func(signal *dbus.Signal) {
+		if slices.Contains(paths, signal.Path) || endOfJob(signal).unit == u.Name {
+			changed()
+		}
+	})
 }
 
 // Logs implements service.Resource.

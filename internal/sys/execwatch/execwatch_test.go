@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/edgeraft/edgeraft/internal/test/testenv"
 )
 
@@ -113,5 +115,18 @@ func TestMayWrite(t *testing.T) {
 		if got := c.process.MayWrite(socket{mode: c.mode}); got != c.want {
 			t.Errorf("%s: %v", what, got)
 		}
+	}
+}
+
+func TestProcessEndsBeforeItsParentNotices(t *testing.T) {
+	cmd := exec.Command("/bin/cat")
+	run(t, cmd)
+	p := Process{ID: cmd.Process.Pid, Began: beginning(cmd.Process.Pid)}
+	if earlier := (Process{ID: p.ID, Began: "0"}); !p.Lives() || earlier.Lives() {
+		t.Errorf("%+v is not told from an earlier process", p)
+	}
+	err := errors.Join(cmd.Process.Kill(), unix.Waitid(unix.P_PID, p.ID, new(unix.Siginfo), unix.WEXITED|unix.WNOWAIT, nil))
+	if err != nil || p.Lives() {
+		t.Errorf("it lives after its kill: %v", err)
 	}
 }

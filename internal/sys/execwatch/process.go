@@ -1,6 +1,7 @@
 package execwatch
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
@@ -21,12 +21,27 @@ var errOtherProgram = errors.New("the process does not run the program")
 
 // Process is a program just after its start.
 type Process struct {
-	Seen      time.Time
+	ID        int
+	Began     string // in ticks since the boot, which tells it from a later process with its ID
 	Args, Env []string
 	Dir       string
 	Parent    int
 	User      int   // the real ID
 	Groups    []int // the real ID, and the supplementary ones
+}
+
+// Lives reports whether the process has not ended yet.
+func (p Process) Lives() bool { return p.Began != "" && beginning(p.ID) == p.Began }
+
+// beginning returns "" for a process that has ended, even if its parent has not noticed that.
+func beginning(pid int) string {
+	const state, startTime = 0, 19 // the fields after the name, in proc_pid_stat(5)
+	text, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
+	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
+	if len(fields) <= startTime || fields[state] == "Z" {
+		return ""
+	}
+	return fields[startTime]
 }
 
 // Getenv returns "" for a variable that the process lacks.
@@ -60,7 +75,8 @@ func describe(pid int, program fs.FileInfo) (p Process, err error) {
 	if err := checkRuns(dir, program); err != nil {
 		return p, err
 	}
-	p.Seen = time.Now()
+	p.ID = pid
+	p.Began = beginning(pid)
 	if p.Args, err = readList(dir + "/cmdline"); err != nil {
 		return p, err
 	}

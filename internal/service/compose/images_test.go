@@ -11,6 +11,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/profile"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 )
 
 // imageStore is an engine that has an answer for each of its paths.
@@ -45,11 +46,12 @@ func blog(t *testing.T, tag, app, job string) (*Project, imageStore) {
 	var all []container
 	for part, id := range map[string]string{"app": app, "job": job} {
 		if id != "" {
-			all = append(all, container{ID: part, ImageID: id, Labels: map[string]string{labelProject: "blog", labelPart: part}})
+			all = append(all, container{ID: part, ImageID: id, Labels: map[string]string{labelProject: "blog", labelPart: part, labelOneOff: "False", imageLabels + "version": id}})
 			store["/containers/"+part] = details{Config: runConfig{Image: "blog", Labels: blogImage(id).Config.Labels}}
 		}
 	}
 	store["/containers"] = all
+	store["/events"] = event{}
 	p, err := New(service.Spec{}, []byte(`{"name": "blog", "services": {"job": {"image": "blog"},
 		"app": {"image": "blog", "depends_on": {"job": {"condition": "service_completed_successfully"}}}}}`))
 	if err != nil {
@@ -61,39 +63,47 @@ func blog(t *testing.T, tag, app, job string) (*Project, imageStore) {
 // The container of the app has version 2.
 func TestWhichImagesStart(t *testing.T) {
 	for what, c := range map[string]struct {
-		occasion       Occasion
+		occasion       reconcile.Occasion
 		tag, job       string
 		ranApp, ranJob string
 		floor, gone    string
 		want           string
 	}{
-		"a boot after a pull":          {Return, "3", "2", "2", "2", "2", "", "2"},
-		"a boot after a prune":         {Return, "", "", "2", "2", "2", "", "2"},
-		"a boot with an older tag":     {Return, "1", "2", "2", "2", "2", "", "2"},
-		"a build has replaced it":      {Return, "3", "2", "2", "2", "2", "2", "2"},
-		"a restart after a pull":       {Request, "3", "2", "2", "2", "2", "", "3"},
-		"a restart with an older tag":  {Request, "1", "2", "2", "2", "2", "", "2"},
-		"a restart without the image":  {Request, "", "2", "2", "2", "2", "2", "2"},
-		"a failover after a pull":      {Arrival, "3", "2", "2", "2", "2", "", "3"},
-		"a failover after a prune":     {Arrival, "", "2", "2", "2", "2", "", "2"},
-		"compose run has migrated":     {Return, "4", "2", "3", "3", "", "", "4"},
-		"the job has migrated":         {Return, "3", "3", "2", "3", "", "", "3"},
-		"a prune has taken the job":    {Return, "3", "", "2", "2", "", "", "2"},
-		"and also its image":           {Return, "3", "", "2", "2", "", "2", "2"},
-		"and also its tag":             {Return, "", "", "2", "2", "", "2", "2"},
-		"another device ran a new one": {Return, "3", "2", "2", "2", "3", "", "3"},
+		"a boot after a pull":          {reconcile.Return, "3", "2", "2", "2", "2", "", "2"},
+		"a boot after a prune":         {reconcile.Return, "", "", "2", "2", "2", "", "2"},
+		"a boot with an older tag":     {reconcile.Return, "1", "2", "2", "2", "2", "", "2"},
+		"a build has replaced it":      {reconcile.Return, "3", "2", "2", "2", "2", "2", "2"},
+		"a restart after a pull":       {reconcile.Request, "3", "2", "2", "2", "2", "", "3"},
+		"a restart with an older tag":  {reconcile.Request, "1", "2", "2", "2", "2", "", "2"},
+		"a restart without the image":  {reconcile.Request, "", "2", "2", "2", "2", "2", "2"},
+		"a failover after a pull":      {reconcile.Arrival, "3", "2", "2", "2", "2", "", "3"},
+		"a failover after a prune":     {reconcile.Arrival, "", "2", "2", "2", "2", "", "2"},
+		"compose run has migrated":     {reconcile.Return, "4", "2", "3", "3", "", "", "4"},
+		"the job has migrated":         {reconcile.Return, "3", "3", "3", "3", "", "", "3"},
+		"a prune has taken the job":    {reconcile.Return, "3", "", "2", "2", "", "", "2"},
+		"and also its image":           {reconcile.Return, "3", "", "2", "2", "", "2", "2"},
+		"and also its tag":             {reconcile.Return, "", "", "2", "2", "", "2", "2"},
+		"another device ran a new one": {reconcile.Return, "3", "2", "2", "2", "3", "", "3"},
 	} {
 		p, store := blog(t, c.tag, "2", c.job)
 		delete(store, "/images/"+c.gone)
-		p.RecallJobs([]string{"job"})
-		p.Consult(func() Past {
-			known := service.Spec{Images: []api.UsedImage{{Part: "app", Name: "blog", Version: c.floor}}}
-			origins := map[string]Origin{"job": {ID: c.ranJob, Reference: "blog"}}
-			return Past{c.occasion, LastRun{IDs: map[string]string{"app": c.ranApp, "job": c.ranJob}, Origins: origins}, known}
-		})
-		ids, err := p.ImageIDs(t.Context())
-		if err != nil {
-			t.Errorf("%s: %v", what, err)
+		m := reconcile.Memory{Turn: 1, Occasion: c.occasion, Notes: map[string]reconcile.Note{
+			"app": {Container: "app", Image: reconcile.Image{ID: c.ranApp, Reference: "blog"}},
+			"job": {Container: "job", Image: reconcile.Image{ID: c.ranJob, Reference: "blog"}, Done: true},
+		}}
+		m.Floors = []api.UsedImage{{Part: "app", Name: "blog", Version: c.floor}}
+		parts, _ := p.Look(t.Context(), m.Notes)
+		for i := range parts {
+			parts[i].State = reconcile.Ended
+		}
+		plan := reconcile.Decide(reconcile.Facts{Parts: parts, HasData: true}, m)
+		ids := map[string]string{}
+		for _, part := range p.Parts() {
+			next, err := p.nextImage(t.Context(), part, plan.Kept[part])
+			if err != nil {
+				t.Errorf("%s: %v", what, err)
+			}
+			ids[part] = next.ID
 		}
 		if ids["app"] != c.want || ids["job"] != c.want {
 			t.Errorf("%s: %v", what, ids)

@@ -1,0 +1,164 @@
+package compose
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+	"github.com/edgeraft/edgeraft/internal/sys/lazy"
+	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
+)
+
+// These methods make containers, and start none. They never build or pull: a failover must not depend on a registry.
+
+// labelImage has the name from which a container has got an image that its tag no longer names.
+const labelImage = "edgeraft.image"
+
+// reference returns the name from which a container has got its image. The list has only an ID once the tag has moved on.
+func (c container) reference(d details) string { return cmp.Or(c.Labels[labelImage], d.Config.Image) }
+
+// Renew brings all containers up to the accepted configuration and its tags.
+func (p *Project) Renew(ctx context.Context) error {
+	images := map[string]reconcile.Image{}
+	for _, part := range p.Parts() {
+		images[part] = reconcile.Image{}
+	}
+	return p.create(ctx, images)
+}
+
+// Complete makes the containers and networks that these parts lack.
+func (p *Project) Complete(ctx context.Context, images map[string]reconcile.Image) error {
+	if len(images) == 0 {
+		return nil
+	}
+	return p.create(ctx, images, "--no-recreate")
+}
+
+// Confine replaces the containers that were made without edgeraft by stopped ones in the slice. Docker would start such a
+// container at boot, and no kill would reach it. Each keeps its image, or `docker start` would skip a migration.
+func (p *Project) Confine(ctx context.Context) error {
+	all, _, err := p.observe(ctx)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(all, func(s observation) bool { return p.stray(s.container) }) {
+		return p.removeLeftovers(ctx)
+	}
+	if err := p.Stop(ctx); err != nil {
+		return err
+	}
+	images := map[string]reconcile.Image{}
+	for _, s := range slices.Backward(all) {
+		images[s.Labels[labelPart]] = reconcile.Image{ID: s.ImageID, Reference: s.reference(s.details)}
+	}
+	return p.create(ctx, images)
+}
+
+// create runs Compose for some parts. One whose image is gone, or has no ID, gets that of its tag.
+func (p *Project) create(ctx context.Context, images map[string]reconcile.Image, flags ...string) error {
+	if err := p.removeLeftovers(ctx); err != nil {
+		return err
+	}
+	if err := p.restoreNames(ctx); err != nil {
+		return err
+	}
+	args := append([]string{"up", "--no-build", "--pull", "never", "--no-start"}, flags...)
+	if len(images) < len(p.config.Services) {
+		args = slices.Concat(args, []string{"--no-deps", "--"}, slices.Sorted(maps.Keys(images)))
+	}
+	kept, err := p.untagged(ctx, images)
+	if err != nil {
+		return err
+	}
+	if len(kept) > 0 {
+		file := service.RuntimeDir + ".images-" + p.spec.Name + ".json"
+		if err := smallfile.ReplaceJSON(file, map[string]any{"services": kept}); err != nil {
+			return fmt.Errorf("name the images that the containers keep: %w", err)
+		}
+		defer os.Remove(file)
+		args = append([]string{"--file", file}, args...)
+	}
+	if _, err = p.compose(ctx, startTimeout, args...); err != nil {
+		_ = p.removeLeftovers(context.WithoutCancel(ctx)) // a person's Compose may have removed them
+	}
+	return err
+}
+
+// untagged returns the entries of a further Compose file, for the images that their tags do not name.
+func (p *Project) untagged(ctx context.Context, images map[string]reconcile.Image) (map[string]any, error) {
+	kept := map[string]any{}
+	var finder imageFinder
+	for part, image := range images {
+		tagged, _ := finder.find(ctx, p.Reference(part))
+		if _, exists := finder.find(ctx, image.ID); exists && tagged.ID != image.ID {
+			kept[part] = map[string]any{"image": image.ID, "labels": map[string]string{labelImage: image.Reference}}
+		}
+	}
+	return kept, finder.err
+}
+
+// interimName matches the name that Compose gives to a container until it has removed the one that this replaces.
+var interimName = lazy.Regexp(`^[0-9a-f]{12}_`)
+
+// removeLeftovers removes edgeraft's stopped containers of former parts, whose names may be needed. It also removes
+// those of an interrupted run of Compose, which the next one would try to start.
+func (p *Project) removeLeftovers(ctx context.Context) error {
+	all, err := p.projectContainers(ctx)
+	if err != nil {
+		return err
+	}
+	for _, c := range all {
+		// The only container of a part may have inherited anonymous volumes.
+		doubled := slices.ContainsFunc(all, func(other container) bool { return other.ID != c.ID && other.Labels[labelPart] == c.Labels[labelPart] })
+		interim := c.State == "created" && interimName().MatchString(c.name())
+		switch {
+		case p.stray(c) || c.alive():
+		case !p.describes(c), doubled && interim:
+			if err := send(ctx, time.Minute, http.MethodDelete, "/containers/"+c.ID); err != nil {
+				return fmt.Errorf("remove the container %s: %w", c.name(), err)
+			}
+		}
+	}
+	return nil
+}
+
+var errUnaccepted = errors.New("the files differ from the accepted ones")
+
+// MakeFromFiles replaces the containers by ones that `docker compose up -d` would leave alone. After an error, there may
+// be containers from files that root has not accepted.
+func (p *Project) MakeFromFiles(ctx context.Context) error {
+	changed := filesChanged(p.spec)
+	if err := p.checkAccepted(ctx); err != nil {
+		return err
+	}
+	if err := Release(ctx, p.spec); err != nil {
+		return fmt.Errorf("make the containers: %w", err)
+	}
+	if !filesChanged(p.spec).Equal(changed) {
+		return errUnaccepted
+	}
+	return nil
+}
+
+func (p *Project) checkAccepted(ctx context.Context) error {
+	accepted, err := smallfile.Read(service.ComposeFile(p.spec.Name), maxAcceptedBytes)
+	if err != nil {
+		return fmt.Errorf("read the accepted configuration: %w", err)
+	}
+	resolved, err := Resolve(ctx, p.spec)
+	if err != nil {
+		return err
+	}
+	if !Same(ctx, accepted, resolved) {
+		return errUnaccepted
+	}
+	return nil
+}

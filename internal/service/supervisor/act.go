@@ -1,0 +1,139 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
+	"github.com/edgeraft/edgeraft/internal/service/systemd"
+)
+
+func (d *device) follow(ctx context.Context, r round) (again bool) {
+	for _, line := range r.Log {
+		logf("%s", line)
+	}
+	if d.project != nil {
+		again = d.fenceLoose(ctx, r)
+	}
+	if r.Recount || r.Memory.Turn == 0 {
+		d.dropCensus()
+	}
+	if waits := d.run == nil && r.Memory.Turn != 0; waits && d.census == nil {
+		d.takeCensus(ctx)
+	}
+	for _, p := range r.Fallen {
+		failure := p.Sentence()
+		if r.Why[p.Key] == reconcile.JobFailed {
+			failure = r.Status.Detail
+		}
+		d.quotes.note(failure, d.lastWords(ctx, p))
+	}
+	if d.run != nil {
+		d.run.follow(r)
+	}
+	return again
+}
+
+func (d *device) announce(ctx context.Context, before, now *round) {
+	if now.Early {
+		d.hurry.Wake()
+	}
+	if now.Early != before.Early || !errors.Is(now.Unfit, before.Unfit) {
+		d.replan.Wake()
+		d.reinspect.Wake()
+	}
+	if now.Ready { // new listeners would only delay a failover
+		return
+	}
+	for _, u := range d.units {
+		_ = u.Listen(ctx, slices.Contains(now.Listen, u.Name)) // the next round repeats it, and the inspection reports a silent systemd
+	}
+}
+
+func (w *workload) unit(name string) *systemd.Unit {
+	return w.units[slices.IndexFunc(w.units, func(u *systemd.Unit) bool { return u.Name == name })]
+}
+
+func (w *workload) lastWords(ctx context.Context, p reconcile.Part) string {
+	if p.Unit {
+		return w.unit(p.Name).LastWords(ctx)
+	}
+	return compose.LastWords(ctx, p.Container)
+}
+
+func (s *supervisor) act(ctx context.Context, a reconcile.Action) error {
+	switch a.Verb {
+	case reconcile.Publish:
+		return s.project.publish(ctx, a.Record)
+	case reconcile.Wake:
+		logf("the service is started, because its containers were")
+		return s.project.redefine(ctx, func(spec *service.Spec) (changed bool) {
+			changed = spec.Stopped
+			spec.Stopped = false
+			return changed
+		})
+	case reconcile.Confine:
+		return s.confine(ctx, a.Why)
+	case reconcile.Complete:
+		return s.project.Load().Complete(ctx, a.Images)
+	case reconcile.Renew:
+		return s.project.Load().Renew(ctx)
+	case reconcile.Upgrade:
+		return s.project.upgrade(ctx)
+	}
+	err := s.thawed(func() error { return s.actOnParts(ctx, a) })
+	s.quotes.noteError(err)
+	return err
+}
+
+func (w *workload) actOnParts(ctx context.Context, a reconcile.Action) (err error) {
+	switch first := a.Parts[0]; {
+	case !first.Unit:
+		for _, p := range a.Parts {
+			err = errors.Join(err, w.project.Load().Act(ctx, a.Verb, p))
+		}
+		return err
+	case a.Verb == reconcile.Start:
+		return w.unit(first.Name).Start(ctx)
+	case a.Verb == reconcile.Restart: // systemd restarts the others
+		return w.unit(first.Name).RestartAlone(ctx)
+	default:
+		return w.unit(first.Name).Stop(ctx)
+	}
+}
+
+// publish does nothing if another device has run the service meanwhile. Its data then replaces that of this device.
+func (p *project) publish(ctx context.Context, record reconcile.Record) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	set, err := p.agent.Data(ctx, p.name, "")
+	if err != nil {
+		return err
+	}
+	if superseded(set) {
+		return reconcile.ErrStandby
+	}
+	return p.redefine(ctx, func(spec *service.Spec) (changed bool) {
+		changed = spec.Unfinished != record.Unfinished || !slices.Equal(spec.Images, record.Floors)
+		spec.Images = record.Floors
+		spec.Unfinished = record.Unfinished
+		return changed
+	})
+}
+
+// upgrade makes containers like a person's. To Compose, those in the slice have other options than their files, so even
+// an unchanged `docker compose up -d` would stop them in the middle of a migration.
+func (p *project) upgrade(ctx context.Context) error {
+	p.adopting.Lock()
+	defer p.adopting.Unlock()
+	err := p.Load().MakeFromFiles(ctx)
+	p.adopted, _ = p.Load().HandMade(context.WithoutCancel(ctx)) // these are not root's consent to their files
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	logf("`docker compose up -d` would interrupt the first run of the newer images: %v", err)
+	return p.Load().Renew(ctx)
+}
