@@ -1,6 +1,7 @@
 package partsim
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
@@ -117,7 +118,7 @@ func (s *supervisor) opsOf(a reconcile.Action) []op {
 			s.w.cluster.freeAt = s.now
 		})
 	case reconcile.Start, reconcile.Restart:
-		s.w.judge.checkStart(s.device, s.slot(a.Parts[0].Name))
+		s.w.judge.checkStart(s.device, s.slot(nameOf(a.Parts[0])))
 		s.w.judge.checkNetwork(s.device, a)
 		return s.startOps(a)
 	case reconcile.Renew, reconcile.Upgrade:
@@ -126,7 +127,7 @@ func (s *supervisor) opsOf(a reconcile.Action) []op {
 		s.w.judge.checkHooks(s.device)
 	case reconcile.Stop:
 		if s.setup.Units {
-			return s.stopJobs([]string{a.Parts[0].Name}, edgeraft)
+			return s.stopJobs([]string{nameOf(a.Parts[0])}, edgeraft)
 		}
 		return []op{s.onContainer(a.Parts[0], func(p *slot) error {
 			s.stop(p)
@@ -149,7 +150,7 @@ func (s *supervisor) write(change func(*reconcile.Cluster)) []op {
 
 // onContainer addresses a container by its ID.
 func (s *supervisor) onContainer(part reconcile.Part, do func(*slot) error) op {
-	p := s.slot(part.Name)
+	p := s.slot(nameOf(part))
 	id := p.id
 	return s.call(func() error {
 		if p.id != id {
@@ -160,7 +161,7 @@ func (s *supervisor) onContainer(part reconcile.Part, do func(*slot) error) op {
 }
 
 func (s *supervisor) startOps(a reconcile.Action) []op {
-	names := []string{a.Parts[0].Name}
+	names := []string{nameOf(a.Parts[0])}
 	switch {
 	case s.setup.Units && a.Verb == reconcile.Start:
 		return s.startJobs(names, edgeraft)
@@ -230,3 +231,6 @@ func (s *supervisor) makeContainer(p *slot, a reconcile.Action, planned image) e
 	s.w.judge.made(s.device, p)
 	return nil
 }
+
+// nameOf also works if Options.Hide has cleared one of the two.
+func nameOf(p reconcile.Part) string { return cmp.Or(p.Name, p.Key) }

@@ -11,7 +11,11 @@ import (
 const searchLimit = 3000
 
 // luckySeeds only saves time: the search for a fact that few histories need begins there.
-var luckySeeds = map[string]uint64{"Facts.Barred": 250, "Facts.Settled": 945, "Facts.Successor": 159, "Part.Policy": 303, "Part.Pulls": 120, "Part.Signalled": 130}
+var luckySeeds = map[string]uint64{
+	"Facts.Barred": 250, "Facts.Boot": 63, "Facts.CanMove": 27, "Facts.HasProcess": 33, "Facts.OneOffs": 43, "Facts.PackagesChanging": 34,
+	"Facts.Settled": 945, "Facts.Successor": 159, "Part.Policy": 303, "Part.Pulls": 120, "Part.Signalled": 130,
+	"Part.Container": 83, "Cluster.Halted": 33,
+}
 
 func hiders() map[string]func(*reconcile.Facts) {
 	all := map[string]func(*reconcile.Facts){}
@@ -28,7 +32,6 @@ func hiders() map[string]func(*reconcile.Facts) {
 		}
 	})
 	delete(all, "Part.Words") // it is only printed
-	delete(all, "Part.Name")  // the driver could not tell which part an action means
 	return all
 }
 

@@ -37,7 +37,8 @@ func (j *judge) use(e Exception) {
 // wanted reports whether a part of the plain device runs, or is between two starts.
 func wanted(s *slot) bool {
 	crashed := s.state == reconcile.Ended && !s.halted
-	return !s.Job && (s.runs() || crashed)
+	lives := s.runs() || crashed
+	return lives && !s.Job
 }
 
 // startAll replaces the plain device by one that runs the accepted files of the last holder.
@@ -174,10 +175,8 @@ func (j *judge) typed(t *typing) (err error) {
 				j.use(pruned)
 			}
 			j.plain.remove(s)
-		case t.verb == prune && actual.exists() == wanted(s):
-			if wanted(s) {
-				j.plain.run(s, policy)
-			}
+		case t.verb == prune && wanted(s): // it must not be between two starts
+			j.plain.run(s, policy)
 		case t.verb == up || t.verb == create:
 			if actual.recreations == t.before[i].recreations {
 				break
@@ -257,7 +256,7 @@ func (j *judge) renews(d *device) {
 }
 
 func (j *judge) hookIsOff(s *slot) bool {
-	return s.Hooked && j.plain.tags[s.image.reference] != s.image.version
+	return s.Hooked && j.w.home.tags[s.image.reference] != s.image.version
 }
 
 func (j *judge) tooOld(s *slot) bool { return s.exists() && s.image.version < j.peak[s.Name] }

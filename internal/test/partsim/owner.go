@@ -160,11 +160,8 @@ func (o *owner) finish(t *typing, err error) {
 	t.task = nil
 	if t.device != o.w.home {
 		t.again = &disturbed
-	} else if plainErr := o.w.judge.typed(t); err != nil && plainErr == nil {
-		// A start that the gate has refused counts, unless it belongs to a longer command that nobody hears.
-		if !errors.Is(err, errRefused) || t.verb == up {
-			t.again = &disturbed
-		}
+	} else if t.collided(err, o.w.judge.typed(t)) {
+		t.again = &disturbed
 	}
 	if t.again == nil || t.attempts == maxAttempts {
 		o.queue = o.queue[1:]
@@ -214,4 +211,13 @@ func (o *owner) touches(part string) bool {
 
 func (t *typing) startsPart(name string) bool {
 	return t.effect == starts && slices.Contains(t.parts, name)
+}
+
+// collided reports whether a command has failed only here. A start that the gate has refused counts all the same,
+// unless it belongs to a longer command that nobody hears.
+func (t *typing) collided(err, plainErr error) bool {
+	if errors.Is(err, errRefused) {
+		return t.verb == up
+	}
+	return err != nil && plainErr == nil
 }

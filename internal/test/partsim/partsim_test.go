@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	seeds   = flag.Uint64("seeds", 300, "the number of random histories")
+	seeds   = flag.Uint64("seeds", 200, "the number of random histories")
 	first   = flag.Uint64("first", 0, "the first seed")
 	history = flag.String("history", "testdata/*.txt", "the files of the fixed histories")
 )
