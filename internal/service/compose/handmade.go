@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 	"github.com/edgeraft/edgeraft/internal/sys/command"
 )
 
@@ -16,7 +16,6 @@ import (
 type HandMade struct {
 	ID, Part, State string
 	PID             int // 0 unless it runs
-	Created         time.Time
 	// Described is false for a part that the accepted configuration does not have.
 	Described bool
 	// Restarts is true while Docker would start it after a kill or at boot.
@@ -51,7 +50,7 @@ func (p *Project) HandMade(ctx context.Context) (found []HandMade, err error) {
 		}
 		policy := d.HostConfig.RestartPolicy.Name
 		found = append(found, HandMade{
-			ID: c.ID, Part: c.Labels[labelPart], State: d.State.Status, PID: d.State.Pid, Created: d.Created,
+			ID: c.ID, Part: c.Labels[labelPart], State: d.State.Status, PID: d.State.Pid,
 			Described: p.describes(c), Restarts: policy != "" && policy != "no",
 		})
 	}
@@ -74,8 +73,9 @@ var ErrUnused = errors.New("no container was made from the present files")
 
 // Reread returns the project as its files describe it now, and its configuration. The files must be those from
 // which the containers were made: that is root's consent to them.
-func (p *Project) Reread(ctx context.Context, made []HandMade) (next *Project, resolved []byte, err error) {
-	if !madeSinceChange(p.spec, made) {
+func (p *Project) Reread(ctx context.Context, made []HandMade, known reconcile.Making) (next *Project, resolved []byte, err error) {
+	known = p.Making(known, made)
+	if known.Files != filesStamp(p.spec) {
 		return nil, nil, ErrUnused
 	}
 	if next, resolved, err = p.reread(ctx); err != nil {
@@ -88,7 +88,7 @@ func (p *Project) Reread(ctx context.Context, made []HandMade) (next *Project, r
 	if err := next.Unfenced(accepted.Spec.Meant).NotIn(p).Refusal(); err != nil {
 		return nil, nil, err
 	}
-	if err := next.checkMade(ctx, made); err != nil {
+	if err := next.checkMade(ctx, made, known); err != nil {
 		return nil, nil, err
 	}
 	return next, resolved, nil
@@ -113,9 +113,9 @@ func (p *Project) reread(ctx context.Context) (next *Project, resolved []byte, e
 }
 
 // RunsByHand reports whether a person's containers run, and would be adopted with the present files.
-func (p *Project) RunsByHand(ctx context.Context) bool {
+func (p *Project) RunsByHand(ctx context.Context, known reconcile.Making) bool {
 	made, _ := p.HandMade(ctx) // without an answer, none counts
-	return slices.ContainsFunc(made, HandMade.Runs) && p.checkMade(ctx, made) == nil
+	return slices.ContainsFunc(made, HandMade.Runs) && p.checkMade(ctx, made, known) == nil
 }
 
 // WithSum returns the project under the checksum of other files.
@@ -125,22 +125,34 @@ func (p *Project) WithSum(sum string) *Project {
 	return other
 }
 
-func filesChanged(spec service.Spec) time.Time {
-	return lastChange(slices.Concat(Sources(spec), VariableFiles(spec)))
+// filesStamp changes with each edit of the files. Their times are only compared for equality, so the clock may be wrong.
+func filesStamp(spec service.Spec) string {
+	var times []int64
+	for _, path := range slices.Concat(Sources(spec), VariableFiles(spec)) {
+		times = append(times, lastChange([]string{path}).UnixNano())
+	}
+	return fmt.Sprint(times)
 }
 
-func madeSinceChange(spec service.Spec, made []HandMade) bool {
-	changed := filesChanged(spec)
-	return slices.ContainsFunc(made, func(h HandMade) bool { return h.Created.After(changed) })
+// Making adds the present containers and files to what is known.
+func (p *Project) Making(known reconcile.Making, made []HandMade) (look reconcile.Making) {
+	if len(made) == 0 {
+		return look
+	}
+	for _, h := range made {
+		look.Containers = append(look.Containers, h.ID)
+	}
+	look.Files = filesStamp(p.spec)
+	return known.Then(look)
 }
 
-func (p *Project) checkMade(ctx context.Context, made []HandMade) error {
+func (p *Project) checkMade(ctx context.Context, made []HandMade, known reconcile.Making) error {
 	var parts []string
 	made = slices.DeleteFunc(slices.Clone(made), func(h HandMade) bool { return !slices.Contains(p.Parts(), h.Part) })
 	for _, h := range made {
 		parts = append(parts, h.Part)
 	}
-	if !madeSinceChange(p.spec, made) { // also a change while they were read
+	if len(made) == 0 || p.Making(known, made).Files != filesStamp(p.spec) { // also a change while they were read
 		return ErrUnused
 	}
 	changes, err := p.Changes(ctx)

@@ -135,14 +135,14 @@ var errUnaccepted = errors.New("the files differ from the accepted ones")
 // MakeFromFiles replaces the containers by ones that `docker compose up -d` would leave alone. After an error, there may
 // be containers from files that root has not accepted.
 func (p *Project) MakeFromFiles(ctx context.Context) error {
-	changed := filesChanged(p.spec)
+	stamp := filesStamp(p.spec)
 	if err := p.checkAccepted(ctx); err != nil {
 		return err
 	}
 	if err := Release(ctx, p.spec); err != nil {
 		return fmt.Errorf("make the containers: %w", err)
 	}
-	if !filesChanged(p.spec).Equal(changed) {
+	if filesStamp(p.spec) != stamp {
 		return errUnaccepted
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/compose"
+	"github.com/edgeraft/edgeraft/internal/service/memory"
 	"github.com/edgeraft/edgeraft/internal/service/places"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
 	"github.com/edgeraft/edgeraft/internal/sys/format"
@@ -75,7 +76,9 @@ func (d *draft) lookAtProject(ctx context.Context, root service.Root) error {
 	compare := project.Changes
 	if before, ok := d.projectBefore(); ok && d.holds() && before.Name() == project.Name() {
 		compare = project.ChangesOnHolder
-		d.byHand = slices.Equal(d.Spec.Meant, d.previous.Spec.Meant) && project.RunsByHand(ctx)
+		file := memory.File{Root: root, Name: d.Spec.Name}
+		known, _ := file.Load() // without it, the containers count as new
+		d.byHand = slices.Equal(d.Spec.Meant, d.previous.Spec.Meant) && project.RunsByHand(ctx, known.Making)
 	}
 	changes, err := compare(ctx)
 	if err != nil {

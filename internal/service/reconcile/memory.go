@@ -29,6 +29,7 @@ type Memory struct {
 	Waking bool            `json:"waking,omitempty"`
 	Record                 // of the data on this device
 	Notes  map[string]Note `json:"notes,omitempty"` // by the key of their part
+	Making Making          `json:"making,omitzero"`
 	ThisBoot
 }
 

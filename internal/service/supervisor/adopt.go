@@ -65,7 +65,7 @@ func (p *project) adopt(ctx context.Context) {
 	if service.Changes.Held() {
 		return // the command may write the same files
 	}
-	next, resolved, err := p.Load().Reread(ctx, made)
+	next, resolved, err := p.Load().Reread(ctx, made, p.keeper.latest.Load().Memory.Making)
 	switch {
 	case ctx.Err() != nil:
 		return

@@ -14,6 +14,7 @@ import (
 	"github.com/edgeraft/edgeraft/app/client/held"
 	"github.com/edgeraft/edgeraft/internal/data/replica/tree"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/compose"
 	"github.com/edgeraft/edgeraft/internal/service/memory"
 	"github.com/edgeraft/edgeraft/internal/service/reconcile"
 	"github.com/edgeraft/edgeraft/internal/service/replication"
@@ -30,6 +31,7 @@ type device struct {
 
 	run      *run               // of this round, or nil
 	census   func() tree.Census // of the files that the last run has left, or nil
+	made     []compose.HandMade // in this round
 	canMove  bool
 	admitted bool  // the data was checked under the containers that a person has started early
 	refusal  error // of that check
@@ -70,6 +72,7 @@ func (d *device) gather(ctx context.Context, f *reconcile.Facts, m *reconcile.Me
 	if !d.recalled {
 		d.recall(ctx, *f, m)
 	}
+	d.findHandMade(ctx, m)
 	d.look(ctx, f, *m, d.run)
 	f.Barred = cmp.Or(d.facts().outOfTurn(), d.slice.CheckFreeze(), d.refusal)
 }

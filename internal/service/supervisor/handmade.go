@@ -17,17 +17,24 @@ import (
 // `docker compose up -d` makes containers outside of the slice. During a run the fence grows around them. Outside of a
 // run they are frozen until the next one, or replaced.
 
+// findHandMade keeps the last ones if dockerd does not answer. The inspection reports that.
+func (d *device) findHandMade(ctx context.Context, m *reconcile.Memory) {
+	if d.project == nil {
+		return
+	}
+	if made, err := d.project.Load().HandMade(ctx); err == nil {
+		d.made = made
+		m.Making = d.project.Load().Making(m.Making, made)
+	}
+}
+
 // fenceLoose reports whether the data has refused them. After an error the next round tries again.
 func (d *device) fenceLoose(ctx context.Context, r round) (refused bool) {
 	if !r.Early {
 		d.admitted = false
 		d.refusal = nil
 	}
-	var made []compose.HandMade
-	if r.hasLoose() {
-		made, _ = d.project.Load().HandMade(ctx) // the inspection reports a silent dockerd
-		made = slices.DeleteFunc(made, func(h compose.HandMade) bool { return !h.Described })
-	}
+	made := slices.DeleteFunc(slices.Clone(d.made), func(h compose.HandMade) bool { return !h.Described })
 	switch r.facts.Role {
 	case reconcile.Holding, reconcile.Paused:
 		if err := d.run.fence(ctx, made); err != nil && ctx.Err() == nil {
@@ -130,14 +137,10 @@ type strayed struct {
 
 // unconfined returns the reason why a person's containers are still there between two runs.
 func (r *round) unconfined() error {
-	if r.facts.Role == reconcile.Down && r.hasLoose() {
+	if r.facts.Role == reconcile.Down && len(r.Memory.Making.Containers) > 0 {
 		return r.failures[reconcile.Confine]
 	}
 	return nil
-}
-
-func (r *round) hasLoose() bool {
-	return slices.ContainsFunc(r.facts.Parts, func(p reconcile.Part) bool { return p.Loose })
 }
 
 // confine carries out reconcile.Confine.
