@@ -17,7 +17,7 @@ export GORACE="atexit_sleep_ms=0 ${GORACE:-}"
 
 # The race detector finds nothing in a single goroutine, and makes it up to ten times as slow.
 # These packages run without it.
-single_threaded=(./raft ./raft/wire ./raft/rafttest ./app/envelope ./internal/test/archtest ./internal/data/replica/takeover)
+single_threaded=(./raft ./raft/wire ./raft/rafttest ./app/envelope ./internal/test/archtest ./internal/data/replica/takeover ./internal/test/partsim)
 # In these packages only the long sequential tests run without it.
 mixed=(./app ./boltlog ./app/kv ./internal/monitor/health ./internal/test/powercut ./internal/data/replica ./internal/data/replica/stream)
 long_tests='AgainstAModel|SnapshotRoundTrip|FlippedBits|RandomPages|RandomSaves|Every(Operation|Call)Fails|DiskFullIsAMode'

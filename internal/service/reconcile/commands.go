@@ -29,6 +29,9 @@ func (d *decision) noteCommand(c Command, p *part) {
 		if p.note.Own {
 			p.note.Hold = ""
 		}
+		if p.note.Start != before.Start {
+			p.note.Trial = true
+		}
 	case c.Wish == WishStart:
 		tried := p.note.Start != before.Start && p.State != Refused
 		fresh := !c.Repeated && !tried

@@ -62,8 +62,8 @@ func (d *decision) cannotGoOn(p *part) bool {
 	switch {
 	case p.note.Done: // a plain device does not need it after a boot
 		return false
-	case p.Hooked && tagMoved(p): // the hook would be newer than its part
-		return true
+	case p.Hooked && p.Tagged.ID != "": // the hook must not be newer than its part
+		return d.lacksImage(p)
 	}
 	return !d.repeatable(p)
 }
@@ -93,6 +93,7 @@ func (d *decision) open() {
 		if d.touched { // two runs of Compose would replace each other's containers
 			d.cancel(Verb.Makes)
 		}
+	case d.some(isUnknown):
 	case made.Err != nil && !d.touched:
 		d.end(Ending{Err: made.Err})
 	case ended && !made.Dropped:

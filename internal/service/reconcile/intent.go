@@ -19,7 +19,7 @@ func (d *decision) noteBoot() {
 	for _, p := range d.parts {
 		n := &p.note
 		// The card does not have each start of a part that is to run.
-		n.LastStart = LastStart{Start: n.Start, Explained: true, Launched: n.Hold == ""}
+		n.LastStart = LastStart{Start: n.Start, Explained: true, Launched: n.Launched || n.Hold == ""}
 		undone := p.Policy.AtBoot && n.Hold == WasStopped
 		if undone || p.Unit {
 			n.Hold = ""

@@ -107,7 +107,11 @@ func (m Memory) lasting() Memory {
 	m.ThisBoot = ThisBoot{}
 	notes := map[string]Note{}
 	for key, n := range m.Notes {
-		if n.LastStart = (LastStart{}); n != (Note{}) {
+		last := n.LastStart
+		if n.LastStart = (LastStart{}); n.Hold != "" { // any other start would end the hold
+			n.LastStart = LastStart{Start: last.Start, Launched: last.Launched}
+		}
+		if n != (Note{}) {
 			notes[key] = n
 		}
 	}

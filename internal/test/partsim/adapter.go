@@ -122,7 +122,7 @@ func (s *supervisor) opsOf(a reconcile.Action) []op {
 		s.w.judge.checkNetwork(s.device, a)
 		return s.startOps(a)
 	case reconcile.Renew, reconcile.Upgrade:
-		s.w.judge.renews(s.device)
+		s.w.judge.renews()
 	case reconcile.Complete:
 		s.w.judge.checkHooks(s.device)
 	case reconcile.Stop:
@@ -228,7 +228,7 @@ func (s *supervisor) makeContainer(p *slot, a reconcile.Action, planned image) e
 	}
 	s.create(p, i, loose)
 	p.adopted = true
-	s.w.judge.made(s.device, p)
+	s.w.judge.made(s.device, p, a.Verb)
 	return nil
 }
 

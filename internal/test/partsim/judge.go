@@ -1,6 +1,7 @@
 package partsim
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -20,6 +21,7 @@ type judge struct {
 	botched   bool            // a migration that a person has started has failed
 	commanded bool            // the owner has done more than break a part
 	fresh     bool            // no part has started since a new holder or an order
+	follows   bool            // the containers that edgeraft renews may take the images of their tags
 	mayMove   bool
 	crossed   bool // a person has made or started a container before edgeraft had made them all
 }
@@ -54,7 +56,7 @@ func (j *judge) startAll() {
 		if s.loose = true; !d.setup.Units {
 			p.create(s, d.tagged(s, d.accepted), true)
 			if d.lacksTag() { // the containers keep their images
-				s.image = j.plain.slots[i].image
+				s.image = cmp.Or(j.plain.slots[i].image, d.released(s, j.floor[s.Name]))
 			}
 		}
 		p.run(s, person)
@@ -94,10 +96,14 @@ func (j *judge) pulledInto(s *slot, i image) {
 }
 
 // made follows each container that edgeraft makes.
-func (j *judge) made(d *device, s *slot) {
-	if plain := j.plain.slot(s.Name); d == j.w.home && !plain.exists() {
+func (j *judge) made(d *device, s *slot, verb reconcile.Verb) {
+	switch plain := j.plain.slot(s.Name); {
+	case d != j.w.home:
+	case !plain.exists():
 		j.plain.create(plain, s.image, true)
 		j.plain.images[s.image.id()] = true
+	case verb >= reconcile.Renew && j.follows:
+		plain.image = s.image
 	}
 }
 
@@ -238,7 +244,8 @@ func (j *judge) started(d *device, s *slot, i image, by actor) {
 }
 
 // renews follows the decision to make all containers from their tags.
-func (j *judge) renews(d *device) {
+func (j *judge) renews() {
+	j.follows = true
 	switch {
 	case j.fresh:
 	case slices.ContainsFunc(j.plain.slots, j.hookIsOff):
@@ -246,12 +253,7 @@ func (j *judge) renews(d *device) {
 	case slices.ContainsFunc(j.plain.slots, j.tooOld):
 		j.use(outdated)
 	default:
-		return
-	}
-	for _, s := range j.plain.slots {
-		if s.exists() {
-			s.image = d.tagged(s, d.accepted)
-		}
+		j.follows = false
 	}
 }
 
