@@ -152,6 +152,10 @@ func (j *judge) compare(states States) {
 
 // excuse demands an exception for a part that is down, and runs on the plain device.
 func (j *judge) excuse(s *slot) {
+	if j.lostImage() {
+		j.use(pruned)
+		return
+	}
 	if j.unfit() {
 		j.use(outdated)
 		return

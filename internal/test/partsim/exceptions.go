@@ -29,7 +29,8 @@ var (
 		"`docker compose up` and `create` replace the containers that edgeraft has made, even if nothing has changed. One that your command does not start stays down. " +
 			"When the whole service starts, edgeraft may make a removed container again, but your stop still stands."}
 	pruned = Exception{"Pruning",
-		"`docker system prune` also removes the containers that are only down for an outage, a restart or another part. Their parts wait for `docker compose up -d`."}
+		"`docker system prune` also removes the containers that are only down for an outage, a restart or another part. Their parts wait for `docker compose up -d`. " +
+			"If it has removed their images too, `edgeraft service start` needs a device that has them."}
 	unheard = Exception{"Unheard commands",
 		"edgeraft cannot hear a stop through Docker's API while the part is down, or while edgeraft itself stops the service. " +
 			"It can also miss a command while its supervisor does not run, or in the moment before a power cut or a restart of dockerd."}

@@ -124,7 +124,7 @@ func (j *judge) took(d *device) {
 	if d == j.w.home {
 		return
 	}
-	if !j.mayMove && !j.unfit() {
+	if caused := j.mayMove || j.unfit(); !caused && !j.lostImage() {
 		j.w.fail("the service has moved without a cause")
 	}
 	j.use(moved)
@@ -271,4 +271,11 @@ func (j *judge) unfit() bool {
 	}
 	named := slices.ContainsFunc(d.slots, func(s *slot) bool { return d.tagged(s, d.accepted).version < j.peak[s.Name] })
 	return named && slices.ContainsFunc(j.plain.slots, j.tooOld)
+}
+
+// lostImage reports whether an order has asked for a part of which a prune has left neither container nor tag.
+func (j *judge) lostImage() bool {
+	d := j.w.home
+	gone := func(s *slot) bool { return !s.exists() && d.tagged(s, d.accepted).version == 0 }
+	return j.fresh && slices.ContainsFunc(d.slots, gone)
 }
