@@ -1,0 +1,20 @@
+package partsim
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestManualPrintsEachException(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/restarts.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := strings.Join(strings.Fields(string(page)), " ")
+	for _, e := range Exceptions {
+		if item := "- **" + e.Name + ".** " + e.Text; !strings.Contains(text, item) {
+			t.Errorf("restarts.md lacks: %s", item)
+		}
+	}
+}
