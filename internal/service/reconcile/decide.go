@@ -75,7 +75,7 @@ func (d *decision) noteResults() {
 		if r.Verb != Publish {
 			continue
 		}
-		if d.m.run.unanswered = r.Err != nil; r.Err == nil {
+		if d.m.run.unpublished = r.Err; r.Err == nil {
 			d.m.sent = r.Record
 			d.m.resendAt = d.Now + retryPause
 		}
@@ -107,7 +107,7 @@ func (d *decision) noteTurn() {
 // pause lets frozen time prove no start, and an outage excuse no missing record.
 func (d *decision) pause() {
 	d.m.run.paused = d.Now
-	d.m.run.unanswered = false
+	d.m.run.unpublished = nil
 	for _, p := range d.parts {
 		if h := &p.note.history; d.Now-h.upSince < steadyRun {
 			h.upSince = 0

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/edgeraft/edgeraft/app/api"
@@ -165,5 +166,19 @@ func (d *decision) publish() {
 	}
 }
 
-// awaitsRecord keeps an image from the data until the cluster knows of it. A pinned service starts without an answer.
-func (d *decision) awaitsRecord() bool { return d.unsent() && !d.m.run.unanswered }
+// ErrPinned is in the error of a Publish if no standby can take over, so that none needs the record yet.
+var ErrPinned = errors.New("the service is pinned")
+
+// awaitsRecord keeps an image from the data until the cluster knows of it. After a failure, that only applies to the
+// first start of an image that would make the cluster's one too old.
+func (d *decision) awaitsRecord(p *part) bool {
+	switch failure := d.m.run.unpublished; {
+	case !d.unsent():
+		return false
+	case failure == nil:
+		return true
+	case p.note.history.begun || errors.Is(failure, ErrPinned):
+		return false
+	}
+	return d.older(floorOf(d.m.Agreed, p.Name), p.Image.Used) != nil
+}

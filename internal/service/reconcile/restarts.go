@@ -34,11 +34,11 @@ const (
 
 // runHistory has the times of one run. Each is 0 before it has come.
 type runHistory struct {
-	began      time.Duration
-	paused     time.Duration // last; health checks fail in a pause
-	attended   time.Duration // a part has last waited for a person, or a loose one has had its first start
-	unanswered bool          // its last Publish has failed
-	failed     bool          // so that the next run is Retried
+	began       time.Duration
+	paused      time.Duration // last; health checks fail in a pause
+	attended    time.Duration // a part has last waited for a person, or a loose one has had its first start
+	unpublished error         // of its last Publish
+	failed      bool          // so that the next run is Retried
 }
 
 // history is that of one part in one run, since a person's last command for it.

@@ -173,7 +173,7 @@ func (d *decision) tendDown(p *part) {
 	switch other := d.predecessor(p); {
 	case d.commanded(p) || slices.ContainsFunc(d.named(p.Pulls...), d.commanded):
 		d.tell(p, Queued, Starting, "is left to a command that was typed for it")
-	case d.awaitsRecord():
+	case d.awaitsRecord(p):
 		d.tell(p, Queued, Starting, "is being prepared")
 	case h.refusal.err != nil && h.refusal.verb == Start:
 		d.tendRefusal(p)

@@ -3,6 +3,7 @@ package supervisor
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -67,7 +68,11 @@ func (w *workload) lastWords(ctx context.Context, p reconcile.Part) string {
 func (s *supervisor) act(ctx context.Context, a reconcile.Action) error {
 	switch a.Verb {
 	case reconcile.Publish:
-		return s.project.publish(ctx, a.Record)
+		err := s.project.publish(ctx, a.Record)
+		if err != nil && s.project.pinned() {
+			return fmt.Errorf("%w, and %w", err, reconcile.ErrPinned)
+		}
+		return err
 	case reconcile.Wake:
 		logf("the service is started, because its containers were")
 		return s.project.redefine(ctx, func(spec *service.Spec) (changed bool) {

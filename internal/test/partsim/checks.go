@@ -50,7 +50,7 @@ func (j *judge) checkStart(d *device, s *slot) {
 	switch {
 	case s.image.version < j.floor[s.Name] && j.w.cluster.meant == nil:
 		j.w.fail("edgeraft starts %s below its floor", s.Name)
-	case !j.w.cluster.cut && s.image.version > max(j.recorded(s), j.floor[s.Name]):
+	case s.image.version > max(j.recorded(s), j.floor[s.Name]):
 		j.w.fail("edgeraft starts %s before the cluster knows of its image", s.Name)
 	case j.w.owner.touches(s.Name) || j.w.cluster.Halted:
 	case s.Job && j.botched:
