@@ -46,7 +46,8 @@ func (i image) knownAs(noted reconcile.Image) image {
 type imageFinder struct {
 	project *Project
 	notes   map[string]reconcile.Note
-	err     error // the first one
+	byID    map[string]image // those of the tags, which most containers have
+	err     error            // the first one
 }
 
 func (f *imageFinder) describe(part string, found image, reference string) reconcile.Image {
@@ -58,6 +59,9 @@ func (f *imageFinder) describe(part string, found image, reference string) recon
 func (f *imageFinder) find(ctx context.Context, name string) (found image, exists bool) {
 	if f.err != nil || name == "" {
 		return found, false
+	}
+	if found, exists = f.byID[name]; exists {
+		return found, true
 	}
 	found, err := findImage(ctx, name)
 	if !errors.Is(err, errNotFound) {
@@ -71,6 +75,7 @@ func (f *imageFinder) tagged(ctx context.Context, part string) reconcile.Image {
 	if !errors.As(err, new(missingImageError)) {
 		f.err = cmp.Or(f.err, err)
 	}
+	f.byID[found.ID] = found
 	return f.describe(part, found, f.project.Reference(part))
 }
 

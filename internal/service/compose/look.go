@@ -36,7 +36,7 @@ func (p *Project) look(ctx context.Context, notes map[string]reconcile.Note) (pa
 	if err != nil {
 		return nil, nil, err
 	}
-	images := imageFinder{project: p, notes: notes}
+	images := imageFinder{project: p, notes: notes, byID: map[string]image{}}
 	for _, part := range p.settings() {
 		part.Tagged = images.tagged(ctx, part.Name)
 		replicas := replicasOf(part.Name, all)
