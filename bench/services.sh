@@ -7,6 +7,7 @@
 #   bench/services.sh outages [N]         N outages of the switch with --freeze; fails at a restart
 #   bench/services.sh fast [N]            --fast under packet loss, restarts of agents, and N power cuts
 #   bench/services.sh race [N]            N power cuts each for --fast, Pacemaker and keepalived
+#   bench/services.sh histories N [FIRST] N random histories of the simulator of parts; fails at a difference
 #
 # MODE has further options for the services of "faults", such as --freeze. With OLDER=true, one device there
 # has release 0.3. With --fast, the devices of every second site stay away for as long as a boot takes.
@@ -48,8 +49,11 @@ race)
 		runs+=($!)
 	done
 	;;
+histories)
+	bench '^BenchmarkHistories$' -histories "${2:?the number of histories}" -seed "${3:-1}"
+	;;
 *)
-	echo "usage: bench/services.sh figures | faults N [SITES] | rivals [N] | outages [N] | fast [N] | race [N]" >&2
+	echo "usage: bench/services.sh figures | faults N [SITES] | rivals [N] | outages [N] | fast [N] | race [N] | histories N [FIRST]" >&2
 	exit 2
 	;;
 esac

@@ -77,6 +77,7 @@ func TestParts(t *testing.T) {
 		m.Write("/srv/parts/compose.yaml", partsProject)
 	}
 	s.OnAll("chmod +x /etc/init.d/meter && cp /bin/sleep /usr/local/bin/meter && cp /bin/sleep /usr/local/bin/lazy && systemctl daemon-reload")
+	s.step("histories of the simulator", s.fixedHistories)
 	s.step("a unit that waits by ending", s.waitingUnit)
 	s.step("a crash loop without a standby", s.enduredLoop)
 	s.step("containers", s.containersAlone)
