@@ -35,7 +35,10 @@ type run struct {
 // progressed runs the health check while the program is up. A restart by the package manager must not count
 // as a hang.
 func (m *Machine) progressed(p Progressed) {
-	if m.run.partFails && !p.Failing && !p.Up { // that part has recovered, and another may wait for a person for ever
+	// A part that waits for a person may do so for ever, so the program never counts as recovered.
+	partRecovered := m.run.partFails && !p.Up
+	waits := partRecovered || p.Why.Cause == api.CauseAwaitsPerson
+	if waits && !p.Failing {
 		m.history.failures.failing = false
 	}
 	m.run = run{began: m.run.began, wasUp: m.run.wasUp, killedFor: m.run.killedFor, up: p.Up, partFails: p.Failing, waitsFor: p.Detail, why: p.Why}

@@ -158,6 +158,14 @@ func TestRepairEndsAFailureWhileAnotherPartIsStopped(t *testing.T) {
 	s.send(Progressed{Detail: "worker waits"}).does(Report{State: api.ServiceStarting, Detail: "worker waits", Token: 7})
 }
 
+func TestWaitForAPersonReplacesAnEarlierFailure(t *testing.T) {
+	why := reason.Reason{Cause: api.CauseAwaitsPerson}
+	s := running(t, Config{Restart: true})
+	s.send(Exited{Err: errTest, Restarts: 1}).is(Backoff)
+	s.passRenewed(8*second).send(Prepared{}, Started{})
+	s.send(Progressed{Detail: "db waits", Why: why}).does(Report{State: api.ServiceStarting, Detail: "db waits", Token: 7, Why: why})
+}
+
 func TestDelayedStopIsReportedAndHidesNoFailure(t *testing.T) {
 	s := running(t, Config{Restart: true})
 	s.send(Progressed{Failing: true, Detail: "app ended"}, Beat{}, Renewed{Lock: api.Lock{Successor: "cellar"}})
