@@ -25,5 +25,6 @@ func TestHabitsWithTheNewestDocker(t *testing.T) {
 	s.step("external networks", s.externalNetworks)
 	s.step("each device builds", s.imagesOfEachDevice)
 	s.step("a job is pruned", s.jobIsPruned)
+	s.step("containers are replaced", s.replacedContainers)
 	s.step("updates, pulls and prunes", s.imagesComeAndGo)
 }

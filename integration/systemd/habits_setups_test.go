@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 )
@@ -102,4 +103,24 @@ func (s *Site) externalNetworks() {
 		m.Says(objects, one.Says(objects))
 	}
 	one.Says("edgeraft service move dns device-3", "device-3")
+}
+
+const tunnelProject = `services:
+  vpn: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL, network_mode: none}
+  app: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL, network_mode: "service:vpn", configs: [{source: c, target: /conf/c}]}
+configs: {c: {content: inline}}
+`
+
+// On a plain device, neither `up -d vpn` nor a restart would replace a container.
+func (s *Site) replacedContainers() {
+	const network = "$(docker exec guest-%s readlink /proc/1/ns/net)"
+	shares := func(app string) string { return fmt.Sprintf("own="+network+" && test $own = "+network, app, "vpn-1") }
+	m := s.Machines[1]
+	m.Write("/srv/guest/compose.yaml", tunnelProject)
+	m.Says("cd /srv/guest && edgeraft service add guest --compose . && docker compose up -d vpn")
+	m.Soon(shares("app-1")+" && edgeraft service status guest", "guest: running")
+	m.Says("cd /srv/guest && docker compose up -d --scale app=2 && docker stop guest-app-1 && systemctl restart edgeraft-service@guest")
+	m.Soon(shares("app-2")+" && edgeraft service status guest", "the container app waits")
+	m.Says("! docker exec guest-app-1 true && docker start guest-app-1 && docker exec guest-app-1 cat /conf/c", "inline")
+	m.Says("edgeraft service remove guest")
 }

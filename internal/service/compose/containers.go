@@ -108,6 +108,7 @@ type details struct {
 	}
 	Config     runConfig
 	HostConfig struct {
+		NetworkMode   string
 		PortBindings  map[string][]struct{ HostPort string }
 		RestartPolicy struct{ Name string }
 	}

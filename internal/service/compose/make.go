@@ -39,7 +39,7 @@ func (p *Project) Complete(ctx context.Context, images map[string]reconcile.Imag
 	if len(images) == 0 {
 		return nil
 	}
-	return p.create(ctx, images, "--no-recreate")
+	return p.createAsBefore(ctx, images, "--no-recreate")
 }
 
 // Confine replaces the containers that were made without edgeraft by stopped ones in the slice. Docker would start such a
@@ -59,7 +59,32 @@ func (p *Project) Confine(ctx context.Context) error {
 	for _, s := range slices.Backward(all) {
 		images[s.Labels[labelPart]] = reconcile.Image{ID: s.ImageID, Reference: s.reference(s.details)}
 	}
-	return p.create(ctx, images)
+	saved := p.saveCopiedIn(ctx, all)
+	if err := p.createAsBefore(ctx, images); err != nil {
+		return err
+	}
+	return p.restoreCopiedIn(ctx, saved)
+}
+
+// createAsBefore is create with as many replicas as each part has now.
+func (p *Project) createAsBefore(ctx context.Context, images map[string]reconcile.Image, flags ...string) error {
+	scale, err := p.presentScale(ctx, slices.Sorted(maps.Keys(images))...)
+	if err != nil {
+		return err
+	}
+	return p.create(ctx, images, append(scale, flags...)...)
+}
+
+// presentScale returns the flags with which `up` leaves a person's --scale as it is.
+func (p *Project) presentScale(ctx context.Context, parts ...string) (flags []string, err error) {
+	all, _, err := p.observe(ctx)
+	for _, name := range parts {
+		own := p.config.Services[name]
+		if n := len(replicasOf(name, all)); n > 0 && n != *cmp.Or(own.Scale, own.Deploy.Replicas, new(1)) {
+			flags = append(flags, fmt.Sprintf("--scale=%s=%d", name, n))
+		}
+	}
+	return flags, err
 }
 
 // create runs Compose for some parts. One whose image is gone, or has no ID, gets that of its tag.

@@ -20,9 +20,10 @@ import (
 // observation has all that decides the state of a container.
 type observation struct {
 	container
-	details details
-	stopped bool   // by `docker stop`, since its start
-	signal  string // the number of the last one that dockerd has sent it since then
+	details  details
+	stranded bool   // see isStranded
+	stopped  bool   // by `docker stop`, since its start
+	signal   string // the number of the last one that dockerd has sent it since then
 }
 
 // signals keeps observation.signal by the start of its container, because a slow stop may outlast dockerd's log.
@@ -55,7 +56,22 @@ func (p *Project) observe(ctx context.Context) (all []observation, oneOffs []con
 		return nil, nil, err
 	}
 	p.addEvents(all, log)
+	for i, s := range all {
+		all[i].stranded = p.isStranded(s, all)
+	}
 	return all, p.described(recentOneOffs(oneOffs, log)), nil
+}
+
+// isStranded reports whether a container is tied to the network of one that has been replaced. Compose makes all
+// containers before it starts one, so once the new one runs, it has left this one behind.
+func (p *Project) isStranded(s observation, all []observation) bool {
+	host, shares := strings.CutPrefix(p.config.Services[s.Labels[labelPart]].NetworkMode, "service:")
+	tie, tied := strings.CutPrefix(s.details.HostConfig.NetworkMode, "container:")
+	if !shares || !tied {
+		return false
+	}
+	hosts := replicasOf(host, all)
+	return slices.ContainsFunc(hosts, observation.alive) && !slices.ContainsFunc(all, func(other observation) bool { return other.isCalled(tie) })
 }
 
 func (p *Project) addEvents(all []observation, log []event) {
@@ -139,6 +155,8 @@ func (s observation) health() (reconcile.State, string) {
 	switch {
 	case s.stopping(): // it may fail its checks while it saves
 		return reconcile.Changing, "is stopping"
+	case s.stranded:
+		return reconcile.Unhealthy, "has lost its network"
 	case s.details.State.Health.Status == "unhealthy":
 		return reconcile.Unhealthy, "is unhealthy"
 	case s.details.State.Health.Status == "starting":

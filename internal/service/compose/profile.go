@@ -33,7 +33,7 @@ func (p *Project) describe(name string) profile.Part {
 			part.Settings = append(part.Settings, variable(key, *value))
 		}
 	}
-	addProvided(&part, own.Secrets, p.config.Secrets, "/run/secrets")
+	addProvided(&part, own.Secrets, p.config.Secrets, secretsDir)
 	addProvided(&part, own.Configs, p.config.Configs, "/")
 	var ports []string
 	for _, port := range own.Ports {
@@ -51,12 +51,8 @@ func (p *Project) describe(name string) profile.Part {
 // addProvided adds the secrets or configs that come from files, which Compose mounts.
 func addProvided(part *profile.Part, grants []grant, all map[string]provided, dir string) {
 	for _, g := range grants {
-		target := cmp.Or(g.Target, g.Source)
-		if !filepath.IsAbs(target) {
-			target = filepath.Join(dir, target)
-		}
 		if file := all[g.Source].File; file != "" {
-			m := bindMount(file, target, true)
+			m := bindMount(file, g.path(dir), true)
 			part.Mounts = append(part.Mounts, m)
 			if m.Content == profile.Nothing {
 				part.Lacks = append(part.Lacks, profile.Lack{Name: m.Source, Role: "the file"})

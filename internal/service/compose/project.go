@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -92,11 +93,14 @@ func (p *Project) Parts() []string { return slices.Sorted(maps.Keys(p.config.Ser
 func (p *Project) Act(ctx context.Context, verb reconcile.Verb, c reconcile.Part) error {
 	own := p.config.Services[c.Name]
 	call := "start"
+	fresh := verb == reconcile.Start || c.State == reconcile.Created
 	switch {
-	case verb == reconcile.Start && p.needsCompose(own):
-		return p.startWithHooks(ctx, c.Name)
 	case verb == reconcile.Stop:
 		call = "stop"
+	case strings.HasPrefix(own.NetworkMode, "service:") && p.needsNewNetwork(ctx, c.Container): // the next round starts the new container
+		return p.createAsBefore(ctx, map[string]reconcile.Image{c.Name: c.Image}, "--force-recreate")
+	case fresh && p.needsCompose(own):
+		return p.startWithHooks(ctx, c.Name)
 	case c.State.Active():
 		call = "restart"
 	}
@@ -106,18 +110,26 @@ func (p *Project) Act(ctx context.Context, verb reconcile.Verb, c reconcile.Part
 	return nil
 }
 
+func (p *Project) needsNewNetwork(ctx context.Context, container string) bool {
+	all, _, _ := p.observe(ctx) // without an answer, the start fails
+	return slices.ContainsFunc(all, func(s observation) bool { return s.ID == container && s.stranded })
+}
+
 // needsCompose reports whether Compose runs a hook at the start of a part, or may copy a secret or a config into it.
 func (p *Project) needsCompose(own part) bool {
-	copied := slices.ContainsFunc(own.Secrets, func(g grant) bool { return p.config.Secrets[g.Source].File == "" }) ||
-		slices.ContainsFunc(own.Configs, func(g grant) bool { return p.config.Configs[g.Source].File == "" })
-	return copied || len(own.PreStart)+len(own.PostStart) > 0
+	return len(p.copiedIn(own))+len(own.PreStart)+len(own.PostStart) > 0
 }
 
 func (p *Project) startWithHooks(ctx context.Context, part string) error {
 	if err := p.restoreNames(ctx); err != nil {
 		return err
 	}
-	_, err := p.compose(ctx, hookTimeout, "up", "--no-build", "--pull", "never", "--detach", "--no-recreate", "--no-deps", "--", part)
+	scale, err := p.presentScale(ctx, part)
+	if err != nil {
+		return err
+	}
+	up := []string{"up", "--no-build", "--pull", "never", "--detach", "--no-recreate", "--no-deps"}
+	_, err = p.compose(ctx, hookTimeout, slices.Concat(up, scale, []string{"--", part})...)
 	return err
 }
 

@@ -22,7 +22,7 @@ func (p Part) title() string {
 	if p.Unit {
 		return p.Name
 	}
-	return "the container " + p.Name
+	return "the container " + p.Key
 }
 
 // Sentence describes the state of a part for people.

@@ -1,0 +1,93 @@
+package compose
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net/url"
+	"path"
+	"time"
+
+	"github.com/edgeraft/edgeraft/internal/sys/command"
+)
+
+// Compose copies a secret or a config without a file into its container, and newer versions do so only at a start. A
+// container that edgeraft has replaced must have them too, because a person may start it without Compose.
+
+// copiedIn returns the paths of those files.
+func (p *Project) copiedIn(own part) (paths []string) {
+	add := func(grants []grant, all map[string]provided, dir string) {
+		for _, g := range grants {
+			if all[g.Source].File == "" {
+				paths = append(paths, g.path(dir))
+			}
+		}
+	}
+	add(own.Secrets, p.config.Secrets, secretsDir)
+	add(own.Configs, p.config.Configs, "/")
+	return paths
+}
+
+const secretsDir = "/run/secrets"
+
+// path returns the place of a secret or a config in its container.
+func (g grant) path(dir string) string {
+	if path.IsAbs(g.Target) {
+		return g.Target
+	}
+	return path.Join(dir, cmp.Or(g.Target, g.Source))
+}
+
+// saveCopiedIn returns a tar archive for each part that has such files. It leaves out those that it cannot read, as in a
+// container that has never started.
+func (p *Project) saveCopiedIn(ctx context.Context, all []observation) map[string][]byte {
+	saved := map[string][]byte{}
+	for _, s := range all {
+		var archive bytes.Buffer
+		w := tar.NewWriter(&archive)
+		for _, file := range p.copiedIn(p.config.Services[s.Labels[labelPart]]) {
+			_ = s.copyOut(ctx, file, w)
+		}
+		if archive.Len() > 0 && w.Close() == nil {
+			saved[s.Labels[labelPart]] = archive.Bytes()
+		}
+	}
+	return saved
+}
+
+func (c container) copyOut(ctx context.Context, file string, w *tar.Writer) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	body, err := open(ctx, "/containers/"+c.ID+"/archive?path="+url.QueryEscape(file))
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	r := tar.NewReader(io.LimitReader(body, maxAnswerBytes))
+	header, err := r.Next()
+	if err != nil {
+		return err
+	}
+	if err := w.WriteHeader(&tar.Header{Name: file, Size: header.Size, Mode: header.Mode, Uid: header.Uid, Gid: header.Gid, ModTime: header.ModTime}); err != nil {
+		return err
+	}
+	_, err = io.Copy(w, r)
+	return err
+}
+
+func (p *Project) restoreCopiedIn(ctx context.Context, saved map[string][]byte) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	all, err := p.containers(ctx)
+	for _, c := range all {
+		if archive := saved[c.Labels[labelPart]]; archive != nil {
+			if _, _, err := (command.With{Stdin: archive}).Run(ctx, "docker", "--host", "unix://"+engineSocket, "cp", "-", c.ID+":/"); err != nil {
+				return fmt.Errorf("copy the secrets and configs into %s: %w", c.name(), err)
+			}
+		}
+	}
+	return err
+}
