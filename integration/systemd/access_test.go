@@ -21,6 +21,7 @@ ExecStart=/bin/sh -c 'edgeraft put house/pump %H && ! edgeraft invite && exec sl
 func TestLimitedSockets(t *testing.T) {
 	t.Parallel()
 	s := NewCustomSite(t, Newest, "96b4109", func(*Machine) {})
+	stoppedParts := s.stopPartsUnderFifthRelease(s.Machines[1])
 	deb := BuildPackage(t, "0.0.1")
 	for _, m := range s.Machines {
 		m.Put(deb, "/root/edgeraft.deb")
@@ -28,6 +29,7 @@ func TestLimitedSockets(t *testing.T) {
 	}
 	s.OnAll("dpkg --install /root/edgeraft.deb && groupadd --gid 4711 pump")
 	AwaitMembers(t, 3, s.Machines)
+	s.step("stopped parts outlast the upgrade", stoppedParts)
 	s.step("the folder decides", s.grantForGroup)
 	s.step("a container", s.grantForContainer)
 	s.step("a service", s.grantForService)
