@@ -89,17 +89,17 @@ func (p *Project) Name() string { return p.config.Name }
 // Parts returns the names of the services of the project, in the sense of Compose.
 func (p *Project) Parts() []string { return slices.Sorted(maps.Keys(p.config.Services)) }
 
-// Act starts, restarts or stops the container of a part.
-func (p *Project) Act(ctx context.Context, verb reconcile.Verb, c reconcile.Part) error {
+// Act starts, restarts or stops the container of one of the parts of an action.
+func (p *Project) Act(ctx context.Context, a reconcile.Action, c reconcile.Part) error {
 	own := p.config.Services[c.Name]
 	call := "start"
-	fresh := verb == reconcile.Start || c.State == reconcile.Created
+	hooks := a.Verb == reconcile.Start && !a.Bare
 	switch {
-	case verb == reconcile.Stop:
+	case a.Verb == reconcile.Stop:
 		call = "stop"
 	case strings.HasPrefix(own.NetworkMode, "service:") && p.needsNewNetwork(ctx, c.Container): // the next round starts the new container
 		return p.createAsBefore(ctx, map[string]reconcile.Image{c.Name: c.Image}, "--force-recreate")
-	case fresh && p.needsCompose(own):
+	case hooks && p.needsCompose(own):
 		return p.startWithHooks(ctx, c.Name)
 	case c.State.Active():
 		call = "restart"

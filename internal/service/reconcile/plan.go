@@ -37,6 +37,8 @@ type Action struct {
 	Verb Verb
 	// Parts has the part to start, restart or stop. For a restart, those that it Takes follow.
 	Parts []Part
+	// Bare says that a Start goes without Compose and its hooks, because that would also start a stopped replica.
+	Bare bool
 	// Images has the parts that Complete gives a container, by their name.
 	Images map[string]Image
 	Record Record // to Publish

@@ -197,7 +197,7 @@ func (d *decision) launch(verb Verb, p *part) {
 	if verb == Start {
 		all = all[:1]
 	}
-	a := Action{Verb: verb}
+	a := Action{Verb: verb, Bare: slices.ContainsFunc(d.named(p.Name), d.stuck)}
 	for _, each := range all {
 		each.note.Launched = true
 		each.note.Explained = true

@@ -98,7 +98,7 @@ func (w *workload) actOnParts(ctx context.Context, a reconcile.Action) (err erro
 	switch first := a.Parts[0]; {
 	case !first.Unit:
 		for _, p := range a.Parts {
-			err = errors.Join(err, w.project.Load().Act(ctx, a.Verb, p))
+			err = errors.Join(err, w.project.Load().Act(ctx, a, p))
 		}
 		return err
 	case a.Verb == reconcile.Start:
