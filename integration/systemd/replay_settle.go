@@ -18,8 +18,8 @@ import (
 
 const (
 	lookPause = 500 * time.Millisecond
-	// stepLimit exceeds the longest pause between two restarts of a part.
-	stepLimit = 90 * time.Second
+	// stepLimit exceeds the time for which a service that has ended twice counts as failing, which is up to four minutes.
+	stepLimit = 5 * time.Minute
 	// steadyLooks in a row must agree, because one look reads its sources at different moments.
 	steadyLooks = 4
 )

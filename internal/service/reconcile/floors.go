@@ -136,7 +136,15 @@ func (d *decision) outdated(p *part) bool {
 	if behind(p) && !p.note.Asked {
 		return true
 	}
+	if p.Work == Awaited && d.trails(p) {
+		return true
+	}
 	return d.belowFloor(p.Image) != nil && !p.note.Rollback
+}
+
+// trails reports whether the image of a job is older than that of a part which it migrates for.
+func (d *decision) trails(job *part) bool {
+	return slices.ContainsFunc(d.sharers(job), func(p *part) bool { return d.older(job.Image.of(p).Used, p.note.Image.Used) != nil })
 }
 
 // unsent reports whether the cluster lacks the record of the last holder.

@@ -40,7 +40,8 @@ func (d *decision) keepsImages(tagsFit bool) bool {
 	case !slices.ContainsFunc(all, d.cannotGoOn):
 		return !tagsFit || slices.ContainsFunc(all, tagMoved)
 	}
-	return !tagsFit && slices.ContainsFunc(all, behind) // that part waits, and the others run
+	// A person has upgraded only some parts, so the files are not adopted. What is outdated waits, and the rest runs.
+	return !tagsFit && slices.ContainsFunc(all, func(p *part) bool { return behind(p) || !d.inStep(p) })
 }
 
 // noteImage lets a part that has never had an image take that of its tag, so that it forces no other one to.
@@ -147,7 +148,12 @@ func (d *decision) ahead(p *part) bool {
 	return slices.ContainsFunc(d.sharers(p), func(other *part) bool { return d.older(other.Image.Used, p.Image.of(other).Used) != nil })
 }
 
-// noteMade lets the jobs run again, unless a person may be restoring the data, or has gone back to an older app.
+// inStep reports whether all containers that share the tag of a part have its image.
+func (d *decision) inStep(p *part) bool {
+	return !slices.ContainsFunc(d.sharers(p), func(other *part) bool { return other.Image.ID != "" && other.Image.ID != p.Image.ID })
+}
+
+// noteMade lets the jobs run again, unless a person may be restoring the data, or has given the app another image.
 func (d *decision) noteMade(verb Verb) {
 	if followsTags := verb != Complete && !d.touched; followsTags && d.some(d.ahead) { // a pull has come in between
 		d.do(Action{Verb: verb})
@@ -158,7 +164,9 @@ func (d *decision) noteMade(verb Verb) {
 		if verb != Complete {
 			p.note.Image = p.Image
 		}
-		if again := anew && d.repeatable(p); again && !d.ahead(p) {
+	}
+	for _, p := range d.containers() {
+		if again := anew && d.repeatable(p); again && d.inStep(p) {
 			p.note.Done = false
 		}
 	}

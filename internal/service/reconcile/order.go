@@ -111,6 +111,9 @@ func (d *decision) predecessor(p *part) *part {
 
 // resting returns Plan.Resting. An edit alone is no stop, because the folder may have been lost.
 func (d *decision) resting() bool {
-	stopped := func(p *part) bool { return p.note.held() && (p.Unit || p.note.Hold != WasEdited) }
+	stopped := func(p *part) bool {
+		onlyEdited := !p.Unit && p.note.Hold == WasEdited
+		return p.note.held() && !onlyEdited
+	}
 	return d.some(stopped) && !slices.ContainsFunc(d.containers(), d.comes)
 }

@@ -96,7 +96,8 @@ func (d *decision) noteAttention(p *part) {
 // patient reports whether a part may take any time to become healthy, as for a migration.
 func (d *decision) patient(p *part) bool {
 	h := p.note.history
-	byPerson := p.Loose || (h.byHand && d.stays(p))
+	startedHere := h.byHand && d.stays(p)
+	byPerson := p.Loose || startedHere
 	return byPerson && !h.restarted
 }
 
@@ -150,12 +151,18 @@ func (d *decision) endures(p *part) bool {
 		return true
 	}
 	othersWork := d.some(func(other *part) bool {
+		if other == p {
+			return false
+		}
 		works := other.note.history.begun && other.note.history.trouble != Failing
-		return other != p && works && other.needsProcess()
+		return works && other.needsProcess()
 	})
+	if !othersWork {
+		return false
+	}
 	mayMigrate := d.m.run.attended != 0 && d.Now-d.m.run.attended < migrationTime
 	futile := d.m.Retried && !d.CanMove
-	return othersWork && (mayMigrate || futile)
+	return mayMigrate || futile
 }
 
 func (p *part) needsProcess() bool { return !p.note.Done && p.State != Idle }

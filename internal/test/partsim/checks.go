@@ -50,6 +50,10 @@ func (j *judge) checkStart(d *device, s *slot) {
 	switch {
 	case s.image.version < j.floor[s.Name] && j.w.cluster.meant == nil:
 		j.w.fail("edgeraft starts %s below its floor", s.Name)
+	case s.Job && slices.ContainsFunc(d.slots, func(p *slot) bool { return p.Image == s.Image && j.floor[p.Name] > s.image.version }):
+		if j.w.cluster.meant == nil {
+			j.w.fail("edgeraft runs %s on the data of a newer app", s.Name)
+		}
 	case s.image.version > max(j.recorded(s), j.floor[s.Name]):
 		j.w.fail("edgeraft starts %s before the cluster knows of its image", s.Name)
 	case j.w.owner.touches(s.Name) || j.w.cluster.Halted:

@@ -18,6 +18,7 @@
 // The owner's commands, in which PART also stands for the container of a part:
 //
 //	docker compose up -d|create|start|stop|restart [PART...]
+//	docker compose up -d --no-deps PART
 //	docker compose down|pull
 //	docker compose run --rm --no-deps PART
 //	docker start|stop|restart|rm -f PART

@@ -182,7 +182,9 @@ func (h *host) composeStart(names []string) []op {
 			return h.startContainer(s, person)
 		})
 		for _, need := range s.DependsOn {
-			later = append(later, h.call(func() error { return h.awaitNeed(need) }))
+			if slices.Contains(names, need.Name) { // otherwise the command has --no-deps
+				later = append(later, h.call(func() error { return h.awaitNeed(need) }))
+			}
 		}
 		if len(s.DependsOn) == 0 {
 			first = append(first, start)

@@ -46,6 +46,7 @@ var (
 	modelProject = []string{
 		"stall dockerd", "terminate SERVER", "docker compose stop; edgeraft data import",
 		"up on standby", "spoil standby; edgeraft service move; up on standby",
+		"version NEW; docker compose pull; " + up + " --no-deps app",
 		"accept older images; version NEW; " + oneOff + " JOB; restart supervisor",
 	}
 	modelUnits = []string{"apt upgrade PART"}

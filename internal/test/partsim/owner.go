@@ -29,6 +29,7 @@ var wishes = map[effect]reconcile.Wish{starts: reconcile.WishStart, stops: recon
 const (
 	up     = "docker compose up -d"
 	create = "docker compose create"
+	noDeps = "--no-deps"
 	prune  = "docker system prune -af"
 	oneOff = "docker compose run --rm --no-deps"
 )
@@ -81,13 +82,14 @@ type owner struct {
 func (o *owner) ready() bool { return len(o.queue) == 0 && !o.w.home.off }
 
 func (o *owner) enter(step Step) {
-	t := &typing{command: commands[step.Verb], verb: step.Verb, parts: o.w.Setup.inOrder(step.Args)}
+	names := slices.DeleteFunc(slices.Clone(step.Args), func(word string) bool { return word == noDeps })
+	t := &typing{command: commands[step.Verb], verb: step.Verb, parts: o.w.Setup.inOrder(names)}
 	switch {
-	case len(t.parts) != len(step.Args): // an unknown name fails the whole command
+	case len(t.parts) != len(names): // an unknown name fails the whole command
 		return
 	case len(t.parts) == 0:
 		t.parts = o.w.Setup.names()
-	case t.reach != nil:
+	case t.reach != nil && !slices.Contains(step.Args, noDeps):
 		t.parts = t.reach(o.w.Setup, t.parts...)
 	}
 	o.queue = append(o.queue, t)
