@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -32,6 +33,9 @@ func Decide(f Facts, m Memory) Plan {
 	d := &decision{Facts: f, plan: Plan{Memory: m, Why: map[string]Reason{}}}
 	d.m = &d.plan.Memory
 	for _, p := range f.Parts {
+		if p.Unit && gated(p, m.Notes[p.Key], f.Role) {
+			p.State = Stopped
+		}
 		d.parts = append(d.parts, &part{p, m.Notes[p.Key]})
 	}
 	d.learn()
@@ -48,6 +52,16 @@ func Decide(f Facts, m Memory) Plan {
 	d.publish()
 	d.conclude()
 	return d.plan
+}
+
+// gated reports whether a unit only seems active, because systemd has a job for it that the gate will refuse.
+func gated(p Part, n Note, role Role) bool {
+	hasJob := p.State == Changing || p.State == Stopping
+	if !hasJob || role == Holding {
+		return false
+	}
+	wasDown := n.Explained && !n.Live
+	return wasDown && cmp.Or(p.Start, n.Start) == n.Start
 }
 
 // learn brings the memory up to date. Of two contrary pieces of news, the later step wins.

@@ -1,0 +1,19 @@
+package reconcile
+
+import "testing"
+
+// `systemctl restart postgresql` queues the start of its instance behind other jobs.
+func TestQueuedJobHidesNoCommandForAGatedUnit(t *testing.T) {
+	t.Parallel()
+	for _, role := range []Role{Down, Paused} {
+		f := Facts{Role: role, Token: 1, Waits: true, Parts: []Part{{Key: "db", Name: "db", Unit: true, State: Changing}}}
+		plan := Decide(f, Memory{Turn: 1, Notes: map[string]Note{"db": {Hold: WasStopped, LastStart: LastStart{Explained: true}}}})
+		if len(plan.Listen) == 0 {
+			t.Errorf("in the role %d, nobody listens", role)
+		}
+		f.Commands = []Command{{Wish: WishStart, Parts: []string{"db"}}}
+		if held := Decide(f, plan.Memory).Memory.Held(); len(held) > 0 {
+			t.Errorf("in the role %d, the start is lost", role)
+		}
+	}
+}
