@@ -23,10 +23,11 @@ func (d *decision) noteCommand(c Command, p *part) {
 	before := d.m.Notes[p.Key]
 	runs := p.State.Active() || p.note.Live
 	// edgeraft may have started it behind the command's back.
-	crossed := before.Launched && p.note.Own
+	justStarted := before.Launched && p.note.Own
+	crossed := justStarted || p.note.Launched
 	switch {
 	case c.Wish == WishStart && runs:
-		if p.note.Own {
+		if p.note.Own || crossed {
 			p.note.Hold = ""
 		}
 		if p.note.Start != before.Start {

@@ -40,8 +40,12 @@ func (d *decision) keepsImages(tagsFit bool) bool {
 	case !slices.ContainsFunc(all, d.cannotGoOn):
 		return !tagsFit || slices.ContainsFunc(all, tagMoved)
 	}
-	// A person has upgraded only some parts, so the files are not adopted. What is outdated waits, and the rest runs.
-	return !tagsFit && slices.ContainsFunc(all, func(p *part) bool { return behind(p) || !d.inStep(p) })
+	return !tagsFit && d.halfUpgraded() // what is outdated waits, and the rest runs
+}
+
+// halfUpgraded reports whether a person has given only some of the parts that share an image a new one.
+func (d *decision) halfUpgraded() bool {
+	return slices.ContainsFunc(d.containers(), func(p *part) bool { return behind(p) || !d.inStep(p) })
 }
 
 // noteImage lets a part that has never had an image take that of its tag, so that it forces no other one to.
@@ -150,6 +154,9 @@ func (d *decision) ahead(p *part) bool {
 
 // inStep reports whether all containers that share the tag of a part have its image.
 func (d *decision) inStep(p *part) bool {
+	if p.Image.ID == "" {
+		return true
+	}
 	return !slices.ContainsFunc(d.sharers(p), func(other *part) bool { return other.Image.ID != "" && other.Image.ID != p.Image.ID })
 }
 

@@ -156,7 +156,7 @@ func (d *decision) tendOutdated(p *part) {
 		d.tell(p, Outdated, Starting, "is older than one of `docker compose run`")
 	case older == nil:
 		d.tell(p, Outdated, Starting, "is older than its migration, and "+waitsForUp)
-	case d.some(behind) || d.some(isHeld):
+	case d.halfUpgraded() || d.some(isHeld):
 		d.tell(p, Outdated, Starting, "is older than its migration, and "+waitsForUp+": "+older.Error())
 	default:
 		d.end(Ending{Err: older})

@@ -50,16 +50,14 @@ func (j *judge) checkStart(d *device, s *slot) {
 	switch {
 	case s.image.version < j.floor[s.Name] && j.w.cluster.meant == nil:
 		j.w.fail("edgeraft starts %s below its floor", s.Name)
-	case s.Job && slices.ContainsFunc(d.slots, func(p *slot) bool { return p.Image == s.Image && j.floor[p.Name] > s.image.version }):
-		if j.w.cluster.meant == nil {
-			j.w.fail("edgeraft runs %s on the data of a newer app", s.Name)
-		}
+	case j.trails(s):
+		j.w.fail("edgeraft runs %s on the data of a newer app", s.Name)
 	case s.image.version > max(j.recorded(s), j.floor[s.Name]):
 		j.w.fail("edgeraft starts %s before the cluster knows of its image", s.Name)
 	case j.w.owner.touches(s.Name) || j.w.cluster.Halted:
 	case s.Job && j.botched:
 		j.w.fail("edgeraft repeats a failed migration")
-	case s.image.version > j.migrated(s) && !j.tried[s.Name]:
+	case s.image.version > max(j.migrated(s), j.chosen[s.Name]) && !j.tried[s.Name]:
 		j.w.fail("edgeraft starts %s before its migration", s.Name)
 	case !s.Job && !wanted(plain):
 		j.w.fail("edgeraft starts %s against the owner's last command", s.Name)

@@ -16,6 +16,7 @@ type judge struct {
 	floor, copied map[string]int
 	// peak is like floor, but falls only once a rollback has settled.
 	peak      map[string]int
+	chosen    map[string]int  // the version that a person has last started
 	tried     map[string]bool // a person has started the part since it broke
 	owed      map[string]bool // the gate has refused a person's start
 	botched   bool            // a migration that a person has started has failed
@@ -28,6 +29,7 @@ type judge struct {
 
 func (j *judge) begin(w *world) {
 	*j = judge{w: w, floor: map[string]int{}, copied: map[string]int{}, peak: map[string]int{}, tried: map[string]bool{}}
+	j.chosen = map[string]int{}
 	j.startAll()
 }
 
@@ -233,6 +235,7 @@ func (j *judge) started(d *device, s *slot, i image, by actor) {
 		switch {
 		case p == s && by != edgeraft:
 			j.floor[p.Name] = i.version
+			j.chosen[p.Name] = i.version
 		case p == s || migrates:
 			j.floor[p.Name] = max(j.floor[p.Name], i.version)
 		default:
@@ -250,7 +253,7 @@ func (j *judge) renews() {
 	case j.fresh:
 	case slices.ContainsFunc(j.plain.slots, j.hookIsOff):
 		j.use(hooked)
-	case slices.ContainsFunc(j.plain.slots, j.tooOld):
+	case slices.ContainsFunc(j.plain.slots, j.tooOld), slices.ContainsFunc(j.w.home.slots, j.trails):
 		j.use(outdated)
 	default:
 		j.follows = false
@@ -262,6 +265,15 @@ func (j *judge) hookIsOff(s *slot) bool {
 }
 
 func (j *judge) tooOld(s *slot) bool { return s.exists() && s.image.version < j.peak[s.Name] }
+
+// trails reports whether a job is older than an app that has used the data.
+func (j *judge) trails(job *slot) bool {
+	if !job.Job || j.w.cluster.meant != nil {
+		return false
+	}
+	newer := func(s *slot) bool { return s.Image == job.Image && j.floor[s.Name] > job.image.version }
+	return job.exists() && slices.ContainsFunc(j.plain.slots, newer)
+}
 
 // unfit reports whether the last holder has neither containers nor accepted files for the present data.
 func (j *judge) unfit() bool {
