@@ -36,7 +36,10 @@ func (p *Project) nextImage(ctx context.Context, part string, kept reconcile.Ima
 
 // knownAs gives an image the digest back that it has lost with its tag.
 func (i image) knownAs(noted reconcile.Image) image {
-	if same := i.ID == noted.ID && noted.Digest != ""; same && len(i.RepoDigests) == 0 {
+	if len(i.RepoDigests) > 0 {
+		return i
+	}
+	if i.ID == noted.ID && noted.Digest != "" {
 		i.RepoDigests = []string{"@sha256:" + noted.Digest}
 	}
 	return i

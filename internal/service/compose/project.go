@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// startTimeout includes the health checks that one container of the project awaits of another.
+	// startTimeout limits the making of containers, and each start.
 	startTimeout = 10 * time.Minute
 	// hookTimeout stands for no limit, because a hook may migrate the data.
 	hookTimeout = 365 * 24 * time.Hour

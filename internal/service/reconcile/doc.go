@@ -13,7 +13,7 @@
 //  6. A container that a person starts without the lease waits, frozen, on the last holder. Any other device stops it.
 //
 // A part is a unit or a container. Decide has no clock, no goroutine and no I/O. It tells one start from another by
-// its identity. Time only paces restarts and limits waits, and is that of CLOCK_BOOTTIME.
+// its identity. Time is that of CLOCK_BOOTTIME. It paces retries, limits waits, and tells how long a part has run.
 //
 // # Roles
 //
