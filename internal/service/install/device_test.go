@@ -13,6 +13,7 @@ import (
 
 	"github.com/edgeraft/edgeraft/app/api"
 	"github.com/edgeraft/edgeraft/internal/service"
+	"github.com/edgeraft/edgeraft/internal/service/memory"
 	"github.com/edgeraft/edgeraft/internal/service/systemd"
 )
 
@@ -71,6 +72,12 @@ func (w *world) files() (all string) {
 		return err
 	})
 	return all
+}
+
+// startRequest returns the text of the one file that each restart changes.
+func (w *world) startRequest() string {
+	text, _ := (&memory.File{Root: w.device.Root, Name: "wiki"}).LastRequest()
+	return text
 }
 
 func (w *world) Socket() string { return w.device.Root.Path("/run") }

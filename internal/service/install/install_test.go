@@ -60,8 +60,12 @@ func TestFailedChangeReturnsToTheDefinitionBefore(t *testing.T) {
 	w := newWorld(t)
 	w.expect(w.add(units("db", "wiki")), "")
 	before := w.files()
+	first := w.startRequest()
 	w.expect(w.add(units("db", "broken")), "exit code 7. The change is undone")
-	if w.files() != before || !slices.Equal(w.spec.Units, []string{"db.service", "wiki.service"}) || w.holder != "here" {
+	if w.startRequest() == first {
+		t.Error("the parts of the earlier definition are not asked to start")
+	}
+	if w.files() != strings.Replace(before, first, w.startRequest(), 1) || !slices.Equal(w.spec.Units, []string{"db.service", "wiki.service"}) || w.holder != "here" {
 		t.Errorf("%+v on %q, with %s", w.spec, w.holder, w.files())
 	}
 }
