@@ -26,5 +26,6 @@ func TestHabitsWithTheNewestDocker(t *testing.T) {
 	s.step("each device builds", s.imagesOfEachDevice)
 	s.step("a job is pruned", s.jobIsPruned)
 	s.step("containers are replaced", s.replacedContainers)
+	s.step("edits are applied to some parts", s.partlyAppliedEdits)
 	s.step("updates, pulls and prunes", s.imagesComeAndGo)
 }

@@ -29,6 +29,8 @@ type Changes struct {
 	// Running has the parts that run without edgeraft. Idle has those that do not, and that no other part
 	// awaits as a job.
 	Running, Idle []string
+
+	unknownOf map[string]profile.Differences // Unknown, by part
 }
 
 // Changes compares the files of a project with its containers.
@@ -47,11 +49,15 @@ func (p *Project) changes(ctx context.Context, foreign func(container) bool) (Ch
 	if err != nil {
 		return Changes{}, err
 	}
-	changes := Changes{Outsiders: p.outsiders(all)}
+	changes := Changes{Outsiders: p.outsiders(all), unknownOf: map[string]profile.Differences{}}
 	all = p.described(all)
 	for _, name := range p.Parts() {
+		before := len(changes.Unknown)
 		if err := p.compare(ctx, name, all, foreign, &changes); err != nil {
 			return Changes{}, fmt.Errorf("look at the container %s: %w", name, err)
+		}
+		if own := changes.Unknown[before:]; len(own) > 0 {
+			changes.unknownOf[name] = own
 		}
 	}
 	return changes, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -14,8 +15,8 @@ import (
 
 // HandMade is a container of the project that a person has made, as with `docker compose up -d`.
 type HandMade struct {
-	ID, Part, State string
-	PID             int // 0 unless it runs
+	ID, Name, Part, State string
+	PID                   int // 0 unless it runs
 	// Described is false for a part that the accepted configuration does not have.
 	Described bool
 	// Restarts is true while Docker would start it after a kill or at boot.
@@ -50,7 +51,7 @@ func (p *Project) HandMade(ctx context.Context) (found []HandMade, err error) {
 		}
 		policy := d.HostConfig.RestartPolicy.Name
 		found = append(found, HandMade{
-			ID: c.ID, Part: c.Labels[labelPart], State: d.State.Status, PID: d.State.Pid,
+			ID: c.ID, Name: c.name(), Part: c.Labels[labelPart], State: d.State.Status, PID: d.State.Pid,
 			Described: p.describes(c), Restarts: policy != "" && policy != "no",
 		})
 	}
@@ -72,7 +73,7 @@ func (h HandMade) EndRestarts(ctx context.Context) error {
 var ErrUnused = errors.New("no container was made from the present files")
 
 // Reread returns the project as its files describe it now, and its configuration. The files must be those from
-// which the containers were made: that is root's consent to them.
+// which the containers were made: that is root's consent to them. If that holds for only some, it keeps their origin.
 func (p *Project) Reread(ctx context.Context, made []HandMade, known reconcile.Making) (next *Project, resolved []byte, err error) {
 	known = p.Making(known, made)
 	if known.Files != filesStamp(p.spec) {
@@ -88,10 +89,17 @@ func (p *Project) Reread(ctx context.Context, made []HandMade, known reconcile.M
 	if err := next.Unfenced(accepted.Spec.Meant).NotIn(p).Refusal(); err != nil {
 		return nil, nil, err
 	}
-	if err := next.checkMade(ctx, made, known); err != nil {
+	misfits, err := next.misfits(ctx, made, known)
+	if err != nil {
 		return nil, nil, err
 	}
-	return next, resolved, nil
+	if len(misfits) == 0 {
+		return next, resolved, nil
+	}
+	if err := next.keepAsOrigin(made, misfits); err != nil {
+		return nil, nil, fmt.Errorf("store the settings of the new containers: %w", err)
+	}
+	return nil, nil, misfits[slices.Sorted(maps.Keys(misfits))[0]]
 }
 
 func (p *Project) reread(ctx context.Context) (next *Project, resolved []byte, err error) {
@@ -115,12 +123,16 @@ func (p *Project) reread(ctx context.Context) (next *Project, resolved []byte, e
 // RunsByHand reports whether a person's containers run, and would be adopted with the present files.
 func (p *Project) RunsByHand(ctx context.Context, known reconcile.Making) bool {
 	made, _ := p.HandMade(ctx) // without an answer, none counts
-	return slices.ContainsFunc(made, HandMade.Runs) && p.checkMade(ctx, made, known) == nil
+	if !slices.ContainsFunc(made, HandMade.Runs) {
+		return false
+	}
+	misfits, err := p.misfits(ctx, made, known)
+	return err == nil && len(misfits) == 0
 }
 
 // WithSum returns the project under the checksum of other files.
 func (p *Project) WithSum(sum string) *Project {
-	other := &Project{spec: p.spec, config: p.config, resolved: p.resolved, signals: p.signals}
+	other := &Project{spec: p.spec, config: p.config, resolved: p.resolved, file: p.file, signals: p.signals}
 	other.spec.ComposeSum = sum
 	return other
 }
@@ -146,30 +158,32 @@ func (p *Project) Making(known reconcile.Making, made []HandMade) (look reconcil
 	return known.Then(look)
 }
 
-func (p *Project) checkMade(ctx context.Context, made []HandMade, known reconcile.Making) error {
-	var parts []string
+// misfits tells how the containers differ from the files, by the name of their part.
+func (p *Project) misfits(ctx context.Context, made []HandMade, known reconcile.Making) (map[string]error, error) {
 	made = slices.DeleteFunc(slices.Clone(made), func(h HandMade) bool { return !slices.Contains(p.Parts(), h.Part) })
-	for _, h := range made {
-		parts = append(parts, h.Part)
-	}
 	if len(made) == 0 || p.Making(known, made).Files != filesStamp(p.spec) { // also a change while they were read
-		return ErrUnused
+		return nil, ErrUnused
 	}
 	changes, err := p.Changes(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if len(changes.Unknown) > 0 {
-		return errors.New(changes.Unknown.Summary())
+	var parts []string
+	for _, h := range made {
+		parts = append(parts, h.Part)
 	}
 	outdated, err := Outdated(ctx, p.spec, parts)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for _, name := range outdated {
-		if !service.Meant(p.spec, name) {
-			return fmt.Errorf("the container %s has other options", name)
+	found := map[string]error{}
+	for _, h := range made {
+		if slices.Contains(outdated, h.Name) && !service.Meant(p.spec, h.Name) {
+			found[h.Part] = fmt.Errorf("the container %s has other options", h.Name)
 		}
 	}
-	return nil
+	for part, differences := range changes.unknownOf {
+		found[part] = errors.New(differences.Summary())
+	}
+	return found, nil
 }

@@ -15,7 +15,7 @@ import (
 func (p *Project) compose(ctx context.Context, limit time.Duration, args ...string) ([]byte, error) {
 	return whileAnswered(ctx, limit, func(ctx context.Context) ([]byte, error) {
 		return command.With{Env: p.config.variables()}.Tail(ctx, "docker", append([]string{
-			"--host", "unix://" + engineSocket, "compose", "--ansi", "never", "--file", service.ComposeFile(p.spec.Name),
+			"--host", "unix://" + engineSocket, "compose", "--ansi", "never", "--file", p.file,
 			"--project-name", p.config.Name, "--project-directory", Directory(p.spec), "--env-file", "/dev/null",
 		}, args...)...)
 	})

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/edgeraft/edgeraft/internal/service"
@@ -43,7 +44,7 @@ func (p *Project) Complete(ctx context.Context, images map[string]reconcile.Imag
 }
 
 // Confine replaces the containers that were made without edgeraft by stopped ones in the slice. Docker would start such a
-// container at boot, and no kill would reach it. Each keeps its image, or `docker start` would skip a migration.
+// container at boot, and no kill would reach it. Each keeps its settings and its image.
 func (p *Project) Confine(ctx context.Context) error {
 	all, _, err := p.observe(ctx)
 	if err != nil {
@@ -55,11 +56,44 @@ func (p *Project) Confine(ctx context.Context) error {
 	if err := p.Stop(ctx); err != nil {
 		return err
 	}
-	images := map[string]reconcile.Image{}
+	batches, err := p.byOrigin(p.toReplace(all))
+	if err != nil {
+		return err
+	}
+	for _, b := range batches {
+		if err := b.origin.replace(ctx, b.containers); err != nil {
+			return err
+		}
+	}
+	return p.dropOrigins(nil)
+}
+
+// toReplace returns a person's containers, and after them all that would lose their tie to one.
+func (p *Project) toReplace(all []observation) []observation {
+	var loose, tied []observation
 	for _, s := range slices.Backward(all) {
+		switch {
+		case p.config.Services[s.Labels[labelPart]].tied():
+			tied = append(tied, s)
+		case p.stray(s.container):
+			loose = append(loose, s)
+		}
+	}
+	return append(loose, tied...)
+}
+
+// tied reports whether the container of a part has the ID of another one among its settings.
+func (p part) tied() bool {
+	shares := func(mode string) bool { return strings.HasPrefix(mode, "service:") }
+	return len(p.VolumesFrom) > 0 || slices.ContainsFunc([]string{p.NetworkMode, p.PID, p.IPC}, shares)
+}
+
+func (p *Project) replace(ctx context.Context, containers []observation) error {
+	images := map[string]reconcile.Image{}
+	for _, s := range containers {
 		images[s.Labels[labelPart]] = reconcile.Image{ID: s.ImageID, Reference: s.reference(s.details)}
 	}
-	saved := p.saveCopiedIn(ctx, all)
+	saved := p.saveCopiedIn(ctx, containers)
 	if err := p.createAsBefore(ctx, images); err != nil {
 		return err
 	}
@@ -144,9 +178,10 @@ func (p *Project) removeLeftovers(ctx context.Context) error {
 		// The only container of a part may have inherited anonymous volumes.
 		doubled := slices.ContainsFunc(all, func(other container) bool { return other.ID != c.ID && other.Labels[labelPart] == c.Labels[labelPart] })
 		interim := c.State == "created" && interimName().MatchString(c.name())
+		former := !p.describes(c) && p.file == service.ComposeFile(p.spec.Name) // an origin may lack an accepted part
 		switch {
 		case p.stray(c) || c.alive():
-		case !p.describes(c), doubled && interim:
+		case former, doubled && interim:
 			if err := send(ctx, time.Minute, http.MethodDelete, "/containers/"+c.ID); err != nil {
 				return fmt.Errorf("remove the container %s: %w", c.name(), err)
 			}

@@ -34,6 +34,7 @@ type Project struct {
 	spec     service.Spec
 	config   config
 	resolved []byte // its text
+	file     string // from which Compose reads that text
 	// dockerRoot is the folder of dockerd, or "" before the first inspection.
 	dockerRoot      string
 	containerdStore bool // is known with dockerRoot
@@ -43,7 +44,7 @@ type Project struct {
 // New returns the project with a configuration from Resolve. Its methods that change containers need
 // that configuration in service.ComposeFile.
 func New(spec service.Spec, resolved []byte) (*Project, error) {
-	p := &Project{spec: spec, resolved: resolved, signals: new(signals)}
+	p := &Project{spec: spec, resolved: resolved, file: service.ComposeFile(spec.Name), signals: new(signals)}
 	if err := json.Unmarshal([]byte(unescape(string(resolved))), &p.config); err != nil {
 		return nil, fmt.Errorf("read the Compose configuration of %s: %w", spec.Name, err)
 	}
@@ -57,12 +58,19 @@ func New(spec service.Spec, resolved []byte) (*Project, error) {
 }
 
 // Load returns the accepted project of a service.
-func Load(spec service.Spec) (*Project, error) {
-	resolved, err := smallfile.Read(service.ComposeFile(spec.Name), maxAcceptedBytes)
+func Load(spec service.Spec) (*Project, error) { return load(spec, service.ComposeFile(spec.Name)) }
+
+func load(spec service.Spec, file string) (*Project, error) {
+	resolved, err := smallfile.Read(file, maxAcceptedBytes)
 	if err != nil {
 		return nil, fmt.Errorf("read the Compose configuration of %s: %w", spec.Name, err)
 	}
-	return New(spec, resolved)
+	p, err := New(spec, resolved)
+	if err != nil {
+		return nil, err
+	}
+	p.file = file
+	return p, nil
 }
 
 // Reload returns the project as it is accepted now.
@@ -98,7 +106,11 @@ func (p *Project) Act(ctx context.Context, a reconcile.Action, c reconcile.Part)
 	case a.Verb == reconcile.Stop:
 		call = "stop"
 	case strings.HasPrefix(own.NetworkMode, "service:") && p.needsNewNetwork(ctx, c.Container): // the next round starts the new container
-		return p.createAsBefore(ctx, map[string]reconcile.Image{c.Name: c.Image}, "--force-recreate")
+		origin, err := p.originOf(c.Container)
+		if err != nil {
+			return err
+		}
+		return origin.createAsBefore(ctx, map[string]reconcile.Image{c.Name: c.Image}, "--force-recreate")
 	case hooks && p.needsCompose(own):
 		return p.startWithHooks(ctx, c.Name)
 	case c.State.Active():

@@ -62,7 +62,7 @@ func (i *inspector) projectWarnings(ctx context.Context, f facts) (all []api.Ser
 	case why != nil && f.holds:
 		all = append(all, api.ServiceWarning{
 			Cause: api.CauseStartedByHand, Subject: "running",
-			Text: "containers were started by hand, and their next start would differ: " + (*why).Error(),
+			Text: "containers were started by hand, and the files are not adopted: " + (*why).Error(),
 			Next: cureOfUnadopted(*why, accept),
 		})
 	case err != nil:
