@@ -3,6 +3,7 @@ package systemd
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -94,13 +95,16 @@ func (p *player) beginStep() {
 	p.record(p.step())
 }
 
+// exclusive matches the commands that reload systemd, and one that such a reload for another history would delay.
+var exclusive = regexp.MustCompile(`service (add|remove)|restart edgeraft-service@`)
+
 // shell runs a command line in the folder of the service, which is $name.
 func (p *player) shell(line string, machines ...*Machine) error {
 	errs := make([]error, len(machines))
 	var all sync.WaitGroup
 	for i, m := range machines {
 		all.Go(func() {
-			if strings.Contains(line, "service add") || strings.Contains(line, "service remove") {
+			if exclusive.MatchString(line) {
 				p.site.changing[m.Number-1].Lock()
 				defer p.site.changing[m.Number-1].Unlock()
 			}

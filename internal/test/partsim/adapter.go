@@ -202,11 +202,15 @@ func (s *supervisor) makeOps(a reconcile.Action) (ops []op) {
 func (s *supervisor) makeContainer(p *slot, a reconcile.Action, planned image) error {
 	given, listed := a.Images[p.Name]
 	i := imageOf(given)
+	settings := s.acceptedSettings
 	var needed, loose bool
 	switch a.Verb {
 	case reconcile.Confine:
 		i = p.image
 		needed = p.loose
+		if p.known {
+			settings = p.settings
+		}
 	case reconcile.Complete:
 		needed = listed && !p.exists()
 	default:
@@ -215,7 +219,9 @@ func (s *supervisor) makeContainer(p *slot, a reconcile.Action, planned image) e
 			s.w.judge.pulledInto(p, i)
 		}
 		loose = a.Verb == reconcile.Upgrade && s.released(p, s.accepted).reference == s.released(p, s.version).reference
-		needed = p.image != i || p.loose != loose
+		loose = loose && settings == s.settings
+		same := p.image == i && p.settings == settings
+		needed = !same || p.loose != loose
 	}
 	if !needed {
 		return nil
@@ -226,7 +232,12 @@ func (s *supervisor) makeContainer(p *slot, a reconcile.Action, planned image) e
 	if p.unseen {
 		s.w.owner.repeat(s.device, &disturbed, false)
 	}
+	if p.exists() && p.settings != settings {
+		s.w.judge.checkSettings(s.device, p, a.Verb)
+	}
 	s.create(p, i, loose)
+	p.settings = settings
+	p.known = true
 	p.adopted = true
 	s.w.judge.made(s.device, p, a.Verb)
 	return nil

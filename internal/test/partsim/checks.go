@@ -66,6 +66,19 @@ func (j *judge) checkStart(d *device, s *slot) {
 	}
 }
 
+// checkSettings judges the replacement of a container by one with other settings.
+func (j *judge) checkSettings(d *device, s *slot, verb reconcile.Verb) {
+	switch {
+	case d != j.w.home:
+	case verb >= reconcile.Renew && j.follows, s.overtaken:
+		j.use(reconfigured)
+	case !s.adopted:
+		j.use(disturbed)
+	default:
+		j.w.fail("edgeraft changes the settings of %s", s.Name)
+	}
+}
+
 // checkNetwork demands that no container keeps the network of one that restarts.
 func (j *judge) checkNetwork(d *device, a reconcile.Action) {
 	if alone := a.Verb == reconcile.Restart && len(a.Parts) == 1; !alone {

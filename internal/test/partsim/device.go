@@ -22,15 +22,16 @@ type device struct {
 	bootedAt time.Duration
 	super    *supervisor // or nil
 
-	accepted  int  // the version in the accepted files
-	chosen    bool // by `data import`
-	upgrading bool // apt is at work
-	barred    error
-	spoiled   bool // its dockerd does not answer when it next gets the lock
-	added     int
-	edited    bool
-	turn      uint64 // the token of its last run
-	killAt    time.Duration
+	accepted         int // the version in the accepted files
+	acceptedSettings int
+	chosen           bool // by `data import`
+	upgrading        bool // apt is at work
+	barred           error
+	spoiled          bool // its dockerd does not answer when it next gets the lock
+	added            int
+	edited           bool
+	turn             uint64 // the token of its last run
+	killAt           time.Duration
 	// stored outlasts a supervisor, and card a boot.
 	stored, card reconcile.Memory
 }
@@ -118,14 +119,41 @@ func (d *device) cutPower(lasts time.Duration) {
 // adopt accepts the files if all of a person's containers match them.
 func (d *device) adopt() {
 	loose := slices.DeleteFunc(slices.Clone(d.slots), func(s *slot) bool { return !s.loose })
-	differs := func(s *slot) bool { return s.image.reference != d.released(s, d.version).reference }
+	differs := func(s *slot) bool {
+		return s.image.reference != d.released(s, d.version).reference || s.settings != d.settings
+	}
 	var fresh bool
 	for _, s := range loose {
 		fresh = fresh || !s.adopted
 		s.adopted = true
 	}
-	if fresh && !slices.ContainsFunc(loose, differs) {
-		d.accepted = d.version
+	if !fresh {
+		return
+	}
+	for _, s := range loose {
+		s.known = s.known || !differs(s)
+	}
+	if !slices.ContainsFunc(loose, differs) {
+		d.accept()
+	}
+}
+
+func (d *device) accept() {
+	d.accepted = d.version
+	d.acceptedSettings = d.settings
+}
+
+// unaccepted reports whether the files have an edit.
+func (d *device) unaccepted() bool {
+	retagged := d.accepted != d.version && !d.setup.Latest
+	return retagged || d.acceptedSettings != d.settings
+}
+
+// editFiles makes all containers older than the files.
+func (d *device) editFiles() {
+	for _, s := range d.slots {
+		s.overtaken = s.overtaken || !s.adopted
+		s.adopted = true
 	}
 }
 

@@ -27,6 +27,7 @@
 //	systemctl start|stop|restart PART
 //	edgeraft service stop|start|restart|add|move
 //	version N                      sets TAG in .env; with Setup.Latest, the registry's tag moves to N
+//	configure                      changes a setting of all parts in the files
 //	edgeraft data import
 //	apt upgrade PART
 //	up on standby                  docker compose up -d, typed there

@@ -94,7 +94,7 @@ func (h *host) each(names []string, do func(*slot)) (ops []op) {
 
 func (h *host) create(s *slot, i image, loose bool) {
 	h.stop(s)
-	s.instance = instance{id: h.next(), image: i, loose: loose, state: reconcile.Created}
+	s.instance = instance{id: h.next(), image: i, loose: loose, settings: h.settings, state: reconcile.Created}
 	h.changed()
 }
 
@@ -156,7 +156,8 @@ func (h *host) composeCreate(names []string) (ops []op) {
 		s := h.slot(name)
 		ifDiffers := func(do func()) op {
 			return h.call(always(func() {
-				if s.image != h.resolve(s) || !s.loose {
+				same := s.image == h.resolve(s) && s.settings == h.settings
+				if !same || !s.loose {
 					do()
 				}
 			}))

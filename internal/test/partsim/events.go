@@ -29,6 +29,7 @@ var events = map[string]func(w *world, args []string){
 	"break":         forParts(func(w *world, s *slot) { w.judge.setBroken(s, true) }),
 	"repair":        forParts(func(w *world, s *slot) { w.judge.setBroken(s, false) }),
 	"version":       (*world).setVersion,
+	"configure":     bare((*world).configure),
 	"apt upgrade":   forParts((*world).upgradePackage),
 	"terminate":     forParts((*world).terminate),
 	"up on standby": online((*world).upOnStandby),
@@ -119,10 +120,13 @@ func (w *world) setVersion(args []string) {
 		w.fail("invalid version: %w", err)
 	}
 	w.home.version = version
-	for _, s := range w.home.slots {
-		s.adopted = true // it is older than the files
-	}
+	w.home.editFiles()
 	w.judge.plain.version = version
+}
+
+func (w *world) configure() {
+	w.home.settings++
+	w.home.editFiles()
 }
 
 func (w *world) edit() {
@@ -174,7 +178,11 @@ func (w *world) serviceAdd() {
 	if w.cluster.Halted {
 		return
 	}
-	d.accepted = d.version
+	runs := d.gate && d.super.plan.Status.Standing == reconcile.Serving
+	if runs && !d.unaccepted() {
+		return
+	}
+	d.accept()
 	for _, s := range d.slots {
 		d.resolve(s)
 	}

@@ -7,7 +7,7 @@ type Exception struct {
 }
 
 // Exceptions has all that the judge allows.
-var Exceptions = []Exception{moved, handedOver, heldBack, outdated, hooked, unfinished, edited, recreated, pruned, unheard, disturbed}
+var Exceptions = []Exception{moved, handedOver, heldBack, outdated, hooked, unfinished, edited, recreated, reconfigured, pruned, unheard, disturbed}
 
 var (
 	moved = Exception{"A new holder",
@@ -28,6 +28,9 @@ var (
 	recreated = Exception{"Recreated containers",
 		"`docker compose up` and `create` replace the containers that edgeraft has made, even if nothing has changed. One that your command does not start stays down. " +
 			"When the whole service starts, edgeraft may make a removed container again, but your stop still stands."}
+	reconfigured = Exception{"Settings",
+		"All parts get the settings of the accepted files when the project follows its tags. " +
+			"A container also gets them at the next start of the service if you have edited the files again within seconds of making it."}
 	pruned = Exception{"Pruning",
 		"`docker system prune` also removes the containers that are only down for an outage, a restart or another part. Their parts wait for `docker compose up -d`. " +
 			"If it has removed their images too, `edgeraft service start` needs a device that has them."}

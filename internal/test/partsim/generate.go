@@ -47,6 +47,7 @@ var (
 		"stall dockerd", "terminate SERVER", "docker compose stop; edgeraft data import",
 		"up on standby", "spoil standby; edgeraft service move; up on standby",
 		"version NEW; docker compose pull; " + up + " --no-deps app",
+		"configure; " + up + " PART; configure; " + up + " --no-deps SERVER; restart supervisor",
 		"accept older images; version NEW; " + oneOff + " JOB; restart supervisor",
 	}
 	modelUnits = []string{"apt upgrade PART"}
@@ -160,7 +161,7 @@ func Calm(seed uint64) History {
 			continue
 		}
 		outcome := Run(h, Options{})
-		if outcome.Blocked || outcome.Used[disturbed.Name] > 0 {
+		if outcome.Blocked || byChance(h, outcome) {
 			continue
 		}
 		for i, states := range outcome.States {
@@ -168,6 +169,16 @@ func Calm(seed uint64) History {
 		}
 		return h
 	}
+}
+
+// byChance reports whether the outcome depends on a moment. A prune takes a failing container only between two starts.
+func byChance(h History, outcome Outcome) bool {
+	for i := 1; i < len(outcome.States); i++ {
+		if h.Steps[i].Verb == prune && outcome.States[i-1].failing() {
+			return true
+		}
+	}
+	return outcome.Used[disturbed.Name] > 0
 }
 
 // Shrink returns a History that still fails, and of which no step, pause or option can go.

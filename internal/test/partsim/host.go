@@ -27,6 +27,7 @@ type host struct {
 
 	dockerDown bool
 	version    int            // that a pull gets
+	settings   int            // counts the edits of the files
 	tags       map[string]int // the version of each reference
 	images     map[string]bool
 	oneOffs    []*reconcile.OneOff
@@ -59,12 +60,16 @@ type instance struct {
 	image     image
 	loose     bool
 	adopted   bool // its files have been looked at
+	overtaken bool // they were edited before that
 	byHand    bool // its last start
 	edited    bool // on the plain device: it is down for changed files
 	warm      bool // it has run for warmUp
 	unseen    bool // a person has made or started it since the last look
 	signalled bool
-	annexed   bool // it is loose, but fenced and without its policy
+	annexed   bool // it is loose, but fenced
+	tamed     bool // it is loose, but without its policy
+	settings  int  // as in its files
+	known     bool // edgeraft has the configuration with those settings
 	state     reconcile.State
 	exit      reconcile.Exit
 	start     int
@@ -199,7 +204,8 @@ func (h *host) end(s *slot, exit reconcile.Exit) {
 }
 
 func (h *host) applyPolicy(s *slot) {
-	applies := s.Restart != "" && !s.fenced()
+	free := s.loose && !s.tamed
+	applies := s.Restart != "" && free
 	due := s.state == reconcile.Ended && !h.dockerDown
 	if applies && due {
 		h.run(s, policy)
