@@ -231,6 +231,7 @@ func (t *tenure) progress() (all map[string]api.DataProgress, trouble error) {
 		case confirmed && (t.tracker.Bound(id.device) || lag <= t.MaxLoss()/2):
 			all[id.device] = f.gauge.following(lag, now)
 		case f.ended || now.Sub(f.heard) >= silentFor:
+		case errors.Is(t.trouble, errNoRecentVersion): // nothing is sent before the next start
 		case confirmed || f.Copy.Whole:
 			all[id.device] = f.gauge.copying(api.DataCatchingUp, now)
 		default:
