@@ -74,7 +74,7 @@ type Part struct {
 	Work   Work
 	Policy Policy
 	Needs  []Need
-	Pulls  []string // the names of the parts that systemd starts with it
+	Pulls  []string // the names of the parts that systemd starts with it; like Takes, it only matters during a run
 	Takes  []string // the names of the parts that restart with it
 	Hooked bool     // its start runs a hook with the image of its tag
 

@@ -109,8 +109,12 @@ func (s *supervisor) look(ctx context.Context, f *reconcile.Facts, m reconcile.M
 // parts has each unit follow the ones before it. The containers are made after the last one.
 func (w *workload) parts(ctx context.Context, m reconcile.Memory) (parts []reconcile.Part, oneOffs []reconcile.OneOff) {
 	var earlier []reconcile.Need
+	tiesMatter := len(w.units) > 1 && w.current.Load() != nil
 	for _, u := range w.units {
 		part := u.Look(ctx)
+		if tiesMatter && !part.State.Active() {
+			part.Pulls, part.Takes = u.Ties(ctx)
+		}
 		part.Needs = slices.Clone(earlier)
 		parts = append(parts, part)
 		earlier = append(earlier, reconcile.Need{Name: u.Name, Optional: true})

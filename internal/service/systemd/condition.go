@@ -58,9 +58,14 @@ func (u *Unit) observe(ctx context.Context, s state) (observation, error) {
 	if ended := s.down() || s.crashed(); !ended && !s.exited() {
 		return seen, nil
 	}
+	seen.result = property[string](p, "Service", "Result")
+	// systemd forgets a unit that is down, and then reads its files anew for each question.
+	forgotten := s.Active == "inactive" && seen.invocation == ""
+	if forgotten && seen.result == "success" {
+		return seen, nil
+	}
 	seen.admitted = property[bool](p, "Unit", "ConditionResult")
 	seen.kind = property[string](p, "Service", "Type")
-	seen.result = property[string](p, "Service", "Result")
 	seen.code = property[int32](p, "Service", "ExecMainCode")
 	seen.status = property[int32](p, "Service", "ExecMainStatus")
 	began := property[uint64](p, "Service", "ExecMainStartTimestampMonotonic")
@@ -153,7 +158,7 @@ func (s observation) failure() string {
 	return s.result
 }
 
-// Look returns all that systemd tells of the unit, which leaves out Needs. It is safe for concurrent use.
+// Look returns all that systemd tells of the unit, which leaves out Needs and its Ties. It is safe for concurrent use.
 func (u *Unit) Look(ctx context.Context) reconcile.Part {
 	part := reconcile.Part{Key: u.Name, Name: u.Name, Unit: true}
 	seen, err := u.observeSteady(ctx)
@@ -170,11 +175,12 @@ func (u *Unit) Look(ctx context.Context) reconcile.Part {
 		part.Exit = seen.exit(u.restartCodes(ctx, seen.state))
 		part.Policy = u.policy(ctx, seen.state)
 	}
-	if !part.State.Active() {
-		part.Pulls = u.Manager.reach(ctx, u.Name, startsWith...)[1:]
-		part.Takes = u.Manager.reach(ctx, u.Name, stopsWith...)[1:]
-	}
 	return part
+}
+
+// Ties returns reconcile.Part.Pulls and Takes. That takes several calls for each unit on the way.
+func (u *Unit) Ties(ctx context.Context) (pulls, takes []string) {
+	return u.Manager.reach(ctx, u.Name, startsWith...)[1:], u.Manager.reach(ctx, u.Name, stopsWith...)[1:]
 }
 
 // observeSteady does not mix two moments. The state from before a start with the invocation from after it would pass for

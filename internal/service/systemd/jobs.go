@@ -128,6 +128,9 @@ func (w *DependentWatch) search(ctx context.Context, m *Manager, spec service.Sp
 	if stamp == w.stamp && time.Since(w.asked) < askEvery {
 		return w.ungated
 	}
+	if w.Jobs != nil && changes.Held() { // the result would not last
+		return w.ungated
+	}
 	found, err := m.Dependents(ctx, spec)
 	if err != nil {
 		return w.ungated // the inspection of the units reports a systemd that does not answer
