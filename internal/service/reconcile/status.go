@@ -41,6 +41,8 @@ func (d *decision) report(p *part, why Reason, standing Standing, detail string)
 	case why == Queued || why == HeldBack:
 		weight = 1
 	case d.awaitsPerson(p):
+		weight = 4
+	case d.onTrial(p):
 		weight = 3
 	}
 	s := &d.plan.Status
