@@ -152,11 +152,7 @@ func (d *decision) unsent() bool {
 	if d.Cluster == nil || d.m.Turn == 0 {
 		return false
 	}
-	if d.m.equal(d.Cluster.Record) {
-		return false
-	}
-	// The definition arrives a moment after the answer to Publish.
-	return !d.m.equal(d.m.sent) || d.reached(d.m.resendAt)
+	return !d.m.equal(d.Cluster.Record)
 }
 
 func (r Record) equal(other Record) bool {
@@ -169,7 +165,11 @@ func (d *decision) publish() {
 	if d.m.Turn != 0 && !d.some(pendingJob) {
 		d.m.Unfinished = false
 	}
-	if d.unsent() {
+	if !d.unsent() {
+		return
+	}
+	// The definition arrives a moment after the answer, so the same record is not sent again at once.
+	if !d.m.equal(d.m.sent) || d.reached(d.m.resendAt) {
 		d.try(Action{Verb: Publish, Record: d.m.Record})
 	}
 }

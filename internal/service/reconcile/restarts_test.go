@@ -173,17 +173,21 @@ func TestNoPauseWhileAPartStarts(t *testing.T) {
 	}
 }
 
-func TestPublishedRecordIsNotAwaited(t *testing.T) {
+func TestStartAwaitsTheRecordWhichIsSentOnce(t *testing.T) {
 	t.Parallel()
 	job := Part{Key: "job", Name: "job", Work: Awaited, State: Created}
 	f := Facts{Now: time.Hour, Role: Holding, Token: 1, Cluster: &Cluster{}, Parts: []Part{job}}
 	m := Memory{Record: Record{Unfinished: true}, ThisBoot: ThisBoot{Stage: Open}}
-	for _, want := range []Verb{Publish, Start} {
-		plan := Decide(f, m)
-		if len(plan.Actions) != 1 || plan.Actions[0].Verb != want {
-			t.Fatalf("the actions are %+v, and should have the verb %d", plan.Actions, want)
-		}
-		m = plan.Memory
-		f.Results = []Result{{Action: plan.Actions[0]}}
+	sent := Decide(f, m)
+	if len(sent.Actions) != 1 || sent.Actions[0].Verb != Publish {
+		t.Fatalf("at first, the actions are %+v", sent.Actions)
+	}
+	f.Results = []Result{{Action: sent.Actions[0]}}
+	if answered := Decide(f, sent.Memory); len(answered.Actions) > 0 {
+		t.Errorf("after the answer, the actions are %+v", answered.Actions)
+	}
+	f.Cluster = &Cluster{Record: m.Record}
+	if known := Decide(f, sent.Memory); len(known.Actions) != 1 || known.Actions[0].Verb != Start {
+		t.Errorf("with the new definition, the actions are %+v", known.Actions)
 	}
 }
