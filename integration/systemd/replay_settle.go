@@ -231,7 +231,8 @@ func (p *player) checkStarts(now map[string]program) error {
 	}
 	for _, part := range p.Setup.Parts {
 		down := p.states[p.begun-1][part.Name] == partsim.Down && p.states[p.begun][part.Name] == partsim.Down
-		if ran := !part.Job && now[part.Name].starts() > p.before[part.Name].starts(); ran && down {
+		ran := !part.Job && now[part.Name].starts() > p.before[part.Name].starts()
+		if ran && down {
 			return fmt.Errorf("%s has run for a moment", part.Name)
 		}
 	}

@@ -67,7 +67,8 @@ func replicasOf(name string, all []observation) (replicas []observation) {
 		}
 		number, _ := strconv.Atoi(s.Labels[labelNumber]) // without one, all count as the same
 		newer, doubled := byNumber[number]
-		if outlives := s.alive() && !newer.alive(); outlives || !doubled {
+		outlives := s.alive() && !newer.alive()
+		if outlives || !doubled {
 			byNumber[number] = s
 		}
 	}

@@ -36,7 +36,8 @@ func (d *decision) noteCommand(c Command, p *part) {
 	case c.Wish == WishStart:
 		tried := p.note.Start != before.Start && p.State != Refused
 		fresh := !c.Repeated && !tried
-		if pending := fresh || p.note.Hold == WasStopped; pending && d.barsStart(c, p) {
+		pending := fresh || p.note.Hold == WasStopped
+		if pending && d.barsStart(c, p) {
 			d.ask(p)
 		}
 	case runs && !crossed:

@@ -162,7 +162,8 @@ func (d *decision) inStep(p *part) bool {
 
 // noteMade lets the jobs run again, unless a person may be restoring the data, or has given the app another image.
 func (d *decision) noteMade(verb Verb) {
-	if followsTags := verb != Complete && !d.touched; followsTags && d.some(d.ahead) { // a pull has come in between
+	followsTags := verb != Complete && !d.touched
+	if followsTags && d.some(d.ahead) { // a pull has come in between
 		d.do(Action{Verb: verb})
 		return
 	}
@@ -173,7 +174,8 @@ func (d *decision) noteMade(verb Verb) {
 		}
 	}
 	for _, p := range d.containers() {
-		if again := anew && d.repeatable(p); again && d.inStep(p) {
+		again := anew && d.repeatable(p)
+		if again && d.inStep(p) {
 			p.note.Done = false
 		}
 	}

@@ -97,7 +97,8 @@ func (d *decision) keepForRun() {
 		if p.note.Early && p.State.Active() {
 			p.note.Explained = false
 		}
-		if leftOut := !p.note.Early && !p.note.Asked; wakes && leftOut { // so `service stop` stands
+		leftOut := !p.note.Early && !p.note.Asked
+		if wakes && leftOut { // so `service stop` stands
 			d.stop(p, NotMade)
 		}
 	}

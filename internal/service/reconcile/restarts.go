@@ -87,7 +87,8 @@ func (h *history) launch(verb Verb) {
 func (d *decision) noteAttention(p *part) {
 	h := p.note.history
 	firstStart := !h.restarted && h.since == d.Now
-	if mayMigrate := p.Loose && firstStart; mayMigrate || d.awaitsPerson(p) {
+	mayMigrate := p.Loose && firstStart
+	if mayMigrate || d.awaitsPerson(p) {
 		d.m.run.attended = d.Now
 	}
 	d.plan.Status.Patient = d.plan.Status.Patient || d.patient(p)
@@ -263,7 +264,8 @@ func (h *history) count(p Part, now time.Duration) {
 	steady := h.lastRun >= steadyRun
 	if steady {
 		// A clean end after a steady run is how many programs restart themselves.
-		if fresh := clean || !h.proven; fresh || h.lastRun >= soundRun {
+		fresh := clean || !h.proven
+		if fresh || h.lastRun >= soundRun {
 			h.ends = 0
 		}
 		h.proven = true
@@ -274,7 +276,8 @@ func (h *history) count(p Part, now time.Duration) {
 		h.endured = false
 	}
 	h.ends++
-	if again := h.ends > 1 && !steady; again || p.State == Unhealthy {
+	again := h.ends > 1 && !steady
+	if again || p.State == Unhealthy {
 		h.trouble = Failing
 	}
 	h.due = now + h.nextPause(p.Policy)

@@ -121,7 +121,8 @@ func TestVerdictsOnAPart(t *testing.T) {
 			"", "starting serving"},
 	} {
 		actions, standings, _ := c.play()
-		if unwanted := c.actions == "" && actions != ""; unwanted || !strings.HasSuffix(actions, c.actions) {
+		unwanted := c.actions == "" && actions != ""
+		if unwanted || !strings.HasSuffix(actions, c.actions) {
 			t.Errorf("%s: the actions are %q, and should end with %q", what, actions, c.actions)
 		}
 		alarms := strings.Contains(standings, "failing") && !strings.Contains(c.standings, "failing")

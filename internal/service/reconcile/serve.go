@@ -190,7 +190,8 @@ func (d *decision) launch(verb Verb, p *part) {
 	all := []*part{p}
 	for _, other := range d.named(p.Takes...) {
 		runs := other.State.Active() && !d.busyWith(other)
-		if wanted := other.note.Hold == "" && !d.outdated(other); runs && wanted {
+		wanted := other.note.Hold == "" && !d.outdated(other)
+		if runs && wanted {
 			all = append(all, other)
 		}
 	}

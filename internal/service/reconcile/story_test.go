@@ -29,7 +29,8 @@ func endsAfter(runs ...time.Duration) program {
 // once has a state between two times of its first run, and is otherwise up.
 func once(state State, from, to time.Duration) program {
 	return func(n int, ran time.Duration) State {
-		if within := ran >= from && ran < to; within && n == 0 {
+		within := ran >= from && ran < to
+		if within && n == 0 {
 			return state
 		}
 		return Up

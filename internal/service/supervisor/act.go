@@ -22,7 +22,8 @@ func (d *device) follow(ctx context.Context, r round) (again bool) {
 	if r.Recount || r.Memory.Turn == 0 {
 		d.dropCensus()
 	}
-	if waits := d.run == nil && r.Memory.Turn != 0; waits && d.census == nil {
+	waits := d.run == nil && r.Memory.Turn != 0
+	if waits && d.census == nil {
 		d.takeCensus(ctx)
 	}
 	for _, p := range r.Fallen {

@@ -86,7 +86,8 @@ func (j *judge) checkNetwork(d *device, a reconcile.Action) {
 	}
 	for _, s := range d.slots {
 		_, changes := d.super.plan.Why[s.Name]
-		if serves := s.runs() && !changes; serves && s.Network == a.Parts[0].Name {
+		serves := s.runs() && !changes
+		if serves && s.Network == a.Parts[0].Name {
 			j.w.fail("%s has lost its network", s.Name)
 		}
 	}
@@ -116,7 +117,8 @@ func (j *judge) migrated(s *slot) (version int) {
 // checkHooks judges the decision to keep the images.
 func (j *judge) checkHooks(d *device) {
 	stopped := slices.ContainsFunc(j.plain.slots, func(s *slot) bool { return !wanted(s) })
-	if attended := stopped || len(j.w.owner.queue) > 0; attended || d.lacksTag() {
+	attended := stopped || len(j.w.owner.queue) > 0
+	if attended || d.lacksTag() {
 		return
 	}
 	if slices.ContainsFunc(j.plain.slots, func(s *slot) bool { return s.Hooked && j.plain.tags[s.image.reference] > s.image.version }) {
@@ -131,7 +133,8 @@ func (j *judge) compare(states States) {
 		if !w.holds(d) && slices.ContainsFunc(d.slots, d.works) {
 			w.fail("a program runs without the lease")
 		}
-		if standby := d != w.home && !w.cluster.cut; standby && slices.ContainsFunc(d.slots, (*slot).runs) {
+		standby := d != w.home && !w.cluster.cut
+		if standby && slices.ContainsFunc(d.slots, (*slot).runs) {
 			w.fail("a standby keeps a person's containers")
 		}
 	}

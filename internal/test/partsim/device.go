@@ -161,7 +161,8 @@ func (d *device) retries(s *slot) bool {
 	if d.super == nil {
 		return false
 	}
-	if between := d == d.w.home && !d.gate; between && d.couldRun() {
+	between := d == d.w.home && !d.gate
+	if between && d.couldRun() {
 		return true
 	}
 	why := d.super.plan.Why[s.Name]
@@ -172,7 +173,8 @@ func (d *device) states() States {
 	states := States{}
 	for _, s := range d.slots {
 		states[s.Name] = d.stateOf(s)
-		if tries := d.works(s) || d.retries(s); tries && d.doomed(s) {
+		tries := d.works(s) || d.retries(s)
+		if tries && d.doomed(s) {
 			states[s.Name] = Failing
 		}
 	}

@@ -126,7 +126,8 @@ func (j *judge) took(d *device) {
 	if d == j.w.home {
 		return
 	}
-	if caused := j.mayMove || j.unfit(); !caused && !j.lostImage() {
+	caused := j.mayMove || j.unfit()
+	if !caused && !j.lostImage() {
 		j.w.fail("the service has moved without a cause")
 	}
 	j.use(moved)
@@ -144,7 +145,8 @@ func (j *judge) booted(d *device) {
 	}
 	for _, s := range j.plain.slots {
 		hasRun := s.Restart == "always" && s.start != 0
-		if returns := hasRun && !s.edited; returns || d.setup.Units {
+		returns := hasRun && !s.edited
+		if returns || d.setup.Units {
 			j.plain.run(s, policy)
 		}
 	}
@@ -193,7 +195,8 @@ func (j *judge) typed(t *typing) (err error) {
 				j.use(recreated)
 			}
 		}
-		if begun := actual.start != t.before[i].start || !t.before[i].runs(); begun && t.startsPart(s.Name) {
+		begun := actual.start != t.before[i].start || !t.before[i].runs()
+		if begun && t.startsPart(s.Name) {
 			j.owed[s.Name] = actual.state == reconcile.Refused
 			j.tried[s.Name] = j.w.Waits || !d.setup.Units
 		}

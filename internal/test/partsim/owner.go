@@ -103,7 +103,8 @@ func (o *owner) proceed() {
 	t := o.queue[0]
 	d := o.w.home
 	deaf := d.super == nil && t.again != nil
-	if unusable := d.off || d.dockerDown; unusable || deaf {
+	unusable := d.off || d.dockerDown
+	if unusable || deaf {
 		o.w.after(stepTime, o.proceed)
 		return
 	}

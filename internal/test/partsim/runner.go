@@ -84,7 +84,8 @@ func (s *supervisor) step(e lease.Event) {
 		s.request(a)
 	}
 	next := duration(m.Next())
-	if sooner := s.tickAt <= s.now || next < s.tickAt; sooner && next != 0 {
+	sooner := s.tickAt <= s.now || next < s.tickAt
+	if sooner && next != 0 {
 		s.tickAt = next
 		s.answer(next-s.now, lease.Tick{})
 	}
