@@ -111,7 +111,11 @@ func (w *workload) parts(ctx context.Context, m reconcile.Memory) (parts []recon
 	var earlier []reconcile.Need
 	tiesMatter := len(w.units) > 1 && w.current.Load() != nil
 	for _, u := range w.units {
-		part := u.Look(ctx)
+		look := u.Look
+		if m.Notes[u.Name].Explained {
+			look = u.Glance
+		}
+		part := look(ctx)
 		if tiesMatter && !part.State.Active() {
 			part.Pulls, part.Takes = u.Ties(ctx)
 		}

@@ -3,10 +3,13 @@ package systemd
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/godbus/dbus/v5"
 
 	"github.com/edgeraft/edgeraft/internal/service"
 	"github.com/edgeraft/edgeraft/internal/service/reconcile"
@@ -58,14 +61,9 @@ func (u *Unit) observe(ctx context.Context, s state) (observation, error) {
 	if ended := s.down() || s.crashed(); !ended && !s.exited() {
 		return seen, nil
 	}
-	seen.result = property[string](p, "Service", "Result")
-	// systemd forgets a unit that is down, and then reads its files anew for each question.
-	forgotten := s.Active == "inactive" && seen.invocation == ""
-	if forgotten && seen.result == "success" {
-		return seen, nil
-	}
 	seen.admitted = property[bool](p, "Unit", "ConditionResult")
 	seen.kind = property[string](p, "Service", "Type")
+	seen.result = property[string](p, "Service", "Result")
 	seen.code = property[int32](p, "Service", "ExecMainCode")
 	seen.status = property[int32](p, "Service", "ExecMainStatus")
 	began := property[uint64](p, "Service", "ExecMainStartTimestampMonotonic")
@@ -176,6 +174,17 @@ func (u *Unit) Look(ctx context.Context) reconcile.Part {
 		part.Policy = u.policy(ctx, seen.state)
 	}
 	return part
+}
+
+// Glance is Look for a unit whose stop needs no explanation. systemd forgets a unit that is down, and would read its
+// files anew for each question of Look.
+func (u *Unit) Glance(ctx context.Context) reconcile.Part {
+	var refusal dbus.Error
+	unloaded := errors.As(u.Manager.call(ctx, "GetUnit", u.Name).Err, &refusal) && refusal.Name == busName+".NoSuchUnit"
+	if _, marked := markOf(u.Name).read(); marked || !unloaded {
+		return u.Look(ctx)
+	}
+	return reconcile.Part{Key: u.Name, Name: u.Name, Unit: true, State: reconcile.Stopped, Words: "was stopped"}
 }
 
 // Ties returns reconcile.Part.Pulls and Takes. That takes several calls for each unit on the way.

@@ -170,3 +170,24 @@ func TestPolicyOfAUnit(t *testing.T) {
 		}
 	}
 }
+
+func TestGlanceLoadsOnlyAMarkedUnit(t *testing.T) {
+	f, m := newFakeSystemd(t)
+	f.unit("a.service").become("inactive/dead")
+	loads := 0
+	m.answer = func(path dbus.ObjectPath, method string, args []any) *dbus.Call {
+		if strings.HasSuffix(method, ".GetUnit") {
+			return &dbus.Call{Err: dbus.Error{Name: busName + ".NoSuchUnit"}}
+		}
+		loads++
+		return f.answer(path, method, args)
+	}
+	u := &Unit{Manager: m, Name: "a.service"}
+	if got := u.Glance(t.Context()); got.State != reconcile.Stopped || loads > 0 {
+		t.Errorf("the unit %s, and was loaded %d times", got.Words, loads)
+	}
+	markOf(u.Name).set("00")
+	if got := u.Glance(t.Context()); got.State != reconcile.Interrupted {
+		t.Errorf("the marked unit %s", got.Words)
+	}
+}
