@@ -105,7 +105,10 @@ step_release() {
 }
 
 # This step, step_arm and step_guest need the files of step_release.
-step_systemd() { EDGERAFT_TEST_RELEASE=$PWD/dist go_test -parallel 4 ./integration/systemd/...; }
+step_systemd() { EDGERAFT_TEST_RELEASE=$PWD/dist go_test -parallel 3 -skip '^TestHabits' ./integration/systemd/...; }
+
+# These two are by far the longest tests, and might begin last in step_systemd.
+step_habits() { go_test_only '^TestHabits' -parallel 2 ./integration/systemd; }
 
 step_arm() {
 	local target qemu cpu status=0
@@ -157,7 +160,7 @@ packages() { steps race bench embed demo; }
 devices() { steps integration; }
 building() { at_low_priority release planted; }
 services() { steps systemd; }
-architectures() { steps 32bit arm guest_image; }
+other_systems() { steps habits 32bit arm guest_image; }
 
 case "$*" in
 "" | quick)
@@ -167,7 +170,7 @@ case "$*" in
 full)
 	step deps
 	side_by_side computing packages devices building
-	side_by_side services architectures
+	side_by_side services other_systems
 	step guest
 	;;
 *)
