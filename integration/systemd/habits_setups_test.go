@@ -125,25 +125,32 @@ func (s *Site) replacedContainers() {
 	m.Says("edgeraft service remove guest")
 }
 
-const trioProject = `services:
-  a: &part {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL, network_mode: none, env_file: .env}
+const trioProject = `configs: {e: {content: "$E "}}
+services:
+  a: &part {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL, network_mode: none, env_file: .env, configs: [e]}
   b: *part
   c: *part
-  tied: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL, network_mode: none, volumes_from: [a], ipc: "service:host"}
+  tied: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL, network_mode: none, env_file: .env, volumes_from: [a], ipc: "service:host"}
   host: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL, network_mode: none, ipc: shareable}
 `
 
-// Each edit is for three parts, and is applied to one.
+// Each edit is for several parts, and is applied to one.
 func (s *Site) partlyAppliedEdits() {
 	m := s.Machines[2]
 	m.Write("/srv/trio/compose.yaml", trioProject)
-	m.Says("cd /srv/trio && echo E=first >.env && edgeraft service add trio --compose . && echo E=second >.env && docker compose up -d b")
+	m.Says("cd /srv/trio && echo E=first >.env && docker compose up -d && edgeraft service add trio --compose .")
+	m.Says("cd /srv/trio && echo E=second >.env && echo '  later: *part' >>compose.yaml &&" +
+		" sed -i 's/c: .part/c: {<<: *part, depends_on: [later]}/' compose.yaml && docker compose up -d b")
 	m.Soon("cat /etc/edgeraft/services/trio/compose.json", "second")
 	m.Says("cd /srv/trio && echo E=third >.env && docker compose up -d a")
 	m.Soon("edgeraft service status trio; true", "the files are not adopted")
 	m.Says("systemctl restart edgeraft-service@trio")
 	m.Soon("for part in a b c tied; do docker exec trio-$part-1 true || exit; done", "")
-	m.Says("for part in a b c; do docker exec trio-$part-1 env | grep ^E=; done | xargs", "E=third E=second E=first")
+	m.Says("for part in a b c tied; do docker exec trio-$part-1 env | grep ^E=; done | xargs", "E=third E=second E=first E=first")
+	m.Says("for part in a b c; do docker exec trio-$part-1 cat /e; done", "third second first")
+	m.Says("! docker inspect trio-later-1")
+	m.Soon("edgeraft service status trio", "the container later waits")
 	m.Says("docker inspect -f '{{.HostConfig.CgroupParent}}' trio-a-1", "edgeraft-trio.slice")
+	m.Says("edgeraft service restart trio && docker exec trio-c-1 cat /e", "second")
 	m.Says("edgeraft service remove trio")
 }

@@ -73,7 +73,7 @@ func (h HandMade) EndRestarts(ctx context.Context) error {
 var ErrUnused = errors.New("no container was made from the present files")
 
 // Reread returns the project as its files describe it now, and its configuration. The files must be those from
-// which the containers were made: that is root's consent to them. If that holds for only some, it keeps their origin.
+// which the containers were made: that is root's consent to them. It also stores the origin of each part.
 func (p *Project) Reread(ctx context.Context, made []HandMade, known reconcile.Making) (next *Project, resolved []byte, err error) {
 	known = p.Making(known, made)
 	if known.Files != filesStamp(p.spec) {
@@ -93,13 +93,16 @@ func (p *Project) Reread(ctx context.Context, made []HandMade, known reconcile.M
 	if err != nil {
 		return nil, nil, err
 	}
-	if len(misfits) == 0 {
-		return next, resolved, nil
+	fitting := slices.DeleteFunc(next.Parts(), func(part string) bool {
+		return misfits[part] != nil || !slices.ContainsFunc(made, func(h HandMade) bool { return h.Part == part })
+	})
+	if err := p.keepOrigins(next, fitting, made); err != nil {
+		return nil, nil, fmt.Errorf("store the settings of the containers: %w", err)
 	}
-	if err := next.keepAsOrigin(made, misfits); err != nil {
-		return nil, nil, fmt.Errorf("store the settings of the new containers: %w", err)
+	if len(misfits) > 0 {
+		return nil, nil, misfits[slices.Sorted(maps.Keys(misfits))[0]]
 	}
-	return nil, nil, misfits[slices.Sorted(maps.Keys(misfits))[0]]
+	return next, resolved, nil
 }
 
 func (p *Project) reread(ctx context.Context) (next *Project, resolved []byte, err error) {

@@ -28,6 +28,9 @@ func (c container) reference(d details) string { return cmp.Or(c.Labels[labelIma
 
 // Renew brings all containers up to the accepted configuration and its tags.
 func (p *Project) Renew(ctx context.Context) error {
+	if err := p.DropOrigins(); err != nil {
+		return err
+	}
 	images := map[string]reconcile.Image{}
 	for _, part := range p.Parts() {
 		images[part] = reconcile.Image{}
@@ -56,6 +59,9 @@ func (p *Project) Confine(ctx context.Context) error {
 	if err := p.Stop(ctx); err != nil {
 		return err
 	}
+	if err := p.dropOutdatedOrigins(all); err != nil {
+		return err
+	}
 	batches, err := p.byOrigin(p.toReplace(all))
 	if err != nil {
 		return err
@@ -65,7 +71,7 @@ func (p *Project) Confine(ctx context.Context) error {
 			return err
 		}
 	}
-	return p.dropOrigins(nil)
+	return nil
 }
 
 // toReplace returns a person's containers, and after them all that would lose their tie to one.
@@ -205,7 +211,7 @@ func (p *Project) MakeFromFiles(ctx context.Context) error {
 	if filesStamp(p.spec) != stamp {
 		return errUnaccepted
 	}
-	return nil
+	return p.DropOrigins()
 }
 
 func (p *Project) checkAccepted(ctx context.Context) error {

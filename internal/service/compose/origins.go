@@ -3,6 +3,7 @@ package compose
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,44 +13,82 @@ import (
 	"github.com/edgeraft/edgeraft/internal/sys/smallfile"
 )
 
-// A person's container is replaced from its origin, which is the configuration that it was made from. Files are accepted
-// only if all such containers fit them, so most have the accepted one. After an `up -d` for some parts, these have their own.
+// Compose replaces and starts the containers of a part from their origin, which is the configuration that they were made
+// from. That is the accepted one, unless a person has applied an edit to only some parts. Then it is a file for each part.
 
-func originsDir(name string) string { return filepath.Join(service.AcceptedDir, name, "origins") }
-
-// keepAsOrigin stores the configuration for the containers that fit it.
-func (p *Project) keepAsOrigin(made []HandMade, misfits map[string]error) error {
-	dir := originsDir(p.spec.Name)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	for _, h := range made {
-		if misfits[h.Part] == nil && slices.Contains(p.Parts(), h.Part) {
-			if err := smallfile.Replace(filepath.Join(dir, h.ID), p.resolved); err != nil {
-				return err
-			}
-		}
-	}
-	return p.dropOrigins(made)
+func (p *Project) originsDir() string {
+	return filepath.Join(service.AcceptedDir, p.spec.Name, "origins")
 }
 
-// dropOrigins removes all origins but those of these containers.
-func (p *Project) dropOrigins(kept []HandMade) (err error) {
-	all, _ := filepath.Glob(filepath.Join(originsDir(p.spec.Name), "*")) // the pattern is valid
-	for _, file := range all {
-		if !slices.ContainsFunc(kept, HandMade{ID: filepath.Base(file)}.Is) {
-			err = errors.Join(err, os.Remove(file))
+func (p *Project) originFile(part string) string { return filepath.Join(p.originsDir(), part+".json") }
+
+// examinedFile lists the containers of a person for which the origins were stored.
+func (p *Project) examinedFile() string { return filepath.Join(p.originsDir(), "examined") }
+
+func (p *Project) originOf(part string) (*Project, error) {
+	origin, err := load(p.spec, p.originFile(part))
+	if errors.Is(err, fs.ErrNotExist) {
+		return p, nil
+	}
+	if err == nil && bytes.Equal(origin.resolved, p.resolved) {
+		return p, nil // `docker compose ls` shows the file
+	}
+	return origin, err
+}
+
+// keepOrigins gives the files of next to the parts whose new containers fit them. The others keep what they have, also when
+// those files are accepted.
+func (p *Project) keepOrigins(next *Project, fitting []string, made []HandMade) error {
+	if !slices.ContainsFunc(next.Parts(), func(part string) bool { return !slices.Contains(fitting, part) }) {
+		return p.DropOrigins()
+	}
+	if err := os.MkdirAll(p.originsDir(), 0o700); err != nil {
+		return err
+	}
+	for _, part := range slices.Concat(p.Parts(), fitting) {
+		origin, err := p.originOf(part)
+		if err != nil {
+			return err
+		}
+		if slices.Contains(fitting, part) {
+			origin = next
+		}
+		if err := store(p.originFile(part), origin.resolved); err != nil {
+			return err
+		}
+	}
+	var examined []byte
+	for _, h := range made {
+		examined = fmt.Appendln(examined, h.ID)
+	}
+	return store(p.examinedFile(), examined)
+}
+
+// store spares the card, because a failed adoption is repeated.
+func store(file string, text []byte) error {
+	if stored, _ := os.ReadFile(file); bytes.Equal(stored, text) {
+		return nil
+	}
+	return smallfile.Replace(file, text)
+}
+
+// dropOutdatedOrigins is for the parts that a person has given a new container since keepOrigins.
+func (p *Project) dropOutdatedOrigins(all []observation) (err error) {
+	examined, _ := os.ReadFile(p.examinedFile()) // most projects have no origins
+	for _, s := range all {
+		if p.stray(s.container) && !bytes.Contains(examined, []byte(s.ID)) {
+			err = errors.Join(err, os.RemoveAll(p.originFile(s.Labels[labelPart])))
 		}
 	}
 	return err
 }
 
-func (p *Project) originOf(container string) (*Project, error) {
-	origin, err := load(p.spec, filepath.Join(originsDir(p.spec.Name), container))
-	if errors.Is(err, fs.ErrNotExist) {
-		return p, nil
+// DropOrigins lets the accepted configuration count for all parts.
+func (p *Project) DropOrigins() error {
+	if err := os.RemoveAll(p.originsDir()); err != nil {
+		return fmt.Errorf("forget the earlier settings of the containers: %w", err)
 	}
-	return origin, err
+	return nil
 }
 
 // batch is for one run of Compose.
@@ -61,7 +100,7 @@ type batch struct {
 // byOrigin keeps the order of the containers.
 func (p *Project) byOrigin(all []observation) (batches []batch, err error) {
 	for _, s := range all {
-		origin, err := p.originOf(s.ID)
+		origin, err := p.originOf(s.Labels[labelPart])
 		if err != nil {
 			return nil, err
 		}

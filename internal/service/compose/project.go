@@ -99,20 +99,20 @@ func (p *Project) Parts() []string { return slices.Sorted(maps.Keys(p.config.Ser
 
 // Act starts, restarts or stops the container of one of the parts of an action.
 func (p *Project) Act(ctx context.Context, a reconcile.Action, c reconcile.Part) error {
-	own := p.config.Services[c.Name]
+	origin, err := p.originOf(c.Name)
+	if err != nil {
+		return err
+	}
+	own := origin.config.Services[c.Name]
 	call := "start"
 	hooks := a.Verb == reconcile.Start && !a.Bare
 	switch {
 	case a.Verb == reconcile.Stop:
 		call = "stop"
 	case strings.HasPrefix(own.NetworkMode, "service:") && p.needsNewNetwork(ctx, c.Container): // the next round starts the new container
-		origin, err := p.originOf(c.Container)
-		if err != nil {
-			return err
-		}
 		return origin.createAsBefore(ctx, map[string]reconcile.Image{c.Name: c.Image}, "--force-recreate")
-	case hooks && p.needsCompose(own):
-		return p.startWithHooks(ctx, c.Name)
+	case hooks && origin.needsCompose(own):
+		return origin.startWithHooks(ctx, c.Name)
 	case c.State.Active():
 		call = "restart"
 	}

@@ -151,11 +151,7 @@ func (d *Device) apply(ctx context.Context, draft *draft) (restarted bool, err e
 		return false, fmt.Errorf("ask the supervisor for a start: %w", err)
 	}
 	if draft.Spec.Compose != "" {
-		project, err := compose.Load(draft.Spec)
-		if err == nil {
-			err = project.Confine(ctx)
-		}
-		if err != nil {
+		if err := confineProject(ctx, draft.Spec); err != nil {
 			return false, err
 		}
 	}
@@ -163,6 +159,18 @@ func (d *Device) apply(ctx context.Context, draft *draft) (restarted bool, err e
 		time.Sleep(noticeTime)
 	}
 	return true, d.Systemd.Start(ctx, service.SupervisorUnit(name))
+}
+
+// confineProject makes a person's containers anew from the files that were just accepted.
+func confineProject(ctx context.Context, spec service.Spec) error {
+	project, err := compose.Load(spec)
+	if err != nil {
+		return err
+	}
+	if err := project.DropOrigins(); err != nil {
+		return err
+	}
+	return project.Confine(ctx)
 }
 
 // stopBefore stops the service in the way in which it was started. A holder keeps the lock reserved.

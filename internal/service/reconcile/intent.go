@@ -35,7 +35,7 @@ func (d *decision) notePart(p *part) {
 	n := &p.note
 	d.noteImage(p)
 	d.noteOutcome(p)
-	if p.Container != n.Container {
+	if p.Container != n.Container || d.joins(p) {
 		d.noteContainer(p)
 	}
 	if p.Start != "" && p.Start != n.Start {
@@ -60,6 +60,13 @@ func (d *decision) notePart(p *part) {
 		d.noteEnd(p)
 	}
 	n.Live = p.State.Active()
+}
+
+// joins reports whether a part has come with the files of a person's command, which may have made no container for it.
+func (d *decision) joins(p *part) bool {
+	_, known := d.m.Notes[p.Key]
+	adopts := d.m.looked && d.m.Occasion == Return
+	return adopts && !known
 }
 
 // noteOutcome takes the Result of an action for a part.

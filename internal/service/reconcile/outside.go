@@ -97,8 +97,8 @@ func (d *decision) keepForRun() {
 		if p.note.Early && p.State.Active() {
 			p.note.Explained = false
 		}
-		leftOut := !p.note.Early && !p.note.Asked
-		if wakes && leftOut { // so `service stop` stands
+		unasked := !p.note.Early && !p.note.Asked
+		if wakes && unasked { // so `service stop` stands
 			d.stop(p, NotMade)
 		}
 	}
