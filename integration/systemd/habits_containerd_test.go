@@ -28,4 +28,5 @@ func TestHabitsWithTheNewestDocker(t *testing.T) {
 	s.step("containers are replaced", s.replacedContainers)
 	s.step("edits are applied to some parts", s.partlyAppliedEdits)
 	s.step("updates, pulls and prunes", s.imagesComeAndGo)
+	s.step("service remove in an outage", s.removalInOutage)
 }

@@ -154,3 +154,19 @@ func (s *Site) partlyAppliedEdits() {
 	m.Says("edgeraft service restart trio && docker exec trio-c-1 cat /e", "second")
 	m.Says("edgeraft service remove trio")
 }
+
+// The owner tires of a container that waits for the lock.
+func (s *Site) removalInOutage() {
+	const policy = "docker inspect -f '<{{.HostConfig.RestartPolicy.Name}}>' lone-app-1"
+	m := s.Machines[2]
+	m.Write("/srv/lone/compose.yaml", "services:\n  app: {image: lab/busybox, command: sleep 9999, stop_signal: SIGKILL, network_mode: none, restart: always}\n")
+	m.Says("edgeraft service add lone --compose /srv/lone")
+	s.Net.Unplug(m.Number, true)
+	defer s.Net.Unplug(m.Number, false)
+	m.Soon("journalctl --unit edgeraft-service@lone", "the lock was lost")
+	m.Says("cd /srv/lone && docker compose up -d")
+	m.Soon(policy, "<no>")
+	m.Soon("cat /sys/fs/cgroup/system.slice/docker-$(docker inspect -f '{{.Id}}' lone-app-1).scope/cgroup.events", "frozen 1")
+	m.Says("edgeraft service remove lone --yes")
+	m.Says(policy, "<always>")
+}

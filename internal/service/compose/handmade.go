@@ -60,13 +60,26 @@ func (p *Project) HandMade(ctx context.Context) (found []HandMade, err error) {
 }
 
 // EndRestarts leaves the restarts of a container to the supervisor. It does not interrupt the container.
-func (h HandMade) EndRestarts(ctx context.Context) error {
+func (h HandMade) EndRestarts(ctx context.Context) error { return h.setPolicy(ctx, "no") }
+
+func (h HandMade) setPolicy(ctx context.Context, policy string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*engineTimeout)
 	defer cancel()
-	if _, err := command.Output(ctx, "docker", "--host", "unix://"+engineSocket, "update", "--restart", "no", h.ID); err != nil {
-		return fmt.Errorf("end Docker's restarts of the container %s: %w", h.Part, err)
+	if _, err := command.Output(ctx, "docker", "--host", "unix://"+engineSocket, "update", "--restart", policy, h.ID); err != nil {
+		return fmt.Errorf("set the restart policy of the container %s: %w", h.Part, err)
 	}
 	return nil
+}
+
+// returnRestarts undoes EndRestarts, which Compose does not see as a change.
+func (p *Project) returnRestarts(ctx context.Context) error {
+	made, err := p.HandMade(ctx)
+	for _, h := range made {
+		if labels := p.config.Services[h.Part].Labels; policyOf(labels).Restarts && !h.Restarts {
+			err = errors.Join(err, h.setPolicy(ctx, labels[labelRestart]))
+		}
+	}
+	return err
 }
 
 // ErrUnused is the error of Reread for files from which no container has been made since their last change.

@@ -54,7 +54,7 @@ func (p *Project) stray(c container) bool { return c.Labels[labelService] != p.s
 // Release makes the containers of a stopped project those of the user's file again.
 func Release(ctx context.Context, spec service.Spec) error {
 	if accepted, err := Load(spec); err == nil { // without it, Compose names an image that it misses
-		if err := accepted.restoreNames(ctx); err != nil {
+		if err := errors.Join(accepted.restoreNames(ctx), accepted.returnRestarts(ctx)); err != nil {
 			return err
 		}
 	}

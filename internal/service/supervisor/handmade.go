@@ -46,7 +46,10 @@ func (d *device) fenceLoose(ctx context.Context, r round) (refused bool) {
 			made = nil // they are being stopped
 		}
 		d.freezeContainers(made)
-		return r.Early && d.refusesData(ctx)
+		if r.Early {
+			_ = endRestarts(ctx, made) // the inspection reports a silent dockerd
+			return d.refusesData(ctx)
+		}
 	}
 	return false
 }
@@ -88,7 +91,11 @@ func (r *run) fence(ctx context.Context, made []compose.HandMade) error {
 	if len(made) == 0 {
 		return nil
 	}
-	err := r.annex(made)
+	return errors.Join(r.annex(made), endRestarts(ctx, made))
+}
+
+// endRestarts keeps a boot or a restart of dockerd from starting the containers without the lease.
+func endRestarts(ctx context.Context, made []compose.HandMade) (err error) {
 	for _, h := range made {
 		if h.Restarts {
 			err = errors.Join(err, h.EndRestarts(ctx))

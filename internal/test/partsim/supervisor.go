@@ -136,7 +136,6 @@ func (s *supervisor) annex() {
 		s.adopt()
 		for _, p := range s.slots {
 			p.annexed = p.loose
-			p.tamed = p.tamed || inRun
 		}
 	}
 }
