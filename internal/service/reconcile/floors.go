@@ -109,6 +109,12 @@ func (d *decision) raiseSharers(job *part, image Image) {
 func (d *decision) use(p *part) {
 	before := p.note.Image
 	p.note.Image = p.Image
+	if before.ID != "" && before.ID != p.Image.ID {
+		for _, other := range d.parts {
+			other.note.Passed = other.note.Done
+		}
+	}
+	p.note.Passed = false
 	if d.belowFloor(p.Image) == nil {
 		d.setFloor(p.Image.Used)
 	}

@@ -160,20 +160,22 @@ func (d *decision) inStep(p *part) bool {
 	return !slices.ContainsFunc(d.sharers(p), func(other *part) bool { return other.Image.ID != "" && other.Image.ID != p.Image.ID })
 }
 
-// noteMade lets the jobs run again, unless a person may be restoring the data, or has given the app another image.
+// noteMade lets the jobs run again, unless a person may be restoring the data, or has given a part another image.
 func (d *decision) noteMade(verb Verb) {
 	followsTags := verb != Complete && !d.touched
 	if followsTags && d.some(d.ahead) { // a pull has come in between
 		d.do(Action{Verb: verb})
 		return
 	}
-	anew := verb != Complete || !d.some(isHeld)
+	held := d.some(isHeld)
 	for _, p := range d.containers() {
 		if verb != Complete {
 			p.note.Image = p.Image
 		}
 	}
 	for _, p := range d.containers() {
+		untouched := !held && !p.note.Passed
+		anew := verb != Complete || untouched
 		again := anew && d.repeatable(p)
 		if again && d.inStep(p) {
 			p.note.Done = false

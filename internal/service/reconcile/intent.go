@@ -92,6 +92,7 @@ func (d *decision) noteContainer(p *part) {
 		return
 	}
 	n.Container = p.Container
+	n.LeftOut = p.State == Absent && d.joins(p)
 	n.LastStart = LastStart{}
 	switch {
 	case p.State == Absent:

@@ -14,6 +14,14 @@ func TestNewPartWithoutAContainerWaits(t *testing.T) {
 	if held := Decide(f, m).Memory.Held(); !slices.Equal(held, []string{"new"}) {
 		t.Errorf("after an adoption, these wait: %v", held)
 	}
+	f.Parts[0].Needs = []Need{{Name: "new", Until: Completed}}
+	m = Decide(f, m).Memory
+	f.Boot = "next"
+	f.Parts[0].State = Ended
+	f.Results = []Result{{Action: Action{Verb: Complete}}}
+	if why := Decide(f, m).Why; why["app"] != Underway || why["new"] != NotMade {
+		t.Errorf("after a boot, the parts are %v", why)
+	}
 	if held := Decide(f, Memory{}).Memory.Held(); len(held) > 0 {
 		t.Errorf("on a new holder, these wait: %v", held)
 	}

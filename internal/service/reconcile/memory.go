@@ -77,6 +77,10 @@ type Note struct {
 	Asked bool `json:"asked,omitempty"`
 	Trial bool `json:"trial,omitempty"`
 	Done  bool `json:"done,omitempty"` // it is a job, and has done its work
+	// Passed says that another part has got another image since that work, so the job may not know the data any more.
+	Passed bool `json:"passed,omitempty"`
+	// LeftOut says that it has come with a person's files, and has had no container. So its dependents have run without it.
+	LeftOut bool `json:"left_out,omitempty"`
 	// Image is the only one with which it starts by itself.
 	Image Image `json:"image,omitzero"`
 	// Accepted is the ID of its last image that the accepted files have named. An `up -d` for another part may change those.

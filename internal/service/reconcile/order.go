@@ -20,18 +20,12 @@ func (d *decision) stuck(p *part) bool {
 // awaitsPerson is stuck without the units whose stop moves the service.
 func (d *decision) awaitsPerson(p *part) bool { return d.stuck(p) && !d.handsOver(p) }
 
-// leftOut reports whether a part has come with a person's files, and has never run. So its dependents have run without it.
-func leftOut(p *part) bool {
-	never := p.State == Absent && p.note.Image.ID == ""
-	return never && p.note.Hold == NotMade
-}
-
 // stuckNeed returns a stuck part that p needs, also through other parts that are down, or nil.
 func (d *decision) stuckNeed(p *part) *part {
 	for _, need := range p.Needs {
 		for _, other := range d.named(need.Name) {
 			switch {
-			case need.Optional, leftOut(other):
+			case need.Optional, other.note.LeftOut:
 			case d.stuck(other):
 				return other
 			case !other.State.Active():

@@ -67,7 +67,7 @@ func (d *decision) tellHold(p *part) {
 		d.tell(p, hold, Starting, "was stopped")
 	case p.Unit:
 		d.tell(p, hold, Starting, "was stopped, and "+waitsForSystemctl)
-	case p.State == Absent && !leftOut(p):
+	case p.State == Absent && !p.note.LeftOut:
 		d.tell(p, hold, Starting, "was removed, and "+waitsForUp)
 	case p.note.history.begun && !d.outdated(p):
 		d.tell(p, hold, Starting, "was stopped, and "+service.WaitsFor+"docker start`")

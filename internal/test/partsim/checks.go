@@ -44,6 +44,7 @@ func (j *judge) checkLease(d *device) {
 // checkStart judges edgeraft's decision to start a part.
 func (j *judge) checkStart(d *device, s *slot) {
 	plain := j.plain.slot(s.Name)
+	j.jobDone = j.jobDone && !s.Job
 	if s.broken && !j.tried[s.Name] {
 		j.mayMove = true
 	}
@@ -55,6 +56,8 @@ func (j *judge) checkStart(d *device, s *slot) {
 	case s.image.version > max(j.recorded(s), j.floor[s.Name]):
 		j.w.fail("edgeraft starts %s before the cluster knows of its image", s.Name)
 	case j.w.owner.touches(s.Name) || j.w.cluster.Halted:
+	case s.Job && j.passed:
+		j.w.fail("edgeraft repeats %s after the upgrade of another part", s.Name)
 	case s.Job && j.botched:
 		j.w.fail("edgeraft repeats a failed migration")
 	case s.image.version > max(j.migrated(s), j.chosen[s.Name]) && !j.tried[s.Name]:
@@ -106,6 +109,9 @@ func (j *judge) recorded(s *slot) int {
 // migrated returns the highest version for which the job that a part awaits has succeeded.
 func (j *judge) migrated(s *slot) (version int) {
 	if len(s.DependsOn) == 0 || s.DependsOn[0].Until != reconcile.Completed {
+		return Versions
+	}
+	if j.plain.slot(s.DependsOn[0].Name).Image != s.Image {
 		return Versions
 	}
 	for _, d := range j.w.devices {
@@ -160,6 +166,7 @@ func (j *judge) compare(states States) {
 			if s.Job {
 				failed := s.state == reconcile.Ended && s.aborted
 				j.botched = failed && s.byHand
+				j.jobDone = s.state == reconcile.Ended && s.exit == reconcile.Success
 			}
 			if s.runs() {
 				j.peak[s.Name] = j.floor[s.Name]

@@ -50,6 +50,7 @@ type slot struct {
 	recreations int // by a person
 	succeeded   int // the highest version with which it has exited with 0
 	broken      bool
+	wasMade     bool
 	aborted     bool // its last run has failed, and not through the fence
 	instance
 }
@@ -66,8 +67,7 @@ type instance struct {
 	warm      bool // it has run for warmUp
 	unseen    bool // a person has made or started it since the last look
 	signalled bool
-	annexed   bool // it is loose, but fenced
-	tamed     bool // it is loose, but without its policy
+	annexed   bool // it is loose, but fenced and without its policy
 	settings  int  // as in its files
 	known     bool // edgeraft has the configuration with those settings
 	state     reconcile.State
@@ -204,8 +204,7 @@ func (h *host) end(s *slot, exit reconcile.Exit) {
 }
 
 func (h *host) applyPolicy(s *slot) {
-	free := s.loose && !s.tamed
-	applies := s.Restart != "" && free
+	applies := s.Restart != "" && !s.fenced()
 	due := s.state == reconcile.Ended && !h.dockerDown
 	if applies && due {
 		h.run(s, policy)

@@ -20,6 +20,8 @@ type judge struct {
 	tried     map[string]bool // a person has started the part since it broke
 	owed      map[string]bool // the gate has refused a person's start
 	botched   bool            // a migration that a person has started has failed
+	jobDone   bool            // when the service last settled, and no job has started since
+	passed    bool            // a person has started a newer app after the success of its job
 	commanded bool            // the owner has done more than break a part
 	fresh     bool            // no part has started since a new holder or an order
 	follows   bool            // the containers that edgeraft renews may take the images of their tags
@@ -68,6 +70,8 @@ func (j *judge) startAll() {
 	j.crossed = false
 	j.fresh = true
 	j.botched = false
+	j.passed = false
+	j.jobDone = false
 	j.owed = map[string]bool{}
 }
 
@@ -162,6 +166,7 @@ func (j *judge) begins(t *typing) {
 	for i, s := range t.device.slots {
 		if s.Job && t.startsPart(s.Name) {
 			j.botched = false
+			j.passed = false
 		}
 		unmade := !s.exists() && j.plain.slots[i].exists()
 		j.crossed = j.crossed || unmade
@@ -180,7 +185,7 @@ func (j *judge) typed(t *typing) (err error) {
 				j.use(unheard)
 			}
 			return nil
-		case t.verb == prune && !actual.exists():
+		case t.verb == prune && t.removed(i):
 			if wanted(s) {
 				j.use(pruned)
 			}
@@ -232,6 +237,11 @@ func (j *judge) started(d *device, s *slot, i image, by actor) {
 		return
 	}
 	delete(j.owed, s.Name)
+	upgrade := by == person && i.version > j.floor[s.Name]
+	if upgrade && !s.Job {
+		j.passed = j.jobDone
+	}
+	j.jobDone = j.jobDone && !s.Job
 	j.fresh = j.fresh && s.Name == "" // a one-off container has no name
 	for _, p := range d.slots {
 		migrates := s.Job && p.Image == s.Image
@@ -252,6 +262,7 @@ func (j *judge) started(d *device, s *slot, i image, by actor) {
 // renews follows the decision to make all containers from their tags.
 func (j *judge) renews() {
 	j.follows = true
+	j.passed = false
 	switch {
 	case j.fresh:
 	case slices.ContainsFunc(j.plain.slots, j.hookIsOff):

@@ -53,6 +53,10 @@ var allSetups = append(slices.Clip(Setups), Setup{Name: "tools", Latest: true, P
 	{Name: "db", Image: "db", Restart: "unless-stopped"},
 	{Name: "app", Image: "app", Restart: "unless-stopped", Hooked: true},
 	{Name: "side", Image: "db", Restart: "on-failure", Network: "db", DependsOn: []reconcile.Need{{Name: "db"}}},
+}}, Setup{Name: "forum", Latest: true, Parts: []Part{
+	{Name: "db", Image: "db", Restart: "unless-stopped"},
+	{Name: "migrate", Image: "tool", Job: true},
+	{Name: "app", Image: "app", Restart: "unless-stopped", DependsOn: []reconcile.Need{{Name: "migrate", Until: reconcile.Completed}}},
 }})
 
 var webParts = []Part{
