@@ -27,6 +27,7 @@ func (d *decision) noteCommand(c Command, p *part) {
 	crossed := justStarted || p.note.Launched
 	switch {
 	case c.Wish == WishStart && runs:
+		p.note.StopHeard = false
 		if p.note.Own || crossed {
 			p.note.Hold = ""
 		}
@@ -41,6 +42,7 @@ func (d *decision) noteCommand(c Command, p *part) {
 			d.ask(p)
 		}
 	case runs && !crossed:
+		p.note.StopHeard = p.State == Unknown
 	case c.Wish == WishRemove:
 		d.stop(p, NotMade)
 	default:

@@ -52,7 +52,7 @@ func (d *decision) notePart(p *part) {
 		n.Explained = true
 	}
 	switch stopped := p.State == Stopped || p.State == Stopping; {
-	case stopped && !n.Explained:
+	case stopped && !n.Explained, n.StopHeard && !p.State.Active():
 		n.Explained = true
 		n.Own = false
 		d.stop(p, WasStopped)
@@ -60,6 +60,7 @@ func (d *decision) notePart(p *part) {
 		d.noteEnd(p)
 	}
 	n.Live = p.State.Active()
+	n.StopHeard = false
 }
 
 // joins reports whether a part has come with the files of a person's command, which may have made no container for it.

@@ -92,12 +92,13 @@ type Note struct {
 // LastStart is the share of a Note that changes too often for the card.
 type LastStart struct {
 	Start     string `json:"start,omitempty"`
-	Live      bool   `json:"live,omitempty"`      // its end has not been seen
-	Explained bool   `json:"explained,omitempty"` // its stop is edgeraft's own, or has been noted
-	Own       bool   `json:"own,omitempty"`       // an action has caused it
-	Launched  bool   `json:"launched,omitempty"`  // an action is causing the next one
-	Early     bool   `json:"early,omitempty"`     // a person has made or started the container outside of a run
-	Rollback  bool   `json:"rollback,omitempty"`  // a person has started Image, which is below the floor
+	Live      bool   `json:"live,omitempty"`       // its end has not been seen
+	Explained bool   `json:"explained,omitempty"`  // its stop is edgeraft's own, or has been noted
+	Own       bool   `json:"own,omitempty"`        // an action has caused it
+	Launched  bool   `json:"launched,omitempty"`   // an action is causing the next one
+	StopHeard bool   `json:"stop_heard,omitempty"` // while its State was Unknown
+	Early     bool   `json:"early,omitempty"`      // a person has made or started the container outside of a run
+	Rollback  bool   `json:"rollback,omitempty"`   // a person has started Image, which is below the floor
 
 	history history
 }
