@@ -36,6 +36,14 @@ func (p *Project) originOf(part string) (*Project, error) {
 	return origin, err
 }
 
+// Mixed reports whether a part has another origin than the accepted configuration.
+func (p *Project) Mixed() bool {
+	return slices.ContainsFunc(p.Parts(), func(part string) bool {
+		origin, err := p.originOf(part)
+		return err == nil && origin != p
+	})
+}
+
 // keepOrigins gives the files of next to the parts whose new containers fit them. The others keep what they have, also when
 // those files are accepted.
 func (p *Project) keepOrigins(next *Project, fitting []string, made []HandMade) error {

@@ -34,6 +34,8 @@ type Facts struct {
 	// person has replaced them with `edgeraft data`. Each is given once, at the beginning of Preparing. Edited is also
 	// given before the supervisor ends.
 	Edited, Chosen bool
+	// Mixed says that a person has applied an edit to only some parts. It only matters while Memory.Unfinished.
+	Mixed bool
 	// Settled says that no copy of the data from before Memory.RolledBack can take over.
 	Settled          bool
 	HasProcess       bool // in the fence

@@ -118,14 +118,15 @@ func (d *decision) unitComes(p *part) bool { return p.Unit && d.delays(p, Starte
 
 func (d *decision) makeContainers() {
 	kept, unfit := d.chooseImages()
+	goesOn := d.m.Occasion == Return && !d.some(d.lacksImage)
 	switch {
 	case unfit != nil:
 		d.end(Ending{Err: unfit})
-	case kept != nil:
+	case kept != nil, goesOn && d.Mixed:
 		d.complete()
 	case d.m.Unfinished || d.some(d.upgrades):
 		d.do(Action{Verb: Upgrade})
-	case d.m.Occasion == Return && !d.some(d.lacksImage): // a pull may move the tags at any moment
+	case goesOn: // a pull may move the tags at any moment
 		d.complete()
 	default:
 		d.do(Action{Verb: Renew})

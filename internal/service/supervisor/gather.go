@@ -66,6 +66,7 @@ func (d *device) gather(ctx context.Context, f *reconcile.Facts, m *reconcile.Me
 	}
 	if d.project != nil {
 		f.Commands = append(f.Commands, d.project.listener.Commands()...)
+		f.Mixed = m.Unfinished && d.project.Load().Mixed()
 	}
 	f.Boot = d.boot
 	f.Added = d.added

@@ -37,6 +37,7 @@ func (s *supervisor) gather() reconcile.Facts {
 		w.judge.imported()
 	}
 	f.Meant = w.cluster.meant
+	f.Mixed = slices.ContainsFunc(s.slots, func(p *slot) bool { return p.exists() && p.settings != s.acceptedSettings })
 	f.Barred = s.barred
 	f.Settled = !w.cluster.cut && f.Now >= s.plan.Memory.RolledBack+copyTime
 	if s.edits {

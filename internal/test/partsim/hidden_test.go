@@ -13,7 +13,7 @@ const searchLimit = 3000
 // luckySeeds only saves time: the search for a fact that few histories need begins there.
 var luckySeeds = map[string]uint64{
 	"Cluster.Halted": 33, "Facts.Added": 22, "Facts.Barred": 250, "Facts.Boot": 63, "Facts.CanMove": 27, "Facts.Chosen": 43, "Facts.Edited": 23,
-	"Facts.HasProcess": 33, "Facts.OneOffs": 44, "Facts.PackagesChanging": 34, "Facts.Settled": 945, "Facts.Successor": 159,
+	"Facts.HasProcess": 33, "Facts.Mixed": 12553, "Facts.OneOffs": 44, "Facts.PackagesChanging": 34, "Facts.Settled": 945, "Facts.Successor": 159,
 	"Part.Container": 83, "Part.Policy": 303, "Part.Pulls": 120, "Part.Signalled": 3522, "Part.Takes": 35,
 }
 
