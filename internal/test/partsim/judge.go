@@ -50,6 +50,7 @@ func wanted(s *slot) bool {
 // startAll replaces the plain device by one that runs the accepted files of the last holder.
 func (j *judge) startAll() {
 	d := j.w.home
+	continues := d.super != nil && d.super.plan.Early // by rule 6, no order replaces those containers
 	p := newHost(&clock{}, d.setup)
 	p.gate = true
 	p.version = d.version
@@ -59,7 +60,7 @@ func (j *judge) startAll() {
 		s.broken = d.slots[i].broken
 		if s.loose = true; !d.setup.Units {
 			p.create(s, d.tagged(s, d.accepted), true)
-			if d.lacksTag() { // the containers keep their images
+			if d.lacksTag() || continues { // the containers keep their images
 				s.image = cmp.Or(j.plain.slots[i].image, d.released(s, j.floor[s.Name]))
 			}
 		}
