@@ -109,6 +109,9 @@ type details struct {
 	Config     runConfig
 	HostConfig struct {
 		NetworkMode   string
+		PidMode       string
+		IpcMode       string
+		VolumesFrom   []string
 		PortBindings  map[string][]struct{ HostPort string }
 		RestartPolicy struct{ Name string }
 	}

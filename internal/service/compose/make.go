@@ -79,7 +79,7 @@ func (p *Project) toReplace(all []observation) []observation {
 	var loose, tied []observation
 	for _, s := range slices.Backward(all) {
 		switch {
-		case p.config.Services[s.Labels[labelPart]].tied():
+		case s.details.tied():
 			tied = append(tied, s)
 		case p.stray(s.container):
 			loose = append(loose, s)
@@ -88,10 +88,11 @@ func (p *Project) toReplace(all []observation) []observation {
 	return append(loose, tied...)
 }
 
-// tied reports whether the container of a part has the ID of another one among its settings.
-func (p part) tied() bool {
-	shares := func(mode string) bool { return strings.HasPrefix(mode, "service:") }
-	return len(p.VolumesFrom) > 0 || slices.ContainsFunc([]string{p.NetworkMode, p.PID, p.IPC}, shares)
+// tied reports whether a container has the ID of another one among its settings.
+func (d details) tied() bool {
+	c := d.HostConfig
+	shares := func(mode string) bool { return strings.HasPrefix(mode, "container:") }
+	return len(c.VolumesFrom) > 0 || slices.ContainsFunc([]string{c.NetworkMode, c.PidMode, c.IpcMode}, shares)
 }
 
 func (p *Project) replace(ctx context.Context, containers []observation) error {
