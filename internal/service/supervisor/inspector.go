@@ -165,7 +165,12 @@ func (i *inspector) publish(ctx context.Context, o observation) readiness {
 		}
 	}
 	v.revision = fmt.Sprint(i.repairs, o.profile.Revision())
+	i.reporter.Update(func(r *api.ProgramReport) {
+		r.Version = o.profile.Versions()
+		r.Differs = v.differs
+	})
 	i.inspected.Store(&v)
+	i.replan.Wake() // the warnings may run Compose, and a lock stays reserved for a restart only briefly
 	warnings := slices.Concat(i.addressWarnings(o.address), i.warnings(ctx), i.pullWarnings(), leftBehind, i.folderWarnings(ctx))
 	for _, fault := range o.faults.Without(i.meant()) {
 		warnings = append(warnings, api.ServiceWarning{Cause: api.CauseSetupFault, Subject: fault.Subject, Text: fault.Text})
@@ -175,12 +180,7 @@ func (i *inspector) publish(ctx context.Context, o observation) readiness {
 	}
 	warnings = append(warnings, i.dependentWarnings(ctx)...)
 	warnings = append(warnings, i.gateWarnings()...) // last, because a report has room for only a few
-	i.reporter.Update(func(r *api.ProgramReport) {
-		r.Version = o.profile.Versions()
-		r.Differs = v.differs
-		r.Warnings = warnings
-	})
-	i.replan.Wake()
+	i.reporter.Update(func(r *api.ProgramReport) { r.Warnings = warnings })
 	return v
 }
 
