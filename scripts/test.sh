@@ -40,8 +40,10 @@ go_test_only() {
 
 step_deps() { scripts/test-deps.sh; }
 step_vet() { go vet ./...; }
-step_lint() { scripts/lint.sh; }
 step_api() { scripts/apidiff.sh; }
+
+# With -trimpath, staticcheck would report the paths of the clone that has filled its cache.
+step_lint() { GOFLAGS=${GOFLAGS% -trimpath} scripts/lint.sh; }
 
 step_format() {
 	gofmt -l . | awk '{ print "not formatted by gofmt: " $0 } END { exit NR > 0 }'
