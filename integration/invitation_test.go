@@ -120,6 +120,13 @@ func TestInvitationOutlastsTheDatabase(t *testing.T) {
 		a.start()
 		a.fails([]string{"init"}, exitNo)
 		a.must("status", "--wait", "2m", "--until", "member")
+		lab.Eventually(t, "its earlier identity has left", 2*time.Minute*slowness, func() error {
+			st, err := a.status()
+			if err == nil && len(st.Members) != len(c.agents) {
+				return fmt.Errorf("the members are %+v", st.Members)
+			}
+			return err
+		})
 		c.awaitMembers()
 		if got := a.invitation(); got != fresh {
 			t.Errorf("with %q in its file, it has the invitation %s", text, got)

@@ -96,7 +96,12 @@ func TestNoWriteIsAcknowledgedFromMemory(t *testing.T) {
 	if st, err := a.status(); err != nil || strings.Contains(fmt.Sprint(st.Findings), "copy") {
 		t.Errorf("it is taken for a clone: %+v: %v", st.Findings, err)
 	}
-	if st, err := c.status(); err != nil || st.Storage.Card.Kind != "memory" {
-		t.Errorf("its memory is taken for a card: %+v: %v", st.Storage.Card, err)
+	var st api.Status
+	lab.Eventually(t, "the agent answers, which starts again after such a boot", time.Minute*slowness, func() (err error) {
+		st, err = c.status()
+		return err
+	})
+	if st.Storage.Card.Kind != "memory" {
+		t.Errorf("its memory is taken for a card: %+v", st.Storage.Card)
 	}
 }
